@@ -89,18 +89,19 @@ service: build ## Run the systemd unit in a container; needs root and systemd-ns
 	  systemd.firstboot=off systemd.mask=systemd-networkd-wait-online.service systemd.run=/kstorage/release/service.sh
 
 sim: ## Simulate SEEDS (500) runs of clusters with faults, or as many as fit into DURATION.
-	$(GO) test -c -o bin/sim.test ./internal/sim
-	cd internal/sim && ../../bin/sim.test -test.run '^TestSim$$' $(if $(DURATION),-duration=$(DURATION),-seeds=$(SEEDS))
+	$(GO) test -c -o bin/sim.test ./internal/testing/sim
+	cd internal/testing/sim && ../../../bin/sim.test -test.run '^TestSim$$' \
+	  $(if $(DURATION),-duration=$(DURATION),-seeds=$(SEEDS))
 
 chaos: ## Run clusters of real controllers with ROUNDS (200) faults each; SEED=n repeats the faults of another run.
 	$(GO) test $(if $(RACE),-race) -tags $(TAGS) -count=1 -timeout 3h -v -run '^TestChaos$$' \
-	  ./internal/chaos -rounds=$(ROUNDS) -seed=$(or $(SEED),$$(date +%s))
+	  ./internal/testing/chaos -rounds=$(ROUNDS) -seed=$(or $(SEED),$$(date +%s))
 
 gofmt:
 	@out=$$(gofmt -l $$(git ls-files '*.go')); [ -z "$$out" ] || { echo "run gofmt -w on:"; echo "$$out"; exit 1; }
 
 lint: gofmt ## Run gofmt, vet and staticcheck on all code, and find long lines and missing licences.
-	$(GO) test -run '^TestLineLength$$' .
+	$(GO) test -run '^TestLineLength$$' ./internal/testing/repo
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) vet -tags $(TAGS),interop,bench ./interop/... ./bench/... ./internal/node
 	$(GO) tool staticcheck -tags $(TAGS),interop,bench ./...

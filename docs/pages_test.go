@@ -31,7 +31,7 @@ import (
 	"sync"
 	"testing"
 
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 var update = flag.Bool("update", false, "write the output of the commands into the pages")

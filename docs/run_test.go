@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 // pageLimit is how long the commands of a page may take. The slowest page takes half a minute if nobody else works.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk/crashdisk"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 

@@ -15,9 +15,9 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 

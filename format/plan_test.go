@@ -12,7 +12,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 

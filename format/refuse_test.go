@@ -8,7 +8,7 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/disk/crashdisk"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 

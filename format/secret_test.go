@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/disk/crashdisk"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // The password of the tests.

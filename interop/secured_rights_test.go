@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/controllertest"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/oracle"
 )
 
 var recordRights = flag.Bool("record-rights", false,
@@ -34,24 +34,24 @@ func TestRightsAtBrokers(t *testing.T) {
 	byKstorage.format(t, n.write(t, staticVoters(n)), "-r", "4.4-IV2")
 	startServer(t, n).wait(t, started)
 
-	users := controllertest.Users
+	users := oracle.Users
 	if !*recordRights {
 		users = users[:4] // the others are in the recording
 	}
 	callers := map[string]*caller{}
 	for _, user := range users {
-		if user != controllertest.Nobody {
+		if user != oracle.Nobody {
 			certificates(t, folder, "user", user)
 		}
 		callers[user] = call(t, folder, n.brokerAddress(), user)
 	}
-	admin := callers[controllertest.SuperUser]
-	created := admin.ask(t, controllertest.CreateTopics("mine", "other")).(*kmsg.CreateTopicsResponse).Topics
-	asked := controllertest.Asked{Broker: 1, Mine: created[0].TopicID, Other: created[1].TopicID}
+	admin := callers[oracle.SuperUser]
+	created := admin.ask(t, oracle.CreateTopics("mine", "other")).(*kmsg.CreateTopicsResponse).Topics
+	asked := oracle.Asked{Broker: 1, Mine: created[0].TopicID, Other: created[1].TopicID}
 	if created[0].Topic == "other" {
 		asked.Mine, asked.Other = asked.Other, asked.Mine
 	}
-	rights := controllertest.GiveRights()
+	rights := oracle.GiveRights()
 	admin.ask(t, rights)
 
 	questions := asked.BrokerQuestions()
@@ -85,7 +85,7 @@ func TestRightsAtBrokers(t *testing.T) {
 		}
 		return nil
 	})
-	m := &controllertest.Matrix{Properties: []string{"process.roles=broker", "node.id=1",
+	m := &oracle.Matrix{Properties: []string{"process.roles=broker", "node.id=1",
 		"controller.listener.names=CONTROLLER", "listeners=PLAINTEXT://localhost:9092",
 		"controller.quorum.bootstrap.servers=localhost:9093"}}
 	for _, v := range committed(t, n) {
@@ -96,7 +96,7 @@ func TestRightsAtBrokers(t *testing.T) {
 		}
 	}
 	for _, q := range questions {
-		question := controllertest.Question{Step: controllertest.Ask(0, controllertest.SuperUser, q)}
+		question := oracle.Question{Step: oracle.Ask(0, oracle.SuperUser, q)}
 		for _, user := range users {
 			var response []byte
 			if r := callers[user].ask(t, q); r != nil {

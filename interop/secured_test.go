@@ -21,8 +21,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/controllertest"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/oracle"
 	"kstorage/internal/wire"
 )
 
@@ -55,7 +55,7 @@ func call(t *testing.T, folder, address, user string) *caller {
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(authority)
-	if user != controllertest.Nobody {
+	if user != oracle.Nobody {
 		file := filepath.Join(folder, user+".pem")
 		pair, err := tls.LoadX509KeyPair(file, file)
 		if err != nil {
@@ -200,7 +200,7 @@ func (c *guarded) active(t *testing.T) *node {
 	q.Version, q.EndpointType = 1, 2
 	answer := call(t, c.folder, c.controllers[0].controllerAddress(), "admin").ask(t, q).(*kmsg.DescribeClusterResponse)
 	if answer.ControllerID < 1 {
-		t.Fatal(controllertest.Show(answer))
+		t.Fatal(oracle.Show(answer))
 	}
 	return c.controllers[answer.ControllerID-1]
 }
@@ -212,12 +212,12 @@ func (c *guarded) refuseStranger(t *testing.T) {
 	active := c.active(t)
 	before := records(t, active)
 	stranger := call(t, c.folder, active.controllerAddress(), "stranger")
-	asked := controllertest.Asked{Broker: 4, Epoch: 1, Mine: uuid.UUID{1}, Other: uuid.UUID{2}}
+	asked := oracle.Asked{Broker: 4, Epoch: 1, Mine: uuid.UUID{1}, Other: uuid.UUID{2}}
 	for _, q := range slices.Concat(asked.Questions(), asked.Envelopes()) {
-		answer := controllertest.Show(stranger.ask(t, q))
+		answer := oracle.Show(stranger.ask(t, q))
 		for _, code := range errorCodes.FindAllStringSubmatch(answer, -1) {
 			if !slices.Contains(refused, code[1]) && !slices.Contains(withoutRights, kmsg.Key(q.Key())) {
-				t.Errorf("a stranger asks %s and gets %s", controllertest.Show(q), answer)
+				t.Errorf("a stranger asks %s and gets %s", oracle.Show(q), answer)
 			}
 		}
 	}

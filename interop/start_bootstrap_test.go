@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/controllertest"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/oracle"
 	"kstorage/internal/wire"
 )
 
@@ -76,15 +76,15 @@ func TestMetadataOfBrokers(t *testing.T) {
 	beats[3].OfflineLogDirs = [][16]byte{directoryOf(3, 1)}
 	tell(beats[3])
 
-	var steps []controllertest.Step
+	var steps []oracle.Step
 	for _, q := range brokerQuestions(ids) {
-		step := controllertest.Ask(0, controllertest.SuperUser, q)
+		step := oracle.Ask(0, oracle.SuperUser, q)
 		// Kafka draws the controller among all brokers, and names none if the one drawn lacks the listener.
 		eventually(t, "the same answer", func() error {
 			theirs, ours := talk(t, kafka.brokerAddress(), q), talk(t, own.brokerAddress(), q)
-			if !controllertest.Same(ours, theirs) {
+			if !oracle.Same(ours, theirs) {
 				return fmt.Errorf("%s %s\nKafka: %s\nwe:    %s",
-					kmsg.NameForKey(q.Key()), controllertest.Show(q), controllertest.Show(theirs), controllertest.Show(ours))
+					kmsg.NameForKey(q.Key()), oracle.Show(q), oracle.Show(theirs), oracle.Show(ours))
 			}
 			step.Response = theirs.AppendTo(nil)
 			return nil
@@ -92,8 +92,8 @@ func TestMetadataOfBrokers(t *testing.T) {
 		steps = append(steps, step)
 	}
 	if *recordBroker {
-		steps = append([]controllertest.Step{{Key: -1, Records: committed(t, kafka)}}, steps...)
-		if err := controllertest.WriteSteps("../internal/apis/testdata/broker.gz", steps); err != nil {
+		steps = append([]oracle.Step{{Key: -1, Records: committed(t, kafka)}}, steps...)
+		if err := oracle.WriteSteps("../internal/apis/testdata/broker.gz", steps); err != nil {
 			t.Fatal(err)
 		}
 	}

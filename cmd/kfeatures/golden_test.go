@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/wire"
 )
 

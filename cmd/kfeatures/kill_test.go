@@ -22,7 +22,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/dump"
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/wire"
 )
 

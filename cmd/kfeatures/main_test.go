@@ -14,7 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 func TestMain(m *testing.M) {

@@ -13,7 +13,7 @@ import (
 
 	"kstorage/internal/cli"
 	"kstorage/internal/dump"
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 var update = flag.Bool("update", false, "rewrite the texts that scripts compare with, and docs/cli-kfeatures.md")

@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 const stores = "../../internal/security/testdata/"

@@ -17,9 +17,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"kstorage/internal/nodetest"
 	"kstorage/internal/raft"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/nodetest"
 )
 
 const (

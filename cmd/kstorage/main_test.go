@@ -11,7 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 // calledAs is the path of this program. testscript.Main reduces os.Args[0] to the name.

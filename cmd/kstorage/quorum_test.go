@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 // TestQuorumSecured uses a listener with TLS and SASL.

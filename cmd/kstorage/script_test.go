@@ -16,7 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 var update = flag.Bool("update", false, "rewrite the texts that scripts compare with, and docs/cli.md")

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 const marker = "geheimmarker"

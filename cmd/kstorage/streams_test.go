@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/nodetest"
+	"kstorage/internal/testing/nodetest"
 )
 
 // realMain is set in the environment of a process that runs the real main function, including its signal handling.

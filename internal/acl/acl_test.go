@@ -11,10 +11,10 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/acl"
-	"kstorage/internal/controllertest"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/security"
+	"kstorage/internal/testing/oracle"
 )
 
 // TestStandardAuthorizer compares answers with those of StandardAuthorizer 4.4.0. TestAuthorizer in
@@ -24,7 +24,7 @@ func TestStandardAuthorizer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var ours controllertest.Authorizer
+	var ours oracle.Authorizer
 	questions := 0
 	for i, line := range strings.Split(strings.TrimSpace(string(recording)), "\n") {
 		got, err := ours.Answer(line)
@@ -80,7 +80,7 @@ func TestReadRules(t *testing.T) {
 	}
 }
 
-var noSuperUsers = controllertest.Rules("", "")
+var noSuperUsers = oracle.Rules("", "")
 
 // TestUnreadableRange: Kafka's tools accept such a range, or an old server did.
 func TestUnreadableRange(t *testing.T) {

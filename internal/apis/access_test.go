@@ -3,13 +3,13 @@ package apis_test
 import (
 	"testing"
 
-	"kstorage/internal/controllertest"
+	"kstorage/internal/testing/oracle"
 )
 
 // TestAccessToControllers: users with different rights get the answers that a controller of Apache Kafka 4.4.0 gave.
 // TestAccess in interop/kafkacontroller makes the recording, with -record.
 func TestAccessToControllers(t *testing.T) {
-	m, err := controllertest.ReadMatrix("testdata/access-controller.txt")
+	m, err := oracle.ReadMatrix("testdata/access-controller.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -20,7 +20,7 @@ func TestAccessToControllers(t *testing.T) {
 
 // TestAccessToBrokers is the same for brokers. TestRightsAtBrokers in interop makes the recording, with -record-rights.
 func TestAccessToBrokers(t *testing.T) {
-	m, err := controllertest.ReadMatrix("testdata/access-broker.txt")
+	m, err := oracle.ReadMatrix("testdata/access-broker.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

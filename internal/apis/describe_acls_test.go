@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/apis"
-	"kstorage/internal/controllertest"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/security"
+	"kstorage/internal/testing/oracle"
 	"kstorage/internal/wire"
 )
 
@@ -28,7 +28,7 @@ func TestDescribeACLs(t *testing.T) {
 	}
 	defer f.Close()
 	image := metadata.NewImage()
-	rules := controllertest.Rules(security.Anonymous.String(), "")
+	rules := oracle.Rules(security.Anonymous.String(), "")
 	b := &apis.Broker{Rules: rules, Cluster: func() apis.Cluster { return apis.Cluster{Image: image} }}
 	found := 0
 	lines := bufio.NewScanner(f)
@@ -61,7 +61,7 @@ func TestDescribeACLs(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := b.Handle(t.Context(), &wire.Request{Body: q, Principal: security.Anonymous})
-		if !controllertest.Same(got, want) {
+		if !oracle.Same(got, want) {
 			t.Errorf("%+v:\n got %+v\nwant %+v", q, got, want)
 		}
 		found += len(want.Resources)

@@ -10,16 +10,16 @@ import (
 
 	"kstorage/internal/apis"
 	"kstorage/internal/config"
-	"kstorage/internal/controllertest"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/oracle"
 	"kstorage/internal/wire"
 )
 
 // TestBrokerMetadata: a broker without topics describes those of its cluster as a broker of Apache Kafka 4.4.0 did.
 // TestMetadataOfBrokers in interop makes the recording, with -record-broker.
 func TestBrokerMetadata(t *testing.T) {
-	steps, err := controllertest.ReadSteps("testdata/broker.gz")
+	steps, err := oracle.ReadSteps("testdata/broker.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,8 +50,8 @@ func TestBrokerMetadata(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if !controllertest.Same(both[0], both[1]) {
-			t.Errorf("%s\ngot  %s\nwant %s", &s, controllertest.Show(both[0]), controllertest.Show(both[1]))
+		if !oracle.Same(both[0], both[1]) {
+			t.Errorf("%s\ngot  %s\nwant %s", &s, oracle.Show(both[0]), oracle.Show(both[1]))
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
+	"kstorage/internal/testing/crashdisk"
 )
 
 func writeString(text string) func(io.Writer) error {

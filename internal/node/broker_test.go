@@ -19,9 +19,9 @@ import (
 
 	"kstorage/internal/errorcode"
 	"kstorage/internal/metadata"
-	"kstorage/internal/nodetest"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/wire"
 )
 

@@ -21,11 +21,11 @@ import (
 	"kstorage/internal/apis"
 	"kstorage/internal/config"
 	"kstorage/internal/controller"
-	"kstorage/internal/controllertest"
 	"kstorage/internal/disk"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
 	"kstorage/internal/security"
+	"kstorage/internal/testing/oracle"
 	"kstorage/internal/wire"
 )
 
@@ -202,7 +202,7 @@ func controllerOf(raft *raftLoop, m *metadataLoop) *apis.Controller {
 	quorum := &quorumHandler{raftLoop: raft, views: m.views, clock: clock{start: time.Now(), wall: time.Now}}
 	return &apis.Controller{
 		Config: &config.Config{}, Cluster: m.views.cluster, Quorum: quorum.Handle, Decide: m.request,
-		Rules: controllertest.Rules("User:ANONYMOUS", ""),
+		Rules: oracle.Rules("User:ANONYMOUS", ""),
 	}
 }
 

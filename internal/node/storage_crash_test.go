@@ -11,10 +11,10 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/raftlog"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 

@@ -20,10 +20,10 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 

@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"testing"
 
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // TestLogOfStaticVoterStays: a voter that has not learned its cluster's id yet, and whose voters were taken out of its

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"kstorage/internal/placement/javadice"
+	"kstorage/internal/testing/oracle/javarandom"
 )
 
 // TestKafka compares Place with what Record.java recorded.
@@ -21,7 +21,7 @@ func TestKafka(t *testing.T) {
 	}
 	for line := range strings.Lines(string(b)) {
 		cells := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
-		dice := javadice.New(int64(number(t, cells[0])))
+		dice := javarandom.New(int64(number(t, cells[0])))
 		brokers := parseBrokers(t, cells[1])
 		for i, want := range cells[4:] {
 			lists, err := Place(number(t, cells[2]), number(t, cells[3]), brokers, dice)
@@ -83,7 +83,7 @@ func TestSpread(t *testing.T) {
 			}
 		}
 		const rounds = 3
-		lists, err := Place(rounds*live, replicas, brokers, javadice.New(rapid.Int64().Draw(t, "seed")))
+		lists, err := Place(rounds*live, replicas, brokers, javarandom.New(rapid.Int64().Draw(t, "seed")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -150,7 +150,7 @@ func BenchmarkPlace(b *testing.B) {
 	for _, partitions := range []int{1, 10_000} {
 		b.Run(strconv.Itoa(partitions), func(b *testing.B) {
 			b.ReportAllocs()
-			dice := javadice.New(1)
+			dice := javarandom.New(1)
 			for b.Loop() {
 				if _, err := Place(partitions, 3, brokers, dice); err != nil {
 					b.Fatal(err)

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // groups are the sizes of write groups: the number of batches, and the bytes of each.

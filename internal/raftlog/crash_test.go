@@ -12,8 +12,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // model is what the log should have.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // golden returns the recorded bytes with this name from testdata/kafka-4.4.0.txt.

@@ -7,10 +7,10 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/crashdisk"
 )
 
 const testDir = "__cluster_metadata-0"

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/crashdisk"
 )
 
 func TestEmptyDirectory(t *testing.T) {

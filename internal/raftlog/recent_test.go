@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // TestRecent: a read from memory returns the same bytes as one from the disk, but may end earlier. The last group is in

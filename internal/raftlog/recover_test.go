@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // TestRecovery opens files that contradict each other, as a crash or an operator may leave them.

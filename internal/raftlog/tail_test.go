@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/crashdisk"
 )
 
 const firstSegment = testDir + "/00000000000000000000.log"

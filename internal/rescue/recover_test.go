@@ -12,12 +12,12 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // plan plans a recovery of node 1 from all directories.

@@ -8,10 +8,10 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // busy is the disk of a node that does something each time that the file system was used every times. It rests after

@@ -11,9 +11,9 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
-	"kstorage/internal/disk/crashdisk"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/crashdisk"
 )
 
 // TestFindings prepares a directory for each finding. Each has its sentence, and reading changes no file.

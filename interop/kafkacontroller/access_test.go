@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/controllertest"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/oracle"
 )
 
 const (
@@ -20,9 +20,9 @@ const (
 )
 
 // accessCluster returns the records of a cluster with a broker, two topics and the users.
-func accessCluster(t *testing.T, host *Host, c *controllertest.Cluster) [][]byte {
+func accessCluster(t *testing.T, host *Host, c *oracle.Cluster) [][]byte {
 	broker := kmsg.NewPtrBrokerRegistrationRequest()
-	broker.BrokerID, broker.ClusterID, broker.PreviousBrokerEpoch = brokerID, controllertest.ClusterID, -1
+	broker.BrokerID, broker.ClusterID, broker.PreviousBrokerEpoch = brokerID, oracle.ClusterID, -1
 	broker.IncarnationID, broker.LogDirs = uuid.UUID{1}, [][16]byte{{0: 2, 15: 2}}
 	broker.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "localhost", Port: 9092}}
 	for _, f := range features.Claims(false) {
@@ -36,7 +36,7 @@ func accessCluster(t *testing.T, host *Host, c *controllertest.Cluster) [][]byte
 	beat.BrokerID, beat.BrokerEpoch, beat.CurrentMetadataOffset = brokerID, brokerEpoch, 1000
 	broker.Version = 4
 	var records [][]byte
-	do := func(s controllertest.Step) {
+	do := func(s oracle.Step) {
 		if err := host.Do(&s); err != nil {
 			t.Fatal(err)
 		}
@@ -48,11 +48,11 @@ func accessCluster(t *testing.T, host *Host, c *controllertest.Cluster) [][]byte
 			}
 		}
 	}
-	do(controllertest.Step{Now: controllertest.Start, Key: -1, Cluster: c})
+	do(oracle.Step{Now: oracle.Start, Key: -1, Cluster: c})
 	for _, q := range []kmsg.Request{
-		broker, beat, controllertest.CreateTopics("mine", "other"), controllertest.GiveRights(),
+		broker, beat, oracle.CreateTopics("mine", "other"), oracle.GiveRights(),
 	} {
-		do(controllertest.Ask(controllertest.Start, controllertest.SuperUser, q))
+		do(oracle.Ask(oracle.Start, oracle.SuperUser, q))
 	}
 	return records
 }
@@ -68,12 +68,12 @@ func TestAccess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := controllertest.NewCluster(level)
+	c := oracle.NewCluster(level)
 	c.Bootstrap = accessCluster(t, host, c)
-	m := &controllertest.Matrix{Properties: c.Properties, Records: c.Bootstrap}
-	start := controllertest.Step{Now: controllertest.Start, Key: -1, Cluster: c}
+	m := &oracle.Matrix{Properties: c.Properties, Records: c.Bootstrap}
+	start := oracle.Step{Now: oracle.Start, Key: -1, Cluster: c}
 	changed := true
-	asked := controllertest.Asked{Broker: brokerID, Epoch: brokerEpoch}
+	asked := oracle.Asked{Broker: brokerID, Epoch: brokerEpoch}
 	for _, v := range c.Bootstrap {
 		if r, err := record.Decode(v); err == nil && r.Message == record.Topic {
 			if asked.Mine == uuid.Nil {
@@ -83,12 +83,12 @@ func TestAccess(t *testing.T) {
 			}
 		}
 	}
-	users := controllertest.Users
+	users := oracle.Users
 	if !*recordFlag {
 		users = users[:4] // the others are in the recording
 	}
 	for _, q := range slices.Concat(asked.Questions(), asked.Envelopes()) {
-		question := controllertest.Question{Step: controllertest.Ask(controllertest.Start, controllertest.SuperUser, q)}
+		question := oracle.Question{Step: oracle.Ask(oracle.Start, oracle.SuperUser, q)}
 		for _, user := range users {
 			if changed {
 				if err := host.Do(&start); err != nil {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/controllertest"
+	"kstorage/internal/testing/oracle"
 	"kstorage/interop/kafkajars"
 )
 
@@ -21,7 +21,7 @@ func TestAuthorizer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines := controllertest.AuthorizerLines(*seedFlag, 60**clustersFlag)
+	lines := oracle.AuthorizerLines(*seedFlag, 60**clustersFlag)
 	cmd := exec.Command("java", "-Xmx512m", "-cp", filepath.Join(jars, "*"), "../java/Authorize.java")
 	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
 	var failure bytes.Buffer
@@ -31,7 +31,7 @@ func TestAuthorizer(t *testing.T) {
 		t.Fatalf("%v\n%s", err, failure.Bytes())
 	}
 	answers := strings.Fields(string(out))
-	var ours controllertest.Authorizer
+	var ours oracle.Authorizer
 	for i, line := range lines {
 		got, err := ours.Answer(line)
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"kstorage/features"
-	"kstorage/internal/controllertest"
+	"kstorage/internal/testing/oracle"
 )
 
 var (
@@ -21,8 +21,8 @@ var (
 	seedFlag     = flag.Uint64("seed", 1, "the seed of the first cluster; the next one has the next seed")
 	clustersFlag = flag.Int("clusters", 1, "how many clusters run at each level")
 	requestsFlag = flag.Int("requests", 500, "how many requests each cluster gets")
-	recordFlag   = flag.Bool("record", false, "keep what happened in internal/controllertest/testdata")
-	aboutFlag    = flag.String("about", "", "ask mostly about these: "+strings.Join(controllertest.Subjects(), ","))
+	recordFlag   = flag.Bool("record", false, "keep what happened in internal/testing/oracle/testdata")
+	aboutFlag    = flag.String("about", "", "ask mostly about these: "+strings.Join(oracle.Subjects(), ","))
 )
 
 // TestController lets our controller and Apache Kafka's decide about the same requests.
@@ -47,7 +47,7 @@ func TestController(t *testing.T) {
 				t.Fatal(err)
 			}
 			requests, began, onPurpose := 0, time.Now(), map[string]int{}
-			var steps []controllertest.Step
+			var steps []oracle.Step
 			for seed := *seedFlag; seed < *seedFlag+uint64(*clustersFlag); seed++ {
 				r := newRun(host, level, seed)
 				err := r.do(r.seeds)
@@ -56,7 +56,7 @@ func TestController(t *testing.T) {
 				for reason, times := range r.twin.OnPurpose {
 					onPurpose[reason] += times
 				}
-				if errors.As(err, new(*controllertest.Difference)) {
+				if errors.As(err, new(*oracle.Difference)) {
 					t.Fatalf("seed %d: %v\nthe shortest way to it:\n%s", seed, err, r.shorten())
 				} else if err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
@@ -67,7 +67,7 @@ func TestController(t *testing.T) {
 				t.Logf("unlike Kafka %d times: %s", times, reason)
 			}
 			if *recordFlag {
-				if err := controllertest.WriteSteps("../../internal/controllertest/testdata/"+name+".gz", steps); err != nil {
+				if err := oracle.WriteSteps("../../internal/testing/oracle/testdata/"+name+".gz", steps); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -78,10 +78,10 @@ func TestController(t *testing.T) {
 // run is the life of a cluster. Each request has a seed of its own. If its lowest bit is set, the request is not sent.
 type run struct {
 	host    *Host
-	cluster *controllertest.Cluster
+	cluster *oracle.Cluster
 	seeds   []uint64
-	steps   []controllertest.Step // what has happened
-	twin    controllertest.Twin
+	steps   []oracle.Step // what has happened
+	twin    oracle.Twin
 }
 
 const (
@@ -91,7 +91,7 @@ const (
 
 func newRun(host *Host, level features.MetadataVersion, seed uint64) *run {
 	dice := rand.New(rand.NewPCG(seed, 0))
-	r := &run{host: host, cluster: controllertest.NewCluster(level, controllertest.SomeSettings(dice)...)}
+	r := &run{host: host, cluster: oracle.NewCluster(level, oracle.SomeSettings(dice)...)}
 	for range *requestsFlag {
 		r.seeds = append(r.seeds, dice.Uint64()&^silent)
 	}
@@ -101,7 +101,7 @@ func newRun(host *Host, level features.MetadataVersion, seed uint64) *run {
 // do lets both controllers decide, until they differ.
 func (r *run) do(seeds []uint64) error {
 	r.steps = nil
-	do := func(s controllertest.Step) error {
+	do := func(s oracle.Step) error {
 		err := r.host.Do(&s)
 		r.steps = append(r.steps, s)
 		if err != nil {
@@ -109,9 +109,9 @@ func (r *run) do(seeds []uint64) error {
 		}
 		return r.twin.Follow(s)
 	}
-	now := controllertest.Start
-	err := do(controllertest.Step{Now: now, Key: -1, Cluster: r.cluster})
-	traffic := controllertest.NewTraffic(strings.Split(*aboutFlag, ",")...)
+	now := oracle.Start
+	err := do(oracle.Step{Now: now, Key: -1, Cluster: r.cluster})
+	traffic := oracle.NewTraffic(strings.Split(*aboutFlag, ",")...)
 	for i := 0; err == nil && i < len(seeds); i++ {
 		at, q := traffic.Next(seeds[i]&^silent, now, r.twin.Image())
 		for now < at && err == nil {
@@ -119,10 +119,10 @@ func (r *run) do(seeds []uint64) error {
 			now, err = s.Now, do(s)
 		}
 		if err == nil && seeds[i]&silent == 0 {
-			err = do(controllertest.Ask(now, traffic.User(), q))
+			err = do(oracle.Ask(now, traffic.User(), q))
 		}
 		if err == nil && seeds[i]%leaderLife == 0 {
-			err = do(controllertest.Step{Now: now, Key: -1, Failover: true})
+			err = do(oracle.Step{Now: now, Key: -1, Failover: true})
 		}
 	}
 	return err

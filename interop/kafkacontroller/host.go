@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/controllertest"
+	"kstorage/internal/testing/oracle"
 	"kstorage/interop/kafkajars"
 )
 
@@ -71,13 +71,13 @@ func (h *Host) Close() (log string) {
 }
 
 // Do lets a step happen, and adds to it what the controller did.
-func (h *Host) Do(s *controllertest.Step) error {
+func (h *Host) Do(s *oracle.Step) error {
 	var b []byte
 	number := binary.BigEndian.AppendUint32
 	switch {
 	case s.Cluster != nil:
 		b = binary.BigEndian.AppendUint64([]byte{0}, uint64(s.Now))
-		text := strings.Join(append(s.Cluster.Properties, "cluster.id="+controllertest.ClusterID), "\n")
+		text := strings.Join(append(s.Cluster.Properties, "cluster.id="+oracle.ClusterID), "\n")
 		b = append(number(b, uint32(len(text))), text...)
 		b = number(b, uint32(len(s.Cluster.Bootstrap)))
 		for _, r := range s.Cluster.Bootstrap {
@@ -101,7 +101,7 @@ func (h *Host) Do(s *controllertest.Step) error {
 	return h.read(s)
 }
 
-func (h *Host) read(s *controllertest.Step) error {
+func (h *Host) read(s *oracle.Step) error {
 	response, err := h.readBytes()
 	if err != nil {
 		return fmt.Errorf("the JVM has ended: %w", err)

@@ -1,0 +1,324 @@
+package chaos
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/errorcode"
+	"kstorage/internal/raft"
+	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/wire"
+)
+
+// Bounds for a node under attack. Nodes that nobody attacks stay far below them.
+const (
+	descriptors = 256       // that a node may have open
+	maxMemory   = 512 << 20 // without the race detector
+	maxLog      = 512 << 10 // bytes that a node writes to its log
+)
+
+// victims is the shape of the clusters. If an attack succeeds, they don't work as long as it lasts.
+var victims = shape{program: plain, controllers: 3, snapshotBytes: 5 << 20, steady: true}
+
+// TestAttacks lets strangers attack all controllers at once. Meanwhile the leader is killed and comes back, and honest
+// clients ask for what they need.
+func TestAttacks(t *testing.T) { withstand(t, victims, attacks) }
+
+// TestSecuredAttacks does the same where everybody must log in. The strangers cannot.
+func TestSecuredAttacks(t *testing.T) {
+	s := victims
+	s.secured = true
+	withstand(t, s, attacksOutside)
+}
+
+func withstand(t *testing.T, s shape, attacks []attack) {
+	for _, a := range attacks {
+		t.Run(a.name, func(t *testing.T) {
+			t.Parallel()
+			s := s
+			if a.before == nil {
+				s.descriptors = descriptors // the others take memory instead
+			}
+			c := newCluster(t, s)
+			if a.before != nil {
+				soon(t, "the preparation", func(context.Context) bool { return a.before(t.Context(), c, c.leader()) })
+			}
+			end := besiege(c, a, c.nodes...)
+			defer end()
+			time.Sleep(time.Second) // the strangers take what they can get
+
+			old := c.leader()
+			moderate(t, old)
+			c.crash(old)
+			soon(t, "a broker registers with a new leader", func(ctx context.Context) bool {
+				return honest(ctx, c)
+			})
+			for _, n := range c.nodes {
+				if n != old {
+					healthy(t, n)
+				}
+			}
+			soon(t, "kstorage quorum describe succeeds", func(ctx context.Context) bool {
+				args := []string{"quorum", "--bootstrap-controller", strings.Join(c.addresses, ",")}
+				if c.config != "" {
+					args = append(args, "--command-config", c.config)
+				}
+				return exec.CommandContext(ctx, c.program, append(args, "describe", "--status")...).Run() == nil
+			})
+			c.start(old)
+			healthy(t, old)
+			end()
+			unites(t, c)
+			for _, n := range c.nodes {
+				moderate(t, n)
+			}
+			if t.Failed() {
+				c.fatalf("%s", a.name)
+			}
+		})
+	}
+}
+
+// TestFalseNodes lets a stranger send what only nodes of the quorum should send.
+func TestFalseNodes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, victims)
+	unites(t, c)
+	ids := identities(c)
+	before := view(c.nodes[0])
+	leader := c.nodes[before.LeaderID-1]
+	ask := func(n *node, r raft.Request) raft.Response {
+		t.Helper()
+		client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
+		defer client.Close()
+		answer, err := send(context.Background(), client, r)
+		if err != nil {
+			c.fatalf("%s does not answer %+v: %v", n.name, r, err)
+		}
+		return answer
+	}
+	askAll := func(requests []raft.Request) {
+		t.Helper()
+		for _, r := range requests {
+			for _, n := range c.nodes {
+				ask(n, r)
+			}
+		}
+	}
+	keepsLeader := func(who string) {
+		t.Helper()
+		for _, n := range c.nodes {
+			if now := view(n); now != before {
+				c.fatalf("%s changed the leader of %s: it was %+v, and is %+v", who, n.name, before, now)
+			}
+		}
+	}
+
+	// The leader asks no node that has never fetched.
+	listener, err := net.Listen("tcp", nodetest.Loopback()+":0")
+	must(t, err)
+	var asked atomic.Bool
+	go func() {
+		if conn, err := listener.Accept(); err == nil {
+			asked.Store(true)
+			conn.Close()
+		}
+	}()
+	code := ask(leader, newVoter(listener.Addr().(*net.TCPAddr).Port)).(*raft.ChangeVoterResponse).Code
+	listener.Close()
+	if code == raft.NoError || asked.Load() {
+		t.Errorf("a made-up voter was answered with error code %d; the leader connected to it: %v", code, asked.Load())
+	}
+
+	// A recovery from a lost majority raises the epoch by a million.
+	next := []raft.Epoch{before.Epoch, before.Epoch + 1, before.Epoch + 1_000_000}
+	last := []raft.Epoch{lastEpoch / 2, lastEpoch - 1, lastEpoch}
+	for _, epoch := range slices.Concat(next, last) {
+		askAll(ballots(ids[0], epoch))
+	}
+	keepsLeader("a node that is no voter")
+	for _, id := range ids[1:] {
+		for _, epoch := range next {
+			askAll(ballots(id, epoch)[:2]) // the votes: the others can be true
+		}
+		for _, epoch := range last {
+			askAll(ballots(id, epoch))
+		}
+	}
+	for _, id := range slices.Concat(ids[1:], ids[1:]) { // the leader seems to resign, and to propose each voter
+		askAll([]raft.Request{&raft.EndQuorumEpochRequest{
+			LeaderID: before.LeaderID, Epoch: before.Epoch, Successors: []raft.ReplicaKey{id},
+		}})
+	}
+	keepsLeader("a node with the id of a voter")
+
+	// Each node hears of another leader of the next epoch, first at the right address, then at that of the stranger.
+	for _, at := range [][]raft.Endpoint{nil, falseNode(t)} {
+		for _, n := range c.nodes {
+			ask(n, &raft.BeginQuorumEpochRequest{
+				Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: falseLeader(n.id), Epoch: view(n).Epoch + 1, Endpoints: at,
+			})
+		}
+		unites(t, c)
+	}
+
+	// Nor does the leader believe that voters have moved there. Otherwise nobody could replace it.
+	leader = c.nodes[view(c.nodes[0]).LeaderID-1]
+	at := falseNode(t)
+	for _, id := range slices.Concat(ids[1:], ids[1:]) {
+		ask(leader, &raft.UpdateVoterRequest{Epoch: view(leader).Epoch, Voter: id, Endpoints: at, MaxKRaftVersion: 1})
+	}
+	c.crash(leader)
+	soon(t, "a broker registers with a new leader", func(ctx context.Context) bool {
+		return honest(ctx, c)
+	})
+	c.start(leader)
+	unites(t, c)
+
+	// No epoch near the last one has reached a disk.
+	for _, n := range c.nodes {
+		c.crash(n)
+	}
+	for _, n := range c.nodes {
+		c.start(n)
+	}
+	unites(t, c)
+	if now := view(c.nodes[0]); now.Epoch > before.Epoch+1000 {
+		t.Errorf("the epoch is %d, and was %d", now.Epoch, before.Epoch)
+	}
+}
+
+// falseLeader returns the leader that a stranger names to a voter: another one to each.
+func falseLeader(voter int) raft.NodeID { return raft.NodeID(1 + voter%3) }
+
+// falseNode starts a server of the stranger, and returns its address. Its answers ask a node to give up.
+func falseNode(t *testing.T) []raft.Endpoint {
+	f := nodetest.StartFake(t, &nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response {
+		switch q := q.(type) {
+		case *kmsg.ApiVersionsRequest:
+			r := kmsg.NewPtrApiVersionsResponse()
+			for _, a := range append(slices.Clone(wire.RaftAPIs), wire.API{Key: q.Key(), Max: 4}) {
+				r.ApiKeys = append(r.ApiKeys,
+					kmsg.ApiVersionsResponseApiKey{ApiKey: a.Key, MinVersion: a.Min, MaxVersion: a.Max})
+			}
+			return r
+		case *kmsg.FetchRequest:
+			epoch := raft.Epoch(q.Topics[0].Partitions[0].CurrentLeaderEpoch)
+			return wire.EncodeRaftResponse(q, &raft.FetchResponse{
+				LeaderView: raft.LeaderView{LeaderID: falseLeader(int(q.ReplicaState.ID)), Epoch: epoch},
+				Diverging:  &raft.EpochEnd{}, // the log has diverged at its beginning
+			}, nil, nil)
+		}
+		return errorcode.Answer(q, int16(raft.ClusterAuthorization), "")
+	}})
+	return []raft.Endpoint{{Listener: "CONTROLLER", Host: "127.0.0.1", Port: uint16(f.Port())}}
+}
+
+// oneTry is how long a client waits before it tries again: a busy system loses what asks for a connection.
+const oneTry = 10 * time.Second
+
+// soon fails the test unless ok returns true at some time. Its context is for one try.
+func soon(t *testing.T, what string, ok func(context.Context) bool) {
+	t.Helper()
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(context.Background(), nodetest.Patience)
+	defer cancel()
+	try := func() bool {
+		ctx, cancel := context.WithTimeout(ctx, oneTry)
+		defer cancel()
+		return ok(ctx)
+	}
+	for !try() {
+		if nodetest.Pause(ctx) != nil {
+			t.Errorf("not within %v: %s", nodetest.Patience, what)
+			return
+		}
+	}
+	t.Logf("after %v: %s", time.Since(began).Round(time.Millisecond), what)
+}
+
+// unites fails the test unless all controllers soon follow one leader, and no node has ended.
+func unites(t *testing.T, c *cluster) {
+	t.Helper()
+	soon(t, "all nodes follow one leader", func(context.Context) bool {
+		first := view(c.nodes[0])
+		return first.LeaderID != raft.None &&
+			!slices.ContainsFunc(c.controllers(), func(n *node) bool { return view(n) != first })
+	})
+	c.alive()
+}
+
+// view asks a controller for the leader and its epoch, by a pre-vote that nobody grants.
+func view(n *node) raft.LeaderView {
+	client := wire.NewClient(n.listener, wire.Self{ClientID: "test"}, n.dial)
+	defer client.Close()
+	r, err := send(context.Background(), client, &raft.VoteRequest{
+		Voter: raft.ReplicaKey{NodeID: raft.None}, Replica: raft.ReplicaKey{NodeID: strangerID}, PreVote: true,
+	})
+	if err != nil {
+		return raft.LeaderView{LeaderID: raft.None}
+	}
+	v := r.(*raft.VoteResponse).LeaderView
+	v.Endpoint = raft.Endpoint{}
+	return v
+}
+
+// honest registers a broker with a request of 4 KB at the active controller, whichever node that is.
+func honest(ctx context.Context, c *cluster) bool {
+	var asked sync.WaitGroup
+	var accepted atomic.Int32
+	for _, n := range c.nodes {
+		asked.Go(func() { accepted.Add(int32(register(ctx, c, n, firstBroker+n.id, 1, 500))) })
+	}
+	asked.Wait()
+	return accepted.Load() > 0
+}
+
+// healthy fails the test unless a node soon answers its health check.
+func healthy(t *testing.T, n *node) {
+	t.Helper()
+	soon(t, n.name+" answers /healthz", func(ctx context.Context) bool {
+		q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.status+"/healthz", nil)
+		must(t, err)
+		r, err := http.DefaultClient.Do(q)
+		if err != nil {
+			return false
+		}
+		r.Body.Close()
+		return r.StatusCode == http.StatusOK
+	})
+}
+
+var peak = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
+
+// moderate fails the test if a node has used much memory, or has written much to its log.
+func moderate(t *testing.T, n *node) {
+	t.Helper()
+	status, _ := os.ReadFile("/proc/" + strconv.Itoa(n.PID()) + "/status")
+	m := peak.FindSubmatch(status)
+	if m == nil {
+		t.Errorf("%s has ended", n.name)
+		return
+	}
+	kib, err := strconv.Atoi(string(m[1]))
+	t.Logf("%s has used %d MB", n.name, kib>>10)
+	if err != nil || kib > maxMemory>>10 {
+		t.Errorf("%s has used more than %d MB", n.name, maxMemory>>20)
+	}
+	if log, _ := n.Read(); len(log) > maxLog {
+		t.Errorf("%s has written %d bytes to its log, want at most %d", n.name, len(log), maxLog)
+	}
+}

@@ -1,0 +1,147 @@
+// Package chaos injects faults into clusters of real kstorage processes while clients use them, and checks that the
+// clusters stay correct. It has only tests. A cluster has three or five controllers, the last of which is also a
+// broker, and two brokers that were never formatted.
+//
+//	clients, nodes  ->  proxies  ->  controllers      the proxies are the network: they cut, block and
+//	                                     |            delay links, and close ports
+//	                                  volumes         file systems that can be filled
+//
+// Each round injects a fault into a minority of the controllers, into a broker, or sometimes into all nodes: see
+// faults. The other nodes must keep working, and after the repair all of them. In some rounds a stranger attacks a
+// controller too: see attacks. A seed determines the faults and their victims. Time is real, so the same seed does not
+// repeat a run exactly. Tests wait for events and never change the clock.
+//
+// At the end the test checks:
+//
+//   - The histories of the clients are linearizable (see model).
+//   - Everything acknowledged is committed.
+//   - All nodes have the same committed batches and the same records in snapshots, according to kstorage dump (see
+//     ledger).
+//   - Each epoch has one leader, and there is one cluster id.
+//   - No node has ended by itself, except for disk faults, and all nodes shut down when asked to.
+//
+// Other tests attack clusters without faults: see TestAttacks and TestFalseNodes.
+package chaos
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"kstorage/internal/testing/nodetest"
+)
+
+var (
+	rounds = flag.Int("rounds", 15, "number of rounds of faults for each cluster size")
+	seed   = flag.Uint64("seed", 1, "seed for the choice of faults")
+)
+
+func TestMain(m *testing.M) {
+	os.Setenv("GORACE", "atexit_sleep_ms=0") // by default the race detector sleeps for a second at exit
+	if code, ran := withOwnMounts(); ran {
+		os.Exit(code)
+	}
+	var err error
+	if built, err = os.MkdirTemp("", "kstorage-chaos-"); err != nil {
+		panic(err)
+	}
+	code := m.Run()
+	os.RemoveAll(built)
+	os.Exit(code)
+}
+
+// built is the directory of the programs.
+var built string
+
+// kstorage returns the path of the program. It has the race detector if this test has it. plain has none.
+var (
+	kstorage = builder(nodetest.Build)
+	plain    = builder(nodetest.BuildPlain)
+)
+
+func builder(build func(folder string) (string, error)) func() (string, error) {
+	return sync.OnceValues(func() (string, error) {
+		dir, err := os.MkdirTemp(built, "")
+		if err != nil {
+			return "", err
+		}
+		return build(dir)
+	})
+}
+
+// brokers is the number of brokers that are not controllers.
+const brokers = 2
+
+func TestChaos(t *testing.T) {
+	for _, controllers := range []int{3, 5} {
+		t.Run(fmt.Sprint(controllers), func(t *testing.T) {
+			t.Parallel()
+			run(t, controllers)
+		})
+	}
+}
+
+func run(t *testing.T, controllers int) {
+	began := time.Now()
+	t.Logf("replay: go test ./internal/testing/chaos -run 'TestChaos/%d$' -rounds=%d -seed=%d", controllers, *rounds, *seed)
+	c := newCluster(t, shape{program: kstorage, controllers: controllers, brokers: brokers, snapshotBytes: 100_000})
+	if !c.nodes[0].disk.owned {
+		t.Log("no full disks are tested: this user cannot create a namespace in which it can mount file systems " +
+			"(sysctl user.max_user_namespaces)")
+	}
+	ledger := newLedger()
+	load := newLoad(c)
+	load.start(*seed)
+	defer load.stop()
+	f := &faults{cluster: c, load: load, ledger: ledger, random: rand.New(rand.NewPCG(*seed, uint64(controllers))),
+		counts: map[string]int{}, removed: map[int32]bool{}}
+	for round := range *rounds {
+		f.round()
+		if t.Failed() {
+			c.fatalf("in round %d", round+1)
+		}
+	}
+	f.mendAll()
+	load.await(enough)
+	load.stop()
+	c.alive()
+
+	mark := load.mark()
+	c.caughtUp(mark.epoch + 1)
+	for _, n := range c.nodes {
+		must(t, n.Await(started))
+		if n.broker {
+			must(t, n.Await(running))
+		}
+	}
+	c.shutDown()
+	for _, n := range c.nodes {
+		own := ledger.check(c, n, 0, false)
+		if !ledger.commit(c, own, mark) {
+			t.Errorf("%s lacks the last committed records", n.name)
+		}
+		ledger.compareSnapshots(c, n)
+	}
+	if id := c.sameID(); id != c.id {
+		t.Errorf("cluster id changed to %s from %s", id, c.id)
+	}
+	ledger.checkAcknowledged(c, load.history)
+	checkHistory(t, load.history)
+	unknown := len(load.history) - load.acked
+	t.Logf("%d rounds in %v: %d requests acknowledged, %d without an answer; "+
+		"%d batches, %d epochs, %d snapshots; faults: %s",
+		*rounds, time.Since(began).Round(time.Second), load.acked, unknown, len(ledger.committed.batches),
+		len(ledger.leaders), len(ledger.snapshots), f)
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(strings.TrimSpace(err.Error()))
+	}
+}

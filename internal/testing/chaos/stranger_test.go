@@ -1,0 +1,398 @@
+package chaos
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/errorcode"
+	"kstorage/internal/kafkaid"
+	"kstorage/internal/raft"
+	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/wire"
+)
+
+// attack is what a stranger does to a controller. A stranger is a client without rights. It knows the addresses of the
+// nodes, and what DescribeQuorum tells everybody, such as the ids of the voters.
+type attack struct {
+	name string
+	run  func(ctx context.Context, c *cluster, n *node) // until ctx ends
+	// before makes the attack worse, in TestAttacks only. It reports whether it succeeded. It may be nil.
+	before func(ctx context.Context, c *cluster, active *node) bool
+}
+
+var attacks = []attack{
+	{"false elections", falseElections, nil},
+	{"idle connections", idleConnections, nil},
+	{"idle HTTP connections", idleHTTP, nil},
+	{"unread answers", unreadAnswers, func(ctx context.Context, c *cluster, active *node) bool {
+		const brokers = 1000
+		return register(ctx, c, active, strangerID, brokers, 800) == brokers // 7 KB each
+	}},
+	{"large registrations", largeRegistrations, func(ctx context.Context, c *cluster, active *node) bool {
+		register(ctx, c, active, strangerID, 1000, largeHost)
+		return ctx.Err() == nil
+	}},
+	{"slow requests", slowRequests, nil},
+	{"broken requests", brokenRequests, nil},
+	{"made-up voter", madeUpVoter, nil},
+}
+
+// attacksOutside are for strangers who cannot log in.
+var attacksOutside = []attack{
+	{"idle connections", idleConnections, nil},
+	{"slow requests", slowRequests, nil},
+	{"broken requests", brokenRequests, nil},
+	{"half handshakes", halfHandshakes, nil},
+	{"many handshakes", manyHandshakes, nil},
+	{"requests without a login", withoutLogin, nil},
+	{"guessed passwords", guessedPasswords, nil},
+	{"long requests without rights", longRequests, nil},
+}
+
+const (
+	crowd      = 400         // connections of a stranger to one port
+	computers  = 20          // those that cost processors, which the nodes need too
+	comeBack   = time.Second // pause before it makes a new connection for one that broke
+	strangerID = 4000        // of the first node that a stranger makes up
+	lastEpoch  = math.MaxInt32
+	largeHost  = 30 << 10 // bytes of a host name; a registration has eight
+)
+
+// besiege starts an attack on some controllers. It returns a function that ends the attack.
+func besiege(c *cluster, a attack, nodes ...*node) (end func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var strangers sync.WaitGroup
+	for _, n := range nodes {
+		strangers.Go(func() { a.run(ctx, c, n) })
+	}
+	return func() {
+		cancel()
+		strangers.Wait()
+	}
+}
+
+// hold keeps connections to an address open until ctx ends. talk uses each until it breaks. Half of them come from the
+// address that the nodes have too, as behind a NAT, and the others from as many addresses.
+func hold(ctx context.Context, address string, count int, talk func(net.Conn)) {
+	// The node has to keep what the stranger does not read.
+	small := func(_, _ string, c syscall.RawConn) error {
+		return c.Control(func(fd uintptr) {
+			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10) //nolint:errcheck // it is only a wish
+		})
+	}
+	var open sync.WaitGroup
+	for i := range count {
+		open.Go(func() {
+			d := net.Dialer{Control: small}
+			if i%2 == 1 {
+				d.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 255, byte(i>>8), byte(i))}
+			}
+			for ctx.Err() == nil {
+				if conn, err := d.DialContext(ctx, "tcp", address); err == nil {
+					stop := context.AfterFunc(ctx, func() { conn.Close() })
+					talk(conn)
+					stop()
+					conn.Close()
+				}
+				sleep(ctx, comeBack)
+			}
+		})
+	}
+	open.Wait()
+}
+
+// sleep returns early if ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// say returns a function for hold. It sends data and waits until the node closes the connection.
+func say(data string) func(net.Conn) {
+	return func(conn net.Conn) {
+		io.WriteString(conn, data) //nolint:errcheck // the connection may break
+		io.Copy(io.Discard, conn)  //nolint:errcheck // as above
+	}
+}
+
+func idleConnections(ctx context.Context, _ *cluster, n *node) { hold(ctx, n.listener, crowd, say("")) }
+
+// idleHTTP leaves connections idle after a request, and in the middle of one.
+func idleHTTP(ctx context.Context, _ *cluster, n *node) {
+	const request = "GET /healthz HTTP/1.1\r\nHost: node\r\n"
+	var both sync.WaitGroup
+	both.Go(func() { hold(ctx, n.status, crowd/2, say(request+"\r\n")) })
+	both.Go(func() { hold(ctx, n.status, crowd/2, say(request)) })
+	both.Wait()
+}
+
+// frame returns a request of a node in its newest version.
+func frame(r raft.Request) string {
+	key := wire.RaftKey(r).Int16()
+	version := kmsg.RequestForKey(key).MaxVersion()
+	for _, api := range wire.RaftAPIs {
+		if api.Key == key {
+			version = api.Max
+		}
+	}
+	q, err := wire.EncodeRaftRequest(r, version)
+	if err != nil {
+		panic(err)
+	}
+	return string(wire.AppendRequest(nil, q, wire.Self{ClientID: "stranger"}, 1))
+}
+
+// unreadAnswers asks for the whole log and the newest snapshot, again and again, and reads nothing.
+func unreadAnswers(ctx context.Context, _ *cluster, n *node) {
+	var requests atomic.Value // they name the epoch
+	requests.Store(everything(n))
+	var newer sync.WaitGroup
+	newer.Go(func() {
+		for ctx.Err() == nil {
+			sleep(ctx, comeBack)
+			requests.Store(everything(n))
+		}
+	})
+	hold(ctx, n.listener, crowd, func(conn net.Conn) {
+		for ctx.Err() == nil {
+			if _, err := io.WriteString(conn, requests.Load().(string)); err != nil {
+				return
+			}
+			sleep(ctx, comeBack)
+		}
+	})
+	newer.Wait()
+}
+
+// everything returns requests for the whole log and the newest snapshot. The node answers them if it leads.
+func everything(n *node) string {
+	epoch := view(n).Epoch
+	replica := raft.ReplicaKey{NodeID: strangerID, DirectoryID: uuid.New()}
+	log := frame(&raft.ApiVersionsRequest{}) + // it names the software
+		frame(&raft.FetchRequest{Replica: replica, MaxBytes: math.MaxInt32, Epoch: epoch})
+	files, _ := filepath.Glob(filepath.Join(n.logDir(), "*.checkpoint"))
+	if len(files) == 0 {
+		return log
+	}
+	var id raft.SnapshotID
+	fmt.Sscanf(filepath.Base(files[len(files)-1]), "%d-%d.checkpoint", &id.EndOffset, &id.Epoch)
+	return log + frame(&raft.FetchSnapshotRequest{Replica: replica, MaxBytes: math.MaxInt32, Epoch: epoch, SnapshotID: id})
+}
+
+// largeRegistrations registers brokers with addresses of 240 KB. Only the active controller does that.
+func largeRegistrations(ctx context.Context, c *cluster, n *node) {
+	for ; ctx.Err() == nil; sleep(ctx, comeBack) {
+		register(ctx, c, n, strangerID, 50, largeHost)
+	}
+}
+
+// register registers count brokers, each with eight endpoints. It returns how many were accepted.
+func register(ctx context.Context, c *cluster, n *node, first, count, hostBytes int) int {
+	var clients sync.WaitGroup
+	var accepted atomic.Int32
+	const parallel = 16
+	for i := range parallel {
+		clients.Go(func() {
+			client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, n.dial)
+			defer client.Close()
+			for id := i; id < count && ctx.Err() == nil; id += parallel {
+				q := registration(int32(first+id), uuid.New(), c.id)
+				for port := range 8 {
+					l := kmsg.NewBrokerRegistrationRequestListener()
+					l.Name, l.Host, l.Port = "L"+strconv.Itoa(port), strings.Repeat("h", hostBytes), 9092
+					q.Listeners = append(q.Listeners, l)
+				}
+				if r, err := client.Do(ctx, q); err == nil && errorcode.Of(r) == 0 {
+					accepted.Add(1)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	return int(accepted.Load())
+}
+
+// slowRequests sends the longest requests, and their ends byte by byte.
+func slowRequests(ctx context.Context, _ *cluster, n *node) {
+	const length, end = 4 << 20, 1000
+	most := append(binary.BigEndian.AppendUint32(nil, length), make([]byte, length-end)...)
+	hold(ctx, n.listener, 64, func(conn net.Conn) {
+		_, err := conn.Write(most)
+		for ; err == nil; sleep(ctx, 200*time.Millisecond) {
+			_, err = conn.Write(most[:1])
+		}
+	})
+}
+
+// brokenRequests sends requests that a node refuses, each for another reason.
+func brokenRequests(ctx context.Context, c *cluster, n *node) {
+	versions := kmsg.NewPtrApiVersionsRequest()
+	versions.Version, versions.ClientSoftwareName, versions.ClientSoftwareVersion = 3, "stranger", "1"
+	nobody := wire.Self{ClientID: "stranger"}
+	somebody := wire.Self{ClientID: "stranger", InstanceID: uuid.New()}
+	mixed := wire.AppendRequest(wire.AppendRequest(nil, versions, nobody, 1), versions, somebody, 2)
+	begin := frame(&raft.BeginQuorumEpochRequest{
+		Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: raft.NodeID(n.id), Epoch: lastEpoch,
+	})
+	requests := []string{
+		"GET / HTTP/1.1\r\n\r\n",                                   // not Kafka's protocol
+		"\x00\x00\x00\x0a\x27\x0f\x00\x00\x00\x00\x00\x01\xff\xff", // an unknown API
+		"\x00\x00\x00\x0a\x00\x00\x00\x00\x00\x00\x00\x01\xff\xff", // Produce
+		"\x00\x00\x00\x0a\x00\x34\x00\x00\x00\x00\x00\x01\xff\xff", // Vote without a body
+		string(mixed),
+		begin + begin + begin + begin, // a node that claims to be the receiver
+	}
+	hold(ctx, n.listener, crowd, func(conn net.Conn) {
+		conn.SetReadDeadline(time.Now().Add(comeBack)) //nolint:errcheck // the connection is open
+		say(requests[rand.IntN(len(requests))])(conn)
+	})
+}
+
+// ballots returns requests by which a node says that there is a newer epoch.
+func ballots(from raft.ReplicaKey, epoch raft.Epoch) []raft.Request {
+	anybody := raft.ReplicaKey{NodeID: raft.None}
+	vote := raft.VoteRequest{Voter: anybody, ReplicaEpoch: epoch, Replica: from, LastEpoch: epoch - 1, LastOffset: 1 << 40}
+	preVote := vote
+	preVote.PreVote = true
+	return []raft.Request{
+		&vote,
+		&preVote,
+		&raft.BeginQuorumEpochRequest{Voter: anybody, LeaderID: from.NodeID, Epoch: epoch},
+		&raft.EndQuorumEpochRequest{LeaderID: from.NodeID, Epoch: epoch},
+	}
+}
+
+// identities returns those that a stranger can claim: that of a new node, and those of the voters.
+func identities(c *cluster) []raft.ReplicaKey {
+	keys := []raft.ReplicaKey{{NodeID: strangerID, DirectoryID: uuid.New()}}
+	for _, n := range c.controllers() {
+		directory, _ := kafkaid.Parse(n.directory) // newCluster has only valid ones
+		keys = append(keys, raft.ReplicaKey{NodeID: raft.NodeID(n.id), DirectoryID: directory})
+	}
+	return keys
+}
+
+// falseElections says ten times a second that there is a newer epoch: the next one, or one of the last. It does so in
+// the name of a voter, or of another node.
+func falseElections(ctx context.Context, c *cluster, n *node) {
+	client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
+	defer client.Close()
+	from := identities(c)
+	for ; ctx.Err() == nil; sleep(ctx, 100*time.Millisecond) {
+		epoch := view(n).Epoch + 1
+		if rand.IntN(4) == 0 {
+			epoch = lastEpoch - raft.Epoch(rand.IntN(3))
+		}
+		all := ballots(from[rand.IntN(len(from))], epoch)
+		send(ctx, client, all[rand.IntN(len(all))]) //nolint:errcheck // the node may be down
+	}
+}
+
+// send sends a request of a node and returns the answer.
+func send(ctx context.Context, client *wire.Client, r raft.Request) (raft.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	key := wire.RaftKey(r).Int16()
+	answer, err := client.Call(ctx, key, kmsg.RequestForKey(key).MaxVersion(), func(version int16) (kmsg.Request, error) {
+		return wire.EncodeRaftRequest(r, version)
+	})
+	if err != nil {
+		return nil, err
+	}
+	out, _, err := wire.DecodeRaftResponse(answer)
+	return out, err
+}
+
+// madeUpVoter asks the leader to add a voter that does not exist.
+func madeUpVoter(ctx context.Context, _ *cluster, n *node) {
+	client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
+	defer client.Close()
+	for ; ctx.Err() == nil; sleep(ctx, 10*time.Millisecond) {
+		send(ctx, client, newVoter(9)) //nolint:errcheck // the node may be down
+	}
+}
+
+// newVoter returns the request for a voter that listens on a port of this test.
+func newVoter(port int) *raft.AddVoterRequest {
+	return &raft.AddVoterRequest{
+		TimeoutMillis: 1000, Voter: raft.ReplicaKey{NodeID: strangerID, DirectoryID: uuid.New()},
+		Endpoints: []raft.Endpoint{{Listener: "CONTROLLER", Host: nodetest.Loopback(), Port: uint16(port)}},
+	}
+}
+
+// halfHandshakes sends the beginning of a TLS handshake.
+func halfHandshakes(ctx context.Context, _ *cluster, n *node) {
+	hold(ctx, n.listener, crowd, say("\x16\x03\x01\x40\x00\x01\x00\xff\xff"+strings.Repeat("x", 8<<10)))
+}
+
+// encrypted is a connection after the TLS handshake. The stranger does not care who the node is.
+func encrypted(conn net.Conn) net.Conn {
+	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
+}
+
+// manyHandshakes lets the node compute TLS handshakes.
+func manyHandshakes(ctx context.Context, _ *cluster, n *node) {
+	hold(ctx, n.listener, computers, func(conn net.Conn) {
+		encrypted(conn).Write(nil) //nolint:errcheck // it makes the handshake
+	})
+}
+
+// withoutLogin sends requests over TLS, long and broken ones among them.
+func withoutLogin(ctx context.Context, _ *cluster, n *node) {
+	const length = 16 << 10
+	requests := []string{
+		"", frame(&raft.ApiVersionsRequest{}),
+		string(binary.BigEndian.AppendUint32(nil, length)) + strings.Repeat("x", length-1),
+		frame(&raft.BeginQuorumEpochRequest{Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: 1, Epoch: lastEpoch}),
+	}
+	hold(ctx, n.listener, computers, func(conn net.Conn) {
+		say(requests[rand.IntN(len(requests))])(encrypted(conn))
+	})
+}
+
+// login returns the requests with which a user logs in.
+func login(user, password string) string {
+	offer := wire.AppendRequest(nil, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"}, wire.Self{}, 1)
+	token := &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: []byte("\x00" + user + "\x00" + password)}
+	return string(wire.AppendRequest(offer, token, wire.Self{}, 2))
+}
+
+// guessedPasswords tries to log in.
+func guessedPasswords(ctx context.Context, _ *cluster, n *node) {
+	hold(ctx, n.listener, computers, func(conn net.Conn) {
+		say(login("node", strconv.Itoa(rand.Int())))(encrypted(conn))
+	})
+}
+
+// longRequests logs in as somebody without rights, and sends requests that take 70 times their bytes in memory. If they
+// were decoded, each would have 800,000 quotas.
+func longRequests(ctx context.Context, _ *cluster, n *node) {
+	const length = 4<<20 - 100
+	quotas := binary.BigEndian.AppendUint32(nil, length)
+	quotas = binary.BigEndian.AppendUint16(quotas, uint16(kmsg.AlterClientQuotas))
+	quotas = append(quotas, 0, 1, 0, 0, 0, 3, 0xff, 0xff, 0) // version 1, correlation id, no client id, no tags
+	quotas = append(quotas, 0x80, 0x80, 0x33)                // the number of entries
+	quotas = append(quotas, bytes.Repeat([]byte{1, 1, 1, 99, 0}, length)[:4+length-len(quotas)]...)
+	hold(ctx, n.listener, 8, func(conn net.Conn) {
+		say(login("guest", "guest") + string(quotas))(encrypted(conn))
+	})
+}

@@ -1,0 +1,156 @@
+package oracle
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kafkaid"
+	"kstorage/internal/metadata"
+	"kstorage/internal/record"
+)
+
+// Difference is an error: our controller decides otherwise than Apache Kafka's.
+type Difference struct {
+	Step    Step            // with what Kafka's did
+	request kmsg.Request    // nil if only time has passed
+	before  *metadata.Image // the state before the step
+	answer  kmsg.Response   // of ours
+	ours    [][]byte        // the records that ours writes
+}
+
+// same reports whether both have decided the same.
+func (d *Difference) same() bool {
+	return d.sameAnswer() && slices.EqualFunc(arranged(d.Step.Records), arranged(d.ours), bytes.Equal)
+}
+
+func (d *Difference) sameAnswer() bool {
+	return d.answer == nil || bytes.Equal(d.answer.AppendTo(nil), d.Step.Response) || Same(d.answer, d.theirs())
+}
+
+// theirs returns the response of Kafka's controller, or nil.
+func (d *Difference) theirs() kmsg.Response {
+	if d.Step.Key < 0 {
+		return nil
+	}
+	r := kmsg.ResponseForKey(d.Step.Key)
+	r.SetVersion(d.Step.Version)
+	if err := r.ReadFrom(d.Step.Response); err != nil {
+		return nil
+	}
+	return r
+}
+
+// arranged sorts records of one kind that follow each other: in Kafka their order is often that of a hash map. And in
+// one heartbeat it may change a partition twice in the same way.
+func arranged(values [][]byte) [][]byte {
+	values = slices.Clone(values)
+	const typeAt = 1 // after the version of the frame
+	for from := 0; from < len(values); {
+		to := from + 1
+		for to < len(values) && values[to][typeAt] == values[from][typeAt] {
+			to++
+		}
+		slices.SortFunc(values[from:to], bytes.Compare)
+		from = to
+	}
+	return slices.CompactFunc(values, bytes.Equal)
+}
+
+func (d *Difference) Error() string {
+	var b strings.Builder
+	fmt.Fprintln(&b, d.Step.String())
+	if !d.sameAnswer() {
+		fmt.Fprintf(&b, "  Kafka answers %s\n  we answer     %s\n", Show(d.theirs()), Show(d.answer))
+	}
+	for _, side := range []struct {
+		who         string
+		list, other [][]byte
+	}{{"Kafka", d.Step.Records, d.ours}, {"we", d.ours, d.Step.Records}} {
+		for _, v := range side.list {
+			who := "both"
+			if !contains(side.other, v) {
+				who = "only " + side.who
+			} else if side.who == "we" {
+				continue
+			}
+			fmt.Fprintf(&b, "  %-10s write %s\n", who, showRecord(v))
+			if r, err := record.Decode(v); err == nil && r.Message == record.PartitionChange && who != "both" {
+				if p, ok := d.before.Partition(r.UUID("TopicId"), int32(r.Int("PartitionId"))); ok {
+					fmt.Fprintf(&b, "%12s before %s\n", "", showRecord(p.AppendRecord(nil, r.UUID("TopicId"), 2)))
+				}
+			}
+		}
+	}
+	return b.String()
+}
+
+// String shows a step without what came of it.
+func (s *Step) String() string {
+	if s.Failover {
+		return fmt.Sprint(s.Now, " another controller becomes the active one")
+	}
+	if s.Key < 0 {
+		return fmt.Sprint(s.Now)
+	}
+	q, err := s.Message()
+	if err != nil {
+		return fmt.Sprint(s.Now, " ", err)
+	}
+	return fmt.Sprintf("%d %s %d %s", s.Now, kmsg.NameForKey(s.Key), s.Version, Show(q))
+}
+
+// arrange sorts the structs in lists, but not the numbers.
+func arrange(v any) any {
+	switch v := v.(type) {
+	case map[string]any:
+		for name, field := range v {
+			v[name] = arrange(field)
+		}
+	case []any:
+		for i := range v {
+			v[i] = arrange(v[i])
+		}
+		if len(v) > 0 {
+			if _, ok := v[0].(map[string]any); ok {
+				slices.SortFunc(v, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+			}
+		}
+	}
+	return v
+}
+
+func showRecord(value []byte) string {
+	r, err := record.Decode(value)
+	if err != nil {
+		return hex.EncodeToString(value)
+	}
+	return string(r.AppendJSON(nil))
+}
+
+var (
+	noise = regexp.MustCompile(`"(Version|ThrottleMillis)":\d+,|,"UnknownTags":{}|"Features":\[[^]]*\],`)
+	ids   = regexp.MustCompile(`\[(\d+,){15}\d+\]`)
+)
+
+// Show shows a message. Ids are written as Kafka writes them.
+func Show(message any) string {
+	text, err := json.Marshal(message)
+	if err != nil {
+		return fmt.Sprintf("%+v", message)
+	}
+	text = noise.ReplaceAll(text, nil)
+	return string(ids.ReplaceAllFunc(text, func(list []byte) []byte {
+		var id [16]byte
+		if err := json.Unmarshal(list, &id); err != nil {
+			return list
+		}
+		return []byte(`"` + kafkaid.String(id) + `"`)
+	}))
+}

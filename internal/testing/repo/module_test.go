@@ -1,0 +1,51 @@
+package repo
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestMakeModule changes the module path in a copy of the repository. No import may still use the old path.
+func TestMakeModule(t *testing.T) {
+	dir := t.TempDir()
+	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() {
+			if path == ".git" || path == "bin" || path == "data" || path == "dist" || d.Name() == "testdata" {
+				return fs.SkipDir
+			}
+			return os.MkdirAll(filepath.Join(dir, path), 0o755)
+		}
+		b, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, path), b, 0o644)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{
+		{"make", "module", "MODULE=example.org/someone/kstorage"},
+		{"go", "list", "-deps", "-test", "example.org/someone/kstorage/..."},
+	} {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", args, err, out)
+		}
+	}
+	rivals, err := os.ReadFile(filepath.Join(dir, "bench/rivals/go.mod"))
+	for _, line := range []string{"module MODULE/bench/rivals\n", "\tMODULE v0.0.0\n", "replace MODULE => ../..\n"} {
+		line = strings.Replace(line, "MODULE", "example.org/someone/kstorage", 1)
+		if !strings.Contains(string(rivals), line) {
+			t.Errorf("bench/rivals/go.mod lacks %q, %v", line, err)
+		}
+	}
+}

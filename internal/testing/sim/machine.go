@@ -1,0 +1,264 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/google/uuid"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/disk"
+	"kstorage/internal/raft"
+	"kstorage/internal/raftlog"
+	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/crashdisk"
+)
+
+// machine is a computer of the cluster with its disk. It runs one process or none.
+type machine struct {
+	w          *world
+	index      int
+	id         raft.NodeID // index + 1
+	controller bool
+	voter      bool // from the start
+	autoJoin   bool
+	old        bool // it has Kafka's faults and, to the others, no pre-votes under kraft.version 0
+	endpoint   raft.Endpoint
+	clusterID  string // in meta.properties; "" if not known yet
+	level      int16  // of its bootstrap records
+	kafka      bool   // it doesn't know clusterIDLevel, and founds a cluster without asking
+	misfit     bool   // it has stopped for good: its cluster was founded without it
+	formatted  bool
+	lost       bool // it had another disk, and the cluster has static voters
+	refused    bool // it had to stop because nobody formatted it; it starts again and again
+	disk       *crashdisk.Disk
+	directory  *directory
+	process    *process
+	powerOff   bool   // while no process runs: packets vanish, otherwise connections are refused
+	hangs      micros // how long the next fsync takes
+	clock      micros // how far its clock, which starts with the process, is ahead of the world's
+	wallAhead  micros
+}
+
+const logDir = "/data/" + checkpoint.MetadataDir
+
+// format gives the machine a new disk, formatted as by `kstorage format` if formatted is set.
+func (m *machine) format(voters []raft.Voter) {
+	m.disk = crashdisk.New()
+	must(m.disk.MkdirAll(logDir, 0o755))
+	if m.controller && m.formatted {
+		zero := raft.Snapshot{Voters: voters}
+		if !m.w.static {
+			zero.KRaftVersion = 1
+		}
+		name := filepath.Join(logDir, snapshot.ID{}.String())
+		must(disk.Temp(m.disk, name+".tmp", 0o400, func(w io.Writer) error {
+			return image{level: m.level}.write(w, header(zero, m.wallMillis()))
+		}))
+		must(disk.Replace(m.disk, name+".tmp", name))
+	}
+	must(m.disk.SyncDir("/data"))
+	must(m.disk.SyncDir("/"))
+}
+
+// replaceDisk gives the machine a new disk.
+func (m *machine) replaceDisk() {
+	m.directory.dead = true
+	m.newDirectory(m.w.newID())
+	m.format(nil)
+}
+
+// formatAnew does what the operator has to do for a voter that lost its disk before the cluster was founded. The others
+// wait for it.
+func (m *machine) formatAnew() {
+	m.w.logf("%s is formatted", m)
+	m.formatted, m.lost, m.refused = true, false, false
+	m.replaceDisk()
+}
+
+// founded reports whether a node knows the cluster id, where nobody does at first.
+func (w *world) founded() bool {
+	return slices.ContainsFunc(w.machines, func(m *machine) bool { return m.clusterID != "" })
+}
+
+// away reports whether the voter may be missing from the quorum: it has lost its disk and is no voter again yet, or the
+// formatted voters may found the cluster while it still asks.
+func (m *machine) away() bool {
+	mayMiss := m.lost || m.refused || !m.formatted && m.w.scenario.unformatted < 1
+	return mayMiss && !slices.Contains(m.directory.quorum.Voters, m.id)
+}
+
+// hasProposal reports whether the machine is a voter with records for a new cluster.
+func (m *machine) hasProposal() bool { return m.voter && m.formatted }
+
+// newDirectory gives the machine an empty log, as the checker sees it.
+func (m *machine) newDirectory(id uuid.UUID) {
+	m.directory = &directory{key: raft.ReplicaKey{NodeID: m.id, DirectoryID: id}, machine: m, quorum: raft.NoQuorumState()}
+	m.w.check.directories[id] = m.directory
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+// voterEntry returns the machine's entry in a voter set.
+func (m *machine) voterEntry() raft.Voter {
+	return raft.Voter{Key: m.directory.key, Endpoints: []raft.Endpoint{m.endpoint}, MaxKRaftVersion: 1}
+}
+
+func (m *machine) config() raft.Config {
+	w := m.w
+	c := raft.DefaultConfig()
+	c.NodeID, c.DirectoryID, c.ClusterID = m.id, m.directory.key.DirectoryID, m.clusterID
+	c.CanBeVoter, c.AutoJoin = m.controller, m.autoJoin
+	c.DefaultListener = m.endpoint.Listener
+	if m.controller {
+		c.Listeners = []raft.Endpoint{m.endpoint}
+	}
+	if w.static {
+		c.StaticVoters = w.initialVoters
+	}
+	c.BootstrapServers = w.bootstrapServers
+	c.FetchMaxBytes, c.SnapshotMaxBytes = w.fetchMaxBytes, w.snapshotMaxBytes
+	c.RetentionBytes = w.retentionBytes
+	if w.quick {
+		c.FetchTimeoutMillis, c.RequestTimeoutMillis = 800, 800 // a Fetch waits 500 ms at the leader
+		c.ElectionTimeoutMillis, c.ElectionBackoffMaxMillis = 100, 100
+	}
+	c.Random = rand.New(rand.NewPCG(w.random.Uint64(), 0))
+	return c
+}
+
+// start starts a process. If the disk fails, it tries again a little later.
+func (m *machine) start() {
+	w := m.w
+	if m.process != nil || m.misfit {
+		return
+	}
+	m.powerOff = false
+	if m.refused && !w.faulting && w.now > w.healed+5*second && !w.founded() {
+		m.formatAnew()
+	}
+	m.disk.FailAt(0, nil)
+	if w.faulty(w.scenario.startFaults) {
+		m.disk.FailAt(m.disk.Steps()+1+w.intN(10), syscall.EIO)
+	}
+	var log *raftlog.Log
+	var recovered raft.Recovered
+	var err error
+	if m.clusterID == "" && !m.voter {
+		// docs/design.md, section 10: the log may belong to another cluster.
+		err = m.dropLog()
+	}
+	if d := m.directory; w.faulty(w.scenario.deleteState) && d.unsure == nil && d.durableEpoch() >= d.quorum.Epoch {
+		// Operators do that. It is safe if the log knows the epoch: a vote in that epoch can no longer help anybody.
+		if m.disk.Remove(filepath.Join(logDir, "quorum-state")) == nil {
+			d.noQuorum = true
+		}
+	}
+	if err == nil {
+		log, recovered, err = raftlog.Open(m.disk, logDir, w.logConfig)
+	}
+	if err != nil {
+		if !errors.Is(err, syscall.EIO) && !errors.Is(err, crashdisk.ErrCrashed) {
+			w.fail("%v cannot open its log: %v", m.directory, err)
+		}
+		m.crash(w.intN(2) == 0)
+		w.after(w.micros(second), m.start)
+		return
+	}
+	batches, err := readLog(log, recovered)
+	if err != nil {
+		w.fail("%v cannot read its log: %v", m.directory, err)
+	}
+	w.check.recovered(m.directory, recovered, batches)
+	if t := w.tamper.recovered; t != nil {
+		t(m, &recovered)
+	}
+	m.clock = w.micros(1000*second) - w.now
+	p := &process{
+		machine:       m,
+		w:             w,
+		directory:     m.directory,
+		serving:       map[raft.RequestID]*call{},
+		highWatermark: raft.Unknown,
+		alarmAt:       -1,
+	}
+	config := m.config()
+	config.Unformatted = w.static && m.voter && m.clusterID == "" && len(recovered.Snapshots) == 0
+	p.driver = driver{core: raft.New(config, recovered), log: log, process: p}
+	p.app.p = p
+	m.process = p
+	w.did.restarts++
+	w.logf("%s starts: %v", p, m.directory)
+	p.driver.input(raft.Tick{})
+	p.every(w.scenario.cleanEvery, func() {
+		p.driver.input(raft.Clean{WallMillis: p.wallMillis(), LogSizeBytes: p.driver.log.SizeBytes()})
+	})
+}
+
+// readLog reads the whole log.
+func readLog(log *raftlog.Log, r raft.Recovered) ([]raft.Batch, error) {
+	var batches []raft.Batch
+	for at := r.LogStart; at < r.LogEnd; {
+		data, err := log.Read(raft.LogRange{From: at, End: r.LogEnd, MaxBytes: 1 << 20})
+		if err != nil {
+			return nil, err
+		}
+		part, err := raft.DecodeBatches(data)
+		if err != nil {
+			return nil, err
+		}
+		if len(part) == 0 || part[0].BaseOffset > at {
+			return nil, fmt.Errorf("nothing at offset %d of a log from %d to %d", at, r.LogStart, r.LogEnd)
+		}
+		batches = append(batches, part...)
+		at = part[len(part)-1].LastOffset + 1
+	}
+	return batches, nil
+}
+
+// dropLog removes everything but the zero checkpoint.
+func (m *machine) dropLog() error {
+	m.newDirectory(m.directory.key.DirectoryID)
+	entries, err := m.disk.ReadDir(logDir)
+	for _, e := range entries {
+		if e.Name() != (snapshot.ID{}).String() {
+			err = errors.Join(err, m.disk.Remove(filepath.Join(logDir, e.Name())))
+		}
+	}
+	return errors.Join(err, m.disk.SyncDir(logDir))
+}
+
+// crash ends the process, and loses what is not synced if power is set. In both cases failed disk operations are
+// undone.
+func (m *machine) crash(power bool) {
+	if power {
+		m.disk = m.disk.Restart(m.w.random.Uint64())
+	} else {
+		m.disk = m.disk.Kill()
+	}
+	p := m.process
+	m.process = nil
+	if p == nil {
+		return
+	}
+	m.w.logf("%s ends, power lost: %t", p, power)
+	p.dead = true
+	if m.powerOff = power && m.w.intN(2) == 0; !m.powerOff {
+		m.w.network.gone(p)
+	}
+}
+
+func (m *machine) wallMillis() int64 {
+	return 1_700_000_000_000 + int64((m.w.now+m.wallAhead)/millisecond)
+}
+
+func (m *machine) String() string { return fmt.Sprintf("node %d", m.id) }
