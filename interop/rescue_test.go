@@ -136,10 +136,11 @@ func producerID(t *testing.T, broker *node) int64 {
 	return id
 }
 
-// wayBack runs the commands of docs/worst-night.md after a mistaken recovery. copies is a folder for the copies.
+// wayBack runs the commands of docs/disaster-recovery.md after a mistaken recovery. copies is a folder for the copies.
 func wayBack(t *testing.T, broker, controller *node, copies string) {
 	t.Helper()
-	_, section, _ := strings.Cut(readFile(t, "../docs/worst-night.md"), "\n## If a broker stops after the recovery\n")
+	_, section, _ := strings.Cut(readFile(t, "../docs/disaster-recovery.md"),
+		"\n## If a broker stops after the recovery\n")
 	blocks := regexp.MustCompile(`(?m)(^ {4}.*\n)+`).FindAllString(section, -1)
 	if len(blocks) != 2 {
 		t.Fatalf("the page has the commands %q", blocks)

@@ -33,7 +33,7 @@ func (s *session) grammar() *cli.Grammar {
 			Description: `Run kstorage COMMAND --help for the options of a command. Each option can also be set by the
 environment variable named beside it.
 
-Pages that a message names, such as docs/worst-night.md, are in /usr/share/doc/kstorage or
+Pages that a message names, such as docs/disaster-recovery.md, are in /usr/share/doc/kstorage or
 /usr/local/share/doc/kstorage.
 
 Example:

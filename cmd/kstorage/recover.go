@@ -43,7 +43,7 @@ func (s *session) recoverCommand() *urfave.Command {
 		Description: `Run it on a controller that is stopped. That controller becomes the only voter, with the newest
 metadata that it finds. The brokers go on without a restart. Then add controllers again.
 
-It adds one file. Until the node starts, removing that file undoes everything. docs/worst-night.md
+It adds one file. Until the node starts, removing that file undoes everything. docs/disaster-recovery.md
 has all steps.
 
 Example:

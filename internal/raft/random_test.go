@@ -15,7 +15,8 @@ var (
 )
 
 // TestRandom applies random events to a cluster, then heals everything and requires progress. The invariants of
-// cluster.check must always hold. The disks here don't tear writes; internal/testing/sim runs the same core with the real log.
+// cluster.check must always hold. The disks here don't tear writes; internal/testing/sim runs the same core with the
+// real log.
 func TestRandom(t *testing.T) {
 	for _, kind := range []string{"static", "dynamic"} {
 		t.Run(kind, func(t *testing.T) {

@@ -143,7 +143,7 @@ func (s *Survey) leftOut() (found []*problem.Problem) {
 			found = append(found, newProblem(
 				fmt.Sprintf("node %d has %d records that the cluster was recovered without", c.NodeID, c.EndOffset-end),
 				fmt.Sprintf("%s, from offset %d on", c.Path, end),
-				"if you need them, see \"If a broker stops after the recovery\" in docs/worst-night.md"))
+				"if you need them, see \"If a broker stops after the recovery\" in docs/disaster-recovery.md"))
 		}
 	}
 	return found
@@ -157,7 +157,7 @@ func (s *Survey) leftOver() (found []*problem.Problem) {
 			found = append(found, newProblem(
 				fmt.Sprintf("node %d has data of partitions that the cluster does not know", c.NodeID),
 				fmt.Sprintf("%s: folders that end in -stray: %d", c.Path, c.Strays),
-				"if you need it, see docs/worst-night.md; else remove these folders"))
+				"if you need it, see docs/disaster-recovery.md; else remove these folders"))
 		}
 		if epoch-c.HighestEpoch > epochJump/2 && c.Role == "controller" {
 			found = append(found, newProblem(
@@ -200,11 +200,11 @@ func (s *Survey) silent(answers func(address string) error) (found []*problem.Pr
 		}
 		if len(v.Addresses) > 0 && len(failures) == len(v.Addresses) {
 			silent = append(silent, newProblem(fmt.Sprintf("voter %d does not answer", v.NodeID),
-				strings.Join(failures, ", "), "start it; if its address has changed, see docs/worst-night.md"))
+				strings.Join(failures, ", "), "start it; if its address has changed, see docs/disaster-recovery.md"))
 		}
 	}
 	if len(silent) > 0 && len(s.Voters)-len(silent) <= len(s.Voters)/2 {
-		fix := "start them. If their disks are lost for good, see docs/worst-night.md"
+		fix := "start them. If their disks are lost for good, see docs/disaster-recovery.md"
 		if s.Complete() {
 			fix = "start the controllers whose directories are here: they have all committed records"
 		}

@@ -184,7 +184,7 @@ func TestSilentVoters(t *testing.T) {
 	}{
 		{[]string{one}, nil, ""},
 		{[]string{one}, []string{"c2:9093"}, "voter 2 does not answer"},
-		{[]string{one}, []string{"c2:9093", "c3:9093"}, "docs/worst-night.md"},
+		{[]string{one}, []string{"c2:9093", "c3:9093"}, "docs/disaster-recovery.md"},
 		{[]string{one, two}, []string{"c1:9093", "c2:9093"}, "they have all committed records"},
 		{[]string{one, ahead}, []string{"c2:9093"}, "voter 2 does not answer"},
 		{[]string{one, ahead}, []string{"c2:9093", "c3:9093"}, "broker 4 knows 2 records more than any controller here"},

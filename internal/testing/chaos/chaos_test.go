@@ -88,7 +88,8 @@ func TestChaos(t *testing.T) {
 
 func run(t *testing.T, controllers int) {
 	began := time.Now()
-	t.Logf("replay: go test ./internal/testing/chaos -run 'TestChaos/%d$' -rounds=%d -seed=%d", controllers, *rounds, *seed)
+	t.Logf("replay: go test ./internal/testing/chaos -run 'TestChaos/%d$' -rounds=%d -seed=%d",
+		controllers, *rounds, *seed)
 	c := newCluster(t, shape{program: kstorage, controllers: controllers, brokers: brokers, snapshotBytes: 100_000})
 	if !c.nodes[0].disk.owned {
 		t.Log("no full disks are tested: this user cannot create a namespace in which it can mount file systems " +

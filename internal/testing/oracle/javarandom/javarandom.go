@@ -1,5 +1,5 @@
-// Package javarandom is the random number generator of Java, java.util.Random. Tests use it to get the same placements as
-// Apache Kafka.
+// Package javarandom is the random number generator of Java, java.util.Random. Tests use it to get the same placements
+// as Apache Kafka.
 package javarandom
 
 // New returns dice that fall as those of "new Random(seed)": each call is nextInt(n).
