@@ -3,6 +3,7 @@ package wire
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"log/slog"
@@ -68,7 +69,7 @@ func (c *connection) serve() {
 			c.answer = nil
 		}
 	}
-	c.takeLeave()
+	c.closeNotify()
 }
 
 // serveOne reads a request and answers it. false: the connection is to be closed.
@@ -129,9 +130,9 @@ func (c *connection) hold(sizeBytes int) bool {
 	c.holds = sizeBytes > 0
 	stalled, fits := c.server.limits.hold(c, sizeBytes)
 	for _, other := range stalled {
-		c.server.told.tell(slog.LevelWarn, "connection closed: its message has stalled, and others need the memory",
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: its message has stalled, and others need the memory",
 			"remote", other.net.RemoteAddr())
-		other.pushOut()
+		other.evict()
 	}
 	return fits
 }
@@ -156,8 +157,16 @@ func (c *connection) end() {
 	c.raw.Close()
 }
 
-// pushOut is end for the sake of others: the system also forgets what the client has not read.
-func (c *connection) pushOut() {
+// closeNotify sends the TLS alert that announces the end of the connection. Some clients log an error without it.
+func (c *connection) closeNotify() {
+	if encrypted, ok := c.net.(*tls.Conn); ok {
+		defer time.AfterFunc(closeGrace, c.end).Stop()
+		encrypted.CloseWrite()
+	}
+}
+
+// evict is end for the sake of others: the system also forgets what the client has not read.
+func (c *connection) evict() {
 	if tcp, ok := c.raw.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
 	}
@@ -193,7 +202,7 @@ func (c *connection) handle(frame []byte) bool {
 		c.refuse(err)
 	case err != nil:
 		outcome = err.Error()
-		c.server.told.tell(slog.LevelWarn, "request refused, connection closed", c.about(h, outcome)...)
+		c.server.limitedLog.print(slog.LevelWarn, "request refused, connection closed", c.about(h, outcome)...)
 	case tell != nil && response != nil && errorcode.Of(response) != 0:
 		outcome = errorcode.Name(errorcode.Of(response))
 	}
@@ -348,7 +357,7 @@ func (c *connection) logWrongInstance(h RequestHeader, reason string) {
 		return
 	}
 	c.warned = true
-	c.server.told.tell(slog.LevelWarn, message, c.about(h, reason)...)
+	c.server.limitedLog.print(slog.LevelWarn, message, c.about(h, reason)...)
 }
 
 // deadlineReader reads from a connection and gives up after the idle timeout.
@@ -365,7 +374,7 @@ func (r deadlineReader) Read(p []byte) (int, error) {
 // login; to grace once the server is closed. It reports whether the server is still open.
 //
 // Close and a connection don't wait for each other: (1) the deadline is set, (2) the server is found open, (3) the
-// server is closed, (4) hurry sets the deadline anew. If (3) comes before (2), this function does what hurry does.
+// server is closed, (4) drain sets the deadline anew. If (3) comes before (2), this function does what drain does.
 func (c *connection) extend(set func(time.Time) error, grace time.Duration) bool {
 	var deadline time.Time
 	if idle := c.server.config.IdleTimeout; idle > 0 {
@@ -382,8 +391,8 @@ func (c *connection) extend(set func(time.Time) error, grace time.Duration) bool
 	return true
 }
 
-// hurry makes the connection end soon, for the server is closed: reads fail at once, writes after closeGrace.
-func (c *connection) hurry() {
+// drain makes the connection end soon, for the server is closed: reads fail at once, writes after closeGrace.
+func (c *connection) drain() {
 	now := time.Now()
 	c.net.SetReadDeadline(now)
 	c.net.SetWriteDeadline(now.Add(closeGrace))
@@ -412,13 +421,13 @@ func (c *connection) logReadError(err error) {
 	var tooLong *FrameError
 	switch {
 	case errors.As(err, &tooLong) && tooLong.Length>>8 == tlsHello:
-		c.server.told.tell(slog.LevelWarn, "connection closed: the client uses TLS, and the listener does not have it",
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the client uses TLS, and the listener does not have it",
 			"remote", remote)
 	case errors.As(err, &tooLong):
-		c.server.told.tell(slog.LevelWarn, "connection closed: not a Kafka request, or too long",
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: not a Kafka request, or too long",
 			"remote", remote, "reason", err)
 	case errors.Is(err, errNoRoom):
-		c.server.told.tell(slog.LevelWarn, "connection closed: no memory for a long request", "remote", remote)
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: no memory for a long request", "remote", remote)
 	case errors.Is(err, io.EOF) || c.server.ctx.Err() != nil:
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.log.Debug("connection closed: idle", "remote", remote)

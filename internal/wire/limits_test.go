@@ -295,14 +295,14 @@ func TestRefusedRequestsAreLoggedInPart(t *testing.T) {
 		}
 		count := func(text string) int { return strings.Count(s.log.String(), text) }
 		refused(1000)
-		time.Sleep(toldInterval)
+		time.Sleep(logInterval)
 		synctest.Wait()
-		if lines, left := count("level=WARN"), count("lines=990"); lines != 2*toldLines+2 || left != 2 {
+		if lines, left := count("level=WARN"), count("lines=990"); lines != 2*logLines+2 || left != 2 {
 			t.Errorf("%d lines, %d of them say how many were left out", lines, left)
 		}
-		refused(toldLines + 1)
+		refused(logLines + 1)
 		s.stop(t)
-		if n := count("lines=1\n"); n != 2 || count("API not served") != 2*toldLines {
+		if n := count("lines=1\n"); n != 2 || count("API not served") != 2*logLines {
 			t.Errorf("log: %s", &s.log)
 		}
 	})

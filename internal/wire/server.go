@@ -89,9 +89,11 @@ type Server struct {
 	served map[int16]API                    // by key
 	tls    *tls.Config                      // nil: connections are not encrypted
 	log    *slog.Logger
-	told   told // what clients cause in log
 	limits *Limits
 	long   *semaphore.Weighted // of longBytes
+
+	limitedLog limitedLog // for the lines that clients cause
+	told       *limitedLog
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -114,7 +116,8 @@ func NewServer(config ServerConfig) *Server {
 		limits: config.Limits, long: semaphore.NewWeighted(longBytes),
 		tls: config.Security.TLS(), served: map[int16]API{}, connections: map[*connection]bool{},
 	}
-	s.told.log = s.log
+	s.limitedLog.log = s.log
+	s.told = &s.limitedLog
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	for _, api := range append(slices.Clone(config.APIs), API{Key: int16(kmsg.ApiVersions), Max: maxApiVersions}) {
 		s.served[api.Key] = api
@@ -146,7 +149,7 @@ func (s *Server) Serve(l net.Listener) error {
 			}
 			return nil
 		case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
-			s.told.tell(slog.LevelWarn, "no file descriptor left for a new connection", "error", err)
+			s.limitedLog.print(slog.LevelWarn, "no file descriptor left for a new connection", "error", err)
 			select {
 			case <-time.After(acceptPause):
 			case <-s.ctx.Done():
@@ -172,7 +175,7 @@ func (s *Server) admit(c net.Conn) {
 	}
 	loser, ok := s.limits.enter(own, as)
 	if !ok {
-		s.told.tell(slog.LevelInfo, "too many connections from one address",
+		s.limitedLog.print(slog.LevelInfo, "too many connections from one address",
 			"remote", c.RemoteAddr(), "max.connections.per.ip", s.limits.maxPerIP)
 		own.end()
 		return
@@ -182,9 +185,9 @@ func (s *Server) admit(c net.Conn) {
 		if loser.share.standing == pending || loser.share.standing == queued {
 			message = "too many connections without a login: closed one for a new one"
 		}
-		s.told.tell(slog.LevelWarn, message,
+		s.limitedLog.print(slog.LevelWarn, message,
 			"remote", loser.net.RemoteAddr(), "new", c.RemoteAddr(), "max.connections", s.limits.maxConnections)
-		loser.pushOut()
+		loser.evict()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -219,9 +222,9 @@ func (s *Server) Close() {
 	s.mu.Lock()
 	s.cancel()
 	for c := range s.connections {
-		c.hurry()
+		c.drain()
 	}
 	s.mu.Unlock()
 	s.done.Wait()
-	s.told.end()
+	s.limitedLog.end()
 }
