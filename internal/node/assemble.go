@@ -3,7 +3,6 @@ package node
 import (
 	"math"
 	"math/rand/v2"
-	"slices"
 	"syscall"
 
 	"github.com/google/uuid"
@@ -42,55 +41,6 @@ func (n *node) versions() wire.VersionInfo {
 	return info
 }
 
-// isVoter tells whether this node is one of voters.
-func (s *settings) isVoter(voters []raft.Voter, directory uuid.UUID) bool {
-	return slices.ContainsFunc(voters, func(v raft.Voter) bool {
-		return v.Key.NodeID == s.Raft.NodeID && (v.Key.DirectoryID == uuid.Nil || v.Key.DirectoryID == directory)
-	})
-}
-
-// isUnformattedVoter tells whether this node is one of several static voters, and was started without being formatted:
-// format writes a zero checkpoint or a cluster id.
-func (s *settings) isUnformattedVoter(cfg raft.Config, r raft.Recovered) bool {
-	return cfg.ClusterID == "" && len(r.Snapshots) == 0 && len(cfg.StaticVoters) > 1 &&
-		s.isVoter(cfg.StaticVoters, cfg.DirectoryID)
-}
-
-// voterSets are those that this node knows of, oldest first: the configured one, those of its snapshots, and those in
-// its log.
-func (s *settings) voterSets(r raft.Recovered) [][]raft.Voter {
-	sets := [][]raft.Voter{s.Raft.StaticVoters}
-	for _, snapshot := range r.Snapshots {
-		if len(snapshot.Voters) > 0 {
-			sets = append(sets, snapshot.Voters)
-		}
-	}
-	for _, b := range r.Control {
-		for _, c := range b.Control {
-			if v, ok := c.(raft.Voters); ok {
-				sets = append(sets, v.Voters)
-			}
-		}
-	}
-	return sets
-}
-
-// replaceLog is how a person gets on when the metadata log cannot be used.
-func (s *settings) replaceLog() string {
-	switch {
-	case !s.IsController:
-		return "empty the folder of the metadata log and restart; the node fetches the log again"
-	case len(s.Raft.StaticVoters) > 0:
-		return "restore the directory from a backup\n" +
-			"without a backup, empty it and format it again, but only while all other voters run and have all committed\n" +
-			"records: this one has lost records that it acknowledged"
-	}
-	return "restore the directory from a backup\n" +
-		"without a backup, do not just empty it: a voter without its log can undo commits. If a majority of the other\n" +
-		"controllers works, remove this one from the quorum (kstorage quorum remove-controller), empty the directory,\n" +
-		"format it with --no-initial-controllers, start the node and let it join again"
-}
-
 // controllerRequest is the registration of this controller.
 func (n *node) controllerRequest(incarnation uuid.UUID) *kmsg.ControllerRegistrationRequest {
 	q := kmsg.NewPtrControllerRegistrationRequest()
@@ -127,7 +77,7 @@ func (n *node) brokerRequest(incarnation uuid.UUID) *kmsg.BrokerRegistrationRequ
 
 // readBootstrap returns what this node writes if it becomes the active controller of a new cluster.
 func (n *node) readBootstrap() ([]record.Record, error) {
-	zero, old, err := n.storage.readBootstrap()
+	zero, old, err := n.storage.ReadBootstrap()
 	return controller.ChooseBootstrap(zero, old, n.storage.ClusterID() != ""), err
 }
 
@@ -148,7 +98,7 @@ func (n *node) newMetadataLoop(
 		views:      n.views,
 		log:        n.Log,
 
-		propertiesFile:   n.storage.metadata().File(),
+		propertiesFile:   n.storage.PropertiesFile(),
 		persistClusterID: n.storage.PersistClusterID,
 
 		box:           newMailbox(),

@@ -89,13 +89,13 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 
 // clusterIDFrom says how the node came to know the id of its cluster. source sent it; "" if it was known at the start.
 func (n *node) clusterIDFrom(source string) string {
-	file := n.storage.metadata().File()
+	file := n.storage.PropertiesFile()
 	switch {
 	case n.storage.ClusterID() == "":
 		return ""
 	case source != "":
 		return fmt.Sprintf("learned from the cluster metadata (KIP-1262), received from %s, stored in %s", source, file)
-	case n.storage.learnedID():
+	case n.storage.LearnedID():
 		return "learned from the cluster metadata (KIP-1262), stored in " + file
 	}
 	return "given when the node was formatted, stored in " + file

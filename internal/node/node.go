@@ -31,7 +31,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -41,6 +40,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/metadata"
+	"kstorage/internal/node/storage"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
@@ -125,7 +125,7 @@ type node struct {
 	trafficLog   *slog.Logger // of what clients do
 	display      *display     // nil: there is none
 	clock        clock
-	storage      *storage
+	storage      *storage.Storage
 	raftLog      *raftlog.Log
 	raftLoop     *raftLoop
 	peers        *wire.Peers
@@ -157,7 +157,7 @@ func (n *node) open() (err error) {
 	for _, w := range s.Warnings {
 		n.Log.Warn(w)
 	}
-	if n.storage, err = openStorage(n.FS, s, n.Random, n.Now, n.Log); err != nil {
+	if n.storage, err = storage.Open(n.FS, s.storageConfig(), n.Random, n.Now, n.Log); err != nil {
 		return err
 	}
 	if err := n.bind(); err != nil {
@@ -170,14 +170,21 @@ func (n *node) open() (err error) {
 	if err != nil {
 		return err
 	}
-	recovered, isVoter, err := n.openLog()
+	opened, err := n.storage.OpenLog()
 	if err != nil {
 		return err
+	}
+	n.raftLog = opened.Log
+	recovered, isVoter := opened.Recovered, opened.IsVoter
+	if isVoter {
+		if err := n.Config.CheckLoginOfVoters(opened.Voters); err != nil {
+			return err
+		}
 	}
 
 	cfg := s.Raft
 	cfg.DirectoryID, cfg.ClusterID = n.storage.DirectoryID(), n.storage.ClusterID()
-	cfg.Unformatted = s.isUnformattedVoter(cfg, recovered)
+	cfg.Unformatted = opened.Unformatted
 	var seed [32]byte
 	if _, err := io.ReadFull(n.Random, seed[:]); err != nil {
 		return err
@@ -250,70 +257,6 @@ func (n *node) close() {
 	if n.requests != nil {
 		n.requests.close()
 	}
-}
-
-// openLog recovers the metadata log. A node that does not know its cluster and is no voter begins with an empty one:
-// what is there may be another cluster's (KIP-1262).
-func (n *node) openLog() (r raft.Recovered, isVoter bool, err error) {
-	open := func() (raft.Recovered, error) {
-		var r raft.Recovered
-		var err error
-		n.raftLog, r, err = raftlog.Open(n.FS, n.storage.LogFolder(), n.settings.Log)
-		if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
-			return r, &problem.Problem{
-				What:  "the metadata log is damaged: " + corrupt.Reason,
-				Where: fmt.Sprintf("%s, byte %d", corrupt.File, corrupt.Offset),
-				Fix:   n.settings.replaceLog(),
-				Err:   err,
-			}
-		}
-		return r, err
-	}
-	if r, err = open(); err != nil {
-		return r, false, err
-	}
-	if err := checkVoters(&n.settings, r); err != nil {
-		return r, false, err // before a wipe: it is a voter
-	}
-	sets := n.settings.voterSets(r)
-	voters := sets[len(sets)-1]
-	isVoter = n.settings.isVoter(voters, n.storage.DirectoryID())
-	if isVoter {
-		if err := n.Config.CheckLoginOfVoters(len(voters)); err != nil {
-			return r, false, err
-		}
-	}
-	if isVoter && len(voters) == 1 && r.LogEnd == 0 && n.storage.learnedID() {
-		return r, false, &problem.Problem{
-			What: fmt.Sprintf("the metadata log is empty, but it had the cluster id %s: the only voter has lost its log",
-				n.storage.ClusterID()),
-			Where: n.storage.LogFolder(),
-			Fix: "restore the directory from a backup\n" +
-				"without a backup, the cluster is lost: empty all directories of this node and format a new cluster",
-		}
-	}
-	// A removal that is not committed leaves a voter one.
-	wasVoter := slices.ContainsFunc(sets, func(set []raft.Voter) bool {
-		return n.settings.isVoter(set, n.storage.DirectoryID())
-	})
-	if n.storage.ClusterID() == "" && !wasVoter && !blank(r) {
-		if err := n.raftLog.Close(); err != nil {
-			return r, false, err
-		}
-		if err := n.storage.WipeMetadataLog(); err != nil {
-			return r, false, err
-		}
-		if r, err = open(); err != nil {
-			return r, false, err
-		}
-	}
-	return r, isVoter, nil
-}
-
-// blank tells whether nothing but a zero checkpoint was found.
-func blank(r raft.Recovered) bool {
-	return r.LogEnd == 0 && r.QuorumState.Epoch == 0 &&
-		!slices.ContainsFunc(r.Snapshots, func(s raft.Snapshot) bool { return s.ID != raft.SnapshotID{} })
 }
 
 // bind binds the listeners, so that those who connect early wait, and an open port is known before it is advertised.

@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/config/javaprops"
 	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
+	"kstorage/internal/node/storage"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
@@ -55,6 +56,13 @@ type settings struct {
 	RegistrationTimeout time.Duration // of a broker's first registration
 
 	Warnings []string
+}
+
+func (s *settings) storageConfig() storage.Config {
+	return storage.Config{
+		File: s.File, NodeID: s.NodeID, NodeIDFrom: s.NodeIDFrom, IsBroker: s.IsBroker, IsController: s.IsController,
+		LogDirs: s.LogDirs, MetadataDir: s.MetadataDir, StaticVoters: s.Raft.StaticVoters, Log: s.Log,
+	}
 }
 
 // listen is a listener to bind.

@@ -1,4 +1,4 @@
-package node
+package storage
 
 import (
 	"cmp"
@@ -10,13 +10,12 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/logdir"
-	"kstorage/internal/problem"
 	"kstorage/internal/snapshot"
 	"kstorage/metaprops"
 )
 
 // complete writes the files that are missing, and those that lack an id.
-func (st *storage) complete() error {
+func (st *Storage) complete() error {
 	missing, err := st.chooseMissing()
 	if err != nil {
 		return err
@@ -64,20 +63,12 @@ func (st *storage) complete() error {
 	if err := st.write(changed); err != nil {
 		return err
 	}
-	isLogDir := func(d *logDir) bool { return slices.Contains(st.s.LogDirs, d.Path) }
-	if st.s.IsBroker && !slices.ContainsFunc(st.online(metaprops.Formatted), isLogDir) {
-		return &problem.Problem{
-			What:  "none of the log directories can be used",
-			Where: strings.Join(st.s.LogDirs, ", "),
-			Fix:   "repair or replace one of them; a broker needs at least one",
-		}
-	}
-	return nil
+	return st.checkUsable()
 }
 
 // makeDir makes a directory if it does not exist, and takes its lock then. The metadata directory gets the folder of
 // the log before its meta.properties: it tells format that the node was started, not formatted.
-func (st *storage) makeDir(d *logDir) error {
+func (st *Storage) makeDir(d *logDir) error {
 	path := d.Path
 	if d.isMetadata {
 		path = st.LogFolder()
@@ -94,7 +85,7 @@ func (st *storage) makeDir(d *logDir) error {
 
 // write gives directories their next properties. A data directory that fails goes offline; if the metadata directory
 // fails nothing else has changed.
-func (st *storage) write(dirs []*logDir) error {
+func (st *Storage) write(dirs []*logDir) error {
 	var files []logdir.File
 	byPath := map[string]*logDir{}
 	for _, d := range dirs {
@@ -115,7 +106,7 @@ func (st *storage) write(dirs []*logDir) error {
 // PersistClusterID writes the cluster's id, which the committed metadata has, into the files of all directories that
 // are in use. They must have none yet. A data directory that fails goes offline. Afterwards ClusterID is id. The error
 // is a *problem.Problem about the metadata directory.
-func (st *storage) PersistClusterID(id string) error {
+func (st *Storage) PersistClusterID(id string) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	dirs := st.online(metaprops.Formatted)
@@ -130,6 +121,26 @@ func (st *storage) PersistClusterID(id string) error {
 	return nil
 }
 
+// DowngradeProperties rewrites each meta.properties of version 2 as version 1, which Kafka reads. The node must have a
+// cluster id. It writes nothing if all files have version 1. After a crash the versions may differ: Open accepts that,
+// and the next call completes the work. Failures are handled as in PersistClusterID.
+func (st *Storage) DowngradeProperties() error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.clusterID == "" {
+		return errors.New("meta.properties of version 1 needs a cluster id, and this node has none")
+	}
+	var dirs []*logDir
+	for _, d := range st.online(metaprops.Formatted) {
+		if d.Properties.Version != metaprops.V1 {
+			d.next = d.Properties
+			d.next.Version = metaprops.V1
+			dirs = append(dirs, d)
+		}
+	}
+	return st.write(dirs)
+}
+
 // logSuffixes end the names of files of a metadata log, Apache Kafka's among them.
 var logSuffixes = []string{
 	".log", ".index", ".timeindex", ".txnindex", ".snapshot", snapshot.Suffix, ".part", ".deleted", ".tmp",
@@ -142,7 +153,7 @@ var logFiles = []string{"leader-epoch-checkpoint", "quorum-state", "partition.me
 // WipeMetadataLog removes the metadata log, which is not open, with its snapshots and its quorum-state: what a node
 // without a cluster id has there may be of another cluster. The zero checkpoint stays. If it is interrupted, the next
 // start does it again, for the node still has no id.
-func (st *storage) WipeMetadataLog() error {
+func (st *Storage) WipeMetadataLog() error {
 	folder := st.LogFolder()
 	fail := func(op, path string, err error) error { return st.fail(st.metadata(), op, path, err) }
 	entries, err := st.fs.ReadDir(folder)

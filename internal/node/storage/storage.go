@@ -1,4 +1,7 @@
-package node
+// Package storage opens the log directories of a starting node. It locks them, checks that they belong to this node and
+// to one cluster, writes missing meta.properties (KIP-1262), and recovers the metadata log. When it refuses a start,
+// the error names a way out that loses no data.
+package storage
 
 import (
 	"crypto/rand"
@@ -18,10 +21,25 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+	"kstorage/internal/raftlog"
 	"kstorage/metaprops"
 )
 
-// storage is the log directories of a running node: their locks, their meta.properties, and which of them have failed.
+// Config is the part of a node's configuration that concerns its directories.
+type Config struct {
+	File         string // server.properties
+	NodeID       int32
+	NodeIDFrom   string // the key and its line
+	IsBroker     bool
+	IsController bool
+	LogDirs      []string
+	MetadataDir  string
+	StaticVoters []raft.Voter
+	Log          raftlog.Config
+}
+
+// Storage is the log directories of a running node: their locks, their meta.properties, and which of them have failed.
 // It is for concurrent use.
 //
 // Package logdir writes the files, that of the metadata directory first. So wherever a start or PersistClusterID is
@@ -31,9 +49,9 @@ import (
 //   - a node that learns its cluster id has it in some files and not yet in others, never two ids;
 //   - an id that a start has used is durable: what an earlier process has renamed and not synced is synced before it is
 //     used.
-type storage struct {
+type Storage struct {
 	fs     disk.FS
-	s      *settings
+	s      *Config
 	random io.Reader
 	now    func() time.Time
 	log    *slog.Logger
@@ -68,17 +86,15 @@ func (d *logDir) attrs() []any {
 	return attrs
 }
 
-// openStorage locks the log directories, reads their meta.properties, checks that they belong together, and writes
+// Open locks the log directories, reads their meta.properties, checks that they belong together, and writes
 // those that are missing or lack an id (KIP-1262). It holds the locks until Close. Errors are *problem.Problem, perhaps
 // joined, and those of random.
-func openStorage(
-	fsys disk.FS, s *settings, random io.Reader, now func() time.Time, log *slog.Logger,
-) (*storage, error) {
+func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *slog.Logger) (*Storage, error) {
 	if random == nil {
 		random = rand.Reader
 	}
-	st := &storage{fs: fsys, s: s, random: random, now: now, log: log}
-	for _, step := range []func() error{st.lockAll, st.read, st.verify, st.settle, st.look, st.complete} {
+	st := &Storage{fs: fsys, s: &s, random: random, now: now, log: log}
+	for _, step := range []func() error{st.list, st.lockAll, st.read, st.verify, st.settle, st.look, st.complete} {
 		if err := step(); err != nil {
 			st.Close()
 			return nil, err
@@ -88,7 +104,7 @@ func openStorage(
 }
 
 // Close lets go of the locks.
-func (st *storage) Close() {
+func (st *Storage) Close() {
 	for _, release := range st.release {
 		release()
 	}
@@ -96,15 +112,15 @@ func (st *storage) Close() {
 }
 
 // ClusterID is the id that the files have, "" while the node has none.
-func (st *storage) ClusterID() string {
+func (st *Storage) ClusterID() string {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return st.clusterID
 }
 
-// learnedID tells whether the metadata directory has an id that this node learned from the metadata: the file of one
+// LearnedID tells whether the metadata directory has an id that this node learned from the metadata: the file of one
 // that was formatted with an id is of version 1.
-func (st *storage) learnedID() bool {
+func (st *Storage) LearnedID() bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	p := st.metadata().Properties
@@ -112,14 +128,14 @@ func (st *storage) learnedID() bool {
 }
 
 // DirectoryID is the id of the metadata directory, which is that of the replica.
-func (st *storage) DirectoryID() uuid.UUID {
+func (st *Storage) DirectoryID() uuid.UUID {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return uuid.UUID(st.metadata().Properties.DirectoryID)
 }
 
 // LogDirIDs are the ids of log.dirs as a broker registers them: of those that are in use.
-func (st *storage) LogDirIDs() [][16]byte {
+func (st *Storage) LogDirIDs() [][16]byte {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	var ids [][16]byte
@@ -132,16 +148,19 @@ func (st *storage) LogDirIDs() [][16]byte {
 }
 
 // LogFolder is the folder of the metadata log.
-func (st *storage) LogFolder() string {
+func (st *Storage) LogFolder() string {
 	return disk.Join(st.s.MetadataDir, checkpoint.MetadataDir)
 }
 
-func (st *storage) metadata() *logDir {
+// PropertiesFile is the meta.properties of the metadata directory.
+func (st *Storage) PropertiesFile() string { return disk.Join(st.s.MetadataDir, metaprops.FileName) }
+
+func (st *Storage) metadata() *logDir {
 	return st.dirs[slices.IndexFunc(st.dirs, func(d *logDir) bool { return d.isMetadata })]
 }
 
 // online are the directories that can be used and are in a state.
-func (st *storage) online(state metaprops.State) []*logDir {
+func (st *Storage) online(state metaprops.State) []*logDir {
 	var out []*logDir
 	for _, d := range st.dirs {
 		if d.offline == nil && d.State == state {
@@ -153,7 +172,7 @@ func (st *storage) online(state metaprops.State) []*logDir {
 
 // fail takes a directory out of use. Without its metadata directory a node cannot run, and it cannot make its first
 // start without any of them: that is an error.
-func (st *storage) fail(d *logDir, op, path string, err error) error {
+func (st *Storage) fail(d *logDir, op, path string, err error) error {
 	if dirErr, ok := errors.AsType[*metaprops.DirError](err); ok {
 		op, path, err = dirErr.Op, dirErr.Path, dirErr.Err
 	}
@@ -182,8 +201,8 @@ func (st *storage) fail(d *logDir, op, path string, err error) error {
 	return nil
 }
 
-// lockAll takes the locks of the directories that exist.
-func (st *storage) lockAll() error {
+// list collects the configured directories.
+func (st *Storage) list() error {
 	paths := slices.Clone(st.s.LogDirs)
 	if !slices.Contains(paths, st.s.MetadataDir) {
 		paths = append(paths, st.s.MetadataDir)
@@ -191,9 +210,11 @@ func (st *storage) lockAll() error {
 	for _, path := range paths {
 		st.dirs = append(st.dirs, &logDir{Dir: metaprops.Dir{Path: path}, isMetadata: path == st.s.MetadataDir})
 	}
-	if err := st.checkDistinct(); err != nil {
-		return err
-	}
+	return st.checkDistinct()
+}
+
+// lockAll takes the locks of the directories that exist.
+func (st *Storage) lockAll() error {
 	var errs []error
 	for _, d := range st.dirs {
 		if info, err := st.fs.Stat(d.Path); err == nil && info.IsDir() { // what is not will be told by read
@@ -205,7 +226,7 @@ func (st *storage) lockAll() error {
 
 // lock takes the lock of a running node, as Kafka does, and that of a run of format, which knows no
 // .lock in a directory that never had a running node.
-func (st *storage) lock(d *logDir) error {
+func (st *Storage) lock(d *logDir) error {
 	name := disk.Join(d.Path, logdir.LockFile)
 	if err := st.fs.Access(d.Path); err != nil {
 		return st.fail(d, "use", d.Path, err)
@@ -233,7 +254,7 @@ func (st *storage) lock(d *logDir) error {
 }
 
 // read reads all meta.properties.
-func (st *storage) read() error {
+func (st *Storage) read() error {
 	var errs []error
 	for i, found := range metaprops.Load(st.s.LogDirs, st.s.MetadataDir, st.fs).Dirs {
 		d := st.dirs[i]
@@ -250,7 +271,7 @@ func (st *storage) read() error {
 }
 
 // verify checks that the files belong to this node and to one cluster.
-func (st *storage) verify() error {
+func (st *Storage) verify() error {
 	e := metaprops.Ensemble{MetadataDir: st.s.MetadataDir}
 	var errs []error
 	for _, d := range st.online(metaprops.Formatted) {
@@ -298,7 +319,7 @@ func (st *storage) verify() error {
 }
 
 // settle makes durable what earlier processes have done.
-func (st *storage) settle() error {
+func (st *Storage) settle() error {
 	var errs []error
 	for _, d := range st.online(metaprops.Formatted) {
 		if failed := logdir.Settle(st.fs, d.Path); failed != nil {
@@ -309,6 +330,6 @@ func (st *storage) settle() error {
 }
 
 // formatCommand is how the directories of this node are formatted.
-func (st *storage) formatCommand(options ...string) string {
+func (st *Storage) formatCommand(options ...string) string {
 	return strings.Join(append([]string{"kstorage format --config", st.s.File}, options...), " ")
 }

@@ -1,8 +1,7 @@
-package node
+package storage
 
 import (
 	"errors"
-	"log/slog"
 	"testing"
 
 	"kstorage/internal/problem"
@@ -11,6 +10,8 @@ import (
 	"kstorage/internal/record"
 	"kstorage/internal/testing/crashdisk"
 )
+
+var oneSegment = raftlog.Config{SegmentBytes: 1 << 30, SegmentMillis: 1 << 40}
 
 // TestLogOfStaticVoterStays: a voter that has not learned its cluster's id yet, and whose voters were taken out of its
 // configuration, is refused with its log: it may be one of a majority that has committed what is in there.
@@ -36,13 +37,12 @@ func TestLogOfStaticVoterStays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := &node{Options: Options{FS: d, Log: slog.New(slog.DiscardHandler)}, settings: s, storage: st}
-		if _, _, err := n.openLog(); err == nil {
+		if _, err := st.OpenLog(); err == nil {
 			t.Error("the node starts")
 		} else if e, ok := errors.AsType[*problem.Problem](err); !ok {
 			t.Error(e)
 		}
-		n.close()
+		st.Close()
 	}
 }
 
@@ -71,10 +71,9 @@ func TestLogOfRemovedVoterStays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{Options: Options{FS: d, Log: slog.New(slog.DiscardHandler)}, settings: s, storage: st}
-	defer n.close()
-	if r, isVoter, err := n.openLog(); err != nil || isVoter || r.LogEnd != 3 {
-		t.Errorf("%+v, voter %v, %v", r, isVoter, err)
+	defer st.Close()
+	if m, err := st.OpenLog(); err != nil || m.IsVoter || m.Recovered.LogEnd != 3 {
+		t.Errorf("%+v, %v", m, err)
 	}
 }
 
@@ -111,10 +110,12 @@ func TestKilledWipeGoesOn(t *testing.T) {
 		if err != nil {
 			return raft.Recovered{}, err
 		}
-		n := &node{Options: Options{FS: d, Log: slog.New(slog.DiscardHandler)}, settings: s, storage: st}
-		defer n.close()
-		r, _, err := n.openLog()
-		return r, err
+		defer st.Close()
+		m, err := st.OpenLog()
+		if err == nil {
+			m.Log.Close()
+		}
+		return m.Recovered, err
 	}
 	whole := prepared()
 	before := whole.Steps()

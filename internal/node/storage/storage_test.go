@@ -1,4 +1,4 @@
-package node
+package storage
 
 import (
 	"bytes"
@@ -81,26 +81,26 @@ func (f files) disk(t testing.TB) *crashdisk.Disk {
 }
 
 // roles of the node under test, which is node 1.
-func brokerOn(dirs ...string) settings {
-	return settings{
+func brokerOn(dirs ...string) Config {
+	return Config{
 		File: "conf/server.properties", NodeID: 1, NodeIDFrom: "node.id (conf/server.properties line 2)",
 		IsBroker: true, LogDirs: dirs, MetadataDir: dirs[0],
 	}
 }
 
-func controllerOn(dirs ...string) settings {
+func controllerOn(dirs ...string) Config {
 	s := brokerOn(dirs...)
-	s.IsBroker, s.IsController, s.Raft.NodeID = false, true, 1
+	s.IsBroker, s.IsController = false, true
 	return s
 }
 
-func voterOn(dirs ...string) settings {
+func voterOn(dirs ...string) Config {
 	s := controllerOn(dirs...)
-	s.Raft.StaticVoters = []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1}}}
+	s.StaticVoters = []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1}}}
 	return s
 }
 
-func (s settings) metadataOn(dir string) settings {
+func (s Config) metadataOn(dir string) Config {
 	s.MetadataDir = dir
 	return s
 }
@@ -109,11 +109,11 @@ func (s settings) metadataOn(dir string) settings {
 var opens byte
 
 // openOn opens the storage of a node and returns what it logged.
-func openOn(fsys disk.FS, s settings) (*storage, string, error) {
+func openOn(fsys disk.FS, s Config) (*Storage, string, error) {
 	opens++
 	var log bytes.Buffer
 	now := func() time.Time { return time.Unix(1_796_017_003, 0).UTC() }
-	st, err := openStorage(fsys, &s, rand.NewChaCha8([32]byte{opens}), now, slog.New(slog.NewTextHandler(&log, nil)))
+	st, err := Open(fsys, s, rand.NewChaCha8([32]byte{opens}), now, slog.New(slog.NewTextHandler(&log, nil)))
 	return st, log.String(), err
 }
 
@@ -132,7 +132,7 @@ func stored(t testing.TB, fsys disk.FS, dir string) metaprops.Properties {
 }
 
 // captureLog returns what st logs from now on.
-func captureLog(st *storage) *bytes.Buffer {
+func captureLog(st *Storage) *bytes.Buffer {
 	var log bytes.Buffer
 	st.log = slog.New(slog.NewTextHandler(&log, nil))
 	return &log
@@ -144,7 +144,7 @@ func TestStorageIsRefused(t *testing.T) {
 	const zero = "/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
 	tests := []struct {
 		reason string
-		s      settings
+		s      Config
 		files  files
 		broken map[string]error
 		want   []string // parts of the error with its way out
@@ -243,6 +243,9 @@ func TestStorageIsRefused(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {
 			d := test.files.disk(t)
+			if err := Check(&brokenDisk{d, test.broken}, test.s, slog.New(slog.DiscardHandler)); err == nil || d.Steps() > 0 {
+				t.Errorf("Check returns %v after %d writes", err, d.Steps())
+			}
 			st, _, err := openOn(&brokenDisk{d, test.broken}, test.s)
 			if err == nil {
 				st.Close()
@@ -325,7 +328,7 @@ func TestStorageOpens(t *testing.T) {
 	}
 	tests := []struct {
 		reason string
-		s      settings
+		s      Config
 		files  files
 		broken map[string]error
 		want   map[string]want // nil: as it was
@@ -371,6 +374,9 @@ func TestStorageOpens(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {
 			d := test.files.disk(t)
+			if err := Check(&brokenDisk{d, test.broken}, test.s, slog.New(slog.DiscardHandler)); err != nil || d.Steps() > 0 {
+				t.Errorf("Check returns %v after %d writes", err, d.Steps())
+			}
 			st, log, err := openOn(&brokenDisk{d, test.broken}, test.s)
 			if err != nil {
 				t.Fatal(err)

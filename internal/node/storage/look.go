@@ -1,4 +1,4 @@
-package node
+package storage
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
 	"kstorage/metaprops"
 )
 
@@ -25,7 +26,7 @@ type contents struct {
 
 // checkDistinct refuses two paths that lead to one directory. Unlike Kafka: there the second
 // meta.properties takes the place of the first.
-func (st *storage) checkDistinct() error {
+func (st *Storage) checkDistinct() error {
 	var infos []fs.FileInfo
 	for i, d := range st.dirs {
 		info, err := st.fs.Stat(d.Path)
@@ -47,7 +48,7 @@ func (st *storage) checkDistinct() error {
 }
 
 // look looks for what must not be in the log directories, and for what a lost meta.properties has left.
-func (st *storage) look() error {
+func (st *Storage) look() error {
 	var lost []string
 	var errs []error
 	for _, d := range st.dirs {
@@ -96,7 +97,7 @@ var partition = regexp.MustCompile(`^.+-\d+$|^.+-\d+\.[0-9a-f]+-(delete|future|s
 // dataFile is the name of a file that a node leaves in a log directory or in a partition, and nobody else.
 var dataFile = regexp.MustCompile(`^\d{20}[-.]|-checkpoint$`)
 
-func (st *storage) lookInto(d *logDir) error {
+func (st *Storage) lookInto(d *logDir) error {
 	entries, err := st.fs.ReadDir(d.Path)
 	if err != nil {
 		return err
@@ -131,7 +132,7 @@ func (st *storage) lookInto(d *logDir) error {
 }
 
 // chooseMissing returns the directories that get their first meta.properties.
-func (st *storage) chooseMissing() ([]*logDir, error) {
+func (st *Storage) chooseMissing() ([]*logDir, error) {
 	empty := st.online(metaprops.Empty)
 	if len(st.online(metaprops.Formatted)) == 0 {
 		return empty, st.refuseFirst(empty)
@@ -148,7 +149,7 @@ func (st *storage) chooseMissing() ([]*logDir, error) {
 }
 
 // refuseFirst says why a node of which nothing is formatted must not start, if so.
-func (st *storage) refuseFirst(empty []*logDir) error {
+func (st *Storage) refuseFirst(empty []*logDir) error {
 	var failed, paths []string
 	causes := []error{metaprops.ErrNotFormatted}
 	for _, d := range st.dirs {
@@ -168,8 +169,8 @@ func (st *storage) refuseFirst(empty []*logDir) error {
 		}
 	}
 	// Nobody can say whether the only voter has lost its disk. Several ask each other.
-	voters := st.s.Raft.StaticVoters
-	onlyVoter := len(voters) == 1 && voters[0].Key.NodeID == st.s.Raft.NodeID
+	voters := st.s.StaticVoters
+	onlyVoter := len(voters) == 1 && voters[0].Key.NodeID == raft.NodeID(st.s.NodeID)
 	metadata := st.metadata()
 	if st.s.IsController && (onlyVoter || metadata.contents.hasLog) {
 		e := &problem.Problem{Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", ")}
@@ -199,7 +200,7 @@ func (st *storage) refuseFirst(empty []*logDir) error {
 }
 
 // lostProperties refuses a directory that has no meta.properties, but something else.
-func (st *storage) lostProperties(d *logDir) error {
+func (st *Storage) lostProperties(d *logDir) error {
 	c := &d.contents
 	where := c.topics
 	if where == "" && c.hasLog {
@@ -220,7 +221,7 @@ func (st *storage) lostProperties(d *logDir) error {
 }
 
 // lostMetadata refuses to start a controller without its metadata directory: a voter without its log can undo commits.
-func (st *storage) lostMetadata(d *logDir) error {
+func (st *Storage) lostMetadata(d *logDir) error {
 	others := st.online(metaprops.Formatted)
 	e := &problem.Problem{
 		Verbatim: true,
@@ -229,7 +230,7 @@ func (st *storage) lostMetadata(d *logDir) error {
 		Where: others[0].Path + " is formatted",
 	}
 	option := "--no-initial-controllers"
-	if len(st.s.Raft.StaticVoters) > 0 {
+	if len(st.s.StaticVoters) > 0 {
 		option = ""
 	}
 	e.Fix = "check that the disk is mounted. If it is lost and the other voters still have the log, run\n" +

@@ -1,4 +1,4 @@
-package node
+package storage
 
 import (
 	"bytes"
@@ -14,10 +14,10 @@ import (
 	"kstorage/internal/snapshot"
 )
 
-// readBootstrap reads the zero checkpoint and bootstrap.checkpoint in the metadata directory. Which of them counts is
+// ReadBootstrap reads the zero checkpoint and bootstrap.checkpoint in the metadata directory. Which of them counts is
 // the controller's to say (KIP-1170). A damaged file is an *problem.Problem on every node: nobody starts with fewer
 // features or users than were formatted.
-func (st *storage) readBootstrap() (zero, old []record.Record, err error) {
+func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 	zeroName := disk.Join(st.LogFolder(), snapshot.ID{}.String())
 	oldName := disk.Join(st.s.MetadataDir, checkpoint.BootstrapName)
 	zero, zeroErr := st.readBootstrapFile(zeroName, true)
@@ -38,7 +38,7 @@ const restoreBootstrap = "restore the file from a backup, or, if this node has n
 
 // readBootstrapFile returns the records of a file, none if it does not exist. Only a zero checkpoint may have none:
 // Kafka before 4.4 wrote it so.
-func (st *storage) readBootstrapFile(path string, isZero bool) (list []record.Record, err error) {
+func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Record, err error) {
 	f, err := st.fs.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -1,4 +1,4 @@
-package node
+package storage
 
 import (
 	"errors"
@@ -21,7 +21,7 @@ import (
 // storageCrashCase is a start, after which the node learns an id, on a disk on which anything may go wrong.
 type storageCrashCase struct {
 	reason string
-	s      settings
+	s      Config
 	files  files
 	learn  string // the id that the node learns; "": none
 	want   string // the id that it has in the end
@@ -48,7 +48,7 @@ var storageCrashCases = []storageCrashCase{
 		"/d2/meta.properties": metaProperties(1, clusterA, dirB)}, "", clusterA},
 }
 
-func (c *storageCrashCase) run(fsys disk.FS) (*storage, error) {
+func (c *storageCrashCase) run(fsys disk.FS) (*Storage, error) {
 	st, _, err := openOn(fsys, c.s)
 	if err != nil || c.learn == "" {
 		return st, err
@@ -137,7 +137,7 @@ func TestStorageIsKilledAnywhere(t *testing.T) {
 
 // Wherever its first start was killed, a node that has met no quorum can still be formatted.
 func TestFirstStartIsKilledAndCanBeFormatted(t *testing.T) {
-	for _, s := range []settings{brokerOn("/d1", "/d2").metadataOn("/d2"), controllerOn("/var/lib/kafka")} {
+	for _, s := range []Config{brokerOn("/d1", "/d2").metadataOn("/d2"), controllerOn("/var/lib/kafka")} {
 		whole := files{}.disk(t)
 		if _, _, err := openOn(whole, s); err != nil {
 			t.Fatal(err)
@@ -157,7 +157,7 @@ func TestFirstStartIsKilledAndCanBeFormatted(t *testing.T) {
 
 // A format that was killed while it cleared the directories of such a node leaves what can be started again.
 func TestClearIsKilledAndTheNodeStarts(t *testing.T) {
-	for _, s := range []settings{brokerOn("/d1", "/d2").metadataOn("/d2"), controllerOn("/d1", "/d2")} {
+	for _, s := range []Config{brokerOn("/d1", "/d2").metadataOn("/d2"), controllerOn("/d1", "/d2")} {
 		started := func() *crashdisk.Disk {
 			d := files{}.disk(t)
 			if _, _, err := openOn(d, s); err != nil {
@@ -277,5 +277,51 @@ func TestWipeIsKilledAnywhere(t *testing.T) {
 				t.Fatalf("killed at step %d, %s, seed %d: left is %v, %v", step, d.LastStep(), seed, entries, err)
 			}
 		}
+	}
+}
+
+func TestDowngradePropertiesIsKilledAnywhere(t *testing.T) {
+	f := files{
+		"/d1/meta.properties": metaProperties(2, clusterA, dirA), "/d2/meta.properties": metaProperties(2, "", dirB),
+		"/d3/meta.properties": metaProperties(2, clusterA, dirC),
+	}
+	run := func(d *crashdisk.Disk) (*Storage, error) {
+		st, _, err := openOn(d, controllerOn("/d1", "/d2", "/d3").metadataOn("/d3"))
+		if err != nil {
+			return nil, err
+		}
+		return st, st.DowngradeProperties()
+	}
+	whole := f.disk(t)
+	st, err := run(whole)
+	if err != nil {
+		t.Fatal(err)
+	}
+	steps := whole.Steps()
+	if err := st.DowngradeProperties(); err != nil || whole.Steps() != steps {
+		t.Fatalf("a second call: %v, %d writes", err, whole.Steps()-steps)
+	}
+	for step := 1; step <= steps; step++ {
+		d := f.disk(t)
+		d.CrashAt(step)
+		run(d)
+		disks := []*crashdisk.Disk{d.Kill()}
+		for seed := range uint64(16) {
+			disks = append(disks, d.Restart(seed))
+		}
+		for _, left := range disks {
+			if _, err := run(left); err != nil {
+				t.Fatalf("killed at step %d, %s: %v", step, d.LastStep(), err)
+			}
+			for dir, id := range map[string]string{"/d1": dirA, "/d2": dirB, "/d3": dirC} {
+				p := stored(t, left.Restart(crashdisk.Lost), dir)
+				if p.Version != metaprops.V1 || p.ClusterID != clusterA || p.DirectoryID.String() != id {
+					t.Fatalf("killed at step %d, %s: %s has %+v", step, d.LastStep(), dir, p)
+				}
+			}
+		}
+	}
+	if _, err := run(files{}.disk(t)); err == nil {
+		t.Error("a node without a cluster id is downgraded")
 	}
 }

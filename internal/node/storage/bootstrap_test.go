@@ -1,4 +1,4 @@
-package node
+package storage
 
 import (
 	"bytes"
@@ -73,7 +73,7 @@ func TestReadBootstrap(t *testing.T) {
 				t.Fatal(err)
 			}
 			log := captureLog(st)
-			zero, old, err := st.readBootstrap()
+			zero, old, err := st.ReadBootstrap()
 			if len(test.err) > 0 {
 				if _, ok := errors.AsType[*problem.Problem](err); !ok {
 					t.Fatalf("%v is no *problem.Problem", err)
@@ -115,7 +115,7 @@ func TestVotersOfRecoveredLog(t *testing.T) {
 	snapshot := raft.Recovered{Snapshots: []raft.Snapshot{{KRaftVersion: 1, Voters: voters(own).Voters}}}
 	tests := []struct {
 		reason    string
-		s         settings
+		s         Config
 		recovered raft.Recovered
 		voter     bool
 		refused   bool

@@ -1,0 +1,58 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+)
+
+// Check returns the errors of Open and ReadBootstrap that can be found without writing. It takes no lock and does not
+// read the metadata log, so the node may be running.
+func Check(fsys disk.FS, s Config, log *slog.Logger) error {
+	st := &Storage{fs: fsys, s: &s, log: log}
+	for _, step := range []func() error{st.list, st.checkAccess, st.read, st.verify, st.look} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	if _, err := st.chooseMissing(); err != nil {
+		return err
+	}
+	_, _, err := st.ReadBootstrap()
+	return errors.Join(err, st.checkUsable())
+}
+
+// checkAccess checks that each directory can be written, or created.
+func (st *Storage) checkAccess() error {
+	var errs []error
+	for _, d := range st.dirs {
+		path := d.Path
+		err := st.fs.Access(path)
+		for errors.Is(err, fs.ErrNotExist) && disk.Parent(path) != path {
+			path = disk.Parent(path)
+			err = st.fs.Access(path)
+		}
+		if err != nil {
+			errs = append(errs, st.fail(d, "use", path, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkUsable refuses a broker whose log directories are all offline.
+func (st *Storage) checkUsable() error {
+	usable := func(d *logDir) bool { return d.offline == nil && slices.Contains(st.s.LogDirs, d.Path) }
+	if st.s.IsBroker && !slices.ContainsFunc(st.dirs, usable) {
+		return &problem.Problem{
+			What:  "none of the log directories can be used",
+			Where: strings.Join(st.s.LogDirs, ", "),
+			Fix:   "repair or replace one of them; a broker needs at least one",
+		}
+	}
+	return nil
+}

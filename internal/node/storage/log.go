@@ -1,0 +1,104 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+	"kstorage/internal/raftlog"
+)
+
+// MetadataLog is the open metadata log, and what it says about this node.
+type MetadataLog struct {
+	Log         *raftlog.Log // the caller closes it
+	Recovered   raft.Recovered
+	Voters      int // the size of the newest voter set
+	IsVoter     bool
+	Unformatted bool // see raft.Config
+}
+
+// OpenLog recovers the metadata log. A node that does not know its cluster and is no voter begins with an empty one:
+// what is there may be another cluster's (KIP-1262).
+func (st *Storage) OpenLog() (MetadataLog, error) {
+	m, err := st.openLog()
+	if err != nil {
+		return MetadataLog{}, err
+	}
+	if err := st.checkLog(m); err != nil { // before a wipe: it is a voter
+		m.Log.Close()
+		return MetadataLog{}, err
+	}
+	// A removal that is not committed leaves a voter one.
+	wasVoter := slices.ContainsFunc(st.s.voterSets(m.Recovered), func(set []raft.Voter) bool {
+		return st.s.isVoter(set, st.DirectoryID())
+	})
+	if st.ClusterID() != "" || wasVoter || blank(m.Recovered) {
+		return m, nil
+	}
+	if err := m.Log.Close(); err != nil {
+		return MetadataLog{}, err
+	}
+	if err := st.WipeMetadataLog(); err != nil {
+		return MetadataLog{}, err
+	}
+	return st.openLog()
+}
+
+func (st *Storage) openLog() (MetadataLog, error) {
+	log, r, err := raftlog.Open(st.fs, st.LogFolder(), st.s.Log)
+	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
+		err = &problem.Problem{
+			What:  "the metadata log is damaged: " + corrupt.Reason,
+			Where: fmt.Sprintf("%s, byte %d", corrupt.File, corrupt.Offset),
+			Fix:   st.s.replaceLog(),
+			Err:   err,
+		}
+	}
+	if err != nil {
+		return MetadataLog{}, err
+	}
+	sets := st.s.voterSets(r)
+	voters := sets[len(sets)-1]
+	return MetadataLog{
+		Log: log, Recovered: r, Voters: len(voters),
+		IsVoter: st.s.isVoter(voters, st.DirectoryID()), Unformatted: st.isUnformattedVoter(r),
+	}, nil
+}
+
+// checkLog refuses a log that does not fit the configuration or meta.properties.
+func (st *Storage) checkLog(m MetadataLog) error {
+	if m.IsVoter && m.Voters == 1 && m.Recovered.LogEnd == 0 && st.LearnedID() {
+		return &problem.Problem{
+			What: fmt.Sprintf("the metadata log is empty, but it had the cluster id %s: the only voter has lost its log",
+				st.ClusterID()),
+			Where: st.LogFolder(),
+			Fix: "restore the directory from a backup\n" +
+				"without a backup, the cluster is lost: empty all directories of this node and format a new cluster",
+		}
+	}
+	return checkVoters(st.s, m.Recovered)
+}
+
+// blank tells whether nothing but a zero checkpoint was found.
+func blank(r raft.Recovered) bool {
+	return r.LogEnd == 0 && r.QuorumState.Epoch == 0 &&
+		!slices.ContainsFunc(r.Snapshots, func(s raft.Snapshot) bool { return s.ID != raft.SnapshotID{} })
+}
+
+// replaceLog is how a person gets on when the metadata log cannot be used.
+func (s *Config) replaceLog() string {
+	switch {
+	case !s.IsController:
+		return "empty the folder of the metadata log and restart; the node fetches the log again"
+	case len(s.StaticVoters) > 0:
+		return "restore the directory from a backup\n" +
+			"without a backup, empty it and format it again, but only while all other voters run and have all committed\n" +
+			"records: this one has lost records that it acknowledged"
+	}
+	return "restore the directory from a backup\n" +
+		"without a backup, do not just empty it: a voter without its log can undo commits. If a majority of the other\n" +
+		"controllers works, remove this one from the quorum (kstorage quorum remove-controller), empty the directory,\n" +
+		"format it with --no-initial-controllers, start the node and let it join again"
+}

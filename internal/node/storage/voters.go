@@ -1,0 +1,68 @@
+package storage
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+)
+
+// checkVoters refuses the configuration of a static quorum out of which the voters were taken before the log has
+// them. Unlike Kafka: there such a node waits for ever.
+func checkVoters(s *Config, r raft.Recovered) error {
+	version, _ := r.Quorum()
+	var voters []raft.NodeID // when the last leader was elected
+	for _, batch := range r.Control {
+		for _, c := range batch.Control {
+			if c, ok := c.(raft.LeaderChange); ok {
+				voters = c.Voters
+			}
+		}
+	}
+	if !s.IsController || len(s.StaticVoters) > 0 || version > 0 || !slices.Contains(voters, raft.NodeID(s.NodeID)) {
+		return nil
+	}
+	return &problem.Problem{
+		What: fmt.Sprintf("kraft.version is 0 and no voters are configured, "+
+			"but node %d, which is this one, was among the voters %d in the last election", s.NodeID, voters),
+		Where: s.File + ": controller.quorum.voters is missing",
+		Fix: "restore controller.quorum.voters on all controllers. To remove it, first upgrade the running cluster:\n" +
+			"kfeatures --bootstrap-controller HOST:PORT upgrade --feature kraft.version=1",
+	}
+}
+
+// isVoter tells whether this node is one of voters.
+func (s *Config) isVoter(voters []raft.Voter, directory uuid.UUID) bool {
+	return slices.ContainsFunc(voters, func(v raft.Voter) bool {
+		return v.Key.NodeID == raft.NodeID(s.NodeID) && (v.Key.DirectoryID == uuid.Nil || v.Key.DirectoryID == directory)
+	})
+}
+
+// isUnformattedVoter tells whether this node is one of several static voters, and was started without being formatted:
+// format writes a zero checkpoint or a cluster id.
+func (st *Storage) isUnformattedVoter(r raft.Recovered) bool {
+	return st.ClusterID() == "" && len(r.Snapshots) == 0 && len(st.s.StaticVoters) > 1 &&
+		st.s.isVoter(st.s.StaticVoters, st.DirectoryID())
+}
+
+// voterSets are those that this node knows of, oldest first: the configured one, those of its snapshots, and those in
+// its log.
+func (s *Config) voterSets(r raft.Recovered) [][]raft.Voter {
+	sets := [][]raft.Voter{s.StaticVoters}
+	for _, snapshot := range r.Snapshots {
+		if len(snapshot.Voters) > 0 {
+			sets = append(sets, snapshot.Voters)
+		}
+	}
+	for _, b := range r.Control {
+		for _, c := range b.Control {
+			if v, ok := c.(raft.Voters); ok {
+				sets = append(sets, v.Voters)
+			}
+		}
+	}
+	return sets
+}
