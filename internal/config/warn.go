@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
+	"kstorage/internal/config/javaprops"
 	"kstorage/internal/problem"
 )
 
@@ -75,26 +75,12 @@ func (l *loader) warnOfPath(key, dir string) {
 		}
 		l.warning(key, fmt.Sprintf("the directory is %q: %s", dir, why))
 	}
-	if strings.ContainsFunc(dir, unicode.IsControl) && !isMisreadUTF8(dir) {
+	if strings.ContainsFunc(dir, unicode.IsControl) && !javaprops.IsMisreadUTF8(dir) {
 		l.warning(key, fmt.Sprintf("the directory %q has a control character; write two backslashes for one", dir))
 	}
-	if isMisreadUTF8(dir) {
-		l.warning(key, fmt.Sprintf("the directory is %q: Kafka reads the file as ISO-8859-1; "+
-			"write characters beyond ASCII as \\uXXXX", dir))
+	if javaprops.IsMisreadUTF8(dir) {
+		l.warning(key, fmt.Sprintf("the directory is %q: %s", dir, javaprops.Latin1Advice))
 	}
-}
-
-// isMisreadUTF8 reports whether text looks like UTF-8 that was read as ISO-8859-1: its characters, taken as bytes, are
-// valid UTF-8 with characters beyond ASCII.
-func isMisreadUTF8(text string) bool {
-	var b []byte
-	for _, r := range text {
-		if r > 0xFF {
-			return false
-		}
-		b = append(b, byte(r))
-	}
-	return utf8.Valid(b) && utf8.RuneCount(b) < len(b)
 }
 
 // warnOfNesting warns of a metadata directory inside a log directory: a broker takes its folder for that of a topic.
