@@ -16,8 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/metadata"
+	"kstorage/internal/node/storage"
 	"kstorage/internal/raft"
 	"kstorage/internal/status"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
 
@@ -40,7 +42,10 @@ func TestDisplay(t *testing.T) {
 	defer listener.Close()
 	n := newNode(Options{Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Now: time.Now, Status: listener})
 	defer n.display.close()
-	n.storage = &storage{dirs: []*logDir{{isMetadata: true}}}
+	n.storage, err = storage.Open(crashdisk.New(), storage.Config{MetadataDir: "/d1"}, nil, time.Now, n.trafficLog)
+	if err != nil {
+		t.Fatal(err)
+	}
 	n.trafficLog.Info("a client")
 	n.Log.Info("an event")
 	s := n.state(t.Context(), true)
