@@ -74,7 +74,7 @@ func startFleet(leader *node, controllers []*node) (*fleet, error) {
 }
 
 func (f *fleet) newClient() *wire.Client {
-	return wire.NewClient(f.leader.address, wire.Self{ClientID: "bench"}, nil)
+	return wire.NewClient(f.leader.Address, wire.Self{ClientID: "bench"}, nil)
 }
 
 func (f *fleet) close() {
@@ -198,8 +198,7 @@ func (f *fleet) restart() (time.Duration, error) {
 	for _, b := range f.brokers {
 		b.silence(true)
 	}
-	f.leader.kill()
-	f.leader.gone()
+	f.leader.Kill()
 	began := time.Now()
 	if err := f.leader.start(); err != nil {
 		return 0, err

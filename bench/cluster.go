@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
@@ -20,27 +19,24 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/errorcode"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
 const (
-	clusterID = "Wq9rPWnzQ4uv0sRyMKXc1w"
+	clusterID = cluster.ID
 
-	limit = 5 * time.Minute        // for each step of a node; only a run that fails takes so long
+	limit = cluster.Timeout        // for each step of a node; only a run that fails takes so long
 	pause = 500 * time.Microsecond // between two attempts
 )
 
 // node is a controller, or a node of another system.
 type node struct {
-	id      int32
-	address string
-	folder  string
+	*cluster.Node
 	command func(config string) *exec.Cmd
 	active  func(context.Context) error // returns nil if there is a leader that has written to its log
 	commit  func(context.Context) error // writes a record and waits until it is committed
 	client  *wire.Client                // nil if the node does not speak Kafka's protocol
-	running *exec.Cmd                   // nil if the node does not run
 
 	takesOrders bool // whether the process has the clients of a load, and reads orders for them on standard input
 	orders      *json.Encoder
@@ -64,138 +60,72 @@ func (l *lab) startCluster(s system, count int) ([]*node, error) {
 
 // newCluster creates a quorum of count nodes in a new folder. It formats controllers as the voters.
 func (l *lab) newCluster(s system, count int) ([]*node, error) {
+	l.clusters++
+	quorum := cluster.NewQuorum(filepath.Join(l.scratch, fmt.Sprint(l.clusters)), count,
+		"listener.security.protocol.map=CONTROLLER:PLAINTEXT")
 	switch s {
 	case etcd, etcdRaft, hashicorp:
-		return l.newRivals(s, count)
-	}
-	l.clusters++
-	addresses, err := freeAddresses(count)
-	if err != nil {
-		return nil, err
+		return l.newRivals(s, quorum)
 	}
 	var nodes []*node
-	var servers, voters []string
-	for i, address := range addresses {
-		n := &node{id: int32(i + 1), address: address}
-		n.folder = filepath.Join(l.scratch, fmt.Sprint(l.clusters), fmt.Sprint(n.id))
-		n.client = wire.NewClient(n.address, wire.Self{ClientID: "bench"}, nil)
+	for _, member := range quorum {
+		n := &node{Node: member, client: wire.NewClient(member.Address, wire.Self{ClientID: "bench"}, nil)}
 		n.active, n.commit, n.command = n.tellsVersion, n.registerBroker, l.commands[s]
-		if s == oursInside {
+		switch s {
+		case oursInside:
 			n.takesOrders, n.commit = true, n.commitOne
+		case kafkaNow:
+			n.Settings = append(n.Settings, "controller.quorum.append.linger.ms=0")
 		}
 		nodes = append(nodes, n)
-		servers = append(servers, n.address)
-		voters = append(voters, fmt.Sprintf("%d@%s:%s", n.id, n.address, kafkaid.String(uuid.New())))
 	}
-	for _, n := range nodes {
-		properties := []string{
-			"process.roles=controller",
-			fmt.Sprintf("node.id=%d", n.id),
-			"listeners=CONTROLLER://" + n.address,
-			"controller.listener.names=CONTROLLER",
-			"listener.security.protocol.map=CONTROLLER:PLAINTEXT",
-			"controller.quorum.bootstrap.servers=" + strings.Join(servers, ","),
-			"log.dirs=" + filepath.Join(n.folder, "data"),
-			"",
-		}
-		if s == kafkaNow {
-			properties = append(properties, "controller.quorum.append.linger.ms=0", "")
-		}
-		if err := os.MkdirAll(n.folder, 0o755); err != nil {
-			return nil, err
-		}
-		if err := os.WriteFile(n.config(), []byte(strings.Join(properties, "\n")), 0o644); err != nil {
-			return nil, err
-		}
-		format := exec.Command(l.kstorage, "format", "--config", n.config(), "--cluster-id", clusterID,
-			"--initial-controllers", strings.Join(voters, ","))
-		if out, err := format.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("format: %w\n%s", err, out)
-		}
-	}
-	return nodes, nil
+	return nodes, quorum.Format(l.kstorage, "--cluster-id", clusterID)
 }
 
 // logTail returns the last lines that the process has written.
 func (n *node) logTail() []byte {
-	log, _ := os.ReadFile(n.log())
+	log, _ := os.ReadFile(n.Path("log"))
 	lines := bytes.Split(log, []byte("\n"))
 	return bytes.Join(lines[max(0, len(lines)-40):], []byte("\n"))
 }
 
-func (n *node) config() string { return filepath.Join(n.folder, "server.properties") }
-func (n *node) log() string    { return filepath.Join(n.folder, "log") }
-
-// configure adds a line to the configuration of the node.
-func (n *node) configure(line string) error {
-	f, err := os.OpenFile(n.config(), os.O_APPEND|os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	_, err = fmt.Fprintln(f, line)
-	return err
-}
-
-// start spawns the process of the node.
+// start spawns the process of the node. It logs to a file: a pipe would slow down the systems that log much.
 func (n *node) start() error {
-	log, err := os.OpenFile(n.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.OpenFile(n.Path("log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	cmd := n.command(n.config())
+	cmd := n.command(n.Config())
 	cmd.Stderr = log
 	if !n.takesOrders {
 		cmd.Stdout = log
 	} else if err := n.connectOrders(cmd); err != nil {
 		return err
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // it ends with this process
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	n.running = cmd
-	return nil
+	return n.Run(cmd)
 }
 
 // kill sends SIGKILL and does not wait.
-func (n *node) kill() { n.running.Process.Kill() }
-
-// gone waits until a killed process has ended.
-func (n *node) gone() {
-	n.running.Wait()
-	n.running = nil
-}
+func (n *node) kill() { n.Signal(syscall.SIGKILL) }
 
 // removeAll kills all nodes and removes their folder.
 func removeAll(nodes []*node) {
 	for _, n := range nodes {
-		if n.running != nil {
-			n.kill()
-			n.gone()
-		}
+		n.Kill()
 		if n.client != nil {
 			n.client.Close()
 		}
 	}
-	os.RemoveAll(filepath.Dir(nodes[0].folder))
+	os.RemoveAll(filepath.Dir(nodes[0].Dir))
 }
 
 // until calls done until it returns nil.
 func (n *node) until(done func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	for {
-		err := done(ctx)
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("node %d: not within %s: %w; the end of its log:\n%s", n.id, limit, err, n.logTail())
-		}
-		time.Sleep(pause)
+	if err := cluster.Poll(pause, done); err != nil {
+		return fmt.Errorf("node %d: %w; the end of its log:\n%s", n.ID, err, n.logTail())
 	}
+	return nil
 }
 
 var errNotYet = errors.New("not yet")
@@ -227,23 +157,6 @@ func (n *node) levels(ctx context.Context) (map[string]int16, error) {
 		levels[f.Name] = f.MaxVersionLevel
 	}
 	return levels, nil
-}
-
-// quorum returns the state of the quorum. It fails if the node does not lead it.
-func (n *node) quorum(ctx context.Context) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
-	q := kmsg.NewPtrDescribeQuorumRequest()
-	topic, partition := kmsg.NewDescribeQuorumRequestTopic(), kmsg.NewDescribeQuorumRequestTopicPartition()
-	topic.Topic, topic.Partitions = "__cluster_metadata", append(topic.Partitions, partition)
-	q.Topics = append(q.Topics, topic)
-	r, err := n.client.Do(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	topics := r.(*kmsg.DescribeQuorumResponse).Topics
-	if len(topics) != 1 || len(topics[0].Partitions) != 1 || topics[0].Partitions[0].ErrorCode != 0 {
-		return nil, errNotYet
-	}
-	return &topics[0].Partitions[0], nil
 }
 
 // registerBroker writes a record. It fails if the node is not the active controller.

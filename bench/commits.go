@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"kstorage/bench/load"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -133,17 +134,17 @@ func (l *lab) clients(s system, leader *node) (order func(load.Order) (load.Resu
 	case leader.takesOrders:
 		return leader.order, func() {}, nil
 	case s == etcd:
-		put := &node{folder: leader.folder, takesOrders: true, command: func(string) *exec.Cmd {
-			return exec.Command(l.program("etcdput"), "http://"+leader.address)
+		put := &node{Node: &cluster.Node{Dir: leader.Dir}, takesOrders: true, command: func(string) *exec.Cmd {
+			return exec.Command(l.program("etcdput"), "http://"+leader.Address)
 		}}
 		if err := put.start(); err != nil {
 			return nil, nil, err
 		}
-		return put.order, func() { put.kill(); put.gone() }, nil
+		return put.order, put.Kill, nil
 	}
 	clients := make([]*wire.Client, slices.Max(commitClients))
 	for i := range clients {
-		clients[i] = wire.NewClient(leader.address, wire.Self{ClientID: "bench"}, nil)
+		clients[i] = wire.NewClient(leader.Address, wire.Self{ClientID: "bench"}, nil)
 	}
 	done = func() {
 		for _, c := range clients {
@@ -169,12 +170,11 @@ func (l *lab) measureDisks(count, clients int) (worst load.Result, err error) {
 	var all []*node
 	defer func() {
 		for _, n := range all {
-			n.kill()
-			n.gone()
+			n.Kill()
 		}
 	}()
 	for i := range count {
-		n := &node{folder: folder, takesOrders: true, command: func(string) *exec.Cmd {
+		n := &node{Node: &cluster.Node{Dir: folder}, takesOrders: true, command: func(string) *exec.Cmd {
 			file := filepath.Join(folder, fmt.Sprint(i))
 			return exec.Command(l.program("commit"), "disk", file, fmt.Sprint(clients*batchBytes))
 		}}

@@ -28,7 +28,7 @@ func measureDescribe(l *lab) ([]*figure, error) {
 		return nil, err
 	}
 	once := func(s system) (time.Duration, error) {
-		command := l.features[s]("--bootstrap-controller", nodes[0].address, "describe")
+		command := l.features[s]("--bootstrap-controller", nodes[0].Address, "describe")
 		var stderr bytes.Buffer
 		command.Stderr = &stderr
 		began := time.Now()

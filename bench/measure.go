@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"kstorage/internal/testing/cluster"
 )
 
 // The number of measurements of each system. Systems that take milliseconds are measured more often.
@@ -129,7 +131,7 @@ func measureIdle(l *lab) ([]*figure, error) {
 }
 
 func (n *node) proc(name string) string {
-	return filepath.Join("/proc", fmt.Sprint(n.running.Process.Pid), name)
+	return filepath.Join("/proc", fmt.Sprint(n.PID()), name)
 }
 
 // memory returns the resident and the proportional set size of the process, in MiB.
@@ -212,7 +214,7 @@ func failovers(l *lab, s system, add func(time.Duration), rounds int) error {
 			return err
 		}
 		add(at.Sub(began))
-		leader.gone()
+		<-leader.Done()
 		if err := leader.start(); err != nil {
 			return err
 		}
@@ -267,7 +269,7 @@ func caughtUp(nodes []*node) (*node, error) {
 	}
 	end := int64(-1)
 	return leader, leader.until(func(ctx context.Context) error {
-		q, err := leader.quorum(ctx)
+		q, err := cluster.DescribeQuorum(ctx, leader.client)
 		if err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/cluster"
 )
 
 var dumpRounds = []rounds{{ours, 9}, {kafka, 3}} // they take turns
@@ -100,7 +101,7 @@ func measureMillion(l *lab) ([]*figure, error) {
 	defer removeAll(nodes)
 	m := &million{lab: l, node: nodes[0], levels: make(map[string]int16)}
 	// No broker of the cluster runs. The controller must not fence them all, after nine seconds, while it is measured.
-	if err := m.node.configure("broker.session.timeout.ms=3600000"); err != nil {
+	if err := m.node.Configure("broker.session.timeout.ms=3600000"); err != nil {
 		return nil, err
 	}
 	if err := m.begin(); err != nil {
@@ -129,8 +130,8 @@ type million struct {
 	contents contents
 }
 
-func (m *million) data() string  { return filepath.Join(m.node.folder, "data") }
-func (m *million) began() string { return filepath.Join(m.node.folder, "began") }
+func (m *million) data() string  { return filepath.Join(m.node.Dir, "data") }
+func (m *million) began() string { return filepath.Join(m.node.Dir, "began") }
 func (m *million) in(folder, name string) string {
 	return filepath.Join(folder, "__cluster_metadata-0", name)
 }
@@ -143,8 +144,7 @@ func (m *million) begin() error {
 	if err := m.node.untilActive(); err != nil {
 		return err
 	}
-	m.node.kill()
-	m.node.gone()
+	m.node.Kill()
 	if err := os.Rename(m.data(), m.began()); err != nil {
 		return err
 	}
@@ -262,10 +262,7 @@ func (m *million) measure(on string, prepare func(folder string) (end int64, err
 		if err := m.node.start(); err != nil {
 			return err
 		}
-		defer func() {
-			m.node.kill()
-			m.node.gone()
-		}()
+		defer m.node.Kill()
 		if err := m.node.until(m.node.registerBroker); err != nil {
 			return err
 		}
@@ -273,7 +270,7 @@ func (m *million) measure(on string, prepare func(folder string) (end int64, err
 		if err := m.check(s, end); err != nil {
 			return err
 		}
-		mib, err := peak(m.node.running.Process.Pid)
+		mib, err := peak(m.node.PID())
 		most.add(s, mib)
 		return err
 	}
@@ -290,7 +287,7 @@ func (m *million) measure(on string, prepare func(folder string) (end int64, err
 func (m *million) check(s system, end int64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	q, err := m.node.quorum(ctx)
+	q, err := cluster.DescribeQuorum(ctx, m.node.client)
 	if err != nil {
 		return err
 	}

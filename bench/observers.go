@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -77,7 +78,7 @@ func observe(leader *node, count int) (*observers, error) {
 	var committed int64
 	var epoch raft.Epoch
 	err := leader.until(func(ctx context.Context) error {
-		q, err := leader.quorum(ctx)
+		q, err := cluster.DescribeQuorum(ctx, leader.client)
 		if err == nil {
 			committed, epoch = q.HighWatermark, raft.Epoch(q.LeaderEpoch)
 		}
@@ -95,7 +96,7 @@ func observe(leader *node, count int) (*observers, error) {
 		}}
 		all.all = append(all.all, o)
 		all.running.Go(func() {
-			if err := o.run(leader.address, all.closing); err != nil {
+			if err := o.run(leader.Address, all.closing); err != nil {
 				all.ended <- fmt.Errorf("observer %d: %w", o.fetch.Replica.NodeID, err)
 			}
 		})
@@ -255,7 +256,7 @@ func commits(leader *node, first, count int, interval time.Duration) ([]commit, 
 	var clients sync.WaitGroup
 	for range 32 {
 		clients.Go(func() {
-			client := wire.NewClient(leader.address, wire.Self{ClientID: "bench"}, nil)
+			client := wire.NewClient(leader.Address, wire.Self{ClientID: "bench"}, nil)
 			defer client.Close()
 			ctx, cancel := context.WithTimeout(context.Background(), limit)
 			defer cancel()
@@ -387,7 +388,7 @@ func (l *lab) observed(s system, voters int, add func(name, unit string, limit, 
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	began = time.Now()
-	q, err := leader.quorum(ctx)
+	q, err := cluster.DescribeQuorum(ctx, leader.client)
 	if err != nil {
 		return err
 	}

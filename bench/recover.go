@@ -12,6 +12,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/cluster"
 )
 
 const recoveries = 3
@@ -39,11 +40,7 @@ func measureRecover(l *lab) ([]*figure, error) {
 		if _, err := m.appendRequests(m.began(), log.requests(m.version)); err != nil {
 			return nil, err
 		}
-		addresses, err := freeAddresses(1)
-		if err != nil {
-			return nil, err
-		}
-		if err := m.node.configure("listeners=CONTROLLER://" + addresses[0]); err != nil {
+		if err := m.node.Configure("listeners=CONTROLLER://" + cluster.FreshAddress()); err != nil {
 			return nil, err
 		}
 		for range recoveries {
@@ -73,7 +70,7 @@ func (m *million) recover(took, most *figure) error {
 		if err := errors.Join(os.RemoveAll(m.data()), os.CopyFS(m.data(), os.DirFS(m.began()))); err != nil {
 			return err
 		}
-		cmd := exec.Command(m.lab.kstorage, "recover", "--config", m.node.config(), "--cluster-id", clusterID)
+		cmd := exec.Command(m.lab.kstorage, "recover", "--config", m.node.Config(), "--cluster-id", clusterID)
 		if err := run(cmd); err != nil {
 			return fmt.Errorf("%q: %w", cmd.Args, err)
 		}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"kstorage/bench/load"
+	"kstorage/internal/testing/cluster"
 )
 
 // The systems other than Kafka, and variants.
@@ -53,31 +53,25 @@ func (l *lab) buildRivals() error {
 func (l *lab) program(name string) string { return filepath.Join(l.scratch, name) }
 
 // newRivals creates a quorum of a system that is not configured like Kafka.
-func (l *lab) newRivals(s system, count int) ([]*node, error) {
-	l.clusters++
-	addresses, err := freeAddresses(2 * count)
-	if err != nil {
-		return nil, err
-	}
-	clients, peers := addresses[:count], addresses[count:]
-	var members []string
-	for i, peer := range peers {
-		members = append(members, fmt.Sprintf("n%d=http://%s", i+1, peer))
+func (l *lab) newRivals(s system, quorum cluster.Quorum) ([]*node, error) {
+	var peers, members []string
+	for i, n := range quorum {
+		peers = append(peers, cluster.FreshAddress())
+		members = append(members, n.Name()+"=http://"+peers[i])
 	}
 	var nodes []*node
-	for i := range count {
-		n := &node{id: int32(i + 1), address: clients[i]}
-		n.folder = filepath.Join(l.scratch, fmt.Sprint(l.clusters), fmt.Sprint(n.id))
-		if err := os.MkdirAll(n.folder, 0o755); err != nil {
+	for i, member := range quorum {
+		n := &node{Node: member}
+		if err := os.MkdirAll(n.Dir, 0o755); err != nil {
 			return nil, err
 		}
-		id, data := fmt.Sprint(n.id), filepath.Join(n.folder, "data")
+		id, data := fmt.Sprint(n.ID), filepath.Join(n.Dir, "data")
 		switch s {
 		case etcd:
 			n.commit, n.active = n.putAsLeader, n.put
 			n.command = func(string) *exec.Cmd {
 				return exec.Command(l.program("etcd"), "--name", "n"+id, "--data-dir", data, "--log-level", "error",
-					"--listen-client-urls", "http://"+clients[i], "--advertise-client-urls", "http://"+clients[i],
+					"--listen-client-urls", "http://"+n.Address, "--advertise-client-urls", "http://"+n.Address,
 					"--listen-peer-urls", "http://"+peers[i], "--initial-advertise-peer-urls", "http://"+peers[i],
 					"--initial-cluster", strings.Join(members, ","), "--initial-cluster-state", "new")
 			}
@@ -91,20 +85,6 @@ func (l *lab) newRivals(s system, count int) ([]*node, error) {
 		nodes = append(nodes, n)
 	}
 	return nodes, nil
-}
-
-// freeAddresses returns addresses whose ports are free now. The run fails if another process takes one of them.
-func freeAddresses(count int) ([]string, error) {
-	var all []string
-	for range count {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer listener.Close()
-		all = append(all, listener.Addr().String())
-	}
-	return all, nil
 }
 
 // putAsLeader is put, but fails if the server is not the leader. Other servers would forward the put.
@@ -139,7 +119,7 @@ func (n *node) put(ctx context.Context) error {
 func (n *node) post(ctx context.Context, path, body string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+n.address+path, strings.NewReader(body))
+	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+n.Address+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/security"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -37,7 +38,7 @@ func measureSecured(l *lab) ([]*figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, arguments := range []string{"authority", "node node 127.0.0.1", "user admin", "user broker"} {
+	for _, arguments := range []string{"authority", "node node " + cluster.Loopback(), "user admin", "user broker"} {
 		cmd := exec.Command(script, strings.Fields(arguments)...)
 		cmd.Dir = l.scratch
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -145,30 +146,27 @@ func (c *securedClient) register(ctx context.Context) error {
 // secure gives a controller an authorizer, and a listener for each protocol. It returns the clients to compare.
 func (l *lab) secure(n *node) ([]*securedClient, error) {
 	const login = "org.apache.kafka.common.security.plain.PlainLoginModule required "
-	addresses, err := freeAddresses(2)
-	if err != nil {
-		return nil, err
-	}
+	addresses := []string{cluster.FreshAddress(), cluster.FreshAddress()}
 	pem := func(name string) string { return filepath.Join(l.scratch, name+".pem") }
-	err = n.configure(strings.Join([]string{
-		"listeners=CONTROLLER://" + n.address + ",TLS://" + addresses[0] + ",LOGIN://" + addresses[1],
+	err := n.Configure(
+		"listeners=CONTROLLER://"+n.Address+",TLS://"+addresses[0]+",LOGIN://"+addresses[1],
 		"controller.listener.names=CONTROLLER,TLS,LOGIN",
 		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,TLS:SSL,LOGIN:SASL_SSL",
 		"ssl.keystore.type=PEM",
-		"ssl.keystore.location=" + pem("node"),
+		"ssl.keystore.location="+pem("node"),
 		"ssl.truststore.type=PEM",
-		"ssl.truststore.location=" + pem("authority"),
+		"ssl.truststore.location="+pem("authority"),
 		"listener.name.tls.ssl.client.auth=required",
 		"listener.name.login.sasl.enabled.mechanisms=PLAIN",
-		"listener.name.login.plain.sasl.jaas.config=" + login + `user_admin="secret";`,
+		"listener.name.login.plain.sasl.jaas.config="+login+`user_admin="secret";`,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:ANONYMOUS;User:admin;User:CN=admin", // no ACL is looked up for them
-	}, "\n"))
+	)
 	if err != nil {
 		return nil, err
 	}
 	clients := []*securedClient{
-		{name: "PLAINTEXT", protocol: "PLAINTEXT", user: "admin", address: n.address},
+		{name: "PLAINTEXT", protocol: "PLAINTEXT", user: "admin", address: n.Address},
 		{name: "SSL", protocol: "SSL", user: "admin", address: addresses[0]},
 		{name: "SSL and ACLs", protocol: "SSL", user: "broker", address: addresses[0]},
 		{name: "SASL_SSL", protocol: "SASL_SSL", user: "admin", address: addresses[1]},

@@ -43,9 +43,9 @@ func (l *lab) measureTool(name string, arguments func(config string) []string, a
 	}
 	defer removeAll(nodes)
 	n := nodes[0]
-	data := filepath.Join(n.folder, "data")
+	data := filepath.Join(n.Dir, "data")
 	command := func(s system) (*exec.Cmd, error) {
-		cmd := l.storage(s, arguments(n.config())...)
+		cmd := l.storage(s, arguments(n.Config())...)
 		if s == floor {
 			cmd = exec.Command(l.program("floor"))
 		}

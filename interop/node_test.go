@@ -4,18 +4,17 @@ package interop
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
+
+	harness "kstorage/internal/testing/cluster"
 )
 
-const clusterID = "Wq9rPWnzQ4uv0sRyMKXc1w"
+const clusterID = harness.ID
 
-// host is a loopback address that only this test process uses. On Linux, all of 127/8 are loopback addresses.
-var host = fmt.Sprintf("127.%d.%d.%d", 64|os.Getpid()>>16&0x3f, os.Getpid()>>8&0xff, os.Getpid()&0xff)
+var host = harness.Loopback()
 
 // node is a server.properties and its content. The log directories are in the folder of the file.
 type node struct {
@@ -101,41 +100,23 @@ func staticVoters(controllers ...*node) string {
 	return "controller.quorum.voters=" + strings.Join(voters, ",")
 }
 
-func bootstrapServers(controllers ...*node) string {
-	var servers []string
+func asQuorum(controllers []*node) (q harness.Quorum) {
 	for _, c := range controllers {
-		servers = append(servers, c.controllerAddress())
+		q = append(q, &harness.Node{ID: c.id, Address: c.controllerAddress()})
 	}
-	return "controller.quorum.bootstrap.servers=" + strings.Join(servers, ",")
+	return q
 }
 
-// directoryIDs are the directory ids of the initial controllers 1, 2 and 3.
-var directoryIDs = []string{"JEXY6aqzQY-32P5TStzaFg", "MvDxzVmcRsaTz33bUuRU6A", "07R5amHmR32VDA6jHkGbTA"}
-
+func bootstrapServers(controllers ...*node) string { return asQuorum(controllers).BootstrapServers() }
 func initialControllers(controllers ...*node) string {
-	var voters []string
-	for i, c := range controllers {
-		voters = append(voters, fmt.Sprintf("%d@%s:%s", c.id, c.controllerAddress(), directoryIDs[i]))
-	}
-	return strings.Join(voters, ",")
+	return asQuorum(controllers).InitialControllers()
 }
 
-// lastPort counts the ports that freePorts has tried.
-var lastPort atomic.Int32
+var directoryIDs = harness.DirectoryIDs
 
-// freePorts returns ports of host, different ones in each call. They are below the range from which Linux takes the
-// ports of outgoing connections, so a server that restarts finds its port still free.
-func freePorts(t *testing.T, count int) []int {
-	t.Helper()
-	var ports []int
-	for len(ports) < count {
-		port := 10000 + int(lastPort.Add(1))
-		l, err := net.Listen("tcp", fmt.Sprintf("%s:%d", host, port))
-		if err != nil {
-			continue // another process listens on all addresses
-		}
-		l.Close()
-		ports = append(ports, port)
+func freePorts(_ *testing.T, count int) (ports []int) {
+	for range count {
+		ports = append(ports, harness.FreshPort())
 	}
 	return ports
 }

@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -15,96 +16,47 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	harness "kstorage/internal/testing/cluster"
 )
 
-const (
-	serverLimit = 4 * time.Minute // for each step of a server; most take a second or two
-	tailLines   = 60
-)
+const serverLimit = harness.Timeout // for each step of a server; most take a second or two
 
-// process is a JVM or a kstorage in its own process group. It ends with the test process, however that ends.
+// process is a JVM or a kstorage in its own process group.
 type process struct {
-	cmd   *exec.Cmd
-	stdin io.WriteCloser
-	log   processLog
-	ended chan struct{} // closed when the process has ended and its log is complete
-
+	*harness.Process
+	cmd    *exec.Cmd
+	stdin  io.WriteCloser
+	log    processLog
 	mayEnd atomic.Bool // the process was sent a signal to end, or is expected to end by itself
 }
 
 // startProcess starts cmd. The log is its standard error, and also its standard output if cmd.Stdout is nil.
 func startProcess(cmd *exec.Cmd) (*process, error) {
-	p := &process{cmd: cmd, ended: make(chan struct{})}
-	p.log.changed = make(chan struct{})
-	cmd.Stderr = &p.log
-	if cmd.Stdout == nil {
-		cmd.Stdout = &p.log
-	}
-	if cmd.SysProcAttr == nil {
-		cmd.SysProcAttr = &syscall.SysProcAttr{}
-	}
-	cmd.SysProcAttr.Setpgid = true
-	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
-	var err error
-	if p.stdin, err = cmd.StdinPipe(); err != nil {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
 		return nil, err
 	}
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	go func() {
-		cmd.Wait()
-		close(p.ended)
-	}()
-	return p, nil
+	p, err := harness.Start(filepath.Base(cmd.Path), cmd)
+	return &process{Process: p, cmd: cmd, stdin: stdin, log: processLog{p.Lines, p.Tail}}, err
 }
 
 // signal sends s to the whole group, unless the process has ended.
 func (p *process) signal(s syscall.Signal) {
-	select {
-	case <-p.ended:
-	default:
-		if s == syscall.SIGTERM || s == syscall.SIGKILL {
-			p.mayEnd.Store(true)
-		}
-		syscall.Kill(-p.cmd.Process.Pid, s)
+	if p.Signal(s) == nil && (s == syscall.SIGTERM || s == syscall.SIGKILL) {
+		p.mayEnd.Store(true)
 	}
 }
 
 func (p *process) kill() {
 	p.signal(syscall.SIGKILL)
-	<-p.ended
+	<-p.Done()
 }
 
-// processLog collects lines and wakes those who wait for one.
 type processLog struct {
-	mu      sync.Mutex
-	lines   []string
-	rest    string // a line that has not ended yet
-	changed chan struct{}
-}
-
-func (l *processLog) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	lines := strings.Split(l.rest+string(b), "\n")
-	l.lines = append(l.lines, lines[:len(lines)-1]...)
-	l.rest = lines[len(lines)-1]
-	close(l.changed)
-	l.changed = make(chan struct{})
-	return len(b), nil
-}
-
-// from returns the lines from index n on, and a channel that is closed when there are more.
-func (l *processLog) from(n int) ([]string, <-chan struct{}) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lines[n:], l.changed
-}
-
-func (l *processLog) tail() string {
-	lines, _ := l.from(0)
-	return strings.Join(lines[max(0, len(lines)-tailLines):], "\n")
+	from func(int) ([]string, <-chan struct{})
+	tail func() string
 }
 
 // server is a running node.
@@ -164,57 +116,40 @@ func runServer(t *testing.T, n *node, cmd *exec.Cmd) *server {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		select {
-		case <-p.ended:
-			if !p.mayEnd.Load() {
-				t.Errorf("node %d ended by itself: %v", n.id, p.cmd.ProcessState)
-			}
-		default:
+		if p.Ended() && !p.mayEnd.Load() {
+			t.Errorf("node %d ended by itself: %v", n.id, p.cmd.ProcessState)
 		}
 		p.kill()
 		if t.Failed() {
-			t.Logf("log of node %d:\n%s", n.id, p.log.tail())
+			t.Logf("log of node %d:\n%s", n.id, p.Tail())
 		}
 	})
 	return &server{process: p, node: n}
 }
 
 // wait waits for the next line of the log that matches pattern, after the line that the last wait found.
-func (s *server) wait(t *testing.T, pattern string) string {
+func (s *server) wait(t *testing.T, pattern string) (line string) {
 	t.Helper()
 	want := regexp.MustCompile(pattern)
-	limit := time.After(serverLimit)
-	ended := false
-	for {
-		lines, changed := s.log.from(s.seen)
-		for _, line := range lines {
-			s.seen++
-			if want.MatchString(line) {
-				return line
-			}
+	err := s.AwaitFunc(pattern, func(lines []string) (found bool) {
+		for ; s.seen < len(lines) && !found; s.seen++ {
+			line, found = lines[s.seen], want.MatchString(lines[s.seen])
 		}
-		if ended {
-			t.Fatalf("node %d ended (%v) without a line %q", s.node.id, s.cmd.ProcessState, pattern)
-		}
-		select {
-		case <-changed:
-		case <-s.ended:
-			ended = true // look once more: only now is the log complete
-		case <-limit:
-			t.Fatalf("node %d logged no line %q within %s", s.node.id, pattern, serverLimit)
-		}
+		return found
+	})
+	if err != nil {
+		t.Fatalf("node %d: %v", s.node.id, err)
 	}
+	return line
 }
 
 // waitEnd waits until the process has ended and returns its whole log.
 func (p *process) waitEnd(t *testing.T) string {
 	t.Helper()
-	select {
-	case <-p.ended:
-	case <-time.After(serverLimit):
-		t.Fatalf("%q still runs after %s", p.cmd.Args, serverLimit)
+	if _, err := p.End(); err != nil {
+		t.Fatal(err)
 	}
-	lines, _ := p.log.from(0)
+	lines, _ := p.Lines(0)
 	return strings.Join(lines, "\n")
 }
 
@@ -255,7 +190,7 @@ func killServers(servers ...*server) {
 		s.signal(syscall.SIGKILL)
 	}
 	for _, s := range servers {
-		<-s.ended
+		<-s.Done()
 	}
 }
 
@@ -263,18 +198,7 @@ func killServers(servers ...*server) {
 // between two calls is short.
 func eventually(t *testing.T, what string, done func() error) {
 	t.Helper()
-	pause := time.NewTicker(100 * time.Millisecond)
-	defer pause.Stop()
-	limit := time.After(serverLimit)
-	for {
-		err := done()
-		if err == nil {
-			return
-		}
-		select {
-		case <-pause.C:
-		case <-limit:
-			t.Fatalf("%s: not within %s: %v", what, serverLimit, err)
-		}
+	if err := harness.Poll(100*time.Millisecond, func(context.Context) error { return done() }); err != nil {
+		t.Fatalf("%s: %v", what, err)
 	}
 }

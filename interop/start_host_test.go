@@ -16,7 +16,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
+	harness "kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -142,22 +142,9 @@ func askLeader(t *testing.T, n *node) (quorumState, error) {
 	defer cancel()
 	client := wire.NewClient(n.controllerAddress(), wire.Self{ClientID: "interop"}, nil)
 	defer client.Close()
-	q := kmsg.NewPtrDescribeQuorumRequest()
-	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic = "__cluster_metadata"
-	topic.Partitions = append(topic.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
-	q.Topics = append(q.Topics, topic)
-	answer, err := client.Do(ctx, q)
+	p, err := harness.DescribeQuorum(ctx, client)
 	if err != nil {
 		return quorumState{}, err
-	}
-	resp := answer.(*kmsg.DescribeQuorumResponse)
-	if resp.ErrorCode != 0 {
-		return quorumState{}, errors.New(errorcode.Name(resp.ErrorCode))
-	}
-	p := resp.Topics[0].Partitions[0]
-	if p.ErrorCode != 0 {
-		return quorumState{}, errors.New(errorcode.Name(p.ErrorCode))
 	}
 	state := quorumState{leader: int(p.LeaderID), epoch: int(p.LeaderEpoch), highWatermark: p.HighWatermark}
 	replicas := func(list []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) (out []replica) {

@@ -5,10 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -22,6 +20,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/dump"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/wire"
 )
@@ -61,117 +60,51 @@ type killCounts struct {
 
 // killQuorum has three nodes, which start each round at the previous level.
 type killQuorum struct {
-	t         *testing.T
-	dir       string
-	program   string
-	addresses []string
-	nodes     []*nodetest.Process
-	counts    *killCounts
+	t       *testing.T
+	program string
+	nodes   cluster.Quorum
+	counts  *killCounts
 }
-
-const killClusterID = "Wq9rPWnzQ4uv0sRyMKXc1w"
 
 func newKillQuorum(t *testing.T, counts *killCounts) *killQuorum {
 	t.Helper()
 	program, err := kstorage()
 	must(t, err)
-	q := &killQuorum{t: t, dir: nodetest.Scratch(t), program: program, nodes: make([]*nodetest.Process, 3), counts: counts}
-	t.Cleanup(q.kill)
-	var list []string
-	for i, directory := range []string{"IPSRFnY5RtqEmJV5clXmdA", "FJAGa3eJRbC7SSXj2xUcWw", "xsFQqRJSSxy8acINSMRk4w"} {
-		address := nodetest.Loopback() + ":" + strconv.Itoa(nodetest.FreshPort())
-		q.addresses = append(q.addresses, address)
-		list = append(list, fmt.Sprintf("%d@%s:%s", i+1, address, directory))
-	}
-	for i, address := range q.addresses {
-		q.configure(i, "process.roles=controller", "listeners=CONTROLLER://"+address)
-		format := q.launch(i, "format", "-c", "server.properties", "-t", killClusterID, "-r", features.LatestKafka.String(),
-			"-I", strings.Join(list, ","))
-		if code, err := format.End(); err != nil || code != 0 {
-			t.Fatal(format.Fault("ends with exit code %d, %v", code, err))
-		}
-	}
+	q := &killQuorum{t, program, cluster.NewQuorum(nodetest.Scratch(t), 3, cluster.FastElections...), counts}
+	t.Cleanup(q.nodes.Kill)
+	must(t, q.nodes.Format(program, "-t", cluster.ID, "-r", features.LatestKafka.String()))
 	for i := range q.nodes {
 		q.start(i)
 	}
-	must(t, nodetest.AwaitControllers(q.addresses, 1, 2, 3))
-	q.kill()
-	for i := range q.nodes {
-		must(t, os.Rename(q.path(i, "data"), q.path(i, "before")))
+	must(t, cluster.AwaitControllers(q.nodes.Addresses(), 1, 2, 3))
+	q.nodes.Kill()
+	for _, n := range q.nodes {
+		must(t, os.Rename(n.Path("data"), n.Path("before")))
 	}
 	return q
 }
 
-func (q *killQuorum) path(i int, name string) string {
-	return filepath.Join(q.dir, strconv.Itoa(i+1), name)
-}
-
-// configure writes the configuration of a node into a new folder.
-func (q *killQuorum) configure(i int, lines ...string) {
-	q.t.Helper()
-	must(q.t, os.RemoveAll(q.path(i, "")))
-	must(q.t, os.Mkdir(q.path(i, ""), 0o755))
-	lines = append(lines,
-		"node.id="+strconv.Itoa(i+1),
-		"controller.listener.names=CONTROLLER",
-		"controller.quorum.bootstrap.servers="+strings.Join(q.addresses, ","),
-		"log.dirs=data",
-		"controller.quorum.election.timeout.ms=200",
-		"controller.quorum.election.backoff.max.ms=200",
-		"controller.quorum.fetch.timeout.ms=500",
-		"controller.quorum.request.timeout.ms=500",
-	)
-	must(q.t, os.WriteFile(q.path(i, "server.properties"), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
-}
-
-func (q *killQuorum) launch(i int, args ...string) *nodetest.Process {
-	q.t.Helper()
-	p, err := nodetest.Launch(q.program, "n"+strconv.Itoa(i+1), q.path(i, ""), q.path(i, "stderr"), os.Environ(), args...)
-	must(q.t, err)
-	return p
-}
-
-func (q *killQuorum) start(i int) {
-	q.t.Helper()
-	q.nodes[i] = q.launch(i, "start", "-c", "server.properties")
-}
-
-func (q *killQuorum) kill() {
-	for _, p := range q.nodes {
-		if p != nil {
-			p.Kill()
-		}
-	}
-}
+func (q *killQuorum) start(i int) { must(q.t, q.nodes[i].Start(q.program)) }
 
 // active waits for an active controller other than but (-1: any).
 func (q *killQuorum) active(but int) int {
 	q.t.Helper()
-	var last *nodetest.Process
-	if but >= 0 {
-		last = q.nodes[but]
-	}
-	active, err := nodetest.AwaitActive(q.nodes, last)
+	active, err := q.nodes.AwaitActive(but)
 	if err != nil {
 		for _, p := range q.nodes {
 			q.t.Log(p.Fault("was there"))
 		}
 		q.t.Fatal(err)
 	}
-	for i, p := range q.nodes {
-		if p == active {
-			return i
-		}
-	}
-	panic("a node of another quorum")
+	return active
 }
 
 // round is one upgrade during which the leader is killed.
 func (q *killQuorum) round(round int, random *rand.Rand) {
 	q.t.Helper()
 	for i := range q.nodes {
-		must(q.t, os.RemoveAll(q.path(i, "data")))
-		must(q.t, os.CopyFS(q.path(i, "data"), os.DirFS(q.path(i, "before"))))
+		must(q.t, os.RemoveAll(q.nodes[i].Path("data")))
+		must(q.t, os.CopyFS(q.nodes[i].Path("data"), os.DirFS(q.nodes[i].Path("before"))))
 		q.start(i)
 	}
 	victim := q.active(-1)
@@ -224,7 +157,7 @@ func (q *killQuorum) round(round int, random *rand.Rand) {
 	if there {
 		level = features.KIP1262
 	}
-	got := line("--bootstrap-controller %s describe --node-id %d", q.addresses[leader], leader+1)
+	got := line("--bootstrap-controller %s describe --node-id %d", q.nodes[leader].Address, leader+1)
 	if !regexp.MustCompile(`(?m)^Feature: metadata\.version .* FinalizedVersionLevel: ` + level.String() +
 		` `).MatchString(got.stdout) {
 		q.t.Errorf("round %d: the pair is in the log: %v, and %+v", round, there, got)
@@ -234,11 +167,10 @@ func (q *killQuorum) round(round int, random *rand.Rand) {
 	// The victim starts again. A lost upgrade is repeated, and a broker that was never formatted learns the id.
 	q.start(victim)
 	q.upgrade("--wait")
-	const broker = 3
-	q.configure(broker, "process.roles=broker", "listeners=PLAINTEXT://"+nodetest.Loopback()+":0")
-	b := q.launch(broker, "start", "-c", "server.properties")
+	b := q.nodes.NewBroker(4, cluster.FastElections...)
+	must(q.t, errors.Join(os.RemoveAll(b.Dir), b.Configure(), b.Start(q.program)))
 	defer b.Kill()
-	must(q.t, b.Await(regexp.MustCompile(`msg="Cluster id learned" clusterId=`+killClusterID)))
+	must(q.t, b.Await(regexp.MustCompile(`msg="Cluster id learned" clusterId=`+cluster.ID)))
 	for i, p := range q.nodes {
 		must(q.t, p.Crash())
 		if n := q.pairs(i, false); n != 1 {
@@ -262,8 +194,8 @@ func (c *killCounts) add(acknowledged, there bool) {
 // upgrade runs kfeatures until it succeeds.
 func (q *killQuorum) upgrade(more ...string) {
 	q.t.Helper()
-	got := call(nil, append([]string{"--bootstrap-controller", strings.Join(q.addresses, ","), "upgrade", "--metadata",
-		features.KIP1262.String()}, more...)...)
+	got := call(nil, append([]string{"--bootstrap-controller", strings.Join(q.nodes.Addresses(), ","), "upgrade",
+		"--metadata", features.KIP1262.String()}, more...)...)
 	if got.exit != 0 {
 		q.t.Fatalf("%+v", got)
 	}
@@ -273,16 +205,9 @@ func (q *killQuorum) upgrade(more ...string) {
 // before the request: then it says so, and this round has no records.
 func (q *killQuorum) awaitPair(i int, answered chan bool) {
 	q.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), nodetest.Patience)
-	defer cancel()
-	for q.pairs(i, true) == 0 {
-		select {
-		case acknowledged := <-answered:
-			answered <- acknowledged
-			return
-		default:
-			must(q.t, nodetest.Pause(ctx))
-		}
+	must(q.t, cluster.Until("both records", func() bool { return len(answered) > 0 || q.pairs(i, true) > 0 }))
+	if q.pairs(i, true) == 0 {
+		return
 	}
 	q.counts.Lock()
 	q.counts.awaited++
@@ -297,7 +222,7 @@ func (q *killQuorum) ask(i int) chan bool {
 	r.FeatureUpdates = append(r.FeatureUpdates, u)
 	answered := make(chan bool, 1)
 	go func() {
-		c := wire.NewClient(q.addresses[i], wire.Self{ClientID: "test"}, nil)
+		c := wire.NewClient(q.nodes[i].Address, wire.Self{ClientID: "test"}, nil)
 		defer c.Close()
 		answer, err := c.Do(context.Background(), r)
 		answered <- err == nil && answer.(*kmsg.UpdateFeaturesResponse).ErrorCode == 0
@@ -310,7 +235,8 @@ func (q *killQuorum) ask(i int) chan bool {
 func (q *killQuorum) pairs(i int, torn bool) (pairs int) {
 	q.t.Helper()
 	var out bytes.Buffer
-	err := dump.File(&out, q.path(i, "data/__cluster_metadata-0/00000000000000000000.log"), dump.Options{JSON: true})
+	segment := q.nodes[i].Path("data/__cluster_metadata-0/00000000000000000000.log")
+	err := dump.File(&out, segment, dump.Options{JSON: true})
 	if corrupt := (*checkpoint.CorruptError)(nil); !torn || !errors.As(err, &corrupt) {
 		must(q.t, err)
 	}
@@ -335,7 +261,7 @@ func (q *killQuorum) pairs(i int, torn bool) (pairs int) {
 			features.MetadataVersion(d.Data.FeatureLevel).SupportsClusterID():
 			levels++
 		case d.Type == "CLUSTER_ID_RECORD":
-			if pairs++; levels != 1 || d.Data.ClusterID != killClusterID {
+			if pairs++; levels != 1 || d.Data.ClusterID != cluster.ID {
 				q.t.Errorf("node %d has the cluster id without the level:\n%s", i+1, out.String())
 			}
 		}

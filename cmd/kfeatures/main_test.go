@@ -14,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"kstorage/internal/cli"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
 )
 
@@ -41,7 +42,7 @@ var kstorage = sync.OnceValues(func() (string, error) {
 	if built, err = os.MkdirTemp("", "kfeatures-test-"); err != nil {
 		return "", err
 	}
-	return nodetest.Build(built)
+	return cluster.Build(built)
 })
 
 // waiting matches what the program also prints when the machine is busy.

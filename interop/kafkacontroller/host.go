@@ -3,7 +3,6 @@ package kafkacontroller
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -11,10 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/oracle"
 	"kstorage/interop/kafkajars"
 )
@@ -22,10 +21,9 @@ import (
 // Host is the JVM. It has one controller at a time.
 type Host struct {
 	classes string // a temporary folder
-	cmd     *exec.Cmd
+	jvm     *cluster.Process
 	to      io.WriteCloser
 	from    *bufio.Reader
-	log     bytes.Buffer // what the JVM has written to its standard error
 }
 
 // Start starts a JVM. interop is the path of the folder with pom.xml.
@@ -46,28 +44,28 @@ func Start(interop string) (*Host, error) {
 		os.RemoveAll(classes)
 		return nil, fmt.Errorf("compile ControllerHost.java: %w\n%s", err, out)
 	}
-	h := &Host{classes: classes, cmd: exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC",
+	h := &Host{classes: classes}
+	cmd := exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC",
 		"-Dlog4j2.configurationFile="+filepath.Join(source, "log4j2.properties"), "-Dinterop.log.level=off",
-		"-cp", path, "ControllerHost")}
-	h.cmd.Stderr = &h.log
-	h.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	from, err := h.cmd.StdoutPipe()
+		"-cp", path, "ControllerHost")
+	from, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
 	}
-	if h.to, err = h.cmd.StdinPipe(); err != nil {
+	if h.to, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
 	h.from = bufio.NewReader(from)
-	return h, h.cmd.Start()
+	h.jvm, err = cluster.Start("ControllerHost", cmd)
+	return h, err
 }
 
 // Close ends the JVM. It returns what the JVM had to say.
 func (h *Host) Close() (log string) {
 	h.to.Close()
-	h.cmd.Wait()
+	<-h.jvm.Done()
 	os.RemoveAll(h.classes)
-	return h.log.String()
+	return h.jvm.Tail()
 }
 
 // Do lets a step happen, and adds to it what the controller did.

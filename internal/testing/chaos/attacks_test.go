@@ -1,3 +1,5 @@
+//go:build linux
+
 package chaos
 
 import (
@@ -19,6 +21,7 @@ import (
 
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/wire"
 )
@@ -52,7 +55,7 @@ func withstand(t *testing.T, s shape, attacks []attack) {
 			if a.before == nil {
 				s.descriptors = descriptors // the others take memory instead
 			}
-			c := newCluster(t, s)
+			c := newTestbed(t, s)
 			if a.before != nil {
 				soon(t, "the preparation", func(context.Context) bool { return a.before(t.Context(), c, c.leader()) })
 			}
@@ -95,7 +98,7 @@ func withstand(t *testing.T, s shape, attacks []attack) {
 // TestFalseNodes lets a stranger send what only nodes of the quorum should send.
 func TestFalseNodes(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, victims)
+	c := newTestbed(t, victims)
 	unites(t, c)
 	ids := identities(c)
 	before := view(c.nodes[0])
@@ -106,7 +109,7 @@ func TestFalseNodes(t *testing.T) {
 		defer client.Close()
 		answer, err := send(context.Background(), client, r)
 		if err != nil {
-			c.fatalf("%s does not answer %+v: %v", n.name, r, err)
+			c.fatalf("%s does not answer %+v: %v", n.Name(), r, err)
 		}
 		return answer
 	}
@@ -122,13 +125,13 @@ func TestFalseNodes(t *testing.T) {
 		t.Helper()
 		for _, n := range c.nodes {
 			if now := view(n); now != before {
-				c.fatalf("%s changed the leader of %s: it was %+v, and is %+v", who, n.name, before, now)
+				c.fatalf("%s changed the leader of %s: it was %+v, and is %+v", who, n.Name(), before, now)
 			}
 		}
 	}
 
 	// The leader asks no node that has never fetched.
-	listener, err := net.Listen("tcp", nodetest.Loopback()+":0")
+	listener, err := net.Listen("tcp", cluster.Loopback()+":0")
 	must(t, err)
 	var asked atomic.Bool
 	go func() {
@@ -169,7 +172,7 @@ func TestFalseNodes(t *testing.T) {
 	for _, at := range [][]raft.Endpoint{nil, falseNode(t)} {
 		for _, n := range c.nodes {
 			ask(n, &raft.BeginQuorumEpochRequest{
-				Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: falseLeader(n.id), Epoch: view(n).Epoch + 1, Endpoints: at,
+				Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: falseLeader(n.ID), Epoch: view(n).Epoch + 1, Endpoints: at,
 			})
 		}
 		unites(t, c)
@@ -234,24 +237,20 @@ const oneTry = 10 * time.Second
 func soon(t *testing.T, what string, ok func(context.Context) bool) {
 	t.Helper()
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), nodetest.Patience)
-	defer cancel()
-	try := func() bool {
-		ctx, cancel := context.WithTimeout(ctx, oneTry)
+	err := cluster.Until(what, func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), oneTry)
 		defer cancel()
 		return ok(ctx)
-	}
-	for !try() {
-		if nodetest.Pause(ctx) != nil {
-			t.Errorf("not within %v: %s", nodetest.Patience, what)
-			return
-		}
+	})
+	if err != nil {
+		t.Error(err)
+		return
 	}
 	t.Logf("after %v: %s", time.Since(began).Round(time.Millisecond), what)
 }
 
 // unites fails the test unless all controllers soon follow one leader, and no node has ended.
-func unites(t *testing.T, c *cluster) {
+func unites(t *testing.T, c *testbed) {
 	t.Helper()
 	soon(t, "all nodes follow one leader", func(context.Context) bool {
 		first := view(c.nodes[0])
@@ -277,11 +276,11 @@ func view(n *node) raft.LeaderView {
 }
 
 // honest registers a broker with a request of 4 KB at the active controller, whichever node that is.
-func honest(ctx context.Context, c *cluster) bool {
+func honest(ctx context.Context, c *testbed) bool {
 	var asked sync.WaitGroup
 	var accepted atomic.Int32
 	for _, n := range c.nodes {
-		asked.Go(func() { accepted.Add(int32(register(ctx, c, n, firstBroker+n.id, 1, 500))) })
+		asked.Go(func() { accepted.Add(int32(register(ctx, c, n, firstBroker+n.ID, 1, 500))) })
 	}
 	asked.Wait()
 	return accepted.Load() > 0
@@ -290,16 +289,7 @@ func honest(ctx context.Context, c *cluster) bool {
 // healthy fails the test unless a node soon answers its health check.
 func healthy(t *testing.T, n *node) {
 	t.Helper()
-	soon(t, n.name+" answers /healthz", func(ctx context.Context) bool {
-		q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.status+"/healthz", nil)
-		must(t, err)
-		r, err := http.DefaultClient.Do(q)
-		if err != nil {
-			return false
-		}
-		r.Body.Close()
-		return r.StatusCode == http.StatusOK
-	})
+	must(t, cluster.Get("http://"+n.status+"/healthz", func(code int, _ []byte) bool { return code == http.StatusOK }))
 }
 
 var peak = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
@@ -310,15 +300,15 @@ func moderate(t *testing.T, n *node) {
 	status, _ := os.ReadFile("/proc/" + strconv.Itoa(n.PID()) + "/status")
 	m := peak.FindSubmatch(status)
 	if m == nil {
-		t.Errorf("%s has ended", n.name)
+		t.Errorf("%s has ended", n.Name())
 		return
 	}
 	kib, err := strconv.Atoi(string(m[1]))
-	t.Logf("%s has used %d MB", n.name, kib>>10)
+	t.Logf("%s has used %d MB", n.Name(), kib>>10)
 	if err != nil || kib > maxMemory>>10 {
-		t.Errorf("%s has used more than %d MB", n.name, maxMemory>>20)
+		t.Errorf("%s has used more than %d MB", n.Name(), maxMemory>>20)
 	}
 	if log, _ := n.Read(); len(log) > maxLog {
-		t.Errorf("%s has written %d bytes to its log, want at most %d", n.name, len(log), maxLog)
+		t.Errorf("%s has written %d bytes to its log, want at most %d", n.Name(), len(log), maxLog)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Package chaos injects faults into clusters of real kstorage processes while clients use them, and checks that the
 // clusters stay correct. It has only tests. A cluster has three or five controllers, the last of which is also a
 // broker, and two brokers that were never formatted.
@@ -33,7 +35,7 @@ import (
 	"testing"
 	"time"
 
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 )
 
 var (
@@ -60,8 +62,8 @@ var built string
 
 // kstorage returns the path of the program. It has the race detector if this test has it. plain has none.
 var (
-	kstorage = builder(nodetest.Build)
-	plain    = builder(nodetest.BuildPlain)
+	kstorage = builder(cluster.Build)
+	plain    = builder(cluster.BuildPlain)
 )
 
 func builder(build func(folder string) (string, error)) func() (string, error) {
@@ -90,7 +92,7 @@ func run(t *testing.T, controllers int) {
 	began := time.Now()
 	t.Logf("replay: go test ./internal/testing/chaos -run 'TestChaos/%d$' -rounds=%d -seed=%d",
 		controllers, *rounds, *seed)
-	c := newCluster(t, shape{program: kstorage, controllers: controllers, brokers: brokers, snapshotBytes: 100_000})
+	c := newTestbed(t, shape{program: kstorage, controllers: controllers, brokers: brokers, snapshotBytes: 100_000})
 	if !c.nodes[0].disk.owned {
 		t.Log("no full disks are tested: this user cannot create a namespace in which it can mount file systems " +
 			"(sysctl user.max_user_namespaces)")
@@ -99,7 +101,7 @@ func run(t *testing.T, controllers int) {
 	load := newLoad(c)
 	load.start(*seed)
 	defer load.stop()
-	f := &faults{cluster: c, load: load, ledger: ledger, random: rand.New(rand.NewPCG(*seed, uint64(controllers))),
+	f := &faults{bed: c, load: load, ledger: ledger, random: rand.New(rand.NewPCG(*seed, uint64(controllers))),
 		counts: map[string]int{}, removed: map[int32]bool{}}
 	for round := range *rounds {
 		f.round()
@@ -124,7 +126,7 @@ func run(t *testing.T, controllers int) {
 	for _, n := range c.nodes {
 		own := ledger.check(c, n, 0, false)
 		if !ledger.commit(c, own, mark) {
-			t.Errorf("%s lacks the last committed records", n.name)
+			t.Errorf("%s lacks the last committed records", n.Name())
 		}
 		ledger.compareSnapshots(c, n)
 	}

@@ -1,3 +1,5 @@
+//go:build linux
+
 package chaos
 
 import (
@@ -6,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"math/rand/v2"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,11 +16,13 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"kstorage/internal/testing/cluster"
 )
 
 // faults injects faults into a cluster.
 type faults struct {
-	cluster *cluster
+	bed     *testbed
 	load    *load
 	ledger  *ledger
 	random  *rand.Rand
@@ -100,16 +103,16 @@ func (f *faults) round() {
 	}
 	f.load.await(enough) // the other nodes must keep working
 	time.Sleep(time.Duration(f.random.Int64N(int64(longest))))
-	f.cluster.alive()
+	f.bed.alive()
 	var mended []*node
-	for _, n := range f.cluster.nodes {
+	for _, n := range f.bed.nodes {
 		if n.mend != nil && f.random.IntN(stayEach) > 0 {
 			mended = append(mended, n)
 		}
 	}
 	for _, n := range mended {
 		// Sometimes a node that is behind returns during an election.
-		if leader := f.cluster.leader(); n.controller && leader.mend == nil && len(f.removed) == 0 && f.random.IntN(2) == 0 {
+		if leader := f.bed.leader(); n.controller && leader.mend == nil && len(f.removed) == 0 && f.random.IntN(2) == 0 {
 			f.begin(kill, leader)
 		}
 		f.mend(n)
@@ -121,21 +124,21 @@ func (f *faults) round() {
 // raid lets a stranger attack a controller, whatever else happens to it. It returns a function that ends the attack. A
 // stranger is no fault: the cluster must work as if there were none.
 func (f *faults) raid() (end func()) {
-	controllers := f.cluster.controllers()
+	controllers := f.bed.controllers()
 	a, n := attacks[f.random.IntN(len(attacks))], controllers[f.random.IntN(len(controllers))]
 	f.counts[a.name]++
-	f.cluster.t.Logf("%s: %s", n.name, a.name)
-	return besiege(f.cluster, a, n)
+	f.bed.t.Logf("%s: %s", n.Name(), a.name)
+	return besiege(f.bed, a, n)
 }
 
 func (f *faults) begin(k fault, n *node) {
 	f.counts[k.name]++
 	if n == nil {
-		f.cluster.t.Logf("%s", k.name)
+		f.bed.t.Logf("%s", k.name)
 		k.begin(f, nil)
 		return
 	}
-	f.cluster.t.Logf("%s: %s", n.name, k.name)
+	f.bed.t.Logf("%s: %s", n.Name(), k.name)
 	n.mend = k.begin(f, n)
 }
 
@@ -145,7 +148,7 @@ func (f *faults) mend(n *node) {
 }
 
 func (f *faults) mendAll() {
-	for _, n := range f.cluster.nodes {
+	for _, n := range f.bed.nodes {
 		if n.mend != nil {
 			f.mend(n)
 		}
@@ -156,7 +159,7 @@ func (f *faults) mendAll() {
 // minority of them with those that already have a fault; and sometimes a broker.
 func (f *faults) victims() []*node {
 	var out []*node
-	controllers := f.cluster.controllers()
+	controllers := f.bed.controllers()
 	minority := (len(controllers) - 1) / 2
 	for _, n := range controllers {
 		if n.mend != nil {
@@ -164,7 +167,7 @@ func (f *faults) victims() []*node {
 		}
 	}
 	if minority > 0 {
-		first := f.cluster.leader()
+		first := f.bed.leader()
 		if first.mend != nil || f.random.IntN(3) == 0 {
 			first = nil
 		}
@@ -180,7 +183,7 @@ func (f *faults) victims() []*node {
 			}
 		}
 	}
-	broker := f.cluster.nodes[len(controllers)+f.random.IntN(brokers)]
+	broker := f.bed.nodes[len(controllers)+f.random.IntN(brokers)]
 	if broker.mend == nil && (len(out) == 0 || f.random.IntN(4) == 0) {
 		out = append(out, broker)
 	}
@@ -208,9 +211,9 @@ func (f *faults) seen() int64 {
 func (f *faults) look() {
 	mark := f.load.mark()
 	from := f.seen()
-	f.cluster.eventually("a controller has the acknowledged records in its log", func() bool {
-		for _, n := range append([]*node{f.cluster.leader()}, f.cluster.controllers()...) {
-			if f.ledger.commit(f.cluster, f.ledger.check(f.cluster, n, from, true), mark) {
+	f.bed.eventually("a controller has the acknowledged records in its log", func() bool {
+		for _, n := range append([]*node{f.bed.leader()}, f.bed.controllers()...) {
+			if f.ledger.commit(f.bed, f.ledger.check(f.bed, n, from, true), mark) {
 				return true
 			}
 		}
@@ -219,85 +222,85 @@ func (f *faults) look() {
 }
 
 func (f *faults) kill(n *node) func() {
-	f.cluster.crash(n)
-	f.ledger.check(f.cluster, n, f.seen(), true)
-	return func() { f.cluster.start(n) }
+	f.bed.crash(n)
+	f.ledger.check(f.bed, n, f.seen(), true)
+	return func() { f.bed.start(n) }
 }
 
 func (f *faults) killAll(*node) func() {
-	for _, n := range f.cluster.nodes {
-		f.cluster.crash(n)
+	for _, n := range f.bed.nodes {
+		f.bed.crash(n)
 	}
-	for _, n := range f.cluster.nodes {
-		f.cluster.start(n)
+	for _, n := range f.bed.nodes {
+		f.bed.start(n)
 	}
 	return nil
 }
 
 // storm kills and restarts one controller after another, mostly during elections.
 func (f *faults) storm(*node) func() {
-	controllers := f.cluster.controllers()
+	controllers := f.bed.controllers()
 	for range 5 * len(controllers) {
 		n := controllers[f.random.IntN(len(controllers))]
-		f.cluster.crash(n)
-		f.cluster.start(n)
+		f.bed.crash(n)
+		f.bed.start(n)
 		time.Sleep(time.Duration(f.random.Int64N(int64(lull))))
 	}
 	return nil
 }
 
 func (f *faults) stop(n *node) func() {
-	f.cluster.must(n.Signal(syscall.SIGSTOP))
-	return func() { f.cluster.must(n.Signal(syscall.SIGCONT)) }
+	f.bed.must(n.Signal(syscall.SIGSTOP))
+	return func() { f.bed.must(n.Signal(syscall.SIGCONT)) }
 }
 
 // refuse closes the port of a running node.
 func (f *faults) refuse(n *node) func() {
-	f.cluster.network.refuse(n.id)
-	f.cluster.network.reset(n.id)
-	return func() { f.cluster.must(f.cluster.network.accept(n.id)) }
+	f.bed.network.refuse(n.ID)
+	f.bed.network.reset(n.ID)
+	return func() { f.bed.must(f.bed.network.accept(n.ID)) }
 }
 
 func (f *faults) resetAll(*node) func() {
-	for _, n := range f.cluster.controllers() {
-		f.cluster.network.reset(n.id)
+	for _, n := range f.bed.controllers() {
+		f.bed.network.reset(n.ID)
 	}
 	return nil
 }
 
 func (f *faults) resetLeader(*node) func() {
-	f.cluster.network.reset(f.cluster.leader().id)
+	f.bed.network.reset(f.bed.leader().ID)
 	return nil
 }
 
 // to returns the links to a node, and from those from it, without the link of the node to itself.
-func to(c *cluster, n *node) (out [][2]int) {
-	out = append(out, [2]int{clientID, n.id})
+func to(c *testbed, n *node) (out [][2]int) {
+	out = append(out, [2]int{clientID, n.ID})
 	for _, other := range c.nodes {
 		if other != n {
-			out = append(out, [2]int{other.id, n.id})
+			out = append(out, [2]int{other.ID, n.ID})
 		}
 	}
 	return out
 }
 
-func from(c *cluster, n *node) (out [][2]int) {
+func from(c *testbed, n *node) (out [][2]int) {
 	for _, other := range c.controllers() {
 		if other != n {
-			out = append(out, [2]int{n.id, other.id})
+			out = append(out, [2]int{n.ID, other.ID})
 		}
 	}
 	return out
 }
 
-func links(state link, which ...func(*cluster, *node) [][2]int) func(*faults, *node) func() {
+func links(state link, which ...func(*testbed, *node) [][2]int) func(*faults, *node) func() {
 	return func(f *faults, n *node) func() {
 		var all [][2]int
 		for _, some := range which {
-			all = append(all, some(f.cluster, n)...)
+			all = append(all, some(f.bed, n)...)
 		}
-		f.cluster.network.set(state, all...)
-		return func() { f.cluster.network.set(sound, all...) }
+		f.bed.network.set(state, all...)
+		return func() { f.bed.network.set(sound, all...) }
 	}
 }
 
@@ -305,24 +308,24 @@ func links(state link, which ...func(*cluster, *node) [][2]int) func(*faults, *n
 func (f *faults) remove(n *node) func() {
 	var without []int32
 	for _, v := range f.voters() {
-		if v != int32(n.id) {
+		if v != int32(n.ID) {
 			without = append(without, v)
 		}
 	}
-	f.cluster.voters(n, without, "remove-controller", "--controller-id", strconv.Itoa(n.id),
-		"--controller-directory-id", n.directory)
-	f.removed[int32(n.id)] = true
+	f.bed.voters(n, without, "remove-controller", "--controller-id", strconv.Itoa(n.ID),
+		"--controller-directory-id", cluster.DirectoryIDs[n.ID-1])
+	f.removed[int32(n.ID)] = true
 	return func() {
-		delete(f.removed, int32(n.id))
-		f.cluster.voters(n, f.voters(), "add-controller", "--config", filepath.Join(n.dir, "server.properties"))
+		delete(f.removed, int32(n.ID))
+		f.bed.voters(n, f.voters(), "add-controller", "--config", n.Config())
 	}
 }
 
 // voters returns the controllers that were not removed.
 func (f *faults) voters() (ids []int32) {
-	for _, n := range f.cluster.controllers() {
-		if !f.removed[int32(n.id)] {
-			ids = append(ids, int32(n.id))
+	for _, n := range f.bed.controllers() {
+		if !f.removed[int32(n.ID)] {
+			ids = append(ids, int32(n.ID))
 		}
 	}
 	return ids
@@ -335,17 +338,17 @@ var stopped = regexp.MustCompile(
 
 // fullDisk waits until a node ends because its disk is full. The first failed write must end it.
 func (f *faults) fullDisk(n *node) func() {
-	f.cluster.must(n.disk.fill())
+	f.bed.must(n.disk.fill())
 	f.ends(n)
 	return func() {
-		f.cluster.must(n.disk.free())
-		f.cluster.start(n)
+		f.bed.must(n.disk.free())
+		f.bed.start(n)
 	}
 }
 
 func (f *faults) tornWrite(n *node) func() {
 	more, limited := f.random.Int64N(300), ""
-	f.cluster.eventually(n.name+" ended", func() bool {
+	f.bed.eventually(n.Name()+" ended", func() bool {
 		// The limit must follow the last segment: a newer and smaller one would have room.
 		segment, err := lastSegment(n.logDir())
 		if err == nil && segment != limited {
@@ -353,20 +356,20 @@ func (f *faults) tornWrite(n *node) func() {
 		}
 		if !errors.Is(err, fs.ErrNotExist) &&
 			!errors.Is(err, unix.ESRCH) { // unless the segment or the process has just disappeared
-			f.cluster.must(err)
+			f.bed.must(err)
 		}
 		return n.Ended()
 	})
 	f.ends(n)
-	return func() { f.cluster.start(n) }
+	return func() { f.bed.start(n) }
 }
 
 func (f *faults) ends(n *node) {
 	code, err := n.End()
-	f.cluster.network.refuse(n.id)
-	f.cluster.must(err)
+	f.bed.network.refuse(n.ID)
+	f.bed.must(err)
 	if log, _ := n.Read(); code != 1 || !stopped.Match(log) {
-		f.cluster.fatalf("%v", n.Fault("ended with exit code %d, but not because of a full disk", code))
+		f.bed.fatalf("%v", n.Fault("ended with exit code %d, but not because of a full disk", code))
 	}
-	f.ledger.check(f.cluster, n, f.seen(), true)
+	f.ledger.check(f.bed, n, f.seen(), true)
 }

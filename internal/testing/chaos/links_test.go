@@ -1,3 +1,5 @@
+//go:build linux
+
 package chaos
 
 import (
@@ -5,13 +7,12 @@ import (
 	"errors"
 	"io"
 	"net"
-	"strconv"
 	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -22,7 +23,7 @@ type echo struct {
 }
 
 func newEcho(t *testing.T) *echo {
-	l, err := net.Listen("tcp", nodetest.Loopback()+":0")
+	l, err := net.Listen("tcp", cluster.Loopback()+":0")
 	must(t, err)
 	e := &echo{l, make(chan string, 10)}
 	go func() {
@@ -59,7 +60,7 @@ func TestNetwork(t *testing.T) {
 	e := newEcho(t)
 	n := newNetwork()
 	defer n.close()
-	address := nodetest.Loopback() + ":" + strconv.Itoa(nodetest.FreshPort())
+	address := cluster.FreshAddress()
 	n.add(3, address, e.listener.Addr().String())
 	must(t, n.accept(3))
 	dial := func(client string) net.Conn {

@@ -1,3 +1,5 @@
+//go:build linux
+
 package chaos
 
 import (
@@ -12,14 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/errorcode"
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
 // load has clients that register and unregister brokers, several clients for each broker, and the history of their
 // requests.
 type load struct {
-	cluster *cluster
+	bed     *testbed
 	began   time.Time
 	cancel  context.CancelFunc
 	clients sync.WaitGroup
@@ -70,8 +72,8 @@ type operation struct {
 	epoch       int64 // of the registration
 }
 
-func newLoad(c *cluster) *load {
-	return &load{cluster: c, began: time.Now(), more: make(chan struct{}), next: firstBroker,
+func newLoad(c *testbed) *load {
+	return &load{bed: c, began: time.Now(), more: make(chan struct{}), next: firstBroker,
 		subjects: make([]*subject, groups)}
 }
 
@@ -129,13 +131,13 @@ func (l *load) read() (int, <-chan struct{}) {
 
 // await waits until n more requests are acknowledged.
 func (l *load) await(n int) {
-	l.cluster.t.Helper()
-	timeout := time.After(nodetest.Patience)
+	l.bed.t.Helper()
+	timeout := time.After(cluster.Timeout)
 	start, _ := l.read()
 	for {
 		now, more := l.read()
 		if err := l.failed(); err != nil {
-			l.cluster.fatalf("%v", err)
+			l.bed.fatalf("%v", err)
 		}
 		if now >= start+n {
 			return
@@ -143,9 +145,9 @@ func (l *load) await(n int) {
 		select {
 		case <-more:
 		case <-time.After(look):
-			l.cluster.alive()
+			l.bed.alive()
 		case <-timeout:
-			l.cluster.fatalf("%d acknowledged requests in %v, want %d", now-start, nodetest.Patience, n)
+			l.bed.fatalf("%d acknowledged requests in %v, want %d", now-start, cluster.Timeout, n)
 		}
 	}
 }
@@ -198,7 +200,7 @@ type client struct {
 
 func (l *load) client(number int, random *rand.Rand) *client {
 	k := &client{load: l, number: number, random: random}
-	for _, a := range l.cluster.addresses {
+	for _, a := range l.bed.addresses {
 		k.connections = append(k.connections, wire.NewClient(a, wire.Self{ClientID: "load"}, nil))
 	}
 	return k
@@ -253,8 +255,8 @@ func (k *client) find(ctx context.Context) error {
 			return nil
 		}
 		if k.active = (k.active + 1) % len(k.connections); k.active == 0 {
-			if err := nodetest.Pause(ctx); err != nil {
-				return err
+			if sleep(ctx, cluster.Interval); ctx.Err() != nil {
+				return ctx.Err()
 			}
 		}
 	}
@@ -269,7 +271,7 @@ func (k *client) do(ctx context.Context, o *operation) (done bool, err error) {
 		u.BrokerID = o.broker
 		q = u
 	} else {
-		q = registration(o.broker, o.incarnation, k.load.cluster.id)
+		q = registration(o.broker, o.incarnation, k.load.bed.id)
 	}
 	once, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -316,10 +318,10 @@ func registration(broker int32, incarnation uuid.UUID, clusterID string) *kmsg.B
 // mark registers a broker of its own. The returned operation has the broker epoch, which is the offset of the record: a
 // log that has this record has all committed records before it.
 func (l *load) mark() operation {
-	l.cluster.t.Helper()
+	l.bed.t.Helper()
 	k := l.client(-1, nil)
 	defer k.close()
-	ctx, cancel := context.WithTimeout(context.Background(), nodetest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), cluster.Timeout)
 	defer cancel()
 	for {
 		o := operation{client: groups * clientsOfGroup, broker: firstBroker - 2, incarnation: uuid.New(), fresh: true}
@@ -330,7 +332,7 @@ func (l *load) mark() operation {
 			o.end = time.Since(l.began)
 		}
 		if err != nil {
-			l.cluster.fatalf("%v", err)
+			l.bed.fatalf("%v", err)
 		}
 		if o.answered {
 			l.note(o)

@@ -1,3 +1,5 @@
+//go:build linux
+
 package chaos
 
 import (
@@ -81,9 +83,9 @@ func newLedger() *ledger {
 // check reads the log of a node and compares it with everything seen before. A batch of an epoch at an offset must be
 // the same everywhere, because each epoch has one leader. Segments that end before from are skipped. runs means that
 // the node is running, or was killed and may have left a torn batch at the end.
-func (l *ledger) check(c *cluster, n *node, from int64, runs bool) *nodeLog {
+func (l *ledger) check(c *testbed, n *node, from int64, runs bool) *nodeLog {
 	c.t.Helper()
-	own := &nodeLog{name: n.name}
+	own := &nodeLog{name: n.Name()}
 	files, bases := segments(c, n)
 	for i, file := range files {
 		if i+1 < len(bases) && bases[i+1] <= from {
@@ -95,14 +97,14 @@ func (l *ledger) check(c *cluster, n *node, from int64, runs bool) *nodeLog {
 	for i, b := range own.batches {
 		key := [2]int64{int64(b.PartitionLeaderEpoch), b.BaseOffset}
 		if seen, ok := l.batches[key]; ok && !seen.same(b) {
-			c.t.Errorf("%s: different batches with the same epoch and offset: %+v, and earlier %+v", n.name, b, seen)
+			c.t.Errorf("%s: different batches with the same epoch and offset: %+v, and earlier %+v", n.Name(), b, seen)
 		} else if ok {
 			own.batches[i] = seen // to save memory
 		} else {
 			l.batches[key] = b
 		}
 		if b.PartitionLeaderEpoch < epoch {
-			c.t.Errorf("%s: epoch %d follows epoch %d at offset %d", n.name, b.PartitionLeaderEpoch, epoch, b.BaseOffset)
+			c.t.Errorf("%s: epoch %d follows epoch %d at offset %d", n.Name(), b.PartitionLeaderEpoch, epoch, b.BaseOffset)
 		}
 		if begins := i > 0 && b.PartitionLeaderEpoch > epoch; begins || b.BaseOffset == 0 {
 			l.lead(c, n, b)
@@ -113,21 +115,21 @@ func (l *ledger) check(c *cluster, n *node, from int64, runs bool) *nodeLog {
 }
 
 // lead checks the first batch of an epoch.
-func (l *ledger) lead(c *cluster, n *node, b *batch) {
+func (l *ledger) lead(c *testbed, n *node, b *batch) {
 	c.t.Helper()
 	var data struct{ LeaderID int32 }
 	if first := b.records[0]; first.Type != "LeaderChange" || json.Unmarshal(first.Data, &data) != nil {
-		c.t.Errorf("%s: epoch %d begins at offset %d with %s", n.name, b.PartitionLeaderEpoch, b.BaseOffset, first.Type)
+		c.t.Errorf("%s: epoch %d begins at offset %d with %s", n.Name(), b.PartitionLeaderEpoch, b.BaseOffset, first.Type)
 	}
 	if leader, ok := l.leaders[b.PartitionLeaderEpoch]; ok && leader != data.LeaderID {
-		c.t.Errorf("%s: the leader of epoch %d is %d, but earlier it was %d", n.name, b.PartitionLeaderEpoch,
+		c.t.Errorf("%s: the leader of epoch %d is %d, but earlier it was %d", n.Name(), b.PartitionLeaderEpoch,
 			data.LeaderID, leader)
 	}
 	l.leaders[b.PartitionLeaderEpoch] = data.LeaderID
 }
 
 // segments returns the files of a node's log and their first offsets.
-func segments(c *cluster, n *node) (files []string, bases []int64) {
+func segments(c *testbed, n *node) (files []string, bases []int64) {
 	c.t.Helper()
 	files, err := filepath.Glob(filepath.Join(n.logDir(), "*.log")) // Glob sorts them, and so orders them by offset
 	must(c.t, err)
@@ -140,7 +142,7 @@ func segments(c *cluster, n *node) (files []string, bases []int64) {
 }
 
 // dump returns the output of kstorage dump. If a file is damaged, it also returns an error.
-func (c *cluster) dump(files ...string) ([]byte, error) {
+func (c *testbed) dump(files ...string) ([]byte, error) {
 	c.t.Helper()
 	var out, errs bytes.Buffer
 	cmd := exec.Command(c.program, append([]string{"dump", "--json"}, files...)...)
@@ -159,7 +161,7 @@ var (
 // read adds the batches of a segment to own. On a node that may be running, retention may have removed the segment and
 // all earlier ones, and the last segment may be torn. Batches that were seen before are not parsed again: their
 // checksums are equal.
-func (l *ledger) read(c *cluster, own *nodeLog, file string, runs, last bool) {
+func (l *ledger) read(c *testbed, own *nodeLog, file string, runs, last bool) {
 	c.t.Helper()
 	out, err := c.dump(file)
 	if err != nil && !(runs && last) {
@@ -202,7 +204,7 @@ func (l *ledger) read(c *cluster, own *nodeLog, file string, runs, last bool) {
 
 // commit adds to the committed log from a log that has a marked record: this record is committed, and so is everything
 // before it. It returns false if the log does not have the record, or begins after the end of the committed log.
-func (l *ledger) commit(c *cluster, own *nodeLog, mark operation) bool {
+func (l *ledger) commit(c *testbed, own *nodeLog, mark operation) bool {
 	c.t.Helper()
 	i := own.at(mark.epoch)
 	if i == len(own.batches) || own.batches[i].find(mark) == nil {
@@ -226,7 +228,7 @@ func (l *ledger) commit(c *cluster, own *nodeLog, mark operation) bool {
 }
 
 // compare checks that a log agrees with the committed log where they overlap.
-func (l *ledger) compare(c *cluster, own *nodeLog) {
+func (l *ledger) compare(c *testbed, own *nodeLog) {
 	c.t.Helper()
 	if len(own.batches) == 0 {
 		return
@@ -244,7 +246,7 @@ func (l *ledger) compare(c *cluster, own *nodeLog) {
 }
 
 // compareSnapshots checks that the snapshots of a node have the same records as those of other nodes.
-func (l *ledger) compareSnapshots(c *cluster, n *node) {
+func (l *ledger) compareSnapshots(c *testbed, n *node) {
 	c.t.Helper()
 	files, err := filepath.Glob(filepath.Join(n.logDir(), "*.checkpoint"))
 	must(c.t, err)
@@ -268,9 +270,9 @@ func (l *ledger) compareSnapshots(c *cluster, n *node) {
 		}
 	}
 	for name, content := range contents {
-		own := snapshot{n.name, content.String()}
+		own := snapshot{n.Name(), content.String()}
 		if seen, ok := l.snapshots[name]; ok && seen.content != own.content {
-			c.t.Errorf("%s of %s and of %s differ:\n%s\n%s", name, n.name, seen.node, own.content, seen.content)
+			c.t.Errorf("%s of %s and of %s differ:\n%s\n%s", name, n.Name(), seen.node, own.content, seen.content)
 		}
 		l.snapshots[name] = own
 	}
@@ -296,7 +298,7 @@ func (b *batch) find(o operation) *dumped {
 }
 
 // checkAcknowledged checks that all acknowledged operations are committed.
-func (l *ledger) checkAcknowledged(c *cluster, history []operation) {
+func (l *ledger) checkAcknowledged(c *testbed, history []operation) {
 	c.t.Helper()
 	unregistered := map[int32]int{}
 	for _, b := range l.committed.batches {

@@ -1,3 +1,5 @@
+//go:build linux
+
 package chaos
 
 import (
@@ -9,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/google/uuid"
 
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 )
 
 // registered is the registration of a broker id, as far as its clients can know it.
@@ -89,7 +91,7 @@ func checkHistory(t testing.TB, history []operation) {
 		all = append(all, p)
 	}
 	for _, part := range model.Partition(all) {
-		if result := porcupine.CheckOperationsTimeout(model, part, nodetest.Patience); result != porcupine.Ok {
+		if result := porcupine.CheckOperationsTimeout(model, part, cluster.Timeout); result != porcupine.Ok {
 			t.Errorf("the history of broker %d is not linearizable (%s):", part[0].Input.(operation).broker, result)
 			for _, o := range part {
 				t.Logf("  %+v", o.Input)

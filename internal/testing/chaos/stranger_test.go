@@ -1,3 +1,5 @@
+//go:build linux
+
 package chaos
 
 import (
@@ -24,7 +26,7 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -32,20 +34,20 @@ import (
 // nodes, and what DescribeQuorum tells everybody, such as the ids of the voters.
 type attack struct {
 	name string
-	run  func(ctx context.Context, c *cluster, n *node) // until ctx ends
+	run  func(ctx context.Context, c *testbed, n *node) // until ctx ends
 	// before makes the attack worse, in TestAttacks only. It reports whether it succeeded. It may be nil.
-	before func(ctx context.Context, c *cluster, active *node) bool
+	before func(ctx context.Context, c *testbed, active *node) bool
 }
 
 var attacks = []attack{
 	{"false elections", falseElections, nil},
 	{"idle connections", idleConnections, nil},
 	{"idle HTTP connections", idleHTTP, nil},
-	{"unread answers", unreadAnswers, func(ctx context.Context, c *cluster, active *node) bool {
+	{"unread answers", unreadAnswers, func(ctx context.Context, c *testbed, active *node) bool {
 		const brokers = 1000
 		return register(ctx, c, active, strangerID, brokers, 800) == brokers // 7 KB each
 	}},
-	{"large registrations", largeRegistrations, func(ctx context.Context, c *cluster, active *node) bool {
+	{"large registrations", largeRegistrations, func(ctx context.Context, c *testbed, active *node) bool {
 		register(ctx, c, active, strangerID, 1000, largeHost)
 		return ctx.Err() == nil
 	}},
@@ -76,7 +78,7 @@ const (
 )
 
 // besiege starts an attack on some controllers. It returns a function that ends the attack.
-func besiege(c *cluster, a attack, nodes ...*node) (end func()) {
+func besiege(c *testbed, a attack, nodes ...*node) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var strangers sync.WaitGroup
 	for _, n := range nodes {
@@ -134,10 +136,10 @@ func say(data string) func(net.Conn) {
 	}
 }
 
-func idleConnections(ctx context.Context, _ *cluster, n *node) { hold(ctx, n.listener, crowd, say("")) }
+func idleConnections(ctx context.Context, _ *testbed, n *node) { hold(ctx, n.listener, crowd, say("")) }
 
 // idleHTTP leaves connections idle after a request, and in the middle of one.
-func idleHTTP(ctx context.Context, _ *cluster, n *node) {
+func idleHTTP(ctx context.Context, _ *testbed, n *node) {
 	const request = "GET /healthz HTTP/1.1\r\nHost: node\r\n"
 	var both sync.WaitGroup
 	both.Go(func() { hold(ctx, n.status, crowd/2, say(request+"\r\n")) })
@@ -162,7 +164,7 @@ func frame(r raft.Request) string {
 }
 
 // unreadAnswers asks for the whole log and the newest snapshot, again and again, and reads nothing.
-func unreadAnswers(ctx context.Context, _ *cluster, n *node) {
+func unreadAnswers(ctx context.Context, _ *testbed, n *node) {
 	var requests atomic.Value // they name the epoch
 	requests.Store(everything(n))
 	var newer sync.WaitGroup
@@ -199,14 +201,14 @@ func everything(n *node) string {
 }
 
 // largeRegistrations registers brokers with addresses of 240 KB. Only the active controller does that.
-func largeRegistrations(ctx context.Context, c *cluster, n *node) {
+func largeRegistrations(ctx context.Context, c *testbed, n *node) {
 	for ; ctx.Err() == nil; sleep(ctx, comeBack) {
 		register(ctx, c, n, strangerID, 50, largeHost)
 	}
 }
 
 // register registers count brokers, each with eight endpoints. It returns how many were accepted.
-func register(ctx context.Context, c *cluster, n *node, first, count, hostBytes int) int {
+func register(ctx context.Context, c *testbed, n *node, first, count, hostBytes int) int {
 	var clients sync.WaitGroup
 	var accepted atomic.Int32
 	const parallel = 16
@@ -232,7 +234,7 @@ func register(ctx context.Context, c *cluster, n *node, first, count, hostBytes 
 }
 
 // slowRequests sends the longest requests, and their ends byte by byte.
-func slowRequests(ctx context.Context, _ *cluster, n *node) {
+func slowRequests(ctx context.Context, _ *testbed, n *node) {
 	const length, end = 4 << 20, 1000
 	most := append(binary.BigEndian.AppendUint32(nil, length), make([]byte, length-end)...)
 	hold(ctx, n.listener, 64, func(conn net.Conn) {
@@ -244,14 +246,14 @@ func slowRequests(ctx context.Context, _ *cluster, n *node) {
 }
 
 // brokenRequests sends requests that a node refuses, each for another reason.
-func brokenRequests(ctx context.Context, c *cluster, n *node) {
+func brokenRequests(ctx context.Context, c *testbed, n *node) {
 	versions := kmsg.NewPtrApiVersionsRequest()
 	versions.Version, versions.ClientSoftwareName, versions.ClientSoftwareVersion = 3, "stranger", "1"
 	nobody := wire.Self{ClientID: "stranger"}
 	somebody := wire.Self{ClientID: "stranger", InstanceID: uuid.New()}
 	mixed := wire.AppendRequest(wire.AppendRequest(nil, versions, nobody, 1), versions, somebody, 2)
 	begin := frame(&raft.BeginQuorumEpochRequest{
-		Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: raft.NodeID(n.id), Epoch: lastEpoch,
+		Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: raft.NodeID(n.ID), Epoch: lastEpoch,
 	})
 	requests := []string{
 		"GET / HTTP/1.1\r\n\r\n",                                   // not Kafka's protocol
@@ -282,18 +284,18 @@ func ballots(from raft.ReplicaKey, epoch raft.Epoch) []raft.Request {
 }
 
 // identities returns those that a stranger can claim: that of a new node, and those of the voters.
-func identities(c *cluster) []raft.ReplicaKey {
+func identities(c *testbed) []raft.ReplicaKey {
 	keys := []raft.ReplicaKey{{NodeID: strangerID, DirectoryID: uuid.New()}}
 	for _, n := range c.controllers() {
-		directory, _ := kafkaid.Parse(n.directory) // newCluster has only valid ones
-		keys = append(keys, raft.ReplicaKey{NodeID: raft.NodeID(n.id), DirectoryID: directory})
+		directory, _ := kafkaid.Parse(cluster.DirectoryIDs[n.ID-1]) // newTestbed has only valid ones
+		keys = append(keys, raft.ReplicaKey{NodeID: raft.NodeID(n.ID), DirectoryID: directory})
 	}
 	return keys
 }
 
 // falseElections says ten times a second that there is a newer epoch: the next one, or one of the last. It does so in
 // the name of a voter, or of another node.
-func falseElections(ctx context.Context, c *cluster, n *node) {
+func falseElections(ctx context.Context, c *testbed, n *node) {
 	client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
 	defer client.Close()
 	from := identities(c)
@@ -323,7 +325,7 @@ func send(ctx context.Context, client *wire.Client, r raft.Request) (raft.Respon
 }
 
 // madeUpVoter asks the leader to add a voter that does not exist.
-func madeUpVoter(ctx context.Context, _ *cluster, n *node) {
+func madeUpVoter(ctx context.Context, _ *testbed, n *node) {
 	client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
 	defer client.Close()
 	for ; ctx.Err() == nil; sleep(ctx, 10*time.Millisecond) {
@@ -335,12 +337,12 @@ func madeUpVoter(ctx context.Context, _ *cluster, n *node) {
 func newVoter(port int) *raft.AddVoterRequest {
 	return &raft.AddVoterRequest{
 		TimeoutMillis: 1000, Voter: raft.ReplicaKey{NodeID: strangerID, DirectoryID: uuid.New()},
-		Endpoints: []raft.Endpoint{{Listener: "CONTROLLER", Host: nodetest.Loopback(), Port: uint16(port)}},
+		Endpoints: []raft.Endpoint{{Listener: "CONTROLLER", Host: cluster.Loopback(), Port: uint16(port)}},
 	}
 }
 
 // halfHandshakes sends the beginning of a TLS handshake.
-func halfHandshakes(ctx context.Context, _ *cluster, n *node) {
+func halfHandshakes(ctx context.Context, _ *testbed, n *node) {
 	hold(ctx, n.listener, crowd, say("\x16\x03\x01\x40\x00\x01\x00\xff\xff"+strings.Repeat("x", 8<<10)))
 }
 
@@ -350,14 +352,14 @@ func encrypted(conn net.Conn) net.Conn {
 }
 
 // manyHandshakes lets the node compute TLS handshakes.
-func manyHandshakes(ctx context.Context, _ *cluster, n *node) {
+func manyHandshakes(ctx context.Context, _ *testbed, n *node) {
 	hold(ctx, n.listener, computers, func(conn net.Conn) {
 		encrypted(conn).Write(nil) //nolint:errcheck // it makes the handshake
 	})
 }
 
 // withoutLogin sends requests over TLS, long and broken ones among them.
-func withoutLogin(ctx context.Context, _ *cluster, n *node) {
+func withoutLogin(ctx context.Context, _ *testbed, n *node) {
 	const length = 16 << 10
 	requests := []string{
 		"", frame(&raft.ApiVersionsRequest{}),
@@ -377,7 +379,7 @@ func login(user, password string) string {
 }
 
 // guessedPasswords tries to log in.
-func guessedPasswords(ctx context.Context, _ *cluster, n *node) {
+func guessedPasswords(ctx context.Context, _ *testbed, n *node) {
 	hold(ctx, n.listener, computers, func(conn net.Conn) {
 		say(login("node", strconv.Itoa(rand.Int())))(encrypted(conn))
 	})
@@ -385,7 +387,7 @@ func guessedPasswords(ctx context.Context, _ *cluster, n *node) {
 
 // longRequests logs in as somebody without rights, and sends requests that take 70 times their bytes in memory. If they
 // were decoded, each would have 800,000 quotas.
-func longRequests(ctx context.Context, _ *cluster, n *node) {
+func longRequests(ctx context.Context, _ *testbed, n *node) {
 	const length = 4<<20 - 100
 	quotas := binary.BigEndian.AppendUint32(nil, length)
 	quotas = binary.BigEndian.AppendUint16(quotas, uint16(kmsg.AlterClientQuotas))

@@ -1,8 +1,10 @@
+// Package nodetest supports the tests of commands: script commands that run nodes, and fake nodes.
 package nodetest
 
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -16,7 +18,11 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/testing/cluster"
 )
+
+const program = "kstorage"
 
 // Commands are the testscript commands for scripts that run nodes. HOST is a loopback address, and P1 to P9 are ports
 // of it that no other script uses. kstorage is the program that was passed to Setup.
@@ -94,7 +100,7 @@ func Run(t *testing.T, kstorage, dir string, update bool,
 		},
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("GORACE", os.Getenv("GORACE"))
-			e.Setenv("CID", "Wq9rPWnzQ4uv0sRyMKXc1w")
+			e.Setenv("CID", cluster.ID)
 			Setup(e, kstorage)
 			setup(e)
 			return nil
@@ -120,7 +126,7 @@ func Exits(ts *testscript.TestScript, neg bool, args []string) string {
 		ts.Fatalf("exit code %d, want %s", code, args[0])
 	}
 	output := ts.ReadFile("stdout") + ts.ReadFile("stderr")
-	if Trace.MatchString(output) {
+	if cluster.Trace.MatchString(output) {
 		ts.Fatalf("a stack trace")
 	}
 	return output
@@ -129,7 +135,7 @@ func Exits(ts *testscript.TestScript, neg bool, args []string) string {
 // nodes has the nodes of a script.
 type nodes struct {
 	kstorage  string // path of the program
-	processes map[string]*Process
+	processes map[string]*cluster.Process
 }
 
 // nodesKey is the key of the nodes in the values of a script.
@@ -137,12 +143,12 @@ type nodesKey struct{}
 
 // Setup prepares a script that uses Commands. kstorage is the path of the program.
 func Setup(e *testscript.Env, kstorage string) {
-	n := &nodes{kstorage, map[string]*Process{}}
+	n := &nodes{kstorage, map[string]*cluster.Process{}}
 	e.Values[nodesKey{}] = n
 	e.Defer(n.kill)
-	e.Setenv("HOST", Loopback())
+	e.Setenv("HOST", cluster.Loopback())
 	for i := 1; i <= 9; i++ {
-		e.Setenv("P"+strconv.Itoa(i), strconv.Itoa(FreshPort()))
+		e.Setenv("P"+strconv.Itoa(i), strconv.Itoa(cluster.FreshPort()))
 	}
 }
 
@@ -158,33 +164,14 @@ func nodeConfig(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: node FILE [KEY=VALUE...]")
 	}
-	keys := []string{"process.roles", "node.id", "controller.quorum.bootstrap.servers", "listeners",
-		"controller.listener.names", "log.dirs"}
-	values := map[string]string{
-		"process.roles":                       "broker,controller",
-		"node.id":                             "1",
-		"controller.quorum.bootstrap.servers": "127.0.0.1:9093",
-		"listeners":                           "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
-		"controller.listener.names":           "CONTROLLER",
-		"log.dirs":                            "d1",
-	}
-	for _, arg := range args[1:] {
-		key, value, ok := strings.Cut(arg, "=")
-		if !ok {
-			ts.Fatalf("%s: missing equals sign", arg)
-		}
-		if _, known := values[key]; !known {
-			keys = append(keys, key)
-		}
-		values[key] = value
-	}
-	var b strings.Builder
-	for _, key := range keys {
-		if values[key] != "" {
-			b.WriteString(key + "=" + values[key] + "\n")
-		}
-	}
-	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(b.String()), 0o644))
+	ts.Check(cluster.WriteProperties(ts.MkAbs(args[0]), append([]string{
+		"process.roles=broker,controller",
+		"node.id=1",
+		"controller.quorum.bootstrap.servers=127.0.0.1:9093",
+		"listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
+		"controller.listener.names=CONTROLLER",
+		"log.dirs=d1",
+	}, args[1:]...)...))
 }
 
 func member(ts *testscript.TestScript, neg bool, args []string) {
@@ -213,7 +200,7 @@ func member(ts *testscript.TestScript, neg bool, args []string) {
 	}, args[3:]...))
 }
 
-func find(ts *testscript.TestScript, name string) *Process {
+func find(ts *testscript.TestScript, name string) *cluster.Process {
 	p := nodesOf(ts).processes[name]
 	if p == nil {
 		ts.Fatalf("node %s was never started", name)
@@ -240,18 +227,18 @@ func runNode(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: run NAME kstorage start ARG...")
 	}
 	name, nodes := args[0], nodesOf(ts)
-	if old := nodes.processes[name]; old != nil {
-		select {
-		case <-old.ended:
-		default:
-			ts.Fatalf("%s is already running", name)
-		}
+	if old := nodes.processes[name]; old != nil && !old.Ended() {
+		ts.Fatalf("%s is already running", name)
 	}
 	var env []string
 	for _, variable := range []string{"HOME", "PATH", "TMPDIR", "TZ", "GORACE", PowerDropped, "KSTORAGE_CONFIG"} {
 		env = append(env, variable+"="+ts.Getenv(variable))
 	}
-	p, err := Launch(nodes.kstorage, name, ts.MkAbs("."), ts.MkAbs(name+".log"), env, args[2:]...)
+	log, err := os.OpenFile(ts.MkAbs(name+".log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	ts.Check(err)
+	ts.Defer(func() { log.Close() })
+	cmd := &exec.Cmd{Path: nodes.kstorage, Args: args[1:], Dir: ts.MkAbs("."), Env: env, Stdout: io.Discard}
+	p, err := cluster.Start(name, cmd, log)
 	ts.Check(err)
 	nodes.processes[name] = p
 }
@@ -376,7 +363,7 @@ func get(ts *testscript.TestScript, neg bool, args []string) {
 	for _, p := range args[2:] {
 		patterns = append(patterns, compile(ts, p))
 	}
-	check(ts, Get(args[0], func(code int, body []byte) bool {
+	check(ts, cluster.Get(args[0], func(code int, body []byte) bool {
 		return strconv.Itoa(code) == args[1] &&
 			!slices.ContainsFunc(patterns, func(re *regexp.Regexp) bool { return !re.Match(body) })
 	}))
@@ -395,7 +382,7 @@ func awaitVoters(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: voters ID...")
 	}
-	check(ts, QuorumState(controllers(ts), func(s *kmsg.DescribeQuorumResponseTopicPartition) bool {
+	check(ts, cluster.QuorumState(controllers(ts), func(s *kmsg.DescribeQuorumResponseTopicPartition) bool {
 		var ids []string
 		for _, v := range s.CurrentVoters {
 			ids = append(ids, strconv.Itoa(int(v.ReplicaID)))
@@ -413,7 +400,7 @@ func registered(ts *testscript.TestScript, neg bool, args []string) {
 	for _, arg := range args {
 		ids = append(ids, int32(number(ts, arg)))
 	}
-	check(ts, AwaitControllers(controllers(ts), ids...))
+	check(ts, cluster.AwaitControllers(controllers(ts), ids...))
 }
 
 func register(ts *testscript.TestScript, neg bool, args []string) {

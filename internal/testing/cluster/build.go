@@ -1,4 +1,4 @@
-package nodetest
+package cluster
 
 import (
 	"fmt"
@@ -11,16 +11,16 @@ import (
 
 // Build builds the program kstorage in a directory and returns its path. It uses the build tags of the running program,
 // and the race detector if that has it.
-func Build(folder string) (string, error) { return build(folder, os.Environ(), "-tags", "-race") }
+func Build(dir string) (string, error) { return build(dir, os.Environ(), "-tags", "-race") }
 
 // BuildPlain builds it as make build does, without the race detector, which needs several times the memory.
-func BuildPlain(folder string) (string, error) {
-	return build(folder, append(os.Environ(), "CGO_ENABLED=0"), "-tags")
+func BuildPlain(dir string) (string, error) {
+	return build(dir, append(os.Environ(), "CGO_ENABLED=0"), "-tags")
 }
 
 // build builds the program with those settings of the running program.
-func build(folder string, env []string, settings ...string) (string, error) {
-	args := []string{"build", "-o", folder}
+func build(dir string, env []string, settings ...string) (string, error) {
+	args := []string{"build", "-o", dir}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			if slices.Contains(settings, s.Key) {
@@ -34,5 +34,5 @@ func build(folder string, env []string, settings ...string) (string, error) {
 	if err != nil {
 		err = fmt.Errorf("go %v: %w\n%s", args, err, out)
 	}
-	return filepath.Join(folder, program), err
+	return filepath.Join(dir, "kstorage"), err
 }
