@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/node"
 	"kstorage/internal/problem"
 	"kstorage/internal/status"
+	"kstorage/internal/textfile"
 )
 
 func (s *session) startCommand() *urfave.Command {
@@ -130,7 +131,7 @@ func (s *session) statusPage(ctx *urfave.Context) (net.Listener, *status.Access,
 }
 
 func (s *session) statusAccess(file string, address net.Addr) (*status.Access, error) {
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, &problem.Problem{
 			What:  "cannot read who may see the metrics",

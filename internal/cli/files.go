@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"os"
 	"slices"
 	"strings"
 
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
+	"kstorage/internal/textfile"
 )
 
 // expand replaces each argument @FILE by the lines of FILE, which may contain @FILE again. open has the files that are
@@ -22,7 +22,7 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 		if slices.Contains(open, name) {
 			return args, Usage("the argument file %s includes itself", p.shown(name))
 		}
-		b, err := os.ReadFile(name)
+		b, err := textfile.Read(name)
 		if err != nil {
 			e := Usage("cannot read the argument file %s: %s", p.shown(name), disk.Reason(err))
 			e.Fix = "an argument @FILE stands for the lines of FILE; if it is a value, write --option=@value"

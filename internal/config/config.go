@@ -1,11 +1,9 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,7 +11,6 @@ import (
 	"unicode"
 
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/disk"
 	"kstorage/internal/javatext"
 	"kstorage/internal/problem"
 )
@@ -22,7 +19,8 @@ import (
 // return a single setting, or Kafka's default if the file does not set it. It does not change after Load. Passwords
 // are out of sight: see Security.
 type Config struct {
-	File string
+	File      string // its path, or what stands in for it in messages
+	Arguments string // the options that give another command this configuration, except for secrets
 
 	NodeID       int32
 	IsBroker     bool
@@ -57,77 +55,45 @@ type Config struct {
 	properties []property     // what the file sets, each key once
 	index      map[string]int // of a key in properties
 	values     map[string]value
+	kafkaOpts  func() string // KAFKA_OPTS; a function, because it may contain passwords
 }
 
 // property is the last line of the file that sets its key.
 type property struct {
 	javaprops.Property               // Value is as the file has it
 	resolved           string        // Value after config providers
-	from               string        // where config providers found it, or fromOverride
+	from               string        // its variable or fromOverride, and where config providers found it
 	concealed          bool          // part of resolved is from a file, and must not be shown
 	secret             func() string // what resolved was, if nobody may see it: a function never gets into a log
 	missing            error         // why a config provider has no value that only a running node needs
 }
 
-// fromOverride is the source of a property that the command line sets.
-const fromOverride = "--override"
-
-// Load reads the configuration of a node. Config providers look up environment variables with env (os.LookupEnv).
-// Overrides have the form key=value and take precedence over the file, as those of Kafka's server do.
-//
-// Errors are *problem.Problem: all problems of the file, joined in the order of their lines, or one with the cause in
-// Err if the file cannot be read.
-func Load(path string, env func(string) (string, bool), overrides ...string) (*Config, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		p := &problem.Problem{What: "cannot read the configuration: " + disk.Reason(err), Where: path, Err: err,
-			Fix: "pass the file that the node is started with"}
-		if path == "" {
-			p.What = "the name of the configuration file is empty"
-		}
-		return nil, p
-	}
-	return parse(path, data, env, overrides...)
-}
-
-// parse also deals with a byte order mark at the beginning of data, which Kafka reads as part of the first key.
-func parse(path string, data []byte, env func(string) (string, bool), overrides ...string) (*Config, error) {
-	c, err := parseText(path, data, env, overrides...)
-	unmarked, ok := bytes.CutPrefix(data, []byte("\xEF\xBB\xBF"))
-	if !ok {
-		return c, err
-	}
-	p := &problem.Problem{
-		What:  "the file begins with a byte order mark, which Kafka reads as part of the first line",
-		Where: (&Config{File: path}).place(1), Fix: "save the file without it",
-	}
-	if err != nil { // The first key is not missing: report what is wrong without the mark.
-		_, err = parseText(path, unmarked, env, overrides...)
-		return nil, errors.Join(p, err)
-	}
-	c.Warnings = slices.Insert(c.Warnings, 0, p.Where+": "+p.What)
-	return c, nil
-}
-
-func parseText(path string, data []byte, env func(string) (string, bool), overrides ...string) (*Config, error) {
+// parseText parses an input with text in place of its content.
+func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config, error) {
 	l := &loader{
-		Config: &Config{File: path, index: map[string]int{}, values: map[string]value{}},
+		Config: &Config{
+			File: in.name(), Arguments: in.arguments(), index: map[string]int{}, values: map[string]value{},
+		},
 		failed: map[string]bool{},
 	}
-	lines, err := javaprops.Parse(data)
+	var kafkaOpts string
+	if env != nil {
+		kafkaOpts, _ = env("KAFKA_OPTS")
+	}
+	l.kafkaOpts = func() string { return kafkaOpts }
+	lines, err := javaprops.Parse(text)
 	if syntax, ok := errors.AsType[*javaprops.SyntaxError](err); ok {
 		return nil, &problem.Problem{What: syntax.Reason(), Where: l.place(syntax.Line), Fix: "write two backslashes for one"}
 	}
 	for _, line := range lines {
 		l.add(property{Property: line, resolved: line.Value})
 	}
-	for _, o := range overrides {
-		key, value, ok := strings.Cut(o, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
-			return nil, &problem.Problem{What: fmt.Sprintf("%s: %q does not have the form key=value", fromOverride, o),
-				Fix: "write, for example, --override log.dirs=/var/lib/kafka"}
-		}
-		l.add(property{Property: javaprops.Property{Key: key, Value: value}, resolved: value, from: fromOverride})
+	variables, err := variableProperties(in.Variables, secretsDir)
+	for _, p := range variables {
+		l.add(p)
+	}
+	if err := cmp.Or(err, l.addOverrides(in.Overrides)); err != nil {
+		return nil, err
 	}
 	l.resolve(env)
 	l.parseValues()
@@ -208,6 +174,9 @@ func (l *loader) parseValues() {
 		s := &settings[i]
 		if _, ok := l.values[s.name]; s.fallback == required && !ok && !l.failed[s.name] {
 			fix := "add a line such as " + s.name + "=" + examples[s.name]
+			if l.File == environmentName {
+				fix = "set a variable such as " + variableOfKey(s.name) + "=" + examples[s.name]
+			}
 			for _, p := range l.properties {
 				if meant(p.Key) == s.name {
 					fix = fmt.Sprintf("correct %s (%s)", p.Key, l.place(p.Line))

@@ -65,7 +65,7 @@ func TestWarnings(t *testing.T) {
 		{"a backslash that was meant as one", base + `log.dirs=D:\temp` + "\n",
 			[]string{`"D:\temp" has a control character`}},
 		{"a byte order mark before a comment", "\xef\xbb\xbf# x\n" + base + "log.dirs=a\n",
-			[]string{"server.properties line 1: the file begins with a byte order mark"}},
+			[]string{"server.properties is in UTF-8 with a byte order mark"}},
 		{"a variable of a shell", base + "log.dirs=${HOME}/data\n", []string{"${HOME} is not replaced"}},
 		{"a provider that is none", base + "log.dirs=${env:HOME}\n", []string{`there is no config provider "env"`}},
 		{"a variable that is not set", base + "log.dirs=${env:HOME}\nconfig.providers=env\n" +
@@ -188,16 +188,10 @@ controller.quorum.voters=2@h:1
 	}
 }
 
-// Without the mark, the first line would be right.
-func TestByteOrderMarkHidesTheFirstKey(t *testing.T) {
-	const mark = "\xef\xbb\xbf"
-	_, err := parse("f", []byte(mark+base+"log.dirs=a\n"), noEnv)
-	if all := problems(t, err); len(all) != 1 || !strings.Contains(all[0].What, "byte order mark") {
-		t.Errorf("problems %v, want the mark alone", err)
-	}
-	_, err = parse("f", []byte(mark+base+"log.dirs=\n"), noEnv)
-	if all := problems(t, err); len(all) != 2 || !strings.Contains(all[1].What, "log.dirs") {
-		t.Errorf("problems %v, want the mark and log.dirs", err)
+func TestByteOrderMarkDoesNotHideTheFirstKey(t *testing.T) {
+	const key, class = "authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	if got := mustParse(t, "\uFEFF"+key+"="+class+"\n"+base).String(key); got != class {
+		t.Errorf("%s is %q", key, got)
 	}
 }
 

@@ -7,6 +7,10 @@ import (
 	"testing"
 )
 
+func parse(path string, content []byte, env func(string) (string, bool)) (*Config, error) {
+	return Parse(Input{File: path, Content: content}, env)
+}
+
 func TestOverrides(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "server.properties")
 	text := "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://127.0.0.1:9093\n" +
@@ -37,7 +41,7 @@ func TestOverrides(t *testing.T) {
 	}
 	for name, tt := range map[string]struct{ override, want string }{
 		"no equals":     {"log.dirs", `--override: "log.dirs" does not have the form key=value`},
-		"no key":        {"=x", `--override: "=x" does not have the form key=value`},
+		"no key":        {"=x", `--override: value 1 does not have the form key=value`},
 		"no good value": {"node.id=one", "(from --override)"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"kstorage/internal/config/javaprops"
 	"kstorage/internal/disk"
+	"kstorage/internal/textfile"
 )
 
 // provider returns the text that ${NAME:KEY} or ${NAME:PATH:KEY} stands for, and from where it has it. If ok is false,
@@ -94,9 +95,11 @@ func (l *loader) newProvider(class property, params string, env func(string) (st
 			return contentOf(path, key)
 		}
 	}
-	return func(string, string) (text, from string, ok bool, err error) {
-		return "", "", false, fmt.Errorf("config provider %q %w", class.Value, errNotSupported)
+	unsupported := fmt.Errorf("config provider %q %w", class.Value, errNotSupported)
+	if strings.HasPrefix(class.Value, "io.strimzi.kafka.Kubernetes") {
+		unsupported = fmt.Errorf("%w; mount the resource as a volume, and read it with DirectoryConfigProvider", unsupported)
 	}
+	return func(string, string) (text, from string, ok bool, err error) { return "", "", false, unsupported }
 }
 
 // allowedPaths returns nil if all paths are allowed.
@@ -130,6 +133,9 @@ const otherProviders = "write the value, or use " + envProviderClass + ", " + fi
 // expand replaces the references in p.
 func (l *loader) expand(p *property, providers map[string]provider) {
 	var sources []string
+	if p.from != "" {
+		sources = append(sources, p.from)
+	}
 	p.resolved = reference.ReplaceAllStringFunc(p.Value, func(match string) string {
 		parts := reference.FindStringSubmatch(match)
 		get, path, key := providers[parts[1]], "", parts[2]
@@ -176,7 +182,7 @@ func (l *loader) unresolved(p property) string {
 
 // propertyOf returns a property of a UTF-8 file.
 func propertyOf(file, key string) (text, from string, ok bool, err error) {
-	b, err := os.ReadFile(file)
+	b, err := textfile.Read(file)
 	if err != nil {
 		return "", "", false, fmt.Errorf("%s: %s", file, disk.Reason(err))
 	}
@@ -204,7 +210,7 @@ func contentOf(dir, name string) (text, from string, ok bool, err error) {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return "", "", false, nil
 	}
-	b, err := os.ReadFile(file)
+	b, err := textfile.ReadRaw(file) // each byte belongs to the value
 	if err != nil {
 		return "", "", false, fmt.Errorf("%s: %s", file, disk.Reason(err))
 	}

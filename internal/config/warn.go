@@ -51,7 +51,11 @@ func (l *loader) warn() {
 
 func (l *loader) warning(key, text string) {
 	p, _ := l.given(key)
-	l.warnings = append(l.warnings, finding[string]{p.Line, l.place(p.Line) + ": " + key + ": " + l.conceal(key, text)})
+	place := l.place(p.Line)
+	if p.Line == 0 && p.from != "" {
+		place = p.from
+	}
+	l.warnings = append(l.warnings, finding[string]{p.Line, place + ": " + key + ": " + l.conceal(key, text)})
 }
 
 func (l *loader) warnOfPath(key, dir string) {

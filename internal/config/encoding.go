@@ -1,0 +1,66 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+
+	"kstorage/internal/config/javaprops"
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+	"kstorage/internal/textfile"
+)
+
+// Parse returns the configuration of a node. Config providers look up environment variables with env (os.LookupEnv).
+// Errors are *problem.Problem, joined in the order of their lines.
+//
+// Unlike Kafka: it reads UTF-16, and a byte order mark does not hide the setting after it.
+func Parse(in Input, env func(string) (string, bool)) (*Config, error) {
+	text, encoding, err := textfile.Decode(in.Content)
+	if err != nil {
+		return nil, &problem.Problem{What: "cannot read the configuration: " + err.Error(), Where: in.File}
+	}
+	c, err := parseText(in, text, env)
+	if err != nil || encoding == textfile.Plain {
+		return c, err
+	}
+	warning := fmt.Sprintf("%s is in %s, which Kafka misreads; save it as UTF-8 without a byte order mark",
+		c.File, encoding)
+	if literal, err := parseText(in, in.Content, env); err == nil {
+		if dir := abandonedDir(literal, c); dir != "" {
+			c, warning = literal, fmt.Sprintf("%s: the line that begins with a byte order mark is ignored, as in Kafka, "+
+				"because this node is formatted in %s; remove the line", c.File, dir)
+		}
+	}
+	c.Warnings = slices.Insert(c.Warnings, 0, warning)
+	return c, nil
+}
+
+// abandonedDir returns a directory whose data the node would lose by changing from one configuration to the other, or
+// "" if there is none.
+func abandonedDir(from, to *Config) string {
+	if dir := from.MetadataLogDir; absolute(dir) != absolute(to.MetadataLogDir) && formattedFor(dir, from.NodeID) {
+		// Without a metadata log, dir may have been formatted as a data directory of the other configuration.
+		if _, err := os.Stat(disk.Join(dir, "__cluster_metadata-0")); err == nil {
+			return dir
+		}
+	}
+	for _, dir := range from.LogDirs {
+		same := func(other string) bool { return absolute(other) == absolute(dir) }
+		if !same(to.MetadataLogDir) && !slices.ContainsFunc(to.LogDirs, same) && formattedFor(dir, from.NodeID) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// formattedFor reports whether dir has a meta.properties that does not belong to another node. An unreadable one
+// counts, so that the node reports it instead of starting elsewhere.
+func formattedFor(dir string, nodeID int32) bool {
+	text, err := textfile.Read(disk.Join(dir, "meta.properties"))
+	lines, _ := javaprops.Parse(text)
+	return !os.IsNotExist(err) && !slices.ContainsFunc(lines, func(p javaprops.Property) bool {
+		return p.Key == "node.id" && p.Value != strconv.Itoa(int(nodeID))
+	})
+}

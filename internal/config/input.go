@@ -1,0 +1,102 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"kstorage/internal/config/javaprops"
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+	"kstorage/internal/textfile"
+)
+
+// Input has the settings of a node. Variables override the file, and overrides take precedence over both.
+type Input struct {
+	File      string   // the path of server.properties; "" if there is none
+	Content   []byte   // of the file, or the built-in configuration
+	Variables []string // NAME=VALUE; the KAFKA_* ones are settings, as in Kafka's container image
+	Overrides []string // key=value, as for Kafka's server
+}
+
+// fromOverride is the source of a property that the command line sets.
+const fromOverride = "--override"
+
+// The values of Config.File for an Input without a file.
+const (
+	builtInName     = "the built-in configuration"
+	environmentName = "the environment"
+)
+
+// Load reads and parses a file with overrides. Errors are those of ReadInput and Parse.
+func Load(path string, env func(string) (string, bool), overrides ...string) (*Config, error) {
+	in, err := ReadInput(path)
+	if err != nil {
+		return nil, err
+	}
+	in.Overrides = overrides
+	return Parse(in, env)
+}
+
+// ReadInput reads a configuration file. The error is a *problem.Problem with the cause in Err.
+func ReadInput(path string) (Input, error) {
+	content, err := textfile.ReadRaw(path)
+	if err != nil {
+		p := &problem.Problem{What: "cannot read the configuration: " + disk.Reason(err), Where: path, Err: err,
+			Fix: "pass the file that the node is started with"}
+		if path == "" {
+			p.What = "the name of the configuration file is empty"
+		}
+		return Input{}, p
+	}
+	return Input{File: path, Content: content}, nil
+}
+
+func (in Input) name() string {
+	if in.Content == nil {
+		return cmp.Or(in.File, environmentName)
+	}
+	return cmp.Or(in.File, builtInName)
+}
+
+// arguments returns the value of Config.Arguments.
+func (in Input) arguments() string {
+	var words []string
+	if in.name() != environmentName {
+		words = append(words, "--config", shellWord(cmp.Or(in.File, "FILE")))
+	}
+	if in.Variables != nil {
+		words = append(words, "--config-from-env")
+	}
+	for _, o := range in.Overrides {
+		if key, _, _ := strings.Cut(o, "="); !isSecret(strings.TrimSpace(key)) {
+			words = append(words, fromOverride, shellWord(o))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func shellWord(text string) string {
+	if !strings.ContainsAny(text, " \t\n\"'`$\\;&|<>()[]{}*?!#~") {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// addOverrides adds settings of the form key=value.
+func (l *loader) addOverrides(overrides []string) error {
+	for i, o := range overrides {
+		key, value, ok := strings.Cut(o, "=")
+		if key = strings.TrimSpace(key); ok && key != "" {
+			l.add(property{Property: javaprops.Property{Key: key, Value: value}, resolved: value, from: fromOverride})
+			continue
+		}
+		shown := fmt.Sprintf("%q", o)
+		if isSecret(o) {
+			shown = fmt.Sprintf("value %d", i+1)
+		}
+		return &problem.Problem{What: fmt.Sprintf("%s: %s does not have the form key=value", fromOverride, shown),
+			Fix: "write, for example, --override log.dirs=/var/lib/kafka"}
+	}
+	return nil
+}
