@@ -67,7 +67,7 @@ type Controller struct {
 
 	began  raft.Millis
 	ticked raft.Millis // the last Tick
-	chores []*chore
+	tasks  []*periodicTask
 }
 
 // session is what a broker said last.
@@ -96,7 +96,7 @@ func New(cfg Config, image *metadata.Image, now raft.Millis, transactionOpen boo
 		registrations: map[int32]raft.Offset{},
 		began:         now,
 		ticked:        now,
-		chores:        chores(cfg, now),
+		tasks:         periodicTasks(cfg, now),
 	}
 	for _, b := range image.Brokers() {
 		if !b.Fenced {

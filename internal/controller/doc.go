@@ -4,7 +4,7 @@
 //
 //	                   ┌ Activate ─> bootstrap records, or the abort of a transaction (KIP-868, KIP-1170, KIP-1262)
 //	New(committed) ──> ┤ Handle ───> a Draft, and the response that is true once its records are committed
-//	                   └ Tick ─────> a Draft with what the controller does by itself, see chores.go
+//	                   └ Tick ─────> a Draft with what the controller does by itself, see periodic.go
 //	                                 Draft ──> log ──> Appended(draft) ──> speculative image
 //
 // The owner of a Controller appends the draft at the offset that it passed as nextOffset, and then calls Appended. If

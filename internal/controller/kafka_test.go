@@ -178,8 +178,8 @@ func replayExchange(t *testing.T, c *Controller, kafka *metadata.Image, e exchan
 	// The real one looked at its sessions at other times.
 	for _, late := range []raft.Millis{0, 100, 200, 300, 400, 500} {
 		if len(got) < len(want) {
-			for _, chore := range c.chores { // the first one is about sessions
-				chore.next = e.At + late
+			for _, task := range c.tasks { // the first one is about sessions
+				task.next = e.At + late
 			}
 			add(c.Tick(e.At+late, next))
 		}

@@ -71,10 +71,10 @@ func (d *Draft) decide(want *proposal) metadata.Partition {
 	}
 	p.ELR = d.eligible(p.ISR, want)
 
-	leader, risky := d.elect(&p, want)
+	leader, isUnclean := d.elect(&p, want)
 	p.Leader = leader
 	switch {
-	case risky:
+	case isUnclean:
 		p.ISR, p.ELR, p.Recovering = metadata.BrokersOf(leader), metadata.Brokers{}, true
 	case p.ELR.Contains(leader):
 		p.ISR, p.ELR = metadata.BrokersOf(leader), p.ELR.Without(leader)
@@ -145,7 +145,7 @@ func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers 
 }
 
 // elect returns who leads the next state p, and whether that replica may lack records.
-func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, risky bool) {
+func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUnclean bool) {
 	old := want.old
 	online := func(b int32) bool {
 		at := old.Replicas.Index(b)

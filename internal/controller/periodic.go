@@ -7,14 +7,14 @@ import (
 	"kstorage/internal/record"
 )
 
-// chore is something that the active controller does by itself from time to time.
-type chore struct {
+// periodicTask is something that the active controller does by itself from time to time.
+type periodicTask struct {
 	every, next raft.Millis
 	do          func(c *Controller, d *Draft, now raft.Millis) (more bool)
 }
 
 const (
-	// moreMillis is the time until a chore goes on that has more to do. Requests are answered in between.
+	// moreMillis is the time until a task goes on that has more to do. Requests are answered in between.
 	moreMillis raft.Millis = 10
 
 	// checksPerTimeout says how often sessions are looked at.
@@ -27,12 +27,12 @@ const (
 	maxElections = 1000
 )
 
-// chores returns what a controller with the configuration does. The intervals are Kafka's.
-func chores(cfg Config, now raft.Millis) (list []*chore) {
+// periodicTasks returns what a controller with the configuration does. The intervals are Kafka's.
+func periodicTasks(cfg Config, now raft.Millis) (list []*periodicTask) {
 	soon := max(cfg.SessionTimeoutMillis/checksPerTimeout, 1)
-	for _, c := range []chore{
+	for _, c := range []periodicTask{
 		{every: soon, do: (*Controller).fenceSilent},
-		{every: cfg.MaxIdleIntervalMillis, do: (*Controller).beIdle},
+		{every: cfg.MaxIdleIntervalMillis, do: (*Controller).appendNoOp},
 		{every: cfg.BalanceMillis, do: (*Controller).balance},
 		{every: cfg.UncleanElectionMillis, do: (*Controller).electUnclean},
 	} {
@@ -40,13 +40,13 @@ func chores(cfg Config, now raft.Millis) (list []*chore) {
 			list = append(list, &c)
 		}
 	}
-	return append(list, &chore{every: never, next: now + soon, do: (*Controller).finish})
+	return append(list, &periodicTask{every: never, next: now + soon, do: (*Controller).finish})
 }
 
-// nextChore returns the chore that comes next.
-func (c *Controller) nextChore() *chore {
-	next := c.chores[0]
-	for _, other := range c.chores {
+// nextTask returns the task that comes next.
+func (c *Controller) nextTask() *periodicTask {
+	next := c.tasks[0]
+	for _, other := range c.tasks {
 		if other.next < next.next {
 			next = other
 		}
@@ -55,34 +55,34 @@ func (c *Controller) nextChore() *chore {
 }
 
 // Deadline returns the time of the next Tick.
-func (c *Controller) Deadline() raft.Millis { return c.nextChore().next }
+func (c *Controller) Deadline() raft.Millis { return c.nextTask().next }
 
-// Tick returns what to append at nextOffset because time has passed, or nil. It does one chore that leads to records;
+// Tick returns what to append at nextOffset because time has passed, or nil. It does one task that leads to records;
 // then Deadline may be now.
 func (c *Controller) Tick(now raft.Millis, nextOffset raft.Offset) *Draft {
-	c.excuse(now-max(c.Deadline(), c.ticked), now)
+	c.extendSessions(now-max(c.Deadline(), c.ticked), now)
 	c.ticked = now
 	for {
-		chore := c.nextChore()
-		if chore.next > now {
+		task := c.nextTask()
+		if task.next > now {
 			return nil
 		}
 		d := c.draft(nextOffset)
-		next := now + chore.every
-		if chore.do(c, d, now) {
+		next := now + task.every
+		if task.do(c, d, now) {
 			next = now + moreMillis
 		}
 		if d.Len() > 0 {
-			d.then = func() { chore.next = next }
+			d.then = func() { task.next = next }
 			return d
 		}
-		chore.next = next
+		task.next = next
 	}
 }
 
-// excuse takes time off the silence of all brokers, because this node did not listen: after a stall of the machine or
-// the disk, or a long decision, Tick comes late. Without that, live brokers would be fenced.
-func (c *Controller) excuse(late, now raft.Millis) {
+// extendSessions adds the controller's stall to each session: after a stall of the machine or the disk, or a long
+// decision, Tick comes late. Without that, live brokers would be fenced.
+func (c *Controller) extendSessions(late, now raft.Millis) {
 	if late <= 0 {
 		return
 	}
@@ -127,8 +127,8 @@ func (c *Controller) expired(now raft.Millis) (id int32, ok bool) {
 	return id, ok
 }
 
-// beIdle shows that this controller lives.
-func (c *Controller) beIdle(d *Draft, _ raft.Millis) bool {
+// appendNoOp shows that this controller lives.
+func (c *Controller) appendNoOp(d *Draft, _ raft.Millis) bool {
 	d.add(record.New(record.NoOp, 0))
 	return false
 }
