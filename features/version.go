@@ -124,8 +124,14 @@ func (v MetadataVersion) Release() string {
 func (v MetadataVersion) Production() bool { return v.entry().production }
 
 // DidMetadataChange reports whether this level changed the metadata format. An upgrade to it cannot be undone without
-// loss of metadata (KIP-778).
+// loss of metadata (KIP-778), but see DropsClusterID.
 func (v MetadataVersion) DidMetadataChange() bool { return v.entry().metadataChange }
+
+// DropsClusterID reports whether going from v to next is the downgrade from 4.4-KIP1262 to 4.4-IV2. It removes the
+// cluster id from the metadata. That loses nothing, because every node has the id on disk.
+func (v MetadataVersion) DropsClusterID(next MetadataVersion) bool {
+	return v == KIP1262 && next == baseOfKIP1262
+}
 
 // SupportsScram reports whether a cluster can start with SCRAM users (KIP-900).
 func (v MetadataVersion) SupportsScram() bool { return v.Includes(scram) }

@@ -12,17 +12,26 @@ import (
 )
 
 // ChooseBootstrap returns the records that begin a log (KIP-1170). It takes those of the zero checkpoint if there are
-// any, else those of bootstrap.checkpoint. Without both, the log begins with the default level of metadata.version,
-// which depends on whether the node has a cluster id (KIP-1262).
+// any, else those of bootstrap.checkpoint. Without both, a node with a cluster id begins with the default
+// metadata.version alone. One without was never formatted (KIP-1262), and takes the levels that format would choose.
 func ChooseBootstrap(zero, old []record.Record, hasClusterID bool) []record.Record {
 	switch {
 	case len(zero) > 0:
 		return zero
 	case len(old) > 0:
 		return old
+	case hasClusterID:
+		return []record.Record{featureLevel(features.MetadataVersionName, int16(features.DefaultVersion(true, false)))}
 	}
-	level := features.DefaultVersion(hasClusterID, false)
-	return []record.Record{featureLevel(features.MetadataVersionName, int16(level))}
+	defaults, err := features.Resolve(features.Choice{Default: features.DefaultVersion(false, false)})
+	if err != nil {
+		panic(fmt.Sprintf("controller: the default levels are invalid: %v", err))
+	}
+	var records []record.Record
+	for _, l := range defaults.Records {
+		records = append(records, featureLevel(l.Name, l.Level))
+	}
+	return records
 }
 
 // FirstVersion returns the metadata.version of a cluster that begins with the bootstrap records, or 0.
@@ -44,8 +53,12 @@ func FirstVersion(bootstrap []record.Record) (level features.MetadataVersion) {
 // cluster id nowhere else.
 //
 // Activate returns a *features.UnknownLevelError if the bootstrap records have no known metadata.version, which matters
-// to nobody else: a cluster that is older than its nodes has upgraded since. It also fails if Config.Random does.
+// to nobody else: a cluster that is older than its nodes has upgraded since. It also fails if Config.Random does,
+// and during a migration from ZooKeeper.
 func (c *Controller) Activate(bootstrap []record.Record) ([][]record.Record, error) {
+	if err := c.image.CheckMigration(); err != nil {
+		return nil, err
+	}
 	var appends [][]record.Record
 	if c.aborts {
 		r := record.New(record.AbortTransaction, 0)

@@ -49,6 +49,8 @@ func short(records []record.Record) string {
 }
 
 func TestChooseBootstrap(t *testing.T) {
+	const unformatted = "metadata.version=1262 eligible.leader.replicas.version=01 group.version=01 share.version=02 " +
+		"streams.version=01 transaction.version=02"
 	list := func(records ...record.Record) []record.Record { return records }
 	v33, v1262 := feature("metadata.version", 33), feature("metadata.version", 1262)
 	for _, test := range []struct {
@@ -58,14 +60,14 @@ func TestChooseBootstrap(t *testing.T) {
 		want      string
 	}{
 		{"neither file, node with an id", nil, nil, true, "metadata.version=33"},
-		{"neither file, node without an id", nil, nil, false, "metadata.version=1262"},
+		{"neither file, node without an id", nil, nil, false, unformatted},
 		{
 			"zero checkpoint", list(v33, feature("group.version", 1)), nil, true,
 			"metadata.version=33 group.version=01",
 		},
 		{"both: the zero checkpoint wins", list(v33), list(v1262), true, "metadata.version=33"},
 		{"a zero checkpoint of 4.0 has control records only", list(), list(v1262), true, "metadata.version=1262"},
-		{"no metadata records at all", list(), nil, false, "metadata.version=1262"},
+		{"no metadata records at all", list(), nil, false, unformatted},
 		{
 			"bootstrap.checkpoint alone", nil, list(v33, scramUser("a")), true,
 			"metadata.version=33 UserScramCredential",

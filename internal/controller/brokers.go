@@ -56,6 +56,8 @@ func (c *Controller) registerBroker(
 			resp.ErrorCode = kerr.PolicyViolation.Code
 			return nil, resp
 		}
+	} else {
+		b.Features = keepPending(old.Features, b.Features)
 	}
 	if old != nil && old.IncarnationID == b.IncarnationID {
 		b.Epoch, b.Fenced, b.InControlledShutdown = old.Epoch, old.Fenced, old.InControlledShutdown

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -115,10 +116,8 @@ func (c *Controller) Image() *metadata.Image { return c.image }
 
 // ClusterID returns the cluster id from the log, else the node's own, else "".
 func (c *Controller) ClusterID() string {
-	if id := c.image.ClusterID(); id != "" {
-		return id
-	}
-	return c.cfg.ClusterID
+	_, dropped := c.image.Downgrade()
+	return cmp.Or(c.image.ClusterID(), dropped, c.cfg.ClusterID)
 }
 
 // SetQuorum sets what only control records say: the finalized level of kraft.version and the ids of the voters.

@@ -53,6 +53,9 @@ func (c *Controller) registerController(
 		resp.ErrorMessage = message("A limit was reached: %s.", RegistrationLimits)
 		return nil, resp
 	}
+	if old := c.image.Controller(r.ID); old != nil {
+		r.Features = keepPending(old.Features, r.Features)
+	}
 	resp.ErrorMessage = message("")
 	return c.Draft(nextOffset, []record.Record{r.Record()}), resp
 }

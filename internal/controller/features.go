@@ -84,6 +84,7 @@ func (c *Controller) UpdateFeatures(q *kmsg.UpdateFeaturesRequest) FeatureUpdate
 			u.Records = append(u.Records, record.New(record.NoOp, 0))
 		}
 	}
+	c.reportPending(u.Response)
 	if q.ValidateOnly {
 		u.Records = nil
 	}
@@ -111,6 +112,10 @@ func (c *Controller) checkUpdate(
 	if level < 0 {
 		return refuse("A feature version cannot be less than 0.")
 	}
+	if name == features.ClusterIDName {
+		return refuse("Nodes only announce this feature. To store the cluster id in the metadata, run: "+
+			"kfeatures upgrade --release-version %v", features.KIP1262)
+	}
 	if reason := c.unsupported(name, level); reason != "" {
 		return refuse("%s", reason)
 	}
@@ -129,7 +134,7 @@ func (c *Controller) checkUpdate(
 		return refuse("Can't downgrade the version of this feature.")
 	case name == features.KRaftVersionName:
 		return ""
-	case name == features.MetadataVersionName && lowers:
+	case name == features.MetadataVersionName && lowers && !c.dropsClusterID(level):
 		return downgradeLoss(features.MetadataVersion(level), features.MetadataVersion(current.Level), kind)
 	case name == features.MetadataVersionName:
 		if reason := c.clusterIDObstacle(features.MetadataVersion(level)); reason != "" {
@@ -170,13 +175,26 @@ func downgradeLoss(level, current features.MetadataVersion, kind int8) string {
 	return ""
 }
 
-// clusterIDObstacle returns why the first level with ClusterIdRecord may not be finalized, "" if it may.
+func (c *Controller) dropsClusterID(level int16) bool {
+	return c.image.MetadataVersion().DropsClusterID(features.MetadataVersion(level))
+}
+
+// clusterIDObstacle returns why a level that adds or drops the ClusterIdRecord may not be finalized, "" if it may.
 func (c *Controller) clusterIDObstacle(level features.MetadataVersion) string {
+	if c.dropsClusterID(int16(level)) {
+		return c.downgradeObstacle()
+	}
 	if !level.SupportsClusterID() || c.image.MetadataVersion().SupportsClusterID() {
 		return ""
 	}
 	if c.ClusterID() == "" {
 		return "This controller does not know the id of the cluster, which has to be committed with it."
+	}
+	for _, id := range c.image.ReplicaBrokers() {
+		if c.image.Broker(id) == nil {
+			return fmt.Sprintf("Broker %d has replicas of %d partition(s), and is not known to support this level: "+
+				"Kafka brokers cannot join at it.", id, c.image.Replicas(id))
+		}
 	}
 	// Unlike Kafka, for every voter: one that exits at the record takes its vote along.
 	return c.unregistered(c.voters)
@@ -236,6 +254,8 @@ func (c *Controller) featureRecords(name string, level int16) []record.Record {
 	case name == features.MetadataVersionName &&
 		features.MetadataVersion(level).SupportsClusterID() && !c.image.MetadataVersion().SupportsClusterID():
 		records = append(records, clusterID(c.ClusterID()))
+	case name == features.MetadataVersionName && c.dropsClusterID(level):
+		records = append(records, c.markPending()...)
 	case name == metadata.EligibleReplicasFeature && level > c.image.FeatureLevel(name):
 		records = append(c.settleMinInSyncReplicas(), records...)
 	}

@@ -71,7 +71,7 @@ func TestUpdateToUnstable(t *testing.T) {
 func TestUpdateToClusterID(t *testing.T) {
 	const (
 		newest = int16(features.KIP1262)
-		before = int16(features.LatestKafka)
+		before = int16(features.LatestKafka) - 1
 	)
 	level := func(n int16) record.Record { return feature(features.MetadataVersionName, int64(n)) }
 	all, old := features.Claims(true), kafkaClaims(33)
@@ -187,6 +187,12 @@ func TestUpdateToClusterID(t *testing.T) {
 			err: "Broker 1 only supports versions 7-33",
 		},
 		{
+			reason: "the feature that nodes claim, instead of the level",
+			log:    []record.Record{level(33)}, voters: []int32{100}, level: 33, kind: upgrade,
+			other: update(1, upgrade, features.ClusterIDName),
+			err:   "kfeatures upgrade --release-version 4.4-KIP1262",
+		},
+		{
 			reason: "another feature is refused",
 			log:    []record.Record{level(33)}, voters: []int32{100}, level: newest, kind: upgrade,
 			other: update(9, upgrade, "group.version"),
@@ -199,17 +205,17 @@ func TestUpdateToClusterID(t *testing.T) {
 		},
 
 		{
-			reason: "back over the record, safely",
+			reason: "below 4.4-IV2, safely",
 			log:    []record.Record{level(newest), clusterID("the id")},
 			voters: []int32{100}, level: before, kind: safeDowngrade,
-			err: "Unsupported metadata.version downgrade from 1262 to 33. " +
+			err: "Unsupported metadata.version downgrade from 1262 to 32. " +
 				"Refusing to perform the requested downgrade because it might delete metadata information.",
 		},
 		{
-			reason: "back over the record, unsafely",
+			reason: "below 4.4-IV2, unsafely",
 			log:    []record.Record{level(newest), clusterID("the id")},
 			voters: []int32{100}, level: before, kind: unsafeDowngrade,
-			err: "Unsupported metadata.version downgrade from 1262 to 33. " +
+			err: "Unsupported metadata.version downgrade from 1262 to 32. " +
 				"Unsafe metadata downgrade is not supported in this version.",
 		},
 		{
@@ -248,6 +254,23 @@ func TestUpdateToClusterID(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestUpgradeWithReplicasOfUnregisteredBrokers(t *testing.T) {
+	w := newTopicsWorld(t)
+	w.c.cfg.Supported = features.Claims(false)
+	topic := w.createTopics(newTopic("t", 1, 1))[0]
+	for _, b := range w.c.Image().Brokers() {
+		w.handle(&kmsg.UnregisterBrokerRequest{BrokerID: b.ID})
+	}
+	q := updates(update(int16(features.KIP1262), upgrade, features.MetadataVersionName))
+	if got := text(w.c.UpdateFeatures(q).Response.ErrorMessage); !strings.Contains(got, "has replicas of 1 partition") {
+		t.Errorf("with the topic: %s", got)
+	}
+	w.handle(&kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: topic.TopicID}}})
+	if u := w.c.UpdateFeatures(q); u.failed() {
+		t.Errorf("without the topic: %s", *u.Response.ErrorMessage)
 	}
 }
 

@@ -19,7 +19,7 @@
 // itself: the Loader takes that instead of replaying the log.
 //
 // Every published image has a cluster id exactly if its metadata.version supports ClusterIdRecord. A published cluster
-// id never changes.
+// id never changes: the downgrade to 4.4-IV2 drops it, and only the same one may come back.
 //
 // A snapshot has its records in Kafka's order: features (metadata.version first), the cluster id, brokers, controllers,
 // topics (each followed by its partitions), configurations, quotas, producer ids, ACLs, SCRAM credentials, and

@@ -29,6 +29,10 @@ type Image struct {
 	brokers        btree.Map[int32, *Broker]
 	controllers    btree.Map[int32, *Controller]
 	nextProducerID int64 // -1: no ProducerIdsRecord
+	migration      migrationState
+
+	droppedID string // see Downgrade
+	droppedAt raft.Offset
 
 	owner   *owner // of the topics that may be written in place
 	topics  topics
@@ -144,6 +148,15 @@ func (i *Image) NextProducerID() int64 { return max(i.nextProducerID, 0) }
 
 // ClusterID returns the id from the ClusterIdRecord, or "" if there was none. KIP-1262.
 func (i *Image) ClusterID() string { return i.clusterID }
+
+// Downgrade returns the offset of the last record that left 4.4-KIP1262, and the cluster id that it dropped. A snapshot
+// has neither: without such a record since, they are raft.Unknown and "".
+func (i *Image) Downgrade() (offset raft.Offset, clusterID string) {
+	if i.droppedID == "" {
+		return raft.Unknown, ""
+	}
+	return i.droppedAt, i.droppedID
+}
 
 // MetadataVersion returns the finalized level of metadata.version. It is 0 until a record has set it.
 func (i *Image) MetadataVersion() features.MetadataVersion {

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,7 @@ type Loader struct {
 	image       *Image // the published one, which is never changed
 	transaction *Image // what an open transaction makes of it, else nil
 	started     raft.Offset
-	clusterID   string // of the published image
+	clusterID   string // that a published image has had
 	midBatch    bool   // the published image is that of a record in the middle of a batch
 	decoder     record.Decoder
 
@@ -221,23 +222,30 @@ func (l *Loader) publish(image *Image) error {
 	if err := image.Check(); err != nil {
 		return err
 	}
-	if l.clusterID != "" && l.clusterID != image.clusterID {
-		return image.invalid("the cluster id changed from %q to %q", l.clusterID, image.clusterID)
+	id := cmp.Or(image.clusterID, image.droppedID, l.clusterID)
+	if l.clusterID != "" && l.clusterID != id {
+		return image.invalid("the cluster id changed from %q to %q", l.clusterID, id)
 	}
-	l.image, l.clusterID = image, image.clusterID
+	l.image, l.clusterID = image, id
 	return nil
 }
 
 // SnapshotDue returns the id of a snapshot of the published image, if one is due at time now. That is so when the
 // policy says so, counted from the last snapshot, and the image is that of the end of a batch.
 func (l *Loader) SnapshotDue(now raft.Millis) (id raft.SnapshotID, ok bool) {
+	id, ok = l.SnapshotID()
+	due := l.bytesSince >= l.policy.MaxBytes ||
+		l.policy.MaxIntervalMillis != 0 && now-l.snapshotTaken >= l.policy.MaxIntervalMillis
+	return id, ok && due
+}
+
+// SnapshotID is SnapshotDue without the policy: ok reports whether a snapshot is possible, and newer than the last.
+func (l *Loader) SnapshotID() (id raft.SnapshotID, ok bool) {
 	if l.image.MetadataVersion() == 0 || l.midBatch {
 		return id, false
 	}
 	id = raft.SnapshotID{EndOffset: l.image.Offset + 1, Epoch: l.image.Epoch}
-	due := l.bytesSince >= l.policy.MaxBytes ||
-		l.policy.MaxIntervalMillis != 0 && now-l.snapshotTaken >= l.policy.MaxIntervalMillis
-	return id, due && id.EndOffset > l.lastSnapshot.EndOffset
+	return id, id.EndOffset > l.lastSnapshot.EndOffset
 }
 
 // SnapshotTaken tells the Loader at time now that a snapshot was written, or is being written. The policy counts bytes

@@ -204,7 +204,13 @@ func TestInvariant(t *testing.T) {
 		{"id without any version", [][]record.Record{{clusterID("x")}}, false},
 		{"another id", [][]record.Record{{version(1262), clusterID("x")}, {clusterID("y")}}, false},
 		{"version without id before a begin", [][]record.Record{{version(1262), begin, clusterID("x"), end}}, false},
-		{"id taken away", [][]record.Record{{version(1262), clusterID("x")}, {clusterID(""), version(34)}}, false},
+		{"id taken away", [][]record.Record{{version(1262), clusterID("x")}, {clusterID("")}}, false},
+		{"downgrade", [][]record.Record{{version(1262), clusterID("x")}, {version(33)}}, true},
+		{"downgrade to another level", [][]record.Record{{version(1262), clusterID("x")}, {version(34)}}, false},
+		{"the same id after a downgrade",
+			[][]record.Record{{version(1262), clusterID("x")}, {version(33)}, {version(1262), clusterID("x")}}, true},
+		{"another id after a downgrade",
+			[][]record.Record{{version(1262), clusterID("x"), version(33)}, {version(1262), clusterID("y")}}, false},
 	} {
 		t.Run(c.reason, func(t *testing.T) {
 			l, log := newTestLoader(), &logBuilder{}

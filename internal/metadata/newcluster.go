@@ -16,7 +16,7 @@ import (
 // replicas, even the last one does; then the last known leader may lead.
 func (i *Image) ForNewCluster(clusterID string) *Image {
 	next := i.Clone()
-	next.clusterID, next.nextProducerID = clusterID, -1
+	next.clusterID, next.nextProducerID, next.migration = clusterID, -1, noMigration
 	next.brokers, next.controllers = btree.Map[int32, *Broker]{}, btree.Map[int32, *Controller]{}
 	for topic, old := range i.AllPartitions() {
 		replicas := old.Replicas

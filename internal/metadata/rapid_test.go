@@ -2,7 +2,9 @@ package metadata
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/google/uuid"
@@ -66,7 +68,7 @@ func (g *generator) records() []record.Record {
 		record.Config, record.Config, record.FeatureLevel, record.ProducerIds, record.ClientQuota,
 		record.AccessControlEntry, record.RemoveAccessControlEntry,
 		record.UserScramCredential, record.RemoveUserScramCredential,
-		record.DelegationToken, record.RemoveDelegationToken, record.NoOp,
+		record.DelegationToken, record.RemoveDelegationToken, record.NoOp, record.ZkMigrationState,
 	}).Draw(g.t, "message")
 	r := record.New(m, m.Latest)
 	broker := int32(g.id(3))
@@ -173,6 +175,8 @@ func (g *generator) records() []record.Record {
 		names := []string{"group.version", "eligible.leader.replicas.version", "kraft.version"}
 		r.SetText("Name", rapid.SampledFrom(names).Draw(g.t, "feature"))
 		r.SetInt("FeatureLevel", g.id(2))
+	case record.ZkMigrationState:
+		r.SetInt("ZkMigrationState", g.id(3))
 	case record.ProducerIds:
 		r.SetInt("NextProducerId", g.count)
 	case record.ClientQuota:
@@ -217,8 +221,25 @@ func contents(t *rapid.T, i *Image) string {
 		return true
 	})
 	topics, partitions := i.Topics()
-	return fmt.Sprintf("%d topics, %d partitions, %d unbalanced, loads %v, features of %d, snapshot %x",
-		topics, partitions, i.Unbalanced(), loads, i.featuresOffset, snapshotOf(t, i))
+	return fmt.Sprintf("%d topics, %d partitions, %d unbalanced, loads %v, features of %d, state %s, snapshot %x",
+		topics, partitions, i.Unbalanced(), loads, i.featuresOffset, state(i), snapshotOf(t, i))
+}
+
+// state prints an image without the snapshot writer, which cannot show what it leaves out.
+func state(i *Image) string {
+	var out bytes.Buffer
+	nodes, _ := json.Marshal([]any{i.Brokers(), i.Controllers(), i.acls.Values()})
+	fmt.Fprintln(&out, i.clusterID, i.migration, i.nextProducerID, i.FinalizedFeatures(), string(nodes))
+	for topic, p := range i.AllPartitions() {
+		fmt.Fprintln(&out, topic, p.ID, p.Leader, p.LeaderEpoch, p.Epoch, p.Recovering, p.Directories.IDs())
+		for _, list := range []Brokers{p.Replicas, p.ISR, p.ELR, p.LastKnownELR, p.Adding, p.Removing} {
+			fmt.Fprint(&out, list.IDs())
+		}
+	}
+	for _, values := range slices.Concat(i.configs.Values(), i.kept[:]) {
+		fmt.Fprintf(&out, "%q %q\n", values.Keys(), values.Values())
+	}
+	return out.String()
 }
 
 func TestSnapshotGivesTheSameImage(t *testing.T) {
@@ -237,8 +258,10 @@ func TestSnapshotGivesTheSameImage(t *testing.T) {
 				replay(l, log.batch(records...))
 			}
 		}
-		// Without the feature snapshots leave eligible leader replicas out, as Kafka's do.
-		replay(l, log.batch(feature("eligible.leader.replicas.version", 1)))
+		replay(l, log.batch(feature("eligible.leader.replicas.version", int16(g.id(1)))))
+		if g.yes() {
+			replay(l, log.batch(version(33)))
+		}
 
 		file := snapshotOf(t, l.Image())
 		again := newTestLoader()

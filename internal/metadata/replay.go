@@ -18,6 +18,7 @@ import (
 // them at once. The image keeps no reference to r. If Replay returns a *ReplayError, a part of the change may have been
 // applied.
 func (i *Image) Replay(r record.Record, offset raft.Offset) error {
+	i.Offset = offset - 1 // the caller may have skipped control records
 	if err := i.apply(r); err != nil {
 		return &ReplayError{Offset: offset, Epoch: i.Epoch, Record: r.Message.Name, Err: err}
 	}
@@ -81,7 +82,9 @@ func (i *Image) apply(r record.Record) error {
 		return i.keep(keptScram, r)
 	case record.DelegationToken, record.RemoveDelegationToken:
 		return i.keep(keptTokens, r)
-	case record.NoOp, record.ZkMigrationState, record.BeginTransaction, record.EndTransaction, record.AbortTransaction:
+	case record.ZkMigrationState:
+		i.migration = migrationState(r.Int("ZkMigrationState"))
+	case record.NoOp, record.BeginTransaction, record.EndTransaction, record.AbortTransaction:
 	default:
 		return errors.New("not a metadata record")
 	}
@@ -97,6 +100,9 @@ func (i *Image) setFeature(r record.Record) error {
 		return &features.UnknownLevelError{Level: features.Level{Name: name, Level: level}}
 	case name == features.KRaftVersionName:
 		return nil // it counts in control records only
+	case name == features.MetadataVersionName && i.MetadataVersion().DropsClusterID(features.MetadataVersion(level)):
+		i.clusterID, i.droppedID, i.droppedAt = "", i.clusterID, i.Offset+1
+		i.levels.Set(name, level)
 	case level == 0:
 		i.levels.Delete(name)
 	default:

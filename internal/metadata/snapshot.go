@@ -52,6 +52,9 @@ func (i *Image) WriteSnapshotAhead(w *snapshot.Writer, ahead int32) error {
 // appendCluster appends features, the cluster's id and registrations.
 func (i *Image) appendCluster(p *portions, v features.MetadataVersion) {
 	p.value(snapshot.FeatureLevel(features.MetadataVersionName, int16(v)))
+	if i.migration != noMigration {
+		p.record(i.migration.record())
+	}
 	for _, f := range i.FinalizedFeatures() {
 		if f.Name != features.MetadataVersionName {
 			p.value(snapshot.FeatureLevel(f.Name, f.Level))

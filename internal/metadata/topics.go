@@ -146,6 +146,11 @@ func (i *Image) Leads(broker int32) int {
 	return l.leads
 }
 
+// ReplicaBrokers returns the sorted ids of the brokers that have replicas, registered or not.
+func (i *Image) ReplicaBrokers() []int32 {
+	return slices.DeleteFunc(i.topics.loads.Keys(), func(id int32) bool { return i.Replicas(id) == 0 })
+}
+
 // Replicas returns the number of partitions that have a replica on a broker.
 func (i *Image) Replicas(broker int32) int {
 	l, _ := i.topics.loads.Get(broker)
