@@ -29,8 +29,11 @@ func (i *Image) ForNewCluster(clusterID string) *Image {
 		}
 		first := BrokersOf(replicas.IDs()[:min(1, replicas.Len())]...) // a broken snapshot may have none
 		p := Partition{
-			ID: old.ID, Leader: NoLeader, Replicas: replicas, ISR: first, LastKnownELR: first,
+			ID: old.ID, Leader: NoLeader, Replicas: replicas, ISR: first,
 			Directories: DirectoriesOf(directories...),
+		}
+		if i.FeatureLevel(EligibleReplicasFeature) > 0 {
+			p.LastKnownELR = first
 		}
 		if err := next.SetPartition(topic, p); err != nil {
 			panic(fmt.Sprintf("metadata: an image does not take its own partition: %v", err))

@@ -66,7 +66,7 @@ func TestForNewClusterEndsReassignments(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Partition{
-		ID: 3, Leader: NoLeader, Replicas: BrokersOf(4, 2), ISR: BrokersOf(4), LastKnownELR: BrokersOf(4),
+		ID: 3, Leader: NoLeader, Replicas: BrokersOf(4, 2), ISR: BrokersOf(4),
 		Directories: DirectoriesOf(uuid.UUID{15: 1}, uuid.UUID{15: 1}),
 	}
 	if got, _ := i.ForNewCluster("new").Partition(topic, 3); got != want {

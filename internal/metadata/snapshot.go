@@ -71,9 +71,11 @@ func (i *Image) appendCluster(p *portions, v features.MetadataVersion) {
 	}
 }
 
+// appendTopics appends each topic with its partitions.
+//
+// Unlike Kafka: eligible leader replicas stay when their feature is off. They may be the only ones that can lead.
 func (i *Image) appendTopics(p *portions, v features.MetadataVersion, ahead int32) {
 	version := PartitionVersion(v)
-	elr := i.FeatureLevel(EligibleReplicasFeature) > 0
 	r := record.New(record.Topic, 0)
 	for t := range i.AllTopics() {
 		r.SetText("Name", t.Name)
@@ -83,9 +85,6 @@ func (i *Image) appendTopics(p *portions, v features.MetadataVersion, ahead int3
 			part := *row
 			part.LeaderEpoch += ahead
 			part.Epoch += ahead
-			if !elr {
-				part.ELR, part.LastKnownELR = Brokers{}, Brokers{}
-			}
 			start := len(p.memory)
 			p.memory = part.AppendRecord(p.memory, t.ID, version)
 			p.value(p.memory[start:])
