@@ -172,7 +172,7 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 // open opens the log. What is damaged becomes a problem, and is left out.
 func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 	folder := filepath.Join(c.Path, checkpoint.MetadataDir)
-	view := still{FS: fsys, ends: map[string]int64{}}
+	view := readOnlyFS{FS: fsys, ends: map[string]int64{}}
 	reason := ""
 	for {
 		log, found, err := raftlog.Open(view, folder, raftlog.Config{})

@@ -2,9 +2,9 @@
 //
 // # Survey
 //
-// Read opens a copy as a starting node would, but on a file system that keeps nothing (see still). So it has the same
-// rules about torn tails, epochs and snapshots, repairs what they repair, and leaves the files as they are. A node may
-// run on them meanwhile.
+// Read opens a copy as a starting node would, but on a file system that keeps nothing (see readOnlyFS). So it has the
+// same rules about torn tails, epochs and snapshots, repairs what they repair, and leaves the files as they are. A node
+// may run on them meanwhile.
 //
 // Every node has a copy: controllers and brokers. The one that has got furthest is that with the highest epoch, and
 // among those the longest. A longer log of an older epoch is a branch that the cluster has given up.

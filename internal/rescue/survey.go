@@ -87,7 +87,7 @@ func (s *Survey) otherClusters() []*problem.Problem {
 func (s *Survey) otherHistories() (found []*problem.Problem) {
 	first := s.Copies[0]
 	for _, c := range s.Copies[1:] {
-		if at, ok := parting(first, c); ok && first.ClusterID == c.ClusterID {
+		if at, ok := divergence(first, c); ok && first.ClusterID == c.ClusterID {
 			found = append(found, newProblem(
 				fmt.Sprintf("the copies have different histories: they part at offset %d or before", at),
 				first.Path+", "+c.Path, "find out which one the brokers with data have followed, and start none of the others"))
@@ -96,8 +96,8 @@ func (s *Survey) otherHistories() (found []*problem.Problem) {
 	return found
 }
 
-// parting returns the first offset at which two copies are known to differ within an epoch.
-func parting(a, b *Copy) (offset int64, ok bool) {
+// divergence returns the first offset at which two copies are known to differ within an epoch.
+func divergence(a, b *Copy) (offset int64, ok bool) {
 	marks := map[int64]Mark{}
 	for _, m := range a.Marks {
 		marks[m.Offset] = m

@@ -13,16 +13,16 @@ import (
 	"kstorage/internal/snapshot"
 )
 
-// still is a file system on which nothing changes: it reads the files of another one, and forgets what is written. It
-// can pretend that damaged files end earlier.
-type still struct {
+// readOnlyFS is a file system on which nothing changes: it reads the files of another one, and forgets what is written.
+// It can pretend that damaged files end earlier.
+type readOnlyFS struct {
 	disk.FS
 	ends map[string]int64 // by path; 0: the file is not there
 }
 
 // leaveOut leaves out what is damaged. If it is in the log, the log begins after it if a snapshot has all that comes
 // before, else it ends there.
-func (s still) leaveOut(damage *raftlog.CorruptError) error {
+func (s readOnlyFS) leaveOut(damage *raftlog.CorruptError) error {
 	folder, name := filepath.Split(damage.File)
 	if _, again := s.ends[damage.File]; again || !strings.HasSuffix(name, ".log") {
 		s.ends[damage.File] = 0
@@ -56,60 +56,60 @@ func (s still) leaveOut(damage *raftlog.CorruptError) error {
 	return nil
 }
 
-func (still) MkdirAll(string, fs.FileMode) error            { return nil }
-func (still) Create(string, fs.FileMode) (disk.File, error) { return forgetful{new(empty)}, nil }
-func (still) Rename(string, string) error                   { return nil }
-func (still) Link(string, string) error                     { return nil }
-func (still) Remove(string) error                           { return nil }
-func (still) SyncDir(string) error                          { return nil }
-func (s still) OpenAppend(name string) (disk.File, error) {
+func (readOnlyFS) MkdirAll(string, fs.FileMode) error            { return nil }
+func (readOnlyFS) Create(string, fs.FileMode) (disk.File, error) { return discardFile{new(empty)}, nil }
+func (readOnlyFS) Rename(string, string) error                   { return nil }
+func (readOnlyFS) Link(string, string) error                     { return nil }
+func (readOnlyFS) Remove(string) error                           { return nil }
+func (readOnlyFS) SyncDir(string) error                          { return nil }
+func (s readOnlyFS) OpenAppend(name string) (disk.File, error) {
 	f, err := s.FS.Open(name)
-	return forgetful{f}, err
+	return discardFile{f}, err
 }
 
-func (s still) hides(name string) bool {
+func (s readOnlyFS) hides(name string) bool {
 	end, ok := s.ends[name]
 	return ok && end == 0
 }
 
-func (s still) ReadFile(name string) ([]byte, error) {
+func (s readOnlyFS) ReadFile(name string) ([]byte, error) {
 	if s.hides(name) {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	}
 	return s.FS.ReadFile(name)
 }
 
-func (s still) ReadDir(name string) ([]fs.DirEntry, error) {
+func (s readOnlyFS) ReadDir(name string) ([]fs.DirEntry, error) {
 	entries, err := s.FS.ReadDir(name)
 	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return s.hides(filepath.Join(name, e.Name())) }), err
 }
 
-func (s still) Open(name string) (disk.Reader, error) {
+func (s readOnlyFS) Open(name string) (disk.Reader, error) {
 	f, err := s.FS.Open(name)
 	if end, ok := s.ends[name]; ok && err == nil {
-		return shorter{f, io.LimitReader(f, end)}, nil
+		return truncatedFile{f, io.LimitReader(f, end)}, nil
 	}
 	return f, err
 }
 
-// shorter is a file that seems to end earlier.
-type shorter struct {
+// truncatedFile is a file that seems to end earlier.
+type truncatedFile struct {
 	disk.Reader
 	begin io.Reader
 }
 
-func (f shorter) Read(p []byte) (int, error) { return f.begin.Read(p) }
+func (f truncatedFile) Read(p []byte) (int, error) { return f.begin.Read(p) }
 
 // empty is a new file.
 type empty struct{ bytes.Reader }
 
 func (*empty) Close() error { return nil }
 
-// forgetful is a file that forgets what is written.
-type forgetful struct{ disk.Reader }
+// discardFile is a file that forgets what is written.
+type discardFile struct{ disk.Reader }
 
-func (forgetful) Write(p []byte) (int, error) { return len(p), nil }
-func (forgetful) Chmod(fs.FileMode) error     { return nil }
-func (forgetful) Truncate(int64) error        { return nil }
-func (forgetful) Sync() error                 { return nil }
-func (forgetful) SyncData() error             { return nil }
+func (discardFile) Write(p []byte) (int, error) { return len(p), nil }
+func (discardFile) Chmod(fs.FileMode) error     { return nil }
+func (discardFile) Truncate(int64) error        { return nil }
+func (discardFile) Sync() error                 { return nil }
+func (discardFile) SyncData() error             { return nil }
