@@ -32,6 +32,7 @@ var chance = []struct {
 	{regexp.MustCompile(`\b(Leader|Follower) *$`), "Voter"},
 	{regexp.MustCompile(`^(\d+ (controller|broker)) \d+ \d+ \d+`), "$1 N N N"}, // a row of kstorage check
 	{regexp.MustCompile(`\bepoch \d+, offsets up to \d+`), "epoch N, offsets up to N"},
+	{regexp.MustCompile(`\bafter offset \d+`), "after offset N"},
 	{regexp.MustCompile(`\b\d{20}-\d{10}\b`), "SNAPSHOT"},
 }
 

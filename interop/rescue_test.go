@@ -239,7 +239,7 @@ func TestWorstNight(t *testing.T) {
 	for _, n := range controllers {
 		n.write(t, bootstrapServers(controllers...))
 	}
-	recoverOn(t, first, 0, "No committed record is lost", append(from(others...), "--cluster-id", clusterID)...)
+	recoverOn(t, first, 0, "Recovered.", append(from(slices.Concat(others, c.brokers)...), "--cluster-id", clusterID)...)
 	c.start(t, ofKstorage, first)
 	goesOn(t, "the controllers have moved", traffic)
 	c.start(t, ofKstorage, others...)

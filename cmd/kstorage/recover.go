@@ -17,6 +17,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
+	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
@@ -57,7 +58,7 @@ type recoverResult struct {
 	cli.Document
 	From       *rescue.Copy `json:"from"`
 	File       string       `json:"file"`
-	Complete   bool         `json:"complete"`  // no committed record is lost
+	Complete   bool         `json:"complete"`  // always false: no copy proves that it is current
 	Recovered  bool         `json:"recovered"` // the node is the only voter, by this run or one before
 	Topics     int          `json:"topics"`
 	Partitions int          `json:"partitions"`
@@ -67,6 +68,9 @@ func (s *session) recover(ctx *urfave.Context) error {
 	debug.SetGCPercent(65) // less memory for a little more time: the machine that is left may be small
 	conf, err := s.config(ctx, "config")
 	if err != nil {
+		return err
+	}
+	if err := requireFormatted(conf); err != nil {
 		return err
 	}
 	controller, err := client.ReadController(conf, s.LocalHostName)
@@ -133,8 +137,21 @@ func (s *session) recover(ctx *urfave.Context) error {
 		text += fmt.Sprintf("Recovered. To undo it before the start: rm %s\n", quoted(plan.File))
 	}
 	return s.Result(recoverResult{
-		s.Document(), plan.From, plan.File, plan.Complete, plan.Recovered || id != "", plan.Topics, plan.Partitions,
+		s.Document(), plan.From, plan.File, false, plan.Recovered || id != "", plan.Topics, plan.Partitions,
 	}, text)
+}
+
+// requireFormatted refuses a controller on an empty disk.
+func requireFormatted(conf *config.Config) error {
+	dir := metaprops.Load(nil, conf.MetadataLogDir, nil).Dirs[0]
+	if !conf.IsController || dir.State != metaprops.Empty {
+		return nil
+	}
+	return &problem.Problem{
+		What: "the metadata directory of the controller is not formatted", Where: dir.File(),
+		Fix: "format it with the cluster id of the brokers, and do not start it before it is recovered:\n" +
+			"kstorage format --config " + quoted(conf.File) + " --cluster-id ID --no-initial-controllers --ignore-formatted",
+	}
 }
 
 // voterOf returns the voter that a controller will be.
@@ -239,7 +256,7 @@ func othersAnswer(s *rescue.Survey, self int32) error {
 				return &problem.Problem{
 					What:  fmt.Sprintf("controller %d answers: there would be two clusters", v.NodeID),
 					Where: address,
-					Fix:   "stop it. If a majority of the controllers can run, start them instead: nothing is lost then",
+					Fix:   "stop it. If a majority of the controllers can run on their own disks, start them instead",
 				}
 			}
 		}
@@ -261,11 +278,7 @@ func planText(p *rescue.Plan, s *rescue.Survey, self int32, lost []int32) string
 			others = append(others, v.NodeID)
 		}
 	}
-	if p.Complete {
-		b.WriteString("No committed record is lost: the copies here are of most of the voters.\n")
-	} else {
-		b.WriteString("Only what none of these copies has is lost.\n")
-	}
+	fmt.Fprintf(&b, "Records committed after offset %d may be lost.\n", p.From.EndOffset-1)
 	for _, c := range s.Copies {
 		if c.Damaged {
 			fmt.Fprintf(&b, "The copy in %s is damaged, and counts only up to offset %d.\n", c.Path, c.EndOffset-1)

@@ -17,6 +17,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
@@ -43,6 +44,7 @@ type Copy struct {
 	Unfinished   bool    `json:"unfinished"` // it ends in an unfinished transaction, which does not count
 	Damaged      bool    `json:"damaged"`    // the node cannot start with it, and may know more
 	Strays       int     `json:"strays"`     // folders of partitions that the cluster does not know
+	Backup       bool    `json:"backup"`     // it has snapshots only, as docs/backup.md copies them
 	// Problems are those of this copy alone.
 	Problems []*problem.Problem `json:"problems"`
 
@@ -150,6 +152,10 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 			c.Strays++
 		}
 	}
+	files, err := fsys.ReadDir(filepath.Join(path, checkpoint.MetadataDir))
+	if err != nil {
+		return nil, err
+	}
 	log, found, err := c.open(fsys)
 	if err != nil {
 		return nil, err
@@ -163,6 +169,10 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	if err := c.replay(log, found); err != nil {
 		return nil, err
 	}
+	// A node that has run has a segment. One that was just recovered may have none.
+	c.Backup = c.Snapshot > 0 && !slices.ContainsFunc(files, func(e fs.DirEntry) bool {
+		return strings.HasSuffix(e.Name(), ".log") || strings.HasPrefix(e.Name(), keptPrefix)
+	})
 	c.waiting = c.Epoch-int32(found.QuorumState.Epoch) > epochJump/2
 	c.setVoters(found)
 	c.setRole()
@@ -185,7 +195,7 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 		}
 		if damage.Reason != reason { // each segment may lack the same snapshot
 			c.problem("the metadata log is damaged: "+damage.Reason, fmt.Sprintf("%s, byte %d", damage.File, damage.Offset),
-				"if a majority of the controllers works, give this node an empty metadata log: see docs/replace-a-disk.md")
+				logdir.FixLostLog)
 		}
 		c.Damaged, reason = true, damage.Reason
 		if err := view.leaveOut(damage); err != nil {

@@ -9,6 +9,9 @@
 // Every node has a copy: controllers and brokers. The one that has got furthest is that with the highest epoch, and
 // among those the longest. A longer log of an older epoch is a branch that the cluster has given up.
 //
+// No copy proves that it is current, not even those of a majority of the voters: any of them may be a backup. So every
+// recovery asks for the copies of the brokers, and assumes that records are lost.
+//
 // # Recovery
 //
 // A recovery is one added file, a snapshot beside the old log:

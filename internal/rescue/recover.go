@@ -38,7 +38,6 @@ type Options struct {
 type Plan struct {
 	From       *Copy
 	File       string // that will be added
-	Complete   bool   // no committed record is lost
 	Recovered  bool   // there is nothing to do: the node is the only voter already
 	Topics     int
 	Partitions int
@@ -46,7 +45,6 @@ type Plan struct {
 	folder string
 	header snapshot.Header
 	image  *metadata.Image
-	ahead  int32 // see metadata.Image.WriteSnapshotAhead
 }
 
 // Plan plans a recovery from the furthest copy, which the controller of o then has alone. Errors are *problem.Problem,
@@ -56,7 +54,8 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		if c.Path == o.Directory && c.Damaged {
 			folder := filepath.Join(c.Path, checkpoint.MetadataDir)
 			return nil, newProblem("the metadata log of this node is damaged, so that it cannot start", c.Problems[0].Where,
-				"move "+folder+" to a new folder, copy meta.properties there, and pass that folder with --from")
+				"move "+folder+" to a new directory outside log.dirs, copy meta.properties there, and pass it with --from\n"+
+					"do not start the node before it is recovered")
 		}
 	}
 	if len(s.Copies) == 0 || s.Copies[0].image != nil && s.Copies[0].image.MetadataVersion() == 0 {
@@ -64,9 +63,9 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 			"pass the metadata directory of another node with --from: every broker has one")
 	}
 	from := s.Copies[0]
-	p := &Plan{From: from, folder: filepath.Join(o.Directory, checkpoint.MetadataDir), Complete: s.Complete()}
+	p := &Plan{From: from, folder: filepath.Join(o.Directory, checkpoint.MetadataDir)}
 	alone := reflect.DeepEqual(from.Voters, []Voter{voterOf(o.Controller)})
-	if from.Path == o.Directory && (alone || from.waiting && !from.dynamic) {
+	if from.Path == o.Directory && !from.Backup && (alone || from.waiting && !from.dynamic) {
 		p.Recovered = true
 		return p, problem.Join(s.leftOut())
 	}
@@ -79,7 +78,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	}
 	if epoch > math.MaxInt32-3*epochJump {
 		return nil, newProblem(fmt.Sprintf("the epoch %d is too high for another recovery", epoch), from.Path,
-			"found a new cluster: kstorage format --restore")
+			"keep these disks, and bootstrap a new cluster on other ones: see docs/backup.md")
 	}
 	// The time makes two recoveries of one cluster differ, on two survivors or after an undo: leaders of the same epoch
 	// would be taken for one.
@@ -91,9 +90,6 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	}
 	// Otherwise the lost brokers would lead until the first leader gives them up.
 	p.image = controller.Without(from.image, o.Lost)
-	if !p.Complete {
-		p.ahead = epochJump
-	}
 	p.Topics, p.Partitions = p.image.Topics()
 	return p, nil
 }
@@ -128,7 +124,7 @@ func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 			fmt.Sprintf("controller.quorum.voters: %s", strings.Trim(fmt.Sprint(o.StaticVoters), "[]")),
 			"let controller.quorum.voters in this node's configuration name this node alone; other nodes need no change"))
 	}
-	if unseen := s.unseenBrokers(o); len(unseen) > 0 && !s.Complete() {
+	if unseen := s.unseenBrokers(o); len(unseen) > 0 {
 		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(unseen), "[]"), " ", ",")
 		against = append(against, newProblem("brokers "+list+" may know more than the copies here", from.Path,
 			"pass their metadata with --from: a fresh copy of the directory, or what kstorage check --json writes there\n"+
@@ -140,13 +136,15 @@ func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 // freshMillis is how much older the copy of a broker in service can be than the newest: it is milliseconds behind it.
 const freshMillis = 60_000
 
-// unseenBrokers returns the other brokers in service that are not lost, and of which no whole and fresh copy is here.
+// unseenBrokers returns the other brokers that are not lost, and of which no whole and fresh copy is here. Fenced
+// brokers count too, with a copy of any age: records that all copies here lack may have unfenced them.
 func (s *Survey) unseenBrokers(o Options) (unseen []int32) {
 	for _, b := range s.Copies[0].image.Brokers() {
 		seen := slices.ContainsFunc(s.Copies, func(c *Copy) bool {
-			return c.NodeID == b.ID && !c.Damaged && s.Copies[0].LastMillis-c.LastMillis < freshMillis
+			fresh := b.Fenced || s.Copies[0].LastMillis-c.LastMillis < freshMillis
+			return c.NodeID == b.ID && !c.Damaged && !c.Backup && fresh
 		})
-		if !b.Fenced && !seen && !slices.Contains(o.Lost, b.ID) && b.ID != int32(o.Controller.Key.NodeID) {
+		if !seen && !slices.Contains(o.Lost, b.ID) && b.ID != int32(o.Controller.Key.NodeID) {
 			unseen = append(unseen, b.ID)
 		}
 	}
@@ -176,7 +174,7 @@ func (p *Plan) Write(fsys disk.FS) (err error) {
 		buffered := bufio.NewWriterSize(out, 1<<20)
 		w, err := snapshot.NewWriter(buffered, p.header)
 		if err == nil {
-			err = p.image.WriteSnapshotAhead(w, p.ahead)
+			err = p.image.WriteSnapshotAhead(w, epochJump)
 		}
 		if err == nil {
 			err = w.Close()

@@ -1,6 +1,7 @@
 package rescue
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
+	"kstorage/internal/snapshot"
 	"kstorage/internal/testing/crashdisk"
 )
 
@@ -57,7 +59,7 @@ func TestRecovery(t *testing.T) {
 	o := optionsOf(1)
 	o.Lost = []int32{5}
 	p := mustPlan(t, d, o, own, from)
-	if p.Complete || p.From.Path != from || p.Topics != 3 {
+	if p.From.Path != from || p.Topics != 3 {
 		t.Errorf("plan %+v", p)
 	}
 	must(t, p.Write(d))
@@ -106,10 +108,10 @@ func TestNewDisks(t *testing.T) {
 	must(t, log.WriteQuorumState(raft.QuorumState{LeaderID: 1, Epoch: 1, Voted: raft.ReplicaKey{NodeID: raft.None},
 		Voters: []raft.NodeID{1, 2, 3}}), log.Close())
 	old, empty := readCopy(t, d, dir), readCopy(t, d, newHistory(t, 0).store(d, 2))
-	if s := Compare([]*Copy{old, empty}, nil); len(s.Voters) != 3 || s.Complete() {
-		t.Errorf("voters %+v, complete: %v", s.Voters, s.Complete())
+	if s := Compare([]*Copy{old, empty}, nil); len(s.Voters) != 3 || s.Seen(s.Voters[1]) {
+		t.Errorf("voters %+v", s.Voters)
 	}
-	if s := Compare([]*Copy{old, readCopy(t, d, newHistory(t, 1).level().store(d, 3))}, nil); !s.Complete() {
+	if s := Compare([]*Copy{old, readCopy(t, d, newHistory(t, 1).level().store(d, 3))}, nil); !s.Seen(s.Voters[2]) {
 		t.Error("two of three voters are here")
 	}
 }
@@ -162,16 +164,23 @@ func TestLostBrokersLeadNothing(t *testing.T) {
 	}
 }
 
-// TestNothingIsLostWithAMajority: then nothing is counted anew, and brokers need not be looked at.
-func TestNothingIsLostWithAMajority(t *testing.T) {
-	d := crashdisk.New()
-	one, two := founded(t).store(d, 1), founded(t).topic(8).store(d, 2)
-	p := mustPlan(t, d, optionsOf(1), one, two)
-	must(t, p.Write(d))
-	_, image := openAsNode(t, d, one)
-	if part, _ := image.Partition(topicID(8), 0); !p.Complete || part.LeaderEpoch != 3 {
-		t.Errorf("complete: %v, partition %+v", p.Complete, part)
+// backup writes the directory of a node with a snapshot in place of its log. The default voters are 1, 2 and 3.
+func backup(t testing.TB, fsys disk.FS, node int, voters ...raft.Voter) string {
+	if voters == nil {
+		voters = []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}
 	}
+	dir := founded(t).store(fsys, node)
+	c, log := readCopy(t, fsys, dir), path.Join(dir, checkpoint.MetadataDir)
+	var file bytes.Buffer
+	w, err := snapshot.NewWriter(&file, snapshot.Header{LeaderEpoch: c.Epoch, KRaftVersion: 1, Voters: voters})
+	must(t, err)
+	entries, err := fsys.ReadDir(log)
+	must(t, err, c.image.WriteSnapshot(w), w.Close())
+	for _, e := range entries {
+		must(t, fsys.Remove(path.Join(log, e.Name())))
+	}
+	put(t, fsys, path.Join(log, snapshot.ID{EndOffset: c.EndOffset, Epoch: c.Epoch}.String()), file.Bytes())
+	return dir
 }
 
 // TestUndo: without the added file, the log is what it was.
@@ -261,6 +270,24 @@ func TestRefusals(t *testing.T) {
 			func(d disk.FS) []string { return []string{founded(t).store(d, 1)} }, nil, "brokers 4,5 may know more"},
 		{"one of them", func(d disk.FS) []string { return []string{founded(t).store(d, 1), founded(t).store(d, 5)} }, nil,
 			"brokers 4 may know more"},
+		{"copies of a majority of the voters", func(d disk.FS) []string {
+			return []string{founded(t).store(d, 1), founded(t).store(d, 2)}
+		}, nil, "brokers 4,5 may know more"},
+		{"a backup of a voter", func(d disk.FS) []string {
+			return []string{founded(t).store(d, 1), backup(t, d, 2)}
+		}, nil, "brokers 4,5 may know more"},
+		{"a backup of a broker", func(d disk.FS) []string {
+			return []string{founded(t).store(d, 1), backup(t, d, 4), founded(t).store(d, 5)}
+		}, nil, "brokers 4 may know more"},
+		{"a broker that may have been unfenced since", func(d disk.FS) []string {
+			b := record.New(record.RegisterBroker, 3)
+			b.SetInt("BrokerId", 6)
+			b.SetBool("Fenced", true)
+			return []string{founded(t).records(b).store(d, 1)}
+		}, lostBoth, "brokers 6 may know more"},
+		{"the only voter, restored from a backup", func(d disk.FS) []string {
+			return []string{backup(t, d, 1, voterWith(1))}
+		}, nil, "brokers 4,5 may know more"},
 		{"an old copy of a broker", func(d disk.FS) []string {
 			old := founded(t)
 			dirs := []string{old.store(d, 4), old.store(d, 5)}

@@ -76,7 +76,8 @@ func (s *Survey) otherClusters() []*problem.Problem {
 		case c.ClusterID != known.ClusterID:
 			return []*problem.Problem{newProblem(
 				fmt.Sprintf("the copies are of the clusters %s and %s", known.ClusterID, c.ClusterID),
-				known.Path+", "+c.Path, "look at each cluster by itself")}
+				known.Path+", "+c.Path, "look at each cluster by itself\n"+
+					"if a controller has created a new cluster on an empty disk, see docs/disaster-recovery.md")}
 		}
 	}
 	return nil
@@ -157,30 +158,19 @@ func (s *Survey) leftOver() (found []*problem.Problem) {
 			found = append(found, newProblem(
 				fmt.Sprintf("node %d has data of partitions that the cluster does not know", c.NodeID),
 				fmt.Sprintf("%s: folders that end in -stray: %d", c.Path, c.Strays),
-				"if you need it, see docs/disaster-recovery.md; else remove these folders"))
+				"keep them until you know that their topics were deleted or moved: see docs/disaster-recovery.md"))
 		}
 		if epoch-c.HighestEpoch > epochJump/2 && c.Role == "controller" {
 			found = append(found, newProblem(
 				fmt.Sprintf("node %d is from before a recovery of the cluster, which is in epoch %d now", c.NodeID, epoch), c.Path,
-				"start it only while the recovered controllers run, or give it an empty metadata log"))
+				"start it only while the recovered controllers run"))
 		}
 	}
 	return found
 }
 
-// Complete reports whether no committed record can be missing from all copies. A majority of the voters has each of
-// them, so that is true if those that are not here are no majority.
-func (s *Survey) Complete() bool {
-	missing := 0
-	for _, v := range s.Voters {
-		if !s.Seen(v) {
-			missing++
-		}
-	}
-	return len(s.Voters) > 0 && missing < len(s.Voters)/2+1
-}
-
-// Seen reports whether the whole copy of a voter is here. An empty one may be that of a new disk.
+// Seen reports whether an intact copy of a voter is here. An empty one may be that of a new disk. No copy proves that
+// it is current, so this says nothing about committed records.
 func (s *Survey) Seen(v Voter) bool {
 	return slices.ContainsFunc(s.Copies, func(c *Copy) bool {
 		return c.NodeID == v.NodeID && (v.DirectoryID == "" || v.DirectoryID == c.DirectoryID) && c.EndOffset > 0 &&
@@ -205,9 +195,6 @@ func (s *Survey) silent(answers func(address string) error) (found []*problem.Pr
 	}
 	if len(silent) > 0 && len(s.Voters)-len(silent) <= len(s.Voters)/2 {
 		fix := "start them. If their disks are lost for good, see docs/disaster-recovery.md"
-		if s.Complete() {
-			fix = "start the controllers whose directories are here: they have all committed records"
-		}
 		found = append(found, newProblem(fmt.Sprintf("the cluster has no majority: %d of %d voters do not answer",
 			len(silent), len(s.Voters)), s.Copies[0].Path, fix))
 		found = append(found, s.ahead()...)
@@ -220,7 +207,7 @@ func (s *Survey) silent(answers func(address string) error) (found []*problem.Pr
 func (s *Survey) ahead() []*problem.Problem {
 	first := s.Copies[0]
 	best := slices.IndexFunc(s.Copies, func(c *Copy) bool { return c.Role == "controller" })
-	if first.Role != "broker" || best < 0 || s.Complete() || first.EndOffset <= s.Copies[best].EndOffset {
+	if first.Role != "broker" || best < 0 || first.EndOffset <= s.Copies[best].EndOffset {
 		return nil
 	}
 	return []*problem.Problem{newProblem(

@@ -78,7 +78,9 @@ func TestFindings(t *testing.T) {
 		}, []string{"node 4 has data of partitions that the cluster does not know"}},
 		{"an old controller beside a recovered one", func(d disk.FS) []string {
 			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 2)}
-			must(t, mustPlan(t, d, optionsOf(1), dirs...).Write(d))
+			o := optionsOf(1)
+			lostBoth(&o)
+			must(t, mustPlan(t, d, o, dirs...).Write(d))
 			return dirs
 		}, []string{"node 2 is from before a recovery"}},
 	}
@@ -132,7 +134,7 @@ func TestDamagedCopyEndsBeforeTheDamage(t *testing.T) {
 		}
 		o := optionsOf(1)
 		lostBoth(&o)
-		if p := mustPlan(t, d, o, own, dir); p.From.Path != dir || p.Complete {
+		if p := mustPlan(t, d, o, own, dir); p.From.Path != dir {
 			t.Errorf("plan %+v", p)
 		}
 	})
@@ -185,7 +187,7 @@ func TestSilentVoters(t *testing.T) {
 		{[]string{one}, nil, ""},
 		{[]string{one}, []string{"c2:9093"}, "voter 2 does not answer"},
 		{[]string{one}, []string{"c2:9093", "c3:9093"}, "docs/disaster-recovery.md"},
-		{[]string{one, two}, []string{"c1:9093", "c2:9093"}, "they have all committed records"},
+		{[]string{one, two}, []string{"c1:9093", "c2:9093"}, "If their disks are lost"},
 		{[]string{one, ahead}, []string{"c2:9093"}, "voter 2 does not answer"},
 		{[]string{one, ahead}, []string{"c2:9093", "c3:9093"}, "broker 4 knows 2 records more than any controller here"},
 	} {

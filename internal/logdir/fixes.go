@@ -1,0 +1,31 @@
+package logdir
+
+// Fixes that start, format and check share. A quorum that goes on with older metadata, or with none, under the same
+// cluster id makes brokers delete topics. So no fix restores or empties a log unless a newer one takes its place.
+const (
+	// FixLostLog is for a controller whose metadata log is corrupt or gone.
+	FixLostLog = "do not restore a backup of the metadata log: brokers would delete newer topics\n" +
+		"if the other voters have a leader, replace this node's metadata directory: see docs/replace-a-disk.md\n" +
+		"otherwise, or if this is the only voter, use kstorage recover: see docs/disaster-recovery.md"
+
+	// FixLostProperties is for a directory with data and without meta.properties.
+	FixLostProperties = "restore meta.properties alone from a backup of this directory, or write it by hand; " +
+		"keep all other files"
+
+	// FixEmptyProperties is for a meta.properties without content.
+	FixEmptyProperties = "delete the empty file, and run the command again: " +
+		"it reports whether the file must be restored"
+
+	// FixCopiedDirectory is for two log directories with one id.
+	FixCopiedDirectory = "take the copy out of log.dirs"
+
+	// FixReservedID is for a directory id that Kafka reserves.
+	FixReservedID = "set directory.id to the id by which the cluster knows the directory; " +
+		"for a new directory, kstorage random-uuid prints one"
+)
+
+// FixBrokerLog is for a broker whose metadata log in the directory log is corrupt.
+func FixBrokerLog(log string) string {
+	return "if the controllers have a leader, move " + log + " out of the log directories and restart: " +
+		"the broker fetches the log again\notherwise keep it for the recovery: see docs/disaster-recovery.md"
+}
