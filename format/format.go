@@ -26,7 +26,8 @@
 // # Interrupted and repeated runs
 //
 // A run can be interrupted at any time, even by a power failure. The next one with Options.IgnoreFormatted formats the
-// remaining directories. Formatted directories never change, even if several processes format the node at once.
+// remaining directories. An id in a formatted directory never changes, even if several processes format the node at
+// once. The only change to such a directory is that a controller without a cluster id gets one: see Plan.Identified.
 //
 // A node that was started without being formatted, and has not joined a quorum, counts as unformatted. Its directories
 // keep their ids, unless Options.InitialControllers has another one.

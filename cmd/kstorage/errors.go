@@ -11,6 +11,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/disk"
 	"kstorage/internal/dump"
+	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/snapshot"
 	"kstorage/metaprops"
@@ -46,14 +47,11 @@ var rules = map[format.Rule]advice{
 	format.BadClusterID: {false, []string{"cluster-id"}, "pass exactly the id that the cluster has"},
 	format.ClusterIDNotStored: {false, []string{"cluster-id"},
 		"remove the option; if the node is no voter and cannot learn the id, empty its directories first"},
-	format.EmptyProperties: {false, nil, "restore the file from a copy; " +
-		"if you need nothing in this directory, remove the file and format again\na crash or a full disk can cause this"},
-	format.OneDirectory: {false, nil, "remove one of them from the configuration"},
-	format.LostProperties: {false, nil,
-		"restore meta.properties from a copy, or write it by hand; to start with an empty log, move the log's folder away"},
+	format.EmptyProperties: {false, nil, logdir.FixEmptyProperties},
+	format.OneDirectory:    {false, nil, "remove one of them from the configuration"},
+	format.LostProperties:  {false, nil, logdir.FixLostProperties},
 	format.LostMetadata: {false, []string{"standalone"},
-		"check that the disk is mounted\nif its data is lost, restore a copy, " +
-			"or pass --no-initial-controllers to rejoin the quorum of the other controllers"},
+		"check that the disk is mounted. If it is lost:\n" + logdir.FixLostLog},
 	format.DirectoryIDTaken: {false, []string{"initial-controllers"},
 		"use another id: each log directory needs its own, and kstorage random-uuid prints one"},
 	format.ReplacedMeanwhile:    {false, nil, "run kstorage info to see the current state"},
@@ -67,7 +65,7 @@ var rules = map[format.Rule]advice{
 		"remove the option; once the cluster is running, change levels with kfeatures, and users with kafka-configs"},
 	format.RestoreOldServer: {false, []string{"kafka-version"}, "use servers of Kafka 4.4 or newer"},
 	format.RestoreFormatted: {false, []string{"restore"},
-		"give the new cluster empty directories\nif a run with --restore was interrupted, finish it with " +
+		"keep these directories, and give the new cluster other ones\nif a run with --restore was interrupted, finish it with " +
 			"--ignore-formatted in its place"},
 	format.RestoreClusterID: {false, []string{"cluster-id"},
 		"pass --cluster-id with a new id, such as kstorage random-uuid prints: with the old one, " +
@@ -132,10 +130,9 @@ func (s *session) explainOne(err error) error {
 	case *metaprops.NodeIDError:
 		p.Verbatim, p.Fix = true, "set node.id to the id on disk; a new node needs empty directories"
 	case *metaprops.DirectoryIDError:
-		p.Fix = "remove the copy, or its meta.properties"
+		p.Fix = logdir.FixCopiedDirectory
 		if e.Reserved {
-			p.Fix = "set directory.id to the id by which the cluster knows the directory, " +
-				"or remove meta.properties and format again"
+			p.Fix = logdir.FixReservedID
 		}
 	case *features.UnknownVersionError:
 		p.Verbatim, p.Where = true, s.given("release-version")

@@ -32,9 +32,14 @@ func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 	return zero, old, nil
 }
 
-// restoreBootstrap is what to do about a bootstrap file that cannot be used.
-const restoreBootstrap = "restore the file from a backup, or, if this node has never run, " +
-	"empty its directories and format them again"
+// fixBootstrap is the way out if a bootstrap file cannot be used.
+func (st *Storage) fixBootstrap(isZero bool) string {
+	const neverRun = "\nonly if no node of the cluster has ever run, empty the directories and format them again"
+	if isZero {
+		return st.fixLog() + neverRun
+	}
+	return "if the cluster has run, delete this file: the metadata log has its records" + neverRun
+}
 
 // readBootstrapFile returns the records of a file, none if it does not exist. Only a zero checkpoint may have none:
 // Kafka before 4.4 wrote it so.
@@ -52,7 +57,7 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 			return &problem.Problem{
 				What:  "a checkpoint is damaged: " + corrupt.Reason,
 				Where: fmt.Sprintf("%s, byte %d", path, corrupt.Offset),
-				Fix:   restoreBootstrap,
+				Fix:   st.fixBootstrap(isZero),
 				Err:   err,
 			}
 		}
@@ -81,7 +86,7 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 	}
 	if !hasVersion && !(isZero && len(list) == 0) {
 		what := "the bootstrap metadata has no metadata.version"
-		return nil, &problem.Problem{What: what, Where: path, Fix: restoreBootstrap}
+		return nil, &problem.Problem{What: what, Where: path, Fix: st.fixBootstrap(isZero)}
 	}
 	return list, nil
 }

@@ -23,6 +23,7 @@ func Check(fsys disk.FS, s Config, log *slog.Logger) error {
 	if _, err := st.chooseMissing(); err != nil {
 		return err
 	}
+	st.warnOfNewCluster()
 	_, _, err := st.ReadBootstrap()
 	return errors.Join(err, st.checkUsable())
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
@@ -52,7 +53,7 @@ func (st *Storage) openLog() (MetadataLog, error) {
 		err = &problem.Problem{
 			What:  "the metadata log is damaged: " + corrupt.Reason,
 			Where: fmt.Sprintf("%s, byte %d", corrupt.File, corrupt.Offset),
-			Fix:   st.s.replaceLog(),
+			Fix:   st.fixLog(),
 			Err:   err,
 		}
 	}
@@ -74,8 +75,7 @@ func (st *Storage) checkLog(m MetadataLog) error {
 			What: fmt.Sprintf("the metadata log is empty, but it had the cluster id %s: the only voter has lost its log",
 				st.ClusterID()),
 			Where: st.LogFolder(),
-			Fix: "restore the directory from a backup\n" +
-				"without a backup, the cluster is lost: empty all directories of this node and format a new cluster",
+			Fix:   logdir.FixLostLog,
 		}
 	}
 	return checkVoters(st.s, m.Recovered)
@@ -87,18 +87,10 @@ func blank(r raft.Recovered) bool {
 		!slices.ContainsFunc(r.Snapshots, func(s raft.Snapshot) bool { return s.ID != raft.SnapshotID{} })
 }
 
-// replaceLog is how a person gets on when the metadata log cannot be used.
-func (s *Config) replaceLog() string {
-	switch {
-	case !s.IsController:
-		return "empty the folder of the metadata log and restart; the node fetches the log again"
-	case len(s.StaticVoters) > 0:
-		return "restore the directory from a backup\n" +
-			"without a backup, empty it and format it again, but only while all other voters run and have all committed\n" +
-			"records: this one has lost records that it acknowledged"
+// fixLog is the way out if the metadata log cannot be used.
+func (st *Storage) fixLog() string {
+	if st.s.IsController {
+		return logdir.FixLostLog
 	}
-	return "restore the directory from a backup\n" +
-		"without a backup, do not just empty it: a voter without its log can undo commits. If a majority of the other\n" +
-		"controllers works, remove this one from the quorum (kstorage quorum remove-controller), empty the directory,\n" +
-		"format it with --no-initial-controllers, start the node and let it join again"
+	return logdir.FixBrokerLog(st.LogFolder())
 }

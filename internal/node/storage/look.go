@@ -10,8 +10,8 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
+	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
-	"kstorage/internal/raft"
 	"kstorage/metaprops"
 )
 
@@ -68,7 +68,7 @@ func (st *Storage) look() error {
 			errs = append(errs, &problem.Problem{
 				What:  fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", c.metadata, st.s.MetadataDir),
 				Where: st.s.File,
-				Fix:   fmt.Sprintf("set metadata.log.dir to %s, or, if you do not need that log, move it elsewhere", d.Path),
+				Fix:   "set metadata.log.dir to " + d.Path + "; if both directories have a log, kstorage check shows the newer one",
 			})
 		case d.State != metaprops.Formatted: // chooseMissing tells of it
 		case c.topics != "":
@@ -148,6 +148,9 @@ func (st *Storage) chooseMissing() ([]*logDir, error) {
 	return empty, errors.Join(errs...)
 }
 
+const fixVoterProperties = logdir.FixLostProperties +
+	"\nkstorage format --dry-run reports which directory.id the voters have for this node"
+
 // refuseFirst says why a node of which nothing is formatted must not start, if so.
 func (st *Storage) refuseFirst(empty []*logDir) error {
 	var failed, paths []string
@@ -168,29 +171,14 @@ func (st *Storage) refuseFirst(empty []*logDir) error {
 			Err:      errors.Join(causes...),
 		}
 	}
-	// Nobody can say whether the only voter has lost its disk. Several ask each other.
-	voters := st.s.StaticVoters
-	onlyVoter := len(voters) == 1 && voters[0].Key.NodeID == raft.NodeID(st.s.NodeID)
-	metadata := st.metadata()
-	if st.s.IsController && (onlyVoter || metadata.contents.hasLog) {
-		e := &problem.Problem{Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", ")}
-		switch {
-		case onlyVoter:
-			e.What = metaprops.ErrNotFormatted.Error() +
-				" This node is the only one in controller.quorum.voters, so it must be formatted before it starts."
-			e.Fix = "run " + st.formatCommand("--cluster-id ID") + "\nwith the id of the cluster; " +
-				"without --cluster-id, a new cluster chooses its own id"
-		default:
-			e.What = fmt.Sprintf("%s But %s exists: this controller was formatted before, or its format was interrupted.",
-				metaprops.ErrNotFormatted, metadata.contents.metadata)
-			again := st.formatCommand("--standalone") + "\n(or --initial-controllers LIST, or --no-initial-controllers)"
-			if len(voters) > 0 {
-				again = st.formatCommand()
-			}
-			e.Fix = "restore meta.properties from a backup, or format again: " + again +
-				"; if the folder has a log, format reports what is in it"
+	if metadata := st.metadata(); st.s.IsController && metadata.contents.hasLog {
+		return &problem.Problem{
+			Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", "),
+			What: fmt.Sprintf("%s But %s exists: this controller was formatted before, or its format was interrupted.",
+				metaprops.ErrNotFormatted, metadata.contents.metadata),
+			Fix: "if kstorage format --config " + st.s.File + " was interrupted, run it again; if the node has run:\n" +
+				fixVoterProperties,
 		}
-		return e
 	}
 	var errs []error
 	for _, d := range empty {
@@ -216,7 +204,7 @@ func (st *Storage) lostProperties(d *logDir) error {
 		Verbatim: true,
 		What:     fmt.Sprintf("No `meta.properties` found in %s, and the directory is not empty", d.Path),
 		Where:    where,
-		Fix:      "restore meta.properties from a backup; if this node is new, move the contents elsewhere",
+		Fix:      logdir.FixLostProperties + "\nif this node is new, give it an empty directory",
 	}
 }
 
@@ -228,17 +216,11 @@ func (st *Storage) lostMetadata(d *logDir) error {
 		What: fmt.Sprintf("No `meta.properties` found in %s, the metadata directory of this controller, "+
 			"but its other directories are formatted", d.Path),
 		Where: others[0].Path + " is formatted",
+		Fix:   "check that the disk is mounted. If it is lost:\n" + logdir.FixLostLog,
 	}
-	option := "--no-initial-controllers"
-	if len(st.s.StaticVoters) > 0 {
-		option = ""
-	}
-	e.Fix = "check that the disk is mounted. If it is lost and the other voters still have the log, run\n" +
-		strings.TrimSpace(st.formatCommand("--ignore-formatted", option))
 	if d.contents.hasLog {
 		e.Where = d.contents.metadata
-		e.Fix = "restore meta.properties from a backup; " +
-			"kstorage format reports which directory.id the voters have for this node"
+		e.Fix = fixVoterProperties
 	}
 	return e
 }

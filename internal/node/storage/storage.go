@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -280,13 +279,12 @@ func (st *Storage) verify() error {
 		case p.Blank():
 			errs = append(errs, &problem.Problem{
 				What: d.File() + " is empty, probably because of a crash or a full disk",
-				Fix:  "restore it from a backup, or, if you need nothing in the directory, delete the file and format again",
+				Fix:  logdir.FixEmptyProperties,
 			})
 		case p.Version == metaprops.V0:
 			errs = append(errs, &problem.Problem{
 				What: d.File() + " has version 0, which is older than KRaft",
-				Fix: "migrate the cluster to KRaft with Apache Kafka 3.9, or, if you need nothing in the directory, " +
-					"empty it and format it",
+				Fix:  "migrate the cluster to KRaft with Apache Kafka 3.9, or give this node other directories",
 			})
 		case p.Version == metaprops.V1 && p.ClusterID == "":
 			errs = append(errs, &problem.Problem{
@@ -306,10 +304,9 @@ func (st *Storage) verify() error {
 		case *metaprops.NodeIDError:
 			out.Verbatim, out.Fix = true, "set node.id to the id on disk; for a new node, use empty directories"
 		case *metaprops.DirectoryIDError:
-			out.Fix = "remove the copy from the log directories, or delete its meta.properties"
+			out.Fix = logdir.FixCopiedDirectory
 			if err.Reserved {
-				out.Fix = "set directory.id to the id that the cluster knows for this directory, " +
-					"or delete its meta.properties and format it again"
+				out.Fix = logdir.FixReservedID
 			}
 		}
 		errs = append(errs, out)
@@ -327,9 +324,4 @@ func (st *Storage) settle() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// formatCommand is how the directories of this node are formatted.
-func (st *Storage) formatCommand(options ...string) string {
-	return strings.Join(append([]string{"kstorage format --config", st.s.File}, options...), " ")
 }

@@ -149,11 +149,9 @@ func TestStorageIsRefused(t *testing.T) {
 		broken map[string]error
 		want   []string // parts of the error with its way out
 	}{
-		{"a static voter that was never formatted", voterOn("/d1", "/d2"), nil, nil,
-			[]string{notFormatted, "/d1, /d2", "kstorage format --config conf/server.properties --cluster-id ID"}},
 		{"a voter of which the zero checkpoint is left", controllerOn("/d1", "/d2"), files{"/d1" + zero: "x"}, nil,
 			[]string{notFormatted, "/d1, /d2", "/d1/__cluster_metadata-0",
-				"kstorage format --config conf/server.properties --standalone"}},
+				"kstorage format --config conf/server.properties was interrupted"}},
 		{"a voter of which a later snapshot is left", controllerOn("/d1", "/d2").metadataOn("/d2"),
 			files{"/d2/__cluster_metadata-0/00000000000000000175-0000000002.checkpoint": "x"}, nil,
 			[]string{notFormatted, "/d1, /d2", "/d2/__cluster_metadata-0"}},
@@ -182,10 +180,10 @@ func TestStorageIsRefused(t *testing.T) {
 		{"a controller without its metadata directory", controllerOn("/d1", "/d2"),
 			files{"/d2/meta.properties": formatted}, nil,
 			[]string{noFile + "/d1", "/d2", "check that the disk is mounted",
-				"kstorage format --config conf/server.properties --ignore-formatted --no-initial-controllers"}},
+				"docs/replace-a-disk.md"}},
 		{"a static voter without its metadata directory", voterOn("/d1", "/d2"),
 			files{"/d2/meta.properties": formatted, "/d1/": ""}, nil,
-			[]string{noFile + "/d1", "--ignore-formatted\n"}},
+			[]string{noFile + "/d1", "only voter, use kstorage recover"}},
 		{"a controller with its log, but without the file", controllerOn("/d1", "/d2"),
 			files{"/d2/meta.properties": formatted, "/d1" + zero: "x"}, nil,
 			[]string{noFile + "/d1", "/d1/__cluster_metadata-0", "directory.id"}},
@@ -338,6 +336,8 @@ func TestStorageOpens(t *testing.T) {
 			files{"/d1/meta.properties": formatted, "/d1/__cluster_metadata-0/x": ""}, nil, nil,
 			[]string{`msg="Found meta.properties" file=/d1/meta.properties version=1 nodeId=1 directoryId=` + dirA +
 				" clusterId=" + clusterA}},
+		{"the first start of the only static voter", voterOn("/d1"), nil, nil, map[string]want{"/d1": {version: 2}},
+			[]string{`level=WARN msg="Creating a new cluster`}},
 		{"a broker's first start", brokerOn("/var/d1", "/d2"), nil, nil,
 			map[string]want{"/var/d1": {version: 2}, "/d2": {version: 2}},
 			[]string{`msg="Wrote meta.properties" file=/d2/meta.properties version=2 nodeId=1 directoryId=`}},

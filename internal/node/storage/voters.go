@@ -66,3 +66,14 @@ func (s *Config) voterSets(r raft.Recovered) [][]raft.Voter {
 	}
 	return sets
 }
+
+// warnOfNewCluster warns if the only static voter starts unformatted. It cannot ask other voters whether it has lost
+// its disk. The new cluster draws a new id, so the brokers of an old one keep their data.
+func (st *Storage) warnOfNewCluster() {
+	voters := st.s.StaticVoters
+	if len(voters) == 1 && st.s.isVoter(voters, uuid.Nil) && st.clusterID == "" && !st.metadata().contents.hasLog {
+		st.log.Warn("Creating a new cluster with a new cluster id: the only voter is not formatted. "+
+			"If it had a cluster before, check that its disk is mounted, or see docs/disaster-recovery.md",
+			"dir", st.s.MetadataDir)
+	}
+}

@@ -20,6 +20,7 @@ func (st *Storage) complete() error {
 	if err != nil {
 		return err
 	}
+	st.warnOfNewCluster()
 	st.first = len(st.online(metaprops.Formatted)) == 0
 	defer func() { st.first = false }()
 	for _, d := range missing {
