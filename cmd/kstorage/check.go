@@ -19,6 +19,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
 	"kstorage/internal/rescue"
+	"kstorage/internal/textfile"
 )
 
 func (s *session) checkCommand() *urfave.Command {
@@ -74,7 +75,7 @@ func readCopies(paths []string) ([]*rescue.Copy, error) {
 		switch {
 		case err == nil && slices.ContainsFunc(seen, func(other fs.FileInfo) bool { return os.SameFile(info, other) }):
 			continue
-		case err == nil && info.Mode().IsRegular():
+		case err == nil && !info.IsDir():
 			found, err := readCheck(path)
 			copies, errs = append(copies, found...), append(errs, err)
 		default:
@@ -91,9 +92,9 @@ func readCopies(paths []string) ([]*rescue.Copy, error) {
 
 // readCheck reads what check --json has written.
 func readCheck(path string) ([]*rescue.Copy, error) {
-	b, err := os.ReadFile(path)
-	if failed, ok := errors.AsType[*fs.PathError](err); ok {
-		return nil, &problem.Problem{What: "cannot read " + path, Where: disk.Reason(failed), Err: err}
+	b, err := textfile.Read(path)
+	if err != nil {
+		return nil, &problem.Problem{What: "cannot read " + path, Where: disk.Reason(err), Err: err}
 	}
 	var document checkResult
 	if err := json.Unmarshal(b, &document); err != nil || len(document.Copies) == 0 {
