@@ -98,6 +98,10 @@ func ReadOptions(path string) (Options, error) {
 	if err != nil {
 		return Options{}, err
 	}
+	return optionsOf(conf), nil
+}
+
+func optionsOf(conf *config.Config) Options {
 	o := Options{
 		NodeID:             conf.NodeID,
 		Controller:         conf.IsController,
@@ -124,7 +128,7 @@ func ReadOptions(path string) (Options, error) {
 		key = "broker.id"
 	}
 	o.NodeIDFrom = fmt.Sprintf("%s (%s)", key, conf.Source(key))
-	return o, nil
+	return o
 }
 
 // ScramArgument describes a user with a password. Printing it does not show the password.
