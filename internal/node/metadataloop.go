@@ -132,12 +132,11 @@ func (m *metadataLoop) effect(e raft.Effect) error {
 	case raft.LeaderChanged:
 		return m.leaderChanged(e)
 	case raft.Committed:
-		m.highWatermark = e.HighWatermark
+		m.highWatermark, m.behind = e.HighWatermark, e.Behind
 		m.refusals.reset()
 		if m.next >= m.highWatermark { // the snapshot of before had all of it
 			m.show()
 		}
-		m.behind = e.Behind
 		return m.load()
 	case raft.LoadSnapshot:
 		return m.loadSnapshot(e.ID)
@@ -347,7 +346,7 @@ func (m *metadataLoop) show() {
 		awaits:    m.awaits,
 		clusterID: m.clusterID,
 		image:     image,
-		caughtUp:  m.highWatermark >= 0 && m.next >= m.highWatermark && image.MetadataVersion() != 0,
+		caughtUp:  !m.behind && m.next >= m.highWatermark && image.MetadataVersion() != 0,
 	}
 	if changed := image.FeaturesOffset(); changed != m.shown {
 		m.shown, m.levels = changed, image.FinalizedFeatures()

@@ -252,6 +252,9 @@ func (l *raftLoop) carryOut(e raft.Effect) error {
 			return err
 		}
 		l.input(l.clean())
+	case raft.DeleteSnapshot:
+		l.input(l.clean())
+		return l.log.DeleteSnapshot(e.ID)
 	case raft.WriteSnapshotChunk:
 		return l.log.WriteSnapshotChunk(e)
 	case raft.InstallSnapshot:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -332,22 +333,55 @@ func TestQuorumWaitsForTheDisk(t *testing.T) {
 	})
 }
 
-// TestQuorumCleansAtOnce: snapshots that are too large do not stay until the next regular look, however fast they come.
-func TestQuorumCleansAtOnce(t *testing.T) {
+// A log above metadata.max.retention.bytes stays for five minutes, on followers too, with at most four snapshots.
+func TestRecentLogIsRetained(t *testing.T) {
 	inBubble(t, func(t *testing.T, l *lab) {
-		cfg := labConfig(1, 1)
-		cfg.RetentionBytes = 1
-		leader := l.start(cfg, disk.OS, t.TempDir())
-		l.leader(leader)
-		for i := range int64(3) {
-			l.commits(leader.append(i), leader)
-			leader.snapshot()
-			synctest.Wait()
+		var nodes []*labNode
+		for id := range raft.NodeID(2) {
+			cfg := labConfig(id+1, 1, 2)
+			cfg.RetentionBytes = 1
+			nodes = append(nodes, l.start(cfg, disk.OS, t.TempDir()))
 		}
-		if s := leader.status(); len(s.Snapshots) != 1 || s.LogStart != s.Snapshots[0].EndOffset {
-			t.Errorf("%+v", s)
+		defer kill(nodes...)
+		leader := l.leader(nodes...)
+		var end raft.Offset
+		for i := range int64(7) {
+			end = leader.append(i)
+			l.commits(end, nodes...)
+			for _, n := range nodes {
+				n.snapshot()
+			}
 		}
-		kill(leader)
+		expect := func(after time.Duration, start raft.Offset, snapshots int) {
+			t.Helper()
+			time.Sleep(after)
+			for _, n := range nodes {
+				files, _ := filepath.Glob(filepath.Dir(n.log.SnapshotPath(raft.SnapshotID{})) + "/*.checkpoint")
+				if s := n.status(); s.LogStart != start || len(s.Snapshots) != snapshots || len(files) != snapshots {
+					t.Errorf("after %v more: %+v, files %v", after, s, files)
+				}
+			}
+		}
+		expect(time.Second, 0, 4)
+		expect(298*time.Second, 0, 4)
+		expect(62*time.Second, end, 1)
+	})
+}
+
+// A follower whose snapshot has all that is committed learns that it has caught up, though no record follows.
+func TestCatchingUpIsReported(t *testing.T) {
+	inBubble(t, func(t *testing.T, l *lab) {
+		leader := l.start(labConfig(1, 1), disk.OS, t.TempDir())
+		end := l.leader(leader).append(1)
+		l.commits(end, leader)
+		leader.snapshot()
+		observer := l.start(labConfig(2, 1), disk.OS, t.TempDir())
+		defer kill(leader, observer)
+		time.Sleep(5 * time.Second)
+		want := []raft.Committed{{HighWatermark: end, Behind: true}, {HighWatermark: end}}
+		if got := effects[raft.Committed](observer); !slices.Equal(got, want) {
+			t.Errorf("%v, want %v", got, want)
+		}
 	})
 }
 
@@ -355,7 +389,7 @@ func TestQuorumCleansAtOnce(t *testing.T) {
 func TestQuorumCleans(t *testing.T) {
 	inBubble(t, func(t *testing.T, l *lab) {
 		cfg := labConfig(1, 1)
-		cfg.RetentionMillis = 30_000
+		cfg.RetentionMillis, cfg.MinRetentionMillis = 30_000, 0
 		l.log.SegmentBytes = 4000
 		leader := l.start(cfg, disk.OS, t.TempDir())
 		l.leader(leader)

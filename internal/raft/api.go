@@ -24,9 +24,10 @@ type Config struct {
 	RequestTimeoutMillis     Millis
 	RetryBackoffMillis       Millis
 	FetchMaxBytes            int32
-	SnapshotMaxBytes         int32 // in one FetchSnapshot response
-	RetentionMillis          int64 // metadata.max.retention.ms; < 0: no limit
-	RetentionBytes           int64 // metadata.max.retention.bytes; < 0: no limit
+	SnapshotMaxBytes         int32  // in one FetchSnapshot response
+	RetentionMillis          int64  // metadata.max.retention.ms; < 0: no limit
+	RetentionBytes           int64  // metadata.max.retention.bytes; < 0: no limit
+	MinRetentionMillis       Millis // committed records stay at least this long, whatever those two say (retention.go)
 
 	Random Random
 }
@@ -49,6 +50,7 @@ func DefaultConfig() Config {
 		SnapshotMaxBytes:         1 << 20,
 		RetentionMillis:          7 * 24 * 3600 * 1000,
 		RetentionBytes:           100 << 20,
+		MinRetentionMillis:       5 * 60 * 1000,
 	}
 }
 
@@ -87,6 +89,8 @@ type Snapshot struct {
 	LastContainedLogTime int64 // from its header: milliseconds since the Unix epoch
 	KRaftVersion         int16 // 0 if the snapshot has no such record
 	Voters               []Voter
+
+	since Millis // when the core learned of it
 }
 
 // Batch is one record batch. The core never looks into Bytes: the receiver of the bytes splits and decodes them
@@ -165,7 +169,7 @@ type (
 	// SnapshotRejected is the result of an InstallSnapshot whose file was damaged. The file has been deleted.
 	SnapshotRejected struct{ ID SnapshotID }
 
-	// Clean asks the core to apply retention. Send it every 60 s, and again with the new size after each DeletePrefix.
+	// Clean asks the core to apply retention. Send it every 60 s, and again with the new size after each deletion.
 	Clean struct {
 		WallMillis   int64 // milliseconds since the Unix epoch
 		LogSizeBytes int64
@@ -217,6 +221,9 @@ type (
 	// are deleted.
 	DeletePrefix struct{ LogStart Offset }
 
+	// DeleteSnapshot deletes a snapshot that is neither the oldest nor the newest. The log stays as it is.
+	DeleteSnapshot struct{ ID SnapshotID }
+
 	// WriteSnapshotChunk stores a piece of a snapshot that is being fetched. Position 0 starts a new file.
 	WriteSnapshotChunk struct {
 		ID       SnapshotID
@@ -259,7 +266,7 @@ type (
 	}
 
 	// Committed reports that the log below HighWatermark is committed. HighWatermark never decreases. Behind is set if the
-	// leader has committed more than this node has.
+	// leader has committed more than this node has. A change of either is reported.
 	Committed struct {
 		HighWatermark Offset
 		Behind        bool
@@ -352,6 +359,7 @@ func (WriteEpochStarts) effect()   {}
 func (AppendLog) effect()          {}
 func (TruncateLog) effect()        {}
 func (ResetLog) effect()           {}
+func (DeleteSnapshot) effect()     {}
 func (DeletePrefix) effect()       {}
 func (WriteSnapshotChunk) effect() {}
 func (InstallSnapshot) effect()    {}

@@ -53,6 +53,7 @@ type Core struct {
 	out     requests
 
 	hw         Offset     // as reported to the upper layer: Unknown at first; never decreases
+	behind     bool       // as reported with hw
 	installing SnapshotID // the snapshot of an InstallSnapshot in progress; zero: none
 
 	recovered       *Recovered   // until the first Step
@@ -219,6 +220,9 @@ func (c *Core) start(r Recovered) {
 	if err != nil {
 		c.die("%v", err)
 		return
+	}
+	for i := range c.log.snapshots {
+		c.log.snapshots[i].since = c.now
 	}
 	c.history = r.history()
 	c.history.static = c.cfg.StaticVoters

@@ -81,7 +81,7 @@ func TestFetched(t *testing.T) {
 			r.LeaderView = view(3, 2)
 		}
 		l.step(Answered{l.sentFetch(), &r})
-		if told, ok := effect[Committed](l); ok && told.Behind != (r.HighWatermark > test.end) {
+		if told, ok := effect[Committed](l); ok && told.Behind != (r.HighWatermark > test.end || r.SnapshotID != nil) {
 			t.Errorf("%s: %+v", test.reason, told)
 		}
 		s := l.core.Status()

@@ -64,14 +64,15 @@ func (c *Core) setHighWatermark(hw, leaders Offset) {
 	if hw < c.hw || hw > c.log.end {
 		c.broken("high watermark %d", hw)
 	}
-	if hw == c.hw {
+	behind := leaders > hw
+	if hw == c.hw && behind == c.behind {
 		return
 	}
 	if c.hw == Unknown && len(c.log.snapshots) > 0 {
 		c.emit(LoadSnapshot{c.log.latestSnapshot().ID})
 	}
-	c.hw = hw
-	c.emit(Committed{hw, leaders > hw})
+	c.hw, c.behind = hw, behind
+	c.emit(Committed{hw, behind})
 }
 
 func (c *Core) handleSynced(in Synced) {

@@ -1,9 +1,6 @@
 package raft
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // download is a snapshot that a follower is fetching.
 type download struct {
@@ -33,6 +30,9 @@ func (f *follower) beginDownload(c *Core, id SnapshotID) error {
 		return nil
 	}
 	f.download = &download{id: id}
+	if c.hw != Unknown {
+		c.setHighWatermark(c.hw, id.EndOffset) // this node is behind for as long as the download takes
+	}
 	return nil
 }
 
@@ -208,34 +208,7 @@ func (c *Core) handleSnapshotCreated(s Snapshot) {
 		// A newer snapshot was fetched while this one was being written.
 		return
 	}
+	s.since = c.now
 	c.log.snapshots = append(c.log.snapshots, s)
 	c.history.trim(s.ID.EndOffset)
-}
-
-// handleClean deletes the oldest snapshot, and the log up to the next one, if they are too large or too old (KIP-630).
-func (c *Core) handleClean(in Clean) {
-	if len(c.log.snapshots) < 2 {
-		return
-	}
-	size := in.LogSizeBytes
-	for _, s := range c.log.snapshots {
-		size += s.SizeBytes
-	}
-	oldest, next := c.log.snapshots[0], c.log.snapshots[1]
-	tooLarge := c.cfg.RetentionBytes >= 0 && size > c.cfg.RetentionBytes
-	tooOld := c.cfg.RetentionMillis >= 0 && in.WallMillis-oldest.LastContainedLogTime > c.cfg.RetentionMillis
-	if !tooLarge && !tooOld {
-		return
-	}
-	start := next.ID.EndOffset
-	// Followers below the log's start are sent to a snapshot, and this node restarts from there. So only what is known to
-	// be committed may be below it.
-	if start > c.hw {
-		return
-	}
-	c.log.start = start
-	c.log.snapshots = slices.Clone(c.log.snapshots[1:])
-	c.emit(DeletePrefix{start})
-	c.setEpochs(startsFrom(c.log.epochs, start))
-	c.history.trim(start)
 }

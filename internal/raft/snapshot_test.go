@@ -333,6 +333,7 @@ func TestClean(t *testing.T) {
 	} {
 		l := inRole(t, "follower")
 		l.core.log.snapshots, l.core.hw = test.snapshots, test.hw
+		l.core.cfg.MinRetentionMillis = 0
 		l.step(Clean{WallMillis: 10 * day, LogSizeBytes: test.log})
 		d, ok := effect[DeletePrefix](l)
 		if ok != (test.start > 0) || d.LogStart != test.start || l.core.Status().LogStart != test.start {

@@ -159,7 +159,7 @@ func newReplayer(t *testing.T, tr *trace, r replay) *replayer {
 	cfg.NodeID, cfg.DirectoryID, cfg.ClusterID = p.id, self.Key.DirectoryID, wireCluster
 	cfg.DefaultListener = "CONTROLLER"
 	cfg.AutoJoin = r.autoJoin
-	cfg.RetentionMillis = 0
+	cfg.RetentionMillis, cfg.MinRetentionMillis = 0, 0
 	cfg.Random = p
 	if !r.broker {
 		cfg.CanBeVoter = true

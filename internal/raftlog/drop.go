@@ -133,6 +133,16 @@ func (l *Log) deletePrefix(start raft.Offset) error {
 	return l.fs.SyncDir(l.dir)
 }
 
+// DeleteSnapshot carries out a DeleteSnapshot. It is no barrier: a snapshot that is back after a crash does no harm.
+func (l *Log) DeleteSnapshot(id raft.SnapshotID) error {
+	return l.change(func() error {
+		l.mu.Lock()
+		l.snapshots = slices.DeleteFunc(l.snapshots, func(other raft.SnapshotID) bool { return other == id })
+		l.mu.Unlock()
+		return l.fs.Remove(l.SnapshotPath(id))
+	})
+}
+
 // removeSegments removes the files of segments that are no longer in the log, in the given order. A concurrent Read of
 // such a segment gets an error because the file is closed, and then sees that batches were removed.
 func (l *Log) removeSegments(gone iter.Seq2[int, *segment]) error {

@@ -127,7 +127,7 @@ func (m *machine) config() raft.Config {
 	}
 	c.BootstrapServers = w.bootstrapServers
 	c.FetchMaxBytes, c.SnapshotMaxBytes = w.fetchMaxBytes, w.snapshotMaxBytes
-	c.RetentionBytes = w.retentionBytes
+	c.RetentionBytes, c.MinRetentionMillis = w.retentionBytes, 0
 	if w.quick {
 		c.FetchTimeoutMillis, c.RequestTimeoutMillis = 800, 800 // a Fetch waits 500 ms at the leader
 		c.ElectionTimeoutMillis, c.ElectionBackoffMaxMillis = 100, 100
