@@ -132,14 +132,6 @@ func (u *underTLS) finish() {
 	u.finished = true
 }
 
-// takeLeave tells a client with TLS that the connection is closed on purpose. Some clients log an error otherwise.
-func (c *connection) takeLeave() {
-	if encrypted, ok := c.net.(*tls.Conn); ok {
-		defer time.AfterFunc(closeGrace, c.end).Stop()
-		encrypted.CloseWrite()
-	}
-}
-
 // tlsHello are the first bytes of a client with TLS. Without TLS, they are those of a length.
 const tlsHello = 0x160301
 
@@ -150,7 +142,7 @@ func (c *connection) logHandshakeError(err error) {
 	switch {
 	case errors.As(err, new(tls.RecordHeaderError)):
 		// Unlike Kafka: no alert is sent. Java's clients take it for a length, and run out of memory (KAFKA-4090).
-		c.server.told.tell(slog.LevelWarn, "connection closed: the listener has TLS, and the client does not use it",
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the listener has TLS, and the client does not use it",
 			"remote", remote)
 	case errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded) || c.ctx.Err() != nil:
 		c.server.log.Debug("connection closed: no TLS handshake", "remote", remote, "reason", err)
@@ -159,7 +151,7 @@ func (c *connection) logHandshakeError(err error) {
 		if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 			about = append(about, "certificate", cut(refused.UnverifiedCertificates[0].Subject.String()))
 		}
-		c.server.told.tell(slog.LevelWarn, "connection closed: TLS handshake failed", about...)
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: TLS handshake failed", about...)
 	}
 }
 
@@ -252,7 +244,7 @@ func (c *connection) exchange(token []byte) bool {
 
 // refuse tells that a login has failed, and waits: passwords cannot be guessed fast.
 func (c *connection) refuse(err error) {
-	c.server.told.tell(slog.LevelWarn, "login refused, connection closed",
+	c.server.limitedLog.print(slog.LevelWarn, "login refused, connection closed",
 		"remote", c.net.RemoteAddr(), "mechanism", c.session.mechanism, "reason", err)
 	late, cancel := context.WithTimeout(c.ctx, c.server.config.Security.FailureDelay())
 	defer cancel()
