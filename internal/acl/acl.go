@@ -83,6 +83,7 @@ type Client struct {
 type Rules struct {
 	superUsers map[security.Principal]bool
 	everyone   bool // may do what no ACL is about
+	warnings   []error
 }
 
 // authorizer is the only authorizer.class.name that this program has.
@@ -110,24 +111,30 @@ func ReadRules(get security.Lookup) (*Rules, error) {
 			continue
 		}
 		kind, name, ok := strings.Cut(user, ":")
-		wrong := ""
-		switch {
-		case !ok:
-			wrong = "has no type"
-		case strings.Contains(name, ","+kind+":"):
-			wrong = "has commas between users" // Unlike Kafka: it takes them for one user, and nobody is a super user.
-		}
-		if wrong != "" {
-			problems = append(problems, &problem.Problem{
-				What: fmt.Sprintf("super.users: %q %s", user, wrong), Where: where,
+		wrong := func(how string) error {
+			return &problem.Problem{
+				What: fmt.Sprintf("super.users: %q %s", user, how), Where: where,
 				Fix: "write it as User:NAME, with semicolons between several",
-			})
+			}
+		}
+		if !ok {
+			problems = append(problems, wrong("has no type"))
+		} else if strings.Contains(name, ","+kind+":") {
+			r.warnings = append(r.warnings, wrong("counts as one user, since commas do not separate users"))
 		}
 		r.superUsers[security.Principal{Type: kind, Name: name}] = true
 	}
 	everyone, _, _ := get("allow.everyone.if.no.acl.found")
 	r.everyone = strings.EqualFold(everyone, "true")
 	return r, errors.Join(problems...)
+}
+
+// Warnings returns what is probably not meant as Kafka reads it: *problem.Problem, joined.
+func (r *Rules) Warnings() error {
+	if r == nil {
+		return nil
+	}
+	return errors.Join(r.warnings...)
 }
 
 // SuperUser reports whether somebody may do everything, whatever the ACLs are.

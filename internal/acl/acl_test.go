@@ -72,11 +72,14 @@ func TestReadRules(t *testing.T) {
 	for _, wrong := range []map[string]string{
 		{"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"},
 		{"authorizer.class.name": class, "super.users": "admin"},
-		{"authorizer.class.name": class, "super.users": "User:a,User:b"},
 	} {
 		if _, err := acl.ReadRules(lookup(wrong)); !errors.As(err, new(*problem.Problem)) {
 			t.Errorf("%v: %v", wrong, err)
 		}
+	}
+	commas, err := acl.ReadRules(lookup(map[string]string{"authorizer.class.name": class, "super.users": "User:a,User:b"}))
+	if err != nil || commas.Warnings() == nil {
+		t.Errorf("commas between super users: error %v, warning %v", err, commas.Warnings())
 	}
 }
 

@@ -1,0 +1,22 @@
+package node
+
+import (
+	"errors"
+
+	"kstorage/internal/config"
+	"kstorage/internal/problem"
+)
+
+// securityWarnings names the security settings that do not do what they seem to say.
+func securityWarnings(c *config.Config, s *settings) []string {
+	all := []error{s.Rules.Warnings()}
+	var lines []string
+	for _, warning := range problem.All(c.Conceal(once(errors.Join(all...)))) {
+		line := warning.Error()
+		if p, ok := errors.AsType[*problem.Problem](warning); ok && p.Fix != "" {
+			line += "; " + p.Fix
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
