@@ -109,7 +109,7 @@ func (c *Config) CheckSecurity() error {
 		}
 	}
 	c.checkClientAuth(fail)
-	return errors.Join(append(errs, c.CheckLoginOfVoters(max(len(c.QuorumVoters), len(c.BootstrapServers))))...)
+	return errors.Join(errs...)
 }
 
 // CheckLoginOfVoters refuses what would keep a controller that is one of several voters from ever logging in to the

@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"kstorage/internal/acl"
+	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
 	"kstorage/internal/scram"
@@ -24,6 +26,11 @@ func (n *node) credential(mechanism, user string) (security.Credential, bool) {
 		Salt: kept.Bytes("Salt"), StoredKey: kept.Bytes("StoredKey"), ServerKey: kept.Bytes("ServerKey"),
 		Iterations: int(kept.Int("Iterations")),
 	}, true
+}
+
+// securityProtocol returns the id that the protocol of a listener has in registrations.
+func (n *node) securityProtocol(listener string) int16 {
+	return int16(slices.Index(config.SecurityProtocols, n.Config.Protocols[listener]))
 }
 
 // warnOfStrangers says who can change the cluster over a listener that other machines can reach, if that is more than

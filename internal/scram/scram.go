@@ -198,6 +198,16 @@ func (a Argument) Record(random io.Reader) ([]byte, error) {
 // Number returns the number of a mechanism in UserScramCredentialRecord, 0 if there is none with this name.
 func Number(mechanism string) int8 { return mechanisms[mechanism] }
 
+// Name is the inverse of Number. It returns "" for an unknown number.
+func Name(mechanism int8) string {
+	for name, number := range mechanisms {
+		if number == mechanism {
+			return name
+		}
+	}
+	return ""
+}
+
 // Known reports whether there is a mechanism with this number.
 func Known(mechanism int8) bool { return hashes[mechanism] != nil }
 

@@ -18,9 +18,11 @@ import (
 
 // Client is how this program connects to others. nil is PLAINTEXT. It is for concurrent use.
 type Client struct {
-	tls     *settings // nil: not encrypted
-	anyName bool      // accept a server's certificate for any name
-	login   sasl.Mechanism
+	tls      *settings // nil: not encrypted
+	anyName  bool      // accept a server's certificate for any name
+	login    sasl.Mechanism
+	user     string
+	password func() string // a function never gets into a log
 }
 
 // ReadClient reads how to connect to a listener with one of Kafka's security protocols, nil for PLAINTEXT.
@@ -40,7 +42,7 @@ func ReadClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
 	}
 	if login {
 		var err error
-		c.login, err = readMechanism(mechanismKey, get)
+		c.login, err = c.readMechanism(mechanismKey, get)
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -173,7 +175,7 @@ func (c *Client) Mechanism() sasl.Mechanism {
 }
 
 // readMechanism returns the mechanism that a setting names, with its credentials.
-func readMechanism(key string, get Lookup) (sasl.Mechanism, error) {
+func (c *Client) readMechanism(key string, get Lookup) (sasl.Mechanism, error) {
 	name, where, ok := get(key)
 	if !ok {
 		name, where = "GSSAPI", key+" is not set, and this is Kafka's default"
@@ -195,6 +197,7 @@ func readMechanism(key string, get Lookup) (sasl.Mechanism, error) {
 		_, where, _ := get(line.key)
 		return nil, &problem.Problem{What: line.key + " has no username", Where: where, Fix: line.form("")}
 	}
+	c.user, c.password = user, func() string { return password }
 	login := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(module.Options["tokenauth"], "true")}
 	switch name {
 	case "PLAIN":

@@ -18,6 +18,9 @@ type Login struct {
 	mechanism string
 	exchange  exchange
 	user      string // "": not done
+
+	users      Users
+	credential Credential // what users returned
 }
 
 // exchange is a login with one mechanism.
@@ -98,17 +101,13 @@ const errOtherUser = refused(
 // conversation is a login with SCRAM (RFC 5802).
 type conversation struct{ *scram.ServerConversation }
 
-// newSCRAM returns the server's side of a mechanism, nil if it is not SCRAM.
-func newSCRAM(mechanism string, users Users) *scram.Server {
-	hash, ok := map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}[mechanism]
-	if !ok {
-		return nil
-	}
+func (l *Login) newConversation(hash scram.HashGeneratorFcn) conversation {
 	server, err := hash.NewServer(func(user string) (scram.StoredCredentials, error) {
-		c, ok := users(mechanism, user)
+		c, ok := l.users(l.mechanism, user)
 		if !ok {
 			return scram.StoredCredentials{}, errors.New("no such user")
 		}
+		l.credential = c
 		return scram.StoredCredentials{
 			KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: c.Iterations},
 			StoredKey:  c.StoredKey,
@@ -118,7 +117,7 @@ func newSCRAM(mechanism string, users Users) *scram.Server {
 	if err != nil {
 		panic("security: " + err.Error()) // it has no reason to fail
 	}
-	return server
+	return conversation{server.NewConversation()}
 }
 
 func (c conversation) next(token []byte) (answer []byte, user string, err error) {

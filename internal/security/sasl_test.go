@@ -32,7 +32,7 @@ func aliceOnly(t testing.TB) Users {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all[mechanism] = Credential{[]byte(c.Salt), c.StoredKey, c.ServerKey, c.Iters}
+		all[mechanism] = Credential{[]byte(c.Salt), c.StoredKey, c.ServerKey, c.Iters, nil}
 	}
 	return func(mechanism, user string) (Credential, bool) {
 		c, ok := all[mechanism]

@@ -19,8 +19,9 @@ type Server struct {
 	rules      rules
 
 	mechanisms      []string
-	exchanges       map[string]func() exchange // by mechanism
-	lifetimes       map[string]time.Duration   // by mechanism
+	passwords       passwords                // of PLAIN
+	users           Users                    // of SCRAM
+	lifetimes       map[string]time.Duration // by mechanism
 	failureDelay    time.Duration
 	maxReceiveBytes int
 }
@@ -103,7 +104,7 @@ func (s *Server) readLogins(get Lookup, users Users) error {
 	if !ok {
 		list, where = "GSSAPI", key+" is not set, and this is Kafka's default"
 	}
-	s.exchanges, s.lifetimes = map[string]func() exchange{}, map[string]time.Duration{}
+	s.users, s.lifetimes = users, map[string]time.Duration{}
 	var errs []error
 	for name := range strings.SplitSeq(list, ",") {
 		name = strings.TrimSpace(name)
@@ -119,7 +120,7 @@ func (s *Server) readLogins(get Lookup, users Users) error {
 			continue
 		}
 		s.mechanisms = append(s.mechanisms, name)
-		errs = append(errs, s.readLogin(name, get, users))
+		errs = append(errs, s.readLogin(name, get))
 	}
 	limit, err := number(get, "sasl.server.max.receive.size", 524288)
 	s.maxReceiveBytes = int(limit)
@@ -127,17 +128,14 @@ func (s *Server) readLogins(get Lookup, users Users) error {
 }
 
 // readLogin reads what a mechanism needs. As in Kafka, each has a line with a login module, though SCRAM's is empty.
-func (s *Server) readLogin(name string, get Lookup, users Users) error {
+func (s *Server) readLogin(name string, get Lookup) error {
 	options := ""
 	if name == "PLAIN" {
 		options = ` user_NAME="PASSWORD"`
 	}
 	module, err := newJAASLine("sasl.enabled.mechanisms", name, options).read(get)
-	if server := newSCRAM(name, users); server != nil {
-		s.exchanges[name] = func() exchange { return conversation{server.NewConversation()} }
-	} else {
-		passwords := readPasswords(module)
-		s.exchanges[name] = func() exchange { return passwords }
+	if name == "PLAIN" {
+		s.passwords = readPasswords(module)
 	}
 	lifetimeKey := "connections.max.reauth.ms"
 	if own := strings.ToLower(name) + "." + lifetimeKey; isSet(get, own) {
@@ -233,7 +231,11 @@ func (s *Server) Mechanisms() []string {
 
 // Login begins a login with one of Mechanisms.
 func (s *Server) Login(mechanism string) *Login {
-	return &Login{mechanism: mechanism, exchange: s.exchanges[mechanism]()}
+	l := &Login{mechanism: mechanism, exchange: s.passwords, users: s.users}
+	if hash, ok := scramHashes[mechanism]; ok {
+		l.exchange = l.newConversation(hash)
+	}
+	return l
 }
 
 // SessionLifetime is how long a login with a mechanism lasts, connections.max.reauth.ms. 0: for ever.
@@ -244,12 +246,3 @@ func (s *Server) FailureDelay() time.Duration { return s.failureDelay }
 
 // MaxReceiveBytes is the size of the largest request before the login is done, sasl.server.max.receive.size.
 func (s *Server) MaxReceiveBytes() int { return s.maxReceiveBytes }
-
-// Users finds the credential of a user for a mechanism of SCRAM. It is for concurrent use.
-type Users func(mechanism, user string) (Credential, bool)
-
-// Credential is what a server knows of a password.
-type Credential struct {
-	Salt, StoredKey, ServerKey []byte
-	Iterations                 int
-}

@@ -41,6 +41,8 @@ type session struct {
 	mechanism string          // of the last login
 	bare      bool            // the tokens of login come without headers
 	renewed   time.Time       // when the last login anew began
+
+	unconfirmed *security.Login // is finished, but its credential is provisional; nil: none
 }
 
 // Why a request is not answered.
@@ -65,7 +67,7 @@ func (s *session) permits(key kmsg.Key, at time.Time) error {
 	case !s.ends.IsZero() && at.After(s.ends):
 		return errSessionEnded
 	}
-	return nil
+	return s.confirm(key)
 }
 
 // renewable reports whether a client that is logged in can log in anew.
@@ -222,6 +224,7 @@ func (c *connection) next(token []byte) (answer []byte, lifetime time.Duration, 
 		change := fmt.Sprintf("%s.%s: %s.%s", s.principal.Type, s.principal.Name, principal.Type, principal.Name)
 		return nil, 0, errors.New("Cannot change principals during re-authentication from " + change) // Kafka's text
 	}
+	c.watchCredential(s.login)
 	s.open, s.principal, s.login = true, principal, nil
 	if lifetime = c.server.config.Security.SessionLifetime(s.mechanism); lifetime > 0 {
 		s.ends = time.Now().Add(lifetime)

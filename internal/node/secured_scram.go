@@ -1,0 +1,116 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+
+	"kstorage/internal/raft"
+	"kstorage/internal/raftlog"
+	"kstorage/internal/record"
+	"kstorage/internal/scram"
+	"kstorage/internal/security"
+)
+
+// scramUsers finds SCRAM credentials. They are in the committed metadata, but controllers must authenticate each other
+// to learn what is committed. So until the node has caught up, it uses those on its disk, as provisional ones.
+type scramUsers struct {
+	views *views
+	// onDisk has what the zero checkpoint and the log add to the snapshot. nil: removed. It does not change after load.
+	onDisk map[scramUser]*security.Credential
+}
+
+type scramUser struct{ mechanism, name string }
+
+// find implements security.Users.
+func (u *scramUsers) find(mechanism, name string) (c security.Credential, ok bool) {
+	v := u.views.Load()
+	if stored, known := u.onDisk[scramUser{mechanism, name}]; v.loaded || !known {
+		key := record.New(record.UserScramCredential, 0)
+		key.SetText("Name", name)
+		key.SetInt("Mechanism", int64(scram.Number(mechanism)))
+		if kept, found := v.image.Kept(key); found {
+			c, ok = credentialOf(kept), true
+		}
+	} else if stored != nil {
+		c, ok = *stored, true
+	}
+	if !v.loaded {
+		c.Provisional = v.next
+	}
+	return c, ok
+}
+
+func credentialOf(r record.Record) security.Credential {
+	return security.Credential{
+		Salt: slices.Clone(r.Bytes("Salt")), StoredKey: slices.Clone(r.Bytes("StoredKey")),
+		ServerKey: slices.Clone(r.Bytes("ServerKey")), Iterations: int(r.Int("Iterations")),
+	}
+}
+
+// load reads the credentials on disk. The view must have the newest snapshot, and the loops must not run yet.
+func (u *scramUsers) load(n *node, bootstrap []record.Record, found raft.Recovered) error {
+	u.views, u.onDisk = n.views, map[scramUser]*security.Credential{}
+	if !slices.ContainsFunc(n.settings.Listeners, func(l listen) bool { return l.IsController && l.Security.HasSCRAM() }) {
+		return nil
+	}
+	apply := func(r record.Record) { u.apply(r, n.settings.ToControllers) }
+	var from raft.Offset
+	if len(found.Snapshots) > 0 {
+		from = found.Snapshots[len(found.Snapshots)-1].ID.EndOffset
+	}
+	if from == 0 {
+		for _, r := range bootstrap {
+			apply(r)
+		}
+	}
+	if err := scanLog(n.raftLog, from, found.LogEnd, apply); err != nil {
+		return fmt.Errorf("read the SCRAM credentials of the metadata log: %w", err)
+	}
+	return nil
+}
+
+// apply takes the next record. The newest one of a user counts, but the credential with which this node authenticates
+// itself stays. The change may be uncommitted and unknown to the other voters. Then no password would be valid on both
+// sides, and no leader could ever commit the change.
+func (u *scramUsers) apply(r record.Record, own *security.Client) {
+	if r.Message != record.UserScramCredential && r.Message != record.RemoveUserScramCredential {
+		return
+	}
+	user := scramUser{scram.Name(int8(r.Int("Mechanism"))), r.Text("Name")}
+	switch before, ok := u.find(user.mechanism, user.name); {
+	case ok && own.AuthenticatesWith(user.mechanism, user.name, before):
+	case r.Message == record.RemoveUserScramCredential:
+		u.onDisk[user] = nil
+	default:
+		u.onDisk[user] = new(credentialOf(r))
+	}
+}
+
+// scanLog visits the metadata records of a part of the log. It skips those that it cannot decode: they may be
+// uncommitted, and otherwise the loader reports them.
+func scanLog(log *raftlog.Log, from, end raft.Offset, visit func(record.Record)) error {
+	var batches []byte
+	for from < end {
+		var err error
+		if len(batches) == 0 {
+			if batches, err = log.Read(raft.LogRange{From: from, End: end, MaxBytes: 1 << 20}); err != nil {
+				return err
+			}
+		}
+		b, err := record.DecodeBatch(batches)
+		if err != nil {
+			return err
+		}
+		for e, err := range b.Entries() {
+			if err != nil {
+				return err
+			}
+			if r, err := record.Decode(e.Value); err == nil && !b.Control {
+				visit(r)
+			}
+			from = raft.Offset(e.Offset) + 1
+		}
+		batches = batches[b.Size:]
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package wire
+
+import (
+	"errors"
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/security"
+)
+
+var (
+	errProvisional = errors.New("the node has not caught up with the metadata, so it cannot confirm the SCRAM credential")
+	errRevoked     = errors.New("the SCRAM credential is not in the committed metadata")
+)
+
+// confirm limits a session with a provisional credential to what voters need to elect a leader and to replicate.
+func (s *session) confirm(key kmsg.Key) error {
+	if s.unconfirmed == nil {
+		return nil
+	}
+	switch provisional, valid := s.unconfirmed.Confirm(); {
+	case !valid:
+		return errRevoked
+	case provisional == nil:
+		s.unconfirmed = nil
+		return nil
+	}
+	switch key {
+	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate,
+		kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.Fetch, kmsg.FetchSnapshot, kmsg.UpdateRaftVoter:
+		return nil
+	}
+	return errProvisional
+}
+
+// watchCredential is called at the end of an authentication. The first unconfirmed one of a connection decides.
+func (c *connection) watchCredential(login *security.Login) {
+	if provisional, valid := login.Confirm(); c.session.unconfirmed == nil && (provisional != nil || !valid) {
+		c.session.unconfirmed = login
+		c.server.done.Go(func() { c.closeIfRevoked(login) })
+	}
+}
+
+// closeIfRevoked waits until the node has caught up. It also reaches a connection that is idle or waits in a Fetch.
+func (c *connection) closeIfRevoked(login *security.Login) {
+	provisional, valid := login.Confirm()
+	for ; valid && provisional != nil; provisional, valid = login.Confirm() {
+		select {
+		case <-provisional:
+		case <-c.ctx.Done():
+			return
+		}
+	}
+	if !valid {
+		user, _ := login.Principal()
+		c.server.limitedLog.print(slog.LevelInfo, "connection closed: "+errRevoked.Error(),
+			"remote", c.raw.RemoteAddr(), "user", user)
+		c.end()
+	}
+}
