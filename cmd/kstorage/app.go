@@ -57,6 +57,10 @@ Example:
 		ArgumentFiles: true,
 		Exclusive: [][]string{
 			{"standalone", "no-initial-controllers", "initial-controllers"},
+			{"cluster-id-from-quorum", "cluster-id"},
+			{"cluster-id-from-quorum", "standalone"},
+			{"cluster-id-from-quorum", "initial-controllers"},
+			{"cluster-id-from-quorum", "restore"},
 			{"bootstrap-server", "bootstrap-controller"},
 			{"status", "replication"},
 		},
