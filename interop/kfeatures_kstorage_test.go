@@ -230,7 +230,7 @@ func TestUpgradeCommitsClusterID(t *testing.T) {
 		play(t,
 			step{test.way, "upgrade --feature metadata.version=1262", 0,
 				"metadata.version was upgraded to 1262.", "metadata.version=4.4-KIP1262 kraft.version=1"},
-			step{test.way, "downgrade --feature metadata.version=33", 1,
+			step{test.way, "downgrade --feature metadata.version=32", 1,
 				"Refusing to perform the requested downgrade", "metadata.version=4.4-KIP1262"},
 		)
 	}

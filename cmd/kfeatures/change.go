@@ -24,13 +24,11 @@ func (s *session) upgradeCommand() *urfave.Command {
 		Name:      upgrade,
 		Usage:     "Raise feature levels.",
 		UsageText: "kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE",
-		Flags: levelOptions("raise",
-			&urfave.BoolFlag{Name: wait, Category: own,
-				Usage: "Return when every broker reports the new levels, or with --bootstrap-controller every controller."},
-			cli.TimeoutFlag()),
+		Flags:     levelOptions("raise", waitFlag(), cli.TimeoutFlag()),
 		Description: fmt.Sprintf(`Either all levels are raised or none. Every node of the cluster must support them.
 
-metadata.version %s cannot be downgraded, and Apache Kafka cannot read it.
+Apache Kafka cannot join a cluster at metadata.version %s. The way back is
+downgrade --release-version 4.4 --wait.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run`,
@@ -44,9 +42,12 @@ func (s *session) downgradeCommand() *urfave.Command {
 		Name:      downgrade,
 		Usage:     "Lower feature levels.",
 		UsageText: "kfeatures --bootstrap-server ADDRESSES downgrade --feature FEATURE=LEVEL",
-		Flags:     levelOptions("lower", unsafeFlag(), cli.TimeoutFlag()),
+		Flags:     levelOptions("lower", unsafeFlag(), waitFlag(), cli.TimeoutFlag()),
 		Description: `Either all levels are lowered or none. The cluster refuses a lower metadata.version if the
 metadata format changed in between.
+
+From 4.4-KIP1262, --release-version 4.4 leads back to a level that Apache Kafka can join.
+--wait then also waits until every registered node has rewritten its files.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 downgrade --feature transaction.version=1`,
@@ -69,6 +70,11 @@ func (s *session) disableCommand() *urfave.Command {
   kfeatures --bootstrap-server localhost:9092 disable --feature share.version`,
 		Action: s.update,
 	}
+}
+
+func waitFlag() urfave.Flag {
+	return &urfave.BoolFlag{Name: wait, Category: own,
+		Usage: "Return when every broker reports the new levels, or with --bootstrap-controller every controller."}
 }
 
 func unsafeFlag() urfave.Flag {

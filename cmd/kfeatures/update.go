@@ -55,7 +55,10 @@ func (s *session) update(ctx *urfave.Context) error {
 	case s.Command != upgrade:
 		t = client.SafeDowngrade
 	}
-	refused, err := cluster.Update(context.Background(), wanted, t, ctx.Bool(dryRun))
+	var refused []error
+	if wanted, err = s.withoutRaises(ctx, cluster, wanted); err == nil {
+		refused, err = cluster.Update(context.Background(), wanted, t, ctx.Bool(dryRun))
+	}
 	if err != nil {
 		refused = slices.Repeat([]error{lineReason(err)}, len(wanted))
 	}
@@ -70,6 +73,9 @@ func (s *session) update(ctx *urfave.Context) error {
 	if failed > 0 {
 		total := &problem.Problem{Verbatim: true, What: fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted))}
 		return errors.Join(s.Result(s.updateDocument(ctx, wanted, refused, nil), out.String()), total, s.explain(err))
+	}
+	if s.Command == upgrade && slices.Contains(wanted, withClusterID) {
+		s.Warn(kafkaCannotJoin)
 	}
 	if !ctx.Bool(wait) {
 		return s.Result(s.updateDocument(ctx, wanted, refused, nil), out.String())
@@ -97,7 +103,7 @@ func (s *session) wait(
 	if !s.JSON {
 		err = s.Result(nil, lines)
 	}
-	nodes, waitErr := cluster.Wait(context.Background(), wanted)
+	nodes, waitErr := s.awaitNodes(cluster, wanted)
 	if waitErr != nil {
 		s.Note("The levels are changed, but not every node reports them yet.")
 	}

@@ -81,13 +81,13 @@ func (c *Cluster) features(ctx context.Context, n Node) (Description, error) {
 	return d, nil
 }
 
-// level is the finalized level of a feature; 0: none.
-func (d Description) level(feature string) int16 {
+// Finalized returns the finalized level of a feature; 0: none.
+func (d Description) Finalized(feature string) features.Level {
 	i := slices.IndexFunc(d.Features, func(f Feature) bool { return f.Name == feature })
 	if i < 0 {
-		return 0
+		return features.Level{Name: feature}
 	}
-	return d.Features[i].Level
+	return features.Level{Name: feature, Level: d.Features[i].Level}
 }
 
 // named returns the node with this id.
@@ -226,8 +226,8 @@ func (c *Cluster) reports(ctx context.Context, n Node, levels []features.Level) 
 		return err
 	}
 	for _, l := range levels {
-		if has := d.level(l.Name); has != l.Level {
-			return fmt.Errorf("%v reports %v", n, features.Level{Name: l.Name, Level: has})
+		if has := d.Finalized(l.Name); has != l {
+			return fmt.Errorf("%v reports %v", n, has)
 		}
 	}
 	return nil

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"context"
+	"slices"
+
+	urfave "github.com/urfave/cli/v2"
+
+	"kstorage/features"
+	"kstorage/internal/client"
+)
+
+// The two ends of the step that adds the cluster id to the metadata, or drops it (KIP-1262).
+var (
+	withClusterID    = features.Level{Name: features.MetadataVersionName, Level: int16(features.KIP1262)}
+	withoutClusterID = features.Level{Name: features.MetadataVersionName, Level: int16(features.LatestKafka)}
+)
+
+const kafkaCannotJoin = "Apache Kafka cannot join a cluster at metadata.version 4.4-KIP1262; " +
+	"to go back, run kfeatures downgrade --release-version 4.4 --wait"
+
+// withoutRaises leaves out of a downgrade from 4.4-KIP1262 the levels of the release that the cluster has not reached,
+// such as kraft.version=1 with a static quorum. The cluster would refuse the whole request for them. With --wait this
+// also holds after the downgrade, so that the command can be repeated.
+func (s *session) withoutRaises(
+	ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level,
+) ([]features.Level, error) {
+	if s.Command != downgrade || !ctx.IsSet(releaseVersion) || !slices.Contains(wanted, withoutClusterID) {
+		return wanted, nil
+	}
+	d, err := cluster.Describe(context.Background(), client.AnyNode)
+	if err != nil {
+		return wanted, err
+	}
+	current := d.Finalized(features.MetadataVersionName)
+	if current == withClusterID || current == withoutClusterID && ctx.Bool(wait) {
+		wanted = slices.DeleteFunc(wanted, func(l features.Level) bool { return !d.Finalized(l.Name).Includes(l) })
+	}
+	return wanted, nil
+}
+
+// awaitNodes returns the nodes when all report the levels. A downgrade to 4.4-IV2 also waits for their files.
+func (s *session) awaitNodes(cluster *client.Cluster, wanted []features.Level) ([]client.Node, error) {
+	if s.Command == downgrade && slices.Contains(wanted, withoutClusterID) {
+		if err := cluster.WaitDowngraded(context.Background()); err != nil {
+			return nil, err
+		}
+	}
+	return cluster.Wait(context.Background(), wanted)
+}
