@@ -3,6 +3,7 @@ package apis
 import (
 	"context"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,6 +46,9 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 		return refusal
 	}
 	if slices.ContainsFunc(wire.RaftAPIs, func(a wire.API) bool { return a.Key == r.Body.Key() }) {
+		if !validVoterText(r.Body) {
+			return errorcode.Answer(r.Body, kerr.InvalidRequest.Code, "A listener is not valid UTF-8.")
+		}
 		return c.Quorum(ctx, r)
 	}
 	if empty(r.Body) { // nobody need lead for that, as in Kafka
@@ -93,6 +97,22 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 func refuseLogin(q kmsg.Request) kmsg.Response {
 	return errorcode.Answer(q, kerr.IllegalSaslState.Code,
 		"SaslAuthenticate request received after successful authentication")
+}
+
+// validVoterText checks the strings that reach a VotersRecord. Kafka may be unable to write invalid UTF-8 again.
+func validVoterText(q kmsg.Request) bool {
+	valid := true
+	switch q := q.(type) {
+	case *kmsg.AddRaftVoterRequest:
+		for _, l := range q.Listeners {
+			valid = valid && utf8.ValidString(l.Name) && utf8.ValidString(l.Host)
+		}
+	case *kmsg.UpdateRaftVoterRequest:
+		for _, l := range q.Listeners {
+			valid = valid && utf8.ValidString(l.Name) && utf8.ValidString(l.Host)
+		}
+	}
+	return valid
 }
 
 // decider returns decide without its context.

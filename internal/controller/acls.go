@@ -59,6 +59,8 @@ func (d *Draft) checkACL(a *metadata.ACL) problem {
 	switch {
 	case a.ResourceType == int8(kmsg.ACLResourceTypeCluster) && a.Resource != "kafka-cluster":
 		return problemf(kerr.InvalidRequest, "The only valid name for the CLUSTER resource is kafka-cluster")
+	case !validText(a.Resource, a.Principal, a.Host):
+		return invalidText
 	case a.Resource == "":
 		return problemf(kerr.InvalidRequest, "Invalid empty resource name")
 	case !known(a.ResourceType, lastResourceType):

@@ -45,6 +45,10 @@ func (c *Controller) registerBroker(
 		resp.ErrorCode = kerr.PolicyViolation.Code
 		return nil, resp
 	}
+	if !validNodeText(b.Endpoints, b.Features) || !validNullable(b.Rack) {
+		resp.ErrorCode = kerr.InvalidRegistration.Code
+		return nil, resp
+	}
 	old := c.image.Broker(q.BrokerID)
 	if resp.ErrorCode = c.refuseBroker(now, q, old, d.level); resp.ErrorCode != 0 {
 		return nil, resp

@@ -225,6 +225,9 @@ func (d *Draft) configRecords(on configured, settings []setting) ([]record.Recor
 		if same && on.kind != config.OfServer { // servers read files again that a setting names
 			continue
 		}
+		if deletes := isSet && s.value == nil; !deletes && !(validText(on.name, s.name) && validNullable(s.value)) {
+			return nil, invalidText
+		}
 		if reason := d.checkSetting(on, s); reason != "" {
 			return nil, problem{kerr.InvalidConfig.Code, reason}
 		}

@@ -47,6 +47,10 @@ func (c *Controller) registerController(
 			Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion,
 		})
 	}
+	if !validNodeText(r.Endpoints, r.Features) {
+		resp.ErrorCode, resp.ErrorMessage = invalidText.code, invalidText.text()
+		return nil, resp
+	}
 	if sizeOf(r.Endpoints, r.Features) > maxRegistrationBytes || c.image.Controller(r.ID) == nil && !c.isVoter(r.ID) &&
 		len(c.image.Controllers()) >= maxControllers {
 		resp.ErrorCode = kerr.PolicyViolation.Code

@@ -32,6 +32,7 @@ type Draft struct {
 	names   int // bytes that the names of resources take in records about configurations
 
 	inherited *inherited
+	invalid   map[string]record.Record // by shownKey; see toDelete
 }
 
 // brokerRecord is a record about a registration, from which a Controller learns more than its image has.

@@ -90,18 +90,21 @@ func (d *Draft) alterQuotasOf(entity quotaEntity, ops []kmsg.AlterClientQuotasRe
 	var changes []record.Record
 	for _, op := range ops {
 		r := entity.record(op.Key)
-		old, exists := d.image.Kept(r)
 		if op.Remove {
-			if exists {
-				r.SetBool("Remove", true)
-				changes = append(changes, r)
+			if old, exists := d.toDelete(r); exists {
+				removal := entityOf(old).record(op.Key)
+				removal.SetBool("Remove", true)
+				changes = append(changes, removal)
 			}
 			continue
+		}
+		if !validNullable(entity["user"]) || !validNullable(entity["client-id"]) {
+			return invalidText
 		}
 		if refused := checkQuota(types, op.Key, op.Value); refused.code != 0 {
 			return refused
 		}
-		if !exists || old.Float("Value") != op.Value {
+		if old, exists := d.image.Kept(r); !exists || old.Float("Value") != op.Value {
 			r.SetFloat("Value", op.Value)
 			changes = append(changes, r)
 		}
@@ -188,6 +191,18 @@ func (e quotaEntity) String() string {
 		parts = append(parts, part.Type+"="+name)
 	}
 	return fmt.Sprintf("ClientQuotaEntity(entries={%s})", strings.Join(parts, ", "))
+}
+
+// entityOf returns the entity of a ClientQuotaRecord.
+func entityOf(r record.Record) quotaEntity {
+	entity := quotaEntity{}
+	for _, row := range r.Structs("Entity") {
+		kind, name := row.Text("EntityType"), row.Text("EntityName")
+		if entity[kind] = &name; row.Null("EntityName") {
+			entity[kind] = nil
+		}
+	}
+	return entity
 }
 
 // record returns a ClientQuotaRecord without a value.

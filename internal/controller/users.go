@@ -55,6 +55,8 @@ func (c *Controller) alterScram(
 			result.ErrorCode, result.ErrorMessage = u.refused.code, u.refused.text()
 		case u.change.Message == nil:
 			result.ErrorCode = kerr.UnknownServerError.Code
+		case u.change.Message == record.RemoveUserScramCredential && !d.keeps(u.change):
+			// Two spellings of an invalid name. Kafka fails at a second removal.
 		default:
 			d.add(u.change)
 		}
@@ -63,12 +65,19 @@ func (c *Controller) alterScram(
 	return d, resp
 }
 
+func (d *Draft) keeps(r record.Record) bool {
+	_, ok := d.image.Kept(r)
+	return ok
+}
+
 func (d *Draft) deleteCredential(q kmsg.AlterUserSCRAMCredentialsRequestDeletion) credential {
 	r := record.New(record.RemoveUserScramCredential, 0)
 	r.SetText("Name", q.Name)
 	r.SetInt("Mechanism", int64(q.Mechanism))
 	refused := d.checkCredential(q.Name, q.Mechanism)
-	if _, exists := d.image.Kept(r); refused.code == 0 && !exists {
+	if old, exists := d.toDelete(r); exists {
+		r.SetText("Name", old.Text("Name"))
+	} else if refused.code == 0 {
 		refused = problemf(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
 	}
 	return credential{q.Name, r, refused}
@@ -78,6 +87,8 @@ func (d *Draft) setCredential(q kmsg.AlterUserSCRAMCredentialsRequestUpsertion) 
 	refused := d.checkCredential(q.Name, q.Mechanism)
 	switch {
 	case refused.code != 0:
+	case !validText(q.Name):
+		refused = invalidText
 	case q.Iterations < scram.MinIterations:
 		refused = problemf(kerr.UnacceptableCredential, "Too few iterations")
 	case q.Iterations > scram.MaxIterations:

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -70,11 +71,26 @@ func (i *Image) Kept(r record.Record) (old record.Record, ok bool) {
 		if !ok {
 			break
 		}
-		old, err := record.Decode([]byte(value))
-		if err != nil {
-			panic(fmt.Sprintf("metadata: kept record %x: %v", value, err))
-		}
-		return old, true
+		return decodeKept(value), true
 	}
 	return old, false
+}
+
+// AllKept returns the records that those of type m replace or remove.
+func (i *Image) AllKept(m *record.Message) iter.Seq[record.Record] {
+	return func(yield func(record.Record) bool) {
+		for kind, k := range keptKinds {
+			if m == k.set || m == k.remove {
+				i.kept[kind].Scan(func(_, value string) bool { return yield(decodeKept(value)) })
+			}
+		}
+	}
+}
+
+func decodeKept(value string) record.Record {
+	r, err := record.Decode([]byte(value))
+	if err != nil {
+		panic(fmt.Sprintf("metadata: kept record of %d bytes: %v", len(value), err))
+	}
+	return r
 }

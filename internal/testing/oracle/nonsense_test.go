@@ -115,6 +115,7 @@ func (n *nonsense) append(t *testing.T, d *controller.Draft) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		requireUTF8(t, r.Message.Name, r.Row, r.Message.Fields)
 		n.next++
 	}
 	if d.Len() > 0 {
