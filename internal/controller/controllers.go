@@ -52,7 +52,7 @@ func (c *Controller) registerController(
 		return nil, resp
 	}
 	if sizeOf(r.Endpoints, r.Features) > maxRegistrationBytes || c.image.Controller(r.ID) == nil && !c.isVoter(r.ID) &&
-		len(c.image.Controllers()) >= maxControllers {
+		len(c.image.Controllers())+len(c.image.Tombstones()) >= maxControllers {
 		resp.ErrorCode = kerr.PolicyViolation.Code
 		resp.ErrorMessage = message("A limit was reached: %s.", RegistrationLimits)
 		return nil, resp
@@ -69,11 +69,16 @@ func (c *Controller) unregisterController(
 	nextOffset raft.Offset, q *kmsg.UnregisterControllerRequest,
 ) (*Draft, kmsg.Response) {
 	resp := q.ResponseKind().(*kmsg.UnregisterControllerResponse)
+	canDelete := c.image.MetadataVersion().Includes(controllerUnregistration)
 	switch {
 	case q.ControllerID == c.cfg.NodeID:
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		resp.ErrorMessage = message("Controller cannot unregister itself while it is active.")
-	case !c.image.MetadataVersion().Includes(controllerUnregistration):
+	case !canDelete && c.image.Controller(q.ControllerID) != nil && !c.isVoter(q.ControllerID):
+		resp.ErrorMessage = message("")
+		tombstone := metadata.Controller{ID: q.ControllerID, IncarnationID: metadata.TombstoneID, Features: c.cfg.Supported}
+		return c.Draft(nextOffset, []record.Record{tombstone.Record()}), resp
+	case !canDelete:
 		resp.ErrorCode = kerr.UnsupportedVersion.Code
 		resp.ErrorMessage = message("The current MetadataVersion is too old to support controller unregistration.")
 	case c.image.Controller(q.ControllerID) == nil:
@@ -81,9 +86,26 @@ func (c *Controller) unregisterController(
 		resp.ErrorMessage = message("Controller ID %d is not currently registered.", q.ControllerID)
 	default:
 		resp.ErrorMessage = message("")
-		r := record.New(record.UnregisterController, 0)
-		r.SetInt("ControllerId", int64(q.ControllerID))
-		return c.Draft(nextOffset, []record.Record{r}), resp
+		return c.Draft(nextOffset, []record.Record{unregistration(q.ControllerID)}), resp
 	}
 	return nil, resp
+}
+
+func (c *Controller) isRegistered(id int32) bool {
+	r := c.image.Controller(id)
+	return r != nil && !r.IsTombstone()
+}
+
+// deleteTombstones returns the records that follow a level with UnregisterControllerRecord.
+func (c *Controller) deleteTombstones() (records []record.Record) {
+	for _, r := range c.image.Tombstones() {
+		records = append(records, unregistration(r.ID))
+	}
+	return records
+}
+
+func unregistration(id int32) record.Record {
+	r := record.New(record.UnregisterController, 0)
+	r.SetInt("ControllerId", int64(id))
+	return r
 }

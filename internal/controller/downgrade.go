@@ -92,7 +92,7 @@ func (c *Controller) downgradeObstacle() string {
 		}
 	}
 	for _, id := range c.voters { // the leader too: its marker needs a registration
-		if c.image.Controller(id) == nil {
+		if !c.isRegistered(id) {
 			return fmt.Sprintf("Controller %d has not registered, and may not support this downgrade. "+
 				"Try again when it runs.", id)
 		}

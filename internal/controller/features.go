@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -203,7 +204,7 @@ func (c *Controller) clusterIDObstacle(level features.MetadataVersion) string {
 // unregistered returns which of the controllers has not registered, "" for none. Nobody knows what it supports.
 func (c *Controller) unregistered(ids []int32) string {
 	for _, id := range ids {
-		if id != c.cfg.NodeID && c.image.Controller(id) == nil {
+		if id != c.cfg.NodeID && !c.isRegistered(id) {
 			return fmt.Sprintf("controller %d has not registered, and may not support this feature", id)
 		}
 	}
@@ -244,7 +245,8 @@ func (c *Controller) unsupported(name string, level int16) string {
 			return why
 		}
 	}
-	return c.unregistered(c.cfg.StaticVoters)
+	removed := func(id int32) bool { return !c.isVoter(id) }
+	return c.unregistered(slices.DeleteFunc(slices.Clone(c.cfg.StaticVoters), removed))
 }
 
 // featureRecords are the records that set a level, and what else changes with it.
@@ -258,6 +260,9 @@ func (c *Controller) featureRecords(name string, level int16) []record.Record {
 		records = append(records, c.markPending()...)
 	case name == metadata.EligibleReplicasFeature && level > c.image.FeatureLevel(name):
 		records = append(c.settleMinInSyncReplicas(), records...)
+	}
+	if name == features.MetadataVersionName && features.MetadataVersion(level).Includes(controllerUnregistration) {
+		records = append(records, c.deleteTombstones()...)
 	}
 	return records
 }

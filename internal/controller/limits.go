@@ -80,7 +80,7 @@ func (c *Controller) makeRoom(now raft.Millis) (gone *metadata.Broker, ok bool) 
 	return gone, gone != nil
 }
 
-// isVoter reports whether a controller is a voter.
+// isVoter reports whether a controller is a voter. In a dynamic quorum, controller.quorum.voters may be outdated.
 func (c *Controller) isVoter(id int32) bool {
-	return slices.Contains(c.voters, id) || slices.Contains(c.cfg.StaticVoters, id)
+	return slices.Contains(c.voters, id) || c.kraftVersion == 0 && slices.Contains(c.cfg.StaticVoters, id)
 }

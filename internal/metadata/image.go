@@ -106,6 +106,16 @@ func (c *Controller) Endpoint(listener string) (e Endpoint, ok bool) {
 	return endpointOf(c.Endpoints, listener)
 }
 
+// TombstoneID is the incarnation id of a tombstone: a registration that stands for an unregistered controller while
+// metadata.version has no UnregisterControllerRecord. It has no endpoints, so clients do not see it, and the leader's
+// feature ranges, so that a Kafka leader allows the upgrade too.
+//
+// Unlike Kafka: there, a controller that is gone blocks the upgrade that its unregistration needs.
+var TombstoneID = uuid.UUID([]byte("kstorage-removed"))
+
+// IsTombstone reports whether the controller was unregistered.
+func (c *Controller) IsTombstone() bool { return c.IncarnationID == TombstoneID }
+
 func endpointOf(endpoints []Endpoint, listener string) (Endpoint, bool) {
 	for _, e := range endpoints {
 		if e.Name == listener {
@@ -202,14 +212,21 @@ func (i *Image) StoresTopics() (found bool) {
 	return found
 }
 
-// Controller returns the registration of a controller, or nil.
+// Controller returns the registration of a controller, its tombstone, or nil.
 func (i *Image) Controller(id int32) *Controller {
 	c, _ := i.controllers.Get(id)
 	return c
 }
 
-// Controllers returns the registrations of all controllers, sorted by id.
-func (i *Image) Controllers() []*Controller { return i.controllers.Values() }
+// Controllers returns the registrations of all controllers, sorted by id, without tombstones.
+func (i *Image) Controllers() []*Controller {
+	return slices.DeleteFunc(i.controllers.Values(), (*Controller).IsTombstone)
+}
+
+// Tombstones returns the registrations that Controllers leaves out.
+func (i *Image) Tombstones() []*Controller {
+	return slices.DeleteFunc(i.controllers.Values(), func(c *Controller) bool { return !c.IsTombstone() })
+}
 
 // configKey sorts configurations by the kind of their resource, then by its name.
 func configKey(kind int8, resource string) string { return string([]byte{byte(kind)}) + resource }

@@ -113,7 +113,9 @@ func (g *generator) records() []record.Record {
 		}
 	case record.RegisterController:
 		r.SetInt("ControllerId", g.id(3))
-		g.node(r)
+		if g.node(r); g.yes() {
+			r.SetUUID("IncarnationId", TombstoneID)
+		}
 	case record.UnregisterController:
 		r.SetInt("ControllerId", g.id(3))
 	case record.Topic:
@@ -228,7 +230,7 @@ func contents(t *rapid.T, i *Image) string {
 // state prints an image without the snapshot writer, which cannot show what it leaves out.
 func state(i *Image) string {
 	var out bytes.Buffer
-	nodes, _ := json.Marshal([]any{i.Brokers(), i.Controllers(), i.acls.Values()})
+	nodes, _ := json.Marshal([]any{i.Brokers(), i.controllers.Values(), i.acls.Values()})
 	fmt.Fprintln(&out, i.clusterID, i.migration, i.nextProducerID, i.FinalizedFeatures(), string(nodes))
 	for topic, p := range i.AllPartitions() {
 		fmt.Fprintln(&out, topic, p.ID, p.Leader, p.LeaderEpoch, p.Epoch, p.Recovering, p.Directories.IDs())

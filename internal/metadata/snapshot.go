@@ -66,7 +66,7 @@ func (i *Image) appendCluster(p *portions, v features.MetadataVersion) {
 	for _, b := range i.Brokers() {
 		p.record(b.Record(v))
 	}
-	for _, c := range i.Controllers() {
+	for _, c := range i.controllers.Values() {
 		p.record(c.Record())
 	}
 }

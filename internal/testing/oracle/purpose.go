@@ -27,6 +27,13 @@ var onPurpose = []struct {
 	{"a broker that shuts down gets no replicas from a new controller either", (*Difference).places},
 	{"a new controller does not ask whether a broker has read that it registered once more", (*Difference).reads},
 	{"eligible leader replicas can lead after they were turned off", (*Difference).leftOver},
+	{"a controller can be unregistered below 4.4-IV2", (*Difference).tombstone},
+}
+
+func (d *Difference) tombstone(*Twin) bool {
+	q, ok := d.request.(*kmsg.UnregisterControllerRequest)
+	return ok && d.before.Controller(q.ControllerID) != nil && len(d.ours) == 1 &&
+		d.theirs().(*kmsg.UnregisterControllerResponse).ErrorCode == kerr.UnsupportedVersion.Code
 }
 
 func (d *Difference) restart(t *Twin) bool {
