@@ -79,7 +79,8 @@ type Options struct {
 
 	// Restore is a snapshot of another cluster (--restore): a .checkpoint file that a running node has written. The new
 	// cluster begins with its feature levels, topics, configurations, ACLs, users, quotas and delegation tokens. It needs
-	// an id of its own, so that brokers with data of the other cluster do not join it.
+	// an id of its own, so that brokers with data of the other cluster do not join it. For a snapshot at
+	// features.KIP1262, Release may be features.LatestKafka, which Kafka nodes can join.
 	Restore string
 
 	// For errors: where NodeID and ClusterID come from. ReadOptions sets the first one.

@@ -51,6 +51,8 @@ func (r *Restored) count(m *record.Message) {
 // maxAtomicRecords is how many records Kafka's leader writes at once, if the metadata.version has no transactions.
 const maxAtomicRecords = 10_000
 
+const levelsOfSnapshot = "the feature levels and users are those of the snapshot"
+
 // readSnapshot reads the snapshot to restore, and checks that this run may restore it.
 func (p *planner) readSnapshot() error {
 	o := &p.options
@@ -60,8 +62,8 @@ func (p *planner) readSnapshot() error {
 	switch formatted := p.ensemble.In(metaprops.Formatted); {
 	case !o.Controller || !p.foundsQuorum():
 		return refuse(RestoreJoins, "only the first controllers of a new cluster can restore a snapshot")
-	case o.Release != 0 || len(o.Features) > 0 || len(o.Scram) > 0:
-		return refuse(RestoreChanged, "the feature levels and users are those of the snapshot")
+	case len(o.Features) > 0 || len(o.Scram) > 0:
+		return refuse(RestoreChanged, levelsOfSnapshot)
 	case o.Server != nil && !o.Server.ReadsZeroCheckpoint():
 		return refuse(RestoreOldServer, "servers of Kafka %v cannot restore a snapshot", o.Server)
 	case len(formatted) > 0:
@@ -72,7 +74,28 @@ func (p *planner) readSnapshot() error {
 	if p.snapshot, p.Restored, err = loadSnapshot(p.disk, o.Restore); err != nil {
 		return &Refusal{Rule: BadSnapshot, Reason: fmt.Sprintf("cannot restore %s: %v", o.Restore, err)}
 	}
-	return p.checkSnapshot()
+	old := p.snapshot.ClusterID()
+	if err := p.downgradeSnapshot(); err != nil {
+		return err
+	}
+	return p.checkSnapshot(old)
+}
+
+// downgradeSnapshot applies Options.Release. Only the way from 4.4-KIP1262 to 4.4-IV2 is allowed: it drops nothing but
+// the cluster id.
+func (p *planner) downgradeSnapshot() error {
+	release := p.options.Release
+	if release == 0 {
+		return nil
+	}
+	if p.snapshot.MetadataVersion() != features.KIP1262 || release != features.LatestKafka {
+		return refuse(RestoreChanged, levelsOfSnapshot)
+	}
+	level := record.New(record.FeatureLevel, 0)
+	level.SetText("Name", features.MetadataVersionName)
+	level.SetInt("FeatureLevel", int64(release))
+	p.options.Release = 0 // all levels are in the snapshot
+	return p.snapshot.Replay(level, p.snapshot.Offset+1)
 }
 
 // loadSnapshot reads a snapshot that a running node has written.
@@ -108,6 +131,9 @@ func loadSnapshot(fsys disk.FS, file string) (*metadata.Image, *Restored, error)
 	if image.MetadataVersion() == 0 {
 		return nil, nil, errors.New("it has no metadata.version")
 	}
+	if err := image.CheckMigration(); err != nil {
+		return nil, nil, err
+	}
 	return image, restored, errors.Unwrap(image.Check())
 }
 
@@ -119,10 +145,9 @@ func withoutFile(err error) error {
 	return errors.New(disk.Reason(err))
 }
 
-// checkSnapshot checks that the snapshot can become a cluster of its own.
-func (p *planner) checkSnapshot() error {
+// checkSnapshot checks that the snapshot can become a cluster of its own. old is the cluster id that it had, or "".
+func (p *planner) checkSnapshot(old string) error {
 	o, level := &p.options, p.snapshot.MetadataVersion()
-	old := p.snapshot.ClusterID()
 	if old == "" { // the file may still be where the node wrote it, in a folder of the log directory
 		dir := disk.Join(disk.Parent(o.Restore), "..")
 		old, _ = metaprops.Load([]string{dir}, dir, p.disk).ClusterID()

@@ -87,7 +87,17 @@ func restoreRefusals() []refusalCase {
 	damaged[len(damaged)/2] ^= 1
 	newer := level(features.LatestKafka)
 	newer[2] = 1 // the version
+	withID := old(snapshotWith(1, level(features.KIP1262), snapshot.ClusterID(storedID)))
+	migrating := []byte{record.FrameVersion, byte(record.ZkMigrationState.Key), 0, 1, 0}
 	return []refusalCase{
+		{name: "restore an unfinished migration", rule: BadSnapshot,
+			files: old(snapshotWith(1, level(features.LatestKafka), migrating)), change: restoring()},
+		{name: "restore at Kafka's level with the old id", rule: RestoreClusterID, files: withID,
+			change: restoring(func(o *Options) { o.Release, o.ClusterID = features.LatestKafka, ptr(storedID) })},
+		{name: "restore at Kafka's level without an id", rule: RestoreClusterID, files: withID,
+			change: restoring(func(o *Options) { o.Release, o.ClusterID = features.LatestKafka, nil })},
+		{name: "restore below Kafka's level", rule: RestoreChanged, files: withID,
+			change: restoring(func(o *Options) { o.Release = features.LatestKafka - 1 })},
 		{name: "restore to a broker", rule: RestoreJoins, files: kafkas,
 			change: restoring(func(o *Options) { o.Controller, o.Standalone = false, false })},
 		{name: "restore to a controller that joins", rule: RestoreJoins, files: kafkas,

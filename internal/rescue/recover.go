@@ -118,6 +118,10 @@ func (s *Survey) refuse(o Options) error {
 // refuseState returns what the state in the furthest copy has against a recovery.
 func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 	from := s.Copies[0]
+	if p, ok := errors.AsType[*problem.Problem](from.image.CheckMigration()); ok {
+		against = append(against, newProblem(p.What, from.Path,
+			"ZooKeeper still has the metadata: revert the brokers to ZooKeeper mode, as Kafka 3.9 documents it"))
+	}
 	if !from.dynamic && !slices.Equal(o.StaticVoters, []int32{int32(o.Controller.Key.NodeID)}) {
 		against = append(against, newProblem(
 			"controller.quorum.voters decides who votes in this cluster, and it does not name this node alone",

@@ -300,6 +300,11 @@ func TestRefusals(t *testing.T) {
 			damage(t, d, dirs[1], len(encoded(founded(t)))+70)
 			return dirs
 		}, nil, "brokers 4 may know more"},
+		{"an unfinished migration", func(d disk.FS) []string {
+			state := record.New(record.ZkMigrationState, 0)
+			state.SetInt("ZkMigrationState", 1)
+			return []string{founded(t).records(state).store(d, 1)}
+		}, lostBoth, "migration from ZooKeeper"},
 		{"another cluster", func(d disk.FS) []string {
 			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 4)}
 			put(t, d, "/n4/meta.properties", []byte("version=1\nnode.id=4\ncluster.id=AAAAAAAAAAAAAAAAAAAAAA\n"))
