@@ -13,25 +13,28 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/cli"
+	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
 )
 
 func (s *session) formatCommand() *urfave.Command {
 	clusterID := &urfave.StringFlag{Name: "cluster-id", Aliases: []string{"t"},
-		Usage: "The cluster `ID`. Without it, the cluster chooses one itself, and Apache Kafka nodes cannot join it."}
+		Usage: "The cluster `ID`. Without it, the cluster chooses one itself, at a level that Kafka nodes cannot join."}
 	optionalID := `Format the first controllers of a new cluster alike, all with the same --cluster-id or all
 without one. Without one, the first leader chooses the id and all nodes learn it. That needs
-metadata.version ` + features.KIP1262.String() + `, which cannot be downgraded and which Apache Kafka cannot read.
+metadata.version ` + features.KIP1262.String() + `, which Apache Kafka cannot read. To let Kafka nodes join later, run
+kfeatures downgrade --release-version 4.4 --wait.
 
 `
 	if s.ForKafka() {
-		clusterID.Required, clusterID.Usage, optionalID = true, "The cluster `ID`.", ""
+		clusterID.Usage, optionalID = "The cluster `ID`. Required, unless --cluster-id-from-quorum is given.", ""
 	}
 	return &urfave.Command{
 		Name:  "format",
 		Usage: "Format the log directories of a node.",
 		UsageText: `kstorage format --config FILE [OPTIONS]
+kstorage format --config FILE --cluster-id-from-quorum [OPTIONS]
 kstorage format --config FILE --standalone [OPTIONS]
 kstorage format --config FILE --initial-controllers LIST [OPTIONS]
 kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
@@ -57,6 +60,11 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 				Usage: "Add a user to the new cluster by a SCRAM `CREDENTIAL`, such as " +
 					"'SCRAM-SHA-256=[name=alice,password=alice-secret]'. " +
 					"In place of the password it can have salt=\"BASE64\" and saltedpassword=\"BASE64\"."},
+			&urfave.BoolFlag{Name: fromQuorum, Category: own,
+				Usage: "Ask the controllers in the configuration for the cluster id, with its TLS and SASL settings. " +
+					"For brokers, and for controllers that join an existing cluster."},
+			&urfave.StringFlag{Name: "timeout", Category: own,
+				Usage: "With --cluster-id-from-quorum, wait for the controllers up to this `DURATION`. Default: 1m."},
 			&urfave.StringFlag{Name: "restore", Category: own,
 				Usage: "Start the new cluster with the topics, configurations, ACLs, users, quotas and delegation tokens in this " +
 					"`SNAPSHOT` of another one, a .checkpoint file. Format each of the first controllers with it."},
@@ -77,6 +85,9 @@ Example:
 }
 
 func (s *session) format(ctx *urfave.Context) error {
+	if s.ForKafka() && !ctx.IsSet("cluster-id") && !ctx.Bool(fromQuorum) {
+		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", fromQuorum)
+	}
 	options, err := s.formatOptions(ctx)
 	if err != nil {
 		return err
@@ -109,7 +120,7 @@ func (s *session) format(ctx *urfave.Context) error {
 		}
 	}
 	if options.ClusterID != nil && !s.Typed("cluster-id") && len(plan.Format) > 0 {
-		s.Note(fmt.Sprintf("Using the cluster id %s from %s.", plan.ClusterID, s.From["cluster-id"]))
+		s.Note(fmt.Sprintf("Using the cluster id %s from %s.", plan.ClusterID, options.ClusterIDFrom))
 	}
 	n := notice(plan, options)
 	if n != "" {
@@ -176,7 +187,15 @@ func (s *session) formatOptions(ctx *urfave.Context) (format.Options, error) {
 		l, err := features.ParseLevel(level)
 		o.Features, errs = append(o.Features, l), append(errs, err)
 	}
-	return o, s.explain(errors.Join(errs...))
+	if err := errors.Join(errs...); err != nil || !ctx.Bool(fromQuorum) {
+		return o, s.explain(err)
+	}
+	conf, err := config.Load(ctx.String("config"), s.Env)
+	if err != nil {
+		return o, err
+	}
+	err = s.joinQuorum(ctx, conf, &o)
+	return o, err
 }
 
 // chosenVersion returns --release-version (nil: not given) and --feature. If a variable and an option both set
@@ -217,7 +236,8 @@ func notice(p *format.Plan, o format.Options) string {
 	case !p.DefaultVersion || len(p.Format) == 0:
 		return ""
 	case o.Server == nil && p.MetadataVersion.SupportsClusterID():
-		return "Without a cluster id, the cluster chooses one itself, and Apache Kafka nodes cannot join it."
+		return "Without a cluster id, the cluster chooses one itself. Kafka nodes can join it only after " +
+			"kfeatures downgrade --release-version 4.4 --wait."
 	case len(p.Features) == 0 || o.NoInitialControllers:
 		return ""
 	case o.Server != nil:

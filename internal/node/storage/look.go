@@ -91,9 +91,6 @@ func (st *Storage) look() error {
 	return errors.Join(errs...)
 }
 
-// partition is the name of a folder with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
-var partition = regexp.MustCompile(`^.+-\d+$|^.+-\d+\.[0-9a-f]+-(delete|future|stray)$`)
-
 // dataFile is the name of a file that a node leaves in a log directory or in a partition, and nobody else.
 var dataFile = regexp.MustCompile(`^\d{20}[-.]|-checkpoint$`)
 
@@ -120,7 +117,7 @@ func (st *Storage) lookInto(d *logDir) error {
 			c.hasLog = len(log) > 0
 		case name == "lost+found" && isDir:
 			c.lost = true
-		case partition.MatchString(name) && isDir:
+		case logdir.IsTopicPartition(name) && isDir:
 			c.topics = path
 		case isDir:
 			c.data = path

@@ -1,0 +1,154 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kstorage/features"
+	"kstorage/internal/config"
+	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
+	"kstorage/internal/security"
+	"kstorage/internal/wire"
+)
+
+// QuorumOptions returns the addresses and the TLS and SASL settings with which a node reaches its controllers.
+func QuorumOptions(conf *config.Config) (Options, error) {
+	o := Options{Controllers: true, Settings: DefaultSettings()}
+	servers := conf.BootstrapServers
+	if len(servers) == 0 {
+		for _, v := range conf.QuorumVoters {
+			servers = append(servers, v.Address)
+		}
+	}
+	if len(servers) == 0 {
+		return o, &problem.Problem{
+			What: "the configuration names no controller", Where: conf.File, Fix: "set controller.quorum.bootstrap.servers",
+		}
+	}
+	for _, a := range servers {
+		o.Bootstrap = append(o.Bootstrap, net.JoinHostPort(cmp.Or(a.Host, "localhost"), strconv.Itoa(int(a.Port))))
+	}
+	slices.Sort(o.Bootstrap)
+	o.Bootstrap = slices.Compact(o.Bootstrap)
+	listener := strings.ToUpper(conf.ControllerListenerNames[0])
+	var err error
+	o.Settings.Security, err = security.ReadClient(
+		conf.Protocols[listener], "sasl.mechanism.controller.protocol", conf.Security(listener))
+	return o, conf.Conceal(err)
+}
+
+// Identity is what a controller reports about its cluster.
+type Identity struct {
+	Address         string
+	ClusterID       string
+	MetadataVersion features.MetadataVersion
+}
+
+// disagreementTimeout is how long the other controllers have to respond after the first one. A frozen controller must
+// not hold up new nodes.
+const disagreementTimeout = 2 * time.Second
+
+// Identify asks all controllers of QuorumOptions for the cluster id, until one knows it. All that respond must agree.
+func (c *Cluster) Identify(ctx context.Context) (Identity, error) {
+	var found []Identity
+	err := c.retry(ctx, "get the cluster id", func(ctx context.Context) error {
+		var errs []error
+		if found, errs = c.identifyAll(ctx); len(found) > 0 {
+			return nil
+		}
+		for _, err := range errs {
+			if !errors.As(err, new(*notReady)) {
+				return err
+			}
+		}
+		return &notReady{err: errors.Join(errs...)}
+	})
+	if p, ok := errors.AsType[*problem.Problem](err); ok && errors.Is(err, context.DeadlineExceeded) {
+		p.Fix = "check that the controllers run and have a leader, and this node's TLS and SASL settings for the " +
+			"controller listener; to wait longer, pass --timeout"
+	}
+	if err != nil {
+		return Identity{}, err
+	}
+	for _, other := range found {
+		if other.ClusterID != found[0].ClusterID {
+			return Identity{}, &problem.Problem{
+				What: "the controllers belong to different clusters",
+				Where: fmt.Sprintf("%s has the cluster id %s, %s has %s",
+					found[0].Address, found[0].ClusterID, other.Address, other.ClusterID),
+				Fix: "list the controllers of one cluster in controller.quorum.bootstrap.servers or controller.quorum.voters",
+			}
+		}
+	}
+	return found[0], nil
+}
+
+// identifyAll asks each controller once. errs is meaningful only if nothing is found.
+func (c *Cluster) identifyAll(ctx context.Context) (found []Identity, errs []error) {
+	ctx, cancel := context.WithTimeout(ctx, c.options.Settings.ConnectTimeout)
+	defer cancel()
+	found, errs = make([]Identity, len(c.options.Bootstrap)), make([]error, len(c.options.Bootstrap))
+	var requests sync.WaitGroup
+	for i, address := range c.options.Bootstrap {
+		requests.Go(func() {
+			if found[i], errs[i] = c.identify(ctx, address); errs[i] == nil {
+				time.AfterFunc(disagreementTimeout, cancel)
+			}
+		})
+	}
+	requests.Wait()
+	return slices.DeleteFunc(found, func(id Identity) bool { return id.ClusterID == "" }), errs
+}
+
+func (c *Cluster) identify(ctx context.Context, address string) (Identity, error) {
+	n := Node{ID: -1, Address: address}
+	described := c.describeCluster(ctx, &n)
+	unsupported := errors.Is(described, kerr.UnsupportedVersion) // also from a controller without metadata
+	if described != nil && !unsupported {
+		return Identity{}, c.unidentified(n, described)
+	}
+	d, err := c.features(ctx, n)
+	if err != nil {
+		return Identity{}, err
+	}
+	version := features.MetadataVersion(d.Finalized(features.MetadataVersionName).Level)
+	switch {
+	case unsupported && version > 0 && !version.Includes(metadata.ControllerRegistration):
+		failed := c.unanswered(n, described)
+		failed.Fix = "below metadata.version 3.7-IV0, controllers do not report the id: pass --cluster-id"
+		return Identity{}, failed
+	case unsupported || n.cluster.ClusterID == "":
+		return Identity{}, &notReady{err: fmt.Errorf("%v has no cluster metadata yet", n)}
+	}
+	return Identity{address, n.cluster.ClusterID, version}, nil
+}
+
+// unidentified explains a failed request in terms of the node's configuration. It returns a *notReady if waiting may
+// help: while a cluster starts, its names may not resolve yet, and its SCRAM users may not be loaded.
+func (c *Cluster) unidentified(n Node, err error) error {
+	failed, cause := c.unanswered(n, err), explain(err)
+	switch {
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		failed.Fix = "this node's user needs the ALTER permission on the cluster: " +
+			"add it to super.users of the controllers, or give it an ACL, or pass --cluster-id"
+	case errors.Is(err, kerr.MismatchedEndpointType):
+		failed.Where = n.Address + " is a broker, not a controller"
+		failed.Fix = "correct controller.quorum.bootstrap.servers or controller.quorum.voters"
+	case !cause.final, errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.SaslAuthenticationFailed):
+		return &notReady{err: failed}
+	case !cause.insecure && !errors.Is(err, wire.ErrUnsupported):
+		failed.Fix = "set listener.security.protocol.map and sasl.mechanism.controller.protocol as on the controllers"
+	}
+	return failed
+}
