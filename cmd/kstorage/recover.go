@@ -150,7 +150,7 @@ func requireFormatted(conf *config.Config) error {
 	return &problem.Problem{
 		What: "the metadata directory of the controller is not formatted", Where: dir.File(),
 		Fix: "format it with the cluster id of the brokers, and do not start it before it is recovered:\n" +
-			"kstorage format --config " + quoted(conf.File) + " --cluster-id ID --no-initial-controllers --ignore-formatted",
+			"kstorage format " + conf.Arguments + " --cluster-id ID --no-initial-controllers --ignore-formatted",
 	}
 }
 

@@ -48,11 +48,18 @@ type Copy struct {
 	// Problems are those of this copy alone.
 	Problems []*problem.Problem `json:"problems"`
 
-	image   *metadata.Image // nil: it cannot be read to its end, or is not here
-	unknown error           // why image is nil
-	dynamic bool            // the voters are in the metadata
-	waiting bool            // the node has been recovered, but not started since
+	image     *metadata.Image // nil: it cannot be read to its end, or is not here
+	unknown   error           // why image is nil
+	dynamic   bool            // the voters are in the metadata
+	waiting   bool            // the node has been recovered, but not started since
+	recovered raft.Recovered
 }
+
+// Image returns the metadata of a copy from Read, or why it cannot be read to its end.
+func (c *Copy) Image() (*metadata.Image, error) { return c.image, c.unknown }
+
+// Recovered returns what a starting node would find in the log of a copy from Read.
+func (c *Copy) Recovered() raft.Recovered { return c.recovered }
 
 // Voter is a voter of the quorum.
 type Voter struct {
@@ -161,7 +168,7 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 		return nil, err
 	}
 	defer log.Close()
-	c.EndOffset = int64(found.LogEnd)
+	c.recovered, c.EndOffset = found, int64(found.LogEnd)
 	c.HighestEpoch = int32(found.QuorumState.Epoch)
 	for _, e := range found.EpochStarts {
 		c.HighestEpoch = max(c.HighestEpoch, int32(e.Epoch))

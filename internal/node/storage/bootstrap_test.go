@@ -143,7 +143,7 @@ func TestVotersOfRecoveredLog(t *testing.T) {
 			if got := test.s.isVoter(sets[len(sets)-1], own); got != test.voter {
 				t.Errorf("isVoter is %v", got)
 			}
-			err := checkVoters(&test.s, test.recovered)
+			err := CheckVoters(&test.s, test.recovered)
 			if (err != nil) != test.refused {
 				t.Fatalf("%v", err)
 			}

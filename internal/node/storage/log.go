@@ -78,7 +78,7 @@ func (st *Storage) checkLog(m MetadataLog) error {
 			Fix:   logdir.FixLostLog,
 		}
 	}
-	return checkVoters(st.s, m.Recovered)
+	return CheckVoters(st.s, m.Recovered)
 }
 
 // blank tells whether nothing but a zero checkpoint was found.

@@ -10,9 +10,9 @@ import (
 	"kstorage/internal/raft"
 )
 
-// checkVoters refuses the configuration of a static quorum out of which the voters were taken before the log has
+// CheckVoters refuses the configuration of a static quorum out of which the voters were taken before the log has
 // them. Unlike Kafka: there such a node waits for ever.
-func checkVoters(s *Config, r raft.Recovered) error {
+func CheckVoters(s *Config, r raft.Recovered) error {
 	version, _ := r.Quorum()
 	var voters []raft.NodeID // when the last leader was elected
 	for _, batch := range r.Control {
