@@ -42,6 +42,12 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 		c.reply(in, c.fetchError(in, code))
 		return
 	}
+	// 1. The voters lose their disks, and bootstrap a new cluster unformatted. 2. A broker of the old cluster fetches
+	// before the leader has learned its id. 3. The logs diverge, and the broker would truncate the last copy of its own.
+	if c.cfg.ClusterID == "" && r.ClusterID != nil && voterByID(c.voters(), r.Replica.NodeID) == nil {
+		c.reply(in, &FetchResponse{Code: BrokerNotAvailable, LeaderView: noView, HighWatermark: Unknown})
+		return
+	}
 	l := c.role.(*leader)
 	f := pendingFetch{in, r, c.now + min(r.MaxWaitMillis, maxFetchWaitMillis)}
 	if f.place(c).valid() && r.Replica.NodeID >= 0 {
