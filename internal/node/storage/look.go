@@ -173,7 +173,7 @@ func (st *Storage) refuseFirst(empty []*logDir) error {
 			Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", "),
 			What: fmt.Sprintf("%s But %s exists: this controller was formatted before, or its format was interrupted.",
 				metaprops.ErrNotFormatted, metadata.contents.metadata),
-			Fix: "if kstorage format --config " + st.s.File + " was interrupted, run it again; if the node has run:\n" +
+			Fix: "if kstorage format was interrupted, run it again; if the node has run:\n" +
 				fixVoterProperties,
 		}
 	}

@@ -151,7 +151,7 @@ func TestStorageIsRefused(t *testing.T) {
 	}{
 		{"a voter of which the zero checkpoint is left", controllerOn("/d1", "/d2"), files{"/d1" + zero: "x"}, nil,
 			[]string{notFormatted, "/d1, /d2", "/d1/__cluster_metadata-0",
-				"kstorage format --config conf/server.properties was interrupted"}},
+				"kstorage format was interrupted"}},
 		{"a voter of which a later snapshot is left", controllerOn("/d1", "/d2").metadataOn("/d2"),
 			files{"/d2/__cluster_metadata-0/00000000000000000175-0000000002.checkpoint": "x"}, nil,
 			[]string{notFormatted, "/d1, /d2", "/d2/__cluster_metadata-0"}},
