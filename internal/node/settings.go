@@ -153,6 +153,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		s.Warnings = append(s.Warnings,
 			fmt.Sprintf("%s has settings that kstorage ignores: %s", r.File, strings.Join(ignored, ", ")))
 	}
+	s.Warnings = append(s.Warnings, securityWarnings(c, &s)...)
 	return s, c.Conceal(once(r.errs))
 }
 

@@ -55,9 +55,6 @@ func TestSettingsAreRefused(t *testing.T) {
 	controller := strings.NewReplacer("broker,controller", "controller", "PLAINTEXT://:9092,", "",
 		"advertised.listeners=PLAINTEXT://kafka.example.com:9092\n", "").Replace(combined)
 	broker := strings.NewReplacer("broker,controller", "broker", ",CONTROLLER://0.0.0.0:9093", "").Replace(combined)
-	const scram = "org.apache.kafka.common.security.scram.ScramLoginModule required username=a password=secret;\n"
-	const plain = "listener.name.controller.plain.sasl.jaas.config=" +
-		"org.apache.kafka.common.security.plain.PlainLoginModule required username=a password=secret;\n"
 	tls := controller + "ssl.keystore.location=../security/testdata/keystore.p12\nssl.keystore.password=changeit\n" +
 		"ssl.truststore.location=../security/testdata/truststore.p12\nssl.truststore.password=changeit\n"
 	const refused = ": this protection is not supported yet"
@@ -81,43 +78,13 @@ func TestSettingsAreRefused(t *testing.T) {
 			[]string{"max.connection.creation.rate" + refused, "max.connections.per.ip.overrides" + refused}},
 		{"defaults ask for nothing", combined + "authorizer.class.name=\nssl.client.auth = none\n" +
 			"max.connection.creation.rate=2147483647\nmax.connections.per.ip.overrides=\n", nil},
-		{"TLS for a listener without it", combined + "listener.name.plaintext.ssl.client.auth=required\n",
-			[]string{"listener.name.plaintext.ssl.client.auth: listener PLAINTEXT has neither TLS nor a login"}},
-		{"certificates, but no TLS", combined + "ssl.client.auth=required\n",
-			[]string{"ssl.client.auth: no listener of this node asks for certificates"}},
-		{"a login for a listener without it", combined + "listener.name.controller.plain.sasl.jaas.config=secret\n",
-			[]string{"listener.name.controller.plain.sasl.jaas.config: listener CONTROLLER has neither TLS nor a login"}},
-		{"a login for a listener with TLS alone", tls + "listener.security.protocol.map=CONTROLLER:SSL\n" +
-			"listener.name.controller.sasl.enabled.mechanisms=PLAIN\n",
-			[]string{"listener.name.controller.sasl.enabled.mechanisms: listener CONTROLLER has no login"}},
-		{"certificates where there is only a login", tls + "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT\n" +
-			"sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.controller.protocol=PLAIN\n" + plain +
-			"listener.name.controller.ssl.client.auth=required\n",
-			[]string{"listener.name.controller.ssl.client.auth: listener CONTROLLER has no TLS"}},
-		{"certificates for all, but not where clients log in", tls + "listener.security.protocol.map=CONTROLLER:SASL_SSL\n" +
-			"sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.controller.protocol=PLAIN\n" + plain +
-			"ssl.client.auth=required\n",
-			[]string{"ssl.client.auth: it does not count for listener CONTROLLER"}},
-		{"certificates where clients log in", tls + "listener.security.protocol.map=CONTROLLER:SASL_SSL\n" +
-			"sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.controller.protocol=PLAIN\n" + plain +
-			"ssl.client.auth=required\nlistener.name.controller.ssl.client.auth=required\n", nil},
-		{"a listener in upper case", tls + "listener.security.protocol.map=CONTROLLER:SSL\n" +
-			"listener.name.CONTROLLER.ssl.client.auth=required\nlistener.name.Controller.max.connections=9\n",
-			[]string{"listener.name.CONTROLLER.ssl.client.auth: Kafka reads this only with the name of the listener in lower",
-				"listener.name.Controller.max.connections: Kafka reads"}},
-		{"a key from a provider that is not supported", combined + "config.providers=vault\n" +
-			"config.providers.vault.class=com.example.Vault\nssl.key.password=${vault:key}\n",
-			[]string{`ssl.key.password: ${vault:key}: config provider "com.example.Vault" is not supported`}},
-		{"the same of a listener, once", tls + "listener.security.protocol.map=CONTROLLER:SSL\nconfig.providers=vault\n" +
-			"config.providers.vault.class=com.example.Vault\nlistener.name.controller.ssl.keystore.type=PEM\n" +
-			"listener.name.controller.ssl.keystore.key=${vault:key}\n",
+		{"a key of a listener from a provider that is not supported, once",
+			tls + "listener.security.protocol.map=CONTROLLER:SSL\nconfig.providers=vault\n" +
+				"config.providers.vault.class=com.example.Vault\nlistener.name.controller.ssl.keystore.type=PEM\n" +
+				"listener.name.controller.ssl.keystore.key=${vault:key}\n",
 			[]string{`listener.name.controller.ssl.keystore.key: ${vault:key}: config provider "com.example.Vault"`}},
 		{"what a listener and a client share, once", tls + "listener.security.protocol.map=CONTROLLER:SSL\n" +
 			"ssl.enabled.protocols=SSLv3\n", []string{`ssl.enabled.protocols has "SSLv3"`}},
-		{"SCRAM between controllers", controller + "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT\n" +
-			"sasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.mechanism.controller.protocol=SCRAM-SHA-512\n" +
-			"listener.name.controller.scram-sha-512.sasl.jaas.config=" + scram,
-			[]string{"sasl.mechanism.controller.protocol: controllers cannot use SCRAM among themselves"}},
 		{"limits of a listener in use", combined +
 			"listener.name.plaintext.max.connections=9\nlistener.name.controller.max.connection.creation.rate=9\n",
 			[]string{"listener.name.plaintext.max.connections" + refused,
@@ -128,8 +95,8 @@ func TestSettingsAreRefused(t *testing.T) {
 			[]string{"listeners: listener CONTROLLER has port 70000"}},
 		{"an advertised port that is none", strings.Replace(combined, "com:9092", "com:-1", 1),
 			[]string{"advertised.listeners: listener PLAINTEXT has port -1"}},
-		{"all together", combined + "security.providers=a.B\nauthorizer.class.name=a.B\n",
-			[]string{"security.providers: ", "authorizer.class.name: "}},
+		{"all together", combined + "principal.builder.class=a.B\nauthorizer.class.name=a.B\n",
+			[]string{"principal.builder.class: ", "authorizer.class.name: "}},
 	}
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {
