@@ -33,21 +33,21 @@ const (
 	maxLog      = 512 << 10 // bytes that a node writes to its log
 )
 
-// victims is the shape of the clusters. If an attack succeeds, they don't work as long as it lasts.
-var victims = shape{program: plain, controllers: 3, snapshotBytes: 5 << 20, steady: true}
+// attacked is the shape of the clusters. If an attack succeeds, they don't work as long as it lasts.
+var attacked = shape{program: plain, controllers: 3, snapshotBytes: 5 << 20, steady: true}
 
-// TestAttacks lets strangers attack all controllers at once. Meanwhile the leader is killed and comes back, and honest
+// TestAttacks lets attackers attack all controllers at once. Meanwhile the leader is killed and comes back, and honest
 // clients ask for what they need.
-func TestAttacks(t *testing.T) { withstand(t, victims, attacks) }
+func TestAttacks(t *testing.T) { runAttacks(t, attacked, attacks) }
 
-// TestSecuredAttacks does the same where everybody must log in. The strangers cannot.
+// TestSecuredAttacks does the same where everybody must log in. The attackers cannot.
 func TestSecuredAttacks(t *testing.T) {
-	s := victims
+	s := attacked
 	s.secured = true
-	withstand(t, s, attacksOutside)
+	runAttacks(t, s, securedAttacks)
 }
 
-func withstand(t *testing.T, s shape, attacks []attack) {
+func runAttacks(t *testing.T, s shape, attacks []attack) {
 	for _, a := range attacks {
 		t.Run(a.name, func(t *testing.T) {
 			t.Parallel()
@@ -57,24 +57,24 @@ func withstand(t *testing.T, s shape, attacks []attack) {
 			}
 			c := newTestbed(t, s)
 			if a.before != nil {
-				soon(t, "the preparation", func(context.Context) bool { return a.before(t.Context(), c, c.leader()) })
+				requireEventually(t, "the preparation", func(context.Context) bool { return a.before(t.Context(), c, c.leader()) })
 			}
-			end := besiege(c, a, c.nodes...)
+			end := startAttack(c, a, c.nodes...)
 			defer end()
-			time.Sleep(time.Second) // the strangers take what they can get
+			time.Sleep(time.Second) // the attackers take what they can get
 
 			old := c.leader()
-			moderate(t, old)
+			requireWithinLimits(t, old)
 			c.crash(old)
-			soon(t, "a broker registers with a new leader", func(ctx context.Context) bool {
-				return honest(ctx, c)
+			requireEventually(t, "a broker registers with a new leader", func(ctx context.Context) bool {
+				return registerAtLeader(ctx, c)
 			})
 			for _, n := range c.nodes {
 				if n != old {
-					healthy(t, n)
+					requireHealthy(t, n)
 				}
 			}
-			soon(t, "kstorage quorum describe succeeds", func(ctx context.Context) bool {
+			requireEventually(t, "kstorage quorum describe succeeds", func(ctx context.Context) bool {
 				args := []string{"quorum", "--bootstrap-controller", strings.Join(c.addresses, ",")}
 				if c.config != "" {
 					args = append(args, "--command-config", c.config)
@@ -82,11 +82,11 @@ func withstand(t *testing.T, s shape, attacks []attack) {
 				return exec.CommandContext(ctx, c.program, append(args, "describe", "--status")...).Run() == nil
 			})
 			c.start(old)
-			healthy(t, old)
+			requireHealthy(t, old)
 			end()
-			unites(t, c)
+			requireOneLeader(t, c)
 			for _, n := range c.nodes {
-				moderate(t, n)
+				requireWithinLimits(t, n)
 			}
 			if t.Failed() {
 				c.fatalf("%s", a.name)
@@ -95,17 +95,17 @@ func withstand(t *testing.T, s shape, attacks []attack) {
 	}
 }
 
-// TestFalseNodes lets a stranger send what only nodes of the quorum should send.
+// TestFalseNodes lets an attacker send what only nodes of the quorum should send.
 func TestFalseNodes(t *testing.T) {
 	t.Parallel()
-	c := newTestbed(t, victims)
-	unites(t, c)
+	c := newTestbed(t, attacked)
+	requireOneLeader(t, c)
 	ids := identities(c)
 	before := view(c.nodes[0])
 	leader := c.nodes[before.LeaderID-1]
 	ask := func(n *node, r raft.Request) raft.Response {
 		t.Helper()
-		client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
+		client := wire.NewClient(n.listener, wire.Self{ClientID: "attacker"}, nil)
 		defer client.Close()
 		answer, err := send(context.Background(), client, r)
 		if err != nil {
@@ -150,15 +150,15 @@ func TestFalseNodes(t *testing.T) {
 	next := []raft.Epoch{before.Epoch, before.Epoch + 1, before.Epoch + 1_000_000}
 	last := []raft.Epoch{lastEpoch / 2, lastEpoch - 1, lastEpoch}
 	for _, epoch := range slices.Concat(next, last) {
-		askAll(ballots(ids[0], epoch))
+		askAll(electionRequests(ids[0], epoch))
 	}
 	keepsLeader("a node that is no voter")
 	for _, id := range ids[1:] {
 		for _, epoch := range next {
-			askAll(ballots(id, epoch)[:2]) // the votes: the others can be true
+			askAll(electionRequests(id, epoch)[:2]) // the votes: the others can be true
 		}
 		for _, epoch := range last {
-			askAll(ballots(id, epoch))
+			askAll(electionRequests(id, epoch))
 		}
 	}
 	for _, id := range slices.Concat(ids[1:], ids[1:]) { // the leader seems to resign, and to propose each voter
@@ -168,14 +168,14 @@ func TestFalseNodes(t *testing.T) {
 	}
 	keepsLeader("a node with the id of a voter")
 
-	// Each node hears of another leader of the next epoch, first at the right address, then at that of the stranger.
+	// Each node hears of another leader of the next epoch, first at the right address, then at that of the attacker.
 	for _, at := range [][]raft.Endpoint{nil, falseNode(t)} {
 		for _, n := range c.nodes {
 			ask(n, &raft.BeginQuorumEpochRequest{
 				Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: falseLeader(n.ID), Epoch: view(n).Epoch + 1, Endpoints: at,
 			})
 		}
-		unites(t, c)
+		requireOneLeader(t, c)
 	}
 
 	// Nor does the leader believe that voters have moved there. Otherwise nobody could replace it.
@@ -185,11 +185,11 @@ func TestFalseNodes(t *testing.T) {
 		ask(leader, &raft.UpdateVoterRequest{Epoch: view(leader).Epoch, Voter: id, Endpoints: at, MaxKRaftVersion: 1})
 	}
 	c.crash(leader)
-	soon(t, "a broker registers with a new leader", func(ctx context.Context) bool {
-		return honest(ctx, c)
+	requireEventually(t, "a broker registers with a new leader", func(ctx context.Context) bool {
+		return registerAtLeader(ctx, c)
 	})
 	c.start(leader)
-	unites(t, c)
+	requireOneLeader(t, c)
 
 	// No epoch near the last one has reached a disk.
 	for _, n := range c.nodes {
@@ -198,16 +198,16 @@ func TestFalseNodes(t *testing.T) {
 	for _, n := range c.nodes {
 		c.start(n)
 	}
-	unites(t, c)
+	requireOneLeader(t, c)
 	if now := view(c.nodes[0]); now.Epoch > before.Epoch+1000 {
 		t.Errorf("the epoch is %d, and was %d", now.Epoch, before.Epoch)
 	}
 }
 
-// falseLeader returns the leader that a stranger names to a voter: another one to each.
+// falseLeader returns the leader that an attacker names to a voter: another one to each.
 func falseLeader(voter int) raft.NodeID { return raft.NodeID(1 + voter%3) }
 
-// falseNode starts a server of the stranger, and returns its address. Its answers ask a node to give up.
+// falseNode starts a server of the attacker, and returns its address. Its answers ask a node to give up.
 func falseNode(t *testing.T) []raft.Endpoint {
 	f := nodetest.StartFake(t, &nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response {
 		switch q := q.(type) {
@@ -230,15 +230,15 @@ func falseNode(t *testing.T) []raft.Endpoint {
 	return []raft.Endpoint{{Listener: "CONTROLLER", Host: "127.0.0.1", Port: uint16(f.Port())}}
 }
 
-// oneTry is how long a client waits before it tries again: a busy system loses what asks for a connection.
-const oneTry = 10 * time.Second
+// attemptTimeout is how long a client waits before it tries again: a busy system loses what asks for a connection.
+const attemptTimeout = 10 * time.Second
 
-// soon fails the test unless ok returns true at some time. Its context is for one try.
-func soon(t *testing.T, what string, ok func(context.Context) bool) {
+// requireEventually fails the test unless ok returns true at some time. Its context is for one try.
+func requireEventually(t *testing.T, what string, ok func(context.Context) bool) {
 	t.Helper()
 	began := time.Now()
 	err := cluster.Until(what, func() bool {
-		ctx, cancel := context.WithTimeout(t.Context(), oneTry)
+		ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout)
 		defer cancel()
 		return ok(ctx)
 	})
@@ -249,10 +249,10 @@ func soon(t *testing.T, what string, ok func(context.Context) bool) {
 	t.Logf("after %v: %s", time.Since(began).Round(time.Millisecond), what)
 }
 
-// unites fails the test unless all controllers soon follow one leader, and no node has ended.
-func unites(t *testing.T, c *testbed) {
+// requireOneLeader fails the test unless all controllers soon follow one leader, and no node has ended.
+func requireOneLeader(t *testing.T, c *testbed) {
 	t.Helper()
-	soon(t, "all nodes follow one leader", func(context.Context) bool {
+	requireEventually(t, "all nodes follow one leader", func(context.Context) bool {
 		first := view(c.nodes[0])
 		return first.LeaderID != raft.None &&
 			!slices.ContainsFunc(c.controllers(), func(n *node) bool { return view(n) != first })
@@ -265,7 +265,7 @@ func view(n *node) raft.LeaderView {
 	client := wire.NewClient(n.listener, wire.Self{ClientID: "test"}, n.dial)
 	defer client.Close()
 	r, err := send(context.Background(), client, &raft.VoteRequest{
-		Voter: raft.ReplicaKey{NodeID: raft.None}, Replica: raft.ReplicaKey{NodeID: strangerID}, PreVote: true,
+		Voter: raft.ReplicaKey{NodeID: raft.None}, Replica: raft.ReplicaKey{NodeID: fakeNodeID}, PreVote: true,
 	})
 	if err != nil {
 		return raft.LeaderView{LeaderID: raft.None}
@@ -275,8 +275,8 @@ func view(n *node) raft.LeaderView {
 	return v
 }
 
-// honest registers a broker with a request of 4 KB at the active controller, whichever node that is.
-func honest(ctx context.Context, c *testbed) bool {
+// registerAtLeader registers a broker with a request of 4 KB at the active controller, whichever node that is.
+func registerAtLeader(ctx context.Context, c *testbed) bool {
 	var asked sync.WaitGroup
 	var accepted atomic.Int32
 	for _, n := range c.nodes {
@@ -286,16 +286,16 @@ func honest(ctx context.Context, c *testbed) bool {
 	return accepted.Load() > 0
 }
 
-// healthy fails the test unless a node soon answers its health check.
-func healthy(t *testing.T, n *node) {
+// requireHealthy fails the test unless a node soon answers its health check.
+func requireHealthy(t *testing.T, n *node) {
 	t.Helper()
 	must(t, cluster.Get("http://"+n.status+"/healthz", func(code int, _ []byte) bool { return code == http.StatusOK }))
 }
 
 var peak = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
 
-// moderate fails the test if a node has used much memory, or has written much to its log.
-func moderate(t *testing.T, n *node) {
+// requireWithinLimits fails the test if a node has used much memory, or has written much to its log.
+func requireWithinLimits(t *testing.T, n *node) {
 	t.Helper()
 	status, _ := os.ReadFile("/proc/" + strconv.Itoa(n.PID()) + "/status")
 	m := peak.FindSubmatch(status)

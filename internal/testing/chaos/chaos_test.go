@@ -9,7 +9,7 @@
 //	                                  volumes         file systems that can be filled
 //
 // Each round injects a fault into a minority of the controllers, into a broker, or sometimes into all nodes: see
-// faults. The other nodes must keep working, and after the repair all of them. In some rounds a stranger attacks a
+// faults. The other nodes must keep working, and after the repair all of them. In some rounds an attacker attacks a
 // controller too: see attacks. A seed determines the faults and their victims. Time is real, so the same seed does not
 // repeat a run exactly. Tests wait for events and never change the clock.
 //
@@ -66,7 +66,7 @@ var (
 	plain    = builder(cluster.BuildPlain)
 )
 
-func builder(build func(folder string) (string, error)) func() (string, error) {
+func builder(build func(dir string) (string, error)) func() (string, error) {
 	return sync.OnceValues(func() (string, error) {
 		dir, err := os.MkdirTemp(built, "")
 		if err != nil {
@@ -109,8 +109,8 @@ func run(t *testing.T, controllers int) {
 			c.fatalf("in round %d", round+1)
 		}
 	}
-	f.mendAll()
-	load.await(enough)
+	f.repairAll()
+	load.await(progressAcks)
 	load.stop()
 	c.alive()
 

@@ -90,8 +90,8 @@ func (v volume) resize(bytes int64) error {
 
 // limitFiles limits the size of a process's files to that of the last segment in a directory plus more bytes, so that
 // the next batch may be torn. This needs no privilege.
-func limitFiles(pid int, folder string, more int64) (segment string, err error) {
-	segment, err = lastSegment(folder)
+func limitFiles(pid int, dir string, more int64) (segment string, err error) {
+	segment, err = lastSegment(dir)
 	if err != nil {
 		return "", err
 	}
@@ -103,10 +103,10 @@ func limitFiles(pid int, folder string, more int64) (segment string, err error) 
 	return segment, unix.Prlimit(pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: limit, Max: unix.RLIM_INFINITY}, nil)
 }
 
-func lastSegment(folder string) (string, error) {
-	segments, err := filepath.Glob(filepath.Join(folder, "*.log"))
+func lastSegment(dir string) (string, error) {
+	segments, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	if err != nil || len(segments) == 0 {
-		return "", fmt.Errorf("no segment in %s: %w", folder, errors.Join(err, fs.ErrNotExist))
+		return "", fmt.Errorf("no segment in %s: %w", dir, errors.Join(err, fs.ErrNotExist))
 	}
 	return segments[len(segments)-1], nil
 }

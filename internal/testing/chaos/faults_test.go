@@ -33,7 +33,7 @@ type faults struct {
 // fault is a kind of fault. begin injects it into a node and returns a function that repairs it.
 type fault struct {
 	name  string
-	begin func(f *faults, n *node) (mend func())
+	begin func(f *faults, n *node) (repair func())
 	may   func(n *node) bool // reports whether a node can have this fault; nil: every node can
 }
 
@@ -42,28 +42,28 @@ var kill = fault{"kill", (*faults).kill, nil}
 // kinds are the faults of single nodes.
 var kinds = []fault{
 	kill,
-	{"stop", (*faults).stop, nil},
-	{"cut", links(cut, to, from), nil},
-	{"black hole", links(hole, to, from), nil},
-	{"one way in", links(hole, to), served},
-	{"one way out", links(hole, from), nil},
-	{"requests lost", links(unsent, to, from), nil},
-	{"answers lost", links(mute, to, from), nil},
-	{"slow", links(slow, to, from), nil},
-	{"refuse", (*faults).refuse, served},
+	{"freeze", (*faults).freeze, nil},
+	{"cut", links(linkReset, to, from), nil},
+	{"black hole", links(linkBlocked, to, from), nil},
+	{"one way in", links(linkBlocked, to), isController},
+	{"one way out", links(linkBlocked, from), nil},
+	{"requests lost", links(requestsBlocked, to, from), nil},
+	{"responses lost", links(responsesBlocked, to, from), nil},
+	{"slow", links(linkDelayed, to, from), nil},
+	{"refuse", (*faults).refuse, isController},
 	{"full disk", (*faults).fullDisk, ownsDisk},
 	{"torn write", (*faults).tornWrite, nil},
-	{"not a voter", (*faults).remove, served},
+	{"not a voter", (*faults).remove, isController},
 }
 
-// served reports whether other nodes connect to n.
-func served(n *node) bool { return n.controller }
+// isController reports whether other nodes connect to n.
+func isController(n *node) bool { return n.controller }
 
 // ownsDisk reports whether the directory of n is its own file system.
 func ownsDisk(n *node) bool { return n.disk.owned }
 
-// blows are short faults that affect several nodes at once.
-var blows = []fault{
+// clusterFaults are short faults that affect several nodes at once.
+var clusterFaults = []fault{
 	{"kill all", (*faults).killAll, nil},
 	{"storm", (*faults).storm, nil},
 	{"reset all", (*faults).resetAll, nil},
@@ -71,12 +71,12 @@ var blows = []fault{
 }
 
 const (
-	enough   = 20                    // acknowledged requests that prove that a cluster works
-	longest  = time.Second           // duration of a round's faults
-	lull     = 50 * time.Millisecond // longest pause between kills in a storm
-	blowEach = 5                     // one round in this many is a blow
-	raidEach = 3                     // a stranger attacks a controller in one round in this many
-	stayEach = 4                     // one fault in this many continues in the next round
+	progressAcks     = 20                    // acknowledged requests that prove that a cluster works
+	maxFaultTime     = time.Second           // duration of a round's faults
+	maxKillPause     = 50 * time.Millisecond // maxFaultTime pause between kills in a storm
+	clusterFaultEach = 5                     // one round in this many affects the whole cluster
+	attackEach       = 3                     // an attacker attacks a controller in one round in this many
+	stayEach         = 4                     // one fault in this many continues in the next round
 )
 
 func (f *faults) String() string {
@@ -89,46 +89,47 @@ func (f *faults) String() string {
 
 // round is one round of faults.
 func (f *faults) round() {
-	f.load.await(1 + f.random.IntN(enough))
-	if f.random.IntN(raidEach) == 0 {
-		defer f.raid()()
+	f.load.await(1 + f.random.IntN(progressAcks))
+	if f.random.IntN(attackEach) == 0 {
+		defer f.attack()()
 	}
-	if f.random.IntN(blowEach) == 0 {
-		f.mendAll()
-		f.begin(blows[f.random.IntN(len(blows))], nil)
+	if f.random.IntN(clusterFaultEach) == 0 {
+		f.repairAll()
+		f.begin(clusterFaults[f.random.IntN(len(clusterFaults))], nil)
 	} else {
 		for _, n := range f.victims() {
 			f.begin(f.kind(n), n)
 		}
 	}
-	f.load.await(enough) // the other nodes must keep working
-	time.Sleep(time.Duration(f.random.Int64N(int64(longest))))
+	f.load.await(progressAcks) // the other nodes must keep working
+	time.Sleep(time.Duration(f.random.Int64N(int64(maxFaultTime))))
 	f.bed.alive()
-	var mended []*node
+	var repaired []*node
 	for _, n := range f.bed.nodes {
-		if n.mend != nil && f.random.IntN(stayEach) > 0 {
-			mended = append(mended, n)
+		if n.repair != nil && f.random.IntN(stayEach) > 0 {
+			repaired = append(repaired, n)
 		}
 	}
-	for _, n := range mended {
+	for _, n := range repaired {
 		// Sometimes a node that is behind returns during an election.
-		if leader := f.bed.leader(); n.controller && leader.mend == nil && len(f.removed) == 0 && f.random.IntN(2) == 0 {
+		if leader := f.bed.leader(); n.controller && leader.repair == nil && len(f.removed) == 0 &&
+			f.random.IntN(2) == 0 {
 			f.begin(kill, leader)
 		}
-		f.mend(n)
+		f.repair(n)
 	}
-	f.load.await(enough)
-	f.look()
+	f.load.await(progressAcks)
+	f.readCommitted()
 }
 
-// raid lets a stranger attack a controller, whatever else happens to it. It returns a function that ends the attack. A
-// stranger is no fault: the cluster must work as if there were none.
-func (f *faults) raid() (end func()) {
+// attack lets an attacker attack a controller, whatever else happens to it. It returns a function that ends the attack. A
+// attacker is no fault: the cluster must work as if there were none.
+func (f *faults) attack() (end func()) {
 	controllers := f.bed.controllers()
 	a, n := attacks[f.random.IntN(len(attacks))], controllers[f.random.IntN(len(controllers))]
 	f.counts[a.name]++
 	f.bed.t.Logf("%s: %s", n.Name(), a.name)
-	return besiege(f.bed, a, n)
+	return startAttack(f.bed, a, n)
 }
 
 func (f *faults) begin(k fault, n *node) {
@@ -139,18 +140,18 @@ func (f *faults) begin(k fault, n *node) {
 		return
 	}
 	f.bed.t.Logf("%s: %s", n.Name(), k.name)
-	n.mend = k.begin(f, n)
+	n.repair = k.begin(f, n)
 }
 
-func (f *faults) mend(n *node) {
-	n.mend()
-	n.mend = nil
+func (f *faults) repair(n *node) {
+	n.repair()
+	n.repair = nil
 }
 
-func (f *faults) mendAll() {
+func (f *faults) repairAll() {
 	for _, n := range f.bed.nodes {
-		if n.mend != nil {
-			f.mend(n)
+		if n.repair != nil {
+			f.repair(n)
 		}
 	}
 }
@@ -162,20 +163,20 @@ func (f *faults) victims() []*node {
 	controllers := f.bed.controllers()
 	minority := (len(controllers) - 1) / 2
 	for _, n := range controllers {
-		if n.mend != nil {
+		if n.repair != nil {
 			minority--
 		}
 	}
 	if minority > 0 {
 		first := f.bed.leader()
-		if first.mend != nil || f.random.IntN(3) == 0 {
+		if first.repair != nil || f.random.IntN(3) == 0 {
 			first = nil
 		}
 		for _, i := range f.random.Perm(len(controllers)) {
 			n := controllers[i]
 			if first != nil {
 				n, first = first, nil
-			} else if n.mend != nil || slices.Contains(out, n) {
+			} else if n.repair != nil || slices.Contains(out, n) {
 				continue
 			}
 			if out = append(out, n); len(out) == minority || f.random.IntN(2) == 0 {
@@ -184,7 +185,7 @@ func (f *faults) victims() []*node {
 		}
 	}
 	broker := f.bed.nodes[len(controllers)+f.random.IntN(brokers)]
-	if broker.mend == nil && (len(out) == 0 || f.random.IntN(4) == 0) {
+	if broker.repair == nil && (len(out) == 0 || f.random.IntN(4) == 0) {
 		out = append(out, broker)
 	}
 	return out
@@ -207,8 +208,8 @@ func (f *faults) seen() int64 {
 	return 0
 }
 
-// look reads newly committed records from the logs.
-func (f *faults) look() {
+// readCommitted reads newly committed records from the logs.
+func (f *faults) readCommitted() {
 	mark := f.load.mark()
 	from := f.seen()
 	f.bed.eventually("a controller has the acknowledged records in its log", func() bool {
@@ -244,12 +245,12 @@ func (f *faults) storm(*node) func() {
 		n := controllers[f.random.IntN(len(controllers))]
 		f.bed.crash(n)
 		f.bed.start(n)
-		time.Sleep(time.Duration(f.random.Int64N(int64(lull))))
+		time.Sleep(time.Duration(f.random.Int64N(int64(maxKillPause))))
 	}
 	return nil
 }
 
-func (f *faults) stop(n *node) func() {
+func (f *faults) freeze(n *node) func() {
 	f.bed.must(n.Signal(syscall.SIGSTOP))
 	return func() { f.bed.must(n.Signal(syscall.SIGCONT)) }
 }
@@ -300,7 +301,7 @@ func links(state link, which ...func(*testbed, *node) [][2]int) func(*faults, *n
 			all = append(all, some(f.bed, n)...)
 		}
 		f.bed.network.set(state, all...)
-		return func() { f.bed.network.set(sound, all...) }
+		return func() { f.bed.network.set(linkUp, all...) }
 	}
 }
 

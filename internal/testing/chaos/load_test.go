@@ -42,7 +42,7 @@ const (
 	burst          = 20 // most requests that a client sends without a pause
 	pause          = 400 * time.Millisecond
 	callTimeout    = 2 * time.Second
-	look           = time.Second // time between two checks of the nodes while nothing is acknowledged
+	checkInterval  = time.Second // time between two checks of the nodes while nothing is acknowledged
 	askTimeout     = 500 * time.Millisecond
 )
 
@@ -144,7 +144,7 @@ func (l *load) await(n int) {
 		}
 		select {
 		case <-more:
-		case <-time.After(look):
+		case <-time.After(checkInterval):
 			l.bed.alive()
 		case <-timeout:
 			l.bed.fatalf("%d acknowledged requests in %v, want %d", now-start, cluster.Timeout, n)

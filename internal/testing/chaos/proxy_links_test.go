@@ -85,41 +85,41 @@ func TestNetwork(t *testing.T) {
 	}
 	way := [2]int{1, 3}
 
-	// A sound link and a slow one pass everything.
-	for _, state := range []link{sound, slow} {
+	// A working link and a slow one pass everything.
+	for _, state := range []link{linkUp, linkDelayed} {
 		n.set(state, way)
 		c := dial("raft-client-1")
 		came("raft-client-1")
 		answered(c)
 	}
 
-	// Blocked data arrives when the link is sound again. Other links are not blocked.
-	for _, state := range []link{hole, unsent} {
+	// Blocked data arrives when the link is up again. Other links are not blocked.
+	for _, state := range []link{linkBlocked, requestsBlocked} {
 		n.set(state, way)
 		c := dial("raft-client-1")
 		other := dial("raft-client-2")
 		came("raft-client-2")
 		answered(other)
-		n.set(sound, way)
+		n.set(linkUp, way)
 		came("raft-client-1")
 		answered(c)
 	}
 
 	// A blocked answer. The client id of the channel to the active controller is only the node id.
-	n.set(mute, way)
+	n.set(responsesBlocked, way)
 	c := dial("1")
 	came("1")
-	n.set(sound, way)
+	n.set(linkUp, way)
 	answered(c)
 
 	// Existing connections are reset. New ones are accepted and then reset.
-	n.set(cut, way)
+	n.set(linkReset, way)
 	for _, c := range []net.Conn{c, dial("raft-client-1")} {
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) && err != io.EOF {
 			t.Errorf("read from a cut connection: %v", err)
 		}
 	}
-	n.set(sound, way)
+	n.set(linkUp, way)
 
 	// A closed port refuses new connections. Existing ones stay until they are reset.
 	c = dial("load")

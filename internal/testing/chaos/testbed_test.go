@@ -46,7 +46,7 @@ type node struct {
 	disk       volume
 	controller bool
 	broker     bool
-	mend       func() // repairs the current fault; nil if there is none
+	repair     func() // repairs the current fault; nil if there is none
 }
 
 func (n *node) logDir() string { return filepath.Join(n.Dir, "data", "__cluster_metadata-0") }
@@ -203,7 +203,7 @@ func (c *testbed) alive() {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		log, _ := n.Read()
-		if n.mend == nil && n.Ended() || cluster.Trace.Match(log) {
+		if n.repair == nil && n.Ended() || cluster.Trace.Match(log) {
 			c.fatalf("%v", n.Fault("ended or panicked"))
 		}
 	}

@@ -30,7 +30,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// attack is what a stranger does to a controller. A stranger is a client without rights. It knows the addresses of the
+// attack is what an attacker does to a controller. An attacker is a client without ACLs. It knows the addresses of the
 // nodes, and what DescribeQuorum tells everybody, such as the ids of the voters.
 type attack struct {
 	name string
@@ -43,57 +43,57 @@ var attacks = []attack{
 	{"false elections", falseElections, nil},
 	{"idle connections", idleConnections, nil},
 	{"idle HTTP connections", idleHTTP, nil},
-	{"unread answers", unreadAnswers, func(ctx context.Context, c *testbed, active *node) bool {
+	{"unread responses", unreadResponses, func(ctx context.Context, c *testbed, active *node) bool {
 		const brokers = 1000
-		return register(ctx, c, active, strangerID, brokers, 800) == brokers // 7 KB each
+		return register(ctx, c, active, fakeNodeID, brokers, 800) == brokers // 7 KB each
 	}},
 	{"large registrations", largeRegistrations, func(ctx context.Context, c *testbed, active *node) bool {
-		register(ctx, c, active, strangerID, 1000, largeHost)
+		register(ctx, c, active, fakeNodeID, 1000, largeHost)
 		return ctx.Err() == nil
 	}},
 	{"slow requests", slowRequests, nil},
 	{"broken requests", brokenRequests, nil},
-	{"made-up voter", madeUpVoter, nil},
+	{"made-up voter", fakeVoter, nil},
 }
 
-// attacksOutside are for strangers who cannot log in.
-var attacksOutside = []attack{
+// securedAttacks are for attackers who cannot log in.
+var securedAttacks = []attack{
 	{"idle connections", idleConnections, nil},
 	{"slow requests", slowRequests, nil},
 	{"broken requests", brokenRequests, nil},
 	{"half handshakes", halfHandshakes, nil},
 	{"many handshakes", manyHandshakes, nil},
-	{"requests without a login", withoutLogin, nil},
+	{"unauthenticated requests", unauthenticatedRequests, nil},
 	{"guessed passwords", guessedPasswords, nil},
-	{"long requests without rights", longRequests, nil},
+	{"long requests without ACLs", longRequests, nil},
 }
 
 const (
-	crowd      = 400         // connections of a stranger to one port
-	computers  = 20          // those that cost processors, which the nodes need too
-	comeBack   = time.Second // pause before it makes a new connection for one that broke
-	strangerID = 4000        // of the first node that a stranger makes up
-	lastEpoch  = math.MaxInt32
-	largeHost  = 30 << 10 // bytes of a host name; a registration has eight
+	floodConnections = 400         // connections of an attacker to one port
+	tlsConnections   = 20          // those that cost processors, which the nodes need too
+	reconnectPause   = time.Second // pause before it makes a new connection for one that broke
+	fakeNodeID       = 4000        // of the first node that an attacker makes up
+	lastEpoch        = math.MaxInt32
+	largeHost        = 30 << 10 // bytes of a host name; a registration has eight
 )
 
-// besiege starts an attack on some controllers. It returns a function that ends the attack.
-func besiege(c *testbed, a attack, nodes ...*node) (end func()) {
+// startAttack starts an attack on some controllers. It returns a function that ends the attack.
+func startAttack(c *testbed, a attack, nodes ...*node) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	var strangers sync.WaitGroup
+	var attackers sync.WaitGroup
 	for _, n := range nodes {
-		strangers.Go(func() { a.run(ctx, c, n) })
+		attackers.Go(func() { a.run(ctx, c, n) })
 	}
 	return func() {
 		cancel()
-		strangers.Wait()
+		attackers.Wait()
 	}
 }
 
 // hold keeps connections to an address open until ctx ends. talk uses each until it breaks. Half of them come from the
 // address that the nodes have too, as behind a NAT, and the others from as many addresses.
 func hold(ctx context.Context, address string, count int, talk func(net.Conn)) {
-	// The node has to keep what the stranger does not read.
+	// The node has to keep what the attacker does not read.
 	small := func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) {
 			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10) //nolint:errcheck // it is only a wish
@@ -113,7 +113,7 @@ func hold(ctx context.Context, address string, count int, talk func(net.Conn)) {
 					stop()
 					conn.Close()
 				}
-				sleep(ctx, comeBack)
+				sleep(ctx, reconnectPause)
 			}
 		})
 	}
@@ -128,22 +128,24 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// say returns a function for hold. It sends data and waits until the node closes the connection.
-func say(data string) func(net.Conn) {
+// sendAndDrain returns a function for hold. It sends data and waits until the node closes the connection.
+func sendAndDrain(data string) func(net.Conn) {
 	return func(conn net.Conn) {
 		io.WriteString(conn, data) //nolint:errcheck // the connection may break
 		io.Copy(io.Discard, conn)  //nolint:errcheck // as above
 	}
 }
 
-func idleConnections(ctx context.Context, _ *testbed, n *node) { hold(ctx, n.listener, crowd, say("")) }
+func idleConnections(ctx context.Context, _ *testbed, n *node) {
+	hold(ctx, n.listener, floodConnections, sendAndDrain(""))
+}
 
 // idleHTTP leaves connections idle after a request, and in the middle of one.
 func idleHTTP(ctx context.Context, _ *testbed, n *node) {
 	const request = "GET /healthz HTTP/1.1\r\nHost: node\r\n"
 	var both sync.WaitGroup
-	both.Go(func() { hold(ctx, n.status, crowd/2, say(request+"\r\n")) })
-	both.Go(func() { hold(ctx, n.status, crowd/2, say(request)) })
+	both.Go(func() { hold(ctx, n.status, floodConnections/2, sendAndDrain(request+"\r\n")) })
+	both.Go(func() { hold(ctx, n.status, floodConnections/2, sendAndDrain(request)) })
 	both.Wait()
 }
 
@@ -160,35 +162,35 @@ func frame(r raft.Request) string {
 	if err != nil {
 		panic(err)
 	}
-	return string(wire.AppendRequest(nil, q, wire.Self{ClientID: "stranger"}, 1))
+	return string(wire.AppendRequest(nil, q, wire.Self{ClientID: "attacker"}, 1))
 }
 
-// unreadAnswers asks for the whole log and the newest snapshot, again and again, and reads nothing.
-func unreadAnswers(ctx context.Context, _ *testbed, n *node) {
+// unreadResponses asks for the whole log and the newest snapshot, again and again, and reads nothing.
+func unreadResponses(ctx context.Context, _ *testbed, n *node) {
 	var requests atomic.Value // they name the epoch
-	requests.Store(everything(n))
+	requests.Store(fetchAll(n))
 	var newer sync.WaitGroup
 	newer.Go(func() {
 		for ctx.Err() == nil {
-			sleep(ctx, comeBack)
-			requests.Store(everything(n))
+			sleep(ctx, reconnectPause)
+			requests.Store(fetchAll(n))
 		}
 	})
-	hold(ctx, n.listener, crowd, func(conn net.Conn) {
+	hold(ctx, n.listener, floodConnections, func(conn net.Conn) {
 		for ctx.Err() == nil {
 			if _, err := io.WriteString(conn, requests.Load().(string)); err != nil {
 				return
 			}
-			sleep(ctx, comeBack)
+			sleep(ctx, reconnectPause)
 		}
 	})
 	newer.Wait()
 }
 
-// everything returns requests for the whole log and the newest snapshot. The node answers them if it leads.
-func everything(n *node) string {
+// fetchAll returns requests for the whole log and the newest snapshot. The node answers them if it leads.
+func fetchAll(n *node) string {
 	epoch := view(n).Epoch
-	replica := raft.ReplicaKey{NodeID: strangerID, DirectoryID: uuid.New()}
+	replica := raft.ReplicaKey{NodeID: fakeNodeID, DirectoryID: uuid.New()}
 	log := frame(&raft.ApiVersionsRequest{}) + // it names the software
 		frame(&raft.FetchRequest{Replica: replica, MaxBytes: math.MaxInt32, Epoch: epoch})
 	files, _ := filepath.Glob(filepath.Join(n.logDir(), "*.checkpoint"))
@@ -202,8 +204,8 @@ func everything(n *node) string {
 
 // largeRegistrations registers brokers with addresses of 240 KB. Only the active controller does that.
 func largeRegistrations(ctx context.Context, c *testbed, n *node) {
-	for ; ctx.Err() == nil; sleep(ctx, comeBack) {
-		register(ctx, c, n, strangerID, 50, largeHost)
+	for ; ctx.Err() == nil; sleep(ctx, reconnectPause) {
+		register(ctx, c, n, fakeNodeID, 50, largeHost)
 	}
 }
 
@@ -214,7 +216,7 @@ func register(ctx context.Context, c *testbed, n *node, first, count, hostBytes 
 	const parallel = 16
 	for i := range parallel {
 		clients.Go(func() {
-			client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, n.dial)
+			client := wire.NewClient(n.listener, wire.Self{ClientID: "attacker"}, n.dial)
 			defer client.Close()
 			for id := i; id < count && ctx.Err() == nil; id += parallel {
 				q := registration(int32(first+id), uuid.New(), c.id)
@@ -248,9 +250,9 @@ func slowRequests(ctx context.Context, _ *testbed, n *node) {
 // brokenRequests sends requests that a node refuses, each for another reason.
 func brokenRequests(ctx context.Context, c *testbed, n *node) {
 	versions := kmsg.NewPtrApiVersionsRequest()
-	versions.Version, versions.ClientSoftwareName, versions.ClientSoftwareVersion = 3, "stranger", "1"
-	nobody := wire.Self{ClientID: "stranger"}
-	somebody := wire.Self{ClientID: "stranger", InstanceID: uuid.New()}
+	versions.Version, versions.ClientSoftwareName, versions.ClientSoftwareVersion = 3, "attacker", "1"
+	nobody := wire.Self{ClientID: "attacker"}
+	somebody := wire.Self{ClientID: "attacker", InstanceID: uuid.New()}
 	mixed := wire.AppendRequest(wire.AppendRequest(nil, versions, nobody, 1), versions, somebody, 2)
 	begin := frame(&raft.BeginQuorumEpochRequest{
 		Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: raft.NodeID(n.ID), Epoch: lastEpoch,
@@ -263,14 +265,14 @@ func brokenRequests(ctx context.Context, c *testbed, n *node) {
 		string(mixed),
 		begin + begin + begin + begin, // a node that claims to be the receiver
 	}
-	hold(ctx, n.listener, crowd, func(conn net.Conn) {
-		conn.SetReadDeadline(time.Now().Add(comeBack)) //nolint:errcheck // the connection is open
-		say(requests[rand.IntN(len(requests))])(conn)
+	hold(ctx, n.listener, floodConnections, func(conn net.Conn) {
+		conn.SetReadDeadline(time.Now().Add(reconnectPause)) //nolint:errcheck // the connection is open
+		sendAndDrain(requests[rand.IntN(len(requests))])(conn)
 	})
 }
 
-// ballots returns requests by which a node says that there is a newer epoch.
-func ballots(from raft.ReplicaKey, epoch raft.Epoch) []raft.Request {
+// electionRequests returns requests by which a node says that there is a newer epoch.
+func electionRequests(from raft.ReplicaKey, epoch raft.Epoch) []raft.Request {
 	anybody := raft.ReplicaKey{NodeID: raft.None}
 	vote := raft.VoteRequest{Voter: anybody, ReplicaEpoch: epoch, Replica: from, LastEpoch: epoch - 1, LastOffset: 1 << 40}
 	preVote := vote
@@ -283,9 +285,9 @@ func ballots(from raft.ReplicaKey, epoch raft.Epoch) []raft.Request {
 	}
 }
 
-// identities returns those that a stranger can claim: that of a new node, and those of the voters.
+// identities returns those that an attacker can claim: that of a new node, and those of the voters.
 func identities(c *testbed) []raft.ReplicaKey {
-	keys := []raft.ReplicaKey{{NodeID: strangerID, DirectoryID: uuid.New()}}
+	keys := []raft.ReplicaKey{{NodeID: fakeNodeID, DirectoryID: uuid.New()}}
 	for _, n := range c.controllers() {
 		directory, _ := kafkaid.Parse(cluster.DirectoryIDs[n.ID-1]) // newTestbed has only valid ones
 		keys = append(keys, raft.ReplicaKey{NodeID: raft.NodeID(n.ID), DirectoryID: directory})
@@ -296,7 +298,7 @@ func identities(c *testbed) []raft.ReplicaKey {
 // falseElections says ten times a second that there is a newer epoch: the next one, or one of the last. It does so in
 // the name of a voter, or of another node.
 func falseElections(ctx context.Context, c *testbed, n *node) {
-	client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
+	client := wire.NewClient(n.listener, wire.Self{ClientID: "attacker"}, nil)
 	defer client.Close()
 	from := identities(c)
 	for ; ctx.Err() == nil; sleep(ctx, 100*time.Millisecond) {
@@ -304,7 +306,7 @@ func falseElections(ctx context.Context, c *testbed, n *node) {
 		if rand.IntN(4) == 0 {
 			epoch = lastEpoch - raft.Epoch(rand.IntN(3))
 		}
-		all := ballots(from[rand.IntN(len(from))], epoch)
+		all := electionRequests(from[rand.IntN(len(from))], epoch)
 		send(ctx, client, all[rand.IntN(len(all))]) //nolint:errcheck // the node may be down
 	}
 }
@@ -324,9 +326,9 @@ func send(ctx context.Context, client *wire.Client, r raft.Request) (raft.Respon
 	return out, err
 }
 
-// madeUpVoter asks the leader to add a voter that does not exist.
-func madeUpVoter(ctx context.Context, _ *testbed, n *node) {
-	client := wire.NewClient(n.listener, wire.Self{ClientID: "stranger"}, nil)
+// fakeVoter asks the leader to add a voter that does not exist.
+func fakeVoter(ctx context.Context, _ *testbed, n *node) {
+	client := wire.NewClient(n.listener, wire.Self{ClientID: "attacker"}, nil)
 	defer client.Close()
 	for ; ctx.Err() == nil; sleep(ctx, 10*time.Millisecond) {
 		send(ctx, client, newVoter(9)) //nolint:errcheck // the node may be down
@@ -336,38 +338,38 @@ func madeUpVoter(ctx context.Context, _ *testbed, n *node) {
 // newVoter returns the request for a voter that listens on a port of this test.
 func newVoter(port int) *raft.AddVoterRequest {
 	return &raft.AddVoterRequest{
-		TimeoutMillis: 1000, Voter: raft.ReplicaKey{NodeID: strangerID, DirectoryID: uuid.New()},
+		TimeoutMillis: 1000, Voter: raft.ReplicaKey{NodeID: fakeNodeID, DirectoryID: uuid.New()},
 		Endpoints: []raft.Endpoint{{Listener: "CONTROLLER", Host: cluster.Loopback(), Port: uint16(port)}},
 	}
 }
 
 // halfHandshakes sends the beginning of a TLS handshake.
 func halfHandshakes(ctx context.Context, _ *testbed, n *node) {
-	hold(ctx, n.listener, crowd, say("\x16\x03\x01\x40\x00\x01\x00\xff\xff"+strings.Repeat("x", 8<<10)))
+	hold(ctx, n.listener, floodConnections, sendAndDrain("\x16\x03\x01\x40\x00\x01\x00\xff\xff"+strings.Repeat("x", 8<<10)))
 }
 
-// encrypted is a connection after the TLS handshake. The stranger does not care who the node is.
+// encrypted is a connection after the TLS handshake. The attacker does not care who the node is.
 func encrypted(conn net.Conn) net.Conn {
 	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 }
 
 // manyHandshakes lets the node compute TLS handshakes.
 func manyHandshakes(ctx context.Context, _ *testbed, n *node) {
-	hold(ctx, n.listener, computers, func(conn net.Conn) {
+	hold(ctx, n.listener, tlsConnections, func(conn net.Conn) {
 		encrypted(conn).Write(nil) //nolint:errcheck // it makes the handshake
 	})
 }
 
-// withoutLogin sends requests over TLS, long and broken ones among them.
-func withoutLogin(ctx context.Context, _ *testbed, n *node) {
+// unauthenticatedRequests sends requests over TLS, long and broken ones among them.
+func unauthenticatedRequests(ctx context.Context, _ *testbed, n *node) {
 	const length = 16 << 10
 	requests := []string{
 		"", frame(&raft.ApiVersionsRequest{}),
 		string(binary.BigEndian.AppendUint32(nil, length)) + strings.Repeat("x", length-1),
 		frame(&raft.BeginQuorumEpochRequest{Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: 1, Epoch: lastEpoch}),
 	}
-	hold(ctx, n.listener, computers, func(conn net.Conn) {
-		say(requests[rand.IntN(len(requests))])(encrypted(conn))
+	hold(ctx, n.listener, tlsConnections, func(conn net.Conn) {
+		sendAndDrain(requests[rand.IntN(len(requests))])(encrypted(conn))
 	})
 }
 
@@ -380,12 +382,12 @@ func login(user, password string) string {
 
 // guessedPasswords tries to log in.
 func guessedPasswords(ctx context.Context, _ *testbed, n *node) {
-	hold(ctx, n.listener, computers, func(conn net.Conn) {
-		say(login("node", strconv.Itoa(rand.Int())))(encrypted(conn))
+	hold(ctx, n.listener, tlsConnections, func(conn net.Conn) {
+		sendAndDrain(login("node", strconv.Itoa(rand.Int())))(encrypted(conn))
 	})
 }
 
-// longRequests logs in as somebody without rights, and sends requests that take 70 times their bytes in memory. If they
+// longRequests logs in as somebody without ACLs, and sends requests that take 70 times their bytes in memory. If they
 // were decoded, each would have 800,000 quotas.
 func longRequests(ctx context.Context, _ *testbed, n *node) {
 	const length = 4<<20 - 100
@@ -395,6 +397,6 @@ func longRequests(ctx context.Context, _ *testbed, n *node) {
 	quotas = append(quotas, 0x80, 0x80, 0x33)                // the number of entries
 	quotas = append(quotas, bytes.Repeat([]byte{1, 1, 1, 99, 0}, length)[:4+length-len(quotas)]...)
 	hold(ctx, n.listener, 8, func(conn net.Conn) {
-		say(login("guest", "guest") + string(quotas))(encrypted(conn))
+		sendAndDrain(login("guest", "guest") + string(quotas))(encrypted(conn))
 	})
 }

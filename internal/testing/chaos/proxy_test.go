@@ -18,26 +18,26 @@ import (
 )
 
 // A link connects one node to another: it carries requests to the other node, and the answers to them. Its zero value
-// is sound.
+// is up.
 type link int
 
 const (
-	sound  link = iota
-	cut         // connections are reset as soon as their sender is known
-	hole        // nothing passes
-	unsent      // only answers pass
-	mute        // only requests pass
-	slow        // everything passes with a delay
+	linkUp           link = iota
+	linkReset             // connections are reset as soon as their sender is known
+	linkBlocked           // nothing passes
+	requestsBlocked       // only answers pass
+	responsesBlocked      // only requests pass
+	linkDelayed           // fetchAll passes with a delay
 )
 
-// slowness is the delay that a slow link adds to each piece of data.
-const slowness = 15 * time.Millisecond
+// linkDelay is the delay that a slow link adds to each piece of data.
+const linkDelay = 15 * time.Millisecond
 
 // clientID stands for all clients, which are not nodes.
 const clientID = 0
 
 // network has a proxy in front of each controller, through which all connections go. The client id of the first request
-// identifies the sender. Blocked data arrives when the link is sound again, as in a real network, even if the sender
+// identifies the sender. Blocked data arrives when the link is up again, as in a real network, even if the sender
 // has long given up.
 type network struct {
 	running sync.WaitGroup
@@ -45,7 +45,7 @@ type network struct {
 	mu      sync.Mutex
 	links   map[[2]int]link // by sender and receiver
 	changed chan struct{}   // closed when links change
-	passing map[*passage]bool
+	passing map[*proxiedConn]bool
 	proxies map[int]*proxy
 	closed  bool
 }
@@ -56,8 +56,8 @@ type proxy struct {
 	listener        net.Listener // nil: connections are refused
 }
 
-// passage is a connection through a proxy.
-type passage struct {
+// proxiedConn is a connection through a proxy.
+type proxiedConn struct {
 	from, to int
 	near     net.Conn
 	far      net.Conn      // nil until the proxy has connected
@@ -65,7 +65,7 @@ type passage struct {
 }
 
 func newNetwork() *network {
-	return &network{links: map[[2]int]link{}, changed: make(chan struct{}), passing: map[*passage]bool{},
+	return &network{links: map[[2]int]link{}, changed: make(chan struct{}), passing: map[*proxiedConn]bool{},
 		proxies: map[int]*proxy{}}
 }
 
@@ -127,8 +127,8 @@ func (n *network) set(to link, links ...[2]int) {
 	}
 	close(n.changed)
 	n.changed = make(chan struct{})
-	if to == cut {
-		n.resetWhere(func(p *passage) bool { return n.links[[2]int{p.from, p.to}] == cut })
+	if to == linkReset {
+		n.resetWhere(func(p *proxiedConn) bool { return n.links[[2]int{p.from, p.to}] == linkReset })
 	}
 }
 
@@ -136,10 +136,10 @@ func (n *network) set(to link, links ...[2]int) {
 func (n *network) reset(to int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.resetWhere(func(p *passage) bool { return p.to == to })
+	n.resetWhere(func(p *proxiedConn) bool { return p.to == to })
 }
 
-func (n *network) resetWhere(which func(*passage) bool) {
+func (n *network) resetWhere(which func(*proxiedConn) bool) {
 	for p := range n.passing {
 		if which(p) {
 			n.abort(p)
@@ -148,7 +148,7 @@ func (n *network) resetWhere(which func(*passage) bool) {
 }
 
 // abort resets both sides of a connection.
-func (n *network) abort(p *passage) {
+func (n *network) abort(p *proxiedConn) {
 	for _, c := range []net.Conn{p.near, p.far} {
 		if c != nil {
 			c.(*net.TCPConn).SetLinger(0) //nolint:errcheck // it may be closed
@@ -158,7 +158,7 @@ func (n *network) abort(p *passage) {
 }
 
 // drop closes both sides of a connection.
-func (n *network) drop(p *passage) {
+func (n *network) drop(p *proxiedConn) {
 	if !n.passing[p] {
 		return
 	}
@@ -179,14 +179,14 @@ func (n *network) close() {
 			closePort(p.listener)
 		}
 	}
-	n.resetWhere(func(*passage) bool { return true })
+	n.resetWhere(func(*proxiedConn) bool { return true })
 	n.mu.Unlock()
 	n.running.Wait()
 }
 
 // serve forwards a connection to a node.
 func (n *network) serve(to int, near net.Conn) {
-	p := &passage{from: -1, to: to, near: near, gone: make(chan struct{})}
+	p := &proxiedConn{from: -1, to: to, near: near, gone: make(chan struct{})}
 	n.mu.Lock()
 	if n.closed {
 		n.mu.Unlock()
@@ -202,7 +202,7 @@ func (n *network) serve(to int, near net.Conn) {
 	}()
 
 	r := bufio.NewReader(near)
-	first, from, err := introduce(r)
+	first, from, err := identifySender(r)
 	if err != nil {
 		return
 	}
@@ -242,7 +242,7 @@ func (n *network) serve(to int, near net.Conn) {
 }
 
 // carry forwards data in one direction until the sender closes the connection. All data arrives before the close.
-func (n *network) carry(p *passage, from *bufio.Reader, to net.Conn, answers bool) {
+func (n *network) carry(p *proxiedConn, from *bufio.Reader, to net.Conn, answers bool) {
 	for {
 		_, failure := from.Peek(1)
 		if !n.pass(p, answers) || failure != nil {
@@ -257,7 +257,7 @@ func (n *network) carry(p *passage, from *bufio.Reader, to net.Conn, answers boo
 }
 
 // pass waits until the next data may pass. It returns false if the connection was reset.
-func (n *network) pass(p *passage, answers bool) bool {
+func (n *network) pass(p *proxiedConn, answers bool) bool {
 	delayed := false
 	for {
 		n.mu.Lock()
@@ -265,14 +265,14 @@ func (n *network) pass(p *passage, answers bool) bool {
 		n.mu.Unlock()
 		var later <-chan time.Time
 		switch {
-		case state == cut:
+		case state == linkReset:
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			n.abort(p)
 			return false
-		case state == hole, state == unsent && !answers, state == mute && answers:
-		case state == slow && !delayed:
-			later, changed = time.After(slowness), nil
+		case state == linkBlocked, state == requestsBlocked && !answers, state == responsesBlocked && answers:
+		case state == linkDelayed && !delayed:
+			later, changed = time.After(linkDelay), nil
 		default:
 			return true
 		}
@@ -286,8 +286,8 @@ func (n *network) pass(p *passage, answers bool) bool {
 	}
 }
 
-// introduce reads who opens a connection, and returns the bytes that it has taken for that. With TLS, nobody can tell.
-func introduce(r *bufio.Reader) (first []byte, from int, err error) {
+// identifySender reads who opens a connection, and returns the bytes that it has taken for that. With TLS, nobody can tell.
+func identifySender(r *bufio.Reader) (first []byte, from int, err error) {
 	const handshake = 22
 	if b, err := r.Peek(1); err != nil || b[0] == handshake {
 		return nil, clientID, err
