@@ -62,6 +62,7 @@ func runAttacks(t *testing.T, s shape, attacks []attack) {
 			end := startAttack(c, a, c.nodes...)
 			defer end()
 			time.Sleep(time.Second) // the attackers take what they can get
+			c.eventually("the attack reaches its limit", func() bool { return a.reached(c) })
 
 			old := c.leader()
 			requireWithinLimits(t, old)

@@ -7,12 +7,15 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"math/rand/v2"
 	"net"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,39 +36,34 @@ import (
 // attack is what an attacker does to a controller. An attacker is a client without ACLs. It knows the addresses of the
 // nodes, and what DescribeQuorum tells everybody, such as the ids of the voters.
 type attack struct {
-	name string
-	run  func(ctx context.Context, c *testbed, n *node) // until ctx ends
+	name    string
+	run     func(ctx context.Context, c *testbed, n *node) // until ctx ends
+	reached func(c *testbed) bool                          // reports whether a node has enforced the limit that the attack aims at
 	// before makes the attack worse, in TestAttacks only. It reports whether it succeeded. It may be nil.
 	before func(ctx context.Context, c *testbed, active *node) bool
 }
 
 var attacks = []attack{
-	{"false elections", falseElections, nil},
-	{"idle connections", idleConnections, nil},
-	{"idle HTTP connections", idleHTTP, nil},
-	{"unread responses", unreadResponses, func(ctx context.Context, c *testbed, active *node) bool {
-		const brokers = 1000
-		return register(ctx, c, active, fakeNodeID, brokers, 800) == brokers // 7 KB each
-	}},
-	{"large registrations", largeRegistrations, func(ctx context.Context, c *testbed, active *node) bool {
-		register(ctx, c, active, fakeNodeID, 1000, largeHost)
-		return ctx.Err() == nil
-	}},
-	{"slow requests", slowRequests, nil},
-	{"broken requests", brokenRequests, nil},
-	{"made-up voter", fakeVoter, nil},
+	{"false elections", falseElections, refused, nil},
+	{"idle connections", idleConnections, tooManyConnections, nil},
+	{"idle HTTP connections", idleHTTP, refused, nil},
+	{"unread responses", unreadResponses, logged("its message has stalled"), fillLog},
+	{"large registrations", largeRegistrations, logged("Registrations refused"), registerLarge},
+	{"slow requests", slowRequests, logged("no memory for a long request|its message has stalled"), nil},
+	{"broken requests", brokenRequests, logged("not a Kafka request", "API not served", "instance id differs"), nil},
+	{"made-up voter", fakeVoter, refused, nil},
 }
 
 // securedAttacks are for attackers who cannot log in.
 var securedAttacks = []attack{
-	{"idle connections", idleConnections, nil},
-	{"slow requests", slowRequests, nil},
-	{"broken requests", brokenRequests, nil},
-	{"half handshakes", halfHandshakes, nil},
-	{"many handshakes", manyHandshakes, nil},
-	{"unauthenticated requests", unauthenticatedRequests, nil},
-	{"guessed passwords", guessedPasswords, nil},
-	{"long requests without ACLs", longRequests, nil},
+	{"idle connections", idleConnections, tooManyConnections, nil},
+	{"slow requests", slowRequests, logged("not a Kafka request, or too long"), nil},
+	{"broken requests", brokenRequests, logged("the listener has TLS"), nil},
+	{"half handshakes", halfHandshakes, tooManyConnections, nil},
+	{"many handshakes", manyHandshakes, tooManyConnections, nil},
+	{"unauthenticated requests", unauthenticatedRequests, logged("request refused.* api=BeginQuorumEpoch"), nil},
+	{"guessed passwords", guessedPasswords, logged("(login|authentication) (refused|failed)"), nil},
+	{"long requests without ACLs", longRequests, logged("request too long for a client"), nil},
 }
 
 const (
@@ -76,6 +74,33 @@ const (
 	lastEpoch        = math.MaxInt32
 	largeHost        = 30 << 10 // bytes of a host name; a registration has eight
 )
+
+var tooManyConnections = logged("too many .*connections")
+
+// logged returns a check that each pattern matches the log of some node.
+func logged(patterns ...string) func(*testbed) bool {
+	return func(c *testbed) bool {
+		var logs []byte
+		for _, n := range c.nodes {
+			log, _ := n.Read()
+			logs = append(logs, log...)
+		}
+		return !slices.ContainsFunc(patterns, func(p string) bool { return !regexp.MustCompile(p).Match(logs) })
+	}
+}
+
+// refused is the check for limits that nodes do not log.
+func refused(c *testbed) bool { return c.refused.Load() }
+
+func fillLog(ctx context.Context, c *testbed, active *node) bool {
+	const brokers = 1000
+	return register(ctx, c, active, fakeNodeID, brokers, 800) == brokers // 7 KB each
+}
+
+func registerLarge(ctx context.Context, c *testbed, active *node) bool {
+	register(ctx, c, active, fakeNodeID, 1000, largeHost)
+	return ctx.Err() == nil
+}
 
 // startAttack starts an attack on some controllers. It returns a function that ends the attack.
 func startAttack(c *testbed, a attack, nodes ...*node) (end func()) {
@@ -141,12 +166,14 @@ func idleConnections(ctx context.Context, _ *testbed, n *node) {
 }
 
 // idleHTTP leaves connections idle after a request, and in the middle of one.
-func idleHTTP(ctx context.Context, _ *testbed, n *node) {
+func idleHTTP(ctx context.Context, c *testbed, n *node) {
 	const request = "GET /healthz HTTP/1.1\r\nHost: node\r\n"
-	var both sync.WaitGroup
-	both.Go(func() { hold(ctx, n.status, floodConnections/2, sendAndDrain(request+"\r\n")) })
-	both.Go(func() { hold(ctx, n.status, floodConnections/2, sendAndDrain(request)) })
-	both.Wait()
+	hold(ctx, n.status, floodConnections, func(conn net.Conn) {
+		io.WriteString(conn, request+strings.Repeat("\r\n", rand.IntN(2)))           //nolint:errcheck // the connection may break
+		if _, err := io.Copy(io.Discard, conn); errors.Is(err, syscall.ECONNRESET) { // a timeout closes without a reset
+			c.refused.Store(true)
+		}
+	})
 }
 
 // frame returns a request of a node in its newest version.
@@ -236,10 +263,13 @@ func register(ctx context.Context, c *testbed, n *node, first, count, hostBytes 
 }
 
 // slowRequests sends the longest requests, and their ends byte by byte.
-func slowRequests(ctx context.Context, _ *testbed, n *node) {
+func slowRequests(ctx context.Context, c *testbed, n *node) {
 	const length, end = 4 << 20, 1000
 	most := append(binary.BigEndian.AppendUint32(nil, length), make([]byte, length-end)...)
 	hold(ctx, n.listener, 64, func(conn net.Conn) {
+		if c.dial != nil {
+			conn = encrypted(conn)
+		}
 		_, err := conn.Write(most)
 		for ; err == nil; sleep(ctx, 200*time.Millisecond) {
 			_, err = conn.Write(most[:1])
@@ -302,12 +332,16 @@ func falseElections(ctx context.Context, c *testbed, n *node) {
 	defer client.Close()
 	from := identities(c)
 	for ; ctx.Err() == nil; sleep(ctx, 100*time.Millisecond) {
-		epoch := view(n).Epoch + 1
+		current := view(n).Epoch
+		epoch := current + 1
 		if rand.IntN(4) == 0 {
 			epoch = lastEpoch - raft.Epoch(rand.IntN(3))
 		}
 		all := electionRequests(from[rand.IntN(len(from))], epoch)
-		send(ctx, client, all[rand.IntN(len(all))]) //nolint:errcheck // the node may be down
+		r, _ := send(ctx, client, all[rand.IntN(len(all))]) // the node may be down
+		if vote, ok := r.(*raft.VoteResponse); ok && !vote.VoteGranted && view(n).Epoch == current {
+			c.refused.Store(true)
+		}
 	}
 }
 
@@ -327,11 +361,14 @@ func send(ctx context.Context, client *wire.Client, r raft.Request) (raft.Respon
 }
 
 // fakeVoter asks the leader to add a voter that does not exist.
-func fakeVoter(ctx context.Context, _ *testbed, n *node) {
+func fakeVoter(ctx context.Context, c *testbed, n *node) {
 	client := wire.NewClient(n.listener, wire.Self{ClientID: "attacker"}, nil)
 	defer client.Close()
 	for ; ctx.Err() == nil; sleep(ctx, 10*time.Millisecond) {
-		send(ctx, client, newVoter(9)) //nolint:errcheck // the node may be down
+		r, _ := send(ctx, client, newVoter(9)) // the node may be down
+		if change, ok := r.(*raft.ChangeVoterResponse); ok && strings.Contains(change.Message, "has not caught up") {
+			c.refused.Store(true)
+		}
 	}
 }
 
@@ -353,11 +390,9 @@ func encrypted(conn net.Conn) net.Conn {
 	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 }
 
-// manyHandshakes lets the node compute TLS handshakes.
+// manyHandshakes completes TLS handshakes on more connections than the node keeps.
 func manyHandshakes(ctx context.Context, _ *testbed, n *node) {
-	hold(ctx, n.listener, tlsConnections, func(conn net.Conn) {
-		encrypted(conn).Write(nil) //nolint:errcheck // it makes the handshake
-	})
+	hold(ctx, n.listener, descriptors/2+1, func(conn net.Conn) { sendAndDrain("")(encrypted(conn)) })
 }
 
 // unauthenticatedRequests sends requests over TLS, long and broken ones among them.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -35,6 +36,7 @@ type testbed struct {
 	id          string
 	dial        wire.DialFunc // connects to controllers, with a login where they want one
 	config      string        // file with the same login, for commands; "": none
+	refused     atomic.Bool   // an attacker has seen a node enforce a limit
 }
 
 // node is a node of the cluster with its current process.
