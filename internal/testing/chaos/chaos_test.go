@@ -2,7 +2,8 @@
 
 // Package chaos injects faults into clusters of real kstorage processes while clients use them, and checks that the
 // clusters stay correct. It has only tests. A cluster has three or five controllers, the last of which is also a
-// broker, and two brokers that were never formatted.
+// broker, and two brokers. The cluster of three has topics. The cluster of five has its id in the metadata, and brokers
+// that were never formatted; Kafka brokers do not support that level, so it has no topics.
 //
 //	clients, nodes  ->  proxies  ->  controllers      the proxies are the network: they cut, block and
 //	                                     |            delay links, and close ports
@@ -11,12 +12,13 @@
 // Each round injects a fault into a minority of the controllers, into a broker, or sometimes into all nodes: see
 // faults. The other nodes must keep working, and after the repair all of them. In some rounds an attacker attacks a
 // controller too: see attacks. A seed determines the faults and their victims. Time is real, so the same seed does not
-// repeat a run exactly. Tests wait for events and never change the clock.
+// repeat a run exactly. The clock of the machine never changes.
 //
 // At the end the test checks:
 //
 //   - The histories of the clients are linearizable (see model).
 //   - Everything acknowledged is committed.
+//   - Leaders of partitions come from the ISR, and after the repairs each partition has one (see topics).
 //   - All nodes have the same committed batches and the same records in snapshots, according to kstorage dump (see
 //     ledger).
 //   - Each epoch has one leader, and there is one cluster id.
@@ -60,10 +62,13 @@ func TestMain(m *testing.M) {
 // built is the directory of the programs.
 var built string
 
-// kstorage returns the path of the program. It has the race detector if this test has it. plain has none.
+// kstorage returns the path of the program, with a disk and a clock that the test controls. It has the race detector if
+// this test has it. plain is the program as it is shipped.
 var (
-	kstorage = builder(cluster.Build)
-	plain    = builder(cluster.BuildPlain)
+	kstorage = builder(func(dir string) (string, error) {
+		return cluster.Build(dir, "-overlay=testdata/faulty/overlay.json")
+	})
+	plain = builder(cluster.BuildPlain)
 )
 
 func builder(build func(dir string) (string, error)) func() (string, error) {
@@ -92,7 +97,9 @@ func run(t *testing.T, controllers int) {
 	began := time.Now()
 	t.Logf("replay: go test ./internal/testing/chaos -run 'TestChaos/%d$' -rounds=%d -seed=%d",
 		controllers, *rounds, *seed)
-	c := newTestbed(t, shape{program: kstorage, controllers: controllers, brokers: brokers, snapshotBytes: 100_000})
+	s := shape{program: kstorage, controllers: controllers, brokers: brokers, snapshotBytes: 100_000,
+		topics: controllers == 3}
+	c := newTestbed(t, s)
 	if !c.nodes[0].disk.owned {
 		t.Log("no full disks are tested: this user cannot create a namespace in which it can mount file systems " +
 			"(sysctl user.max_user_namespaces)")
@@ -101,6 +108,10 @@ func run(t *testing.T, controllers int) {
 	load := newLoad(c)
 	load.start(*seed)
 	defer load.stop()
+	var topics *topics
+	if s.topics {
+		topics = startTopics(load)
+	}
 	f := &faults{bed: c, load: load, ledger: ledger, random: rand.New(rand.NewPCG(*seed, uint64(controllers))),
 		counts: map[string]int{}, removed: map[int32]bool{}}
 	for round := range *rounds {
@@ -111,6 +122,9 @@ func run(t *testing.T, controllers int) {
 	}
 	f.repairAll()
 	load.await(progressAcks)
+	if s.topics {
+		topics.check(f)
+	}
 	load.stop()
 	c.alive()
 
@@ -118,7 +132,7 @@ func run(t *testing.T, controllers int) {
 	c.caughtUp(mark.epoch + 1)
 	for _, n := range c.nodes {
 		must(t, n.Await(started))
-		if n.broker {
+		if n.broker && !s.topics { // beside brokers with topics, it stays fenced
 			must(t, n.Await(running))
 		}
 	}

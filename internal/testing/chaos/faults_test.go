@@ -28,6 +28,7 @@ type faults struct {
 	random  *rand.Rand
 	counts  map[string]int
 	removed map[int32]bool // controllers that are not voters at the moment
+	until   time.Time      // no repair begins earlier
 }
 
 // fault is a kind of fault. begin injects it into a node and returns a function that repairs it.
@@ -40,7 +41,7 @@ type fault struct {
 var kill = fault{"kill", (*faults).kill, nil}
 
 // kinds are the faults of single nodes.
-var kinds = []fault{
+var kinds = append([]fault{
 	kill,
 	{"freeze", (*faults).freeze, nil},
 	{"cut", links(linkReset, to, from), nil},
@@ -54,7 +55,7 @@ var kinds = []fault{
 	{"full disk", (*faults).fullDisk, ownsDisk},
 	{"torn write", (*faults).tornWrite, nil},
 	{"not a voter", (*faults).remove, isController},
-}
+}, slowFaults...)
 
 // isController reports whether other nodes connect to n.
 func isController(n *node) bool { return n.controller }
@@ -102,7 +103,7 @@ func (f *faults) round() {
 		}
 	}
 	f.load.await(progressAcks) // the other nodes must keep working
-	time.Sleep(time.Duration(f.random.Int64N(int64(maxFaultTime))))
+	time.Sleep(max(time.Until(f.until), time.Duration(f.random.Int64N(int64(maxFaultTime)))))
 	f.bed.alive()
 	var repaired []*node
 	for _, n := range f.bed.nodes {
@@ -191,8 +192,13 @@ func (f *faults) victims() []*node {
 	return out
 }
 
-// kind returns a random fault for a node.
+// kind returns a random fault for a node. The slow faults come first, so that a short run has them too.
 func (f *faults) kind(n *node) fault {
+	for _, k := range slowFaults {
+		if f.counts[k.name] == 0 && n.controller {
+			return k
+		}
+	}
 	for {
 		if k := kinds[f.random.IntN(len(kinds))]; k.may == nil || k.may(n) {
 			return k

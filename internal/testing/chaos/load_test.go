@@ -23,6 +23,7 @@ import (
 type load struct {
 	bed     *testbed
 	began   time.Time
+	ctx     context.Context // ends with stop
 	cancel  context.CancelFunc
 	clients sync.WaitGroup
 
@@ -80,7 +81,7 @@ func newLoad(c *testbed) *load {
 // start starts the clients, which work until stop. The seed determines their choices; the timing is real.
 func (l *load) start(seed uint64) {
 	ctx, cancel := context.WithCancel(context.Background())
-	l.cancel = cancel
+	l.ctx, l.cancel = ctx, cancel
 	for i := range groups * clientsOfGroup {
 		k := l.client(i, rand.New(rand.NewPCG(seed, uint64(i))))
 		l.clients.Go(func() {

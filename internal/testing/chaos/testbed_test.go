@@ -24,7 +24,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// testbed has controllers, the last of which is also a broker, and brokers that were never formatted.
+// testbed has controllers, the last of which is also a broker, and brokers.
 type testbed struct {
 	t           *testing.T
 	program     string
@@ -61,6 +61,7 @@ type shape struct {
 	descriptors          int  // that a node may have open; 0: as many as the test
 	secured              bool // controllers have TLS, and all who connect to them log in
 	steady               bool // a leader stays until its process ends, however busy the machine is
+	topics               bool // all nodes are formatted with a cluster id, at a level that Kafka brokers support
 }
 
 var (
@@ -96,7 +97,7 @@ func newTestbed(t *testing.T, s shape) *testbed {
 	for range s.brokers {
 		c.add(&node{Node: c.quorum.NewBroker(len(c.nodes)+1, settings...), broker: true})
 	}
-	must(t, c.quorum.Format(program))
+	c.format(s)
 	for _, n := range c.nodes {
 		c.start(n)
 	}
@@ -105,6 +106,17 @@ func newTestbed(t *testing.T, s shape) *testbed {
 	}
 	c.id = c.sameID()
 	return c
+}
+
+func (c *testbed) format(s shape) {
+	if !s.topics {
+		must(c.t, c.quorum.Format(c.program))
+		return
+	}
+	must(c.t, c.quorum.Format(c.program, "-t", cluster.ID))
+	for _, n := range c.nodes[s.controllers:] {
+		must(c.t, exec.Command(c.program, "format", "-c", n.Config(), "-t", cluster.ID).Run())
+	}
 }
 
 // add gives a node a volume and, if it is a controller, a proxy. It writes the node's configuration.
@@ -176,7 +188,9 @@ func (c *testbed) start(n *node) {
 	if c.descriptors > 0 { // a program may ask for its limit when it starts
 		args = append([]string{"/bin/sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, c.descriptors)}, args...)
 	}
-	must(c.t, n.Run(exec.Command(args[0], args[1:]...)))
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = n.Dir
+	must(c.t, n.Run(cmd))
 	must(c.t, c.network.accept(n.ID))
 }
 

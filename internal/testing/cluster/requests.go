@@ -1,0 +1,123 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/errorcode"
+	"kstorage/internal/wire"
+)
+
+// pollNodes calls try with a client of each address in turn, until it returns nil.
+func pollNodes(addresses []string, try func(context.Context, *wire.Client) error) error {
+	var clients []*wire.Client
+	for _, a := range addresses {
+		c := wire.NewClient(a, wire.Self{ClientID: "test"}, nil)
+		defer c.Close()
+		clients = append(clients, c)
+	}
+	return Poll(Interval, func(ctx context.Context) (all error) {
+		for i, c := range clients {
+			once, cancel := context.WithTimeout(ctx, 2*time.Second)
+			err := try(once, c)
+			if cancel(); err == nil {
+				return nil
+			}
+			all = errors.Join(all, fmt.Errorf("%s: %w", addresses[i], err))
+		}
+		return all
+	})
+}
+
+// Ask sends q to the nodes in turn until done reports that a response is final. It returns the error of done.
+func Ask(addresses []string, q kmsg.Request, done func(kmsg.Response) (bool, error)) (result error) {
+	err := pollNodes(addresses, func(ctx context.Context, c *wire.Client) error {
+		r, err := c.Do(ctx, q)
+		if err != nil {
+			return err
+		}
+		var final bool
+		if final, result = done(r); !final {
+			return cmp.Or(result, fmt.Errorf("%+v", r))
+		}
+		return nil
+	})
+	return cmp.Or(err, result)
+}
+
+// DescribeQuorum returns the state of the quorum. It fails if the client's node is not the leader.
+func DescribeQuorum(ctx context.Context, c *wire.Client) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
+	r, err := c.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}})
+	if err != nil {
+		return nil, err
+	}
+	if code := errorcode.Of(r); code != 0 {
+		return nil, errors.New(errorcode.Name(code))
+	}
+	return &r.(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0], nil
+}
+
+// QuorumState waits until one of the controllers is the leader and ok accepts its description of the quorum.
+func QuorumState(addresses []string, ok func(*kmsg.DescribeQuorumResponseTopicPartition) bool) error {
+	return pollNodes(addresses, func(ctx context.Context, c *wire.Client) error {
+		state, err := DescribeQuorum(ctx, c)
+		if err == nil && !ok(state) {
+			err = fmt.Errorf("%+v", *state)
+		}
+		return err
+	})
+}
+
+// AwaitControllers waits until each of these controllers knows that all of them are registered. The address of
+// controller 1 is the first one.
+func AwaitControllers(addresses []string, ids ...int32) error {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	const controllers = 2
+	q.EndpointType = controllers
+	all := func(r kmsg.Response) (bool, error) {
+		have := map[int32]bool{}
+		for _, b := range r.(*kmsg.DescribeClusterResponse).Brokers {
+			have[b.NodeID] = true
+		}
+		if slices.ContainsFunc(ids, func(id int32) bool { return !have[id] }) {
+			return false, fmt.Errorf("the registered controllers are %v", have)
+		}
+		return true, nil
+	}
+	for _, id := range ids {
+		if err := Ask(addresses[id-1:id], q, all); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Accepted makes Ask end with the response of the active controller, which must report success.
+func Accepted(r kmsg.Response) (bool, error) {
+	code := errorcode.Of(r)
+	if code == 0 {
+		return true, nil
+	}
+	return code != kerr.NotController.Code, fmt.Errorf("%s: %+v", errorcode.Name(code), r)
+}
+
+// Reassignment returns the request that gives the first partitions of a topic these replicas.
+func Reassignment(topic string, replicas ...[]int32) kmsg.Request {
+	t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
+	for i, r := range replicas {
+		t.Partitions = append(t.Partitions,
+			kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(i), Replicas: r})
+	}
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.Topics = append(q.Topics, t)
+	return q
+}
