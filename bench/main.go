@@ -43,6 +43,8 @@
 //	          ACLs. The time from the start of a new connection until the first answer, and the time to register a broker
 //	          on an open connection.
 //
+// With -baseline FILE, it compares only the commit latency and topics, with those of another build of kstorage.
+//
 // kstorage formats all controllers, so they have the same files, and the same configuration. One client asks all
 // systems, about once a millisecond. Kafka and its tools run without their start scripts, but with the same JVM options
 // except those for JMX and the garbage collector's log.
@@ -60,6 +62,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -72,7 +75,8 @@ import (
 )
 
 func main() {
-	missed, err := run(os.Args[1:])
+	flag.Parse()
+	missed, err := run(flag.Args())
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "bench: %v\n", err)
 	}
@@ -209,6 +213,9 @@ func run(names []string) (missed bool, err error) {
 	selected := slices.DeleteFunc(slices.Clone(measurements), func(m measurement) bool {
 		return len(names) > 0 && !slices.Contains(names, m.name)
 	})
+	if *baselinePath != "" {
+		selected = []measurement{{"two builds", false, measureBaseline}}
+	}
 	if slices.ContainsFunc(selected, func(m measurement) bool { return m.rivals }) {
 		if err := l.buildRivals(); err != nil {
 			return false, err
