@@ -127,6 +127,10 @@ func counted(n int64, noun string) string {
 }
 
 func (p *printer) record(e record.Entry, r *record.Record) {
+	format1Level := e.Format1 && r.Message == record.FeatureLevel
+	if format1Level { // a dump shows what the file has
+		r.SetInt("FeatureLevel", record.Format1Level)
+	}
 	if p.json {
 		p.number(`{"offset":`, e.Offset)
 		p.number(`,"timestamp":`, p.timestamp)
@@ -143,7 +147,11 @@ func (p *printer) record(e record.Entry, r *record.Record) {
 		p.number(" v", int64(r.Version))
 		p.buf = append(p.buf, ' ')
 		p.buf = r.AppendData(p.buf)
-		p.remark(r)
+		if format1Level {
+			p.printf("  # %s in format 1", features.KIP1262)
+		} else {
+			p.remark(r)
+		}
 	}
 	p.line()
 }

@@ -60,6 +60,7 @@ type Entry struct {
 	Position int64  // of the value in the decoded data; in a compressed batch, the position of the batch
 	Key      []byte // nil in a metadata record
 	Value    []byte
+	Format1  bool // Value is translated, and not what the batch has: see format1.go
 }
 
 // ControlEntry returns a control record as an entry. Errors: *RecordError.
@@ -281,12 +282,14 @@ func decodeBatch(data []byte) (Batch, error) {
 func (b *Batch) Entries() iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		c := cursor{data: b.records}
+		var format1 format1Translator
 		for i := range b.Count {
 			e := b.entry(&c, i)
 			if c.err != nil {
 				yield(Entry{}, b.corrupt(c.err))
 				return
 			}
+			format1.translate(b, &e)
 			if !yield(e, nil) {
 				return
 			}

@@ -48,9 +48,6 @@ func (d *Decoder) Decode(value []byte) (Record, error) {
 	}
 	if key > math.MaxInt16 || Lookup(int16(key)) == nil {
 		c.failAt(1, "unknown apiKey %d: no metadata record of Apache Kafka up to 4.4 has it", key)
-		if key == 30 {
-			c.err.Reason += "; unreleased builds of kstorage wrote the cluster id with it"
-		}
 		c.err.Unknown = true
 		return Record{}, c.err
 	}

@@ -34,8 +34,7 @@ func TestDecodeErrors(t *testing.T) {
 		{"text of another topic", "7b 22 61 22 7d", 0, "frame version 123"},
 		{"apiKey that is no longer used", "01 0d 00 00", 1, "unknown apiKey 13"},
 		{"apiKey that is free", "01 1f 00 00", 1, "unknown apiKey 31"},
-		{"apiKey that had the cluster id", "01 1e 00 03 61 62 00", 1, "unknown apiKey 30: no metadata record of " +
-			"Apache Kafka up to 4.4 has it; unreleased builds of kstorage wrote the cluster id with it"},
+		{"apiKey of format 1, without its batch", "01 1e 00 03 61 62 00", 1, "unknown apiKey 30"},
 		{"apiKey beyond 16 bits", "01 8c 80 04 00 00", 1, "unknown apiKey 65548"},
 		{"version beyond 16 bits", "01 0c 80 80 02 00", 2, "invalid record version 32768"},
 		{"no body", "01 0c 00", 3, "cut off inside a number"},

@@ -84,6 +84,9 @@ func fuzzBatches(t *testing.T, data []byte) {
 				checkPlace(t, err, data)
 				return
 			}
+			if e.Format1 {
+				return
+			}
 			if b.Compression == None && !bytes.HasPrefix(data[e.Position:], e.Value) {
 				t.Fatalf("value %x is not at %d", e.Value, e.Position)
 			}
