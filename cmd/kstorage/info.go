@@ -82,6 +82,7 @@ func (s *session) info(ctx *urfave.Context) error {
 	if damage != nil && s.JSON {
 		result.Problems = append(result.Problems, damage.Error())
 	}
+	report.Metadata = s.Field(report.Metadata)
 	if err := s.Result(result, infoText(report, ensemble, zero)); err != nil {
 		return err
 	}

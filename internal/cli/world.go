@@ -33,8 +33,8 @@ type World struct {
 func Machine() World {
 	return World{
 		CalledAs:      os.Args[0],
-		Stdout:        os.Stdout,
-		Stderr:        os.Stderr,
+		Stdout:        escapeOnTerminal(os.Stdout),
+		Stderr:        escapeOnTerminal(os.Stderr),
 		Env:           os.LookupEnv,
 		Environ:       os.Environ(),
 		Now:           time.Now,
