@@ -68,8 +68,7 @@ type property struct {
 	missing            error         // why a config provider has no value that only a running node needs
 }
 
-// parseText parses an input with text in place of its content.
-func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config, error) {
+func newLoader(in Input, env func(string) (string, bool)) *loader {
 	l := &loader{
 		Config: &Config{
 			File: in.name(), Arguments: in.arguments(), index: map[string]int{}, values: map[string]value{},
@@ -81,9 +80,17 @@ func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config,
 		kafkaOpts, _ = env("KAFKA_OPTS")
 	}
 	l.kafkaOpts = func() string { return kafkaOpts }
+	return l
+}
+
+// parseText is ParsePartly with text in place of the input's content.
+func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config, error) {
+	l := newLoader(in, env)
 	lines, err := javaprops.Parse(text)
 	if syntax, ok := errors.AsType[*javaprops.SyntaxError](err); ok {
 		return nil, &problem.Problem{What: syntax.Reason(), Where: l.place(syntax.Line), Fix: "write two backslashes for one"}
+	} else if err != nil {
+		return nil, &problem.Problem{What: err.Error(), Where: l.File, Fix: "pass the file that the node is started with"}
 	}
 	for _, line := range lines {
 		l.add(property{Property: line, resolved: line.Value})
@@ -96,6 +103,15 @@ func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config,
 		return nil, err
 	}
 	l.resolve(env)
+	c, err := l.finish()
+	if err != nil {
+		return l.withoutInvalid(newLoader(in, env)), err
+	}
+	return c, nil
+}
+
+// finish checks and interprets the resolved properties.
+func (l *loader) finish() (*Config, error) {
 	l.parseValues()
 	l.interpret()
 	if zookeeper, ok := l.given("zookeeper.connect"); ok && !l.Has("process.roles") {

@@ -195,6 +195,13 @@ func TestByteOrderMarkDoesNotHideTheFirstKey(t *testing.T) {
 	}
 }
 
+func TestTooManyProperties(t *testing.T) {
+	_, err := parse("f", []byte(strings.Repeat("a\n", 4<<20)), noEnv)
+	if all := problems(t, err); len(all) != 1 || !strings.Contains(all[0].What, "more than 10000 properties") {
+		t.Errorf("got %v, want the limit", err)
+	}
+}
+
 func TestRequiredSettingIsMisspelt(t *testing.T) {
 	_, err := parse("f", []byte(strings.Replace(base, "process.roles", "proces.roles", 1)), noEnv)
 	if all := problems(t, err); len(all) != 1 || all[0].Fix != "correct proces.roles (f line 1)" {

@@ -17,6 +17,16 @@ import (
 //
 // Unlike Kafka: it reads UTF-16, and a byte order mark does not hide the setting after it.
 func Parse(in Input, env func(string) (string, bool)) (*Config, error) {
+	c, err := ParsePartly(in, env)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// ParsePartly is like Parse, for a caller that looks for further problems. With an error it returns the configuration
+// without the invalid settings, or nil if the rest does not describe the node.
+func ParsePartly(in Input, env func(string) (string, bool)) (*Config, error) {
 	text, encoding, err := textfile.Decode(in.Content)
 	if err != nil {
 		return nil, &problem.Problem{What: "cannot read the configuration: " + err.Error(), Where: in.File}

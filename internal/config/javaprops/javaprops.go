@@ -20,6 +20,7 @@
 package javaprops
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -47,9 +48,15 @@ func (*SyntaxError) Reason() string {
 	return `\u is not followed by four hexadecimal digits (a backslash itself is written \\)`
 }
 
+// maxProperties bounds time and memory for a file of very short lines.
+const maxProperties = 10_000
+
+// ErrTooMany reports a file with more properties than the limit.
+var ErrTooMany = fmt.Errorf("more than %d properties, the limit for a file", maxProperties)
+
 // Parse returns the properties of an ISO-8859-1 file, as Properties.load(InputStream) reads it, in the order of the
 // file. A repeated key is returned each time; for Java the last one counts. The result does not share memory with b.
-// Errors are *SyntaxError.
+// Errors are *SyntaxError and ErrTooMany.
 func Parse(b []byte) ([]Property, error) { return parse(string(b), true) }
 
 // ParseText is Parse for UTF-8 text, which Java reads with Properties.load(Reader).
@@ -69,6 +76,9 @@ func parse(in string, latin1 bool) ([]Property, error) {
 		line, number, ok := r.next()
 		if !ok {
 			return properties, nil
+		}
+		if len(properties) == maxProperties {
+			return nil, ErrTooMany
 		}
 		key, value, ok := decode(line, latin1)
 		if !ok {
