@@ -39,7 +39,7 @@ Pages that a message names, such as docs/disaster-recovery.md, are in /usr/share
 Example:
   kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
   kstorage info --config server.properties`,
-			Commands: []*urfave.Command{
+			Commands: withConfigOptions([]*urfave.Command{
 				s.infoCommand(),
 				s.formatCommand(),
 				cli.VersionMapping(s.Session, s.explain, "r"),
@@ -52,7 +52,7 @@ Example:
 				s.dumpCommand(),
 				cli.Completion(s.Session),
 				cli.Version(s.Session, version),
-			},
+			}),
 		}),
 		ArgumentFiles: true,
 		Exclusive: [][]string{
@@ -65,12 +65,8 @@ Example:
 			{"status", "replication"},
 		},
 		EmptyCounts: []string{"cluster-id"},
-		// With it, recover acts instead of showing its plan. The variable may be set for the node or for format.
-		ArgumentsOnly: map[string][]string{"recover": {"cluster-id"}},
+		// These variables may be set for format. They must not change what recover or start does.
+		ArgumentsOnly: map[string][]string{"recover": {"cluster-id"}, "start": {"standalone", "dry-run"}},
+		Bare:          map[string]string{"start": "config"},
 	}
-}
-
-func configFlag() urfave.Flag {
-	return &urfave.StringFlag{Name: "config", Aliases: []string{"c"}, Required: true,
-		Usage: "The node's configuration `FILE`, its server.properties."}
 }

@@ -12,6 +12,7 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/node"
 	"kstorage/internal/problem"
@@ -24,10 +25,14 @@ func (s *session) startCommand() *urfave.Command {
 		Name:      "start",
 		Category:  own,
 		Usage:     "Run a controller for brokers of Apache Kafka, or a broker without topics.",
-		UsageText: "kstorage start --config FILE [OPTIONS]",
+		UsageText: "kstorage start [--config] FILE [OPTIONS]\nkstorage start --standalone [OPTIONS]",
 		Flags: []urfave.Flag{
-			configFlag(),
-			&urfave.StringSliceFlag{Name: "override", Usage: "Use `KEY=VALUE` instead of the setting in the file."},
+			configFlag("standalone"),
+			&urfave.BoolFlag{Name: "standalone", Usage: "If all log directories are empty, format them as a new cluster " +
+				"with a random id and this node as its only controller. Without a configuration, listen on " +
+				"localhost:9093 and use ./data."},
+			&urfave.BoolFlag{Name: "dry-run", Usage: "Report all obstacles to a start, and exit with 1 if there are any. " +
+				"It locks, binds and writes nothing, so Kafka may still run on this node."},
 			&urfave.StringFlag{Name: "request-log", Usage: "Append a line of JSON to this `FILE` for each request."},
 			&urfave.StringFlag{Name: "metrics-listen", Usage: "Serve HTTP at this `ADDRESS`, such as localhost:9404: " +
 				"/metrics for Prometheus, /healthz, /readyz, and a status page at /."},
@@ -40,21 +45,47 @@ func (s *session) startCommand() *urfave.Command {
 SIGTERM or SIGINT stops it cleanly. It works in one cluster with nodes of Apache Kafka, which store
 the topics.
 
-Format the node before its first start. If the cluster started without a cluster id, this is not
-needed for brokers and later controllers: they learn the id from the quorum.
+Format the node before its first start, or pass --standalone. If the cluster started without a
+cluster id, this is not needed for brokers and later controllers: they learn the id from the quorum.
 
 Example:
-  kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
-  kstorage start --config server.properties`,
+  kstorage start --standalone
+  kstorage start server.properties --dry-run`,
 		Action: s.start,
 	}
 }
 
 func (s *session) start(ctx *urfave.Context) error {
-	conf, err := s.config(ctx, "config", ctx.StringSlice("override")...)
+	in, err := s.configInput(ctx, "config")
 	if err != nil {
 		return err
 	}
+	builtIn := !ctx.IsSet("config") && !ctx.Bool("config-from-env")
+	if builtIn {
+		in.Content = []byte(builtInConfig)
+	}
+	if ctx.Bool("dry-run") {
+		return s.dryRun(ctx, in)
+	}
+	conf, err := s.parseConfig(in)
+	if err != nil {
+		return err
+	}
+	if ctx.Bool("standalone") {
+		if err := s.formatStandalone(in, conf); err != nil {
+			return err
+		}
+	}
+	return s.runNode(ctx, conf, func(state string) {
+		node.Notify(state)
+		if builtIn && state == "READY=1" {
+			s.Note(s.nextSteps(conf))
+		}
+	})
+}
+
+// runNode runs the node until a signal stops it.
+func (s *session) runNode(ctx *urfave.Context, conf *config.Config, notify func(state string)) error {
 	var requestLog io.Writer
 	if path := ctx.String("request-log"); path != "" {
 		f, err := appendTo(path)
@@ -85,7 +116,7 @@ func (s *session) start(ctx *urfave.Context) error {
 		Now:              s.Now,
 		LocalHostName:    s.LocalHostName,
 		Log:              s.logger(),
-		Notify:           node.Notify,
+		Notify:           notify,
 		RequestLog:       requestLog,
 		MixedInstanceIDs: ctx.Bool("allow-mixed-client-instance-ids"),
 		Status:           page,
@@ -96,41 +127,46 @@ func (s *session) start(ctx *urfave.Context) error {
 
 // statusPage returns where the node shows itself over HTTP, and who may see it. Both are nil without --metrics-listen.
 func (s *session) statusPage(ctx *urfave.Context) (net.Listener, *status.Access, error) {
-	address, file := ctx.String("metrics-listen"), ctx.String("metrics-config")
-	if address == "" {
-		if file == "" {
-			return nil, nil, nil
-		}
-		return nil, nil, &problem.Problem{
+	address := ctx.String("metrics-listen")
+	access, err := s.statusAccess(ctx)
+	if err != nil || address == "" {
+		return nil, nil, err
+	}
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, nil, s.metricsAddressError(address, err)
+	}
+	return listener, access, nil
+}
+
+func (s *session) metricsAddressError(address string, err error) error {
+	fix := "pass a free address of this host, such as localhost:9404"
+	if errors.Is(err, syscall.EADDRINUSE) {
+		fix = "check whether this node is already running; if another program uses the address, " + fix
+	}
+	return &problem.Problem{
+		What:  "cannot serve metrics",
+		Where: s.From["metrics-listen"] + " " + address + ": " + listenReason(err),
+		Fix:   fix,
+	}
+}
+
+// statusAccess checks the options for metrics without binding the address. It returns nil without --metrics-config.
+func (s *session) statusAccess(ctx *urfave.Context) (*status.Access, error) {
+	listen, file := ctx.String("metrics-listen"), ctx.String("metrics-config")
+	address, err := net.ResolveTCPAddr("tcp", listen)
+	switch {
+	case err != nil:
+		return nil, s.metricsAddressError(listen, err)
+	case file == "":
+		return nil, nil
+	case listen == "":
+		return nil, &problem.Problem{
 			What:  "there are no metrics to protect",
 			Where: s.From["metrics-config"] + " " + file,
 			Fix:   "pass --metrics-listen too, for example --metrics-listen localhost:9404",
 		}
 	}
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		fix := "pass a free address of this host, such as localhost:9404"
-		if errors.Is(err, syscall.EADDRINUSE) {
-			fix = "check whether this node is already running; if another program uses the address, " + fix
-		}
-		return nil, nil, &problem.Problem{
-			What:  "cannot serve metrics",
-			Where: s.From["metrics-listen"] + " " + address + ": " + listenReason(err),
-			Fix:   fix,
-		}
-	}
-	if file == "" {
-		return listener, nil, nil
-	}
-	access, err := s.statusAccess(file, listener.Addr())
-	if err != nil {
-		listener.Close()
-		return nil, nil, err
-	}
-	return listener, access, nil
-}
-
-func (s *session) statusAccess(file string, address net.Addr) (*status.Access, error) {
 	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, &problem.Problem{

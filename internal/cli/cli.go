@@ -27,6 +27,7 @@ const (
 	optionJSON       = "json"
 	optionHelp       = "help"
 	optionVersion    = "version"
+	optionOverride   = "override"  // its values may be passwords
 	optionCredential = "add-scram" // its values are secret
 )
 

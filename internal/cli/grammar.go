@@ -18,6 +18,14 @@ type Grammar struct {
 	ArgumentsOnly map[string][]string
 	// ArgumentFiles is set if an argument @FILE stands for the lines of FILE.
 	ArgumentFiles bool
+	// Bare has, for each command, the option whose value may also be its only argument.
+	Bare map[string]string
+}
+
+// RequiredFlag is an option that is required unless one of some others is set.
+type RequiredFlag struct {
+	cli.StringFlag
+	Unless []string // long names
 }
 
 // rivals returns the options that exclude the one with this long name.
@@ -37,6 +45,7 @@ type option struct {
 	switchOnly  bool // takes no value
 	list        bool // may be repeated; of other options the last value counts
 	required    bool
+	unless      []string // see RequiredFlag
 	own         bool
 	movable     bool // stands before the command to which it belongs
 }
@@ -75,7 +84,9 @@ func row(f cli.Flag) option {
 	if r, ok := f.(cli.RequiredFlag); ok {
 		o.required = r.IsRequired()
 	}
-	switch f.(type) {
+	switch f := f.(type) {
+	case *RequiredFlag:
+		o.required, o.unless = true, f.Unless
 	case *cli.BoolFlag:
 		o.switchOnly = true
 	case *cli.StringSliceFlag:
@@ -87,6 +98,13 @@ func row(f cli.Flag) option {
 func ownFlag(f cli.Flag) bool {
 	c, ok := f.(cli.CategorizableFlag)
 	return ok && c.GetCategory() != ""
+}
+
+// hasOption reports whether any command has an option with this long name.
+func (g *Grammar) hasOption(long string) bool {
+	return slices.ContainsFunc(g.App.Commands, func(c *cli.Command) bool {
+		return slices.ContainsFunc(table(c.Flags), func(o option) bool { return o.long == long })
+	})
 }
 
 // movable returns the options that may also stand before the command: those that no command of Kafka's tools has.

@@ -84,7 +84,9 @@ func (g *Grammar) optionText(command string, f cli.Flag) (name, usage string) {
 		name += " " + value
 		usage = strings.ReplaceAll(usage, "`", "")
 	}
-	if o.required {
+	if o.unless != nil {
+		usage += " Required without --" + strings.Join(o.unless, " or --") + "."
+	} else if o.required {
 		usage += " Required."
 	}
 	if o.list {

@@ -122,6 +122,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 	if before {
 		known = slices.Concat(own, p.movable())
 	}
+	bare := p.Bare[p.out.Command]
 	var arguments []string
 	for len(p.args) > 0 {
 		word := p.args[0]
@@ -130,7 +131,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 			break
 		}
 		if word == separator || !looksLikeOption(word) {
-			if !takesArgs {
+			if !takesArgs && bare == "" {
 				break
 			}
 			arguments, p.args = append(arguments, word), p.args[1:]
@@ -146,6 +147,12 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		}
 	}
 	p.args = append(arguments, p.args...)
+	if bare != "" && len(p.args) == 1 && !p.out.Typed(bare) {
+		if err := p.add(option{long: bare}, p.args[0], "--"+bare); err != nil {
+			return err
+		}
+		p.args = nil
+	}
 	if !before && !takesArgs && len(p.args) > 0 {
 		e := Usage("unrecognized arguments:")
 		e.Fix = p.missing(own) // perhaps a file name without its option
@@ -168,8 +175,9 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 
 // missing returns a message about a required option that is not set, "" if there is none.
 func (p *parser) missing(table []option) string {
+	isSet := func(long string) bool { return p.out.From[long] != "" }
 	for _, o := range table {
-		if !o.required || p.out.From[o.long] != "" {
+		if !o.required || isSet(o.long) || slices.ContainsFunc(o.unless, isSet) {
 			continue
 		}
 		text := "the option " + o.name()
@@ -188,6 +196,9 @@ func (p *parser) long(known []option, word string) *problem.Problem {
 	case 0:
 		return p.unrecognized(known, word)
 	case 1:
+		if found[0].movable && found[0].long != name && p.hasOption(name) { // --config is not --config-from-env
+			return p.unrecognized(known, word)
+		}
 		return p.take(found[0], value, hasValue)
 	}
 	var names []string
@@ -291,7 +302,9 @@ func (p *parser) noValue(o option) *problem.Problem {
 // add records an option with its value. It refuses a credential that was meant for another option, before any message
 // can repeat it.
 func (p *parser) add(o option, value, from string) *problem.Problem {
-	if o.long != optionCredential && credential.MatchString(value) {
+	key, _, _ := strings.Cut(value, "=")
+	isSetting := o.long == optionOverride && strings.Contains(key, ".")
+	if o.long != optionCredential && !isSetting && credential.MatchString(value) {
 		return Usage("the value of the option %s looks like a credential, which belongs to --%s",
 			o.name(), optionCredential)
 	}

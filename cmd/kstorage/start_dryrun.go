@@ -1,0 +1,48 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	urfave "github.com/urfave/cli/v2"
+
+	"kstorage/internal/cli"
+	"kstorage/internal/config"
+	"kstorage/internal/node"
+)
+
+// dryRunResult is the JSON document of start --dry-run. Obstacles are errors.
+type dryRunResult struct {
+	cli.Document
+	NodeID  int32 `json:"nodeId"`
+	Formats bool  `json:"formats"` // whether --standalone would create a cluster
+}
+
+// dryRun reports all obstacles to a start.
+func (s *session) dryRun(ctx *urfave.Context, in config.Input) error {
+	conf, invalid := config.ParsePartly(in, s.Env)
+	_, err := s.statusAccess(ctx)
+	obstacles := errors.Join(invalid, err)
+	if conf == nil {
+		return obstacles
+	}
+	check, formats := node.Check, false
+	if ctx.Bool("standalone") && invalid == nil {
+		plan, err := s.planStandalone(in, conf)
+		if obstacles, formats = errors.Join(obstacles, err), plan != nil; formats {
+			check = node.CheckSettings
+		}
+	}
+	warnings, err := check(conf, s.LocalHostName)
+	for _, w := range append(conf.Warnings, warnings...) {
+		s.Warn(w)
+	}
+	if err := errors.Join(obstacles, err); err != nil {
+		return err
+	}
+	text := fmt.Sprintf("Found no obstacle to starting node %d with kstorage.\n", conf.NodeID)
+	if formats {
+		text += "The start would format the log directories as a new cluster.\n"
+	}
+	return s.Result(dryRunResult{s.Document(), conf.NodeID, formats}, text)
+}
