@@ -35,7 +35,10 @@ func (r *release) writeImage(file string, p platform) error {
 	for _, name := range licences.Files {
 		t.add(filepath.Join(p.tree, docs, name), "licenses/"+name)
 	}
-	t.addFolder("var/lib/kafka", imageUser)
+	// For a volume, for the built-in configuration, and for Kafka's default of log.dirs.
+	for _, dir := range []string{"var/lib/kafka", "data", "tmp"} {
+		t.addFolder(dir, imageUser)
+	}
 	if err := t.close(); err != nil {
 		return err
 	}
