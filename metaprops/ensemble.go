@@ -2,12 +2,14 @@ package metaprops
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
 	"syscall"
 
 	"kstorage/internal/disk"
+	"kstorage/internal/textfile"
 )
 
 // State is the state of a log directory.
@@ -62,7 +64,7 @@ func Load(dirs []string, metadataDir string, files Files) Ensemble {
 
 func loadDir(path string, files Files) Dir {
 	d := Dir{Path: path}
-	b, err := files.ReadFile(d.File())
+	b, err := readFile(files, d.File())
 	if err == nil {
 		if d.Properties, err = Decode(b); err != nil {
 			return d.failed(opDecode, d.File(), err)
@@ -88,6 +90,18 @@ func loadDir(path string, files Files) Dir {
 		return d.failed(opSearch, path, statErr)
 	}
 	return d.failed(opRead, d.File(), err)
+}
+
+// readFile checks the size first, because Files cannot read a part of a file.
+func readFile(files Files, name string) ([]byte, error) {
+	switch info, err := files.Stat(name); {
+	case err != nil || info.IsDir(): // ReadFile reports it
+	case !info.Mode().IsRegular():
+		return nil, fmt.Errorf("not a regular file of at most %d MiB", textfile.MaxBytes>>20)
+	case info.Size() > textfile.MaxBytes:
+		return nil, textfile.ErrTooLarge
+	}
+	return files.ReadFile(name)
 }
 
 func (d Dir) failed(op, path string, err error) Dir {

@@ -35,6 +35,7 @@ import (
 	"kstorage/internal/config/javaprops"
 	"kstorage/internal/javatext"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/textfile"
 )
 
 // FileName is the name of the file.
@@ -94,7 +95,7 @@ func (p Properties) nodeKey() string {
 // Decode decodes the content of a file. It ignores unknown properties, as Kafka does. If a property is missing or has
 // an invalid value, the error is a *ValueError.
 func Decode(b []byte) (Properties, error) {
-	parsed, err := javaprops.Parse(b)
+	parsed, err := parse(b)
 	if err != nil {
 		return Properties{}, err
 	}
@@ -126,6 +127,18 @@ func Decode(b []byte) (Properties, error) {
 		return Properties{}, &ValueError{keyClusterID, "cluster.id was not found."}
 	}
 	return p, nil
+}
+
+// parse refuses UTF-16, because Kafka must be able to start on the same directory.
+func parse(b []byte) ([]javaprops.Property, error) {
+	text, encoding, err := textfile.Decode(b)
+	if err != nil {
+		return nil, err
+	}
+	if encoding == textfile.UTF16 {
+		return nil, fmt.Errorf("the file is in %s; save it as UTF-8 without a byte order mark", encoding)
+	}
+	return javaprops.Parse(text)
 }
 
 func decodeVersion(values map[string]string) (Version, error) {

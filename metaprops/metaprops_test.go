@@ -58,6 +58,9 @@ func TestDecodeAsKafka(t *testing.T) {
 			if p.Version == V0 { // an empty cluster id and node id -1 mean none
 				want = strings.NewReplacer("cluster.id=, ", "", "broker.id=-1, ", "").Replace(want)
 			}
+			if strings.HasPrefix(string(record.File), "\ufeffversion=1") { // Unlike Kafka, which misses the first key
+				want = "{cluster.id=x, node.id=1, version=1}"
+			}
 			if got := p.text(); got != want {
 				t.Errorf("Decode(%q) shows %s; Kafka: %s", record.File, got, want)
 			}
