@@ -168,6 +168,9 @@ func (c *carried) checkTopics(t *testing.T, created []string) {
 	})
 }
 
+// trafficTopics are the topics of java/Traffic.java.
+var trafficTopics = []string{"numbers", "copies"}
+
 // startTraffic starts the clients of java/Traffic.java.
 func startTraffic(t *testing.T, brokers ...*node) *server {
 	t.Helper()
@@ -215,7 +218,9 @@ func checkTraffic(t *testing.T, traffic *server) {
 }
 
 // TestClusterOfKafkaBrokers runs three real brokers on three kstorage controllers, under Kafka's clients and tools,
-// while nodes of both kinds die. With INTEROP_ALL, it does the same on Kafka's controllers, to judge the test itself.
+// while nodes of both kinds die. Then the leadership moves between kstorage and a Kafka controller. Each acknowledged
+// record must be in its topic exactly once. With INTEROP_ALL, it also begins on Kafka's controllers, to judge the
+// test itself.
 func TestClusterOfKafkaBrokers(t *testing.T) {
 	t.Parallel()
 	engines := []engine{ofKstorage}
@@ -229,7 +234,7 @@ func TestClusterOfKafkaBrokers(t *testing.T) {
 
 func carryBrokers(t *testing.T, e engine) {
 	c := startCarried(t, e)
-	for _, topic := range []string{"numbers", "copies"} {
+	for _, topic := range trafficTopics {
 		c.create(t, topic, "--partitions 3 --replication-factor 3 --config min.insync.replicas=2")
 	}
 	c.tool(t, configTool, "--alter --entity-type groups --entity-name sharers "+
@@ -249,15 +254,17 @@ func carryBrokers(t *testing.T, e engine) {
 		})
 	}
 	c.loseController(t, traffic)
-	c.loseBroker(t, traffic)
 	c.shutBrokerDown(t, traffic)
+	created := creating.stop()
+	more, committed := c.changeLeaders(t, traffic)
 
 	checkTraffic(t, traffic)
-	c.checkTopics(t, creating.stop())
+	c.checkTopics(t, append(created, more...))
 	nodes := slices.Concat(c.controllers, c.brokers)
 	waitFollowing(t, c.controllers, nodes...)
 	killServers(slices.Collect(maps.Values(c.servers))...)
 	checkSameLogs(t, nodes...)
+	checkKept(t, committed, c.controllers...)
 	checkDumps(t, c.controllers[0])
 }
 
@@ -313,18 +320,6 @@ func (c *carried) loseController(t *testing.T, traffic *server) {
 	c.shows(t, "Replicas: 6,5,4", true, topicTool, "--describe --topic numbers")
 	c.shows(t, "Replicas: 6,4\t", true, topicTool, "--describe --topic orders")
 	c.servers[active] = c.engine.start(t, c.servers[active].node)
-}
-
-// loseBroker kills a broker. The others take its partitions over, and it comes back.
-func (c *carried) loseBroker(t *testing.T, traffic *server) {
-	t.Helper()
-	c.servers[6].kill()
-	goesOn(t, "a broker was killed", traffic)
-	c.waitPartitions(t, "new leaders", func(p partition) bool {
-		return p.leader != "6" && (p.led() || slices.Equal(p.replicas, []string{"6"}))
-	})
-	c.servers[6] = startServer(t, c.servers[6].node)
-	c.waitPartitions(t, "all replicas in sync", partition.inSync)
 }
 
 // shutBrokerDown stops a broker in order. When it is back, an election gives it its partitions back.

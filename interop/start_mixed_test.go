@@ -161,8 +161,9 @@ func TestMixedQuorum(t *testing.T) {
 		broker       engine
 		engines      []engine // the second is in the minority
 	}
-	tests := map[string]test{
-		"two kstorage and a Kafka": {"4.4-IV2", "1", ofKafka, []engine{ofKstorage, ofKafka, ofKstorage}},
+	tests := map[string]test{}
+	if all() { // TestClusterOfKafkaBrokers has the same elections
+		tests["two kstorage and a Kafka"] = test{"4.4-IV2", "1", ofKafka, []engine{ofKstorage, ofKafka, ofKstorage}}
 	}
 	for _, version := range testedKafkas() {
 		older := engineOf(t, version)
