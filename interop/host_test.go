@@ -17,6 +17,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"kstorage/interop/kafkajars"
 )
 
 // The main classes of Kafka's tools, and of Java's keytool.
@@ -163,7 +165,7 @@ func (h *toolHost) run(class string, args ...string) (result, error) {
 	}
 	if r.err != nil {
 		h.jvm.kill()
-		r.err = fmt.Errorf("%w; log of the JVM:\n%s", r.err, h.jvm.log.tail())
+		r.err = fmt.Errorf("%w; log of the JVM:\n%s", r.err, h.jvm.Tail())
 		h.jvm = nil
 	}
 	r.command, r.took = class+" "+strings.Join(args, " "), time.Since(begin)
@@ -225,12 +227,12 @@ func (h *toolHost) stop() {
 	}
 }
 
-// java returns a JVM that starts quickly and stays small: the machine may have only two cores, and runs several.
+// java returns a JVM with the release's jars and the classes of the tests.
 func (r *release) java(logLevel string, args ...string) *exec.Cmd {
-	flags := []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
+	flags := append(strings.Fields(kafkajars.QuickJVM),
 		"-Djava.awt.headless=true", "-Dfile.encoding=UTF-8", "-Duser.timezone=UTC",
-		"-Dlog4j2.configurationFile=" + lab.logConfig, "-Dinterop.log.level=" + logLevel,
-		"-cp", r.jars + string(filepath.ListSeparator) + lab.classes}
+		"-Dlog4j2.configurationFile="+lab.logConfig, "-Dinterop.log.level="+logLevel,
+		"-cp", r.jars+string(filepath.ListSeparator)+lab.classes)
 	cmd := exec.Command("java", append(flags, args...)...)
 	cmd.Dir = lab.scratch
 	return cmd

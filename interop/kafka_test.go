@@ -49,8 +49,8 @@ func fillLab() error {
 		return err
 	}
 	lab.classes = filepath.Join(lab.scratch, "classes")
-	compile := exec.Command("javac", "-d", lab.classes, "-cp", filepath.Join(jars, "*"),
-		"java/InteropHost.java", "java/Traffic.java")
+	compile := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", lab.classes,
+		"-cp", filepath.Join(jars, "*"), "java/InteropHost.java", "java/Traffic.java")
 	if out, err := compile.CombinedOutput(); err != nil {
 		return fmt.Errorf("%q: %w\n%s", compile.Args, err, out)
 	}
@@ -62,7 +62,7 @@ func fillLab() error {
 			continue
 		}
 		*path = filepath.Join(lab.scratch, name)
-		build := exec.Command("go", "build", "-tags", "urfave_cli_no_docs", "-o", *path, "./cmd/"+name)
+		build := exec.Command("go", "build", "-ldflags=-w", "-tags", "urfave_cli_no_docs", "-o", *path, "./cmd/"+name)
 		build.Dir = ".."
 		if out, err := build.CombinedOutput(); err != nil {
 			return fmt.Errorf("build %s: %w\n%s", name, err, out)

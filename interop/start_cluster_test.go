@@ -187,7 +187,7 @@ func startTraffic(t *testing.T, brokers ...*node) *server {
 func goesOn(t *testing.T, what string, traffic *server) {
 	t.Helper()
 	begin := time.Now()
-	lines, _ := traffic.log.from(0)
+	lines, _ := traffic.Lines(0)
 	traffic.seen = len(lines)
 	for range 2 { // a client may have taken the step before the first line earlier
 		traffic.wait(t, `^all went on`)

@@ -38,8 +38,8 @@ func Start(interop string) (*Host, error) {
 	}
 	path := filepath.Join(jars, "*") + string(filepath.ListSeparator) + classes
 	source := filepath.Join(interop, "java")
-	javac := exec.Command("javac", "-nowarn", "-cp", path, "-d", classes, filepath.Join(source, "ControllerHost.java"),
-		filepath.Join(source, "org/apache/kafka/controller/Sessions.java"))
+	javac := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-nowarn", "-cp", path, "-d", classes,
+		filepath.Join(source, "ControllerHost.java"), filepath.Join(source, "org/apache/kafka/controller/Sessions.java"))
 	if out, err := javac.CombinedOutput(); err != nil {
 		os.RemoveAll(classes)
 		return nil, fmt.Errorf("compile ControllerHost.java: %w\n%s", err, out)

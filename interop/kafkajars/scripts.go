@@ -6,6 +6,11 @@ import (
 	"path/filepath"
 )
 
+// QuickJVM are options for a JVM that starts quickly and stays small: the machine may have only two cores, and runs
+// several. Verifying the bytecode of Kafka's jars would take a quarter of a tool's time.
+const QuickJVM = "-Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData " +
+	"-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"
+
 // scripts has the scripts of a Kafka distribution that the documentation uses, with their classes.
 var scripts = map[string]string{
 	"kafka-acls.sh":             "org.apache.kafka.tools.AclCommand",
@@ -24,7 +29,7 @@ func WriteScripts(folder, jars, logConfig string) error {
 		if class == "kafka.Kafka" {
 			level = "info"
 		}
-		text := fmt.Sprintf("#!/bin/sh\nexec java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "+
+		text := fmt.Sprintf("#!/bin/sh\nexec java "+QuickJVM+" "+
 			"'-Dlog4j2.configurationFile=%s' -Dinterop.log.level=%s -cp '%s/*' %s \"$@\"\n",
 			logConfig, level, jars, class)
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o755); err != nil {
