@@ -19,8 +19,8 @@ var leaderChanges = flag.Int("leader-changes", 4,
 	"how often TestClusterOfKafkaBrokers moves the leadership between Kafka's controllers and kstorage's")
 
 // changeLeaders gives one follower the other engine. Each round then reassigns the partitions of the traffic and moves
-// the quorum's leadership to the other engine. In every third round a broker is dead meanwhile, and a reassignment waits
-// for it. It returns the topics that it has created, and the quorum as each leader last described it.
+// the quorum's leadership to the other engine. In every third round a broker is dead meanwhile, and a reassignment
+// waits for it. It returns the topics that it has created, and the quorum as each leader last described it.
 func (c *carried) changeLeaders(t *testing.T, traffic *server) (created []string, committed []quorumState) {
 	m := &mixed{kafka: ofKafka, nodes: c.controllers, broker: c.servers[4]}
 	for _, n := range m.nodes {

@@ -123,8 +123,8 @@ func (f *faults) round() {
 	f.readCommitted()
 }
 
-// attack lets an attacker attack a controller, whatever else happens to it. It returns a function that ends the attack. A
-// attacker is no fault: the cluster must work as if there were none.
+// attack starts an attack on a controller, whatever else happens to it. It returns a function that ends the attack. An
+// attack is no fault: the cluster must work as if there were none.
 func (f *faults) attack() (end func()) {
 	controllers := f.bed.controllers()
 	a, n := attacks[f.random.IntN(len(attacks))], controllers[f.random.IntN(len(controllers))]

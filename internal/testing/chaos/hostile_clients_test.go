@@ -38,7 +38,7 @@ import (
 type attack struct {
 	name    string
 	run     func(ctx context.Context, c *testbed, n *node) // until ctx ends
-	reached func(c *testbed) bool                          // reports whether a node has enforced the limit that the attack aims at
+	reached func(c *testbed) bool                          // whether a node has enforced the attacked limit
 	// before makes the attack worse, in TestAttacks only. It reports whether it succeeded. It may be nil.
 	before func(ctx context.Context, c *testbed, active *node) bool
 }
@@ -169,8 +169,9 @@ func idleConnections(ctx context.Context, _ *testbed, n *node) {
 func idleHTTP(ctx context.Context, c *testbed, n *node) {
 	const request = "GET /healthz HTTP/1.1\r\nHost: node\r\n"
 	hold(ctx, n.status, floodConnections, func(conn net.Conn) {
-		io.WriteString(conn, request+strings.Repeat("\r\n", rand.IntN(2)))           //nolint:errcheck // the connection may break
-		if _, err := io.Copy(io.Discard, conn); errors.Is(err, syscall.ECONNRESET) { // a timeout closes without a reset
+		io.WriteString(conn, request+strings.Repeat("\r\n", rand.IntN(2))) //nolint:errcheck // the connection may break
+		_, err := io.Copy(io.Discard, conn)
+		if errors.Is(err, syscall.ECONNRESET) { // a timeout closes without a reset
 			c.refused.Store(true)
 		}
 	})
@@ -382,7 +383,8 @@ func newVoter(port int) *raft.AddVoterRequest {
 
 // halfHandshakes sends the beginning of a TLS handshake.
 func halfHandshakes(ctx context.Context, _ *testbed, n *node) {
-	hold(ctx, n.listener, floodConnections, sendAndDrain("\x16\x03\x01\x40\x00\x01\x00\xff\xff"+strings.Repeat("x", 8<<10)))
+	hold(ctx, n.listener, floodConnections,
+		sendAndDrain("\x16\x03\x01\x40\x00\x01\x00\xff\xff"+strings.Repeat("x", 8<<10)))
 }
 
 // encrypted is a connection after the TLS handshake. The attacker does not care who the node is.

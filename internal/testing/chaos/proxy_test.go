@@ -286,7 +286,7 @@ func (n *network) pass(p *proxiedConn, answers bool) bool {
 	}
 }
 
-// identifySender reads who opens a connection, and returns the bytes that it has taken for that. With TLS, nobody can tell.
+// identifySender returns the node that has connected, and the bytes that it read to find out. TLS hides the sender.
 func identifySender(r *bufio.Reader) (first []byte, from int, err error) {
 	const handshake = 22
 	if b, err := r.Peek(1); err != nil || b[0] == handshake {
