@@ -1,5 +1,5 @@
-// Package checkpoint reads the file that says how a Kafka cluster begins: its first voters, the levels of its
-// features, and a proposal for its id. Formatting a controller writes the file. The first leader of a new cluster
+// Package checkpoint reads and writes the file that says how a Kafka cluster begins: its first voters, the levels of
+// its features, and a proposal for its id. Formatting a controller writes the file. The first leader of a new cluster
 // copies its content to the metadata log.
 //
 // Servers of Kafka 4.4 and newer read the zero checkpoint (KIP-1170), older ones bootstrap.checkpoint and, for the
@@ -10,15 +10,15 @@
 //
 // A running node deletes the zero checkpoint after it has written later snapshots of the metadata log. Read reads
 // those too. Brokers formatted for Kafka 4.4 have neither file.
+//
+// Read summarizes a file. Reader and Writer stream its records (KIP-630), with one batch in memory. The caller creates,
+// syncs and renames the file; package format does all of that for a node.
 package checkpoint
 
 import (
-	"errors"
 	"fmt"
-	"io"
 
 	"kstorage/features"
-	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 	"kstorage/metaprops"
 )
@@ -28,7 +28,36 @@ const (
 	MetadataDir   = "__cluster_metadata-0"                       // the directory of the metadata log, in metadata.log.dir
 	ZeroName      = "00000000000000000000-0000000000.checkpoint" // the zero checkpoint, in MetadataDir
 	BootstrapName = "bootstrap.checkpoint"                       // in each log directory
+	Suffix        = snapshot.Suffix                              // of the name of each snapshot
 )
+
+// ID identifies a snapshot. It has the state of the log before EndOffset, and Epoch is that of the last record before
+// EndOffset. The zero value is the ID of the zero checkpoint.
+type ID struct {
+	EndOffset int64
+	Epoch     int32
+}
+
+// String returns the name of the file.
+func (id ID) String() string { return snapshot.ID(id).String() }
+
+// ParseName returns the ID whose String is name. ok reports whether there is one.
+func ParseName(name string) (id ID, ok bool) {
+	parsed, ok := snapshot.ParseName(name)
+	return ID(parsed), ok
+}
+
+// Header is the content of a snapshot's first batch. Times are in milliseconds since the Unix epoch.
+type Header struct {
+	LeaderEpoch          int32   // the epoch of the snapshot's ID
+	AppendTime           int64   // when the batch was written
+	LastContainedLogTime int64   // of the last record, or of formatting in the zero checkpoint
+	KRaftVersion         int16   // 0 if the voters are static
+	Voters               []Voter // nil if the file names none; voters need a KRaftVersion
+}
+
+// Feature is a feature at its finalized level.
+type Feature = features.Level
 
 // Bootstrap is the content of a checkpoint.
 type Bootstrap struct {
@@ -37,6 +66,7 @@ type Bootstrap struct {
 	Features     []features.Level // the finalized levels, metadata.version first
 	ClusterID    string           // the proposed cluster id (KIP-1262), "" if there is none
 	Records      int              // the number of metadata records: features, cluster id, users and others
+	Header       Header           // the whole first batch
 }
 
 // Voter is a controller that votes (KIP-853).
@@ -44,6 +74,8 @@ type Voter struct {
 	NodeID      int32
 	DirectoryID metaprops.DirectoryID // of its metadata.log.dir
 	Endpoints   []Endpoint            // of its controller listeners, the default one first
+
+	MinKRaftVersion, MaxKRaftVersion int16 // the levels of kraft.version that it supports, 0 to 1 since Kafka 3.9
 }
 
 // Endpoint is the address of a listener.
@@ -55,49 +87,11 @@ type Endpoint struct {
 
 // CorruptError reports a file that is damaged, incomplete or not a checkpoint.
 type CorruptError struct {
-	File   string // as passed to Read
+	File   string // as passed to Read or NewReader
 	Offset int64  // in bytes
 	Reason string
 }
 
 func (e *CorruptError) Error() string {
 	return fmt.Sprintf("%s: byte %d: %s", e.File, e.Offset, e.Reason)
-}
-
-// Read reads a checkpoint from r to its end and verifies its checksums. The file's name is used in errors only.
-// Errors are *CorruptError and those of r; the result then has what was read before.
-func Read(r io.Reader, file string) (Bootstrap, error) {
-	b, err := read(r, file)
-	if corrupt, ok := errors.AsType[*snapshot.CorruptError](err); ok {
-		err = (*CorruptError)(corrupt)
-	}
-	return b, err
-}
-
-func read(r io.Reader, file string) (b Bootstrap, err error) {
-	in, err := snapshot.NewReader(r, file)
-	if err != nil {
-		return b, err
-	}
-	b.KRaftVersion = in.Header.KRaftVersion
-	for _, v := range in.Header.Voters {
-		voter := Voter{NodeID: int32(v.Key.NodeID), DirectoryID: metaprops.DirectoryID(v.Key.DirectoryID)}
-		for _, e := range v.Endpoints {
-			voter.Endpoints = append(voter.Endpoints, Endpoint{e.Listener, e.Host, e.Port})
-		}
-		b.Voters = append(b.Voters, voter)
-	}
-	for r, err := range in.Records() {
-		if err != nil {
-			return b, err
-		}
-		b.Records++
-		switch r.Message {
-		case record.FeatureLevel:
-			b.Features = append(b.Features, features.Level{Name: r.Text("Name"), Level: int16(r.Int("FeatureLevel"))})
-		case record.ClusterID:
-			b.ClusterID = r.Text("ClusterId")
-		}
-	}
-	return b, nil
 }

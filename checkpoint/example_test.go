@@ -1,12 +1,16 @@
 package checkpoint_test
 
 import (
+	"bytes"
 	"fmt"
 	"log"
 	"os"
 	"path/filepath"
+	"time"
 
 	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/format"
 )
 
 // Read the voters and the feature levels with which a controller was formatted.
@@ -37,4 +41,33 @@ func Example() {
 	// share.version=2
 	// streams.version=1
 	// transaction.version=2
+}
+
+// Write the zero checkpoint of a cluster with one voter, and read it back.
+func ExampleWriter() {
+	voters, err := format.ParseInitialControllers("1@localhost:9093:JEXY6aqzQY-32P5TStzaFg", "CONTROLLER")
+	if err != nil {
+		log.Fatal(err)
+	}
+	var file bytes.Buffer
+	now := time.Now().UnixMilli()
+	w, err := checkpoint.NewWriter(&file, checkpoint.Header{
+		AppendTime: now, LastContainedLogTime: now, KRaftVersion: 1, Voters: voters,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := w.Append(checkpoint.FeatureLevel(features.MetadataVersionName, int16(features.LatestKafka))); err != nil {
+		log.Fatal(err)
+	}
+	if err := w.Close(); err != nil {
+		log.Fatal(err)
+	}
+
+	b, err := checkpoint.Read(&file, checkpoint.ZeroName)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(b.Voters[0].Endpoints, b.Features)
+	// Output: [{CONTROLLER localhost 9093}] [metadata.version=33 (4.4-IV2)]
 }

@@ -19,7 +19,7 @@ import (
 	"kstorage/metaprops"
 )
 
-// parseInitialControllers parses the list of --initial-controllers, id@host:port:directory-id,... (KIP-853), and
+// ParseInitialControllers parses the list of --initial-controllers, id@host:port:directory-id,... (KIP-853), and
 // returns the voters in the order of their ids. listenerName is the first of controller.listener.names; the voters have
 // it in upper case, as Kafka writes it.
 //
@@ -31,8 +31,17 @@ import (
 // IP addresses come out as Java writes them, 0:0:0:0:0:0:0:1 for ::1 and 127.0.0.1 for 127.1, and directory ids in
 // canonical form.
 //
-// Errors are refusals of the rule BadVoter, one for each invalid entry, joined in the order of the list.
+// The error joins one *VoterError for each invalid entry, in the order of the list.
+func ParseInitialControllers(list, listenerName string) ([]checkpoint.Voter, error) {
+	return parseVoters(list, listenerName, func(e *VoterError) error { return e })
+}
+
+// parseInitialControllers is ParseInitialControllers with refusals of the rule BadVoter as its errors.
 func parseInitialControllers(list, listenerName string) ([]checkpoint.Voter, error) {
+	return parseVoters(list, listenerName, func(e *VoterError) error { return refuse(BadVoter, "%v", e) })
+}
+
+func parseVoters(list, listenerName string, invalid func(*VoterError) error) ([]checkpoint.Voter, error) {
 	var voters []checkpoint.Voter
 	var errs []error
 	list = javatext.Trim(list)
@@ -46,7 +55,7 @@ func parseInitialControllers(list, listenerName string) ([]checkpoint.Voter, err
 			reason = conflict(voters, v)
 		}
 		if reason != "" {
-			errs = append(errs, badVoter(entry, reason))
+			errs = append(errs, invalid(&VoterError{entry, reason}))
 			continue
 		}
 		voters = append(voters, v)
@@ -55,21 +64,28 @@ func parseInitialControllers(list, listenerName string) ([]checkpoint.Voter, err
 		return nil, errors.Join(errs...)
 	}
 	if voters == nil {
-		return nil, badVoter(list, "the list is empty")
+		return nil, invalid(&VoterError{list, "the list is empty"})
 	}
 	slices.SortFunc(voters, func(a, b checkpoint.Voter) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return voters, nil
 }
 
-func badVoter(entry, reason string) *Refusal {
-	return refuse(BadVoter, "initial controller %q: %s; the form is id@host:port:directory-id", entry, reason)
+// VoterError reports an invalid entry in a list of initial controllers.
+type VoterError struct {
+	Entry  string // without the blanks around it; the whole list if that has no entry
+	Reason string
+}
+
+func (e *VoterError) Error() string {
+	return fmt.Sprintf("initial controller %q: %s; the form is id@host:port:directory-id", e.Entry, e.Reason)
 }
 
 func newVoter(nodeID int32, directoryID metaprops.DirectoryID, listener, host string, port uint16) checkpoint.Voter {
 	return checkpoint.Voter{
-		NodeID:      nodeID,
-		DirectoryID: directoryID,
-		Endpoints:   []checkpoint.Endpoint{{Name: strings.ToUpper(listener), Host: hostString(host), Port: port}},
+		NodeID:          nodeID,
+		DirectoryID:     directoryID,
+		Endpoints:       []checkpoint.Endpoint{{Name: strings.ToUpper(listener), Host: hostString(host), Port: port}},
+		MaxKRaftVersion: 1,
 	}
 }
 

@@ -124,9 +124,10 @@ func TestInitialControllersInOrderOfIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		return checkpoint.Voter{
-			NodeID:      nodeID,
-			DirectoryID: id,
-			Endpoints:   []checkpoint.Endpoint{{Name: "CONTROLLER", Host: host, Port: port}},
+			NodeID:          nodeID,
+			DirectoryID:     id,
+			Endpoints:       []checkpoint.Endpoint{{Name: "CONTROLLER", Host: host, Port: port}},
+			MaxKRaftVersion: 1,
 		}
 	}
 	want := []checkpoint.Voter{voter(9, idA, "0:0:0:0:0:0:0:1", 9093), voter(10, idB, "b.invalid", 9094)}

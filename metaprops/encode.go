@@ -73,10 +73,14 @@ func appendLatin1(dst, text []byte) []byte {
 	return dst
 }
 
-// sameClusterID reports whether given, the argument of a formatter, means the stored id. It may be the id itself or the
+// AsKafkaReads returns the cluster id that a server reads after Kafka's formatter was given id. That is id if it is
+// ASCII, else one character for each of its bytes. Use it for Properties.ClusterID.
+func AsKafkaReads(id string) string { return javatext.Latin1(id) }
+
+// SameClusterID reports whether given, the argument of a formatter, means the stored id. It may be the id itself or the
 // text after `cluster.id=` in the file. Scripts copy this text with its escapes, which ids that end in `==` have.
-func sameClusterID(stored, given string) bool {
-	if stored == javatext.Latin1(given) {
+func SameClusterID(stored, given string) bool {
+	if stored == AsKafkaReads(given) {
 		return true
 	}
 	if strings.ContainsAny(given, "\r\n") {

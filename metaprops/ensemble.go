@@ -151,7 +151,7 @@ func (e Ensemble) Verify(expect Expect) error {
 	if len(formatted) == 0 && expect.Formatted {
 		return ErrNotFormatted
 	}
-	same := sameClusterID
+	same := SameClusterID
 	if expect.ClusterID != "" && expect.ClusterIDFrom == "" {
 		expect.ClusterIDFrom = "expected"
 	}

@@ -15,8 +15,9 @@ var ErrNotFormatted = errors.New("No readable meta.properties files found.")
 
 // ValueError reports a property that is missing or has an invalid value. Its message is Kafka's.
 type ValueError struct {
-	Key  string
-	text string
+	Key   string
+	Value string // "" if the key is missing
+	text  string
 }
 
 func (e *ValueError) Error() string { return e.text }

@@ -41,6 +41,9 @@ import (
 // FileName is the name of the file.
 const FileName = "meta.properties"
 
+// TempName is the name of a new file until an atomic rename.
+const TempName = FileName + ".tmp"
+
 // NoNode stands for a missing node id.
 const NoNode int32 = -1
 
@@ -109,11 +112,11 @@ func Decode(b []byte) (Properties, error) {
 	}
 	node, hasNode := values[p.nodeKey()]
 	if !hasNode && p.Version != V0 {
-		return Properties{}, &ValueError{keyNodeID, "Failed to find node.id"}
+		return Properties{}, &ValueError{keyNodeID, "", "Failed to find node.id"}
 	}
 	if hasNode {
 		if p.NodeID, err = decodeInt32(node); err != nil {
-			return Properties{}, &ValueError{p.nodeKey(), "Unable to read " + p.nodeKey() + " as a base-10 number."}
+			return Properties{}, &ValueError{p.nodeKey(), node, "Unable to read " + p.nodeKey() + " as a base-10 number."}
 		}
 	}
 	if id, found := values[keyDirectoryID]; found {
@@ -124,7 +127,7 @@ func Decode(b []byte) (Properties, error) {
 	}
 	var hasClusterID bool
 	if p.ClusterID, hasClusterID = values[keyClusterID]; !hasClusterID && p.Version == V1 {
-		return Properties{}, &ValueError{keyClusterID, "cluster.id was not found."}
+		return Properties{}, &ValueError{keyClusterID, "", "cluster.id was not found."}
 	}
 	return p, nil
 }
@@ -150,10 +153,10 @@ func decodeVersion(values map[string]string) (Version, error) {
 	trimmed := javatext.Trim(text)
 	n, err := decodeInt32(trimmed)
 	if err != nil {
-		return 0, &ValueError{keyVersion, fmt.Sprintf("Invalid meta.properties version string '%s'", trimmed)}
+		return 0, &ValueError{keyVersion, text, fmt.Sprintf("Invalid meta.properties version string '%s'", trimmed)}
 	}
 	if n < int32(V0) || n > int32(V2) {
-		return 0, &ValueError{keyVersion, fmt.Sprintf("Unknown meta.properties version number %d", n)}
+		return 0, &ValueError{keyVersion, text, fmt.Sprintf("Unknown meta.properties version number %d", n)}
 	}
 	return Version(n), nil
 }
@@ -177,5 +180,5 @@ func decodeDirectoryID(s string) (DirectoryID, error) {
 		reason = fmt.Sprintf("Input string `%s` decoded as %d bytes, "+
 			"which is not equal to the expected 16 bytes of a base64-encoded UUID", s, len(b))
 	}
-	return DirectoryID{}, &ValueError{keyDirectoryID, "Unable to read directory.id as a Uuid: " + reason}
+	return DirectoryID{}, &ValueError{keyDirectoryID, s, "Unable to read directory.id as a Uuid: " + reason}
 }

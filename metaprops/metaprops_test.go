@@ -193,8 +193,8 @@ func TestEncodeAsKafka(t *testing.T) {
 			if p.ClusterID = javatext.Latin1(*record.Given); p.ClusterID != record.Read {
 				t.Errorf("javatext.Latin1(%q) = %q; Kafka: %q", *record.Given, p.ClusterID, record.Read)
 			}
-			if !sameClusterID(p.ClusterID, *record.Given) {
-				t.Errorf("sameClusterID(%q, %q) = false", p.ClusterID, *record.Given)
+			if !SameClusterID(p.ClusterID, *record.Given) {
+				t.Errorf("SameClusterID(%q, %q) = false", p.ClusterID, *record.Given)
 			}
 		}
 		want := "#\n#Mon Nov 30 05:36:43 UTC 2026\n" + string(record.File)
@@ -271,8 +271,8 @@ func TestSameClusterIDFromFile(t *testing.T) {
 		p.Version = V1
 		_, cut, _ := strings.Cut(string(p.Encode(time.UnixMilli(0))), "\ncluster.id=")
 		cut = strings.TrimSuffix(cut, "\n")
-		if !sameClusterID(p.ClusterID, cut) {
-			t.Fatalf("sameClusterID(%q, %q) = false", p.ClusterID, cut)
+		if !SameClusterID(p.ClusterID, cut) {
+			t.Fatalf("SameClusterID(%q, %q) = false", p.ClusterID, cut)
 		}
 	})
 }
@@ -297,8 +297,8 @@ func TestSameClusterID(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := sameClusterID(tt.stored, tt.given); got != tt.want {
-				t.Errorf("sameClusterID(%q, %q) = %v", tt.stored, tt.given, got)
+			if got := SameClusterID(tt.stored, tt.given); got != tt.want {
+				t.Errorf("SameClusterID(%q, %q) = %v", tt.stored, tt.given, got)
 			}
 		})
 	}
@@ -338,5 +338,14 @@ func BenchmarkEncode(b *testing.B) {
 	now := time.Now()
 	for b.Loop() {
 		p.Encode(now)
+	}
+}
+
+func TestValueErrorHasTheValue(t *testing.T) {
+	for _, key := range []string{"version", "node.id", "directory.id"} {
+		_, err := Decode([]byte("version=1\nnode.id=1\n" + key + "=wrong"))
+		if e, ok := errors.AsType[*ValueError](err); !ok || e.Key != key || e.Value != "wrong" {
+			t.Errorf("%s: %#v", key, err)
+		}
 	}
 }

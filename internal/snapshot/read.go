@@ -18,17 +18,19 @@ type Reader struct {
 	// Unknown is set if Records ended at a record that this release does not know. The file may be intact.
 	Unknown *record.CorruptError
 
-	file    string
-	batches *record.BatchReader
-	next    int64 // offset of the next record
-	decoder record.Decoder
+	file       string
+	batches    *record.BatchReader
+	next       int64 // offset of the next record
+	appendTime int64 // of the current batch
+	decoder    record.Decoder
 }
 
 // Record is a metadata record of a snapshot. It is valid until the next one is read.
 type Record struct {
 	record.Record
-	Offset int64  // in the file, counted in records
-	Value  []byte // the encoded record
+	Offset     int64  // in the file, counted in records
+	AppendTime int64  // of its batch, in milliseconds since the Unix epoch
+	Value      []byte // the encoded record
 }
 
 // NewReader reads the header batch from r and returns a Reader for the rest. The file's name is used in errors only.
@@ -132,7 +134,7 @@ func (r *Reader) Records() iter.Seq2[Record, error] {
 				yield(Record{Offset: e.Offset}, r.damaged(e, err))
 				return
 			}
-			if !yield(Record{decoded, e.Offset, e.Value}, nil) {
+			if !yield(Record{decoded, e.Offset, r.appendTime, e.Value}, nil) {
 				return
 			}
 		}
@@ -156,6 +158,7 @@ func (r *Reader) batch() (*record.Batch, error) {
 			r.Header.LeaderEpoch)
 	}
 	r.next += int64(b.Count)
+	r.appendTime = b.Timestamp
 	return b, nil
 }
 

@@ -107,7 +107,7 @@ func rewrite(data []byte) ([]byte, error) {
 		if err := w.flush(); err != nil {
 			return nil, err
 		}
-		w.header.Timestamp = b.Timestamp
+		w.AppendTime = b.Timestamp
 		if b.Control {
 			if b.BaseOffset > 0 {
 				err = w.Close()

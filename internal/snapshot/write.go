@@ -16,6 +16,9 @@ const PortionRecords = 1024
 
 // Writer writes a snapshot. The snapshot is incomplete until Close.
 type Writer struct {
+	// AppendTime is the timestamp of the batches that begin from here on. NewWriter takes it from the header.
+	AppendTime int64
+
 	w       io.Writer
 	header  record.BatchHeader // of the next batch
 	open    record.Builder     // the batch that records are added to
@@ -23,12 +26,20 @@ type Writer struct {
 	entries []record.Entry // of the last Append, to use their memory again
 }
 
+// RecordError reports a value that Writer.Append refuses.
+type RecordError struct {
+	Index  int // of the value in the call
+	Reason string
+}
+
+func (e *RecordError) Error() string { return fmt.Sprintf("record %d: %s", e.Index, e.Reason) }
+
 // NewWriter writes the header batch to w and returns a Writer for the rest. Errors are those of w, and a name or host
 // of more than 32767 bytes.
 //
 // Unlike Kafka, which uses the order of a hash map, it writes the voters in the order of their ids.
 func NewWriter(w io.Writer, h Header) (*Writer, error) {
-	out := &Writer{w: w, header: record.BatchHeader{LeaderEpoch: h.LeaderEpoch, Timestamp: h.AppendTime}}
+	out := &Writer{AppendTime: h.AppendTime, w: w, header: record.BatchHeader{LeaderEpoch: h.LeaderEpoch}}
 	header := record.New(record.SnapshotHeader, 0)
 	header.SetInt("LastContainedLogTimestamp", h.LastContainedLogTime)
 	records := []record.Record{header}
@@ -44,7 +55,7 @@ func NewWriter(w io.Writer, h Header) (*Writer, error) {
 }
 
 // Append adds metadata records. It copies their encoded values, and writes them no later than Close. If a value is not
-// a metadata record, Append returns an error and adds nothing. Other errors are those of the underlying writer.
+// a metadata record, Append returns a *RecordError and adds nothing. Other errors are those of the underlying writer.
 //
 // The batches are those of Kafka: the records of one call are in one batch, and calls share a batch of up to 8 MiB.
 // Unlike Kafka, which fails, Append splits a call with more than 8 MiB.
@@ -53,15 +64,15 @@ func (w *Writer) Append(values ...[]byte) error {
 	entries := w.entries
 	for i := range values {
 		if _, err := w.decoder.Decode(values[i]); err != nil {
-			return fmt.Errorf("record %d: %w", i, err)
+			return &RecordError{i, err.Error()}
 		}
 		entries[i] = record.Entry{Value: values[i]}
 		if size := new(record.Builder).SizeWith(entries[i]); size > record.MaxBatchBytes {
-			return fmt.Errorf("record %d: its batch would have %d bytes; the limit is %d", i, size, record.MaxBatchBytes)
+			return &RecordError{i, fmt.Sprintf("its batch would have %d bytes; the limit is %d", size, record.MaxBatchBytes)}
 		}
 	}
 	if w.open.SizeWith(entries...) <= record.MaxBatchBytes {
-		w.open.Add(entries...)
+		w.add(entries...)
 		return nil
 	}
 	if err := w.flush(); err != nil {
@@ -73,10 +84,17 @@ func (w *Writer) Append(values ...[]byte) error {
 				return err
 			}
 		}
-		w.open.Add(e)
+		w.add(e)
 	}
 	// Kafka writes the records that did not fit at once, so their batch gets no further ones.
 	return w.flush()
+}
+
+func (w *Writer) add(entries ...record.Entry) {
+	if w.open.Len() == 0 {
+		w.header.Timestamp = w.AppendTime
+	}
+	w.open.Add(entries...)
 }
 
 // Close writes the open batch and the footer. It does not close the underlying writer. Errors are those of that writer.
@@ -102,7 +120,7 @@ func (w *Writer) control(records ...record.Record) error {
 		if err != nil {
 			return err
 		}
-		w.open.Add(e)
+		w.add(e)
 	}
 	return w.write(true)
 }

@@ -1,0 +1,27 @@
+package format
+
+import (
+	"kstorage/internal/config"
+	"kstorage/internal/disk"
+	"kstorage/internal/logdir"
+)
+
+// The commands do not use the names in this file. Programs that import the package do.
+
+// Kind is the role of a directory, in the words of Kafka's tool.
+type Kind = string
+
+// The values of Directory.Kind.
+const (
+	DataDirectory                 Kind = dataDirectory
+	MetadataDirectory             Kind = metadataDirectory
+	DynamicMetadataDirectory      Kind = dynamicMetadataDirectory
+	DynamicMetadataVoterDirectory Kind = dynamicMetadataVoterDirectory
+)
+
+// Hazards describes what prevents the start of a Kafka broker in log directories that can be formatted, such as
+// lost+found. Plan.Warnings includes them.
+func Hazards(logDirs []string) []string { return logdir.Hazards(disk.OS, logDirs) }
+
+// LocalHostName returns what Java calls the canonical name of this host. It is the default of Options.LocalHostName.
+func LocalHostName() string { return config.LocalHostName() }
