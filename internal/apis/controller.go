@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/acl"
 	"kstorage/internal/config"
+	"kstorage/internal/controller"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/security"
 	"kstorage/internal/wire"
@@ -72,11 +73,11 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 	case *kmsg.ListPartitionReassignmentsRequest:
 		return listReassignments(from.Image, q)
 	case *kmsg.CreateTopicsRequest:
-		return c.createTopics(ctx, from, q)
+		return c.createTopics(c.metered(ctx, r), from, q)
 	case *kmsg.DeleteTopicsRequest:
-		return c.deleteTopics(ctx, from, q)
+		return c.deleteTopics(c.metered(ctx, r), from, q)
 	case *kmsg.CreatePartitionsRequest:
-		return c.createPartitions(ctx, from, q)
+		return c.createPartitions(c.metered(ctx, r), from, q)
 	case *kmsg.DescribeConfigsRequest:
 		return describeConfigs(from, c.Config, q)
 	case *kmsg.AlterConfigsRequest:
@@ -115,17 +116,39 @@ func validVoterText(q kmsg.Request) bool {
 	return valid
 }
 
+// decideFunc asks the active controller.
+type decideFunc func(kmsg.Request) kmsg.Response
+
 // decider returns decide without its context.
-func (c *Controller) decider(ctx context.Context) func(kmsg.Request) kmsg.Response {
+func (c *Controller) decider(ctx context.Context) decideFunc {
 	return func(q kmsg.Request) kmsg.Response { return c.decide(ctx, q) }
 }
 
 // decide asks the active controller, unless the time of the request is up before it gets there.
 func (c *Controller) decide(ctx context.Context, q kmsg.Request) kmsg.Response {
-	if t, ok := q.(kmsg.TimeoutRequest); ok && t.Timeout() <= 0 && q.Key() != int16(kmsg.UpdateFeatures) {
+	if expired(q) {
 		return errorcode.Answer(q, kerr.RequestTimedOut.Code, "")
 	}
 	return c.Decide(ctx, q)
+}
+
+// metered is decider for the requests that count against the mutation quota of their sender.
+func (c *Controller) metered(ctx context.Context, r *wire.Request) decideFunc {
+	return func(q kmsg.Request) kmsg.Response {
+		if expired(q) {
+			return errorcode.Answer(q, kerr.RequestTimedOut.Code, "")
+		}
+		m := &controller.Mutation{Request: q, User: r.Principal.Name}
+		if r.Header.ClientID != nil {
+			m.ClientID = *r.Header.ClientID
+		}
+		return c.Decide(ctx, m)
+	}
+}
+
+func expired(q kmsg.Request) bool {
+	t, ok := q.(kmsg.TimeoutRequest)
+	return ok && t.Timeout() <= 0 && q.Key() != int16(kmsg.UpdateFeatures)
 }
 
 // empty reports whether a request has no items.
@@ -157,9 +180,7 @@ func empty(q kmsg.Request) bool {
 
 // decideOn asks the active controller about what is left of q when the wrong items are held back, which may be nothing,
 // and lets complete add the errors of those to its answer.
-func decideOn[R kmsg.Response](
-	decide func(kmsg.Request) kmsg.Response, q, left kmsg.Request, complete func(R),
-) kmsg.Response {
+func decideOn[R kmsg.Response](decide decideFunc, q, left kmsg.Request, complete func(R)) kmsg.Response {
 	answer := decide(left)
 	if answer == nil {
 		return nil

@@ -1,7 +1,6 @@
 package apis
 
 import (
-	"context"
 	"slices"
 
 	"github.com/google/uuid"
@@ -16,7 +15,7 @@ import (
 // deleteTopics lets the controller decide on ids alone. A name without a topic goes as the zero id, since only the
 // active controller knows for sure that there is none. Unlike Kafka: another one answers NOT_CONTROLLER, where Kafka's
 // says that there is no such topic, though it may only not know it yet.
-func (c *Controller) deleteTopics(ctx context.Context, from client, q *kmsg.DeleteTopicsRequest) kmsg.Response {
+func (c *Controller) deleteTopics(decide decideFunc, from client, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 	if !c.Config.Bool("delete.topic.enable") {
 		if q.Version < 3 {
 			return errorcode.Answer(q, kerr.InvalidRequest.Code, "")
@@ -29,7 +28,7 @@ func (c *Controller) deleteTopics(ctx context.Context, from client, q *kmsg.Dele
 	for _, t := range d.topics {
 		left.Topics = append(left.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: t.ID})
 	}
-	return decideOn(c.decider(ctx), q, &left, func(r *kmsg.DeleteTopicsResponse) {
+	return decideOn(decide, q, &left, func(r *kmsg.DeleteTopicsResponse) {
 		for i := range r.Topics {
 			d.complete(&r.Topics[i], d.topics[i])
 		}

@@ -1,8 +1,6 @@
 package apis
 
 import (
-	"context"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,7 +14,7 @@ const (
 
 // createTopics refuses names that the request has twice, that of the metadata log, and what the client may not create.
 // Who may not describe the configurations of a new topic is not told them, nor how many partitions it has.
-func (c *Controller) createTopics(ctx context.Context, from client, q *kmsg.CreateTopicsRequest) kmsg.Response {
+func (c *Controller) createTopics(decide decideFunc, from client, q *kmsg.CreateTopicsRequest) kmsg.Response {
 	var refused []kmsg.CreateTopicsResponseTopic
 	refuse := func(name string, code int16, why string) {
 		t := kmsg.NewCreateTopicsResponseTopic()
@@ -41,7 +39,7 @@ func (c *Controller) createTopics(ctx context.Context, from client, q *kmsg.Crea
 			left.Topics = append(left.Topics, t)
 		}
 	}
-	return decideOn(c.decider(ctx), q, &left, func(r *kmsg.CreateTopicsResponse) {
+	return decideOn(decide, q, &left, func(r *kmsg.CreateTopicsResponse) {
 		for i := range r.Topics {
 			if t := &r.Topics[i]; t.ErrorCode == 0 && !from.may(acl.DescribeConfigs, acl.Topic(t.Topic)) {
 				t.NumPartitions, t.ReplicationFactor, t.Configs = -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
@@ -53,7 +51,7 @@ func (c *Controller) createTopics(ctx context.Context, from client, q *kmsg.Crea
 }
 
 // createPartitions refuses names that the request has twice, and topics that the client may not alter.
-func (c *Controller) createPartitions(ctx context.Context, from client, q *kmsg.CreatePartitionsRequest) kmsg.Response {
+func (c *Controller) createPartitions(decide decideFunc, from client, q *kmsg.CreatePartitionsRequest) kmsg.Response {
 	single, twice := distinct(q.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	var refused []kmsg.CreatePartitionsResponseTopic
 	for _, name := range twice {
@@ -71,7 +69,7 @@ func (c *Controller) createPartitions(ctx context.Context, from client, q *kmsg.
 			refused = append(refused, kmsg.CreatePartitionsResponseTopic{Topic: t.Topic, ErrorCode: deniedTopic.code})
 		}
 	}
-	return decideOn(c.decider(ctx), q, &left, func(r *kmsg.CreatePartitionsResponse) {
+	return decideOn(decide, q, &left, func(r *kmsg.CreatePartitionsResponse) {
 		r.Topics = append(r.Topics, refused...)
 	})
 }

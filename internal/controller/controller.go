@@ -65,6 +65,7 @@ type Controller struct {
 	voters        []int32               // the latest ones
 	sessions      map[int32]session     // by broker
 	registrations map[int32]raft.Offset // of the RegisterBrokerRecords that this Controller has appended, by broker
+	buckets       buckets               // of mutation quotas
 
 	began  raft.Millis
 	ticked raft.Millis // the last Tick
@@ -128,15 +129,19 @@ func (c *Controller) SetQuorum(kraftVersion int16, voters []int32) {
 // Handle decides on a request. It returns what to append at nextOffset, nil for nothing, and the response that is true
 // once that is committed. The response is nil if Handle does not know the request.
 func (c *Controller) Handle(now raft.Millis, nextOffset raft.Offset, q kmsg.Request) (*Draft, kmsg.Response) {
-	d, resp := c.decide(now, nextOffset, q)
+	d, resp := c.decide(now, nextOffset, q, nil)
 	if d != nil && d.Atomic && !d.fitsBatch() { // no node could read the log any more
 		return nil, errorcode.Answer(q, kerr.RecordListTooLarge.Code, tooLong)
 	}
 	return d, resp
 }
 
-func (c *Controller) decide(now raft.Millis, nextOffset raft.Offset, q kmsg.Request) (*Draft, kmsg.Response) {
+func (c *Controller) decide(
+	now raft.Millis, nextOffset raft.Offset, q kmsg.Request, quota *allowance,
+) (*Draft, kmsg.Response) {
 	switch q := q.(type) {
+	case *Mutation:
+		return c.mutate(now, nextOffset, q)
 	case *kmsg.BrokerHeartbeatRequest:
 		return c.heartbeat(now, nextOffset, q)
 	case *kmsg.BrokerRegistrationRequest:
@@ -154,7 +159,7 @@ func (c *Controller) decide(now raft.Millis, nextOffset raft.Offset, q kmsg.Requ
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return c.incrementalAlterConfigs(nextOffset, q)
 	case *kmsg.CreateTopicsRequest:
-		return c.createTopics(nextOffset, q)
+		return c.createTopics(nextOffset, q, quota)
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		return c.alterScram(nextOffset, q)
 	case *kmsg.AlterClientQuotasRequest:
@@ -164,9 +169,9 @@ func (c *Controller) decide(now raft.Millis, nextOffset raft.Offset, q kmsg.Requ
 	case *kmsg.DeleteACLsRequest:
 		return c.deleteACLs(nextOffset, q)
 	case *kmsg.CreatePartitionsRequest:
-		return c.createPartitions(nextOffset, q)
+		return c.createPartitions(nextOffset, q, quota)
 	case *kmsg.DeleteTopicsRequest:
-		return c.deleteTopics(nextOffset, q)
+		return c.deleteTopics(nextOffset, q, quota)
 	case *kmsg.AlterPartitionRequest:
 		return c.alterPartition(nextOffset, q)
 	case *kmsg.AssignReplicasToDirsRequest:

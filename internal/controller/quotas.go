@@ -28,10 +28,10 @@ type quotaType struct {
 
 var (
 	clientQuotas = map[string]quotaType{
-		"producer_byte_rate":       {"a LONG", math.MaxInt64},
-		"consumer_byte_rate":       {"a LONG", math.MaxInt64},
-		"request_percentage":       {},
-		"controller_mutation_rate": {},
+		"producer_byte_rate": {"a LONG", math.MaxInt64},
+		"consumer_byte_rate": {"a LONG", math.MaxInt64},
+		"request_percentage": {},
+		mutationRate:         {},
 	}
 	addressQuotas = map[string]quotaType{"connection_creation_rate": {"an INT", math.MaxInt32}}
 )

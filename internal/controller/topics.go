@@ -21,7 +21,9 @@ import (
 const maxNewPartitions = 10_000
 
 // createTopics decides about a CreateTopicsRequest. Each topic is created or refused by itself.
-func (c *Controller) createTopics(next raft.Offset, q *kmsg.CreateTopicsRequest) (*Draft, kmsg.Response) {
+func (c *Controller) createTopics(
+	next raft.Offset, q *kmsg.CreateTopicsRequest, quota *allowance,
+) (*Draft, kmsg.Response) {
 	d := c.draft(next)
 	d.Atomic = true
 	partitions := 0
@@ -33,7 +35,7 @@ func (c *Controller) createTopics(next raft.Offset, q *kmsg.CreateTopicsRequest)
 	}
 	resp := q.ResponseKind().(*kmsg.CreateTopicsResponse)
 	for i := range q.Topics {
-		created, p := c.createTopic(d, &q.Topics[i])
+		created, p := c.createTopic(d, &q.Topics[i], quota)
 		if p.code != 0 {
 			created = kmsg.NewCreateTopicsResponseTopic()
 			created.ErrorCode, created.ErrorMessage = p.code, p.text()
@@ -64,7 +66,7 @@ func (d *Draft) partitionsOf(t *kmsg.CreateTopicsRequestTopic) int {
 }
 
 // createTopic adds a topic to a draft, unless it has a problem.
-func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic) (
+func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quota *allowance) (
 	created kmsg.CreateTopicsResponseTopic, p problem,
 ) {
 	if p = c.checkName(t.Topic); p.code != 0 {
@@ -76,6 +78,9 @@ func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic) (
 	}
 	replicas, p := d.replicasOf(t)
 	if p.code != 0 {
+		return created, p
+	}
+	if p = quota.charge(len(replicas)); p.code != 0 {
 		return created, p
 	}
 	created.TopicID = c.newID()
@@ -163,7 +168,9 @@ func (d *Draft) assigned(t *kmsg.CreateTopicsRequestTopic) ([][]int32, problem) 
 }
 
 // createPartitions decides about a CreatePartitionsRequest. Each topic grows or is refused by itself.
-func (c *Controller) createPartitions(next raft.Offset, q *kmsg.CreatePartitionsRequest) (*Draft, kmsg.Response) {
+func (c *Controller) createPartitions(
+	next raft.Offset, q *kmsg.CreatePartitionsRequest, quota *allowance,
+) (*Draft, kmsg.Response) {
 	added := 0
 	for _, t := range q.Topics {
 		if topic, ok := c.image.TopicByName(t.Topic); ok {
@@ -178,7 +185,7 @@ func (c *Controller) createPartitions(next raft.Offset, q *kmsg.CreatePartitions
 	d.Atomic = true
 	resp := q.ResponseKind().(*kmsg.CreatePartitionsResponse)
 	for i := range q.Topics {
-		p := d.growTopic(&q.Topics[i])
+		p := d.growTopic(&q.Topics[i], quota)
 		resp.Topics = append(resp.Topics, kmsg.CreatePartitionsResponseTopic{
 			Topic: q.Topics[i].Topic, ErrorCode: p.code, ErrorMessage: p.text(),
 		})
@@ -190,7 +197,7 @@ func (c *Controller) createPartitions(next raft.Offset, q *kmsg.CreatePartitions
 }
 
 // growTopic adds partitions to a topic, unless there is a problem.
-func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic) problem {
+func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance) problem {
 	topic, ok := d.image.TopicByName(t.Topic)
 	if !ok {
 		return problem{code: kerr.UnknownTopicOrPartition.Code}
@@ -205,6 +212,9 @@ func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic) problem {
 	case t.Assignment != nil && len(t.Assignment) != more:
 		return problemf(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d "+
 			"assignment(s) were specified.", more, len(t.Assignment))
+	}
+	if p := quota.charge(more); p.code != 0 {
+		return p
 	}
 	first, _ := d.image.Partition(topic.ID, 0)
 	var lists [][]int32
@@ -225,17 +235,21 @@ func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic) problem {
 }
 
 // deleteTopics decides about a DeleteTopicsRequest, which has ids only. Unlike Kafka: it can have more than 10,000.
-func (c *Controller) deleteTopics(next raft.Offset, q *kmsg.DeleteTopicsRequest) (*Draft, kmsg.Response) {
+func (c *Controller) deleteTopics(
+	next raft.Offset, q *kmsg.DeleteTopicsRequest, quota *allowance,
+) (*Draft, kmsg.Response) {
 	d := c.draft(next)
 	resp := q.ResponseKind().(*kmsg.DeleteTopicsResponse)
 	for _, t := range q.Topics {
 		deleted := kmsg.DeleteTopicsResponseTopic{TopicID: t.TopicID}
-		if _, ok := d.image.TopicByID(t.TopicID); ok {
+		if topic, ok := d.image.TopicByID(t.TopicID); !ok {
+			deleted.ErrorCode = kerr.UnknownTopicID.Code
+		} else if p := quota.charge(topic.Partitions); p.code != 0 {
+			deleted.ErrorCode, deleted.ErrorMessage = p.code, p.text()
+		} else {
 			r := record.New(record.RemoveTopic, 0)
 			r.SetUUID("TopicId", t.TopicID)
 			d.add(r)
-		} else {
-			deleted.ErrorCode = kerr.UnknownTopicID.Code
 		}
 		resp.Topics = append(resp.Topics, deleted)
 	}

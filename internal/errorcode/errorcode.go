@@ -38,6 +38,9 @@ func Text(message string) *string {
 // Answer returns an answer to q that has nothing but an error. The error is at the top, or in an item for each item of
 // q if the API has no error code at the top. message is sent if the API has a field for it. "" becomes null.
 func Answer(q kmsg.Request, code int16, message string) kmsg.Response {
+	if wrapper, ok := q.(interface{ Unwrap() kmsg.Request }); ok { // such as a request with its sender
+		q = wrapper.Unwrap()
+	}
 	text := &message
 	if message == "" {
 		text = nil

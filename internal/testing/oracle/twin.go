@@ -178,6 +178,9 @@ func (t *Twin) start(c *Cluster) error {
 				t.draft = t.c.Draft(t.next, update.Records)
 				return update.Response
 			}
+			if m, ok := q.(*controller.Mutation); ok { // the JVM does not apply the quotas that it stores
+				q = m.Request
+			}
 			t.draft, resp = t.c.Handle(t.now, t.next, q)
 			return resp
 		},
