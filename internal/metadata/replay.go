@@ -96,6 +96,8 @@ func (i *Image) apply(r record.Record) error {
 func (i *Image) setFeature(r record.Record) error {
 	name, level := r.Text("Name"), int16(r.Int("FeatureLevel"))
 	switch {
+	case name == features.MetadataVersionName && record.RepeatsFormat1Level(i.FeatureLevel(name), level):
+		return nil
 	case name == features.MetadataVersionName && !features.MetadataVersion(level).Known():
 		return &features.UnknownLevelError{Level: features.Level{Name: name, Level: level}}
 	case name == features.KRaftVersionName:
