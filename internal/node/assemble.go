@@ -11,9 +11,10 @@ import (
 	"kstorage/features"
 	"kstorage/internal/apis"
 	"kstorage/internal/controller"
-	"kstorage/internal/metadata"
+	"kstorage/internal/node/storage"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
+	"kstorage/internal/replica"
 	"kstorage/internal/wire"
 )
 
@@ -22,9 +23,9 @@ import (
 func (n *node) brokerVersions() wire.VersionInfo {
 	info, v := n.versions(), n.views.Load()
 	if len(info.FinalizedFeatures) > 0 {
-		info.FinalizedEpoch = int64(v.image.Offset)
+		info.FinalizedEpoch = int64(v.Image.Offset)
 	}
-	info.ClusterID, info.NodeID = v.clusterID, n.settings.NodeID
+	info.ClusterID, info.NodeID = v.ClusterID, n.settings.NodeID
 	return info
 }
 
@@ -32,9 +33,9 @@ func (n *node) brokerVersions() wire.VersionInfo {
 // kraft.version out, so that no leader makes it a voter.
 func (n *node) versions() wire.VersionInfo {
 	v := n.views.Load()
-	info := wire.VersionInfo{FinalizedFeatures: v.levels, FinalizedEpoch: int64(v.image.FeaturesOffset())}
+	info := wire.VersionInfo{FinalizedFeatures: v.Levels, FinalizedEpoch: int64(v.Image.FeaturesOffset())}
 	for _, f := range n.settings.Controller.Supported {
-		if v.clusterID != "" || f.Name != features.KRaftVersionName {
+		if v.ClusterID != "" || f.Name != features.KRaftVersionName {
 			info.SupportedFeatures = append(info.SupportedFeatures, f)
 		}
 	}
@@ -81,36 +82,29 @@ func (n *node) readBootstrap() ([]record.Record, error) {
 	return controller.ChooseBootstrap(zero, old, n.storage.ClusterID() != ""), err
 }
 
-// newMetadataLoop returns the metadata loop, which lacks the raft loop yet.
-func (n *node) newMetadataLoop(
-	cfg raft.Config, toControllers caller, isVoter bool, bootstrap []record.Record,
-) *metadataLoop {
-	config := n.settings.Controller
-	config.Random, config.Dice = n.Random, rand.IntN
-	return &metadataLoop{
-		nodeID:     cfg.NodeID,
-		caller:     toControllers,
-		isVoter:    isVoter,
-		controller: config,
-		bootstrap:  bootstrap,
-		raftLog:    n.raftLog,
-		clock:      n.clock,
-		views:      n.views,
-		log:        n.Log,
-
-		propertiesFile:   n.storage.PropertiesFile(),
-		persistClusterID: n.storage.PersistClusterID,
-
-		box:           newMailbox(),
-		loader:        metadata.NewLoader(n.settings.Snapshots, n.clock.now()),
-		clusterID:     cfg.ClusterID,
-		leader:        raft.LeaderChanged{LeaderID: raft.None, StartOffset: raft.Unknown},
-		asked:         raft.None,
-		shown:         raft.Unknown,
-		highWatermark: raft.Unknown,
-		behind:        true,
-		refusals:      newRefusals(cfg),
+// newLoops makes the raft loop and the metadata loop, and connects them.
+func (n *node) newLoops(
+	cfg raft.Config, log storage.MetadataLog, bootstrap []record.Record, toControllers caller,
+) (err error) {
+	m := &metadataLoop{clock: n.clock, Views: n.views, box: newMailbox()}
+	refusals := newRefusals(cfg)
+	notify := func(e raft.Effect) {
+		m.Post(func() error {
+			if refusals.observe(e, n.views.Load()) {
+				return n.wrongCluster(refusals.otherCluster(toControllers))
+			}
+			return m.metadata.Apply(e)
+		})
 	}
+	m.raftLoop = newRaftLoop(cfg, log.Log, log.Recovered, n.peers, notify, n.clock, n.Log)
+	n.raftLoop, n.metadataLoop = m.raftLoop, m
+	config := replica.Config{
+		Controller: n.settings.Controller, Snapshots: n.settings.Snapshots, Bootstrap: bootstrap, IsVoter: log.IsVoter,
+		MaxBatchRecords: 10_000, Log: log.Log, Storage: n.storage, Logger: n.Log,
+	}
+	config.Controller.Random, config.Controller.Dice = n.Random, rand.IntN
+	m.metadata, err = replica.NewMetadata(config, m, log.Recovered.Snapshots)
+	return err
 }
 
 // maxRequestBytes is enough for the AlterPartition of a broker that leads 400,000 partitions.
@@ -147,12 +141,12 @@ func (n *node) serve(s *server) func() error {
 	}
 	if s.IsController {
 		quorum := &quorumHandler{
-			nodeID: n.metadataLoop.nodeID, raftLoop: n.raftLoop, views: n.views, clock: n.clock, log: n.Log,
+			nodeID: n.settings.Raft.NodeID, raftLoop: n.raftLoop, views: n.views, clock: n.clock, log: n.Log,
 			rules: n.settings.Rules,
 		}
 		config.APIs = apis.ControllerAPIs
 		handler := &apis.Controller{
-			Config: n.Config, Cluster: n.views.cluster, Rules: n.settings.Rules,
+			Config: n.Config, Cluster: n.cluster, Rules: n.settings.Rules,
 			Waits:  func() string { return n.waitsFor(n.views.Load()) },
 			Quorum: quorum.Handle, Decide: n.metadataLoop.request,
 		}
@@ -160,8 +154,8 @@ func (n *node) serve(s *server) func() error {
 	} else {
 		config.APIs, config.Versions = apis.BrokerAPIs, n.brokerVersions
 		handler := &apis.Broker{
-			Config: n.Config, Cluster: n.views.cluster, Rules: n.settings.Rules, Random: n.Random,
-			Forward: n.forwarding.forward, Ask: n.toBrokers.ask,
+			Config: n.Config, Cluster: n.cluster, Rules: n.settings.Rules, Random: n.Random,
+			Forward: n.forward, Ask: n.toBrokers.ask,
 		}
 		config.Handler, config.MaxBody = handler, handler.MaxBody
 	}

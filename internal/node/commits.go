@@ -6,12 +6,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/controller"
 	"kstorage/internal/errorcode"
-	"kstorage/internal/raft"
 	"kstorage/internal/record"
 )
 
@@ -32,22 +29,9 @@ func RunForCommits(ctx context.Context, o Options, load func(CommitFunc)) error 
 }
 
 func (n *node) commit(ctx context.Context, r record.Record) error {
-	records := []record.Record{r}
-	q := kmsg.NewPtrBrokerHeartbeatRequest() // gives the answer its shape, no more
 	answers := make(chan kmsg.Response, 1)
 	m := n.metadataLoop
-	m.box.put(func() error {
-		if m.active == nil || m.active.lost {
-			answers <- errorcode.Refuse(q, kerr.NotController.Code)
-			return nil
-		}
-		err := m.write(func(next raft.Offset) *controller.Draft { return m.active.controller.Draft(next, records) })
-		if err != nil {
-			return err
-		}
-		m.answer(q, q.ResponseKind(), answers)
-		return nil
-	})
+	m.Post(func() error { return m.metadata.Commit([]record.Record{r}, func(r kmsg.Response) { answers <- r }) })
 	select {
 	case a := <-answers:
 		if code := a.(*kmsg.BrokerHeartbeatResponse).ErrorCode; code != 0 {

@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/metadata"
+	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 	"kstorage/internal/status"
 )
 
@@ -21,7 +23,7 @@ import (
 type display struct {
 	events   status.Events
 	server   *status.Server
-	leader   *controllerChannel // clients' requests do not wait for those of the page
+	leader   *lifecycle.Channel // clients' requests do not wait for those of the page
 	serving  sync.WaitGroup
 	opened   atomic.Bool // the node has all of its parts
 	stopping atomic.Bool // it hands over
@@ -50,7 +52,7 @@ func (d *display) close() {
 	d.server.Close()
 	d.serving.Wait()
 	if d.leader != nil {
-		d.leader.close()
+		d.leader.Close()
 	}
 }
 
@@ -68,8 +70,8 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 		return s
 	}
 	if n.broker != nil {
-		state := brokerState(n.broker.state.Load())
-		s.Broker = &status.Broker{State: state.String(), StateCode: state.code()}
+		state := n.broker.State()
+		s.Broker = &status.Broker{State: state.String(), StateCode: state.Code()}
 	}
 	s.Waits = n.waitsFor(n.views.Load())
 	if n.display.stopping.Load() {
@@ -108,13 +110,13 @@ func (n *node) lookAtQuorum(ctx context.Context, s *status.State) error {
 	}
 	q := &status.Quorum{}
 	if err := n.raftLoop.box.do(ctx, func() {
-		q.Status, q.Rates = n.raftLoop.core.Status(), n.raftLoop.meter.Rates(time.Since(n.clock.start))
+		q.Status, q.Rates = n.raftLoop.consensus.Core.Status(), n.raftLoop.meter.Rates(time.Since(n.clock.start))
 	}); err != nil {
 		return err
 	}
 	s.Quorum = q
-	if v := n.views.Load(); v.leader.LeaderID == q.LeaderID && v.leader.Endpoint.Host != "" {
-		q.LeaderAddress, q.LeaderSilent = addressOf(v.leader.Endpoint), n.silent(v)
+	if v := n.views.Load(); v.Leader.LeaderID == q.LeaderID && v.Leader.Endpoint.Host != "" {
+		q.LeaderAddress, q.LeaderSilent = v.Leader.Endpoint.Address(), n.silent(v)
 	}
 	if q.Leaderless() {
 		for _, s := range n.peers.Silent() {
@@ -136,7 +138,7 @@ func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Rep
 	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
 		Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
 	}}
-	answer, err := n.display.leader.do(ctx, q)
+	answer, err := n.display.leader.Do(ctx, q)
 	if err != nil {
 		return nil
 	}
@@ -173,7 +175,7 @@ func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Rep
 type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
 func (n *node) replicas(s *status.State, states []raft.ReplicaState, voters bool) (out []status.Replica) {
-	since := n.clock.now()
+	since := n.clock.Now()
 	at := func(t raft.Millis) (zero time.Time) {
 		if t < 0 {
 			return zero
@@ -189,30 +191,28 @@ func (n *node) replicas(s *status.State, states []raft.ReplicaState, voters bool
 }
 
 func (n *node) lookAtCluster(ctx context.Context, s *status.State) error {
-	m := n.metadataLoop
-	shown, c, learnedFrom, since := &status.Metadata{}, &status.Controller{}, "", time.Time{}
-	if err := m.box.do(ctx, func() {
-		image := m.loader.Image()
-		*shown = status.Metadata{
-			Offset: image.Offset, Timestamp: image.Timestamp, Version: image.MetadataVersion(), Levels: m.levels,
-			Brokers: image.Brokers(), Controllers: image.Controllers(), Loads: m.loads, Snapshot: m.written,
-		}
-		shown.Topics, shown.Partitions = image.Topics()
-		shown.Offline, shown.Unbalanced = image.Leads(metadata.NoLeader), image.Unbalanced()
-		c.Active, c.Claims = m.active != nil && !m.active.lost, m.elected
-		learnedFrom = m.learnedFrom
-		if m.elected > 0 {
-			since = s.Now.Add(-time.Duration(m.clock.now()-m.leaderSince) * time.Millisecond)
-		}
-	}); err != nil {
+	var stats replica.Stats
+	if err := n.metadataLoop.box.do(ctx, func() { stats = n.metadataLoop.metadata.Stats() }); err != nil {
 		return err
 	}
 	v := n.views.Load()
-	shown.Stale = v.leader.LeaderID == raft.None || n.silent(v) > 0 || !v.caughtUp
-	s.Metadata, s.Quorum.LeaderSince = shown, since
-	if n.settings.IsController {
-		s.Controller = c
+	image := v.Image
+	s.Metadata = &status.Metadata{
+		Offset: image.Offset, Timestamp: image.Timestamp, Version: image.MetadataVersion(), Levels: v.Levels,
+		Brokers: image.Brokers(), Controllers: image.Controllers(), Loads: stats.SnapshotLoads,
+		Offline: image.Leads(metadata.NoLeader), Unbalanced: image.Unbalanced(),
+		Stale: v.Leader.LeaderID == raft.None || n.silent(v) > 0 || !v.CaughtUp,
 	}
-	s.ClusterIDFrom = n.clusterIDFrom(learnedFrom)
+	s.Metadata.Topics, s.Metadata.Partitions = image.Topics()
+	if last := stats.LastSnapshot; last.SizeBytes > 0 {
+		s.Metadata.Snapshot = status.Snapshot{SizeBytes: last.SizeBytes, Written: time.UnixMilli(last.WallMillis)}
+	}
+	if stats.Leaders > 0 {
+		s.Quorum.LeaderSince = s.Now.Add(n.clock.until(stats.LeaderSince))
+	}
+	if n.settings.IsController {
+		s.Controller = &status.Controller{Active: stats.Active, Claims: stats.Leaders}
+	}
+	s.ClusterIDFrom = n.clusterIDFrom(stats.ClusterIDSource)
 	return nil
 }

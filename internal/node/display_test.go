@@ -16,8 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/metadata"
+	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/node/storage"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 	"kstorage/internal/status"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
@@ -54,8 +56,8 @@ func TestDisplay(t *testing.T) {
 	}
 
 	n.metadataLoop = &metadataLoop{box: newMailbox()}
-	n.raftLoop = &raftLoop{box: newMailbox(), waiting: map[raft.RequestID]chan answer{}}
-	n.views = newViews(view{leader: raft.LeaderChanged{LeaderID: 1}, image: metadata.NewImage()})
+	n.raftLoop = &raftLoop{box: newMailbox(), waiting: map[raft.RequestID]chan replica.Response{}}
+	n.views = replica.NewViews(replica.View{Leader: raft.LeaderChanged{LeaderID: 1}, Image: metadata.NewImage()})
 	n.display.opened.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
@@ -114,8 +116,8 @@ func TestAskLeader(t *testing.T) {
 				r.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []partition{p}}}
 				return r
 			})
-			n := &node{display: &display{leader: &controllerChannel{views: newViews(v)}}}
-			defer n.display.leader.close()
+			n := &node{display: &display{leader: lifecycle.NewChannel(replica.NewViews(v), caller{}.client)}}
+			defer n.display.leader.Close()
 			s := &status.State{Now: time.Now(), Quorum: &status.Quorum{Status: raft.Status{LeaderID: 9}}}
 			got := n.askLeader(t.Context(), s)
 			if !c.told {

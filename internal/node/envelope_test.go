@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
@@ -20,10 +21,11 @@ import (
 	"kstorage/features"
 	"kstorage/internal/apis"
 	"kstorage/internal/config"
-	"kstorage/internal/controller"
 	"kstorage/internal/disk"
 	"kstorage/internal/errorcode"
+	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 	"kstorage/internal/security"
 	"kstorage/internal/testing/oracle"
 	"kstorage/internal/wire"
@@ -95,8 +97,7 @@ var byAnyNode = []kmsg.Key{
 func TestNoController(t *testing.T) {
 	n := newLab(t).start(labConfig(1, 1, 2), disk.OS, t.TempDir())
 	t.Cleanup(func() { kill(n) })
-	m := loaded(t, finalized(features.MetadataVersionName, 33))
-	h := controllerOf(n.q, m)
+	h := controllerOf(t, n.q, notActive)
 	sample := sampleRequests(t)
 	notForwardable := []kmsg.Key{ // as Apache Kafka 4.4.0 has it
 		kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.ControllerRegistration,
@@ -136,16 +137,16 @@ func TestBrokerForwards(t *testing.T) {
 	_, address := answered(t)
 	n := newLab(t).start(labConfig(1, 1, 2), disk.OS, t.TempDir())
 	t.Cleanup(func() { kill(n) })
-	other := listenWith(t, controllerOf(n.q, loaded(t, finalized(features.MetadataVersionName, 33))))
+	other := listenWith(t, controllerOf(t, n.q, notActive))
 	through := func(address string, q kmsg.Request) kmsg.Response {
-		v := view{leader: raft.LeaderChanged{LeaderID: raft.None}}
+		v := replica.View{Leader: raft.LeaderChanged{LeaderID: raft.None}}
 		if address != "" {
 			at := netip.MustParseAddrPort(address)
-			v.leader = raft.LeaderChanged{LeaderID: 1, Endpoint: raft.Endpoint{Host: at.Addr().String(), Port: at.Port()}}
+			v.Leader = raft.LeaderChanged{LeaderID: 1, Endpoint: raft.Endpoint{Host: at.Addr().String(), Port: at.Port()}}
 		}
-		channel := &controllerChannel{views: newViews(v)}
-		defer channel.close()
-		return channel.forward(t.Context(), fromClient(q))
+		channel := lifecycle.NewChannel(replica.NewViews(v), caller{}.client)
+		defer channel.Close()
+		return (&node{forwarding: channel}).forward(t.Context(), fromClient(q))
 	}
 	sample := sampleRequests(t)
 	forwarded := 0
@@ -180,28 +181,27 @@ func TestBrokerForwards(t *testing.T) {
 // write nothing.
 func answered(t *testing.T) (*wire.Client, string) {
 	t.Helper()
-	l := newLab(t)
-	n := l.start(labConfig(1, 1), disk.OS, t.TempDir())
-	t.Cleanup(func() { kill(n) })
-	l.leader(n)
-	m := loaded(t, finalized(features.MetadataVersionName, 33))
-	if err := m.box.do(t.Context(), func() {
-		config := controller.Config{NodeID: 1, ClusterID: m.clusterID, Supported: features.Claims(false)}
-		m.active = &active{controller: controller.New(config, m.loader.Image().Clone(), 0, false)}
-	}); err != nil {
-		t.Fatal(err)
+	n, _, _ := runAlone(t, t.TempDir())
+	for v := n.views.Load(); !v.CaughtUp; v = n.views.Load() {
+		<-v.Replaced()
 	}
-	address := listenWith(t, controllerOf(n.q, m))
+	address := listenWith(t, controllerOf(t, n.raftLoop, n.metadataLoop.request))
 	client := wire.NewClient(address, wire.Self{ClientID: "broker"}, nil)
 	t.Cleanup(client.Close)
 	return client, address
 }
 
-// controllerOf answers on a controller listener for two loops.
-func controllerOf(raft *raftLoop, m *metadataLoop) *apis.Controller {
-	quorum := &quorumHandler{raftLoop: raft, views: m.views, clock: clock{start: time.Now(), wall: time.Now}}
+// notActive responds as a node that is not the active controller.
+func notActive(_ context.Context, q kmsg.Request) kmsg.Response {
+	return errorcode.Refuse(q, kerr.NotController.Code)
+}
+
+// controllerOf serves a controller listener.
+func controllerOf(t *testing.T, loop *raftLoop, decide handlerFunc) *apis.Controller {
+	n := &node{views: replica.NewViews(replica.View{Image: loaded(t, finalized(features.MetadataVersionName, 33)).Image()})}
+	quorum := &quorumHandler{raftLoop: loop, views: n.views, clock: clock{start: time.Now(), wall: time.Now}}
 	return &apis.Controller{
-		Config: &config.Config{}, Cluster: m.views.cluster, Quorum: quorum.Handle, Decide: m.request,
+		Config: &config.Config{}, Cluster: n.cluster, Quorum: quorum.Handle, Decide: decide,
 		Rules: oracle.Rules("User:ANONYMOUS", ""),
 	}
 }

@@ -2,14 +2,25 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
+	"kstorage/internal/replica"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/wire"
 )
 
 const (
@@ -50,4 +61,45 @@ func snapshotFile(t *testing.T, records ...[]byte) string {
 		t.Fatal(err)
 	}
 	return b.String()
+}
+
+// handlerFunc answers as an active controller does.
+type handlerFunc func(ctx context.Context, q kmsg.Request) kmsg.Response
+
+func (f handlerFunc) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
+	return f(ctx, r.Body)
+}
+
+// viewOf serves f as the active controller, and returns the view of a node that has caught up with it.
+func viewOf(t *testing.T, f handlerFunc) replica.View {
+	t.Helper()
+	address := netip.MustParseAddrPort(listenWith(t, f))
+	at := raft.Endpoint{Listener: "CONTROLLER", Host: address.Addr().String(), Port: address.Port()}
+	return replica.View{
+		Leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: at}, ClusterID: clusterA, CaughtUp: true,
+		Image: imageOf(t),
+	}
+}
+
+// soon fails the test if nothing comes.
+func soon[T any](t *testing.T, c <-chan T, what string) (v T) {
+	t.Helper()
+	select {
+	case v = <-c:
+	case <-time.After(nodetest.Patience):
+		t.Fatal("did not come: " + what)
+	}
+	return v
+}
+
+// imageOf returns the image of a cluster at the newest level, with these records.
+func imageOf(t *testing.T, records ...record.Record) *metadata.Image {
+	t.Helper()
+	image := metadata.NewImage()
+	for _, r := range append(records, finalized(features.MetadataVersionName, int64(features.KIP1262))) {
+		if err := image.Replay(r, image.Offset+1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return image
 }

@@ -11,16 +11,18 @@ import (
 	"kstorage/internal/acl"
 	"kstorage/internal/apis"
 	"kstorage/internal/errorcode"
+	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
+	"kstorage/internal/replica"
 	"kstorage/internal/wire"
 )
 
 // cluster is the newest view as package apis needs it.
-func (v *views) cluster() apis.Cluster {
-	now := v.Load()
+func (n *node) cluster() apis.Cluster {
+	now := n.views.Load()
 	return apis.Cluster{
-		ID: now.clusterID, Controller: int32(now.asked), Image: now.image, Loaded: now.loaded,
+		ID: now.ClusterID, Controller: int32(now.LastLeader), Image: now.Image, Loaded: now.Loaded,
 	}
 }
 
@@ -28,7 +30,7 @@ func (v *views) cluster() apis.Cluster {
 type quorumHandler struct {
 	nodeID   raft.NodeID
 	raftLoop *raftLoop
-	views    *views
+	views    *replica.Views
 	clock    clock
 	log      *slog.Logger
 	kept     nodes // those that keepAway has told of
@@ -39,12 +41,12 @@ type quorumHandler struct {
 // Handle implements wire.Handler.
 func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
 	v := h.views.Load()
-	request, refusal := wire.DecodeRaftRequest(r.Body, v.clusterID)
+	request, refusal := wire.DecodeRaftRequest(r.Body, v.ClusterID)
 	if refusal != nil {
 		return refusal
 	}
 	h.warnOfACL(r, request)
-	if h.foreign(r, request) && v.image.MetadataVersion().SupportsClusterID() && v.leader.LeaderID == h.nodeID {
+	if h.foreign(r, request) && v.Image.MetadataVersion().SupportsClusterID() && v.Leader.LeaderID == h.nodeID {
 		return h.keepAway(ctx, r, request)
 	}
 	answer, data, err := h.raftLoop.call(ctx, r.Listener, request)
@@ -72,14 +74,14 @@ func (h *quorumHandler) wallAt(at raft.Millis) int64 {
 	if at < 0 {
 		return -1
 	}
-	return h.clock.wallMillis() - int64(h.clock.now()-at)
+	return h.clock.WallMillis() - int64(h.clock.Now()-at)
 }
 
 // forward lets the active controller answer a client. Without one, or if the node that is asked is none any more, the
 // answer says so, and clients ask again.
-func (c *controllerChannel) forward(ctx context.Context, r *wire.Request) kmsg.Response {
-	resp, err := c.do(ctx, apis.Envelope(r))
-	if errors.Is(err, errNoController) {
+func (n *node) forward(ctx context.Context, r *wire.Request) kmsg.Response {
+	resp, err := n.forwarding.Do(ctx, apis.Envelope(r))
+	if errors.Is(err, lifecycle.ErrNoController) {
 		return errorcode.Refuse(r.Body, kerr.NotController.Code)
 	} else if err != nil {
 		return errorcode.Refuse(r.Body, kerr.RequestTimedOut.Code)

@@ -76,7 +76,7 @@ func serving(t *testing.T, requests *lines) (n *node, stop func()) {
 		for _, s := range n.servers {
 			s.server.Close()
 		}
-		n.forwarding.close()
+		n.forwarding.Close()
 		parts.Wait()
 		n.close()
 	})

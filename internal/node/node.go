@@ -1,5 +1,6 @@
 // Package node runs a KRaft node for `kstorage start`. It owns the goroutines, timers and sockets. Decisions of the
 // protocol are made elsewhere: by the consensus core (package raft) and by the active controller (package controller).
+// Package replica orders their steps.
 //
 //	      connections               one goroutine each, which waits for its answer (package wire)
 //	       |        |
@@ -39,11 +40,12 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/kafkaid"
-	"kstorage/internal/metadata"
+	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/node/storage"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
+	"kstorage/internal/replica"
 	"kstorage/internal/status"
 	"kstorage/internal/wire"
 )
@@ -95,7 +97,7 @@ func newNode(o Options) *node {
 
 // withFix makes a failure of the disk, and what the core ends for, an *problem.Problem.
 func withFix(err error) error {
-	if fatal, ok := errors.AsType[*fatalError](err); ok && fatal.Unformatted {
+	if fatal, ok := errors.AsType[*replica.FatalError](err); ok && fatal.Unformatted {
 		return &problem.Problem{
 			What: fatal.Reason, Err: err,
 			Fix: "check that the metadata directory is mounted. If its disk is lost, or if this node is new,\n" +
@@ -130,11 +132,11 @@ type node struct {
 	raftLoop     *raftLoop
 	peers        *wire.Peers
 	metadataLoop *metadataLoop
-	views        *views
-	forwarding   *controllerChannel
+	views        *replica.Views
+	forwarding   *lifecycle.Channel
 	toBrokers    caller
-	broker       *broker // nil without the role
-	register     *controllerRegistration
+	broker       *lifecycle.Broker // nil without the role
+	register     *lifecycle.Controller
 	servers      []*server
 	limits       *wire.Limits // of all servers together
 	requests     *requestLog  // nil: there is none
@@ -175,8 +177,7 @@ func (n *node) open() (err error) {
 		return err
 	}
 	n.raftLog = opened.Log
-	recovered, isVoter := opened.Recovered, opened.IsVoter
-	if isVoter {
+	if opened.IsVoter {
 		if err := n.Config.CheckLoginOfVoters(opened.Voters); err != nil {
 			return err
 		}
@@ -200,36 +201,26 @@ func (n *node) open() (err error) {
 	}
 	self := wire.Self{ClientID: fmt.Sprint(s.NodeID), InstanceID: instance}
 
-	n.views = newViews(view{
-		leader: raft.LeaderChanged{LeaderID: raft.None}, asked: raft.None, clusterID: cfg.ClusterID,
-		image: metadata.NewImage(),
-	})
+	n.views = &replica.Views{}
 	n.toBrokers = newCaller(s.ToBrokers, self)
 	toControllers := newCaller(s.ToControllers, self)
-	channel := func() *controllerChannel { return &controllerChannel{caller: toControllers, views: n.views} }
+	channel := func() *lifecycle.Channel { return lifecycle.NewChannel(n.views, toControllers.client) }
 	n.limits = s.newLimits()
 	n.forwarding = channel()
-	n.metadataLoop = n.newMetadataLoop(cfg, toControllers, isVoter, bootstrap)
 	asPeer := wire.Self{ClientID: fmt.Sprintf("raft-client-%d", s.NodeID), InstanceID: instance}
 	dial := wire.Secure(s.ToControllers, asPeer, nil)
 	n.peers = wire.NewPeers(asPeer, dial, n.Log, func(in raft.Input) { n.raftLoop.input(in) })
-	n.raftLoop = newRaftLoop(cfg, n.raftLog, recovered, n.peers, n.metadataLoop.above, n.clock, n.Log)
-	n.metadataLoop.raftLoop = n.raftLoop
-	if err := n.metadataLoop.prepare(recovered.Snapshots); err != nil {
+	if err := n.newLoops(cfg, opened, bootstrap, toControllers); err != nil {
 		return err
 	}
 	if s.IsController {
-		n.register = &controllerRegistration{
-			request: n.controllerRequest(incarnation), views: n.views, channel: channel(), log: n.Log,
-		}
+		n.register = lifecycle.NewController(n.controllerRequest(incarnation), channel(), n.Log)
 	}
 	if s.IsBroker {
-		n.broker = &broker{
-			registration: n.brokerRequest(incarnation), logDirs: n.storage.LogDirIDs,
-			interval: s.HeartbeatInterval, patience: s.RegistrationTimeout,
-			views: n.views, channel: channel(), log: n.Log,
-			running: make(chan struct{}),
-		}
+		n.broker = lifecycle.NewBroker(lifecycle.BrokerConfig{
+			Registration: n.brokerRequest(incarnation), LogDirs: n.storage.LogDirIDs,
+			HeartbeatInterval: s.HeartbeatInterval, RegistrationTimeout: s.RegistrationTimeout,
+		}, channel(), n.Log)
 	}
 	if n.display != nil {
 		n.raftLoop.meter = &status.Meter{}
@@ -326,12 +317,12 @@ func (n *node) run(ctx context.Context) error {
 	parts.Go(func() { n.reportWaits(waits) })
 	parts.Go(func() { n.watchCertificates(inner) })
 	brokerDone := make(chan struct{})
-	running := brokerDone
+	var running <-chan struct{} = brokerDone
 	if n.register != nil {
-		parts.Go(func() { n.register.run(inner) })
+		parts.Go(func() { n.register.Run(inner) })
 	}
 	if n.broker != nil {
-		brokerDone, running = part(func() error { return n.broker.run(inner, ctx) }), n.broker.running
+		brokerDone, running = part(func() error { return n.broker.Run(inner, ctx) }), n.broker.Running()
 	} else {
 		close(brokerDone)
 	}
@@ -370,7 +361,7 @@ func (n *node) run(ctx context.Context) error {
 			s.server.Close()
 		}
 	}
-	n.forwarding.close()
+	n.forwarding.Close()
 	parts.Wait()
 	if err == nil {
 		n.Log.Info("Stopped")

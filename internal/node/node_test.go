@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 )
 
 // TestHandOverFails: a node whose disk fails while it hands over does not end as if all were well.
@@ -33,11 +34,10 @@ func TestHandOverFails(t *testing.T) {
 // TestStoppingNodeIsNotReady: a broker that is told to stop before it was unfenced is not announced afterwards.
 func TestStoppingNodeIsNotReady(t *testing.T) {
 	notify := func(state string) { t.Errorf("it says %s", state) }
-	n := &node{Options: Options{Log: slog.New(slog.DiscardHandler), Notify: notify}, broker: &broker{}}
-	n.views = newViews(view{
-		leader: raft.LeaderChanged{LeaderID: 1}, caughtUp: true, clusterID: clusterA, image: imageOf(t),
+	n := &node{Options: Options{Log: slog.New(slog.DiscardHandler), Notify: notify}}
+	n.views = replica.NewViews(replica.View{
+		Leader: raft.LeaderChanged{LeaderID: 1}, CaughtUp: true, ClusterID: clusterA, Image: imageOf(t),
 	})
-	n.broker.state.Store(int32(brokerStopping))
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	n.waitReady(ctx)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -14,45 +13,31 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
+	"kstorage/internal/replica"
 	"kstorage/internal/status"
 )
 
-// raftLoop runs the consensus core, which says what to do, and does it.
+// raftLoop is the goroutine of a replica.Consensus, and its host.
 //
-//	inputs   -> mailbox -> core.Step -> effects   one goroutine, which waits for nothing but its barriers of the disk
-//	log.Sync                                      a second one, one call at a time
-//	log.InstallSnapshot                           one for each
-//
-// The rules, which the simulation follows too:
-//
-//   - The loop takes all inputs that wait, in their order. The effects of each Step are carried out front to back
-//     before the next, as the list is valid until then. What stands behind a barrier comes after it is durable.
-//   - Then, if something was appended and no Sync runs, one begins: all that came in meanwhile shares its fsync.
-//     The core goes on, so followers fetch while the disk writes. What Sync returns is an input.
-//   - A Reply that names bytes gets them when it is carried out, so it finds what was appended before it.
-//   - What the layer above must know goes to above in the order of the effects, Notices too. It must not block.
-//   - The core is woken at its deadline, and asked for retention each minute.
-//
-// An error of the disk, a Fatal and ShutdownDone end it: nothing is carried out any more.
+//	inputs   -> mailbox -> Step -> effects   one goroutine, which waits only for the barriers of the disk
+//	log.Sync                                 a second one, one call at a time
+//	log.InstallSnapshot                      one for each
 type raftLoop struct {
-	core   *raft.Core
-	log    *raftlog.Log
-	peers  sender
-	above  func(raft.Effect)
-	clock  clock
-	logger *slog.Logger
-	meter  *status.Meter // nil: nobody looks
+	clock
+	consensus *replica.Consensus
+	log       *raftlog.Log
+	peers     sender
+	notify    func(raft.Effect) // must not block
+	logger    *slog.Logger
+	meter     *status.Meter // nil: nobody looks
 
 	box     *mailbox
 	syncs   chan struct{}  // starts a Sync
 	helpers sync.WaitGroup // the goroutines beside the loop
 
 	// Of the loop alone.
-	appended bool // something that no Sync has covered yet
-	syncing  bool
-	timer    *time.Timer
-	alarmAt  raft.Millis // when timer fires; never: it has fired
-	cleanAt  raft.Millis
+	timer   *time.Timer
+	alarmAt raft.Millis // when timer fires; replica.Never: it has fired
 
 	refusal atomic.Int32 // the error with which another node has refused this one, maybe for lack of rights, since then
 	heard   atomic.Int64 // when the leader answered a Fetch for the last time, in raft.Millis; 0: never
@@ -60,7 +45,7 @@ type raftLoop struct {
 
 	mu      sync.Mutex
 	lastID  raft.RequestID
-	waiting map[raft.RequestID]chan answer // the calls without an answer
+	waiting map[raft.RequestID]chan replica.Response // the calls without an answer
 }
 
 // sender sends the requests of the core; *wire.Peers is one. The answer or the failure comes back as an input.
@@ -75,59 +60,37 @@ type clock struct {
 	wall  func() time.Time // what the time of day is
 }
 
-func (c clock) now() raft.Millis { return raft.Millis(time.Since(c.start) / time.Millisecond) }
+func (c clock) Now() raft.Millis { return raft.Millis(time.Since(c.start) / time.Millisecond) }
 func (c clock) until(at raft.Millis) time.Duration {
 	return time.Duration(at)*time.Millisecond - time.Since(c.start)
 }
-func (c clock) wallMillis() int64 { return c.wall().UnixMilli() }
-
-// answer is the response to a call, with the bytes that it names.
-type answer struct {
-	response raft.Response
-	bytes    []byte
-}
+func (c clock) WallMillis() int64 { return c.wall().UnixMilli() }
 
 // errStopped is in the error of each call that the end of a loop has left without an answer.
 var errStopped = errors.New("the loop has stopped")
 
-// errShutdown ends the loop as it was wished.
-var errShutdown = errors.New("shut down")
-
-// fatalError says why the core has stopped the node.
-type fatalError raft.Fatal
-
-func (e *fatalError) Error() string { return e.Reason }
-
-const (
-	// never is later than all times.
-	never raft.Millis = math.MaxInt64
-
-	// cleanIntervalMillis is how often old snapshots are looked for, as in Kafka (KIP-630).
-	cleanIntervalMillis raft.Millis = 60_000
-)
-
 // newRaftLoop returns a loop that does not run yet, on an open log and what was recovered of it. It closes peers
 // at its end, but not the log.
 func newRaftLoop(
-	cfg raft.Config, log *raftlog.Log, rec raft.Recovered, peers sender, above func(raft.Effect), c clock,
+	cfg raft.Config, log *raftlog.Log, rec raft.Recovered, peers sender, notify func(raft.Effect), c clock,
 	logger *slog.Logger,
 ) *raftLoop {
-	return &raftLoop{
-		core:    raft.New(cfg, rec),
+	l := &raftLoop{
 		log:     log,
 		peers:   peers,
-		above:   above,
+		notify:  notify,
 		clock:   c,
 		logger:  logger,
 		box:     newMailbox(),
 		syncs:   make(chan struct{}, 1),
 		timer:   time.NewTimer(0),
-		cleanAt: c.now() + cleanIntervalMillis,
-		waiting: map[raft.RequestID]chan answer{},
+		waiting: map[raft.RequestID]chan replica.Response{},
 	}
+	l.consensus = replica.NewConsensus(cfg, log, rec, l)
+	return l
 }
 
-// run runs the loop until a shutdown is done, which is no error. Errors: *fatalError, *raftlog.CorruptError,
+// run runs the loop until a shutdown is done, which is no error. Errors: *replica.FatalError, *raftlog.CorruptError,
 // those of the disk, which name the file, and what fail was called with. When it returns, all calls have got an
 // answer or an error, nothing is sent or written any more, and no goroutine is left.
 func (l *raftLoop) run() error {
@@ -138,23 +101,23 @@ func (l *raftLoop) run() error {
 	close(l.syncs)
 	l.peers.Close()
 	l.helpers.Wait()
-	if errors.Is(reason, errShutdown) {
+	if errors.Is(reason, replica.ErrShutdown) {
 		return nil
 	}
 	return reason
 }
 
 func (l *raftLoop) loop() error {
-	if err := l.step(raft.Tick{}); err != nil {
+	if err := l.consensus.Step(raft.Tick{}); err != nil {
 		return err
 	}
 	for {
-		l.startSync()
+		l.consensus.Flush()
 		l.setAlarm()
 		select {
 		case <-l.box.ready:
 		case <-l.timer.C:
-			l.alarmAt = never
+			l.alarmAt = replica.Never
 		}
 		if err := l.turn(); err != nil {
 			return err
@@ -167,104 +130,47 @@ func (l *raftLoop) turn() error {
 	if err := l.box.run(); err != nil {
 		return err
 	}
-	now := l.clock.now()
-	if now >= l.cleanAt {
-		l.cleanAt = now + cleanIntervalMillis
-		if err := l.step(l.clean()); err != nil {
-			return err
-		}
-	}
-	if at, ok := l.core.Deadline(); ok && at <= now {
-		return l.step(raft.Tick{})
-	}
-	return nil
+	return l.consensus.Tick()
 }
 
 // setAlarm lets the loop wake up when something is due. An alarm that is set for earlier stays, and the loop
 // looks again when it comes: a deadline that each input moves on costs nothing.
 func (l *raftLoop) setAlarm() {
-	at := l.cleanAt
-	if deadline, ok := l.core.Deadline(); ok {
-		at = min(at, deadline)
-	}
-	if at < l.alarmAt {
+	if at := l.consensus.Deadline(); at < l.alarmAt {
 		l.alarmAt = at
 		l.timer.Reset(l.clock.until(at))
 	}
 }
 
-func (l *raftLoop) clean() raft.Input {
-	return raft.Clean{WallMillis: l.clock.wallMillis(), LogSizeBytes: l.log.SizeBytes()}
-}
-
-func (l *raftLoop) step(in raft.Input) error {
+func (l *raftLoop) OnInput(in raft.Input) raft.Input {
 	if a, ok := in.(raft.Answered); ok {
 		if r, ok := a.Response.(*raft.FetchResponse); ok && r.Code == raft.NoError && r.Partition == raft.NoError {
-			l.heard.Store(int64(l.clock.now()))
+			l.heard.Store(int64(l.Now()))
 			l.refusal.Store(0)
 		}
 	}
-	effects := l.core.Step(l.clock.now(), in)
-	if l.meter != nil {
-		l.measure(effects)
-	}
-	for _, e := range effects {
-		if err := l.carryOut(e); err != nil {
-			return err
-		}
-	}
-	if _, ok := in.(raft.SnapshotCreated); ok { // a flood of requests can make many snapshots in an interval
-		l.input(l.clean())
-	}
-	return nil
+	return in
 }
 
-// measure tells the meter what a step brings.
-func (l *raftLoop) measure(effects []raft.Effect) {
+func (l *raftLoop) OnEffect(e raft.Effect) raft.Effect {
+	if l.meter == nil {
+		return e
+	}
 	now := time.Since(l.clock.start)
-	l.meter.Role(now, l.core.Role())
-	for _, e := range effects {
-		switch e := e.(type) {
-		case raft.AppendLog:
-			l.meter.Appended(now, int64(e.EndOffset-e.Batches[0].BaseOffset), e.EndOffset)
-		case raft.Committed:
-			l.meter.Committed(now, e.HighWatermark)
-		}
+	l.meter.Role(now, l.consensus.Core.Role())
+	switch e := e.(type) {
+	case raft.AppendLog:
+		l.meter.Appended(now, int64(e.EndOffset-e.Batches[0].BaseOffset), e.EndOffset)
+	case raft.Committed:
+		l.meter.Committed(now, e.HighWatermark)
 	}
+	return e
 }
 
-func (l *raftLoop) carryOut(e raft.Effect) error {
+func (l *raftLoop) AfterEffect(e raft.Effect) {
 	switch e := e.(type) {
-	case raft.WriteQuorumState:
-		return l.log.WriteQuorumState(e.State)
-	case raft.WriteEpochStarts:
-		return l.log.WriteEpochStarts(e.Entries)
 	case raft.AppendLog:
-		l.appended = true
 		l.appends.Add(1)
-		return l.log.Append(e, l.clock.wallMillis())
-	case raft.TruncateLog:
-		return l.log.Truncate(e.EndOffset)
-	case raft.ResetLog:
-		return l.log.Reset(e.ID)
-	case raft.DeletePrefix:
-		if err := l.log.DeletePrefix(e.LogStart); err != nil {
-			return err
-		}
-		l.input(l.clean())
-	case raft.DeleteSnapshot:
-		l.input(l.clean())
-		return l.log.DeleteSnapshot(e.ID)
-	case raft.WriteSnapshotChunk:
-		return l.log.WriteSnapshotChunk(e)
-	case raft.InstallSnapshot:
-		l.helpers.Go(func() { l.install(e.ID) })
-	case raft.DropSnapshotChunks:
-		return l.log.DropSnapshotChunks()
-	case raft.Send:
-		l.peers.Send(e)
-	case raft.Reply:
-		return l.reply(e)
 	case raft.Notice:
 		if e.Code == raft.NoError {
 			l.logger.Info(e.Text)
@@ -274,24 +180,12 @@ func (l *raftLoop) carryOut(e raft.Effect) error {
 		if e.Code == raft.ClusterAuthorization || e.Code == raft.UnknownServerError {
 			l.refusal.Store(int32(e.Code))
 		}
-		l.above(e)
-	case raft.ShutdownDone:
-		return errShutdown
-	case raft.Fatal:
-		return (*fatalError)(&e)
-	default:
-		l.above(e)
 	}
-	return nil
 }
 
-// startSync lets a Sync begin if there is something to sync and none runs.
-func (l *raftLoop) startSync() {
-	if l.appended && !l.syncing {
-		l.appended, l.syncing = false, true
-		l.syncs <- struct{}{}
-	}
-}
+func (l *raftLoop) Send(s raft.Send)     { l.peers.Send(s) }
+func (l *raftLoop) Notify(e raft.Effect) { l.notify(e) }
+func (l *raftLoop) StartSync()           { l.syncs <- struct{}{} }
 
 // gatherYields is how often those who can run may do so before a group is written.
 const gatherYields = 10
@@ -309,56 +203,31 @@ func (l *raftLoop) syncLoop() {
 		appends := l.appends.Load()
 		before, group = appends, appends-before
 		s, err := l.log.Sync()
-		l.box.put(func() error {
-			l.syncing = false
-			if err != nil || s.EndOffset == 0 {
-				return err
-			}
-			return l.step(s)
-		})
+		l.box.put(func() error { return l.consensus.Synced(s, err) })
 	}
 }
 
-func (l *raftLoop) install(id raft.SnapshotID) {
-	s, err := l.log.InstallSnapshot(id)
-	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
-		l.logger.Warn("The fetched snapshot is damaged", "error", corrupt)
-		l.input(raft.SnapshotRejected{ID: id})
-	} else if err != nil {
-		l.fail(err)
-	} else {
-		l.input(raft.SnapshotInstalled{Snapshot: s})
-	}
-}
-
-// reply gives a call its answer, with the bytes that it names. They are the log's own.
-func (l *raftLoop) reply(e raft.Reply) error {
-	l.mu.Lock()
-	answers := l.waiting[e.ID]
-	delete(l.waiting, e.ID)
-	l.mu.Unlock()
-	if answers == nil { // the call was given up
-		return nil
-	}
-	a := answer{response: e.Response}
-	var err error
-	switch r := e.Response.(type) {
-	case *raft.FetchResponse:
-		a.bytes, err = l.log.Read(r.Read)
-	case *raft.FetchSnapshotResponse:
-		if r.Read > 0 {
-			a.bytes, err = l.log.ReadSnapshot(r.SnapshotID, r.Position, r.Read)
+func (l *raftLoop) StartInstall(id raft.SnapshotID) {
+	l.helpers.Go(func() {
+		s, err := l.log.InstallSnapshot(id)
+		if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
+			l.logger.Warn("The fetched snapshot is corrupt", "error", corrupt)
 		}
+		l.box.put(func() error { return l.consensus.Installed(id, s, err) })
+	})
+}
+
+func (l *raftLoop) Reply(id raft.RequestID, r replica.Response) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if caller := l.waiting[id]; caller != nil { // else it has given up
+		delete(l.waiting, id)
+		caller <- r
 	}
-	if err != nil {
-		return err
-	}
-	answers <- a
-	return nil
 }
 
 // input hands an input to the core. Like all that follows it is for any goroutine, and never blocks.
-func (l *raftLoop) input(in raft.Input) { l.box.put(func() error { return l.step(in) }) }
+func (l *raftLoop) input(in raft.Input) { l.box.put(func() error { return l.consensus.Step(in) }) }
 
 // shutdown lets the node hand over; then run returns nil.
 func (l *raftLoop) shutdown() { l.input(raft.Shutdown{}) }
@@ -371,7 +240,7 @@ func (l *raftLoop) fail(reason error) { l.box.put(func() error { return reason }
 // ctx ends, the answer is dropped, but the request may take effect. Errors: that of ctx, and one with errStopped and
 // the reason in it.
 func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (raft.Response, []byte, error) {
-	answers := make(chan answer, 1)
+	answers := make(chan replica.Response, 1)
 	l.mu.Lock()
 	l.lastID++
 	id := l.lastID
@@ -381,7 +250,7 @@ func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (r
 	var err error
 	select {
 	case a := <-answers:
-		return a.response, a.bytes, nil
+		return a.Message, a.Bytes, nil
 	case <-ctx.Done():
 		err = ctx.Err()
 	case <-l.box.ended:
@@ -392,19 +261,8 @@ func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (r
 	delete(l.waiting, id)
 	select {
 	case a := <-answers: // came at the same time, and an answer is worth more than an error
-		return a.response, a.bytes, nil
+		return a.Message, a.Bytes, nil
 	default:
 		return nil, nil, err
 	}
-}
-
-// snapshotHeader returns what the header of a snapshot with this id has to hold. Errors: those of call, and why
-// there may be none.
-func (l *raftLoop) snapshotHeader(ctx context.Context, id raft.SnapshotID) (raft.Snapshot, error) {
-	var s raft.Snapshot
-	var refused error
-	if err := l.box.do(ctx, func() { s, refused = l.core.SnapshotHeader(id) }); err != nil {
-		return raft.Snapshot{}, err
-	}
-	return s, refused
 }

@@ -161,7 +161,7 @@ func (n *labNode) highWatermark() raft.Offset {
 // status returns a view of the core. Errors as those of call.
 func (l *raftLoop) status(ctx context.Context) (raft.Status, error) {
 	var s raft.Status
-	if err := l.box.do(ctx, func() { s = l.core.Status() }); err != nil {
+	if err := l.box.do(ctx, func() { s = l.consensus.Core.Status() }); err != nil {
 		return raft.Status{}, err
 	}
 	return s, nil
@@ -377,4 +377,15 @@ func (f *hookedFile) SyncData() error {
 		return err
 	}
 	return f.File.SyncData()
+}
+
+// snapshotHeader returns what the header of a snapshot with this id has to hold. Errors: those of call, and why
+// there may be none.
+func (l *raftLoop) snapshotHeader(ctx context.Context, id raft.SnapshotID) (raft.Snapshot, error) {
+	var s raft.Snapshot
+	var refused error
+	if err := l.box.do(ctx, func() { s, refused = l.consensus.Core.SnapshotHeader(id) }); err != nil {
+		return raft.Snapshot{}, err
+	}
+	return s, refused
 }

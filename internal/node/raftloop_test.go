@@ -15,6 +15,7 @@ import (
 
 	"kstorage/internal/disk"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 	"kstorage/internal/snapshot"
 )
 
@@ -226,11 +227,11 @@ func TestQuorumFatal(t *testing.T) {
 	inBubble(t, func(t *testing.T, l *lab) {
 		n := l.start(labConfig(1, 1), disk.OS, t.TempDir(), func(r *raft.Recovered) { r.LogEnd = -1 })
 		_, _, err := n.q.call(t.Context(), "", &raft.DescribeQuorumRequest{})
-		if _, ok := errors.AsType[*fatalError](err); !ok || !errors.Is(err, errStopped) {
+		if _, ok := errors.AsType[*replica.FatalError](err); !ok || !errors.Is(err, errStopped) {
 			t.Errorf("a call: %v", err)
 		}
 		<-n.ended
-		if fatal, ok := errors.AsType[*fatalError](n.err); !ok || fatal.Reason == "" {
+		if fatal, ok := errors.AsType[*replica.FatalError](n.err); !ok || fatal.Reason == "" {
 			t.Errorf("run returns %v", n.err)
 		}
 	})
@@ -452,7 +453,7 @@ func (n *labNode) snapshot() {
 		t.Fatal(err)
 	}
 	w, err := snapshot.NewWriter(out, snapshot.Header{
-		LeaderEpoch: int32(header.ID.Epoch), LastContainedLogTime: n.q.clock.wallMillis(),
+		LeaderEpoch: int32(header.ID.Epoch), LastContainedLogTime: n.q.clock.WallMillis(),
 	})
 	if err != nil {
 		t.Fatal(err)

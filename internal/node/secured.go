@@ -18,7 +18,7 @@ func (n *node) credential(mechanism, user string) (security.Credential, bool) {
 	r := record.New(record.UserScramCredential, 0)
 	r.SetText("Name", user)
 	r.SetInt("Mechanism", int64(scram.Number(mechanism)))
-	kept, ok := n.views.Load().image.Kept(r)
+	kept, ok := n.views.Load().Image.Kept(r)
 	if !ok {
 		return security.Credential{}, false
 	}

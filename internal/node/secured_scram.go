@@ -7,6 +7,7 @@ import (
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
+	"kstorage/internal/replica"
 	"kstorage/internal/scram"
 	"kstorage/internal/security"
 )
@@ -14,7 +15,7 @@ import (
 // scramUsers finds SCRAM credentials. They are in the committed metadata, but controllers must authenticate each other
 // to learn what is committed. So until the node has caught up, it uses those on its disk, as provisional ones.
 type scramUsers struct {
-	views *views
+	views *replica.Views
 	// onDisk has what the zero checkpoint and the log add to the snapshot. nil: removed. It does not change after load.
 	onDisk map[scramUser]*security.Credential
 }
@@ -24,18 +25,18 @@ type scramUser struct{ mechanism, name string }
 // find implements security.Users.
 func (u *scramUsers) find(mechanism, name string) (c security.Credential, ok bool) {
 	v := u.views.Load()
-	if stored, known := u.onDisk[scramUser{mechanism, name}]; v.loaded || !known {
+	if stored, known := u.onDisk[scramUser{mechanism, name}]; v.Loaded || !known {
 		key := record.New(record.UserScramCredential, 0)
 		key.SetText("Name", name)
 		key.SetInt("Mechanism", int64(scram.Number(mechanism)))
-		if kept, found := v.image.Kept(key); found {
+		if kept, found := v.Image.Kept(key); found {
 			c, ok = credentialOf(kept), true
 		}
 	} else if stored != nil {
 		c, ok = *stored, true
 	}
-	if !v.loaded {
-		c.Provisional = v.next
+	if !v.Loaded {
+		c.Provisional = v.Replaced()
 	}
 	return c, ok
 }

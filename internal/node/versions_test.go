@@ -7,6 +7,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
+	"kstorage/internal/replica"
 )
 
 // What ApiVersions says of features: kraft.version only where the node knows its cluster, for no leader is to make a
@@ -17,26 +18,26 @@ func TestVersions(t *testing.T) {
 	m := loaded(t, finalized("metadata.version", 33))
 	value, err := noOp.AppendValue(nil)
 	if err == nil {
-		err = m.loader.Replay(record.AppendBatch(nil, record.BatchHeader{BaseOffset: 1}, record.Entry{Value: value}))
+		err = m.Replay(record.AppendBatch(nil, record.BatchHeader{BaseOffset: 1}, record.Entry{Value: value}))
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	none, unleveled := metadata.NewImage(), loaded(t, noOp).loader.Image()
+	none, unleveled := metadata.NewImage(), loaded(t, noOp).Image()
 	for _, tt := range []struct {
 		reason            string
-		v                 view
+		v                 replica.View
 		controller        int64
 		broker            int64
 		kraft, identified bool
 	}{
-		{"at the start", view{image: none}, -1, -1, false, false},
-		{"a cluster without an id yet", view{image: unleveled}, -1, -1, false, false},
-		{"a cluster", view{image: m.loader.Image(), levels: levels, clusterID: "x"}, 0, 1, true, true},
-		{"a cluster that has the id of before", view{image: none, clusterID: "x"}, -1, -1, true, true},
+		{"at the start", replica.View{Image: none}, -1, -1, false, false},
+		{"a cluster without an id yet", replica.View{Image: unleveled}, -1, -1, false, false},
+		{"a cluster", replica.View{Image: m.Image(), Levels: levels, ClusterID: "x"}, 0, 1, true, true},
+		{"a cluster that has the id of before", replica.View{Image: none, ClusterID: "x"}, -1, -1, true, true},
 	} {
 		t.Run(tt.reason, func(t *testing.T) {
-			n := &node{views: newViews(tt.v)}
+			n := &node{views: replica.NewViews(tt.v)}
 			n.settings.Controller.Supported = features.Claims(false)
 			controller, broker := n.versions(), n.brokerVersions()
 			if controller.FinalizedEpoch != tt.controller || broker.FinalizedEpoch != tt.broker {

@@ -2,17 +2,15 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"kstorage/features"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 )
 
 // A node that waits says for what after the first time, and then again each time the second has passed.
@@ -22,10 +20,10 @@ const (
 )
 
 // waitsFor returns what this node waits for, "" for nothing: then it is ready.
-func (n *node) waitsFor(v *view) string {
-	version := v.image.MetadataVersion()
+func (n *node) waitsFor(v *replica.View) string {
+	version := v.Image.MetadataVersion()
 	silence, shutOut := n.silent(v), ""
-	if v.leader.LeaderID == raft.None || silence > 0 {
+	if v.Leader.LeaderID == raft.None || silence > 0 {
 		shutOut = n.shutOut()
 	}
 	switch {
@@ -36,11 +34,11 @@ func (n *node) waitsFor(v *view) string {
 			errorcode.Name(int16(n.raftLoop.refusal.Load())))
 	case shutOut != "":
 		return shutOut
-	case len(v.awaits) > 0:
+	case len(v.Awaits) > 0:
 		return fmt.Sprintf("the other nodes of controller.quorum.voters: no answer yet from %s. "+
 			"This node was not formatted, so it needs all of them until the cluster has its first metadata. "+
-			"Apache Kafka answers from version 4.0 on", strings.Trim(fmt.Sprint(v.awaits), "[]"))
-	case v.leader.LeaderID == raft.None:
+			"Apache Kafka answers from version 4.0 on", strings.Trim(fmt.Sprint(v.Awaits), "[]"))
+	case v.Leader.LeaderID == raft.None:
 		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s", n.bootstrapServers(), n.needsMajority())
 		if version == 0 {
 			why += ". If this is a new cluster, format its first controllers with kstorage format, " +
@@ -49,39 +47,31 @@ func (n *node) waitsFor(v *view) string {
 		return why
 	case silence > 0:
 		return fmt.Sprintf("an answer from the leader, node %d at %s, silent for %v. %s",
-			v.leader.LeaderID, addressOf(v.leader.Endpoint), silence, n.needsMajority())
-	case !v.caughtUp:
+			v.Leader.LeaderID, v.Leader.Endpoint.Address(), silence, n.needsMajority())
+	case !v.CaughtUp:
 		return fmt.Sprintf("the cluster metadata from the leader, node %d at %s",
-			v.leader.LeaderID, addressOf(v.leader.Endpoint))
-	case v.clusterID == "" && version != 0 && !version.SupportsClusterID():
+			v.Leader.LeaderID, v.Leader.Endpoint.Address())
+	case v.ClusterID == "" && version != 0 && !version.SupportsClusterID():
 		return fmt.Sprintf("the cluster id: this node cannot learn it, "+
 			"because the cluster's metadata.version %s does not include it. "+
 			"Stop this node, empty its log directories and run kstorage format --cluster-id ID with the id of the cluster. "+
 			"Or, if no node of the cluster runs Apache Kafka, run kfeatures upgrade --feature metadata.version=%d, "+
 			"which cannot be undone", version, features.KIP1262)
-	case v.clusterID == "":
+	case v.ClusterID == "":
 		return "the cluster id, which the active controller writes with its first records"
 	}
-	if n.broker == nil || brokerState(n.broker.state.Load()) >= brokerRunning {
-		return ""
+	if n.broker != nil {
+		return n.broker.WaitsFor()
 	}
-	why := "the active controller to register and unfence this broker"
-	if refusal := n.broker.refusal.Load(); refusal != nil {
-		why += fmt.Sprintf("; the last attempt failed: %v", *refusal)
-		if errors.Is(*refusal, answerError(kerr.DuplicateBrokerRegistration.Code)) {
-			why += ". The cluster still has a session of a broker with this node.id. Unless that broker is running elsewhere, " +
-				"its session ends after broker.session.timeout.ms (default: 9 s)"
-		}
-	}
-	return why
+	return ""
 }
 
 // lacksRights reports whether other controllers do not let this node take part. Those that do not know the ACLs yet
 // answer with UNKNOWN_SERVER_ERROR, as Kafka's do.
-func (n *node) lacksRights(v *view) bool {
+func (n *node) lacksRights(v *replica.View) bool {
 	code := raft.Code(n.raftLoop.refusal.Load())
 	refused := code == raft.ClusterAuthorization || code == raft.UnknownServerError && n.settings.Rules != nil
-	return refused && v.leader.LeaderID != n.settings.Raft.NodeID
+	return refused && v.Leader.LeaderID != n.settings.Raft.NodeID
 }
 
 // shutOut says who refuses the certificate of this node, and what to do. "": nobody.
@@ -127,11 +117,11 @@ func (n *node) needsMajority() string {
 
 // silent is for how long the leader has not answered this node, 0 if that is not worth a word. A follower keeps its
 // leader, as Kafka's does, until it finds another one.
-func (n *node) silent(v *view) time.Duration {
-	if v.leader.LeaderID == n.settings.Raft.NodeID {
+func (n *node) silent(v *replica.View) time.Duration {
+	if v.Leader.LeaderID == n.settings.Raft.NodeID {
 		return 0
 	}
-	silence := n.clock.now() - raft.Millis(n.raftLoop.heard.Load())
+	silence := n.clock.Now() - raft.Millis(n.raftLoop.heard.Load())
 	if silence <= 2*n.settings.Raft.FetchTimeoutMillis {
 		return 0
 	}
@@ -141,7 +131,7 @@ func (n *node) silent(v *view) time.Duration {
 func (n *node) bootstrapServers() string {
 	var addresses []string
 	for _, e := range n.settings.Raft.BootstrapServers {
-		addresses = append(addresses, addressOf(e))
+		addresses = append(addresses, e.Address())
 	}
 	return strings.Join(addresses, ", ")
 }
@@ -167,12 +157,12 @@ func (n *node) reportWaits(ctx context.Context) {
 func (n *node) waitReady(ctx context.Context) {
 	running := (<-chan struct{})(nil)
 	if n.broker != nil {
-		running = n.broker.running
+		running = n.broker.Running()
 	}
 	for ctx.Err() == nil {
 		v := n.views.Load()
 		if n.waitsFor(v) == "" {
-			n.Log.Info("Kafka Server started", "node", n.settings.NodeID, "clusterId", v.clusterID,
+			n.Log.Info("Kafka Server started", "node", n.settings.NodeID, "clusterId", v.ClusterID,
 				"after", time.Since(n.clock.start).Round(time.Microsecond))
 			n.Notify("READY=1")
 			return
@@ -181,7 +171,7 @@ func (n *node) waitReady(ctx context.Context) {
 		case <-ctx.Done():
 		case <-running:
 			running = nil
-		case <-v.next:
+		case <-v.Replaced():
 		}
 	}
 }

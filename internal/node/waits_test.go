@@ -12,13 +12,14 @@ import (
 	"kstorage/internal/acl"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 	"kstorage/internal/wire"
 )
 
 // A node whose leader is dead, and that finds no other one, keeps it for its leader; it is not ready all the same.
 func TestWaitForSilentLeader(t *testing.T) {
 	leader := raft.LeaderChanged{LeaderID: 2, Endpoint: raft.Endpoint{Host: "h", Port: 9}}
-	v := view{leader: leader, caughtUp: true, clusterID: "x", image: imageOf(t)}
+	v := replica.View{Leader: leader, CaughtUp: true, ClusterID: "x", Image: imageOf(t)}
 	for _, tt := range []struct {
 		reason string
 		id     raft.NodeID
@@ -35,7 +36,7 @@ func TestWaitForSilentLeader(t *testing.T) {
 			n := &node{raftLoop: &raftLoop{}, peers: &wire.Peers{}, clock: clock{start: time.Now().Add(-10 * time.Hour)}}
 			n.settings.Raft = raft.DefaultConfig()
 			n.settings.Raft.NodeID = tt.id
-			n.raftLoop.heard.Store(int64(n.clock.now()) - tt.ago.Milliseconds())
+			n.raftLoop.heard.Store(int64(n.clock.Now()) - tt.ago.Milliseconds())
 			if got := n.waitsFor(&v); !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
 				t.Errorf("it waits for %q, want %q", got, tt.want)
 			}
@@ -56,12 +57,10 @@ func TestWaitForRights(t *testing.T) {
 		{raft.NotLeaderOrFollower, &acl.Rules{}, false},
 	} {
 		n := &node{peers: &wire.Peers{}}
-		n.raftLoop = &raftLoop{logger: slog.New(slog.DiscardHandler), above: func(raft.Effect) {}}
+		n.raftLoop = &raftLoop{logger: slog.New(slog.DiscardHandler)}
 		n.settings.Rules = test.rules
-		if err := n.raftLoop.carryOut(raft.Notice{From: 2, Code: test.code}); err != nil {
-			t.Fatal(err)
-		}
-		got := n.waitsFor(&view{leader: raft.LeaderChanged{LeaderID: raft.None}, image: imageOf(t)})
+		n.raftLoop.AfterEffect(raft.Notice{From: 2, Code: test.code})
+		got := n.waitsFor(&replica.View{Leader: raft.LeaderChanged{LeaderID: raft.None}, Image: imageOf(t)})
 		if strings.Contains(got, "super.users") != test.want {
 			t.Errorf("after %d it waits for %q", test.code, got)
 		}
@@ -90,7 +89,7 @@ ssl.keystore.password=changeit
 			Request: &raft.VoteRequest{}, TimeoutMillis: 1000,
 		})
 		<-tried
-		got := n.waitsFor(&view{leader: raft.LeaderChanged{LeaderID: raft.None}, image: metadata.NewImage()})
+		got := n.waitsFor(&replica.View{Leader: raft.LeaderChanged{LeaderID: raft.None}, Image: metadata.NewImage()})
 		if !strings.Contains(got, want) {
 			t.Errorf("after %q it waits for %q", alert, got)
 		}
@@ -103,7 +102,7 @@ func TestWaitForLeader(t *testing.T) {
 	n := &node{raftLoop: &raftLoop{}, peers: &wire.Peers{}}
 	n.settings.Raft.BootstrapServers = []raft.Endpoint{{Host: "h", Port: 9}}
 	for image, isNew := range map[*metadata.Image]bool{metadata.NewImage(): true, imageOf(t): false} {
-		got := n.waitsFor(&view{leader: raft.LeaderChanged{LeaderID: raft.None}, image: image})
+		got := n.waitsFor(&replica.View{Leader: raft.LeaderChanged{LeaderID: raft.None}, Image: image})
 		if !strings.HasPrefix(got, "a leader of the quorum: none found through h:9. ") ||
 			strings.Contains(got, "new cluster") != isNew {
 			t.Errorf("with metadata.version %d it waits for %q", image.MetadataVersion(), got)

@@ -11,6 +11,7 @@ import (
 	"kstorage/internal/apis"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 )
 
 // refusals tell that a node is in the wrong place: every server that it asks belongs to another cluster.
@@ -54,7 +55,7 @@ func (s *refusals) reset() { clear(s.refused) }
 // otherCluster says to which cluster the servers belong, as far as they tell.
 func (s *refusals) otherCluster(c caller) (clusterID, address string) {
 	for _, e := range s.servers {
-		address = addressOf(e)
+		address = e.Address()
 		client := c.client(address)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		q := kmsg.NewPtrDescribeClusterRequest()
@@ -76,17 +77,31 @@ func (s *refusals) otherCluster(c caller) (clusterID, address string) {
 const ownControllers = "set controller.quorum.bootstrap.servers or controller.quorum.voters " +
 	"to the controllers of this node's cluster"
 
+// observe takes an effect of the core, with the view before it. It reports whether this node is in the wrong cluster.
+func (s *refusals) observe(e raft.Effect, v *replica.View) bool {
+	switch e := e.(type) {
+	case raft.Committed:
+		s.reset()
+	case raft.LeaderChanged:
+		if e.LeaderID != raft.None && (e.LeaderID != v.Leader.LeaderID || e.Epoch != v.Leader.Epoch) {
+			s.reset()
+		}
+	case raft.Notice:
+		return v.ClusterID != "" && s.noticed(e, v.Leader.LeaderID)
+	}
+	return false
+}
+
 // wrongCluster is the reason to stop.
-func (m *metadataLoop) wrongCluster() error {
-	theirs, address := m.refusals.otherCluster(m.caller)
+func (n *node) wrongCluster(theirs, address string) error {
 	other := "another cluster id"
 	if theirs != "" {
 		other = "cluster id " + theirs
 	}
 	return &problem.Problem{
 		What: fmt.Sprintf("this node has cluster id %s, but all controllers that answer have %s, such as %s",
-			m.clusterID, other, address),
-		Where: m.propertiesFile,
+			n.storage.ClusterID(), other, address),
+		Where: n.storage.PropertiesFile(),
 		Fix:   ownControllers + "\nto move this node to the other cluster, empty its log directories",
 	}
 }

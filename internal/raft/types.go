@@ -3,6 +3,7 @@ package raft
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -85,3 +86,11 @@ var noReplica = ReplicaKey{NodeID: None}
 
 // zeroSnapshot is the id of the zero checkpoint, which the formatter writes.
 var zeroSnapshot = SnapshotID{}
+
+// Address returns host and port in the form that net.Dial takes.
+func (e Endpoint) Address() string {
+	if strings.Contains(e.Host, ":") {
+		return fmt.Sprintf("[%s]:%d", e.Host, e.Port)
+	}
+	return fmt.Sprintf("%s:%d", e.Host, e.Port)
+}

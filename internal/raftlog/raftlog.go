@@ -237,6 +237,9 @@ func (l *Log) closeFiles() error {
 	return errors.Join(errs...)
 }
 
+// Dir returns the directory of the log.
+func (l *Log) Dir() string { return l.dir }
+
 // SnapshotPath returns the path of a snapshot's file.
 func (l *Log) SnapshotPath(id raft.SnapshotID) string { return l.path(snapshotID(id).String()) }
 

@@ -1,4 +1,4 @@
-package node
+package lifecycle
 
 import (
 	"context"
@@ -15,33 +15,42 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 )
 
 // Kafka's intervals of a broker's life, beside broker.heartbeat.interval.ms.
 const (
 	startHeartbeats    = 10 * time.Millisecond // until the broker runs, and while it shuts down; each failure doubles it
-	controlledShutdown = 5 * time.Second       // then the broker goes without leave
+	controlledShutdown = 5 * time.Second       // then the broker stops without it
 )
 
-// brokerState is where a broker is in its life.
-type brokerState int32
+// BrokerState is where a broker is in its life.
+type BrokerState int32
 
 const (
-	brokerStarting brokerState = iota // registers, and reads up to its own registration
+	brokerStarting BrokerState = iota // registers, and reads up to its own registration
 	brokerRecovery                    // has caught up, and asks to be unfenced
 	brokerRunning
-	brokerStopping // asks for leave to go
+	brokerStopping // requests a controlled shutdown
 )
 
-func (s brokerState) String() string {
+func (s BrokerState) String() string {
 	return [...]string{"STARTING", "RECOVERY", "RUNNING", "PENDING_CONTROLLED_SHUTDOWN"}[s]
 }
 
-// code is Kafka's number of the state.
-func (s brokerState) code() int { return [...]int{1, 2, 3, 6}[s] }
+// Code is Kafka's number of the state.
+func (s BrokerState) Code() int { return [...]int{1, 2, 3, 6}[s] }
 
-// broker is the life of a broker as the active controller sees it (KIP-631): registration, then heartbeats, first
-// fenced until it has caught up, then unfenced; at the end it asks for leave.
+// BrokerConfig is what a Broker knows about its node.
+type BrokerConfig struct {
+	Registration        *kmsg.BrokerRegistrationRequest // without the cluster id and the log directories
+	LogDirs             func() [][16]byte
+	HeartbeatInterval   time.Duration // broker.heartbeat.interval.ms
+	RegistrationTimeout time.Duration // initial.broker.registration.timeout.ms
+}
+
+// Broker is the lifecycle of a broker as the active controller sees it (KIP-631): registration, then heartbeats, first
+// fenced until it has caught up, then unfenced; at the end it requests a controlled shutdown.
 //
 // It has no topics and takes no replicas: from 4.3-IV0 on it reports all its directories as cordoned, below it warns.
 // It stops if the cluster counts on it for a replica all the same.
@@ -49,24 +58,48 @@ func (s brokerState) code() int { return [...]int{1, 2, 3, 6}[s] }
 // Clients ask any broker that they know for a coordinator, a producer id and more, which it cannot answer. So while
 // another broker has topics, this one steps aside: it asks to stay fenced, and no client is sent to it. It goes on to
 // tell those that come by themselves where the others are.
-type broker struct {
-	registration *kmsg.BrokerRegistrationRequest // without the cluster id, and without log directories until it registers
-	logDirs      func() [][16]byte
-	interval     time.Duration // broker.heartbeat.interval.ms
-	patience     time.Duration // initial.broker.registration.timeout.ms
-	views        *views
-	channel      *controllerChannel
-	log          *slog.Logger
+type Broker struct {
+	BrokerConfig
+	views   *replica.Views
+	channel *Channel
+	log     *slog.Logger
 
 	running chan struct{} // closed when the broker is in RUNNING
 	state   atomic.Int32
 	refusal atomic.Pointer[error] // of the last attempt to register; nil: there was none yet
 }
 
-// run asks for leave when work ends. It ends when it has that (nil), when ctx ends, or with the reason why the broker
-// cannot go on.
-func (b *broker) run(ctx, work context.Context) error {
-	defer b.channel.close()
+// NewBroker returns a broker that has not registered yet. It owns channel.
+func NewBroker(cfg BrokerConfig, channel *Channel, log *slog.Logger) *Broker {
+	return &Broker{BrokerConfig: cfg, views: channel.views, channel: channel, log: log, running: make(chan struct{})}
+}
+
+// State returns the current state.
+func (b *Broker) State() BrokerState { return BrokerState(b.state.Load()) }
+
+// Running returns a channel that is closed when the broker enters RUNNING.
+func (b *Broker) Running() <-chan struct{} { return b.running }
+
+// WaitsFor says what keeps the broker from running, or "".
+func (b *Broker) WaitsFor() string {
+	if b.State() >= brokerRunning {
+		return ""
+	}
+	why := "the active controller to register and unfence this broker"
+	if refusal := b.refusal.Load(); refusal != nil {
+		why += fmt.Sprintf("; the last attempt failed: %v", *refusal)
+		if errors.Is(*refusal, responseError(kerr.DuplicateBrokerRegistration.Code)) {
+			why += ". The cluster still has a session of a broker with this node.id. Unless that broker is running elsewhere, " +
+				"its session ends after broker.session.timeout.ms (default: 9 s)"
+		}
+	}
+	return why
+}
+
+// Run requests a controlled shutdown when work is cancelled. It returns when that is granted, when ctx ends, or with
+// the reason why the broker must stop.
+func (b *Broker) Run(ctx, work context.Context) error {
+	defer b.channel.Close()
 	asking, cancel := context.WithCancel(ctx) // what is asked for does not outlive work
 	defer cancel()
 	defer context.AfterFunc(work, cancel)()
@@ -76,14 +109,14 @@ func (b *broker) run(ctx, work context.Context) error {
 	}
 	fenced, failure, failures := true, "", 0
 	for {
-		state, aside := brokerState(b.state.Load()), b.views.Load().image.StoresTopics()
+		state, aside := b.State(), b.views.Load().Image.StoresTopics()
 		resp, err := b.heartbeat(asking, epoch, state, aside)
-		image := b.views.Load().image
-		switch replicas := image.Replicas(b.registration.BrokerID); {
+		image := b.views.Load().Image
+		switch replicas := image.Replicas(b.Registration.BrokerID); {
 		case replicas > 0 && state != brokerStopping && (state != brokerStarting || err == nil && resp.IsCaughtUp):
 			return &problem.Problem{
 				What: fmt.Sprintf("the cluster has replicas of %d partitions on broker %d, but a kstorage node cannot store topics",
-					replicas, b.registration.BrokerID),
+					replicas, b.Registration.BrokerID),
 				Fix: "run Apache Kafka as this broker, or first move its partitions to other brokers (kafka-reassign-partitions)",
 			}
 		case state == brokerStopping && resp != nil && resp.ErrorCode == kerr.StaleBrokerEpoch.Code:
@@ -115,7 +148,7 @@ func (b *broker) run(ctx, work context.Context) error {
 		} else {
 			failures++
 		}
-		pause := b.interval
+		pause := b.HeartbeatInterval
 		if state != brokerRunning || failures > 0 {
 			pause = min(pause, startHeartbeats<<min(failures, 20)) // 20: hours
 		}
@@ -136,15 +169,15 @@ func (b *broker) run(ctx, work context.Context) error {
 }
 
 // rest is the pause between two heartbeats. It ends early when this broker is to step aside, or back.
-func (b *broker) rest(ctx context.Context, pause time.Duration, aside bool) {
+func (b *Broker) rest(ctx context.Context, pause time.Duration, aside bool) {
 	over := time.After(pause)
 	for {
 		v := b.views.Load()
-		if v.image.StoresTopics() != aside {
+		if v.Image.StoresTopics() != aside {
 			return
 		}
 		select {
-		case <-v.next:
+		case <-v.Replaced():
 		case <-over:
 			return
 		case <-ctx.Done():
@@ -153,19 +186,19 @@ func (b *broker) rest(ctx context.Context, pause time.Duration, aside bool) {
 	}
 }
 
-// heartbeat returns the answer also where it has an error.
-func (b *broker) heartbeat(
-	ctx context.Context, epoch int64, state brokerState, aside bool,
+// heartbeat returns the response also where it has an error.
+func (b *Broker) heartbeat(
+	ctx context.Context, epoch int64, state BrokerState, aside bool,
 ) (*kmsg.BrokerHeartbeatResponse, error) {
-	image := b.views.Load().image
+	image := b.views.Load().Image
 	q := kmsg.NewPtrBrokerHeartbeatRequest()
-	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset = b.registration.BrokerID, epoch, int64(image.Offset)
+	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset = b.Registration.BrokerID, epoch, int64(image.Offset)
 	q.WantFence = state == brokerStarting || aside && state != brokerStopping
 	q.WantShutdown = state == brokerStopping
 	resp, err := b.channel.call(ctx, q.Key(), q.MaxVersion(), func(version int16) (kmsg.Request, error) {
 		q.SetVersion(version)
 		if version >= 2 && state != brokerStarting && image.MetadataVersion().Includes(metadata.CordonedDirectories) {
-			q.CordonedLogDirs = b.registration.LogDirs
+			q.CordonedLogDirs = b.Registration.LogDirs
 		}
 		return q, nil
 	})
@@ -176,32 +209,32 @@ func (b *broker) heartbeat(
 	return r, codeError(r.ErrorCode)
 }
 
-func (b *broker) enter(s brokerState) {
-	text := fmt.Sprintf("Transitioning from %s to %s", brokerState(b.state.Load()), s)
-	b.log.Info(text, "broker", b.registration.BrokerID)
+func (b *Broker) enter(s BrokerState) {
+	text := fmt.Sprintf("Transitioning from %s to %s", b.State(), s)
+	b.log.Info(text, "broker", b.Registration.BrokerID)
 	b.state.Store(int32(s))
 }
 
 // register returns the broker's epoch. It needs a leader and the cluster id, and waits for both as long as that takes.
-func (b *broker) register(ctx context.Context) (epoch int64, registered bool, err error) {
+func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, err error) {
 	var timeout <-chan time.Time
 	var failure error
 	for {
 		v := b.views.Load()
 		var pause <-chan time.Time
-		if v.clusterID != "" && v.leader.LeaderID != raft.None {
+		if v.ClusterID != "" && v.Leader.LeaderID != raft.None {
 			if timeout == nil {
-				timeout = time.After(b.patience)
+				timeout = time.After(b.RegistrationTimeout)
 			}
-			if epoch, failure = b.ask(ctx, v.clusterID); failure == nil {
+			if epoch, failure = b.ask(ctx, v.ClusterID); failure == nil {
 				b.refusal.Store(nil)
-				b.log.Info("Broker registered", "broker", b.registration.BrokerID, "epoch", epoch)
+				b.log.Info("Broker registered", "broker", b.Registration.BrokerID, "epoch", epoch)
 				return epoch, true, nil
 			}
 			refusal := failure
 			b.refusal.Store(&refusal)
 			wait := registrationBackoff
-			if errors.Is(failure, answerError(kerr.NotController.Code)) {
+			if errors.Is(failure, responseError(kerr.NotController.Code)) {
 				wait = startHeartbeats // it leads, and has not loaded all yet
 			}
 			pause = time.After(wait)
@@ -211,7 +244,7 @@ func (b *broker) register(ctx context.Context) (epoch int64, registered bool, er
 			return 0, false, nil
 		case <-timeout:
 			return 0, false, &problem.Problem{
-				What:  fmt.Sprintf("broker %d could not register within %v: %v", b.registration.BrokerID, b.patience, failure),
+				What:  fmt.Sprintf("broker %d could not register within %v: %v", b.Registration.BrokerID, b.RegistrationTimeout, failure),
 				Where: "initial.broker.registration.timeout.ms",
 				Fix:   wayOut(failure),
 			}
@@ -223,7 +256,7 @@ func (b *broker) register(ctx context.Context) (epoch int64, registered bool, er
 
 // wayOut is what a person can do about a registration that fails.
 func wayOut(failure error) string {
-	code, _ := errors.AsType[answerError](failure)
+	code, _ := errors.AsType[responseError](failure)
 	switch int16(code) {
 	case kerr.DuplicateBrokerRegistration.Code:
 		return "another node is running with this node.id: stop it, or give each node its own id"
@@ -240,18 +273,18 @@ func wayOut(failure error) string {
 }
 
 // next is v's channel where there is no pause to keep.
-func next(v *view, pause <-chan time.Time) <-chan struct{} {
+func next(v *replica.View, pause <-chan time.Time) <-chan struct{} {
 	if pause != nil {
 		return nil
 	}
-	return v.next
+	return v.Replaced()
 }
 
-func (b *broker) ask(ctx context.Context, clusterID string) (epoch int64, err error) {
-	b.registration.LogDirs = b.logDirs() // now: one may have failed when the cluster id was stored
-	q := *b.registration
+func (b *Broker) ask(ctx context.Context, clusterID string) (epoch int64, err error) {
+	b.Registration.LogDirs = b.LogDirs() // now: one may have failed when the cluster id was stored
+	q := *b.Registration
 	q.ClusterID = clusterID
-	resp, err := b.channel.do(ctx, &q)
+	resp, err := b.channel.Do(ctx, &q)
 	if err != nil {
 		return 0, err
 	}

@@ -1,4 +1,4 @@
-package node
+package lifecycle
 
 import (
 	"context"
@@ -21,6 +21,7 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/wire"
 )
@@ -33,13 +34,13 @@ func (f handlerFunc) Handle(ctx context.Context, r *wire.Request) kmsg.Response 
 }
 
 // viewOf serves f as the active controller, and returns the view of a node that has caught up with it.
-func viewOf(t *testing.T, f handlerFunc) view {
+func viewOf(t *testing.T, f handlerFunc) replica.View {
 	t.Helper()
 	address := netip.MustParseAddrPort(listenWith(t, f))
 	at := raft.Endpoint{Listener: "CONTROLLER", Host: address.Addr().String(), Port: address.Port()}
-	return view{
-		leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: at}, clusterID: clusterA, caughtUp: true,
-		image: imageOf(t),
+	return replica.View{
+		Leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: at}, ClusterID: clusterA, CaughtUp: true,
+		Image: imageOf(t),
 	}
 }
 
@@ -70,14 +71,16 @@ func (m *memory) dial(context.Context, string) (net.Conn, error) {
 }
 
 // startInMemory is startBroker with f as the active controller, in a bubble.
-func startInMemory(t *testing.T, f handlerFunc, change func(*broker)) *broker {
+func startInMemory(t *testing.T, f handlerFunc, change func(*Broker)) *Broker {
 	t.Helper()
 	m := &memory{dialled: make(chan net.Conn)}
 	m.open, m.close = context.WithCancel(context.Background())
 	serveWith(t, m, f)
-	v := view{leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: raft.Endpoint{Host: "memory"}},
-		clusterID: clusterA, caughtUp: true, image: imageOf(t)}
-	b, _, _ := startBroker(t, v, change, func(b *broker) { b.channel.dial = m.dial })
+	v := replica.View{Leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: raft.Endpoint{Host: "memory"}},
+		ClusterID: clusterA, CaughtUp: true, Image: imageOf(t)}
+	b, _, _ := startBroker(t, v, change, func(b *Broker) {
+		b.channel.connect = func(address string) *wire.Client { return wire.NewClient(address, wire.Self{}, m.dial) }
+	})
 	return b
 }
 
@@ -93,15 +96,12 @@ func soon[T any](t *testing.T, c <-chan T, what string) (v T) {
 }
 
 // startBroker runs broker 1 until work ends.
-func startBroker(t *testing.T, v view, change ...func(*broker)) (b *broker, endWork func(), done chan error) {
+func startBroker(t *testing.T, v replica.View, change ...func(*Broker)) (b *Broker, endWork func(), done chan error) {
 	t.Helper()
-	views := newViews(v)
-	b = &broker{
-		registration: &kmsg.BrokerRegistrationRequest{BrokerID: 1}, interval: time.Millisecond, patience: time.Minute,
-		views: views, channel: &controllerChannel{views: views}, log: slog.New(slog.DiscardHandler),
-		running: make(chan struct{}),
-		logDirs: func() [][16]byte { return nil },
-	}
+	b = NewBroker(BrokerConfig{
+		Registration: &kmsg.BrokerRegistrationRequest{BrokerID: 1}, LogDirs: func() [][16]byte { return nil },
+		HeartbeatInterval: time.Millisecond, RegistrationTimeout: time.Minute,
+	}, NewChannel(replica.NewViews(v), plaintext), slog.New(slog.DiscardHandler))
 	for _, change := range change {
 		change(b)
 	}
@@ -109,7 +109,7 @@ func startBroker(t *testing.T, v view, change ...func(*broker)) (b *broker, endW
 	work, endWork := context.WithCancel(context.Background())
 	done = make(chan error, 1)
 	ended := make(chan struct{})
-	go func() { defer close(ended); done <- b.run(ctx, work) }()
+	go func() { defer close(ended); done <- b.Run(ctx, work) }()
 	t.Cleanup(func() {
 		stop()
 		<-ended
@@ -146,7 +146,7 @@ func TestHeartbeatsBackOff(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		begin int // good heartbeats before
-		want  brokerState
+		want  BrokerState
 	}{{"while it starts", 0, brokerStarting}, {"while it runs", 2, brokerRunning}} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -169,7 +169,7 @@ func TestHeartbeatsBackOff(t *testing.T) {
 					case <-ctx.Done():
 					}
 					return r
-				}, func(b *broker) { b.interval = time.Hour })
+				}, func(b *Broker) { b.HeartbeatInterval = time.Hour })
 				var pauses []time.Duration
 				for last := <-beats; len(pauses) <= fail; {
 					beat := <-beats
@@ -182,7 +182,7 @@ func TestHeartbeatsBackOff(t *testing.T) {
 				for i := range fail {
 					want = slices.Insert(want, i, startHeartbeats<<(i+1))
 				}
-				if got := brokerState(b.state.Load()); !slices.Equal(pauses, want) || got != tt.want {
+				if got := BrokerState(b.state.Load()); !slices.Equal(pauses, want) || got != tt.want {
 					t.Errorf("pauses of %v, not %v, in state %v", pauses, want, got)
 				}
 			})
@@ -203,8 +203,8 @@ func TestUnregisteredBrokerGoes(t *testing.T) {
 	}
 }
 
-// TestBrokerAsksForLeaveAtOnce: not after a heartbeat that has no answer.
-func TestBrokerAsksForLeaveAtOnce(t *testing.T) {
+// TestBrokerRequestsShutdownAtOnce: not after a heartbeat that has no answer.
+func TestBrokerRequestsShutdownAtOnce(t *testing.T) {
 	silent, asked := make(chan struct{}, 1), make(chan struct{}, 1)
 	b, endWork, done := startBroker(t, viewOf(t,
 		unfences(func(ctx context.Context, q *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse) {
@@ -239,10 +239,7 @@ func TestWaitNamesRefusal(t *testing.T) {
 	b, endWork, done := startBroker(t, v)
 	soon(t, refused, "the registration")
 	soon(t, refused, "another one")
-	n := &node{
-		broker: b, raftLoop: &raftLoop{}, settings: settings{Raft: raft.DefaultConfig()}, clock: clock{start: time.Now()},
-	}
-	if why := n.waitsFor(&v); !strings.Contains(why, "DUPLICATE_BROKER_REGISTRATION. The cluster still has a session") {
+	if why := b.WaitsFor(); !strings.Contains(why, "DUPLICATE_BROKER_REGISTRATION. The cluster still has a session") {
 		t.Error(why)
 	}
 	endWork()
@@ -262,7 +259,7 @@ func TestBrokerWaitsForNewLeader(t *testing.T) {
 				return errorcode.Refuse(q, kerr.NotController.Code)
 			}
 			return active(ctx, q)
-		}, func(*broker) {})
+		}, func(*Broker) {})
 		<-b.running
 		if took := time.Since(begin); took > attempts*registrationBackoff/2 {
 			t.Errorf("it took %v", took)
@@ -283,7 +280,7 @@ func TestBrokerIsRefused(t *testing.T) {
 			r.ErrorCode = code
 			return r
 		})
-		_, _, done := startBroker(t, v, func(b *broker) { b.patience = time.Millisecond })
+		_, _, done := startBroker(t, v, func(b *Broker) { b.RegistrationTimeout = time.Millisecond })
 		e, ok := errors.AsType[*problem.Problem](soon(t, done, "the end"))
 		if !ok || !strings.Contains(e.What, errorcode.Name(code)) || !strings.Contains(e.Fix, fix) {
 			t.Errorf("%+v", e)
@@ -293,7 +290,7 @@ func TestBrokerIsRefused(t *testing.T) {
 
 // TestBrokerRegistersDirectoriesInUse: not those that were when the node started.
 func TestBrokerRegistersDirectoriesInUse(t *testing.T) {
-	online := [][16]byte{dirID(dirA), dirID(dirB)}
+	online := [][16]byte{{1}, {2}}
 	registered := make(chan [][16]byte, 1)
 	v := viewOf(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
 		r := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
@@ -304,15 +301,15 @@ func TestBrokerRegistersDirectoriesInUse(t *testing.T) {
 		}
 		return r
 	})
-	_, endWork, done := startBroker(t, v, func(b *broker) {
-		b.logDirs = func() [][16]byte {
+	_, endWork, done := startBroker(t, v, func(b *Broker) {
+		b.LogDirs = func() [][16]byte {
 			before := online
 			online = online[:1]
 			return before
 		}
 	})
 	for n := 2; n > 0; n-- {
-		if got := soon(t, registered, "the registration"); len(got) != n || got[0] != dirID(dirA) {
+		if got := soon(t, registered, "the registration"); len(got) != n || got[0] != [16]byte{1} {
 			t.Errorf("registered are %v", got)
 		}
 	}
@@ -329,19 +326,19 @@ func TestControllerRegistersAgain(t *testing.T) {
 		asked <- struct{}{}
 		return q.ResponseKind()
 	})
-	views := newViews(v)
+	views := replica.NewViews(v)
 	own := uuid.UUID{15: 1}
-	r := &controllerRegistration{
+	r := &Controller{
 		request: &kmsg.ControllerRegistrationRequest{ControllerID: 1, IncarnationID: own},
-		views:   views, channel: &controllerChannel{views: views}, log: slog.New(slog.DiscardHandler),
+		views:   views, channel: NewChannel(views, plaintext), log: slog.New(slog.DiscardHandler),
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { r.run(ctx); done <- errors.New("ended") }()
+	go func() { r.Run(ctx); done <- errors.New("ended") }()
 	soon(t, asked, "a registration")
 	registered := metadata.Controller{ID: 1, IncarnationID: own}
-	for _, v.image = range []*metadata.Image{imageOf(t, registered.Record()), imageOf(t)} { // it is there, and gone again
-		views.set(v)
+	for _, v.Image = range []*metadata.Image{imageOf(t, registered.Record()), imageOf(t)} { // it is there, and gone again
+		views.Publish(v)
 	}
 	soon(t, asked, "another one")
 	stop()

@@ -1,4 +1,4 @@
-package node
+package lifecycle
 
 import (
 	"context"
@@ -30,13 +30,13 @@ func TestBrokerWithReplicasStops(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !late {
-				v.image = withReplica
+				v.Image = withReplica
 			}
 			b, _, done := startBroker(t, v)
 			if late {
 				soon(t, b.running, "RUNNING")
-				v.image = withReplica
-				b.views.set(v)
+				v.Image = withReplica
+				b.views.Publish(v)
 			}
 			if reason := (*problem.Problem)(nil); !errors.As(soon(t, done, "the end"), &reason) {
 				t.Error("no reason")
@@ -49,7 +49,10 @@ func TestBrokerWithReplicasStops(t *testing.T) {
 func imageOf(t *testing.T, records ...record.Record) *metadata.Image {
 	t.Helper()
 	image := metadata.NewImage()
-	for _, r := range append(records, finalized(features.MetadataVersionName, int64(features.KIP1262))) {
+	level := record.New(record.FeatureLevel, 0)
+	level.SetText("Name", features.MetadataVersionName)
+	level.SetInt("FeatureLevel", int64(features.KIP1262))
+	for _, r := range append(records, level) {
 		if err := image.Replay(r, image.Offset+1); err != nil {
 			t.Fatal(err)
 		}
@@ -88,16 +91,16 @@ func TestBrokerStepsAside(t *testing.T) {
 	} {
 		t.Run(test.reason, func(t *testing.T) {
 			v := viewOf(t, active)
-			v.image = test.image
-			b, _, _ := startBroker(t, v, func(b *broker) { b.interval = time.Hour })
+			v.Image = test.image
+			b, _, _ := startBroker(t, v, func(b *Broker) { b.HeartbeatInterval = time.Hour })
 			for i, want := range test.want {
 				if got := soon(t, asked, "a heartbeat"); got != want {
 					t.Errorf("heartbeat %d: %v", i, got)
 				}
 			}
 			soon(t, b.running, "RUNNING")
-			v.image = test.change
-			b.views.set(v)
+			v.Image = test.change
+			b.views.Publish(v)
 			if got := soon(t, asked, "a heartbeat at once"); got != test.then {
 				t.Errorf("after the change: %v", got)
 			}

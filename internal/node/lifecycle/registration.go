@@ -1,4 +1,4 @@
-package node
+package lifecycle
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 )
 
 const (
@@ -20,22 +21,28 @@ const (
 	registrationShows = time.Second
 )
 
-// controllerRegistration keeps a controller registered (KIP-919): as soon as the metadata is there, and each time it
+// Controller keeps a controller registered (KIP-919): as soon as the metadata is there, and each time it
 // shows another incarnation under the node's id, or none.
-type controllerRegistration struct {
+type Controller struct {
 	request *kmsg.ControllerRegistrationRequest
-	views   *views
-	channel *controllerChannel
+	views   *replica.Views
+	channel *Channel
 	log     *slog.Logger
 }
 
-func (r *controllerRegistration) run(ctx context.Context) {
-	defer r.channel.close()
+// NewController returns the registration of a controller. It owns channel.
+func NewController(request *kmsg.ControllerRegistrationRequest, channel *Channel, log *slog.Logger) *Controller {
+	return &Controller{request: request, views: channel.views, channel: channel, log: log}
+}
+
+// Run keeps the controller registered until ctx ends.
+func (r *Controller) Run(ctx context.Context) {
+	defer r.channel.Close()
 	backoff := registrationBackoff
 	for {
 		v := r.views.Load()
 		var pause <-chan time.Time
-		if v.caughtUp && v.clusterID != "" && v.leader.LeaderID != raft.None && r.missing(v.image) {
+		if v.CaughtUp && v.ClusterID != "" && v.Leader.LeaderID != raft.None && r.missing(v.Image) {
 			if err := r.register(ctx); err == nil {
 				backoff, pause = registrationBackoff, time.After(registrationShows)
 			} else if ctx.Err() == nil {
@@ -54,14 +61,14 @@ func (r *controllerRegistration) run(ctx context.Context) {
 }
 
 // missing reports whether the cluster keeps registrations of controllers, and lacks this one.
-func (r *controllerRegistration) missing(image *metadata.Image) bool {
+func (r *Controller) missing(image *metadata.Image) bool {
 	known := image.Controller(r.request.ControllerID)
 	return image.MetadataVersion().Includes(metadata.ControllerRegistration) &&
 		(known == nil || known.IncarnationID != r.request.IncarnationID)
 }
 
-func (r *controllerRegistration) register(ctx context.Context) error {
-	resp, err := r.channel.do(ctx, r.request)
+func (r *Controller) register(ctx context.Context) error {
+	resp, err := r.channel.Do(ctx, r.request)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package node
+package replica
 
 import (
 	"errors"
@@ -10,9 +10,10 @@ import (
 	"kstorage/internal/record"
 )
 
-// unknown says what to do about metadata that this release does not know: a level of metadata.version, or a record. log
-// is the folder of the metadata log, at the level that was reached before. Other errors stay as they are.
-func unknown(err error, log string, at features.MetadataVersion) error {
+// explainUnknown says what to do about metadata that this release does not know: a level of metadata.version, or a
+// record. log is the directory of the metadata log, at the level that was reached before. Other errors stay as they
+// are.
+func explainUnknown(err error, log string, at features.MetadataVersion) error {
 	replay, ok := errors.AsType[*metadata.ReplayError](err)
 	if !ok {
 		return err

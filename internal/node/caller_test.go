@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/wire"
+)
+
+// TestAsksAreLimited: clients cannot use up the file descriptors of a broker by what it has to ask others for them.
+func TestAsksAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var open, made atomic.Int32
+		c := newCaller(nil, wire.Self{})
+		c.dial = func(ctx context.Context, _ string) (net.Conn, error) { // a broker that does not answer
+			made.Add(1)
+			open.Add(1)
+			defer open.Add(-1)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		var asking sync.WaitGroup
+		for range 2 * maxAsks {
+			asking.Go(func() {
+				if r, err := c.ask(t.Context(), "h:9", kmsg.NewPtrFindCoordinatorRequest()); err == nil {
+					t.Errorf("an answer: %v", r)
+				}
+			})
+		}
+		synctest.Wait()
+		if n := open.Load(); n != maxAsks {
+			t.Errorf("%d connections at the same time", n)
+		}
+		asking.Wait() // nobody waits for ever
+		if n := made.Load(); n < maxAsks {
+			t.Errorf("%d connections", n)
+		}
+	})
+}

@@ -1,0 +1,92 @@
+package replica
+
+import (
+	"errors"
+
+	"kstorage/features"
+	"kstorage/internal/controller"
+	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
+)
+
+// bootstrap is what a leader needs to write the first records of a cluster.
+type bootstrap struct {
+	records   []record.Record
+	requested raft.Epoch // in which this leader has asked the core for permission
+	granted   raft.Epoch // in which it has got it
+}
+
+func (m *Metadata) isActive() bool { return m.active != nil && !m.active.writer.deposed }
+
+// activate makes this node the active controller if it leads and has loaded the first record of its epoch.
+func (m *Metadata) activate() error {
+	l, next := m.quorum.leader, m.loader.NextOffset()
+	if l.LeaderID != m.quorum.self || m.active != nil || l.StartOffset == raft.Unknown || next <= l.StartOffset {
+		return nil
+	}
+	image := m.loader.Image()
+	if image.MetadataVersion() == 0 && m.bootstrap.granted != l.Epoch {
+		return m.requestBootstrap(l.Epoch)
+	}
+	_, inTransaction := m.loader.InTransaction()
+	config := m.cfg.Controller
+	config.ClusterID = m.identity.clusterID
+	m.active = &active{
+		controller: controller.New(config, image, m.host.Now(), inTransaction),
+		writer:     writer{host: m.host, maxBatchRecords: m.cfg.MaxBatchRecords, epoch: l.Epoch, end: next},
+		host:       m.host, logger: m.cfg.Logger,
+	}
+	m.active.controller.SetQuorum(m.quorum.kraftVersion, m.quorum.voters)
+	batches, err := m.active.controller.Activate(m.bootstrap.records)
+	if level, ok := errors.AsType[*features.UnknownLevelError](err); ok {
+		return &problem.Problem{
+			What:  "a new cluster cannot start at this level: " + level.Error(),
+			Where: "the bootstrap metadata beside " + m.cfg.Storage.PropertiesFile(),
+			Fix:   "run the release that formatted this controller, or format the first controllers again with this one",
+			Err:   err,
+		}
+	} else if err != nil {
+		return err
+	}
+	for _, records := range batches {
+		if err := m.active.writeRecords(records); err != nil {
+			return err
+		}
+	}
+	m.cfg.Logger.Info("Active controller", "epoch", l.Epoch, "bootstrap", len(batches) > 0 && !inTransaction)
+	return nil
+}
+
+// requestBootstrap asks the core whether this leader may bootstrap the cluster, which may take seconds.
+func (m *Metadata) requestBootstrap(epoch raft.Epoch) error {
+	if m.bootstrap.requested == epoch {
+		return nil
+	}
+	m.bootstrap.requested = epoch
+	level := controller.FirstVersion(m.bootstrap.records)
+	if err := m.identity.checkLevel(level); err != nil {
+		return err
+	}
+	q := &raft.FoundRequest{Epoch: epoch, Level: int16(level), CarriesID: level.SupportsClusterID()}
+	m.host.CallAsync(q, func(r raft.Response) error {
+		if r.(*raft.FoundResponse).Code != raft.NoError {
+			return nil
+		}
+		m.bootstrap.granted = max(m.bootstrap.granted, epoch)
+		return m.activate()
+	})
+	return nil
+}
+
+// Deactivate ends the active controller, if there is one. The requests that wait for a commit get NOT_CONTROLLER, since
+// their records may be lost. The host calls it when the node stops.
+func (m *Metadata) Deactivate() {
+	if m.active == nil {
+		return
+	}
+	for _, d := range m.active.deferred {
+		d.send(notController(d.request))
+	}
+	m.active = nil
+}

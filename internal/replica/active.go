@@ -1,0 +1,136 @@
+package replica
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/controller"
+	"kstorage/internal/errorcode"
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
+)
+
+// limitWarningMillis is the time between two warnings about refused registrations, which any client can cause.
+const limitWarningMillis raft.Millis = 60_000
+
+// active is the active controller of one epoch: it writes decisions, and defers their responses until the commit.
+type active struct {
+	controller *controller.Controller
+	writer     writer
+	host       MetadataHost
+	logger     *slog.Logger
+
+	deferred         []deferred // ascending by end
+	nextLimitWarning raft.Millis
+}
+
+// deferred is a response that is sent when the log below end is committed and loaded.
+type deferred struct {
+	end      raft.Offset
+	request  kmsg.Request
+	response kmsg.Response
+	send     func(kmsg.Response)
+}
+
+func notController(q kmsg.Request) kmsg.Response { return errorcode.Refuse(q, kerr.NotController.Code) }
+
+// decide writes the records for a request, and returns the response that is true once they are committed.
+func (a *active) decide(q kmsg.Request) (response kmsg.Response, err error) {
+	if q, ok := q.(*kmsg.UpdateFeaturesRequest); ok {
+		return a.updateFeatures(q)
+	}
+	err = a.write(func(next raft.Offset) (d *controller.Draft) {
+		d, response = a.controller.Handle(a.host.Now(), next, q)
+		return d
+	})
+	if response == nil {
+		why := "kstorage controllers do not support " + kmsg.NameForKey(q.Key()) + "."
+		return errorcode.Answer(q, kerr.UnsupportedVersion.Code, why), err
+	}
+	switch q.(type) {
+	case *kmsg.BrokerRegistrationRequest, *kmsg.ControllerRegistrationRequest:
+		if now := a.host.Now(); errorcode.Of(response) == kerr.PolicyViolation.Code && now >= a.nextLimitWarning {
+			a.nextLimitWarning = now + limitWarningMillis
+			a.logger.Warn("Registrations refused", "reason", controller.RegistrationLimits)
+		}
+	}
+	return response, err
+}
+
+// updateFeatures raises kraft.version first, which belongs to the core, and then appends the rest. Nothing is done
+// before all is checked, and what a crash in between leaves is a valid state.
+func (a *active) updateFeatures(q *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
+	update := a.controller.UpdateFeatures(q)
+	if level := update.KRaftVersion; level > 0 {
+		response, err := a.host.Call(
+			&raft.UpgradeRequest{Epoch: a.writer.epoch, Version: level, ValidateOnly: q.ValidateOnly})
+		if err != nil {
+			return nil, err
+		}
+		switch r := response.(*raft.UpgradeResponse); r.Code {
+		case raft.NoError:
+		case raft.NotLeaderOrFollower:
+			a.writer.deposed = true
+		default:
+			update.FailKRaftVersion(int16(r.Code), r.Message)
+		}
+	}
+	return update.Response, a.writeRecords(update.Records)
+}
+
+// tick runs one periodic task. A broker that waits for the response to a heartbeat is alive.
+func (a *active) tick() error {
+	for _, d := range a.deferred {
+		if q, ok := d.request.(*kmsg.BrokerHeartbeatRequest); ok {
+			a.controller.Heard(a.host.Now(), q)
+		}
+	}
+	return a.write(func(next raft.Offset) *controller.Draft { return a.controller.Tick(a.host.Now(), next) })
+}
+
+func (a *active) writeRecords(records []record.Record) error {
+	return a.write(func(next raft.Offset) *controller.Draft { return a.controller.Draft(next, records) })
+}
+
+// write appends the draft that decide returns for the log's end, if any. decide is called again when control records
+// have moved that end. Nothing is written once the leadership is lost.
+func (a *active) write(decide func(next raft.Offset) *controller.Draft) error {
+	for !a.writer.deposed {
+		d := decide(a.writer.end)
+		if d.Len() == 0 {
+			return nil
+		}
+		if complete, err := a.writer.append(d); err != nil {
+			return err
+		} else if complete {
+			a.controller.Appended(d)
+			a.writer.addPending(a.controller.Image())
+			return nil
+		}
+	}
+	return nil
+}
+
+// respond sends a response as soon as all that it rests on is committed. The log below loaded is.
+func (a *active) respond(loaded raft.Offset, q kmsg.Request, response kmsg.Response, send func(kmsg.Response)) {
+	switch {
+	case a.writer.deposed:
+		send(notController(q))
+	case loaded >= a.writer.end, a.controller.Settled(q, loaded):
+		send(response)
+	default:
+		a.deferred = append(a.deferred, deferred{a.writer.end, q, response, send})
+	}
+}
+
+// release sends the responses that rest on the log below loaded.
+func (a *active) release(loaded raft.Offset) {
+	n := 0
+	for ; n < len(a.deferred) && a.deferred[n].end <= loaded; n++ {
+		a.deferred[n].send(a.deferred[n].response)
+	}
+	a.deferred = slices.Delete(a.deferred, 0, n)
+}

@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"fmt"
+	"log/slog"
+
+	"kstorage/features"
+	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+)
+
+// identity is the cluster id of a node, which it may have to learn from the metadata (KIP-1262).
+type identity struct {
+	storage   Storage
+	logger    *slog.Logger
+	clusterID string // "" as long as the node has none
+	source    string // where it was learned from; "": it was known at the start
+}
+
+// learn takes the cluster id from the image, or finds that this node belongs to another cluster. The id is durable
+// before the core or a view has it.
+func (i *identity) learn(image *metadata.Image, from *quorumState, core Quorum) error {
+	id := image.ClusterID()
+	if id == "" || id == i.clusterID {
+		return nil
+	}
+	if i.clusterID != "" {
+		return &problem.Problem{
+			What: fmt.Sprintf("this node has cluster id %s, but the cluster metadata has cluster id %s (from %s, offset %d)",
+				i.clusterID, id, from.source(), image.Offset),
+			Where: i.storage.PropertiesFile(),
+			Fix: "format the first controllers of a cluster either all with the same --cluster-id or all without\n" +
+				"to move this node from another cluster, empty its log directories",
+		}
+	}
+	if err := i.storage.PersistClusterID(id); err != nil {
+		return err
+	}
+	i.clusterID, i.source = id, from.source()
+	i.logger.Info("Cluster id learned", "clusterId", id, "from", i.source)
+	core.Input(raft.ClusterIDLearned{ClusterID: id})
+	return nil
+}
+
+// checkLevel stops a voter that has no cluster id and cannot learn one at this level.
+func (i *identity) checkLevel(version features.MetadataVersion) error {
+	if i.clusterID != "" || !version.Known() || version.SupportsClusterID() {
+		return nil
+	}
+	return &problem.Problem{
+		What: fmt.Sprintf("the cluster was formatted with a cluster id, this node without, and it cannot learn the id: "+
+			"the cluster's metadata.version %s does not include it", version),
+		Where: i.storage.PropertiesFile(),
+		Fix: "run kstorage format again, with the --cluster-id of the other controllers: " +
+			"it adds the id and keeps the metadata log",
+	}
+}

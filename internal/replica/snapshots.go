@@ -1,0 +1,86 @@
+package replica
+
+import (
+	"errors"
+	"log/slog"
+
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+	"kstorage/internal/raftlog"
+	"kstorage/internal/snapshot"
+)
+
+// snapshots writes snapshots (KIP-630), one at a time. That happens in the background: a published image never changes.
+type snapshots struct {
+	log    *raftlog.Log
+	host   MetadataHost
+	logger *slog.Logger
+
+	writing bool
+	last    WrittenSnapshot
+}
+
+// WrittenSnapshot describes a snapshot that this process has written. The zero value stands for none.
+type WrittenSnapshot struct {
+	SizeBytes  int64
+	WallMillis int64
+}
+
+// start begins the snapshot id of the loader's image, unless another one is being written.
+func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID) error {
+	if s.writing {
+		return nil
+	}
+	var quorum raft.Snapshot
+	var obsolete error
+	if err := s.host.Inspect(func(c *raft.Core) { quorum, obsolete = c.SnapshotHeader(id) }); err != nil {
+		return err
+	}
+	loader.SnapshotTaken(id, s.host.Now())
+	if obsolete != nil { // a newer one was fetched, for example
+		s.logger.Info("Snapshot skipped", "reason", obsolete)
+		return nil
+	}
+	image := loader.Image()
+	header := snapshot.Header{
+		LeaderEpoch: int32(id.Epoch), AppendTime: s.host.WallMillis(), LastContainedLogTime: image.Timestamp,
+		KRaftVersion: quorum.KRaftVersion, Voters: quorum.Voters,
+	}
+	s.writing = true
+	s.host.Background(func() Task {
+		written, err := writeSnapshot(s.log, id, header, image)
+		return func() error {
+			if err == nil {
+				s.finish(written)
+			}
+			return err
+		}
+	})
+	return nil
+}
+
+func (s *snapshots) finish(written raft.Snapshot) {
+	s.writing, s.last = false, WrittenSnapshot{written.SizeBytes, s.host.WallMillis()}
+	s.logger.Info("Snapshot written", "file", s.log.SnapshotPath(written.ID), "bytes", written.SizeBytes)
+	s.host.Input(raft.SnapshotCreated{Snapshot: written})
+}
+
+func writeSnapshot(
+	log *raftlog.Log, id raft.SnapshotID, h snapshot.Header, image *metadata.Image,
+) (raft.Snapshot, error) {
+	file, err := log.CreateSnapshot(id)
+	if err != nil {
+		return raft.Snapshot{}, err
+	}
+	w, err := snapshot.NewWriter(file, h)
+	if err == nil {
+		err = image.WriteSnapshot(w)
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	if err != nil {
+		return raft.Snapshot{}, errors.Join(err, file.Abort())
+	}
+	return file.Commit()
+}
