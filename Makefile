@@ -6,6 +6,7 @@ FUZZTIME ?= 10s
 SEEDS   ?= 500
 PREFIX  ?= /usr/local
 ROUNDS  ?= 200
+CHANGES ?= 50
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 
 # Where `make build` puts the programs, and where there are some that run on this machine, to print the completions.
@@ -18,14 +19,14 @@ DIST_GO := go1.26.8
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run check test service sim chaos gofmt lint vuln fuzz cover bench interop docs module \
-  clean
+  e2e clean
 
 # Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
 SLOW := TestScript/kstorage_(start|quorum) TestScript/kfeatures_(cluster|upgrade|dead) TestPages TestChaos \
   TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestPlantedBugs TestScenarios
 
 help: ## Show this list.
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## Build the static binaries bin/kstorage and bin/kfeatures.
 	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/ ./cmd/...
@@ -52,26 +53,8 @@ dist: ## Build the files of a release in dist/: archives, packages, container im
 	$(GO) -C release test ./...
 	$(GO) -C release run . $(TAGS)
 
-run: build ## Format a standalone node in ./data and start it.
-	[ -e data/meta.properties ] || bin/kstorage format --config examples/standalone.properties --standalone \
-	  --cluster-id "$$(bin/kstorage random-uuid)"
-	@echo
-	@echo "Use it from another terminal:"
-	@echo "  bin/kstorage quorum --bootstrap-controller localhost:9093 describe --status"
-	@echo "  bin/kfeatures --bootstrap-server localhost:9092 describe"
-	@echo "  a browser at http://localhost:9404/"
-	@echo "  bin/kstorage info --config examples/standalone.properties"
-	@echo "  bin/kstorage dump data/__cluster_metadata-0/*.log"
-	@echo
-	@echo "Topics need a broker of Apache Kafka 4.4. Let KAFKA be the folder with it, and run:"
-	@echo "  bin/kstorage format --config examples/broker.properties" \
-	  "--cluster-id $$(sed -n 's/^cluster.id=//p' data/meta.properties)"
-	@echo "  KAFKA/bin/kafka-server-start.sh examples/broker.properties"
-	@echo "  KAFKA/bin/kafka-topics.sh --bootstrap-server localhost:9092 --create --topic orders"
-	@echo
-	@echo "Stop the node with Ctrl-C. To start over, run rm -rf data data2"
-	@echo
-	@exec bin/kstorage start --config examples/standalone.properties --metrics-listen localhost:9404
+run: build ## Start a standalone controller in ./data.
+	@exec bin/kstorage start --standalone --metrics-listen localhost:9404
 
 check: gofmt ## Run gofmt, vet, staticcheck and the quick tests, in less than a minute.
 	$(GO) vet -tags $(TAGS) ./...
@@ -133,16 +116,20 @@ bench: ## Run the benchmarks, and compare with Apache Kafka; needs Java 17 or ne
 interop: ## Test with real Apache Kafka; needs Java 17 or newer and Maven.
 	$(GO) test -tags $(TAGS),interop -count=1 -timeout 60m -parallel 3 -skip '^TestPages$$' ./interop/... ./docs
 
+e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under traffic on three Kafka brokers.
+	$(GO) test -tags $(TAGS),interop -count=1 -timeout 3h -v -run '^TestClusterOfKafkaBrokers$$' ./interop \
+	  -leader-changes=$(CHANGES)
+
 docs: ## Generate docs/cli*.md, docs/man, docs/benchmarks.svg and the output in the pages.
 	$(GO) test -tags $(TAGS) ./cmd/kstorage ./cmd/kfeatures -run TestDocs -update
 	$(GO) test -tags $(TAGS) -count=1 ./docs -update
 
 module: ## Change the path of the Go module to MODULE=host/owner/kstorage in all files.
 	@[ -n '$(MODULE)' ] || { echo 'usage: make module MODULE=host/owner/kstorage' >&2; exit 1; }
-	@old=$$($(GO) list -m) && find . \( -name '*.go' -o -name go.mod -o -name library.md \) -exec sed -i.bak -E \
+	@old=$$($(GO) list -m) && find . \( -name '*.go' -o -name go.mod -o -name library.md \) -exec sed -i.make-module -E \
 	  -e "s,\"$$old/,\"$(MODULE)/,g" -e "s,^module $$old,module $(MODULE)," \
 	  -e "s,(^|[[:space:]])$$old (v0|=>),\1$(MODULE) \2," {} + && \
-	  find . -name '*.bak' -delete
+	  find . -name '*.make-module' -delete
 
 clean: ## Remove build results.
 	rm -rf bin dist coverage.out
