@@ -48,7 +48,7 @@ func (n *node) controllerRequest(incarnation uuid.UUID) *kmsg.ControllerRegistra
 	q.ControllerID, q.IncarnationID = n.settings.NodeID, incarnation
 	for _, e := range n.settings.Raft.Listeners {
 		l := kmsg.NewControllerRegistrationRequestListener()
-		l.Name, l.Host, l.Port = e.Listener, e.Host, e.Port
+		l.Name, l.Host, l.Port, l.SecurityProtocol = e.Listener, e.Host, e.Port, n.securityProtocol(e.Listener)
 		q.Listeners = append(q.Listeners, l)
 	}
 	for _, f := range n.settings.Controller.Supported {
@@ -65,7 +65,7 @@ func (n *node) brokerRequest(incarnation uuid.UUID) *kmsg.BrokerRegistrationRequ
 	q.BrokerID, q.IncarnationID, q.Rack, q.PreviousBrokerEpoch = n.settings.NodeID, incarnation, n.settings.Rack, -1
 	for _, e := range n.settings.Advertised {
 		l := kmsg.NewBrokerRegistrationRequestListener()
-		l.Name, l.Host, l.Port = e.Listener, e.Host, e.Port
+		l.Name, l.Host, l.Port, l.SecurityProtocol = e.Listener, e.Host, e.Port, n.securityProtocol(e.Listener)
 		q.Listeners = append(q.Listeners, l)
 	}
 	for _, f := range n.settings.Controller.Supported {

@@ -70,15 +70,15 @@ func TestDisplay(t *testing.T) {
 func TestDisplayOfFailedStart(t *testing.T) {
 	dir := t.TempDir()
 	options := aloneIn(t, dir)
-	if err := os.Remove(filepath.Join(dir, "d", metaprops.FileName)); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "d", metaprops.FileName), []byte("version=x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var err error
 	if options.Status, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
-	if err := Run(t.Context(), options); !errors.Is(err, metaprops.ErrNotFormatted) {
-		t.Fatal(err)
+	if err := Run(t.Context(), options); err == nil {
+		t.Fatal("the node ran with a corrupt meta.properties")
 	}
 	if err := options.Status.Close(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("the listener was open: %v", err)

@@ -151,13 +151,17 @@ type server struct {
 
 // open prepares the node up to the point where its loops can run.
 func (n *node) open() (err error) {
-	if n.settings, err = newSettings(n.Config, n.LocalHostName, n.credential); err != nil {
+	users := &scramUsers{}
+	if n.settings, err = newSettings(n.Config, n.LocalHostName, users.find); err != nil {
 		return err
 	}
 	s := &n.settings
 	n.Log.Info("Starting", "node", s.NodeID, "roles", s.roles(), "config", s.File)
 	for _, w := range s.Warnings {
 		n.Log.Warn(w)
+	}
+	if err := checkMigration(n.FS, s.MetadataDir); err != nil {
+		return err
 	}
 	if n.storage, err = storage.Open(n.FS, s.storageConfig(), n.Random, n.Now, n.Log); err != nil {
 		return err
@@ -177,11 +181,6 @@ func (n *node) open() (err error) {
 		return err
 	}
 	n.raftLog = opened.Log
-	if opened.IsVoter {
-		if err := n.Config.CheckLoginOfVoters(opened.Voters); err != nil {
-			return err
-		}
-	}
 
 	cfg := s.Raft
 	cfg.DirectoryID, cfg.ClusterID = n.storage.DirectoryID(), n.storage.ClusterID()
@@ -211,6 +210,9 @@ func (n *node) open() (err error) {
 	dial := wire.Secure(s.ToControllers, asPeer, nil)
 	n.peers = wire.NewPeers(asPeer, dial, n.Log, func(in raft.Input) { n.raftLoop.input(in) })
 	if err := n.newLoops(cfg, opened, bootstrap, toControllers); err != nil {
+		return err
+	}
+	if err := users.load(n, bootstrap, opened.Recovered); err != nil {
 		return err
 	}
 	if s.IsController {

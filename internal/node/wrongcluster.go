@@ -102,6 +102,6 @@ func (n *node) wrongCluster(theirs, address string) error {
 		What: fmt.Sprintf("this node has cluster id %s, but all controllers that answer have %s, such as %s",
 			n.storage.ClusterID(), other, address),
 		Where: n.storage.PropertiesFile(),
-		Fix:   ownControllers + "\nto move this node to the other cluster, empty its log directories",
+		Fix:   ownControllers + "\n" + replica.OtherClusterFix,
 	}
 }

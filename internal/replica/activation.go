@@ -43,8 +43,9 @@ func (m *Metadata) activate() error {
 		return &problem.Problem{
 			What:  "a new cluster cannot start at this level: " + level.Error(),
 			Where: "the bootstrap metadata beside " + m.cfg.Storage.PropertiesFile(),
-			Fix:   "run the release that formatted this controller, or format the first controllers again with this one",
-			Err:   err,
+			Fix: "run the release that formatted this controller\n" +
+				"only if the cluster has never run, format the first controllers again with this release",
+			Err: err,
 		}
 	} else if err != nil {
 		return err

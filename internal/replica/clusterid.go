@@ -10,6 +10,10 @@ import (
 	"kstorage/internal/raft"
 )
 
+// OtherClusterFix is the way out for a node that meets another cluster. Its log may be the last copy of its own.
+const OtherClusterFix = "if the controllers have lost their disks, keep this node's directories and see " +
+	"docs/disaster-recovery.md\nto move this node to the other cluster, give it other log directories"
+
 // identity is the cluster id of a node, which it may have to learn from the metadata (KIP-1262).
 type identity struct {
 	storage   Storage
@@ -31,7 +35,7 @@ func (i *identity) learn(image *metadata.Image, from *quorumState, core Quorum) 
 				i.clusterID, id, from.source(), image.Offset),
 			Where: i.storage.PropertiesFile(),
 			Fix: "format the first controllers of a cluster either all with the same --cluster-id or all without\n" +
-				"to move this node from another cluster, empty its log directories",
+				OtherClusterFix,
 		}
 	}
 	if err := i.storage.PersistClusterID(id); err != nil {

@@ -135,10 +135,13 @@ func (m *Metadata) imageChanged() error {
 // checkCurrent stops a node that cannot work in its cluster. What was true on the way to the current state does not
 // count: an upgrade may follow.
 func (m *Metadata) checkCurrent(image *metadata.Image) error {
-	if m.loader.caughtUp() && m.cfg.IsVoter {
-		return m.identity.checkLevel(image.MetadataVersion())
+	if !m.loader.caughtUp() {
+		return nil
 	}
-	return nil
+	if err := image.CheckMigration(); err != nil || !m.cfg.IsVoter {
+		return err
+	}
+	return m.identity.checkLevel(image.MetadataVersion())
 }
 
 func (m *Metadata) publish() {

@@ -38,10 +38,6 @@ func explainUnknown(err error, log string, at features.MetadataVersion) error {
 	case isLevel:
 		out.What = fmt.Sprintf("the cluster has metadata.version %d, which is too new for this release: it supports %s",
 			level.Level.Level, features.StableLevels())
-		if level.Level.Level == 35 {
-			out.Fix += "\nunreleased builds of kstorage used this number for the cluster id; " +
-				"if one of them wrote the log, found the cluster anew"
-		}
 	case isRecord && corrupt.Unknown:
 		out.What = fmt.Sprintf("the cluster metadata, at metadata.version %d (%v), "+
 			"has a record that this release does not know: %s", at, at, corrupt.Reason)

@@ -23,9 +23,7 @@ func TestUnknownMetadata(t *testing.T) {
 			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
 		{"a level of Apache Kafka that was ours", [][]byte{level(35)},
 			"the cluster has metadata.version 35, which is too new for this release: ",
-			"run the release that the other nodes of the cluster run, which is newer than 4.4\n" +
-				"unreleased builds of kstorage used this number for the cluster id; if one of them wrote the log, " +
-				"found the cluster anew"},
+			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
 		{"a level of before", [][]byte{level(5)},
 			"the cluster has metadata.version 5, which is too old for this release: it supports 7 (3.3-IV3) to 33 (4.4-IV2), and 1262 (4.4-KIP1262)",
 			"upgrade metadata.version to 7 (3.3-IV3) with the release that the cluster runs now, then start this one"},
