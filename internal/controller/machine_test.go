@@ -2,6 +2,7 @@ package controller
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -76,6 +77,7 @@ func TestMachine(t *testing.T) {
 			"elect":       m.elect,
 			"directory":   m.assign,
 			"leader":      m.failover,
+			"snapshot":    m.compareSnapshot,
 			"half":        m.half,
 			"":            m.check,
 		})
@@ -256,6 +258,34 @@ func (m *machine) failover(t *rapid.T) {
 	for _, b := range m.c.Image().Brokers() {
 		if !b.Fenced {
 			m.contacts[contact{b.ID, b.Epoch}] = m.now
+		}
+	}
+}
+
+// compareSnapshot checks that a controller decides the same after a restart from a snapshot as after a replay of the
+// log, also when eligible leader replicas were just turned off.
+func (m *machine) compareSnapshot(t *rapid.T) {
+	replayed := m.replayed(t)
+	if rapid.Bool().Draw(t, "turned off") {
+		if err := replayed.Replay(feature(metadata.EligibleReplicasFeature, 0), m.next()-1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	loader, file := metadata.NewLoader(metadata.SnapshotPolicy{}, 0), bytes.NewReader(snapshotOf(t, replayed))
+	if err := loader.LoadSnapshot(file, "snapshot", raft.SnapshotID{EndOffset: m.next()}, 0); err != nil {
+		t.Fatal(err)
+	}
+	requests := []kmsg.Request{&kmsg.ElectLeadersRequest{}, &kmsg.ElectLeadersRequest{ElectionType: 1}}
+	for _, b := range replayed.Brokers() {
+		requests = append(requests, heartbeat(b.ID, b.Epoch), &kmsg.UnregisterBrokerRequest{BrokerID: b.ID})
+	}
+	for _, q := range requests {
+		decide := func(image *metadata.Image) string {
+			d, resp := New(m.cfg, image, m.now, false).Handle(m.now, m.next(), q)
+			return fmt.Sprint(texts(recordsOf(d)), resp.AppendTo(nil))
+		}
+		if got, want := decide(loader.Image()), decide(replayed); got != want {
+			t.Fatalf("%T\nfrom the snapshot %s\nfrom the log %s", q, got, want)
 		}
 	}
 }
