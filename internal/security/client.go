@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"kstorage/internal/config/javaprops"
 	"kstorage/internal/problem"
 )
 
@@ -23,6 +25,7 @@ type Client struct {
 	login    sasl.Mechanism
 	user     string
 	password func() string // a function never gets into a log
+	warnings warnings
 }
 
 // ReadClient reads how to connect to a listener with one of Kafka's security protocols, nil for PLAINTEXT.
@@ -59,7 +62,7 @@ func parts(protocol string) (encrypted, login bool) {
 func (c *Client) readTLS(get Lookup) error {
 	var errs [3]error
 	var limit uint16
-	c.tls, errs[0] = readSettings(get)
+	c.tls, errs[0] = readSettings(get, &c.warnings)
 	c.anyName, errs[1] = anyName(get)
 	limit, errs[2] = highest(get)
 	if err := errors.Join(errs[:]...); err != nil {
@@ -79,7 +82,7 @@ func (c *Client) readTLS(get Lookup) error {
 func anyName(get Lookup) (bool, error) {
 	const key = "ssl.endpoint.identification.algorithm"
 	value, where, ok := get(key)
-	if ok && value != "" && !strings.EqualFold(value, "https") {
+	if ok && value != "" && !strings.EqualFold(value, "https") && !strings.EqualFold(value, "ldaps") {
 		return false, &problem.Problem{
 			What:  fmt.Sprintf("%s is %q, which is not supported", key, value),
 			Where: where,
@@ -107,10 +110,7 @@ func (c *Client) TLS(host string) *tls.Config {
 		DynamicRecordSizingDisabled: true,
 	}
 	if current.certificate != nil {
-		// Regardless of the server's list of authorities: Kafka's brokers do not send a complete one.
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return current.certificate, nil
-		}
+		config.GetClientCertificate = current.forServer
 	}
 	return config
 }
@@ -174,6 +174,14 @@ func (c *Client) Mechanism() sasl.Mechanism {
 	return c.login
 }
 
+// ExplainRejection adds the likely cause to a server's rejection of the credentials, if there is one.
+func (c *Client) ExplainRejection(err error) error {
+	if javaprops.IsMisreadUTF8(c.user) || javaprops.IsMisreadUTF8(c.password()) {
+		return fmt.Errorf("%w (the credentials look like UTF-8, but %s)", err, javaprops.Latin1Advice)
+	}
+	return err
+}
+
 // readMechanism returns the mechanism that a setting names, with its credentials.
 func (c *Client) readMechanism(key string, get Lookup) (sasl.Mechanism, error) {
 	name, where, ok := get(key)
@@ -188,17 +196,23 @@ func (c *Client) readMechanism(key string, get Lookup) (sasl.Mechanism, error) {
 		}
 	}
 	line := newJAASLine(key, name, ` username="NAME" password="PASSWORD"`)
-	module, err := line.read(get)
+	modules, where, err := line.read(get)
 	if err != nil {
 		return nil, err
 	}
-	user, password := module.Options["username"], module.Options["password"]
-	if user == "" {
-		_, where, _ := get(line.key)
-		return nil, &problem.Problem{What: line.key + " has no username", Where: where, Fix: line.form("")}
+	// Unlike Kafka, which mixes the names and passwords of all modules: that of the mechanism comes first.
+	if i := slices.IndexFunc(modules, func(m loginModule) bool { return m.isPlain() == (name == "PLAIN") }); i > 0 {
+		modules[0], modules[i] = modules[i], modules[0]
+	}
+	user, password := firstOption(modules, "username"), firstOption(modules, "password")
+	if user == "" && isSet(get, ListenerKey) { // a single node need not connect to any other
+		c.warnings.add("the login module has no username, so this node cannot authenticate itself", where, line.form(""))
+	} else if user == "" {
+		return nil, &problem.Problem{What: "the login module has no username", Where: where, Fix: line.form("")}
 	}
 	c.user, c.password = user, func() string { return password }
-	login := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(module.Options["tokenauth"], "true")}
+	login := scram.Auth{User: user, Pass: password}
+	login.IsToken = strings.EqualFold(firstOption(modules, "tokenauth"), "true")
 	switch name {
 	case "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil

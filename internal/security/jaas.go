@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path"
+	"slices"
 	"strings"
 
 	"kstorage/internal/problem"
 )
 
-// loginModule is the single entry of sasl.jaas.config:
+// loginModule is the single entry of sasl.jaas.config, or one of a JAAS file:
 //
 //	MODULE FLAG (NAME=VALUE)* ;
 //
@@ -50,37 +50,72 @@ func (l jaasLine) form(key string) string {
 	return fmt.Sprintf("write %s=%s required%s;", cmp.Or(key, l.key), loginModules[l.mechanism], l.options)
 }
 
-func (l jaasLine) read(get Lookup) (loginModule, error) {
+func (m loginModule) isPlain() bool { return strings.HasSuffix("."+m.Name, ".PlainLoginModule") }
+
+func (m loginModule) isSupported() bool {
+	return m.isPlain() || strings.HasSuffix("."+m.Name, ".ScramLoginModule")
+}
+
+// read returns the module of the line, else those of the JAAS file. As in Kafka, both modules serve all mechanisms.
+func (l jaasLine) read(get Lookup) (modules []loginModule, where string, err error) {
 	text, where, ok := get(l.key)
-	if !ok {
-		p := &problem.Problem{
-			What:  l.key + " is not set",
-			Where: fmt.Sprintf("needed by %s %s", l.neededBy, l.mechanism),
-			Fix:   l.form(where),
+	if ok {
+		module, err := parseJAAS(text)
+		if err != nil {
+			return nil, where, &problem.Problem{What: l.key + " is not valid: " + err.Error(), Where: where, Fix: l.form("")}
 		}
-		if _, other, ok := get("sasl.jaas.config"); ok {
-			p.Where += fmt.Sprintf("; sasl.jaas.config alone (%s) is for clients", other)
-		}
-		return loginModule{}, p
+		modules = []loginModule{module}
+	} else if modules, where, err = readJAASFile(get, jaasSections(get)...); modules == nil {
+		return nil, where, cmp.Or(err, l.missing(get))
 	}
-	module, err := parseJAAS(text)
-	class := loginModules[l.mechanism]
-	switch {
-	case err != nil:
-		return module, &problem.Problem{What: l.key + " is not valid: " + err.Error(), Where: where, Fix: l.form("")}
-	case !strings.HasSuffix("."+module.Name, path.Ext(class)):
-		return module, &problem.Problem{
-			What:  fmt.Sprintf("the login module in %s does not match %s %s", l.key, l.neededBy, l.mechanism),
-			Where: where,
-			Fix:   l.form(""),
+	if !slices.ContainsFunc(modules, loginModule.isSupported) {
+		return nil, where, &problem.Problem{
+			What: fmt.Sprintf("the login module does not match %s %s", l.neededBy, l.mechanism), Where: where, Fix: l.form(""),
 		}
 	}
-	return module, nil
+	return modules, where, nil
+}
+
+// jaasSections returns where Kafka looks in a JAAS file. A node uses its listener's section as a client too.
+func jaasSections(get Lookup) []string {
+	if listener, _, ok := get(ListenerKey); ok {
+		return []string{strings.ToLower(listener) + ".KafkaServer", "KafkaServer"}
+	}
+	return []string{"KafkaClient"}
+}
+
+func (l jaasLine) missing(get Lookup) error {
+	_, key, _ := get(l.key)
+	p := &problem.Problem{
+		What: l.key + " is not set", Where: fmt.Sprintf("needed by %s %s", l.neededBy, l.mechanism), Fix: l.form(key),
+	}
+	if _, other, ok := get("sasl.jaas.config"); ok {
+		p.Where += fmt.Sprintf("; sasl.jaas.config alone (%s) is for clients", other)
+	}
+	return p
+}
+
+// firstOption returns an option of the first module that has it.
+func firstOption(modules []loginModule, name string) string {
+	for _, m := range modules {
+		if value, ok := m.Options[name]; ok && m.isSupported() {
+			return value
+		}
+	}
+	return ""
 }
 
 // parseJAAS parses an entry. No error contains a value.
 func parseJAAS(text string) (loginModule, error) {
-	t := jaasText{text}
+	t := jaasText{rest: text}
+	m, err := t.module()
+	if err == nil && t.peek() != 0 {
+		err = errors.New("there is more than one login module")
+	}
+	return m, err
+}
+
+func (t *jaasText) module() (loginModule, error) {
 	e := loginModule{Options: map[string]string{}}
 	var err error
 	if e.Name, err = t.word(); err != nil || e.Name == "" {
@@ -101,9 +136,6 @@ func parseJAAS(text string) (loginModule, error) {
 			return e, errors.New("the semicolon at the end is missing")
 		case ';':
 			t.rest = t.rest[1:]
-			if t.peek() != 0 {
-				return e, errors.New("there is more than one login module")
-			}
 			return e, nil
 		}
 		name, err := t.word()
@@ -127,7 +159,19 @@ func parseJAAS(text string) (loginModule, error) {
 func isBlank(r rune) bool { return r <= ' ' }
 
 // jaasText is the text that is not parsed yet.
-type jaasText struct{ rest string }
+type jaasText struct {
+	rest   string
+	braces string // in a file, they end a word
+}
+
+// skip reads c if it comes next.
+func (t *jaasText) skip(c byte) bool {
+	if t.peek() != c {
+		return false
+	}
+	t.rest = t.rest[1:]
+	return true
+}
 
 // peek skips blanks and comments and returns the next byte, 0 at the end.
 func (t *jaasText) peek() byte {
@@ -150,7 +194,8 @@ func (t *jaasText) peek() byte {
 func (t *jaasText) word() (string, error) {
 	quote := t.peek()
 	if quote != '"' && quote != '\'' {
-		end := strings.IndexFunc(t.rest, func(r rune) bool { return isBlank(r) || strings.ContainsRune(";=\"'", r) })
+		signs := `;="'` + t.braces
+		end := strings.IndexFunc(t.rest, func(r rune) bool { return isBlank(r) || strings.ContainsRune(signs, r) })
 		if end < 0 {
 			end = len(t.rest)
 		}

@@ -32,11 +32,12 @@ type Stores struct {
 
 // certificates are those of one side of a connection.
 type certificates struct {
-	roots       *x509.CertPool   // whom it trusts; nil: the authorities of the system
-	certificate *tls.Certificate // its own, with its key; nil: none
+	roots       *x509.CertPool    // whom it trusts; nil: the authorities of the system
+	certificate *tls.Certificate  // its own, with its key; nil: none
+	keys        []tls.Certificate // certificate, then those for peers that do not accept it
 }
 
-func openStores(get Lookup) (*Stores, error) {
+func openStores(get Lookup, w *warnings) (*Stores, error) {
 	s := &Stores{get: get}
 	s.otherName, s.otherHosts = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
 	for _, key := range []string{"ssl.truststore.location", "ssl.keystore.location"} {
@@ -47,14 +48,27 @@ func openStores(get Lookup) (*Stores, error) {
 	// The files are looked at before they are read. So a change in between is noticed later.
 	s.seen, _ = look(s.files)
 	var err error
-	s.newest, err = readStores(get)
+	s.newest, err = readStores(get, w)
 	return s, err
 }
 
-func readStores(get Lookup) (certificates, error) {
-	roots, trustErr := trustStore(get)
-	certificate, keyErr := keyStore(get)
-	return certificates{roots, certificate}, errors.Join(trustErr, keyErr)
+func readStores(get Lookup, w *warnings) (c certificates, err error) {
+	var errs [2]error
+	c.roots, errs[0] = trustStore(get, w)
+	if c.keys, errs[1] = keyStore(get, w); len(c.keys) > 0 {
+		c.certificate = &c.keys[0]
+	}
+	return c, errors.Join(errs[:]...)
+}
+
+// forServer returns the first certificate that a server asks for, else the first one: Kafka's brokers do not send a
+// complete list of CAs.
+func (c certificates) forServer(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	if len(c.keys) == 1 {
+		return c.certificate, nil
+	}
+	i := slices.IndexFunc(c.keys, func(own tls.Certificate) bool { return request.SupportsCertificate(&own) == nil })
+	return &c.keys[max(i, 0)], nil
 }
 
 // OnReload sets what is called when a file has changed: with nil if it is in use now, else with the reason why the
@@ -198,9 +212,12 @@ func (s *Stores) current() certificates {
 	s.seen = seen
 	var changed certificates
 	if err == nil {
-		changed, err = readStores(s.get)
+		changed, err = readStores(s.get, new(warnings))
 	}
 	if err == nil {
+		if changed.roots == nil { // the trust store of KAFKA_OPTS may be gone, and the system's must not replace it
+			changed.roots = s.newest.roots
+		}
 		err = s.sameNode(changed)
 	}
 	if err == nil {

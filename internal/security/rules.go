@@ -25,7 +25,7 @@ import (
 // String.replaceAll, and the result is written in lower or upper case if the rule says so. DEFAULT takes the name as it
 // is.
 //
-// The patterns are Java's. What Go's package regexp lacks or reads in another way is refused.
+// The patterns are Java's. What Go's package regexp cannot express, such as lookaround, is refused.
 type rules []rule
 
 type rule struct {
@@ -33,6 +33,7 @@ type rule struct {
 	first, next *regexp.Regexp // find the first match, and one after the first character, as group 1
 	replacement []piece
 	change      func(string) string
+	ignoresCase bool
 }
 
 // piece is a text, or that of a group of first and next.
@@ -90,9 +91,12 @@ func parseRules(text string) (rules, error) {
 
 func newRule(pattern, replacement, change string) (rule, error) {
 	r := rule{change: func(s string) string { return s }}
-	if part := javaOnly(pattern); part != "" {
-		return r, fmt.Errorf("%s in a pattern is not supported", part)
+	var t translation
+	pattern, err := t.pattern(pattern)
+	if err != nil {
+		return r, err
 	}
+	r.ignoresCase = t.ignoresCase
 	alone, err := regexp.Compile(pattern) // so that no bracket of it closes one of those below
 	if err == nil {
 		var errs [3]error
@@ -112,48 +116,26 @@ func newRule(pattern, replacement, change string) (rule, error) {
 	case "U":
 		r.change = func(s string) string { return cases.Upper(language.Und).String(s) }
 	}
-	r.replacement, err = parseReplacement(replacement, alone.NumSubexp())
+	r.replacement, err = parseReplacement(replacement, alone)
 	return r, err
 }
 
-// javaOnly returns the first part of a pattern that Go would refuse without a clear word, or read in another way.
-func javaOnly(pattern string) string {
-	inClass := false
-	for i := 0; i < len(pattern); i++ {
-		rest := pattern[i:]
-		switch {
-		case rest[0] == '\\' && len(rest) > 1:
-			if c := rune(rest[1]); (unicode.IsLetter(c) || unicode.IsDigit(c)) && !strings.ContainsRune("AbBdDsSwWxz", c) {
-				return rest[:2]
-			}
-			i++
-		case inClass && rest[0] == '[', inClass && strings.HasPrefix(rest, "&&"):
-			return "a set inside of [ ]"
-		case inClass:
-			inClass = rest[0] != ']'
-		case rest[0] == '[':
-			inClass = true
-			// A bracket directly behind closes nothing: it is a character.
-			if strings.HasPrefix(rest, "[]") {
-				i++
-			} else if strings.HasPrefix(rest, "[^]") {
-				i += 2
-			}
-		case strings.HasPrefix(rest, "(?") && !strings.HasPrefix(rest, "(?:"):
-			return rest[:min(3, len(rest))]
-		}
-	}
-	return ""
-}
-
 // parseReplacement reads what stands in place of a match. $1 is a group; a backslash makes the next character a text.
-func parseReplacement(text string, groups int) ([]piece, error) {
+func parseReplacement(text string, pattern *regexp.Regexp) ([]piece, error) {
+	groups := pattern.NumSubexp()
 	var pieces []piece
 	for i := 0; i < len(text); i++ {
 		switch {
 		case text[i] == '\\':
 			i++
 			pieces = append(pieces, piece{text: text[i:][:1]})
+		case strings.HasPrefix(text[i:], "${"):
+			name, _, closed := strings.Cut(text[i+2:], "}")
+			if !closed || pattern.SubexpIndex(name) < 0 {
+				return nil, errors.New("the replacement has a ${ without the name of a group of the pattern")
+			}
+			pieces = append(pieces, piece{group: 1 + pattern.SubexpIndex(name)})
+			i += len(name) + 2
 		case text[i] == '$':
 			digits := len(text[i+1:]) - len(strings.TrimLeft(text[i+1:], "0123456789"))
 			group := 0
@@ -182,6 +164,9 @@ func (rs rules) principal(name string) (principal string, ok bool) {
 	for _, r := range rs {
 		if r.whole == nil {
 			return name, true
+		}
+		if r.ignoresCase && strings.ContainsAny(name, foldsToASCII) {
+			break // Unlike Kafka: the name is refused, since it could pass for another one.
 		}
 		if !slices.ContainsFunc([]rune(name), breaksLine) && r.whole.MatchString(name) {
 			return r.change(r.replace(name)), true

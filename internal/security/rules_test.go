@@ -7,18 +7,12 @@ import (
 
 // refusedRules are those that Kafka accepts.
 var refusedRules = map[string]string{
-	"RULE:^CN=(.*?),.*$/$2/":                     "without the number of a group", // Kafka then writes $2
-	"RULE:^CN=(?<n>.*?),.*$/${n}/":               "(?<",
-	"RULE:^CN=[^,&&[^a]]*,.*$/x/":                "a set inside of [ ]",
-	"RULE:^CN=[[a-z]]*,.*$/x/":                   "a set inside of [ ]",
-	`RULE:^CN=\p{Lower}*,.*$/x/`:                 `\p`,
-	`RULE:^CN=\Qnode\E,.*$/x/`:                   `\Q`,
-	"RULE:^(?=CN).*$/x/":                         "(?=",
-	"RULE:^CN=(?>node),.*$/x/":                   "(?>",
-	"RULE:^CN=.*+$/x/":                           "*+",
-	"RULE:(?i)^cn=(.*?),.*$/$1/":                 "(?i", // Go's also takes the Kelvin sign for a k
-	`RULE:^CN=node,OU=Kafka,O=Example,C=DE\Z/x/`: `\Z`,
-	`RULE:^CN=\h*node,.*$/x/`:                    `\h`,
+	"RULE:^CN=(.*?),.*$/$2/":      "without the number of a group", // Kafka then writes $2
+	"RULE:^CN=[^,&&[^a]]*,.*$/x/": "a set inside of [ ]",
+	"RULE:^CN=[[a-z]]*,.*$/x/":    "a set inside of [ ]",
+	"RULE:^(?=CN).*$/x/":          "(?=",
+	"RULE:^CN=(?>node),.*$/x/":    "(?>",
+	"RULE:^CN=.*+$/x/":            "*+",
 }
 
 func TestRules(t *testing.T) {
@@ -55,4 +49,24 @@ func FuzzRules(f *testing.F) {
 			rs.principal(name)
 		}
 	})
+}
+
+// Java's (?i) is for ASCII alone, so no other name may gain a principal by it.
+func TestRulesIgnoreCase(t *testing.T) {
+	rs, err := parseRules("RULE:(?i)^cn=(kafka|müller)$/admin/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{
+		"CN=KAFKA": true, "CN=MüLLER": true, "CN=MÜLLER": false, "CN=\u212aafka": false,
+	} {
+		if _, got := rs.principal(name); got != want {
+			t.Errorf("%+q: %t", name, got)
+		}
+	}
+	for _, pattern := range []string{"(?i)[ü]", `(?i)\xfc`, `(?i)\Qü\E`, "(?iu)a", "(?U)a"} {
+		if _, err := parseRules("RULE:" + pattern + "/x/"); err == nil {
+			t.Errorf("%s is accepted", pattern)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/xdg-go/scram"
@@ -59,12 +60,14 @@ func (l *Login) Principal() (p Principal, done bool) {
 // passwords are the hashes of the users' passwords for PLAIN.
 type passwords map[string][sha256.Size]byte
 
-// readPasswords returns the users of a login module: user_NAME="PASSWORD".
-func readPasswords(m loginModule) passwords {
+// readPasswords returns the users of the modules for PLAIN: user_NAME="PASSWORD". The first module counts.
+func readPasswords(modules []loginModule) passwords {
 	all := passwords{}
-	for key, password := range m.Options {
-		if user, ok := strings.CutPrefix(key, "user_"); ok {
-			all[user] = sha256.Sum256([]byte(password))
+	for _, m := range slices.Backward(modules) {
+		for key, password := range m.Options {
+			if user, ok := strings.CutPrefix(key, "user_"); ok && m.isPlain() {
+				all[user] = sha256.Sum256([]byte(password))
+			}
 		}
 	}
 	return all

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,8 @@ type Server struct {
 	lifetimes       map[string]time.Duration // by mechanism
 	failureDelay    time.Duration
 	maxReceiveBytes int
+
+	warnings warnings
 }
 
 // ReadServer reads the settings of a listener with one of Kafka's security protocols, nil for PLAINTEXT. users finds
@@ -35,10 +38,10 @@ func ReadServer(protocol string, get Lookup, users Users) (*Server, error) {
 	}
 	s := &Server{}
 	delay, err := number(get, "connection.failed.authentication.delay.ms", 100)
-	s.failureDelay = time.Duration(delay) * time.Millisecond
+	s.failureDelay = Duration(delay)
 	errs := []error{err}
 	if encrypted {
-		errs = append(errs, s.readTLS(get))
+		errs = append(errs, s.readTLS(get, login))
 	}
 	if login {
 		errs = append(errs, s.readLogins(get, users))
@@ -49,11 +52,13 @@ func ReadServer(protocol string, get Lookup, users Users) (*Server, error) {
 	return s, nil
 }
 
-func (s *Server) readTLS(get Lookup) error {
+func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	var errs [6]error
-	s.tls, errs[0] = readSettings(get)
+	s.tls, errs[0] = readSettings(get, &s.warnings)
 	s.clientAuth, errs[1] = clientAuth(get)
-	s.rules, errs[2] = readRules(get)
+	if s.rules, errs[2] = readRules(get); hasSASL || s.clientAuth == tls.NoClientCert && errs[1] == nil {
+		s.warnings, errs[2] = append(s.warnings, errs[2]), nil // no certificate names a principal here
+	}
 	_, errs[3] = highest(get)
 	if errs[0] != nil {
 		return errors.Join(errs[:]...)
@@ -66,16 +71,22 @@ func (s *Server) readTLS(get Lookup) error {
 			Fix:   "set ssl.keystore.location and ssl.keystore.password to a store with the node's key and certificate",
 		}
 	}
-	// Unlike Kafka: it would let in everybody whom a public authority has given a certificate.
 	if s.clientAuth != tls.NoClientCert && s.tls.newest.roots == nil {
-		_, where, _ := get("ssl.client.auth")
-		errs[5] = &problem.Problem{
-			What:  "the listener asks clients for certificates, but it has no trust store",
-			Where: where,
-			Fix:   "set ssl.truststore.location and ssl.truststore.password to a store with the authority of your clients",
-		}
+		errs[5] = s.withoutTrustStore(get)
 	}
 	return errors.Join(errs[:]...)
+}
+
+// withoutTrustStore lets a Kafka listener trust the system's CAs, as Kafka trusts Java's. Other servers are refused.
+func (s *Server) withoutTrustStore(get Lookup) error {
+	const what = "the listener asks clients for certificates, but it has no trust store"
+	const fix = "set ssl.truststore.location and ssl.truststore.password to a store with the CA of your clients"
+	_, where, _ := get("ssl.client.auth")
+	if !isSet(get, ListenerKey) {
+		return &problem.Problem{What: what, Where: where, Fix: fix}
+	}
+	s.warnings.add(what+", so it accepts those of every public CA", where, fix)
+	return nil
 }
 
 func clientAuth(get Lookup) (tls.ClientAuthType, error) {
@@ -105,26 +116,40 @@ func (s *Server) readLogins(get Lookup, users Users) error {
 		list, where = "GSSAPI", key+" is not set, and this is Kafka's default"
 	}
 	s.users, s.lifetimes = users, map[string]time.Duration{}
-	var errs []error
+	var errs, unsupported []error
+	needed := false // an unsupported mechanism works in Kafka
 	for name := range strings.SplitSeq(list, ",") {
 		name = strings.TrimSpace(name)
 		if slices.Contains(s.mechanisms, name) {
 			continue
 		}
 		if loginModules[name] == "" {
-			errs = append(errs, &problem.Problem{
+			unsupported = append(unsupported, &problem.Problem{
 				What:  fmt.Sprintf("%s has %q, which is not supported", key, name),
 				Where: where,
 				Fix:   "set " + key + " to one or several of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN",
 			})
+			needed = needed || !lacksModule(get, name)
 			continue
 		}
 		s.mechanisms = append(s.mechanisms, name)
 		errs = append(errs, s.readLogin(name, get))
 	}
+	if needed || s.mechanisms == nil {
+		errs = append(unsupported, errs...)
+	}
+	s.warnings = append(s.warnings, unsupported...)
 	limit, err := number(get, "sasl.server.max.receive.size", 524288)
-	s.maxReceiveBytes = int(limit)
+	if s.maxReceiveBytes = int(limit); limit < 0 {
+		s.maxReceiveBytes = math.MaxInt32
+	}
 	return errors.Join(append(errs, err)...)
+}
+
+// lacksModule reports whether a mechanism gets only the modules for PLAIN and SCRAM. Kafka then lists it, to no effect.
+func lacksModule(get Lookup, mechanism string) bool {
+	modules, _, err := newJAASLine("sasl.enabled.mechanisms", mechanism, "").read(get)
+	return err == nil && !slices.ContainsFunc(modules, func(m loginModule) bool { return !m.isSupported() })
 }
 
 // readLogin reads what a mechanism needs. As in Kafka, each has a line with a login module, though SCRAM's is empty.
@@ -133,16 +158,16 @@ func (s *Server) readLogin(name string, get Lookup) error {
 	if name == "PLAIN" {
 		options = ` user_NAME="PASSWORD"`
 	}
-	module, err := newJAASLine("sasl.enabled.mechanisms", name, options).read(get)
+	modules, _, err := newJAASLine("sasl.enabled.mechanisms", name, options).read(get)
 	if name == "PLAIN" {
-		s.passwords = readPasswords(module)
+		s.passwords = readPasswords(modules)
 	}
 	lifetimeKey := "connections.max.reauth.ms"
 	if own := strings.ToLower(name) + "." + lifetimeKey; isSet(get, own) {
 		lifetimeKey = own
 	}
 	lifetime, lifetimeErr := number(get, lifetimeKey, 0)
-	s.lifetimes[name] = time.Duration(lifetime) * time.Millisecond
+	s.lifetimes[name] = Duration(lifetime)
 	return errors.Join(err, lifetimeErr)
 }
 
@@ -151,15 +176,21 @@ func isSet(get Lookup, key string) bool {
 	return ok
 }
 
-// number reads a setting that is a number from 0.
+// Duration converts milliseconds of Kafka's, which may be negative for none, or Java's greatest long for never.
+func Duration(millis int64) time.Duration {
+	const century = 100 * 365 * 24 * time.Hour
+	return time.Duration(min(max(millis, 0), century.Milliseconds())) * time.Millisecond
+}
+
+// number reads a setting that is an integer.
 func number(get Lookup, key string, fallback int64) (int64, error) {
 	value, where, ok := get(key)
 	if !ok {
 		return fallback, nil
 	}
-	n, err := strconv.ParseInt(value, 10, 32)
-	if err != nil || n < 0 {
-		return 0, &problem.Problem{What: fmt.Sprintf("%s is %q, not a number from 0", key, value), Where: where}
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil {
+		return 0, &problem.Problem{What: fmt.Sprintf("%s is %q, not a number", key, value), Where: where}
 	}
 	return n, nil
 }
@@ -172,7 +203,7 @@ func (s *Server) TLS() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		current := s.tls.current()
 		return &tls.Config{
-			Certificates: []tls.Certificate{*current.certificate},
+			Certificates: current.keys,
 			ClientCAs:    current.roots,
 			ClientAuth:   s.clientAuth,
 			MinVersion:   s.tls.min,

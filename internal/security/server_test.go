@@ -350,12 +350,13 @@ func TestRefusedServers(t *testing.T) {
 		lines    []string
 		err      string
 	}{
-		"no key store":             {"SSL", nil, "set ssl.keystore.location"},
-		"no trust store":           {"SSL", []string{keys, "ssl.client.auth=required"}, "set ssl.truststore.location"},
-		"neither":                  {"SSL", []string{"ssl.client.auth=requested"}, "set ssl.keystore.location"},
-		"another client auth":      {"SSL", []string{keys, "ssl.client.auth=Required"}, "use one of required"},
-		"an empty client auth":     {"SSL", []string{keys, "ssl.client.auth="}, "use one of required"},
-		"a rule that Go lacks":     {"SSL", []string{keys, "ssl.principal.mapping.rules=RULE:(?=x)/y/"}, "(?="},
+		"no key store":         {"SSL", nil, "set ssl.keystore.location"},
+		"no trust store":       {"SSL", []string{keys, "ssl.client.auth=required"}, "set ssl.truststore.location"},
+		"neither":              {"SSL", []string{"ssl.client.auth=requested"}, "set ssl.keystore.location"},
+		"another client auth":  {"SSL", []string{keys, "ssl.client.auth=Required"}, "use one of required"},
+		"an empty client auth": {"SSL", []string{keys, "ssl.client.auth="}, "use one of required"},
+		"a rule that Go lacks": {"SSL", []string{keys, trustTestCA, "ssl.client.auth=required",
+			"ssl.principal.mapping.rules=RULE:(?=x)/y/"}, "(?="},
 		"a version that Go lacks":  {"SSL", []string{keys, "ssl.enabled.protocols=SSLv3"}, `"SSLv3"`},
 		"a protocol that Go lacks": {"SSL", []string{keys, "ssl.protocol=DTLS"}, `"DTLS"`},
 		"a suite that Go lacks": {"SSL", []string{keys, "ssl.cipher.suites=TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"},
@@ -367,11 +368,11 @@ func TestRefusedServers(t *testing.T) {
 		"no login module for SCRAM": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256"},
 			".scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;"},
 		"the module of another": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256",
-			"scram-sha-256.sasl.jaas.config=" + module + `password="geheim";`}, "does not match sasl.enabled.mechanisms"},
+			`scram-sha-256.sasl.jaas.config=a.B required password="geheim";`}, "does not match sasl.enabled.mechanisms"},
 		"the line of a client": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN",
 			"sasl.jaas.config=" + module + ";"}, "sasl.jaas.config alone (line 2) is for clients"},
 		"no number": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN", "plain.sasl.jaas.config=" + module + ";",
-			"connections.max.reauth.ms=x"}, "not a number from 0"},
+			"connections.max.reauth.ms=x"}, "not a number"},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			s, err := ReadServer(test.protocol, properties(t, test.lines...), nil)

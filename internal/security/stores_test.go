@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -80,7 +81,7 @@ func TestTrustStore(t *testing.T) {
 		"PEM in the property, no type": {[]string{"ssl.truststore.certificates=" + inline(read(t, "ca.pem"))},
 			"set ssl.truststore.type=PEM"},
 		"PEM without its type":      {[]string{l + "ca.pem"}, "it is a PEM file: set ssl.truststore.type=PEM"},
-		"neither JKS nor PKCS12":    {[]string{l + "make.sh"}, "PKCS12 store: pkcs12: error reading P12 data: testdata"},
+		"neither JKS nor PKCS12":    {[]string{l + "make.sh"}, "neither a JKS nor a PKCS12 store"},
 		"PEM without a certificate": {[]string{l + "make.sh", k + "PEM"}, "it has no certificate"},
 		"an empty location": {[]string{"ssl.truststore.location="},
 			"ssl.truststore.location or ssl.truststore.certificates is empty"},
@@ -90,7 +91,7 @@ func TestTrustStore(t *testing.T) {
 		"another type": {[]string{l + "truststore.jks", k + "BCFKS"}, `ssl.truststore.type is "BCFKS"`},
 	} {
 		t.Run(reason, func(t *testing.T) {
-			pool, err := trustStore(properties(t, test.lines...))
+			pool, err := trustStore(properties(t, test.lines...), new(warnings))
 			if test.err != "" {
 				checkProblem(t, err, test.err)
 				return
@@ -108,7 +109,7 @@ func TestTrustStore(t *testing.T) {
 			}
 		})
 	}
-	if pool, err := trustStore(properties(t)); pool != nil || err != nil {
+	if pool, err := trustStore(properties(t), new(warnings)); pool != nil || err != nil {
 		t.Errorf("without a setting: %v, %v", pool, err)
 	}
 }
@@ -129,7 +130,7 @@ func TestKeyStore(t *testing.T) {
 	}{
 		"JKS": {[]string{l + "keystore.jks", p + "changeit", kp + "other-secret"}, 2, ""},
 		"JKS, the password of the key": {[]string{l + "keystore.jks", p + "changeit"}, 0,
-			"the password of its key is wrong"},
+			"check ssl.key.password"},
 		"JKS, the password of the store": {[]string{l + "keystore.jks", p + "geheim", kp + "other-secret"}, 0,
 			"check ssl.keystore.password"},
 		"JKS without a key":            {[]string{l + "truststore.jks", p + "changeit"}, 0, "it has no private key"},
@@ -142,13 +143,12 @@ func TestKeyStore(t *testing.T) {
 			kp + "changeit"}, 2, ""},
 		"PEM, encrypted with SHA-1": {[]string{key("client-key-sha1.pem"), chain, k + "PEM", kp + "changeit"}, 2, ""},
 		"PEM, encrypted, no password": {[]string{key("client-key-encrypted.pem"), chain, k + "PEM"}, 0,
-			"ssl.key.password is not set"},
+			"check ssl.key.password"},
 		"PEM, encrypted, another password": {[]string{key("client-key-encrypted.pem"), chain, k + "PEM", kp + "geheim"}, 0,
-			"ssl.key.password is wrong"},
-		"PEM, encrypted as nobody does now": {[]string{key("client-key-3des.pem"), chain, k + "PEM", kp + "changeit"}, 0,
-			"openssl pkcs8 -topk8 -v2 aes-256-cbc"},
+			"check ssl.key.password"},
+		"PEM, encrypted with 3DES": {[]string{key("client-key-3des.pem"), chain, k + "PEM", kp + "changeit"}, 2, ""},
 		"PEM, not PKCS#8": {[]string{key("client-key-pkcs1.pem"), chain, k + "PEM"}, 0,
-			"openssl pkcs8 -topk8"},
+			"openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES"},
 		"PEM without a certificate": {[]string{key("client-key.pem"), k + "PEM"}, 0,
 			"it has no certificate for its key"},
 		"PEM, the key of another": {[]string{key("server-key.pem"), chain, k + "PEM"}, 0,
@@ -156,18 +156,18 @@ func TestKeyStore(t *testing.T) {
 		"a chain alone": {[]string{chain, k + "PEM"}, 0, "is set without ssl.keystore.key"},
 	} {
 		t.Run(reason, func(t *testing.T) {
-			c, err := keyStore(properties(t, test.lines...))
+			c, err := keyStore(properties(t, test.lines...), new(warnings))
 			if test.err != "" {
 				checkProblem(t, err, test.err)
 				return
 			}
 			block, _ := pem.Decode(read(t, "client.pem"))
-			if err != nil || len(c.Certificate) != test.chain || !bytes.Equal(c.Certificate[0], block.Bytes) {
+			if err != nil || len(c[0].Certificate) != test.chain || !bytes.Equal(c[0].Certificate[0], block.Bytes) {
 				t.Errorf("%v", err)
 			}
 		})
 	}
-	if c, err := keyStore(properties(t)); c != nil || err != nil {
+	if c, err := keyStore(properties(t), new(warnings)); c != nil || err != nil {
 		t.Errorf("without a setting: %v, %v", c, err)
 	}
 }
@@ -182,12 +182,12 @@ func TestPEMInOneLine(t *testing.T) {
 			}
 			return bytes.ReplaceAll(all, []byte("\n"), []byte(blank))
 		}
-		if list, err := pemCertificates(form("client.pem", "client-key.pem", "ca.pem")); err != nil || len(list) != 2 ||
-			list[0].Subject.CommonName != "client" {
-			t.Errorf("blanks %q: %d certificates, %v", blank, len(list), err)
-		}
 		for name, password := range map[string]string{"client-key.pem": "", "client-key-encrypted.pem": "changeit"} {
-			if key, err := pemKey(form("client.pem", name), password); err != nil || key == nil {
+			keys, err := pemKey(form("client.pem", name, "ca.pem"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if c, err := keys[0].certificate(password); err != nil || len(c.Certificate) != 2 {
 				t.Errorf("blanks %q, %s: %v", blank, name, err)
 			}
 		}
@@ -213,8 +213,10 @@ func FuzzJKS(f *testing.F) {
 	f.Add(read(f, "keystore.jks"))
 	f.Add(read(f, "truststore.jks"))
 	f.Fuzz(func(_ *testing.T, data []byte) {
-		readJKS(data, "")
-		jksKey(data, "", "other-secret")
+		entries, _ := readJKS(data, "")
+		for _, e := range entries {
+			e.certificate("other-secret")
+		}
 	})
 }
 
@@ -226,7 +228,49 @@ func FuzzPKCS8(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		// Data without these bytes has no iteration count in the millions.
 		if len(data) < 4096 && !bytes.Contains(data, []byte{2, 4}) && !bytes.Contains(data, []byte{2, 3}) {
-			decryptPKCS8(data, "changeit")
+			entry{key: data, encrypted: true}.privateKey("changeit")
 		}
 	})
+}
+
+// A changed byte is an error, or changes nothing that is read.
+func TestCorruptPKCS12(t *testing.T) {
+	whole := read(t, "stores/legacy.p12")
+	want, err := readPKCS12(whole, "changeit")
+	if err != nil || len(want[0].chain) != 3 {
+		t.Fatal(want, err)
+	}
+	for i := 0; i < len(whole); i += 23 {
+		corrupt := bytes.Clone(whole)
+		corrupt[i] ^= 1
+		if got, err := readPKCS12(corrupt, "changeit"); err == nil && !reflect.DeepEqual(got, want) {
+			t.Errorf("byte %d: no error", i)
+		}
+		if _, err := readPKCS12(whole[:i], "changeit"); err == nil {
+			t.Errorf("cut at %d: no error", i)
+		}
+	}
+}
+
+func FuzzPKCS12(f *testing.F) {
+	f.Add(read(f, "stores/unencrypted.p12"))
+	f.Fuzz(func(_ *testing.T, data []byte) { readPKCS12(data, "") })
+}
+
+// The vectors are those of RFC 2268, section 5, whose key bits are all effective.
+func TestRC2(t *testing.T) {
+	for _, vector := range []string{
+		"ffffffffffffffff ffffffffffffffff 278b27e42e2f0d49", "3000000000000000 1000000000000001 30649edf9be7d2c2",
+		"88bca90e90875a7f0f79c384627bafb2 0000000000000000 2269552ab0f85ca6",
+	} {
+		var key, plain, data []byte
+		fmt.Sscanf(vector, "%x %x %x", &key, &plain, &data)
+		block, err := newRC2(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if block.Decrypt(data, data); !bytes.Equal(data, plain) {
+			t.Errorf("%s: %x", vector, data)
+		}
+	}
 }

@@ -21,16 +21,18 @@ func TestVersionsAndSuites(t *testing.T) {
 	}{
 		"the defaults":         {"", "", tls.VersionTLS12, tls.VersionTLS13, nil, ""},
 		"one version":          {"TLSv1.2", "", tls.VersionTLS12, tls.VersionTLS12, nil, ""},
-		"old ones":             {"TLSv1.1, TLSv1", "", tls.VersionTLS10, tls.VersionTLS11, nil, ""},
-		"a gap":                {"TLSv1.3,TLSv1.1", "", 0, 0, nil, "leaves out a version"},
+		"old ones":             {"TLSv1.1, TLSv1", "", 0, 0, nil, "disabled here as in Java 17"},
+		"old ones too":         {"TLSv1.2,TLSv1.1,TLSv1", "", tls.VersionTLS12, tls.VersionTLS12, nil, ""},
+		"a gap":                {"TLSv1.3,TLSv1.1", "", tls.VersionTLS13, tls.VersionTLS13, nil, ""},
 		"suites of both":       {"", old + "," + allNew, tls.VersionTLS12, tls.VersionTLS13, oldID, ""},
 		"only of TLS 1.2":      {"", old, tls.VersionTLS12, tls.VersionTLS12, oldID, ""},
 		"only of TLS 1.3":      {"", allNew, tls.VersionTLS13, tls.VersionTLS13, nil, ""},
 		"some of TLS 1.3":      {"", old + "," + onlySome, tls.VersionTLS12, tls.VersionTLS12, oldID, ""},
-		"nothing else":         {"", onlySome, 0, 0, nil, "for TLSv1.3, list"},
-		"of the other version": {"TLSv1.3", old, 0, 0, nil, "for TLSv1.3, list"},
+		"nothing else":         {"", onlySome, tls.VersionTLS13, tls.VersionTLS13, nil, ""},
+		"of the other version": {"TLSv1.3", old, 0, 0, nil, "no supported suite"},
 	} {
-		s, err := readSettings(properties(t, "ssl.enabled.protocols="+test.versions, "ssl.cipher.suites="+test.suites))
+		get := properties(t, "ssl.enabled.protocols="+test.versions, "ssl.cipher.suites="+test.suites)
+		s, err := readSettings(get, new(warnings))
 		if test.err != "" {
 			checkProblem(t, err, test.err)
 		} else if err != nil || s.min != test.min || s.max != test.max || !slices.Equal(s.ciphers, test.ciphers) {

@@ -106,10 +106,13 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 	// A deadline in the past interrupts a read or write.
 	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
 	lifetime, err := logIn(ctx, conn, mechanism, self, addr)
+	if rejected, ok := errors.AsType[*LoginError](err); ok && rejected.Code == kerr.SaslAuthenticationFailed.Code {
+		rejected.Err = c.ExplainRejection(rejected.Err)
+	}
 	if err != nil || lifetime == 0 {
 		return conn, err
 	}
-	return &expiring{conn, time.Now().Add(lifetime * renewPercent / 100)}, nil
+	return &expiring{conn, time.Now().Add(lifetime / 100 * renewPercent)}, nil
 }
 
 // logIn logs in on a new connection (KIP-152): SaslHandshake names the mechanism, then each SaslAuthenticate and its
@@ -142,7 +145,7 @@ func logIn(
 			}
 			return 0, &LoginError{Code: r.ErrorCode, Err: errors.New(why)}
 		}
-		lifetime = time.Duration(r.SessionLifetimeMillis) * time.Millisecond
+		lifetime = security.Duration(r.SessionLifetimeMillis)
 		if done, token, err = session.Challenge(r.SASLAuthBytes); err != nil {
 			return 0, &LoginError{Err: err}
 		}

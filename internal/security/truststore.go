@@ -1,0 +1,78 @@
+package security
+
+import (
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+
+	"kstorage/internal/disk"
+)
+
+// trustStore returns the trusted certificates, nil if no trust store is set.
+func trustStore(get Lookup, w *warnings) (*x509.CertPool, error) {
+	s, err := openStore(get, "ssl.truststore", "ssl.truststore.certificates")
+	if s == nil && err == nil {
+		s = jvmTrustStore(get, w)
+	}
+	if s == nil {
+		return nil, err
+	}
+	entries, err := s.entries()
+	if err != nil {
+		return nil, s.failed(err)
+	}
+	if !slices.ContainsFunc(entries, func(e entry) bool { return len(e.chain) == 1 }) {
+		w.add("the trust store has a CA only in the chain of a key, where it is not trusted, as in Kafka", s.where,
+			"add it with keytool -importcert")
+	}
+	return s.pool(entries, w)
+}
+
+// pool trusts the first certificate of each entry, as Java does. A bundle of CAs may have some that Go cannot read.
+func (s *store) pool(entries []entry, w *warnings) (*x509.CertPool, error) {
+	pool, count := x509.NewCertPool(), 0
+	var failure error
+	for i, e := range entries {
+		if len(e.chain) == 0 {
+			continue
+		}
+		if unmarshal(e.chain[0], new(struct{})) != nil {
+			return nil, s.failed(fmt.Errorf("certificate %d: %w", i+1, errCorrupt))
+		}
+		c, err := x509.ParseCertificate(e.chain[0])
+		if err != nil {
+			failure = fmt.Errorf("certificate %d: %w", i+1, err)
+			w.add("a certificate of the trust store is not used: "+failure.Error(), s.where, "")
+			continue
+		}
+		pool.AddCert(c)
+		count++
+	}
+	if count == 0 {
+		return nil, s.failed(cmp.Or(failure, errors.New("it has no certificate that is marked as trusted")))
+	}
+	return pool, nil
+}
+
+const trustStoreProperty = "javax.net.ssl.trustStore"
+
+// jvmTrustStore returns the default trust store of KAFKA_OPTS, or nil. Java ignores one that it cannot open.
+func jvmTrustStore(get Lookup, w *warnings) *store {
+	properties := systemProperties(get)
+	path := properties[trustStoreProperty]
+	if path == "" {
+		return nil
+	}
+	s := &store{
+		prefix: trustStoreProperty, where: fmt.Sprintf("%s (-D%s in %s)", path, trustStoreProperty, KafkaOptsKey),
+		password: properties[trustStoreProperty+"Password"], passwordKey: "-D" + trustStoreProperty + "Password",
+	}
+	var err error
+	if s.data, err = readStore(path); err != nil {
+		w.add("cannot read the trust store, so the system's CAs are trusted", s.where+": "+disk.Reason(err), "")
+		return nil
+	}
+	return s
+}

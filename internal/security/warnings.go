@@ -1,0 +1,30 @@
+package security
+
+import (
+	"errors"
+
+	"kstorage/internal/problem"
+)
+
+// warnings are about settings that Kafka starts with, but that do not do all that they say.
+type warnings []error
+
+func (w *warnings) add(what, where, fix string) {
+	*w = append(*w, &problem.Problem{What: what, Where: where, Fix: fix})
+}
+
+// Warnings returns what the operator should know about the settings: *problem.Problem, joined.
+func (s *Server) Warnings() error {
+	if s == nil {
+		return nil
+	}
+	return errors.Join(s.warnings...)
+}
+
+// Warnings is like Server.Warnings.
+func (c *Client) Warnings() error {
+	if c == nil {
+		return nil
+	}
+	return errors.Join(c.warnings...)
+}
