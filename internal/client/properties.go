@@ -3,21 +3,24 @@ package client
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"kstorage/internal/config"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/javatext"
 	"kstorage/internal/problem"
+	"kstorage/internal/security"
 )
 
 // properties is a client's properties file. It remembers which keys have been read: one that was not, and that no
 // client of Kafka has, is unknown. No error contains a value, since that may be a password.
 type properties struct {
-	path  string
+	file  config.ClientFile
 	lines []javaprops.Property
 	taken map[string]bool
 }
@@ -25,13 +28,23 @@ type properties struct {
 // take returns the value of a key, and its place. ok is false if the file does not have the key. Like Kafka, it removes
 // leading and trailing blanks, even from passwords.
 func (p *properties) take(key string) (value, where string, ok bool) {
-	for _, line := range slices.Backward(p.lines) { // the last one counts
-		if line.Key == key {
-			p.taken[key] = true
-			return javatext.Trim(line.Value), fmt.Sprintf("%s line %d", p.path, line.Line), true
-		}
+	switch key {
+	case security.KafkaOptsKey:
+		return os.Getenv(key), key, true
+	case security.ListenerKey:
+		return "", "", false
 	}
-	return "", "", false
+	p.taken[key] = true
+	return p.file.Get(key)
+}
+
+// unresolved returns an error for each key that was read, but whose config provider is not supported.
+func (p *properties) unresolved() error {
+	var errs []error
+	for _, key := range slices.Sorted(maps.Keys(p.taken)) {
+		errs = append(errs, p.file.Check(key))
+	}
+	return errors.Join(errs...)
 }
 
 // unsecured reads the settings that have nothing to do with security.

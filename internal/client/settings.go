@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
 	"kstorage/internal/security"
+	"kstorage/internal/textfile"
 )
 
 // Settings are the settings of a client, as in the properties file of Kafka's Java clients.
@@ -25,6 +27,7 @@ type Settings struct {
 	RetryBackoffMax time.Duration    // retry.backoff.max.ms
 	OfServer        bool             // the file is the configuration of a server: it has process.roles
 	Security        *security.Client // nil: PLAINTEXT
+	Warnings        error            // about Security: *problem.Problem, joined
 }
 
 // SettingsHelp describes the settings, for help texts.
@@ -48,7 +51,7 @@ func DefaultSettings() Settings {
 // fails if the file, or one that it names, cannot be read, if a value is invalid, or if a setting that protects
 // something is not supported.
 func ReadSettings(path string) (s Settings, unknown []string, err error) {
-	b, err := os.ReadFile(path)
+	b, err := textfile.Read(path)
 	if err != nil {
 		return s, nil, &problem.Problem{
 			What:  "cannot read the client's configuration",
@@ -69,20 +72,25 @@ func parseSettings(path string, b []byte) (s Settings, unknown []string, err err
 			Err:   err,
 		}
 	}
-	p := &properties{path, all, map[string]bool{}}
+	file, err := config.ResolveClient(path, all, os.LookupEnv)
+	if err != nil {
+		return s, nil, err
+	}
+	p := &properties{file, all, map[string]bool{}}
 	s, err = p.unsecured()
 	_, _, s.OfServer = p.take("process.roles")
 	protocol, protocolErr := p.protocol()
 	errs := []error{err, protocolErr}
 	if protocol != "PLAINTEXT" {
-		errs = append(errs, p.refuse())
+		errs = append(errs, p.refuse(protocol))
 	}
 	s.Security, err = security.ReadClient(protocol, "sasl.mechanism", p.take)
 	errs = append(errs, err)
+	s.Warnings = file.Conceal(s.Security.Warnings())
 	if !s.OfServer {
 		unknown = p.unknown()
 	}
-	return s, unknown, errors.Join(errs...)
+	return s, unknown, cmp.Or(p.unresolved(), file.Conceal(errors.Join(errs...)))
 }
 
 func (p *properties) protocol() (string, error) {
@@ -101,21 +109,25 @@ func (p *properties) protocol() (string, error) {
 	return name, nil
 }
 
-// javaOnly are settings that name a Java class or provider, or get values from elsewhere.
+// javaOnly are settings that name a Java class or provider.
 var javaOnly = []string{
-	"config.providers", "security.providers", "ssl.engine.factory.class", "ssl.provider",
+	"security.providers", "ssl.engine.factory.class", "ssl.provider",
 	"sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class",
 }
 
 // refuse returns an error for each setting that would secure a connection in a way that is not supported.
-func (p *properties) refuse() error {
+func (p *properties) refuse(protocol string) error {
 	var errs []error
 	for _, key := range javaOnly {
-		if value, where, _ := p.take(key); value != "" {
+		layer, _, _ := strings.Cut(strings.ToUpper(key), ".")
+		if layer != "SECURITY" && !strings.Contains(protocol, layer) {
+			continue
+		}
+		if value, where, _ := p.take(key); value != "" && !config.IsBuiltIn(key, value) {
 			errs = append(errs, &problem.Problem{
 				What:  key + " is not supported",
 				Where: where,
-				Fix:   "remove it, and write the values themselves into the file",
+				Fix:   "remove it, or use Kafka's own tool",
 			})
 		}
 	}

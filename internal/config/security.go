@@ -14,10 +14,18 @@ import (
 // Security returns a lookup for what secures a listener, with the names that the settings have for all listeners. What
 // the file sets for this listener alone, such as listener.name.internal.ssl.keystore.location, takes precedence. The
 // lookup returns the value without blanks at its ends, and its place; of a setting that is not there, the name that it
-// would have for this listener.
+// would have for this listener. It is a security.Lookup, with the two further keys of that.
 func (c *Config) Security(listener string) func(key string) (value, where string, ok bool) {
-	prefix := "listener.name." + strings.ToLower(listener) + "."
+	prefix := listenerPrefix(listener)
 	return func(key string) (value, where string, ok bool) {
+		switch {
+		case key == "listener.name":
+			return listener, "", true
+		case key == "KAFKA_OPTS":
+			return c.kafkaOpts(), key, true
+		case strings.HasPrefix(key, "sasl.mechanism.") && c.Has(key): // Kafka reads these without a prefix
+			return c.Plugin(key)
+		}
 		if value, where, ok = c.Plugin(prefix + key); ok {
 			return value, where, ok
 		}
@@ -83,33 +91,43 @@ func hide(text, value string) string {
 	return regexp.MustCompile(`(^|\W)`+regexp.QuoteMeta(value)+`(\W|$)`).ReplaceAllString(text, "${1}"+hidden+"${2}")
 }
 
-// CheckSecurity looks for what keeps a node from being as safe as the file says. Those who only format directories need
-// not care. Errors are *problem.Problem, joined.
+// CheckSecurity looks for security settings that a node needs, but whose config provider is not supported. Errors are
+// *problem.Problem, joined.
 func (c *Config) CheckSecurity() error {
 	var errs []error
-	fail := func(key, what, fix string) {
-		errs = append(errs, &problem.Problem{What: key + ": " + what, Where: c.Source(key), Fix: fix})
+	for _, p := range c.properties {
+		if s, ok := c.scopeOf(p.Key); ok && s.use == honoured && s.secures() && c.hasEffect(s) {
+			errs = append(errs, c.checkResolved(p.Key))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (c *Config) checkResolved(key string) error {
+	if p, _ := c.given(key); p.missing != nil {
+		return &problem.Problem{What: key + ": " + p.missing.Error(), Where: c.Source(key), Fix: otherProviders}
+	}
+	return nil
+}
+
+// SecurityWarnings names settings that seem to protect a listener, but have no effect, in Kafka or here. They are
+// *problem.Problem, joined.
+func (c *Config) SecurityWarnings() error {
+	var warnings []error
+	warn := func(key, what, fix string) {
+		warnings = append(warnings, &problem.Problem{What: key + " has no effect " + what, Where: c.Source(key), Fix: fix})
 	}
 	for _, p := range c.properties {
-		given := p.Key
-		listener, key := c.listenerOf(given)
-		p.Key = key
-		use := c.useOf(p)
-		if use == honoured && !secures(key) || use != honoured && (use != refused || key == given) {
-			continue
-		}
-		if p.missing != nil {
-			fail(given, p.missing.Error(), otherProviders)
-		}
-		if key != given {
-			fail(given, "Kafka reads this only with the name of the listener in lower case", "write "+key)
-		} else if lacks := c.lacks(listener, key); lacks != "" {
-			fail(given, fmt.Sprintf("listener %s has %s", listener, lacks),
-				fmt.Sprintf("set its protocol in listener.security.protocol.map: %s:SSL, SASL_SSL or SASL_PLAINTEXT", listener))
+		key := c.respell(p.Key)
+		switch s, ok := c.scopeOf(key); {
+		case !ok:
+		case key != p.Key:
+			warn(p.Key, "unless the name of the listener is in lower case", "write "+key)
+		case s.name == "ssl.client.auth":
+			c.checkClientAuth(key, s, warn)
 		}
 	}
-	c.checkClientAuth(fail)
-	return errors.Join(errs...)
+	return errors.Join(warnings...)
 }
 
 // CheckLoginOfVoters refuses what would keep a controller that is one of several voters from ever logging in to the
@@ -130,54 +148,29 @@ func (c *Config) CheckLoginOfVoters(voters int) error {
 	}
 }
 
-// checkClientAuth looks for listeners for which ssl.client.auth does not count, since it has no prefix.
-func (c *Config) checkClientAuth(fail func(key, what, fix string)) {
-	const key = "ssl.client.auth"
-	if c.String(key) == "none" {
+// checkClientAuth looks for listeners that ask for no certificates in spite of an ssl.client.auth.
+func (c *Config) checkClientAuth(key string, s scoped, warn func(key, what, fix string)) {
+	if value, _, _ := c.Plugin(key); value == "none" {
 		return
 	}
-	counts := false
+	if !c.hasEffect(s) {
+		warn(key, "without TLS", "use SSL or SASL_SSL in listener.security.protocol.map")
+	}
 	for _, l := range c.Listeners {
-		own := "listener.name." + strings.ToLower(l.Name) + "." + key
-		protocol := c.Protocols[l.Name]
-		if _, ok := c.given(own); protocol == "SASL_SSL" && !ok {
-			fail(key, fmt.Sprintf("it does not count for listener %s, because clients log in there", l.Name),
-				"write "+own+" as well")
+		if own := listenerPrefix(l.Name) + key; s.listener == "" && c.Protocols[l.Name] == "SASL_SSL" && !c.Has(own) {
+			warn(key, fmt.Sprintf("on listener %s, which has SASL", l.Name), "to ask for certificates there, set "+own)
 		}
-		counts = counts || strings.HasSuffix(protocol, "SSL")
-	}
-	if !counts {
-		fail(key, "no listener of this node asks for certificates",
-			"set the protocol of a listener to SSL in listener.security.protocol.map")
 	}
 }
 
-// listenerOf returns the listener that a key is for, "" for all, and the key as Kafka spells it.
-func (c *Config) listenerOf(key string) (listener, spelled string) {
-	for name := range c.Protocols {
-		prefix := "listener.name." + strings.ToLower(name) + "."
-		if len(key) > len(prefix) && strings.EqualFold(key[:len(prefix)], prefix) {
-			return name, prefix + key[len(prefix):]
+// respell returns a key with the name of its listener as Kafka looks for it.
+func (c *Config) respell(key string) string {
+	for _, name := range c.usedListeners() {
+		if prefix := listenerPrefix(name); len(key) > len(prefix) && strings.EqualFold(key[:len(prefix)], prefix) {
+			return prefix + key[len(prefix):]
 		}
 	}
-	return "", key
-}
-
-// lacks returns what a listener would need for a setting to have an effect there, "" for nothing.
-func (c *Config) lacks(listener, key string) string {
-	s, _ := settingOf(key)
-	protocol := c.Protocols[listener]
-	ofLogin := strings.HasPrefix(s.name, "sasl.") || s.name == "connections.max.reauth.ms"
-	switch {
-	case listener == "":
-	case protocol == plaintext:
-		return "neither TLS nor a login"
-	case strings.HasPrefix(s.name, "ssl.") && !strings.HasSuffix(protocol, "SSL"):
-		return "no TLS"
-	case ofLogin && !strings.HasPrefix(protocol, "SASL_"):
-		return "no login"
-	}
-	return ""
+	return key
 }
 
 // secures reports whether a setting is about who may use a listener, and how.

@@ -1,12 +1,5 @@
 package config
 
-import (
-	"slices"
-	"strings"
-
-	"kstorage/internal/javatext"
-)
-
 // use is what `kstorage start` does with a setting. Each setting that protects something (a limit, a quota, a policy,
 // authentication, authorization) is honoured or refused, never ignored.
 type use uint8
@@ -24,7 +17,7 @@ const (
 	ignored
 
 	// refused settings protect something and are not implemented yet. A node does not start with them, unless they
-	// have their default value, which asks for nothing.
+	// ask for nothing, or would have no effect on this node in Kafka either: see useOf.
 	refused
 )
 
@@ -420,62 +413,4 @@ var settings = [...]setting{
 	{"unclean.leader.election.interval.ms", longKind, "300000", "[1,...]", honoured},
 	{"unstable.api.versions.enable", booleanKind, "false", "", ignored},
 	{"unstable.feature.versions.enable", booleanKind, "false", "", honoured},
-}
-
-// Unsupported returns the keys of the file that `kstorage start` does not honour, in the order of the file: those that
-// it has to refuse, because they ask for a protection that it does not offer yet, and those that it can ignore.
-func (c *Config) Unsupported() (toRefuse, toIgnore []string) {
-	for _, p := range c.properties {
-		switch c.useOf(p) {
-		case refused:
-			toRefuse = append(toRefuse, p.Key)
-		case ignored:
-			toIgnore = append(toIgnore, p.Key)
-		}
-	}
-	return toRefuse, toIgnore
-}
-
-func (c *Config) useOf(p property) use {
-	s, ok := findSetting(p.Key)
-	switch {
-	case strings.HasPrefix(p.Key, "config.providers."):
-		return honoured
-	case slices.Contains(ofAuthorizer, p.Key):
-		return honoured
-	case ok && s.use == inherited && !c.IsController:
-		return ignored
-	case ok && s.use != refused:
-		return s.use
-	case !ok:
-		if s, ok = c.findListenerSetting(p.Key); !ok {
-			return ignored
-		}
-		if s.secures() && s.use != refused {
-			return s.use
-		}
-	}
-	if javatext.Trim(p.resolved) == s.fallback {
-		return honoured
-	}
-	return refused
-}
-
-// ofAuthorizer are the settings that Kafka leaves to its authorizer.
-var ofAuthorizer = []string{"allow.everyone.if.no.acl.found", "super.users"}
-
-// findListenerSetting returns the setting by which a key like listener.name.internal.max.connections protects a single
-// listener that this node uses.
-func (c *Config) findListenerSetting(key string) (*setting, bool) {
-	names := slices.Clone(c.ControllerListenerNames)
-	for _, l := range c.Listeners {
-		names = append(names, l.Name)
-	}
-	for _, name := range names {
-		if rest, ok := strings.CutPrefix(key, "listener.name."+strings.ToLower(name)+"."); ok {
-			s, ok := findWithMechanism(rest)
-			return s, ok && s.use != ignored
-		}
-	}
-	return nil, false
 }

@@ -8,6 +8,7 @@ import (
 	"kstorage/internal/acl"
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
 	"kstorage/internal/record"
 	"kstorage/internal/scram"
 	"kstorage/internal/security"
@@ -53,6 +54,9 @@ func (n *node) warnOfStrangers(l listen) {
 // watchCertificates logs what becomes of the certificates of this node: they expire, or their files change. A node runs
 // for longer than many certificates are valid, so it looks each day.
 func (n *node) watchCertificates(ctx context.Context) {
+	for _, warning := range problem.All(n.StatusAccess.Warnings()) {
+		n.Log.Warn(warning.Error(), "of", "status page")
+	}
 	own := map[string]*security.Stores{
 		"connections to controllers": n.settings.ToControllers.Stores(),
 		"connections to brokers":     n.settings.ToBrokers.Stores(),

@@ -9,7 +9,10 @@ import (
 
 // securityWarnings names the security settings that do not do what they seem to say.
 func securityWarnings(c *config.Config, s *settings) []string {
-	all := []error{s.Rules.Warnings()}
+	all := []error{c.SecurityWarnings(), s.Rules.Warnings(), s.ToControllers.Warnings(), s.ToBrokers.Warnings()}
+	for _, l := range s.Listeners {
+		all = append(all, l.Security.Warnings())
+	}
 	var lines []string
 	for _, warning := range problem.All(c.Conceal(once(errors.Join(all...)))) {
 		line := warning.Error()
