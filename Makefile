@@ -23,7 +23,7 @@ DIST_GO := go1.26.8
 
 # Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
 SLOW := TestScript/kstorage_(start|quorum) TestScript/kfeatures_(cluster|upgrade|dead) TestPages TestChaos \
-  TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestPlantedBugs TestScenarios
+  TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestPlantedBugs TestScenarios TestReleasedNames
 
 help: ## Show this list.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -88,7 +88,7 @@ lint: gofmt ## Run gofmt, vet and staticcheck on all code, and find long lines a
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) vet -tags $(TAGS),interop,bench ./interop/... ./bench/... ./internal/node
 	$(GO) tool staticcheck -tags $(TAGS),interop,bench ./...
-	$(GO) -C release test ./licences
+	$(GO) -C release test -count=1 ./licences ./api
 	cd bench/rivals && $(GO) vet -tags bench ./... && "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
 
 vuln: export GOTOOLCHAIN := $(DIST_GO)
