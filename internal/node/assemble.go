@@ -42,7 +42,7 @@ func (n *node) versions() wire.VersionInfo {
 	return info
 }
 
-// controllerRequest is the registration of this controller.
+// controllerRequest is the registration of this controller, without its features.
 func (n *node) controllerRequest(incarnation uuid.UUID) *kmsg.ControllerRegistrationRequest {
 	q := kmsg.NewPtrControllerRegistrationRequest()
 	q.ControllerID, q.IncarnationID = n.settings.NodeID, incarnation
@@ -51,15 +51,10 @@ func (n *node) controllerRequest(incarnation uuid.UUID) *kmsg.ControllerRegistra
 		l.Name, l.Host, l.Port, l.SecurityProtocol = e.Listener, e.Host, e.Port, n.securityProtocol(e.Listener)
 		q.Listeners = append(q.Listeners, l)
 	}
-	for _, f := range n.settings.Controller.Supported {
-		r := kmsg.NewControllerRegistrationRequestFeature()
-		r.Name, r.MinSupportedVersion, r.MaxSupportedVersion = f.Name, f.Min, f.Max
-		q.Features = append(q.Features, r)
-	}
 	return q
 }
 
-// brokerRequest is the registration of this broker, without the cluster id and the log directories.
+// brokerRequest is the registration of this broker, without the cluster id, features and log directories.
 func (n *node) brokerRequest(incarnation uuid.UUID) *kmsg.BrokerRegistrationRequest {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
 	q.BrokerID, q.IncarnationID, q.Rack, q.PreviousBrokerEpoch = n.settings.NodeID, incarnation, n.settings.Rack, -1
@@ -67,11 +62,6 @@ func (n *node) brokerRequest(incarnation uuid.UUID) *kmsg.BrokerRegistrationRequ
 		l := kmsg.NewBrokerRegistrationRequestListener()
 		l.Name, l.Host, l.Port, l.SecurityProtocol = e.Listener, e.Host, e.Port, n.securityProtocol(e.Listener)
 		q.Listeners = append(q.Listeners, l)
-	}
-	for _, f := range n.settings.Controller.Supported {
-		r := kmsg.NewBrokerRegistrationRequestFeature()
-		r.Name, r.MinSupportedVersion, r.MaxSupportedVersion = f.Name, f.Min, f.Max
-		q.Features = append(q.Features, r)
 	}
 	return q
 }

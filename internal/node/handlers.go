@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +36,8 @@ type quorumHandler struct {
 	log      *slog.Logger
 	kept     nodes // those that keepAway has told of
 	rules    *acl.Rules
-	byACL    nodes // those that warnOfACL has told of
+	skipped  sync.Map // the last fetch offset that warnOfSnapshot has logged, by broker
+	byACL    nodes    // those that warnOfACL has told of
 }
 
 // Handle implements wire.Handler.
@@ -46,7 +48,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 		return refusal
 	}
 	h.warnOfACL(r, request)
-	if h.foreign(r, request) && v.Image.MetadataVersion().SupportsClusterID() && v.Leader.LeaderID == h.nodeID {
+	if h.foreign(r, request) && !v.KafkaCanRead() && v.Leader.LeaderID == h.nodeID {
 		return h.keepAway(ctx, r, request)
 	}
 	answer, data, err := h.raftLoop.call(ctx, r.Listener, request)
@@ -57,6 +59,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 	if h.foreign(r, request) && record.Contains(data, record.ClusterID) {
 		return h.keepAway(ctx, r, request)
 	}
+	h.warnOfSnapshot(v, request, answer)
 	return wire.EncodeRaftResponse(r.Body, answer, data, h.wallAt)
 }
 
@@ -66,6 +69,25 @@ func (h *quorumHandler) warnOfACL(r *wire.Request, q raft.Request) {
 		h.log.Warn("A controller has its rights from an ACL. ACLs are known only while there is a leader: "+
 			"if all controllers are stopped, they cannot elect one. Add its user to super.users of all controllers",
 			"node", vote.Replica.NodeID, "user", r.Principal)
+	}
+}
+
+// warnOfSnapshot logs that a Kafka broker has fallen behind the log start. One that has just started knows no high
+// watermark yet, and takes no harm. Old versions of Fetch do not carry it.
+func (h *quorumHandler) warnOfSnapshot(v *replica.View, request raft.Request, response raft.Response) {
+	r, ok := response.(*raft.FetchResponse)
+	if !ok || r.SnapshotID == nil {
+		return
+	}
+	q := request.(*raft.FetchRequest)
+	b := v.Image.Broker(int32(q.Replica.NodeID))
+	if b == nil || !b.StoresTopics() || q.FetchOffset == 0 || q.HighWatermark == raft.Unknown {
+		return
+	}
+	if last, _ := h.skipped.Swap(b.ID, q.FetchOffset); last != q.FetchOffset {
+		h.log.Warn("A broker is behind the log start and is sent a snapshot. Unless it has just started, restart it: "+
+			"it may go on leading partitions that have moved away",
+			"broker", b.ID, "fetchOffset", q.FetchOffset, "logStartOffset", r.LogStart)
 	}
 }
 

@@ -216,11 +216,11 @@ func (n *node) open() (err error) {
 		return err
 	}
 	if s.IsController {
-		n.register = lifecycle.NewController(n.controllerRequest(incarnation), channel(), n.Log)
+		n.register = lifecycle.NewController(n.controllerRequest(incarnation), s.Controller.Supported, channel(), n.Log)
 	}
 	if s.IsBroker {
 		n.broker = lifecycle.NewBroker(lifecycle.BrokerConfig{
-			Registration: n.brokerRequest(incarnation), LogDirs: n.storage.LogDirIDs,
+			Registration: n.brokerRequest(incarnation), Supported: s.Controller.Supported, LogDirs: n.storage.LogDirIDs,
 			HeartbeatInterval: s.HeartbeatInterval, RegistrationTimeout: s.RegistrationTimeout,
 		}, channel(), n.Log)
 	}

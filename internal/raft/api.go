@@ -169,6 +169,9 @@ type (
 	// SnapshotRejected is the result of an InstallSnapshot whose file was damaged. The file has been deleted.
 	SnapshotRejected struct{ ID SnapshotID }
 
+	// Purge asks the core to drop all that is below the newest snapshot, whatever retention says. PurgePrefix follows.
+	Purge struct{}
+
 	// Clean asks the core to apply retention. Send it every 60 s, and again with the new size after each deletion.
 	Clean struct {
 		WallMillis   int64 // milliseconds since the Unix epoch
@@ -220,6 +223,9 @@ type (
 	// DeletePrefix moves the start of the log up to LogStart. Segments entirely below it and snapshots with a lower end
 	// are deleted.
 	DeletePrefix struct{ LogStart Offset }
+
+	// PurgePrefix is a DeletePrefix that leaves no byte below LogStart on the disk.
+	PurgePrefix struct{ LogStart Offset }
 
 	// DeleteSnapshot deletes a snapshot that is neither the oldest nor the newest. The log stays as it is.
 	DeleteSnapshot struct{ ID SnapshotID }
@@ -352,6 +358,7 @@ func (ClusterIDLearned) input()  {}
 func (SnapshotCreated) input()   {}
 func (SnapshotInstalled) input() {}
 func (SnapshotRejected) input()  {}
+func (Purge) input()             {}
 func (Clean) input()             {}
 
 func (WriteQuorumState) effect()   {}
@@ -360,6 +367,7 @@ func (AppendLog) effect()          {}
 func (TruncateLog) effect()        {}
 func (ResetLog) effect()           {}
 func (DeleteSnapshot) effect()     {}
+func (PurgePrefix) effect()        {}
 func (DeletePrefix) effect()       {}
 func (WriteSnapshotChunk) effect() {}
 func (InstallSnapshot) effect()    {}

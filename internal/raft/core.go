@@ -173,6 +173,8 @@ func (c *Core) handle(in Input) {
 		c.handleSnapshotInstalled(in.Snapshot)
 	case SnapshotRejected:
 		c.handleSnapshotRejected(in.ID)
+	case Purge:
+		c.handlePurge()
 	case Clean:
 		c.handleClean(in)
 	}

@@ -51,6 +51,11 @@ func (c *Core) exceedsRetention(in Clean) bool {
 		c.cfg.RetentionMillis >= 0 && age > c.cfg.RetentionMillis
 }
 
+func (c *Core) handlePurge() {
+	c.emit(PurgePrefix{c.log.latestSnapshot().ID.EndOffset})
+	c.startLogAt(len(c.log.snapshots) - 1)
+}
+
 // startLogAt moves the log start to the end of snapshot i.
 func (c *Core) startLogAt(i int) {
 	c.log.snapshots = slices.Clone(c.log.snapshots[i:])

@@ -7,6 +7,7 @@
 //	leader-epoch-checkpoint                      the offset at which each epoch begins
 //	quorum-state                                 epoch, leader, vote
 //	partition.metadata                           the topic id, always the same
+//	downgrade-in-progress                        ours, and only while a purge is due (purge.go)
 //
 // # Durability
 //
@@ -90,7 +91,8 @@ type Log struct {
 	// Repaired describes what Open changed, one line for each change.
 	Repaired []string
 
-	parts atomic.Uint64 // number of temporary snapshot files created
+	parts    atomic.Uint64 // number of temporary snapshot files created
+	purgeDue atomic.Bool
 
 	downloading sync.Mutex // guards download; taken before writing
 	download    *SnapshotWriter

@@ -67,6 +67,9 @@ func (l *Log) recoverDir(r *recovery) error {
 				return err
 			}
 		}
+		if name == purgeMarkerName {
+			l.purgeDue.Store(true)
+		}
 		if base, ok := parseSegmentName(name); ok {
 			r.segments = append(r.segments, base)
 		}
@@ -139,6 +142,9 @@ func (l *Log) recoverSnapshots(r *recovery) error {
 func (l *Log) recoverSegments(r *recovery) error {
 	for i, base := range r.segments {
 		s := l.newSegment(base)
+		if i > 0 && base < r.LogEnd && l.wasSplitAt(base) {
+			return l.resumePurge(r)
+		}
 		if i > 0 && base != r.LogEnd {
 			return &CorruptError{File: s.name, Reason: fmt.Sprintf(
 				"the segment begins at offset %d, but the previous one ends at %d", base, r.LogEnd)}

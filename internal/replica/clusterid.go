@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 
@@ -25,7 +26,8 @@ type identity struct {
 // learn takes the cluster id from the image, or finds that this node belongs to another cluster. The id is durable
 // before the core or a view has it.
 func (i *identity) learn(image *metadata.Image, from *quorumState, core Quorum) error {
-	id := image.ClusterID()
+	_, dropped := image.Downgrade()
+	id := cmp.Or(image.ClusterID(), dropped)
 	if id == "" || id == i.clusterID {
 		return nil
 	}
@@ -53,7 +55,7 @@ func (i *identity) checkLevel(version features.MetadataVersion) error {
 		return nil
 	}
 	return &problem.Problem{
-		What: fmt.Sprintf("the cluster was formatted with a cluster id, this node without, and it cannot learn the id: "+
+		What: fmt.Sprintf("this node was not formatted with a cluster id, and cannot learn it: "+
 			"the cluster's metadata.version %s does not include it", version),
 		Where: i.storage.PropertiesFile(),
 		Fix: "run kstorage format again, with the --cluster-id of the other controllers: " +

@@ -147,6 +147,11 @@ func (c *Consensus) carryOut(e raft.Effect) error {
 	case raft.DeletePrefix:
 		c.cleanAt = 0 // the core makes one deletion at a time
 		return c.log.DeletePrefix(e.LogStart)
+	case raft.PurgePrefix:
+		if err := c.log.PurgePrefix(e.LogStart); err != nil {
+			return err
+		}
+		c.host.Notify(e)
 	case raft.DeleteSnapshot:
 		c.cleanAt = 0
 		return c.log.DeleteSnapshot(e.ID)

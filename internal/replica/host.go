@@ -30,6 +30,8 @@ type Storage interface {
 	ClusterID() string
 	// PersistClusterID makes the id durable in all directories.
 	PersistClusterID(id string) error
+	// DowngradeProperties rewrites those that are not of version 1.
+	DowngradeProperties() error
 	// PropertiesFile names meta.properties of the metadata directory, for errors.
 	PropertiesFile() string
 }

@@ -20,6 +20,7 @@ type loader struct {
 	committed     raft.Committed // the last one
 	queued        bool           // the next part of the log has its place in the host's queue
 	snapshotLoads int
+	snapshotEnd   raft.Offset // of the newest snapshot that was recovered or fetched
 }
 
 func newLoader(log *raftlog.Log, policy metadata.SnapshotPolicy, now raft.Millis) loader {
@@ -51,6 +52,7 @@ func (l *loader) replay() (bool, error) {
 // loadSnapshot loads a snapshot, unless the image has all of it. That skips the zero checkpoint, whose records are only
 // a proposal (KIP-1170).
 func (l *loader) loadSnapshot(id raft.SnapshotID, now raft.Millis) error {
+	l.snapshotEnd = max(l.snapshotEnd, id.EndOffset)
 	if id.EndOffset <= l.NextOffset() {
 		return nil
 	}

@@ -17,6 +17,7 @@ type Metadata struct {
 	loader    loader
 	identity  identity
 	snapshots snapshots
+	downgrade downgrade
 	bootstrap bootstrap
 	active    *active // nil unless this node is the active controller
 }
@@ -30,6 +31,7 @@ func NewMetadata(cfg Config, host MetadataHost, recovered []raft.Snapshot) (*Met
 		loader:    newLoader(cfg.Log, cfg.Snapshots, host.Now()),
 		identity:  identity{storage: cfg.Storage, logger: cfg.Logger, clusterID: cfg.Storage.ClusterID()},
 		snapshots: snapshots{log: cfg.Log, host: host, logger: cfg.Logger},
+		downgrade: downgrade{log: cfg.Log, logger: cfg.Logger},
 		bootstrap: bootstrap{records: cfg.Bootstrap},
 	}
 	m.cfg.Bootstrap = nil // it may be large, and m.bootstrap releases it
@@ -52,6 +54,11 @@ func (m *Metadata) Apply(e raft.Effect) error {
 			return err
 		}
 		return m.imageChanged()
+	case raft.PurgePrefix:
+		if err := m.downgrade.purged(e.LogStart); err != nil {
+			return err
+		}
+		return m.load()
 	case raft.LeaderChanged:
 		if a := m.active; a != nil && (e.LeaderID != m.quorum.self || e.Epoch != a.writer.epoch) {
 			m.cfg.Logger.Info("No longer the active controller", "epoch", a.writer.epoch)
@@ -92,12 +99,30 @@ func (m *Metadata) load() error {
 		m.host.Post(func() error { l.queued = false; return m.load() })
 		return nil
 	}
-	if id, due := l.SnapshotDue(m.host.Now()); due {
-		if err := m.snapshots.start(l.Loader, id); err != nil {
-			return err
-		}
+	if err := m.compact(); err != nil {
+		return err
 	}
 	return m.activate()
+}
+
+// compact writes a snapshot if the policy or a downgrade needs one, and purges the log for a downgrade.
+func (m *Metadata) compact() error {
+	if m.snapshots.writing {
+		return nil
+	}
+	l := &m.loader
+	id, due := l.SnapshotDue(m.host.Now())
+	if m.cfg.Log.PurgeDue() && l.caughtUp() && !l.Image().MetadataVersion().SupportsClusterID() {
+		if m.downgrade.needsSnapshot(max(l.snapshotEnd, m.snapshots.last.EndOffset)) {
+			id, due = l.SnapshotID()
+		} else {
+			m.downgrade.purge(m.host)
+		}
+	}
+	if !due {
+		return nil
+	}
+	return m.snapshots.start(l.Loader, id, m.load)
 }
 
 // advance loads the next part of what is committed, and reports whether it could. The active controller does not replay
@@ -119,7 +144,10 @@ func (m *Metadata) imageChanged() error {
 	if err := m.identity.learn(image, &m.quorum, m.host); err != nil {
 		return err
 	}
-	if err := m.checkCurrent(image); err != nil {
+	if err := m.downgrade.observe(image); err != nil {
+		return err
+	}
+	if err := m.reconcile(image); err != nil {
 		return err
 	}
 	if image.MetadataVersion() != 0 {
@@ -132,23 +160,30 @@ func (m *Metadata) imageChanged() error {
 	return nil
 }
 
-// checkCurrent stops a node that cannot work in its cluster. What was true on the way to the current state does not
-// count: an upgrade may follow.
-func (m *Metadata) checkCurrent(image *metadata.Image) error {
+// reconcile fits the node to the current state of its cluster, or stops it. What was true on the way to that state does
+// not count: an upgrade may follow.
+func (m *Metadata) reconcile(image *metadata.Image) error {
 	if !m.loader.caughtUp() {
 		return nil
 	}
-	if err := image.CheckMigration(); err != nil || !m.cfg.IsVoter {
+	if err := image.CheckMigration(); err != nil {
 		return err
 	}
-	return m.identity.checkLevel(image.MetadataVersion())
+	switch version := image.MetadataVersion(); {
+	case m.identity.clusterID == "" && m.cfg.IsVoter:
+		return m.identity.checkLevel(version)
+	case m.identity.clusterID != "" && !version.SupportsClusterID():
+		// The node may have skipped the downgrade's record with a fetched snapshot.
+		return m.cfg.Storage.DowngradeProperties()
+	}
+	return nil
 }
 
 func (m *Metadata) publish() {
 	q, image := &m.quorum, m.loader.Image()
 	m.host.Publish(View{
 		Leader: q.leader, LastLeader: q.lastLeader, Awaits: q.awaits, ClusterID: m.identity.clusterID,
-		Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(),
+		Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(), Downgrading: m.cfg.Log.PurgeDue(),
 	})
 }
 

@@ -22,15 +22,13 @@ type snapshots struct {
 
 // WrittenSnapshot describes a snapshot that this process has written. The zero value stands for none.
 type WrittenSnapshot struct {
+	EndOffset  raft.Offset
 	SizeBytes  int64
 	WallMillis int64
 }
 
-// start begins the snapshot id of the loader's image, unless another one is being written.
-func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID) error {
-	if s.writing {
-		return nil
-	}
+// start begins the snapshot id of the loader's image. done runs when it is durable.
+func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID, done Task) error {
 	var quorum raft.Snapshot
 	var obsolete error
 	if err := s.host.Inspect(func(c *raft.Core) { quorum, obsolete = c.SnapshotHeader(id) }); err != nil {
@@ -50,17 +48,18 @@ func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID) error {
 	s.host.Background(func() Task {
 		written, err := writeSnapshot(s.log, id, header, image)
 		return func() error {
-			if err == nil {
-				s.finish(written)
+			if err != nil {
+				return err
 			}
-			return err
+			s.finish(written)
+			return done()
 		}
 	})
 	return nil
 }
 
 func (s *snapshots) finish(written raft.Snapshot) {
-	s.writing, s.last = false, WrittenSnapshot{written.SizeBytes, s.host.WallMillis()}
+	s.writing, s.last = false, WrittenSnapshot{written.ID.EndOffset, written.SizeBytes, s.host.WallMillis()}
 	s.logger.Info("Snapshot written", "file", s.log.SnapshotPath(written.ID), "bytes", written.SizeBytes)
 	s.host.Input(raft.SnapshotCreated{Snapshot: written})
 }

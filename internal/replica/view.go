@@ -4,26 +4,39 @@ import (
 	"sync/atomic"
 
 	"kstorage/features"
+	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 )
 
 // View is what a node knows of its cluster. It never changes, so any goroutine may read it.
 type View struct {
-	Leader     raft.LeaderChanged
-	LastLeader raft.NodeID   // the latest leader, which clients are sent to; raft.None: none was known yet
-	Awaits     []raft.NodeID // the voters that must respond before this unformatted node is a voter
-	ClusterID  string        // "" as long as the node does not know it
-	Image      *metadata.Image
-	Levels     []features.Level // finalized, kraft.version too
-	CaughtUp   bool             // the image has a metadata.version, and all that the leader is known to have committed
-	Loaded     bool             // the node has caught up at least once
+	Leader      raft.LeaderChanged
+	LastLeader  raft.NodeID   // the latest leader, which clients are sent to; raft.None: none was known yet
+	Awaits      []raft.NodeID // the voters that must respond before this unformatted node is a voter
+	ClusterID   string        // "" as long as the node does not know it
+	Image       *metadata.Image
+	Levels      []features.Level // finalized, kraft.version too
+	CaughtUp    bool             // the image has a metadata.version, and all that the leader is known to have committed
+	Loaded      bool             // the node has caught up at least once
+	Downgrading bool             // the files of this node still hold records of 4.4-KIP1262, although the cluster has left it
 
 	replaced chan struct{}
 }
 
 // Replaced returns a channel that is closed when there is a newer view.
 func (v *View) Replaced() <-chan struct{} { return v.replaced }
+
+// KafkaCanRead reports whether a Kafka node can read the log and the snapshots of this node, up to the image.
+func (v *View) KafkaCanRead() bool {
+	return !v.Downgrading && !v.Image.MetadataVersion().SupportsClusterID()
+}
+
+// Announce returns the features with which this node registers, given those of its registration in the image. due
+// reports that it must register again, to say that it has finished a downgrade.
+func (v *View) Announce(supported, registered []features.Range) (ranges []features.Range, due bool) {
+	return controller.Announce(supported, registered, v.CaughtUp && v.KafkaCanRead())
+}
 
 // Views holds the newest view. The zero value has none.
 type Views struct{ newest atomic.Pointer[View] }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
@@ -43,7 +44,8 @@ func (s BrokerState) Code() int { return [...]int{1, 2, 3, 6}[s] }
 
 // BrokerConfig is what a Broker knows about its node.
 type BrokerConfig struct {
-	Registration        *kmsg.BrokerRegistrationRequest // without the cluster id and the log directories
+	Registration        *kmsg.BrokerRegistrationRequest // without the cluster id, features and log directories
+	Supported           []features.Range
 	LogDirs             func() [][16]byte
 	HeartbeatInterval   time.Duration // broker.heartbeat.interval.ms
 	RegistrationTimeout time.Duration // initial.broker.registration.timeout.ms
@@ -110,6 +112,7 @@ func (b *Broker) Run(ctx, work context.Context) error {
 	fenced, failure, failures := true, "", 0
 	for {
 		state, aside := b.State(), b.views.Load().Image.StoresTopics()
+		b.reportDowngrade(asking)
 		resp, err := b.heartbeat(asking, epoch, state, aside)
 		image := b.views.Load().Image
 		switch replicas := image.Replicas(b.Registration.BrokerID); {
@@ -226,7 +229,7 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 			if timeout == nil {
 				timeout = time.After(b.RegistrationTimeout)
 			}
-			if epoch, failure = b.ask(ctx, v.ClusterID); failure == nil {
+			if epoch, failure = b.ask(ctx, v); failure == nil {
 				b.refusal.Store(nil)
 				b.log.Info("Broker registered", "broker", b.Registration.BrokerID, "epoch", epoch)
 				return epoch, true, nil
@@ -280,14 +283,40 @@ func next(v *replica.View, pause <-chan time.Time) <-chan struct{} {
 	return v.Replaced()
 }
 
-func (b *Broker) ask(ctx context.Context, clusterID string) (epoch int64, err error) {
+func (b *Broker) ask(ctx context.Context, v *replica.View) (epoch int64, err error) {
 	b.Registration.LogDirs = b.LogDirs() // now: one may have failed when the cluster id was stored
 	q := *b.Registration
-	q.ClusterID = clusterID
+	q.ClusterID = v.ClusterID
+	ranges, _ := b.announce(v)
+	for _, f := range ranges {
+		q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max,
+		})
+	}
 	resp, err := b.channel.Do(ctx, &q)
 	if err != nil {
 		return 0, err
 	}
 	r := resp.(*kmsg.BrokerRegistrationResponse)
 	return r.BrokerEpoch, codeError(r.ErrorCode)
+}
+
+func (b *Broker) announce(v *replica.View) (ranges []features.Range, due bool) {
+	var registered []features.Range
+	if known := v.Image.Broker(b.Registration.BrokerID); known != nil {
+		registered = known.Features
+	}
+	return v.Announce(b.Supported, registered)
+}
+
+// reportDowngrade registers again when this node has finished a downgrade. The broker keeps its epoch. After a failure,
+// the next heartbeat brings another attempt.
+func (b *Broker) reportDowngrade(ctx context.Context) {
+	v := b.views.Load()
+	if _, due := b.announce(v); !due {
+		return
+	}
+	if _, err := b.ask(ctx, v); err != nil {
+		b.log.Debug("Broker registration failed", "error", err)
+	}
 }

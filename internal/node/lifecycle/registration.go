@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
@@ -24,15 +25,18 @@ const (
 // Controller keeps a controller registered (KIP-919): as soon as the metadata is there, and each time it
 // shows another incarnation under the node's id, or none.
 type Controller struct {
-	request *kmsg.ControllerRegistrationRequest
-	views   *replica.Views
-	channel *Channel
-	log     *slog.Logger
+	request   *kmsg.ControllerRegistrationRequest
+	supported []features.Range
+	views     *replica.Views
+	channel   *Channel
+	log       *slog.Logger
 }
 
 // NewController returns the registration of a controller. It owns channel.
-func NewController(request *kmsg.ControllerRegistrationRequest, channel *Channel, log *slog.Logger) *Controller {
-	return &Controller{request: request, views: channel.views, channel: channel, log: log}
+func NewController(
+	request *kmsg.ControllerRegistrationRequest, supported []features.Range, channel *Channel, log *slog.Logger,
+) *Controller {
+	return &Controller{request: request, supported: supported, views: channel.views, channel: channel, log: log}
 }
 
 // Run keeps the controller registered until ctx ends.
@@ -42,8 +46,8 @@ func (r *Controller) Run(ctx context.Context) {
 	for {
 		v := r.views.Load()
 		var pause <-chan time.Time
-		if v.CaughtUp && v.ClusterID != "" && v.Leader.LeaderID != raft.None && r.missing(v.Image) {
-			if err := r.register(ctx); err == nil {
+		if q := DueRegistration(r.request, r.supported, v); q != nil {
+			if err := r.register(ctx, q); err == nil {
 				backoff, pause = registrationBackoff, time.After(registrationShows)
 			} else if ctx.Err() == nil {
 				r.log.Debug("Controller registration failed", "error", err, "retryIn", backoff)
@@ -60,15 +64,34 @@ func (r *Controller) Run(ctx context.Context) {
 	}
 }
 
-// missing reports whether the cluster keeps registrations of controllers, and lacks this one.
-func (r *Controller) missing(image *metadata.Image) bool {
-	known := image.Controller(r.request.ControllerID)
-	return image.MetadataVersion().Includes(metadata.ControllerRegistration) &&
-		(known == nil || known.IncarnationID != r.request.IncarnationID)
+// DueRegistration returns the request that a controller must send by this view, or nil. own lacks the features.
+func DueRegistration(
+	own *kmsg.ControllerRegistrationRequest, supported []features.Range, v *replica.View,
+) *kmsg.ControllerRegistrationRequest {
+	if !v.CaughtUp || v.ClusterID == "" || v.Leader.LeaderID == raft.None ||
+		!v.Image.MetadataVersion().Includes(metadata.ControllerRegistration) {
+		return nil
+	}
+	known := v.Image.Controller(own.ControllerID)
+	var registered []features.Range
+	if known != nil {
+		registered = known.Features
+	}
+	ranges, due := v.Announce(supported, registered)
+	if !due && known != nil && known.IncarnationID == own.IncarnationID {
+		return nil
+	}
+	q := *own
+	for _, f := range ranges {
+		q.Features = append(q.Features, kmsg.ControllerRegistrationRequestFeature{
+			Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max,
+		})
+	}
+	return &q
 }
 
-func (r *Controller) register(ctx context.Context) error {
-	resp, err := r.channel.Do(ctx, r.request)
+func (r *Controller) register(ctx context.Context, q *kmsg.ControllerRegistrationRequest) error {
+	resp, err := r.channel.Do(ctx, q)
 	if err != nil {
 		return err
 	}
