@@ -26,6 +26,7 @@ type leader struct {
 	votersAt Millis // when to report a commit to voters without a record; never: no voter waits for that
 
 	change   *voterChange // an AddRaftVoter or RemoveRaftVoter in progress (membership.go)
+	moves    []voterMove  // the UpdateRaftVoter requests that are held, oldest first
 	founding *founding    // a FoundRequest in progress
 	updates  []Voter      // what voters reported about themselves under kraft.version 0 (UpdateRaftVoter)
 
@@ -43,7 +44,6 @@ type replica struct {
 	leaderEnd    Offset    // this log's end at lastFetch
 	lastCaughtUp Millis    // when it last had the whole log; -1: never
 	clusterID    string    // of its last fetch; "": none
-	moves        *Voter    // its new entry, if it isn't at its old address any more; nil: it hasn't moved
 
 	// What a founding leader has learned.
 	versions *ApiVersionsResponse // nil: none yet
@@ -115,6 +115,10 @@ func (l *leader) poll(c *Core) {
 		}
 		l.restartCheck(c)
 	}
+	if l.appendChange(c); c.role != l {
+		return
+	}
+	l.completeMoves(c)
 	l.beginQuorumEpoch(c)
 	l.completeFetches(c)
 	l.expireChange(c)
@@ -129,6 +133,9 @@ func (l *leader) deadline(c *Core) Millis {
 	if l.change != nil {
 		at = min(at, l.change.by)
 	}
+	if len(l.moves) > 0 {
+		at = min(at, l.moves[0].at)
+	}
 	if l.founding != nil {
 		at = min(at, l.founding.deadline(c))
 	}
@@ -141,6 +148,9 @@ func (l *leader) leave(c *Core) {
 		c.reply(f.in, c.fetchError(f.in, NotLeaderOrFollower))
 	}
 	l.endChange(c, NotLeaderOrFollower, "this node is no longer the leader")
+	for _, m := range l.moves {
+		c.replyUpdate(m.in, NotLeaderOrFollower)
+	}
 	l.endFounding(c, NotLeaderOrFollower)
 }
 
@@ -206,6 +216,7 @@ func (l *leader) heardFetch(c *Core, request *FetchRequest) {
 	}
 	r.directory, r.end, r.lastFetch, r.leaderEnd = directory, offset, c.now, c.log.end
 	r.clusterID = text(request.ClusterID)
+	l.markLive(key)
 	l.heardFrom(c, key)
 }
 
@@ -222,6 +233,7 @@ func (l *leader) heardFrom(c *Core, key ReplicaKey) {
 		return
 	}
 	l.begun(key.NodeID)
+	l.refuseMove(c, key)
 	if !slices.Contains(l.fetchers, key.NodeID) {
 		l.fetchers = append(l.fetchers, key.NodeID)
 	}
@@ -288,7 +300,6 @@ func (c *Core) handleBeginQuorumEpochResponse(o outgoing, r *BeginQuorumEpochRes
 	}
 	if l, ok := c.role.(*leader); ok {
 		l.begun(o.to)
-		l.asked(c, o.to, r.Code == InconsistentClusterID || r.Partition == InvalidVoterKey)
 	}
 }
 

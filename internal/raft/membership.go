@@ -14,9 +14,12 @@ const caughtUpMillis Millis = 3_600_000
 type voterChange struct {
 	in     Received
 	by     Millis // when the request times out, though its record may still be committed
-	add    *Voter // the voter to add, until its record is appended
+	add    *Voter // the voter to add, until it has responded to ApiVersions
 	offset Offset // of the voters record; Unknown before it is appended
 	early  bool   // answer when the record is appended, not when it is committed
+
+	proposed []Voter      // the new voter set, while it waits for a live majority
+	silent   []ReplicaKey // its voters that have not fetched since the request arrived
 }
 
 // checkChange makes the checks common to all voter changes (KIP-853).
@@ -89,12 +92,10 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	// A voter that the others cannot reach, or that doesn't support the current version, would count in majorities but
 	// never answer. So the leader contacts it first.
 	c.send(r.Voter.NodeID, at, &ApiVersionsRequest{})
-	l.change = &voterChange{
-		in:     in,
-		by:     c.now + max(1, c.cfg.RequestTimeoutMillis),
-		add:    &Voter{Key: r.Voter, Endpoints: upperCase(r.Endpoints)},
-		offset: Unknown,
-		early:  !r.AckWhenCommitted,
+	l.beginChange(c, in, c.otherVoters())
+	l.change.add, l.change.early = &Voter{Key: r.Voter, Endpoints: upperCase(r.Endpoints)}, !r.AckWhenCommitted
+	if r.AckWhenCommitted { // otherwise the node itself is the sender, and cannot fetch before the response
+		l.expectFetch(c, r.Voter)
 	}
 	return NoError, ""
 }
@@ -123,8 +124,7 @@ func (c *Core) probed(id NodeID, r *ApiVersionsResponse) {
 	case !r.HasKRaftVersion || !v.supports(version):
 		l.endChange(c, InvalidRequest, fmt.Sprintf("node %d doesn't support kraft.version %d", v.Key.NodeID, version))
 	default:
-		l.change.add = nil
-		l.appendChange(c, append(slices.Clone(c.voters()), v))
+		l.change.add, l.change.proposed = nil, append(slices.Clone(c.voters()), v)
 	}
 }
 
@@ -157,16 +157,50 @@ func (c *Core) removeVoter(in Received, r *RemoveVoterRequest) (Code, string) {
 	case len(c.voters()) == 1:
 		return VoterNotFound, fmt.Sprintf("%v is the only voter", r.Voter)
 	}
-	l.change = &voterChange{in: in, by: c.now + max(1, c.cfg.RequestTimeoutMillis)}
-	l.appendChange(c, without(c.voters(), r.Voter.NodeID))
+	l.beginChange(c, in, without(c.otherVoters(), r.Voter.NodeID))
+	l.change.proposed = without(c.voters(), r.Voter.NodeID)
 	return NoError, ""
 }
 
-// appendChange appends the new voter set, which is in force from now on.
-func (l *leader) appendChange(c *Core, voters []Voter) {
+// beginChange starts a voter change, and finds out which of the followers that remain voters are live.
+func (l *leader) beginChange(c *Core, in Received, remaining []Voter) {
+	l.change = &voterChange{in: in, by: c.now + max(1, c.cfg.RequestTimeoutMillis), offset: Unknown}
+	for _, v := range remaining {
+		l.expectFetch(c, v.Key)
+	}
+}
+
+func (l *leader) expectFetch(c *Core, key ReplicaKey) {
+	l.change.silent = append(l.change.silent, key)
+	l.releaseFetch(c, key)
+}
+
+// releaseFetch responds to the waiting Fetch of a replica, so that a live one sends the next at once.
+func (l *leader) releaseFetch(c *Core, key ReplicaKey) {
+	if f, ok := l.fetches.take(key); ok {
+		c.reply(f.in, l.answer(c, f))
+	}
+}
+
+// markLive records a Fetch for the change in progress.
+func (l *leader) markLive(key ReplicaKey) {
+	if l.change != nil {
+		l.change.silent = slices.DeleteFunc(l.change.silent, func(k ReplicaKey) bool { return k == key })
+	}
+}
+
+// appendChange appends the proposed voter set once a majority of it is live. It is in force from then on.
+//
+// Unlike Kafka, which appends it at once: without a live majority nothing is committed any more, and no leader is
+// elected that could undo the change.
+func (l *leader) appendChange(c *Core) {
 	change := l.change
+	if change == nil || change.proposed == nil || 2*len(change.silent) >= len(change.proposed) {
+		return
+	}
 	change.offset = c.log.end
-	c.appendControl(Voters{voters})
+	c.appendControl(Voters{change.proposed})
+	change.proposed = nil
 	if change.early {
 		l.endChange(c, NoError, "")
 	}
@@ -181,7 +215,16 @@ func (l *leader) commitChange(c *Core) {
 }
 
 func (l *leader) expireChange(c *Core) {
-	if l.change != nil && l.change.by <= c.now {
+	switch change := l.change; {
+	case change == nil || change.by > c.now:
+	case change.proposed != nil:
+		var silent []NodeID
+		for _, key := range change.silent {
+			silent = append(silent, key.NodeID)
+		}
+		l.endChange(c, InvalidRequest, fmt.Sprintf("the voters %v would have no live majority: no fetch from %v. "+
+			"Nothing was changed. Start those controllers, or remove them first", nodeIDs(change.proposed), silent))
+	default:
 		l.endChange(c, RequestTimedOut, "the voter change was not committed in time")
 	}
 }
@@ -191,75 +234,6 @@ func (l *leader) endChange(c *Core, code Code, message string) {
 		c.reply(l.change.in, &ChangeVoterResponse{code, message})
 		l.change = nil
 	}
-}
-
-// handleUpdateVoter updates the endpoints and the supported versions of a voter (KIP-853).
-func (c *Core) handleUpdateVoter(in Received, r *UpdateVoterRequest) {
-	code := c.updateVoter(r)
-	out := &UpdateVoterResponse{Code: code, LeaderView: noView}
-	if code != InconsistentClusterID {
-		out.LeaderView = c.view(in.Listener)
-	}
-	c.reply(in, out)
-}
-
-func (c *Core) updateVoter(r *UpdateVoterRequest) Code {
-	if !c.ourCluster(r.ClusterID) {
-		return InconsistentClusterID
-	}
-	if code := c.checkLeaderOnly(r.Epoch); code != NoError {
-		return code
-	}
-	v := Voter{r.Voter, upperCase(r.Endpoints), r.MinKRaftVersion, r.MaxKRaftVersion}
-	_, listens := endpoint(v.Endpoints, c.cfg.DefaultListener)
-	if v.Key.NodeID < 0 || v.Key.NodeID == c.cfg.NodeID || v.Key.DirectoryID == uuid.Nil ||
-		!listens || !recordable(v.Endpoints) || v.MinKRaftVersion < 0 || v.MaxKRaftVersion < v.MinKRaftVersion {
-		return InvalidRequest
-	}
-	l := c.role.(*leader)
-	if code, _ := c.checkChange(l); code != NoError {
-		return code
-	}
-	version := c.history.version()
-	entry := voterOf(c.voters(), v.Key)
-	switch {
-	case !v.supports(version):
-		return InvalidRequest
-	case entry == nil:
-		return VoterNotFound
-	case version == 0:
-		// No record can hold it, so it is kept for the upgrade.
-		l.updates = with(l.updates, v)
-	case c.defaultEndpoint(entry.Endpoints) != c.defaultEndpoint(v.Endpoints):
-		l.move(c, *entry, v)
-	case !sameVoter(*entry, v):
-		c.appendControl(Voters{with(c.voters(), v)})
-	}
-	l.heardFrom(c, v.Key)
-	return NoError
-}
-
-// move gives a voter another address. First it asks at the old one, because a voter that answers there stays there.
-//
-// Unlike Kafka: anybody could take all voters away from their addresses, and nobody would be elected any more.
-func (l *leader) move(c *Core, from, to Voter) {
-	if c.ready(from.Key.NodeID) {
-		l.replica(from.Key).moves = &to
-		c.begin(from)
-	}
-}
-
-// asked ends that question. gone is set if the voter isn't at the old address.
-func (l *leader) asked(c *Core, id NodeID, gone bool) {
-	v := voterByID(c.voters(), id)
-	if v == nil {
-		return
-	}
-	r := l.replica(v.Key)
-	if code, _ := c.checkChange(l); gone && r.moves != nil && code == NoError {
-		c.appendControl(Voters{with(c.voters(), *r.moves)})
-	}
-	r.moves = nil
 }
 
 // handleUpgrade raises kraft.version (KIP-853).

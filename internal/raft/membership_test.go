@@ -105,7 +105,10 @@ func TestAddVoterChecks(t *testing.T) {
 
 // TestAddVoter continues from there: the new voter's response, and the commit.
 func TestAddVoter(t *testing.T) {
-	good := &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}
+	accept := func(l *lone) {
+		l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
+		l.fetchAll(2, 4)
+	}
 	for _, test := range []struct {
 		reason string
 		voter  NodeID
@@ -114,12 +117,12 @@ func TestAddVoter(t *testing.T) {
 		added  bool
 	}{
 		{"committed", 4, func(l *lone) {
-			l.step(Answered{l.sent(4).ID, good})
+			accept(l)
 			l.syncAll()
 			l.fetchAll(2, 4)
 		}, NoError, true},
 		{"the old majority alone doesn't commit it", 4, func(l *lone) {
-			l.step(Answered{l.sent(4).ID, good})
+			accept(l)
 			l.syncAll()
 			l.fetchAll(2)
 		}, -2, true},
@@ -133,11 +136,11 @@ func TestAddVoter(t *testing.T) {
 			func(l *lone) { l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true}}) },
 			InvalidRequest, false},
 		{"not committed in time", 4, func(l *lone) {
-			l.step(Answered{l.sent(4).ID, good})
+			accept(l)
 			l.after(2000)
 		}, RequestTimedOut, true},
 		{"the leader resigns", 4, func(l *lone) {
-			l.step(Answered{l.sent(4).ID, good})
+			accept(l)
 			l.step(Resign{1})
 		}, NotLeaderOrFollower, true},
 	} {
@@ -162,6 +165,7 @@ func TestAddVoterEarlyAnswer(t *testing.T) {
 	l.ask(q)
 	id := l.nextID
 	l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
+	l.fetchAll(2) // not 4, which waits for the response
 	if r, ok := l.answerTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError || r.Message != "" {
 		t.Fatalf("%+v", r)
 	}
@@ -192,6 +196,7 @@ func TestRemoveVoter(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	id := l.nextID
+	l.fetchAll(2)
 	l.syncAll()
 	l.fetchAll(2)
 	if r, ok := l.answerTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError {
@@ -202,6 +207,7 @@ func TestRemoveVoter(t *testing.T) {
 	l = dynamicLeader(t)
 	l.ask(&RemoveVoterRequest{Voter: ReplicaKey{1, dirID(1, 1)}})
 	id = l.nextID
+	l.fetchAll(2, 3)
 	l.syncAll()
 	l.fetchAll(2)
 	if s := l.core.Status(); s.Role != Leader || s.HighWatermark != 3 {
@@ -239,7 +245,6 @@ func TestUpdateVoter(t *testing.T) {
 		appended bool
 	}{
 		{"nothing new", func(r *UpdateVoterRequest) {}, NoError, false},
-		{"another port", func(r *UpdateVoterRequest) { r.Endpoints[0].Port++ }, NoError, false},
 		{"another range", func(r *UpdateVoterRequest) { r.MinKRaftVersion = 1 }, NoError, true},
 		{"another cluster", func(r *UpdateVoterRequest) { r.ClusterID = &other; r.Epoch = 0 }, InconsistentClusterID, false},
 		{"lower epoch", func(r *UpdateVoterRequest) { r.Epoch = 0; r.Voter.NodeID = -1 }, FencedLeaderEpoch, false},
@@ -269,33 +274,66 @@ func TestUpdateVoter(t *testing.T) {
 	}
 }
 
-// A voter gets another address only if it isn't at the old one any more.
+// A voter gets another address only from itself, also while it still responds at the old one.
 func TestMovedVoter(t *testing.T) {
 	for _, test := range []struct {
-		reason string
-		answer func(RequestID) Input
-		moves  bool
+		reason    string
+		meanwhile func(*lone)
+		code      Code
 	}{
-		{"nobody is there", func(id RequestID) Input { return SendFailed{id, Refused} }, true},
-		{"no answer", func(id RequestID) Input { return SendFailed{id, TimedOut} }, true},
-		{"another node is there", func(id RequestID) Input {
-			return Answered{id, &BeginQuorumEpochResponse{Partition: InvalidVoterKey, LeaderView: view(1, 1)}}
-		}, true},
-		{"another cluster is there", func(id RequestID) Input {
-			return Answered{id, &BeginQuorumEpochResponse{Code: InconsistentClusterID, LeaderView: noView}}
-		}, true},
-		{"it is there", func(id RequestID) Input {
-			return Answered{id, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}}
-		}, false},
+		{"the voter waits for the response", func(l *lone) { l.fetchAll(3) }, NoError},
+		{"the voter fetches, so it is not the sender", func(l *lone) { l.fetchAll(2) }, InvalidRequest},
+		{"another change has begun", func(l *lone) { l.ask(addRequest(4)) }, RequestTimedOut},
+		{"the leader resigns", func(l *lone) { l.step(Resign{1}) }, NotLeaderOrFollower},
 	} {
 		l := dynamicLeader(t)
 		q := updateRequest(2)
-		q.Endpoints[0].Port++
-		l.core.out.reset() // so that it can be asked at once
+		q.Endpoints[0].Host = "renamed"
 		l.ask(q)
-		l.step(test.answer(l.sent(2).ID))
-		if moves := l.core.voterEndpoints(2)[0] == q.Endpoints[0]; moves != test.moves {
-			t.Errorf("%s: moves: %t", test.reason, moves)
+		id := l.nextID
+		if test.meanwhile(l); l.answerTo(id) == nil {
+			l.after(1000)
+		}
+		if r, ok := l.answerTo(id).(*UpdateVoterResponse); !ok || r.Code != test.code {
+			t.Errorf("%s: %+v", test.reason, r)
+		}
+		if moved := l.core.voterEndpoints(2)[0] == q.Endpoints[0]; moved != (test.code == NoError) {
+			t.Errorf("%s: moved: %t", test.reason, moved)
+		}
+	}
+}
+
+// Only fetches after the request count: all nodes have fetched just before it.
+func TestVoterChangeNeedsLiveMajority(t *testing.T) {
+	remove := func(id NodeID) Request { return &RemoveVoterRequest{Voter: ReplicaKey{id, dirID(id, 1)}} }
+	for _, test := range []struct {
+		reason  string
+		request Request
+		live    []NodeID
+		silent  string // in the refusal; "": the change is made
+	}{
+		{"remove the voter that is down", remove(3), []NodeID{2}, ""},
+		{"remove a live voter while another is down", remove(2), []NodeID{2, 4}, "[3]"},
+		{"remove the leader while a voter is down", remove(1), []NodeID{2}, "[3]"},
+		{"remove the leader", remove(1), []NodeID{2, 3}, ""},
+		{"add a live node while a voter is down", addRequest(4), []NodeID{2, 4}, ""},
+		{"add a node that has stopped fetching while a voter is down", addRequest(4), []NodeID{2}, "[3 4]"},
+	} {
+		l := dynamicLeader(t)
+		l.fetchAll(2, 3, 4)
+		l.ask(test.request)
+		id := l.nextID
+		if _, adds := test.request.(*AddVoterRequest); adds {
+			l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
+		}
+		l.fetchAll(test.live...)
+		l.after(2000)
+		if changed := len(l.core.voters()) != 3; changed != (test.silent == "") {
+			t.Errorf("%s: voters %v", test.reason, nodeIDs(l.core.voters()))
+		}
+		r, ok := l.answerTo(id).(*ChangeVoterResponse)
+		if test.silent != "" && (!ok || r.Code != InvalidRequest || !strings.Contains(r.Message, test.silent)) {
+			t.Errorf("%s: %+v", test.reason, r)
 		}
 	}
 }

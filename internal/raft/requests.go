@@ -141,7 +141,6 @@ func (c *Core) sendFailed(o outgoing, reason SendFailure) {
 	case *BeginQuorumEpochRequest:
 		if l, ok := c.role.(*leader); ok {
 			l.begun(o.to)
-			l.asked(c, o.to, true)
 		}
 	case *UpdateVoterRequest:
 		if f, ok := c.role.(*follower); ok && reason == Unsupported {

@@ -1,0 +1,97 @@
+package raft
+
+import (
+	"slices"
+
+	"github.com/google/uuid"
+)
+
+// voterMove is an UpdateRaftVoter with a new address, which the leader holds to find out whether the voter sent it.
+// A follower has one request to its leader in flight, in Kafka too. So the sender is silent until the response, and a
+// voter that goes on fetching is not the sender. A client can forge requests, but cannot suppress those of the voter.
+//
+// Unlike Kafka, which stores the address at once: any client could give all voters false addresses, and no leader would
+// be elected any more.
+type voterMove struct {
+	in Received
+	to Voter
+	at Millis // when it is accepted
+}
+
+// moveHoldMillis is how long a voterMove is held. The sender's timeouts must not expire meanwhile.
+func (c *Core) moveHoldMillis() Millis {
+	return max(1, min(1000, c.cfg.RequestTimeoutMillis/2, c.cfg.FetchTimeoutMillis/2))
+}
+
+// handleUpdateVoter updates the endpoints and the supported versions of a voter (KIP-853).
+func (c *Core) handleUpdateVoter(in Received, r *UpdateVoterRequest) {
+	if !c.ourCluster(r.ClusterID) {
+		c.reply(in, &UpdateVoterResponse{Code: InconsistentClusterID, LeaderView: noView})
+		return
+	}
+	v := Voter{r.Voter, upperCase(r.Endpoints), r.MinKRaftVersion, r.MaxKRaftVersion}
+	if code := c.checkUpdate(r.Epoch, v); code != NoError {
+		c.replyUpdate(in, code)
+		return
+	}
+	l := c.role.(*leader)
+	l.heardFrom(c, v.Key)
+	switch entry := voterOf(c.voters(), v.Key); {
+	case c.history.version() == 0:
+		// No record can hold it, so it is kept for the upgrade.
+		l.updates = with(l.updates, v)
+	case c.defaultEndpoint(entry.Endpoints) != c.defaultEndpoint(v.Endpoints):
+		l.moves = append(l.moves, voterMove{in, v, c.now + c.moveHoldMillis()})
+		l.releaseFetch(c, v.Key)
+		return
+	case !sameVoter(*entry, v):
+		c.appendControl(Voters{with(c.voters(), v)})
+	}
+	c.replyUpdate(in, NoError)
+}
+
+func (c *Core) replyUpdate(in Received, code Code) {
+	c.reply(in, &UpdateVoterResponse{Code: code, LeaderView: c.view(in.Listener)})
+}
+
+// checkUpdate returns why v cannot replace its entry in the voter set.
+func (c *Core) checkUpdate(epoch Epoch, v Voter) Code {
+	if code := c.checkLeaderOnly(epoch); code != NoError {
+		return code
+	}
+	_, listens := endpoint(v.Endpoints, c.cfg.DefaultListener)
+	if v.Key.NodeID < 0 || v.Key.NodeID == c.cfg.NodeID || v.Key.DirectoryID == uuid.Nil ||
+		!listens || !recordable(v.Endpoints) || v.MinKRaftVersion < 0 || v.MaxKRaftVersion < v.MinKRaftVersion {
+		return InvalidRequest
+	}
+	switch code, _ := c.checkChange(c.role.(*leader)); {
+	case code != NoError:
+		return code
+	case !v.supports(c.history.version()):
+		return InvalidRequest
+	case voterOf(c.voters(), v.Key) == nil:
+		return VoterNotFound
+	}
+	return NoError
+}
+
+// refuseMove ends the move of a voter that has sent another request. So each voter has at most one.
+func (l *leader) refuseMove(c *Core, key ReplicaKey) {
+	if i := slices.IndexFunc(l.moves, func(m voterMove) bool { return m.to.Key == key }); i >= 0 {
+		c.replyUpdate(l.moves[i].in, InvalidRequest)
+		l.moves = slices.Delete(l.moves, i, i+1)
+	}
+}
+
+// completeMoves stores the addresses of the voters that have stayed silent. A voter that is refused asks again.
+func (l *leader) completeMoves(c *Core) {
+	for len(l.moves) > 0 && l.moves[0].at <= c.now {
+		m := l.moves[0]
+		l.moves = l.moves[1:]
+		code := c.checkUpdate(c.state.epoch, m.to)
+		if code == NoError {
+			c.appendControl(Voters{with(c.voters(), m.to)})
+		}
+		c.replyUpdate(m.in, code)
+	}
+}
