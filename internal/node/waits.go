@@ -54,9 +54,9 @@ func (n *node) waitsFor(v *replica.View) string {
 	case v.ClusterID == "" && version != 0 && !version.SupportsClusterID():
 		return fmt.Sprintf("the cluster id: this node cannot learn it, "+
 			"because the cluster's metadata.version %s does not include it. "+
-			"Stop this node, empty its log directories and run kstorage format --cluster-id ID with the id of the cluster. "+
-			"Or, if no node of the cluster runs Apache Kafka, run kfeatures upgrade --feature metadata.version=%d, "+
-			"which cannot be undone", version, features.KIP1262)
+			"Stop this node, empty its log directories and run kstorage format --cluster-id-from-quorum. "+
+			"Or, if no node of the cluster runs Apache Kafka, run kfeatures upgrade --feature metadata.version=%d",
+			version, features.KIP1262)
 	case v.ClusterID == "":
 		return "the cluster id, which the active controller writes with its first records"
 	}
@@ -93,26 +93,34 @@ func (n *node) shutOut() string {
 
 // needsMajority says what to do about a quorum without a leader.
 func (n *node) needsMajority() string {
-	var silent []string
+	var silent, unresolved, advice []string
 	lost := false
 	for _, s := range n.peers.Silent() {
-		if s.ID <= raft.None { // a bootstrap server, which may be the same node
-			continue
+		switch {
+		case s.DNS != nil:
+			unresolved = append(unresolved, fmt.Sprintf("%s (%s)", s.Address, s.DNS.Err))
+		case s.ID <= raft.None: // a bootstrap server, which may be the same node
+		case s.Login != nil:
+			silent = append(silent, fmt.Sprintf("%d at %s (%v)", s.ID, s.Address, s.Login))
+		default:
+			silent, lost = append(silent, fmt.Sprintf("%d at %s", s.ID, s.Address)), true
 		}
-		who := fmt.Sprintf("%d at %s", s.ID, s.Address)
-		if s.Login != nil {
-			who += fmt.Sprintf(" (%v)", s.Login)
-		}
-		silent, lost = append(silent, who), lost || s.Login == nil
 	}
-	if len(silent) == 0 {
-		return "Check that a majority of the controllers is running, and the network"
+	if unresolved != nil {
+		slices.Sort(unresolved)
+		advice = append(advice, "DNS does not resolve "+strings.Join(slices.Compact(unresolved), ", "),
+			"Check these names and the DNS server")
 	}
-	text := "A majority of the controllers must run, and these do not answer: " + strings.Join(silent, ", ")
-	if lost {
-		text += ". If their disks are lost, run kstorage check on the metadata directories that are left"
+	if silent == nil {
+		advice = append(advice, "Check that a majority of the controllers is running, and the network")
+	} else {
+		advice = append(advice,
+			"A majority of the controllers must run, and these do not answer: "+strings.Join(silent, ", "))
 	}
-	return text
+	if lost && unresolved == nil {
+		advice = append(advice, "If their disks are lost, run kstorage check on the metadata directories that are left")
+	}
+	return strings.Join(advice, ". ")
 }
 
 // silent is for how long the leader has not answered this node, 0 if that is not worth a word. A follower keeps its

@@ -8,7 +8,6 @@ import (
 	"net"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,18 +26,6 @@ var (
 	// sides may speak different protocols, for example if only one of them uses TLS.
 	ErrHandshake = errors.New("no answer to the first request")
 )
-
-// DialTimeout is how long it may take to connect. It is the default of Kafka's socket.connection.setup.timeout.ms.
-const DialTimeout = 10 * time.Second
-
-// DialFunc connects to addr, which is host:port.
-type DialFunc func(ctx context.Context, addr string) (net.Conn, error)
-
-// Dial makes a TCP connection that sends without delay (TCP_NODELAY, Go's default).
-func Dial(ctx context.Context, addr string) (net.Conn, error) {
-	d := net.Dialer{Timeout: DialTimeout}
-	return d.DialContext(ctx, "tcp", addr)
-}
 
 // Client sends requests to one address, over one connection that carries one request at a time. The first request makes
 // the connection. After a failure, the next request makes a new one. On each connection the client first sends
@@ -174,7 +161,7 @@ func (c *Client) connect(ctx context.Context) error {
 	conn, err := c.dial(ctx, c.addr)
 	switch {
 	case err == nil:
-	case ctx.Err() != nil:
+	case ctx.Err() != nil && !errors.As(err, new(*net.DNSError)):
 		return context.Cause(ctx)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%w: %w", ErrRefused, err)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -36,12 +37,13 @@ type Peers struct {
 	log     *slog.Logger
 	deliver func(raft.Input)
 
-	mu      sync.Mutex
-	peers   map[raft.NodeID]*peer
-	refused map[raft.NodeID]string // why there is no login, as the log says
-	silent  map[raft.NodeID]Silent // those that did not answer the last request
-	closed  bool
-	running sync.WaitGroup // requests, and clients that are being closed
+	mu       sync.Mutex
+	peers    map[raft.NodeID]*peer
+	refused  map[raft.NodeID]string // why there is no login, as the log says
+	silent   map[raft.NodeID]Silent // those that did not answer the last request
+	rotation time.Duration          // the backoff of rotate
+	closed   bool
+	running  sync.WaitGroup // requests, and clients that are being closed
 }
 
 // peer is a destination at one address.
@@ -50,6 +52,9 @@ type peer struct {
 	client *Client
 	busy   bool      // a request is under way
 	used   time.Time // when the last one began
+
+	created time.Time
+	spent   bool // the next request needs a new connection: see rotate
 }
 
 // NewPeers returns Peers that name themselves self; Kafka's nodes have the client id raft-client-N. dial makes the
@@ -76,14 +81,14 @@ func (p *Peers) Send(s raft.Send) {
 	now := time.Now()
 	addr := net.JoinHostPort(s.To.Endpoint.Host, strconv.Itoa(int(s.To.Endpoint.Port)))
 	for id, to := range p.peers {
-		if id == s.To.NodeID && (to.busy || to.addr != addr) || !to.busy && now.Sub(to.used) >= idleMax {
+		if id == s.To.NodeID && (to.busy || to.spent || to.addr != addr) || !to.busy && now.Sub(to.used) >= idleMax {
 			delete(p.peers, id)
 			p.running.Go(to.client.Close)
 		}
 	}
 	to := p.peers[s.To.NodeID]
 	if to == nil {
-		to = &peer{addr: addr, client: NewClient(addr, p.self, p.dial)}
+		to = &peer{addr: addr, client: NewClient(addr, p.self, p.dial), created: now}
 		p.peers[s.To.NodeID] = to
 	}
 	to.busy, to.used = true, now
@@ -125,6 +130,9 @@ func (p *Peers) finish(to *peer, s raft.Send, answer kmsg.Response, err error) {
 	}
 	p.mu.Lock()
 	p.note(s.To.NodeID, to.addr, err)
+	if fetched, ok := r.(*raft.FetchResponse); ok {
+		p.rotate(s.To.NodeID, to, fetched)
+	}
 	to.busy = false
 	current := !p.closed && p.peers[s.To.NodeID] == to
 	p.mu.Unlock()
@@ -133,17 +141,33 @@ func (p *Peers) finish(to *peer, s raft.Send, answer kmsg.Response, err error) {
 	}
 }
 
-// note remembers whether a node has answered. It logs why there is no login, once for each reason: for the core, that
-// node is just out of reach.
+// rotate gives up the connection to a bootstrap server that is not the leader. Its name may have other addresses, and
+// this one may never learn the leader: it can be this node itself.
+func (p *Peers) rotate(id raft.NodeID, to *peer, r *raft.FetchResponse) {
+	switch {
+	case r.Code == raft.NoError && r.Partition == raft.NoError:
+		p.rotation = 0
+	case id < raft.None && time.Since(to.created) >= p.rotation:
+		_, notIP := netip.ParseAddrPort(to.addr)
+		to.spent, p.rotation = notIP != nil, nextBackoff(p.rotation)
+	}
+}
+
+// note remembers whether a node has responded. It logs a failure of DNS or of authentication, once for each reason: for
+// the core, that node is just out of reach.
 func (p *Peers) note(id raft.NodeID, addr string, err error) {
 	login, refused := errors.AsType[*LoginError](err)
-	p.silent[id] = Silent{id, addr, login}
+	dns, unresolved := errors.AsType[*net.DNSError](err)
+	known := p.silent[id].DNS != nil
+	p.silent[id] = Silent{id, addr, login, dns}
 	switch {
 	case err == nil:
 		delete(p.refused, id)
 		delete(p.silent, id)
-		// The bootstrap servers are asked only until one answers.
-		maps.DeleteFunc(p.silent, func(other raft.NodeID, _ Silent) bool { return other < raft.None })
+		// The bootstrap servers are asked only until one responds. A name that does not resolve stays worth reporting.
+		maps.DeleteFunc(p.silent, func(other raft.NodeID, s Silent) bool { return other < raft.None && s.DNS == nil })
+	case unresolved && !known && !p.closed:
+		p.log.Warn("DNS lookup of a controller failed", "address", addr, "reason", dns)
 	case refused && !p.closed && p.refused[id] != login.Error():
 		p.refused[id] = login.Error()
 		p.log.Warn("Login to another node failed", "node", id, "address", addr, "reason", login)
@@ -154,7 +178,8 @@ func (p *Peers) note(id raft.NodeID, addr string, err error) {
 type Silent struct {
 	ID      raft.NodeID // below raft.None: a bootstrap server, which may be one of the others
 	Address string
-	Login   *LoginError // why the node and this one do not let each other in; nil: it is out of reach, or slow
+	Login   *LoginError   // why the node and this one do not let each other in; nil: it is out of reach, or slow
+	DNS     *net.DNSError // why its name does not resolve; nil: it does
 }
 
 // Silent returns the nodes that did not answer the last request, sorted by id.
