@@ -29,9 +29,10 @@ func (s *session) quorumCommand() *urfave.Command {
 				Usage: "remove-controller: The node `ID` of the controller."},
 			&urfave.StringFlag{Name: "controller-directory-id", Aliases: []string{"d"},
 				Usage: "remove-controller: The `ID` of its metadata directory."},
-			&urfave.BoolFlag{Name: "unregister", Usage: "remove-controller: Also delete the controller's registration."},
+			&urfave.BoolFlag{Name: "unregister",
+				Usage: "remove-controller: Also delete the controller's registration. A former voter needs no directory id."},
 			&urfave.BoolFlag{Name: "dry-run",
-				Usage: "add-controller, remove-controller: Print what would be done, but change nothing."},
+				Usage: "add-controller, remove-controller: Print what would be done, and warn if it would be refused."},
 			cli.TimeoutFlag(),
 		),
 		Description: `This command is a drop-in replacement for kafka-metadata-quorum. Options may stand before or
@@ -61,7 +62,7 @@ type quorumAction struct {
 
 var quorumActions = []quorumAction{
 	{"describe", []string{"status", "replication", "human-readable"}, (*session).describeQuorum},
-	{"add-controller", []string{"config", "dry-run"}, (*session).addController},
+	{"add-controller", []string{"config", "config-from-env", "override", "dry-run"}, (*session).addController},
 	{"remove-controller", []string{"controller-id", "controller-directory-id", "unregister", "dry-run"},
 		(*session).removeController},
 }

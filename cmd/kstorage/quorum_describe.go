@@ -59,6 +59,9 @@ func (s *session) describeQuorum(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
+	if !s.JSON {
+		q.ClusterID = s.Field(q.ClusterID)
+	}
 	if status {
 		return s.Result(s.statusDocument(q), q.StatusText())
 	}

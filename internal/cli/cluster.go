@@ -69,7 +69,7 @@ func (s *Session) Cluster(ctx *cli.Context, version string) (*client.Cluster, er
 			errs[2] = Usage("the value of %s is not a duration such as 30s or 1m30s: %q",
 				s.From[timeout], text)
 		}
-		options.Settings.Timeout = duration
+		options.Settings.Timeout, options.FullTimeout = duration, true
 	}
 	options.InstanceID, errs[3] = kafkaid.New(s.Random)
 	if err := errors.Join(errs[:]...); err != nil {

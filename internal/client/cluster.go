@@ -25,6 +25,7 @@ type Options struct {
 	Bootstrap        []string // host:port, as ParseBootstrap returns them
 	Controllers      bool     // they are controllers, else brokers
 	Settings         Settings
+	FullTimeout      bool              // wait all of Settings.Timeout for a cluster that is down, not just some seconds
 	Program, Version string            // the client software, as brokers report it
 	InstanceID       uuid.UUID         // of this process, sent in request headers (KIP-1313)
 	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP
@@ -37,6 +38,10 @@ type Cluster struct {
 	deadline time.Time
 	doing    string // what the current call does; errors begin with "cannot" and this
 
+	dialer    *wire.Dialer // behind options.Dial; nil: the caller has passed its own
+	bootstrap []string     // in the order in which find tries them
+	found     bool         // the first of them has responded
+
 	mu    sync.Mutex
 	nodes map[string]*wire.Client // by address
 }
@@ -44,11 +49,16 @@ type Cluster struct {
 // NewCluster returns a client. It does not connect yet, but Settings.Timeout, the time for all calls together, starts
 // now.
 func NewCluster(o Options) *Cluster {
+	var dialer *wire.Dialer
 	if o.Dial == nil {
-		o.Dial = wire.Dial
+		dialer = new(wire.Dialer)
+		o.Dial = dialer.Dial
 	}
 	o.Settings.ClientID = cmp.Or(o.Settings.ClientID, o.Program)
-	return &Cluster{options: o, deadline: time.Now().Add(o.Settings.Timeout), nodes: map[string]*wire.Client{}}
+	return &Cluster{
+		options: o, deadline: time.Now().Add(o.Settings.Timeout), nodes: map[string]*wire.Client{},
+		dialer: dialer, bootstrap: o.Bootstrap,
+	}
 }
 
 // Close ends all connections.
@@ -81,7 +91,7 @@ func (c *Cluster) retry(ctx context.Context, doing string, try func(context.Cont
 	defer cancel()
 	c.doing = doing
 	start := time.Now()
-	told := ""
+	reported := map[string]bool{}
 	var last error // the last error of a try that the timeout did not cut short: it says more
 	for backoff := settings.RetryBackoff; ; backoff = min(2*backoff, settings.RetryBackoffMax) {
 		err := try(ctx)
@@ -96,7 +106,7 @@ func (c *Cluster) retry(ctx context.Context, doing string, try func(context.Cont
 		}
 		last = waiting.err
 		left := time.Until(c.deadline)
-		if waiting.until > 0 {
+		if waiting.until > 0 && !c.options.FullTimeout {
 			left = min(left, waiting.until-time.Since(start))
 		}
 		if left <= backoff {
@@ -105,15 +115,14 @@ func (c *Cluster) retry(ctx context.Context, doing string, try func(context.Cont
 			}
 			return c.timedOut(last)
 		}
-		if text := c.reasons(last); told != text && time.Since(start) >= min(tellAfter, settings.Timeout/2) {
-			told = text
+		if text := c.reasons(last); !reported[text] && time.Since(start) >= min(tellAfter, settings.Timeout/2) {
+			reported[text] = true
 			c.options.Tell(fmt.Sprintf("waiting up to %v more: %s", left.Round(time.Second), text))
 		}
-		select {
-		case <-time.After(backoff):
-		case <-ctx.Done():
+		if !sleep(ctx, backoff) {
 			return c.timedOut(last)
 		}
+		c.skipFound()
 	}
 }
 
@@ -123,10 +132,14 @@ func (c *Cluster) reasons(err error) string {
 }
 
 func (c *Cluster) timedOut(last error) error {
+	fix := "if the quorum has no leader, check the logs of the controllers"
+	if errors.As(last, new(*net.DNSError)) {
+		fix = fixDNS
+	}
 	return &problem.Problem{
 		What:  fmt.Sprintf("cannot %s within %v", c.doing, c.options.Settings.Timeout),
 		Where: "last error: " + c.reasons(last),
-		Fix:   "if the quorum has no leader, check the logs of the controllers; to wait longer, pass --timeout",
+		Fix:   fix + "; to wait longer, pass --timeout",
 		Err:   errors.Join(context.DeadlineExceeded, last),
 	}
 }
@@ -144,6 +157,7 @@ type Node struct {
 	ID      int32                         `json:"nodeId"` // -1: not known, it is at a bootstrap address
 	Address string                        `json:"address"`
 	cluster *kmsg.DescribeClusterResponse // what this node, or the one that named it, said about the cluster
+	active  bool                          // it is asked because it is the active controller
 }
 
 func (n Node) String() string {
@@ -157,49 +171,11 @@ func (n Node) String() string {
 func (n Node) members() []Node {
 	var out []Node
 	for _, b := range n.cluster.Brokers {
-		out = append(out, Node{b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), n.cluster})
+		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		out = append(out, Node{ID: b.NodeID, Address: address, cluster: n.cluster})
 	}
 	slices.SortFunc(out, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	return out
-}
-
-// find returns the first node at the bootstrap addresses that answers.
-func (c *Cluster) find(ctx context.Context) (Node, error) {
-	var errs []error
-	comesUp := false
-	for i, address := range c.options.Bootstrap {
-		// A node that hangs must leave time for the others.
-		share := time.Until(c.deadline) / time.Duration(len(c.options.Bootstrap)-i)
-		limited, cancel := context.WithTimeout(ctx, share)
-		n := Node{ID: -1, Address: address}
-		err := c.describeCluster(limited, &n)
-		cancel()
-		if err == nil {
-			return n, nil
-		}
-		failed := c.unanswered(n, err)
-		refused, answered := errors.AsType[*refusal](err)
-		switch {
-		case errors.As(err, new(*problem.Problem)): // the node is of the wrong kind
-			return Node{}, err
-		case answered && refused.code == kerr.UnsupportedVersion && c.options.Controllers:
-			// A node that does not know its metadata.version yet answers this, too.
-			failed.Fix = "if the quorum has no leader yet, start its controllers and check their logs\n" +
-				"if metadata.version is below 3.7-IV0, ask a broker with --bootstrap-server"
-			comesUp = true
-		case answered: // the others would answer the same
-			return Node{}, failed
-		case !explain(err).final:
-			failed.Err = errors.Join(ErrNoNode, failed.Err)
-			comesUp = comesUp || explain(err).later
-		}
-		errs = append(errs, failed)
-	}
-	err := errors.Join(errs...)
-	if comesUp {
-		err = &notReady{err: err, until: comingUp}
-	}
-	return Node{}, err
 }
 
 // describeCluster asks a node about its cluster.
@@ -207,18 +183,22 @@ func (c *Cluster) describeCluster(ctx context.Context, n *Node) error {
 	if err := c.checkKind(ctx, n.Address); err != nil {
 		return err
 	}
+	answer, err := c.request(ctx, n.Address, c.describeClusterRequest())
+	if err != nil {
+		return err
+	}
+	n.cluster = answer.(*kmsg.DescribeClusterResponse)
+	return refused(n.cluster.ErrorCode, n.cluster.ErrorMessage)
+}
+
+func (c *Cluster) describeClusterRequest() kmsg.Request {
 	const brokers, controllers = 1, 2
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.EndpointType = brokers
 	if c.options.Controllers {
 		q.EndpointType = controllers
 	}
-	answer, err := c.request(ctx, n.Address, q)
-	if err != nil {
-		return err
-	}
-	n.cluster = answer.(*kmsg.DescribeClusterResponse)
-	return refused(n.cluster.ErrorCode, n.cluster.ErrorMessage)
+	return q
 }
 
 // checkKind returns an error if a broker is at the address of a controller, or a controller at that of a broker. Only
@@ -247,29 +227,11 @@ func (c *Cluster) checkKind(ctx context.Context, address string) error {
 	return nil
 }
 
-// responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards
-// them to it.
-func (c *Cluster) responsible(ctx context.Context) (Node, error) {
-	n, err := c.find(ctx)
-	if err != nil || !c.options.Controllers {
-		return n, err
-	}
-	leader, nodes := n.cluster.ControllerID, n.members()
-	i := slices.IndexFunc(nodes, func(m Node) bool { return m.ID == leader })
-	switch {
-	case i >= 0:
-		return nodes[i], nil
-	case leader >= 0: // the controller has not registered yet
-		err = fmt.Errorf("%v does not know the address of the active controller, node %d", n, leader)
-	default:
-		err = fmt.Errorf("%v knows no active controller", n)
-	}
-	return Node{}, &notReady{err: err}
-}
-
 // ask sends a request and returns the answer. It does not check the error code of the answer. If the answer is lost,
 // only an idempotent request is sent again.
 func (c *Cluster) ask(ctx context.Context, n Node, q kmsg.Request, idempotent bool) (kmsg.Response, error) {
+	ctx, stop := c.whileActive(ctx, n)
+	defer stop()
 	answer, err := c.request(ctx, n.Address, q)
 	if err == nil {
 		return answer, nil
@@ -326,6 +288,14 @@ func (c *Cluster) client(address string) *wire.Client {
 		c.nodes[address] = wire.NewClient(address, c.self(), c.connect)
 	}
 	return c.nodes[address]
+}
+
+// disconnect closes the connection to an address. The next one goes to the next IP address of its name.
+func (c *Cluster) disconnect(address string) {
+	c.client(address).Close()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.nodes, address)
 }
 
 func (c *Cluster) self() wire.Self {

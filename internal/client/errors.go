@@ -58,6 +58,7 @@ func (e *noAnswer) Unwrap() error { return e.err }
 const (
 	fixProtocol = "check the log of the node\n" +
 		"if the listener uses TLS or SASL, set security.protocol in the file of --command-config"
+	fixDNS         = "check the host name and the DNS server"
 	fixCertificate = "the listener requires a client certificate that it trusts: check ssl.keystore.location"
 )
 
@@ -106,7 +107,7 @@ func unreachable(err error) error {
 	dns, unnamed := errors.AsType[*net.DNSError](err)
 	switch {
 	case unnamed:
-		s.fix, s.later = "check the host name", false
+		s.fix, s.later = fixDNS, false
 		if dns.IsNotFound {
 			s.why = "no such host"
 		}
@@ -116,6 +117,12 @@ func unreachable(err error) error {
 		s.why = "no connection in time"
 	}
 	return s
+}
+
+// unresolvedOrSlow reports whether a name did not resolve, or a node did not respond in time. Both happen while a
+// cluster starts, but more often the address is wrong.
+func unresolvedOrSlow(err error) bool {
+	return errors.As(err, new(*net.DNSError)) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // notLetIn describes why one side does not let the other one in.
@@ -146,7 +153,7 @@ func unencrypted(e *wire.LoginError) error {
 		s.fix = fixCertificate
 	default:
 		if errors.Is(err, context.DeadlineExceeded) {
-			s.why = "TLS: no answer in time"
+			s.why, s.final = "TLS: no answer in time", false // the node may be frozen
 		}
 		s.fix = "check that the listener uses TLS: " +
 			"security.protocol in the client's configuration must match the listener's"

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -75,12 +76,14 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 	p := &problem.Problem{What: "cannot describe the quorum: it has no leader", Where: c.reasons(err), Err: err,
 		Fix: "check the logs of the controllers"}
 	var silent []string
+	unresolved := false
 	for _, m := range n.members() {
 		limited, cancel := context.WithTimeout(ctx, time.Second)
 		conn, err := c.options.Dial(limited, m.Address)
 		cancel()
 		if err != nil {
 			silent = append(silent, fmt.Sprintf("%v: %s", m, explain(unreachable(err)).why))
+			unresolved = unresolved || errors.As(err, new(*net.DNSError))
 			continue
 		}
 		conn.Close()
@@ -89,6 +92,9 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 		p.Where = strings.Join(silent, ", ")
 		p.Fix = "start these controllers\n" +
 			"if their disks are lost, run kstorage check on the metadata directories that are left"
+	}
+	if unresolved {
+		p.Fix = fixDNS
 	}
 	return p
 }
@@ -214,7 +220,7 @@ func (c *Cluster) AddController(ctx context.Context, v Controller) error {
 		q.Listeners = append(q.Listeners, kmsg.AddRaftVoterRequestListener{Name: e.Listener, Host: e.Host, Port: e.Port})
 	}
 	q.AckWhenCommitted = true
-	err := c.change(ctx, fmt.Sprintf("add controller %d", v.NodeID), q)
+	err := c.change(ctx, fmt.Sprintf("add controller %d", v.NodeID), q, voterFixes)
 	if p, ok := errors.AsType[*problem.Problem](err); ok && errors.Is(err, kerr.InvalidRequest) && v.ClusterID == "" {
 		p.Fix = "the controller has not learned its cluster id yet, " +
 			"and cannot become a voter before that: check its log"
@@ -226,19 +232,19 @@ func (c *Cluster) AddController(ctx context.Context, v Controller) error {
 func (c *Cluster) RemoveController(ctx context.Context, id int32, directoryID uuid.UUID) error {
 	q := kmsg.NewPtrRemoveRaftVoterRequest()
 	q.VoterID, q.VoterDirectoryID = id, directoryID
-	return c.change(ctx, fmt.Sprintf("remove controller %d", id), q)
+	return c.change(ctx, fmt.Sprintf("remove controller %d", id), q, voterFixes)
 }
 
 // UnregisterController deletes the registration of a controller that is not a voter.
 func (c *Cluster) UnregisterController(ctx context.Context, id int32) error {
 	q := kmsg.NewPtrUnregisterControllerRequest()
 	q.ControllerID = id
-	return c.change(ctx, fmt.Sprintf("unregister controller %d", id), q)
+	return c.change(ctx, fmt.Sprintf("unregister controller %d", id), q, unregisterFixes)
 }
 
 // change sends a change. It does not repeat one whose answer was lost: the change may have been made, and the cluster
 // would refuse the second one.
-func (c *Cluster) change(ctx context.Context, doing string, q kmsg.Request) error {
+func (c *Cluster) change(ctx context.Context, doing string, q kmsg.Request, fixes map[*kerr.Error]string) error {
 	sent := false
 	err := c.retry(ctx, doing, func(ctx context.Context) error {
 		n, err := c.responsible(ctx)
@@ -268,13 +274,19 @@ func (c *Cluster) change(ctx context.Context, doing string, q kmsg.Request) erro
 			return &notReady{err: failed}
 		}
 		kafka, _ := errors.AsType[*kerr.Error](err)
-		failed.Fix = cmp.Or(voterFixes[kafka], failed.Fix)
+		failed.Fix = cmp.Or(fixes[kafka], failed.Fix)
 		return failed
 	})
 	if sent {
 		return maybeDone(err, "check the voters with describe --status")
 	}
 	return err
+}
+
+// unregisterFixes says what to do if the cluster refuses to unregister a controller.
+var unregisterFixes = map[*kerr.Error]string{
+	kerr.UnsupportedVersion: "check that the id is that of a registered controller that is not a voter\n" +
+		"below metadata.version 4.4-IV2, the active controller must be a current kstorage",
 }
 
 // voterFixes says what to do if the cluster refuses a change.
