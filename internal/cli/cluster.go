@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/client"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/problem"
 )
 
 // Names of the options that say which cluster is meant and how to reach it.
@@ -61,6 +62,9 @@ func (s *Session) Cluster(ctx *cli.Context, version string) (*client.Cluster, er
 		}
 		if len(unknown) > 0 {
 			s.Warn(fmt.Sprintf("%s: unknown client settings are ignored: %s", path, strings.Join(unknown, ", ")))
+		}
+		for _, warning := range problem.All(options.Settings.Warnings) {
+			s.Warn(warning.Error())
 		}
 	}
 	if text := ctx.String(timeout); text != "" {
