@@ -163,7 +163,7 @@ func stream(w io.Writer, in io.Reader, path string, o Options) error {
 	var end summary
 	switch h.kind {
 	case kindQuorumState, kindMetaProperties:
-		end, err = state(p, buffered, path, h.kind)
+		end, err = textFile(p, buffered, path, h.kind)
 	default:
 		end, err = batches(p, buffered, path, h)
 	}

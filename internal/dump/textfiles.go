@@ -14,8 +14,8 @@ import (
 	"kstorage/metaprops"
 )
 
-// state prints quorum-state or meta.properties.
-func state(p *printer, in io.Reader, path string, k kind) (summary, error) {
+// textFile prints quorum-state or meta.properties.
+func textFile(p *printer, in io.Reader, path string, k kind) (summary, error) {
 	const limit = 1 << 20
 	b, err := io.ReadAll(io.LimitReader(in, limit+1))
 	sum := summary{bytes: int64(len(b))}
