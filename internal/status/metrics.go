@@ -38,9 +38,11 @@ func (e *exposition) node(s *State) {
 
 func (e *exposition) quorum(now time.Time, q *Quorum) {
 	const p = "kafka_server_raft_metrics_"
-	e.family(p+"current_state_info", gauge,
-		"The state of this node in the quorum: leader, follower, observer, candidate, prospective or unattached.")
-	e.value(1, "state", q.State())
+	for _, name := range []string{"current_state_info", "current_state"} { // older rules of the JMX exporter: the second
+		e.family(p+name, gauge,
+			"The state of this node in the quorum: leader, follower, observer, candidate, prospective or unattached.")
+		e.value(1, "state", q.State())
+	}
 	e.one(p+"current_leader", gauge, "The id of the leader of the quorum; -1 if unknown.", float64(q.LeaderID))
 	e.one(p+"current_vote", gauge, "The id of the node that this node voted for in this epoch; -1 if none.",
 		float64(q.Vote()))
@@ -195,6 +197,8 @@ func lagMillis(s *State, m *Metadata) float64 {
 }
 
 func (e *exposition) process(s *State) {
+	e.family("go_info", gauge, "The release of Go that built this program.")
+	e.value(1, "version", s.Process.GoVersion)
 	p := &s.Process
 	e.one("process_start_time_seconds", gauge, "The start time of the process, in seconds since 1970.",
 		float64(s.Started.UnixMilli())/1000)
@@ -207,6 +211,10 @@ func (e *exposition) process(s *State) {
 		{"process_virtual_memory_bytes", gauge, "Virtual memory, in bytes.", p.VirtualBytes},
 		{"process_open_fds", gauge, "The number of open file descriptors.", p.OpenFiles},
 		{"process_max_fds", gauge, "The maximum number of open file descriptors.", p.MaxFiles},
+		{"go_goroutines", gauge, "The number of goroutines.", p.Goroutines},
+		{"go_memstats_alloc_bytes", gauge, "Bytes of heap objects, including uncollected ones.", p.HeapBytes},
+		{"go_memstats_sys_bytes", gauge, "Bytes that the runtime has obtained from the system.", p.RuntimeBytes},
+		{"go_gc_cycles_total_gc_cycles_total", counter, "The number of completed garbage collections.", p.Collections},
 	} {
 		if m.v >= 0 {
 			e.one(m.name, m.kind, m.help, m.v)

@@ -40,6 +40,7 @@ func TestNames(t *testing.T) {
 			ours[m[1]] = m[2]
 		}
 	}
+	delete(ours, "kafka_server_raft_metrics_current_state") // of older rules
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
 		if label, ok := theirs[name]; !ok || label != ours[name] || left[name] != "" {
 			t.Errorf("%s{%s}: known to a real node: %v, with the label %q", name, ours[name], ok, label)

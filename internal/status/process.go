@@ -2,18 +2,25 @@ package status
 
 import (
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 )
 
-// Process has values that the operating system reports about this process. -1: it reports none.
+// Process has values that the operating system and Go's runtime report about this process. -1: unknown.
 type Process struct {
 	CPUSeconds    float64
 	ResidentBytes float64
 	VirtualBytes  float64
 	OpenFiles     float64
 	MaxFiles      float64
+
+	GoVersion    string
+	Goroutines   float64
+	HeapBytes    float64
+	RuntimeBytes float64
+	Collections  float64
 }
 
 func readProcess() Process {
@@ -37,6 +44,11 @@ func readProcess() Process {
 		}
 		folder.Close()
 	}
+	// This stops all goroutines for microseconds. Package runtime/metrics does not, but slows the start of each command.
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	p.GoVersion, p.Goroutines = runtime.Version(), float64(runtime.NumGoroutine())
+	p.HeapBytes, p.RuntimeBytes, p.Collections = float64(memory.HeapAlloc), float64(memory.Sys), float64(memory.NumGC)
 	return p
 }
 

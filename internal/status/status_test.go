@@ -79,7 +79,8 @@ func leading() *State {
 			{now, slog.LevelWarn, "Waiting", "for=nothing"},
 			{now.Add(-time.Hour), slog.LevelInfo, "Leader", "node=1 epoch=7"},
 		},
-		Process: Process{CPUSeconds: 1.5, ResidentBytes: 1 << 20, VirtualBytes: -1, OpenFiles: 12, MaxFiles: 1024},
+		Process: Process{CPUSeconds: 1.5, ResidentBytes: 1 << 20, VirtualBytes: -1, OpenFiles: 12, MaxFiles: 1024,
+			GoVersion: "go1", Goroutines: 9, HeapBytes: 1000, RuntimeBytes: 2000, Collections: 4},
 	}
 	return s
 }
