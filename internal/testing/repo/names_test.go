@@ -1,0 +1,53 @@
+package repo
+
+import (
+	"flag"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var record = flag.String("record", "", "record the names of this built `checkout`, which is named after its commit")
+
+// TestReleasedNames checks that the programs still have the commands, flags, variables, routes, metrics and JSON keys
+// of each release.
+func TestReleasedNames(t *testing.T) {
+	if *record != "" {
+		names := slices.Sorted(maps.Keys(probeNames(t, filepath.Join(*record, "bin"))))
+		file := filepath.Join("testdata/released", filepath.Base(*record), "names.txt")
+		must(t, os.WriteFile(file, []byte(strings.Join(names, "\n")+"\n"), 0o644))
+		return
+	}
+	bin := t.TempDir()
+	build := exec.Command("go", "build", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w", "-o", bin, "./cmd/...")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	current := probeNames(t, bin)
+	files, err := filepath.Glob("testdata/released/*/names.txt")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no recordings: %v", err)
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		for name := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n") {
+			needsProc := strings.HasPrefix(name, "metric process_") && runtime.GOOS != "linux"
+			if !current[name] && !needsProc {
+				t.Errorf("%s: gone: %s", file, name)
+			}
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
