@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestMakeModule changes the module path in a copy of the repository. No import may still use the old path.
+// TestMakeModule changes the module path in a copy of the repository. No import may still use the old path,
+// and the user's backup files must stay.
 func TestMakeModule(t *testing.T) {
 	dir := t.TempDir()
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
@@ -31,6 +32,10 @@ func TestMakeModule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	backups := []string{"notes.bak", "go.mod.bak", "format/plan.go.bak"}
+	for _, name := range backups {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644))
+	}
 	for _, args := range [][]string{
 		{"make", "module", "MODULE=example.org/someone/kstorage"},
 		{"go", "list", "-deps", "-test", "example.org/someone/kstorage/..."},
@@ -40,6 +45,14 @@ func TestMakeModule(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}
+	}
+	for _, name := range backups {
+		if text, err := os.ReadFile(filepath.Join(dir, name)); string(text) != name {
+			t.Errorf("the user's %s has changed: %.20q, %v", name, text, err)
+		}
+	}
+	if left, err := filepath.Glob(filepath.Join(dir, "go.mod?*")); len(left) != 1 {
+		t.Errorf("beside go.mod are %q, want only go.mod.bak; %v", left, err)
 	}
 	rivals, err := os.ReadFile(filepath.Join(dir, "bench/rivals/go.mod"))
 	for _, line := range []string{"module MODULE/bench/rivals\n", "\tMODULE v0.0.0\n", "replace MODULE => ../..\n"} {
