@@ -46,6 +46,8 @@ controller.quorum.fetch.timeout.ms=1
 controller.quorum.request.timeout.ms=1
 controller.quorum.retry.backoff.ms=1
 controller.quorum.voters=1@c1:9093
+controller.quota.window.num=1
+controller.quota.window.size.seconds=2
 delete.topic.enable=false
 initial.broker.registration.timeout.ms=1
 leader.imbalance.check.interval.seconds=1
@@ -121,6 +123,7 @@ ssl.truststore.type=PEM`
 		settings
 		brokerListener string // this and the next are for package apis
 		deletesTopics  bool
+		quotaWindow    int // for package controller
 		secured        map[string]string
 	}
 	load := func(base, change string) (effects, error) {
@@ -133,7 +136,8 @@ ssl.truststore.type=PEM`
 		}
 		s, err := newSettings(c, func() string { return "host1" }, nil)
 		s.Warnings, s.Controller.Settings, s.ToControllers, s.ToBrokers = nil, nil, nil, nil
-		e := effects{s, c.BrokerListener, c.Bool("delete.topic.enable"), map[string]string{}}
+		window := c.Int("controller.quota.window.num") * c.Int("controller.quota.window.size.seconds")
+		e := effects{s, c.BrokerListener, c.Bool("delete.topic.enable"), window, map[string]string{}}
 		for i, l := range s.Listeners {
 			s.Listeners[i].Security = nil
 			get := func(key string) (value, where string, ok bool) {
