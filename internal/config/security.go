@@ -130,24 +130,6 @@ func (c *Config) SecurityWarnings() error {
 	return errors.Join(warnings...)
 }
 
-// CheckLoginOfVoters refuses what would keep a controller that is one of several voters from ever logging in to the
-// others. The file alone does not tell how many voters there are.
-func (c *Config) CheckLoginOfVoters(voters int) error {
-	const key = "sasl.mechanism.controller.protocol"
-	first := strings.ToUpper(c.ControllerListenerNames[0])
-	if !c.IsController || voters <= 1 || !strings.HasPrefix(c.Protocols[first], "SASL_") ||
-		!strings.HasPrefix(c.String(key), "SCRAM-") {
-		return nil
-	}
-	return &problem.Problem{
-		What: key + ": controllers cannot use SCRAM among themselves: its users are in the metadata, which they cannot " +
-			"read before they have elected a leader",
-		Where: c.Source(key),
-		Fix: "use PLAIN here, or SSL with client certificates; " +
-			"brokers and clients can log in with SCRAM at the same listener",
-	}
-}
-
 // checkClientAuth looks for listeners that ask for no certificates in spite of an ssl.client.auth.
 func (c *Config) checkClientAuth(key string, s scoped, warn func(key, what, fix string)) {
 	if value, _, _ := c.Plugin(key); value == "none" {
