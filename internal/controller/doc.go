@@ -19,7 +19,7 @@
 //
 // It handles ControllerRegistration, UnregisterController, BrokerRegistration, BrokerHeartbeat, UnregisterBroker,
 // AllocateProducerIds and UpdateFeatures. It creates and deletes topics, lets them grow, and changes configurations,
-// users, quotas and ACLs.
+// users, quotas and ACLs. It enforces controller_mutation_rate: see mutations.go.
 //
 // Partitions change for many reasons: leaders alter their ISRs, operators reassign replicas and elect leaders, brokers
 // come, go, restart and lose log directories, and preferred replicas get their leaderships back. All that is one
