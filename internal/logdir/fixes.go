@@ -5,7 +5,7 @@ package logdir
 const (
 	// FixLostLog is for a controller whose metadata log is corrupt or gone.
 	FixLostLog = "do not restore a backup of the metadata log: brokers would delete newer topics\n" +
-		"if the other voters have a leader, replace this node's metadata directory: see docs/replace-a-disk.md\n" +
+		"if the other voters have a leader, replace this node's metadata: see docs/replace-a-disk.md\n" +
 		"otherwise, or if this is the only voter, use kstorage recover: see docs/disaster-recovery.md"
 
 	// FixLostProperties is for a directory with data and without meta.properties.
