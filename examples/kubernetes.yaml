@@ -45,7 +45,7 @@ data:
     controller.quorum.bootstrap.servers=kafka-0.kafka:9093,kafka-1.kafka:9093,kafka-2.kafka:9093
     log.dirs=/var/lib/kafka/data
     END
-    kstorage format --config /var/lib/kafka/server.properties --cluster-id "$CLUSTER_ID" --ignore-formatted
+    kstorage format --config /var/lib/kafka/server.properties --cluster-id-from-quorum --ignore-formatted
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -117,9 +117,6 @@ spec:
           image: kstorage:alpine
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           command: [sh, /scripts/broker.sh]
-          env:
-            - name: CLUSTER_ID
-              valueFrom: {configMapKeyRef: {name: kafka-cluster, key: id}}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka}
             - {name: scripts, mountPath: /scripts}
