@@ -13,7 +13,6 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/cli"
-	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
 )
@@ -143,20 +142,15 @@ func (s *session) format(ctx *urfave.Context) error {
 
 // formatOptions reads the configuration and the options of the command.
 func (s *session) formatOptions(ctx *urfave.Context) (format.Options, error) {
-	o, err := format.ReadOptions(ctx.String("config"))
+	o, conf, err := s.nodeOptions(ctx)
 	if err != nil {
-		return o, s.unreadable(ctx, "config", err)
+		return o, err
 	}
-	for _, w := range o.Warnings {
-		s.Warn(w)
-	}
-	o.Warnings = nil // printed; the plan need not repeat them
 	o.ClusterIDFrom = s.From["cluster-id"]
 	o.IgnoreFormatted = ctx.Bool("ignore-formatted")
 	o.Standalone = ctx.Bool("standalone")
 	o.NoInitialControllers = ctx.Bool("no-initial-controllers")
 	o.Restore = ctx.String("restore")
-	o.Random, o.Now, o.LocalHostName = s.Random, s.Now, s.LocalHostName
 	if ctx.IsSet("cluster-id") {
 		id := ctx.String("cluster-id")
 		o.ClusterID = &id
@@ -189,10 +183,6 @@ func (s *session) formatOptions(ctx *urfave.Context) (format.Options, error) {
 	}
 	if err := errors.Join(errs...); err != nil || !ctx.Bool(fromQuorum) {
 		return o, s.explain(err)
-	}
-	conf, err := config.Load(ctx.String("config"), s.Env)
-	if err != nil {
-		return o, err
 	}
 	err = s.joinQuorum(ctx, conf, &o)
 	return o, err

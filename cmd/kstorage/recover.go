@@ -124,7 +124,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 	switch {
 	case plan.Recovered:
 	case id == "":
-		text += "Nothing was written. To recover the cluster:\n  " + s.again(ctx, plan.From.ClusterID) + "\n"
+		text += "Nothing was written. To recover the cluster:\n  " + again(ctx, conf, plan.From.ClusterID) + "\n"
 	default:
 		err := user.become()
 		if err == nil {
@@ -180,8 +180,8 @@ func nodeIDs(list string) ([]int32, error) {
 }
 
 // again is the command that carries out the plan, for a shell.
-func (s *session) again(ctx *urfave.Context, clusterID string) string {
-	words := []string{program, "recover", "--config", ctx.String("config")}
+func again(ctx *urfave.Context, conf *config.Config, clusterID string) string {
+	var words []string
 	for _, path := range ctx.StringSlice("from") {
 		words = append(words, "--from", path)
 	}
@@ -192,7 +192,7 @@ func (s *session) again(ctx *urfave.Context, clusterID string) string {
 	for i, word := range words {
 		words[i] = quoted(word)
 	}
-	return strings.Join(words, " ")
+	return program + " recover " + conf.Arguments + " " + strings.Join(words, " ")
 }
 
 // quoted protects a word from a shell, if it needs that.
