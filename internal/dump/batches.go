@@ -11,9 +11,10 @@ import (
 
 // scan reads a file of batches. It prints everything it can read and keeps the first error.
 type scan struct {
-	p    *printer
-	path string
-	head head
+	p     *printer
+	path  string
+	head  head
+	topic *Topic // nil selects all records
 
 	sum        summary
 	first      *snapshot.CorruptError // the first error
@@ -21,14 +22,15 @@ type scan struct {
 	lastOffset int64                  // of the last batch; -1 before the first one
 	lastEpoch  int32
 	footer     bool
+	announced  bool // the line of the current batch is printed
 	decoder    record.Decoder
 }
 
 // errOtherTopic ends the scan of a segment of another topic.
 var errOtherTopic = errors.New("not a metadata record")
 
-func batches(p *printer, in io.Reader, path string, h head) (summary, error) {
-	s := &scan{p: p, path: path, head: h, lastOffset: -1}
+func batches(p *printer, in io.Reader, path string, h head, topic *Topic) (summary, error) {
+	s := &scan{p: p, path: path, head: h, topic: topic, lastOffset: -1}
 	if h.baseOffset != nil {
 		s.lastOffset = *h.baseOffset - 1
 	}
@@ -62,7 +64,10 @@ func (s *scan) run(in io.Reader) error {
 		}
 		s.sum.batches++
 		s.checkBatch(b)
-		s.p.batch(b)
+		s.announced = false
+		if s.topic == nil {
+			s.announce(b)
+		}
 		for e, err := range b.Entries() {
 			if err != nil {
 				return err
@@ -74,6 +79,14 @@ func (s *scan) run(in io.Reader) error {
 		if s.p.err != nil {
 			return nil
 		}
+	}
+}
+
+// announce prints the line of a batch, once.
+func (s *scan) announce(b *record.Batch) {
+	if !s.announced {
+		s.p.batch(b)
+		s.announced = true
 	}
 }
 
@@ -139,7 +152,10 @@ func (s *scan) entry(b *record.Batch, e record.Entry) error {
 		}
 		s.footer = s.footer || r.Message == record.SnapshotFooter
 	}
-	s.p.record(e, &r)
+	if s.topic == nil || s.topic.selects(&r) {
+		s.announce(b)
+		s.p.record(e, &r)
+	}
 	return nil
 }
 
@@ -152,6 +168,7 @@ func (s *scan) notDecoded(b *record.Batch, e record.Entry, err error) error {
 	}
 	s.undecoded++
 	s.wrong(e.Position, "the record with offset %d cannot be decoded: in its value, %v", e.Offset, err)
+	s.announce(b)
 	s.p.notDecoded(e, err.Error())
 	return nil
 }

@@ -26,6 +26,8 @@
 // instead of type, version and data. The content of quorum-state is {"quorumState":{…}} and that of meta.properties is
 // {"metaProperties":{…}}, each between the first and the last line.
 //
+// State prints what the records add up to, without secrets. docs/inspect.md has its two forms.
+//
 // Segments of other topics, indexes and producer snapshots are not supported.
 package dump
 
@@ -47,9 +49,10 @@ import (
 	"kstorage/metaprops"
 )
 
-// Options selects the form of the output.
+// Options selects the form and the content of the output.
 type Options struct {
-	JSON bool // one JSON document on each line, instead of text
+	JSON  bool   // one JSON document on each line, instead of text
+	Topic *Topic // nil selects everything
 }
 
 // File prints the file at path to w. Errors: *snapshot.CorruptError for a damaged file, after everything intact was
@@ -158,6 +161,12 @@ func stream(w io.Writer, in io.Reader, path string, o Options) error {
 	if err != nil {
 		return err
 	}
+	if o.Topic != nil && (h.kind == kindQuorumState || h.kind == kindMetaProperties) {
+		return nil
+	}
+	if o.Topic != nil && h.kind == kindSegment {
+		o.Topic.learnIDs(filepath.Dir(path))
+	}
 	p := &printer{w: w, json: o.JSON}
 	p.head(path, h)
 	var end summary
@@ -165,7 +174,7 @@ func stream(w io.Writer, in io.Reader, path string, o Options) error {
 	case kindQuorumState, kindMetaProperties:
 		end, err = textFile(p, buffered, path, h.kind)
 	default:
-		end, err = batches(p, buffered, path, h)
+		end, err = batches(p, buffered, path, h, o.Topic)
 	}
 	p.end(end, err)
 	if flushErr := p.flush(); err == nil {

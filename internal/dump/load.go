@@ -1,0 +1,83 @@
+package dump
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"os"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/disk"
+	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+	"kstorage/internal/rescue"
+	"kstorage/internal/snapshot"
+)
+
+// state is the metadata in a directory or a snapshot.
+type state struct {
+	image        *metadata.Image
+	clusterID    string // "" if it is unknown
+	kraftVersion int16
+	voters       []raft.Voter
+	corruption   error // why the image may lack the end of the log
+}
+
+func load(path string) (*state, error) {
+	if isDirectory(path) {
+		return loadDirectory(path)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return loadSnapshot(f, path)
+}
+
+func loadDirectory(path string) (*state, error) {
+	c, err := rescue.Read(disk.OS, path)
+	if err != nil {
+		return nil, err
+	}
+	image, err := c.Image()
+	switch {
+	case err != nil, c.Damaged && image.Offset == raft.Unknown:
+		return nil, problem.Join(c.Problems)
+	case image.Offset == raft.Unknown:
+		return nil, &problem.Problem{
+			What: "the metadata log is empty", Where: path,
+			Fix: "to see how a controller was formatted, pass its file " + checkpoint.MetadataDir + "/" + checkpoint.ZeroName,
+		}
+	}
+	s := &state{image: image, clusterID: cmp.Or(image.ClusterID(), c.ClusterID)}
+	recovered := c.Recovered()
+	s.kraftVersion, s.voters = recovered.Quorum()
+	if c.Damaged {
+		s.corruption = problem.Join(c.Problems)
+	}
+	return s, nil
+}
+
+// loadSnapshot loads a snapshot of any name. It does not seek, so in may be a pipe.
+func loadSnapshot(in io.Reader, path string) (*state, error) {
+	var first bytes.Buffer
+	reader, err := snapshot.NewReader(io.TeeReader(in, &first), path)
+	if h, _ := identifyContent(path, first.Bytes()); err != nil && first.Len() > 0 && h.kind != kindCheckpoint {
+		return nil, &problem.Problem{
+			What: path + " is not a snapshot", Fix: "pass a snapshot, a backup, or the metadata directory of a node",
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	// Only the name of a snapshot has its offset. Any offset will do but 0, with which the loader ignores the file.
+	id := raft.SnapshotID{EndOffset: 1, Epoch: raft.Epoch(reader.Header.LeaderEpoch)}
+	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
+	if err := loader.LoadSnapshot(io.MultiReader(&first, in), path, id, 0); err != nil {
+		return nil, err
+	}
+	image, h := loader.Image(), reader.Header
+	return &state{image: image, clusterID: image.ClusterID(), kraftVersion: h.KRaftVersion, voters: h.Voters}, nil
+}

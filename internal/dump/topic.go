@@ -1,0 +1,77 @@
+package dump
+
+import (
+	"os"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/config"
+	"kstorage/internal/record"
+)
+
+// Topic selects the records of a topic. Most of them have only its id, which it learns from TopicRecords. A topic that
+// was deleted and created again has several ids.
+type Topic struct {
+	name    string
+	ids     map[uuid.UUID]bool
+	scanned map[string]bool // directories
+	found   bool
+}
+
+// NewTopic selects the topic with a name.
+func NewTopic(name string) *Topic {
+	return &Topic{name: name, ids: map[uuid.UUID]bool{}, scanned: map[string]bool{}}
+}
+
+// Found reports whether any file so far has named the topic.
+func (t *Topic) Found() bool { return t.found }
+
+// selects reports whether a record concerns the topic, and learns the id in its TopicRecord.
+func (t *Topic) selects(r *record.Record) bool {
+	switch r.Message {
+	case record.Topic:
+		if t.is(r.Text("Name")) {
+			t.ids[r.UUID("TopicId")] = true
+			return true
+		}
+	case record.Partition, record.PartitionChange, record.RemoveTopic:
+		return t.ids[r.UUID("TopicId")]
+	case record.Config:
+		return int8(r.Int("ResourceType")) == config.OfTopic && t.is(r.Text("ResourceName"))
+	case record.ClearElr: // without a name, it concerns all topics
+		return r.Text("TopicName") == "" || t.is(r.Text("TopicName"))
+	}
+	return false
+}
+
+func (t *Topic) is(name string) bool {
+	t.found = t.found || name == t.name
+	return name == t.name
+}
+
+// learnIDs reads the TopicRecords in the directory of a segment, because the topic may be older than the segment. It
+// skips what it cannot read: those files were not asked for, or report their errors when they are printed.
+func (t *Topic) learnIDs(dir string) {
+	if t.scanned[dir] {
+		return
+	}
+	t.scanned[dir] = true
+	paths, _ := filesIn(dir)
+	for _, path := range paths {
+		if f, err := os.Open(path); err == nil {
+			t.learnFrom(record.NewBatchReader(f))
+			f.Close()
+		}
+	}
+}
+
+func (t *Topic) learnFrom(batches *record.BatchReader) {
+	var decoder record.Decoder
+	for b, err := batches.Next(); err == nil; b, err = batches.Next() {
+		for e := range b.Entries() {
+			if r, err := decoder.Decode(e.Value); err == nil && !b.Control {
+				t.selects(&r)
+			}
+		}
+	}
+}
