@@ -44,10 +44,7 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 	}
 	forwarded.Listener = r.Listener
 	answer := c.answer(ctx, forwarded, true)
-	if answer == nil {
-		return nil
-	}
-	if errorcode.IsNotController(answer) { // the broker is to look for another one
+	if answer == nil || errorcode.IsNotController(answer) { // the broker is to look for another one
 		resp.ErrorCode = kerr.NotController.Code
 		return resp
 	}

@@ -32,6 +32,8 @@ func maxBody(key int16) int {
 	switch {
 	case key == int16(kmsg.AlterPartition): // a broker reports all its partitions at once when a follower is slow
 		return math.MaxInt
+	case key == int16(kmsg.Envelope): // the broker has accepted the request
+		return math.MaxInt
 	case slices.ContainsFunc(RaftAPIs, func(a API) bool { return a.Key == key }):
 		return firstRead
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/errorcode"
@@ -53,6 +54,10 @@ type connection struct {
 	arrived  time.Time // when the last request did, which may then wait for its turn
 	long     int64     // what this connection has of longBytes
 	holds    bool      // it has called hold
+
+	steps      int // of its handshake: see stepGrace
+	graceEnds  time.Time
+	graceTimer *time.Timer
 }
 
 // serve answers requests one by one until the connection or the server is closed.
@@ -77,21 +82,26 @@ func (c *connection) serve() {
 // A long request waits until those of other connections leave it room, as Kafka's connections do under
 // queued.max.request.bytes, but only when it has arrived: a slow sender keeps nobody waiting. Its handler may wait for
 // a commit, but a commit needs only short requests.
-func (c *connection) serveOne(r io.Reader) bool {
+func (c *connection) serveOne(r *bufio.Reader) bool {
 	if c.request == nil {
 		c.request = make([]byte, 0, readAhead)
 	}
+	var frame []byte
 	length, err := readLength(r, c.maxFrame(), c.request[:4])
-	if err != nil {
-		c.logReadError(err)
-		return false
+	if err == nil {
+		frame, err = readPayload(r, length, c.request, c.reserve)
 	}
-	frame, err := readPayload(r, length, c.request, c.reserve)
 	if err != nil {
+		if c.skipEnvelope(r, frame, length, err) {
+			return true
+		}
 		c.logReadError(err)
 		return false
 	}
 	c.request, c.arrived = frame, time.Now()
+	if !c.session.open {
+		c.completeStep()
+	}
 	c.mark(true)
 	if length > firstRead {
 		share := int64(min(length, longBytes))
@@ -119,16 +129,19 @@ var errNoRoom = errors.New("too many long requests and answers are under way")
 
 // reserve is called before a buffer for a request is made.
 func (c *connection) reserve(sizeBytes int) error {
-	if sizeBytes > freeBytes && !c.hold(sizeBytes) {
+	if sizeBytes > freeBytes && !c.holdMessage(sizeBytes, true) {
 		return errNoRoom
 	}
 	return nil
 }
 
-// hold is Limits.hold for this connection.
-func (c *connection) hold(sizeBytes int) bool {
+// hold is holdMessage for a response.
+func (c *connection) hold(sizeBytes int) bool { return c.holdMessage(sizeBytes, false) }
+
+// holdMessage is Limits.hold for this connection.
+func (c *connection) holdMessage(sizeBytes int, request bool) bool {
 	c.holds = sizeBytes > 0
-	stalled, fits := c.server.limits.hold(c, sizeBytes)
+	stalled, fits := c.server.limits.hold(c, sizeBytes, request)
 	for _, other := range stalled {
 		c.server.limitedLog.print(slog.LevelWarn, "connection closed: its message has stalled, and others need the memory",
 			"remote", other.net.RemoteAddr())
@@ -142,7 +155,8 @@ func (c *connection) mark(waits bool) {
 	as := known
 	switch {
 	case !c.session.open:
-		as = pending
+		c.server.limits.markPending(c)
+		return
 	case waits:
 		as = busy
 	case c.session.principal == security.Anonymous:
@@ -216,7 +230,22 @@ func (c *connection) handle(frame []byte) bool {
 			Principal: c.session.principal, Began: begin, Took: time.Since(begin), Error: outcome,
 		})
 	}
+	if answered {
+		c.throttle(response)
+	}
 	return answered && err == nil
+}
+
+// throttle mutes the connection for the throttle time of a response, which a client may ignore (KIP-219).
+func (c *connection) throttle(response kmsg.Response) {
+	if t, ok := response.(kmsg.ThrottleResponse); ok {
+		if millis, _ := t.Throttle(); millis > 0 {
+			select {
+			case <-time.After(time.Duration(millis) * time.Millisecond):
+			case <-c.ctx.Done():
+			}
+		}
+	}
 }
 
 // send writes the answer to a request. false: the connection is to be closed. The client may take its time, so nothing
@@ -276,6 +305,9 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 		return nil, errBodyTooLong
 	}
 	if len(body) > freeBytes && s.config.MaxBody != nil && len(body) > s.config.MaxBody(r) {
+		if h.Key == int16(kmsg.Envelope) {
+			return c.refuseEnvelope(h, kerr.ClusterAuthorizationFailed, errBodyTooLongForClient), nil
+		}
 		return nil, errBodyTooLongForClient
 	}
 	request, err := decodeBody(h.Key, h.Version, body)

@@ -1,11 +1,13 @@
 package wire
 
 import (
+	"context"
 	"encoding/binary"
 	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -290,4 +292,22 @@ func BenchmarkHeaderCheck(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestThrottledConnectionIsMuted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(func(c *ServerConfig) {
+			c.Handler = handlerFunc(func(context.Context, *Request) kmsg.Response {
+				return &kmsg.UnregisterBrokerResponse{ThrottleMillis: 700}
+			})
+		})
+		defer s.stop(t)
+		c, start := s.dial(), time.Now()
+		for _, want := range []time.Duration{0, 700 * time.Millisecond} {
+			c.Write(brokerRequest(1, 1))
+			if read(t, c); time.Since(start) != want {
+				t.Errorf("a response after %v, want %v", time.Since(start), want)
+			}
+		}
+	})
 }

@@ -41,7 +41,7 @@
 //   - a body that cannot be decoded,
 //   - a tagged field that its version does not define, with a value other than the default.
 //
-// Unknown tagged fields are skipped.
+// Unknown tagged fields are skipped. Unlike Kafka: an Envelope above the limit gets an error response.
 //
 // Anybody may connect, so Limits bound what clients take, in a way that peers do not feel.
 //
@@ -73,6 +73,6 @@
 // connection pools, retries or metadata here: callers know which node they want. Peers sends the requests of the
 // consensus core, with a Client for each destination.
 //
-// Left out: request quotas, throttling, and limits on the rate of new connections; delegation tokens, GSSAPI and
+// Left out: request quotas and limits on the rate of new connections; delegation tokens, GSSAPI and
 // OAUTHBEARER.
 package wire

@@ -53,7 +53,8 @@ func readLength(r io.Reader, limit int, buf []byte) (int, error) {
 	return int(claimed), nil
 }
 
-// readPayload reads what follows a length, as ReadFrame does. It asks reserve before it allocates memory.
+// readPayload reads what follows a length, as ReadFrame does. It asks reserve before it allocates memory. With
+// an error of reserve it returns what it has read.
 func readPayload(r io.Reader, length int, buf []byte, reserve func(sizeBytes int) error) ([]byte, error) {
 	buf = buf[:0]
 	for {
@@ -64,7 +65,7 @@ func readPayload(r io.Reader, length int, buf []byte, reserve func(sizeBytes int
 		if have == cap(buf) {
 			size := min(length, max(firstRead, 2*have))
 			if err := reserve(size); err != nil {
-				return nil, err
+				return buf, err
 			}
 			grown := make([]byte, have, size)
 			copy(grown, buf)

@@ -50,7 +50,3 @@ func (l *limitedLog) end() {
 	}
 	l.lines = nil
 }
-
-func (l *limitedLog) tell(level slog.Level, message string, about ...any) {
-	l.print(level, message, about...)
-}

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"container/ring"
-	"net"
 	"net/netip"
 	"runtime"
 	"sync"
@@ -13,25 +12,26 @@ const (
 	// maxHeldBytes is the memory of all long messages that are on their way to or from clients, as far as they can be
 	// cut, refused or given up.
 	maxHeldBytes = 64 << 20
+	// requestReserveBytes is what long requests may take even if responses have used up maxHeldBytes, as they do while
+	// many brokers download a snapshot.
+	requestReserveBytes = 32 << 20
 	// freeBytes is the length up to which a message is not long. It is more than nodes need to elect a leader, register
 	// and send heartbeats.
 	freeBytes = 16 << 10
 	// stallTime is how long a long message may stand still while others need its memory.
 	stallTime = time.Second
-	// maxPending is how many connections may be pending or queued, if half of all is not less. Each may need 100 KiB. To
-	// compute this many TLS handshakes takes less time than a node waits for an answer.
-	maxPending = 256
 )
 
 // standing is what a connection is worth when one has to go. The lowest goes first.
 type standing int
 
 const (
-	unknown standing = iota // idle, and nobody knows whose it is
-	pending                 // the client has yet to log in, or to finish the TLS handshake
-	queued                  // the same, but the client waits for the turn of its handshake
-	known                   // idle, and the client has proved who it is
-	busy                    // the client waits for an answer
+	unknown   standing = iota // idle, and nobody knows whose it is
+	pending                   // the client has yet to log in, or to finish the TLS handshake
+	queued                    // the same, but the client waits for the turn of its handshake
+	advancing                 // the same, but the handshake has just completed a step
+	known                     // idle, and the client has proved who it is
+	busy                      // the client waits for an answer
 )
 
 // Limits are what the clients of all listeners of a node may take together. They are safe for concurrent use.
@@ -52,14 +52,15 @@ const (
 type Limits struct {
 	maxConnections, maxPerIP, maxPending int
 
-	mu     sync.Mutex
-	open   int
-	logins int // how many of them are pending
-	perIP  map[string]int
-	hosts  map[string]*host // by networkOf
-	events uint64           // counts what happens to connections, which is enough of a clock here
-	held   int              // bytes of long messages
-	slow   ring.Ring        // connections whose clients are to send or take them; the first has stood still for longest
+	mu             sync.Mutex
+	open           int
+	logins         int // how many of them are in their handshake
+	perIP          map[string]int
+	hosts          map[string]*host // by networkOf
+	events         uint64           // counts what happens to connections, which is enough of a clock here
+	held           int              // bytes of long messages
+	heldByRequests int              // their part of held
+	slow           ring.Ring        // connections whose clients are to send or take them; the first has stood still for longest
 
 	handshakes chan struct{} // has a token for each that computes
 }
@@ -105,9 +106,10 @@ type share struct {
 	standing standing
 	since    uint64 // the event that gave it its standing
 
-	held  int // bytes of a long message
-	slow  ring.Ring
-	moved time.Time // when something of that message was last sent or received
+	held    int  // bytes of a long message
+	request bool // the message is one
+	slow    ring.Ring
+	moved   time.Time // when something of that message was last sent or received
 }
 
 // toBack puts e behind all others of list, wherever it was before.
@@ -119,7 +121,7 @@ func toBack(list, e *ring.Ring) {
 func remove(e *ring.Ring) { e.Prev().Unlink(1) }
 
 // enter gives c a place, unless its address has too many. It returns the connection that has lost its own for it, which
-// the caller must close, or nil.
+// the caller must close, or nil. That is c itself if it would evict a handshake that is advancing.
 func (l *Limits) enter(c *connection, as standing) (loser *connection, ok bool) {
 	ip := hostOf(c.net.RemoteAddr())
 	network := networkOf(ip)
@@ -145,10 +147,13 @@ func (l *Limits) enter(c *connection, as standing) (loser *connection, ok bool) 
 	case l.maxConnections > 0 && l.open > l.maxConnections:
 		loser = l.weakest(unknown)
 	}
+	l.arrange(&c.share, as)
 	if loser != nil {
+		if loser.share.standing == advancing && loser.share.host.excess() <= h.excess() {
+			loser = c
+		}
 		l.drop(loser)
 	}
-	l.arrange(&c.share, as)
 	return loser, true
 }
 
@@ -176,6 +181,8 @@ func networkOf(ip string) string {
 // goesBefore compares the first connections of two addresses.
 func (s *share) goesBefore(other *share) bool {
 	switch {
+	case s.standing.inHandshake() && other.standing.inHandshake() && s.host.excess() != other.host.excess():
+		return s.host.excess() > other.host.excess()
 	case s.standing != other.standing:
 		return s.standing < other.standing
 	case s.standing == busy && s.host.open != other.host.open:
@@ -198,19 +205,20 @@ func (l *Limits) arrange(s *share, as standing) {
 // number counts a connection, or no longer.
 func (l *Limits) number(s *share, n int) {
 	s.host.count[s.standing] += n
-	if s.standing == pending || s.standing == queued {
+	if s.standing.inHandshake() {
 		l.logins += n
 	}
 }
 
 // mark gives c another standing. While the client waits for an answer, it is not its fault if its request stands still.
-func (l *Limits) mark(c *connection, as standing) {
+func (l *Limits) mark(c *connection, as standing) (event uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	remove(&c.share.slow)
 	if c.share.host != nil {
 		l.arrange(&c.share, as)
 	}
+	return c.share.since
 }
 
 // leave takes from c all that it has.
@@ -221,7 +229,7 @@ func (l *Limits) leave(c *connection) {
 }
 
 func (l *Limits) drop(c *connection) {
-	l.setHeld(&c.share, 0)
+	l.setHeld(&c.share, 0, false)
 	h := c.share.host
 	if h == nil {
 		return
@@ -238,46 +246,19 @@ func (l *Limits) drop(c *connection) {
 	}
 }
 
-// compute waits until it is the turn of c's TLS handshake. done ends the turn. An error means that c is closed.
-func (l *Limits) compute(c *connection) (done func(), err error) {
-	l.mark(c, queued)
-	l.mu.Lock()
-	h := c.share.host
-	l.mu.Unlock()
-	if h == nil {
-		return nil, net.ErrClosed
-	}
-	select {
-	case h.handshakes <- struct{}{}:
-	case <-c.ctx.Done():
-		return nil, net.ErrClosed
-	}
-	select {
-	case l.handshakes <- struct{}{}:
-	case <-c.ctx.Done():
-		<-h.handshakes
-		return nil, net.ErrClosed
-	}
-	return func() {
-		<-l.handshakes
-		<-h.handshakes
-		l.mark(c, pending)
-	}, nil
-}
-
 // hold says that the long message of c takes so many bytes now, and that something of it has just been sent or
-// received. It reports whether all long messages fit into maxHeldBytes. If not, the caller must take less, or give up.
+// received. It reports whether there is room for the message. If not, the caller must take less, or give up.
 // stalled are the connections that have lost their place for it. The caller must close them.
-func (l *Limits) hold(c *connection, sizeBytes int) (stalled []*connection, fits bool) {
+func (l *Limits) hold(c *connection, sizeBytes int, request bool) (stalled []*connection, fits bool) {
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.share.moved = now
-	l.setHeld(&c.share, sizeBytes)
+	l.setHeld(&c.share, sizeBytes, request)
 	for l.held > maxHeldBytes {
 		first, ok := l.slow.Next().Value.(*connection)
 		if !ok || now.Sub(first.share.moved) < stallTime { // !ok: it is l.slow itself
-			return stalled, false
+			return stalled, request && l.heldByRequests <= requestReserveBytes
 		}
 		l.drop(first)
 		stalled = append(stalled, first)
@@ -285,7 +266,13 @@ func (l *Limits) hold(c *connection, sizeBytes int) (stalled []*connection, fits
 	return stalled, true
 }
 
-func (l *Limits) setHeld(s *share, sizeBytes int) {
+func (l *Limits) setHeld(s *share, sizeBytes int, request bool) {
+	if s.request {
+		l.heldByRequests -= s.held
+	}
+	if s.request = request; request {
+		l.heldByRequests += sizeBytes
+	}
 	l.held += sizeBytes - s.held
 	s.held = sizeBytes
 	if sizeBytes > 0 {

@@ -338,7 +338,7 @@ func TestStandings(t *testing.T) {
 		l.enter(c, as)
 		all[c] = as
 	}
-	for want := range busy {
+	for _, want := range []standing{unknown, pending, queued, known} {
 		loser, _ := l.enter(&connection{net: from{ip: "10.0.1.1"}}, busy)
 		if all[loser] != want || loser == nil {
 			t.Errorf("%d goes before %d", all[loser], want)

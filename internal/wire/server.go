@@ -93,7 +93,6 @@ type Server struct {
 	long   *semaphore.Weighted // of longBytes
 
 	limitedLog limitedLog // for the lines that clients cause
-	told       *limitedLog
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -117,7 +116,6 @@ func NewServer(config ServerConfig) *Server {
 		tls: config.Security.TLS(), served: map[int16]API{}, connections: map[*connection]bool{},
 	}
 	s.limitedLog.log = s.log
-	s.told = &s.limitedLog
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	for _, api := range append(slices.Clone(config.APIs), API{Key: int16(kmsg.ApiVersions), Max: maxApiVersions}) {
 		s.served[api.Key] = api
@@ -180,9 +178,15 @@ func (s *Server) admit(c net.Conn) {
 		own.end()
 		return
 	}
+	if loser == own {
+		s.limitedLog.print(slog.LevelWarn, "too many connections in their handshake: refused a new one",
+			"remote", c.RemoteAddr(), "max.connections", s.limits.maxConnections)
+		own.end()
+		return
+	}
 	if loser != nil {
 		message := "too many connections: closed one for a new one"
-		if loser.share.standing == pending || loser.share.standing == queued {
+		if loser.share.standing.inHandshake() {
 			message = "too many connections without a login: closed one for a new one"
 		}
 		s.limitedLog.print(slog.LevelWarn, message,
@@ -202,6 +206,9 @@ func (s *Server) admit(c net.Conn) {
 func (s *Server) remove(c *connection) {
 	c.end()
 	s.limits.leave(c)
+	if c.graceTimer != nil {
+		c.graceTimer.Stop() // it keeps the buffers in memory
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.connections, c)

@@ -1,0 +1,93 @@
+package wire
+
+import (
+	"net"
+	"time"
+)
+
+const (
+	// maxPending is how many connections may be in their handshake (TLS and SASL), if half of all is not less. After a
+	// failover, each of 2,000 brokers opens two or three at once. Each may need 100 KiB.
+	maxPending = 5000
+	// stepGrace is how long a handshake is not evicted after the server has sent a step of it. Otherwise clients that
+	// reconnect at once would evict each other's work, and none would finish.
+	stepGrace = time.Second
+	// maxSteps is how many steps of a connection get stepGrace. TLS and SCRAM together have fewer.
+	maxSteps = 8
+	// fairHandshakes is more than a node opens at once. An address with more loses its handshakes first.
+	fairHandshakes = 8
+)
+
+func (s standing) inHandshake() bool { return s >= pending && s <= advancing }
+
+// excess returns how many handshakes of an address are beyond fairHandshakes.
+func (h *host) excess() int {
+	return max(0, h.count[pending]+h.count[queued]+h.count[advancing]-fairHandshakes)
+}
+
+// Write counts each flight of the TLS handshake as a step.
+func (u *underTLS) Write(p []byte) (int, error) {
+	if !u.finished {
+		u.of.completeStep()
+	}
+	return u.Conn.Write(p)
+}
+
+// completeStep starts the grace of a handshake. The next markPending applies it.
+func (c *connection) completeStep() {
+	if c.steps++; c.steps <= maxSteps {
+		c.graceEnds = time.Now().Add(stepGrace)
+	}
+}
+
+// markPending records that a handshake waits for its client. It is advancing until its grace ends.
+func (l *Limits) markPending(c *connection) {
+	grace := time.Until(c.graceEnds)
+	if grace <= 0 {
+		l.mark(c, pending)
+		return
+	}
+	event := l.mark(c, advancing)
+	if c.graceTimer != nil {
+		c.graceTimer.Stop()
+	}
+	c.graceTimer = time.AfterFunc(grace, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if c.share.host != nil && c.share.since == event {
+			l.arrange(&c.share, pending)
+		}
+	})
+}
+
+// compute waits until it is the turn of c's TLS handshake. done ends the turn. An error means that c is closed.
+func (l *Limits) compute(c *connection) (done func(), err error) {
+	as, grace := queued, time.Until(c.graceEnds)
+	if grace > 0 {
+		as = advancing
+	}
+	l.mark(c, as)
+	l.mu.Lock()
+	h := c.share.host
+	l.mu.Unlock()
+	if h == nil {
+		return nil, net.ErrClosed
+	}
+	select {
+	case h.handshakes <- struct{}{}:
+	case <-c.ctx.Done():
+		return nil, net.ErrClosed
+	}
+	select {
+	case l.handshakes <- struct{}{}:
+	case <-c.ctx.Done():
+		<-h.handshakes
+		return nil, net.ErrClosed
+	}
+	c.graceEnds = time.Now().Add(max(0, grace)) // the wait was the server's delay
+	return func() {
+		<-l.handshakes
+		<-h.handshakes
+		l.markPending(c)
+	}, nil
+}
