@@ -65,8 +65,8 @@ var rules = map[format.Rule]advice{
 		"remove the option; once the cluster is running, change levels with kfeatures, and users with kafka-configs"},
 	format.RestoreOldServer: {false, []string{"kafka-version"}, "use servers of Kafka 4.4 or newer"},
 	format.RestoreFormatted: {false, []string{"restore"},
-		"keep these directories, and give the new cluster other ones\nif a run with --restore was interrupted, finish it with " +
-			"--ignore-formatted in its place"},
+		"keep these directories, and give the new cluster other ones\n" +
+			"if a run with --restore was interrupted, finish it with --ignore-formatted in its place"},
 	format.RestoreClusterID: {false, []string{"cluster-id"},
 		"pass --cluster-id with a new id, such as kstorage random-uuid prints: with the old one, " +
 			"brokers of the old cluster would join and delete their data"},

@@ -72,7 +72,8 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 			&urfave.BoolFlag{Name: "dry-run", Category: own,
 				Usage: "Check everything and print what would be done, but change nothing."},
 		},
-		Description: optionalID + `The files are for Apache Kafka 4.4 or newer, whatever the metadata.version. For an older server,
+		Description: optionalID +
+			`The files are for Apache Kafka 4.4 or newer, whatever the metadata.version. For an older server,
 pass --kafka-version and a cluster id. The default is then the newest metadata.version of that
 release. If kstorage is in the bin folder of a Kafka distribution, the files are for its release.
 
