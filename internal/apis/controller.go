@@ -59,6 +59,7 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 		}
 		return resp
 	}
+	ctx = context.WithValue(ctx, requestKey{}, r)
 	switch q := r.Body.(type) {
 	case *kmsg.EnvelopeRequest:
 		return c.envelope(ctx, r, q)

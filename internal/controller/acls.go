@@ -46,6 +46,7 @@ func (c *Controller) createACLs(next raft.Offset, q *kmsg.CreateACLsRequest) (*D
 		if refused.code == 0 && !d.image.HasACL(a) {
 			a.ID = c.newID()
 			d.add(a.Record())
+			d.reportACL("ACL created", a)
 		}
 		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{
 			ErrorCode: refused.code, ErrorMessage: errorcode.Text(refused.message),
@@ -120,6 +121,7 @@ func (c *Controller) deleteACLs(next raft.Offset, q *kmsg.DeleteACLsRequest) (*D
 				r := record.New(record.RemoveAccessControlEntry, 0)
 				r.SetUUID("Id", a.ID)
 				d.add(r)
+				d.reportACL("ACL deleted", a)
 			}
 		}
 		resp.Results = append(resp.Results, result)

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"log/slog"
 	"slices"
 
 	"github.com/google/uuid"
@@ -75,11 +76,24 @@ func (c *Controller) registerBroker(
 		}
 	}
 	d.add(b.Record(d.level))
+	d.reportBroker(slog.LevelInfo, "Broker registered", b, because(registrationReason(old, q)))
 	if gone != nil {
-		d.unregister(gone)
+		d.unregister(gone, "too many brokers are registered")
 	}
 	resp.BrokerEpoch = b.Epoch
 	return d, resp
+}
+
+func registrationReason(old *metadata.Broker, q *kmsg.BrokerRegistrationRequest) string {
+	switch {
+	case old == nil:
+		return "new broker"
+	case old.IncarnationID == q.IncarnationID:
+		return "same process"
+	case old.Epoch == q.PreviousBrokerEpoch:
+		return "restart after a clean shutdown"
+	}
+	return "restart"
 }
 
 // refuseBroker returns the code with which a registration is refused, and 0 if it isn't. The order of the checks is
@@ -173,7 +187,7 @@ func (c *Controller) unregisterBroker(
 	resp.ErrorMessage = message("")
 	d := c.draft(nextOffset)
 	d.leave(b.ID, false, inSyncOrEligible(b.ID))
-	d.unregister(b)
+	d.unregister(b, "requested")
 	return d, resp
 }
 

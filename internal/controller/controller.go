@@ -130,7 +130,11 @@ func (c *Controller) SetQuorum(kraftVersion int16, voters []int32) {
 // once that is committed. The response is nil if Handle does not know the request.
 func (c *Controller) Handle(now raft.Millis, nextOffset raft.Offset, q kmsg.Request) (*Draft, kmsg.Response) {
 	d, resp := c.decide(now, nextOffset, q, nil)
-	if d != nil && d.Atomic && !d.fitsBatch() { // no node could read the log any more
+	if d == nil {
+		return nil, resp
+	}
+	d.cause = kmsg.NameForKey(q.Key())
+	if d.Atomic && !d.fitsBatch() { // no node could read the log any more
 		return nil, errorcode.Answer(q, kerr.RecordListTooLarge.Code, tooLong)
 	}
 	return d, resp

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/google/uuid"
@@ -33,6 +34,11 @@ type Draft struct {
 
 	inherited *inherited
 	invalid   map[string]record.Record // by shownKey; see toDelete
+
+	cause   string // the request or the periodic task
+	events  []Event
+	counts  Counts
+	tallies tallies
 }
 
 // brokerRecord is a record about a registration, from which a Controller learns more than its image has.
@@ -49,12 +55,25 @@ func (c *Controller) draft(nextOffset raft.Offset) *Draft {
 	}
 }
 
-// Draft returns an append of the records that Activate or UpdateFeatures has decided on. They count together: as one
+// Draft returns an append of the records that Activate has decided on, without events. They count together: as one
 // batch, or because they are a transaction.
 func (c *Controller) Draft(nextOffset raft.Offset, records []record.Record) *Draft {
 	d := c.draft(nextOffset)
 	d.Atomic = len(records) > 0 && records[0].Message != record.BeginTransaction
 	for _, r := range records {
+		d.apply(r)
+	}
+	return d
+}
+
+// FeatureDraft returns the append of what UpdateFeatures has decided on.
+func (c *Controller) FeatureDraft(nextOffset raft.Offset, u *FeatureUpdate) *Draft {
+	d := c.draft(nextOffset)
+	d.Atomic = true
+	if u.KRaftVersion > 0 {
+		d.reportFeature(features.KRaftVersionName, c.kraftVersion, u.KRaftVersion)
+	}
+	for _, r := range u.Records {
 		d.add(r)
 	}
 	return d
@@ -86,8 +105,13 @@ func (d *Draft) fitsBatch() bool {
 // next returns the offset of the next record.
 func (d *Draft) next() raft.Offset { return d.Base + raft.Offset(d.Len()) }
 
-// add adds a record.
+// add adds a record, and its event if it has one.
 func (d *Draft) add(r record.Record) {
+	d.reportRecord(r)
+	d.apply(r)
+}
+
+func (d *Draft) apply(r record.Record) {
 	d.rules = nil
 	switch r.Message {
 	case record.RegisterBroker, record.BrokerRegistrationChange, record.UnregisterBroker:
@@ -141,7 +165,8 @@ func (d *Draft) change(b *metadata.Broker, version int16, set func(r record.Reco
 }
 
 // unregister adds the record that removes a broker.
-func (d *Draft) unregister(b *metadata.Broker) {
+func (d *Draft) unregister(b *metadata.Broker, reason string) {
+	d.reportBroker(slog.LevelInfo, "Broker unregistered", b, because(reason))
 	r := record.New(record.UnregisterBroker, 0)
 	r.SetInt("BrokerId", int64(b.ID))
 	r.SetInt("BrokerEpoch", b.Epoch)

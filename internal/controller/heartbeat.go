@@ -2,6 +2,7 @@ package controller
 
 import (
 	"bytes"
+	"log/slog"
 	"math"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
@@ -62,11 +64,15 @@ func (c *Controller) heartbeat(
 	d := c.draft(nextOffset)
 	switch {
 	case next == unfence:
+		d.reportBroker(slog.LevelInfo, "Broker unfenced", b)
 		d.unfence(b.ID)
 	case next == beginShutdown:
+		d.reportBroker(slog.LevelInfo, "Broker shutting down", b)
 		d.shutDown(b.ID)
-	case (next == fence || next == mayGo) && !b.Fenced:
-		d.fence(b.ID)
+	case next == fence:
+		d.fenceFor(b.ID, slog.LevelInfo, because("requested by the broker"))
+	case next == mayGo && !b.Fenced:
+		d.fenceFor(b.ID, slog.LevelInfo, because("controlled shutdown"))
 	}
 	if d.level.Includes(metadata.DirectoryAssignment) {
 		d.loseDirectories(b.ID, directories(q.OfflineLogDirs))
@@ -117,6 +123,12 @@ func (c *Controller) lowestOffset() int64 {
 		}
 	}
 	return lowest
+}
+
+// fenceFor fences a broker, and reports why.
+func (d *Draft) fenceFor(id int32, level slog.Level, why ...slog.Attr) {
+	d.reportBroker(level, "Broker fenced", d.image.Broker(id), why...)
+	d.fence(id)
 }
 
 // fence takes a broker out of all ISRs and fences it.
@@ -191,6 +203,7 @@ func (d *Draft) loseDirectories(id int32, offline []uuid.UUID) {
 	for _, dir := range b.LogDirs {
 		if slices.Contains(offline, dir) {
 			lost = append(lost, dir)
+			d.reportBroker(slog.LevelWarn, "Broker lost a log directory", b, slog.String("directoryId", kafkaid.String(dir)))
 		} else {
 			left = append(left, dir)
 		}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"log/slog"
 	"math"
 
 	"kstorage/internal/raft"
@@ -94,6 +95,7 @@ func (c *Controller) extendSessions(late, now raft.Millis) {
 
 // finish elects the leaders that are missing if the last controller has lost its epoch in the middle of a decision.
 func (c *Controller) finish(d *Draft, _ raft.Millis) bool {
+	d.cause = "controller failover"
 	d.findLeaders(clean)
 	return false
 }
@@ -103,7 +105,9 @@ func (c *Controller) finish(d *Draft, _ raft.Millis) bool {
 func (c *Controller) fenceSilent(d *Draft, now raft.Millis) bool {
 	id, ok := c.expired(now)
 	if ok {
-		d.fence(id)
+		silence := slog.Int64("silentMillis", int64(now-c.sessions[id].contact))
+		d.fenceFor(id, slog.LevelWarn, because("session expired"), silence)
+		d.counts.ExpiredSessions++
 	}
 	return ok
 }
@@ -135,6 +139,7 @@ func (c *Controller) appendNoOp(d *Draft, _ raft.Millis) bool {
 
 // balance lets first replicas lead again that are back in sync.
 func (c *Controller) balance(d *Draft, _ raft.Millis) (more bool) {
+	d.cause = "auto.leader.rebalance.enable"
 	if d.image.Unbalanced() == 0 {
 		return false
 	}
@@ -149,6 +154,7 @@ func (c *Controller) balance(d *Draft, _ raft.Millis) (more bool) {
 // electUnclean elects leaders that may lack records where no other replica can lead and the topic allows that, maybe
 // since a moment ago.
 func (c *Controller) electUnclean(d *Draft, _ raft.Millis) (more bool) {
+	d.cause = "unclean.leader.election.enable"
 	if d.image.Leads(nobody) == 0 {
 		return false
 	}

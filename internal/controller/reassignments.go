@@ -61,7 +61,9 @@ func (d *Draft) reassign(topic string, id int32, replicas []int32, otherNumber b
 	want.Replicas = metadata.BrokersOf(slices.Concat(replicas, removing)...)
 	want.Removing, want.Adding = metadata.BrokersOf(removing...), metadata.BrokersOf(adding...)
 	want.election = clean
-	d.settle(&want)
+	if _, changed := d.settle(&want); changed {
+		d.tallies.reassigned.add(t.ID, id)
+	}
 	return problem{}
 }
 
@@ -82,6 +84,11 @@ func (d *Draft) cancelReassignment(t metadata.Topic, p *metadata.Partition) prob
 	case want.ISR.Len() == 0:
 		want.ISR = metadata.BrokersOf(want.Replicas.At(0))
 	}
-	d.settle(&want)
+	d.tallies.cancelled.add(t.ID, p.ID)
+	// A replica that was put into the ISR above looks clean to settle.
+	next, _ := d.settle(&want)
+	if want.ISR.Contains(next.Leader) && !p.ISR.Contains(next.Leader) && !p.ELR.Contains(next.Leader) {
+		d.tallies.unclean.add(t.ID, p.ID)
+	}
 	return problem{}
 }

@@ -3,6 +3,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/google/uuid"
@@ -90,6 +91,9 @@ func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quo
 	r.SetText("Name", t.Topic)
 	r.SetUUID("TopicId", created.TopicID)
 	d.add(r)
+	d.report(slog.LevelInfo, "Topic created",
+		slog.String("topic", t.Topic), slog.String("topicId", kafkaid.String(created.TopicID)),
+		slog.Int("partitions", len(replicas)), slog.Int("replicationFactor", len(replicas[0])))
 	for _, r := range configs {
 		d.add(r)
 	}
@@ -231,6 +235,8 @@ func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance
 		}
 	}
 	d.addPartitions(topic.ID, topic.Partitions, lists)
+	d.report(slog.LevelInfo, "Partitions added",
+		slog.String("topic", t.Topic), slog.Int("from", topic.Partitions), slog.Int("to", int(t.Count)))
 	return problem{}
 }
 
@@ -250,6 +256,8 @@ func (c *Controller) deleteTopics(
 			r := record.New(record.RemoveTopic, 0)
 			r.SetUUID("TopicId", t.TopicID)
 			d.add(r)
+			d.report(slog.LevelInfo, "Topic deleted", slog.String("topic", topic.Name),
+				slog.String("topicId", kafkaid.String(topic.ID)), slog.Int("partitions", topic.Partitions))
 		}
 		resp.Topics = append(resp.Topics, deleted)
 	}

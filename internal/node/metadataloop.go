@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/apis"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
 )
@@ -59,7 +61,8 @@ func (m *metadataLoop) loop(ctx context.Context) error {
 // request lets the active controller respond to a request. It returns nil when ctx ends.
 func (m *metadataLoop) request(ctx context.Context, q kmsg.Request) kmsg.Response {
 	response := make(chan kmsg.Response, 1)
-	m.Post(func() error { return m.metadata.Handle(q, func(r kmsg.Response) { response <- r }) })
+	sender := func() []slog.Attr { return apis.Sender(apis.RequestOf(ctx)) }
+	m.Post(func() error { return m.metadata.HandleFrom(sender, q, func(r kmsg.Response) { response <- r }) })
 	select {
 	case r := <-response:
 		return r

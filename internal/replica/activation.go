@@ -35,7 +35,7 @@ func (m *Metadata) activate() error {
 	m.active = &active{
 		controller: controller.New(config, image, m.host.Now(), inTransaction),
 		writer:     writer{host: m.host, maxBatchRecords: m.cfg.MaxBatchRecords, epoch: l.Epoch, end: next},
-		host:       m.host, logger: m.cfg.Logger,
+		host:       m.host, events: &m.events,
 	}
 	m.active.controller.SetQuorum(m.quorum.kraftVersion, m.quorum.voters)
 	batches, err := m.active.controller.Activate(m.bootstrap.records)
@@ -93,5 +93,6 @@ func (m *Metadata) Deactivate() {
 	for _, d := range m.active.deferred {
 		d.send(notController(d.request))
 	}
+	m.events.abandon()
 	m.active = nil
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,18 +12,14 @@ import (
 	"kstorage/internal/record"
 )
 
-// limitWarningMillis is the time between two warnings about refused registrations, which any client can cause.
-const limitWarningMillis raft.Millis = 60_000
-
 // active is the active controller of one epoch: it writes decisions, and defers their responses until the commit.
 type active struct {
 	controller *controller.Controller
 	writer     writer
 	host       MetadataHost
-	logger     *slog.Logger
+	events     *eventLog
 
-	deferred         []deferred // ascending by end
-	nextLimitWarning raft.Millis
+	deferred []deferred // ascending by end
 }
 
 // deferred is a response that is sent when the log below end is committed and loaded.
@@ -38,11 +33,11 @@ type deferred struct {
 func notController(q kmsg.Request) kmsg.Response { return errorcode.Refuse(q, kerr.NotController.Code) }
 
 // decide writes the records for a request, and returns the response that is true once they are committed.
-func (a *active) decide(q kmsg.Request) (response kmsg.Response, err error) {
+func (a *active) decide(sender Sender, q kmsg.Request) (response kmsg.Response, err error) {
 	if q, ok := q.(*kmsg.UpdateFeaturesRequest); ok {
-		return a.updateFeatures(q)
+		return a.updateFeatures(sender, q)
 	}
-	err = a.write(func(next raft.Offset) (d *controller.Draft) {
+	err = a.write(sender, func(next raft.Offset) (d *controller.Draft) {
 		d, response = a.controller.Handle(a.host.Now(), next, q)
 		return d
 	})
@@ -50,19 +45,15 @@ func (a *active) decide(q kmsg.Request) (response kmsg.Response, err error) {
 		why := "kstorage controllers do not support " + kmsg.NameForKey(q.Key()) + "."
 		return errorcode.Answer(q, kerr.UnsupportedVersion.Code, why), err
 	}
-	switch q.(type) {
-	case *kmsg.BrokerRegistrationRequest, *kmsg.ControllerRegistrationRequest:
-		if now := a.host.Now(); errorcode.Of(response) == kerr.PolicyViolation.Code && now >= a.nextLimitWarning {
-			a.nextLimitWarning = now + limitWarningMillis
-			a.logger.Warn("Registrations refused", "reason", controller.RegistrationLimits)
-		}
+	if e, ok := controller.Refusal(q, response); ok {
+		a.events.refused(a.host.Now(), e, sender)
 	}
 	return response, err
 }
 
 // updateFeatures raises kraft.version first, which belongs to the core, and then appends the rest. Nothing is done
 // before all is checked, and what a crash in between leaves is a valid state.
-func (a *active) updateFeatures(q *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
+func (a *active) updateFeatures(sender Sender, q *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
 	update := a.controller.UpdateFeatures(q)
 	if level := update.KRaftVersion; level > 0 {
 		response, err := a.host.Call(
@@ -78,7 +69,8 @@ func (a *active) updateFeatures(q *kmsg.UpdateFeaturesRequest) (kmsg.Response, e
 			update.FailKRaftVersion(int16(r.Code), r.Message)
 		}
 	}
-	return update.Response, a.writeRecords(update.Records)
+	draft := func(next raft.Offset) *controller.Draft { return a.controller.FeatureDraft(next, &update) }
+	return update.Response, a.write(sender, draft)
 }
 
 // tick runs one periodic task. A broker that waits for the response to a heartbeat is alive.
@@ -88,16 +80,16 @@ func (a *active) tick() error {
 			a.controller.Heard(a.host.Now(), q)
 		}
 	}
-	return a.write(func(next raft.Offset) *controller.Draft { return a.controller.Tick(a.host.Now(), next) })
+	return a.write(nil, func(next raft.Offset) *controller.Draft { return a.controller.Tick(a.host.Now(), next) })
 }
 
 func (a *active) writeRecords(records []record.Record) error {
-	return a.write(func(next raft.Offset) *controller.Draft { return a.controller.Draft(next, records) })
+	return a.write(nil, func(next raft.Offset) *controller.Draft { return a.controller.Draft(next, records) })
 }
 
 // write appends the draft that decide returns for the log's end, if any. decide is called again when control records
 // have moved that end. Nothing is written once the leadership is lost.
-func (a *active) write(decide func(next raft.Offset) *controller.Draft) error {
+func (a *active) write(sender Sender, decide func(next raft.Offset) *controller.Draft) error {
 	for !a.writer.deposed {
 		d := decide(a.writer.end)
 		if d.Len() == 0 {
@@ -107,6 +99,7 @@ func (a *active) write(decide func(next raft.Offset) *controller.Draft) error {
 			return err
 		} else if complete {
 			a.controller.Appended(d)
+			a.events.appended(a.writer.end, d, sender)
 			a.writer.addPending(a.controller.Image())
 			return nil
 		}
@@ -126,8 +119,9 @@ func (a *active) respond(loaded raft.Offset, q kmsg.Request, response kmsg.Respo
 	}
 }
 
-// release sends the responses that rest on the log below loaded.
+// release logs the decisions and sends the responses that rest on the log below loaded.
 func (a *active) release(loaded raft.Offset) {
+	a.events.committed(loaded)
 	n := 0
 	for ; n < len(a.deferred) && a.deferred[n].end <= loaded; n++ {
 		a.deferred[n].send(a.deferred[n].response)

@@ -3,6 +3,7 @@ package replica
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 )
@@ -19,6 +20,7 @@ type Metadata struct {
 	snapshots snapshots
 	downgrade downgrade
 	bootstrap bootstrap
+	events    eventLog
 	active    *active // nil unless this node is the active controller
 }
 
@@ -33,6 +35,7 @@ func NewMetadata(cfg Config, host MetadataHost, recovered []raft.Snapshot) (*Met
 		snapshots: snapshots{log: cfg.Log, host: host, logger: cfg.Logger},
 		downgrade: downgrade{log: cfg.Log, logger: cfg.Logger},
 		bootstrap: bootstrap{records: cfg.Bootstrap},
+		events:    eventLog{logger: cfg.Logger},
 	}
 	m.cfg.Bootstrap = nil // it may be large, and m.bootstrap releases it
 	if n := len(recovered); n > 0 {
@@ -190,11 +193,16 @@ func (m *Metadata) publish() {
 // Handle lets the active controller decide on a request. It calls respond once, when all that the decision rests on is
 // committed. The response is NOT_CONTROLLER if this node is not the active controller, or ceases to be before that.
 func (m *Metadata) Handle(q kmsg.Request, respond func(kmsg.Response)) error {
+	return m.HandleFrom(nil, q, respond)
+}
+
+// HandleFrom is Handle with the client that the events of the decision name.
+func (m *Metadata) HandleFrom(sender Sender, q kmsg.Request, respond func(kmsg.Response)) error {
 	if !m.isActive() {
 		respond(notController(q))
 		return nil
 	}
-	response, err := m.active.decide(q)
+	response, err := m.active.decide(sender, q)
 	if err == nil {
 		m.active.respond(m.loader.NextOffset(), q, response, respond)
 	}
@@ -231,6 +239,7 @@ type Stats struct {
 	SnapshotLoads   int
 	LastSnapshot    WrittenSnapshot
 	ClusterIDSource string // where the id was learned from; "": it was known at the start
+	Counts          controller.Counts
 }
 
 // Stats returns the current figures.
@@ -238,5 +247,6 @@ func (m *Metadata) Stats() Stats {
 	return Stats{
 		Active: m.isActive(), Leaders: m.quorum.leaders, LeaderSince: m.quorum.leaderSince,
 		SnapshotLoads: m.loader.snapshotLoads, LastSnapshot: m.snapshots.last, ClusterIDSource: m.identity.source,
+		Counts: m.events.counts,
 	}
 }
