@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
 	"sort"
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 )
 
@@ -18,19 +20,10 @@ type checker struct {
 	batches     map[batchKey]trace         // of all logs, to check log matching
 	leaders     map[raft.Epoch]raft.NodeID // the leader of each epoch, according to any node
 	votes       map[voteKey]raft.ReplicaKey
-	candidates  map[voteKey]*directory // that got votes from others
-	committed   []batch                // everything that a leader has ever committed, without gaps
-	images      []image                // after each committed batch; set when the first node applies it
-	voters      []raft.Voter           // the latest committed set; nil: none in the log
-	acked       []ack
+	candidates  map[voteKey]*directory     // that got votes from others
+	committed   []batch                    // everything that a leader has ever committed, without gaps
+	voters      []raft.Voter               // the latest committed set; nil: none in the log
 	founders    map[*raft.VoteRequest]bool // from candidates without a cluster id that would found the cluster
-	ops         map[int64]raft.Offset      // appends in committed batches
-}
-
-// ack records that a client was told that its append is committed.
-type ack struct {
-	op     int64
-	offset raft.Offset
 }
 
 type batchKey struct {
@@ -51,7 +44,6 @@ func newChecker(w *world) *checker {
 		leaders:     map[raft.Epoch]raft.NodeID{},
 		votes:       map[voteKey]raft.ReplicaKey{},
 		candidates:  map[voteKey]*directory{},
-		ops:         map[int64]raft.Offset{},
 		founders:    map[*raft.VoteRequest]bool{},
 	}
 }
@@ -90,6 +82,10 @@ func (c *checker) appended(p *process, batches []raft.Batch, leads bool) {
 // ledAppend checks a batch made by a leader.
 func (c *checker) ledAppend(p *process, in raft.Batch, b batch) {
 	d := p.directory
+	p.hasLed = true
+	if b.data && c.w.brokers != nil {
+		c.w.history.checkFencing(p, b.bytes)
+	}
 	for _, r := range in.Control {
 		if _, ok := r.(raft.LeaderChange); ok {
 			c.w.did.leaders++
@@ -174,14 +170,14 @@ func (c *checker) truncated(p *process, end, highWatermark raft.Offset) {
 			c.w.fail("%s truncates to offset %d, which is inside a batch", p, end)
 		}
 		// A late follower of an old leader may still remove what a later leader has committed with other voters.
-		if k := batchAt(c.committed, b.end()); k != nil && k.chain == b.chain && k.by <= p.driver.core.Status().Epoch {
+		if k := batchAt(c.committed, b.end()); k != nil && k.chain == b.chain && k.by <= p.consensus.Core.Status().Epoch {
 			c.w.fail("%s truncates to offset %d, though offset %d of epoch %d is committed", p, end, b.last, b.epoch)
 		}
 	}
 }
 
 // snapshot checks that a snapshot that a node has made or installed contains what is committed.
-func (c *checker) snapshot(p *process, id raft.SnapshotID, i image) {
+func (c *checker) snapshot(p *process, id raft.SnapshotID) {
 	if id.EndOffset > c.committedEnd() {
 		c.w.fail("%s has a snapshot up to offset %d, but only what is below %d is committed",
 			p, id.EndOffset, c.committedEnd())
@@ -191,22 +187,19 @@ func (c *checker) snapshot(p *process, id raft.SnapshotID, i image) {
 		c.w.fail("%s has a snapshot up to offset %d of epoch %d, but no committed batch of that epoch ends there",
 			p, id.EndOffset, id.Epoch)
 	}
-	c.applied(p, id.EndOffset, i)
+	data, err := p.machine.disk.ReadFile(p.log.SnapshotPath(id))
+	if err != nil { // a fetched one has replaced it, or the disk has crashed
+		return
+	}
+	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
+	must(loader.LoadSnapshot(bytes.NewReader(data), "", id, 0))
+	c.w.history.compare(p, loader.Image())
 }
 
-// applied checks that all nodes reach the same state.
-func (c *checker) applied(p *process, end raft.Offset, i image) {
-	n := sort.Search(len(c.committed), func(i int) bool { return c.committed[i].end() >= end })
-	if n == len(c.committed) || c.committed[n].end() != end {
-		c.w.fail("%s applies up to offset %d, but no committed batch ends there", p, end)
-	}
-	for len(c.images) <= n {
-		c.images = append(c.images, image{records: -1})
-	}
-	if c.images[n].records < 0 {
-		c.images[n] = i
-	} else if c.images[n] != i {
-		c.w.fail("%s has %+v at offset %d, but another node has %+v", p, i, end, c.images[n])
+// retained checks that a node has deleted no record that was committed recently.
+func (c *checker) retained(p *process, logStart raft.Offset) {
+	if age := c.w.now - batchAt(c.committed, logStart).at + p.jumped; age+millisecond < c.w.minRetention {
+		c.w.fail("%s cuts its log at offset %d, which was committed only %d ms ago", p, logStart, age/millisecond)
 	}
 }
 
@@ -257,8 +250,9 @@ func (c *checker) highWatermark(p *process, end raft.Offset, leads bool, epoch r
 		if b.base != c.committedEnd() {
 			c.w.fail("%s commits a batch at offset %d after %d", p, b.base, c.committedEnd())
 		}
-		b.by = epoch
+		b.by, b.at = epoch, c.w.now
 		c.committed = append(c.committed, b)
+		c.w.history.commit(b)
 		if b.voters != nil {
 			if n := changed(c.voters, b.voters); c.voters != nil && n > 1 {
 				c.w.fail("%d voters change at once, from %v to %v", n, keys(c.voters), keys(b.voters))

@@ -3,7 +3,6 @@ package sim
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"sort"
 
 	"kstorage/internal/raft"
@@ -18,6 +17,8 @@ type batch struct {
 	voters     []raft.Voter // from its voters record
 	data       bool         // it has no control records
 	by         raft.Epoch   // if it is committed: the epoch of the leader that committed it
+	at         micros       // and when
+	bytes      []byte
 }
 
 func (b batch) end() raft.Offset { return b.last + 1 }
@@ -88,7 +89,13 @@ func (d *directory) holds(end raft.Offset, chain trace) bool {
 
 // founds reports whether a leader with this log would write the bootstrap records.
 func (d *directory) founds() bool {
-	return d.start == 0 && !slices.ContainsFunc(d.batches, func(b batch) bool { return b.data })
+	var beginning raft.Beginning
+	for _, b := range d.batches {
+		if b.data {
+			beginning.Add(b.bytes)
+		}
+	}
+	return d.start == 0 && !beginning.Founded()
 }
 
 // durableEpoch returns the epoch of the last durable batch.
@@ -118,7 +125,7 @@ func makeBatch(before trace, b raft.Batch) batch {
 	t.number(uint64(b.Epoch))
 	t.number(uint64(len(b.Bytes)))
 	t.number(uint64(binary.BigEndian.Uint32(b.Bytes[17:])))
-	out := batch{base: b.BaseOffset, last: b.LastOffset, epoch: b.Epoch, chain: t, data: b.Control == nil}
+	out := batch{base: b.BaseOffset, last: b.LastOffset, epoch: b.Epoch, chain: t, data: b.Control == nil, bytes: b.Bytes}
 	for _, r := range b.Control {
 		if v, ok := r.(raft.Voters); ok {
 			out.voters = v.Voters

@@ -1,9 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -12,37 +15,44 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/internal/controller"
 	"kstorage/internal/disk"
+	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
+	"kstorage/internal/record"
+	"kstorage/internal/replica"
 	"kstorage/internal/snapshot"
 	"kstorage/internal/testing/crashdisk"
 )
 
 // machine is a computer of the cluster with its disk. It runs one process or none.
 type machine struct {
-	w          *world
-	index      int
-	id         raft.NodeID // index + 1
-	controller bool
-	voter      bool // from the start
-	autoJoin   bool
-	old        bool // it has Kafka's faults and, to the others, no pre-votes under kraft.version 0
-	endpoint   raft.Endpoint
-	clusterID  string // in meta.properties; "" if not known yet
-	level      int16  // of its bootstrap records
-	kafka      bool   // it doesn't know clusterIDLevel, and founds a cluster without asking
-	misfit     bool   // it has stopped for good: its cluster was founded without it
-	formatted  bool
-	lost       bool // it had another disk, and the cluster has static voters
-	refused    bool // it had to stop because nobody formatted it; it starts again and again
-	disk       *crashdisk.Disk
-	directory  *directory
-	process    *process
-	powerOff   bool   // while no process runs: packets vanish, otherwise connections are refused
-	hangs      micros // how long the next fsync takes
-	clock      micros // how far its clock, which starts with the process, is ahead of the world's
-	wallAhead  micros
+	w            *world
+	index        int
+	id           raft.NodeID // index + 1
+	controller   bool
+	voter        bool // from the start
+	autoJoin     bool
+	old          bool // it has Kafka's faults and, to the others, no pre-votes under kraft.version 0
+	endpoint     raft.Endpoint
+	clusterID    string                   // in meta.properties; "" if not known yet
+	propertiesV2 bool                     // it has learned the id, and not been downgraded since
+	cleanEpoch   int64                    // the broker epoch of its last controlled shutdown
+	level        features.MetadataVersion // of its bootstrap records
+	kafka        bool                     // it doesn't know 4.4-KIP1262, and founds a cluster without asking
+	misfit       bool                     // it has stopped for good: its cluster was founded without it
+	formatted    bool
+	lost         bool // it had another disk, and the cluster has static voters
+	refused      bool // it had to stop because nobody formatted it; it starts again and again
+	disk         *crashdisk.Disk
+	directory    *directory
+	process      *process
+	powerOff     bool   // while no process runs: packets vanish, otherwise connections are refused
+	hangs        micros // how long the next fsync takes
+	clock        micros // how far its clock, which starts with the process, is ahead of the world's
+	wallAhead    micros
 }
 
 const logDir = "/data/" + checkpoint.MetadataDir
@@ -52,13 +62,15 @@ func (m *machine) format(voters []raft.Voter) {
 	m.disk = crashdisk.New()
 	must(m.disk.MkdirAll(logDir, 0o755))
 	if m.controller && m.formatted {
-		zero := raft.Snapshot{Voters: voters}
+		zero := snapshot.Header{Voters: voters}
 		if !m.w.static {
 			zero.KRaftVersion = 1
 		}
 		name := filepath.Join(logDir, snapshot.ID{}.String())
 		must(disk.Temp(m.disk, name+".tmp", 0o400, func(w io.Writer) error {
-			return image{level: m.level}.write(w, header(zero, m.wallMillis()))
+			out, err := snapshot.NewWriter(w, zero)
+			must(err)
+			return errors.Join(out.Append(m.levelRecord()), out.Close())
 		}))
 		must(disk.Replace(m.disk, name+".tmp", name))
 	}
@@ -127,7 +139,7 @@ func (m *machine) config() raft.Config {
 	}
 	c.BootstrapServers = w.bootstrapServers
 	c.FetchMaxBytes, c.SnapshotMaxBytes = w.fetchMaxBytes, w.snapshotMaxBytes
-	c.RetentionBytes, c.MinRetentionMillis = w.retentionBytes, 0
+	c.RetentionBytes, c.MinRetentionMillis = w.retentionBytes, raft.Millis(w.minRetention/millisecond)
 	if w.quick {
 		c.FetchTimeoutMillis, c.RequestTimeoutMillis = 800, 800 // a Fetch waits 500 ms at the leader
 		c.ElectionTimeoutMillis, c.ElectionBackoffMaxMillis = 100, 100
@@ -182,26 +194,77 @@ func (m *machine) start() {
 	if t := w.tamper.recovered; t != nil {
 		t(m, &recovered)
 	}
+	m.launch(log, recovered)
+}
+
+// launch runs a node on a recovered log.
+func (m *machine) launch(log *raftlog.Log, recovered raft.Recovered) {
+	w := m.w
 	m.clock = w.micros(1000*second) - w.now
 	p := &process{
-		machine:       m,
-		w:             w,
-		directory:     m.directory,
-		serving:       map[raft.RequestID]*call{},
-		highWatermark: raft.Unknown,
-		alarmAt:       -1,
+		machine: m, w: w, directory: m.directory, log: log, serving: map[raft.RequestID]*call{}, highWatermark: raft.Unknown,
 	}
-	config := m.config()
-	config.Unformatted = w.static && m.voter && m.clusterID == "" && len(recovered.Snapshots) == 0
-	p.driver = driver{core: raft.New(config, recovered), log: log, process: p}
-	p.app.p = p
 	m.process = p
 	w.did.restarts++
 	w.logf("%s starts: %v", p, m.directory)
-	p.driver.input(raft.Tick{})
-	p.every(w.scenario.cleanEvery, func() {
-		p.driver.input(raft.Clean{WallMillis: p.wallMillis(), LogSizeBytes: p.driver.log.SizeBytes()})
+	core, above := m.config(), m.metadataConfig(log)
+	core.Unformatted = w.static && m.voter && m.clusterID == "" && len(recovered.Snapshots) == 0
+	if t := w.tamper.config; t != nil {
+		t(&core, &above)
+	}
+	p.consensus = replica.NewConsensus(core, log, recovered, p)
+	p.metadata = metadataHost{p: p, contacts: map[session]raft.Millis{}}
+	var err error
+	if p.metadata.Metadata, err = replica.NewMetadata(above, &p.metadata, recovered.Snapshots); err != nil {
+		p.stopped(err)
+	}
+	p.input(raft.Tick{})
+	if m.controller {
+		p.keepRegistered()
+	} else if m.kafka {
+		p.broker = startBroker(p)
+	}
+}
+
+func (m *machine) metadataConfig(log *raftlog.Log) replica.Config {
+	w := m.w
+	level, err := record.Decode(m.levelRecord())
+	must(err)
+	return replica.Config{
+		Controller: controller.Config{
+			NodeID: int32(m.id), Supported: m.supported(), Random: w, Dice: w.intN,
+			SessionTimeoutMillis: sessionTimeoutMillis, UncleanElectionMillis: 5000,
+			BalanceMillis: pick(w, []raft.Millis{0, 7000}), // it would hide partitions that were left without a leader
+		},
+		Snapshots: metadata.SnapshotPolicy{MaxBytes: cmp.Or(w.scenario.snapshotBytes, math.MaxInt64)},
+		Bootstrap: []record.Record{level}, IsVoter: m.voter, MaxBatchRecords: w.maxBatchRecords,
+		Log: log, Storage: m, Logger: slog.New(slog.DiscardHandler),
+	}
+}
+
+func (m *machine) levelRecord() []byte {
+	return snapshot.FeatureLevel(features.MetadataVersionName, int16(m.level))
+}
+
+// supported returns the levels that the node claims.
+func (m *machine) supported() []features.Range {
+	return slices.DeleteFunc(features.Claims(false), func(r features.Range) bool {
+		return m.kafka && r.Name == features.ClusterIDName
 	})
+}
+
+func (m *machine) ClusterID() string      { return m.clusterID }
+func (m *machine) PropertiesFile() string { return "meta.properties" }
+
+func (m *machine) PersistClusterID(id string) error {
+	m.clusterID, m.propertiesV2 = id, true
+	m.w.did.idsLearned++
+	return nil
+}
+
+func (m *machine) DowngradeProperties() error {
+	m.propertiesV2 = false
+	return nil
 }
 
 // readLog reads the whole log.

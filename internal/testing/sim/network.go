@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"kstorage/internal/raft"
 )
 
@@ -23,22 +25,24 @@ type network struct {
 
 // call is a request with its response.
 type call struct {
-	id      raft.RequestID
-	from    *process // nil: a tool outside the cluster, whose packets are never lost
-	request raft.Request
-	timeout micros
-	done    func(answer)
-	ended   bool
-	server  *process // the process that got it
-	came    micros   // when it got it
+	id                raft.RequestID
+	from              *process // nil: a tool outside the cluster, whose packets are never lost
+	request           raft.Request
+	controllerRequest kmsg.Request // instead of request
+	timeout           micros
+	done              func(answer)
+	ended             bool
+	server            *process // the process that got it
+	came              micros   // when it got it
 }
 
 // answer ends a call, with a response or with the reason why there is none.
 type answer struct {
-	response raft.Response
-	records  []byte // of a FetchResponse, as sent over the network
-	failed   bool
-	reason   raft.SendFailure
+	response           raft.Response
+	controllerResponse kmsg.Response // instead of response
+	records            []byte        // of a FetchResponse, as sent over the network
+	failed             bool
+	reason             raft.SendFailure
 }
 
 func newNetwork(w *world, machines int) *network {
@@ -53,6 +57,9 @@ func newNetwork(w *world, machines int) *network {
 func (n *network) send(c *call, to raft.Endpoint) {
 	n.w.after(c.timeout, func() { n.end(c, answer{failed: true, reason: raft.TimedOut}) })
 	if c.from != nil {
+		if len(c.from.calls) > 100 {
+			c.from.calls = slices.DeleteFunc(c.from.calls, func(c *call) bool { return c.ended })
+		}
 		c.from.calls = append(c.from.calls, c)
 	}
 	m := n.w.listenerAt(to)
@@ -194,4 +201,21 @@ func (n *network) heal() {
 	for _, row := range n.cut {
 		clear(row)
 	}
+}
+
+// decode converts a response from the network to an input.
+func decode(id raft.RequestID, a answer) raft.Input {
+	if a.failed {
+		return raft.SendFailed{ID: id, Reason: a.reason}
+	}
+	if r, ok := a.response.(*raft.FetchResponse); ok && len(a.records) > 0 {
+		filled := *r
+		filled.Read = raft.LogRange{}
+		var err error
+		if filled.Batches, err = raft.DecodeBatches(a.records); err != nil {
+			return raft.SendFailed{ID: id, Reason: raft.Corrupt}
+		}
+		return raft.Answered{ID: id, Response: &filled}
+	}
+	return raft.Answered{ID: id, Response: a.response}
 }

@@ -29,7 +29,7 @@ func TestPlantedBugs(t *testing.T) {
 		{"two voter changes at once", "members", 30, "voters at once", twoChanges},
 		{"two voter changes in progress", "members", 100, "is not committed|voters at once", changesOnTheirWay},
 		{"a stale quorum-state accepted", "crash", 50, "goes back|votes in epoch|leads epoch", staleQuorumState},
-		{"a snapshot newer than the high watermark", "snapshot", 30, "above its high watermark", earlySnapshot},
+		{"a snapshot newer than the high watermark", "snapshot", 30, "has a snapshot up to", earlySnapshot},
 		{"a founding candidate without an id that sends null", "founding", 30, "has a cluster id, and votes for",
 			nullFounder},
 		{"a cluster founded without asking", "founding", 100, "have stopped for good|cannot read its log|is not well",
@@ -38,6 +38,17 @@ func TestPlantedBugs(t *testing.T) {
 		{"an unformatted voter may vote in an epoch that it was told of", "lost", 200, "lost disk", votesInTold},
 		{"a first election by a majority", "unformatted", 100, "as if it had lost its disk", firstByMajority},
 		{"an unformatted leader doesn't see that a voter was formatted", "mixed", 100, "perhaps with users", takesAll},
+		{"an acknowledged topic is not in the log", "split", 5, "acknowledges a change", phantomTopic},
+		{"the log differs from the leader's image", "calm", 5, "another image", otherRecord},
+		{"a leader from outside the ISR", "brokers", 30, "neither in sync nor eligible", staleLeader},
+		{"an unclean election that was not allowed", "brokers", 30, "neither in sync nor eligible", alwaysUnclean},
+		{"a broker epoch is used again", "brokers", 5, "goes back", reusedBrokerEpoch},
+		{"producer ids are used again", "split", 5, "twice", reusedProducerIDs},
+		{"sessions expire between heartbeats", "brokers", 5, "after a silence of only", sessionTimeout(300)},
+		{"the next leader does not finish a split decision", "split", 100, "has no leader", sessionTimeout(1 << 30)},
+		{"ready while the leader is ahead", "crash", 20, "is ready at offset", earlyReadiness},
+		{"the log is cut at each new snapshot", "snapshot", 10, "cuts its log", earlyCut},
+		{"a downgrade only moves the log start", "levels", 10, "has a ClusterIdRecord", keptSegment},
 	}
 	for _, tt := range tests {
 		t.Run(tt.bug, func(t *testing.T) {
@@ -91,7 +102,7 @@ func leaderAlone() tamper {
 func earlySynced() tamper {
 	return tamper{effect: func(p *process, e raft.Effect) raft.Effect {
 		if a, ok := e.(raft.AppendLog); ok {
-			p.driver.inbox = append(p.driver.inbox, raft.Synced{EndOffset: a.EndOffset, Generation: a.Generation})
+			p.inbox = append(p.inbox, raft.Synced{EndOffset: a.EndOffset, Generation: a.Generation})
 		}
 		return e
 	}}
@@ -116,12 +127,12 @@ func unsyncedCandidate() tamper {
 	return tamper{input: repeatVote, effect: func(p *process, e raft.Effect) raft.Effect {
 		switch e := e.(type) {
 		case raft.AppendLog:
-			if p.driver.core.Status().Role != raft.Leader {
-				p.driver.inbox = append(p.driver.inbox, raft.Synced{EndOffset: e.EndOffset, Generation: e.Generation})
+			if p.consensus.Core.Status().Role != raft.Leader {
+				p.inbox = append(p.inbox, raft.Synced{EndOffset: e.EndOffset, Generation: e.Generation})
 			}
 		case raft.Send:
-			if _, ok := e.Request.(*raft.FetchRequest); ok && (p.driver.syncing || p.driver.appended) {
-				p.driver.inbox = append(p.driver.inbox, raft.SendFailed{ID: e.ID, Reason: raft.TimedOut})
+			if _, ok := e.Request.(*raft.FetchRequest); ok && (p.syncing || p.directory.durable < p.directory.end()) {
+				p.inbox = append(p.inbox, raft.SendFailed{ID: e.ID, Reason: raft.TimedOut})
 				return raft.Notice{Text: "Fetch held back"}
 			}
 		}
@@ -179,7 +190,7 @@ func commitByCount() tamper {
 		}
 		slices.Sort(ends)
 		if end := ends[(len(ends)-1)/2]; end > p.highWatermark && end > p.w.check.committedEnd() {
-			p.above(raft.Committed{HighWatermark: end}) // as if it came from the core
+			p.Notify(raft.Committed{HighWatermark: end}) // as if it came from the core
 		}
 		return in
 	}}
@@ -204,7 +215,7 @@ func truncateTooMuch() tamper {
 func twoChanges() tamper {
 	return tamper{effect: func(p *process, e raft.Effect) raft.Effect {
 		a, ok := e.(raft.AppendLog)
-		if !ok || p.driver.core.Status().Role != raft.Leader {
+		if !ok || p.consensus.Core.Status().Role != raft.Leader {
 			return e
 		}
 		before, _ := p.directory.voterSet()
@@ -225,7 +236,7 @@ func twoChanges() tamper {
 func changesOnTheirWay() tamper {
 	return tamper{effect: func(p *process, e raft.Effect) raft.Effect {
 		a, ok := e.(raft.AppendLog)
-		if !ok || p.driver.core.Status().Role != raft.Leader {
+		if !ok || p.consensus.Core.Status().Role != raft.Leader {
 			return e
 		}
 		for _, b := range a.Batches {
@@ -272,19 +283,19 @@ func nullFounder() tamper {
 
 // A node makes snapshots of its whole log.
 func earlySnapshot() tamper {
-	return tamper{snapshot: func(p *process) raft.SnapshotID {
-		if n := len(p.directory.batches); n > 0 {
-			b := p.directory.batches[n-1]
-			return raft.SnapshotID{EndOffset: b.end(), Epoch: b.epoch}
+	return tamper{input: func(p *process, in raft.Input) raft.Input {
+		if s, ok := in.(raft.SnapshotCreated); ok && p.status.LogEnd > p.w.check.committedEnd() {
+			s.Snapshot.ID = raft.SnapshotID{EndOffset: p.status.LogEnd, Epoch: p.status.LastEpoch}
+			return s
 		}
-		return raft.SnapshotID{EndOffset: p.directory.start, Epoch: p.directory.startEpoch}
+		return in
 	}}
 }
 
 // asking returns the question of an unformatted voter, or nil. Other pre-votes come from a Prospective.
 func asking(p *process, e raft.Effect) *raft.VoteRequest {
 	s, _ := e.(raft.Send)
-	if r, ok := s.Request.(*raft.VoteRequest); ok && r.PreVote && p.driver.core.Status().Role == raft.Unattached {
+	if r, ok := s.Request.(*raft.VoteRequest); ok && r.PreVote && p.consensus.Core.Status().Role == raft.Unattached {
 		return r
 	}
 	return nil
@@ -293,7 +304,7 @@ func asking(p *process, e raft.Effect) *raft.VoteRequest {
 // grant answers a request for a vote in place of the voter.
 func grant(p *process, s raft.Send) raft.Effect {
 	view := raft.LeaderView{LeaderID: raft.None, Epoch: s.Request.(*raft.VoteRequest).ReplicaEpoch}
-	p.driver.inbox = append(p.driver.inbox,
+	p.inbox = append(p.inbox,
 		raft.Answered{ID: s.ID, Response: &raft.VoteResponse{LeaderView: view, VoteGranted: true}})
 	return raft.Notice{Text: "granted"}
 }

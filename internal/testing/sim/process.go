@@ -1,32 +1,44 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"syscall"
 
+	"kstorage/features"
+	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
+	"kstorage/internal/replica"
 	"kstorage/internal/testing/crashdisk"
 )
 
-// process is a running node: the core with its driver, and the upper layer.
+// process is a running node: the host of a replica.Consensus, and through metadataHost of a replica.Metadata.
 type process struct {
 	machine   *machine
 	w         *world
 	directory *directory // of the machine, when the process started
-	driver    driver
-	app       app
+	log       *raftlog.Log
+	consensus *replica.Consensus
+	metadata  metadataHost
+	broker    *broker      // nil unless the machine is a Kafka broker
+	inbox     []raft.Input // that planted bugs add during a step
+	syncing   bool
 	dead      bool
 	pausedTo  micros // nothing happens in the process before this time
-	alarmAt   micros // -1: none is set
+	alarm     alarm
+	jumped    micros // how far its clock has jumped ahead
 
 	calls         []*call // sent
 	serving       map[raft.RequestID]*call
 	served        raft.RequestID
 	highWatermark raft.Offset
+	hasLed        bool
+	readyFrom     raft.Offset // the lowest high watermark that a leader has sent it; 0: none
 	status        raft.Status // after the last step
 }
 
@@ -46,56 +58,86 @@ func (p *process) run(do func()) {
 
 func (p *process) after(d micros, do func()) { p.w.after(d, func() { p.run(do) }) }
 
-// every repeats do as long as the process lives, or never if the interval is 0.
+// every repeats do as long as the process lives.
 func (p *process) every(interval micros, do func()) {
-	if interval == 0 {
-		return
-	}
 	p.after(interval, func() {
 		do()
 		p.every(interval, do)
 	})
 }
 
-func (p *process) now() raft.Millis  { return raft.Millis((p.w.now + p.machine.clock) / millisecond) }
-func (p *process) wallMillis() int64 { return p.machine.wallMillis() }
+func (p *process) Now() raft.Millis  { return raft.Millis((p.w.now + p.machine.clock) / millisecond) }
+func (p *process) WallMillis() int64 { return p.machine.wallMillis() }
 
-// alarm sets the time of the next tick. An alarm that is already set for an earlier time stays, and calls alarm again.
-func (p *process) alarm(at raft.Millis) {
-	t := max(micros(at)*millisecond-p.machine.clock, p.w.now)
-	if p.alarmAt >= 0 && p.alarmAt <= t {
+// alarm is a timer of a process.
+type alarm struct {
+	at  micros
+	set bool
+}
+
+// wake calls ring at a time of the process's clock. An alarm that is set for earlier stays.
+func (p *process) wake(a *alarm, at raft.Millis, ring func()) {
+	if at == replica.Never {
 		return
 	}
-	p.alarmAt = t
-	p.w.at(t, func() {
-		p.run(func() {
-			if p.alarmAt != t {
-				return
-			}
-			p.alarmAt = -1
-			at, ok := p.driver.core.Deadline()
-			switch {
-			case !ok:
-			case at <= p.now():
-				p.driver.input(raft.Tick{})
-			default:
-				p.alarm(at)
-			}
-		})
+	next := alarm{max(micros(at)*millisecond-p.machine.clock, p.w.now), true}
+	if a.set && a.at <= next.at {
+		return
+	}
+	*a = next
+	p.after(next.at-p.w.now, func() {
+		if *a == next {
+			a.set = false
+			ring()
+		}
 	})
 }
 
-// startSync syncs the log in the background, and tells the driver. It simulates the duration of an fsync. The log's
+// moveClock lets the monotonic clock jump ahead, or stand still during a pause.
+func (p *process) moveClock(by micros) {
+	p.machine.clock += by
+	p.jumped += max(by, 0)
+	p.wake(&p.alarm, p.consensus.Deadline(), p.tick)
+	p.metadata.schedule()
+}
+
+func (p *process) tick() { p.endTurn(p.consensus.Tick()) }
+
+func (p *process) input(in raft.Input) {
+	if !p.dead {
+		p.endTurn(p.consensus.Step(in))
+	}
+}
+
+// endTurn follows each call of the consensus side.
+func (p *process) endTurn(err error) {
+	if err != nil {
+		p.stopped(err)
+		return
+	}
+	p.status = p.consensus.Core.Status()
+	p.w.check.stepped(p, p.status)
+	if len(p.inbox) > 0 {
+		in := p.inbox[0]
+		p.inbox = p.inbox[1:]
+		p.input(in)
+		return
+	}
+	p.consensus.Flush()
+	p.wake(&p.alarm, p.consensus.Deadline(), p.tick)
+}
+
+// StartSync syncs the log in the background. It simulates the duration of an fsync. The log's
 // Sync is one call, so the bytes reach the disk either at the start or at the end of that time: appends in between may
 // be covered or not.
-func (p *process) startSync() {
+func (p *process) StartSync() {
 	duration := max(p.w.syncTime(), p.machine.hangs)
-	p.machine.hangs = 0
+	p.machine.hangs, p.syncing = 0, true
 	early := p.w.intN(2) == 0
 	var result raft.Synced
 	var err error
 	sync := func() {
-		if result, err = p.driver.log.Sync(); err == nil && result.EndOffset > 0 {
+		if result, err = p.log.Sync(); err == nil && result.EndOffset > 0 {
 			p.directory.durable = max(p.directory.durable, result.EndOffset)
 		}
 	}
@@ -106,25 +148,22 @@ func (p *process) startSync() {
 		if !early {
 			sync()
 		}
-		p.driver.synced(result, err)
+		p.syncing = false
+		p.endTurn(p.consensus.Synced(result, err))
 	})
 }
 
-// startInstall installs a snapshot in the same way.
-func (p *process) startInstall(id raft.SnapshotID) {
+// StartInstall installs a snapshot in the same way.
+func (p *process) StartInstall(id raft.SnapshotID) {
 	early := p.w.intN(2) == 0
 	var s raft.Snapshot
 	var err error
 	install := func() {
-		if s, err = p.driver.log.InstallSnapshot(id); err != nil {
+		if s, err = p.log.InstallSnapshot(id); err != nil {
 			p.w.did.rejected++
 			return
 		}
-		in, err := p.app.read(id)
-		if err != nil {
-			p.w.fail("%s cannot read the snapshot that it installed: %v", p, err)
-		}
-		p.w.check.snapshot(p, id, in)
+		p.w.check.snapshot(p, id)
 	}
 	if early {
 		install()
@@ -133,11 +172,11 @@ func (p *process) startInstall(id raft.SnapshotID) {
 		if !early {
 			install()
 		}
-		p.driver.installed(id, s, err)
+		p.endTurn(p.consensus.Installed(id, s, err))
 	})
 }
 
-func (p *process) send(s raft.Send) {
+func (p *process) Send(s raft.Send) {
 	p.w.check.sends(p, s.Request)
 	switch s.Request.(type) {
 	case *raft.AddVoterRequest, *raft.RemoveVoterRequest:
@@ -146,42 +185,32 @@ func (p *process) send(s raft.Send) {
 	if vote, ok := s.Request.(*raft.VoteRequest); ok && vote.PreVote {
 		// Only under kraft.version 0: releases before 4.0 cannot be in a dynamic quorum, and whatever a removed node did
 		// there without pre-votes, somebody could be left without a leader (voteFailed in package raft).
-		if m := p.w.listenerAt(s.To.Endpoint); m != nil && m.old && p.driver.core.Status().KRaftVersion == 0 {
-			p.after(0, func() { p.driver.input(raft.SendFailed{ID: s.ID, Reason: raft.Unsupported}) })
+		if m := p.w.listenerAt(s.To.Endpoint); m != nil && m.old && p.consensus.Core.Status().KRaftVersion == 0 {
+			p.after(0, func() { p.input(raft.SendFailed{ID: s.ID, Reason: raft.Unsupported}) })
 			return
 		}
-	}
-	if len(p.calls) > 100 {
-		p.calls = open(p.calls)
 	}
 	p.w.network.send(&call{
 		id:      s.ID,
 		from:    p,
 		request: s.Request,
 		timeout: micros(s.TimeoutMillis) * millisecond,
-		done:    func(a answer) { p.driver.input(decode(s.ID, a)) },
+		done:    func(a answer) { p.input(decode(s.ID, a)) },
 	}, s.To.Endpoint)
-}
-
-// open returns the calls that have not ended.
-func open(calls []*call) []*call {
-	var left []*call
-	for _, c := range calls {
-		if !c.ended {
-			left = append(left, c)
-		}
-	}
-	return left
 }
 
 // serve handles a request from the network.
 func (p *process) serve(c *call) {
+	if c.controllerRequest != nil {
+		p.metadata.serve(c)
+		return
+	}
 	if _, ok := c.request.(*raft.ApiVersionsRequest); ok {
 		// docs/design.md, section 10: a node without a cluster id must not become a voter.
 		known := p.machine.clusterID != "" || p.status.IsVoter
 		p.w.network.answer(c, answer{response: &raft.ApiVersionsResponse{
 			HasKRaftVersion: known, MaxKRaftVersion: 1,
-			MinMetadataVersion: 7, MaxMetadataVersion: kafkaLevel, KnowsClusterID: !p.machine.kafka,
+			MinMetadataVersion: 7, MaxMetadataVersion: int16(features.LatestKafka), KnowsClusterID: !p.machine.kafka,
 		}})
 		return
 	}
@@ -192,10 +221,16 @@ func (p *process) receive(c *call) {
 	p.served++
 	p.serving[p.served] = c
 	c.came = p.w.now
-	p.driver.input(raft.Received{ID: p.served, Request: c.request})
+	p.input(raft.Received{ID: p.served, Request: c.request})
 }
 
-func (p *process) reply(id raft.RequestID, a answer) {
+func (p *process) Reply(id raft.RequestID, r replica.Response) {
+	a := answer{response: r.Message, records: r.Bytes}
+	if chunk, ok := r.Message.(*raft.FetchSnapshotResponse); ok {
+		filled := *chunk
+		filled.Bytes = r.Bytes
+		a = answer{response: &filled}
+	}
 	c := p.serving[id]
 	if c == nil {
 		p.w.fail("%s answers request %d a second time", p, id)
@@ -224,33 +259,30 @@ func (p *process) reply(id raft.RequestID, a answer) {
 	p.w.network.answer(c, a)
 }
 
-// above informs the upper layer, which may fail to read the log.
-func (p *process) above(e raft.Effect) error {
+func (p *process) Notify(e raft.Effect) {
 	switch e := e.(type) {
 	case raft.LeaderChanged:
 		p.w.check.leads(p, e.Epoch, e.LeaderID)
-		p.app.leaderChanged(e)
 	case raft.Committed:
-		s := p.driver.core.Status()
+		s := p.consensus.Core.Status()
 		leads := s.Role == raft.Leader || p.status.Role == raft.Leader
 		p.w.check.highWatermark(p, e.HighWatermark, leads, s.Epoch, s.Voters)
-		return p.app.committed(e.HighWatermark)
-	case raft.LoadSnapshot:
-		return p.app.load(e.ID)
 	}
-	return nil
+	p.metadata.Post(func() error { return p.metadata.Apply(e) })
 }
 
 func (p *process) stopped(err error) {
 	p.w.logf("%s stops: %v", p, err)
+	refusal, _ := errors.AsType[*problem.Problem](err)
+	fatal, _ := errors.AsType[*replica.FatalError](err)
 	switch {
-	case errors.Is(err, errMisfit):
+	case refusal != nil && refusal.Where == p.machine.PropertiesFile() && p.w.scenario.mixed:
 		p.machine.misfit = true
 		p.machine.crash(false)
 		p.w.did.misfits++
 		p.w.checkMisfits()
-	case errors.Is(err, errShutdown):
-		if err := p.driver.log.Close(); err != nil {
+	case errors.Is(err, replica.ErrShutdown):
+		if err := p.log.Close(); err != nil {
 			p.stopped(err)
 			return
 		}
@@ -263,7 +295,7 @@ func (p *process) stopped(err error) {
 		p.w.did.diskErrors++
 		p.machine.crash(p.w.intN(2) == 0)
 		p.w.after(p.w.micros(5*second), p.machine.start)
-	case errors.Is(err, errUnformatted):
+	case fatal != nil && fatal.Unformatted:
 		if !p.machine.lost && p.w.scenario.unformatted == 1 {
 			p.w.fail("%s stops as if it had lost its disk", p)
 		}
@@ -276,8 +308,8 @@ func (p *process) stopped(err error) {
 	}
 }
 
-// before sees an input before the core does, and may replace it.
-func (p *process) before(in raft.Input) raft.Input {
+// OnInput sees an input before the core does, and may replace it.
+func (p *process) OnInput(in raft.Input) raft.Input {
 	if t := p.w.tamper.input; t != nil {
 		in = t(p, in)
 	}
@@ -287,11 +319,20 @@ func (p *process) before(in raft.Input) raft.Input {
 	if p.w.verbose {
 		p.w.logf("%s <- %s", p, show(in))
 	}
+	switch in := in.(type) {
+	case raft.SnapshotCreated:
+		p.w.did.snapshots++
+		p.w.check.snapshot(p, in.Snapshot.ID)
+	case raft.Answered:
+		if r, ok := in.Response.(*raft.FetchResponse); ok && r.HighWatermark > 0 {
+			p.readyFrom = min(r.HighWatermark, cmp.Or(p.readyFrom, r.HighWatermark))
+		}
+	}
 	return in
 }
 
-// carrying sees an effect before it is carried out, and may replace it.
-func (p *process) carrying(e raft.Effect) raft.Effect {
+// OnEffect sees an effect before it is carried out, and may replace it.
+func (p *process) OnEffect(e raft.Effect) raft.Effect {
 	if t := p.w.tamper.effect; t != nil {
 		e = t(p, e)
 	}
@@ -303,13 +344,13 @@ func (p *process) carrying(e raft.Effect) raft.Effect {
 	case raft.AppendLog:
 		e.Batches = slices.Clone(e.Batches)
 		for i, b := range e.Batches {
-			data, err := b.Encode(p.wallMillis())
+			data, err := b.Encode(p.WallMillis())
 			if err != nil {
 				p.w.fail("%s appends a record that cannot be encoded: %v", p, err)
 			}
 			e.Batches[i].Bytes = data
 		}
-		p.w.check.appended(p, e.Batches, p.driver.core.Status().Role == raft.Leader)
+		p.w.check.appended(p, e.Batches, p.consensus.Core.Status().Role == raft.Leader)
 		if end := p.directory.end(); e.EndOffset != end {
 			p.w.fail("%s reports the log end %d after an append, but its log ends at %d", p, e.EndOffset, end)
 		}
@@ -325,7 +366,7 @@ func (p *process) carrying(e raft.Effect) raft.Effect {
 	return e
 }
 
-func (p *process) carried(e raft.Effect) {
+func (p *process) AfterEffect(e raft.Effect) {
 	d := p.directory
 	switch e := e.(type) {
 	case raft.WriteQuorumState, raft.WriteEpochStarts, raft.TruncateLog, raft.ResetLog:
@@ -338,7 +379,7 @@ func (p *process) carried(e raft.Effect) {
 			}
 		}
 	case raft.Send:
-		if r, ok := e.Request.(*raft.VoteRequest); ok && !r.PreVote && p.driver.syncing {
+		if r, ok := e.Request.(*raft.VoteRequest); ok && !r.PreVote && p.syncing {
 			if p.w.faulty(4 * p.w.scenario.barrierFaults) {
 				p.end(0, true) // the log for which it wants votes is not on its disk yet
 			}
@@ -363,6 +404,14 @@ func (p *process) carried(e raft.Effect) {
 		return
 	case raft.DeletePrefix:
 		p.w.did.prefixes++
+		p.w.check.retained(p, e.LogStart)
+		return
+	case raft.DeleteSnapshot:
+		p.w.did.thinned++
+		return
+	case raft.PurgePrefix:
+		p.w.did.purges++
+		d.durable = d.end()
 		return
 	default:
 		return
@@ -388,7 +437,7 @@ func (p *process) mayLoseDisk() {
 // then go while the vote is on its way, and the other candidate asks the new one.
 func (p *process) votesLate(response raft.Response) bool {
 	r, ok := response.(*raft.VoteResponse)
-	if !ok || !r.VoteGranted || p.driver.core.Status().Role == raft.Candidate {
+	if !ok || !r.VoteGranted || p.consensus.Core.Status().Role == raft.Candidate {
 		return false
 	}
 	candidates := 0
@@ -406,11 +455,6 @@ func (p *process) end(after micros, power bool) {
 		p.machine.crash(power)
 		p.w.after(p.w.micros(pick(p.w, []micros{20 * millisecond, 300 * millisecond})), p.machine.start)
 	})
-}
-
-func (p *process) stepped() {
-	p.status = p.driver.core.Status()
-	p.w.check.stepped(p, p.status)
 }
 
 // show formats an input or effect for people.
@@ -434,11 +478,3 @@ func show(v any) string {
 }
 
 var manyBytes = regexp.MustCompile(`Bytes:\[[0-9 ]+\]`)
-
-// alarmAnew sets the alarm again after a jump of the clock.
-func (p *process) alarmAnew() {
-	p.alarmAt = -1
-	if at, ok := p.driver.core.Deadline(); ok {
-		p.alarm(at)
-	}
-}

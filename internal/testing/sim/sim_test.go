@@ -130,37 +130,20 @@ func TestQueueIsInOrderOfTimeAndArrival(t *testing.T) {
 	}
 }
 
-func (c *counts) add(o counts) {
-	c.steps += o.steps
-	c.acked += o.acked
-	c.leaders += o.leaders
-	c.restarts += o.restarts
-	c.diskErrors += o.diskErrors
-	c.truncations += o.truncations
-	c.resets += o.resets
-	c.snapshots += o.snapshots
-	c.prefixes += o.prefixes
-	c.voterChanges += o.voterChanges
-	c.upgrades += o.upgrades
-	c.idsLearned += o.idsLearned
-	c.rejected += o.rejected
-	c.misfits += o.misfits
-	c.lostDisks += o.lostDisks
-	c.refused += o.refused
-}
-
 func TestScenariosDoWhatTheyAreFor(t *testing.T) {
-	var did counts
+	t.Parallel()
+	did := map[string]int64{}
 	for _, s := range scenarios {
-		for seed := range uint64(8) {
-			did.add(run(s, seed, tamper{}, nil).did)
+		for seed := range uint64(40*second/s.faultsUntil) * 2 {
+			for field, count := range reflect.ValueOf(run(s, seed, tamper{}, nil).did).Fields() {
+				did[field.Name] += count.Int()
+			}
 		}
 	}
-	t.Logf("%+v", did)
-	v := reflect.ValueOf(did)
-	for i := range v.NumField() {
-		if v.Field(i).Int() == 0 {
-			t.Errorf("no %s", v.Type().Field(i).Name)
+	t.Log(did)
+	for name, count := range did {
+		if count == 0 {
+			t.Errorf("no %s", name)
 		}
 	}
 }

@@ -1,6 +1,11 @@
 package sim
 
-import "kstorage/internal/raft"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/raft"
+	"kstorage/internal/replica"
+)
 
 // tamper plants a bug from outside: it changes the core's inputs, its effects, or what recovery finds on the disk. Each
 // of its functions may be nil.
@@ -8,6 +13,8 @@ type tamper struct {
 	input     func(*process, raft.Input) raft.Input
 	effect    func(*process, raft.Effect) raft.Effect
 	recovered func(*machine, *raft.Recovered)
-	snapshot  func(*process) raft.SnapshotID // returns another snapshot to make, if it is above the high watermark
-	hasty     bool                           // leaders found the cluster without asking the voters
+	config    func(*raft.Config, *replica.Config)
+	request   func(kmsg.Request)  // changes what the controller gets
+	response  func(kmsg.Response) // changes what it sends
+	hasty     bool                // leaders found the cluster without asking the voters
 }

@@ -1,49 +1,3 @@
-// Package sim is a deterministic simulation of whole clusters. It runs the real core (internal/raft) and the real log
-// (internal/raftlog) on disks that crash, a network that loses packets, and clocks that jump. It is for tests only.
-//
-// # The world
-//
-// A world has a clock, a queue of events ordered by time, and one source of randomness. Everything that happens is an
-// event, and nothing runs in parallel. So the seed determines the whole run: ids, delays, faults and jitter. Each run
-// is made twice, and the two traces (hashes of all inputs and effects of all cores) must be equal.
-//
-//	world       clock, events, randomness; clients; the end of the faults, and the progress required after it
-//	scenario    the kind of cluster, and its faults
-//	network     delays, losses, duplicates, partitions, refused connections
-//	machine     a computer: disk (crashdisk), directory, addresses; start and crash
-//	process     a node on a machine; runs a driver
-//	driver      carries out the core's effects, as internal/node does
-//	app         the upper layer: applies committed records to an image; snapshots, bootstrap, appends
-//	checker     checks Raft's guarantees after every event
-//	tamper      plants bugs from outside, to test the checker
-//
-// # What is checked
-//
-// All the time:
-//   - Each epoch has one leader, according to every node. Each directory has one vote in each epoch, even across
-//     restarts.
-//   - Epochs and high watermarks never decrease, epochs not even across restarts.
-//   - Logs that have a batch in common are equal up to it. A new leader has everything that was ever committed.
-//   - What is below a high watermark is on the disks of a majority of the voters. Only a leader of that epoch counts
-//     it.
-//   - Committed batches never change and are never truncated. Snapshots contain only what is committed.
-//   - Voter sets change by one voter at a time, and only when the set before is committed.
-//   - All nodes apply the same records and reach the same image. The image has a cluster id exactly if its level has
-//     cluster ids, and the id never changes (docs/design.md, section 11).
-//   - A voter with a cluster id never votes for a node that would found the cluster without one. The voters that must
-//     stop because they were formatted in another way than the cluster are a minority.
-//   - A log that is opened has everything that was synced, and nothing that was not written.
-//   - Each request is answered once.
-//   - A static voter that has lost its disk doesn't vote again where it has voted. An unformatted one is not refused if
-//     it never had another disk, and doesn't found a cluster if a formatted one can.
-//
-// At the end, after the faults: all nodes follow one leader, appends are acknowledged, all nodes have applied the same
-// records, including every acknowledged append, and each request has its response. If all machines lost power at once,
-// a majority of the disks would still have everything.
-//
-// # Left out
-//
-// Data corruption on disk, disks that lie about fsync, malicious nodes, and clocks that go back.
 package sim
 
 import (
@@ -52,11 +6,14 @@ import (
 	"io"
 	"math/rand/v2"
 	"runtime/debug"
-	"sort"
 	"strings"
 
 	"github.com/google/uuid"
 
+	"kstorage/features"
+	"kstorage/internal/controller"
+	"kstorage/internal/kafkaid"
+	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/testing/crashdisk"
@@ -69,7 +26,9 @@ type world struct {
 	now      micros
 	queue    queue
 	machines []*machine
+	brokers  []*machine // those that are Kafka brokers
 	network  *network
+	history  *history
 	check    *checker
 	tamper   tamper
 	trace    trace
@@ -80,20 +39,22 @@ type world struct {
 	fetchMaxBytes    int32
 	snapshotMaxBytes int32
 	retentionBytes   int64
+	minRetention     micros
+	maxBatchRecords  int
 	logConfig        raftlog.Config
 	slowDisks        bool
 	quick            bool // short timeouts
 
-	faulting   bool // the fault phase is on
-	ops        int64
-	healed     micros // when the faults ended
-	opsBefore  int64  // the last append before that
-	wellSince  micros // 0: something is missing
-	wellEpoch  raft.Epoch
-	events     int
-	did        counts
-	lastChange micros // of the voters, by a tool
-	finished   bool
+	faulting     bool // the fault phase is on
+	writes       int64
+	healed       micros // when the faults ended
+	writesBefore int64  // the last write before that
+	wellSince    micros // 0: something is missing
+	wellEpoch    raft.Epoch
+	events       int
+	did          counts
+	lastChange   micros // of the voters, by a tool
+	finished     bool
 
 	verbose bool
 	log     io.Writer
@@ -115,6 +76,11 @@ type counts struct {
 	voterChanges, upgrades, idsLearned, rejected int
 	misfits                                      int
 	lostDisks, refused                           int
+	thinned, purges, levelChanges, splits        int
+	registrations, expiries, shutdowns           int
+	created, deleted, reassigned                 int
+	isrChanges, producerIDs, elections           int
+	eligibleElections, uncleanElections          int
 }
 
 // violation is the panic value that ends a run.
@@ -139,7 +105,7 @@ func run(s *scenario, seed uint64, t tamper, log io.Writer) (r result) {
 			w.logf("VIOLATION: %s", r.violation)
 		}
 	}()
-	w.check = newChecker(w)
+	w.check, w.history = newChecker(w), newHistory(w)
 	w.build()
 	for !w.finished {
 		e := w.queue.next()
@@ -195,15 +161,38 @@ func (w *world) syncTime() micros {
 	return 100 + w.micros(3*millisecond)
 }
 
+var (
+	newestLevels = []features.MetadataVersion{features.LatestKafka, features.KIP1262}
+	kafkaLevels  = []features.MetadataVersion{metadata.DirectoryAssignment, features.LatestKafka}
+)
+
+// Read makes the world a source of random bytes.
+func (w *world) Read(b []byte) (int, error) {
+	for i := range b {
+		b[i] = byte(w.intN(256))
+	}
+	return len(b), nil
+}
+
+func (w *world) newClusterID() string { return kafkaid.String(w.newID()) }
+
 // build creates the cluster and starts it.
 func (w *world) build() {
 	s := w.scenario
 	voters := pick(w, s.voters)
 	observers := w.intN(s.observers + 1)
 	w.static = w.chance(s.static)
-	level := pick(w, []int16{kafkaLevel, clusterIDLevel})
+	level := pick(w, newestLevels)
+	if s.brokers > 0 {
+		level = pick(w, kafkaLevels)
+	}
+	w.minRetention = pick(w, []micros{0, second, 4 * second})
+	w.maxBatchRecords = pick(w, []int{2, 3, 10_000})
 	w.fetchMaxBytes = pick(w, []int32{1, 300, 1 << 20})
-	w.snapshotMaxBytes = pick(w, []int32{50, 200, 1 << 20})
+	w.snapshotMaxBytes = pick(w, []int32{150, 600, 1 << 20})
+	if s.brokers > 0 { // small responses could not keep up with them
+		w.fetchMaxBytes, w.snapshotMaxBytes = max(w.fetchMaxBytes, 1000), max(w.snapshotMaxBytes, 2000)
+	}
 	w.retentionBytes = pick(w, []int64{1, 4000})
 	w.logConfig = raftlog.Config{
 		SegmentBytes:  int64(pick(w, []int{400, 3000, 1 << 30})),
@@ -211,15 +200,15 @@ func (w *world) build() {
 	}
 	w.slowDisks = w.chance(s.slowDisks)
 	w.quick = w.chance(s.quick)
-	w.network = newNetwork(w, voters+observers)
+	w.network = newNetwork(w, voters+observers+s.brokers)
 	w.network.delay = pick(w, []micros{200, millisecond, 5 * millisecond, 30 * millisecond})
 	clusterID := ""
 	if s.lostDisks > 0 {
-		level = clusterIDLevel // so that they learn the id
-	} else if level < clusterIDLevel || w.chance(0.5) {
-		clusterID = randomID(w)
+		level = features.KIP1262 // so that they learn the id
+	} else if !level.SupportsClusterID() || w.chance(0.5) {
+		clusterID = w.newClusterID()
 	}
-	for i := range voters + observers {
+	for i := range voters + observers + s.brokers {
 		m := &machine{
 			w:          w,
 			index:      i,
@@ -231,6 +220,10 @@ func (w *world) build() {
 			clusterID:  clusterID,
 			level:      level,
 			endpoint:   raft.Endpoint{Listener: "CONTROLLER", Host: fmt.Sprintf("node%d", i+1), Port: 9093},
+		}
+		if i >= voters+observers {
+			m.controller, m.kafka = false, true
+			w.brokers = append(w.brokers, m)
 		}
 		m.autoJoin = m.controller && w.chance(s.autoJoin)
 		w.machines = append(w.machines, m)
@@ -263,7 +256,7 @@ func (w *world) build() {
 		w.network.loss, w.network.duplicates = s.loss, s.loss
 		w.network.spikes, w.network.damage = s.loss/3, s.loss
 	}
-	w.clients()
+	w.write()
 	w.faulting = true
 	for _, f := range s.faults {
 		w.inject(f)
@@ -278,19 +271,19 @@ func (w *world) mix(voters []*machine) {
 	most := len(voters)/2 + 1
 	id, kafka := "", 0
 	if w.chance(0.5) {
-		id, kafka = randomID(w), w.intN(most+1)
+		id, kafka = w.newClusterID(), w.intN(most+1)
 	}
 	w.random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	for i, m := range voters {
-		m.clusterID, m.level = id, clusterIDLevel
+		m.clusterID, m.level = id, features.KIP1262
 		switch {
 		case i < kafka:
-			m.kafka, m.level = true, kafkaLevel
+			m.kafka, m.level = true, features.LatestKafka
 		case i >= most:
-			m.clusterID = pick(w, []string{"", id, randomID(w)})
+			m.clusterID = pick(w, []string{"", id, w.newClusterID()})
 		}
 		if m.clusterID != "" && w.chance(0.7) {
-			m.level = kafkaLevel
+			m.level = features.LatestKafka
 		}
 	}
 }
@@ -299,7 +292,7 @@ func (w *world) mix(voters []*machine) {
 func (m *machine) outside(leader *process) bool {
 	id := leader.machine.clusterID
 	return m.clusterID != "" && id != "" && m.clusterID != id ||
-		m.kafka && leader.app.image.level >= clusterIDLevel
+		m.kafka && !leader.metadata.view.KafkaCanRead()
 }
 
 // checkMisfits checks that the voters which have stopped for good are a minority.
@@ -326,42 +319,6 @@ func (w *world) listenerAt(e raft.Endpoint) *machine {
 	return nil
 }
 
-// clients sends appends to active leaders, again and again.
-func (w *world) clients() {
-	w.after(w.scenario.appendEvery/2+w.micros(w.scenario.appendEvery), func() {
-		w.appendOps(1 + w.intN(4)*w.intN(2))
-		w.clients()
-	})
-}
-
-func (w *world) appendOps(n int) (last int64) {
-	var active []*process
-	for _, m := range w.machines {
-		if p := m.process; p != nil && p.app.active() && p.app.image.level > 0 && w.now >= p.pausedTo {
-			active = append(active, p)
-		}
-	}
-	if len(active) == 0 {
-		return 0
-	}
-	var ops []int64
-	for range n {
-		w.ops++
-		ops = append(ops, w.ops)
-	}
-	pick(w, active).app.append(ops)
-	return w.ops
-}
-
-func (w *world) acknowledged(p *process, op int64) {
-	offset, ok := w.check.ops[op]
-	if !ok || offset >= w.check.committedEnd() {
-		w.fail("%s acknowledges append %d, which is not committed", p, op)
-	}
-	w.did.acked++
-	w.check.acked = append(w.check.acked, ack{op, offset})
-}
-
 // heal ends the faults. From then on the cluster must make progress.
 func (w *world) heal() {
 	w.logf("the faults end")
@@ -376,12 +333,12 @@ func (w *world) heal() {
 			w.after(w.micros(second), m.start)
 		}
 	}
-	w.opsBefore = w.ops
+	w.writesBefore = w.writes
 	w.watch()
 }
 
-// patience is how long a healed cluster may take: a few elections, each with its fetch timeout.
-const patience = 60 * second
+// healTimeout is how long a healed cluster may take: a few elections, each with its fetch timeout.
+const healTimeout = 60 * second
 
 // calm is how long the cluster must be well in one epoch: longer than the timers that could still disturb it.
 const calm = 2500 * millisecond
@@ -398,8 +355,8 @@ func (w *world) watch() {
 		w.finished = true
 		return
 	}
-	if w.now > w.healed+patience {
-		w.fail("the cluster is not well %d s after the faults: %s %s", patience/second, missing, w.overview())
+	if w.now > w.healed+healTimeout {
+		w.fail("the cluster is not well %d s after the faults: %s %s", healTimeout/second, missing, w.overview())
 	}
 	w.after(100*millisecond, w.watch)
 }
@@ -418,26 +375,30 @@ func (w *world) missing() (leader *process, missing string) {
 	if leader == nil {
 		return nil, "there is no leader"
 	}
-	i := sort.Search(len(w.check.acked), func(i int) bool { return w.check.acked[i].op > w.opsBefore })
-	if i == len(w.check.acked) {
-		return nil, "no append is acknowledged"
+	offset, image := w.history.progress, w.history.loader.Image()
+	if offset == 0 {
+		return nil, "no write is acknowledged"
 	}
-	offset := w.check.acked[i].offset
 	for _, m := range w.machines {
 		p := m.process
 		switch {
 		case m.misfit || m.outside(leader), m.refused && m.away():
 		case p.status.Epoch != leader.status.Epoch || p.status.LeaderID != leader.machine.id:
 			return nil, fmt.Sprintf("%s does not follow %s", p, leader)
-		case p.app.next <= offset:
+		case p.metadata.view.Image.Offset < offset:
 			return nil, fmt.Sprintf("%s has not applied offset %d", p, offset)
-		case leader.app.image.clusterID != m.clusterID && leader.app.image.level >= clusterIDLevel:
+		case image.ClusterID() != "" && image.ClusterID() != m.clusterID:
 			return nil, fmt.Sprintf("%s has not learned the cluster id", p)
+		case !p.metadata.view.Loaded:
+			return nil, fmt.Sprintf("%s has never been ready", p)
 		case m.autoJoin && leader.status.KRaftVersion > 0 && !p.status.IsVoter:
 			return nil, fmt.Sprintf("%s has not joined", p)
 		}
 	}
-	return leader, ""
+	if pending := controller.PendingDowngrade(image); pending != nil && image.ClusterID() == "" {
+		return nil, fmt.Sprintf("nodes %v have not finished the downgrade", pending)
+	}
+	return leader, w.unavailable(image)
 }
 
 // overview returns a line for each node.
@@ -449,7 +410,7 @@ func (w *world) overview() string {
 			fmt.Fprintf(&b,
 				"\n  %v %v epoch %d leader %d log %d..%d synced %d hw %d applied %d version %d voters %v",
 				m.directory.key, s.Role, s.Epoch, s.LeaderID, s.LogStart, s.LogEnd, s.SyncedEnd, s.HighWatermark,
-				p.app.next, s.KRaftVersion, keys(s.Voters))
+				p.metadata.view.Image.Offset, s.KRaftVersion, keys(s.Voters))
 		} else {
 			fmt.Fprintf(&b, "\n  %v is down", m.directory.key)
 		}
@@ -460,15 +421,14 @@ func (w *world) overview() string {
 // checkEnd makes the expensive checks.
 func (w *world) checkEnd() {
 	c := w.check
-	for _, a := range c.acked {
-		if offset, ok := c.ops[a.op]; !ok || offset != a.offset {
-			w.fail("append %d was acknowledged at offset %d and is lost", a.op, a.offset)
-		}
-	}
 	for _, m := range w.machines {
 		p := m.process
 		if p == nil || m.refused && m.away() { // a misfit, or one that has lost its disk
 			continue
+		}
+		w.history.compare(p, p.metadata.view.Image)
+		if v := &p.metadata.view; v.CaughtUp && v.KafkaCanRead() {
+			w.history.checkFiles(p, v)
 		}
 		for _, c := range p.serving {
 			if w.now > c.came+10*second {

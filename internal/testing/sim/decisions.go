@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"kstorage/internal/config"
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
+)
+
+// The invariants of the active controller's decisions.
+
+const uncleanConfig = "unclean.leader.election.enable"
+
+type topicPartition struct {
+	topic     string
+	partition int32
+}
+
+// checkRecord replays a committed record on image, and checks the step.
+func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r record.Record) {
+	switch r.Message {
+	case record.RegisterBroker:
+		old, epoch := image.Broker(int32(r.Int("BrokerId"))), r.Int("BrokerEpoch")
+		if old != nil && (epoch < old.Epoch || epoch == old.Epoch && r.UUID("IncarnationId") != old.IncarnationID) {
+			h.w.fail("offset %d: the epoch of broker %d goes back from %d", offset, old.ID, old.Epoch)
+		}
+	case record.Partition, record.PartitionChange:
+		topic, _ := image.TopicByID(r.UUID("TopicId"))
+		if old, ok := image.Partition(topic.ID, int32(r.Int("PartitionId"))); ok {
+			must(image.Replay(r, offset))
+			next, _ := image.Partition(topic.ID, old.ID)
+			if why := h.checkPartition(image, topic.Name, &old, &next); why != "" {
+				h.w.fail("offset %d: %s: %s-%d was %s, and is %s", offset, why, topic.Name, old.ID, describe(&old), describe(&next))
+			}
+			return
+		}
+	}
+	must(image.Replay(r, offset))
+}
+
+// checkPartition returns what is wrong with the change of a partition, or "".
+func (h *history) checkPartition(image *metadata.Image, topic string, old, next *metadata.Partition) string {
+	did, leader := &h.w.did, next.Leader
+	reassigned := old.Reassigning() && !next.Reassigning()
+	if reassigned {
+		did.reassigned++
+	}
+	unclean, _ := image.Config(config.OfTopic, topic, uncleanConfig)
+	switch {
+	case next.Epoch <= old.Epoch || next.LeaderEpoch < old.LeaderEpoch:
+		return "an epoch goes back"
+	case leader == old.Leader || leader == metadata.NoLeader:
+	case !canServe(image, next, leader):
+		return "the new leader is offline"
+	case old.ISR.Contains(leader):
+		did.elections++
+	case old.ELR.Contains(leader):
+		did.eligibleElections++
+	case reassigned && old.Leader != metadata.NoLeader && !next.Recovering && next.ISR.Contains(leader):
+		// The old leader has reported it in sync with this very change.
+	case !next.Recovering:
+		return "the new leader was neither in sync nor eligible, and is not marked as recovering"
+	case unclean == "true", h.mayElectUnclean[topicPartition{topic, old.ID}],
+		old.ISR.Len() == 0 && old.ELR.Len() <= 1 && old.LastKnownELR.Contains(leader): // KIP-966: no replica is left
+		did.uncleanElections++
+	default:
+		return "the new leader was neither in sync nor eligible"
+	}
+	return ""
+}
+
+// checkFencing checks a batch that a leader appends: no broker is fenced whose heartbeats arrive there.
+func (h *history) checkFencing(p *process, batch []byte) {
+	for _, r := range records(batch) {
+		if r.Message != record.BrokerRegistrationChange || r.Int("Fenced") != 1 {
+			continue
+		}
+		s := session{int32(r.Int("BrokerId")), r.Int("BrokerEpoch")}
+		if h.mayFence[s] {
+			continue
+		}
+		h.w.did.expiries++
+		if silence := p.Now() - max(p.metadata.contacts[s], p.metadata.Stats().LeaderSince); silence < sessionTimeoutMillis {
+			h.w.fail("%s fences broker %d after a silence of only %d ms", p, s.broker, silence)
+		}
+	}
+}
+
+// unavailable returns what keeps the brokers and partitions of a healed cluster from being well, or "".
+func (w *world) unavailable(image *metadata.Image) string {
+	for _, m := range w.brokers {
+		if b := image.Broker(int32(m.id)); b == nil || b.Fenced || b.InControlledShutdown {
+			return fmt.Sprintf("broker %d is not active", m.id)
+		}
+	}
+	for topic, p := range image.AllPartitions() {
+		candidates := p.ISR.IDs()
+		if len(candidates) == 0 {
+			candidates = p.ELR.IDs()
+		}
+		serves := func(id int32) bool { return canServe(image, p, id) }
+		if !serves(p.Leader) && (p.Leader != metadata.NoLeader || slices.ContainsFunc(candidates, serves)) {
+			return fmt.Sprintf("partition %d of %v has no leader that serves it: %s", p.ID, topic, describe(p))
+		}
+	}
+	return ""
+}
+
+// canServe reports whether a broker is active, and has an online replica of a partition.
+func canServe(image *metadata.Image, p *metadata.Partition, id int32) bool {
+	b := image.Broker(id)
+	return b != nil && !b.Fenced && !b.InControlledShutdown && p.Replicas.Contains(id) && b.Online(p.Directory(id))
+}
+
+func describe(p *metadata.Partition) string {
+	return fmt.Sprintf("(leader %d, epochs %d and %d, replicas %v +%v -%v, ISR %v, ELR %v, last known %v)",
+		p.Leader, p.LeaderEpoch, p.Epoch, p.Replicas.IDs(), p.Adding.IDs(), p.Removing.IDs(),
+		p.ISR.IDs(), p.ELR.IDs(), p.LastKnownELR.IDs())
+}

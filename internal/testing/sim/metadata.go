@@ -1,0 +1,183 @@
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/node/lifecycle"
+	"kstorage/internal/raft"
+	"kstorage/internal/replica"
+)
+
+// metadataHost runs the metadata side of a process. In production that is a goroutine of its own, so here its queue
+// lags behind the consensus side by a random time.
+type metadataHost struct {
+	*replica.Metadata
+	p *process
+
+	queue     []replica.Task
+	scheduled bool
+	stalledTo micros // the queue stands still until then
+	alarm     alarm
+	view      replica.View
+	contacts  map[session]raft.Millis // when the last heartbeat arrived
+}
+
+// errEnded is the error of calls into a process that has ended.
+var errEnded = errors.New("the process has ended")
+
+func (h *metadataHost) Now() raft.Millis    { return h.p.Now() }
+func (h *metadataHost) WallMillis() int64   { return h.p.WallMillis() }
+func (h *metadataHost) Input(in raft.Input) { h.p.input(in) }
+
+func (h *metadataHost) Post(task replica.Task) {
+	h.queue = append(h.queue, task)
+	h.schedule()
+}
+
+func (h *metadataHost) schedule() {
+	if h.scheduled {
+		return
+	}
+	h.scheduled = true
+	w, lag := h.p.w, micros(200)
+	if w.faulty(0.02) {
+		lag = 200 * millisecond
+	}
+	h.p.after(max(w.micros(lag), h.stalledTo-w.now), h.turn)
+}
+
+// turn is one round of the node's metadata loop.
+func (h *metadataHost) turn() {
+	h.scheduled = false
+	err := h.Drain()
+	if err == nil {
+		err = h.Tick()
+	}
+	switch {
+	case h.p.dead:
+	case err != nil:
+		h.p.stopped(err)
+	default:
+		h.p.wake(&h.alarm, h.Deadline(), h.schedule)
+	}
+}
+
+func (h *metadataHost) Drain() error {
+	queue := h.queue
+	h.queue = nil
+	for _, task := range queue {
+		if err := cmp.Or(task(), h.ended()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *metadataHost) ended() error {
+	if h.p.dead {
+		return errEnded
+	}
+	return nil
+}
+
+// Background takes a while, during which the log grows.
+func (h *metadataHost) Background(work func() replica.Task) {
+	h.p.after(h.p.w.micros(300*millisecond), func() { h.Post(work()) })
+}
+
+func (h *metadataHost) Inspect(read func(*raft.Core)) error {
+	read(h.p.consensus.Core)
+	return h.ended()
+}
+
+// Call may end the leadership after a full batch, which is in the middle of a large decision.
+func (h *metadataHost) Call(q raft.Request) (response raft.Response, err error) {
+	p, w := h.p, h.p.w
+	p.receive(&call{request: q, done: func(a answer) { response = a.response }})
+	if a, ok := q.(*raft.AppendRequest); ok && int(a.Batch.LastOffset-a.Batch.BaseOffset)+1 == w.maxBatchRecords &&
+		w.faulty(w.scenario.splits) {
+		w.did.splits++
+		p.input(raft.Resign{Epoch: a.Batch.Epoch})
+	}
+	return response, h.ended()
+}
+
+// CallAsync gets the request to bootstrap the cluster. Kafka bootstraps without one.
+func (h *metadataHost) CallAsync(q raft.Request, done func(raft.Response) error) {
+	p, w := h.p, h.p.w
+	respond := func(a answer) {
+		granted := a.response.(*raft.FoundResponse).Code == raft.NoError
+		if granted && !p.machine.formatted && slices.ContainsFunc(w.machines, (*machine).hasProposal) {
+			w.fail("%s bootstraps the cluster, but another voter was formatted, perhaps with users", p)
+		}
+		h.Post(func() error { return done(a.response) })
+	}
+	if p.machine.kafka || w.tamper.hasty {
+		respond(answer{response: &raft.FoundResponse{}})
+		return
+	}
+	p.receive(&call{request: q, done: respond})
+}
+
+func (h *metadataHost) Publish(v replica.View) {
+	if !h.p.dead {
+		h.p.w.history.published(h.p, &h.view, &v)
+		v.Loaded = v.CaughtUp || h.view.Loaded
+		h.view = v
+	}
+}
+
+// serve queues a request for the active controller.
+func (h *metadataHost) serve(c *call) {
+	w, q := h.p.w, c.controllerRequest
+	if q, ok := q.(*kmsg.BrokerHeartbeatRequest); ok {
+		h.contacts[session{q.BrokerID, q.BrokerEpoch}] = h.Now()
+	}
+	if t := w.tamper.request; t != nil {
+		t(q)
+	}
+	h.Post(func() error {
+		return h.Handle(q, func(r kmsg.Response) {
+			if t := w.tamper.response; t != nil {
+				t(r)
+			}
+			if w.verbose {
+				w.logf("%s responds to %+v with %+v", h.p, q, r)
+			}
+			w.history.acknowledged(h.p, q, r)
+			w.network.answer(c, answer{controllerResponse: r})
+		})
+	})
+}
+
+// askLeader sends a request to the active controller, as the view knows it. done gets nil if no response comes.
+func (p *process) askLeader(q kmsg.Request, done func(kmsg.Response)) {
+	q.SetVersion(q.MaxVersion())
+	p.w.network.send(&call{
+		from: p, controllerRequest: q, timeout: second, done: func(a answer) { done(a.controllerResponse) },
+	}, p.metadata.view.Leader.Endpoint)
+}
+
+func ignore(kmsg.Response) {}
+
+// keepRegistered registers the controller whenever a node would.
+func (p *process) keepRegistered() {
+	own := &kmsg.ControllerRegistrationRequest{ControllerID: int32(p.machine.id), IncarnationID: p.w.newID()}
+	supported := p.machine.supported()
+	p.every(second/2, func() {
+		if q := lifecycle.DueRegistration(own, supported, &p.metadata.view); q != nil {
+			p.askLeader(q, ignore)
+		}
+	})
+}
+
+// stallMetadata stops the metadata side of a node for a while, as a long decision or a large snapshot does.
+func stallMetadata(w *world) {
+	if m := w.victim(); m != nil {
+		m.process.metadata.stalledTo = w.now + w.micros(4*second)
+	}
+}
