@@ -9,6 +9,12 @@ const (
 	turnMillis      = 25
 )
 
+// A busy voter rejects an early pre-vote until it has noticed the crash itself, so it is asked again.
+const (
+	maxEarlyTries      = 3
+	earlyBackoffMillis = 200
+)
+
 // fetchWaitMillis is how long a leader may hold a Fetch without news.
 //
 // Unlike Kafka, which always uses 500 ms: with short timeouts the leader would seem dead.
@@ -23,11 +29,11 @@ type follower struct {
 	turn    Millis // how long to wait with an election if the leader has resigned; never: it hasn't said so
 
 	// Unlike Kafka, which waits for the fetch timer: when the leader's process is gone, its host refuses connections,
-	// which takes only a millisecond to find out. One pre-vote, after earlyTurn, finds out whether the others see it too.
+	// which takes only a millisecond to find out. A pre-vote, after earlyTurn, finds out whether the others see it too.
 	// It raises no epoch, so a live leader keeps its own whatever the outcome.
 	reconnecting bool   // the connection broke, and was remade at once
 	earlyAt      Millis // when to start the early pre-vote; never: none is due
-	earlyUsed    bool   // the early pre-vote was used since the last success
+	earlyTries   int    // early pre-votes since the last success
 
 	updateAt Millis // when to send this node's endpoints to the leader, or to join (join.go)
 	updated  bool   // the leader has them, in this epoch (kraft.version 0)
@@ -64,7 +70,7 @@ func (f *follower) poll(c *Core) {
 			return
 		}
 		if f.earlyAt <= c.now {
-			f.earlyAt, f.earlyUsed = never, true
+			f.earlyAt, f.earlyTries = never, f.earlyTries+1
 			c.toProspective(f)
 			return
 		}
@@ -117,7 +123,7 @@ func (c *Core) fetchRequest() *FetchRequest {
 func (f *follower) succeeded(c *Core) {
 	f.fetchBy = c.now + c.cfg.FetchTimeoutMillis
 	f.hears, f.turn = true, never
-	f.reconnecting, f.earlyUsed, f.earlyAt = false, false, never
+	f.reconnecting, f.earlyTries, f.earlyAt = false, 0, never
 }
 
 // lost notes that the leader doesn't lead any more, or that its process is gone.
@@ -146,8 +152,8 @@ func (f *follower) connectionFailed(c *Core, reason SendFailure) {
 		c.out.forgive(c.state.leaderID)
 	case Refused:
 		f.lost(c)
-		if !f.earlyUsed && f.earlyAt == never {
-			f.earlyAt = c.now + c.earlyTurn()
+		if f.earlyTries < maxEarlyTries && f.earlyAt == never {
+			f.earlyAt = c.now + c.earlyTurn() + Millis(f.earlyTries)*earlyBackoffMillis
 		}
 	}
 }

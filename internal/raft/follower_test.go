@@ -261,17 +261,19 @@ func TestRefused(t *testing.T) {
 		if f, ok := l.core.role.(*follower); !ok || f.fetchBy != 3000 || s.LeaderID != 2 {
 			t.Errorf("%v, leader %d", s.Role, s.LeaderID)
 		}
-		// After another refusal only the fetch timer counts.
-		for l.core.Status().Role == Follower && l.now < 5000 {
-			for _, o := range l.core.out.inFlight {
-				if o.to == 2 {
-					l.step(SendFailed{o.id, Refused})
-				}
+		// The voter may not have noticed yet, so it is asked twice more. Then only the fetch timer counts.
+		var asked []Millis
+		for ; l.now <= 3000; l.after(5) {
+			if l.core.Status().Role == Prospective {
+				asked = append(asked, l.now)
+				l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 			}
-			l.after(10)
+			if i := slices.IndexFunc(l.core.out.inFlight, func(o outgoing) bool { return o.to == 2 }); i >= 0 {
+				l.step(SendFailed{l.core.out.inFlight[i].id, Refused})
+			}
 		}
-		if l.now != 3005 && l.now != 3000 {
-			t.Errorf("the next pre-vote comes at %d", l.now)
+		if want := []Millis{1210, 1615, 3000}; !slices.Equal(asked, want) {
+			t.Errorf("pre-votes at %v, want %v", asked, want)
 		}
 	})
 	t.Run("a success makes the next refusal count", func(t *testing.T) {
