@@ -99,7 +99,7 @@ func (c *Cluster) retry(ctx context.Context, doing string, try func(context.Cont
 		switch {
 		case err == nil:
 			return nil
-		case last != nil && ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded):
+		case last != nil && expired(ctx) && errors.Is(err, context.DeadlineExceeded):
 			return c.timedOut(last)
 		case !again:
 			return err
@@ -124,6 +124,12 @@ func (c *Cluster) retry(ctx context.Context, doing string, try func(context.Cont
 		}
 		c.skipFound()
 	}
+}
+
+// expired reports whether ctx has ended, or is about to: a timer with the same deadline may fire first.
+func expired(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && time.Until(deadline) <= 0
 }
 
 // reasons returns err on one line, without the "cannot ..." that it repeats for each address.

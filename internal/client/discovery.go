@@ -22,7 +22,7 @@ const slowAfter = time.Second
 // responds at once.
 func (c *Cluster) find(ctx context.Context) (Node, error) {
 	if len(c.bootstrap) > 1 || c.countIPs(ctx, c.bootstrap[0]) > 1 {
-		if n, err := c.findWithin(ctx, slowAfter); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+		if n, err := c.findWithin(ctx, slowAfter); !errors.Is(err, context.DeadlineExceeded) || expired(ctx) {
 			return n, err
 		}
 	}
