@@ -40,6 +40,8 @@ func (s *session) startCommand() *urfave.Command {
 				"the status page: username and password, and for TLS the ssl.* settings of a Kafka listener."},
 			&urfave.BoolFlag{Name: "allow-mixed-client-instance-ids", Usage: "Answer and log requests whose client " +
 				"instance id does not match that of their connection, instead of refusing them with INVALID_REQUEST."},
+			&urfave.BoolFlag{Name: "no-early-fencing", Usage: "Fence a crashed broker only when its session expires, as " +
+				"Kafka does, and never probe the ports of brokers."},
 		},
 		Description: `The node runs in the foreground and logs to stderr; with --json, each line is a JSON document.
 SIGTERM or SIGINT stops it cleanly. It works in one cluster with nodes of Apache Kafka, which store
@@ -119,6 +121,7 @@ func (s *session) runNode(ctx *urfave.Context, conf *config.Config, notify func(
 		Notify:           notify,
 		RequestLog:       requestLog,
 		MixedInstanceIDs: ctx.Bool("allow-mixed-client-instance-ids"),
+		NoEarlyFencing:   ctx.Bool("no-early-fencing"),
 		Status:           page,
 		StatusAccess:     access,
 		Version:          version,

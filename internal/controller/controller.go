@@ -67,9 +67,10 @@ type Controller struct {
 	registrations map[int32]raft.Offset // of the RegisterBrokerRecords that this Controller has appended, by broker
 	buckets       buckets               // of mutation quotas
 
-	began  raft.Millis
-	ticked raft.Millis // the last Tick
-	tasks  []*periodicTask
+	began       raft.Millis
+	ticked      raft.Millis // the last Tick
+	fencedEarly raft.Millis // when FenceCrashed last fenced a broker
+	tasks       []*periodicTask
 }
 
 // session is what a broker said last.
@@ -78,7 +79,7 @@ type session struct {
 	contact        raft.Millis
 	metadataOffset int64
 	shutdownOffset int64       // where the log ended when it began to shut down; -1: it hasn't
-	leaving        bool        // it was told to shut down
+	leaving        bool        // it may shut down, or has crashed
 	changed        raft.Offset // where the log ended when its registration last changed
 }
 

@@ -14,6 +14,7 @@ type Counts struct {
 	Elections        int // of partition leaders, unclean ones included
 	UncleanElections int
 	ExpiredSessions  int // of brokers that were fenced for it
+	EarlyFencings    int // of crashed brokers
 }
 
 // Add adds other to c.
@@ -21,6 +22,7 @@ func (c *Counts) Add(other Counts) {
 	c.Elections += other.Elections
 	c.UncleanElections += other.UncleanElections
 	c.ExpiredSessions += other.ExpiredSessions
+	c.EarlyFencings += other.EarlyFencings
 }
 
 // Counts returns what to count once the draft is committed.

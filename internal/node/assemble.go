@@ -11,6 +11,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/apis"
 	"kstorage/internal/controller"
+	"kstorage/internal/node/crashwatch"
 	"kstorage/internal/node/storage"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
@@ -88,6 +89,9 @@ func (n *node) newLoops(
 	}
 	m.raftLoop = newRaftLoop(cfg, log.Log, log.Recovered, n.peers, notify, n.clock, n.Log)
 	n.raftLoop, n.metadataLoop = m.raftLoop, m
+	n.crashes = crashwatch.New(n.views, func(crash controller.Crash) {
+		m.Post(func() error { return m.metadata.BrokerCrashed(crash) })
+	})
 	config := replica.Config{
 		Controller: n.settings.Controller, Snapshots: n.settings.Snapshots, Bootstrap: bootstrap, IsVoter: log.IsVoter,
 		MaxBatchRecords: 10_000, Log: log.Log, Storage: n.storage, Logger: n.Log,
@@ -141,6 +145,9 @@ func (n *node) serve(s *server) func() error {
 			Quorum: quorum.Handle, Decide: n.metadataLoop.request,
 		}
 		config.Handler, config.MaxBody = handler, handler.MaxBody
+		if !n.NoEarlyFencing {
+			config.Handler = n.crashes.Wrap(handler)
+		}
 	} else {
 		config.APIs, config.Versions = apis.BrokerAPIs, n.brokerVersions
 		handler := &apis.Broker{

@@ -40,6 +40,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/node/crashwatch"
 	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/node/storage"
 	"kstorage/internal/problem"
@@ -62,6 +63,8 @@ type Options struct {
 	RequestLog io.Writer
 	// MixedInstanceIDs lets listeners answer and log requests that they would refuse for their client instance id.
 	MixedInstanceIDs bool
+	// NoEarlyFencing leaves a crashed broker to its session timeout, and probes no ports.
+	NoEarlyFencing bool
 	// Status is where the node shows itself over HTTP; nil: nowhere. The node closes it.
 	Status net.Listener
 	// StatusAccess says who may see it there; nil: everybody.
@@ -134,6 +137,7 @@ type node struct {
 	metadataLoop *metadataLoop
 	views        *replica.Views
 	forwarding   *lifecycle.Channel
+	crashes      *crashwatch.Watcher
 	toBrokers    caller
 	broker       *lifecycle.Broker // nil without the role
 	register     *lifecycle.Controller

@@ -209,6 +209,16 @@ func (m *Metadata) HandleFrom(sender Sender, q kmsg.Request, respond func(kmsg.R
 	return err
 }
 
+// BrokerCrashed lets the active controller, if this node is that, decide on evidence of a crash.
+func (m *Metadata) BrokerCrashed(crash controller.Crash) error {
+	if !m.isActive() {
+		return nil
+	}
+	return m.active.write(nil, func(next raft.Offset) *controller.Draft {
+		return m.active.controller.FenceCrashed(m.host.Now(), next, crash)
+	})
+}
+
 // Deadline returns when Tick has work, or Never.
 func (m *Metadata) Deadline() raft.Millis {
 	if !m.isActive() {

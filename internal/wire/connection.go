@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -47,13 +48,14 @@ type connection struct {
 	session  session
 	due      time.Time // when session must be open
 	client   clientInstance
-	software string    // see Request
-	warned   bool      // of a request with a wrong client instance id
-	request  []byte    // buffer of the last request
-	answer   []byte    // buffer of the last answer
-	arrived  time.Time // when the last request did, which may then wait for its turn
-	long     int64     // what this connection has of longBytes
-	holds    bool      // it has called hold
+	software string      // see Request
+	warned   bool        // of a request with a wrong client instance id
+	request  []byte      // buffer of the last request
+	answer   []byte      // buffer of the last answer
+	arrived  time.Time   // when the last request did, which may then wait for its turn
+	long     int64       // what this connection has of longBytes
+	holds    bool        // it has called hold
+	hungUp   atomic.Bool // a read or write has failed because of the client
 
 	steps      int // of its handshake: see stepGrace
 	graceEnds  time.Time
@@ -95,6 +97,7 @@ func (c *connection) serveOne(r *bufio.Reader) bool {
 		if c.skipEnvelope(r, frame, length, err) {
 			return true
 		}
+		c.noteError(err)
 		c.logReadError(err)
 		return false
 	}
@@ -272,6 +275,7 @@ func (c *connection) write() error {
 			c.hold(len(c.answer))
 		}
 		if _, err := c.net.Write(part); err != nil {
+			c.noteError(err)
 			c.end()
 			return err
 		}
@@ -298,7 +302,7 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 	}
 	admitted := c.client.admits(&h)
 	r := &Request{
-		Listener: s.config.Listener, Remote: c.net.RemoteAddr(), Header: h, Software: c.software,
+		Listener: s.config.Listener, Remote: c.net.RemoteAddr(), Header: h, Software: c.software, Conn: c,
 		Principal: c.session.principal,
 	}
 	if len(body) > maxBody(h.Key) {

@@ -33,6 +33,7 @@ type Request struct {
 	Remote   net.Addr
 	Header   RequestHeader
 	Body     kmsg.Request
+	Conn     Conn
 	Software string // what the client calls itself in ApiVersions on this connection; "" if it has not sent that
 	// Principal is who the client has proved to be.
 	Principal security.Principal

@@ -75,10 +75,17 @@ func (h *history) checkPartition(image *metadata.Image, topic string, old, next 
 // checkFencing checks a batch that a leader appends: no broker is fenced whose heartbeats arrive there.
 func (h *history) checkFencing(p *process, batch []byte) {
 	for _, r := range records(batch) {
+		if p.metadata.onEvidence && r.Message == record.PartitionChange && r.Int("LeaderRecoveryState") == 1 {
+			h.w.fail("%s elects an unclean leader on mere evidence of a crash", p)
+		}
 		if r.Message != record.BrokerRegistrationChange || r.Int("Fenced") != 1 {
 			continue
 		}
 		s := session{int32(r.Int("BrokerId")), r.Int("BrokerEpoch")}
+		if p.metadata.onEvidence {
+			h.checkEarlyFencing(p, s.broker)
+			continue
+		}
 		if h.mayFence[s] {
 			continue
 		}
@@ -87,6 +94,14 @@ func (h *history) checkFencing(p *process, batch []byte) {
 			h.w.fail("%s fences broker %d after a silence of only %d ms", p, s.broker, silence)
 		}
 	}
+}
+
+func (h *history) checkEarlyFencing(p *process, broker int32) {
+	h.w.did.earlyFencings++
+	if p.Now()-max(p.metadata.fencedEarly, p.metadata.Stats().LeaderSince) < sessionTimeoutMillis {
+		h.w.fail("%s fences broker %d early, within a session timeout of its election or of another broker", p, broker)
+	}
+	p.metadata.fencedEarly = p.Now()
 }
 
 // unavailable returns what keeps the brokers and partitions of a healed cluster from being well, or "".

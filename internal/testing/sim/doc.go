@@ -40,7 +40,8 @@
 //   - Each request gets one response. What a response acknowledges is committed.
 //   - A partition's leader comes from the ISR or the eligible replicas, unless an unclean election was allowed.
 //   - Epochs of brokers and partitions never go back. No producer id is handed out twice.
-//   - A broker whose heartbeats arrive is not fenced. A node is ready only when it has caught up.
+//   - A broker whose heartbeats arrive is not fenced, but for one in a session timeout on false evidence of a crash.
+//   - A node is ready only when it has caught up.
 //   - Recent records are retained. A node that has finished a downgrade has no file that Kafka cannot read.
 //   - A static voter that has lost its disk doesn't vote again where it has voted. An unformatted one is not refused if
 //     it never had another disk, and doesn't found a cluster if a formatted one can.

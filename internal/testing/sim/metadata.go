@@ -24,6 +24,9 @@ type metadataHost struct {
 	alarm     alarm
 	view      replica.View
 	contacts  map[session]raft.Millis // when the last heartbeat arrived
+
+	onEvidence  bool        // the controller is deciding on evidence of a crash
+	fencedEarly raft.Millis // when it last fenced a broker for that
 }
 
 // errEnded is the error of calls into a process that has ended.

@@ -142,6 +142,10 @@ var scenarios = []*scenario{
 		fault{3 * second, crashBroker}, fault{5 * second, stopBroker}, fault{5 * second, loseDirectory},
 		fault{6 * second, stallMetadata}, fault{6 * second, pause}, fault{15 * second, jump},
 	).with(topics),
+	base("evidence",
+		fault{500 * millisecond, reportCrash}, fault{5 * second, crashBroker}, fault{8 * second, stopBroker},
+		fault{10 * second, killLeader},
+	).with(topics).with(func(s *scenario) { s.splits = 0.02 }),
 	base("split", fault{second, fenceBroker}).with(topics).with(func(s *scenario) {
 		s.splits, s.faultsUntil = 0.2, 8*second
 	}),

@@ -78,6 +78,7 @@ type counts struct {
 	lostDisks, refused                           int
 	thinned, purges, levelChanges, splits        int
 	registrations, expiries, shutdowns           int
+	earlyFencings                                int
 	created, deleted, reassigned                 int
 	isrChanges, producerIDs, elections           int
 	eligibleElections, uncleanElections          int

@@ -1,0 +1,225 @@
+// Package crashwatch gathers evidence that the process of a Kafka broker is gone. The active controller decides on it.
+//
+// All of this must hold. Anything less, such as silence, leaves the broker to its session timeout.
+//
+//  1. The broker has closed the connections of its heartbeats and of its metadata fetches.
+//  2. Its last request of each kind came over a connection that is closed now, so nothing has arrived since.
+//  3. Each registered port that this node has reached in this broker epoch, at least one, refuses a connection.
+//
+// Probes go only to the address that the heartbeats came from, never to a host that a registration names. They send no
+// bytes.
+package crashwatch
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math/bits"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/semaphore"
+
+	"kstorage/internal/controller"
+	"kstorage/internal/replica"
+	"kstorage/internal/security"
+	"kstorage/internal/wire"
+)
+
+const (
+	probeTimeout = time.Second
+
+	// The kernel closes the sockets of a killed process one after the other. So the evidence is checked repeatedly, with
+	// pauses that double from the first to the last value.
+	firstPause = 5 * time.Millisecond
+	lastPause  = 640 * time.Millisecond
+
+	// maxPorts limits the probes that one registration can cause.
+	maxPorts = 16
+	// maxSurveys limits the file descriptors of probes when all brokers turn to a new active controller.
+	maxSurveys = 32
+)
+
+// Watcher follows the requests of brokers on all controller listeners of a node.
+type Watcher struct {
+	views   *replica.Views
+	report  func(controller.Crash)
+	surveys *semaphore.Weighted
+
+	mu      sync.Mutex
+	brokers map[int32]*broker
+}
+
+// broker is what is known about one broker epoch. Watcher.mu guards the fields after identity.
+type broker struct {
+	identity
+	conns      map[kmsg.Key]wire.Conn // of its last request of each kind
+	watched    wire.Conn              // the connection of its heartbeats, whose end starts awaitEvidence
+	heartbeats uint                   // while unfenced
+	reached    []uint16               // ports
+}
+
+type identity struct {
+	controller.Crash
+	address   netip.Addr
+	principal security.Principal
+}
+
+// New returns a Watcher. report must not block.
+func New(views *replica.Views, report func(controller.Crash)) *Watcher {
+	return &Watcher{views: views, report: report, surveys: semaphore.NewWeighted(maxSurveys), brokers: map[int32]*broker{}}
+}
+
+// Wrap returns a handler that shows the requests for next to the Watcher.
+func (w *Watcher) Wrap(next wire.Handler) wire.Handler { return handler{w, next} }
+
+type handler struct {
+	*Watcher
+	next wire.Handler
+}
+
+func (h handler) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
+	if id, ok := senderOf(r.Body); ok {
+		h.arrived(id, r)
+	}
+	response := h.next.Handle(ctx, r)
+	if beat, ok := response.(*kmsg.BrokerHeartbeatResponse); ok && beat.ErrorCode == 0 && !beat.IsFenced {
+		h.accepted(ctx, r)
+	}
+	return response
+}
+
+// senderOf returns the broker that a request names as its sender.
+func senderOf(request kmsg.Request) (id int32, ok bool) {
+	switch q := request.(type) {
+	case *kmsg.BrokerHeartbeatRequest:
+		return q.BrokerID, true
+	case *kmsg.FetchRequest:
+		if q.Version >= 15 {
+			return q.ReplicaState.ID, true
+		}
+		return q.ReplicaID, true
+	case *kmsg.FetchSnapshotRequest:
+		return q.ReplicaID, true
+	case *kmsg.AlterPartitionRequest:
+		return q.BrokerID, true
+	case *kmsg.AllocateProducerIDsRequest:
+		return q.BrokerID, true
+	case *kmsg.AssignReplicasToDirsRequest:
+		return q.BrokerID, true
+	}
+	return 0, false
+}
+
+// arrived notes a request. It is not authorized yet, so only the principal of the accepted heartbeats counts.
+func (w *Watcher) arrived(id int32, r *wire.Request) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if b := w.brokers[id]; b != nil && b.principal == r.Principal {
+		b.conns[kmsg.Key(r.Body.Key())] = r.Conn
+	}
+}
+
+// accepted notes a heartbeat that the active controller has accepted. ctx ends with its connection.
+func (w *Watcher) accepted(ctx context.Context, r *wire.Request) {
+	q := r.Body.(*kmsg.BrokerHeartbeatRequest)
+	image := w.views.Load().Image
+	registration := image.Broker(q.BrokerID)
+	remote, isTCP := r.Remote.(*net.TCPAddr)
+	if !isTCP || registration == nil || registration.Epoch != q.BrokerEpoch || !registration.StoresTopics() {
+		return
+	}
+	who := identity{
+		controller.Crash{BrokerID: q.BrokerID, BrokerEpoch: q.BrokerEpoch}, remote.AddrPort().Addr().Unmap(), r.Principal,
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	b := w.brokers[q.BrokerID]
+	if b == nil || b.identity != who {
+		maps.DeleteFunc(w.brokers, func(id int32, _ *broker) bool { return image.Broker(id) == nil })
+		b = &broker{identity: who, conns: map[kmsg.Key]wire.Conn{kmsg.BrokerHeartbeat: r.Conn}}
+		w.brokers[q.BrokerID] = b
+	}
+	if b.watched != r.Conn {
+		b.watched = r.Conn
+		context.AfterFunc(ctx, func() { w.awaitEvidence(b, r.Conn) })
+	}
+	// A broker opens its ports some time after it is unfenced, and some may never be reachable from here. So they are
+	// tried at heartbeats 1, 2, 4, 8 and so on.
+	if b.heartbeats++; bits.OnesCount(b.heartbeats) == 1 {
+		for _, e := range registration.Endpoints[:min(len(registration.Endpoints), maxPorts)] {
+			if !slices.Contains(b.reached, e.Port) {
+				go w.survey(ctx, b, e.Port)
+			}
+		}
+	}
+}
+
+// survey finds out whether a port of a running broker can be reached.
+func (w *Watcher) survey(ctx context.Context, b *broker, port uint16) {
+	if w.surveys.Acquire(ctx, 1) != nil {
+		return
+	}
+	defer w.surveys.Release(1)
+	if b.probe(port) == nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		b.reached = append(b.reached, port)
+	}
+}
+
+// awaitEvidence follows the end of a connection for heartbeats.
+func (w *Watcher) awaitEvidence(b *broker, ended wire.Conn) {
+	if ended.State() != wire.ClosedByClient {
+		return
+	}
+	for pause := firstPause; pause <= lastPause && !w.reportIfGone(b); pause *= 2 {
+		time.Sleep(pause)
+	}
+}
+
+// reportIfGone reports the broker if the evidence is complete, and returns whether it was.
+func (w *Watcher) reportIfGone(b *broker) bool {
+	w.mu.Lock()
+	disconnected, ports := w.disconnected(b), b.reached
+	w.mu.Unlock()
+	mayListen := func(port uint16) bool { return !errors.Is(b.probe(port), syscall.ECONNREFUSED) }
+	if !disconnected || len(ports) == 0 || slices.ContainsFunc(ports, mayListen) {
+		return false
+	}
+	// With the lock held, a heartbeat either has arrived and is seen here, or reaches the controller after the report.
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.disconnected(b) {
+		return false
+	}
+	w.report(b.Crash)
+	return true
+}
+
+// disconnected reports whether conditions 1 and 2 hold. The caller holds mu.
+func (w *Watcher) disconnected(b *broker) bool {
+	if w.brokers[b.BrokerID] != b || b.conns[kmsg.Fetch] == nil {
+		return false
+	}
+	for key, conn := range b.conns {
+		state, essential := conn.State(), key == kmsg.BrokerHeartbeat || key == kmsg.Fetch
+		if state == wire.Open || essential && state != wire.ClosedByClient {
+			return false
+		}
+	}
+	return true
+}
+
+func (b *broker) probe(port uint16) error {
+	conn, err := net.DialTimeout("tcp", netip.AddrPortFrom(b.address, port).String(), probeTimeout)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
