@@ -59,6 +59,7 @@ func (d *Draft) settle(want *proposal) (next metadata.Partition, changed bool) {
 		return *want.old, false
 	}
 	d.changePartition(&c)
+	d.count(want, &next)
 	next.Epoch++
 	return next, true
 }
@@ -181,6 +182,8 @@ func (d *Draft) active(broker int32, directory uuid.UUID) bool {
 
 // leave takes a broker out of the ISRs of the partitions that are concerned. They may be all that the cluster has, so
 // what is the same for many of them is done once.
+//
+// Unlike Kafka: the partitions that need a leader come first, because producers wait for those records.
 func (d *Draft) leave(broker int32, crashed bool, concerned func(p *metadata.Partition) bool) {
 	count := d.image.Replicas(broker)
 	if count == 0 && !d.withELR { // a removed replica may still be eligible
@@ -188,18 +191,21 @@ func (d *Draft) leave(broker int32, crashed bool, concerned func(p *metadata.Par
 	}
 	d.grow(count)
 	without := map[metadata.Brokers]metadata.Brokers{}
-	for topic, p := range d.image.Clone().AllPartitions() {
-		if !concerned(p) {
-			continue
+	before := d.image.Clone()
+	for _, needsLeader := range []bool{true, false} {
+		for topic, p := range before.AllPartitions() {
+			if needsLeader != (p.Leader == broker || p.Leader == nobody) || !concerned(p) {
+				continue
+			}
+			isr, ok := without[p.ISR]
+			if !ok {
+				isr = p.ISR.Without(broker)
+				without[p.ISR] = isr
+			}
+			want := propose(topic, p)
+			want.ISR, want.gone, want.crashed = isr, broker, crashed
+			d.settle(&want)
 		}
-		isr, ok := without[p.ISR]
-		if !ok {
-			isr = p.ISR.Without(broker)
-			without[p.ISR] = isr
-		}
-		want := propose(topic, p)
-		want.ISR, want.gone, want.crashed = isr, broker, crashed
-		d.settle(&want)
 	}
 }
 
