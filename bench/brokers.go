@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -40,7 +39,6 @@ type lightBroker struct {
 // fleet is the brokers of a cluster.
 type fleet struct {
 	leader  *node
-	others  []*node // controllers
 	client  *wire.Client
 	brokers []*lightBroker
 	running sync.WaitGroup
@@ -48,10 +46,9 @@ type fleet struct {
 }
 
 // startFleet registers brokers with the leader, and waits until they can lead partitions.
-func startFleet(leader *node, controllers []*node) (*fleet, error) {
+func startFleet(leader *node) (*fleet, error) {
 	ctx, stop := context.WithCancel(context.Background())
-	others := slices.DeleteFunc(slices.Clone(controllers), func(n *node) bool { return n == leader })
-	f := &fleet{leader: leader, others: others, stop: stop}
+	f := &fleet{leader: leader, stop: stop}
 	f.client = f.newClient()
 	for i := range lightBrokers {
 		b := &lightBroker{id: int32(firstBroker + i), client: f.newClient()}
@@ -212,15 +209,6 @@ func (f *fleet) restart() (time.Duration, error) {
 		b.silence(false)
 	}
 	return took, errors.Join(err, f.await())
-}
-
-// failover kills the leader. It returns the time until another controller has committed a record.
-func (f *fleet) failover() (time.Duration, error) {
-	time.Sleep(time.Second) // for what the others still do
-	began := time.Now()
-	f.leader.kill()
-	_, at, err := firstLeader(f.others)
-	return at.Sub(began), err
 }
 
 // createTopics creates topics whose partitions have replicas on all brokers.

@@ -8,9 +8,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -24,7 +28,8 @@ import (
 )
 
 const (
-	clusterID = cluster.ID
+	clusterID  = cluster.ID
+	quorumSize = 3
 
 	limit = cluster.Timeout        // for each step of a node; only a run that fails takes so long
 	pause = 500 * time.Microsecond // between two attempts
@@ -165,13 +170,30 @@ func (n *node) registerBroker(ctx context.Context) error {
 	return err
 }
 
+// unusedAddress is the listener of brokers that have none. A controller may probe it.
+var unusedAddress = sync.OnceValue(func() netip.AddrPort { return netip.MustParseAddrPort(brokerAddress()) })
+
+// brokerAddress returns a free port of 127.0.0.1. Heartbeats come from that address, so a controller probes it.
+func brokerAddress() string {
+	for {
+		address := fmt.Sprint("127.0.0.1:", cluster.FreshPort())
+		l, err := net.Listen("tcp", address)
+		if err == nil {
+			l.Close()
+		}
+		if !errors.Is(err, syscall.EADDRINUSE) {
+			return address
+		}
+	}
+}
+
 // register registers a broker with the active controller. It returns the offset of the record.
 func register(ctx context.Context, client *wire.Client, broker int32) (offset int64, err error) {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
 	q.BrokerID, q.ClusterID, q.PreviousBrokerEpoch = broker, clusterID, -1
 	q.IncarnationID, q.LogDirs = uuid.UUID{15: 200}, [][16]byte{{14: byte(broker >> 8), 15: byte(broker)}}
 	listener := kmsg.NewBrokerRegistrationRequestListener()
-	listener.Name, listener.Host, listener.Port = "PLAINTEXT", "127.0.0.1", 9092
+	listener.Name, listener.Host, listener.Port = "PLAINTEXT", unusedAddress().Addr().String(), unusedAddress().Port()
 	q.Listeners = append(q.Listeners, listener)
 	for _, r := range features.Claims(false) {
 		if r.Name == features.ClusterIDName { // it would be a kstorage broker, which stores no topics
@@ -190,4 +212,8 @@ func register(ctx context.Context, client *wire.Client, broker int32) (offset in
 		return 0, fmt.Errorf("BrokerRegistration: %s", errorcode.Name(answer.ErrorCode))
 	}
 	return answer.BrokerEpoch, nil
+}
+
+func without(nodes []*node, gone *node) []*node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n == gone })
 }

@@ -4,12 +4,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -20,82 +16,51 @@ import (
 
 const (
 	commitRounds = 3
-	commitTime   = 1500 * time.Millisecond
-	batchBytes   = 115 // length of a batch with one record in Kafka's log
+	commitTime   = time.Second
+	warmup       = time.Second
+	jvmWarmup    = 20 * time.Second // three JVMs compile on the same cores
 )
 
-// warmups has the systems that need longer than warmup: a JVM does.
-var warmups = map[system]time.Duration{kafka: 5 * time.Second, kafkaNow: 5 * time.Second}
-
-const warmup = time.Second
+func warmupOf(s system) time.Duration {
+	if s == kafka || s == kafkaNow {
+		return sized(jvmWarmup, warmup)
+	}
+	return warmup
+}
 
 var commitClients = []int{1, 16, 256}
 
-// grid is a table of how fast several systems commit, by the numbers of nodes and clients.
-type grid struct {
-	title   string
-	systems []system // the first is kstorage
-	disks   bool     // whether the table also has the speed of the disks alone
-	rows    []*gridRow
+func orderOf(clients int, d time.Duration) load.Order {
+	return load.Order{Clients: clients, Millis: int(d.Milliseconds())}
 }
 
-type gridRow struct {
-	nodes, clients int
-	results        map[system][]load.Result
-}
-
-func (g *grid) row(nodes, clients int) *gridRow {
-	for _, r := range g.rows {
-		if r.nodes == nodes && r.clients == clients {
-			return r
-		}
-	}
-	r := &gridRow{nodes: nodes, clients: clients, results: map[system][]load.Result{}}
-	g.rows = append(g.rows, r)
-	return r
-}
-
+// measureCommits measures logs and their replication, with the clients in the leader's process.
 func measureCommits(l *lab) ([]*figure, error) {
-	g := &grid{
-		title: "Commits, clients inside of the leader", systems: []system{oursInside, etcdRaft, hashicorp}, disks: true,
-	}
-	l.grids = append(l.grids, g)
-	return nil, l.measureGrid(g)
+	return l.compareCommits(oursInside, rival{etcdRaft, 1}, rival{hashicorp, 1})
 }
 
+// measureServers measures whole servers, with a connection for each client.
 func measureServers(l *lab) ([]*figure, error) {
-	g := &grid{title: "Commits, clients over TCP", systems: []system{ours, etcd, kafkaNow, kafka}}
-	l.grids = append(l.grids, g)
-	return nil, l.measureGrid(g)
+	return l.compareCommits(ours, rival{kafkaNow, 1}, rival{etcd, 1})
 }
 
-// measureGrid measures all systems in turns. Only one runs at a time.
-func (l *lab) measureGrid(g *grid) error {
-	for range commitRounds {
-		for _, nodes := range []int{1, 3} {
-			for _, s := range g.systems {
-				if err := l.measureCluster(g, s, nodes); err != nil {
-					return fmt.Errorf("%s, %d nodes: %w", s, nodes, err)
-				}
-			}
-			if !g.disks {
-				continue
-			}
-			for _, clients := range commitClients {
-				r, err := l.measureDisks(nodes, clients)
-				if err != nil {
-					return err
-				}
-				row := g.row(nodes, clients)
-				row.results[onlyTheDisks] = append(row.results[onlyTheDisks], r)
-			}
+func (l *lab) compareCommits(subject system, rivals ...rival) ([]*figure, error) {
+	var all figures
+	for _, r := range append([]rival{{system: subject}}, rivals...) {
+		err := l.measureCluster(r.system, func(clients int, result load.Result) {
+			all.add(r.system, result.PerSecond, figure{
+				name: fmt.Sprint("clients: ", clients), unit: perSecond, rate: true, subject: subject, rivals: rivals,
+			})
+		})
+		if err != nil {
+			return all, fmt.Errorf("%s: %w", r.system, err)
 		}
 	}
-	return nil
+	return all, nil
 }
 
-func (l *lab) measureCluster(g *grid, s system, count int) error {
-	nodes, err := l.startCluster(s, count)
+func (l *lab) measureCluster(s system, add func(clients int, r load.Result)) error {
+	nodes, err := l.startCluster(s, quorumSize)
 	if err != nil {
 		return err
 	}
@@ -109,20 +74,15 @@ func (l *lab) measureCluster(g *grid, s system, count int) error {
 		return err
 	}
 	defer done()
-	long := warmup
-	if w, ok := warmups[s]; ok {
-		long = w
-	}
-	if _, err := order(load.Order{Clients: 16, Millis: int(long.Milliseconds())}); err != nil {
+	if _, err := order(orderOf(16, warmupOf(s))); err != nil {
 		return err
 	}
-	for _, clients := range commitClients {
-		r, err := order(load.Order{Clients: clients, Millis: int(commitTime.Milliseconds())})
+	for _, clients := range slices.Repeat(commitClients, sized(commitRounds, 1)) {
+		r, err := order(orderOf(clients, commitTime))
 		if err != nil {
 			return fmt.Errorf("%d clients: %w", clients, err)
 		}
-		row := g.row(count, clients)
-		row.results[s] = append(row.results[s], r)
+		add(clients, r)
 	}
 	return nil
 }
@@ -157,121 +117,4 @@ func (l *lab) clients(s system, leader *node) (order func(load.Order) (load.Resu
 			return err
 		})
 	}, done, nil
-}
-
-// measureDisks measures the disks alone, which no log can beat. As many processes as nodes each append to a file and
-// make it durable. Each write has one batch for each client. It returns the result of the slowest process.
-func (l *lab) measureDisks(count, clients int) (worst load.Result, err error) {
-	folder, err := os.MkdirTemp(l.scratch, "disks-")
-	if err != nil {
-		return worst, err
-	}
-	defer os.RemoveAll(folder)
-	var all []*node
-	defer func() {
-		for _, n := range all {
-			n.Kill()
-		}
-	}()
-	for i := range count {
-		n := &node{Node: &cluster.Node{Dir: folder}, takesOrders: true, command: func(string) *exec.Cmd {
-			file := filepath.Join(folder, fmt.Sprint(i))
-			return exec.Command(l.program("commit"), "disk", file, fmt.Sprint(clients*batchBytes))
-		}}
-		if err := n.start(); err != nil {
-			return worst, err
-		}
-		all = append(all, n)
-	}
-	results, failures := make([]load.Result, count), make([]error, count)
-	done := make(chan struct{})
-	for i, n := range all {
-		go func() {
-			results[i], failures[i] = n.order(load.Order{Clients: 1, Millis: int(commitTime.Milliseconds())})
-			done <- struct{}{}
-		}()
-	}
-	for range all {
-		<-done
-	}
-	worst = slices.MaxFunc(results, func(a, b load.Result) int {
-		if a.P50 < b.P50 {
-			return -1
-		}
-		return 1
-	})
-	worst.PerSecond *= float64(clients)
-	return worst, errors.Join(failures...)
-}
-
-// diskTargets has the targets by number of nodes: the p50 of kstorage divided by that of the disks.
-var diskTargets = map[int]float64{1: 1.5, 3: 2.5}
-
-// markdown writes the grid as a table with a line for each number of nodes and clients. It reports whether any line
-// misses its target.
-func (g *grid) markdown(w io.Writer) (missed bool, err error) {
-	columns := slices.Clone(g.systems)
-	if g.disks {
-		columns = append(columns, onlyTheDisks)
-	}
-	fmt.Fprintf(w, "\n%s: p50 / p99 in ms, records a second\n\n| nodes | clients |", g.title)
-	for _, s := range columns {
-		fmt.Fprintf(w, " %s |", s)
-	}
-	fmt.Fprint(w, " missed |\n| --- | --- |")
-	for range columns {
-		fmt.Fprint(w, " --- |")
-	}
-	fmt.Fprint(w, " --- |\n")
-	for _, r := range g.rows {
-		fmt.Fprintf(w, "| %d | %d |", r.nodes, r.clients)
-		for _, s := range columns {
-			m := r.median(s)
-			fmt.Fprintf(w, " %.3g / %.3g, %.0f |", m.P50, m.P99, m.PerSecond)
-		}
-		misses := r.misses(g)
-		missed = missed || misses != ""
-		if _, err = fmt.Fprintf(w, " %s |\n", misses); err != nil {
-			return missed, err
-		}
-	}
-	return missed, nil
-}
-
-// median returns the medians of the rounds.
-func (r *gridRow) median(s system) load.Result {
-	of := func(field func(load.Result) float64) float64 {
-		var samples []float64
-		for _, x := range r.results[s] {
-			samples = append(samples, field(x))
-		}
-		return quantile(samples, 0.5)
-	}
-	return load.Result{
-		P50:       of(func(x load.Result) float64 { return x.P50 }),
-		P99:       of(func(x load.Result) float64 { return x.P99 }),
-		PerSecond: of(func(x load.Result) float64 { return x.PerSecond }),
-	}
-}
-
-// misses lists the missed targets.
-func (r *gridRow) misses(g *grid) string {
-	own, text := r.median(g.systems[0]), ""
-	add := func(format string, arguments ...any) {
-		if text != "" {
-			text += "; "
-		}
-		text += fmt.Sprintf(format, arguments...)
-	}
-	if g.disks {
-		if ratio := own.P50 / r.median(onlyTheDisks).P50; ratio > diskTargets[r.nodes] {
-			add("%.3g times the disks, target %.3g", ratio, diskTargets[r.nodes])
-		}
-	}
-	for _, s := range g.systems[1:] {
-		if other := r.median(s); own.P50 > other.P50 || own.PerSecond < other.PerSecond {
-			add("slower than %s", s)
-		}
-	}
-	return text
 }

@@ -15,7 +15,7 @@ import (
 var describeRounds = []rounds{{ours, 49}, {kafka, 7}} // they take turns
 
 func measureDescribe(l *lab) ([]*figure, error) {
-	f := &figure{name: "description of the features", unit: "ms", rivals: []rival{{kafka, 100}}}
+	f := &figure{name: "`kfeatures describe`", unit: "ms", rivals: []rival{{kafka, 100}}}
 	nodes, err := l.newCluster(kafka, 1)
 	if err != nil {
 		return nil, err

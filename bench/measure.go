@@ -20,7 +20,7 @@ import (
 // The number of measurements of each system. Systems that take milliseconds are measured more often.
 var (
 	startRounds    = []rounds{{ours, 30}, {kafka, 6}, {etcd, 6}} // they take turns
-	failoverRounds = []rounds{{ours, 20}, {kafka, 7}, {etcd, 7}, {hashicorp, 7}}
+	failoverRounds = []rounds{{ours, 10}, {kafka, 5}, {etcd, 5}}
 )
 
 type rounds struct {
@@ -28,15 +28,12 @@ type rounds struct {
 	count  int
 }
 
-const (
-	idleRounds = 3
-	idleTime   = 30 * time.Second
-)
+const idleTime = 30 * time.Second
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 func measureStart(l *lab) ([]*figure, error) {
-	f := &figure{name: "start of a standalone controller", unit: "ms", rivals: []rival{{kafka, 50}, {etcd, 1}}}
+	f := &figure{name: "start of a controller", unit: "ms", rivals: []rival{{kafka, 50}, {etcd, 1}}}
 	once := func(s system) (time.Duration, error) {
 		nodes, err := l.newCluster(s, 1)
 		if err != nil {
@@ -62,7 +59,7 @@ func (f *figure) inTurn(all []rounds, once func(system) (time.Duration, error)) 
 		}
 	}
 	most := slices.MaxFunc(all, func(a, b rounds) int { return a.count - b.count }).count
-	for i := range most {
+	for i := range sized(most, 1) {
 		for _, r := range all {
 			if i%(most/r.count) != 0 {
 				continue
@@ -78,85 +75,38 @@ func (f *figure) inTurn(all []rounds, once func(system) (time.Duration, error)) 
 }
 
 func measureIdle(l *lab) ([]*figure, error) {
-	rss := &figure{name: "memory when idle, RSS", unit: "MiB", rivals: []rival{{kafka, 12}, {etcd, 1}}}
-	pss := &figure{name: "memory when idle, PSS", unit: "MiB", rivals: []rival{{kafka, 12}, {etcd, 1}}}
-	cpu := &figure{name: "CPU time when idle, a second", unit: "ms", rivals: []rival{{kafka, 0}, {etcd, 0}}}
-	once := func() error {
-		all := make(map[system]*node)
-		for _, s := range []system{ours, kafka, etcd} { // all at the same time: idle systems do not disturb each other
-			nodes, err := l.newCluster(s, 1)
-			if err != nil {
-				return err
-			}
-			defer removeAll(nodes)
-			all[s] = nodes[0]
-			if err := nodes[0].start(); err != nil {
-				return err
-			}
+	f := &figure{name: "memory of an idle controller", unit: "MiB", rivals: []rival{{kafka, 12}, {etcd, 1}}}
+	all := make(map[system]*node)
+	for _, s := range []system{ours, kafka, etcd} { // all at the same time: idle systems do not disturb each other
+		nodes, err := l.startCluster(s, 1)
+		if err != nil {
+			return nil, err
 		}
-		for _, n := range all {
-			if err := n.untilActive(); err != nil {
-				return err
-			}
-		}
-		time.Sleep(idleTime)
-		before := make(map[system]time.Duration)
-		for s, n := range all {
-			r, p, err := n.memory()
-			if err != nil {
-				return err
-			}
-			rss.add(s, r)
-			pss.add(s, p)
-			if before[s], err = n.cpuTime(); err != nil {
-				return err
-			}
-		}
-		time.Sleep(idleTime)
-		for s, n := range all {
-			after, err := n.cpuTime()
-			if err != nil {
-				return err
-			}
-			cpu.add(s, milliseconds(after-before[s])/idleTime.Seconds())
-		}
-		return nil
-	}
-	for range idleRounds {
-		if err := once(); err != nil {
+		defer removeAll(nodes)
+		all[s] = nodes[0]
+		if err := nodes[0].untilActive(); err != nil {
 			return nil, err
 		}
 	}
-	return []*figure{rss, pss, cpu}, nil
+	time.Sleep(sized(idleTime, 0))
+	for s, n := range all {
+		rss, err := n.memory()
+		if err != nil {
+			return nil, err
+		}
+		f.add(s, rss)
+	}
+	return []*figure{f}, nil
 }
 
 func (n *node) proc(name string) string {
 	return filepath.Join("/proc", fmt.Sprint(n.PID()), name)
 }
 
-// memory returns the resident and the proportional set size of the process, in MiB.
-func (n *node) memory() (rss, pss float64, err error) {
-	text, err := os.ReadFile(n.proc("smaps_rollup"))
-	if err != nil {
-		return 0, 0, err
-	}
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) != 3 || fields[2] != "kB" {
-			continue
-		}
-		kib, err := strconv.ParseFloat(fields[1], 64)
-		if err != nil {
-			return 0, 0, err
-		}
-		switch fields[0] {
-		case "Rss:":
-			rss = kib / 1024
-		case "Pss:":
-			pss = kib / 1024
-		}
-	}
-	return rss, pss, nil
+// memory returns the resident set size of the process, in MiB.
+func (n *node) memory() (float64, error) {
+	kib, err := procValue(n.PID(), "smaps_rollup", "Rss:")
+	return kib / 1024, err
 }
 
 // cpuTime returns the CPU time of all threads of the process.
@@ -178,12 +128,11 @@ func (n *node) cpuTime() (sum time.Duration, err error) {
 }
 
 func measureFailover(l *lab) ([]*figure, error) {
-	f := &figure{name: "failover of three controllers", unit: "ms",
-		rivals: []rival{{kafka, 10}, {etcd, 1}, {hashicorp, 1}}}
+	f := &figure{name: "failover after a crash", unit: "ms", rivals: []rival{{kafka, 10}, {etcd, 1}}}
 	for _, r := range failoverRounds {
 		add := func(took time.Duration) { f.add(r.system, milliseconds(took)) }
-		if err := failovers(l, r.system, add, r.count); err != nil {
-			return nil, err
+		if err := failovers(l, r.system, add, sized(r.count, 1)); err != nil {
+			return []*figure{f}, err
 		}
 	}
 	return []*figure{f}, nil
@@ -201,15 +150,9 @@ func failovers(l *lab, s system, add func(time.Duration), rounds int) error {
 			return err
 		}
 		time.Sleep(time.Second) // for work that a node does after its start
-		var survivors []*node
-		for _, n := range nodes {
-			if n != leader {
-				survivors = append(survivors, n)
-			}
-		}
 		began := time.Now()
 		leader.kill()
-		_, at, err := firstLeader(survivors)
+		_, at, err := firstLeader(without(nodes, leader))
 		if err != nil {
 			return err
 		}

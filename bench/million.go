@@ -24,16 +24,12 @@ import (
 
 var dumpRounds = []rounds{{ours, 9}, {kafka, 3}} // they take turns
 
-const (
-	dumpPeakTimes = 2
-	dumpVersion   = features.MetadataVersion(33) // 4.4-IV2, the latest that Kafka 4.4 reads
-)
+const dumpVersion = features.MetadataVersion(33) // 4.4-IV2, the latest that Kafka 4.4 reads
 
 const segmentName = "00000000000000000000.log"
 
 func measureDump(l *lab) ([]*figure, error) {
-	took := &figure{name: "dump of 1,000,000 records", unit: "ms", rivals: []rival{{kafka, 10}}}
-	most := &figure{name: "dump of 1,000,000 records, peak memory", unit: "MiB", rivals: []rival{{kafka, 0}}}
+	took := &figure{name: "`dump` of 1,000,000 records", unit: "ms", rivals: []rival{{kafka, 10}}}
 	path := filepath.Join(l.scratch, segmentName)
 	err := writeFile(path, func(w io.Writer) error {
 		header := record.BatchHeader{LeaderEpoch: 1, Timestamp: time.Now().UnixMilli()}
@@ -61,19 +57,7 @@ func measureDump(l *lab) ([]*figure, error) {
 		}
 		return time.Since(began), nil
 	}
-	if err := took.inTurn(dumpRounds, once); err != nil {
-		return nil, err
-	}
-	for range dumpPeakTimes {
-		for _, s := range []system{ours, kafka} {
-			mib, err := peakOf(command(s))
-			if err != nil {
-				return nil, err
-			}
-			most.add(s, mib)
-		}
-	}
-	return []*figure{took, most}, nil
+	return []*figure{took}, took.inTurn(dumpRounds, once)
 }
 
 func writeFile(path string, write func(io.Writer) error) error {

@@ -53,7 +53,8 @@ var observerLoads = []struct {
 // process, no files and no consensus core, because a thousand of them would take the CPUs from the leader that is
 // measured.
 type observer struct {
-	fetch raft.FetchRequest // the next one
+	fetch raft.FetchRequest      // the next one
+	read  func(raft.Batch) error // nil if it does not decode the records
 
 	mu    sync.Mutex
 	heard []heard
@@ -74,7 +75,8 @@ type observers struct {
 }
 
 // observe connects count observers to the leader at once. It returns when all know of all earlier commits.
-func observe(leader *node, count int) (*observers, error) {
+// With read, they skip those commits, and call it for each later batch.
+func observe(leader *node, count int, read func(raft.Batch) error) (*observers, error) {
 	var committed int64
 	var epoch raft.Epoch
 	err := leader.until(func(ctx context.Context) error {
@@ -94,6 +96,9 @@ func observe(leader *node, count int) (*observers, error) {
 			ClusterID: &id, Replica: raft.ReplicaKey{NodeID: raft.NodeID(firstObserver + i), DirectoryID: uuid.New()},
 			MaxWaitMillis: fetchWait, MaxBytes: raft.DefaultConfig().FetchMaxBytes, Epoch: epoch, HighWatermark: raft.Unknown,
 		}}
+		if read != nil {
+			o.read, o.fetch.FetchOffset, o.fetch.LastFetchedEpoch = read, raft.Offset(committed), epoch
+		}
 		all.all = append(all.all, o)
 		all.running.Go(func() {
 			if err := o.run(leader.Address, all.closing); err != nil {
@@ -230,6 +235,11 @@ func (o *observer) take(r *raft.FetchResponse, payload []byte) error {
 			return fmt.Errorf("a batch begins at offset %d, not %d", b.BaseOffset, o.fetch.FetchOffset)
 		}
 		o.fetch.FetchOffset, o.fetch.LastFetchedEpoch = b.LastOffset+1, b.Epoch
+		if o.read != nil {
+			if err := o.read(b); err != nil {
+				return err
+			}
+		}
 	}
 	if r.HighWatermark < o.fetch.HighWatermark {
 		return fmt.Errorf("the high watermark goes back from %d to %d", o.fetch.HighWatermark, r.HighWatermark)
@@ -344,7 +354,7 @@ func (l *lab) observed(s system, voters int, add func(name, unit string, limit, 
 	time.Sleep(time.Second) // for work that a node does after its start
 
 	began := time.Now()
-	all, err := observe(leader, observerCount)
+	all, err := observe(leader, observerCount, nil)
 	if err != nil {
 		return err
 	}
@@ -379,7 +389,7 @@ func (l *lab) observed(s system, voters int, add func(name, unit string, limit, 
 		return err
 	}
 	add("CPU time of the leader when idle, a second", "ms", 0, milliseconds(after-before)/observerIdle.Seconds())
-	rss, _, err := leader.memory()
+	rss, err := leader.memory()
 	if err != nil {
 		return err
 	}

@@ -15,17 +15,22 @@ import (
 
 // peak returns the peak resident set size of a process, in MiB.
 func peak(pid int) (float64, error) {
-	text, err := os.ReadFile(filepath.Join("/proc", fmt.Sprint(pid), "status"))
+	kib, err := procValue(pid, "status", "VmHWM:")
+	return kib / 1024, err
+}
+
+// procValue returns the number behind a key in a file of /proc/pid.
+func procValue(pid int, file, key string) (float64, error) {
+	text, err := os.ReadFile(filepath.Join("/proc", fmt.Sprint(pid), file))
 	if err != nil {
 		return 0, err
 	}
 	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) == 3 && fields[0] == "VmHWM:" {
-			kib, err := strconv.ParseFloat(fields[1], 64)
-			return kib / 1024, err
+		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == key {
+			return strconv.ParseFloat(fields[1], 64)
 		}
 	}
-	return 0, fmt.Errorf("process %d: no VmHWM", pid)
+	return 0, fmt.Errorf("process %d: %s has no %q", pid, file, key)
 }
 
 // peakOf runs a command to its end and returns its peak. The value that wait4 returns includes the memory of the parent

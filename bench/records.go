@@ -82,41 +82,6 @@ func manyRequests(v features.MetadataVersion) iter.Seq[[]record.Record] {
 	}
 }
 
-// busyPartitions is the number of partitions in busyRequests.
-const busyPartitions = 2500 * partitionsPerTopic
-
-// busyRequests returns as many records of a cluster with fewer topics, which has run for long: replicas leave the ISRs
-// and come back, again and again.
-func busyRequests(v features.MetadataVersion) iter.Seq[[]record.Record] {
-	return func(yield func([]record.Record) bool) {
-		left := manyRecords
-		var partitions []record.Record
-		for records := range manyRequests(v) {
-			if left -= len(records); !yield(records) {
-				return
-			}
-			for _, r := range records {
-				if r.Message == record.Partition {
-					partitions = append(partitions, r)
-				}
-			}
-			if len(partitions) == busyPartitions {
-				break
-			}
-		}
-		for i := 0; left > 0; i++ {
-			of := partitions[i%busyPartitions]
-			r := record.New(record.PartitionChange, 0)
-			r.SetUUID("TopicId", of.UUID("TopicId"))
-			r.SetInt("PartitionId", of.Int("PartitionId"))
-			r.SetInt32s("Isr", of.Int32s("Replicas")[:2+i/busyPartitions%2])
-			if left--; !yield([]record.Record{r}) {
-				return
-			}
-		}
-	}
-}
-
 func topicConfig(topic, name, value string) record.Record {
 	r := record.New(record.Config, 0)
 	r.SetInt("ResourceType", int64(config.OfTopic))

@@ -21,36 +21,12 @@ import (
 
 // The systems other than Kafka, and variants.
 const (
-	etcd         system = "etcd"
-	etcdRaft     system = "etcd-io/raft"   // with etcd's write-ahead log
-	hashicorp    system = "hashicorp/raft" // with raft-wal
-	kafkaNow     system = "Apache Kafka, linger 0"
-	oursInside   system = "kstorage, clients inside"
-	onlyTheDisks system = "write + fdatasync"
-	floor        system = "floor" // what a command cannot do without
+	etcd       system = "etcd"
+	etcdRaft   system = "etcd-io/raft"   // with etcd's write-ahead log
+	hashicorp  system = "hashicorp/raft" // with raft-wal
+	kafkaNow   system = "Apache Kafka, linger 0"
+	oursInside system = "kstorage, clients inside"
 )
-
-// buildRivals builds the programs that are not Kafka's. bench/rivals is a separate module with their dependencies.
-func (l *lab) buildRivals() error {
-	for _, p := range []struct{ name, folder, path string }{
-		{"commit", ".", "./bench/commit"},
-		{"floor", ".", "./bench/floor"},
-		{"etcdraft", "bench/rivals", "./etcdraft"},
-		{"hashicorpraft", "bench/rivals", "./hashicorpraft"},
-		{"etcdput", "bench/rivals", "./etcdput"},
-		{"etcd", "bench/rivals", "go.etcd.io/etcd/server/v3"},
-	} {
-		build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs,bench", "-ldflags", "-s -w",
-			"-o", l.program(p.name), p.path)
-		build.Dir, build.Env = p.folder, append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w\n%s", p.path, err, out)
-		}
-	}
-	return nil
-}
-
-func (l *lab) program(name string) string { return filepath.Join(l.scratch, name) }
 
 // newRivals creates a quorum of a system that is not configured like Kafka.
 func (l *lab) newRivals(s system, quorum cluster.Quorum) ([]*node, error) {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-var toolRounds = []rounds{{ours, 48}, {floor, 48}, {kafka, 8}} // they take turns
+var toolRounds = []rounds{{ours, 48}, {kafka, 8}} // they take turns
 
 const toolPeakTimes = 3
 
@@ -23,20 +23,22 @@ func (l *lab) storage(s system, arguments ...string) *exec.Cmd {
 }
 
 func measureTools(l *lab) ([]*figure, error) {
-	format, err := l.measureTool("format", func(config string) []string {
+	format, err := l.measureTool("`format`", func(config string) []string {
 		return []string{"format", "--config", config, "--cluster-id", clusterID, "--standalone"}
 	}, true)
 	if err != nil {
 		return nil, err
 	}
-	info, err := l.measureTool("info", func(config string) []string { return []string{"info", "--config", config} }, false)
+	info, err := l.measureTool("`info`", func(config string) []string {
+		return []string{"info", "--config", config}
+	}, false)
 	return append(format, info...), err
 }
 
 // measureTool measures a command on the directories of a controller. If anew, it removes them before each run.
 func (l *lab) measureTool(name string, arguments func(config string) []string, anew bool) ([]*figure, error) {
-	took := &figure{name: name, unit: "ms", rivals: []rival{{kafka, 250}, {floor, 0}}}
-	most := &figure{name: name + ", peak memory", unit: "MiB", rivals: []rival{{kafka, 10}, {floor, 0}}}
+	took := &figure{name: name, unit: "ms", rivals: []rival{{kafka, 250}}}
+	most := &figure{name: name + ", peak memory", unit: "MiB", rivals: []rival{{kafka, 10}}}
 	nodes, err := l.newCluster(ours, 1)
 	if err != nil {
 		return nil, err
@@ -46,14 +48,8 @@ func (l *lab) measureTool(name string, arguments func(config string) []string, a
 	data := filepath.Join(n.Dir, "data")
 	command := func(s system) (*exec.Cmd, error) {
 		cmd := l.storage(s, arguments(n.Config())...)
-		if s == floor {
-			cmd = exec.Command(l.program("floor"))
-		}
 		if !anew {
 			return cmd, nil
-		}
-		if s == floor {
-			cmd.Args = append(cmd.Args, data)
 		}
 		return cmd, os.RemoveAll(data)
 	}
@@ -73,8 +69,8 @@ func (l *lab) measureTool(name string, arguments func(config string) []string, a
 	if err != nil {
 		return nil, err
 	}
-	for range toolPeakTimes {
-		for _, s := range []system{ours, floor, kafka} {
+	for range sized(toolPeakTimes, 1) {
+		for _, s := range []system{ours, kafka} {
 			cmd, err := command(s)
 			if err != nil {
 				return nil, err

@@ -1,19 +1,15 @@
 //go:build bench && linux
 
-// Command commit runs parts of this project for the benchmark of commits. It takes orders as load.Serve does.
-//
-//	commit node CONFIG      a node as `kstorage start` runs it. The clients are goroutines of its process.
-//	commit disk FILE BYTES  the limit of the disk. Each commit appends BYTES bytes to FILE and makes them durable.
+// Command commit runs a node as `kstorage start` does, with clients that are goroutines of its process. Its argument is
+// the configuration file. It takes orders as load.Serve does.
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -25,14 +21,7 @@ import (
 )
 
 func main() {
-	var err error
-	switch os.Args[1] {
-	case "node":
-		err = runNode(os.Args[2])
-	case "disk":
-		err = runDisk(os.Args[2], os.Args[3])
-	}
-	if err != nil {
+	if err := runNode(os.Args[1]); err != nil {
 		fmt.Fprintf(os.Stderr, "commit: %v\n", err)
 		os.Exit(1)
 	}
@@ -73,23 +62,4 @@ func brokerConfig() record.Record {
 		panic(fmt.Sprintf("the value of the record has %d bytes instead of %d", size(), load.PayloadBytes))
 	}
 	return r
-}
-
-func runDisk(name, size string) error {
-	n, err := strconv.Atoi(size)
-	if err != nil {
-		return err
-	}
-	f, err := disk.OS.Create(name, 0o644)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	data := bytes.Repeat([]byte{1}, n)
-	return load.Serve(os.Stdin, os.Stdout, func(context.Context, int) error {
-		if _, err := f.Write(data); err != nil {
-			return err
-		}
-		return f.SyncData()
-	})
 }

@@ -1,0 +1,110 @@
+//go:build bench && linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
+	"kstorage/internal/testing/cluster"
+)
+
+const (
+	fencingRounds     = 5
+	fencingPartitions = 100_000
+)
+
+// measureFencing fences a broker that is in the ISR of every partition. Each round has new topics.
+func measureFencing(l *lab) ([]*figure, error) {
+	leaders := &figure{name: "observer has all new leaders", unit: "ms", rivals: []rival{{kafkaNow, 10}}}
+	committed := &figure{name: "all is committed", unit: "ms", rivals: []rival{{kafkaNow, 0}}}
+	heartbeat := &figure{name: "slowest heartbeat meanwhile", unit: "ms", limit: 50, rivals: []rival{{kafkaNow, 0}}}
+	partitions := sized(fencingPartitions, 3000)
+	var failures error
+	for _, s := range []system{ours, kafkaNow} {
+		failures = errors.Join(failures, l.measureFleet(s, quorumSize, func(f *fleet) error {
+			for round := range sized(fencingRounds, 1) {
+				if err := f.createPartitions(fmt.Sprint(round), partitions); err != nil {
+					return err
+				}
+				time.Sleep(time.Second) // followers load the topics
+				took, err := f.observeFencing(partitions)
+				if err != nil {
+					return err
+				}
+				leaders.add(s, took.leadersMillis)
+				committed.add(s, milliseconds(took.committed))
+				heartbeat.add(s, milliseconds(took.heartbeat))
+				if err := f.deleteTopics(fmt.Sprint(round), partitions); err != nil {
+					return err
+				}
+			}
+			return nil
+		}))
+	}
+	return []*figure{leaders, committed, heartbeat}, failures
+}
+
+type fencingTimes struct {
+	leadersMillis        float64 // until an observer has decoded the last new leader, and knows that it is committed
+	committed, heartbeat time.Duration
+}
+
+func (f *fleet) observeFencing(partitions int) (took fencingTimes, err error) {
+	var changes partitionChanges
+	o, err := observe(f.leader, 1, changes.read)
+	if err != nil {
+		return took, err
+	}
+	defer o.close()
+	began := time.Now()
+	if took.committed, took.heartbeat, err = f.fence(f.brokers[0]); err != nil {
+		return took, err
+	}
+	err = cluster.Until("a change of each partition", func() bool { return changes.count.Load() >= int64(partitions) })
+	if err != nil {
+		return took, err
+	}
+	if changes.lastLeaderOffset.Load() == 0 {
+		return took, errors.New("no partition has a new leader")
+	}
+	times, err := o.propagation([]commit{{sent: began, offset: changes.lastLeaderOffset.Load()}})
+	if err == nil {
+		took.leadersMillis = times[0]
+	}
+	return took, err
+}
+
+// partitionChanges decodes the records that an observer fetches.
+type partitionChanges struct {
+	decoder                 record.Decoder
+	count, lastLeaderOffset atomic.Int64
+}
+
+func (c *partitionChanges) read(fetched raft.Batch) error {
+	batch, err := record.DecodeBatch(fetched.Bytes)
+	if err != nil || batch.Control {
+		return err
+	}
+	for e, err := range batch.Entries() {
+		if err != nil {
+			return err
+		}
+		r, err := c.decoder.Decode(e.Value)
+		if err != nil {
+			return err
+		}
+		if r.Message != record.PartitionChange {
+			continue
+		}
+		if r.Int("Leader") >= 0 {
+			c.lastLeaderOffset.Store(e.Offset)
+		}
+		c.count.Add(1)
+	}
+	return nil
+}

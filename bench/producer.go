@@ -1,0 +1,186 @@
+//go:build bench && linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"kstorage/internal/testing/cluster"
+)
+
+const (
+	brokerKills       = 10
+	controllerFreezes = 3
+
+	// killInterval exceeds broker.session.timeout.ms, in which kstorage fences at most one broker early.
+	killInterval = 11 * time.Second
+)
+
+// measureProducer measures how long faults delay a Java producer on three Kafka brokers. Only the controllers differ.
+func measureProducer(l *lab) ([]*figure, error) {
+	var all figures
+	var failures error
+	for _, s := range []system{ours, kafka} {
+		c := &liveCluster{add: func(name string, target, millis float64) {
+			log.Printf("%s: %s: %.0f ms", name, s, millis)
+			all.add(s, millis, figure{name: name, unit: "ms", rivals: []rival{{kafka, target}}})
+		}}
+		if err := c.run(l, s); err != nil {
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", s, err))
+		}
+	}
+	return all, failures
+}
+
+// liveCluster is controllers, Kafka brokers and Producer.java.
+type liveCluster struct {
+	controllers, brokers []*node
+	producer             *node
+	add                  func(name string, target, millis float64)
+
+	kills    int
+	lastKill time.Time
+}
+
+func (c *liveCluster) run(l *lab, s system) (err error) {
+	if c.controllers, err = l.startCluster(s, quorumSize); err != nil {
+		return err
+	}
+	defer func() { removeAll(slices.Concat(c.controllers, c.brokers)) }()
+	if err := c.startBrokers(l); err != nil {
+		return err
+	}
+	if err := c.startProducer(l); err != nil {
+		return err
+	}
+	defer c.producer.Kill()
+	for _, step := range slices.Concat(
+		[]func() error{c.warmUp},
+		slices.Repeat([]func() error{c.killBroker}, sized(brokerKills, 1)),
+		slices.Repeat([]func() error{c.freezeController}, sized(controllerFreezes, 1)),
+		[]func() error{c.freezeBroker, c.verify},
+	) {
+		if _, err := c.ask("settle"); err != nil {
+			return err
+		}
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *liveCluster) startBrokers(l *lab) error {
+	var quorum cluster.Quorum
+	for _, n := range c.controllers {
+		quorum = append(quorum, n.Node)
+	}
+	for i := range 3 {
+		b := &node{Node: quorum.NewBroker(firstBroker + i), command: l.commands[kafka]}
+		c.brokers = append(c.brokers, b)
+		b.Address = brokerAddress()
+		if err := b.Configure("listeners=PLAINTEXT://" + b.Address); err != nil {
+			return err
+		}
+		if out, err := l.storage(ours, "format", "-c", b.Config(), "--cluster-id", clusterID).CombinedOutput(); err != nil {
+			return fmt.Errorf("format broker %d: %w\n%s", b.ID, err, out)
+		}
+		if err := b.start(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *liveCluster) startProducer(l *lab) error {
+	var addresses []string
+	for _, b := range c.brokers {
+		addresses = append(addresses, b.Address)
+	}
+	c.producer = &node{Node: &cluster.Node{Dir: l.scratch}, takesOrders: true, command: func(string) *exec.Cmd {
+		return l.java([]string{"-Xmx256M"}, "error", "bench/Producer.java", strings.Join(addresses, ","))
+	}}
+	return c.producer.start()
+}
+
+// ask runs a command of Producer.java.
+func (c *liveCluster) ask(command string) (result float64, err error) {
+	if err = c.producer.orders.Encode(command); err == nil {
+		err = c.producer.results.Decode(&result)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("producer: %s: %w; the end of its log:\n%s", command, err, c.producer.logTail())
+	}
+	return result, nil
+}
+
+// measureWait causes a fault, and records the longest wait for an acknowledgement until all partitions take writes.
+func (c *liveCluster) measureWait(name string, target float64, fault func() error) error {
+	if _, err := c.ask("longest"); err != nil { // earlier waits do not count
+		return err
+	}
+	if err := fault(); err != nil {
+		return err
+	}
+	millis, err := c.ask("longest")
+	if err == nil {
+		c.add(name, target, millis)
+	}
+	return err
+}
+
+// warmUp delays the first kill like the later ones.
+func (c *liveCluster) warmUp() error {
+	c.lastKill = time.Now()
+	return nil
+}
+
+func (c *liveCluster) killBroker() error {
+	b := c.brokers[c.kills%len(c.brokers)]
+	time.Sleep(time.Until(c.lastKill.Add(killInterval)))
+	c.kills, c.lastKill = c.kills+1, time.Now()
+	if err := c.measureWait("producer's wait, crashed broker", 10, b.Crash); err != nil {
+		return err
+	}
+	return b.start()
+}
+
+func (c *liveCluster) freezeBroker() error {
+	b := c.brokers[0]
+	err := c.measureWait("producer's wait, frozen broker", 0, func() error { return b.Signal(syscall.SIGSTOP) })
+	return errors.Join(err, b.Signal(syscall.SIGCONT))
+}
+
+func (c *liveCluster) freezeController() error {
+	leader, err := caughtUp(c.controllers)
+	if err != nil {
+		return err
+	}
+	err = c.measureWait("producer's wait, frozen controller", 0, func() error {
+		began := time.Now()
+		if err := leader.Signal(syscall.SIGSTOP); err != nil {
+			return err
+		}
+		_, at, err := firstLeader(without(c.controllers, leader))
+		if err == nil {
+			c.add("failover, frozen controller", 0, milliseconds(at.Sub(began)))
+		}
+		return err
+	})
+	return errors.Join(err, leader.Signal(syscall.SIGCONT))
+}
+
+func (c *liveCluster) verify() error {
+	count, err := c.ask("verify")
+	if err == nil {
+		log.Printf("a consumer has read all %.0f acknowledged records", count)
+	}
+	return err
+}

@@ -1,0 +1,75 @@
+//go:build bench && linux
+
+package main
+
+import (
+	"fmt"
+	"log"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+)
+
+// table returns the medians as Markdown: a row for each figure and a column for each system.
+func table(title string, all []*figure) string {
+	systems := columns(all)
+	var b strings.Builder
+	fmt.Fprintf(&b, "| %s |", title)
+	for _, s := range systems {
+		fmt.Fprintf(&b, " %s |", s)
+	}
+	fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("---|", len(systems)))
+	for _, f := range all {
+		fmt.Fprintf(&b, "| %s |", f.name)
+		for _, s := range systems {
+			fmt.Fprintf(&b, " %s |", f.cell(s))
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
+}
+
+func columns(all []*figure) (systems []system) {
+	for _, f := range all {
+		for _, r := range append([]rival{{system: f.own()}}, f.rivals...) {
+			if !slices.Contains(systems, r.system) {
+				systems = append(systems, r.system)
+			}
+		}
+	}
+	return systems
+}
+
+func (f *figure) cell(s system) string {
+	if len(f.samples[s]) == 0 {
+		return ""
+	}
+	text := strings.Replace(rounded(f.median(s))+" "+f.unit, " "+perSecond, perSecond, 1)
+	if ratio := f.ratio(s); s != f.own() && !math.IsNaN(ratio) {
+		text += " (" + rounded(ratio) + "×)"
+	}
+	return text
+}
+
+// rounded keeps three significant digits, or all before the decimal point.
+func rounded(x float64) string {
+	if x >= 100 {
+		return fmt.Sprintf("%.0f", x)
+	}
+	return fmt.Sprintf("%.3g", x)
+}
+
+// logDetails logs the spread of the samples and the missed goals.
+func logDetails(all []*figure) {
+	for _, f := range all {
+		for _, s := range slices.Sorted(maps.Keys(f.samples)) {
+			samples := f.samples[s]
+			log.Printf("%s: %s: %s to %s %s, n=%d",
+				f.name, s, rounded(slices.Min(samples)), rounded(slices.Max(samples)), f.unit, len(samples))
+		}
+		for _, goal := range f.misses() {
+			log.Printf("%s: MISSED the goal: %s", f.name, goal)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+//go:build bench && linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// section is one table of results.
+type section struct {
+	name     string
+	seconds  int // that it takes on two idle cores, roughly
+	measure  measurement
+	programs []string // that it needs beside kstorage; see sources
+}
+
+// A measurement that fails may still return the figures that it has.
+type measurement func(*lab) ([]*figure, error)
+
+// published are the sections of docs/benchmarks.md, which run by default.
+var published = []section{
+	{"producer", 500, measureProducer, nil},
+	{"controller", 125, together(measureStart, measureIdle, measureFailover), []string{"etcd"}},
+	{"tools", 45, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
+	{"fencing", 60, measureFencing, nil},
+	{"topics", 65, measureTopics, nil},
+	{"scale", 60, measureScale, nil},
+	{"recover", 25, measureRecover, nil},
+	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
+	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
+}
+
+// optional sections run only by name.
+var optional = []section{
+	{"observers", 240, measureObservers, nil},
+	{"million", 120, measureMillion, nil},
+	{"secured", 300, measureSecured, nil},
+}
+
+// timeout ends a section that hangs.
+func (s section) timeout() time.Duration {
+	return time.Duration(s.seconds)*time.Second*3/2 + time.Minute
+}
+
+func together(parts ...measurement) measurement {
+	return func(l *lab) (all []*figure, err error) {
+		for _, measure := range parts {
+			some, failure := measure(l)
+			all, err = append(all, some...), errors.Join(err, failure)
+		}
+		return all, err
+	}
+}
+
+func selectSections(names []string) (selected []section, err error) {
+	switch {
+	case *baselinePath != "":
+		return []section{{"baseline", 160, measureBaseline, nil}}, nil
+	case len(names) == 0:
+		return published, nil
+	}
+	known := map[string]section{}
+	for _, s := range slices.Concat(published, optional) {
+		known[s.name] = s
+	}
+	for _, name := range names {
+		s, ok := known[name]
+		if !ok {
+			return nil, fmt.Errorf("unknown section %q: choose from %v", name, slices.Sorted(maps.Keys(known)))
+		}
+		selected = append(selected, s)
+	}
+	return selected, nil
+}
