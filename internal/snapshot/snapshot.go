@@ -65,7 +65,13 @@ type Header struct {
 	LastContainedLogTime int64        // of the last record, or of formatting in the zero checkpoint
 	KRaftVersion         int16        // 0 if there is no record, as with static voters
 	Voters               []raft.Voter // nil if there is no record
+	ClusterID            string       // of a backup; "" in the snapshot of a node
 }
+
+// clusterIDTag is the tagged field of the SnapshotHeader with Header.ClusterID, in UTF-8.
+//
+// Unlike Kafka, which has no such field and skips it. It could not read a ClusterIdRecord.
+const clusterIDTag = 10_000
 
 // CorruptError reports a file that is damaged, incomplete or not a snapshot.
 type CorruptError struct {

@@ -42,6 +42,9 @@ func NewWriter(w io.Writer, h Header) (*Writer, error) {
 	out := &Writer{AppendTime: h.AppendTime, w: w, header: record.BatchHeader{LeaderEpoch: h.LeaderEpoch}}
 	header := record.New(record.SnapshotHeader, 0)
 	header.SetInt("LastContainedLogTimestamp", h.LastContainedLogTime)
+	if h.ClusterID != "" {
+		header.AddUnknownTag(clusterIDTag, []byte(h.ClusterID))
+	}
 	records := []record.Record{header}
 	if h.KRaftVersion != 0 {
 		records = append(records, raft.KRaftVersion{Version: h.KRaftVersion}.Record())
