@@ -13,6 +13,8 @@ const windowLength = 30 * time.Second
 // Meter measures latencies and rates of the consensus layer. Only the loop that runs the core may use it. now is the
 // time since the start of the process. The zero value is ready for use.
 type Meter struct {
+	CommitTimes *Histogram // may be nil
+
 	elections, commits, appends, fetches series
 
 	role     raft.Role
@@ -76,6 +78,9 @@ func (m *Meter) Appended(now time.Duration, records int64, end raft.Offset) {
 func (m *Meter) Committed(now time.Duration, highWatermark raft.Offset) {
 	if m.pending != 0 && m.pending <= highWatermark {
 		m.commits.add(now, milliseconds(now-m.appended))
+		if m.CommitTimes != nil {
+			m.CommitTimes.Observe(now - m.appended)
+		}
 		m.pending = 0
 	}
 }

@@ -21,11 +21,16 @@ func metrics(s *State) []byte {
 		e.metadata(s, m)
 		if s.Controller != nil {
 			e.controller(s, m)
+			e.decisions(s.Controller.Counts)
 		}
 		if s.Broker != nil {
 			e.broker(s, m)
 		}
 	}
+	if s.Operations != nil {
+		e.operations(s.Operations)
+	}
+	e.certificates(s.Certificates)
 	e.process(s)
 	return e.Bytes()
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"kstorage/features"
+	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 )
@@ -26,6 +27,9 @@ type State struct {
 	Broker     *Broker     // only with this role
 	Events     []Event     // the newest first
 	Process    Process
+
+	Operations   *Operations
+	Certificates map[string]time.Time // when they expire, by their use
 }
 
 // lostLeader reports whether the node has no leader, but had one since its start.
@@ -137,6 +141,7 @@ type Snapshot struct {
 type Controller struct {
 	Active bool
 	Claims int // how often this node has seen a node become the active controller
+	Counts controller.Counts
 }
 
 // Broker is the state of a broker.

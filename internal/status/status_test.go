@@ -18,6 +18,7 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/features"
+	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 )
@@ -82,6 +83,14 @@ func leading() *State {
 		Process: Process{CPUSeconds: 1.5, ResidentBytes: 1 << 20, VirtualBytes: -1, OpenFiles: 12, MaxFiles: 1024,
 			GoVersion: "go1", Goroutines: 9, HeapBytes: 1000, RuntimeBytes: 2000, Collections: 4},
 	}
+	s.Controller.Counts = controller.Counts{Elections: 20, UncleanElections: 2, ExpiredSessions: 1}
+	s.Operations, s.Certificates = &Operations{}, map[string]time.Time{"listener CONTROLLER": now.AddDate(1, 0, 0)}
+	for _, failure := range []string{"", "", "NOT_CONTROLLER", "not answered", "request too long"} {
+		s.Operations.CountRequest("CreateTopics", failure)
+	}
+	for _, d := range []time.Duration{time.Millisecond, 3 * time.Millisecond, time.Minute} {
+		s.Operations.Fsync.Observe(d)
+	}
 	return s
 }
 
@@ -106,6 +115,7 @@ func TestMetrics(t *testing.T) {
 	follower.Quorum.Role, follower.Quorum.LeaderID, follower.Quorum.Replicas = raft.Follower, 2, nil
 	follower.Quorum.Voted.NodeID = 2
 	follower.Controller.Active, follower.Broker, follower.Waits = false, nil, "something"
+	follower.Operations = nil
 	golden(t, "follower.prom", metrics(follower))
 
 	golden(t, "recovery.prom", metrics(&State{Now: now, Started: now, NodeID: 3, Waits: "its log"}))
@@ -121,7 +131,8 @@ func TestMetricsFormat(t *testing.T) {
 var (
 	sampleLine = regexp.MustCompile(`^([a-zA-Z_][a-zA-Z0-9_]*)` +
 		`(\{([a-zA-Z_][a-zA-Z0-9_]*="([^"\\\n]|\\["\\n])*",?)*\})? (NaN|[+-]?[0-9.e+-]+|[+-]Inf)$`)
-	labelPart = regexp.MustCompile(`([a-zA-Z_][a-zA-Z0-9_]*)="(?:[^"\\]|\\.)*"`)
+	histogramSuffix = regexp.MustCompile(`_(bucket|sum|count)$`)
+	labelPart       = regexp.MustCompile(`([a-zA-Z_][a-zA-Z0-9_]*)="(?:[^"\\]|\\.)*"`)
 )
 
 func checkFormat(t testing.TB, text []byte) {
@@ -141,7 +152,7 @@ func checkFormat(t testing.TB, text []byte) {
 			continue
 		}
 		m := sampleLine.FindStringSubmatch(line)
-		if m == nil || m[1] != family {
+		if m == nil || m[1] != family && histogramSuffix.ReplaceAllString(m[1], "") != family {
 			t.Errorf("in the family %s: %q", family, line)
 			continue
 		}
