@@ -34,12 +34,14 @@ type problem struct {
 
 // configChange is an AlterConfigs or IncrementalAlterConfigs, as a listener sees it.
 type configChange struct {
-	from   client
-	nodeID int32
-	levels acl.Operation                                        // what changes of log levels need, on the cluster
-	check  func(of resource) problem                            // what the client may change here
-	sets   func(of resource, name string, value string) problem // whether a setting may get a value
-	decide func(kmsg.Request) kmsg.Response
+	from    client
+	nodeID  int32
+	request *wire.Request
+	root    RootLogger
+	levels  acl.Operation                                        // what changes of log levels need, on the cluster
+	check   func(of resource) problem                            // what the client may change here
+	sets    func(of resource, name string, value string) problem // whether a setting may get a value
+	decide  func(kmsg.Request) kmsg.Response
 }
 
 func (c *configChange) legacy(q *kmsg.AlterConfigsRequest) kmsg.Response {
@@ -72,7 +74,7 @@ func (c *configChange) incremental(q *kmsg.IncrementalAlterConfigsRequest) kmsg.
 		r.Configs = lastOfEach(r.Configs, func(s *kmsg.IncrementalAlterConfigsRequestResourceConfig) string { return s.Name })
 		of := resource{int8(r.ResourceType), r.ResourceName}
 		if of.kind == ofLogger {
-			return of, c.loggers(r)
+			return of, c.loggers(r, q.ValidateOnly)
 		}
 		refused := c.check(of)
 		for _, s := range r.Configs {
@@ -156,7 +158,7 @@ func lastOfEach[S any](settings []S, name func(*S) string) []S {
 // of its directories it cordons.
 func (c *Controller) changesConfigs(ctx context.Context, from client, forwarded bool) *configChange {
 	return &configChange{
-		from: from, nodeID: c.Config.NodeID, levels: acl.ClusterAction,
+		from: from, nodeID: c.Config.NodeID, levels: acl.ClusterAction, request: RequestOf(ctx), root: c.Root,
 		check: func(of resource) problem { return from.configure(acl.AlterConfigs, of) },
 		sets: func(of resource, name, value string) problem {
 			if forwarded || of.kind != config.OfServer || name != cordonedDirectories ||
@@ -174,7 +176,7 @@ func (c *Controller) changesConfigs(ctx context.Context, from client, forwarded 
 // changesConfigs is a change of configurations that reaches a broker. Only its own ones are checked here.
 func (b *Broker) changesConfigs(ctx context.Context, from client, r *wire.Request) *configChange {
 	return &configChange{
-		from: from, nodeID: b.Config.NodeID, levels: acl.AlterConfigs,
+		from: from, nodeID: b.Config.NodeID, levels: acl.AlterConfigs, request: r, root: b.Root,
 		check: func(of resource) problem {
 			if of.kind != config.OfServer {
 				return problem{}
@@ -228,22 +230,4 @@ func anotherNode(node int32, name, wrong string) problem {
 		return problem{kerr.InvalidRequest.Code, fmt.Sprintf(wrong, node, name)}
 	}
 	return problem{}
-}
-
-// loggers answers who wants to change this node's log levels by the names of Apache Kafka's loggers: there are none.
-func (c *configChange) loggers(r *kmsg.IncrementalAlterConfigsRequestResource) problem {
-	if !c.from.may(c.levels, acl.Cluster) {
-		return deniedCluster
-	}
-	refused := anotherNode(c.nodeID, r.ResourceName, "Unexpected node id. Expected %d, but received %s")
-	if refused.code != 0 || len(r.Configs) == 0 {
-		return refused
-	}
-	switch s := r.Configs[0]; s.Op {
-	case kmsg.IncrementalAlterConfigOpSet, kmsg.IncrementalAlterConfigOpDelete:
-		return problem{kerr.InvalidConfig.Code, "Logger " + s.Name + " does not exist!"}
-	default:
-		why := fmt.Sprintf("%s operation is not allowed for the BROKER_LOGGER resource", s.Op)
-		return problem{kerr.InvalidRequest.Code, why}
-	}
 }

@@ -19,6 +19,7 @@ import (
 type Broker struct {
 	Config  *config.Config // server.properties
 	Cluster func() Cluster
+	Root    RootLogger
 	Rules   *acl.Rules // nil: everybody may do everything
 	// Forward lets the active controller answer a request of a client.
 	Forward func(context.Context, *wire.Request) kmsg.Response
@@ -54,7 +55,7 @@ func (b *Broker) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
 	case *kmsg.DescribeClusterRequest:
 		return describeBrokers(from, r.Listener, b.Config.NodeID, q)
 	case *kmsg.DescribeConfigsRequest:
-		return describeConfigs(from, b.Config, q)
+		return describeConfigs(from, b.Config, b.Root, q)
 	case *kmsg.DescribeACLsRequest:
 		return describeACLs(from, q)
 	case *kmsg.DescribeClientQuotasRequest, *kmsg.DescribeUserSCRAMCredentialsRequest, *kmsg.ListConfigResourcesRequest:

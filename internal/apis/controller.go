@@ -20,6 +20,7 @@ import (
 type Controller struct {
 	Config  *config.Config // server.properties
 	Cluster func() Cluster
+	Root    RootLogger
 	Rules   *acl.Rules    // nil: everybody may do everything
 	Waits   func() string // what the node waits for, for administrators
 	// Quorum answers the requests of wire.RaftAPIs.
@@ -80,7 +81,7 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 	case *kmsg.CreatePartitionsRequest:
 		return c.createPartitions(c.metered(ctx, r), from, q)
 	case *kmsg.DescribeConfigsRequest:
-		return describeConfigs(from, c.Config, q)
+		return describeConfigs(from, c.Config, c.Root, q)
 	case *kmsg.AlterConfigsRequest:
 		return c.changesConfigs(ctx, from, forwarded).legacy(q)
 	case *kmsg.IncrementalAlterConfigsRequest:

@@ -21,7 +21,7 @@ const maxDescribed = 500_000
 
 // describeConfigs shows configurations as they are for this node, whose server.properties is file. Unlike Kafka, it has
 // no descriptions of the settings.
-func describeConfigs(c client, file *config.Config, q *kmsg.DescribeConfigsRequest) kmsg.Response {
+func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 	for _, r := range q.Resources {
 		if !configurable(int8(r.ResourceType)) {
 			return errorcode.Answer(q, kerr.InvalidRequest.Code, kerr.InvalidRequest.Description)
@@ -40,7 +40,9 @@ func describeConfigs(c client, file *config.Config, q *kmsg.DescribeConfigsReque
 		answer.ErrorCode, answer.ErrorMessage = refused.code, errorcode.Text(refused.message)
 		var entries []config.Entry
 		switch {
-		case refused.code != 0 || of.kind == ofLogger: // there are no loggers
+		case refused.code != 0:
+		case of.kind == ofLogger:
+			answer.Configs = root.describe(r.ConfigNames)
 		case of.kind != config.OfServer:
 			entries = node.Entries(of.kind, maps.Collect(c.Image.Configs(of.kind, of.name)))
 		case of.name == "":

@@ -62,7 +62,8 @@ func TestDescribeConfigs(t *testing.T) {
 		q.Resources = []kmsg.DescribeConfigsRequestResource{
 			{ResourceType: kmsg.ConfigResourceType(c.Type), ResourceName: c.Name},
 		}
-		got := describeConfigs(anybody(image), load(t, c.File), q).(*kmsg.DescribeConfigsResponse).Resources[0]
+		response := describeConfigs(anybody(image), load(t, c.File), RootLogger{}, q)
+		got := response.(*kmsg.DescribeConfigsResponse).Resources[0]
 		if got.ErrorCode != c.Code || *got.ErrorMessage != c.Message {
 			t.Errorf("%d %q: %d %s, want %d %s", c.Type, c.Name, got.ErrorCode, *got.ErrorMessage, c.Code, c.Message)
 		}
@@ -91,11 +92,12 @@ func TestDescribeTooMuch(t *testing.T) {
 	for range 100_000 {
 		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: 32, ResourceName: "g"})
 	}
-	if got := errorcode.Of(describeConfigs(anybody(metadata.NewImage()), file, q)); got != kerr.PolicyViolation.Code {
+	from := anybody(metadata.NewImage())
+	if got := errorcode.Of(describeConfigs(from, file, RootLogger{}, q)); got != kerr.PolicyViolation.Code {
 		t.Error(errorcode.Name(got))
 	}
 	q.Resources = q.Resources[:1000]
-	if got := errorcode.Of(describeConfigs(anybody(metadata.NewImage()), file, q)); got != 0 {
+	if got := errorcode.Of(describeConfigs(from, file, RootLogger{}, q)); got != 0 {
 		t.Error(errorcode.Name(got))
 	}
 }
