@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -33,7 +32,9 @@ func (s *session) startCommand() *urfave.Command {
 				"localhost:9093 and use ./data."},
 			&urfave.BoolFlag{Name: "dry-run", Usage: "Report all obstacles to a start, and exit with 1 if there are any. " +
 				"It locks, binds and writes nothing, so Kafka may still run on this node."},
-			&urfave.StringFlag{Name: "request-log", Usage: "Append a line of JSON to this `FILE` for each request."},
+			&urfave.StringFlag{Name: "log-level", Usage: "Log from this `LEVEL` on: debug, info (the default), warn or error."},
+			&urfave.StringFlag{Name: "request-log", Usage: "Append a line of JSON to this `FILE` for each request. " +
+				"SIGHUP reopens the file."},
 			&urfave.StringFlag{Name: "metrics-listen", Usage: "Serve HTTP at this `ADDRESS`, such as localhost:9404: " +
 				"/metrics for Prometheus, /healthz, /readyz, and a status page at /."},
 			&urfave.StringFlag{Name: "metrics-config", Usage: "Read from this properties `FILE` who may see /metrics and " +
@@ -58,6 +59,11 @@ Example:
 }
 
 func (s *session) start(ctx *urfave.Context) error {
+	s.JSONLines = !ctx.Bool("dry-run")
+	level, err := s.logLevel(ctx)
+	if err != nil {
+		return err
+	}
 	in, err := s.configInput(ctx, "config")
 	if err != nil {
 		return err
@@ -74,32 +80,31 @@ func (s *session) start(ctx *urfave.Context) error {
 		return err
 	}
 	if ctx.Bool("standalone") {
-		if err := s.formatStandalone(in, conf); err != nil {
+		if err := s.formatStandalone(in, conf, s.logger(level)); err != nil {
 			return err
 		}
 	}
-	return s.runNode(ctx, conf, func(state string) {
+	notify := func(state string) {
 		node.Notify(state)
 		if builtIn && state == "READY=1" {
 			s.Note(s.nextSteps(conf))
 		}
-	})
+	}
+	return s.withBufferedStderr(func() error { return s.runNode(ctx, conf, level, notify) })
 }
 
 // runNode runs the node until a signal stops it.
-func (s *session) runNode(ctx *urfave.Context, conf *config.Config, notify func(state string)) error {
-	var requestLog io.Writer
-	if path := ctx.String("request-log"); path != "" {
-		f, err := appendTo(path)
-		if err != nil {
-			return &problem.Problem{
-				What:  "cannot open the request log",
-				Where: s.From["request-log"] + " " + path + ": " + disk.Reason(err),
-				Fix:   "pass a file that this user can create and write",
-			}
-		}
-		defer f.Close()
-		requestLog = f
+func (s *session) runNode(ctx *urfave.Context, conf *config.Config, level *slog.LevelVar, notify func(string)) error {
+	stopped, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	context.AfterFunc(stopped, stop) // a second signal ends the process at once
+	log := s.logger(level)
+	requestLog, err := s.openRequestLog(stopped, ctx.String("request-log"), log)
+	if err != nil {
+		return err
+	}
+	if requestLog != nil {
+		defer requestLog.Close()
 	}
 	page, access, err := s.statusPage(ctx)
 	if err != nil {
@@ -108,16 +113,14 @@ func (s *session) runNode(ctx *urfave.Context, conf *config.Config, notify func(
 	if page != nil {
 		defer page.Close()
 	}
-	stopped, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
-	defer stop()
-	context.AfterFunc(stopped, stop) // a second signal ends the process at once
 	return node.Run(stopped, node.Options{
 		Config:           conf,
 		FS:               disk.OS,
 		Random:           s.Random,
 		Now:              s.Now,
 		LocalHostName:    s.LocalHostName,
-		Log:              s.logger(),
+		Log:              log,
+		LogLevel:         level,
 		Notify:           notify,
 		RequestLog:       requestLog,
 		MixedInstanceIDs: ctx.Bool("allow-mixed-client-instance-ids"),
@@ -187,19 +190,4 @@ func listenReason(err error) string {
 		err = failed.Err
 	}
 	return disk.Reason(err)
-}
-
-// appendTo opens a file for appending, and creates it if necessary. O_NONBLOCK is for a pipe that nobody reads: opening
-// it fails instead of waiting.
-func appendTo(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o644)
-}
-
-// logger logs to stderr; with --json, each line is a JSON document.
-func (s *session) logger() *slog.Logger {
-	var h slog.Handler = slog.NewTextHandler(s.Stderr, nil)
-	if s.JSON {
-		h = slog.NewJSONHandler(s.Stderr, nil)
-	}
-	return slog.New(h)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"strconv"
 	"strings"
@@ -28,7 +29,7 @@ log.dirs=data
 `
 
 // formatStandalone formats the node as a new cluster if its directories are empty.
-func (s *session) formatStandalone(in config.Input, conf *config.Config) error {
+func (s *session) formatStandalone(in config.Input, conf *config.Config, log *slog.Logger) error {
 	plan, err := s.planStandalone(in, conf)
 	if plan == nil {
 		return err
@@ -39,7 +40,6 @@ func (s *session) formatStandalone(in config.Input, conf *config.Config) error {
 	if err := plan.Apply(); err != nil {
 		return s.explain(err)
 	}
-	log := s.logger()
 	log.Warn("Formatted a new cluster, because the log directories were empty",
 		"clusterId", plan.ClusterID, "metadataVersion", plan.MetadataVersion.String())
 	for _, w := range plan.Warnings {

@@ -51,7 +51,8 @@ func NewApp(app *cli.App) *cli.App {
 type Session struct {
 	World
 	Args
-	Program string // in messages: the name of the program, or that of Kafka's tool if it was called by that
+	Program   string // in messages: the name of the program, or that of Kafka's tool if it was called by that
+	JSONLines bool   // a JSON document is one line, because it is part of a log
 
 	noting   sync.Mutex // notes come from several goroutines
 	warnings []string

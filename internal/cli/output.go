@@ -64,7 +64,9 @@ func (s *Session) encode(w io.Writer, document any) error {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
+	if !s.JSONLines {
+		e.SetIndent("", "  ")
+	}
 	if err := e.Encode(document); err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ func (n *node) readBootstrap() ([]record.Record, error) {
 func (n *node) newLoops(
 	cfg raft.Config, log storage.MetadataLog, bootstrap []record.Record, toControllers caller,
 ) (err error) {
-	m := &metadataLoop{clock: n.clock, Views: n.views, box: newMailbox()}
+	m := &metadataLoop{clock: n.clock, Views: n.views, box: newMailbox(), queueTimes: &n.operations.Queue}
 	refusals := newRefusals(cfg)
 	notify := func(e raft.Effect) {
 		m.Post(func() error {
@@ -130,9 +130,10 @@ func (n *node) serve(s *server) func() error {
 	config.Limits, config.Security = n.limits, s.Security
 	config.Listener, config.Logger, config.Versions = s.Name, n.trafficLog, n.versions
 	config.MixedInstanceIDs = n.MixedInstanceIDs
-	if n.requests != nil {
-		config.Handled = n.requests.write
+	if n.requests != nil || n.display != nil {
+		config.Handled = n.handled
 	}
+	root := apis.RootLogger{Logger: n.Log, Level: n.LogLevel}
 	if s.IsController {
 		quorum := &quorumHandler{
 			nodeID: n.settings.Raft.NodeID, raftLoop: n.raftLoop, views: n.views, clock: n.clock, log: n.Log,
@@ -140,7 +141,7 @@ func (n *node) serve(s *server) func() error {
 		}
 		config.APIs = apis.ControllerAPIs
 		handler := &apis.Controller{
-			Config: n.Config, Cluster: n.cluster, Rules: n.settings.Rules,
+			Config: n.Config, Cluster: n.cluster, Root: root, Rules: n.settings.Rules,
 			Waits:  func() string { return n.waitsFor(n.views.Load()) },
 			Quorum: quorum.Handle, Decide: n.metadataLoop.request,
 		}
@@ -151,7 +152,7 @@ func (n *node) serve(s *server) func() error {
 	} else {
 		config.APIs, config.Versions = apis.BrokerAPIs, n.brokerVersions
 		handler := &apis.Broker{
-			Config: n.Config, Cluster: n.cluster, Rules: n.settings.Rules, Random: n.Random,
+			Config: n.Config, Cluster: n.cluster, Root: root, Rules: n.settings.Rules, Random: n.Random,
 			Forward: n.forward, Ask: n.toBrokers.ask,
 		}
 		config.Handler, config.MaxBody = handler, handler.MaxBody

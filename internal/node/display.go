@@ -29,8 +29,8 @@ type display struct {
 	stopping atomic.Bool // it hands over
 }
 
-// newDisplay returns the display of a node, and lets it keep what the node logs from here on. What clients do is not in
-// it: they could drive the events out.
+// newDisplay returns the display of a node, and lets it keep what the node logs from here on. Lines about connections
+// are not in it: they could drive the events out.
 func (n *node) newDisplay() *display {
 	d := &display{}
 	n.Log = slog.New(d.events.Handler(n.Log.Handler()))
@@ -63,6 +63,7 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 		Now: now, Started: now.Add(-time.Since(n.clock.start)), Version: n.Version,
 		NodeID: raft.NodeID(n.settings.NodeID), Roles: n.settings.roles(),
 		ClusterID: n.storage.ClusterID(), Events: n.display.events.Recent(),
+		Operations: &n.operations, Certificates: n.certificateExpiry(),
 	}
 	s.ClusterIDFrom = n.clusterIDFrom("")
 	if !n.display.opened.Load() {
@@ -211,7 +212,7 @@ func (n *node) lookAtCluster(ctx context.Context, s *status.State) error {
 		s.Quorum.LeaderSince = s.Now.Add(n.clock.until(stats.LeaderSince))
 	}
 	if n.settings.IsController {
-		s.Controller = &status.Controller{Active: stats.Active, Claims: stats.Leaders}
+		s.Controller = &status.Controller{Active: stats.Active, Claims: stats.Leaders, Counts: stats.Counts}
 	}
 	s.ClusterIDFrom = n.clusterIDFrom(stats.ClusterIDSource)
 	return nil

@@ -27,6 +27,14 @@ func (n *node) cluster() apis.Cluster {
 	}
 }
 
+// handled counts a request, and writes it to the request log.
+func (n *node) handled(h *wire.Handled) {
+	n.operations.CountRequest(kmsg.NameForKey(h.Header.Key), h.Error)
+	if n.requests != nil {
+		n.requests.write(h)
+	}
+}
+
 // quorumHandler lets the consensus core answer the requests that are its own.
 type quorumHandler struct {
 	nodeID   raft.NodeID
@@ -60,7 +68,9 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 		return h.keepAway(ctx, r, request)
 	}
 	h.warnOfSnapshot(v, request, answer)
-	return wire.EncodeRaftResponse(r.Body, answer, data, h.wallAt)
+	response := wire.EncodeRaftResponse(r.Body, answer, data, h.wallAt)
+	logVoterChange(h.log, r, response)
+	return response
 }
 
 // warnOfACL tells once of each controller that is no super user. It works until all controllers are stopped.

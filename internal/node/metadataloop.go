@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/apis"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
+	"kstorage/internal/status"
 )
 
 // metadataLoop is the goroutine of a replica.Metadata, and its host.
@@ -21,6 +22,7 @@ type metadataLoop struct {
 	metadata   *replica.Metadata
 	raftLoop   *raftLoop
 	box        *mailbox
+	queueTimes *status.Histogram
 	background sync.WaitGroup
 }
 
@@ -62,7 +64,11 @@ func (m *metadataLoop) loop(ctx context.Context) error {
 func (m *metadataLoop) request(ctx context.Context, q kmsg.Request) kmsg.Response {
 	response := make(chan kmsg.Response, 1)
 	sender := func() []slog.Attr { return apis.Sender(apis.RequestOf(ctx)) }
-	m.Post(func() error { return m.metadata.HandleFrom(sender, q, func(r kmsg.Response) { response <- r }) })
+	queued := time.Now()
+	m.Post(func() error {
+		m.queueTimes.Observe(time.Since(queued))
+		return m.metadata.HandleFrom(sender, q, func(r kmsg.Response) { response <- r })
+	})
 	select {
 	case r := <-response:
 		return r

@@ -59,6 +59,8 @@ type Options struct {
 	Now           func() time.Time
 	LocalHostName func() string
 	Log           *slog.Logger
+	// LogLevel is the level of Log, which clients may change; nil: it is fixed.
+	LogLevel *slog.LevelVar
 	// RequestLog gets a JSON line for each request that a listener answers or refuses; nil: there is no such log.
 	RequestLog io.Writer
 	// MixedInstanceIDs lets listeners answer and log requests that they would refuse for their client instance id.
@@ -92,6 +94,7 @@ func newNode(o Options) *node {
 	if o.Status != nil {
 		n.display = n.newDisplay()
 	}
+	n.FS = &watchedFS{o.FS, n.Log, &n.operations.Fsync}
 	if o.RequestLog != nil {
 		n.requests = newRequestLog(o.RequestLog, o.Log)
 	}
@@ -129,6 +132,7 @@ type node struct {
 	settings     settings
 	trafficLog   *slog.Logger // of what clients do
 	display      *display     // nil: there is none
+	operations   status.Operations
 	clock        clock
 	storage      *storage.Storage
 	raftLog      *raftlog.Log
@@ -229,7 +233,7 @@ func (n *node) open() (err error) {
 		}, channel(), n.Log)
 	}
 	if n.display != nil {
-		n.raftLoop.meter = &status.Meter{}
+		n.raftLoop.meter = &status.Meter{CommitTimes: &n.operations.Commit}
 		n.display.leader = channel()
 		n.display.opened.Store(true)
 	}
@@ -252,7 +256,7 @@ func (n *node) close() {
 		n.storage.Close()
 	}
 	if n.requests != nil {
-		n.requests.close()
+		n.requests.Close()
 	}
 }
 
@@ -326,6 +330,7 @@ func (n *node) run(ctx context.Context) error {
 	var running <-chan struct{} = brokerDone
 	if n.register != nil {
 		parts.Go(func() { n.register.Run(inner) })
+		parts.Go(func() { n.watchVoters(waits) })
 	}
 	if n.broker != nil {
 		brokerDone, running = part(func() error { return n.broker.Run(inner, ctx) }), n.broker.Running()

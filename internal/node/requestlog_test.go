@@ -24,7 +24,7 @@ func (s *stuck) Write(b []byte) (int, error) {
 }
 
 func handled() *wire.Handled {
-	name := strings.Repeat("c", 10_000)
+	name := strings.Repeat("c", maxPendingBytes/100)
 	header := wire.RequestHeader{Key: 18, ClientID: &name}
 	return &wire.Handled{Listener: "L", Remote: &net.TCPAddr{}, Header: header, Began: time.Now()}
 }
@@ -49,8 +49,8 @@ func TestRequestLogHoldsNoRequestUp(t *testing.T) {
 		w.release <- struct{}{}
 		synctest.Wait()
 		start := time.Now()
-		l.close()
-		if took := time.Since(start); took != requestLogGrace {
+		l.Close()
+		if took := time.Since(start); took != flushTimeout {
 			t.Errorf("the end took %v", took)
 		}
 		l.write(handled()) // a connection that is still open
@@ -90,7 +90,7 @@ func TestRequestLogBehindAFullDisk(t *testing.T) {
 			l.write(handled())
 			synctest.Wait()
 		}
-		l.close()
+		l.Close()
 		got := strings.SplitAfter(w.String(), "\n")
 		if len(got) != 4 || !strings.HasPrefix(got[1], "{") || !strings.HasPrefix(got[2], "{") || got[3] != "" {
 			t.Errorf("%d lines", len(got))

@@ -40,14 +40,7 @@ func (n *node) watchCertificates(ctx context.Context) {
 	for _, warning := range problem.All(n.StatusAccess.Warnings()) {
 		n.Log.Warn(warning.Error(), "of", "status page")
 	}
-	own := map[string]*security.Stores{
-		"connections to controllers": n.settings.ToControllers.Stores(),
-		"connections to brokers":     n.settings.ToBrokers.Stores(),
-		"status page":                n.StatusAccess.Stores(),
-	}
-	for _, l := range n.settings.Listeners {
-		own["listener "+l.Name] = l.Security.Stores()
-	}
+	own := n.stores()
 	for of, stores := range own {
 		stores.OnReload(func(err error) {
 			if err != nil {
@@ -69,4 +62,27 @@ func (n *node) watchCertificates(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// stores returns the key stores of this node by their use.
+func (n *node) stores() map[string]*security.Stores {
+	own := map[string]*security.Stores{
+		"connections to controllers": n.settings.ToControllers.Stores(),
+		"connections to brokers":     n.settings.ToBrokers.Stores(),
+		"status page":                n.StatusAccess.Stores(),
+	}
+	for _, l := range n.settings.Listeners {
+		own["listener "+l.Name] = l.Security.Stores()
+	}
+	return own
+}
+
+func (n *node) certificateExpiry() map[string]time.Time {
+	expiry := map[string]time.Time{}
+	for of, stores := range n.stores() {
+		if at, ok := stores.Expiry(); ok {
+			expiry[of] = at
+		}
+	}
+	return expiry
 }

@@ -82,21 +82,28 @@ func (s *Stores) OnReload(report func(error)) {
 	s.onReload = report
 }
 
+// Expiry returns when the own certificate expires, if there is one.
+func (s *Stores) Expiry() (at time.Time, ok bool) {
+	if s != nil {
+		if own := s.current().certificate; own != nil {
+			return own.Leaf.NotAfter, true
+		}
+	}
+	return time.Time{}, false
+}
+
 // Expiring returns a warning if the own certificate has expired, or will within 30 days.
 func (s *Stores) Expiring(now time.Time) error {
-	if s == nil {
-		return nil
-	}
-	own := s.current().certificate
-	if own == nil || now.AddDate(0, 0, 30).Before(own.Leaf.NotAfter) {
+	expiry, ok := s.Expiry()
+	if !ok || now.AddDate(0, 0, 30).Before(expiry) {
 		return nil
 	}
 	what := "the certificate expires at "
-	if now.After(own.Leaf.NotAfter) {
+	if now.After(expiry) {
 		what = "the certificate has expired at "
 	}
 	return &problem.Problem{
-		What:  what + own.Leaf.NotAfter.UTC().Format(time.RFC3339),
+		What:  what + expiry.UTC().Format(time.RFC3339),
 		Where: s.keyStore(),
 		Fix:   "put a new one in its place; a file is read again by itself",
 	}

@@ -40,6 +40,8 @@ const program = "kstorage"
 //		check that the log matches now, or does not
 //	quit NAME [SIGINT]
 //		send SIGTERM, or SIGINT; the node must end with exit code 0
+//	hangup NAME
+//		send SIGHUP
 //	crash NAME
 //		send SIGKILL
 //	dies NAME REGEXP...
@@ -67,6 +69,7 @@ var Commands = map[string]func(*testscript.TestScript, bool, []string){
 	"await":    await,
 	"logged":   logged,
 	"quit":     quit,
+	"hangup":   hangup,
 	"crash":    crash,
 	"dies":     dies,
 	"declines": declines,
@@ -269,6 +272,13 @@ func quit(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: quit NAME [SIGINT]")
 	}
 	check(ts, find(ts, args[0]).Quit(signal))
+}
+
+func hangup(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: hangup NAME")
+	}
+	check(ts, find(ts, args[0]).Signal(syscall.SIGHUP))
 }
 
 func crash(ts *testscript.TestScript, neg bool, args []string) {

@@ -1,0 +1,43 @@
+package node
+
+import (
+	"io/fs"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kstorage/internal/disk"
+)
+
+// slowDisk is a file system with one file, whose fsyncs take a minute.
+type slowDisk struct {
+	disk.FS
+	disk.File
+}
+
+func (d slowDisk) Create(string, fs.FileMode) (disk.File, error) { return d, nil }
+func (d slowDisk) OpenAppend(string) (disk.File, error)          { return d, nil }
+func (d slowDisk) Sync() error                                   { time.Sleep(time.Minute); return nil }
+func (d slowDisk) SyncData() error                               { return d.Sync() }
+func (d slowDisk) SyncDir(string) error                          { return d.Sync() }
+
+func TestHangingFsync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged lines
+		n := newNode(Options{FS: slowDisk{}, Log: slog.New(slog.NewTextHandler(&logged, nil))})
+		created, _ := n.FS.Create("/a", 0o600)
+		opened, _ := n.FS.OpenAppend("/b")
+		for path, sync := range map[string]func() error{
+			"/a": created.Sync, "/b": opened.SyncData, "/c": func() error { return n.FS.SyncDir("/c") },
+		} {
+			go sync()
+			for _, want := range []string{`hangs: check the disk" path=` + path, `returned" path=` + path + " after=1m0s"} {
+				if time.Sleep(40 * time.Second); !strings.Contains(logged.String(), want) {
+					t.Errorf("no %s in:\n%s", want, logged.String())
+				}
+			}
+		}
+	})
+}
