@@ -59,6 +59,9 @@ func (e *exposition) decisions(c controller.Counts) {
 		"Partition leaders that this controller has elected although they may lack records.", float64(c.UncleanElections))
 	e.one("kstorage_broker_sessions_expired_total", counter,
 		"Brokers that this controller has fenced because their heartbeats stopped.", float64(c.ExpiredSessions))
+	e.one("kstorage_broker_early_fencings_total", counter,
+		"Brokers that this controller has fenced before their session expired, because they crashed.",
+		float64(c.EarlyFencings))
 }
 
 func (e *exposition) certificates(expiry map[string]time.Time) {
