@@ -37,6 +37,7 @@ type process struct {
 	serving       map[raft.RequestID]*call
 	served        raft.RequestID
 	highWatermark raft.Offset
+	voters        []raft.Voter // as of the current effect: one step may commit with one set, and then append the next
 	hasLed        bool
 	readyFrom     raft.Offset // the lowest high watermark that a leader has sent it; 0: none
 	status        raft.Status // after the last step
@@ -266,7 +267,9 @@ func (p *process) Notify(e raft.Effect) {
 	case raft.Committed:
 		s := p.consensus.Core.Status()
 		leads := s.Role == raft.Leader || p.status.Role == raft.Leader
-		p.w.check.highWatermark(p, e.HighWatermark, leads, s.Epoch, s.Voters)
+		p.w.check.highWatermark(p, e.HighWatermark, leads, s.Epoch, p.voters)
+	case raft.VotersChanged:
+		p.voters = e.Voters
 	}
 	p.metadata.Post(func() error { return p.metadata.Apply(e) })
 }
