@@ -43,7 +43,11 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 		return resp
 	}
 	forwarded.Listener = r.Listener
+	r.Forwarded = &wire.Handled{Remote: forwarded.Remote, Header: forwarded.Header, Principal: forwarded.Principal}
 	answer := c.answer(ctx, forwarded, true)
+	if answer != nil && errorcode.Of(answer) != 0 {
+		r.Forwarded.Error = errorcode.Name(errorcode.Of(answer))
+	}
 	if answer == nil || errorcode.IsNotController(answer) { // the broker is to look for another one
 		resp.ErrorCode = kerr.NotController.Code
 		return resp

@@ -48,14 +48,16 @@ type connection struct {
 	session  session
 	due      time.Time // when session must be open
 	client   clientInstance
-	software string      // see Request
-	warned   bool        // of a request with a wrong client instance id
-	request  []byte      // buffer of the last request
-	answer   []byte      // buffer of the last answer
-	arrived  time.Time   // when the last request did, which may then wait for its turn
-	long     int64       // what this connection has of longBytes
-	holds    bool        // it has called hold
-	hungUp   atomic.Bool // a read or write has failed because of the client
+	software string    // see Request
+	warned   bool      // of a request with a wrong client instance id
+	request  []byte    // buffer of the last request
+	answer   []byte    // buffer of the last answer
+	arrived  time.Time // when the last request did, which may then wait for its turn
+	long     int64     // what this connection has of longBytes
+	holds    bool      // it has called hold
+
+	forwarded *Handled    // of the current request
+	hungUp    atomic.Bool // a read or write has failed because of the client
 
 	steps      int // of its handshake: see stepGrace
 	graceEnds  time.Time
@@ -205,6 +207,7 @@ func (c *connection) release() {
 // handle answers the request in frame. false: the connection is to be closed.
 func (c *connection) handle(frame []byte) bool {
 	begin := time.Now()
+	c.forwarded = nil
 	var response kmsg.Response
 	h, body, err := DecodeRequestHeader(frame)
 	if err == nil {
@@ -230,7 +233,7 @@ func (c *connection) handle(frame []byte) bool {
 	if tell != nil {
 		tell(&Handled{
 			Listener: c.server.config.Listener, Remote: c.net.RemoteAddr(), Header: h,
-			Principal: c.session.principal, Began: begin, Took: time.Since(begin), Error: outcome,
+			Principal: c.session.principal, Began: begin, Took: time.Since(begin), Error: outcome, Forwarded: c.forwarded,
 		})
 	}
 	if answered {
@@ -334,7 +337,9 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 		c.session.asked = c.session.asked || answer.ErrorCode == 0
 		return answer, nil
 	}
-	return s.config.Handler.Handle(c.ctx, r), nil
+	response := s.config.Handler.Handle(c.ctx, r)
+	c.forwarded = r.Forwarded
+	return response, nil
 }
 
 var (

@@ -52,15 +52,16 @@ const (
 type Limits struct {
 	maxConnections, maxPerIP, maxPending int
 
-	mu             sync.Mutex
-	open           int
-	logins         int // how many of them are in their handshake
-	perIP          map[string]int
-	hosts          map[string]*host // by networkOf
-	events         uint64           // counts what happens to connections, which is enough of a clock here
-	held           int              // bytes of long messages
-	heldByRequests int              // their part of held
-	slow           ring.Ring        // connections whose clients are to send or take them; the first has stood still for longest
+	mu     sync.Mutex
+	open   int
+	logins int // how many of them are in their handshake
+	perIP  map[string]int
+	hosts  map[string]*host // by networkOf
+	events uint64           // counts what happens to connections, which is enough of a clock here
+
+	held           int       // bytes of long messages
+	heldByRequests int       // their part of held
+	slow           ring.Ring // connections that transfer them; the first has stood still for longest
 
 	handshakes chan struct{} // has a token for each that computes
 }

@@ -37,6 +37,8 @@ type Request struct {
 	Software string // what the client calls itself in ApiVersions on this connection; "" if it has not sent that
 	// Principal is who the client has proved to be.
 	Principal security.Principal
+	// Forwarded is set by the handler of an Envelope, for Handled.
+	Forwarded *Handled
 }
 
 // Handled says what became of a request.
@@ -49,6 +51,7 @@ type Handled struct {
 	Began     time.Time     // after the request was read
 	Took      time.Duration // from Began until the answer was written
 	Error     string        // Kafka's name for the answer's error code, or why there was no answer; "" for none
+	Forwarded *Handled      // the request inside an Envelope, without times; nil for other requests
 }
 
 // Handler answers the requests of a listener, except ApiVersions.
