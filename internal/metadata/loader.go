@@ -16,6 +16,12 @@ import (
 type SnapshotPolicy struct {
 	MaxBytes          int64       // size of new batches: metadata.log.max.record.bytes.between.snapshots
 	MaxIntervalMillis raft.Millis // time since the last one: metadata.log.max.snapshot.interval.ms; 0 means no limit
+
+	// Adaptive raises MaxBytes to the size of the last snapshot. Snapshots then cost at most about twice the bytes of the
+	// log, whatever the size of the cluster, and a restart replays about as much log as snapshot at most.
+	//
+	// Unlike Kafka: there, a fixed interval makes the bytes written grow with the square of the metadata.
+	Adaptive bool
 }
 
 // Loader follows the committed log. Only one goroutine may use it. It must not be used after an error.
@@ -30,6 +36,7 @@ type Loader struct {
 	decoder     record.Decoder
 
 	lastSnapshot  raft.SnapshotID
+	snapshotBytes int64
 	bytesSince    int64
 	snapshotTaken raft.Millis
 }
@@ -92,6 +99,7 @@ func (l *Loader) LoadSnapshot(r io.Reader, file string, id raft.SnapshotID, now 
 	image.featuresOffset = image.Offset // nobody knows whether they have changed on the way
 	l.transaction, l.midBatch = nil, false
 	l.SnapshotTaken(id, now)
+	l.SetSnapshotSize(reader.Position())
 	return nil
 }
 
@@ -234,9 +242,16 @@ func (l *Loader) publish(image *Image) error {
 // policy says so, counted from the last snapshot, and the image is that of the end of a batch.
 func (l *Loader) SnapshotDue(now raft.Millis) (id raft.SnapshotID, ok bool) {
 	id, ok = l.SnapshotID()
-	due := l.bytesSince >= l.policy.MaxBytes ||
+	due := l.bytesSince >= l.intervalBytes() ||
 		l.policy.MaxIntervalMillis != 0 && now-l.snapshotTaken >= l.policy.MaxIntervalMillis
 	return id, ok && due
+}
+
+func (l *Loader) intervalBytes() int64 {
+	if l.policy.Adaptive {
+		return max(l.policy.MaxBytes, l.snapshotBytes)
+	}
+	return l.policy.MaxBytes
 }
 
 // SnapshotID is SnapshotDue without the policy: ok reports whether a snapshot is possible, and newer than the last.
@@ -256,3 +271,6 @@ func (l *Loader) SnapshotTaken(id raft.SnapshotID, now raft.Millis) {
 	}
 	l.lastSnapshot, l.bytesSince, l.snapshotTaken = id, 0, now
 }
+
+// SetSnapshotSize reports the size of the last snapshot, once it is complete.
+func (l *Loader) SetSnapshotSize(sizeBytes int64) { l.snapshotBytes = sizeBytes }

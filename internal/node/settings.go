@@ -112,6 +112,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		Snapshots: metadata.SnapshotPolicy{
 			MaxBytes:          c.Long("metadata.log.max.record.bytes.between.snapshots"),
 			MaxIntervalMillis: raft.Millis(c.Long("metadata.log.max.snapshot.interval.ms")),
+			Adaptive:          !c.Has("metadata.log.max.record.bytes.between.snapshots"),
 		},
 		Controller: controller.NewConfig(c),
 		Server: wire.ServerConfig{

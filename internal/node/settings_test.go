@@ -194,6 +194,14 @@ unclean.leader.election.interval.ms=24
 	}
 }
 
+func TestSnapshotIntervalAdaptsUnlessSet(t *testing.T) {
+	for line, want := range map[string]bool{"": true, "metadata.log.max.record.bytes.between.snapshots=20971520": false} {
+		if got := mustLoadSettings(t, combined+line).Snapshots.Adaptive; got != want {
+			t.Errorf("with %q, adaptive is %t", line, got)
+		}
+	}
+}
+
 func TestSettingsOfBroker(t *testing.T) {
 	s := mustLoadSettings(t, "process.roles=broker\nnode.id=4\ncontroller.quorum.voters=1@c1:9093\n"+
 		"controller.listener.names=ctl,other\nlisteners=PLAINTEXT://:0,X://h:0\n"+

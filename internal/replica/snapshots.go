@@ -51,6 +51,7 @@ func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID, done Task
 			if err != nil {
 				return err
 			}
+			loader.SetSnapshotSize(written.SizeBytes)
 			s.finish(written)
 			return done()
 		}

@@ -118,6 +118,9 @@ func (r *Reader) Entries() iter.Seq2[record.Entry, error] {
 	}
 }
 
+// Position returns the size of the batches that have been read.
+func (r *Reader) Position() int64 { return r.batches.Position() }
+
 // Records returns the metadata records.
 func (r *Reader) Records() iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
