@@ -76,6 +76,7 @@ func (r *Reader) header(b *record.Batch) error {
 		switch c.Message {
 		case record.SnapshotHeader:
 			h.LastContainedLogTime = c.Int("LastContainedLogTimestamp")
+			h.ClusterID = string(c.UnknownTag(clusterIDTag))
 		case record.KRaftVersion:
 			h.KRaftVersion = int16(c.Int("KRaftVersion"))
 		case record.KRaftVoters:
