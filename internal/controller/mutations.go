@@ -113,6 +113,9 @@ func (c *Controller) tokens(key bucketKey, rate float64, now raft.Millis) float6
 // mutationQuota returns the most specific quota of a sender (KIP-55), or the rate 0. A default quota gives each user or
 // client id a bucket of its own.
 func (c *Controller) mutationQuota(m *Mutation) (key bucketKey, rate float64) {
+	if !c.image.HasQuotas() { // the eight lookups cost as much as creating a topic
+		return key, 0
+	}
 	const user, client = "user", "client-id"
 	for _, entity := range []quotaEntity{
 		{user: &m.User, client: &m.ClientID}, {user: &m.User, client: nil}, {user: &m.User},

@@ -137,6 +137,7 @@ type Endpoint struct {
 func NewImage() *Image {
 	return &Image{
 		Offset: raft.Unknown, featuresOffset: raft.Unknown, nextProducerID: -1, owner: new(owner), rights: new(prefixes),
+		topics: newTopics(),
 	}
 }
 

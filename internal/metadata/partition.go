@@ -210,9 +210,12 @@ func (b Brokers) Contains(id int32) bool { return b.Index(id) >= 0 }
 
 // IDs returns the list as a new slice. It is nil if the list is empty.
 func (b Brokers) IDs() []int32 {
-	var ids []int32
-	for i := range b.Len() {
-		ids = append(ids, b.At(i))
+	if b.Len() == 0 {
+		return nil
+	}
+	ids := make([]int32, b.Len())
+	for i := range ids {
+		ids[i] = b.At(i)
 	}
 	return ids
 }

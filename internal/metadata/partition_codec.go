@@ -153,18 +153,18 @@ func decodePartition(value []byte, version int16) (topic uuid.UUID, p Partition,
 		p.Directories = r.directories()
 	}
 	var recovery int8
-	r.tags(func(number int, in *reader) {
+	r.tags(func(number int) {
 		switch {
 		case number == 0:
-			recovery = in.int8()
+			recovery = r.int8()
 		case number > 2:
-			in.data = nil
+			r.data = nil
 		case version < 2:
-			in.bad = true
+			r.bad = true
 		case number == 1:
-			p.ELR = in.nullableBrokers()
+			p.ELR = r.nullableBrokers()
 		case number == 2:
-			p.LastKnownELR = in.nullableBrokers()
+			p.LastKnownELR = r.nullableBrokers()
 		}
 	})
 	if r.bad || len(r.data) > 0 {
@@ -185,24 +185,24 @@ func decodeChange(value []byte, version int16) (c PartitionChange, err error) {
 	r := reader{data: value[3:]}
 	id := r.int32()
 	c = newPartitionChange(r.uuid(), id)
-	r.tags(func(number int, in *reader) {
+	r.tags(func(number int) {
 		lists := [...]**Brokers{0: &c.ISR, 2: &c.Replicas, 3: &c.Removing, 4: &c.Adding, 6: &c.ELR, 7: &c.LastKnownELR}
 		switch {
 		case number > 8:
-			in.data = nil
+			r.data = nil
 		case number == 8 && version < 1 || (number == 6 || number == 7) && version < 2:
-			in.bad = true
+			r.bad = true
 		case number == 1:
-			c.Leader = in.int32()
+			c.Leader = r.int32()
 		case number == 5:
-			c.Recovery = in.int8()
+			c.Recovery = r.int8()
 		case number == 8:
-			if !in.null() {
-				list := in.directories()
+			if !r.null() {
+				list := r.directories()
 				c.Directories = &list
 			}
-		case !in.null():
-			list := in.brokers()
+		case !r.null():
+			list := r.brokers()
 			*lists[number] = &list
 		}
 	})
@@ -297,18 +297,20 @@ func (r *reader) nullableBrokers() Brokers {
 	return r.brokers()
 }
 
-// tags reads tagged fields, whose numbers ascend. field must read all of its content.
-func (r *reader) tags(field func(number int, content *reader)) {
+// tags reads tagged fields, whose numbers ascend. While field runs, r has only the field's content, and all of that
+// must be read. A second reader would cost an allocation for each field.
+func (r *reader) tags(field func(number int)) {
 	last := -1
 	for n := r.uvarint(); n > 0 && !r.bad; n-- {
 		number := r.uvarint()
-		content := reader{data: r.take(r.uvarint())}
-		if number <= last {
-			r.bad = true
+		content := r.take(r.uvarint())
+		if r.bad = r.bad || number <= last; r.bad {
+			return
 		}
-		if last = number; !r.bad {
-			field(number, &content)
-		}
-		r.bad = r.bad || content.bad || len(content.data) > 0
+		rest := r.data
+		r.data = content
+		field(number)
+		r.bad = r.bad || len(r.data) > 0
+		r.data, last = rest, number
 	}
 }

@@ -76,6 +76,9 @@ func (i *Image) Kept(r record.Record) (old record.Record, ok bool) {
 	return old, false
 }
 
+// HasQuotas reports whether any client quota is set.
+func (i *Image) HasQuotas() bool { return i.kept[keptQuotas].Len() > 0 }
+
 // AllKept returns the records that those of type m replace or remove.
 func (i *Image) AllKept(m *record.Message) iter.Seq[record.Record] {
 	return func(yield func(record.Record) bool) {

@@ -58,6 +58,11 @@ type topics struct {
 	written    *topic // the last one, because changes of partitions come by topic
 }
 
+func newTopics() topics {
+	const degree = 8 // small nodes, because each request copies those on the path to its topic
+	return topics{byID: *btree.NewMap[string, *topic](degree), ids: *btree.NewMap[string, string](degree)}
+}
+
 // load is the number of partitions that a broker leads or has a replica of.
 type load struct{ leads, replicas int }
 
@@ -90,6 +95,9 @@ func collisionKey(name string) string { return strings.ReplaceAll(name, ".", "_"
 func nameKey(name string) string { return collisionKey(name) + name }
 
 func (i *Image) topic(id uuid.UUID) *topic {
+	if t := i.topics.written; t != nil && t.id == id {
+		return t
+	}
 	t, _ := i.topics.byID.Get(string(id[:]))
 	return t
 }
