@@ -258,7 +258,8 @@ func TestSecuredKafkaBroker(t *testing.T) {
 	c.serve(t, c.brokers[0])
 	c.refuseStranger(t)
 	killServers(servers...)
-	start()
+	servers = start()
+	c.readLogs(t, servers[:3], servers[3])
 }
 
 // TestSecuredKstorageBroker is the reverse: clients begin at a broker of kstorage, and Apache Kafka runs the rest.
