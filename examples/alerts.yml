@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "There is no active controller. A majority of the voters must run."
       - alert: KstorageVoterDown
-        expr: kstorage_quorum_voters_up < kafka_server_raft_metrics_number_of_voters
+        expr: kstorage_quorum_voters_up < {__name__=~"kafka_server_raft_?metrics_number_of_voters"}
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -48,7 +48,7 @@ func TestAlertsUseKnownMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := allMetrics()
-	for _, name := range regexp.MustCompile(`\b(kafka|kstorage)_\w+`).FindAllString(string(rules), -1) {
+	for _, name := range regexp.MustCompile(`\b(kafka|kstorage)_[\w?]+`).FindAllString(string(rules), -1) {
 		if !regexp.MustCompile(`\n` + name + `[ {]`).MatchString(known) {
 			t.Errorf("there is no metric %s", name)
 		}
