@@ -13,7 +13,7 @@ package crashwatch
 import (
 	"context"
 	"errors"
-	"maps"
+	"log/slog"
 	"math/bits"
 	"net"
 	"net/netip"
@@ -26,6 +26,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"kstorage/internal/controller"
+	"kstorage/internal/metadata"
 	"kstorage/internal/replica"
 	"kstorage/internal/security"
 	"kstorage/internal/wire"
@@ -47,6 +48,8 @@ const (
 
 // Watcher follows the requests of brokers on all controller listeners of a node.
 type Watcher struct {
+	Log *slog.Logger // may be replaced before Wrap is called
+
 	views   *replica.Views
 	report  func(controller.Crash)
 	surveys *semaphore.Weighted
@@ -59,8 +62,8 @@ type Watcher struct {
 type broker struct {
 	identity
 	conns      map[kmsg.Key]wire.Conn // of its last request of each kind
-	watched    wire.Conn              // the connection of its heartbeats, whose end starts awaitEvidence
-	heartbeats uint                   // while unfenced
+	unwatch    func() bool            // cancels the awaitEvidence that waits for the connection of its last heartbeat
+	heartbeats uint                   // while it is unfenced and fetches
 	reached    []uint16               // ports
 }
 
@@ -72,7 +75,10 @@ type identity struct {
 
 // New returns a Watcher. report must not block.
 func New(views *replica.Views, report func(controller.Crash)) *Watcher {
-	return &Watcher{views: views, report: report, surveys: semaphore.NewWeighted(maxSurveys), brokers: map[int32]*broker{}}
+	return &Watcher{
+		Log: slog.New(slog.DiscardHandler), views: views, report: report,
+		surveys: semaphore.NewWeighted(maxSurveys), brokers: map[int32]*broker{},
+	}
 }
 
 // Wrap returns a handler that shows the requests for next to the Watcher.
@@ -140,22 +146,39 @@ func (w *Watcher) accepted(ctx context.Context, r *wire.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	b := w.brokers[q.BrokerID]
+	if b != nil {
+		b.unwatch()
+	}
 	if b == nil || b.identity != who {
-		maps.DeleteFunc(w.brokers, func(id int32, _ *broker) bool { return image.Broker(id) == nil })
+		w.forgetUnregistered(image)
 		b = &broker{identity: who, conns: map[kmsg.Key]wire.Conn{kmsg.BrokerHeartbeat: r.Conn}}
 		w.brokers[q.BrokerID] = b
 	}
-	if b.watched != r.Conn {
-		b.watched = r.Conn
-		context.AfterFunc(ctx, func() { w.awaitEvidence(b, r.Conn) })
+	b.unwatch = context.AfterFunc(ctx, func() { w.awaitEvidence(b, r.Conn) })
+	if b.conns[kmsg.Fetch] != nil { // without one, the evidence cannot become complete
+		w.startSurveys(ctx, b, registration.Endpoints)
 	}
-	// A broker opens its ports some time after it is unfenced, and some may never be reachable from here. So they are
-	// tried at heartbeats 1, 2, 4, 8 and so on.
-	if b.heartbeats++; bits.OnesCount(b.heartbeats) == 1 {
-		for _, e := range registration.Endpoints[:min(len(registration.Endpoints), maxPorts)] {
-			if !slices.Contains(b.reached, e.Port) {
-				go w.survey(ctx, b, e.Port)
-			}
+}
+
+// forgetUnregistered bounds the memory. The caller holds mu.
+func (w *Watcher) forgetUnregistered(image *metadata.Image) {
+	for id, b := range w.brokers {
+		if image.Broker(id) == nil {
+			b.unwatch()
+			delete(w.brokers, id)
+		}
+	}
+}
+
+// startSurveys counts a heartbeat. A broker opens its ports some time after it is unfenced, and some may never be
+// reachable from here. So they are tried at heartbeats 1, 2, 4, 8 and so on. The caller holds mu.
+func (w *Watcher) startSurveys(ctx context.Context, b *broker, endpoints []metadata.Endpoint) {
+	if b.heartbeats++; bits.OnesCount(b.heartbeats) != 1 {
+		return
+	}
+	for _, e := range endpoints[:min(len(endpoints), maxPorts)] {
+		if !slices.Contains(b.reached, e.Port) {
+			go w.survey(ctx, b, e.Port)
 		}
 	}
 }
@@ -166,10 +189,18 @@ func (w *Watcher) survey(ctx context.Context, b *broker, port uint16) {
 		return
 	}
 	defer w.surveys.Release(1)
-	if b.probe(port) == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
+	if b.probe(port) != nil {
+		return
+	}
+	w.mu.Lock()
+	first := !slices.Contains(b.reached, port)
+	if first {
 		b.reached = append(b.reached, port)
+	}
+	w.mu.Unlock()
+	if first {
+		w.Log.Info("Broker port watched for early fencing",
+			"broker", b.BrokerID, "brokerEpoch", b.BrokerEpoch, "address", netip.AddrPortFrom(b.address, port))
 	}
 }
 
@@ -178,7 +209,7 @@ func (w *Watcher) awaitEvidence(b *broker, ended wire.Conn) {
 	if ended.State() != wire.ClosedByClient {
 		return
 	}
-	for pause := firstPause; pause <= lastPause && !w.reportIfGone(b); pause *= 2 {
+	for pause := firstPause; !w.reportIfGone(b) && pause <= lastPause; pause *= 2 {
 		time.Sleep(pause)
 	}
 }
