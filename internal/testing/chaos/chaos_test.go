@@ -65,10 +65,8 @@ var built string
 // kstorage returns the path of the program, with a disk and a clock that the test controls. It has the race detector if
 // this test has it. plain is the program as it is shipped.
 var (
-	kstorage = builder(func(dir string) (string, error) {
-		return cluster.Build(dir, "-overlay=testdata/faulty/overlay.json")
-	})
-	plain = builder(cluster.BuildPlain)
+	kstorage = builder(buildFaulty)
+	plain    = builder(cluster.BuildPlain)
 )
 
 func builder(build func(dir string) (string, error)) func() (string, error) {

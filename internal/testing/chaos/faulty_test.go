@@ -1,0 +1,65 @@
+//go:build linux
+
+package chaos
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"kstorage/internal/testing/cluster"
+)
+
+// buildFaulty builds the program with the main function of testdata/faulty, and without the minimum retention: hardly a
+// node of a test runs for five minutes, so none would cut its log.
+func buildFaulty(dir string) (string, error) {
+	const settings, defaults = "../../node/settings.go", "c := raft.DefaultConfig()"
+	source, err := os.ReadFile(settings)
+	if err != nil {
+		return "", err
+	}
+	before, after, found := strings.Cut(string(source), defaults)
+	if !found {
+		return "", fmt.Errorf("%s has no %q: update buildFaulty", settings, defaults)
+	}
+	patched, overlay := filepath.Join(dir, "settings.go"), filepath.Join(dir, "overlay.json")
+	files, err := json.Marshal(struct{ Replace map[string]string }{map[string]string{
+		"../../../cmd/kstorage/main.go": "testdata/faulty/main.go", settings: patched,
+	}})
+	err = errors.Join(err, os.WriteFile(overlay, files, 0o644),
+		os.WriteFile(patched, []byte(before+defaults+"; c.MinRetentionMillis = 0"+after), 0o644))
+	if err != nil {
+		return "", err
+	}
+	return cluster.Build(dir, "-overlay="+overlay)
+}
+
+// TestLaggingNodeFetchesSnapshot shows that the nodes of TestChaos cut their logs under a node that has a fault.
+func TestLaggingNodeFetchesSnapshot(t *testing.T) {
+	t.Parallel()
+	c := newTestbed(t, shape{program: kstorage, controllers: 1, brokers: 1, snapshotBytes: 100_000})
+	leader, lagging := c.nodes[0], c.nodes[1]
+	repair := (&faults{bed: c}).freeze(lagging)
+	load := newLoad(c)
+	load.start(*seed)
+	defer load.stop()
+	load.await(progressAcks) // more than the response to its last Fetch has
+	missed := load.mark().epoch
+	c.eventually("the leader cuts its log", func() bool {
+		_, bases := segments(c, leader)
+		return slices.Min(bases) > missed
+	})
+	repair()
+	loaded := regexp.MustCompile(`handleloadsnapshotcount [1-9]`)
+	c.must(cluster.Get("http://"+lagging.status+"/metrics", func(code int, body []byte) bool {
+		return code == http.StatusOK && loaded.Match(body)
+	}))
+	c.caughtUp(load.mark().epoch + 1)
+}
