@@ -185,7 +185,8 @@ func (c *downgraded) checkUnchanged(t *testing.T) {
 			t.Errorf("node %d has the levels %v, want %v", n.id, levels, c.levels)
 		}
 	}
-	r := retryKafkaTool(t, clusterTool, "cluster-id", "--bootstrap-server", c.brokers[1].saslAddress(), "--config", c.alice)
+	r := retryKafkaTool(t, clusterTool, "cluster-id",
+		"--bootstrap-server", c.brokers[1].saslAddress(), "--config", c.alice)
 	if !strings.Contains(r.stdout, "Cluster ID: "+c.id+"\n") {
 		t.Errorf("want cluster id %s: %s", c.id, r)
 	}
