@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
@@ -203,7 +204,7 @@ func (o *observer) loop(conn net.Conn) error {
 		return err
 	}
 	for {
-		q, err := wire.EncodeRaftRequest(&o.fetch, fetchVersion)
+		q, err := raftrpc.EncodeRequest(&o.fetch, fetchVersion)
 		if err != nil {
 			return err
 		}
@@ -211,7 +212,7 @@ func (o *observer) loop(conn net.Conn) error {
 		if err != nil {
 			return err
 		}
-		answer, payload, err := wire.DecodeRaftResponse(r)
+		answer, payload, err := raftrpc.DecodeResponse(r)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/wire"
 )
 
@@ -23,7 +24,7 @@ import (
 func (h *quorumHandler) foreign(r *wire.Request, q raft.Request) bool {
 	switch q.(type) {
 	case *raft.FetchRequest, *raft.FetchSnapshotRequest:
-		return r.Software != wire.Software
+		return r.Software != raftrpc.Software
 	}
 	return false
 }

@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
 	"kstorage/internal/wire"
@@ -51,7 +52,7 @@ type quorumHandler struct {
 // Handle implements wire.Handler.
 func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
 	v := h.views.Load()
-	request, refusal := wire.DecodeRaftRequest(r.Body, v.ClusterID)
+	request, refusal := raftrpc.DecodeRequest(r.Body, v.ClusterID)
 	if refusal != nil {
 		return refusal
 	}
@@ -68,7 +69,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 		return h.keepAway(ctx, r, request)
 	}
 	h.warnOfSnapshot(v, request, answer)
-	response := wire.EncodeRaftResponse(r.Body, answer, data, h.wallAt)
+	response := raftrpc.EncodeResponse(r.Body, answer, data, h.wallAt)
 	logVoterChange(h.log, r, response)
 	return response
 }

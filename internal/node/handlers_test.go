@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
 	"kstorage/internal/security"
@@ -84,7 +85,7 @@ func TestRightsByACL(t *testing.T) {
 		log: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	for range 2 {
-		q, err := wire.EncodeRaftRequest(&raft.VoteRequest{Replica: raft.ReplicaKey{NodeID: 2}}, 2)
+		q, err := raftrpc.EncodeRequest(&raft.VoteRequest{Replica: raft.ReplicaKey{NodeID: 2}}, 2)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/wire"
 )
 
@@ -300,7 +301,7 @@ func (p *replayer) probe(probe probe) string {
 	if err != nil {
 		p.fail("%v", err)
 	}
-	r, w := wire.DecodeRaftRequest(q, wireCluster)
+	r, w := raftrpc.DecodeRequest(q, wireCluster)
 	if w == nil {
 		s := p.receive("probe", q, r)
 		if q.Key() == int16(kmsg.AddRaftVoter) && s.response == nil {
@@ -313,7 +314,7 @@ func (p *replayer) probe(probe probe) string {
 		case *raft.FetchResponse:
 			payload = p.read(r.Read)
 		}
-		w = wire.EncodeRaftResponse(q, s.response, payload, func(m raft.Millis) int64 { return int64(m) })
+		w = raftrpc.EncodeResponse(q, s.response, payload, func(m raft.Millis) int64 { return int64(m) })
 	}
 	w, _, err = wire.DecodeResponse(q, responseFrame(w, 1))
 	if err != nil {

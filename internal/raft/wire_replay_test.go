@@ -12,7 +12,7 @@ import (
 
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
-	"kstorage/internal/wire"
+	"kstorage/internal/raftrpc"
 )
 
 // replay replaces a recorded node by a core. Each line of its steps is a frame of the recording, by name, or something
@@ -292,7 +292,7 @@ func (p *replayer) do(in raft.Input) {
 				raft.SnapshotInstalled{Snapshot: raft.Snapshot{ID: e.ID, SizeBytes: 1, KRaftVersion: 1,
 					Voters: p.voters([]string{"1", "2", "3"})}})
 		case raft.Send:
-			p.sent = append(p.sent, &sentRequest{send: e, to: p.nodeAt(e.To.Endpoint), api: wire.RaftKey(e.Request)})
+			p.sent = append(p.sent, &sentRequest{send: e, to: p.nodeAt(e.To.Endpoint), api: raftrpc.Key(e.Request)})
 		case raft.Reply:
 			for _, s := range p.served {
 				if s.id == e.ID {

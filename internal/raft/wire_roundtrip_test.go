@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
-	"kstorage/internal/wire"
+	"kstorage/internal/raftrpc"
 )
 
 // TestWireFrames converts every recorded frame to the core's messages and back to the same bytes.
@@ -23,11 +23,11 @@ func TestWireFrames(t *testing.T) {
 			}
 			q, clientID, correlationID := f.request(t)
 			if !f.response {
-				r, refused := wire.DecodeRaftRequest(q, "")
+				r, refused := raftrpc.DecodeRequest(q, "")
 				if refused != nil {
 					t.Fatalf("%s is refused: %v", f.name, refused)
 				}
-				back, err := wire.EncodeRaftRequest(r, f.version)
+				back, err := raftrpc.EncodeRequest(r, f.version)
 				if err != nil {
 					t.Fatalf("%s: %v", f.name, err)
 				}
@@ -37,7 +37,7 @@ func TestWireFrames(t *testing.T) {
 				continue
 			}
 			r, correlationID := f.decodedResponse(t)
-			core, payload, err := wire.DecodeRaftResponse(r)
+			core, payload, err := raftrpc.DecodeResponse(r)
 			if err != nil {
 				t.Fatalf("%s: %v", f.name, err)
 			}
@@ -45,7 +45,7 @@ func TestWireFrames(t *testing.T) {
 				q.Topics = []kmsg.FetchSnapshotRequestTopic{{Topic: metadataTopic,
 					Partitions: make([]kmsg.FetchSnapshotRequestTopicPartition, 1)}}
 			}
-			back := wire.EncodeRaftResponse(q, core, payload, nil)
+			back := raftrpc.EncodeResponse(q, core, payload, nil)
 			if got := responseFrame(back, correlationID); !bytes.Equal(got, f.bytes) {
 				t.Errorf("%s: %s", f.name, diffBytes(got, f.bytes, back, r))
 			}
@@ -57,7 +57,7 @@ func TestWireFrames(t *testing.T) {
 func TestWireApiVersions(t *testing.T) {
 	f := readTrace(t, "dynamic").byName["12.521 ApiVersions 2>1"]
 	r, _ := f.decodedResponse(t)
-	got, _, err := wire.DecodeRaftResponse(r)
+	got, _, err := raftrpc.DecodeResponse(r)
 	want := &raft.ApiVersionsResponse{
 		HasKRaftVersion: true, MaxKRaftVersion: 1, MinMetadataVersion: 7, MaxMetadataVersion: 33,
 	}

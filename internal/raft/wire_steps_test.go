@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
-	"kstorage/internal/wire"
+	"kstorage/internal/raftrpc"
 )
 
 // take returns the oldest request to a node that has not been in a step yet.
@@ -55,7 +55,7 @@ func (p *replayer) frame(f *traceFrame, words []string) {
 		}
 		if f.to == node {
 			q, _, _ := f.request(p.t)
-			r, refused := wire.DecodeRaftRequest(q, wireCluster)
+			r, refused := raftrpc.DecodeRequest(q, wireCluster)
 			if refused != nil {
 				p.fail("refused: %+v", refused)
 			}
@@ -83,7 +83,7 @@ func (p *replayer) receive(from string, q kmsg.Request, r raft.Request) *servedR
 func (p *replayer) checkSent(f *traceFrame) {
 	s := p.take(f.api, f.to)
 	want, clientID, correlationID := f.request(p.t)
-	q, err := wire.EncodeRaftRequest(s.send.Request, f.version)
+	q, err := raftrpc.EncodeRequest(s.send.Request, f.version)
 	if err != nil {
 		p.fail("%v", err)
 	}
@@ -124,7 +124,7 @@ func (p *replayer) checkAnswer(f *traceFrame) {
 			p.fail("%d bytes of the snapshot, not %d", r.Read, len(payload))
 		}
 	}
-	got := wire.EncodeRaftResponse(s.request, s.response, payload, func(m raft.Millis) int64 { return int64(m) })
+	got := raftrpc.EncodeResponse(s.request, s.response, payload, func(m raft.Millis) int64 { return int64(m) })
 	maskResponse(got, want)
 	if frame := responseFrame(got, correlationID); !bytes.Equal(frame, f.bytes) {
 		p.fail("%s", diffBytes(frame, f.bytes, got, want))
@@ -146,7 +146,7 @@ func (p *replayer) read(r raft.LogRange) (data []byte) {
 func (p *replayer) receiveAnswer(f *traceFrame, from string, words []string) {
 	s := p.answeredBy(f, from)
 	w, _ := f.decodedResponse(p.t)
-	r, payload, err := wire.DecodeRaftResponse(w)
+	r, payload, err := raftrpc.DecodeResponse(w)
 	if err != nil {
 		p.fail("%v", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 )
 
 // Errors of a Client, besides ErrUnsupported and those of the context. They are wrapped, with the address.
@@ -206,3 +207,6 @@ func DecodeResponse(q kmsg.Request, frame []byte) (r kmsg.Response, correlationI
 	}
 	return r, correlationID, nil
 }
+
+// ErrUnsupported means that no version of the API is supported by both sides and can express the request.
+var ErrUnsupported = raftrpc.ErrUnsupported

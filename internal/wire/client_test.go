@@ -3,19 +3,18 @@ package wire
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"reflect"
-	"runtime"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"kstorage/internal/raftrpc"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -195,7 +194,7 @@ func TestClientVersions(t *testing.T) {
 
 // TestClientFallsBackToZero: a peer of before KIP-511 refuses without a word of what it knows.
 func TestClientFallsBackToZero(t *testing.T) {
-	q := newApiVersionsRequest()
+	q := raftrpc.NewApiVersionsRequest()
 	q.Version = 5
 	r, _, err := DecodeResponse(q, []byte{0, 0, 0, 1, 0, 35, 0, 0, 0, 0})
 	if err != nil || r.(*kmsg.ApiVersionsResponse).ErrorCode != 35 || r.GetVersion() != 0 {
@@ -415,56 +414,6 @@ func TestClientOverTCP(t *testing.T) {
 	if _, err := client.Do(t.Context(), describe()); !errors.Is(err, ErrRefused) {
 		t.Errorf("got %v", err)
 	}
-}
-
-// FuzzResponse: no bytes of a peer make the decoder panic, or allocate much more than they are.
-func FuzzResponse(f *testing.F) {
-	for i, c := range raftResponses {
-		_, newest := versionsOf(c.api)
-		q := requestFor(c.api, newest)
-		f.Add(int16(c.api), newest, AppendResponse(nil, EncodeRaftResponse(q, c.response, c.payload, nil), int32(i))[4:])
-	}
-	n := &node{}
-	for _, version := range []int16{0, 3, 5} {
-		q := newApiVersionsRequest()
-		q.Version = version
-		f.Add(q.Key(), version, AppendResponse(nil, n.respond(q, nil), 1)[4:])
-	}
-	f.Add(int16(kmsg.Fetch), int16(18), binary.AppendUvarint([]byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, 1<<31))
-	f.Fuzz(func(t *testing.T, key, version int16, frame []byte) {
-		q := kmsg.RequestForKey(key)
-		if q == nil || version < 0 || version > q.MaxVersion() {
-			return
-		}
-		q.SetVersion(version)
-		var r kmsg.Response
-		var err error
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		r, _, err = DecodeResponse(q, frame)
-		runtime.ReadMemStats(&after)
-		if took := after.TotalAlloc - before.TotalAlloc; took > uint64(1<<13+300*len(frame)) {
-			t.Errorf("%d bytes for a frame of %d", took, len(frame))
-		}
-		if err != nil {
-			if !errors.Is(err, ErrCorrupt) {
-				t.Errorf("error %v", err)
-			}
-			return
-		}
-		sent := key == int16(kmsg.ApiVersions)
-		for _, a := range RaftAPIs {
-			sent = sent || a.Key == key && key != int16(kmsg.DescribeQuorum)
-		}
-		if sent {
-			DecodeRaftResponse(r)
-		}
-		// What was taken is what it says: it survives another trip.
-		again, _, err := DecodeResponse(q, AppendResponse(nil, r, 1)[4:])
-		if err != nil || !reflect.DeepEqual(again, r) {
-			t.Errorf("%+v became %+v, %v", r, again, err)
-		}
-	})
 }
 
 // TestClientErrorText: two connections that break for the same reason break with the same words, so that who logs a

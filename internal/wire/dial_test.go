@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 )
 
 // roundRobin resolves each name to two addresses, in another order each time.
@@ -43,7 +44,7 @@ func askBootstrap(dialer *Dialer, d time.Duration) (found bool, silent []Silent,
 
 func fetchNode(code raft.Code) *node {
 	return &node{answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
-		return EncodeRaftResponse(q, &raft.FetchResponse{Partition: code}, nil, nil)
+		return raftrpc.EncodeResponse(q, &raft.FetchResponse{Partition: code}, nil, nil)
 	}}
 }
 

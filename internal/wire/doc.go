@@ -1,5 +1,5 @@
 // Package wire implements Kafka's protocol on a connection: frames, request headers, the server's and the client's side
-// of a connection, and the messages of the consensus core as Kafka's requests and responses.
+// of a connection, and the connections of the consensus core to its peers.
 //
 // # Frames
 //

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
 )
 
@@ -201,7 +202,7 @@ func answerFetch(c *ServerConfig) {
 	}
 	c.APIs = RaftAPIs
 	c.Handler = handlerFunc(func(_ context.Context, r *Request) kmsg.Response {
-		return EncodeRaftResponse(r.Body, &raft.FetchResponse{}, batches, nil)
+		return raftrpc.EncodeResponse(r.Body, &raft.FetchResponse{}, batches, nil)
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 )
 
 // link is a connection of a Client. One goroutine reads it all the time. So a peer that goes away is noticed between
@@ -190,7 +191,7 @@ func broke(err error) error {
 // handshake asks which versions the peer speaks. One that doesn't know this version of the question answers in version
 // 0, with the versions of it that it knows (KIP-511).
 func (l *link) handshake(ctx context.Context) error {
-	q := newApiVersionsRequest()
+	q := raftrpc.NewApiVersionsRequest()
 	q.Version = maxApiVersions
 	for {
 		r, err := l.roundTrip(ctx, q)

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 )
 
 // idleMax is how long a connection is kept that nothing goes over. Servers close theirs after 10 minutes.
@@ -97,9 +98,9 @@ func (p *Peers) Send(s raft.Send) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(s.TimeoutMillis)*time.Millisecond)
-	key := int16(RaftKey(s.Request))
+	key := int16(raftrpc.Key(s.Request))
 	newest := newestOf(key)
-	build := func(version int16) (kmsg.Request, error) { return EncodeRaftRequest(s.Request, version) }
+	build := func(version int16) (kmsg.Request, error) { return raftrpc.EncodeRequest(s.Request, version) }
 	done := func(r kmsg.Response, err error) {
 		cancel()
 		p.finish(to, s, r, err)
@@ -205,7 +206,7 @@ var errNoAddress = errors.New("the destination has no address")
 
 // decodeAnswer turns an answer into the core's, with the bytes where it wants them.
 func decodeAnswer(answer kmsg.Response) (raft.Response, error) {
-	r, payload, err := DecodeRaftResponse(answer)
+	r, payload, err := raftrpc.DecodeResponse(answer)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}

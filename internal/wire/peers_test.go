@@ -15,7 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
+)
+
+var (
+	testCluster       = "MkU3OEVBNTcwNTJENDM2Qg"
+	testKey, otherKey = raft.ReplicaKey{NodeID: 7, DirectoryID: [16]byte{1}}, raft.ReplicaKey{NodeID: 8}
+	testView          = raft.LeaderView{LeaderID: 5, Epoch: 6, Endpoint: raft.Endpoint{Host: "c", Port: 22161}}
 )
 
 // inputs collects what Peers deliver.
@@ -139,7 +146,7 @@ func TestPeersAnswer(t *testing.T) {
 			c.want = c.answer
 		}
 		n := &node{answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
-			return EncodeRaftResponse(q, c.answer, c.payload, nil)
+			return raftrpc.EncodeResponse(q, c.answer, c.payload, nil)
 		}}
 		withPeers(t, map[string]*node{"a:1": n}, func(t *testing.T, p *Peers, in *inputs, _ *network) {
 			p.Send(to(2, "a", 9, c.request))
@@ -172,7 +179,7 @@ func TestPeersProbe(t *testing.T) {
 	r.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{
 		{Name: "metadata.version", MinVersion: 7, MaxVersion: 33}, {Name: "kraft.version", MaxVersion: 1},
 	}
-	got, _, err := DecodeRaftResponse(r)
+	got, _, err := raftrpc.DecodeResponse(r)
 	want := &raft.ApiVersionsResponse{
 		HasKRaftVersion: true, MaxKRaftVersion: 1, MinMetadataVersion: 7, MaxMetadataVersion: 33,
 	}
@@ -185,7 +192,7 @@ func TestPeersFailures(t *testing.T) {
 	broken, _ := records(t, 0, 1)
 	broken[len(broken)-1]++
 	answer := func(r raft.Response, payload []byte) func(kmsg.Request, net.Conn) kmsg.Response {
-		return func(q kmsg.Request, _ net.Conn) kmsg.Response { return EncodeRaftResponse(q, r, payload, nil) }
+		return func(q kmsg.Request, _ net.Conn) kmsg.Response { return raftrpc.EncodeResponse(q, r, payload, nil) }
 	}
 	oldVote := []API{{int16(kmsg.ApiVersions), 0, 5}, {int16(kmsg.Vote), 0, 1}}
 	for name, c := range map[string]struct {
@@ -266,7 +273,7 @@ func TestPeersNewerTakesOver(t *testing.T) {
 		if _, ok := q.(*kmsg.FetchRequest); ok {
 			return never(q, conn)
 		}
-		return EncodeRaftResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
+		return raftrpc.EncodeResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
 	}}
 	withPeers(t, map[string]*node{"a:1": n}, func(t *testing.T, p *Peers, in *inputs, net *network) {
 		start := time.Now()
@@ -290,7 +297,7 @@ func TestPeersNewerTakesOver(t *testing.T) {
 // is another, and after a long silence.
 func TestPeersConnections(t *testing.T) {
 	answer := func(q kmsg.Request, _ net.Conn) kmsg.Response {
-		return EncodeRaftResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
+		return raftrpc.EncodeResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
 	}
 	nodes := map[string]*node{"a:1": {answer: answer}, "b:1": {answer: answer}}
 	withPeers(t, nodes, func(t *testing.T, p *Peers, in *inputs, net *network) {
@@ -328,7 +335,7 @@ func TestPeersConnections(t *testing.T) {
 // TestPeersApart: a node that hangs doesn't keep the others waiting.
 func TestPeersApart(t *testing.T) {
 	nodes := map[string]*node{"a:1": {answer: never}, "b:1": {answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
-		return EncodeRaftResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
+		return raftrpc.EncodeResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
 	}}}
 	withPeers(t, nodes, func(t *testing.T, p *Peers, in *inputs, _ *network) {
 		p.Send(to(2, "a", 1, vote()))
@@ -347,7 +354,7 @@ func TestPeersWithoutClusterID(t *testing.T) {
 		if id := q.(*kmsg.FetchRequest).ClusterID; id != nil {
 			t.Errorf("the request has the cluster id %q", *id)
 		}
-		return EncodeRaftResponse(q, &raft.FetchResponse{LeaderView: testView}, nil, nil)
+		return raftrpc.EncodeResponse(q, &raft.FetchResponse{LeaderView: testView}, nil, nil)
 	}}
 	withPeers(t, map[string]*node{"a:1": n}, func(t *testing.T, p *Peers, in *inputs, _ *network) {
 		p.Send(to(2, "a", 1, &raft.FetchRequest{Replica: testKey}))
@@ -427,5 +434,5 @@ func benchmarkFetch(b *testing.B, data []byte) {
 type fetchHandler []byte
 
 func (data fetchHandler) Handle(_ context.Context, r *Request) kmsg.Response {
-	return EncodeRaftResponse(r.Body, &raft.FetchResponse{LeaderView: testView}, data, nil)
+	return raftrpc.EncodeResponse(r.Body, &raft.FetchResponse{LeaderView: testView}, data, nil)
 }

@@ -21,6 +21,7 @@ import (
 
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/wire"
@@ -221,7 +222,7 @@ func falseNode(t *testing.T) []raft.Endpoint {
 			return r
 		case *kmsg.FetchRequest:
 			epoch := raft.Epoch(q.Topics[0].Partitions[0].CurrentLeaderEpoch)
-			return wire.EncodeRaftResponse(q, &raft.FetchResponse{
+			return raftrpc.EncodeResponse(q, &raft.FetchResponse{
 				LeaderView: raft.LeaderView{LeaderID: falseLeader(int(q.ReplicaState.ID)), Epoch: epoch},
 				Diverging:  &raft.EpochEnd{}, // the log has diverged at its beginning
 			}, nil, nil)

@@ -29,6 +29,7 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
@@ -179,14 +180,14 @@ func idleHTTP(ctx context.Context, c *testbed, n *node) {
 
 // frame returns a request of a node in its newest version.
 func frame(r raft.Request) string {
-	key := wire.RaftKey(r).Int16()
+	key := raftrpc.Key(r).Int16()
 	version := kmsg.RequestForKey(key).MaxVersion()
 	for _, api := range wire.RaftAPIs {
 		if api.Key == key {
 			version = api.Max
 		}
 	}
-	q, err := wire.EncodeRaftRequest(r, version)
+	q, err := raftrpc.EncodeRequest(r, version)
 	if err != nil {
 		panic(err)
 	}
@@ -350,14 +351,14 @@ func falseElections(ctx context.Context, c *testbed, n *node) {
 func send(ctx context.Context, client *wire.Client, r raft.Request) (raft.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	key := wire.RaftKey(r).Int16()
+	key := raftrpc.Key(r).Int16()
 	answer, err := client.Call(ctx, key, kmsg.RequestForKey(key).MaxVersion(), func(version int16) (kmsg.Request, error) {
-		return wire.EncodeRaftRequest(r, version)
+		return raftrpc.EncodeRequest(r, version)
 	})
 	if err != nil {
 		return nil, err
 	}
-	out, _, err := wire.DecodeRaftResponse(answer)
+	out, _, err := raftrpc.DecodeResponse(answer)
 	return out, err
 }
 

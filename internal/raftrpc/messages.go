@@ -1,4 +1,9 @@
-package wire
+// Package raftrpc translates the messages of the consensus core to Kafka's requests and responses, and back. Each API
+// has a file, named by its key. The package knows versions, and what is null or empty, but no connection and no state.
+//
+// kmsg writes and reads tagged fields at versions that don't have them, and a Kafka node then closes the connection. So
+// a field that a version lacks stays at its default.
+package raftrpc
 
 import (
 	"errors"
@@ -7,14 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
-	"kstorage/internal/record"
 )
-
-// The messages of internal/raft on the wire and back, one API a file. This knows versions, topics, what is null and
-// what is empty, and nothing of a cluster's state.
-//
-// kmsg writes and reads tagged fields at versions that don't have them, and a Kafka node closes the connection then:
-// what a version doesn't have stays at its default here.
 
 const metadataTopic = "__cluster_metadata"
 
@@ -25,35 +23,11 @@ const maxCarriedBytes = 1 << 20
 // metadataTopicID is the id of that topic. Fetch goes by it.
 var metadataTopicID = [16]byte{15: 1}
 
-// RaftAPIs lists the APIs of the core with their supported versions. The newest versions are those of Kafka 4.4.0.
-// Versions of Fetch below 13 do not use topic ids: they are served, but always refused.
-var RaftAPIs = []API{
-	{int16(kmsg.Fetch), 4, 18},
-	{int16(kmsg.Vote), 0, 2},
-	{int16(kmsg.BeginQuorumEpoch), 0, 1},
-	{int16(kmsg.EndQuorumEpoch), 0, 1},
-	{int16(kmsg.DescribeQuorum), 0, 2},
-	{int16(kmsg.FetchSnapshot), 0, 1},
-	{int16(kmsg.AddRaftVoter), 0, 1},
-	{int16(kmsg.RemoveRaftVoter), 0, 0},
-	{int16(kmsg.UpdateRaftVoter), 0, 0},
-}
-
-// newestOf returns the newest version of an API that the core's requests are sent in.
-func newestOf(key int16) int16 {
-	for _, a := range RaftAPIs {
-		if a.Key == key {
-			return a.Max
-		}
-	}
-	return maxApiVersions
-}
-
-// ErrUnsupported means that no version of the API is supported by both sides and can express the request.
+// ErrUnsupported means that the version of the API cannot express the request.
 var ErrUnsupported = errors.New("not supported")
 
-// RaftKey returns the API of a request that the core sends.
-func RaftKey(r raft.Request) kmsg.Key {
+// Key returns the API of a request that the core sends.
+func Key(r raft.Request) kmsg.Key {
 	switch r.(type) {
 	case *raft.VoteRequest:
 		return kmsg.Vote
@@ -77,9 +51,9 @@ func RaftKey(r raft.Request) kmsg.Key {
 	panic(fmt.Sprintf("the core sends no %T", r))
 }
 
-// EncodeRaftRequest converts a request of the core to a version of Kafka's. It returns ErrUnsupported if that version
+// EncodeRequest converts a request of the core to a version of Kafka's. It returns ErrUnsupported if that version
 // cannot express the request.
-func EncodeRaftRequest(r raft.Request, version int16) (kmsg.Request, error) {
+func EncodeRequest(r raft.Request, version int16) (kmsg.Request, error) {
 	var q kmsg.Request
 	var err error
 	switch r := r.(type) {
@@ -100,7 +74,7 @@ func EncodeRaftRequest(r raft.Request, version int16) (kmsg.Request, error) {
 	case *raft.UpdateVoterRequest:
 		q = encodeUpdateRaftVoterRequest(r)
 	case *raft.ApiVersionsRequest:
-		q = newApiVersionsRequest()
+		q = NewApiVersionsRequest()
 	default:
 		panic(fmt.Sprintf("the core sends no %T", r))
 	}
@@ -111,12 +85,12 @@ func EncodeRaftRequest(r raft.Request, version int16) (kmsg.Request, error) {
 	return q, nil
 }
 
-// DecodeRaftRequest converts a request of one of the RaftAPIs to the core's. A request must name partition 0 of the
+// DecodeRequest converts a request of one of the RaftAPIs to the core's. A request must name partition 0 of the
 // metadata topic, and nothing else. Otherwise r is nil, and refusal is the answer to send.
 //
 // clusterID is the node's own, "" for none. As in Kafka, a refused request with another cluster id is refused for that.
 // The core checks the cluster id of all other requests.
-func DecodeRaftRequest(q kmsg.Request, clusterID string) (r raft.Request, refusal kmsg.Response) {
+func DecodeRequest(q kmsg.Request, clusterID string) (r raft.Request, refusal kmsg.Response) {
 	var refused raft.Response
 	switch q := q.(type) {
 	case *kmsg.VoteRequest:
@@ -141,7 +115,7 @@ func DecodeRaftRequest(q kmsg.Request, clusterID string) (r raft.Request, refusa
 		panic(fmt.Sprintf("the core takes no %T", q))
 	}
 	if refused != nil {
-		return nil, EncodeRaftResponse(q, refused, nil, nil)
+		return nil, EncodeResponse(q, refused, nil, nil)
 	}
 	return r, nil
 }
@@ -157,12 +131,12 @@ func refusal(theirs *string, ours string, topic bool) raft.Code {
 	return raft.InvalidRequest
 }
 
-// EncodeRaftResponse converts an answer of the core to Kafka's answer to q. payload is what the driver has read for it:
+// EncodeResponse converts an answer of the core to Kafka's answer to q. payload is what the driver has read for it:
 // batches, or a part of a snapshot. wall converts the core's time to milliseconds since the Unix epoch. Only
 // DescribeQuorum needs it.
 //
 // An answer with a top-level error has no topic, which would say who leads.
-func EncodeRaftResponse(q kmsg.Request, r raft.Response, payload []byte, wall func(raft.Millis) int64) kmsg.Response {
+func EncodeResponse(q kmsg.Request, r raft.Response, payload []byte, wall func(raft.Millis) int64) kmsg.Response {
 	out := q.ResponseKind()
 	switch r := r.(type) {
 	case *raft.VoteResponse:
@@ -187,9 +161,9 @@ func EncodeRaftResponse(q kmsg.Request, r raft.Response, payload []byte, wall fu
 	return out
 }
 
-// DecodeRaftResponse converts an answer to a request of the core. payload has its batches, or its part of a snapshot,
+// DecodeResponse converts an answer to a request of the core. payload has its batches, or its part of a snapshot,
 // and shares the memory of r. It returns an error if the answer does not have exactly one partition.
-func DecodeRaftResponse(r kmsg.Response) (out raft.Response, payload []byte, err error) {
+func DecodeResponse(r kmsg.Response) (out raft.Response, payload []byte, err error) {
 	switch r := r.(type) {
 	case *kmsg.VoteResponse:
 		out, err = decodeVoteResponse(r)
@@ -293,36 +267,4 @@ func notNil(b []byte) []byte {
 		return []byte{}
 	}
 	return b
-}
-
-// carried returns the batches or the part of a snapshot in an answer, nil for other answers.
-func carried(r kmsg.Response) *[]byte {
-	switch r := r.(type) {
-	case *kmsg.FetchResponse:
-		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
-			return &r.Topics[0].Partitions[0].RecordBatches
-		}
-	case *kmsg.FetchSnapshotResponse:
-		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
-			return &r.Topics[0].Partitions[0].Bytes
-		}
-	}
-	return nil
-}
-
-// shorten returns as much of what an answer carries as fits into limit: whole batches, at least one, or a part of a
-// snapshot. The replica asks for the rest.
-func shorten(r kmsg.Response, data []byte, limit int) []byte {
-	if _, ok := r.(*kmsg.FetchSnapshotResponse); ok {
-		return data[:min(len(data), limit)]
-	}
-	end := 0
-	for end < len(data) {
-		next := end + record.PeekBatch(data[end:]).Size
-		if end > 0 && next > limit {
-			break
-		}
-		end = next
-	}
-	return data[:end]
 }

@@ -1,16 +1,21 @@
-package wire
+package raftrpc_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
+	"kstorage/internal/wire"
 )
 
 var (
@@ -147,7 +152,7 @@ var raftRequests = []struct {
 
 // versionsOf returns the range of an API's versions.
 func versionsOf(api kmsg.Key) (oldest, newest int16) {
-	for _, a := range RaftAPIs {
+	for _, a := range wire.RaftAPIs {
 		if a.Key == int16(api) {
 			return a.Min, a.Max
 		}
@@ -158,18 +163,14 @@ func versionsOf(api kmsg.Key) (oldest, newest int16) {
 // trip brings a request through a frame.
 func trip(t *testing.T, q kmsg.Request) kmsg.Request {
 	t.Helper()
-	h, body, err := DecodeRequestHeader(AppendRequest(nil, q, Self{ClientID: "client"}, 77)[4:])
-	if err != nil || h.client() != "client" || h.CorrelationID != 77 {
-		t.Fatalf("header %+v, %v", h, err)
-	}
-	back, err := decodeBody(h.Key, h.Version, body)
+	_, back, err := wire.DecodeRequest(wire.AppendRequest(nil, q, wire.Self{}, 77)[4:])
 	if err != nil {
 		t.Fatal(err)
 	}
 	return back
 }
 
-// TestRaftRequests: what a version has survives the trip, and nothing else is sent; decodeBody takes no tagged
+// TestRaftRequests: what a version has survives the trip, and nothing else is sent; the decoder takes no tagged
 // field that the version doesn't have.
 func TestRaftRequests(t *testing.T) {
 	for _, c := range raftRequests {
@@ -180,9 +181,9 @@ func TestRaftRequests(t *testing.T) {
 				if c.lost != nil {
 					want = c.lost(version, c.request)
 				}
-				q, err := EncodeRaftRequest(c.request, version)
+				q, err := raftrpc.EncodeRequest(c.request, version)
 				if want == nil {
-					if !errors.Is(err, ErrUnsupported) {
+					if !errors.Is(err, wire.ErrUnsupported) {
 						t.Errorf("error %v", err)
 					}
 					return
@@ -190,7 +191,7 @@ func TestRaftRequests(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				got, refused := DecodeRaftRequest(trip(t, q), testCluster)
+				got, refused := raftrpc.DecodeRequest(trip(t, q), testCluster)
 				if refused != nil || !reflect.DeepEqual(got, want) {
 					t.Errorf("got %+v (%v), want %+v", got, refused, want)
 				}
@@ -231,7 +232,7 @@ func TestRaftRefusals(t *testing.T) {
 		for what, change := range topics {
 			for _, own := range []string{testCluster, "another", ""} {
 				_, version := versionsOf(c.api)
-				q, err := EncodeRaftRequest(c.request, version)
+				q, err := raftrpc.EncodeRequest(c.request, version)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -240,7 +241,7 @@ func TestRaftRefusals(t *testing.T) {
 				if own == "another" {
 					want = raft.InconsistentClusterID
 				}
-				r, refused := DecodeRaftRequest(q, own)
+				r, refused := raftrpc.DecodeRequest(q, own)
 				if refused == nil {
 					t.Fatalf("%T with %s in cluster %q: goes on as %+v", c.request, what, own, r)
 				}
@@ -258,9 +259,9 @@ func TestRaftRefusals(t *testing.T) {
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.Version = 12
 	fetch.Topics = []kmsg.FetchRequestTopic{{
-		Topic: metadataTopic, TopicID: metadataTopicID, Partitions: make([]kmsg.FetchRequestTopicPartition, 1),
+		Topic: "__cluster_metadata", TopicID: [16]byte{15: 1}, Partitions: make([]kmsg.FetchRequestTopicPartition, 1),
 	}}
-	_, refused := DecodeRaftRequest(fetch, "")
+	_, refused := raftrpc.DecodeRequest(fetch, "")
 	if refused == nil || refused.(*kmsg.FetchResponse).ErrorCode != int16(raft.InvalidRequest) {
 		t.Errorf("Fetch by name: %+v", refused)
 	}
@@ -332,12 +333,12 @@ func TestRaftResponses(t *testing.T) {
 			}
 			what := fmt.Sprintf("%T v%d", c.response, version)
 			q := requestFor(c.api, version)
-			frame := AppendResponse(nil, EncodeRaftResponse(q, c.response, c.payload, nil), 78)[4:]
-			back, correlationID, err := DecodeResponse(q, frame)
+			frame := wire.AppendResponse(nil, raftrpc.EncodeResponse(q, c.response, c.payload, nil), 78)[4:]
+			back, correlationID, err := wire.DecodeResponse(q, frame)
 			if err != nil || correlationID != 78 {
 				t.Fatalf("%s: correlation id %d, %v", what, correlationID, err)
 			}
-			got, payload, err := DecodeRaftResponse(back)
+			got, payload, err := raftrpc.DecodeResponse(back)
 			if err != nil || !reflect.DeepEqual(got, want) || !bytes.Equal(payload, c.payload) ||
 				(payload == nil) != (c.payload == nil) {
 				t.Errorf("%s: got %+v, %q, %v, want %+v, %q", what, got, payload, err, want, c.payload)
@@ -352,7 +353,7 @@ func requestFor(api kmsg.Key, version int16) kmsg.Request {
 	q.SetVersion(version)
 	if q, ok := q.(*kmsg.FetchSnapshotRequest); ok {
 		q.Topics = []kmsg.FetchSnapshotRequestTopic{{
-			Topic: metadataTopic, Partitions: make([]kmsg.FetchSnapshotRequestTopicPartition, 1),
+			Topic: "__cluster_metadata", Partitions: make([]kmsg.FetchSnapshotRequestTopicPartition, 1),
 		}}
 	}
 	return q
@@ -369,7 +370,7 @@ func TestLeaderAddressByVersion(t *testing.T) {
 		}[api]
 		oldest, newest := versionsOf(api)
 		for version := oldest; version <= newest; version++ {
-			r := reflect.ValueOf(EncodeRaftResponse(requestFor(api, version), answer, nil, nil)).Elem()
+			r := reflect.ValueOf(raftrpc.EncodeResponse(requestFor(api, version), answer, nil, nil)).Elem()
 			nodes := r.FieldByName("NodeEndpoints")
 			if api == kmsg.Fetch {
 				nodes = r.FieldByName("Brokers")
@@ -387,7 +388,7 @@ func TestForeignAddresses(t *testing.T) {
 	r.Version = 18
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = 5, 6
-	r.Topics = []kmsg.FetchResponseTopic{{TopicID: metadataTopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+	r.Topics = []kmsg.FetchResponseTopic{{TopicID: [16]byte{15: 1}, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
 	for name, c := range map[string]struct {
 		nodes []kmsg.FetchResponseBroker
 		want  raft.Endpoint
@@ -402,7 +403,7 @@ func TestForeignAddresses(t *testing.T) {
 		"negative port":   {[]kmsg.FetchResponseBroker{{NodeID: 5, Host: "x", Port: -1}}, raft.Endpoint{}},
 	} {
 		r.Brokers = c.nodes
-		got, _, err := DecodeRaftResponse(r)
+		got, _, err := raftrpc.DecodeResponse(r)
 		if err != nil || got.(*raft.FetchResponse).Endpoint != c.want {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
@@ -412,8 +413,8 @@ func TestForeignAddresses(t *testing.T) {
 // TestAnswersWithoutPartition: a peer that answers without an error and without the partition is no peer to believe.
 func TestAnswersWithoutPartition(t *testing.T) {
 	for _, api := range []kmsg.Key{kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.Fetch, kmsg.FetchSnapshot} {
-		_, _, err := DecodeRaftResponse(api.Response())
-		if !errors.Is(err, errPartition) {
+		_, _, err := raftrpc.DecodeResponse(api.Response())
+		if err == nil || !strings.Contains(err.Error(), "exactly one partition") {
 			t.Errorf("%s: %v", api.Name(), err)
 		}
 	}
@@ -431,7 +432,7 @@ func TestDescribeQuorumByVersion(t *testing.T) {
 	for version := oldest; version <= newest; version++ {
 		q := kmsg.NewPtrDescribeQuorumRequest()
 		q.Version = version
-		r, _, err := DecodeResponse(q, AppendResponse(nil, EncodeRaftResponse(q, answer, nil, wall), 1)[4:])
+		r, _, err := wire.DecodeResponse(q, wire.AppendResponse(nil, raftrpc.EncodeResponse(q, answer, nil, wall), 1)[4:])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -469,4 +470,54 @@ func TestDescribeQuorumByVersion(t *testing.T) {
 			t.Errorf("v%d: nodes %+v", version, d.Nodes)
 		}
 	}
+}
+
+// FuzzResponse: no bytes of a peer make the decoder panic, or allocate much more than they are.
+func FuzzResponse(f *testing.F) {
+	for i, c := range raftResponses {
+		_, newest := versionsOf(c.api)
+		q := requestFor(c.api, newest)
+		f.Add(int16(c.api), newest, wire.AppendResponse(nil, raftrpc.EncodeResponse(q, c.response, c.payload, nil), int32(i))[4:])
+	}
+	for _, version := range []int16{0, 3, 5} {
+		q := raftrpc.NewApiVersionsRequest()
+		q.Version = version
+		r := &kmsg.ApiVersionsResponse{Version: version, ApiKeys: make([]kmsg.ApiVersionsResponseApiKey, 2)}
+		f.Add(q.Key(), version, wire.AppendResponse(nil, r, 1)[4:])
+	}
+	f.Add(int16(kmsg.Fetch), int16(18), binary.AppendUvarint([]byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, 1<<31))
+	f.Fuzz(func(t *testing.T, key, version int16, frame []byte) {
+		q := kmsg.RequestForKey(key)
+		if q == nil || version < 0 || version > q.MaxVersion() {
+			return
+		}
+		q.SetVersion(version)
+		var r kmsg.Response
+		var err error
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		r, _, err = wire.DecodeResponse(q, frame)
+		runtime.ReadMemStats(&after)
+		if took := after.TotalAlloc - before.TotalAlloc; took > uint64(1<<13+300*len(frame)) {
+			t.Errorf("%d bytes for a frame of %d", took, len(frame))
+		}
+		if err != nil {
+			if !errors.Is(err, wire.ErrCorrupt) {
+				t.Errorf("error %v", err)
+			}
+			return
+		}
+		sent := key == int16(kmsg.ApiVersions)
+		for _, a := range wire.RaftAPIs {
+			sent = sent || a.Key == key && key != int16(kmsg.DescribeQuorum)
+		}
+		if sent {
+			raftrpc.DecodeResponse(r)
+		}
+		// What was taken is what it says: it survives another trip.
+		again, _, err := wire.DecodeResponse(q, wire.AppendResponse(nil, r, 1)[4:])
+		if err != nil || !reflect.DeepEqual(again, r) {
+			t.Errorf("%+v became %+v, %v", r, again, err)
+		}
+	})
 }

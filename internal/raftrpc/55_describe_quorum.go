@@ -1,4 +1,4 @@
-package wire
+package raftrpc
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,4 +1,4 @@
-package wire
+package raftrpc
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,8 +13,8 @@ import (
 // Software is what nodes and clients of this program call themselves.
 const Software = "kstorage"
 
-// newApiVersionsRequest returns the request without a cluster id and a node id, as Kafka's nodes send it.
-func newApiVersionsRequest() *kmsg.ApiVersionsRequest {
+// NewApiVersionsRequest returns the request without a cluster id and a node id, as Kafka's nodes send it.
+func NewApiVersionsRequest() *kmsg.ApiVersionsRequest {
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName, q.ClientSoftwareVersion = Software, "1"
 	return q
