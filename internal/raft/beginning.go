@@ -6,9 +6,9 @@ import (
 	"kstorage/internal/record"
 )
 
-// Beginning follows a log up to its first metadata.version. Without one its next leader founds the cluster: it writes
-// the bootstrap records. That leader counts records of a transaction only if the transaction has ended, so a bootstrap
-// that was cut short is no beginning. The zero value is that of an empty log.
+// Beginning follows a log up to its first metadata.version. Without one its next leader bootstraps the cluster: it
+// writes the bootstrap records. That leader counts records of a transaction only if the transaction has ended, so a
+// bootstrap that was cut short is no beginning. The zero value is that of an empty log.
 type Beginning struct{ marks []mark }
 
 // mark is a record that matters here: a metadata.version or a step of a transaction.
@@ -17,8 +17,8 @@ type mark struct {
 	message *record.Message
 }
 
-// Founded reports whether the log has a metadata.version.
-func (b *Beginning) Founded() bool {
+// Bootstrapped reports whether the log has a metadata.version.
+func (b *Beginning) Bootstrapped() bool {
 	open, pending := false, false
 	for _, m := range b.marks {
 		switch m.message {
@@ -44,7 +44,7 @@ func (b *Beginning) Founded() bool {
 // Add continues with the encoded data batch that follows. It reads no batch after the first metadata.version. It leaves
 // out what cannot be decoded: the metadata loader will say what is wrong with it.
 func (b *Beginning) Add(batch []byte) {
-	if b.Founded() {
+	if b.Bootstrapped() {
 		return
 	}
 	data, err := record.DecodeBatch(batch)

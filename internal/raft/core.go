@@ -33,7 +33,7 @@
 //
 // The package leaves out the encoding of data batches and snapshots, the framing and versions of the wire protocol,
 // reconnecting, and metadata records. The one thing that it reads in them is whether the log has a metadata.version
-// (beginning.go), on which the founding of a cluster depends (founding.go).
+// (beginning.go), on which the bootstrap of a cluster depends (bootstrap.go).
 package raft
 
 import (
@@ -62,7 +62,7 @@ type Core struct {
 	announcedVoters VotersChanged
 	shutdownBy      Millis // deadline of a shutdown in progress; never: none
 	pause           pause
-	lookingAt       NodeID // a node that may lead, or know a later epoch; None: there is none
+	probeTarget     NodeID // a node that may lead, or know a later epoch; None: there is none
 	done            bool   // after Fatal and ShutdownDone
 	fatal           string
 	told            []told
@@ -86,14 +86,14 @@ const never Millis = 1<<63 - 1
 // a Fatal.
 func New(cfg Config, r Recovered) *Core {
 	return &Core{
-		cfg:        cfg,
-		state:      quorumState{leaderID: None, voted: noReplica},
-		role:       &unattached{electionAt: never},
-		hw:         Unknown,
-		lookingAt:  None,
-		recovered:  &r,
-		announced:  LeaderChanged{LeaderID: None, StartOffset: Unknown},
-		shutdownBy: never,
+		cfg:         cfg,
+		state:       quorumState{leaderID: None, voted: noReplica},
+		role:        &unattached{electionAt: never},
+		hw:          Unknown,
+		probeTarget: None,
+		recovered:   &r,
+		announced:   LeaderChanged{LeaderID: None, StartOffset: Unknown},
+		shutdownBy:  never,
 	}
 }
 
@@ -131,7 +131,7 @@ func (c *Core) poll() {
 			break
 		}
 	}
-	c.look()
+	c.probeLeader()
 	c.pollShutdown()
 }
 
@@ -208,8 +208,8 @@ func (c *Core) handleRequest(in Received) {
 		c.handleAppend(in, r)
 	case *UpgradeRequest:
 		c.handleUpgrade(in, r)
-	case *FoundRequest:
-		c.handleFound(in, r)
+	case *BootstrapRequest:
+		c.handleBootstrap(in, r)
 	}
 }
 
@@ -319,12 +319,12 @@ func (c *Core) electable() bool {
 	return c.isVoter() || (offset >= c.committed() && voterOf(c.history.previous(), c.ownKey()) != nil)
 }
 
-// mayStand reports whether the node may ask for votes now. It may not while a snapshot is being installed, because that
-// replaces the log for which it would get the votes. It may not with a log that isn't durable, because Apache Kafka's
-// voters repeat their votes without another look at the log: 1. Node 3 appends a record but doesn't sync it, and asks
-// for votes. 2. Node 1 grants its vote. Node 3 crashes and loses the record, which nodes 1 and 2 have committed. 3. It
-// restarts as the same candidate, gets the same vote again, and leads without a committed record.
-func (c *Core) mayStand() bool {
+// canCampaign reports whether the node may ask for votes now. It may not while a snapshot is being installed, because
+// that replaces the log for which it would get the votes. It may not with a log that isn't durable, because Apache
+// Kafka's voters repeat their votes without another look at the log: 1. Node 3 appends a record but doesn't sync it,
+// and asks for votes. 2. Node 1 grants its vote. Node 3 crashes and loses the record, which nodes 1 and 2 have
+// committed. 3. It restarts as the same candidate, gets the same vote again, and leads without a committed record.
+func (c *Core) canCampaign() bool {
 	return c.electable() && c.log.synced == c.log.end && c.installing == SnapshotID{} && c.shutdownBy == never &&
 		!c.paused()
 }
@@ -348,7 +348,7 @@ func (c *Core) ourCluster(id *string) bool {
 	if id == nil || c.cfg.ClusterID == "" || *id == c.cfg.ClusterID {
 		return true
 	}
-	text := "refused a vote for a node without a cluster id, which would found the cluster with another one"
+	text := "refused a vote for a node without a cluster id, which would bootstrap the cluster with another one"
 	if *id != "" {
 		text = fmt.Sprintf("refused a request from another cluster, with id %.22q", *id)
 	}

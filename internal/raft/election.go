@@ -28,7 +28,7 @@ func (p *prospective) poll(c *Core) {
 	default:
 		c.askVoters(&p.votes, true)
 		if c.state.leaderID == None && c.mayFetch() {
-			// The voters may all have been replaced, or the cluster was founded without this node.
+			// The voters may all have been replaced, or the cluster was bootstrapped without this node.
 			c.askBootstrap()
 		}
 	}
@@ -78,7 +78,7 @@ func (c *Core) handleVoteResponse(o outgoing, r *VoteResponse) {
 		if p, ok := c.role.(*prospective); ok && r.Code == InconsistentClusterID {
 			p.votes.record(o.to, rejected)
 			if c.cfg.ClusterID == "" {
-				c.notice("node %d has a cluster id, this node has none, and cannot found the cluster with it: "+
+				c.notice("node %d has a cluster id, this node has none, and cannot bootstrap the cluster with it: "+
 					"give it the id with `kstorage format --cluster-id`", o.to)
 			}
 		}

@@ -57,14 +57,14 @@ func (f *follower) deadline(c *Core) Millis {
 	if at <= c.now {
 		at = never // it waits for the connection
 	}
-	if c.mayStand() {
+	if c.canCampaign() {
 		at = min(at, f.fetchBy, f.earlyAt)
 	}
 	return at
 }
 
 func (f *follower) poll(c *Core) {
-	if c.mayStand() {
+	if c.canCampaign() {
 		if f.fetchBy <= c.now {
 			c.toProspective(nil)
 			return

@@ -299,7 +299,7 @@ func (v *victim) request() Request {
 		case 0:
 			return &DescribeQuorumRequest{}
 		case 2:
-			return &FoundRequest{v.epoch(), int16(v.pick(2)), v.flag()}
+			return &BootstrapRequest{v.epoch(), int16(v.pick(2)), v.flag()}
 		case 1:
 			return &UpgradeRequest{v.epoch(), int16(v.pick(3)), v.flag()}
 		}

@@ -25,10 +25,10 @@ type leader struct {
 	roundDue bool   // an observer waits for roundAt
 	votersAt Millis // when to report a commit to voters without a record; never: no voter waits for that
 
-	change   *voterChange // an AddRaftVoter or RemoveRaftVoter in progress (membership.go)
-	moves    []voterMove  // the UpdateRaftVoter requests that are held, oldest first
-	founding *founding    // a FoundRequest in progress
-	updates  []Voter      // what voters reported about themselves under kraft.version 0 (UpdateRaftVoter)
+	change    *voterChange // an AddRaftVoter or RemoveRaftVoter in progress (membership.go)
+	moves     []voterMove  // the UpdateRaftVoter requests that are held, oldest first
+	bootstrap *bootstrap   // a BootstrapRequest in progress
+	updates   []Voter      // what voters reported about themselves under kraft.version 0 (UpdateRaftVoter)
 
 	checkBy  Millis   // check quorum: enough voters must fetch before this time
 	fetchers []NodeID // the voters that have fetched since the timer's start
@@ -45,7 +45,7 @@ type replica struct {
 	lastCaughtUp Millis    // when it last had the whole log; -1: never
 	clusterID    string    // of its last fetch; "": none
 
-	// What a founding leader has learned.
+	// What a bootstrapping leader has learned.
 	versions *ApiVersionsResponse // nil: none yet
 	silent   bool                 // it cannot be reached
 }
@@ -122,7 +122,7 @@ func (l *leader) poll(c *Core) {
 	l.beginQuorumEpoch(c)
 	l.completeFetches(c)
 	l.expireChange(c)
-	l.found(c)
+	l.decideBootstrap(c)
 }
 
 func (l *leader) deadline(c *Core) Millis {
@@ -136,8 +136,8 @@ func (l *leader) deadline(c *Core) Millis {
 	if len(l.moves) > 0 {
 		at = min(at, l.moves[0].at)
 	}
-	if l.founding != nil {
-		at = min(at, l.founding.deadline(c))
+	if l.bootstrap != nil {
+		at = min(at, l.bootstrap.deadline(c))
 	}
 	return at
 }
@@ -151,7 +151,7 @@ func (l *leader) leave(c *Core) {
 	for _, m := range l.moves {
 		c.replyUpdate(m.in, NotLeaderOrFollower)
 	}
-	l.endFounding(c, NotLeaderOrFollower)
+	l.endBootstrap(c, NotLeaderOrFollower)
 }
 
 // replica returns the entry of a voter or observer, and creates it if needed.

@@ -100,7 +100,7 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	return NoError, ""
 }
 
-// probed handles the response of a new voter, or that to a founding leader. r is nil if there was none. An earlier
+// probed handles the response of a new voter, or that to a bootstrapping leader. r is nil if there was none. An earlier
 // change may have asked another node.
 func (c *Core) probed(id NodeID, r *ApiVersionsResponse) {
 	l, ok := c.role.(*leader)

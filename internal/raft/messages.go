@@ -168,8 +168,8 @@ type (
 		LeaderView
 	}
 
-	// ApiVersionsRequest probes a node that is to become a voter, or that is to follow the founder of a cluster. The core
-	// sends it but doesn't answer it.
+	// ApiVersionsRequest probes a node that is to become a voter, or that is to follow the first leader of a cluster. The
+	// core sends it but doesn't answer it.
 	ApiVersionsRequest  struct{}
 	ApiVersionsResponse struct {
 		Code            Code
@@ -204,15 +204,15 @@ type (
 		NextOffset Offset // the log's end, after the batch if Code is NoError
 	}
 
-	// FoundRequest comes from the upper layer. It asks whether the leader of Epoch may write the bootstrap records into a
-	// log without a metadata.version. The response comes when that is known: NoError, or NotLeaderOrFollower if the node
-	// doesn't lead, or has resigned because it may not.
-	FoundRequest struct {
+	// BootstrapRequest comes from the upper layer. It asks whether the leader of Epoch may write the bootstrap records
+	// into a log without a metadata.version. The response comes when that is known: NoError, or NotLeaderOrFollower if the
+	// node doesn't lead, or has resigned because it may not.
+	BootstrapRequest struct {
 		Epoch     Epoch
 		Level     int16 // the first metadata.version
 		CarriesID bool  // at this level the metadata has the cluster id; a node without one asks at no other
 	}
-	FoundResponse struct{ Code Code }
+	BootstrapResponse struct{ Code Code }
 
 	// UpgradeRequest comes from the upper layer. It raises kraft.version to Version (KIP-853), or only checks whether that
 	// is possible if ValidateOnly is set.
@@ -263,7 +263,7 @@ func (*ApiVersionsRequest) request()      {}
 func (*DescribeQuorumRequest) request()   {}
 func (*AppendRequest) request()           {}
 func (*UpgradeRequest) request()          {}
-func (*FoundRequest) request()            {}
+func (*BootstrapRequest) request()        {}
 
 func (*VoteResponse) response()             {}
 func (*BeginQuorumEpochResponse) response() {}
@@ -276,4 +276,4 @@ func (*ApiVersionsResponse) response()      {}
 func (*DescribeQuorumResponse) response()   {}
 func (*AppendResponse) response()           {}
 func (*UpgradeResponse) response()          {}
-func (*FoundResponse) response()            {}
+func (*BootstrapResponse) response()        {}

@@ -58,24 +58,24 @@ func (c *Core) checkLeader(epoch Epoch, id NodeID) Code {
 	case known, id == c.cfg.NodeID:
 		return InvalidRequest
 	}
-	c.lookingAt = id
+	c.probeTarget = id
 	return NoError
 }
 
-// look asks the node that may lead, in any role. If it does, its answer makes this node its follower. If this node
-// doesn't know it, it may be a new voter, and a bootstrap server knows more. The requests of the role go first, so that
-// rumours don't keep it from them.
-func (c *Core) look() {
-	v := voterByID(c.voters(), c.lookingAt)
+// probeLeader asks the node that may lead, in any role. If it does, its answer makes this node its follower. If this
+// node doesn't know it, it may be a new voter, and a bootstrap server knows more. The requests of the role go first, so
+// that rumours don't keep it from them.
+func (c *Core) probeLeader() {
+	v := voterByID(c.voters(), c.probeTarget)
 	switch {
-	case c.lookingAt == None || !c.mayFetch() || !c.ready(c.lookingAt):
+	case c.probeTarget == None || !c.mayFetch() || !c.ready(c.probeTarget):
 		return
 	case v != nil:
 		c.sendToVoter(*v, c.fetchRequest())
 	default:
 		c.askBootstrap()
 	}
-	c.lookingAt = None
+	c.probeTarget = None
 }
 
 // viewOf returns the LeaderView for the response to a leader. Like Kafka's, it names the sender as the leader.

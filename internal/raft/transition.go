@@ -215,7 +215,7 @@ func (c *Core) toCandidate() {
 
 func (c *Core) newRound() tally {
 	t := newTally(c.voters(), c.cfg.NodeID)
-	if c.founder() {
+	if c.isBlank() {
 		t.needed = len(t.voters)
 	}
 	return t

@@ -7,14 +7,14 @@ type unattached struct{ electionAt Millis }
 func (*unattached) kind() Role { return Unattached }
 
 func (u *unattached) deadline(c *Core) Millis {
-	if !c.mayStand() {
+	if !c.canCampaign() {
 		return never
 	}
 	return u.electionAt
 }
 
 func (u *unattached) poll(c *Core) {
-	if c.mayStand() && u.electionAt <= c.now {
+	if c.canCampaign() && u.electionAt <= c.now {
 		c.toProspective(nil)
 		return
 	}

@@ -34,7 +34,7 @@ import (
 // epoch 5, and then votes for A. 3. B stands in epoch 6 too, and C repeats its vote, which was for A's log. 4. If C
 // had a committed record by then, A had it too, and that cannot be.
 //
-// Two more rules are for the founding of the cluster:
+// Two more rules are for the bootstrap of the cluster:
 //   - A candidate that nobody formatted, and whose log is empty, needs the votes of all voters. Otherwise two of three
 //     new nodes could begin without the third, which still asks. It would look like one that has lost its disk.
 //   - A leader that nobody formatted writes the first metadata only when all voters follow, and none was formatted,
@@ -57,16 +57,16 @@ func (u *unformatted) deadline(*Core) Millis { return u.voterAt }
 // unformattedVoter reports whether this node must ask before it is a voter. A node that has asked has a quorum-state
 // file in which it is a voter. If an operator deletes that file, it asks again.
 func (c *Core) unformattedVoter(q QuorumState) bool {
-	return c.founder() && !slices.Contains(q.Voters, c.cfg.NodeID)
+	return c.isBlank() && !slices.Contains(q.Voters, c.cfg.NodeID)
 }
 
-// founder reports whether nobody formatted this node, and its log is empty. A log that has lost its first record in a
+// isBlank reports whether nobody formatted this node, and its log is empty. A log that has lost its first record in a
 // crash still has the start of an epoch. It isn't empty: all voters voted in that epoch.
-func (c *Core) founder() bool { return c.cfg.Unformatted && c.log.end == 0 && c.log.lastEpoch() == 0 }
+func (c *Core) isBlank() bool { return c.cfg.Unformatted && c.log.end == 0 && c.log.lastEpoch() == 0 }
 
 // fetchKey returns the key with which this node fetches.
 func (c *Core) fetchKey() ReplicaKey {
-	if c.cfg.Unformatted && c.founds() {
+	if c.cfg.Unformatted && c.bootstraps() {
 		return ReplicaKey{c.cfg.NodeID, notFormatted}
 	}
 	return c.ownKey()
@@ -104,7 +104,7 @@ func (u *unformatted) heard(c *Core, o outgoing, r *VoteResponse) {
 			u.granted, u.again = nil, true
 		} else if len(u.missing(c)) == 0 {
 			// The others may still ask. If a formatted voter was elected now, with the vote of this one, they would find a
-			// cluster that was founded without them.
+			// cluster that was bootstrapped without them.
 			u.voterAt = c.now + c.cfg.ElectionTimeoutMillis
 		}
 		c.emit(Awaits{nodeIDs(u.missing(c))})
@@ -133,7 +133,8 @@ func (u *unformatted) answer(c *Core, in Received) bool {
 		c.reply(in, out)
 	case *BeginQuorumEpochRequest:
 		if u.voterAt == never {
-			// The others have founded a cluster since they granted. If the last voter is down, only asking again shows that.
+			// The others have bootstrapped a cluster since they granted. If the last voter is down, only asking again shows
+			// that.
 			u.granted = nil
 		}
 		c.reply(in, &BeginQuorumEpochResponse{Code: BrokerNotAvailable, LeaderView: noView})

@@ -131,13 +131,13 @@ func TestUnformattedCandidateNeedsAllVotes(t *testing.T) {
 	}
 }
 
-// An unformatted leader founds the cluster only with all other voters, and only if none of them was formatted.
+// An unformatted leader bootstraps the cluster only with all other voters, and only if none of them was formatted.
 func TestUnformattedLeaderFounds(t *testing.T) {
 	down, unformatted := ReplicaKey{}, ReplicaKey{3, notFormatted}
 	for _, test := range []struct {
-		three          ReplicaKey
-		founds, awaits bool
-		role           Role
+		three              ReplicaKey
+		bootstraps, awaits bool
+		role               Role
 	}{
 		{down, false, true, Leader},
 		{unformatted, true, false, Leader},
@@ -145,7 +145,7 @@ func TestUnformattedLeaderFounds(t *testing.T) {
 	} {
 		l := roles["leader"](t)
 		l.core.cfg.Unformatted = true
-		l.ask(&FoundRequest{Epoch: 3, Level: 1262, CarriesID: true})
+		l.ask(&BootstrapRequest{Epoch: 3, Level: 1262, CarriesID: true})
 		request := l.nextID
 		end := l.core.Status().LogEnd
 		follow := func(from ReplicaKey) {
@@ -157,9 +157,9 @@ func TestUnformattedLeaderFounds(t *testing.T) {
 				follow(from)
 			}
 		}
-		r, _ := l.answerTo(request).(*FoundResponse)
-		if founds := r != nil && r.Code == NoError; founds != test.founds || l.core.Role() != test.role {
-			t.Errorf("%v: founds: %t, then it is %v", test.three, founds, l.core.Role())
+		r, _ := l.answerTo(request).(*BootstrapResponse)
+		if bootstraps := r != nil && r.Code == NoError; bootstraps != test.bootstraps || l.core.Role() != test.role {
+			t.Errorf("%v: bootstraps: %t, then it is %v", test.three, bootstraps, l.core.Role())
 		}
 		l.after(l.core.checkQuorumMillis() / 2)
 		follow(ReplicaKey{2, notFormatted})
@@ -184,7 +184,7 @@ func TestUnformattedLeaderAwaits(t *testing.T) {
 	for _, id := range []NodeID{2, 3} {
 		l.step(Answered{l.sentVote(id), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 	}
-	l.ask(&FoundRequest{Epoch: 3, Level: 1262, CarriesID: true})
+	l.ask(&BootstrapRequest{Epoch: 3, Level: 1262, CarriesID: true})
 	follow := func(id NodeID) {
 		l.core.role.(*leader).answered(l.core, id, &ApiVersionsResponse{KnowsClusterID: true})
 		l.ask(&FetchRequest{Replica: ReplicaKey{id, notFormatted}, Epoch: 3, FetchOffset: 10, LastFetchedEpoch: 2})

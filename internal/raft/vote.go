@@ -32,10 +32,10 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 	if r.ReplicaEpoch > c.state.epoch && c.role.kind() == Leader {
 		// If the epoch is real, the sender can't follow this leader. A leader hears of it from voters anyway, but the sender
 		// may have been removed, and not know that.
-		c.lookingAt = r.Replica.NodeID
+		c.probeTarget = r.Replica.NodeID
 	}
 	if r.ReplicaEpoch > c.state.epoch && !r.PreVote {
-		if code, ok := c.believes(r); !ok {
+		if code, ok := c.acceptsEpoch(r); !ok {
 			return code, false
 		}
 		c.toUnattached(r.ReplicaEpoch, None)
@@ -65,16 +65,16 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 	return NoError, true
 }
 
-// believes reports whether a candidate takes this node to a higher epoch. Anybody who reaches the port can send a Vote,
-// in the name of any node.
+// acceptsEpoch reports whether a candidate takes this node to a higher epoch. Anybody who reaches the port can send a
+// Vote, in the name of any node.
 //
 // Unlike Kafka, where every Vote can, and every pre-vote:
 //   - A node that hears its leader keeps its epoch (Ongaro's thesis, 4.2.3). If the candidate has a majority, the
 //     leader will notice.
 //   - Among voters, the next epoch is believed. It costs nothing to be wrong about it.
-//   - For all others, this node looks for itself (see look), and the candidate asks again. An observer does so even for
+//   - For all others, this node looks for itself (see probeLeader), and the candidate asks again. An observer does so even for
 //     the next epoch, because no leader would follow it to one that doesn't exist.
-func (c *Core) believes(r *VoteRequest) (Code, bool) {
+func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 	id := r.Replica.NodeID
 	switch {
 	case !c.grantsPreVote() || id == c.cfg.NodeID:
@@ -82,7 +82,7 @@ func (c *Core) believes(r *VoteRequest) (Code, bool) {
 	case c.isVoter() && voterByID(c.voters(), id) != nil && r.ReplicaEpoch == c.state.epoch+1:
 		return NoError, true
 	}
-	c.lookingAt = id
+	c.probeTarget = id
 	return BrokerNotAvailable, false
 }
 

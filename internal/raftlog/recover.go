@@ -210,7 +210,7 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 			}
 			control.Bytes = nil
 			r.Control = append(r.Control, control)
-		} else if !r.Beginning.Founded() {
+		} else if !r.Beginning.Bootstrapped() {
 			data := make([]byte, b.Size)
 			if _, err := s.file.ReadAt(data, b.Position); err != nil {
 				return err

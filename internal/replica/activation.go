@@ -73,9 +73,9 @@ func (m *Metadata) requestBootstrap(epoch raft.Epoch) error {
 	if err := m.identity.checkLevel(level); err != nil {
 		return err
 	}
-	q := &raft.FoundRequest{Epoch: epoch, Level: int16(level), CarriesID: level.SupportsClusterID()}
+	q := &raft.BootstrapRequest{Epoch: epoch, Level: int16(level), CarriesID: level.SupportsClusterID()}
 	m.host.CallAsync(q, func(r raft.Response) error {
-		if r.(*raft.FoundResponse).Code != raft.NoError {
+		if r.(*raft.BootstrapResponse).Code != raft.NoError {
 			return nil
 		}
 		m.bootstrap.granted = max(m.bootstrap.granted, epoch)

@@ -23,7 +23,7 @@ type checker struct {
 	candidates  map[voteKey]*directory     // that got votes from others
 	committed   []batch                    // everything that a leader has ever committed, without gaps
 	voters      []raft.Voter               // the latest committed set; nil: none in the log
-	founders    map[*raft.VoteRequest]bool // from candidates without a cluster id that would found the cluster
+	withoutID   map[*raft.VoteRequest]bool // from candidates without a cluster id that would bootstrap the cluster
 }
 
 type batchKey struct {
@@ -44,7 +44,7 @@ func newChecker(w *world) *checker {
 		leaders:     map[raft.Epoch]raft.NodeID{},
 		votes:       map[voteKey]raft.ReplicaKey{},
 		candidates:  map[voteKey]*directory{},
-		founders:    map[*raft.VoteRequest]bool{},
+		withoutID:   map[*raft.VoteRequest]bool{},
 	}
 }
 
@@ -299,7 +299,7 @@ func (c *checker) voted(p *process, epoch raft.Epoch, candidate raft.ReplicaKey)
 func (c *checker) sends(p *process, request raft.Request) {
 	switch r := request.(type) {
 	case *raft.VoteRequest:
-		c.founders[r] = p.machine.clusterID == "" && p.directory.founds()
+		c.withoutID[r] = p.machine.clusterID == "" && p.directory.bootstraps()
 		if !r.PreVote {
 			c.voted(p, r.ReplicaEpoch, r.Replica)
 		}
@@ -314,8 +314,8 @@ func (c *checker) sends(p *process, request raft.Request) {
 func (c *checker) replies(p *process, call *call, response raft.Response) {
 	if r, ok := response.(*raft.VoteResponse); ok && r.VoteGranted {
 		q := call.request.(*raft.VoteRequest)
-		if c.founders[q] && p.machine.clusterID != "" {
-			c.w.fail("%s has a cluster id, and votes for node %d, which would found a cluster without it", p, q.Replica.NodeID)
+		if c.withoutID[q] && p.machine.clusterID != "" {
+			c.w.fail("%s has a cluster id, and votes for node %d, which would bootstrap a cluster without it", p, q.Replica.NodeID)
 		}
 		if !q.PreVote {
 			c.voted(p, q.ReplicaEpoch, q.Replica)

@@ -87,15 +87,15 @@ func (d *directory) holds(end raft.Offset, chain trace) bool {
 	return ok && have == chain && end <= d.durable
 }
 
-// founds reports whether a leader with this log would write the bootstrap records.
-func (d *directory) founds() bool {
+// bootstraps reports whether a leader with this log would write the bootstrap records.
+func (d *directory) bootstraps() bool {
 	var beginning raft.Beginning
 	for _, b := range d.batches {
 		if b.data {
 			beginning.Add(b.bytes)
 		}
 	}
-	return d.start == 0 && !beginning.Founded()
+	return d.start == 0 && !beginning.Bootstrapped()
 }
 
 // durableEpoch returns the epoch of the last durable batch.

@@ -34,7 +34,7 @@
 //   - Voter sets change by one voter at a time, and only when the set before is committed.
 //   - All nodes apply the same records and reach the same image. The image has a cluster id exactly if its level has
 //     cluster ids, and the id never changes (docs/design.md, section 11).
-//   - A voter with a cluster id never votes for a node that would found the cluster without one. The voters that must
+//   - A voter with a cluster id never votes for a node that would bootstrap the cluster without one. The voters that must
 //     stop because they were formatted in another way than the cluster are a minority.
 //   - A log that is opened has everything that was synced, and nothing that was not written.
 //   - Each request gets one response. What a response acknowledges is committed.
@@ -44,7 +44,7 @@
 //   - A node is ready only when it has caught up.
 //   - Recent records are retained. A node that has finished a downgrade has no file that Kafka cannot read.
 //   - A static voter that has lost its disk doesn't vote again where it has voted. An unformatted one is not refused if
-//     it never had another disk, and doesn't found a cluster if a formatted one can.
+//     it never had another disk, and doesn't bootstrap a cluster if a formatted one can.
 //
 // At the end, after the faults: all nodes follow one leader, appends are acknowledged, all nodes have applied the same
 // records, including every acknowledged append, and each request has its response. All brokers are active, and every

@@ -314,8 +314,8 @@ func replaceDisk(w *world) {
 	m.replaceDisk()
 }
 
-// stranger sends a request from another cluster to a node that knows its own cluster.
-func stranger(w *world) {
+// foreignRequest sends a request from another cluster to a node that knows its own cluster.
+func foreignRequest(w *world) {
 	m := w.victim()
 	if m == nil || m.clusterID == "" {
 		return

@@ -41,8 +41,8 @@ type machine struct {
 	propertiesV2 bool                     // it has learned the id, and not been downgraded since
 	cleanEpoch   int64                    // the broker epoch of its last controlled shutdown
 	level        features.MetadataVersion // of its bootstrap records
-	kafka        bool                     // it doesn't know 4.4-KIP1262, and founds a cluster without asking
-	misfit       bool                     // it has stopped for good: its cluster was founded without it
+	kafka        bool                     // it doesn't know 4.4-KIP1262, and bootstraps a cluster without asking
+	misfit       bool                     // it has stopped for good: its cluster was bootstrapped without it
 	formatted    bool
 	lost         bool // it had another disk, and the cluster has static voters
 	refused      bool // it had to stop because nobody formatted it; it starts again and again
@@ -85,21 +85,21 @@ func (m *machine) replaceDisk() {
 	m.format(nil)
 }
 
-// formatAnew does what the operator has to do for a voter that lost its disk before the cluster was founded. The others
-// wait for it.
+// formatAnew does what the operator has to do for a voter that lost its disk before the cluster was bootstrapped. The
+// others wait for it.
 func (m *machine) formatAnew() {
 	m.w.logf("%s is formatted", m)
 	m.formatted, m.lost, m.refused = true, false, false
 	m.replaceDisk()
 }
 
-// founded reports whether a node knows the cluster id, where nobody does at first.
-func (w *world) founded() bool {
+// bootstrapped reports whether a node knows the cluster id, where nobody does at first.
+func (w *world) bootstrapped() bool {
 	return slices.ContainsFunc(w.machines, func(m *machine) bool { return m.clusterID != "" })
 }
 
 // away reports whether the voter may be missing from the quorum: it has lost its disk and is no voter again yet, or the
-// formatted voters may found the cluster while it still asks.
+// formatted voters may bootstrap the cluster while it still asks.
 func (m *machine) away() bool {
 	mayMiss := m.lost || m.refused || !m.formatted && m.w.scenario.unformatted < 1
 	return mayMiss && !slices.Contains(m.directory.quorum.Voters, m.id)
@@ -155,7 +155,7 @@ func (m *machine) start() {
 		return
 	}
 	m.powerOff = false
-	if m.refused && !w.faulting && w.now > w.healed+5*second && !w.founded() {
+	if m.refused && !w.faulting && w.now > w.healed+5*second && !w.bootstrapped() {
 		m.formatAnew()
 	}
 	m.disk.FailAt(0, nil)

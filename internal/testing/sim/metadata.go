@@ -113,14 +113,14 @@ func (h *metadataHost) Call(q raft.Request) (response raft.Response, err error) 
 func (h *metadataHost) CallAsync(q raft.Request, done func(raft.Response) error) {
 	p, w := h.p, h.p.w
 	respond := func(a answer) {
-		granted := a.response.(*raft.FoundResponse).Code == raft.NoError
+		granted := a.response.(*raft.BootstrapResponse).Code == raft.NoError
 		if granted && !p.machine.formatted && slices.ContainsFunc(w.machines, (*machine).hasProposal) {
 			w.fail("%s bootstraps the cluster, but another voter was formatted, perhaps with users", p)
 		}
 		h.Post(func() error { return done(a.response) })
 	}
 	if p.machine.kafka || w.tamper.hasty {
-		respond(answer{response: &raft.FoundResponse{}})
+		respond(answer{response: &raft.BootstrapResponse{}})
 		return
 	}
 	p.receive(&call{request: q, done: respond})

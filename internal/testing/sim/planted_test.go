@@ -30,9 +30,9 @@ func TestPlantedBugs(t *testing.T) {
 		{"two voter changes in progress", "members", 100, "is not committed|voters at once", changesOnTheirWay},
 		{"a stale quorum-state accepted", "crash", 50, "goes back|votes in epoch|leads epoch", staleQuorumState},
 		{"a snapshot newer than the high watermark", "snapshot", 30, "has a snapshot up to", earlySnapshot},
-		{"a founding candidate without an id that sends null", "founding", 30, "has a cluster id, and votes for",
-			nullFounder},
-		{"a cluster founded without asking", "founding", 100, "have stopped for good|cannot read its log|is not well",
+		{"a bootstrapping candidate without an id that sends null", "bootstrap", 30, "has a cluster id, and votes for",
+			nullClusterID},
+		{"a cluster bootstrapped without asking", "bootstrap", 100, "have stopped for good|cannot read its log|is not well",
 			func() tamper { return tamper{hasty: true} }},
 		{"an unformatted voter asks only some of the others", "mixed", 1000, "leader completeness|lost disk", asksSome},
 		{"an unformatted voter may vote in an epoch that it was told of", "lost", 200, "lost disk", votesInTold},
@@ -266,8 +266,8 @@ func staleQuorumState() tamper {
 	}}
 }
 
-// A candidate without a cluster id never says that it would found the cluster.
-func nullFounder() tamper {
+// A candidate without a cluster id never says that it would bootstrap the cluster.
+func nullClusterID() tamper {
 	return tamper{effect: func(_ *process, e raft.Effect) raft.Effect {
 		if s, ok := e.(raft.Send); ok {
 			if v, ok := s.Request.(*raft.VoteRequest); ok && v.ClusterID != nil && *v.ClusterID == "" {

@@ -59,7 +59,7 @@ var scenarios = []*scenario{
 		s.autoJoin = 0.3
 		s.barrierFaults = 0.01
 	}),
-	base("founding",
+	base("bootstrap",
 		fault{2 * second, partition}, fault{2 * second, kill}, fault{4 * second, losePower},
 	).with(func(s *scenario) {
 		s.voters = []int{3, 3, 5}
@@ -67,7 +67,7 @@ var scenarios = []*scenario{
 		s.mixed = true
 		s.faultsUntil = 10 * second
 	}),
-	base("strangers", fault{500 * millisecond, stranger}, fault{5 * second, losePower}),
+	base("foreign", fault{500 * millisecond, foreignRequest}, fault{5 * second, losePower}),
 	base("forgers",
 		fault{50 * millisecond, forge}, fault{3 * second, kill}, fault{3 * second, partition}, fault{5 * second, losePower},
 	),

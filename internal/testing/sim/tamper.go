@@ -16,5 +16,5 @@ type tamper struct {
 	config    func(*raft.Config, *replica.Config)
 	request   func(kmsg.Request)  // changes what the controller gets
 	response  func(kmsg.Response) // changes what it sends
-	hasty     bool                // leaders found the cluster without asking the voters
+	hasty     bool                // leaders bootstrap the cluster without asking the voters
 }

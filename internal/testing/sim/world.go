@@ -265,9 +265,9 @@ func (w *world) build() {
 	w.at(s.faultsUntil+w.micros(2*second), w.heal)
 }
 
-// mix formats the voters in different ways. A majority of them can found a cluster together: they have the same cluster
-// id, or none. Apache Kafka's nodes are among those only where the majority has an id, because they found a cluster
-// without asking the others.
+// mix formats the voters in different ways. A majority of them can bootstrap a cluster together: they have the same
+// cluster id, or none. Apache Kafka's nodes are among those only where the majority has an id, because they bootstrap a
+// cluster without asking the others.
 func (w *world) mix(voters []*machine) {
 	most := len(voters)/2 + 1
 	id, kafka := "", 0

@@ -60,26 +60,26 @@ func TestBeginning(t *testing.T) {
 				at = batch.LastOffset + 1
 			}
 		}
-		if b.Founded() != want {
-			t.Errorf("%q: %t", log, b.Founded())
+		if b.Bootstrapped() != want {
+			t.Errorf("%q: %t", log, b.Bootstrapped())
 		}
-		if b.truncate(0); b.Founded() {
-			t.Errorf("%q: founded after it was truncated", log)
+		if b.truncate(0); b.Bootstrapped() {
+			t.Errorf("%q: bootstrapped after it was truncated", log)
 		}
 	}
 }
 
-// TestCandidateWithoutClusterID: the id in a pre-vote tells whether the node would found the cluster.
+// TestCandidateWithoutClusterID: the id in a pre-vote tells whether the node would bootstrap the cluster.
 func TestCandidateWithoutClusterID(t *testing.T) {
-	var founded Beginning
-	founded.Add(dataBatch(t, 0, "version").Bytes)
+	var bootstrapped Beginning
+	bootstrapped.Add(dataBatch(t, 0, "version").Bytes)
 	for name, test := range map[string]struct {
 		change func(*Config, *Recovered)
 		want   string
 	}{
 		"with an id":              {func(*Config, *Recovered) {}, "C"},
 		"without":                 {func(cfg *Config, _ *Recovered) { cfg.ClusterID = "" }, ""},
-		"without, founded":        {func(cfg *Config, r *Recovered) { cfg.ClusterID = ""; r.Beginning = founded }, "null"},
+		"without, bootstrapped":   {func(cfg *Config, r *Recovered) { cfg.ClusterID = ""; r.Beginning = bootstrapped }, "null"},
 		"without, has a snapshot": {func(cfg *Config, r *Recovered) { cfg.ClusterID = ""; snapshotAt5(cfg, r) }, "null"},
 	} {
 		l := newLone(t, test.change)
@@ -99,7 +99,7 @@ func snapshotAt5(_ *Config, r *Recovered) {
 	r.Snapshots = []Snapshot{{ID: SnapshotID{5, 1}, SizeBytes: 100}}
 }
 
-// TestFound: node 1 leads and asks whether it may found the cluster. Nodes 2 and 3 answer.
+// TestFound: node 1 leads and asks whether it may bootstrap the cluster. Nodes 2 and 3 answer.
 func TestFound(t *testing.T) {
 	c, other := "C", "other"
 	kafka := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33}
@@ -137,12 +137,12 @@ func TestFound(t *testing.T) {
 					sent = append(sent, s)
 				}
 				if r, ok := e.(Reply); ok && r.ID == 101 {
-					got = map[Code]string{NoError: granted, NotLeaderOrFollower: refused}[r.Response.(*FoundResponse).Code]
+					got = map[Code]string{NoError: granted, NotLeaderOrFollower: refused}[r.Response.(*BootstrapResponse).Code]
 				}
 			}
 		}
 		observe()
-		l.ask(&FoundRequest{Epoch: 3, Level: 33, CarriesID: test.carriesID})
+		l.ask(&BootstrapRequest{Epoch: 3, Level: 33, CarriesID: test.carriesID})
 		observe()
 		for began := l.now; l.now < began+1000 && got == waits; observe() {
 			if len(sent) == 0 {

@@ -6,63 +6,63 @@ import (
 	"strings"
 )
 
-// Founding a cluster. The leader of a log without a metadata.version writes the bootstrap records, and with them the
-// level and, at a level that carries it, the cluster id. A voter that has another id, or cannot read that level, then
-// stops for good. So one voter that was formatted in another way than the others could destroy their cluster. Two rules
-// prevent that.
+// Bootstrapping a cluster. The leader of a log without a metadata.version writes the bootstrap records, and with them
+// the level and, at a level that carries it, the cluster id. A voter that has another id, or cannot read that level,
+// then stops for good. So one voter that was formatted in another way than the others could destroy their cluster. Two
+// rules prevent that.
 //
-// 1. A candidate that would found, and has no cluster id, sends the empty string as its id. Every voter with an id
+// 1. A candidate that would bootstrap, and has no cluster id, sends the empty string as its id. Every voter with an id
 // refuses that before it looks at anything else, and keeps its epoch; Apache Kafka does too. So such a candidate wins
 // only if a majority has no id, and then any id will do. Only the candidate can apply this rule: a voter doesn't know
 // whether the candidate's log has a metadata.version, nor whether its own is committed.
 //
-// Once its log has a metadata.version, the candidate sends null, which everybody accepts. It founds nothing, and must
-// be able to win: 1. Nodes 1 and 2 have id X, node 3 has none. Node 1 founds the cluster, and commits the records with
-// node 3; node 2 lacks them. 2. Node 1 dies for good. 3. Only node 3 can lead.
+// Once its log has a metadata.version, the candidate sends null, which everybody accepts. It bootstraps nothing, and
+// must be able to win: 1. Nodes 1 and 2 have id X, node 3 has none. Node 1 bootstraps the cluster, and commits the
+// records with node 3; node 2 lacks them. 2. Node 1 dies for good. 3. Only node 3 can lead.
 //
 // The empty string keeps nobody from committed metadata: if a metadata.version is committed, a log without one isn't up
 // to date, and cannot win anyway. But the newest log of those that run may have only control records, and belong to a
 // node without an id. Then there is no leader until another voter comes back, or until that node gets the id
 // (`kstorage format --cluster-id`).
 //
-// 2. The leader asks before it writes: see FoundRequest. Rule 1 says nothing about a candidate with an id, whom voters
-// without one may elect at a level that doesn't tell them the id, nor about levels.
+// 2. The leader asks before it writes: see BootstrapRequest. Rule 1 says nothing about a candidate with an id, whom
+// voters without one may elect at a level that doesn't tell them the id, nor about levels.
 
-// founds reports whether this node, as the leader, would write the bootstrap records. Snapshots are only made of
+// bootstraps reports whether this node, as the leader, would write the bootstrap records. Snapshots are only made of
 // metadata with a metadata.version.
-func (c *Core) founds() bool {
-	return c.log.latestSnapshot().ID == zeroSnapshot && !c.log.beginning.Founded()
+func (c *Core) bootstraps() bool {
+	return c.log.latestSnapshot().ID == zeroSnapshot && !c.log.beginning.Bootstrapped()
 }
 
 // candidateID returns the cluster id for votes and pre-votes.
 func (c *Core) candidateID() *string {
 	id := c.clusterID()
-	if id == nil && c.founds() {
+	if id == nil && c.bootstraps() {
 		id = new(string)
 	}
 	return id
 }
 
 const (
-	// firstAnswerMillis is how long a founding leader waits for a voter that may turn out not to know the level. A voter
-	// that runs answers in a few milliseconds, and nobody waits for one that is down.
+	// firstAnswerMillis is how long a bootstrapping leader waits for a voter that may turn out not to know the level. A
+	// voter that runs answers in a few milliseconds, and nobody waits for one that is down.
 	firstAnswerMillis Millis = 500
 
-	// A leader that may not found the cluster doesn't stand again for this time, which doubles from the first to the last
-	// value.
+	// A leader that may not bootstrap the cluster doesn't stand again for this time, which doubles from the first to the
+	// last value.
 	firstPauseMillis Millis = 2_000
 	lastPauseMillis  Millis = 16_000
 )
 
-// founding is a FoundRequest that waits for its answer.
-type founding struct {
+// bootstrap is a BootstrapRequest that waits for its answer.
+type bootstrap struct {
 	in      Received
-	request *FoundRequest
+	request *BootstrapRequest
 	begun   Millis
 	awaits  []NodeID // for whom it waits, as the upper layer knows
 }
 
-// pause keeps a node that could not found the cluster from standing again, so that others can win and epochs don't
+// pause keeps a node that could not bootstrap the cluster from standing again, so that others can win and epochs don't
 // race. It ends when something changes: a voter asks for a vote that was not there before, or that has another cluster
 // id now.
 type pause struct {
@@ -78,7 +78,7 @@ type member struct {
 }
 
 // paused reports whether the node must not stand.
-func (c *Core) paused() bool { return c.pause.until > c.now && c.founds() }
+func (c *Core) paused() bool { return c.pause.until > c.now && c.bootstraps() }
 
 // endPause ends the pause if the sender of a vote request is news.
 func (c *Core) endPause(r *VoteRequest) {
@@ -95,30 +95,31 @@ func text(id *string) string {
 	return *id
 }
 
-// handleFound starts to ask the voters.
-func (c *Core) handleFound(in Received, r *FoundRequest) {
+// handleBootstrap starts to ask the voters.
+func (c *Core) handleBootstrap(in Received, r *BootstrapRequest) {
 	l, ok := c.role.(*leader)
-	if !ok || r.Epoch != c.state.epoch || l.founding != nil {
-		c.reply(in, &FoundResponse{NotLeaderOrFollower})
+	if !ok || r.Epoch != c.state.epoch || l.bootstrap != nil {
+		c.reply(in, &BootstrapResponse{NotLeaderOrFollower})
 		return
 	}
-	l.founding = &founding{in: in, request: r, begun: c.now}
+	l.bootstrap = &bootstrap{in: in, request: r, begun: c.now}
 }
 
 // knows reports whether a node can read a log that begins at the level of r.
-func (r *FoundRequest) knows(v *ApiVersionsResponse) bool {
+func (r *BootstrapRequest) knows(v *ApiVersionsResponse) bool {
 	if r.CarriesID {
 		return v.KnowsClusterID
 	}
 	return v.MinMetadataVersion <= r.Level && r.Level <= v.MaxMetadataVersion
 }
 
-// joins reports whether a node with the cluster id theirs, or "", can stay in a cluster that a node with own founds.
-func (r *FoundRequest) joins(own, theirs string) bool {
+// joins reports whether a node with the cluster id theirs, or "", can stay in a cluster that a node with own
+// bootstraps.
+func (r *BootstrapRequest) joins(own, theirs string) bool {
 	return theirs == own || theirs == "" && r.CarriesID
 }
 
-// found answers the FoundRequest as soon as it can be decided.
+// decideBootstrap answers the BootstrapRequest as soon as it can be decided.
 //
 //   - It is granted if a majority can follow: they know the level, and have fetched with the same cluster id, or with
 //     none where the level carries the id.
@@ -128,10 +129,10 @@ func (r *FoundRequest) joins(own, theirs string) bool {
 //   - A leader that nobody formatted waits until all voters follow. It is refused if one of them was formatted.
 //
 // Before it is refused, those that are in the way get the time to fetch the whole log. Otherwise: 1. Nodes 1 and 2 know
-// the level, node 3 doesn't, and could found the cluster at its own. 2. Nodes 1 and 2 take turns as leaders, and have a
-// record of each epoch that node 3 lacks. 3. Node 3 never gets a vote.
-func (l *leader) found(c *Core) {
-	f := l.founding
+// the level, node 3 doesn't, and could bootstrap the cluster at its own. 2. Nodes 1 and 2 take turns as leaders, and
+// have a record of each epoch that node 3 lacks. 3. Node 3 never gets a vote.
+func (l *leader) decideBootstrap(c *Core) {
+	f := l.bootstrap
 	if f == nil {
 		return
 	}
@@ -186,7 +187,7 @@ func (l *leader) found(c *Core) {
 	late := f.begun+c.checkQuorumMillis() <= c.now
 	switch {
 	case !veto && follow >= needed && (!open || f.begun+firstAnswerMillis <= c.now):
-		l.endFounding(c, NoError)
+		l.endBootstrap(c, NoError)
 	case late && !impossible && c.cfg.Unformatted:
 		if !slices.Equal(f.awaits, missing) {
 			f.awaits = missing
@@ -199,29 +200,29 @@ func (l *leader) found(c *Core) {
 		if len(why) == 0 {
 			why = []string{"too few voters have answered"}
 		}
-		c.notice("this node leads but cannot found the cluster at metadata.version %d: %s. %s",
+		c.notice("this node leads but cannot bootstrap the cluster at metadata.version %d: %s. %s",
 			f.request.Level, strings.Join(why, "; "), alike)
 		c.toResigned(l)
 	}
 }
 
-// endFounding answers the FoundRequest, if there is one.
-func (l *leader) endFounding(c *Core, code Code) {
-	if f := l.founding; f != nil {
-		l.founding = nil
+// endBootstrap answers the BootstrapRequest, if there is one.
+func (l *leader) endBootstrap(c *Core, code Code) {
+	if f := l.bootstrap; f != nil {
+		l.bootstrap = nil
 		if f.awaits != nil {
 			c.emit(Awaits{})
 		}
-		c.reply(f.in, &FoundResponse{code})
+		c.reply(f.in, &BootstrapResponse{code})
 	}
 }
 
-// alike is what to do about voters that cannot found a cluster together.
+// alike is what to do about voters that cannot bootstrap a cluster together.
 const alike = "Format the first controllers alike: `kstorage format --cluster-id` gives one without a cluster id the " +
 	"missing one, and --release-version sets a level that all know"
 
 // deadline returns when to look again.
-func (f *founding) deadline(c *Core) Millis {
+func (f *bootstrap) deadline(c *Core) Millis {
 	for _, at := range []Millis{f.begun + firstAnswerMillis, f.begun + c.checkQuorumMillis()} {
 		if at > c.now {
 			return at
@@ -233,7 +234,7 @@ func (f *founding) deadline(c *Core) Millis {
 // answered notes the response of a voter, or nil if there was none. A voter that can't be reached is silent until it
 // answers.
 func (l *leader) answered(c *Core, id NodeID, r *ApiVersionsResponse) {
-	if v := voterByID(c.voters(), id); v != nil && l.founding != nil {
+	if v := voterByID(c.voters(), id); v != nil && l.bootstrap != nil {
 		replica := l.replica(v.Key)
 		if r != nil && r.Code != NoError {
 			r = nil
