@@ -37,7 +37,7 @@ install: ## After make build: install all below PREFIX (/usr/local), with DESTDI
 	  share/bash-completion/completions share/zsh/site-functions share/fish/vendor_completions.d)
 	install -m 755 $(BIN)/kstorage $(BIN)/kfeatures $(DESTDIR)$(PREFIX)/bin/
 	install -m 644 docs/man/kstorage.1 docs/man/kfeatures.1 $(DESTDIR)$(PREFIX)/share/man/man1/
-	install -m 644 README.md CHANGELOG.md COMPAT.md $(DOC)/
+	install -m 644 *.md LICENSE $(DOC)/
 	install -m 644 docs/*.md docs/*.png docs/*.svg $(DOC)/docs/
 	install -m 644 examples/*.* examples/Dockerfile $(DOC)/examples/
 	install -m 644 examples/secured/*.properties $(DOC)/examples/secured/
@@ -120,8 +120,9 @@ e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under
 	$(GO) test -tags $(TAGS),interop -count=1 -timeout 3h -v -run '^TestClusterOfKafkaBrokers$$' ./interop \
 	  -leader-changes=$(CHANGES)
 
-docs: ## Generate docs/cli*.md, docs/man, docs/benchmarks.svg and the output in the pages.
-	$(GO) test -tags $(TAGS) ./cmd/kstorage ./cmd/kfeatures -run TestDocs -update
+docs: ## Generate the reference pages, the man pages, docs/benchmarks.svg and the output in the pages.
+	$(GO) test -tags $(TAGS) ./cmd/... ./internal/config ./internal/apis -run TestDocs -update
+	$(GO) test -tags $(TAGS) ./internal/status -run TestReference -update
 	$(GO) test -tags $(TAGS) -count=1 ./docs -update
 
 module: ## Change the path of the Go module to MODULE=host/owner/kstorage in all files.
