@@ -112,6 +112,10 @@ func identify(path string, first []byte) (head, error) {
 	case metaprops.FileName:
 		return head{kind: kindMetaProperties}, nil
 	}
+	h, err := identifyContent(path, first)
+	if h.kind == kindCheckpoint { // a backup may have any extension
+		return h, nil
+	}
 	switch filepath.Ext(name) {
 	case ".index", ".timeindex", ".txnindex":
 		return head{}, &FileError{path, "this is an index; everything in it is also in the .log file of the same name"}
@@ -119,7 +123,7 @@ func identify(path string, first []byte) (head, error) {
 		return head{}, &FileError{path,
 			"this is a producer snapshot; the names of metadata snapshots end in .checkpoint"}
 	}
-	return identifyContent(path, first)
+	return h, err
 }
 
 // versionLine matches every meta.properties, but no configuration of a node.

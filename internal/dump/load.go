@@ -1,18 +1,18 @@
 package dump
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
 	"io"
 	"os"
 
 	"kstorage/checkpoint"
+	"kstorage/internal/backup"
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/rescue"
-	"kstorage/internal/snapshot"
 )
 
 // state is the metadata in a directory or a snapshot.
@@ -62,9 +62,11 @@ func loadDirectory(path string) (*state, error) {
 
 // loadSnapshot loads a snapshot of any name. It does not seek, so in may be a pipe.
 func loadSnapshot(in io.Reader, path string) (*state, error) {
-	var first bytes.Buffer
-	reader, err := snapshot.NewReader(io.TeeReader(in, &first), path)
-	if h, _ := identifyContent(path, first.Bytes()); err != nil && first.Len() > 0 && h.kind != kindCheckpoint {
+	buffered := bufio.NewReader(in)
+	first, _ := buffered.Peek(buffered.Size())
+	h, _ := identifyContent(path, first)
+	b, err := backup.Read(buffered, path)
+	if err != nil && len(first) > 0 && h.kind != kindCheckpoint {
 		return nil, &problem.Problem{
 			What: path + " is not a snapshot", Fix: "pass a snapshot, a backup, or the metadata directory of a node",
 		}
@@ -72,12 +74,7 @@ func loadSnapshot(in io.Reader, path string) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Only the name of a snapshot has its offset. Any offset will do but 0, with which the loader ignores the file.
-	id := raft.SnapshotID{EndOffset: 1, Epoch: raft.Epoch(reader.Header.LeaderEpoch)}
-	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
-	if err := loader.LoadSnapshot(io.MultiReader(&first, in), path, id, 0); err != nil {
-		return nil, err
-	}
-	image, h := loader.Image(), reader.Header
-	return &state{image: image, clusterID: image.ClusterID(), kraftVersion: h.KRaftVersion, voters: h.Voters}, nil
+	return &state{
+		image: b.Image, clusterID: b.Header.ClusterID, kraftVersion: b.Header.KRaftVersion, voters: b.Header.Voters,
+	}, nil
 }
