@@ -1,5 +1,6 @@
 // Package client queries and changes a running cluster, for kfeatures and `kstorage quorum`. These are drop-in
-// replacements for kafka-features (KIP-584, KIP-778, KIP-1022) and kafka-metadata-quorum (KIP-836, KIP-853).
+// replacements for kafka-features (KIP-584, KIP-778, KIP-1022) and kafka-metadata-quorum (KIP-836, KIP-853). It also
+// checks the health of the quorum for `kstorage status`, and fetches the metadata for `kstorage backup`.
 //
 //	bootstrap addresses --DescribeCluster--> the node that answers for the cluster --> the request
 //
