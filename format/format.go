@@ -77,7 +77,7 @@ type Options struct {
 	Scram    []ScramArgument          // --add-scram: the first users
 	Server   *features.Release        // the release of the server that will use the files; nil for 4.4 or newer
 
-	// Restore is a snapshot of another cluster (--restore): a .checkpoint file that a running node has written. The new
+	// Restore is a snapshot of another cluster (--restore): a backup, or a .checkpoint file of a running node. The new
 	// cluster begins with its feature levels, topics, configurations, ACLs, users, quotas and delegation tokens. It needs
 	// an id of its own, so that brokers with data of the other cluster do not join it. For a snapshot at
 	// features.KIP1262, Release may be features.LatestKafka, which Kafka nodes can join.

@@ -70,11 +70,10 @@ func (p *planner) readSnapshot() error {
 		return refuse(RestoreFormatted, "%s belongs to node %d of a cluster: only new directories can be restored to",
 			formatted[0].Path, formatted[0].Properties.NodeID)
 	}
-	var err error
-	if p.snapshot, p.Restored, err = loadSnapshot(p.disk, o.Restore); err != nil {
+	old, err := p.loadSnapshot(o.Restore)
+	if err != nil {
 		return &Refusal{Rule: BadSnapshot, Reason: fmt.Sprintf("cannot restore %s: %v", o.Restore, err)}
 	}
-	old := p.snapshot.ClusterID()
 	if err := p.downgradeSnapshot(); err != nil {
 		return err
 	}
@@ -98,43 +97,44 @@ func (p *planner) downgradeSnapshot() error {
 	return p.snapshot.Replay(level, p.snapshot.Offset+1)
 }
 
-// loadSnapshot reads a snapshot that a running node has written.
-func loadSnapshot(fsys disk.FS, file string) (*metadata.Image, *Restored, error) {
-	f, err := fsys.Open(file)
+// loadSnapshot reads a backup, or the snapshot of a running node. It returns the cluster id in it, or "".
+func (p *planner) loadSnapshot(file string) (clusterID string, err error) {
+	f, err := p.disk.Open(file)
 	if err != nil {
-		return nil, nil, errors.New(disk.Reason(err))
+		return "", errors.New(disk.Reason(err))
 	}
 	defer f.Close()
 	in, err := snapshot.NewReader(io.NewSectionReader(f, 0, math.MaxInt64), file)
 	if err != nil {
-		return nil, nil, withoutFile(err)
+		return "", withoutFile(err)
 	}
 	if in.Header.LeaderEpoch == 0 {
-		return nil, nil, errors.New("it says how the cluster began; take a later snapshot")
+		return "", errors.New("it says how the cluster began; take a later snapshot")
 	}
 	image, restored := metadata.NewImage(), &Restored{}
 	for r, err := range in.Records() {
 		if in.Unknown != nil {
-			return nil, nil, fmt.Errorf("this release does not know the record at offset %d: %s", r.Offset, in.Unknown.Reason)
+			return "", fmt.Errorf("this release does not know the record at offset %d: %s", r.Offset, in.Unknown.Reason)
 		}
 		if err != nil {
-			return nil, nil, withoutFile(err)
+			return "", withoutFile(err)
 		}
 		if r.Version > r.Message.Latest {
-			return nil, nil, fmt.Errorf("this release does not know version %d of %s", r.Version, r.Message.Name)
+			return "", fmt.Errorf("this release does not know version %d of %s", r.Version, r.Message.Name)
 		}
 		if err := image.Replay(r.Record, raft.Offset(r.Offset)); err != nil {
-			return nil, nil, errors.Unwrap(err) // without offset and epoch
+			return "", errors.Unwrap(err) // without offset and epoch
 		}
 		restored.count(r.Message)
 	}
 	if image.MetadataVersion() == 0 {
-		return nil, nil, errors.New("it has no metadata.version")
+		return "", errors.New("it has no metadata.version")
 	}
 	if err := image.CheckMigration(); err != nil {
-		return nil, nil, err
+		return "", err
 	}
-	return image, restored, errors.Unwrap(image.Check())
+	p.snapshot, p.Restored = image, restored
+	return cmp.Or(in.Header.ClusterID, image.ClusterID()), errors.Unwrap(image.Check())
 }
 
 // withoutFile removes the name of the file from an error.

@@ -25,12 +25,12 @@ import (
 func (s *session) checkCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "check", Category: own,
-		Usage:     "Look for damage and danger in the metadata logs of nodes.",
+		Usage:     "Look for damage and danger in the metadata logs of nodes, or verify a backup.",
 		UsageText: "kstorage check [--json] PATH...",
 		Args:      true,
 		Description: `PATH is the metadata directory of a node: metadata.log.dir, or the first of log.dirs. The node may
 run. To compare nodes on several machines, save the output of kstorage check --json on each of
-them, and pass these files.
+them, and pass these files. PATH may also be a file of kstorage backup.
 
 It changes nothing. The exit code is 0 if all is well, else 1.
 
@@ -45,24 +45,49 @@ type checkResult struct {
 	cli.Document
 	Copies   []*rescue.Copy     `json:"copies"`
 	Problems []*problem.Problem `json:"problems"`
+	Backups  []backupSummary    `json:"backups"`
 }
 
 func (s *session) check(ctx *urfave.Context) error {
 	if ctx.NArg() == 0 {
-		return cli.Usage("no directory given")
+		return cli.Usage("no directory or backup given")
 	}
-	copies, err := readCopies(ctx.Args().Slice())
+	paths := ctx.Args().Slice()
+	copies, err := readCopies(slices.DeleteFunc(slices.Clone(paths), isBackup))
 	if err != nil {
 		return err
 	}
 	survey := rescue.Compare(copies, answers)
-	if err := s.Result(checkResult{s.Document(), survey.Copies, survey.Problems}, surveyText(survey)); err != nil {
+	r, text := checkResult{s.Document(), []*rescue.Copy{}, survey.Problems, []backupSummary{}}, ""
+	if len(copies) > 0 {
+		r.Copies, text = survey.Copies, surveyText(survey)
+		r.checkEmpty(survey.Copies[0])
+	}
+	for _, path := range paths {
+		if isBackup(path) {
+			r.checkBackup(path)
+		}
+	}
+	for _, b := range r.Backups {
+		text += s.backupText(b)
+	}
+	if err := s.Result(r, text); err != nil {
 		return err
 	}
-	if s.JSON && len(survey.Problems) > 0 {
+	if s.JSON && len(r.Problems) > 0 {
 		return cli.ErrReported
 	}
-	return problem.Join(survey.Problems)
+	return problem.Join(r.Problems)
+}
+
+// checkEmpty adds a problem if even the furthest copy has no record.
+func (r *checkResult) checkEmpty(furthest *rescue.Copy) {
+	if furthest.EndOffset == 0 && !furthest.Damaged {
+		r.Problems = append(r.Problems, &problem.Problem{
+			What: furthest.Path + " has no metadata",
+			Fix:  "if the node is new, start it; if this is meant as a backup, take one with kstorage backup",
+		})
+	}
 }
 
 // readCopies reads directories, and the results of other machines. A directory that is given twice is read once.
@@ -75,6 +100,9 @@ func readCopies(paths []string) ([]*rescue.Copy, error) {
 		switch {
 		case err == nil && slices.ContainsFunc(seen, func(other fs.FileInfo) bool { return os.SameFile(info, other) }):
 			continue
+		case isBackup(path):
+			errs = append(errs, &problem.Problem{What: path + " is a backup, which can only start a new cluster",
+				Fix: "pass the metadata directory of a node; if all disks are lost, see docs/backup.md"})
 		case err == nil && !info.IsDir():
 			found, err := readCheck(path)
 			copies, errs = append(copies, found...), append(errs, err)
@@ -97,8 +125,9 @@ func readCheck(path string) ([]*rescue.Copy, error) {
 		return nil, &problem.Problem{What: "cannot read " + path, Where: disk.Reason(err), Err: err}
 	}
 	var document checkResult
-	if err := json.Unmarshal(b, &document); err != nil || len(document.Copies) == 0 {
-		return nil, &problem.Problem{What: path + " is not the output of kstorage check --json", Err: err,
+	err = json.Unmarshal(b, &document)
+	if err != nil || len(document.Copies) == 0 || slices.Contains(document.Copies, nil) {
+		return nil, &problem.Problem{What: path + " is neither a backup nor the output of kstorage check --json", Err: err,
 			Fix: "pass such a file, or the metadata directory of a node"}
 	}
 	for _, c := range document.Copies {

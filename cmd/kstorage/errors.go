@@ -72,7 +72,7 @@ var rules = map[format.Rule]advice{
 			"brokers of the old cluster would join and delete their data"},
 	format.RestoreMinInSync: {false, []string{"restore"}, ""},
 	format.BadSnapshot: {false, []string{"restore"},
-		"take the newest .checkpoint file of any node of the old cluster"},
+		"pass a file of kstorage backup, or the newest .checkpoint file of any node of the old cluster"},
 }
 
 // explain replaces the errors of other packages by problems that a person can act on.

@@ -66,7 +66,7 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 				Usage: "With --cluster-id-from-quorum, wait for the controllers up to this `DURATION`. Default: 1m."},
 			&urfave.StringFlag{Name: "restore", Category: own,
 				Usage: "Start the new cluster with the topics, configurations, ACLs, users, quotas and delegation tokens in this " +
-					"`SNAPSHOT` of another one, a .checkpoint file. Format each of the first controllers with it."},
+					"`SNAPSHOT` of another one, a backup or a .checkpoint file. Format each of the first controllers with it."},
 			&urfave.StringFlag{Name: "kafka-version", Category: own,
 				Usage: "Write files for an older Apache Kafka server of this `VERSION`, such as 4.0.1. The oldest is 3.9."},
 			&urfave.BoolFlag{Name: "dry-run", Category: own,

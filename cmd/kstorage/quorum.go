@@ -87,9 +87,8 @@ func (s *session) quorum(ctx *urfave.Context) error {
 			}
 		}
 	}
-	if ctx.String("bootstrap-controller") == "" && ctx.String("bootstrap-server") == "" {
-		return cli.Usage("the option --bootstrap-controller or --bootstrap-server is required " +
-			"(or KSTORAGE_BOOTSTRAP_CONTROLLER or KSTORAGE_BOOTSTRAP_SERVER)")
+	if err := requireBootstrap(ctx); err != nil {
+		return err
 	}
 	return problem.Explain(action.run(s, ctx), nameException)
 }

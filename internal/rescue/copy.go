@@ -44,7 +44,7 @@ type Copy struct {
 	Unfinished   bool    `json:"unfinished"` // it ends in an unfinished transaction, which does not count
 	Damaged      bool    `json:"damaged"`    // the node cannot start with it, and may know more
 	Strays       int     `json:"strays"`     // folders of partitions that the cluster does not know
-	Backup       bool    `json:"backup"`     // it has snapshots only, as docs/backup.md copies them
+	Backup       bool    `json:"backup"`     // it has snapshots only, so it is not the directory of a node
 	// Problems are those of this copy alone.
 	Problems []*problem.Problem `json:"problems"`
 

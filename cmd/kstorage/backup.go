@@ -1,0 +1,124 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	urfave "github.com/urfave/cli/v2"
+
+	"kstorage/internal/backup"
+	"kstorage/internal/cli"
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+)
+
+func (s *session) backupCommand() *urfave.Command {
+	return &urfave.Command{
+		Name: "backup", Category: own,
+		Usage:     "Save the metadata of a running cluster in one file.",
+		UsageText: "kstorage backup --bootstrap-controller ADDRESSES --output FILE",
+		Flags: []urfave.Flag{
+			&urfave.StringFlag{Name: cli.BootstrapController, Required: true,
+				Usage: "The `ADDRESSES` of controllers, as host:port,host:port."},
+			&urfave.StringFlag{Name: "output", Required: true,
+				Usage: "The `FILE` to write. An existing one is replaced when the new one is complete."},
+			&urfave.StringFlag{Name: cli.CommandConfig,
+				Usage: "The client properties `FILE`, with the settings for TLS, SASL and timeouts."},
+			cli.TimeoutFlag(),
+		},
+		Description: `The file has all metadata that was committed when the command began, including secrets. check, dump
+and format --restore read it. See docs/backup.md.
+
+Example:
+  kstorage backup --bootstrap-controller localhost:9093 --output metadata.backup`,
+		Action: s.backup,
+	}
+}
+
+func (s *session) backup(ctx *urfave.Context) error {
+	path := ctx.String("output")
+	if ctx.String(cli.BootstrapController) == "" {
+		return cli.Usage("the option --bootstrap-controller is empty")
+	}
+	if err := checkOutput(path); err != nil {
+		return unwritable(path, err)
+	}
+	b, err := s.takeBackup(ctx, path)
+	if err != nil {
+		return err
+	}
+	summary := summarizeBackup(path, b)
+	return s.Result(struct {
+		cli.Document
+		backupSummary
+	}{s.Document(), summary}, s.backupText(summary))
+}
+
+func (s *session) takeBackup(ctx *urfave.Context, path string) (*backup.Backup, error) {
+	cluster, err := s.Cluster(ctx, version)
+	if err != nil {
+		return nil, err
+	}
+	defer cluster.Close()
+	defer s.Progress("")
+	b, err := cluster.Backup(context.Background(), func(part string, done, total int64) {
+		s.Progress(fmt.Sprintf("Fetching the %s: %d%%", part, 100*done/total))
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := b.Check(); err != nil {
+		return nil, &problem.Problem{What: "a backup could not be restored: " + err.Error(), Fix: "take it later", Err: err}
+	}
+	s.Progress("Writing and verifying")
+	signal.Ignore(syscall.SIGINT, syscall.SIGTERM) // finish, rather than leave a temporary file with secrets
+	if err := b.Write(disk.OS, path, s.Now()); err != nil {
+		return nil, unwritable(path, err)
+	}
+	return b, nil
+}
+
+// checkOutput finds a bad path before the cluster is asked. A rename would replace a device or a link itself.
+func checkOutput(path string) error {
+	if info, err := os.Lstat(path); path == "" || path == "-" || err == nil && !info.Mode().IsRegular() {
+		return errors.New("not a regular file")
+	}
+	return disk.OS.Access(disk.Parent(path))
+}
+
+func unwritable(path string, err error) error {
+	return &problem.Problem{
+		What: "cannot write the backup", Where: "--output " + path + ": " + disk.Reason(err), Err: err,
+		Fix: "pass the name of a file in a writable directory with free space",
+	}
+}
+
+// backupSummary is what backup and check report about a file.
+type backupSummary struct {
+	File            string  `json:"file"`
+	ClusterID       *string `json:"clusterId"`
+	LastMillis      int64   `json:"lastMillis"` // when the last record was written, since the Unix epoch
+	MetadataVersion string  `json:"metadataVersion"`
+	Topics          int     `json:"topics"`
+	Partitions      int     `json:"partitions"`
+}
+
+func summarizeBackup(path string, b *backup.Backup) backupSummary {
+	topics, partitions := b.Image.Topics()
+	return backupSummary{
+		path, optional(b.Header.ClusterID), b.Header.LastContainedLogTime, b.Image.MetadataVersion().String(),
+		topics, partitions,
+	}
+}
+
+func (s *session) backupText(b backupSummary) string {
+	return s.Field(fmt.Sprintf("%s: cluster %s as of %s, metadata.version=%s, topics=%d, partitions=%d",
+		b.File, *cmp.Or(b.ClusterID, new("unknown")), time.UnixMilli(b.LastMillis).UTC().Format(time.RFC3339),
+		b.MetadataVersion, b.Topics, b.Partitions)) + "\n"
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"io"
+	"os"
+
+	"kstorage/internal/backup"
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+)
+
+// isBackup reports whether a file begins as a snapshot does, with the offset 0. It leaves pipes unread.
+func isBackup(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var offset [8]byte
+	_, err = io.ReadFull(f, offset[:])
+	return err == nil && offset == [8]byte{}
+}
+
+// checkBackup loads a backup, and adds its summary or its problem to the result.
+func (r *checkResult) checkBackup(path string) {
+	b, err := readBackup(path)
+	if err != nil {
+		r.Problems = append(r.Problems, &problem.Problem{
+			What: path + " cannot be restored", Where: disk.Reason(err), Err: err,
+			Fix: "take a new backup with kstorage backup",
+		})
+		return
+	}
+	r.Backups = append(r.Backups, summarizeBackup(path, b))
+}
+
+func readBackup(path string) (*backup.Backup, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := backup.Read(f, path)
+	if err != nil {
+		return nil, err
+	}
+	return b, b.Check()
+}
