@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"kstorage/internal/config/javaprops"
 )
 
 // Int returns the value of a setting of type int or short, or 0 if it has none (see Null). Like the other typed
@@ -54,8 +56,10 @@ func (c *Config) Source(key string) string {
 	if !ok {
 		return "the default"
 	}
-	if p.Line == 0 {
+	if p.Line == 0 && strings.HasPrefix(p.from, fromOverride) && javaprops.IsName(strings.ToLower(p.Key)) {
 		return p.from + " " + p.Key
+	} else if p.Line == 0 {
+		return p.from // the key may be the second line of a password
 	}
 	source := c.place(p.Line)
 	if p.from != "" {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -50,8 +51,12 @@ func variableProperties(environ []string, secrets string) ([]property, error) {
 			return nil, &problem.Problem{What: err.Error(), Where: name, Fix: "write two backslashes for one"}
 		}
 		for _, line := range lines {
+			from := name
+			if line.Line > 1 {
+				from = fmt.Sprintf("%s line %d", name, line.Line)
+			}
 			line.Line = 0
-			out = append(out, property{Property: line, resolved: line.Value, from: name})
+			out = append(out, property{Property: line, resolved: line.Value, from: from})
 		}
 	}
 	return out, nil

@@ -64,3 +64,17 @@ func TestArgumentsOmitSecrets(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// Each further line of a variable becomes a key, and may be a part of a private key.
+func TestSourceHidesLinesOfVariables(t *testing.T) {
+	c, err := Parse(Input{Variables: []string{
+		"KAFKA_PROCESS_ROLES=controller", "KAFKA_NODE_ID=1", "KAFKA_CONTROLLER_LISTENER_NAMES=C", "KAFKA_LISTENERS=C://a:1",
+		"KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:1", "KAFKA_SSL_KEYSTORE_KEY=-----BEGIN PRIVATE KEY-----\ngeheim7",
+	}}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := c.Source("geheim7"), "KAFKA_SSL_KEYSTORE_KEY line 2"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
