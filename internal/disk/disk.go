@@ -11,10 +11,13 @@ import (
 	"io"
 	"io/fs"
 	"os"
+
+	"kstorage/internal/textfile"
 )
 
 // FS is a file system. Errors are *fs.PathError or *os.LinkError, as in package os.
 type FS interface {
+	// ReadFile reads a text file. It fails for one of more than textfile.MaxBytes.
 	ReadFile(name string) ([]byte, error)
 	Open(name string) (Reader, error)
 	Stat(name string) (fs.FileInfo, error)
@@ -69,7 +72,14 @@ var OS FS = osFS{}
 
 type osFS struct{}
 
-func (osFS) ReadFile(name string) ([]byte, error)       { return os.ReadFile(name) }
+func (osFS) ReadFile(name string) ([]byte, error) {
+	b, err := textfile.ReadRaw(name)
+	if errors.Is(err, textfile.ErrTooLarge) {
+		err = &fs.PathError{Op: "read", Path: name, Err: err}
+	}
+	return b, err
+}
+
 func (osFS) Open(name string) (Reader, error)           { return os.Open(name) }
 func (osFS) Stat(name string) (fs.FileInfo, error)      { return os.Stat(name) }
 func (osFS) Lstat(name string) (fs.FileInfo, error)     { return os.Lstat(name) }
