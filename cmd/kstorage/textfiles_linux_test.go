@@ -26,12 +26,25 @@ func TestHugeTextFilesAreRefusedInLittleMemory(t *testing.T) {
 			`kstorage info -c F --override config.providers=f --override "broker.rack=\${f:FILE:rack}" ` +
 				"--override config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider",
 			"mkdir -p d2 && ln -sf FILE d2/meta.properties && kstorage info -c G",
+			"mkdir -p d3/__cluster_metadata-0 && ln -sf FILE d3/__cluster_metadata-0/quorum-state && kstorage check d3",
 		} {
 			command = strings.ReplaceAll(command, "FILE", file)
 			// The same limit as prlimit --data=600000000, in KiB.
 			if _, stderr, rc := shell(t, "ulimit -d 585937 && "+command); rc != 1 || !strings.Contains(stderr, "8 MiB") {
 				t.Errorf("%s: exit code %d, %.300s", command, rc, stderr)
 			}
+		}
+	}
+}
+
+func TestArgumentFilesShareALimitOfLines(t *testing.T) {
+	formattedNode(t)
+	must(t, os.WriteFile("long", []byte(strings.Repeat("\n", 8<<20)), 0o600))
+	must(t, os.WriteFile("short", []byte(strings.Repeat("\n", 5000)), 0o600))
+	must(t, os.WriteFile("nested", []byte(strings.Repeat("@short\n", 5000)), 0o600))
+	for _, file := range []string{"long", "nested"} {
+		if _, stderr, rc := shell(t, "ulimit -d 585937 && kstorage @"+file); rc != 1 || !strings.Contains(stderr, "limit") {
+			t.Errorf("%s: exit code %d, %.300s", file, rc, stderr)
 		}
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"kstorage/internal/textfile"
 )
 
+// maxFileLines limits the lines of all argument files together, since one file can include another many times.
+const maxFileLines = 100_000
+
 // expand replaces each argument @FILE by the lines of FILE, which may contain @FILE again. open has the files that are
 // being read, to find one that includes itself. With an error, it returns args unchanged.
 func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
@@ -32,7 +35,10 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 			continue
 		}
 		text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(b))
-		lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+		lines := strings.SplitN(strings.TrimSuffix(text, "\n"), "\n", maxFileLines+1)
+		if p.lines += len(lines); p.lines > maxFileLines {
+			return args, Usage("the argument file %s exceeds the limit of %d lines for all files", p.shown(name), maxFileLines)
+		}
 		p.secret = p.secret || slices.ContainsFunc(lines, mayHoldSecret)
 		expanded, e := p.expand(lines, append(open, name))
 		if e != nil {

@@ -43,6 +43,7 @@ type parser struct {
 	args   []string // not parsed yet
 	moved  []string // options from before the command that belong to it
 	secret bool     // a credential is among the arguments
+	lines  int      // read from argument files
 	out    Args
 }
 
@@ -157,7 +158,11 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		e := Usage("unrecognized arguments:")
 		e.Fix = p.missing(own) // perhaps a file name without its option
 		if p.secret {
-			e.Fix = "put the value of --" + optionCredential + " in single quotes, so that the shell does not split it"
+			quote := optionCredential
+			if p.out.Typed(optionOverride) && !p.out.Typed(optionCredential) {
+				quote = optionOverride
+			}
+			e.Fix = "put the value of --" + quote + " in single quotes, so that the shell does not split it"
 		}
 		for _, word := range p.args {
 			e.What += " " + p.shown(word)
@@ -192,6 +197,9 @@ func (p *parser) missing(table []option) string {
 func (p *parser) long(known []option, word string) *problem.Problem {
 	name, value, hasValue := strings.Cut(strings.TrimPrefix(word, "--"), "=")
 	found := match(known, name, func(o option) string { return o.long }, func(o option) bool { return o.own })
+	if len(found) == 2 && found[1].long == found[0].long+"-from-env" { // --conf is --config
+		found = found[:1]
+	}
 	switch len(found) {
 	case 0:
 		return p.unrecognized(known, word)
