@@ -31,7 +31,8 @@ func checkTLSProperties(get Lookup, w *warnings) {
 	for _, name := range slices.Sorted(maps.Keys(systemProperties(get))) {
 		if name == "java.security.properties" || name == "com.sun.net.ssl.checkRevocation" ||
 			strings.HasPrefix(name, "jdk.tls.") {
-			w.add("-D"+name+" has no effect on kstorage", KafkaOptsKey, "")
+			w.add("-D"+name+" has no effect on kstorage, which may accept connections that Kafka refuses", KafkaOptsKey,
+				"restrict TLS with ssl.enabled.protocols and ssl.cipher.suites; revocation of certificates is not checked")
 		}
 	}
 }

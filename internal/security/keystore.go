@@ -62,6 +62,11 @@ func (s *store) keys(entries []entry, password string, w *warnings) ([]tls.Certi
 	if keys = append(keys, rsa...); len(keys) == 0 {
 		return nil, s.failed(cmp.Or(failure, errors.New("it has no private key")))
 	}
+	preferred := keys[0].Leaf.Subject.String()
+	if slices.ContainsFunc(keys, func(c tls.Certificate) bool { return c.Leaf.Subject.String() != preferred }) {
+		w.add(fmt.Sprintf("ssl.keystore has keys for several principals, and kstorage prefers %q", preferred), s.where,
+			"if that is the wrong one, use a store with one key")
+	}
 	return keys, nil
 }
 

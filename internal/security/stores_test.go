@@ -233,6 +233,22 @@ func FuzzPKCS8(f *testing.F) {
 	})
 }
 
+// The stores are from go-pkcs12's encoder Modern2026, and from openssl pkcs12 -export -legacy.
+func TestPKCS12WithPBMAC1OrEmptyPassword(t *testing.T) {
+	for name, password := range map[string]string{"pbmac1.p12": "pw", "empty-password.p12": ""} {
+		entries, err := readPKCS12(read(t, name), password)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if _, err := entries[0].certificate(password); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if _, err := readPKCS12(read(t, name), "wrong"); err != errPassword {
+			t.Errorf("%s with a wrong password: %v", name, err)
+		}
+	}
+}
+
 // A changed byte is an error, or changes nothing that is read.
 func TestCorruptPKCS12(t *testing.T) {
 	whole := read(t, "stores/legacy.p12")
