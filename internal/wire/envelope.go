@@ -30,7 +30,7 @@ func (c *connection) skipEnvelope(r *bufio.Reader, read []byte, length int, caus
 	}
 	prefix, left := read, length-len(read)
 	if len(read) == 0 {
-		prefix, _ = r.Peek(headerPrefixBytes) // shorter after an error
+		prefix, _ = r.Peek(r.Buffered()) // a broker writes length and header at once; other protocols may send no more
 	}
 	if len(prefix) < headerPrefixBytes || binary.BigEndian.Uint32(prefix) != uint32(kmsg.Envelope)<<16 { // version 0
 		return false

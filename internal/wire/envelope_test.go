@@ -2,9 +2,12 @@ package wire
 
 import (
 	"context"
+	"errors"
+	"io"
 	"math"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,4 +57,18 @@ func TestEveryEnvelopeGetsAResponse(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A client of another protocol, such as a health check, may send less than a header and wait.
+func TestShortTextIsNoEnvelope(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(func(c *ServerConfig) { c.APIs = []API{{Key: int16(kmsg.Envelope)}} })
+		defer s.stop(t)
+		c := s.dial()
+		c.SetDeadline(time.Now().Add(time.Millisecond))
+		c.Write([]byte("ruok\n"))
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			t.Errorf("the connection stays open: %v", err)
+		}
+	})
 }
