@@ -160,17 +160,22 @@ func (c *Cluster) whileActive(ctx context.Context, n Node) (_ context.Context, s
 	return ctx, func() { cancel(nil); watchers.Wait() }
 }
 
-// awaitActive waits until a controller names itself as the active one. It returns false if ctx ends first.
+// awaitActive waits until a controller leads. It returns false if ctx ends first.
 func (c *Cluster) awaitActive(ctx context.Context, n Node) bool {
 	client := wire.NewClient(n.Address, c.self(), c.connect)
 	defer client.Close()
 	for wait := slowAfter; sleep(ctx, wait); wait = slowAfter / 4 {
-		response, err := client.Do(ctx, c.describeClusterRequest())
-		if r, ok := response.(*kmsg.DescribeClusterResponse); err == nil && ok && r.ErrorCode == 0 && r.ControllerID == n.ID {
+		response, err := client.Do(ctx, describeQuorumRequest())
+		if r, ok := response.(*kmsg.DescribeQuorumResponse); err == nil && ok && fromLeader(r) {
 			return true
 		}
 	}
 	return false
+}
+
+// fromLeader reports whether the node that responded leads. In DescribeCluster, one that has resigned names itself too.
+func fromLeader(r *kmsg.DescribeQuorumResponse) bool {
+	return len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 && r.Topics[0].Partitions[0].ErrorCode == 0
 }
 
 // sleep waits for d. It returns false if ctx ends first.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/wire"
@@ -22,6 +23,8 @@ func following(t *testing.T, before int32, delay time.Duration) server {
 	start := time.Now()
 	return speaks(t, quorumAPIs, func(q kmsg.Request) (kmsg.Response, error) {
 		switch {
+		case q.Key() == int16(kmsg.DescribeQuorum) && time.Since(start) < delay:
+			return quorumOf(before, kerr.NotLeaderForPartition.Code), nil
 		case q.Key() == int16(kmsg.DescribeQuorum):
 			return quorumOf(2, 0), nil
 		case q.Key() != int16(kmsg.DescribeCluster):
@@ -114,4 +117,40 @@ func TestGivenTimeoutHolds(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A leader that is cut off from the other voters resigns, but DescribeCluster names the last leader that a node knows.
+func TestFormerLeaderDoesNotInterrupt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		former := speaks(t, quorumAPIs, func(q kmsg.Request) (kmsg.Response, error) {
+			if q.Key() == int16(kmsg.DescribeQuorum) {
+				return quorumOf(1, kerr.NotLeaderForPartition.Code), nil
+			}
+			return clusterOf(1), nil
+		})
+		slow := speaks(t, quorumAPIs, func(q kmsg.Request) (kmsg.Response, error) {
+			if q.Key() == int16(kmsg.DescribeCluster) {
+				return clusterOf(2), nil
+			}
+			sleep(t.Context(), 2*slowAfter)
+			return q.ResponseKind(), nil
+		})
+		k := newTalk(t, network{"c1:1": former, "c2:1": slow}, "c2:1", true)
+		if err := k.RemoveController(t.Context(), 1, uuid.Nil); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestIdentifyWithUselessFirstAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		empty := speaks(t, quorumAPIs, func(kmsg.Request) (kmsg.Response, error) {
+			return &kmsg.DescribeClusterResponse{ErrorCode: kerr.UnsupportedVersion.Code}, nil
+		})
+		k := newTalk(t, network{"127.0.0.1:1": empty, "127.0.0.2:1": following(t, 2, 0)}, "controllers:1", true)
+		k.resolveAfter(0)
+		if id, err := k.Identify(t.Context()); id.ClusterID != clusterOf(2).ClusterID {
+			t.Errorf("%+v, %v", id, err)
+		}
+	})
 }

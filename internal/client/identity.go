@@ -104,6 +104,8 @@ func (c *Cluster) identifyAll(ctx context.Context) (found []Identity, errs []err
 		requests.Go(func() {
 			if found[i], errs[i] = c.identify(ctx, address); errs[i] == nil {
 				time.AfterFunc(disagreementTimeout, cancel)
+			} else {
+				c.disconnect(address)
 			}
 		})
 	}

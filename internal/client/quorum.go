@@ -105,11 +105,7 @@ func (c *Cluster) askLeader(ctx context.Context) (*Quorum, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := kmsg.NewPtrDescribeQuorumRequest()
-	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
-		Topic: metadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}},
-	}}
-	answer, err := c.ask(ctx, n, q, true)
+	answer, err := c.ask(ctx, n, describeQuorumRequest(), true)
 	if err != nil {
 		return nil, err
 	}
@@ -125,6 +121,14 @@ func (c *Cluster) askLeader(ctx context.Context) (*Quorum, error) {
 		return nil, c.undecided(n, err)
 	}
 	return newQuorum(n.cluster.ClusterID, r), nil
+}
+
+func describeQuorumRequest() kmsg.Request {
+	q := kmsg.NewPtrDescribeQuorumRequest()
+	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
+		Topic: metadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}},
+	}}
+	return q
 }
 
 func newQuorum(clusterID string, r *kmsg.DescribeQuorumResponse) *Quorum {
