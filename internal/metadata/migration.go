@@ -29,7 +29,9 @@ func (i *Image) CheckMigration() error {
 		What:  "the cluster has not finished its migration from ZooKeeper, which only Kafka 3.x can do",
 		Where: fmt.Sprintf("ZkMigrationStateRecord in the cluster metadata: state %d (%s)", i.migration, name),
 		Fix: "run Kafka 3.9 on this node until the migration is finalized and the node has caught up, " +
-			"then start kstorage",
+			"then start kstorage\n" +
+			"if the other voters have finalized it and have a leader, this node is only behind, " +
+			"and you can replace its metadata instead: see docs/replace-a-disk.md",
 	}
 }
 
