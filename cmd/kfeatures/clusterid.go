@@ -19,13 +19,15 @@ var (
 const kafkaCannotJoin = "Apache Kafka cannot join a cluster at metadata.version 4.4-KIP1262; " +
 	"to go back, run kfeatures downgrade --release-version 4.4 --wait"
 
-// withoutRaises leaves out of a downgrade from 4.4-KIP1262 the levels of the release that the cluster has not reached,
-// such as kraft.version=1 with a static quorum. The cluster would refuse the whole request for them. With --wait this
-// also holds after the downgrade, so that the command can be repeated.
-func (s *session) withoutRaises(
+// prepareWayBack returns the levels to send in a downgrade from 4.4-KIP1262, with --wait once the voters are there.
+//
+// It leaves out the levels of the release that the cluster has not reached, such as kraft.version=1 with a static
+// quorum. The cluster would refuse the whole request for them. With --wait this also holds after the downgrade, so that
+// the command can be repeated.
+func (s *session) prepareWayBack(
 	ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level,
 ) ([]features.Level, error) {
-	if s.Command != downgrade || !ctx.IsSet(releaseVersion) || !slices.Contains(wanted, withoutClusterID) {
+	if s.Command != downgrade || !slices.Contains(wanted, withoutClusterID) {
 		return wanted, nil
 	}
 	d, err := cluster.Describe(context.Background(), client.AnyNode)
@@ -33,10 +35,13 @@ func (s *session) withoutRaises(
 		return wanted, err
 	}
 	current := d.Finalized(features.MetadataVersionName)
-	if current == withClusterID || current == withoutClusterID && ctx.Bool(wait) {
+	if ctx.IsSet(releaseVersion) && (current == withClusterID || current == withoutClusterID && ctx.Bool(wait)) {
 		wanted = slices.DeleteFunc(wanted, func(l features.Level) bool { return !d.Finalized(l.Name).Includes(l) })
 	}
-	return wanted, nil
+	if current == withClusterID && ctx.Bool(wait) {
+		err = cluster.WaitRegistered(context.Background(), wanted)
+	}
+	return wanted, err
 }
 
 // awaitNodes returns the nodes when all report the levels. A downgrade to 4.4-IV2 also waits for their files.

@@ -56,7 +56,7 @@ func (s *session) update(ctx *urfave.Context) error {
 		t = client.SafeDowngrade
 	}
 	var refused []error
-	if wanted, err = s.withoutRaises(ctx, cluster, wanted); err == nil {
+	if wanted, err = s.prepareWayBack(ctx, cluster, wanted); err == nil {
 		refused, err = cluster.Update(context.Background(), wanted, t, ctx.Bool(dryRun))
 	}
 	if err != nil {

@@ -8,11 +8,27 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/controller"
 	"kstorage/internal/problem"
 )
 
 var errDowngradePending = errors.New("not finished")
+
+// WaitRegistered waits while the cluster would refuse a downgrade because a voter has not registered. Those of a new
+// cluster do so a moment after they are ready. Other refusals are left for Update to report.
+func (c *Cluster) WaitRegistered(ctx context.Context, levels []features.Level) error {
+	return c.retry(ctx, "update the features", func(ctx context.Context) error {
+		_, err := c.validateDowngrade(ctx, levels)
+		switch r, ok := errors.AsType[*refusal](err); {
+		case !ok || errors.As(err, new(*notReady)):
+			return err
+		case strings.Contains(r.message, controller.NotRegistered):
+			return &notReady{err: r}
+		}
+		return nil
+	})
+}
 
 // WaitDowngraded waits until every registered controller and broker has rewritten its files after a downgrade from
 // 4.4-KIP1262. It asks the active controller, because any other node may not have seen the downgrade yet.
@@ -26,17 +42,9 @@ func (c *Cluster) WaitDowngraded(ctx context.Context) error {
 }
 
 func (c *Cluster) checkDowngraded(ctx context.Context) error {
-	n, err := c.responsible(ctx)
+	r, err := c.validateDowngrade(ctx, nil)
 	if err != nil {
 		return err
-	}
-	response, err := c.ask(ctx, n, updateRequest(nil, SafeDowngrade, true, c.options.Settings.RequestTimeout), true)
-	if err != nil {
-		return err
-	}
-	r := response.(*kmsg.UpdateFeaturesResponse)
-	if err := refused(r.ErrorCode, r.ErrorMessage); err != nil {
-		return c.undecided(n, err)
 	}
 	var nodes []string
 	for _, id := range controller.ReportedPending(r) {
@@ -46,4 +54,21 @@ func (c *Cluster) checkDowngraded(ctx context.Context) error {
 		return &notReady{err: fmt.Errorf("%w: %s", errDowngradePending, strings.Join(nodes, ", "))}
 	}
 	return nil
+}
+
+// validateDowngrade sends a downgrade that changes nothing.
+func (c *Cluster) validateDowngrade(ctx context.Context, to []features.Level) (*kmsg.UpdateFeaturesResponse, error) {
+	n, err := c.responsible(ctx)
+	if err != nil {
+		return nil, err
+	}
+	response, err := c.ask(ctx, n, updateRequest(to, SafeDowngrade, true, c.options.Settings.RequestTimeout), true)
+	if err != nil {
+		return nil, err
+	}
+	r := response.(*kmsg.UpdateFeaturesResponse)
+	if err := refused(r.ErrorCode, r.ErrorMessage); err != nil {
+		return nil, c.undecided(n, err)
+	}
+	return r, nil
 }

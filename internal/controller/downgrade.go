@@ -93,8 +93,8 @@ func (c *Controller) downgradeObstacle() string {
 	}
 	for _, id := range c.voters { // the leader too: its marker needs a registration
 		if !c.isRegistered(id) {
-			return fmt.Sprintf("Controller %d has not registered, and may not support this downgrade. "+
-				"Try again when it runs.", id)
+			return fmt.Sprintf("Controller %d %s, and may not support this downgrade. Try again when it runs.",
+				id, NotRegistered)
 		}
 	}
 	if !c.Draft(c.image.Offset+1, c.markPending()).fitsBatch() {

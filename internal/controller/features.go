@@ -201,11 +201,14 @@ func (c *Controller) clusterIDObstacle(level features.MetadataVersion) string {
 	return c.unregistered(c.voters)
 }
 
+// NotRegistered is in the message of each refusal that ends when a voter registers. No error code says that.
+const NotRegistered = "has not registered"
+
 // unregistered returns which of the controllers has not registered, "" for none. Nobody knows what it supports.
 func (c *Controller) unregistered(ids []int32) string {
 	for _, id := range ids {
 		if id != c.cfg.NodeID && !c.isRegistered(id) {
-			return fmt.Sprintf("controller %d has not registered, and may not support this feature", id)
+			return fmt.Sprintf("controller %d %s, and may not support this feature", id, NotRegistered)
 		}
 	}
 	return ""
