@@ -12,8 +12,8 @@ import (
 	"kstorage/internal/backup"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
-	"kstorage/internal/wire"
 )
 
 // Progress reports how much of a part, "snapshot" or "log", has been fetched. total is positive.
@@ -128,11 +128,11 @@ func (f *fetcher) fetchSnapshot(ctx context.Context, id raft.SnapshotID) error {
 
 // send sends a request to the leader. It returns the response and its records.
 func (f *fetcher) send(ctx context.Context, r raft.Request) (raft.Response, []byte, error) {
-	version, err := f.version(ctx, f.leader.Address, wire.RaftKey(r))
+	version, err := f.version(ctx, f.leader.Address, raftrpc.Key(r))
 	if err != nil {
 		return nil, nil, &notReady{err: f.unanswered(f.leader, err)}
 	}
-	request, err := wire.EncodeRaftRequest(r, version)
+	request, err := raftrpc.EncodeRequest(r, version)
 	if err != nil {
 		return nil, nil, f.unanswered(f.leader, err)
 	}
@@ -140,7 +140,7 @@ func (f *fetcher) send(ctx context.Context, r raft.Request) (raft.Response, []by
 	if err != nil {
 		return nil, nil, err
 	}
-	return wire.DecodeRaftResponse(response)
+	return raftrpc.DecodeResponse(response)
 }
 
 // refusal returns the error for the codes of a response. An error of the partition means that the leader or its
