@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// Kafka's pauses between attempts to register a controller.
+	// The pauses between attempts to register a controller. Unlike Kafka, which backs off up to 120 s: a downgrade waits
+	// for the registration.
 	registrationBackoff    = 100 * time.Millisecond
-	registrationBackoffMax = 120 * time.Second
+	registrationBackoffMax = 2 * time.Second
 
 	// registrationShows is how long the record of an accepted registration may be on the way to this node.
 	registrationShows = time.Second
