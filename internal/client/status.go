@@ -43,6 +43,9 @@ func (c *Cluster) Status(ctx context.Context, wait bool) (status *Status, err er
 		return nil
 	})
 	if leaderless {
+		if c.options.Controllers {
+			err = c.withoutLeader(ctx, err)
+		}
 		return leaderlessStatus(), err
 	}
 	if status != nil && errors.Is(err, context.DeadlineExceeded) {
