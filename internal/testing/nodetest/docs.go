@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// CheckDocs compares files in docs with the texts that a command of this module generates for them. The keys of texts
+// CheckDocs compares files in docs with the texts that a package of this module generates for them. The keys of texts
 // are the names of the files. With update it writes the files first.
 func CheckDocs(t *testing.T, update bool, texts map[string]string) {
 	t.Helper()
@@ -19,7 +19,7 @@ func CheckDocs(t *testing.T, update bool, texts map[string]string) {
 		}
 		have, err := os.ReadFile(path)
 		if err != nil || string(have) != want {
-			t.Errorf("docs/%s does not match the help texts (%v): run make docs", file, err)
+			t.Errorf("docs/%s is out of date (%v): run make docs", file, err)
 		}
 	}
 }
