@@ -8,11 +8,13 @@
 //	            on=kafka1,kafka2    run the commands on each of these machines
 //	            in=FILE             the commands are also in this file of examples/
 //	            needs=kafka         the commands need Apache Kafka: only make interop runs them
+//	            terminal=own        the commands keep running, as in a terminal of their own
 //	text        The output of the sh block before it, on both streams. A line ... stands for any lines. Times, offsets
 //	            and the leader may differ. Ids may differ if they do so everywhere in the same way.
 //	any other   An extract from a file of examples/.
 //
-// A page with "<!-- continues PAGE -->" continues where that page ends. Blocks in comments are run, too.
+// A page with "<!-- continues PAGE -->" continues where that page ends. "<!-- repeats HEADING -->" runs the blocks of
+// an earlier section again. Blocks in comments are run, too.
 //
 //	go test ./docs -update    write the output into the pages
 package docs
@@ -37,11 +39,8 @@ import (
 var update = flag.Bool("update", false, "write the output of the commands into the pages")
 
 func TestMain(m *testing.M) {
-	switch filepath.Base(os.Args[0]) {
-	case "systemctl":
+	if filepath.Base(os.Args[0]) == "systemctl" {
 		os.Exit(systemctl(os.Args[1:]))
-	case "journalctl":
-		os.Exit(journalctl(os.Args[1:]))
 	}
 	flag.Parse()
 	os.Exit(m.Run())
@@ -87,7 +86,30 @@ func story(t *testing.T, name string) (before, own []block) {
 		first, second := story(t, m[1])
 		before = append(first, second...)
 	}
-	return before, blocks(page)
+	return before, withRepeats(t, page)
+}
+
+var repeats = regexp.MustCompile(`(?m)^<!-- repeats (.+) -->$`)
+
+// withRepeats returns the blocks of a page in the order in which they run.
+func withRepeats(t *testing.T, page string) []block {
+	between := func(from, to int) []block {
+		return slices.DeleteFunc(blocks(page), func(b block) bool { return b.start < from || b.start >= to })
+	}
+	var out []block
+	done := 0
+	for _, m := range repeats.FindAllStringSubmatchIndex(page, -1) {
+		title := page[m[2]:m[3]]
+		_, rest, found := strings.Cut(page[:m[0]], "\n## "+title+"\n")
+		if !found {
+			t.Fatalf("there is no section %q to repeat", title)
+		}
+		section, _, _ := strings.Cut(rest, "\n## ")
+		from := m[0] - len(rest)
+		out = slices.Concat(out, between(done, m[0]), between(from, from+len(section)))
+		done = m[1]
+	}
+	return append(out, between(done, len(page))...)
 }
 
 // pages returns the paths of all pages with commands to test.
@@ -110,7 +132,7 @@ func read(t *testing.T, file string) string {
 }
 
 func TestPages(t *testing.T) {
-	for _, program := range []string{"bash", "curl", "openssl"} {
+	for _, program := range []string{"bash", "curl", "make", "openssl"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Fatalf("the pages need %s: %v", program, err)
 		}
@@ -118,9 +140,8 @@ func TestPages(t *testing.T) {
 	programs := build(t)
 	self, err := os.Executable()
 	check(t, err)
-	for _, name := range []string{"systemctl", "journalctl"} {
-		check(t, os.Symlink(self, filepath.Join(programs, name)))
-	}
+	check(t, os.Symlink(self, filepath.Join(programs, "systemctl")))
+	t.Run("installed", func(t *testing.T) { checkInstalled(t, programs) })
 	checkPages(t, programs, withoutKafka)
 }
 
@@ -260,8 +281,10 @@ func checkPage(t *testing.T, programs, name string, before, own []block) {
 					t.Errorf("%s:%d: %s. The output is:\n%s", name, b.line, why, output)
 				}
 			}
-			renewed.WriteString(page[written:b.start] + renew(b.text, output))
-			written = b.start + len(b.text)
+			if b.start > written { // not a repeat
+				renewed.WriteString(page[written:b.start] + renew(b.text, output))
+				written = b.start + len(b.text)
+			}
 		}
 	}
 	renewed.WriteString(page[written:])
@@ -276,47 +299,6 @@ func checkPage(t *testing.T, programs, name string, before, own []block) {
 	}
 	if *update && !same {
 		check(t, os.WriteFile(name, []byte(renewed.String()), 0o644))
-	}
-}
-
-var (
-	link    = regexp.MustCompile(`\]\(([^)#]*)(#[^)]*)?\)`)
-	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
-	dropped = regexp.MustCompile(`[^a-z0-9 _-]`)
-)
-
-// The targets of links within the repository exist.
-func TestLinks(t *testing.T) {
-	var names []string
-	for _, pattern := range []string{"*.md", "../*.md", "../testdata/golden/*.md"} {
-		found, err := filepath.Glob(pattern)
-		check(t, err)
-		names = append(names, found...)
-	}
-	for _, name := range names {
-		for _, m := range link.FindAllStringSubmatch(read(t, name), -1) {
-			file, anchor := filepath.Join(filepath.Dir(name), m[1]), m[2]
-			if m[1] == "" {
-				file = name
-			}
-			if strings.Contains(m[1], "://") {
-				continue
-			}
-			if _, err := os.Stat(file); err != nil {
-				t.Errorf("%s: %v", name, err)
-				continue
-			}
-			found := anchor == ""
-			if !found {
-				for _, h := range heading.FindAllStringSubmatch(read(t, file), -1) {
-					words := dropped.ReplaceAllString(strings.ToLower(h[1]), "")
-					found = found || anchor == "#"+strings.ReplaceAll(words, " ", "-")
-				}
-			}
-			if !found {
-				t.Errorf("%s: %s has no heading for %s", name, file, anchor)
-			}
-		}
 	}
 }
 

@@ -77,7 +77,8 @@ func (r *runner) trouble() string { return filepath.Join(r.outputs, "trouble") }
 // script returns a script with all blocks. Each writes its output to a file.
 func (r *runner) script(commands []block) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "set -e\nexport PAGE_ADDRESS=%s\n%s\nln -s %s examples\n", r.address, sudo, r.examples)
+	fmt.Fprintf(&b, "set -e\nexport PAGE_ADDRESS=%s\n%s\n", r.address, sudo)
+	fmt.Fprintf(&b, "cp -r %s examples\nsed -i s/localhost/%s/g examples/*.properties\n", r.examples, r.address)
 	for i, c := range commands {
 		fmt.Fprintf(&b, "exec >%s 2>&1\n", r.file(i))
 		for _, name := range strings.Split(c.attribute("on"), ",") {
@@ -89,6 +90,9 @@ func (r *runner) script(commands []block) string {
 			text := m.here(c.text)
 			if exit := c.attribute("exit"); exit != "" {
 				text = fmt.Sprintf("set +e\n%s\n[ $? = %s ] || exit 1\nset -e\n", text, exit)
+			}
+			if c.attribute("terminal") == "own" {
+				text = fmt.Sprintf("{\n%s} >terminal.log 2>&1 & disown\n", text)
 			}
 			b.WriteString(text)
 		}
@@ -108,6 +112,7 @@ const (
 	scp() { # -r MACHINE:PATH... FOLDER
 		shift
 		while [ $# -gt 1 ]; do local path=${1#*:}; cp -r "${path/$HOSTNAME/${1%%:*}}" "${!#}"; shift; done
+		[ ! -f "$1/server.properties" ] || sed -i "s|^log.dirs=.*/var/|log.dirs=$PWD/var/|" "$1/server.properties"
 	}`
 
 	// newMachine prepares a machine. Its arguments are the machine's folder and name, and the folders of the programs
@@ -155,9 +160,13 @@ func machinePorts(name string) int {
 	return ports
 }
 
+// builtInAddresses repeats the addresses of the built-in configuration, so that here can replace them.
+var builtInAddresses = strings.NewReplacer("kstorage start --standalone", "kstorage start --standalone "+
+	"--override listeners=CONTROLLER://localhost:9093 --override controller.quorum.bootstrap.servers=localhost:9093")
+
 // here replaces the addresses and paths in a command by those of the machine.
 func (m machine) here(text string) string {
-	text = hostPort.ReplaceAllStringFunc(text, func(found string) string {
+	text = hostPort.ReplaceAllStringFunc(builtInAddresses.Replace(text), func(found string) string {
 		parts := hostPort.FindStringSubmatch(found)
 		name := cmp.Or(parts[1], m.name)
 		if name == "" {

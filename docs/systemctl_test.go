@@ -48,9 +48,11 @@ func systemctl(args []string) int {
 	case "enable", "start":
 		err = s.start(block)
 	case "stop":
-		err = s.stop()
+		err = s.stop(syscall.SIGTERM)
+	case "kill":
+		err = s.stop(syscall.SIGKILL)
 	case "restart":
-		if err = s.stop(); err == nil {
+		if err = s.stop(syscall.SIGTERM); err == nil {
 			err = s.start(block)
 		}
 	default:
@@ -60,21 +62,6 @@ func systemctl(args []string) int {
 		return fault(err)
 	}
 	return 0
-}
-
-// journalctl prints the log of the unit that follows -u.
-func journalctl(args []string) int {
-	for i, arg := range args {
-		if arg == "-u" && i+1 < len(args) {
-			text, err := os.ReadFile(args[i+1] + ".log")
-			if err != nil {
-				return fault(err)
-			}
-			os.Stdout.Write(text)
-			return 0
-		}
-	}
-	return fault(fmt.Errorf("no unit"))
 }
 
 func fault(err error) int {
@@ -156,7 +143,7 @@ func (s *service) failed() string {
 }
 
 // stop stops the service and waits until its process has ended. The process may stay a zombie if nobody reaps orphans.
-func (s *service) stop() error {
+func (s *service) stop(signal syscall.Signal) error {
 	text, err := os.ReadFile(s.pid)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // it does not run
@@ -168,7 +155,7 @@ func (s *service) stop() error {
 	if err != nil {
 		return err
 	}
-	syscall.Kill(pid, syscall.SIGTERM) //nolint:errcheck // it may have ended
+	syscall.Kill(pid, signal) //nolint:errcheck // it may have ended
 	for {
 		state, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		if err != nil || strings.Contains(string(state), ") Z ") {

@@ -6,23 +6,14 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-      # Install kstorage and kfeatures here, in a folder on the PATH.
+      # Install kstorage and kfeatures here, in a directory on the PATH.
       - name: Start a cluster
         run: |
-          cat >server.properties <<END
-          process.roles=broker,controller
-          node.id=1
-          listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093
-          controller.listener.names=CONTROLLER
-          controller.quorum.bootstrap.servers=localhost:9093
-          log.dirs=$PWD/data
-          END
-          kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
-          kstorage start --config server.properties --metrics-listen localhost:9404 2>node.log & echo $! >node.pid
-          curl -fs --retry 60 --retry-connrefused --retry-delay 1 localhost:9404/readyz
+          kstorage start --standalone >node.log 2>&1 &
+          kstorage status --bootstrap-controller localhost:9093 --wait
       - name: Test
         run: |
-          kfeatures --bootstrap-server localhost:9092 describe --json
+          kfeatures --bootstrap-controller localhost:9093 describe --json
       - name: Log of the cluster
         if: failure()
         run: cat node.log
