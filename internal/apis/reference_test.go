@@ -36,7 +36,7 @@ Requests for delegation tokens and DescribeUserSCRAMCredentials are announced, b
 var itemACLs = map[kmsg.Key]string{
 	kmsg.DescribeCluster:         "ALTER on the cluster",
 	kmsg.CreateTopics:            "CREATE on the topic or the cluster",
-	kmsg.DeleteTopics:            "DESCRIBE and DELETE on the topic, or DELETE on the cluster",
+	kmsg.DeleteTopics:            "DELETE on the topic or the cluster",
 	kmsg.CreatePartitions:        "ALTER on the topic",
 	kmsg.AlterConfigs:            "ALTER_CONFIGS on the topic or group; for other resources, on the cluster",
 	kmsg.IncrementalAlterConfigs: "ALTER_CONFIGS on the topic or group; for other resources, on the cluster",

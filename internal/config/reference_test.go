@@ -23,7 +23,8 @@ var referenceSections = []struct {
 	use         use
 	title, text string
 }{
-	{honoured, "Honoured", "These have the same meaning as in Kafka."},
+	{honoured, "Honoured", "These have the same meaning as in Kafka. So do `super.users`, " +
+		"`allow.everyone.if.no.acl.found` and\n`config.providers.*`."},
 	{inherited, "Defaults of topics and groups", "Only the active controller uses these."},
 	{refused, "Refused",
 		"A node does not start with these [where they would protect something](../COMPAT.md#refused-settings)."},
