@@ -107,7 +107,7 @@ func withFix(err error) error {
 		return &problem.Problem{
 			What: fatal.Reason, Err: err,
 			Fix: "check that the metadata directory is mounted. If its disk is lost, or if this node is new,\n" +
-				"see \"A controller of a fixed quorum\" in docs/replace-a-disk.md",
+				"see docs/replace-a-disk.md",
 		}
 	} else if ok {
 		return &problem.Problem{

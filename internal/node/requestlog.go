@@ -23,17 +23,46 @@ func newRequestLog(w io.Writer, log *slog.Logger) *requestLog {
 
 // requestLine is such a document. What is not known is null.
 type requestLine struct {
-	Time             string  `json:"time"` // when the request had been read
-	Listener         string  `json:"listener"`
+	Time     string `json:"time"` // when the request had been read
+	Listener string `json:"listener"`
+	requestFields
+	LatencyMicros int64             `json:"latencyMicros"` // until the response was written
+	Error         *string           `json:"error"`         // Kafka's name of the error, or why there was no response
+	Forwarded     *forwardedRequest `json:"forwarded,omitempty"`
+}
+
+// forwardedRequest is the request inside an Envelope. Its remote port is 0, because an Envelope has none.
+type forwardedRequest struct {
+	requestFields
+	Error *string `json:"error"`
+}
+
+type requestFields struct {
 	Remote           string  `json:"remote"`
-	Principal        string  `json:"principal"` // such as User:alice; User:ANONYMOUS without a login
+	Principal        string  `json:"principal"` // such as User:alice; User:ANONYMOUS without authentication
 	API              string  `json:"api"`
 	APIKey           int16   `json:"apiKey"`
 	Version          int16   `json:"version"`
 	ClientID         *string `json:"clientId"`
 	ClientInstanceID *string `json:"clientInstanceId"` // KIP-1313
-	LatencyMicros    int64   `json:"latencyMicros"`    // until the answer was written
-	Error            *string `json:"error"`            // Kafka's name of the error, or why there was no answer
+}
+
+func fieldsOf(h *wire.Handled) requestFields {
+	fields := requestFields{
+		Remote: h.Remote.String(), Principal: h.Principal.String(),
+		API: kmsg.NameForKey(h.Header.Key), APIKey: h.Header.Key, Version: h.Header.Version, ClientID: h.Header.ClientID,
+	}
+	if id := h.Header.ClientInstanceID; id != uuid.Nil {
+		fields.ClientInstanceID = new(kafkaid.String(id))
+	}
+	return fields
+}
+
+func nullIfEmpty(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
 }
 
 const requestTime = "2006-01-02T15:04:05.000Z07:00"
@@ -41,17 +70,11 @@ const requestTime = "2006-01-02T15:04:05.000Z07:00"
 // write adds the line of a request, without waiting.
 func (l *requestLog) write(h *wire.Handled) {
 	line := requestLine{
-		Time: h.Began.UTC().Format(requestTime), Listener: h.Listener,
-		Remote: h.Remote.String(), Principal: h.Principal.String(),
-		API: kmsg.NameForKey(h.Header.Key), APIKey: h.Header.Key, Version: h.Header.Version,
-		ClientID: h.Header.ClientID, LatencyMicros: h.Took.Microseconds(),
+		Time: h.Began.UTC().Format(requestTime), Listener: h.Listener, requestFields: fieldsOf(h),
+		LatencyMicros: h.Took.Microseconds(), Error: nullIfEmpty(h.Error),
 	}
-	if h.Header.ClientInstanceID != uuid.Nil {
-		id := kafkaid.String(h.Header.ClientInstanceID)
-		line.ClientInstanceID = &id
-	}
-	if h.Error != "" {
-		line.Error = &h.Error
+	if f := h.Forwarded; f != nil {
+		line.Forwarded = &forwardedRequest{fieldsOf(f), nullIfEmpty(f.Error)}
 	}
 	text, _ := json.Marshal(line) // texts and numbers: it cannot fail
 	l.Write(append(text, '\n'))
