@@ -21,6 +21,7 @@ const (
 
 	// killInterval exceeds broker.session.timeout.ms, in which kstorage fences at most one broker early.
 	killInterval = 11 * time.Second
+	startupWork  = 2 * time.Second // a restarted JVM still compiles, on the cores of the other brokers
 )
 
 // measureProducer measures how long faults delay a Java producer on three Kafka brokers. Only the controllers differ.
@@ -144,9 +145,12 @@ func (c *liveCluster) warmUp() error {
 
 func (c *liveCluster) killBroker() error {
 	b := c.brokers[c.kills%len(c.brokers)]
-	time.Sleep(time.Until(c.lastKill.Add(killInterval)))
-	c.kills, c.lastKill = c.kills+1, time.Now()
-	if err := c.measureWait("producer's wait, crashed broker", 10, b.Crash); err != nil {
+	time.Sleep(max(startupWork, time.Until(c.lastKill.Add(killInterval))))
+	err := c.measureWait("producer's wait, crashed broker", 10, func() error {
+		c.kills, c.lastKill = c.kills+1, time.Now()
+		return b.Crash()
+	})
+	if err != nil {
 		return err
 	}
 	return b.start()

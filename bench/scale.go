@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	scaleRounds = 3
+	scaleRounds = 2
 
 	smallCluster system = "200,000 partitions"
 	largeCluster system = "2,000,000 partitions"
@@ -34,26 +34,33 @@ func measureScale(l *lab) ([]*figure, error) {
 	return all, nil
 }
 
-func (f *fleet) measureCosts(partitions int, add func(name, unit string, total float64)) error {
-	create := func() (time.Duration, error) {
+type scaleStep struct {
+	name string
+	run  func() (time.Duration, error)
+}
+
+// scaleSteps spreads fencings and restarts over one snapshot interval, because their cost depends on the place in it.
+func (f *fleet) scaleSteps(partitions int) []scaleStep {
+	create := scaleStep{"create", func() (time.Duration, error) {
 		began := time.Now()
 		err := f.createPartitions("topic", partitions)
 		return time.Since(began), err
+	}}
+	fence := func(b *lightBroker) scaleStep {
+		return scaleStep{"fence", func() (time.Duration, error) {
+			took, _, err := f.fence(b)
+			return took, err
+		}}
 	}
-	// A snapshot is due after about two fencings, so a single one would show only whether it happens to reach that point.
-	fence := func() (time.Duration, error) {
-		first, _, err := f.fence(f.brokers[0])
-		if err != nil {
-			return 0, err
-		}
-		second, _, err := f.fence(f.brokers[1])
-		return first + second, err
-	}
+	restart := scaleStep{"restart", f.restart}
+	return []scaleStep{create, restart, fence(f.brokers[0]), restart, fence(f.brokers[1]), restart}
+}
+
+// measureCosts reports the mean costs of each kind of step.
+func (f *fleet) measureCosts(partitions int, add func(name, unit string, total float64)) error {
+	var costs figures
 	writtenBy := map[int]float64{} // by process id
-	for _, step := range []struct {
-		name string
-		run  func() (time.Duration, error)
-	}{{"create", create}, {"fence", fence}, {"restart", f.restart}} {
+	for _, step := range f.scaleSteps(partitions) {
 		took, err := step.run()
 		if err != nil {
 			return err
@@ -62,12 +69,22 @@ func (f *fleet) measureCosts(partitions int, add func(name, unit string, total f
 		if err != nil {
 			return err
 		}
-		add(step.name+": time", "ns", float64(took))
-		add(step.name+": memory", "B", peakMiB*(1<<20))
-		add(step.name+": written", "B", written-writtenBy[f.leader.PID()])
+		costs.add(ours, float64(took), figure{name: step.name + ": time", unit: "ns"})
+		costs.add(ours, peakMiB*(1<<20), figure{name: step.name + ": memory", unit: "B"})
+		costs.add(ours, written-writtenBy[f.leader.PID()], figure{name: step.name + ": written", unit: "B"})
 		writtenBy[f.leader.PID()] = written
 	}
+	for _, c := range costs {
+		add(c.name, c.unit, mean(c.samples[ours]))
+	}
 	return nil
+}
+
+func mean(samples []float64) (m float64) {
+	for _, s := range samples {
+		m += s / float64(len(samples))
+	}
+	return m
 }
 
 // usage waits for a snapshot that is being written, and returns what the process has used since its start.

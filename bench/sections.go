@@ -29,6 +29,7 @@ var published = []section{
 	{"fencing", 60, measureFencing, nil},
 	{"topics", 65, measureTopics, nil},
 	{"scale", 60, measureScale, nil},
+	{"logging", 28, measureLogging, nil},
 	{"recover", 25, measureRecover, nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
 	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
