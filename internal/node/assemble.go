@@ -92,6 +92,7 @@ func (n *node) newLoops(
 	n.crashes = crashwatch.New(n.views, func(crash controller.Crash) {
 		m.Post(func() error { return m.metadata.BrokerCrashed(crash) })
 	})
+	n.crashes.Log = n.Log
 	config := replica.Config{
 		Controller: n.settings.Controller, Snapshots: n.settings.Snapshots, Bootstrap: bootstrap, IsVoter: log.IsVoter,
 		MaxBatchRecords: 10_000, Log: log.Log, Storage: n.storage, Logger: n.Log,
