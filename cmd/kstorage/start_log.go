@@ -47,7 +47,8 @@ func (s *session) logger(level slog.Leveler) *slog.Logger {
 // that has failed exits.
 func (s *session) withBufferedStderr(run func() error) error {
 	direct := s.logger(slog.LevelWarn)
-	buffered := node.NewLineWriter(s.Stderr, func(error) {}, func(lost int) { direct.Warn("Log lines lost", "lost", lost) })
+	resumed := func(lost int) { direct.Warn("Log lines lost", "lost", lost) }
+	buffered := node.NewLineWriter(s.Stderr, func(error) {}, resumed)
 	defer buffered.Close()
 	s.Stderr = buffered
 	if err := run(); err != nil {

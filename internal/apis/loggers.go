@@ -55,8 +55,9 @@ func (l RootLogger) check(s kmsg.IncrementalAlterConfigsRequestResourceConfig) p
 		return problem{kerr.InvalidRequest.Code, "Removing the log level of the root logger is not allowed"}
 	}
 	if _, ok := LogLevels[*s.Value]; !ok {
-		return problem{kerr.InvalidConfig.Code, fmt.Sprintf("Cannot set the log level of root to %s as it is not a supported "+
-			"log level. Valid log levels are %s", *s.Value, strings.Join(slices.Sorted(maps.Keys(LogLevels)), ", "))}
+		return problem{kerr.InvalidConfig.Code, fmt.Sprintf("Cannot set the log level of root to %s as it is not a "+
+			"supported log level. Valid log levels are %s",
+			*s.Value, strings.Join(slices.Sorted(maps.Keys(LogLevels)), ", "))}
 	}
 	return problem{}
 }

@@ -26,7 +26,7 @@ func TestRootLogger(t *testing.T) {
 	}{
 		{"set", func(*request, *setting) {}, 0, "ERROR"},
 		{"validate only", func(q *request, _ *setting) { q.ValidateOnly = true }, 0, "INFO"},
-		{"another node", func(q *request, _ *setting) { q.Resources[0].ResourceName = "8" }, kerr.InvalidRequest.Code, "INFO"},
+		{"other node", func(q *request, _ *setting) { q.Resources[0].ResourceName = "8" }, kerr.InvalidRequest.Code, "INFO"},
 		{"unknown level", func(_ *request, s *setting) { *s.Value = "LOUD" }, kerr.InvalidConfig.Code, "INFO"},
 		{"null", func(_ *request, s *setting) { s.Value = nil }, kerr.InvalidRequest.Code, "INFO"},
 		{"beside an unknown logger", func(q *request, s *setting) {
