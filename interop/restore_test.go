@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestRestore begins a new cluster with a snapshot that a controller of Apache Kafka wrote. Its topics, users, ACLs and
+// TestRestore begins a new cluster with the backup of a Kafka controller. Its topics, users, ACLs and
 // quotas are there, and the topics take records. A broker with the disk of the old cluster is refused, and keeps its
 // data.
 func TestRestore(t *testing.T) {
 	t.Parallel()
-	old := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"}, slices.Concat(withACLs, manySnapshots)...)
+	old := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"}, withACLs...)
 	byKstorage.format(t, old.write(t, bootstrapServers(old)), append([]string{"-s"}, scram...)...)
 	before := startServer(t, old)
 	before.wait(t, started)
@@ -33,14 +33,16 @@ func TestRestore(t *testing.T) {
 	const quota = "--entity-type users --entity-name bob"
 	c.tool(t, configTool, quota+" --alter --add-config producer_byte_rate=1024.0")
 	checkHealthy(t, old)
-	waitSnapshotOfAll(t, old, old)
+	file := filepath.Join(old.folder(), "backup")
+	kstorage(t, old.folder(), nil, "backup", "--bootstrap-controller", old.controllerAddress(), "--output", file).
+		require(t, 0, clusterID)
 	killServers(before)
 
 	controller := newNode(t, t.TempDir(), 2, "controller", []string{"d1"}, withACLs...)
 	broker := newNode(t, t.TempDir(), 1, "broker", []string{"d1"}, withACLs...)
 	const newID = "K1hPz5rNQ3ODiMrn4pLjMA"
 	for n, args := range map[*node][]string{
-		controller: {"-s", "--restore", slices.Max(snapshots(t, old))}, broker: nil,
+		controller: {"-s", "--restore", file}, broker: nil,
 	} {
 		n.write(t, bootstrapServers(controller))
 		if r := byKstorage.run(t, n, "format", append(args, "-t", newID)...); r.exit != 0 {
