@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/replica"
 	"kstorage/internal/wire"
 )
@@ -56,7 +57,7 @@ func (n *cutLeader) publish(t *testing.T, level features.MetadataVersion, downgr
 func (n *cutLeader) fetch(t *testing.T, software string, id raft.NodeID, offset, hw raft.Offset) *kmsg.FetchResponse {
 	t.Helper()
 	epoch := n.status().Epoch
-	q, err := wire.EncodeRaftRequest(&raft.FetchRequest{Replica: raft.ReplicaKey{NodeID: id}, MaxBytes: 1,
+	q, err := raftrpc.EncodeRequest(&raft.FetchRequest{Replica: raft.ReplicaKey{NodeID: id}, MaxBytes: 1,
 		Epoch: epoch, FetchOffset: offset, LastFetchedEpoch: epoch, HighWatermark: hw}, 18)
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +110,7 @@ func TestKafkaFetchesAfterDowngrade(t *testing.T) {
 		}{
 			{features.KIP1262, false, kafkaSoftware, kerr.UnsupportedVersion},
 			{features.LatestKafka, true, kafkaSoftware, kerr.UnsupportedVersion},
-			{features.LatestKafka, true, wire.Software, nil},
+			{features.LatestKafka, true, raftrpc.Software, nil},
 			{features.LatestKafka, false, kafkaSoftware, nil},
 		} {
 			n.publish(t, test.level, test.downgrading)
