@@ -3,12 +3,16 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"time"
 
+	"kstorage/internal/rescue"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -34,12 +38,35 @@ func measureRecover(l *lab) ([]*figure, error) {
 	if err := m.node.Configure("listeners=CONTROLLER://" + cluster.FreshAddress()); err != nil {
 		return nil, err
 	}
+	if err := m.writeReports(); err != nil {
+		return nil, err
+	}
 	for range sized(recoveries, 1) {
 		if err := m.recover(took, most); err != nil {
 			return nil, err
 		}
 	}
 	return []*figure{took, most}, nil
+}
+
+func (m *million) reports() string { return m.node.Path("brokers.json") }
+
+// writeReports writes the output of check --json for brokers that all have the controller's log.
+func (m *million) writeReports() error {
+	var report struct {
+		Copies []rescue.Copy `json:"copies"`
+	}
+	out, err := exec.Command(m.lab.kstorage, "check", "--json", m.began()).Output()
+	if json.Unmarshal(out, &report) != nil || len(report.Copies) != 1 {
+		return errors.Join(err, fmt.Errorf("check has printed %q", out))
+	}
+	report.Copies = slices.Repeat(report.Copies, manyBrokers)
+	for id := range report.Copies {
+		c := &report.Copies[id]
+		c.NodeID, c.Role, c.Path = int32(id), "broker", fmt.Sprint("broker", id)
+	}
+	report.Copies = slices.Delete(report.Copies, m.node.ID, m.node.ID+1)
+	return writeFile(m.reports(), func(w io.Writer) error { return json.NewEncoder(w).Encode(report) })
 }
 
 // recover recovers the controller twice, because peakOf takes time.
@@ -60,7 +87,9 @@ func (m *million) recover(took, most *figure) error {
 		if err := errors.Join(os.RemoveAll(m.data()), os.CopyFS(m.data(), os.DirFS(m.began()))); err != nil {
 			return err
 		}
-		cmd := exec.Command(m.lab.kstorage, "recover", "--config", m.node.Config(), "--cluster-id", clusterID)
+		cmd := exec.Command(m.lab.kstorage, "recover", "--config", m.node.Config(), "--cluster-id", clusterID,
+			"--from", m.reports())
+		cmd.Stderr = os.Stderr
 		if err := run(cmd); err != nil {
 			return fmt.Errorf("%q: %w", cmd.Args, err)
 		}

@@ -30,6 +30,7 @@ var published = []section{
 	{"topics", 65, measureTopics, nil},
 	{"scale", 60, measureScale, nil},
 	{"logging", 28, measureLogging, nil},
+	{"backup", 25, measureBackup, nil},
 	{"recover", 25, measureRecover, nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
 	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
