@@ -1,0 +1,259 @@
+//go:build interop
+
+package interop
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	harness "kstorage/internal/testing/cluster"
+	"kstorage/internal/wire"
+)
+
+// Parts of a controller's log.
+const (
+	portWatched = "Broker port watched for early fencing"
+	fencedEarly = "it has crashed"
+)
+
+func TestEarlyFencingOfKilledBroker(t *testing.T) {
+	t.Parallel()
+	c := startWatchedCluster(t, 1, "SSL")
+	b := c.addBroker()
+	c.startBroker(b)
+	c.awaitArmed()
+	c.checkProbesAreQuiet(b)
+
+	c.check(b.Crash())
+	killed := time.Now()
+	c.startBroker(b)
+	c.awaitEarlyFencing(b)
+	c.awaitRegistration(b)
+	t.Logf("registered %v after the kill", time.Since(killed))
+	if strings.Contains(wholeLog(b.Process), "DUPLICATE_BROKER_REGISTRATION") {
+		t.Error("the broker had to wait for its old session")
+	}
+	c.check(harness.Get("http://"+c.status[1]+"/metrics", func(_ int, body []byte) bool {
+		return strings.Contains(string(body), "\nkstorage_broker_early_fencings_total 1\n")
+	}))
+}
+
+func (c *watchedCluster) checkProbesAreQuiet(b *watchedBroker) {
+	// A listener has one thread. When it closes a later connection, it has handled the probe.
+	for _, port := range b.ports {
+		conn, err := net.Dial("tcp", hostPort(sharedHost, port))
+		c.check(err)
+		c.check(conn.(*net.TCPConn).CloseWrite())
+		io.Copy(io.Discard, conn)
+		conn.Close()
+	}
+	log := c.await(b.Node, `(?s)Awaiting socket connections.*`)[0]
+	complaint := regexp.MustCompile(`.*( WARN | ERROR |Failed authentication).*`)
+	for _, line := range complaint.FindAllString(log, -1) {
+		c.Error(line)
+	}
+}
+
+// TestEarlyFencingFlag runs a light broker until it is probed, or with the flag for two session timeouts.
+func TestEarlyFencingFlag(t *testing.T) {
+	t.Parallel()
+	for off, flags := range map[bool][]string{false: nil, true: {"--no-early-fencing"}} {
+		c := &watchedCluster{T: t}
+		c.controllers = harness.NewQuorum(t.TempDir(), 1, "broker.session.timeout.ms=500")
+		n := c.controllers[0]
+		c.check(c.controllers.Format(lab.kstorage, "-t", clusterID))
+		c.run(n, exec.Command(lab.kstorage, append([]string{"start", "-c", n.Config()}, flags...)...))
+		c.awaitActive(-1)
+		probed := func() bool { return strings.Contains(wholeLog(n.Process), portWatched) }
+		c.runLightBroker(func() bool { return probed() || off && time.Since(c.quiet) > time.Second })
+		if line := c.await(n, `Broker fenced.*`)[0]; off && (probed() || strings.Contains(line, fencedEarly)) {
+			t.Error("the flag has no effect")
+		}
+	}
+}
+
+// runLightBroker listens, sends heartbeats and fetches until done returns true.
+func (c *watchedCluster) runLightBroker(done func() bool) {
+	const id = 10
+	registration, port := lightRegistration(id).(*kmsg.BrokerRegistrationRequest), harness.FreshPort()
+	registration.Listeners[0].Port = uint16(port)
+	client := wire.NewClient(c.controllers[0].Address, wire.Self{}, dialFromHost)
+	defer client.Close()
+	l, err := net.Listen("tcp", hostPort(host, port))
+	c.check(err)
+	defer l.Close()
+	send := func(q kmsg.Request) kmsg.Response {
+		r, err := client.Do(c.Context(), q)
+		c.check(err)
+		return r
+	}
+	epoch := send(registration).(*kmsg.BrokerRegistrationResponse).BrokerEpoch
+	fetch := kmsg.NewPtrFetchRequest()
+	fetch.ReplicaState.ID = id
+	c.check(harness.Until("the end of the broker", func() bool {
+		send(fetch)
+		send(&kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: epoch})
+		return done()
+	}))
+}
+
+// TestEarlyFencingUnderFaults causes faults that are no crash, then false evidence, then a crash.
+func TestEarlyFencingUnderFaults(t *testing.T) {
+	if !all() {
+		t.Skip("needs INTEROP_ALL")
+	}
+	t.Parallel()
+	for _, protocol := range []string{"PLAINTEXT", "SSL"} {
+		t.Run(protocol, func(t *testing.T) {
+			t.Parallel()
+			startWatchedCluster(t, 3, protocol).causeFaults()
+		})
+	}
+}
+
+func (c *watchedCluster) causeFaults() {
+	direct, proxied := c.addBroker(), c.addBroker()
+	inbound, outbound := c.addSidecar(proxied)
+	c.startBroker(direct)
+	c.startBroker(proxied)
+	c.awaitArmed()
+	writes := c.startWrites()
+	settle := func(fault string, want int) {
+		c.awaitArmed()
+		writes.awaitProgress()
+		writes.awaitFullISR() // the last member would not be fenced early
+		if got := c.earlyFencings(); got != want {
+			c.Fatalf("%d early fencings after %s, want %d", got, fault, want)
+		}
+		c.Log("armed after", fault)
+	}
+	settle("the start", 0)
+
+	c.check(direct.Signal(syscall.SIGSTOP))
+	time.Sleep(5 * time.Second)
+	c.check(direct.Signal(syscall.SIGCONT))
+	settle("a pause", 0)
+
+	if outbound.open.Load() < 2 {
+		c.Fatal("the heartbeats or the fetches bypass the sidecar")
+	}
+	outbound.stop()
+	time.Sleep(2 * time.Second) // longer than the controller looks for evidence
+	outbound.start(c.T)
+	settle("a reset", 0)
+
+	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
+		old := c.controllers[c.active]
+		c.stop(old, signal)
+		c.awaitActive(c.active)
+		c.startController(old)
+		settle("a failover", 0)
+	}
+
+	// The other broker's restart leaves the proxied one as the leader when it is wrongly fenced.
+	for _, b := range []*watchedBroker{proxied, direct} {
+		c.stop(b.Node, syscall.SIGTERM)
+		c.startBroker(b)
+		settle("a restart", 0)
+	}
+
+	inbound.stop()
+	outbound.stop()
+	c.awaitEarlyFencing(proxied)
+	inbound.start(c.T) // clients reach a leader that does not know that it was replaced
+	writes.awaitProgress()
+	outbound.start(c.T)
+	settle("a restart of the sidecar", 1)
+
+	c.check(direct.Crash())
+	c.awaitEarlyFencing(direct)
+	writes.awaitProgress()
+	writes.checkNoneLost()
+}
+
+func (c *watchedCluster) stop(n *harness.Node, signal syscall.Signal) {
+	c.check(n.Signal(signal))
+	_, err := n.End()
+	c.check(err)
+}
+
+// numberWriter writes 0, 1, 2 and so on with acks=all to a partition that all brokers store.
+type numberWriter struct {
+	*watchedCluster
+	client       *kgo.Client
+	acknowledged atomic.Int64
+}
+
+func (c *watchedCluster) startWrites() *numberWriter {
+	client, err := kgo.NewClient(kgo.SeedBrokers(hostPort(sharedHost, c.brokers[0].ports[0])),
+		kgo.DefaultProduceTopic("numbers"), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MetadataMinAge(time.Second/4),
+		kgo.ProduceRequestTimeout(time.Second))
+	c.check(err)
+	c.Cleanup(client.Close)
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{
+		{Topic: "numbers", NumPartitions: 1, ReplicationFactor: int16(len(c.brokers))},
+	}
+	r, err := create.RequestWith(c.Context(), client)
+	c.check(err)
+	_, err = harness.Accepted(r)
+	c.check(err)
+	w := &numberWriter{watchedCluster: c, client: client}
+	go func() {
+		for ctx := c.Context(); ctx.Err() == nil; time.Sleep(harness.Interval) {
+			if client.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(w.acknowledged.Load()))).FirstErr() == nil {
+				w.acknowledged.Add(1)
+			}
+		}
+	}()
+	return w
+}
+
+func (w *numberWriter) awaitProgress() {
+	goal := w.acknowledged.Load() + 10
+	w.check(harness.Until("more acknowledged writes", func() bool { return w.acknowledged.Load() >= goal }))
+}
+
+func (w *numberWriter) awaitFullISR() {
+	for _, b := range w.brokers {
+		eventually(w.T, "a full ISR", func() error {
+			r, err := kmsg.NewPtrMetadataRequest().RequestWith(w.Context(), w.client.Broker(b.ID))
+			if err == nil && (len(r.Topics) == 0 || len(r.Topics[0].Partitions[0].ISR) < len(w.brokers)) {
+				err = fmt.Errorf("%+v", r.Topics)
+			}
+			return err
+		})
+	}
+}
+
+func (w *numberWriter) checkNoneLost() {
+	ctx, cancel := context.WithTimeout(w.Context(), harness.Timeout)
+	defer cancel()
+	read := make([]bool, w.acknowledged.Load())
+	w.client.AddConsumeTopics("numbers")
+	for !read[len(read)-1] && ctx.Err() == nil {
+		w.client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			if number, _ := strconv.Atoi(string(r.Value)); number < len(read) {
+				read[number] = true
+			}
+		})
+	}
+	if lost := slices.Index(read, false); lost >= 0 {
+		w.Errorf("the acknowledged write %d is lost", lost)
+	}
+	w.Logf("%d acknowledged writes", len(read))
+}
