@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Makes the certificates of a Kafka cluster with TLS, in the form that Kafka's settings call PEM.
+# Creates the TLS certificates of a Kafka cluster, in PEM format.
 #
-#   certificates.sh authority               authority.pem, which everybody trusts, and its key authority.key
+#   certificates.sh authority               the CA certificate authority.pem and its key authority.key
 #   certificates.sh node NAME HOST...       NAME.pem for a server that clients reach at these names and addresses
 #   certificates.sh user NAME               NAME.pem for a client
 #
-# The files go into the current folder. NAME.pem has a private key and the certificate for it; Kafka knows its owner as
+# The files go into the current directory. NAME.pem has a private key and its certificate, whose principal is
 # User:CN=NAME. It is valid for a year: run the same command again to renew it. Keep authority.key off the servers.
 set -euo pipefail
 umask 077
@@ -18,7 +18,7 @@ command -v openssl >/dev/null || fail "install OpenSSL first"
 
 if [ "$kind" = authority ]; then
   for file in authority.key authority.pem; do
-    [ ! -e $file ] || fail "$PWD/$file exists. A new authority would make all certificates worthless."
+    [ ! -e $file ] || fail "$PWD/$file exists. A new CA would invalidate all certificates."
   done
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 -days 3650 -subj "/CN=Kafka authority" \
     -addext keyUsage=critical,keyCertSign,cRLSign -keyout authority.key -out authority.pem 2>/dev/null
@@ -45,7 +45,7 @@ user) [ $# = 2 ] || fail "usage: certificates.sh user NAME" ;;
 *) fail "\"$kind\" is none of authority, node and user" ;;
 esac
 
-# The file appears whole, under its name: a running node may read it at any time.
+# Replace the file atomically: a running node may read it at any time.
 new=$(mktemp -d ./new.XXXXXX)
 trap 'rm -rf "$new"' EXIT
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" \
