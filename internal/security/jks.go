@@ -23,7 +23,7 @@ const (
 	jksCertTag = 2
 )
 
-var errJKS = errors.New("the JKS store is damaged")
+var errJKS = errors.New("the JKS store is corrupt")
 
 // readJKS reads a store. Without a password it cannot check the integrity of the store.
 func readJKS(data []byte, password string) ([]entry, error) {

@@ -144,7 +144,7 @@ func matches(key crypto.PrivateKey, certificate *x509.Certificate) error {
 	}
 	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(certificate.PublicKey) {
-		return errors.New("its first certificate is not for the key")
+		return errors.New("its first certificate does not match the key")
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type attributeSET []struct {
 func certificateName(der []byte) (string, error) {
 	var name []attributeSET
 	if rest, err := asn1.Unmarshal(der, &name); err != nil || len(rest) > 0 {
-		return "", errors.New("the name of the certificate is damaged")
+		return "", errors.New("the certificate's distinguished name is malformed")
 	}
 	var parts []string
 	for _, set := range slices.Backward(name) {

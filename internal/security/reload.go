@@ -105,7 +105,7 @@ func (s *Stores) Expiring(now time.Time) error {
 	return &problem.Problem{
 		What:  what + expiry.UTC().Format(time.RFC3339),
 		Where: s.keyStore(),
-		Fix:   "put a new one in its place; a file is read again by itself",
+		Fix:   "replace it; files are reloaded automatically",
 	}
 }
 
@@ -118,10 +118,10 @@ func (s *Stores) Refused() string {
 	now := s.current()
 	why := now.accept(now.certificate, x509.ExtKeyUsageClientAuth)
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](why); ok && invalid.Reason == x509.IncompatibleUsage {
-		why = errors.New("it is not for clients, as its extended key usage lacks clientAuth")
+		why = errors.New("it is not a client certificate: its extended key usage lacks clientAuth")
 	} else if why == nil {
 		issuer, _ := certificateName(now.certificate.Leaf.RawIssuer)
-		why = fmt.Errorf("their trust stores may lack its authority, %s", issuer)
+		why = fmt.Errorf("their trust stores may lack its CA, %s", issuer)
 	}
 	return fmt.Sprintf("%s: %v", s.keyStore(), why)
 }
@@ -147,9 +147,9 @@ func (s *Stores) sameNode(changed certificates) error {
 	if changed.roots != nil && changed.accept(before, x509.ExtKeyUsageServerAuth) == nil {
 		if err := changed.accept(after, x509.ExtKeyUsageServerAuth); err != nil {
 			return &problem.Problem{
-				What:  "the own trust store does not accept the new certificate: " + err.Error(),
+				What:  "this node's trust store does not accept the new certificate: " + err.Error(),
 				Where: s.keyStore(),
-				Fix:   "put the right one in its place, or first add its authority to the trust stores of all nodes",
+				Fix:   "replace it with the correct certificate, or first add its CA to the trust stores of all nodes",
 				Err:   err,
 			}
 		}
@@ -158,13 +158,13 @@ func (s *Stores) sameNode(changed certificates) error {
 	name, _ := certificateName(after.Leaf.RawSubject)
 	what, key := "", "ssl.allow.dn.changes"
 	if !strings.EqualFold(old, name) && !s.otherName {
-		what = fmt.Sprintf("the new certificate is for %s, the one before for %s", name, old)
+		what = fmt.Sprintf("the new certificate is for %s, the previous one for %s", name, old)
 	} else if !s.otherHosts {
 		key = "ssl.allow.san.changes"
 		hosts := hostsOf(after)
 		for _, host := range hostsOf(before) {
 			if !slices.Contains(hosts, host) {
-				what = fmt.Sprintf("the new certificate is not for %s, but the one before is", host)
+				what = fmt.Sprintf("the new certificate is not for %s, but the previous one is", host)
 			}
 		}
 	}
@@ -174,7 +174,8 @@ func (s *Stores) sameNode(changed certificates) error {
 	return &problem.Problem{
 		What:  what,
 		Where: s.keyStore(),
-		Fix:   "put the right one in its place\nif the change is wanted, restart the node, or set " + key + "=true before",
+		Fix: "replace it with the correct certificate\nif the change is intended, restart the node, " +
+			"or set " + key + "=true before",
 	}
 }
 
@@ -244,7 +245,7 @@ func look(files []string) ([]os.FileInfo, error) {
 		info, err := os.Stat(path)
 		if err != nil {
 			return nil, &problem.Problem{
-				What:  "cannot read a key or trust store again",
+				What:  "cannot reload a key store or trust store",
 				Where: path + ": " + disk.Reason(err),
 				Err:   err,
 			}

@@ -84,7 +84,7 @@ func parseRules(text string) (rules, error) {
 		}
 	}
 	if len(rs) == 0 {
-		return nil, errors.New("there is no rule, so that no certificate would be accepted")
+		return nil, errors.New("there is no rule, so no certificate would be accepted")
 	}
 	return rs, nil
 }

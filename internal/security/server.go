@@ -238,11 +238,11 @@ func (s *Server) Certified(state tls.ConnectionState) (Principal, error) {
 		return Principal{}, err
 	}
 	if len(name) > maxNameBytes {
-		return Principal{}, errors.New("the name of the certificate is too long")
+		return Principal{}, errors.New("the certificate's distinguished name is too long")
 	}
 	principal, ok := s.rules.principal(name)
 	if !ok {
-		return Principal{}, fmt.Errorf("no rule of ssl.principal.mapping.rules is for the certificate's name %q", name)
+		return Principal{}, fmt.Errorf("no rule of ssl.principal.mapping.rules matches the certificate's name %q", name)
 	}
 	return Principal{"User", principal}, nil
 }

@@ -225,7 +225,7 @@ func TestReloadKeepsTheName(t *testing.T) {
 	for _, test := range []struct{ owner, hosts, settings, refused string }{
 		{"node1", "a b c", "", ""},
 		{"NODE1", "b a", "", ""},
-		{"node2", "a b", "", "the new certificate is for CN=node2, the one before for CN=node1"},
+		{"node2", "a b", "", "the new certificate is for CN=node2, the previous one for CN=node1"},
 		{"node2", "a b", "ssl.allow.dn.changes=true", ""},
 		{"node1", "a", "ssl.allow.dn.changes=true", "the new certificate is not for b"},
 		{"node1", "a", "ssl.allow.san.changes=true", ""},
@@ -271,7 +271,7 @@ func TestReloadKeepsTrust(t *testing.T) {
 	if s.Stores().current().certificate != before || len(reports) != 1 {
 		t.Fatalf("a certificate of another authority is in use: %v", reports)
 	}
-	checkProblem(t, reports[0], "the own trust store does not accept the new certificate")
+	checkProblem(t, reports[0], "this node's trust store does not accept the new certificate")
 
 	copyFile(other, trust) // the authority has changed, too
 	if s.Stores().current().certificate == before || len(reports) != 2 || reports[1] != nil {
@@ -321,7 +321,7 @@ func TestRefused(t *testing.T) {
 			keys + " (line 4): x509: certificate has expired or is not yet valid: CN=node1 is valid from"},
 		{"only for servers", trust + server + "\n" + serverKeys + server, "extended key usage lacks clientAuth"},
 		{"another authority", trust + keys + "\n" + clientKeys, "signed by unknown authority"},
-		{"an authority that others may lack", trustTestCA + clientKeys, "their trust stores may lack its authority, "},
+		{"an authority that others may lack", trustTestCA + clientKeys, "their trust stores may lack its CA, "},
 	} {
 		if got := newClient(t, tt.lines).Stores().Refused(); !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %s", tt.reason, got)

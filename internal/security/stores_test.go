@@ -152,7 +152,7 @@ func TestKeyStore(t *testing.T) {
 		"PEM without a certificate": {[]string{key("client-key.pem"), k + "PEM"}, 0,
 			"it has no certificate for its key"},
 		"PEM, the key of another": {[]string{key("server-key.pem"), chain, k + "PEM"}, 0,
-			"its first certificate is not for the key"},
+			"its first certificate does not match the key"},
 		"a chain alone": {[]string{chain, k + "PEM"}, 0, "is set without ssl.keystore.key"},
 	} {
 		t.Run(reason, func(t *testing.T) {

@@ -22,10 +22,10 @@ var (
 	// ErrDisconnected means that the connection broke, or could not be made for another reason.
 	ErrDisconnected = errors.New("disconnected")
 	// ErrCorrupt means that an answer cannot be decoded.
-	ErrCorrupt = errors.New("corrupt answer")
+	ErrCorrupt = errors.New("corrupt response")
 	// ErrHandshake comes with one of the others. It means that a new connection failed before its first answer. The two
 	// sides may speak different protocols, for example if only one of them uses TLS.
-	ErrHandshake = errors.New("no answer to the first request")
+	ErrHandshake = errors.New("no response to the first request")
 )
 
 // Client sends requests to one address, over one connection that carries one request at a time. The first request makes

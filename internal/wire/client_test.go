@@ -218,7 +218,7 @@ func TestClientErrors(t *testing.T) {
 			func(_ kmsg.Request, conn net.Conn) kmsg.Response { conn.Write([]byte{0, 0, 0, 99, 1}); return nil },
 			ErrDisconnected,
 		},
-		"no answer in time":                 {never, context.DeadlineExceeded},
+		"no response in time":               {never, context.DeadlineExceeded},
 		"a negative length":                 {raw(255, 255, 255, 255), ErrCorrupt},
 		"a length above the limit":          {raw(0x7f, 0, 0, 0), ErrCorrupt},
 		"an empty frame":                    {raw(0, 0, 0, 0), ErrCorrupt},
@@ -446,7 +446,7 @@ func TestClientErrorText(t *testing.T) {
 		texts[err.Error()] = true
 	}
 	listener.Close()
-	want := addr + ": no answer to the first request: disconnected: read: connection reset by peer"
+	want := addr + ": no response to the first request: disconnected: read: connection reset by peer"
 	if len(texts) != 1 || !texts[want] {
 		t.Errorf("%v, want %q alone", texts, want)
 	}

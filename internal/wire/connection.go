@@ -130,7 +130,7 @@ func (c *connection) maxFrame() int {
 }
 
 // errNoRoom is why a long request is not read on.
-var errNoRoom = errors.New("too many long requests and answers are under way")
+var errNoRoom = errors.New("too many large requests and responses are in flight")
 
 // reserve is called before a buffer for a request is made.
 func (c *connection) reserve(sizeBytes int) error {
@@ -263,7 +263,7 @@ func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
 	}
 	c.answer = AppendResponse(c.answer[:0], response, h.CorrelationID)
 	if err := c.write(); err != nil {
-		c.server.log.Debug("answer not sent", c.about(h, err.Error())...)
+		c.server.log.Debug("response not sent", c.about(h, err.Error())...)
 		return false
 	}
 	return true
@@ -343,8 +343,8 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 }
 
 var (
-	errBodyTooLong          = errors.New("request too long for this API")
-	errBodyTooLongForClient = errors.New("request too long for a client with so few rights")
+	errBodyTooLong          = errors.New("request too large for this API")
+	errBodyTooLongForClient = errors.New("request too large for this client's permissions")
 )
 
 // clientInstance is the client instance that a connection belongs to (KIP-1313), as its first request with header
@@ -391,7 +391,7 @@ func wrongInstance(admitted bool, header uuid.UUID, request kmsg.Request) string
 func (c *connection) logWrongInstance(h RequestHeader, reason string) {
 	message := "request refused"
 	if c.server.config.MixedInstanceIDs {
-		message = "request answered in spite of its client instance id"
+		message = "request served despite a mismatched client instance id"
 	}
 	if c.warned {
 		c.server.log.Debug(message, c.about(h, reason)...)
@@ -462,13 +462,13 @@ func (c *connection) logReadError(err error) {
 	var tooLong *FrameError
 	switch {
 	case errors.As(err, &tooLong) && tooLong.Length>>8 == tlsHello:
-		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the client uses TLS, and the listener does not have it",
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the client uses TLS, but the listener does not",
 			"remote", remote)
 	case errors.As(err, &tooLong):
-		c.server.limitedLog.print(slog.LevelWarn, "connection closed: not a Kafka request, or too long",
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: not a Kafka request, or too large",
 			"remote", remote, "reason", err)
 	case errors.Is(err, errNoRoom):
-		c.server.limitedLog.print(slog.LevelWarn, "connection closed: no memory for a long request", "remote", remote)
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: no memory for a large request", "remote", remote)
 	case errors.Is(err, io.EOF) || c.server.ctx.Err() != nil:
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.server.log.Debug("connection closed: idle", "remote", remote)

@@ -163,7 +163,7 @@ func TestMixedInstanceIDs(t *testing.T) {
 			}
 		}
 		s.stop(t)
-		const line = `level=WARN msg="request answered in spite of its client instance id"`
+		const line = `level=WARN msg="request served despite a mismatched client instance id"`
 		if log := s.log.String(); strings.Count(log, line) != 2 || strings.Count(log, "level=WARN") != 2 {
 			t.Errorf("log:\n%s", log)
 		}

@@ -45,7 +45,7 @@ func (l *limitedLog) end() {
 	}
 	for message, lines := range l.lines {
 		if lines > logLines {
-			l.log.Warn("lines left out", "message", message, "lines", lines-logLines)
+			l.log.Warn("log lines suppressed", "message", message, "lines", lines-logLines)
 		}
 	}
 	l.lines = nil

@@ -209,7 +209,8 @@ func (l *link) handshake(ctx context.Context) error {
 		case raft.Code(answer.ErrorCode) == raft.UnsupportedVersion && q.Version > 0:
 			q.Version = max(0, min(q.Version-1, l.versions[q.Key()].MaxVersion))
 		default:
-			return fmt.Errorf("%w: the peer answered ApiVersions with %s", ErrDisconnected, errorcode.Name(answer.ErrorCode))
+			return fmt.Errorf("%w: the peer responded to ApiVersions with %s",
+				ErrDisconnected, errorcode.Name(answer.ErrorCode))
 		}
 	}
 }

@@ -47,8 +47,8 @@ type session struct {
 
 // Why a request is not answered.
 var (
-	errNotLoggedIn  = errors.New("the client has not logged in")
-	errSessionEnded = errors.New("the client has not logged in anew in time")
+	errNotLoggedIn  = errors.New("the client has not authenticated")
+	errSessionEnded = errors.New("the client has not re-authenticated in time")
 )
 
 // permits returns an error if a request of an API that has arrived at that time must not be answered.
@@ -104,7 +104,7 @@ type underTLS struct {
 	finished bool
 }
 
-var errLongHandshake = errors.New("the client's part is too long")
+var errLongHandshake = errors.New("the client's handshake is too large")
 
 func (u *underTLS) Read(p []byte) (int, error) {
 	if u.finished {
@@ -144,7 +144,7 @@ func (c *connection) logHandshakeError(err error) {
 	switch {
 	case errors.As(err, new(tls.RecordHeaderError)):
 		// Unlike Kafka: no alert is sent. Java's clients take it for a length, and run out of memory (KAFKA-4090).
-		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the listener has TLS, and the client does not use it",
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the listener uses TLS, but the client does not",
 			"remote", remote)
 	case errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded) || c.ctx.Err() != nil:
 		c.server.log.Debug("connection closed: no TLS handshake", "remote", remote, "reason", err)
@@ -247,7 +247,7 @@ func (c *connection) exchange(token []byte) bool {
 
 // refuse tells that a login has failed, and waits: passwords cannot be guessed fast.
 func (c *connection) refuse(err error) {
-	c.server.limitedLog.print(slog.LevelWarn, "login refused, connection closed",
+	c.server.limitedLog.print(slog.LevelWarn, "authentication failed, connection closed",
 		"remote", c.net.RemoteAddr(), "mechanism", c.session.mechanism, "reason", err)
 	late, cancel := context.WithTimeout(c.ctx, c.server.config.Security.FailureDelay())
 	defer cancel()

@@ -171,7 +171,7 @@ func (p *Peers) note(id raft.NodeID, addr string, err error) {
 		p.log.Warn("DNS lookup of a controller failed", "address", addr, "reason", dns)
 	case refused && !p.closed && p.refused[id] != login.Error():
 		p.refused[id] = login.Error()
-		p.log.Warn("Login to another node failed", "node", id, "address", addr, "reason", login)
+		p.log.Warn("Authentication with another node failed", "node", id, "address", addr, "reason", login)
 	}
 }
 

@@ -170,9 +170,9 @@ func TestMismatch(t *testing.T) {
 		err      string
 	}{
 		{"no TLS on the client's side", "SSL", nil,
-			"the listener has TLS, and the client does not use it", "no answer to the first request: disconnected"},
+			"the listener uses TLS, but the client does not", "no response to the first request: disconnected"},
 		{"no TLS on the listener's side", "PLAINTEXT", identity(t, "client"),
-			"the client uses TLS, and the listener does not have it", "TLS: "},
+			"the client uses TLS, but the listener does not", "TLS: "},
 		{"another authority", "SSL", []string{}, "TLS handshake failed", "certificate signed by unknown authority"},
 		// With TLS 1.3, the client learns it when it waits for its first answer.
 		{"no certificate of the client", "SSL", identity(t, "client")[3:],
@@ -370,7 +370,8 @@ func TestRefusedLogin(t *testing.T) {
 				c.Close()
 				s.stop(t)
 				log := s.log.String()
-				if strings.Count(log, "\n") != 1 || !strings.Contains(log, "login refused") || !strings.Contains(log, "remote=") ||
+				if strings.Count(log, "\n") != 1 || !strings.Contains(log, "authentication failed") ||
+					!strings.Contains(log, "remote=") ||
 					strings.Contains(log, tt.password) {
 					t.Errorf("log: %s", log)
 				}
@@ -454,7 +455,8 @@ func TestPeersTellWhyTheyAreRefused(t *testing.T) {
 		}
 		p.Close()
 		s.stop(t)
-		const line = `msg="Login to another node failed" node=2 address=a:1 reason="SASL: SASL_AUTHENTICATION_FAILED: `
+		const line = `msg="Authentication with another node failed" node=2 address=a:1 ` +
+			`reason="SASL: SASL_AUTHENTICATION_FAILED: `
 		if text := log.String(); strings.Count(text, line) != 1 || strings.Count(text, "\n") != 1 {
 			t.Errorf("log: %s", text)
 		}

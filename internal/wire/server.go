@@ -191,7 +191,7 @@ func (s *Server) admit(c net.Conn) {
 	if loser != nil {
 		message := "too many connections: closed one for a new one"
 		if loser.share.standing.inHandshake() {
-			message = "too many connections without a login: closed one for a new one"
+			message = "too many unauthenticated connections: closed one for a new one"
 		}
 		s.limitedLog.print(slog.LevelWarn, message,
 			"remote", loser.net.RemoteAddr(), "new", c.RemoteAddr(), "max.connections", s.limits.maxConnections)

@@ -50,7 +50,7 @@ var attacks = []attack{
 	{"idle HTTP connections", idleHTTP, refused, nil},
 	{"unread responses", unreadResponses, logged("its message has stalled"), fillLog},
 	{"large registrations", largeRegistrations, logged("Registrations refused"), registerLarge},
-	{"slow requests", slowRequests, logged("no memory for a long request|its message has stalled"), nil},
+	{"slow requests", slowRequests, logged("no memory for a large request|its message has stalled"), nil},
 	{"broken requests", brokenRequests, logged("not a Kafka request", "API not served", "instance id differs"), nil},
 	{"made-up voter", fakeVoter, refused, nil},
 }
@@ -58,13 +58,13 @@ var attacks = []attack{
 // securedAttacks are for attackers who cannot log in.
 var securedAttacks = []attack{
 	{"idle connections", idleConnections, tooManyConnections, nil},
-	{"slow requests", slowRequests, logged("not a Kafka request, or too long"), nil},
-	{"broken requests", brokenRequests, logged("the listener has TLS"), nil},
+	{"slow requests", slowRequests, logged("not a Kafka request, or too large"), nil},
+	{"broken requests", brokenRequests, logged("the listener uses TLS"), nil},
 	{"half handshakes", halfHandshakes, tooManyConnections, nil},
 	{"many handshakes", manyHandshakes, tooManyConnections, nil},
 	{"unauthenticated requests", unauthenticatedRequests, logged("request refused.* api=BeginQuorumEpoch"), nil},
-	{"guessed passwords", guessedPasswords, logged("(login|authentication) (refused|failed)"), nil},
-	{"long requests without ACLs", longRequests, logged("request too long for a client"), nil},
+	{"guessed passwords", guessedPasswords, logged("authentication failed"), nil},
+	{"long requests without ACLs", longRequests, logged("request too large for this client"), nil},
 }
 
 const (
