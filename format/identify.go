@@ -56,7 +56,7 @@ func (p *Plan) keepsLog(e metaprops.Ensemble) (obstacle string) {
 	case id != "":
 		return "its metadata log has the cluster id " + id + ", which the node takes when it starts"
 	case !p.options.StaticVoters && !(known && voter == uuid.UUID(e.Dirs[i].Properties.DirectoryID)):
-		return "it is no voter, and its metadata log may be of another cluster"
+		return "it is not a voter, and its metadata log may be of another cluster"
 	}
 	return ""
 }

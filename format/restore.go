@@ -109,7 +109,7 @@ func (p *planner) loadSnapshot(file string) (clusterID string, err error) {
 		return "", withoutFile(err)
 	}
 	if in.Header.LeaderEpoch == 0 {
-		return "", errors.New("it says how the cluster began; take a later snapshot")
+		return "", errors.New("it contains only bootstrap metadata; use a later snapshot")
 	}
 	image, restored := metadata.NewImage(), &Restored{}
 	for r, err := range in.Records() {
@@ -140,7 +140,7 @@ func (p *planner) loadSnapshot(file string) (clusterID string, err error) {
 // withoutFile removes the name of the file from an error.
 func withoutFile(err error) error {
 	if c, ok := errors.AsType[*snapshot.CorruptError](err); ok {
-		return fmt.Errorf("the file is damaged: byte %d: %s", c.Offset, c.Reason)
+		return fmt.Errorf("the file is corrupt: byte %d: %s", c.Offset, c.Reason)
 	}
 	return errors.New(disk.Reason(err))
 }

@@ -37,7 +37,7 @@ var differences = []struct {
 			strings.Contains(tr.before["d1/meta.properties"], firstDirectoryID) &&
 			strings.Contains(tr.before["d2/meta.properties"], firstDirectoryID)
 	}},
-	{"info", "the zero checkpoint is damaged", func(tr trial) bool {
+	{"info", "the zero checkpoint is corrupt", func(tr trial) bool {
 		_, empty := tr.before["d1/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"]
 		_, metadata := tr.directories()
 		return empty && metadata == "d1" && (tr.formatted("d1") || tr.setting("process.roles") == "broker")

@@ -192,7 +192,7 @@ func TestWorstNight(t *testing.T) {
 	commit := transaction(t, c.brokers[0], "late")
 	killServers(c.servers[2], c.servers[3])
 
-	recoverOn(t, first, 1, "brokers 4,5 may know more than the copies here")
+	recoverOn(t, first, 1, "brokers 4,5 may have newer metadata than the copies here")
 	recoverOn(t, first, 0, "Recovered.", append(from(c.brokers...), "--cluster-id", clusterID)...)
 	c.start(t, ofKafka, first)
 	waitQuorum(t, "a recovered quorum", controllers[:1], func(q quorumState) bool {
@@ -277,9 +277,9 @@ func TestMistakenRecovery(t *testing.T) {
 	data := topicData(t, broker)
 	killServers(c.servers[2], c.servers[3])
 	lost := []string{"--lost", "2,4", "--cluster-id", clusterID}
-	recoverOn(t, first, 1, "does not name this node alone", lost...)
+	recoverOn(t, first, 1, "this node is not its only voter", lost...)
 	first.write(t, staticVoters(first))
-	recoverOn(t, first, 0, "restart it before it meets this controller", lost...)
+	recoverOn(t, first, 0, "restart it before it reaches this controller", lost...)
 	c.servers[1] = startServer(t, first)
 	if log := c.servers[4].endsByItself(t); !strings.Contains(log, "Non-monotonic update of high watermark") {
 		t.Errorf("the broker ended with\n%s", log)

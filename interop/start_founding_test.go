@@ -273,7 +273,7 @@ func TestLateKafkaVoter(t *testing.T) {
 		leader = follower
 	}
 	kafka := startServer(t, nodes[2])
-	leader.wait(t, `No metadata for a node.*node=3 software=apache-kafka-java`)
+	leader.wait(t, `Withholding metadata from a node.*node=3 software=apache-kafka-java`)
 	kafka.wait(t, `UNSUPPORTED_VERSION`)
 	kafka.wait(t, `UNSUPPORTED_VERSION`) // it has asked again
 	stopServers(t, kafka)

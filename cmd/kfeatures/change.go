@@ -27,7 +27,7 @@ func (s *session) upgradeCommand() *urfave.Command {
 		Flags:     levelOptions("raise", waitFlag(), cli.TimeoutFlag()),
 		Description: fmt.Sprintf(`Either all levels are raised or none. Every node of the cluster must support them.
 
-Apache Kafka cannot join a cluster at metadata.version %s. The way back is
+Apache Kafka cannot join a cluster at metadata.version %s. To revert, run
 downgrade --release-version 4.4 --wait.
 
 Example:
@@ -46,7 +46,7 @@ func (s *session) downgradeCommand() *urfave.Command {
 		Description: `Either all levels are lowered or none. The cluster refuses a lower metadata.version if the
 metadata format changed in between.
 
-From 4.4-KIP1262, --release-version 4.4 leads back to a level that Apache Kafka can join.
+From 4.4-KIP1262, --release-version 4.4 returns to a level that Apache Kafka can join.
 --wait then also waits until every registered node has rewritten its files.
 
 Example:

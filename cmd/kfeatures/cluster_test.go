@@ -256,8 +256,8 @@ func TestAddresses(t *testing.T) {
 	}{
 		{"a dead port", nodetest.DeadAddress(t), "connection refused"},
 		{"no such host", "no-such-host.invalid:9092", "no-such-host.invalid:9092: "},
-		{"nobody answers", silent.Addr().String(), "no answer in time"},
-		{"a connection that is closed", closing.Address(), "the connection was closed without an answer"},
+		{"nobody answers", silent.Addr().String(), "no response in time"},
+		{"a connection that is closed", closing.Address(), "the connection was closed without a response"},
 		{"a controller for a broker", q.addresses(1), "pass its address with --bootstrap-controller"},
 		{"no port", "localhost", "host:port"},
 	}

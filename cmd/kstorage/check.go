@@ -25,14 +25,14 @@ import (
 func (s *session) checkCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "check", Category: own,
-		Usage:     "Look for damage and danger in the metadata logs of nodes, or verify a backup.",
+		Usage:     "Check the metadata logs of nodes for corruption and other problems, or verify a backup.",
 		UsageText: "kstorage check [--json] PATH...",
 		Args:      true,
 		Description: `PATH is the metadata directory of a node: metadata.log.dir, or the first of log.dirs. The node may
 run. To compare nodes on several machines, save the output of kstorage check --json on each of
 them, and pass these files. PATH may also be a file of kstorage backup.
 
-It changes nothing. The exit code is 0 if all is well, else 1.
+It changes nothing. The exit code is 0 if no problem is found, else 1.
 
 Example:
   kstorage check /var/lib/kafka`,
@@ -156,7 +156,7 @@ func surveyText(s *rescue.Survey) string {
 	}
 	w.Flush()
 	if len(s.Voters) == 0 {
-		b.WriteString("Voters: those of controller.quorum.voters\n")
+		b.WriteString("Voters: as in controller.quorum.voters\n")
 		return b.String()
 	}
 	var voters []string

@@ -46,7 +46,7 @@ var rules = map[format.Rule]advice{
 		"pass the id of the cluster, or remove the option and its variable: the node then learns the id from the quorum"},
 	format.BadClusterID: {false, []string{"cluster-id"}, "pass exactly the id that the cluster has"},
 	format.ClusterIDNotStored: {false, []string{"cluster-id"},
-		"remove the option; if the node is no voter and cannot learn the id, empty its directories first"},
+		"remove the option; if the node is not a voter and cannot learn the id, empty its directories first"},
 	format.EmptyProperties: {false, nil, logdir.FixEmptyProperties},
 	format.OneDirectory:    {false, nil, "remove one of them from the configuration"},
 	format.LostProperties:  {false, nil, logdir.FixLostProperties},
@@ -117,7 +117,7 @@ func (s *session) explainOne(err error) error {
 			p.Fix = "run the same command with --ignore-formatted to format the others"
 		}
 	case *checkpoint.CorruptError:
-		p.What, p.Where = "the file is damaged: "+e.Reason, fmt.Sprintf("%s, byte %d", e.File, e.Offset)
+		p.What, p.Where = "the file is corrupt: "+e.Reason, fmt.Sprintf("%s, byte %d", e.File, e.Offset)
 	case *snapshot.CorruptError:
 		return s.explainOne((*checkpoint.CorruptError)(e))
 	case *dump.FileError:

@@ -75,7 +75,7 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 		Description: optionalID +
 			`The files are for Apache Kafka 4.4 or newer, whatever the metadata.version. For an older server,
 pass --kafka-version and a cluster id. The default is then the newest metadata.version of that
-release. If kstorage is in the bin folder of a Kafka distribution, the files are for its release.
+release. If kstorage is in the bin directory of a Kafka distribution, the files are for its release.
 
 Example:
   kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
@@ -115,8 +115,8 @@ func (s *session) format(ctx *urfave.Context) error {
 	}
 	for _, d := range plan.Format {
 		if path, err := filepath.Abs(d.Path); err == nil && !filepath.IsAbs(d.Path) {
-			s.Note(fmt.Sprintf("%s is relative to the current folder: %s. A node that is started in another folder "+
-				"does not find it.", d.Path, path))
+			s.Note(fmt.Sprintf("%s is relative to the current directory: %s. "+
+				"A node that is started in another directory does not find it.", d.Path, path))
 		}
 	}
 	if options.ClusterID != nil && !s.Typed("cluster-id") && len(plan.Format) > 0 {

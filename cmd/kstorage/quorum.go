@@ -35,7 +35,7 @@ func (s *session) quorumCommand() *urfave.Command {
 				Usage: "add-controller, remove-controller: Print what would be done, and warn if it would be refused."},
 			cli.TimeoutFlag(),
 		),
-		Description: `This command is a drop-in replacement for kafka-metadata-quorum. Options may stand before or
+		Description: `This command is a drop-in replacement for kafka-metadata-quorum. Options may appear before or
 after the action.
 
 Actions:

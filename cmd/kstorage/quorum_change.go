@@ -121,7 +121,7 @@ func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r re
 	check := func(ctx context.Context) error {
 		err := cluster.CheckRemoval(ctx, r.nodeID, r.directoryID)
 		if r.unregister && errors.Is(err, client.ErrNotVoter) {
-			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is concerned", r.nodeID))
+			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is affected", r.nodeID))
 			text, err = "", nil
 		}
 		return err

@@ -29,7 +29,7 @@ import (
 func (s *session) recoverCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "recover", Category: own,
-		Usage:     "Bring a cluster back that has lost most of its controllers for good.",
+		Usage:     "Recover a cluster that has permanently lost a majority of its controllers.",
 		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost ID,...] [--cluster-id ID]",
 		Flags: []urfave.Flag{
 			configFlag(),
@@ -39,10 +39,10 @@ func (s *session) recoverCommand() *urfave.Command {
 			&urfave.StringFlag{Name: "lost",
 				Usage: "The node `ID`s of brokers whose disks are lost, separated by commas."},
 			&urfave.StringFlag{Name: "cluster-id",
-				Usage: "The `ID` of the cluster. Without it, the command only says what it would do."},
+				Usage: "The `ID` of the cluster. Without it, the command only prints what it would do."},
 		},
 		Description: `Run it on a controller that is stopped. That controller becomes the only voter, with the newest
-metadata that it finds. The brokers go on without a restart. Then add controllers again.
+metadata that it finds. The brokers continue without a restart. Then add controllers again.
 
 It adds one file. Until the node starts, removing that file undoes everything. docs/disaster-recovery.md
 has all steps.
@@ -132,7 +132,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 		}
 		if err != nil {
 			return &problem.Problem{What: "cannot write the recovery", Where: err.Error(), Err: err,
-				Fix: "the node's files are as before: mend this, and run the command again"}
+				Fix: "the node's files are unchanged: fix the cause and run the command again"}
 		}
 		text += fmt.Sprintf("Recovered. To undo it before the start: rm %s\n", quoted(plan.File))
 	}
@@ -241,7 +241,7 @@ func lockOwn(dir string) (release func(), err error) {
 		return release, nil
 	}
 	p := &problem.Problem{What: "the node is running, or still stopping", Where: failed.Error(), Err: failed,
-		Fix: "stop it, and wait until it has ended. If it has a leader, the cluster needs no recovery"}
+		Fix: "stop it, and wait until it has exited. If it has a leader, the cluster needs no recovery"}
 	if !errors.Is(failed, disk.ErrLocked) {
 		p.What, p.Fix = "cannot lock the node's directory", "make the directory writable: a recovery adds a file to it"
 	}
@@ -254,7 +254,8 @@ func othersAnswer(s *rescue.Survey, self int32) error {
 		for _, address := range v.Addresses {
 			if v.NodeID != self && answers(address) == nil {
 				return &problem.Problem{
-					What:  fmt.Sprintf("controller %d answers: there would be two clusters", v.NodeID),
+					What: fmt.Sprintf("controller %d is still responding: a recovery would create two clusters",
+						v.NodeID),
 					Where: address,
 					Fix:   "stop it. If a majority of the controllers can run on their own disks, start them instead",
 				}
@@ -270,8 +271,8 @@ func planText(p *rescue.Plan, s *rescue.Survey, self int32, lost []int32) string
 	}
 	var b strings.Builder
 	b.WriteString(surveyText(s))
-	fmt.Fprintf(&b, "\nNode %d will go on with the metadata of node %d, the newest here. Topics: %d, partitions: %d.\n",
-		self, p.From.NodeID, p.Topics, p.Partitions)
+	fmt.Fprintf(&b, "\nNode %d will continue with the metadata of node %d, the newest here. "+
+		"Topics: %d, partitions: %d.\n", self, p.From.NodeID, p.Topics, p.Partitions)
 	var others []int32
 	for _, v := range s.Voters {
 		if v.NodeID != self {
@@ -281,20 +282,20 @@ func planText(p *rescue.Plan, s *rescue.Survey, self int32, lost []int32) string
 	fmt.Fprintf(&b, "Records committed after offset %d may be lost.\n", p.From.EndOffset-1)
 	for _, c := range s.Copies {
 		if c.Damaged {
-			fmt.Fprintf(&b, "The copy in %s is damaged, and counts only up to offset %d.\n", c.Path, c.EndOffset-1)
+			fmt.Fprintf(&b, "The copy in %s is corrupt, and is used only up to offset %d.\n", c.Path, c.EndOffset-1)
 		}
 	}
 	if p.From.Unfinished {
-		b.WriteString("The last change in it was not finished, and is left out.\n")
+		b.WriteString("The last transaction in the newest copy is incomplete and is discarded.\n")
 	}
 	fmt.Fprintf(&b, "New file: %s\n\n", p.File)
 	fmt.Fprintf(&b, "Start node %d first, and leave the brokers running. Then add controllers.\n", self)
 	if len(lost) > 0 {
-		fmt.Fprintf(&b, "If one of the brokers %s still runs, restart it before it meets this controller. "+
-			"It may know more,\nand would delete topics that are not in these copies.\n", listed(lost))
+		fmt.Fprintf(&b, "If one of the brokers %s is still running, restart it before it reaches this controller. "+
+			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(lost))
 	}
 	if len(others) > 0 {
-		fmt.Fprintf(&b, "If an old disk of controllers %s turns up, do not start it before node %d runs.\n",
+		fmt.Fprintf(&b, "If an old disk of controllers %s is found, do not start it before node %d runs.\n",
 			listed(others), self)
 	}
 	return b.String()

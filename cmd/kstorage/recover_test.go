@@ -11,7 +11,7 @@ import (
 func TestPlanNamesOldControllers(t *testing.T) {
 	s := &rescue.Survey{Voters: []rescue.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 10}}}
 	text := planText(&rescue.Plan{From: &rescue.Copy{}}, s, 1, nil)
-	if want := "an old disk of controllers 2, 10 turns up"; !strings.Contains(text, want) {
+	if want := "an old disk of controllers 2, 10 is found"; !strings.Contains(text, want) {
 		t.Errorf("want %q in\n%s", want, text)
 	}
 }

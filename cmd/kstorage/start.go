@@ -23,7 +23,7 @@ func (s *session) startCommand() *urfave.Command {
 	return &urfave.Command{
 		Name:      "start",
 		Category:  own,
-		Usage:     "Run a controller for brokers of Apache Kafka, or a broker without topics.",
+		Usage:     "Run a controller for Kafka brokers, or a broker without topics.",
 		UsageText: "kstorage start [--config] FILE [OPTIONS]\nkstorage start --standalone [OPTIONS]",
 		Flags: []urfave.Flag{
 			configFlag("standalone"),
@@ -37,9 +37,10 @@ func (s *session) startCommand() *urfave.Command {
 				"SIGHUP reopens the file."},
 			&urfave.StringFlag{Name: "metrics-listen", Usage: "Serve HTTP at this `ADDRESS`, such as localhost:9404: " +
 				"/metrics for Prometheus, /healthz, /readyz, and a status page at /."},
-			&urfave.StringFlag{Name: "metrics-config", Usage: "Read from this properties `FILE` who may see /metrics and " +
-				"the status page: username and password, and for TLS the ssl.* settings of a Kafka listener."},
-			&urfave.BoolFlag{Name: "allow-mixed-client-instance-ids", Usage: "Answer and log requests whose client " +
+			&urfave.StringFlag{Name: "metrics-config", Usage: "The properties `FILE` that controls access to " +
+				"/metrics and the status page: username and password, " +
+				"and for TLS the ssl.* settings of a Kafka listener."},
+			&urfave.BoolFlag{Name: "allow-mixed-client-instance-ids", Usage: "Serve and log requests whose client " +
 				"instance id does not match that of their connection, instead of refusing them with INVALID_REQUEST."},
 			&urfave.BoolFlag{Name: "no-early-fencing", Usage: "Fence a crashed broker only when its session expires, as " +
 				"Kafka does, and never probe the ports of brokers."},
@@ -176,7 +177,7 @@ func (s *session) statusAccess(ctx *urfave.Context) (*status.Access, error) {
 	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, &problem.Problem{
-			What:  "cannot read who may see the metrics",
+			What:  "cannot read the access settings for the metrics",
 			Where: s.From["metrics-config"] + " " + file + ": " + disk.Reason(err),
 			Fix:   "pass a properties file that this user can read",
 		}

@@ -101,7 +101,7 @@ func ReadRules(get security.Lookup) (*Rules, error) {
 	if name != authorizer {
 		problems = append(problems, &problem.Problem{
 			What: fmt.Sprintf("%s: there is no authorizer %s here", key, name), Where: where,
-			Fix: "set it to " + authorizer + ", and give the same rights by ACLs",
+			Fix: "set it to " + authorizer + ", and grant the same permissions with ACLs",
 		})
 	}
 	r := &Rules{superUsers: map[security.Principal]bool{}}

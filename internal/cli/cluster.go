@@ -25,7 +25,7 @@ const (
 func ClusterFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: BootstrapServer,
-			Usage: "The `ADDRESSES` of brokers, as host:port,host:port. The first that answers is used."},
+			Usage: "The `ADDRESSES` of brokers, as host:port,host:port. The first that responds is used."},
 		&cli.StringFlag{Name: BootstrapController,
 			Usage: "The `ADDRESSES` of controllers, to ask them instead of brokers."},
 		&cli.StringFlag{Name: CommandConfig,

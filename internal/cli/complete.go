@@ -41,7 +41,7 @@ func completion(app *cli.App, shell string) (string, error) {
 	case "zsh":
 		return fmt.Sprintf(`#compdef %[1]s
 autoload -U +X bashcompinit && bashcompinit
-%[2]s# In a folder of $fpath, this file is the function _%[1]s, and the first completion calls it.
+%[2]s# In a directory of $fpath, this file is the function _%[1]s, and the first completion calls it.
 [ "$funcstack[1]" != _%[1]s ] || _bash_complete -o filenames -F _%[1]s
 `, app.Name, bash(app)), nil
 	case "fish":

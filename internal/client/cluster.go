@@ -279,7 +279,7 @@ func (c *Cluster) call(ctx context.Context, address string, use func(context.Con
 		case <-time.After(tellAfter):
 			limit, _ := ctx.Deadline()
 			left := time.Until(limit).Round(time.Second)
-			c.options.Tell(fmt.Sprintf("waiting for %s to answer, up to %v more", address, left))
+			c.options.Tell(fmt.Sprintf("waiting for %s to respond, up to %v more", address, left))
 		}
 	})
 	defer watch.Wait() // no message after the answer

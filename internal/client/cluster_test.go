@@ -93,19 +93,19 @@ func TestNotReady(t *testing.T) {
 				return quorumOf(1, kerr.NotLeaderForPartition.Code), nil
 			}
 			return clusterOf(1), nil
-		}, "node 1 at c1:1 answers NOT_LEADER_FOR_PARTITION"},
+		}, "node 1 at c1:1 responded with NOT_LEADER_FOR_PARTITION"},
 		"a connection that breaks": {func(q kmsg.Request) (kmsg.Response, error) {
 			if _, ok := q.(*kmsg.DescribeQuorumRequest); ok {
 				return nil, errClosed
 			}
 			return clusterOf(1), nil
-		}, "node 1 at c1:1: the connection was closed without an answer"},
+		}, "node 1 at c1:1: the connection was closed without a response"},
 		"an answer that does not come": {func(q kmsg.Request) (kmsg.Response, error) {
 			if _, ok := q.(*kmsg.DescribeQuorumRequest); ok {
 				return nil, errSilent
 			}
 			return clusterOf(1), nil
-		}, "waiting for c1:1 to answer, up to 28s more"},
+		}, "waiting for c1:1 to respond, up to 28s more"},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -205,7 +205,7 @@ func TestClusterComesUp(t *testing.T) {
 			"c1:1: connection refused", "check that the node is running"},
 		"no metadata.version known yet": {"c1:1", time.Minute, nil, unsupported, 2 * time.Second, "", ""},
 		"no metadata.version known": {"c1:1", time.Minute, nil, unsupported, time.Hour,
-			"c1:1 answers UNSUPPORTED_VERSION", "has no leader yet"},
+			"c1:1 responded with UNSUPPORTED_VERSION", "has no leader yet"},
 		"no metadata.version, but another": {"c1:1,c2:1", time.Minute, nil, unsupported, time.Hour, "", ""},
 		"no such name": {"c1:1", time.Minute,
 			&net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host", Name: "c1", IsNotFound: true}}, nil, time.Second,

@@ -48,7 +48,7 @@ func TestServerProvesItself(t *testing.T) {
 
 func TestTLSTimeout(t *testing.T) {
 	err := unencrypted(&wire.LoginError{TLS: true, Err: context.DeadlineExceeded})
-	if got := err.Error(); got != "TLS: no answer in time" {
+	if got := err.Error(); got != "TLS: no response in time" {
 		t.Error(got)
 	}
 }

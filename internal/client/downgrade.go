@@ -33,7 +33,7 @@ func (c *Cluster) WaitRegistered(ctx context.Context, levels []features.Level) e
 // WaitDowngraded waits until every registered controller and broker has rewritten its files after a downgrade from
 // 4.4-KIP1262. It asks the active controller, because any other node may not have seen the downgrade yet.
 func (c *Cluster) WaitDowngraded(ctx context.Context) error {
-	err := c.retry(ctx, "see the downgrade finished at every node", c.checkDowngraded)
+	err := c.retry(ctx, "confirm the downgrade on every node", c.checkDowngraded)
 	if p, ok := errors.AsType[*problem.Problem](err); ok && errors.Is(err, errDowngradePending) {
 		p.Fix = "run kstorage start on these nodes, or unregister those that are gone, then repeat this command\n" +
 			"until then, Kafka cannot start on their directories"

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNoNode is wrapped by errors if no bootstrap address can be reached.
-var ErrNoNode = errors.New("no node answers")
+var ErrNoNode = errors.New("no node responds")
 
 // refusal is an error code that a server sent. It wraps the *kerr.Error of the code.
 type refusal struct {
@@ -67,7 +67,7 @@ func explain(err error) *noAnswer {
 	if s, ok := errors.AsType[*noAnswer](err); ok {
 		return s
 	}
-	s := &noAnswer{why: "the connection was closed without an answer", fix: fixProtocol, err: err}
+	s := &noAnswer{why: "the connection was closed without a response", fix: fixProtocol, err: err}
 	s.unsent = errors.Is(err, wire.ErrHandshake)
 	frame, isFrame := errors.AsType[*wire.FrameError](err)
 	login, isLogin := errors.AsType[*wire.LoginError](err)
@@ -79,7 +79,7 @@ func explain(err error) *noAnswer {
 		s.fix = "Apache Kafka's controllers support this from 3.7 on, and changes of the voters from 3.9 on"
 		s.unsent, s.final = true, true
 	case errors.Is(err, context.DeadlineExceeded):
-		s.why = "no answer in time"
+		s.why = "no response in time"
 		if !s.unsent {
 			s.fix = ""
 		}
@@ -145,15 +145,15 @@ func unencrypted(e *wire.LoginError) error {
 	case isInvalid && invalid.Reason == x509.Expired:
 		s.fix = "give the server a valid certificate, and check the clocks of both machines"
 	case isInvalid, errors.As(err, new(x509.UnknownAuthorityError)):
-		s.fix = "add the certificate that signed the server's to ssl.truststore.location"
+		s.fix = "add the CA that signed the server's certificate to ssl.truststore.location"
 	case errors.As(err, new(x509.HostnameError)):
 		s.fix = "use a host name that is in the certificate, " +
-			"or set ssl.endpoint.identification.algorithm to nothing to accept any name"
+			"or set ssl.endpoint.identification.algorithm to an empty value to accept any name"
 	case e.OwnCertificate():
 		s.fix = fixCertificate
 	default:
 		if errors.Is(err, context.DeadlineExceeded) {
-			s.why, s.final = "TLS: no answer in time", false // the node may be frozen
+			s.why, s.final = "TLS: no response in time", false // the node may be frozen
 		}
 		s.fix = "check that the listener uses TLS: " +
 			"security.protocol in the client's configuration must match the listener's"
@@ -165,7 +165,7 @@ func unencrypted(e *wire.LoginError) error {
 func (c *Cluster) unanswered(n Node, err error) *problem.Problem {
 	p := &problem.Problem{What: "cannot " + c.doing, Err: err}
 	if refused, ok := errors.AsType[*refusal](err); ok {
-		p.Where, p.Fix = fmt.Sprintf("%v answers %s: %v", n, refused.code.Message, refused), fixes[refused.code]
+		p.Where, p.Fix = fmt.Sprintf("%v responded with %s: %v", n, refused.code.Message, refused), fixes[refused.code]
 		return p
 	}
 	s := explain(err)
@@ -188,7 +188,7 @@ func (c *Cluster) undecided(n Node, refused error) error {
 // fixes says what to do about codes whose meaning does not depend on the request.
 var fixes = map[*kerr.Error]string{
 	kerr.ClusterAuthorizationFailed: "give the user of this client an ACL for the cluster: " +
-		"DESCRIBE to look at it, ALTER to change something",
+		"DESCRIBE to read, ALTER to make changes",
 	kerr.UnsupportedSaslMechanism: "set sasl.mechanism to one that the listener supports",
 	kerr.SaslAuthenticationFailed: "check sasl.mechanism and sasl.jaas.config in the client's configuration",
 	kerr.IllegalSaslState:         "the listener does not use SASL: set security.protocol to the listener's protocol",

@@ -196,7 +196,7 @@ func (c *Cluster) refusals(
 // Wait waits until every broker, or with Options.Controllers every controller, reports these levels, and returns these
 // nodes. It does not wait for fenced brokers.
 func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes []Node, err error) {
-	err = c.retry(ctx, "see the levels at every node", func(ctx context.Context) error {
+	err = c.retry(ctx, "confirm the levels on every node", func(ctx context.Context) error {
 		n, err := c.find(ctx)
 		if err != nil {
 			return err

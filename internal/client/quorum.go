@@ -91,7 +91,7 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 	if silent != nil {
 		p.Where = strings.Join(silent, ", ")
 		p.Fix = "start these controllers\n" +
-			"if their disks are lost, run kstorage check on the metadata directories that are left"
+			"if their disks are lost, run kstorage check on the metadata directories that remain"
 	}
 	if unresolved {
 		p.Fix = fixDNS
@@ -114,7 +114,7 @@ func (c *Cluster) askLeader(ctx context.Context) (*Quorum, error) {
 		return nil, c.undecided(n, err)
 	}
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("%v did not answer for the partition of the metadata log", n)
+		return nil, fmt.Errorf("%v sent no response for the metadata partition", n)
 	}
 	p := r.Topics[0].Partitions[0]
 	if err := refused(p.ErrorCode, p.ErrorMessage); err != nil {
@@ -297,9 +297,10 @@ var unregisterFixes = map[*kerr.Error]string{
 var voterFixes = map[*kerr.Error]string{
 	kerr.RequestTimedOut: "check that the controller is running and follows the leader " +
 		"(describe --replication), then run the command again",
-	kerr.UnsupportedVersion: "this quorum has static voters, those of controller.quorum.voters\n" +
+	kerr.UnsupportedVersion: "this quorum has static voters, set by controller.quorum.voters\n" +
 		"to make them dynamic, run kfeatures upgrade --feature kraft.version=1",
-	kerr.InconsistentClusterID: "the controller's directory belongs to another cluster than the bootstrap addresses",
+	kerr.InconsistentClusterID: "the controller's directory belongs to a different cluster " +
+		"than the bootstrap addresses",
 	kerr.DuplicateVoter: "describe --status shows the voters\n" +
 		"if the disk of the controller was replaced, first remove the voter with the old directory id",
 	kerr.VoterNotFound: "describe --status shows the voters and their directory ids; the last voter cannot be removed",

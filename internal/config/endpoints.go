@@ -78,7 +78,7 @@ func (l *loader) advertiseVoter(e *Listener) {
 	for _, v := range l.QuorumVoters {
 		if v.Host == anyHost {
 			l.fail("controller.quorum.voters",
-				fmt.Sprintf("voter %d has the address %s, which nobody can connect to", v.NodeID, anyHost),
+				fmt.Sprintf("voter %d has the address %s, which other nodes cannot connect to", v.NodeID, anyHost),
 				"write the host name or the address of the voter")
 			return
 		}

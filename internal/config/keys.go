@@ -258,7 +258,7 @@ func (s *setting) checkOffset(text string) *refusal {
 	}
 	return s.refuse(text, fmt.Sprintf("Invalid value `%s` for configuration %s. The value must be either 'earliest', "+
 		"'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.", text, s.name),
-		fmt.Sprintf("%q is no place to begin at", text), "write earliest, latest or by_duration:PT1H")
+		fmt.Sprintf("%q is not an offset reset strategy", text), "write earliest, latest or by_duration:PT1H")
 }
 
 // isDuration reports whether Java takes text for a duration of ISO 8601 that is not negative.

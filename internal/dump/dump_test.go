@@ -348,7 +348,7 @@ func TestDamage(t *testing.T) {
 				t.Errorf("%d records are printed, want %d", records, test.records)
 			}
 			text, textErr := dumped(test.data, test.path, Options{})
-			if fmt.Sprint(textErr) != fmt.Sprint(err) || strings.Contains(text, "; damaged\n") != (err != nil) {
+			if fmt.Sprint(textErr) != fmt.Sprint(err) || strings.Contains(text, "; corrupt\n") != (err != nil) {
 				t.Errorf("text: %v\n%s", textErr, text)
 			}
 		})

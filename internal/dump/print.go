@@ -201,7 +201,7 @@ func (p *printer) end(s summary, err error) {
 			p.printf(", then %s: a write lost in a crash", counted(s.zeroBytes, "zero byte"))
 		}
 		if err != nil {
-			p.printf("; damaged")
+			p.printf("; corrupt")
 		}
 	}
 	p.line()

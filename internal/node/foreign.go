@@ -42,7 +42,8 @@ func (h *quorumHandler) keepAway(ctx context.Context, r *wire.Request, q raft.Re
 		id = q.Replica.NodeID
 	}
 	if h.kept.add(id) {
-		h.log.Warn("No metadata for a node that does not know the cluster's metadata.version: it could never start again",
+		h.log.Warn("Withholding metadata from a node that does not support the cluster's metadata.version: "+
+			"it could never start again",
 			"node", id, "software", r.Software, "remote", r.Remote)
 	}
 	select {

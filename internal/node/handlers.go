@@ -80,7 +80,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 // warnOfACL tells once of each controller that is no super user. It works until all controllers are stopped.
 func (h *quorumHandler) warnOfACL(r *wire.Request, q raft.Request) {
 	if vote, ok := q.(*raft.VoteRequest); ok && !h.rules.SuperUser(r.Principal) && h.byACL.add(vote.Replica.NodeID) {
-		h.log.Warn("A controller has its rights from an ACL. ACLs are known only while there is a leader: "+
+		h.log.Warn("A controller gets its permissions from an ACL. ACLs are loaded only while there is a leader: "+
 			"if all controllers are stopped, they cannot elect one. Add its user to super.users of all controllers",
 			"node", vote.Replica.NodeID, "user", r.Principal)
 	}
@@ -100,7 +100,7 @@ func (h *quorumHandler) warnOfSnapshot(v *replica.View, request raft.Request, re
 	}
 	if last, _ := h.skipped.Swap(b.ID, q.FetchOffset); last != q.FetchOffset {
 		h.log.Warn("A broker is behind the log start and is sent a snapshot. Unless it has just started, restart it: "+
-			"it may go on leading partitions that have moved away",
+			"it may keep leading partitions that have moved away",
 			"broker", b.ID, "fetchOffset", q.FetchOffset, "logStartOffset", r.LogStart)
 	}
 }

@@ -112,8 +112,8 @@ func withFix(err error) error {
 	} else if ok {
 		return &problem.Problem{
 			What: fatal.Reason, Err: err,
-			Fix: "check that this node is in the right cluster, and that no voter has lost its disk or got old files back; " +
-				"this node has left its own files as they are",
+			Fix: "check that this node is in the right cluster, " +
+				"and that no voter has lost its disk or been restored from old files; this node's files are unchanged",
 		}
 	}
 	failed, ok := errors.AsType[*fs.PathError](err)

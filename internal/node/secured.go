@@ -21,12 +21,13 @@ func (n *node) securityProtocol(listener string) int16 {
 // those with rights.
 func (n *node) warnOfStrangers(l listen) {
 	user := security.Anonymous
-	who := "Everybody who can connect to this listener can change the cluster. " +
-		"Let clients log in, or show a certificate, and set authorizer.class.name. " +
+	who := "Any client that can connect to this listener can change the cluster. " +
+		"Require SASL or client certificates, and set authorizer.class.name. " +
 		"Until then, bind the listener to a private address, or protect it with a firewall"
 	if !l.Security.Anybody() {
 		user.Name = ""
-		who = "Everybody who can log in to this listener can change the cluster. Set authorizer.class.name, and super.users"
+		who = "Any authenticated client of this listener can change the cluster. " +
+			"Set authorizer.class.name and super.users"
 	}
 	// Without any ACL: whom the settings alone allow it.
 	if n.settings.Rules.Allowed(metadata.NewImage(), acl.Client{Principal: user}, acl.Alter, acl.Cluster) {
@@ -44,10 +45,11 @@ func (n *node) watchCertificates(ctx context.Context) {
 	for of, stores := range own {
 		stores.OnReload(func(err error) {
 			if err != nil {
-				n.Log.Warn("The certificates have changed, but cannot be used. Those before stay in use", "of", of, "error", err)
+				n.Log.Warn("The certificates have changed, but cannot be used. The previous ones stay in use",
+					"of", of, "error", err)
 				return
 			}
-			n.Log.Info("The certificates have changed, and are in use now", "of", of)
+			n.Log.Info("The certificates have changed and were reloaded", "of", of)
 		})
 	}
 	for day := time.NewTicker(24 * time.Hour); ; {

@@ -28,16 +28,16 @@ func (n *node) waitsFor(v *replica.View) string {
 	}
 	switch {
 	case n.lacksRights(v):
-		return fmt.Sprintf("the right to take part: other controllers refuse this node with %s. "+
-			"Add its user, whom its certificate or its login names, to super.users of all controllers. "+
-			"For a controller, an ACL is not enough: it counts only while there is a leader",
+		return fmt.Sprintf("authorization to join the quorum: other controllers refuse this node with %s. "+
+			"Add its principal (from its certificate or SASL username) to super.users of all controllers. "+
+			"For a controller, an ACL is not enough: it applies only while there is a leader",
 			errorcode.Name(int16(n.raftLoop.refusal.Load())))
 	case shutOut != "":
 		return shutOut
 	case len(v.Awaits) > 0:
-		return fmt.Sprintf("the other nodes of controller.quorum.voters: no answer yet from %s. "+
+		return fmt.Sprintf("the other nodes of controller.quorum.voters: no response yet from %s. "+
 			"This node was not formatted, so it needs all of them until the cluster has its first metadata. "+
-			"Apache Kafka answers from version 4.0 on", strings.Trim(fmt.Sprint(v.Awaits), "[]"))
+			"Apache Kafka responds only in version 4.0 or newer", strings.Trim(fmt.Sprint(v.Awaits), "[]"))
 	case v.Leader.LeaderID == raft.None:
 		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s", n.bootstrapServers(), n.needsMajority())
 		if version == 0 {
@@ -46,7 +46,7 @@ func (n *node) waitsFor(v *replica.View) string {
 		}
 		return why
 	case silence > 0:
-		return fmt.Sprintf("an answer from the leader, node %d at %s, silent for %v. %s",
+		return fmt.Sprintf("a response from the leader, node %d at %s, silent for %v. %s",
 			v.Leader.LeaderID, v.Leader.Endpoint.Address(), silence, n.needsMajority())
 	case !v.CaughtUp:
 		return fmt.Sprintf("the cluster metadata from the leader, node %d at %s",
@@ -86,8 +86,8 @@ func (n *node) shutOut() string {
 		return ""
 	}
 	slices.Sort(by)
-	return fmt.Sprintf("others to accept its certificate. It is refused by %s. The certificate is %s. "+
-		"Put another one in its place: a file is read again by itself",
+	return fmt.Sprintf("other nodes to accept its certificate. It is refused by %s. The certificate is %s. "+
+		"Replace it: files are reloaded automatically",
 		strings.Join(slices.Compact(by), ", "), n.settings.ToControllers.Stores().Refused())
 }
 
@@ -112,13 +112,13 @@ func (n *node) needsMajority() string {
 			"Check these names and the DNS server")
 	}
 	if silent == nil {
-		advice = append(advice, "Check that a majority of the controllers is running, and the network")
+		advice = append(advice, "Check that a majority of the controllers is running and reachable")
 	} else {
 		advice = append(advice,
-			"A majority of the controllers must run, and these do not answer: "+strings.Join(silent, ", "))
+			"A majority of the controllers must be running, and these do not respond: "+strings.Join(silent, ", "))
 	}
 	if lost && unresolved == nil {
-		advice = append(advice, "If their disks are lost, run kstorage check on the metadata directories that are left")
+		advice = append(advice, "If their disks are lost, run kstorage check on the metadata directories that remain")
 	}
 	return strings.Join(advice, ". ")
 }

@@ -28,8 +28,8 @@ func TestWaitForSilentLeader(t *testing.T) {
 	}{
 		{"it has answered", 1, 3 * time.Second, ""},
 		{"it has not", 1, 5 * time.Second,
-			"an answer from the leader, node 2 at h:9, silent for 5s. " +
-				"Check that a majority of the controllers is running, and the network"},
+			"a response from the leader, node 2 at h:9, silent for 5s. " +
+				"Check that a majority of the controllers is running and reachable"},
 		{"it is this node", 2, time.Hour, ""},
 	} {
 		t.Run(tt.reason, func(t *testing.T) {
@@ -70,8 +70,8 @@ func TestWaitForRights(t *testing.T) {
 // TestWaitForCertificate: a node whose certificate is refused says by whom, and which one it is.
 func TestWaitForCertificate(t *testing.T) {
 	for alert, want := range map[string]string{
-		"tls: expired certificate": "others to accept its certificate. It is refused by h:9 (TLS: expired certificate). " +
-			"The certificate is ../security/testdata/keystore.p12 (",
+		"tls: expired certificate": "other nodes to accept its certificate. It is refused by h:9 (TLS: " +
+			"expired certificate). The certificate is ../security/testdata/keystore.p12 (",
 		"x509: that of the other node has expired": "Check that a majority of the controllers is running",
 	} {
 		tried := make(chan raft.Input)

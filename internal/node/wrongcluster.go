@@ -99,7 +99,7 @@ func (n *node) wrongCluster(theirs, address string) error {
 		other = "cluster id " + theirs
 	}
 	return &problem.Problem{
-		What: fmt.Sprintf("this node has cluster id %s, but all controllers that answer have %s, such as %s",
+		What: fmt.Sprintf("this node has cluster id %s, but all controllers that respond have %s, such as %s",
 			n.storage.ClusterID(), other, address),
 		Where: n.storage.PropertiesFile(),
 		Fix:   ownControllers + "\n" + replica.OtherClusterFix,

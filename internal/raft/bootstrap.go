@@ -198,7 +198,7 @@ func (l *leader) decideBootstrap(c *Core) {
 		c.pause.until = c.now + c.pause.length + Millis(c.cfg.Random.Int64N(int64(c.pause.length)))
 		c.pause.known = known
 		if len(why) == 0 {
-			why = []string{"too few voters have answered"}
+			why = []string{"too few voters have responded"}
 		}
 		c.notice("this node leads but cannot bootstrap the cluster at metadata.version %d: %s. %s",
 			f.request.Level, strings.Join(why, "; "), alike)

@@ -205,7 +205,7 @@ func (l *leader) heardFetch(c *Core, request *FetchRequest) {
 	}
 	r := l.replica(key)
 	if offset < r.end {
-		c.notice("node %v fetches from offset %d after it had acknowledged %d: this request is an old one that comes late, "+
+		c.notice("node %v fetches from offset %d after it had acknowledged %d: either this request was delayed, "+
 			"or the node's disk has lost records", key, offset, r.end)
 	}
 	switch {

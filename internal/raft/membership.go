@@ -87,7 +87,7 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 		// Unlike Kafka, which connects first: anybody could make the leader connect anywhere.
 		return RequestTimedOut, fmt.Sprintf("node %v has not caught up with the leader", r.Voter)
 	case !c.ready(r.Voter.NodeID):
-		return RequestTimedOut, fmt.Sprintf("node %d cannot be asked just now", r.Voter.NodeID)
+		return RequestTimedOut, fmt.Sprintf("node %d cannot be contacted at the moment", r.Voter.NodeID)
 	}
 	// A voter that the others cannot reach, or that doesn't support the current version, would count in majorities but
 	// never answer. So the leader contacts it first.
@@ -120,7 +120,8 @@ func (c *Core) probed(id NodeID, r *ApiVersionsResponse) {
 	case r == nil:
 		l.endChange(c, RequestTimedOut, fmt.Sprintf("node %d cannot be reached at its endpoint", v.Key.NodeID))
 	case r.Code != NoError:
-		l.endChange(c, RequestTimedOut, fmt.Sprintf("node %d answers ApiVersions with error %d", v.Key.NodeID, r.Code))
+		l.endChange(c, RequestTimedOut,
+			fmt.Sprintf("node %d responded to ApiVersions with error %d", v.Key.NodeID, r.Code))
 	case !r.HasKRaftVersion || !v.supports(version):
 		l.endChange(c, InvalidRequest, fmt.Sprintf("node %d doesn't support kraft.version %d", v.Key.NodeID, version))
 	default:
@@ -265,8 +266,8 @@ func (c *Core) upgrade(r *UpgradeRequest) (Code, string) {
 			voters[i] = *update
 		}
 		if !voters[i].supports(r.Version) {
-			return InvalidUpdateVersion,
-				fmt.Sprintf("not all of the voters support it: voter %d has not said so in this epoch", v.Key.NodeID)
+			return InvalidUpdateVersion, fmt.Sprintf(
+				"not all of the voters support it: voter %d has not reported its support in this epoch", v.Key.NodeID)
 		}
 	}
 	if !r.ValidateOnly {

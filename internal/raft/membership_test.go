@@ -127,7 +127,7 @@ func TestAddVoter(t *testing.T) {
 			l.fetchAll(2)
 		}, -2, true},
 		{"not reachable", 4, func(l *lone) { l.step(SendFailed{l.sent(4).ID, Refused}) }, RequestTimedOut, false},
-		{"no answer in time", 4, func(l *lone) { l.after(2000) }, RequestTimedOut, false},
+		{"no response in time", 4, func(l *lone) { l.after(2000) }, RequestTimedOut, false},
 		{"an error", 4, func(l *lone) { l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{Code: InvalidRequest}}) },
 			RequestTimedOut, false},
 		{"no kraft.version", 4,

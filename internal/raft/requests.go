@@ -210,7 +210,8 @@ func (c *Core) topLevel(o outgoing, code Code) bool {
 		return true
 	case BrokerNotAvailable:
 	default:
-		c.tell(Notice{fmt.Sprintf("%s answers %s with an error", c.nameOf(o.to), requestName(o.request)), o.to, code})
+		text := fmt.Sprintf("%s responded to %s with an error", c.nameOf(o.to), requestName(o.request))
+		c.tell(Notice{text, o.to, code})
 	}
 	c.backOff(o.to)
 	return false

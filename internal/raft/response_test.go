@@ -82,7 +82,8 @@ func TestTopLevelErrors(t *testing.T) {
 		}
 		notice, ok := effect[Notice](l)
 		want := code != BrokerNotAvailable
-		if said := (Notice{"node 2 answers Fetch with an error", 2, code}); ok != want || want && notice != said {
+		said := Notice{"node 2 responded to Fetch with an error", 2, code}
+		if ok != want || want && notice != said {
 			t.Errorf("code %d: notice %+v", code, notice)
 		}
 	}

@@ -152,7 +152,7 @@ func (c *Core) announceLeader() {
 // nextEpoch returns the epoch after this one. Epochs have 31 bits, and a peer can send the last one.
 func (c *Core) nextEpoch() (Epoch, bool) {
 	if c.state.epoch == 1<<31-1 {
-		c.die("epoch %d is the last one that exists: no leader can be elected any more", c.state.epoch)
+		c.die("epoch %d is the highest possible: no leader can be elected any more", c.state.epoch)
 		return 0, false
 	}
 	return c.state.epoch + 1, true

@@ -288,7 +288,7 @@ func (l *Log) repair(r *recovery) error {
 			return err
 		}
 	case r.torn != nil:
-		l.repaired("%s: cut at byte %d: removed %d bytes of an unfinished write",
+		l.repaired("%s: truncated at byte %d: removed %d bytes of an unfinished write",
 			l.active().name, r.torn.position, r.torn.end-r.torn.position)
 		if err := l.active().cut(); err != nil {
 			return err

@@ -156,7 +156,7 @@ func EncodeResponse(q kmsg.Request, r raft.Response, payload []byte, wall func(r
 	case *raft.DescribeQuorumResponse:
 		encodeDescribeQuorumResponse(out.(*kmsg.DescribeQuorumResponse), r, q.(*kmsg.DescribeQuorumRequest), wall)
 	default:
-		panic(fmt.Sprintf("a %T answers nothing on the wire", r))
+		panic(fmt.Sprintf("a %T has no response on the wire", r))
 	}
 	return out
 }
@@ -184,12 +184,12 @@ func DecodeResponse(r kmsg.Response) (out raft.Response, payload []byte, err err
 	case *kmsg.ApiVersionsResponse:
 		out = decodeApiVersionsResponse(r)
 	default:
-		panic(fmt.Sprintf("a %T answers nothing that the core sends", r))
+		panic(fmt.Sprintf("a %T is not a response to a request that the core sends", r))
 	}
 	return out, nil, err
 }
 
-var errPartition = errors.New("the answer does not have exactly one partition, as the request had")
+var errPartition = errors.New("the response does not have exactly one partition, as the request had")
 
 // listener has the fields of a listener in a message. kmsg has a type for it in each API.
 type listener = struct {

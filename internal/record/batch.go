@@ -241,7 +241,7 @@ func decodeBatch(data []byte) (Batch, error) {
 		c.failAt(16, "magic byte %d, but a metadata log has only batches with %d", m, magic)
 	}
 	if crc := checksum(data); crc != b.CRC {
-		c.failAt(0, "the batch that begins here is damaged: its checksum is %08x, but its bytes have %08x", b.CRC, crc)
+		c.failAt(0, "the batch that begins here is corrupt: its checksum is %08x, but its bytes have %08x", b.CRC, crc)
 	}
 	attributes := be.Uint16(data[21:])
 	if unknown := attributes &^ (compressionMask | controlFlag); unknown != 0 {

@@ -107,7 +107,7 @@ func Read(fsys disk.FS, path string) (*Copy, error) {
 	}
 	c, err := readStable(fsys, path)
 	if err != nil {
-		fix := "copy the directory again, or take that of another node"
+		fix := "copy the directory again, or use that of another node"
 		if errors.Is(err, fs.ErrPermission) {
 			fix = "run the command as root"
 		}
@@ -148,7 +148,8 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 			c.DirectoryID = d.Properties.DirectoryID.String()
 		}
 	} else {
-		c.problem("there is no usable meta.properties", d.File(), "put the node's file there: it says whose log this is")
+		c.problem("there is no usable meta.properties", d.File(),
+			"copy the node's meta.properties there: it identifies the log")
 	}
 	entries, err := fsys.ReadDir(path)
 	if err != nil {
@@ -201,7 +202,7 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 			return nil, found, err
 		}
 		if damage.Reason != reason { // each segment may lack the same snapshot
-			c.problem("the metadata log is damaged: "+damage.Reason, fmt.Sprintf("%s, byte %d", damage.File, damage.Offset),
+			c.problem("the metadata log is corrupt: "+damage.Reason, fmt.Sprintf("%s, byte %d", damage.File, damage.Offset),
 				logdir.FixLostLog)
 		}
 		c.Damaged, reason = true, damage.Reason
@@ -260,7 +261,8 @@ func (c *Copy) unreadable(err error) {
 	}
 	c.unknown = err
 	c.problem("the metadata cannot be read to its end", err.Error(),
-		"use the release of kstorage that fits the cluster; if Apache Kafka cannot read it either, take another node's copy")
+		"use the release of kstorage that matches the cluster; if Apache Kafka cannot read it either, "+
+			"use another node's copy")
 }
 
 func (c *Copy) mark(b *record.Batch) {
@@ -275,8 +277,8 @@ func (c *Copy) setVoters(found raft.Recovered) {
 	version, newest := found.Quorum()
 	c.dynamic = version > 0
 	if c.dynamic && newest == nil && c.EndOffset > 0 {
-		c.problem("the metadata log does not say who the voters are, though kraft.version is "+fmt.Sprint(version), c.Path,
-			"take the copy of another node")
+		c.problem("the metadata log has no voter set, although kraft.version is "+fmt.Sprint(version), c.Path,
+			"use the copy of another node")
 	}
 	if !c.dynamic { // the configuration has them, and quorum-state their ids; those that have registered have addresses
 		for _, id := range found.QuorumState.Voters {

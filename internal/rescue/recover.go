@@ -53,13 +53,14 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	for _, c := range s.Copies {
 		if c.Path == o.Directory && c.Damaged {
 			folder := filepath.Join(c.Path, checkpoint.MetadataDir)
-			return nil, newProblem("the metadata log of this node is damaged, so that it cannot start", c.Problems[0].Where,
+			return nil, newProblem("the metadata log of this node is corrupt, so the node cannot start",
+				c.Problems[0].Where,
 				"move "+folder+" to a new directory outside log.dirs, copy meta.properties there, and pass it with --from\n"+
 					"do not start the node before it is recovered")
 		}
 	}
 	if len(s.Copies) == 0 || s.Copies[0].image != nil && s.Copies[0].image.MetadataVersion() == 0 {
-		return nil, newProblem("there is no metadata with which the cluster could go on", o.Directory,
+		return nil, newProblem("there is no metadata to recover the cluster from", o.Directory,
 			"pass the metadata directory of another node with --from: every broker has one")
 	}
 	from := s.Copies[0]
@@ -106,8 +107,8 @@ func (s *Survey) refuse(o Options) error {
 	switch {
 	case from.unknown != nil: // nobody knows what it says
 	case from.image == nil:
-		against = append(against, newProblem("the furthest copy is not on this machine", from.Path, fmt.Sprintf(
-			"copy meta.properties and the folder %s of node %d to a folder here, and pass that with --from",
+		against = append(against, newProblem("the newest copy is not on this machine", from.Path, fmt.Sprintf(
+			"copy meta.properties and the directory %s of node %d to a local directory, and pass that with --from",
 			checkpoint.MetadataDir, from.NodeID)))
 	default:
 		against = append(against, s.refuseState(o)...)
@@ -124,15 +125,15 @@ func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 	}
 	if !from.dynamic && !slices.Equal(o.StaticVoters, []int32{int32(o.Controller.Key.NodeID)}) {
 		against = append(against, newProblem(
-			"controller.quorum.voters decides who votes in this cluster, and it does not name this node alone",
+			"controller.quorum.voters defines this static quorum, and this node is not its only voter",
 			fmt.Sprintf("controller.quorum.voters: %s", strings.Trim(fmt.Sprint(o.StaticVoters), "[]")),
-			"let controller.quorum.voters in this node's configuration name this node alone; other nodes need no change"))
+			"list only this node in its own controller.quorum.voters; other nodes need no change"))
 	}
 	if unseen := s.unseenBrokers(o); len(unseen) > 0 {
 		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(unseen), "[]"), " ", ",")
-		against = append(against, newProblem("brokers "+list+" may know more than the copies here", from.Path,
-			"pass their metadata with --from: a fresh copy of the directory, or what kstorage check --json writes there\n"+
-				"if their disks are lost: --lost "+list))
+		against = append(against, newProblem("brokers "+list+" may have newer metadata than the copies here", from.Path,
+			"pass their metadata with --from: a fresh copy of the directory, "+
+				"or the output of kstorage check --json on it\nif their disks are lost: --lost "+list))
 	}
 	return against
 }

@@ -131,7 +131,7 @@ func TestLeftOut(t *testing.T) {
 		if p := mustPlan(t, d, o, own, same); !p.Recovered {
 			t.Errorf("a copy with the same records: %+v", p)
 		}
-		want := fmt.Sprintf("node 5 has 2 records that the cluster was recovered without: /n5, from offset %d on",
+		want := fmt.Sprintf("node 5 has 2 records that are missing from the recovered cluster: /n5, from offset %d on",
 			founded(t).next)
 		if _, err := plan(t, d, o, own, same, more); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("a copy with more records: %v, want %s", err, want)
@@ -267,39 +267,40 @@ func TestRefusals(t *testing.T) {
 		want    string
 	}{
 		{"brokers that nobody has looked at",
-			func(d disk.FS) []string { return []string{founded(t).store(d, 1)} }, nil, "brokers 4,5 may know more"},
+			func(d disk.FS) []string { return []string{founded(t).store(d, 1)} }, nil,
+			"brokers 4,5 may have newer metadata"},
 		{"one of them", func(d disk.FS) []string { return []string{founded(t).store(d, 1), founded(t).store(d, 5)} }, nil,
-			"brokers 4 may know more"},
+			"brokers 4 may have newer metadata"},
 		{"copies of a majority of the voters", func(d disk.FS) []string {
 			return []string{founded(t).store(d, 1), founded(t).store(d, 2)}
-		}, nil, "brokers 4,5 may know more"},
+		}, nil, "brokers 4,5 may have newer metadata"},
 		{"a backup of a voter", func(d disk.FS) []string {
 			return []string{founded(t).store(d, 1), backup(t, d, 2)}
-		}, nil, "brokers 4,5 may know more"},
+		}, nil, "brokers 4,5 may have newer metadata"},
 		{"a backup of a broker", func(d disk.FS) []string {
 			return []string{founded(t).store(d, 1), backup(t, d, 4), founded(t).store(d, 5)}
-		}, nil, "brokers 4 may know more"},
+		}, nil, "brokers 4 may have newer metadata"},
 		{"a broker that may have been unfenced since", func(d disk.FS) []string {
 			b := record.New(record.RegisterBroker, 3)
 			b.SetInt("BrokerId", 6)
 			b.SetBool("Fenced", true)
 			return []string{founded(t).records(b).store(d, 1)}
-		}, lostBoth, "brokers 6 may know more"},
+		}, lostBoth, "brokers 6 may have newer metadata"},
 		{"the only voter, restored from a backup", func(d disk.FS) []string {
 			return []string{backup(t, d, 1, voterWith(1))}
-		}, nil, "brokers 4,5 may know more"},
+		}, nil, "brokers 4,5 may have newer metadata"},
 		{"an old copy of a broker", func(d disk.FS) []string {
 			old := founded(t)
 			dirs := []string{old.store(d, 4), old.store(d, 5)}
 			later := founded(t)
 			later.time = freshMillis + 1
 			return append(dirs, later.topic(8).store(d, 1))
-		}, nil, "brokers 4,5 may know more"},
+		}, nil, "brokers 4,5 may have newer metadata"},
 		{"a damaged copy of a broker", func(d disk.FS) []string {
 			dirs := []string{founded(t).store(d, 1), founded(t).topic(8).topic(9).store(d, 4), founded(t).store(d, 5)}
 			damage(t, d, dirs[1], len(encoded(founded(t)))+70)
 			return dirs
-		}, nil, "brokers 4 may know more"},
+		}, nil, "brokers 4 may have newer metadata"},
 		{"an unfinished migration", func(d disk.FS) []string {
 			state := record.New(record.ZkMigrationState, 0)
 			state.SetInt("ZkMigrationState", 1)
@@ -309,26 +310,26 @@ func TestRefusals(t *testing.T) {
 			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 4)}
 			put(t, d, "/n4/meta.properties", []byte("version=1\nnode.id=4\ncluster.id=AAAAAAAAAAAAAAAAAAAAAA\n"))
 			return dirs
-		}, lostBoth, "the copies are of the clusters"},
+		}, lostBoth, "the copies belong to different clusters"},
 		{"two histories", func(d disk.FS) []string {
 			other := newHistory(t, 1).level().topic(1)
 			return []string{founded(t).store(d, 1), other.store(d, 4)}
 		}, lostBoth, "different histories"},
 		{"voters that only the configuration knows", func(d disk.FS) []string {
 			return []string{newHistory(t, 1).level().topic(3).store(d, 1)}
-		}, func(o *Options) { o.StaticVoters = []int32{1, 2, 3} }, "controller.quorum.voters decides who votes"},
+		}, func(o *Options) { o.StaticVoters = []int32{1, 2, 3} }, "voters defines this static quorum"},
 		{"a damaged log of its own", func(d disk.FS) []string {
 			dir := founded(t).topic(8).topic(9).store(d, 1)
 			damage(t, d, dir, 300)
 			return []string{dir}
-		}, lostBoth, "the metadata log of this node is damaged"},
+		}, lostBoth, "the metadata log of this node is corrupt"},
 		{"a copy that may be of any cluster", func(d disk.FS) []string {
 			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 4)}
 			must(t, d.Remove("/n4/meta.properties"))
 			return dirs
 		}, lostBoth, "there is no usable meta.properties"},
 		{"nothing to go on with", func(d disk.FS) []string { return []string{newHistory(t, 0).store(d, 1)} }, nil,
-			"there is no metadata with which the cluster could go on"},
+			"there is no metadata to recover the cluster from"},
 		{"a record that this release does not know", func(d disk.FS) []string {
 			unknown := record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}}
 			return []string{founded(t).add(false, unknown).store(d, 1)}

@@ -75,8 +75,8 @@ func (s *Survey) otherClusters() []*problem.Problem {
 			known = c
 		case c.ClusterID != known.ClusterID:
 			return []*problem.Problem{newProblem(
-				fmt.Sprintf("the copies are of the clusters %s and %s", known.ClusterID, c.ClusterID),
-				known.Path+", "+c.Path, "look at each cluster by itself\n"+
+				fmt.Sprintf("the copies belong to different clusters: %s and %s", known.ClusterID, c.ClusterID),
+				known.Path+", "+c.Path, "check each cluster separately\n"+
 					"if a controller has created a new cluster on an empty disk, see docs/disaster-recovery.md")}
 		}
 	}
@@ -90,7 +90,7 @@ func (s *Survey) otherHistories() (found []*problem.Problem) {
 	for _, c := range s.Copies[1:] {
 		if at, ok := divergence(first, c); ok && first.ClusterID == c.ClusterID {
 			found = append(found, newProblem(
-				fmt.Sprintf("the copies have different histories: they part at offset %d or before", at),
+				fmt.Sprintf("the copies have different histories: they diverge at offset %d or before", at),
 				first.Path+", "+c.Path, "find out which one the brokers with data have followed, and start none of the others"))
 		}
 	}
@@ -142,7 +142,8 @@ func (s *Survey) leftOut() (found []*problem.Problem) {
 	for _, c := range s.Copies[1:] {
 		if first.Epoch-c.Epoch > epochJump/2 && c.EndOffset > end {
 			found = append(found, newProblem(
-				fmt.Sprintf("node %d has %d records that the cluster was recovered without", c.NodeID, c.EndOffset-end),
+				fmt.Sprintf("node %d has %d records that are missing from the recovered cluster",
+					c.NodeID, c.EndOffset-end),
 				fmt.Sprintf("%s, from offset %d on", c.Path, end),
 				"if you need them, see \"If a broker stops after the recovery\" in docs/disaster-recovery.md"))
 		}
@@ -157,7 +158,7 @@ func (s *Survey) leftOver() (found []*problem.Problem) {
 		if c.Strays > 0 {
 			found = append(found, newProblem(
 				fmt.Sprintf("node %d has data of partitions that the cluster does not know", c.NodeID),
-				fmt.Sprintf("%s: folders that end in -stray: %d", c.Path, c.Strays),
+				fmt.Sprintf("%s: directories that end in -stray: %d", c.Path, c.Strays),
 				"keep them until you know that their topics were deleted or moved: see docs/disaster-recovery.md"))
 		}
 		if epoch-c.HighestEpoch > epochJump/2 && c.Role == "controller" {
@@ -189,13 +190,13 @@ func (s *Survey) silent(answers func(address string) error) (found []*problem.Pr
 			}
 		}
 		if len(v.Addresses) > 0 && len(failures) == len(v.Addresses) {
-			silent = append(silent, newProblem(fmt.Sprintf("voter %d does not answer", v.NodeID),
+			silent = append(silent, newProblem(fmt.Sprintf("voter %d does not respond", v.NodeID),
 				strings.Join(failures, ", "), "start it; if its address has changed, see docs/disaster-recovery.md"))
 		}
 	}
 	if len(silent) > 0 && len(s.Voters)-len(silent) <= len(s.Voters)/2 {
-		fix := "start them. If their disks are lost for good, see docs/disaster-recovery.md"
-		found = append(found, newProblem(fmt.Sprintf("the cluster has no majority: %d of %d voters do not answer",
+		fix := "start them. If their disks are permanently lost, see docs/disaster-recovery.md"
+		found = append(found, newProblem(fmt.Sprintf("the cluster has no majority: %d of %d voters do not respond",
 			len(silent), len(s.Voters)), s.Copies[0].Path, fix))
 		found = append(found, s.ahead()...)
 	}
@@ -211,7 +212,8 @@ func (s *Survey) ahead() []*problem.Problem {
 		return nil
 	}
 	return []*problem.Problem{newProblem(
-		fmt.Sprintf("broker %d knows %d records more than any controller here: it stops if the quorum goes on without them",
+		fmt.Sprintf("broker %d has %d more records than any controller here: "+
+			"it stops if the quorum continues without them",
 			first.NodeID, first.EndOffset-s.Copies[best].EndOffset), first.Path,
 		"if the others are lost, pass this copy to kstorage recover with --from")}
 }

@@ -44,7 +44,7 @@ func TestFindings(t *testing.T) {
 			dir := founded(t).topic(8).topic(9).store(d, 1)
 			damage(t, d, dir, 300)
 			return []string{dir}
-		}, []string{"the metadata log is damaged"}},
+		}, []string{"the metadata log is corrupt"}},
 		{"no meta.properties", func(d disk.FS) []string {
 			dir := founded(t).store(d, 1)
 			must(t, d.Remove(path.Join(dir, "meta.properties")))
@@ -67,7 +67,7 @@ func TestFindings(t *testing.T) {
 		}, []string{"two directories have the id"}},
 		{"two clusters of one id", func(d disk.FS) []string {
 			return []string{founded(t).store(d, 1), newHistory(t, 1).level().topic(1).store(d, 4)}
-		}, []string{"different histories: they part at offset 0"}},
+		}, []string{"different histories: they diverge at offset 0"}},
 		{"a broker whose copy was read later", func(d disk.FS) []string {
 			return []string{founded(t).store(d, 1), founded(t).topic(8).store(d, 4)}
 		}, nil},
@@ -185,11 +185,11 @@ func TestSilentVoters(t *testing.T) {
 		want   string // in the first problem
 	}{
 		{[]string{one}, nil, ""},
-		{[]string{one}, []string{"c2:9093"}, "voter 2 does not answer"},
+		{[]string{one}, []string{"c2:9093"}, "voter 2 does not respond"},
 		{[]string{one}, []string{"c2:9093", "c3:9093"}, "docs/disaster-recovery.md"},
-		{[]string{one, two}, []string{"c1:9093", "c2:9093"}, "If their disks are lost"},
-		{[]string{one, ahead}, []string{"c2:9093"}, "voter 2 does not answer"},
-		{[]string{one, ahead}, []string{"c2:9093", "c3:9093"}, "broker 4 knows 2 records more than any controller here"},
+		{[]string{one, two}, []string{"c1:9093", "c2:9093"}, "If their disks are permanently lost"},
+		{[]string{one, ahead}, []string{"c2:9093"}, "voter 2 does not respond"},
+		{[]string{one, ahead}, []string{"c2:9093", "c3:9093"}, "broker 4 has 2 more records than any controller here"},
 	} {
 		var copies []*Copy
 		for _, dir := range test.dirs {
@@ -222,7 +222,7 @@ func TestCopyOfAnotherMachine(t *testing.T) {
 	o := optionsOf(1)
 	o.Lost = []int32{5}
 	if _, err := s.Plan(o); err == nil || strings.Contains(err.Error(), "\n") ||
-		!strings.HasPrefix(err.Error(), "the furthest copy is not on this machine") {
+		!strings.HasPrefix(err.Error(), "the newest copy is not on this machine") {
 		t.Errorf("a recovery from a description: %v", err)
 	}
 

@@ -98,7 +98,7 @@ func (a *Access) check(file string, address net.Addr) error {
 		}
 	case tcp == nil || !tcp.IP.IsLoopback():
 		return &problem.Problem{
-			What:  "without TLS, everybody on the network could read the password of the metrics",
+			What:  "without TLS, anyone on the network could read the password of the metrics",
 			Where: fmt.Sprintf("%s, for the address %s", file, address),
 			Fix:   "set ssl.keystore.location and ssl.keystore.password to a store with the node's key and certificate",
 		}

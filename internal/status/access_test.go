@@ -203,7 +203,7 @@ func TestParseAccessErrors(t *testing.T) {
 	anywhere := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 9404}
 	for _, c := range []struct{ name, config, want string }{
 		{"empty", "# nothing\n", "nothing protects the metrics"},
-		{"no TLS", login, "without TLS, everybody on the network could read the password of the metrics"},
+		{"no TLS", login, "without TLS, anyone on the network could read the password of the metrics"},
 		{"an unknown key", keyStore + "user=monitor\npasword=secret\n", "the setting is unknown"},
 		{"an unknown setting", keyStore + "ssl.engine.factory.class=secret\n", "ssl.engine.factory.class is unknown"},
 		{"no password", keyStore + "username=secret\n", "password is missing or empty"},

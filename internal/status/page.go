@@ -166,7 +166,7 @@ func replicaState(s *State, r Replica) cell {
 	case q.Replicas == nil && r.Key.NodeID == s.NodeID:
 		return cell{"up", ""}
 	case q.Replicas == nil && slices.Contains(q.Silent, r.Key.NodeID):
-		return cell{"no answer", bad}
+		return cell{"no response", bad}
 	case q.Replicas == nil:
 		return cell{"unknown", ""}
 	case how == silent && r.Voter:

@@ -133,7 +133,7 @@ func (a *Access) readiness(s *State, _ *http.Request) (int, string, []byte) {
 	case s.Fault != "":
 		return health(s, nil)
 	case s.Waits != "" && a.protects():
-		return http.StatusServiceUnavailable, plainText, []byte("waiting: the log and the status page say for what\n")
+		return http.StatusServiceUnavailable, plainText, []byte("waiting: the log and the status page say why\n")
 	case s.Waits != "":
 		return http.StatusServiceUnavailable, plainText, []byte("waiting for " + s.Waits + "\n")
 	}

@@ -187,7 +187,7 @@ func note(s *State) string {
 	case q == nil || q.Leaderless():
 		return ""
 	case q.Replicas == nil:
-		return fmt.Sprintf("It is not known which voters are up: the leader, node %d, did not say.", q.LeaderID)
+		return fmt.Sprintf("The state of the voters is unknown: the leader, node %d, did not report it.", q.LeaderID)
 	case q.voters(s.Now)[silent] > 0:
 		return fmt.Sprintf("A voter is up if it has fetched from the leader in the last %v.", span(upFor))
 	}

@@ -75,7 +75,7 @@ func replicaOf(s *State, id raft.NodeID) *Replica {
 // silentLeader is what a node has when its leader does not answer.
 func silentLeader(s *State) {
 	s.Quorum.Replicas, s.Quorum.LeaderSilent, s.Metadata.Stale = nil, 12*time.Second, true
-	s.Waits = "an answer from the leader, node 1 at c1:9093, silent for 12s. Check that it is running"
+	s.Waits = "a response from the leader, node 1 at c1:9093, silent for 12s. Check that it is running"
 }
 
 // TestStates compares what the page says first with states.txt, for each state in which an operator may find a node.

@@ -55,7 +55,7 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 	damaged := func(err error) error {
 		if corrupt, ok := errors.AsType[*snapshot.CorruptError](err); ok {
 			return &problem.Problem{
-				What:  "a checkpoint is damaged: " + corrupt.Reason,
+				What:  "a checkpoint is corrupt: " + corrupt.Reason,
 				Where: fmt.Sprintf("%s, byte %d", path, corrupt.Offset),
 				Fix:   st.fixBootstrap(isZero),
 				Err:   err,

@@ -51,7 +51,7 @@ func (st *Storage) openLog() (MetadataLog, error) {
 	log, r, err := raftlog.Open(st.fs, st.LogFolder(), st.s.Log)
 	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
 		err = &problem.Problem{
-			What:  "the metadata log is damaged: " + corrupt.Reason,
+			What:  "the metadata log is corrupt: " + corrupt.Reason,
 			Where: fmt.Sprintf("%s, byte %d", corrupt.File, corrupt.Offset),
 			Fix:   st.fixLog(),
 			Err:   err,

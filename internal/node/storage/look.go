@@ -79,9 +79,9 @@ func (st *Storage) look() error {
 			})
 		case c.data != "":
 			errs = append(errs, &problem.Problem{
-				What:  "a log directory has a folder that is not a partition",
+				What:  "a log directory has a subdirectory that is not a partition",
 				Where: c.data,
-				Fix:   "move the folder elsewhere, or use a subdirectory as the log directory",
+				Fix:   "move it elsewhere, or use a subdirectory as the log directory",
 			})
 		}
 	}
