@@ -206,5 +206,5 @@ func (r *Reader) located(err error) error {
 
 // damaged reports a record that cannot be decoded.
 func (r *Reader) damaged(e record.Entry, err error) error {
-	return r.corrupt(e.Position, "the record at offset %d is damaged: %v", e.Offset, err)
+	return r.corrupt(e.Position, "the record at offset %d is corrupt: %v", e.Offset, err)
 }
