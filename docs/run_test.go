@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 )
 
 // pageLimit is how long the commands of a page may take. The slowest page takes half a minute if nobody else works.
@@ -53,7 +53,7 @@ script=$(cat); exec </dev/null; eval "$script"`)
 	late := time.AfterFunc(pageLimit, func() { syscall.Kill(-group, syscall.SIGKILL) })
 	defer late.Stop()
 
-	r.address = nodetest.LoopbackOf(group)
+	r.address = cluster.LoopbackOf(group)
 	_, err = stdin.Write([]byte(r.script(commands)))
 	check(t, err)
 	check(t, stdin.Close())

@@ -124,7 +124,7 @@ func TestClientsOfKstorage(t *testing.T) {
 		t.Cleanup(consumer.kill)
 		eventually(t, client+" asks which metrics to push", func() error {
 			if len(telemetryOf(t, requests, client)) == 0 {
-				return fmt.Errorf("%s", consumer.log.tail())
+				return fmt.Errorf("%s", consumer.Tail())
 			}
 			return nil
 		})

@@ -163,7 +163,7 @@ func bootOlder(t *testing.T, version string, older engine, kraftVersion string, 
 	}
 	first := bootBy(t, older.start, level, nodes...)
 	for _, s := range slices.Concat(first.controllers, first.brokers) {
-		if lines, _ := s.log.from(0); !strings.Contains(strings.Join(lines, "\n"), "Kafka version: "+version) {
+		if lines, _ := s.Lines(0); !strings.Contains(strings.Join(lines, "\n"), "Kafka version: "+version) {
 			t.Errorf("node %d does not log that it is Kafka %s", s.node.id, version)
 		}
 	}

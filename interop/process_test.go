@@ -27,7 +27,6 @@ type process struct {
 	*harness.Process
 	cmd    *exec.Cmd
 	stdin  io.WriteCloser
-	log    processLog
 	mayEnd atomic.Bool // the process was sent a signal to end, or is expected to end by itself
 }
 
@@ -39,7 +38,7 @@ func startProcess(cmd *exec.Cmd) (*process, error) {
 		return nil, err
 	}
 	p, err := harness.Start(filepath.Base(cmd.Path), cmd)
-	return &process{Process: p, cmd: cmd, stdin: stdin, log: processLog{p.Lines, p.Tail}}, err
+	return &process{Process: p, cmd: cmd, stdin: stdin}, err
 }
 
 // signal sends s to the whole group, unless the process has ended.
@@ -52,11 +51,6 @@ func (p *process) signal(s syscall.Signal) {
 func (p *process) kill() {
 	p.signal(syscall.SIGKILL)
 	<-p.Done()
-}
-
-type processLog struct {
-	from func(int) ([]string, <-chan struct{})
-	tail func() string
 }
 
 // server is a running node.

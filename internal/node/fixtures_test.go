@@ -19,7 +19,7 @@ import (
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
 	"kstorage/internal/snapshot"
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -86,7 +86,7 @@ func soon[T any](t *testing.T, c <-chan T, what string) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(nodetest.Patience):
+	case <-time.After(cluster.Timeout):
 		t.Fatal("did not come: " + what)
 	}
 	return v

@@ -22,7 +22,7 @@ import (
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
-	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
@@ -89,7 +89,7 @@ func soon[T any](t *testing.T, c <-chan T, what string) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(nodetest.Patience):
+	case <-time.After(cluster.Timeout):
 		t.Fatal("did not come: " + what)
 	}
 	return v
