@@ -21,7 +21,8 @@ var strictSince = map[kmsg.Key]int16{kmsg.CreateTopics: 6, kmsg.CreatePartitions
 
 const (
 	bucketExpiryMillis raft.Millis = 3_600_000 // Kafka forgets the debt of a client that is idle for so long
-	maxBuckets                     = 50_000    // of a generation: clients can make up client ids
+
+	maxBuckets = 50_000 // of a generation: clients can make up client ids
 )
 
 // Mutation is a CreateTopics, CreatePartitions or DeleteTopics request with its sender, for Handle.

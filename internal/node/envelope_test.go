@@ -198,7 +198,8 @@ func notActive(_ context.Context, q kmsg.Request) kmsg.Response {
 
 // controllerOf serves a controller listener.
 func controllerOf(t *testing.T, loop *raftLoop, decide handlerFunc) *apis.Controller {
-	n := &node{views: replica.NewViews(replica.View{Image: loaded(t, finalized(features.MetadataVersionName, 33)).Image()})}
+	image := loaded(t, finalized(features.MetadataVersionName, 33)).Image()
+	n := &node{views: replica.NewViews(replica.View{Image: image})}
 	quorum := &quorumHandler{raftLoop: loop, views: n.views, clock: clock{start: time.Now(), wall: time.Now}}
 	return &apis.Controller{
 		Config: &config.Config{}, Cluster: n.cluster, Quorum: quorum.Handle, Decide: decide,

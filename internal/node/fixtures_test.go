@@ -7,35 +7,22 @@ import (
 	"fmt"
 	"net/netip"
 	"testing"
-	"time"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/kafkaid"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
 	"kstorage/internal/snapshot"
-	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
 
 const (
 	clusterA = "Wq9rPWnzQ4uv0sRyMKXc1w"
 	dirA     = "IPSRFnY5RtqEmJV5clXmdA"
-	dirB     = "JEXY6aqzQY-32P5TStzaFg"
 )
-
-func dirID(text string) uuid.UUID {
-	id, err := kafkaid.Parse(text)
-	if err != nil {
-		panic(err)
-	}
-	return id
-}
 
 // metaProperties is a file of node 1; "" stands for what it lacks.
 func metaProperties(version int, clusterID, directoryID string) string {
@@ -79,17 +66,6 @@ func viewOf(t *testing.T, f handlerFunc) replica.View {
 		Leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: at}, ClusterID: clusterA, CaughtUp: true,
 		Image: imageOf(t),
 	}
-}
-
-// soon fails the test if nothing comes.
-func soon[T any](t *testing.T, c <-chan T, what string) (v T) {
-	t.Helper()
-	select {
-	case v = <-c:
-	case <-time.After(cluster.Timeout):
-		t.Fatal("did not come: " + what)
-	}
-	return v
 }
 
 // imageOf returns the image of a cluster at the newest level, with these records.

@@ -81,8 +81,8 @@ func TestRightsByACL(t *testing.T) {
 	t.Cleanup(func() { kill(n) })
 	var log bytes.Buffer
 	h := &quorumHandler{
-		raftLoop: n.q, views: replica.NewViews(replica.View{ClusterID: "lab", Image: metadata.NewImage()}), rules: &acl.Rules{},
-		log: slog.New(slog.NewTextHandler(&log, nil)),
+		raftLoop: n.q, views: replica.NewViews(replica.View{ClusterID: "lab", Image: metadata.NewImage()}),
+		rules: &acl.Rules{}, log: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	for range 2 {
 		q, err := raftrpc.EncodeRequest(&raft.VoteRequest{Replica: raft.ReplicaKey{NodeID: 2}}, 2)

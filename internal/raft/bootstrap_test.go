@@ -77,9 +77,11 @@ func TestCandidateWithoutClusterID(t *testing.T) {
 		change func(*Config, *Recovered)
 		want   string
 	}{
-		"with an id":              {func(*Config, *Recovered) {}, "C"},
-		"without":                 {func(cfg *Config, _ *Recovered) { cfg.ClusterID = "" }, ""},
-		"without, bootstrapped":   {func(cfg *Config, r *Recovered) { cfg.ClusterID = ""; r.Beginning = bootstrapped }, "null"},
+		"with an id": {func(*Config, *Recovered) {}, "C"},
+		"without":    {func(cfg *Config, _ *Recovered) { cfg.ClusterID = "" }, ""},
+		"without, bootstrapped": {func(cfg *Config, r *Recovered) {
+			cfg.ClusterID, r.Beginning = "", bootstrapped
+		}, "null"},
 		"without, has a snapshot": {func(cfg *Config, r *Recovered) { cfg.ClusterID = ""; snapshotAt5(cfg, r) }, "null"},
 	} {
 		l := newLone(t, test.change)

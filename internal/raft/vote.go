@@ -72,8 +72,8 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 //   - A node that hears its leader keeps its epoch (Ongaro's thesis, 4.2.3). If the candidate has a majority, the
 //     leader will notice.
 //   - Among voters, the next epoch is believed. It costs nothing to be wrong about it.
-//   - For all others, this node looks for itself (see probeLeader), and the candidate asks again. An observer does so even for
-//     the next epoch, because no leader would follow it to one that doesn't exist.
+//   - For all others, this node looks for itself (see probeLeader), and the candidate asks again. An observer does so
+//     even for the next epoch, because no leader would follow it to one that doesn't exist.
 func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 	id := r.Replica.NodeID
 	switch {

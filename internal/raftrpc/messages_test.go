@@ -477,7 +477,8 @@ func FuzzResponse(f *testing.F) {
 	for i, c := range raftResponses {
 		_, newest := versionsOf(c.api)
 		q := requestFor(c.api, newest)
-		f.Add(int16(c.api), newest, wire.AppendResponse(nil, raftrpc.EncodeResponse(q, c.response, c.payload, nil), int32(i))[4:])
+		r := raftrpc.EncodeResponse(q, c.response, c.payload, nil)
+		f.Add(int16(c.api), newest, wire.AppendResponse(nil, r, int32(i))[4:])
 	}
 	for _, version := range []int16{0, 3, 5} {
 		q := raftrpc.NewApiVersionsRequest()

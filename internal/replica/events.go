@@ -18,7 +18,8 @@ type Sender func() []slog.Attr
 // interval, up to maxRefusals different ones.
 const (
 	refusalIntervalMillis raft.Millis = 60_000
-	maxRefusals                       = 32
+
+	maxRefusals = 32
 )
 
 // eventLog logs and counts the decisions of the active controller when they are committed.

@@ -19,7 +19,7 @@ type View struct {
 	Levels      []features.Level // finalized, kraft.version too
 	CaughtUp    bool             // the image has a metadata.version, and all that the leader is known to have committed
 	Loaded      bool             // the node has caught up at least once
-	Downgrading bool             // the files of this node still hold records of 4.4-KIP1262, although the cluster has left it
+	Downgrading bool             // the cluster has left 4.4-KIP1262, but the files of this node have not
 
 	replaced chan struct{}
 }

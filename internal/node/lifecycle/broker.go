@@ -247,7 +247,8 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 			return 0, false, nil
 		case <-timeout:
 			return 0, false, &problem.Problem{
-				What:  fmt.Sprintf("broker %d could not register within %v: %v", b.Registration.BrokerID, b.RegistrationTimeout, failure),
+				What: fmt.Sprintf("broker %d could not register within %v: %v",
+					b.Registration.BrokerID, b.RegistrationTimeout, failure),
 				Where: "initial.broker.registration.timeout.ms",
 				Fix:   wayOut(failure),
 			}

@@ -315,7 +315,8 @@ func (c *checker) replies(p *process, call *call, response raft.Response) {
 	if r, ok := response.(*raft.VoteResponse); ok && r.VoteGranted {
 		q := call.request.(*raft.VoteRequest)
 		if c.withoutID[q] && p.machine.clusterID != "" {
-			c.w.fail("%s has a cluster id, and votes for node %d, which would bootstrap a cluster without it", p, q.Replica.NodeID)
+			c.w.fail("%s has a cluster id, and votes for node %d, which would bootstrap a cluster without it",
+				p, q.Replica.NodeID)
 		}
 		if !q.PreVote {
 			c.voted(p, q.ReplicaEpoch, q.Replica)

@@ -34,8 +34,8 @@
 //   - Voter sets change by one voter at a time, and only when the set before is committed.
 //   - All nodes apply the same records and reach the same image. The image has a cluster id exactly if its level has
 //     cluster ids, and the id never changes (docs/design.md, section 11).
-//   - A voter with a cluster id never votes for a node that would bootstrap the cluster without one. The voters that must
-//     stop because they were formatted in another way than the cluster are a minority.
+//   - A voter with a cluster id never votes for a node that would bootstrap the cluster without one. The voters that
+//     must stop because they were formatted in another way than the cluster are a minority.
 //   - A log that is opened has everything that was synced, and nothing that was not written.
 //   - Each request gets one response. What a response acknowledges is committed.
 //   - A partition's leader comes from the ISR or the eligible replicas, unless an unclean election was allowed.

@@ -85,7 +85,8 @@ func (h *history) commit(b batch) {
 	image := h.loader.Image()
 	h.images[b.last] = image
 	h.clusterID = cmp.Or(h.clusterID, image.ClusterID())
-	if id := image.ClusterID(); (id != "") != image.MetadataVersion().SupportsClusterID() || id != "" && id != h.clusterID {
+	id := image.ClusterID()
+	if (id != "") != image.MetadataVersion().SupportsClusterID() || id != "" && id != h.clusterID {
 		h.w.fail("cluster %s has the id %q at metadata.version %v", h.clusterID, id, image.MetadataVersion())
 	}
 }
