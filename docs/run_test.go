@@ -131,10 +131,10 @@ func (r *runner) output(i int) string {
 	return there(string(text), r.dir, r.address)
 }
 
-// showLogs prints the end of each log file that the page wrote.
+// showLogs prints the end of each log file that the page wrote, except for segments.
 func (r *runner) showLogs(t *testing.T) {
 	filepath.WalkDir(r.dir, func(path string, d os.DirEntry, err error) error { //nolint:errcheck // the test has failed
-		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".log") && !strings.Contains(path, "__cluster_metadata") {
+		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".log") && !strings.HasPrefix(d.Name(), "000") {
 			lines := strings.Split(strings.TrimSpace(read(t, path)), "\n")
 			t.Logf("%s:\n%s", path, strings.Join(lines[max(0, len(lines)-15):], "\n"))
 		}
