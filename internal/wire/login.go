@@ -141,7 +141,11 @@ const tlsHello = 0x160301
 // news.
 func (c *connection) logHandshakeError(err error) {
 	remote := c.net.RemoteAddr()
+	refused, _ := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {
+	case refused != nil:
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: TLS handshake failed", "remote", remote, "reason", err,
+			"certificate", cut(refused.UnverifiedCertificates[0].Subject.String()))
 	case errors.As(err, new(tls.RecordHeaderError)):
 		// Unlike Kafka: no alert is sent. Java's clients take it for a length, and run out of memory (KAFKA-4090).
 		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the listener uses TLS, but the client does not",
@@ -149,11 +153,7 @@ func (c *connection) logHandshakeError(err error) {
 	case errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded) || c.ctx.Err() != nil:
 		c.server.log.Debug("connection closed: no TLS handshake", "remote", remote, "reason", err)
 	default:
-		about := []any{"remote", remote, "reason", err}
-		if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-			about = append(about, "certificate", cut(refused.UnverifiedCertificates[0].Subject.String()))
-		}
-		c.server.limitedLog.print(slog.LevelWarn, "connection closed: TLS handshake failed", about...)
+		c.server.limitedLog.print(slog.LevelWarn, "connection closed: TLS handshake failed", "remote", remote, "reason", err)
 	}
 }
 
