@@ -1,7 +1,7 @@
 package main
 
 import (
-	"io"
+	"encoding/binary"
 	"os"
 
 	"kstorage/internal/backup"
@@ -9,7 +9,7 @@ import (
 	"kstorage/internal/problem"
 )
 
-// isBackup reports whether a file begins as a snapshot does, with the offset 0. It leaves pipes unread.
+// isBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It leaves pipes unread.
 func isBackup(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return false
@@ -19,9 +19,11 @@ func isBackup(path string) bool {
 		return false
 	}
 	defer f.Close()
-	var offset [8]byte
-	_, err = io.ReadFull(f, offset[:])
-	return err == nil && offset == [8]byte{}
+	var batch struct {
+		Offset int64
+		Length int32
+	}
+	return binary.Read(f, binary.BigEndian, &batch) == nil && batch.Offset == 0 && batch.Length > 0
 }
 
 // checkBackup loads a backup, and adds its summary or its problem to the result.

@@ -6,6 +6,7 @@ import (
 
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
+	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
 
@@ -28,7 +29,8 @@ func (b *Builder) End() raft.EpochEnd { return b.end }
 // LoadSnapshot replaces the content with a snapshot. file is its name for errors.
 func (b *Builder) LoadSnapshot(in io.Reader, file string, id raft.SnapshotID) error {
 	var first bytes.Buffer
-	reader, err := snapshot.NewReader(io.TeeReader(in, &first), file)
+	// The reader scans zero bytes to their end, and first would keep them all.
+	reader, err := snapshot.NewReader(io.TeeReader(io.LimitReader(in, 2*record.MaxReadBytes), &first), file)
 	if err != nil {
 		return err
 	}
