@@ -102,6 +102,8 @@ func (a *active) write(sender Sender, decide func(next raft.Offset) *controller.
 			a.events.appended(a.writer.end, d, sender)
 			a.writer.addPending(a.controller.Image())
 			return nil
+		} else if a.writer.sizeBytes > 0 { // deposed after the first batches, which may still be committed
+			a.events.appended(neverCommitted, d, sender)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 
 	"kstorage/internal/controller"
@@ -39,6 +40,9 @@ type decision struct {
 	counts controller.Counts
 	sender Sender
 }
+
+// neverCommitted is the end of a decision that is only partly in the log. It stays pending until the epoch ends.
+const neverCommitted raft.Offset = math.MaxInt64
 
 func (l *eventLog) appended(end raft.Offset, d *controller.Draft, sender Sender) {
 	if events := d.Events(); len(events) > 0 {

@@ -5,7 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
 )
 
 func alice() []slog.Attr { return []slog.Attr{slog.String("principal", "User:alice")} }
@@ -33,6 +37,42 @@ func TestEventAtEndOfEpoch(t *testing.T) {
 	n.requireLogged(0, `msg="Broker registered"`)
 	n.requireLogged(1, `msg="Outcome unknown" decision="Broker registered" broker=7`)
 	n.requireLogged(1, "User:alice")
+}
+
+// deposedAfter is a host whose node loses its leadership after some appends.
+type deposedAfter struct {
+	*testNode
+	appends int
+}
+
+func (h *deposedAfter) Call(q raft.Request) (raft.Response, error) {
+	if h.appends--; h.appends < 0 {
+		return &raft.AppendResponse{Code: raft.NotLeaderOrFollower}, nil
+	}
+	return h.testNode.Call(q)
+}
+
+// The first batches of a decision can be committed without the others.
+func TestEventOfPartlyAppendedDraft(t *testing.T) {
+	for appends := range 2 {
+		n := newActive(t, clusterA)
+		a, q := n.metadata.active, kmsg.NewPtrDeleteTopicsRequest()
+		for _, name := range []string{"a", "b"} {
+			r, id := record.New(record.Topic, 0), uuid.UUID{name[0]}
+			r.SetText("Name", name)
+			r.SetUUID("TopicId", id)
+			n.must(a.writeRecords([]record.Record{r}))
+			q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: id})
+		}
+		a.writer.host, a.writer.maxBatchRecords = &deposedAfter{n, appends}, 1
+		n.request(q)
+		n.metadata.Deactivate()
+		if topics, _ := n.Load().Image.Topics(); topics != 2-appends {
+			t.Fatalf("%d topics are left after %d appends", topics, appends)
+		}
+		n.requireLogged(0, `msg="Topic deleted"`)
+		n.requireLogged(appends, `msg="Outcome unknown" decision="Topic deleted" topic=a`)
+	}
 }
 
 func TestExpiredSessionIsLoggedAndCounted(t *testing.T) {
