@@ -11,6 +11,7 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
+	"kstorage/internal/scram"
 )
 
 // Event describes a decision for the log. It has no secrets. docs/monitoring.md lists the messages.
@@ -76,10 +77,8 @@ func (d *Draft) reportConfig(r record.Record) {
 	}
 }
 
-var mechanismNames = map[int64]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
-
 func credentialAttrs(r record.Record) []slog.Attr {
-	return []slog.Attr{TextAttr("user", r.Text("Name")), slog.String("mechanism", mechanismNames[r.Int("Mechanism")])}
+	return []slog.Attr{TextAttr("user", r.Text("Name")), slog.String("mechanism", scram.Name(int8(r.Int("Mechanism"))))}
 }
 
 func (d *Draft) reportQuota(r record.Record) {
