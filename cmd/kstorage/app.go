@@ -70,5 +70,6 @@ Example:
 		// These variables may be set for format. They must not change what recover or start does.
 		ArgumentsOnly: map[string][]string{"recover": {"cluster-id"}, "start": {"standalone", "dry-run"}},
 		Bare:          map[string]string{"start": "config"},
+		Logging:       []string{"start"},
 	}
 }

@@ -60,7 +60,6 @@ Example:
 }
 
 func (s *session) start(ctx *urfave.Context) error {
-	s.JSONLines = !ctx.Bool("dry-run")
 	level, err := s.logLevel(ctx)
 	if err != nil {
 		return err
@@ -74,6 +73,7 @@ func (s *session) start(ctx *urfave.Context) error {
 		in.Content = []byte(builtInConfig)
 	}
 	if ctx.Bool("dry-run") {
+		s.JSONLines = false
 		return s.dryRun(ctx, in)
 	}
 	conf, err := s.parseConfig(in)

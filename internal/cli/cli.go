@@ -12,6 +12,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 	"sync"
 
@@ -67,6 +68,7 @@ func NewSession(world World, program string) *Session {
 func (s *Session) Run(g *Grammar, argv []string) int {
 	var err error
 	s.Args, err = g.Canonical(argv, s.Env)
+	s.JSONLines = slices.Contains(g.Logging, s.Command)
 	if s.Command != "" && !s.Help {
 		s.warnOfVariables(g)
 	}

@@ -20,6 +20,8 @@ type Grammar struct {
 	ArgumentFiles bool
 	// Bare has, for each command, the option whose value may also be its only argument.
 	Bare map[string]string
+	// Logging has the commands whose stderr is a log: see Session.JSONLines.
+	Logging []string
 }
 
 // RequiredFlag is an option that is required unless one of some others is set.
