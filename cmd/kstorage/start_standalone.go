@@ -116,7 +116,7 @@ func (s *session) nextSteps(conf *config.Config) string {
 	}
 	return fmt.Sprintf(`
 The controller is running at %[2]s. Try it from another terminal:
-  %[1]s quorum --bootstrap-controller %[2]s describe --status
+  %[1]s status --bootstrap-controller %[2]s
 
 Topics need a Kafka 4.4 broker. Copy Kafka's config/broker.properties or our examples/broker.properties here, then run:
   %[1]s format --config broker.properties --cluster-id-from-quorum
