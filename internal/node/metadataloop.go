@@ -67,7 +67,7 @@ func (m *metadataLoop) request(ctx context.Context, q kmsg.Request) kmsg.Respons
 	queued := time.Now()
 	m.Post(func() error {
 		m.queueTimes.Observe(time.Since(queued))
-		return m.metadata.HandleFrom(sender, q, func(r kmsg.Response) { response <- r })
+		return m.metadata.Handle(sender, q, func(r kmsg.Response) { response <- r })
 	})
 	select {
 	case r := <-response:

@@ -26,7 +26,9 @@ func brokerRegistration(id int32) *kmsg.BrokerRegistrationRequest {
 func TestResponseFollowsView(t *testing.T) {
 	n := newActive(t, clusterA)
 	var seen []*metadata.Broker
-	n.must(n.metadata.Handle(brokerRegistration(7), func(kmsg.Response) { seen = append(seen, n.Load().Image.Broker(7)) }))
+	n.must(n.metadata.Handle(nil, brokerRegistration(7), func(kmsg.Response) {
+		seen = append(seen, n.Load().Image.Broker(7))
+	}))
 	n.settle()
 	if len(seen) != 1 || seen[0] == nil {
 		t.Errorf("the responses saw %v", seen)
@@ -51,7 +53,7 @@ func TestHeartbeatBeforeFencing(t *testing.T) {
 	}
 	tickUntil(9000)
 	heartbeat.CurrentMetadataOffset = -1 // it would not be unfenced again
-	n.Post(func() error { return n.metadata.Handle(heartbeat, func(kmsg.Response) {}) })
+	n.Post(func() error { return n.metadata.Handle(nil, heartbeat, func(kmsg.Response) {}) })
 	tickUntil(12_000)
 	for _, b := range n.Load().Image.Brokers() {
 		if b.Fenced != (b.ID != heartbeat.BrokerID) {

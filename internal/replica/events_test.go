@@ -23,7 +23,7 @@ func (n *testNode) requireLogged(times int, text string) {
 
 func TestEventFollowsCommit(t *testing.T) {
 	n := newActive(t, clusterA)
-	n.must(n.metadata.HandleFrom(alice, brokerRegistration(7), func(kmsg.Response) {}))
+	n.must(n.metadata.Handle(alice, brokerRegistration(7), func(kmsg.Response) {}))
 	n.requireLogged(0, "Broker registered")
 	n.settle()
 	n.requireLogged(1, `msg="Broker registered" broker=7 brokerEpoch=2 reason="new broker" principal=User:alice`)
@@ -31,7 +31,7 @@ func TestEventFollowsCommit(t *testing.T) {
 
 func TestEventAtEndOfEpoch(t *testing.T) {
 	n := newActive(t, clusterA)
-	n.must(n.metadata.HandleFrom(alice, brokerRegistration(7), func(kmsg.Response) {}))
+	n.must(n.metadata.Handle(alice, brokerRegistration(7), func(kmsg.Response) {}))
 	n.metadata.Deactivate()
 	n.settle()
 	n.requireLogged(0, `msg="Broker registered"`)

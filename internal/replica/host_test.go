@@ -106,7 +106,7 @@ func (n *testNode) settle() {
 
 func (n *testNode) request(q kmsg.Request) (response kmsg.Response) {
 	n.t.Helper()
-	n.must(n.metadata.Handle(q, func(r kmsg.Response) { response = r }))
+	n.must(n.metadata.Handle(nil, q, func(r kmsg.Response) { response = r }))
 	n.settle()
 	return response
 }

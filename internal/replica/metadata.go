@@ -192,12 +192,7 @@ func (m *Metadata) publish() {
 
 // Handle lets the active controller decide on a request. It calls respond once, when all that the decision rests on is
 // committed. The response is NOT_CONTROLLER if this node is not the active controller, or ceases to be before that.
-func (m *Metadata) Handle(q kmsg.Request, respond func(kmsg.Response)) error {
-	return m.HandleFrom(nil, q, respond)
-}
-
-// HandleFrom is Handle with the client that the events of the decision name.
-func (m *Metadata) HandleFrom(sender Sender, q kmsg.Request, respond func(kmsg.Response)) error {
+func (m *Metadata) Handle(sender Sender, q kmsg.Request, respond func(kmsg.Response)) error {
 	if !m.isActive() {
 		respond(notController(q))
 		return nil

@@ -144,7 +144,7 @@ func (h *metadataHost) serve(c *call) {
 		t(q)
 	}
 	h.Post(func() error {
-		return h.Handle(q, func(r kmsg.Response) {
+		return h.Handle(nil, q, func(r kmsg.Response) {
 			if t := w.tamper.response; t != nil {
 				t(r)
 			}
