@@ -34,7 +34,11 @@ func (w *world) admin(build func(*metadata.Image) kmsg.Request) {
 // write sets quotas to the next numbers, again and again. So each write can be found in the log, and the image does not
 // grow.
 func (w *world) write() {
-	w.after(w.scenario.appendEvery/2+w.micros(w.scenario.appendEvery), w.write)
+	every := w.scenario.appendEvery
+	if w.healed > 0 { // a follower that gets one batch in each round trip must be able to catch up
+		every = max(every, 150*millisecond)
+	}
+	w.after(every/2+w.micros(every), w.write)
 	w.admin(func(*metadata.Image) kmsg.Request {
 		q := &kmsg.AlterClientQuotasRequest{}
 		for i := range 1 + w.intN(4)*w.intN(2) {
