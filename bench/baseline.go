@@ -5,35 +5,70 @@ package main
 import (
 	"context"
 	"flag"
+	"fmt"
 	"os/exec"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"kstorage/bench/load"
+	"kstorage/internal/wire"
 )
 
 var baselinePath = flag.String("baseline", "", "compare with this other build of kstorage, and measure nothing else")
 
 const baseline system = "baseline"
 
-// measureBaseline measures commits and topics of two builds. Their order cancels a steady drift of the machine's speed.
+// The speed of a disk drifts within seconds, so both builds run at once and take short turns.
+const (
+	baselineTurn  = 100 * time.Millisecond
+	baselineTurns = 40
+)
+
+// measureBaseline measures commits and topics of two builds, on several pairs of clusters.
 func measureBaseline(l *lab) ([]*figure, error) {
 	l.commands[baseline] = func(config string) *exec.Cmd { return exec.Command(*baselinePath, "start", "-c", config) }
 	var all figures
-	for _, s := range slices.Repeat([]system{ours, baseline, baseline, ours}, sized(4, 1)) {
-		add := func(name string, sample float64) {
-			all.add(s, sample, figure{name: name, unit: perSecond, rate: true, rivals: []rival{{baseline, 0}}})
-		}
-		err := l.measureFleet(s, quorumSize, func(f *fleet) error {
-			r, err := load.Run(orderOf(1, commitTime), func(ctx context.Context, _ int) error { return f.leader.commit(ctx) })
-			if err != nil {
-				return err
-			}
-			add("commits, 1 client", r.PerSecond)
-			return f.measureTopics(warmup, add)
+	for _, pair := range slices.Repeat([][2]system{{ours, baseline}, {baseline, ours}}, sized(2, 1)) {
+		err := l.measureFleet(pair[0], quorumSize, func(first *fleet) error {
+			return l.measureFleet(pair[1], quorumSize, func(second *fleet) error {
+				return alternateBuilds(&all, pair, [2]*fleet{first, second})
+			})
 		})
 		if err != nil {
 			return all, err
 		}
 	}
 	return all, nil
+}
+
+func alternateBuilds(all *figures, systems [2]system, fleets [2]*fleet) error {
+	var clients [2][topicClients]*wire.Client
+	for i, f := range fleets {
+		for j := range topicClients {
+			clients[i][j] = f.newClient()
+			defer clients[i][j].Close()
+		}
+	}
+	var created atomic.Int64
+	rivals := []rival{{baseline, 0}}
+	for turn := range 2 * sized(baselineTurns, 1) {
+		i := turn % 2
+		commits, err := load.Run(orderOf(1, baselineTurn), func(ctx context.Context, _ int) error {
+			return fleets[i].leader.commit(ctx)
+		})
+		if err != nil {
+			return err
+		}
+		topics, err := load.Run(orderOf(topicClients, baselineTurn), func(ctx context.Context, client int) error {
+			return createTopics(ctx, clients[i][client], 1, fmt.Sprint("topic-", created.Add(1)))
+		})
+		if err != nil {
+			return err
+		}
+		all.add(systems[i], commits.P50, figure{name: "commit latency, 1 client", unit: "ms", rivals: rivals})
+		all.add(systems[i], topics.PerSecond,
+			figure{name: "CreateTopics, 16 clients", unit: perSecond, rate: true, rivals: rivals})
+	}
+	return nil
 }
