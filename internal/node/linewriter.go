@@ -13,6 +13,10 @@ const (
 	maxPendingBytes = 4 << 20
 	// flushTimeout is how long the last lines may take at the end.
 	flushTimeout = 3 * time.Second
+
+	// Above burstWrites in a second, lines are gathered for gatherTime. A write for each would slow commits down.
+	burstWrites = 50
+	gatherTime  = 10 * time.Millisecond
 )
 
 var errTooSlow = errors.New("the file is too slow")
@@ -69,7 +73,13 @@ func (l *LineWriter) run() {
 	defer close(l.done)
 	var text []byte
 	torn := false // the file ends within a line
+	writes, since := 0, time.Now()
 	for range l.more {
+		if writes++; time.Since(since) > time.Second {
+			writes, since = 0, time.Now()
+		} else if writes > burstWrites {
+			time.Sleep(gatherTime)
+		}
 		l.mu.Lock()
 		text, l.pending = l.pending, text[:0]
 		l.mu.Unlock()

@@ -41,8 +41,9 @@ func (m *metadataLoop) run(ctx context.Context) error {
 func (m *metadataLoop) loop(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for {
-		if at := m.metadata.Deadline(); at != replica.Never {
+	for alarmAt := replica.Never; ; {
+		if at := m.metadata.Deadline(); at < alarmAt { // an earlier alarm stays
+			alarmAt = at
 			timer.Reset(m.until(at))
 		}
 		select {
@@ -50,6 +51,7 @@ func (m *metadataLoop) loop(ctx context.Context) error {
 			return nil
 		case <-m.box.ready:
 		case <-timer.C:
+			alarmAt = replica.Never
 		}
 		if err := m.box.run(); err != nil {
 			return err

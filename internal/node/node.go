@@ -94,7 +94,7 @@ func newNode(o Options) *node {
 	if o.Status != nil {
 		n.display = n.newDisplay()
 	}
-	n.FS = &watchedFS{o.FS, n.Log, &n.operations.Fsync}
+	n.FS = &watchedFS{FS: o.FS, log: n.Log, times: &n.operations.Fsync}
 	if o.RequestLog != nil {
 		n.requests = newRequestLog(o.RequestLog, o.Log)
 	}

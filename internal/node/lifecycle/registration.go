@@ -21,6 +21,9 @@ const (
 
 	// registrationShows is how long the record of an accepted registration may be on the way to this node.
 	registrationShows = time.Second
+
+	// registrationCheck is how often a registered controller looks at the view. To wake at each commit would slow those.
+	registrationCheck = 250 * time.Millisecond
 )
 
 // Controller keeps a controller registered (KIP-919): as soon as the metadata is there, and each time it
@@ -55,6 +58,8 @@ func (r *Controller) Run(ctx context.Context) {
 				pause = time.After(backoff)
 				backoff = min(2*backoff, registrationBackoffMax)
 			}
+		} else if v.CaughtUp && v.Image.Controller(r.request.ControllerID) != nil {
+			pause = time.After(registrationCheck)
 		}
 		select {
 		case <-ctx.Done():
