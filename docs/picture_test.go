@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,10 +12,16 @@ import (
 
 const picture = "benchmarks.svg"
 
-// benchmarks.svg and the README show figures of the first table in benchmarks.md.
+// pictured are the rows that the picture shows.
+var pictured = []string{
+	"producer's wait, crashed broker", "failover after a crash", "start of a controller", "memory of an idle controller",
+	"`format`",
+}
+
+// benchmarks.svg and the README show figures of benchmarks.md.
 func TestPicture(t *testing.T) {
-	first, _, _ := strings.Cut(read(t, "benchmarks.md"), "\n## ")
-	drawn := draw(t, first)
+	page := read(t, "benchmarks.md")
+	drawn := draw(t, page)
 	if *update {
 		check(t, os.WriteFile(picture, []byte(drawn), 0o644))
 	}
@@ -26,15 +33,14 @@ func TestPicture(t *testing.T) {
 		t.Error("the README has no figures")
 	}
 	for _, row := range shown {
-		if !strings.Contains(first, row) {
+		if !strings.Contains(page, row) {
 			t.Errorf("the README has %s, but benchmarks.md has not", row)
 		}
 	}
 }
 
-// comparison is a row with the same unit for kstorage and Apache Kafka. Without a unit, it is a rate, and more is
-// better: the picture leaves it out.
-var comparison = regexp.MustCompile(`(?m)^\| ([^|]+) \| (\d+) (ms|MiB) \| (\d+) (?:ms|MiB) \|`)
+// comparison is the start of a row with a time or a size for kstorage and for Apache Kafka.
+var comparison = regexp.MustCompile(`(?m)^\| ([^|]+) \| ([\d.]+) (ms|MiB) \| ([\d.]+) (?:ms|MiB)[^|]*\|`)
 
 // The colours have enough contrast on the picture's own background, which is dark if the reader prefers that.
 const pictureHead = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 760 %[1]d" width="760" height="%[1]d" role="img">
@@ -55,26 +61,28 @@ text.ours { font-weight: bold }
 <rect class="kafka" x="360" y="18" width="14" height="14"/><text x="380" y="30">Apache Kafka</text>
 `
 
-// draw returns a picture with a pair of bars for each comparison in the table. Each pair has its own scale.
-func draw(t *testing.T, table string) string {
+// draw returns a picture with a pair of bars for each pictured row. Each pair has its own scale.
+func draw(t *testing.T, page string) string {
 	const top, row, longest = 50, 50, 400
-	rows := comparison.FindAllStringSubmatch(table, -1)
-	if len(rows) == 0 {
-		t.Fatal("no figures")
+	rows := slices.DeleteFunc(comparison.FindAllStringSubmatch(page, -1), func(m []string) bool {
+		return !slices.Contains(pictured, m[1])
+	})
+	if len(rows) != len(pictured) {
+		t.Fatalf("benchmarks.md has %d of the rows %q", len(rows), pictured)
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, pictureHead, top+row*len(rows)+5)
 	for i, m := range rows {
-		ours, err := strconv.Atoi(m[2])
+		ours, err := strconv.ParseFloat(m[2], 64)
 		check(t, err)
-		kafka, err := strconv.Atoi(m[4])
+		kafka, err := strconv.ParseFloat(m[4], 64)
 		check(t, err)
-		y, width := top+row*i, max(2, longest*ours/kafka)
+		y, width := top+row*i, max(2, int(longest*ours/kafka))
 		fmt.Fprintf(&b, `<text x="235" y="%d" text-anchor="end">%s</text>`+"\n", y+23, strings.ReplaceAll(m[1], "`", ""))
 		fmt.Fprintf(&b, `<rect class="ours" x="250" y="%d" width="%d" height="16"/>`, y, width)
-		fmt.Fprintf(&b, `<text class="ours" x="%d" y="%d">%d %s</text>`+"\n", 258+width, y+13, ours, m[3])
+		fmt.Fprintf(&b, `<text class="ours" x="%d" y="%d">%g %s</text>`+"\n", 258+width, y+13, ours, m[3])
 		fmt.Fprintf(&b, `<rect class="kafka" x="250" y="%d" width="%d" height="16"/>`, y+18, longest)
-		fmt.Fprintf(&b, `<text x="%d" y="%d">%d %s</text>`+"\n", 258+longest, y+31, kafka, m[3])
+		fmt.Fprintf(&b, `<text x="%d" y="%d">%g %s</text>`+"\n", 258+longest, y+31, kafka, m[3])
 	}
 	return b.String() + "</svg>\n"
 }
