@@ -33,7 +33,7 @@ func Text(message string) *string {
 	return &text
 }
 
-// All answers of kmsg call an error code ErrorCode and its text ErrorMessage. They are rare enough to be found by name.
+// All responses of kmsg call an error code ErrorCode and its text ErrorMessage.
 
 // Answer returns an answer to q that has nothing but an error. The error is at the top, or in an item for each item of
 // q if the API has no error code at the top. message is sent if the API has a field for it. "" becomes null.
@@ -187,39 +187,4 @@ func refuseItems(r kmsg.Response, q kmsg.Request, code int16, message *string) {
 			r.Results = append(r.Results, item)
 		}
 	}
-}
-
-// Of returns the error code of an answer: the one at the top, else the first one in an item, else 0.
-func Of(r kmsg.Response) int16 { return find(reflect.ValueOf(r).Elem(), math.MaxInt) }
-
-// find looks at the first items of each list.
-func find(v reflect.Value, items int) int16 {
-	switch v.Kind() {
-	case reflect.Slice:
-		if v.Type().Elem().Kind() != reflect.Struct {
-			return 0
-		}
-		for i := range min(v.Len(), items) {
-			if code := find(v.Index(i), items); code != 0 {
-				return code
-			}
-		}
-	case reflect.Struct:
-		if field := v.FieldByName("ErrorCode"); field.IsValid() && field.Int() != 0 {
-			return int16(field.Int())
-		}
-		for i := range v.NumField() {
-			if code := find(v.Field(i), items); code != 0 {
-				return code
-			}
-		}
-	}
-	return 0
-}
-
-// IsNotController tells whether an answer is that of a node which is not the active controller. The consensus layer has
-// a code of its own for this.
-func IsNotController(r kmsg.Response) bool {
-	code := find(reflect.ValueOf(r).Elem(), 1) // such a node refuses all items
-	return code == kerr.NotController.Code || code == kerr.NotLeaderForPartition.Code
 }

@@ -64,3 +64,32 @@ func TestName(t *testing.T) {
 		}
 	}
 }
+
+func TestOf(t *testing.T) {
+	// The items of this response stand before its own error code.
+	metadata := func(top, first, second int16) kmsg.Response {
+		return &kmsg.MetadataResponse{ErrorCode: top, Topics: []kmsg.MetadataResponseTopic{
+			{Partitions: []kmsg.MetadataResponseTopicPartition{{ErrorCode: first}}}, {ErrorCode: second},
+		}}
+	}
+	for name, c := range map[string]struct {
+		response      kmsg.Response
+		code          int16
+		notController bool
+	}{
+		"no error":                 {metadata(0, 0, 0), 0, false},
+		"the top goes first":       {metadata(3, 41, 5), 3, false},
+		"nested in the first item": {metadata(0, 41, 5), 41, true},
+		"only in a later item":     {metadata(0, 0, 41), 41, false},
+	} {
+		code, notController := errorcode.Of(c.response), errorcode.IsNotController(c.response)
+		if code != c.code || notController != c.notController {
+			t.Errorf("%s: code %d, not the controller: %v", name, code, notController)
+		}
+	}
+	for key := range int16(kmsg.MaxKey + 1) {
+		if r := kmsg.ResponseForKey(key); r != nil && errorcode.Of(r) != 0 {
+			t.Errorf("an empty %T has error %d", r, errorcode.Of(r))
+		}
+	}
+}
