@@ -139,6 +139,21 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
+func TestFlexibleVersions(t *testing.T) {
+	for key := int16(-1); key <= kmsg.MaxKey+1; key++ {
+		q := kmsg.RequestForKey(key)
+		for version := int16(-1); version < 30; version++ {
+			if q != nil {
+				q.SetVersion(version)
+			}
+			h := RequestHeader{Key: key, Version: version}
+			if flexible, known := h.flexible(); known != (q != nil) || flexible != (known && q.IsFlexible()) {
+				t.Errorf("API %d v%d: flexible %v, known %v", key, version, flexible, known)
+			}
+		}
+	}
+}
+
 // FuzzRequestHeader checks that a header that is accepted means the same after it was encoded again, and that decoding
 // it allocates nothing but the client id.
 func FuzzRequestHeader(f *testing.F) {

@@ -4,6 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
+	"sort"
+	"sync"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,13 +42,23 @@ func (h *RequestHeader) instance() string {
 // flexible reports whether the header has version 2, which ends with tagged fields (KIP-482), and whether the API is
 // known. Header version 0 is gone since Kafka 4.0.
 func (h *RequestHeader) flexible() (flexible, known bool) {
-	q := kmsg.RequestForKey(h.Key)
-	if q == nil {
-		return false, false
-	}
-	q.SetVersion(h.Version)
-	return q.IsFlexible(), true
+	first, known := firstFlexibleVersions()[h.Key]
+	return known && int(h.Version) >= first, known
 }
+
+// firstFlexibleVersions has the first flexible version of each API. kmsg only says so for an allocated request.
+var firstFlexibleVersions = sync.OnceValue(func() map[int16]int {
+	versions := map[int16]int{}
+	for key := range int16(kmsg.MaxKey + 1) {
+		if q := kmsg.RequestForKey(key); q != nil {
+			versions[key] = sort.Search(math.MaxInt16+1, func(version int) bool {
+				q.SetVersion(int16(version))
+				return q.IsFlexible()
+			})
+		}
+	}
+	return versions
+})
 
 // Errors of DecodeRequestHeader. For an unknown API, the version of the header is unknown too.
 var (
