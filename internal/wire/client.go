@@ -8,6 +8,7 @@ import (
 	"net"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -101,7 +102,7 @@ func (c *Client) Call(
 // start is Call without waiting. It works only if there is a connection that no request uses, and reports whether it
 // did. Then done gets what Call returns, in another goroutine.
 func (c *Client) start(
-	ctx context.Context, key, newest int16, build func(version int16) (kmsg.Request, error),
+	timeout time.Duration, key, newest int16, build func(version int16) (kmsg.Request, error),
 	done func(kmsg.Response, error),
 ) bool {
 	select {
@@ -110,7 +111,8 @@ func (c *Client) start(
 		return false
 	}
 	if c.link != nil && !c.link.old() {
-		if q, err := c.link.build(key, newest, build); err == nil && c.link.send(ctx, q, func(r kmsg.Response, err error) {
+		q, err := c.link.build(key, newest, build)
+		if err == nil && c.link.send(watchTimeout(timeout), q, func(r kmsg.Response, err error) {
 			<-c.turn
 			done(r, c.named(err))
 		}) == nil {

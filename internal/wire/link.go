@@ -35,8 +35,24 @@ type link struct {
 type exchange struct {
 	request kmsg.Request
 	id      int32
-	stop    func() bool // watching its context
+	stop    func() bool // ends its watch
 	done    func(kmsg.Response, error)
+}
+
+// watch arranges that abort is called when a request is to be given up. stop cancels that.
+type watch func(abort func(reason error)) (stop func() bool)
+
+func watchContext(ctx context.Context) watch {
+	return func(abort func(error)) func() bool {
+		return context.AfterFunc(ctx, func() { abort(context.Cause(ctx)) })
+	}
+}
+
+// watchTimeout is cheaper than a context with a timeout. A follower needs one to acknowledge each batch.
+func watchTimeout(timeout time.Duration) watch {
+	return func(abort func(error)) func() bool {
+		return time.AfterFunc(timeout, func() { abort(context.DeadlineExceeded) }).Stop
+	}
 }
 
 // requestBytes is room for most requests.
@@ -45,7 +61,7 @@ const requestBytes = 256
 // send sends q, in its version. No other request may be under way. If send returns no error, the reading goroutine
 // later calls done with the answer, or with the reason why there is none. After either error the connection is useless.
 // send waits until the peer takes the request. It does not block if the request fits into the buffers of the socket.
-func (l *link) send(ctx context.Context, q kmsg.Request, done func(kmsg.Response, error)) error {
+func (l *link) send(watch watch, q kmsg.Request, done func(kmsg.Response, error)) error {
 	l.last++
 	e := &exchange{request: q, id: l.last, done: done}
 	l.mu.Lock()
@@ -54,7 +70,7 @@ func (l *link) send(ctx context.Context, q kmsg.Request, done func(kmsg.Response
 		return l.err
 	}
 	l.waiting = e
-	e.stop = context.AfterFunc(ctx, func() { l.fail(e, context.Cause(ctx)) }) // nothing else ends a Write
+	e.stop = watch(func(reason error) { l.fail(e, reason) }) // nothing else ends a Write
 	l.mu.Unlock()
 	// Memory of its own: the answer may be here, and the next request on its way, before this Write returns.
 	if _, err := l.conn.Write(AppendRequest(make([]byte, 0, requestBytes), q, l.self, e.id)); err != nil {
@@ -66,7 +82,7 @@ func (l *link) send(ctx context.Context, q kmsg.Request, done func(kmsg.Response
 // roundTrip sends q and waits for its end.
 func (l *link) roundTrip(ctx context.Context, q kmsg.Request) (r kmsg.Response, err error) {
 	ended := make(chan struct{})
-	if err := l.send(ctx, q, func(response kmsg.Response, failure error) {
+	if err := l.send(watchContext(ctx), q, func(response kmsg.Response, failure error) {
 		r, err = response, failure
 		close(ended)
 	}); err != nil {

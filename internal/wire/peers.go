@@ -97,16 +97,15 @@ func (p *Peers) Send(s raft.Send) {
 		p.running.Go(func() { p.finish(to, s, nil, errNoAddress) })
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(s.TimeoutMillis)*time.Millisecond)
+	timeout := time.Duration(s.TimeoutMillis) * time.Millisecond
 	key := int16(raftrpc.Key(s.Request))
 	newest := newestOf(key)
 	build := func(version int16) (kmsg.Request, error) { return raftrpc.EncodeRequest(s.Request, version) }
-	done := func(r kmsg.Response, err error) {
-		cancel()
-		p.finish(to, s, r, err)
-	}
-	if !to.client.start(ctx, key, newest, build, done) {
+	done := func(r kmsg.Response, err error) { p.finish(to, s, r, err) }
+	if !to.client.start(timeout, key, newest, build, done) {
 		p.running.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), timeout)
+			defer cancel()
 			r, err := to.client.Call(ctx, key, newest, build)
 			if login, ok := errors.AsType[*LoginError](err); ok && login.lasting() {
 				select {
