@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"encoding/binary"
 	"fmt"
 	"iter"
 	"slices"
@@ -50,9 +51,9 @@ func InternalTopic(name string) bool {
 
 // topics is all topics, and what is counted of their partitions.
 type topics struct {
-	byID       btree.Map[string, *topic]
-	ids        btree.Map[string, string] // by nameKey
-	loads      btree.Map[int32, load]    // by broker; NoLeader has the partitions without a leader
+	byID       *btree.BTreeG[topicEntry]
+	ids        btree.Map[string, uuid.UUID] // by nameKey
+	loads      btree.Map[int32, load]       // by broker; NoLeader has the partitions without a leader
 	partitions int
 	unbalanced int    // partitions whose leader is not the preferred one
 	written    *topic // the last one, because changes of partitions come by topic
@@ -60,7 +61,25 @@ type topics struct {
 
 func newTopics() topics {
 	const degree = 8 // small nodes, because each request copies those on the path to its topic
-	return topics{byID: *btree.NewMap[string, *topic](degree), ids: *btree.NewMap[string, string](degree)}
+	return topics{
+		byID: btree.NewBTreeGOptions(topicEntry.less, btree.Options{Degree: degree, NoLocks: true}),
+		ids:  *btree.NewMap[string, uuid.UUID](degree),
+	}
+}
+
+// topicEntry repeats the id of its topic, so that a search follows no pointers: ids are random, and each pointer would
+// be a cache miss.
+type topicEntry struct {
+	high, low uint64
+	topic     *topic
+}
+
+func entryOf(id uuid.UUID, t *topic) topicEntry {
+	return topicEntry{binary.BigEndian.Uint64(id[:8]), binary.BigEndian.Uint64(id[8:]), t}
+}
+
+func (a topicEntry) less(b topicEntry) bool {
+	return a.high < b.high || a.high == b.high && a.low < b.low
 }
 
 // load is the number of partitions that a broker leads or has a replica of.
@@ -83,7 +102,7 @@ func (t *topic) public() Topic { return Topic{ID: t.id, Name: t.name, Partitions
 // clone returns an independent copy, which has no topic in common to write.
 func (t *topics) clone() topics {
 	c := *t
-	c.byID, c.ids, c.loads = *t.byID.Copy(), *t.ids.Copy(), *t.loads.Copy()
+	c.byID, c.ids, c.loads = t.byID.Copy(), *t.ids.Copy(), *t.loads.Copy()
 	return c
 }
 
@@ -98,8 +117,8 @@ func (i *Image) topic(id uuid.UUID) *topic {
 	if t := i.topics.written; t != nil && t.id == id {
 		return t
 	}
-	t, _ := i.topics.byID.Get(string(id[:]))
-	return t
+	e, _ := i.topics.byID.Get(entryOf(id, nil))
+	return e.topic
 }
 
 // TopicByID returns a topic.
@@ -116,13 +135,13 @@ func (i *Image) TopicByName(name string) (Topic, bool) {
 	if !ok {
 		return Topic{}, false
 	}
-	return i.TopicByID(uuid.UUID([]byte(id)))
+	return i.TopicByID(id)
 }
 
 // Colliding returns a topic whose name differs from name in dots and underscores only.
 func (i *Image) Colliding(name string) (other string, ok bool) {
 	prefix := collisionKey(name)
-	i.topics.ids.Ascend(prefix, func(key, _ string) bool {
+	i.topics.ids.Ascend(prefix, func(key string, _ uuid.UUID) bool {
 		found, same := strings.CutPrefix(key, prefix)
 		if same && found != name {
 			other, ok = found, true
@@ -141,10 +160,7 @@ func (i *Image) Unbalanced() int { return i.topics.unbalanced }
 // AllTopics returns the topics by name, where a dot counts as an underscore.
 func (i *Image) AllTopics() iter.Seq[Topic] {
 	return func(yield func(Topic) bool) {
-		i.topics.ids.Scan(func(_, id string) bool {
-			t, _ := i.topics.byID.Get(id)
-			return yield(t.public())
-		})
+		i.topics.ids.Scan(func(_ string, id uuid.UUID) bool { return yield(i.topic(id).public()) })
 	}
 }
 
@@ -188,8 +204,8 @@ func (i *Image) Partitions(topic uuid.UUID) iter.Seq[*Partition] {
 // changed. To look for something among 400,000 of them takes milliseconds.
 func (i *Image) AllPartitions() iter.Seq2[uuid.UUID, *Partition] {
 	return func(yield func(uuid.UUID, *Partition) bool) {
-		i.topics.byID.Scan(func(_ string, t *topic) bool {
-			return t.rows.each(func(p *Partition) bool { return yield(t.id, p) })
+		i.topics.byID.Scan(func(e topicEntry) bool {
+			return e.topic.rows.each(func(p *Partition) bool { return yield(e.topic.id, p) })
 		})
 	}
 }
@@ -206,7 +222,7 @@ func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
 	if t.owner != i.owner {
 		c := *t
 		c.owner, c.rows = i.owner, slices.Clone(t.rows)
-		i.topics.byID.Set(string(id[:]), &c)
+		i.topics.byID.Set(entryOf(id, &c))
 		t = &c
 	}
 	if last := i.topics.written; last != nil { // it probably has all of its partitions
@@ -251,21 +267,21 @@ func (i *Image) addTopic(r record.Record) error {
 	if i.topic(id) != nil {
 		return fmt.Errorf("there is a topic with the id %s already", kafkaid.String(id))
 	}
-	key := string(id[:])
-	if _, taken := i.topics.ids.Set(nameKey(name), key); taken {
+	if _, taken := i.topics.ids.Set(nameKey(name), id); taken {
 		return fmt.Errorf("there is a topic with the name %s already", name)
 	}
-	i.topics.byID.Set(key, &topic{owner: i.owner, id: id, name: name})
+	i.topics.byID.Set(entryOf(id, &topic{owner: i.owner, id: id, name: name}))
 	return nil
 }
 
 // removeTopic replays a RemoveTopicRecord: the topic's configuration goes too. Unlike Kafka: there it stays if it was
 // set since the last published image, so that the state depends on how many batches a node replays at once.
 func (i *Image) removeTopic(id uuid.UUID) error {
-	t, ok := i.topics.byID.Delete(string(id[:]))
+	e, ok := i.topics.byID.Delete(entryOf(id, nil))
 	if !ok {
 		return fmt.Errorf("no topic has the id %s", kafkaid.String(id))
 	}
+	t := e.topic
 	i.topics.written = nil
 	t.rows.each(func(p *Partition) bool {
 		i.count(p, -1)
