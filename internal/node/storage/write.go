@@ -139,6 +139,9 @@ func (st *Storage) DowngradeProperties() error {
 			dirs = append(dirs, d)
 		}
 	}
+	if len(dirs) == 0 { // as at almost every commit
+		return nil
+	}
 	return st.write(dirs)
 }
 
