@@ -3,6 +3,8 @@ package node
 import (
 	"io/fs"
 	"log/slog"
+	"slices"
+	"sync"
 	"time"
 
 	"kstorage/internal/disk"
@@ -17,20 +19,56 @@ type watchedFS struct {
 	disk.FS
 	log   *slog.Logger
 	times *status.Histogram
+
+	mu      sync.Mutex
+	running []*fsync // oldest first, without those that were logged
+	armed   bool     // a call of check is scheduled. A timer for each fsync would slow commits down.
+}
+
+type fsync struct {
+	path  string
+	began time.Time
 }
 
 func (w *watchedFS) watch(path string, sync func() error) error {
-	began := time.Now()
-	warning := time.AfterFunc(slowFsync, func() {
-		w.log.Warn("An fsync hangs: check the disk", "path", path, "for", slowFsync)
-	})
+	f := w.begin(path)
 	err := sync()
-	took := time.Since(began)
+	took := time.Since(f.began)
 	w.times.Observe(took)
-	if !warning.Stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if i := slices.Index(w.running, f); i >= 0 {
+		w.running = slices.Delete(w.running, i, i+1)
+	} else {
 		w.log.Warn("The fsync has returned", "path", path, "after", took.Round(time.Millisecond))
 	}
 	return err
+}
+
+func (w *watchedFS) begin(path string) *fsync {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f := &fsync{path, time.Now()}
+	w.running = append(w.running, f)
+	if !w.armed {
+		w.armed = true
+		time.AfterFunc(slowFsync, w.check)
+	}
+	return f
+}
+
+// check logs the fsyncs that hang, and runs again when the next one would.
+func (w *watchedFS) check() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for ; len(w.running) > 0; w.running = w.running[1:] {
+		if left := slowFsync - time.Since(w.running[0].began); left > 0 {
+			time.AfterFunc(left, w.check)
+			return
+		}
+		w.log.Warn("An fsync hangs: check the disk", "path", w.running[0].path, "for", slowFsync)
+	}
+	w.armed = false
 }
 
 func (w *watchedFS) SyncDir(name string) error {

@@ -1,8 +1,12 @@
 package node
 
 import (
+	"fmt"
 	"io/fs"
 	"log/slog"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -38,6 +42,28 @@ func TestHangingFsync(t *testing.T) {
 					t.Errorf("no %s in:\n%s", want, logged.String())
 				}
 			}
+		}
+	})
+}
+
+// Overlapping fsyncs share a timer. Each is logged once, slowFsync after its own start.
+func TestOverlappingFsyncs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged lines
+		w := newNode(Options{FS: slowDisk{}, Log: slog.New(slog.NewTextHandler(&logged, nil))}).FS.(*watchedFS)
+		for i, seconds := range []time.Duration{4, 20, 1, 7} {
+			go w.watch(strconv.Itoa(i), func() error { time.Sleep(seconds * time.Second); return nil })
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Minute)
+		var got []string
+		line := regexp.MustCompile(`:(\d\d)\.000.* (hangs|returned).* path=(\d)`)
+		for _, m := range line.FindAllStringSubmatch(logged.String(), -1) {
+			got = append(got, fmt.Sprintf("%s %s at %s", m[3], m[2], m[1]))
+		}
+		want := []string{"1 hangs at 06", "3 hangs at 08", "3 returned at 10", "1 returned at 21"}
+		if !slices.Equal(got, want) {
+			t.Errorf("logged %q, want %q", got, want)
 		}
 	})
 }
