@@ -2,7 +2,12 @@ package node
 
 import (
 	"context"
+	"math"
 	"sync"
+	"time"
+
+	"kstorage/internal/raft"
+	"kstorage/internal/replica"
 )
 
 // mailbox has the work of a loop: functions of any goroutine, which the loop calls in the order of the calls of put. It
@@ -13,13 +18,33 @@ type mailbox struct {
 	ready chan struct{} // has a token if there may be work
 	ended chan struct{} // closed by close
 
+	// Of the loop alone.
+	alarm   *time.Timer // calls wake, which is cheaper than a select on a timer's channel at each turn
+	alarmAt raft.Millis
+	spare   []func() error // memory for work
+
 	mu      sync.Mutex
 	work    []func() error
 	stopped error // why the loop has ended
 }
 
 func newMailbox() *mailbox {
-	return &mailbox{ready: make(chan struct{}, 1), ended: make(chan struct{})}
+	m := &mailbox{ready: make(chan struct{}, 1), ended: make(chan struct{})}
+	m.alarm = time.AfterFunc(math.MaxInt64, m.wake)
+	return m
+}
+
+// wait returns when there is work, at the deadline, or earlier. An earlier alarm stays, so a deadline that each input
+// moves on costs nothing.
+func (m *mailbox) wait(c clock, deadline raft.Millis) {
+	if m.alarmAt <= c.Now() {
+		m.alarmAt = replica.Never
+	}
+	if deadline < m.alarmAt {
+		m.alarmAt = deadline
+		m.alarm.Reset(c.until(deadline))
+	}
+	<-m.ready
 }
 
 // put adds work, unless the loop has ended. An error of f ends the loop.
@@ -29,6 +54,11 @@ func (m *mailbox) put(f func() error) {
 		m.work = append(m.work, f)
 	}
 	m.mu.Unlock()
+	m.wake()
+}
+
+// wake ends the current or the next wait.
+func (m *mailbox) wake() {
 	select {
 	case m.ready <- struct{}{}:
 	default:
@@ -54,13 +84,15 @@ func (m *mailbox) do(ctx context.Context, f func()) error {
 func (m *mailbox) run() error {
 	m.mu.Lock()
 	work := m.work
-	m.work = nil
+	m.work, m.spare = m.spare, nil
 	m.mu.Unlock()
 	for _, f := range work {
 		if err := f(); err != nil {
 			return err
 		}
 	}
+	clear(work)
+	m.spare = work[:0]
 	return nil
 }
 
@@ -69,5 +101,6 @@ func (m *mailbox) close(reason error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.work, m.stopped = nil, reason
+	m.alarm.Stop()
 	close(m.ended)
 }

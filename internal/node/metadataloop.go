@@ -39,19 +39,11 @@ func (m *metadataLoop) run(ctx context.Context) error {
 }
 
 func (m *metadataLoop) loop(ctx context.Context) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for alarmAt := replica.Never; ; {
-		if at := m.metadata.Deadline(); at < alarmAt { // an earlier alarm stays
-			alarmAt = at
-			timer.Reset(m.until(at))
-		}
-		select {
-		case <-ctx.Done():
+	defer context.AfterFunc(ctx, m.box.wake)()
+	for {
+		m.box.wait(m.clock, m.metadata.Deadline())
+		if ctx.Err() != nil {
 			return nil
-		case <-m.box.ready:
-		case <-timer.C:
-			alarmAt = replica.Never
 		}
 		if err := m.box.run(); err != nil {
 			return err

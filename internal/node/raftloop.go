@@ -35,10 +35,6 @@ type raftLoop struct {
 	syncs   chan struct{}  // starts a Sync
 	helpers sync.WaitGroup // the goroutines beside the loop
 
-	// Of the loop alone.
-	timer   *time.Timer
-	alarmAt raft.Millis // when timer fires; replica.Never: it has fired
-
 	refusal atomic.Int32 // the error with which another node has refused this one, maybe for lack of rights, since then
 	heard   atomic.Int64 // when the leader answered a Fetch for the last time, in raft.Millis; 0: never
 	appends atomic.Int64 // AppendLogs so far
@@ -83,7 +79,6 @@ func newRaftLoop(
 		logger:  logger,
 		box:     newMailbox(),
 		syncs:   make(chan struct{}, 1),
-		timer:   time.NewTimer(0),
 		waiting: map[raft.RequestID]chan replica.Response{},
 	}
 	l.consensus = replica.NewConsensus(cfg, log, rec, l)
@@ -96,7 +91,6 @@ func newRaftLoop(
 func (l *raftLoop) run() error {
 	l.helpers.Go(l.syncLoop)
 	reason := l.loop()
-	l.timer.Stop()
 	l.box.close(fmt.Errorf("%w: %w", errStopped, reason))
 	close(l.syncs)
 	l.peers.Close()
@@ -113,12 +107,7 @@ func (l *raftLoop) loop() error {
 	}
 	for {
 		l.consensus.Flush()
-		l.setAlarm()
-		select {
-		case <-l.box.ready:
-		case <-l.timer.C:
-			l.alarmAt = replica.Never
-		}
+		l.box.wait(l.clock, l.consensus.Deadline())
 		if err := l.turn(); err != nil {
 			return err
 		}
@@ -131,15 +120,6 @@ func (l *raftLoop) turn() error {
 		return err
 	}
 	return l.consensus.Tick()
-}
-
-// setAlarm lets the loop wake up when something is due. An alarm that is set for earlier stays, and the loop
-// looks again when it comes: a deadline that each input moves on costs nothing.
-func (l *raftLoop) setAlarm() {
-	if at := l.consensus.Deadline(); at < l.alarmAt {
-		l.alarmAt = at
-		l.timer.Reset(l.clock.until(at))
-	}
 }
 
 func (l *raftLoop) OnInput(in raft.Input) raft.Input {

@@ -21,11 +21,10 @@ func BenchmarkQuorumStep(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		n.q.input(raft.Tick{})
-		<-n.q.box.ready
+		n.q.box.wait(n.q.clock, n.q.consensus.Deadline())
 		if err := n.q.turn(); err != nil {
 			b.Fatal(err)
 		}
-		n.q.setAlarm()
 	}
 }
 

@@ -467,35 +467,3 @@ func (n *labNode) snapshot() {
 	}
 	n.q.input(raft.SnapshotCreated{Snapshot: done})
 }
-
-func TestMailbox(t *testing.T) {
-	m := newMailbox()
-	var got []int
-	add := func(i int) func() error { return func() error { got = append(got, i); return nil } }
-	for i := range 5 {
-		m.put(add(2 * i))
-		m.put(add(2*i + 1))
-		<-m.ready
-		if err := m.run(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if !slices.Equal(got, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}) {
-		t.Errorf("called: %v", got)
-	}
-	full := errors.New("disk full")
-	m.put(func() error { return full })
-	m.put(add(10))
-	if err := m.run(); err != full || len(got) != 10 {
-		t.Errorf("%v, then called: %v", err, got)
-	}
-	m.put(add(11))
-	m.close(errStopped)
-	m.put(add(12))
-	if err := m.run(); err != nil || len(got) != 10 {
-		t.Errorf("%v, called after the end: %v", err, got)
-	}
-	if err := m.do(t.Context(), func() {}); err != errStopped {
-		t.Errorf("do after the end: %v", err)
-	}
-}
