@@ -32,7 +32,7 @@ type raftLoop struct {
 	meter     *status.Meter // nil: nobody looks
 
 	box     *mailbox
-	syncs   chan struct{}  // starts a Sync
+	syncs   chan raft.Role // starts a Sync, for a node in this role
 	helpers sync.WaitGroup // the goroutines beside the loop
 
 	refusal atomic.Int32 // the error with which another node has refused this one, maybe for lack of rights, since then
@@ -78,7 +78,7 @@ func newRaftLoop(
 		clock:   c,
 		logger:  logger,
 		box:     newMailbox(),
-		syncs:   make(chan struct{}, 1),
+		syncs:   make(chan raft.Role, 1),
 		waiting: map[raft.RequestID]chan replica.Response{},
 	}
 	l.consensus = replica.NewConsensus(cfg, log, rec, l)
@@ -165,20 +165,24 @@ func (l *raftLoop) AfterEffect(e raft.Effect) {
 
 func (l *raftLoop) Send(s raft.Send)     { l.peers.Send(s) }
 func (l *raftLoop) Notify(e raft.Effect) { l.notify(e) }
-func (l *raftLoop) StartSync()           { l.syncs <- struct{}{} }
+func (l *raftLoop) StartSync()           { l.syncs <- l.consensus.Core.Role() }
 
 // gatherYields is how often those who can run may do so before a group is written.
 const gatherYields = 10
 
 func (l *raftLoop) syncLoop() {
 	var before, group int64 // appends in front of the last group, and in it
-	for range l.syncs {
-		// Who was answered with the last group comes back at once if he has more to write, and would wait for two fsyncs, the
-		// one that begins now and his own. One client alone is not kept waiting.
-		if group > 1 {
+	for role := range l.syncs {
+		switch {
+		case group > 1:
+			// The clients of the last group may write again at once. They would wait for this fsync and for their own.
 			for range gatherYields {
 				runtime.Gosched()
 			}
+		case role == raft.Leader:
+			// The Fetch responses go first, because the followers have the longer path. Their goroutines are queued behind
+			// this one, which keeps its processor when the fsync begins.
+			runtime.Gosched()
 		}
 		appends := l.appends.Load()
 		before, group = appends, appends-before
