@@ -6,6 +6,8 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"log"
+	"math"
 	"os/exec"
 	"slices"
 	"sync/atomic"
@@ -19,8 +21,10 @@ var baselinePath = flag.String("baseline", "", "compare with this other build of
 
 const baseline system = "baseline"
 
-// The speed of a disk drifts within seconds, so both builds run at once and take short turns.
+// The speed of a disk drifts within seconds, so both builds run at once and take short turns. Two clusters of one
+// build still differ by some percent, so it takes many pairs to see less.
 const (
+	baselinePairs = 16
 	baselineTurn  = 100 * time.Millisecond
 	baselineTurns = 40
 )
@@ -29,7 +33,7 @@ const (
 func measureBaseline(l *lab) ([]*figure, error) {
 	l.commands[baseline] = func(config string) *exec.Cmd { return exec.Command(*baselinePath, "start", "-c", config) }
 	var all figures
-	for _, pair := range slices.Repeat([][2]system{{ours, baseline}, {baseline, ours}}, sized(2, 1)) {
+	for _, pair := range slices.Repeat([][2]system{{ours, baseline}, {baseline, ours}}, sized(baselinePairs/2, 1)) {
 		err := l.measureFleet(pair[0], quorumSize, func(first *fleet) error {
 			return l.measureFleet(pair[1], quorumSize, func(second *fleet) error {
 				return alternateBuilds(&all, pair, [2]*fleet{first, second})
@@ -39,7 +43,30 @@ func measureBaseline(l *lab) ([]*figure, error) {
 			return all, err
 		}
 	}
+	for _, f := range all {
+		mean, standardError := pairedRatio(f, sized(baselineTurns, 1))
+		log.Printf("%s: turn by turn %.3f×, standard error %.3f", f.name, mean, standardError)
+	}
 	return all, nil
+}
+
+// pairedRatio returns how many times better this build is. Each pair of clusters counts as one measurement: the median
+// ratio of its adjacent turns.
+func pairedRatio(f *figure, turns int) (mean, standardError float64) {
+	var ratios []float64
+	for i, own := range f.samples[ours] {
+		ratio := f.samples[baseline][i] / own
+		if f.rate {
+			ratio = 1 / ratio
+		}
+		ratios = append(ratios, ratio)
+	}
+	var n, sum, squares float64
+	for pair := range slices.Chunk(ratios, turns) {
+		median := quantile(pair, 0.5)
+		n, sum, squares = n+1, sum+median, squares+median*median
+	}
+	return sum / n, math.Sqrt((squares - sum*sum/n) / (n - 1) / n)
 }
 
 func alternateBuilds(all *figures, systems [2]system, fleets [2]*fleet) error {

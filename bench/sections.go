@@ -61,7 +61,7 @@ func together(parts ...measurement) measurement {
 func selectSections(names []string) (selected []section, err error) {
 	switch {
 	case *baselinePath != "":
-		return []section{{"baseline", 70, measureBaseline, nil}}, nil
+		return []section{{"baseline", 310, measureBaseline, nil}}, nil
 	case len(names) == 0:
 		return published, nil
 	}
