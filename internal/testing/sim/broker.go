@@ -82,8 +82,8 @@ func (b *broker) heartbeat() {
 		BrokerID: b.id, BrokerEpoch: b.epoch, CurrentMetadataOffset: int64(p.metadata.view.Image.Offset),
 		WantFence: b.wantFence, WantShutdown: b.stopping, OfflineLogDirs: b.offline,
 	}
-	if b.wantFence || b.stopping {
-		p.w.history.mayFence[session{b.id, b.epoch}] = true
+	if b.stopping {
+		p.w.history.stopping[session{b.id, b.epoch}] = true
 	}
 	b.waiting, b.wantFence = true, false
 	p.askLeader(q, func(response kmsg.Response) {

@@ -82,9 +82,9 @@ func (c *checker) appended(p *process, batches []raft.Batch, leads bool) {
 // ledAppend checks a batch made by a leader.
 func (c *checker) ledAppend(p *process, in raft.Batch, b batch) {
 	d := p.directory
-	p.hasLed = true
+	p.mayBeReadyFrom(b.end())
 	if b.data && c.w.brokers != nil {
-		c.w.history.checkFencing(p, b.bytes)
+		c.w.history.appended(p, b)
 	}
 	for _, r := range in.Control {
 		if _, ok := r.(raft.LeaderChange); ok {

@@ -87,8 +87,7 @@ func (w *world) electLeader(t metadata.Topic, partition int32) kmsg.Request {
 		Topics: []kmsg.ElectLeadersRequestTopic{{Topic: t.Name, Partitions: []int32{partition}}},
 	}
 	if w.chance(0.5) {
-		q.ElectionType = 1
-		w.history.mayElectUnclean[topicPartition{t.Name, partition}] = true
+		q.ElectionType = uncleanElection
 	}
 	return q
 }

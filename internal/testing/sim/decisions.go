@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
@@ -12,15 +14,19 @@ import (
 
 // The invariants of the active controller's decisions.
 
-const uncleanConfig = "unclean.leader.election.enable"
+const (
+	uncleanConfig   = "unclean.leader.election.enable"
+	uncleanElection = 1 // an ElectionType
+)
 
 type topicPartition struct {
 	topic     string
 	partition int32
 }
 
-// checkRecord replays a committed record on image, and checks the step.
-func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r record.Record) {
+// checkRecord replays a committed record on image, and checks the step. A client has asked for an unclean election of
+// the partition requested, if any.
+func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r record.Record, requested topicPartition) {
 	switch r.Message {
 	case record.RegisterBroker:
 		old, epoch := image.Broker(int32(r.Int("BrokerId"))), r.Int("BrokerEpoch")
@@ -32,7 +38,9 @@ func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r recor
 		if old, ok := image.Partition(topic.ID, int32(r.Int("PartitionId"))); ok {
 			must(image.Replay(r, offset))
 			next, _ := image.Partition(topic.ID, old.ID)
-			if why := h.checkPartition(image, topic.Name, &old, &next); why != "" {
+			unclean, _ := image.Config(config.OfTopic, topic.Name, uncleanConfig)
+			mayBeUnclean := unclean == "true" || requested == topicPartition{topic.Name, old.ID}
+			if why := h.checkPartition(image, &old, &next, mayBeUnclean); why != "" {
 				h.w.fail("offset %d: %s: %s-%d was %s, and is %s", offset, why, topic.Name, old.ID, describe(&old), describe(&next))
 			}
 			return
@@ -42,16 +50,17 @@ func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r recor
 }
 
 // checkPartition returns what is wrong with the change of a partition, or "".
-func (h *history) checkPartition(image *metadata.Image, topic string, old, next *metadata.Partition) string {
+func (h *history) checkPartition(image *metadata.Image, old, next *metadata.Partition, mayBeUnclean bool) string {
 	did, leader := &h.w.did, next.Leader
 	reassigned := old.Reassigning() && !next.Reassigning()
 	if reassigned {
 		did.reassigned++
 	}
-	unclean, _ := image.Config(config.OfTopic, topic, uncleanConfig)
 	switch {
-	case next.Epoch <= old.Epoch || next.LeaderEpoch < old.LeaderEpoch:
-		return "an epoch goes back"
+	case next.Epoch <= old.Epoch:
+		return "the partition epoch goes back"
+	case next.LeaderEpoch < old.LeaderEpoch, next.LeaderEpoch == old.LeaderEpoch && leader != old.Leader:
+		return "the leader epoch goes back"
 	case leader == old.Leader || leader == metadata.NoLeader:
 	case !canServe(image, next, leader):
 		return "the new leader is offline"
@@ -63,7 +72,7 @@ func (h *history) checkPartition(image *metadata.Image, topic string, old, next 
 		// The old leader has reported it in sync with this very change.
 	case !next.Recovering:
 		return "the new leader was neither in sync nor eligible, and is not marked as recovering"
-	case unclean == "true", h.mayElectUnclean[topicPartition{topic, old.ID}],
+	case mayBeUnclean,
 		old.ISR.Len() == 0 && old.ELR.Len() <= 1 && old.LastKnownELR.Contains(leader): // KIP-966: no replica is left
 		did.uncleanElections++
 	default:
@@ -72,7 +81,15 @@ func (h *history) checkPartition(image *metadata.Image, topic string, old, next 
 	return ""
 }
 
-// checkFencing checks a batch that a leader appends: no broker is fenced whose heartbeats arrive there.
+// appended takes a data batch that a leader appends.
+func (h *history) appended(p *process, b batch) {
+	if q, ok := p.metadata.deciding.(*kmsg.ElectLeadersRequest); ok && q.ElectionType == uncleanElection {
+		h.mayElectUnclean[batchKey{b.epoch, b.base}] = topicPartition{q.Topics[0].Topic, q.Topics[0].Partitions[0]}
+	}
+	h.checkFencing(p, b.bytes)
+}
+
+// checkFencing checks that no broker is fenced whose heartbeats arrive at the leader, unless it asks for that.
 func (h *history) checkFencing(p *process, batch []byte) {
 	for _, r := range records(batch) {
 		if p.metadata.onEvidence && r.Message == record.PartitionChange && r.Int("LeaderRecoveryState") == 1 {
@@ -86,7 +103,8 @@ func (h *history) checkFencing(p *process, batch []byte) {
 			h.checkEarlyFencing(p, s.broker)
 			continue
 		}
-		if h.mayFence[s] {
+		q, ok := p.metadata.deciding.(*kmsg.BrokerHeartbeatRequest)
+		if ok && s == (session{q.BrokerID, q.BrokerEpoch}) && (q.WantFence || h.stopping[s]) {
 			continue
 		}
 		h.w.did.expiries++

@@ -16,7 +16,8 @@
 //	metadata    the host of its metadata side, which lags behind
 //	broker      a Kafka broker: registers, sends heartbeats, changes ISRs, loses directories, shuts down
 //	clients     write, create, delete, reassign, upgrade and downgrade
-//	history     replays the committed log, and compares views, snapshots and responses with it
+//	history     replays the committed log, and compares views and snapshots with it
+//	responses   checks what the active controller acknowledges
 //	decisions   checks each record of the active controller
 //	checker     checks Raft's guarantees after every event
 //	tamper      plants bugs from outside, to test the checker
@@ -53,5 +54,5 @@
 //
 // # Left out
 //
-// Data corruption on disk, disks that lie about fsync, malicious nodes, and clocks that go back.
+// Data corruption on disk, disks that lie about fsync, malicious nodes, and monotonic clocks that go back.
 package sim

@@ -9,10 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"kstorage/features"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
@@ -22,35 +18,26 @@ import (
 
 // history replays the committed log by itself. What nodes publish, write and acknowledge is compared with it.
 type history struct {
-	w         *world
-	loader    *metadata.Loader
-	images    map[raft.Offset]*metadata.Image // after each batch, by its last offset
-	hashes    map[raft.Offset]uint32          // of those that were compared
-	clusterID string
+	w            *world
+	loader       *metadata.Loader
+	images       map[raft.Offset]*metadata.Image // after each batch, by its last offset
+	hashes       map[raft.Offset]uint32          // of those that were compared
+	clusterID    string
+	kraftVersion int16
 
 	writes      map[int64]raft.Offset // where each numbered write is
-	changes     map[change]bool       // the other committed changes that clients ask for
-	producerIDs map[int64]bool        // the first ids of the blocks that were handed out
+	producerIDs []producerIDBlock     // that were handed out
 	progress    raft.Offset           // of the first write that was sent after the faults and acknowledged; 0: none
 
-	mayFence        map[session]bool // the broker has asked for it
-	mayElectUnclean map[topicPartition]bool
-}
-
-// change identifies a record: by its type, and by a topic or by a name and a number.
-type change struct {
-	message *record.Message
-	topic   uuid.UUID
-	name    string
-	number  int64
+	stopping        map[session]bool            // the broker has asked to shut down; an older heartbeat may complete that
+	mayElectUnclean map[batchKey]topicPartition // the batches that were written for such a request
 }
 
 func newHistory(w *world) *history {
 	return &history{
 		w: w, loader: metadata.NewLoader(metadata.SnapshotPolicy{}, 0),
 		images: map[raft.Offset]*metadata.Image{}, hashes: map[raft.Offset]uint32{},
-		writes: map[int64]raft.Offset{}, changes: map[change]bool{}, producerIDs: map[int64]bool{},
-		mayFence: map[session]bool{}, mayElectUnclean: map[topicPartition]bool{},
+		writes: map[int64]raft.Offset{}, stopping: map[session]bool{}, mayElectUnclean: map[batchKey]topicPartition{},
 	}
 }
 
@@ -75,9 +62,14 @@ func (h *history) commit(b batch) {
 	if image := h.loader.Image(); b.data && image.MetadataVersion() != 0 {
 		image = image.Clone()
 		for offset, r := range records(b.bytes) {
-			h.note(offset, r)
-			h.checkRecord(image, offset, r)
+			if r.Message == record.ClientQuota {
+				h.writes[int64(r.Float("Value"))] = offset
+			}
+			h.checkRecord(image, offset, r, h.mayElectUnclean[batchKey{b.epoch, b.base}])
 		}
+	}
+	if !b.data {
+		h.noteKRaftVersion(b)
 	}
 	if err := h.loader.Replay(b.bytes); err != nil {
 		h.w.fail("the committed log cannot be replayed: %v", err)
@@ -91,69 +83,13 @@ func (h *history) commit(b batch) {
 	}
 }
 
-func (h *history) note(offset raft.Offset, r record.Record) {
-	c := change{message: r.Message}
-	switch r.Message {
-	case record.ClientQuota:
-		h.writes[int64(r.Float("Value"))] = offset
-	case record.Topic, record.RemoveTopic:
-		c.topic = r.UUID("TopicId")
-	case record.FeatureLevel:
-		c.name, c.number = r.Text("Name"), r.Int("FeatureLevel")
-	case record.RegisterBroker:
-		c.number = r.Int("BrokerEpoch")
-	case record.ProducerIds:
-		c.number = r.Int("NextProducerId")
-	}
-	h.changes[c] = true
-}
-
-// acknowledged checks that what a response promises is committed. The checker sees to it that this is never lost.
-func (h *history) acknowledged(p *process, request kmsg.Request, response kmsg.Response) {
-	require := func(code int16, committed bool, count *int) {
-		if code != 0 {
-			return
+func (h *history) noteKRaftVersion(b batch) {
+	decoded, err := raft.DecodeBatches(b.bytes)
+	must(err)
+	for _, r := range decoded[0].Control {
+		if v, ok := r.(raft.KRaftVersion); ok {
+			h.kraftVersion = v.Version
 		}
-		if *count++; !committed {
-			h.w.fail("%s acknowledges a change that is not committed: %+v", p, response)
-		}
-	}
-	switch did := &h.w.did; r := response.(type) {
-	case *kmsg.AlterClientQuotasResponse:
-		for i, e := range request.(*kmsg.AlterClientQuotasRequest).Entries {
-			number := int64(e.Ops[0].Value)
-			require(r.Entries[i].ErrorCode, h.writes[number] > 0, &did.acked)
-			if r.Entries[i].ErrorCode == 0 && !h.w.faulting && number > h.w.writesBefore {
-				h.progress = cmp.Or(h.progress, h.writes[number])
-			}
-		}
-	case *kmsg.CreateTopicsResponse:
-		t := r.Topics[0]
-		require(t.ErrorCode, h.changes[change{message: record.Topic, topic: t.TopicID}], &did.created)
-	case *kmsg.DeleteTopicsResponse:
-		t := r.Topics[0]
-		require(t.ErrorCode, h.changes[change{message: record.RemoveTopic, topic: t.TopicID}], &did.deleted)
-	case *kmsg.AlterPartitionResponse:
-		for _, t := range r.Topics {
-			now, exists := h.loader.Image().Partition(t.TopidID, t.Partitions[0].Partition)
-			require(t.Partitions[0].ErrorCode, !exists || now.Epoch >= t.Partitions[0].PartitionEpoch, &did.isrChanges)
-		}
-	case *kmsg.BrokerRegistrationResponse:
-		require(r.ErrorCode, h.changes[change{message: record.RegisterBroker, number: r.BrokerEpoch}], &did.registrations)
-	case *kmsg.UpdateFeaturesResponse:
-		if u := request.(*kmsg.UpdateFeaturesRequest).FeatureUpdates[0]; u.Feature != features.KRaftVersionName {
-			c := change{message: record.FeatureLevel, name: u.Feature, number: int64(u.MaxVersionLevel)}
-			require(r.ErrorCode, h.changes[c], &did.levelChanges)
-		}
-	case *kmsg.AllocateProducerIDsResponse:
-		c := change{message: record.ProducerIds, number: r.ProducerIDStart + int64(r.ProducerIDLen)}
-		if require(r.ErrorCode, h.changes[c], &did.producerIDs); r.ErrorCode != 0 {
-			return
-		}
-		if h.producerIDs[r.ProducerIDStart] {
-			h.w.fail("%s hands out the producer ids from %d twice", p, r.ProducerIDStart)
-		}
-		h.producerIDs[r.ProducerIDStart] = true
 	}
 }
 
@@ -170,7 +106,7 @@ func (h *history) published(p *process, before, v *replica.View) {
 	switch {
 	case offset < last || offset >= h.w.check.committedEnd():
 		h.w.fail("%s publishes offset %d after %d; the commit is at %d", p, offset, last, h.w.check.committedEnd())
-	case v.CaughtUp && offset+1 < p.readyFrom && !p.hasLed:
+	case v.CaughtUp && (p.readyFrom == 0 || offset+1 < p.readyFrom):
 		h.w.fail("%s is ready at offset %d, but its leader had committed up to %d", p, offset, p.readyFrom)
 	case p.machine.kafka && !v.KafkaCanRead():
 		h.w.fail("%s cannot read its log any more: metadata.version is %v", p, v.Image.MetadataVersion())

@@ -25,8 +25,10 @@ type metadataHost struct {
 	view      replica.View
 	contacts  map[session]raft.Millis // when the last heartbeat arrived
 
-	onEvidence  bool        // the controller is deciding on evidence of a crash
-	fencedEarly raft.Millis // when it last fenced a broker for that
+	deciding    kmsg.Request // the request that the controller is deciding on, as it was sent
+	written     position     // of its last append
+	onEvidence  bool         // the controller is deciding on evidence of a crash
+	fencedEarly raft.Millis  // when it last fenced a broker for that
 }
 
 // errEnded is the error of calls into a process that has ended.
@@ -101,8 +103,11 @@ func (h *metadataHost) Inspect(read func(*raft.Core)) error {
 func (h *metadataHost) Call(q raft.Request) (response raft.Response, err error) {
 	p, w := h.p, h.p.w
 	p.receive(&call{request: q, done: func(a answer) { response = a.response }})
-	if a, ok := q.(*raft.AppendRequest); ok && int(a.Batch.LastOffset-a.Batch.BaseOffset)+1 == w.maxBatchRecords &&
-		w.faulty(w.scenario.splits) {
+	a, ok := q.(*raft.AppendRequest)
+	if r, _ := response.(*raft.AppendResponse); r != nil && r.Code == raft.NoError {
+		h.written = position{a.Batch.Epoch, a.Batch.LastOffset}
+	}
+	if ok && int(a.Batch.LastOffset-a.Batch.BaseOffset)+1 == w.maxBatchRecords && w.faulty(w.scenario.splits) {
 		w.did.splits++
 		p.input(raft.Resign{Epoch: a.Batch.Epoch})
 	}
@@ -140,21 +145,32 @@ func (h *metadataHost) serve(c *call) {
 	if q, ok := q.(*kmsg.BrokerHeartbeatRequest); ok {
 		h.contacts[session{q.BrokerID, q.BrokerEpoch}] = h.Now()
 	}
+	received := q
 	if t := w.tamper.request; t != nil {
-		t(q)
+		received = t(q)
 	}
 	h.Post(func() error {
-		return h.Handle(nil, q, func(r kmsg.Response) {
+		var decided position // zero during the decision
+		h.deciding = q
+		defer func() { h.deciding, decided = nil, h.position() }()
+		return h.Handle(nil, received, func(r kmsg.Response) {
 			if t := w.tamper.response; t != nil {
 				t(r)
 			}
 			if w.verbose {
 				w.logf("%s responds to %+v with %+v", h.p, q, r)
 			}
-			w.history.acknowledged(h.p, q, r)
+			w.history.acknowledged(h.p, cmp.Or(decided, h.position()), q, r)
 			w.network.answer(c, answer{controllerResponse: r})
 		})
 	})
+}
+
+func (h *metadataHost) position() position {
+	if image := h.view.Image; image.Epoch > h.written.epoch || image.Offset > h.written.offset {
+		return position{image.Epoch, image.Offset}
+	}
+	return h.written
 }
 
 // askLeader sends a request to the active controller, as the view knows it. done gets nil if no response comes.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/metadata"
@@ -54,28 +55,83 @@ func reusedBrokerEpoch() tamper {
 	})
 }
 
-// Each election that a client asks for is an unclean one, of all partitions.
+// resetPartition turns the record of a new partition into one that replaces a partition whose leader has changed. It
+// keeps only one of the epochs ahead.
+func resetPartition(keptEpoch string) func() tamper {
+	return func() tamper {
+		return rewrite(record.Partition, func(image *metadata.Image, r record.Record) {
+			for topic, p := range image.AllPartitions() {
+				if p.LeaderEpoch > 0 {
+					r.SetUUID("TopicId", topic)
+					r.SetInt("PartitionId", int64(p.ID))
+					r.SetInt(keptEpoch, 1<<20)
+				}
+			}
+		})
+	}
+}
+
+// misread gives the controller a changed copy of each request of one type.
+func misread[Q kmsg.Request](change func(Q)) tamper {
+	return tamper{request: func(q kmsg.Request) kmsg.Request {
+		changed, ok := kmsg.RequestForKey(q.Key()).(Q)
+		if !ok {
+			return q
+		}
+		changed.SetVersion(q.GetVersion())
+		must(changed.ReadFrom(q.AppendTo(nil)))
+		change(changed)
+		return changed
+	}}
+}
+
+// Each election that a client asks for is an unclean one, of all partitions. The client gets an error.
 func alwaysUnclean() tamper {
-	return tamper{request: func(q kmsg.Request) {
-		if q, ok := q.(*kmsg.ElectLeadersRequest); ok {
-			q.ElectionType, q.Topics = 1, nil
+	t := misread(func(q *kmsg.ElectLeadersRequest) { q.ElectionType, q.Topics = uncleanElection, nil })
+	t.response = func(r kmsg.Response) {
+		if r, ok := r.(*kmsg.ElectLeadersResponse); ok {
+			r.ErrorCode = kerr.UnknownServerError.Code
 		}
-	}}
+	}
+	return t
 }
 
-// The controller only validates new topics, and reports success.
 func phantomTopic() tamper {
-	return tamper{request: func(q kmsg.Request) {
-		if q, ok := q.(*kmsg.CreateTopicsRequest); ok {
-			q.ValidateOnly = true
-		}
-	}}
+	return misread(func(q *kmsg.CreateTopicsRequest) { q.ValidateOnly = true })
 }
 
+func phantomUpgrade() tamper {
+	return misread(func(q *kmsg.UpdateFeaturesRequest) { q.ValidateOnly = true })
+}
+
+func phantomElection() tamper {
+	return misread(func(q *kmsg.ElectLeadersRequest) { q.Topics = q.Topics[:0] })
+}
+
+func phantomReassignment() tamper {
+	return misread(func(q *kmsg.AlterPartitionAssignmentsRequest) { q.Topics = nil })
+}
+
+func phantomDirectory() tamper {
+	return misread(func(q *kmsg.AssignReplicasToDirsRequest) { q.Directories[0].ID = metadata.UnassignedDirectory })
+}
+
+// A broker that has asked to be fenced is fenced again after its next heartbeat.
+func repeatedFencing() tamper {
+	since := map[session]int{}
+	return misread(func(q *kmsg.BrokerHeartbeatRequest) {
+		if s := (session{q.BrokerID, q.BrokerEpoch}); q.WantFence || since[s] > 0 {
+			since[s]++
+			q.WantFence = since[s]%2 == 1
+		}
+	})
+}
+
+// Each block begins with the last id of the one before.
 func reusedProducerIDs() tamper {
 	return tamper{response: func(r kmsg.Response) {
 		if r, ok := r.(*kmsg.AllocateProducerIDsResponse); ok {
-			r.ProducerIDStart = 0
+			r.ProducerIDStart, r.ProducerIDLen = r.ProducerIDStart-1, r.ProducerIDLen+1
 		}
 	}}
 }

@@ -38,9 +38,8 @@ type process struct {
 	served        raft.RequestID
 	highWatermark raft.Offset
 	voters        []raft.Voter // as of the current effect: one step may commit with one set, and then append the next
-	hasLed        bool
-	readyFrom     raft.Offset // the lowest high watermark that a leader has sent it; 0: none
-	status        raft.Status // after the last step
+	readyFrom     raft.Offset  // the lowest high watermark that a leader has sent it, or that it can have as one; 0: none
+	status        raft.Status  // after the last step
 }
 
 func (p *process) String() string { return fmt.Sprintf("node %d", p.machine.id) }
@@ -328,11 +327,13 @@ func (p *process) OnInput(in raft.Input) raft.Input {
 		p.w.check.snapshot(p, in.Snapshot.ID)
 	case raft.Answered:
 		if r, ok := in.Response.(*raft.FetchResponse); ok && r.HighWatermark > 0 {
-			p.readyFrom = min(r.HighWatermark, cmp.Or(p.readyFrom, r.HighWatermark))
+			p.mayBeReadyFrom(r.HighWatermark)
 		}
 	}
 	return in
 }
+
+func (p *process) mayBeReadyFrom(end raft.Offset) { p.readyFrom = min(end, cmp.Or(p.readyFrom, end)) }
 
 // OnEffect sees an effect before it is carried out, and may replace it.
 func (p *process) OnEffect(e raft.Effect) raft.Effect {

@@ -14,7 +14,7 @@ type tamper struct {
 	effect    func(*process, raft.Effect) raft.Effect
 	recovered func(*machine, *raft.Recovered)
 	config    func(*raft.Config, *replica.Config)
-	request   func(kmsg.Request)  // changes what the controller gets
-	response  func(kmsg.Response) // changes what it sends
-	hasty     bool                // leaders bootstrap the cluster without asking the voters
+	request   func(kmsg.Request) kmsg.Request // returns what the controller gets
+	response  func(kmsg.Response)             // changes what it sends
+	hasty     bool                            // leaders bootstrap the cluster without asking the voters
 }

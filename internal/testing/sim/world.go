@@ -81,6 +81,8 @@ type counts struct {
 	earlyFencings                                int
 	created, deleted, reassigned                 int
 	isrChanges, producerIDs, elections           int
+	reassignments, requestedElections            int
+	assignments, kraftUpgrades                   int
 	eligibleElections, uncleanElections          int
 }
 

@@ -1,0 +1,131 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/features"
+	"kstorage/internal/errorcode"
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+)
+
+// position is the last record that an active controller had loaded or written.
+type position struct {
+	epoch  raft.Epoch
+	offset raft.Offset
+}
+
+// acknowledged checks a response. The log must be committed up to its decision, and the image at that very offset must
+// have what it promises. The checker sees to it that this is never lost.
+func (h *history) acknowledged(p *process, decided position, request kmsg.Request, response kmsg.Response) {
+	image := h.images[decided.offset]
+	require := func(code int16, count *int, holds func() bool) {
+		if code != 0 {
+			return
+		}
+		if *count++; image == nil || image.Epoch != decided.epoch || !holds() {
+			h.w.fail("%s acknowledges %s, but the change is not committed at offset %d: %+v",
+				p, kmsg.NameForKey(request.Key()), decided.offset, request)
+		}
+	}
+	switch did := &h.w.did; r := response.(type) {
+	case *kmsg.AlterClientQuotasResponse:
+		for i, e := range request.(*kmsg.AlterClientQuotasRequest).Entries {
+			number := int64(e.Ops[0].Value)
+			require(r.Entries[i].ErrorCode, &did.acked, func() bool { return h.writes[number] > 0 })
+			if r.Entries[i].ErrorCode == 0 && !h.w.faulting && number > h.w.writesBefore {
+				h.progress = cmp.Or(h.progress, h.writes[number])
+			}
+		}
+	case *kmsg.CreateTopicsResponse:
+		require(r.Topics[0].ErrorCode, &did.created, func() bool {
+			want := request.(*kmsg.CreateTopicsRequest).Topics[0]
+			t, _ := image.TopicByID(r.Topics[0].TopicID)
+			return t.Name == want.Topic && t.Partitions == int(want.NumPartitions)
+		})
+	case *kmsg.DeleteTopicsResponse:
+		require(r.Topics[0].ErrorCode, &did.deleted, func() bool {
+			_, exists := image.TopicByID(request.(*kmsg.DeleteTopicsRequest).Topics[0].TopicID)
+			return !exists
+		})
+	case *kmsg.AlterPartitionAssignmentsResponse:
+		require(errorcode.Of(r), &did.reassignments, func() bool {
+			return isReassigned(image, request.(*kmsg.AlterPartitionAssignmentsRequest))
+		})
+	case *kmsg.ElectLeadersResponse:
+		require(errorcode.Of(r), &did.requestedElections, func() bool {
+			return isElected(image, request.(*kmsg.ElectLeadersRequest))
+		})
+	case *kmsg.AlterPartitionResponse:
+		for _, t := range r.Topics {
+			want := t.Partitions[0]
+			require(want.ErrorCode, &did.isrChanges, func() bool {
+				got, _ := image.Partition(t.TopidID, want.Partition)
+				return got.Epoch == want.PartitionEpoch && slices.Equal(got.ISR.IDs(), want.ISR)
+			})
+		}
+	case *kmsg.AssignReplicasToDirsResponse:
+		q := request.(*kmsg.AssignReplicasToDirsRequest)
+		for _, dir := range r.Directories {
+			for _, t := range dir.Topics {
+				require(t.Partitions[0].ErrorCode, &did.assignments, func() bool {
+					got, _ := image.Partition(t.TopicID, t.Partitions[0].Partition)
+					// Any change of a partition can complete a reassignment that removes this replica.
+					return got.Directory(q.BrokerID) == q.Directories[0].ID || !got.Replicas.Contains(q.BrokerID)
+				})
+			}
+		}
+	case *kmsg.BrokerRegistrationResponse:
+		require(r.ErrorCode, &did.registrations, func() bool {
+			q := request.(*kmsg.BrokerRegistrationRequest)
+			b := image.Broker(q.BrokerID)
+			return b != nil && b.Epoch == r.BrokerEpoch && b.IncarnationID == q.IncarnationID
+		})
+	case *kmsg.UpdateFeaturesResponse:
+		switch q := request.(*kmsg.UpdateFeaturesRequest); {
+		case q.ValidateOnly:
+		case q.FeatureUpdates[0].Feature == features.KRaftVersionName:
+			require(r.ErrorCode, &did.kraftUpgrades, func() bool { return h.kraftVersion == 1 })
+		default:
+			u := q.FeatureUpdates[0]
+			require(r.ErrorCode, &did.levelChanges, func() bool { return image.FeatureLevel(u.Feature) == u.MaxVersionLevel })
+		}
+	case *kmsg.AllocateProducerIDsResponse:
+		block := producerIDBlock{r.ProducerIDStart, r.ProducerIDStart + int64(r.ProducerIDLen)}
+		if r.ErrorCode == 0 {
+			h.handOut(p, block)
+		}
+		require(r.ErrorCode, &did.producerIDs, func() bool { return image.NextProducerID() == block.end })
+	}
+}
+
+// isReassigned reports whether a partition has or is getting the replicas of a request.
+func isReassigned(image *metadata.Image, q *kmsg.AlterPartitionAssignmentsRequest) bool {
+	want := q.Topics[0].Partitions[0]
+	topic, _ := image.TopicByName(q.Topics[0].Topic)
+	p, exists := image.Partition(topic.ID, want.Partition)
+	if want.Replicas == nil {
+		return exists && !p.Reassigning()
+	}
+	return slices.Equal(slices.DeleteFunc(p.Replicas.IDs(), p.Removing.Contains), want.Replicas)
+}
+
+func isElected(image *metadata.Image, q *kmsg.ElectLeadersRequest) bool {
+	topic, _ := image.TopicByName(q.Topics[0].Topic)
+	p, exists := image.Partition(topic.ID, q.Topics[0].Partitions[0])
+	return exists && p.Leader != metadata.NoLeader && (q.ElectionType == uncleanElection || p.PreferredLeads())
+}
+
+type producerIDBlock struct{ start, end int64 }
+
+func (h *history) handOut(p *process, block producerIDBlock) {
+	for _, other := range h.producerIDs {
+		if first := max(block.start, other.start); first < min(block.end, other.end) {
+			h.w.fail("%s hands out producer id %d twice", p, first)
+		}
+	}
+	h.producerIDs = append(h.producerIDs, block)
+}
