@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -173,19 +172,7 @@ func (n *node) registerBroker(ctx context.Context) error {
 // unusedAddress is the listener of brokers that have none. A controller may probe it.
 var unusedAddress = sync.OnceValue(func() netip.AddrPort { return netip.MustParseAddrPort(brokerAddress()) })
 
-// brokerAddress returns a free port of 127.0.0.1. Heartbeats come from that address, so a controller probes it.
-func brokerAddress() string {
-	for {
-		address := fmt.Sprint("127.0.0.1:", cluster.FreshPort())
-		l, err := net.Listen("tcp", address)
-		if err == nil {
-			l.Close()
-		}
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			return address
-		}
-	}
-}
+func brokerAddress() string { return fmt.Sprint(cluster.SharedHost, ":", cluster.SharedPort()) }
 
 // register registers a broker with the active controller. It returns the offset of the record.
 func register(ctx context.Context, client *wire.Client, broker int32) (offset int64, err error) {

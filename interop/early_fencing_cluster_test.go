@@ -45,10 +45,10 @@ func startWatchedCluster(t *testing.T, controllers int, protocol string) *watche
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_PLAINTEXT,CONTROLLER:"+protocol)
 	c.controllers = harness.NewQuorum(t.TempDir(), controllers, c.settings...)
 	for _, n := range c.controllers {
-		port := sharedPort(t)
+		port := harness.SharedPort()
 		c.ports, c.status[n.ID] = append(c.ports, port), harness.FreshAddress()
 		n.Address = hostPort("localhost", port) // a name, which a broker can resolve to its sidecar
-		c.check(n.Configure("listeners=CONTROLLER://"+hostPort(sharedHost, port),
+		c.check(n.Configure("listeners=CONTROLLER://"+hostPort(harness.SharedHost, port),
 			"advertised.listeners=CONTROLLER://"+n.Address))
 	}
 	for _, n := range c.controllers {
@@ -95,9 +95,9 @@ func (c *watchedCluster) awaitActive(except int) {
 func (c *watchedCluster) addBroker() *watchedBroker {
 	b := &watchedBroker{
 		Node:  c.controllers.NewBroker(10+len(c.brokers), c.settings...),
-		ports: []int{sharedPort(c.T), sharedPort(c.T), sharedPort(c.T)},
+		ports: []int{harness.SharedPort(), harness.SharedPort(), harness.SharedPort()},
 	}
-	c.check(b.Configure("listeners="+b.listeners(sharedHost), "num.network.threads=1",
+	c.check(b.Configure("listeners="+b.listeners(harness.SharedHost), "num.network.threads=1",
 		"sasl.enabled.mechanisms=PLAIN",
 		"listener.name.sasl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required;",
 		"initial.broker.registration.timeout.ms=240000", "log.cleaner.dedupe.buffer.size=10000000"))

@@ -55,7 +55,7 @@ func TestEarlyFencingOfKilledBroker(t *testing.T) {
 func (c *watchedCluster) checkProbesAreQuiet(b *watchedBroker) {
 	// A listener has one thread. When it closes a later connection, it has handled the probe.
 	for _, port := range b.ports {
-		conn, err := net.Dial("tcp", hostPort(sharedHost, port))
+		conn, err := net.Dial("tcp", hostPort(harness.SharedHost, port))
 		c.check(err)
 		c.check(conn.(*net.TCPConn).CloseWrite())
 		io.Copy(io.Discard, conn)
@@ -199,7 +199,7 @@ type numberWriter struct {
 }
 
 func (c *watchedCluster) startWrites() *numberWriter {
-	client, err := kgo.NewClient(kgo.SeedBrokers(hostPort(sharedHost, c.brokers[0].ports[0])),
+	client, err := kgo.NewClient(kgo.SeedBrokers(hostPort(harness.SharedHost, c.brokers[0].ports[0])),
 		kgo.DefaultProduceTopic("numbers"), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MetadataMinAge(time.Second/4),
 		kgo.ProduceRequestTimeout(time.Second))
 	c.check(err)

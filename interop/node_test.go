@@ -83,6 +83,7 @@ func (n *node) putMetadataLast() *node {
 }
 
 // write writes server.properties. quorum is its line about the quorum, from staticVoters or bootstrapServers.
+// Unlike harness.WriteProperties, it keeps empty values and the text of the examples: Kafka must read them as they are.
 func (n *node) write(t *testing.T, quorum string) *node {
 	t.Helper()
 	if err := os.MkdirAll(n.folder(), 0o755); err != nil {

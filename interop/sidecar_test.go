@@ -9,32 +9,10 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
+
+	harness "kstorage/internal/testing/cluster"
 )
-
-// sharedHost is the source address of connections over loopback, so a controller sends its probes there.
-const sharedHost = "127.0.0.1"
-
-// sharedPort reserves a port of sharedHost. It is below the ephemeral ports, and above those that the brokers of other
-// tests register: their controllers would take this listener for their broker's.
-func sharedPort(t *testing.T) int {
-	syscall.ForkLock.RLock() // a child would keep the listener open until its exec
-	defer syscall.ForkLock.RUnlock()
-	for port := 31000; port < 32000; port++ {
-		lock, err := net.ListenPacket("udp", hostPort(sharedHost, port)) // excludes other test processes
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { lock.Close() })
-		if l, err := net.Listen("tcp", hostPort(sharedHost, port)); err == nil {
-			l.Close()
-			return port
-		}
-	}
-	t.Fatal("no free port")
-	return 0
-}
 
 func hostPort(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }
 
@@ -43,7 +21,7 @@ func dialFromHost(ctx context.Context, address string) (net.Conn, error) {
 	return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(host)}}).DialContext(ctx, "tcp", address)
 }
 
-// sidecar is a TCP proxy from ports of host to the same ports of sharedHost.
+// sidecar is a TCP proxy from ports of host to the same ports of harness.SharedHost.
 type sidecar struct {
 	ports []int
 	open  atomic.Int32 // connections
@@ -71,7 +49,7 @@ func (s *sidecar) start(t *testing.T) {
 
 func (s *sidecar) forward(ctx context.Context, client net.Conn, port int) {
 	defer client.Close()
-	server, err := dialFromHost(ctx, hostPort(sharedHost, port))
+	server, err := dialFromHost(ctx, hostPort(harness.SharedHost, port))
 	if err != nil {
 		return
 	}
