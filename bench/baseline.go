@@ -22,7 +22,7 @@ var baselinePath = flag.String("baseline", "", "compare with this other build of
 const baseline system = "baseline"
 
 // The speed of a disk drifts within seconds, so both builds run at once and take short turns. Two clusters of one
-// build still differ by some percent, so it takes many pairs to see less.
+// build still differ by some percent, so it takes many pairs to detect a smaller difference.
 const (
 	baselinePairs = 16
 	baselineTurn  = 100 * time.Millisecond
@@ -44,29 +44,29 @@ func measureBaseline(l *lab) ([]*figure, error) {
 		}
 	}
 	for _, f := range all {
-		mean, standardError := pairedRatio(f, sized(baselineTurns, 1))
-		log.Printf("%s: turn by turn %.3f×, standard error %.3f", f.name, mean, standardError)
+		ratio, standardError := pairedRatio(f, sized(baselineTurns, 1))
+		log.Printf("%s: %.3f× as fast as the baseline, standard error %.3f", f.name, ratio, standardError)
 	}
 	return all, nil
 }
 
-// pairedRatio returns how many times better this build is. Each pair of clusters counts as one measurement: the median
-// ratio of its adjacent turns.
-func pairedRatio(f *figure, turns int) (mean, standardError float64) {
-	var ratios []float64
-	for i, own := range f.samples[ours] {
-		ratio := f.samples[baseline][i] / own
-		if f.rate {
-			ratio = 1 / ratio
-		}
-		ratios = append(ratios, ratio)
-	}
+// pairedRatio returns how many times faster this build is, as the geometric mean over the pairs of clusters. All turns
+// of a pair are summed, so that a cost counts that hits only some of them.
+func pairedRatio(f *figure, turns int) (ratio, standardError float64) {
 	var n, sum, squares float64
-	for pair := range slices.Chunk(ratios, turns) {
-		median := quantile(pair, 0.5)
-		n, sum, squares = n+1, sum+median, squares+median*median
+	for first := 0; first < len(f.samples[ours]); first += turns {
+		var own, other float64
+		for i := first; i < first+turns; i++ {
+			own, other = own+f.samples[ours][i], other+f.samples[baseline][i]
+		}
+		gain := math.Log(other / own)
+		if f.rate {
+			gain = -gain
+		}
+		n, sum, squares = n+1, sum+gain, squares+gain*gain
 	}
-	return sum / n, math.Sqrt((squares - sum*sum/n) / (n - 1) / n)
+	ratio = math.Exp(sum / n)
+	return ratio, ratio * math.Sqrt((squares-sum*sum/n)/(n-1)/n)
 }
 
 func alternateBuilds(all *figures, systems [2]system, fleets [2]*fleet) error {
@@ -87,13 +87,17 @@ func alternateBuilds(all *figures, systems [2]system, fleets [2]*fleet) error {
 		if err != nil {
 			return err
 		}
+		all.add(systems[i], commits.P50, figure{name: "commit latency, 1 client", unit: "ms", rivals: rivals})
+	}
+	// Topics come last, or the garbage collection of one build would delay the commits of the other.
+	for turn := range 2 * sized(baselineTurns, 1) {
+		i := turn % 2
 		topics, err := load.Run(orderOf(topicClients, baselineTurn), func(ctx context.Context, client int) error {
 			return createTopics(ctx, clients[i][client], 1, fmt.Sprint("topic-", created.Add(1)))
 		})
 		if err != nil {
 			return err
 		}
-		all.add(systems[i], commits.P50, figure{name: "commit latency, 1 client", unit: "ms", rivals: rivals})
 		all.add(systems[i], topics.PerSecond,
 			figure{name: "CreateTopics, 16 clients", unit: perSecond, rate: true, rivals: rivals})
 	}
