@@ -18,7 +18,7 @@ type mailbox struct {
 	ready chan struct{} // has a token if there may be work
 	ended chan struct{} // closed by close
 
-	// Of the loop alone.
+	// Used only by the loop's goroutine.
 	alarm   *time.Timer // calls wake, which is cheaper than a select on a timer's channel at each turn
 	alarmAt raft.Millis
 	spare   []func() error // memory for work
@@ -35,7 +35,7 @@ func newMailbox() *mailbox {
 }
 
 // wait returns when there is work, at the deadline, or earlier. An earlier alarm stays, so a deadline that each input
-// moves on costs nothing.
+// postpones costs nothing.
 func (m *mailbox) wait(c clock, deadline raft.Millis) {
 	if m.alarmAt <= c.Now() {
 		m.alarmAt = replica.Never

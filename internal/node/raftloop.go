@@ -167,7 +167,7 @@ func (l *raftLoop) Send(s raft.Send)     { l.peers.Send(s) }
 func (l *raftLoop) Notify(e raft.Effect) { l.notify(e) }
 func (l *raftLoop) StartSync()           { l.syncs <- l.consensus.Core.Role() }
 
-// gatherYields is how often those who can run may do so before a group is written.
+// gatherYields is how often runnable goroutines get a turn before a group is written.
 const gatherYields = 10
 
 func (l *raftLoop) syncLoop() {

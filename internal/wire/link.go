@@ -48,7 +48,7 @@ func watchContext(ctx context.Context) watch {
 	}
 }
 
-// watchTimeout is cheaper than a context with a timeout. A follower needs one to acknowledge each batch.
+// watchTimeout is cheaper than a context with a timeout. A follower sends a request to acknowledge each batch.
 func watchTimeout(timeout time.Duration) watch {
 	return func(abort func(error)) func() bool {
 		return time.AfterFunc(timeout, func() { abort(context.DeadlineExceeded) }).Stop

@@ -18,7 +18,7 @@ import (
 // the controller's to say (KIP-1170). A damaged file is an *problem.Problem on every node: nobody starts with fewer
 // features or users than were formatted.
 func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
-	zeroName := disk.Join(st.LogFolder(), snapshot.ID{}.String())
+	zeroName := disk.Join(st.PartitionDir(), snapshot.ID{}.String())
 	oldName := disk.Join(st.s.MetadataDir, checkpoint.BootstrapName)
 	zero, zeroErr := st.readBootstrapFile(zeroName, true)
 	old, oldErr := st.readBootstrapFile(oldName, false)

@@ -15,7 +15,7 @@ import (
 // read the metadata log, so the node may be running.
 func Check(fsys disk.FS, s Config, log *slog.Logger) error {
 	st := &Storage{fs: fsys, s: &s, log: log}
-	for _, step := range []func() error{st.list, st.checkAccess, st.read, st.verify, st.look} {
+	for _, step := range []func() error{st.list, st.checkAccess, st.read, st.verify, st.checkContents} {
 		if err := step(); err != nil {
 			return err
 		}

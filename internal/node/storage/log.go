@@ -48,7 +48,7 @@ func (st *Storage) OpenLog() (MetadataLog, error) {
 }
 
 func (st *Storage) openLog() (MetadataLog, error) {
-	log, r, err := raftlog.Open(st.fs, st.LogFolder(), st.s.Log)
+	log, r, err := raftlog.Open(st.fs, st.PartitionDir(), st.s.Log)
 	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
 		err = &problem.Problem{
 			What:  "the metadata log is corrupt: " + corrupt.Reason,
@@ -74,7 +74,7 @@ func (st *Storage) checkLog(m MetadataLog) error {
 		return &problem.Problem{
 			What: fmt.Sprintf("the metadata log is empty, but it had the cluster id %s: the only voter has lost its log",
 				st.ClusterID()),
-			Where: st.LogFolder(),
+			Where: st.PartitionDir(),
 			Fix:   logdir.FixLostLog,
 		}
 	}
@@ -92,5 +92,5 @@ func (st *Storage) fixLog() string {
 	if st.s.IsController {
 		return logdir.FixLostLog
 	}
-	return logdir.FixBrokerLog(st.LogFolder())
+	return logdir.FixBrokerLog(st.PartitionDir())
 }

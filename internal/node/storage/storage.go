@@ -93,7 +93,8 @@ func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *s
 		random = rand.Reader
 	}
 	st := &Storage{fs: fsys, s: &s, random: random, now: now, log: log}
-	for _, step := range []func() error{st.list, st.lockAll, st.read, st.verify, st.settle, st.look, st.complete} {
+	steps := []func() error{st.list, st.lockAll, st.read, st.verify, st.settle, st.checkContents, st.complete}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			st.Close()
 			return nil, err
@@ -146,8 +147,8 @@ func (st *Storage) LogDirIDs() [][16]byte {
 	return ids
 }
 
-// LogFolder is the folder of the metadata log.
-func (st *Storage) LogFolder() string {
+// PartitionDir is the directory of the metadata log.
+func (st *Storage) PartitionDir() string {
 	return disk.Join(st.s.MetadataDir, checkpoint.MetadataDir)
 }
 

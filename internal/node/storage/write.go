@@ -67,12 +67,12 @@ func (st *Storage) complete() error {
 	return st.checkUsable()
 }
 
-// makeDir makes a directory if it does not exist, and takes its lock then. The metadata directory gets the folder of
+// makeDir makes a directory if it does not exist, and takes its lock then. The metadata directory gets the directory of
 // the log before its meta.properties: it tells format that the node was started, not formatted.
 func (st *Storage) makeDir(d *logDir) error {
 	path := d.Path
 	if d.isMetadata {
-		path = st.LogFolder()
+		path = st.PartitionDir()
 	}
 	if err := logdir.Make(st.fs, path); err != nil {
 		return st.fail(d, "create", path, err)
@@ -158,14 +158,14 @@ var logFiles = []string{"leader-epoch-checkpoint", "quorum-state", "partition.me
 // without a cluster id has there may be of another cluster. The zero checkpoint stays. If it is interrupted, the next
 // start does it again, for the node still has no id.
 func (st *Storage) WipeMetadataLog() error {
-	folder := st.LogFolder()
+	dir := st.PartitionDir()
 	fail := func(op, path string, err error) error { return st.fail(st.metadata(), op, path, err) }
-	entries, err := st.fs.ReadDir(folder)
+	entries, err := st.fs.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return fail("read", folder, err)
+		return fail("read", dir, err)
 	}
 	var names []string
 	for _, entry := range entries {
@@ -191,14 +191,14 @@ func (st *Storage) WipeMetadataLog() error {
 	}
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(rank(a)-rank(b), strings.Compare(b, a)) })
 	for _, name := range names {
-		if err := st.fs.Remove(disk.Join(folder, name)); err != nil {
-			return fail("remove", disk.Join(folder, name), err)
+		if err := st.fs.Remove(disk.Join(dir, name)); err != nil {
+			return fail("remove", disk.Join(dir, name), err)
 		}
 	}
-	if err := st.fs.SyncDir(folder); err != nil {
-		return fail("sync", folder, err)
+	if err := st.fs.SyncDir(dir); err != nil {
+		return fail("sync", dir, err)
 	}
 	st.log.Info("Removed the metadata log of an earlier run: this node has no cluster id, "+
-		"so the log may belong to another cluster", "dir", folder)
+		"so the log may belong to another cluster", "dir", dir)
 	return nil
 }

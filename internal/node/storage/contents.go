@@ -19,7 +19,7 @@ import (
 type contents struct {
 	data     string // the path of something that a node had there, or that does not belong there; "" for none
 	topics   string // the path of a partition of a topic, "" for none
-	metadata string // its folder of the metadata log, "" for none
+	metadata string // its directory of the metadata log, "" for none
 	hasLog   bool   // there is something in that
 	lost     bool   // it has lost+found
 }
@@ -47,15 +47,15 @@ func (st *Storage) checkDistinct() error {
 	return nil
 }
 
-// look looks for what must not be in the log directories, and for what a lost meta.properties has left.
-func (st *Storage) look() error {
+// checkContents looks for what must not be in the log directories, and for what a lost meta.properties has left.
+func (st *Storage) checkContents() error {
 	var lost []string
 	var errs []error
 	for _, d := range st.dirs {
 		if d.offline != nil || d.Missing {
 			continue
 		}
-		if err := st.lookInto(d); err != nil {
+		if err := st.readContents(d); err != nil {
 			errs = append(errs, st.fail(d, "read", d.Path, err))
 			continue
 		}
@@ -94,7 +94,7 @@ func (st *Storage) look() error {
 // dataFile is the name of a file that a node leaves in a log directory or in a partition, and nobody else.
 var dataFile = regexp.MustCompile(`^\d{20}[-.]|-checkpoint$`)
 
-func (st *Storage) lookInto(d *logDir) error {
+func (st *Storage) readContents(d *logDir) error {
 	entries, err := st.fs.ReadDir(d.Path)
 	if err != nil {
 		return err
