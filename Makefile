@@ -74,7 +74,7 @@ service: build ## Run the systemd unit in a container; needs root and systemd-ns
 sim: ## Simulate SEEDS (500) runs of clusters with faults, or as many as fit into DURATION.
 	$(GO) test -c -o bin/sim.test ./internal/testing/sim
 	cd internal/testing/sim && GOGC=400 ../../../bin/sim.test -test.run '^TestSim$$' \
-	  $(if $(DURATION),-duration=$(DURATION),-seeds=$(SEEDS))
+	  $(if $(DURATION),-test.v -duration=$(DURATION),-seeds=$(SEEDS))
 
 chaos: ## Run clusters of real controllers with ROUNDS (200) faults each; SEED=n repeats the faults of another run.
 	$(GO) test $(if $(RACE),-race) -tags $(TAGS) -count=1 -timeout 3h -v -run '^TestChaos$$' \

@@ -82,7 +82,7 @@ func (c *checker) appended(p *process, batches []raft.Batch, leads bool) {
 // ledAppend checks a batch made by a leader.
 func (c *checker) ledAppend(p *process, in raft.Batch, b batch) {
 	d := p.directory
-	p.mayBeReadyFrom(b.end())
+	p.lowerReadyFrom(b.end())
 	if b.data && c.w.brokers != nil {
 		c.w.history.appended(p, b)
 	}

@@ -24,8 +24,8 @@ type topicPartition struct {
 	partition int32
 }
 
-// checkRecord replays a committed record on image, and checks the step. A client has asked for an unclean election of
-// the partition requested, if any.
+// checkRecord replays a committed record on image, and checks the step. requested is the partition for which a client
+// has requested an unclean election, if any.
 func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r record.Record, requested topicPartition) {
 	switch r.Message {
 	case record.RegisterBroker:
@@ -58,9 +58,9 @@ func (h *history) checkPartition(image *metadata.Image, old, next *metadata.Part
 	}
 	switch {
 	case next.Epoch <= old.Epoch:
-		return "the partition epoch goes back"
+		return "the partition epoch does not advance"
 	case next.LeaderEpoch < old.LeaderEpoch, next.LeaderEpoch == old.LeaderEpoch && leader != old.Leader:
-		return "the leader epoch goes back"
+		return "the leader epoch does not advance"
 	case leader == old.Leader || leader == metadata.NoLeader:
 	case !canServe(image, next, leader):
 		return "the new leader is offline"

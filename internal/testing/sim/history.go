@@ -30,7 +30,7 @@ type history struct {
 	progress    raft.Offset           // of the first write that was sent after the faults and acknowledged; 0: none
 
 	stopping        map[session]bool            // the broker has asked to shut down; an older heartbeat may complete that
-	mayElectUnclean map[batchKey]topicPartition // the batches that were written for such a request
+	mayElectUnclean map[batchKey]topicPartition // the batches of unclean ElectLeaders requests
 }
 
 func newHistory(w *world) *history {
@@ -106,7 +106,9 @@ func (h *history) published(p *process, before, v *replica.View) {
 	switch {
 	case offset < last || offset >= h.w.check.committedEnd():
 		h.w.fail("%s publishes offset %d after %d; the commit is at %d", p, offset, last, h.w.check.committedEnd())
-	case v.CaughtUp && (p.readyFrom == 0 || offset+1 < p.readyFrom):
+	case v.CaughtUp && p.readyFrom == 0:
+		h.w.fail("%s is ready at offset %d before it knows a high watermark", p, offset)
+	case v.CaughtUp && offset+1 < p.readyFrom:
 		h.w.fail("%s is ready at offset %d, but its leader had committed up to %d", p, offset, p.readyFrom)
 	case p.machine.kafka && !v.KafkaCanRead():
 		h.w.fail("%s cannot read its log any more: metadata.version is %v", p, v.Image.MetadataVersion())

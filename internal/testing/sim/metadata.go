@@ -104,10 +104,13 @@ func (h *metadataHost) Call(q raft.Request) (response raft.Response, err error) 
 	p, w := h.p, h.p.w
 	p.receive(&call{request: q, done: func(a answer) { response = a.response }})
 	a, ok := q.(*raft.AppendRequest)
-	if r, _ := response.(*raft.AppendResponse); r != nil && r.Code == raft.NoError {
+	if !ok {
+		return response, h.ended()
+	}
+	if r, ok := response.(*raft.AppendResponse); ok && r.Code == raft.NoError {
 		h.written = position{a.Batch.Epoch, a.Batch.LastOffset}
 	}
-	if ok && int(a.Batch.LastOffset-a.Batch.BaseOffset)+1 == w.maxBatchRecords && w.faulty(w.scenario.splits) {
+	if int(a.Batch.LastOffset-a.Batch.BaseOffset)+1 == w.maxBatchRecords && w.faulty(w.scenario.splits) {
 		w.did.splits++
 		p.input(raft.Resign{Epoch: a.Batch.Epoch})
 	}

@@ -112,6 +112,15 @@ func phantomReassignment() tamper {
 	return misread(func(q *kmsg.AlterPartitionAssignmentsRequest) { q.Topics = nil })
 }
 
+// Each proposed ISR shrinks to its leader.
+func phantomISR() tamper {
+	return misread(func(q *kmsg.AlterPartitionRequest) {
+		q.Topics[0].Partitions[0].NewEpochISR = []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{
+			{BrokerID: q.BrokerID, BrokerEpoch: q.BrokerEpoch},
+		}
+	})
+}
+
 func phantomDirectory() tamper {
 	return misread(func(q *kmsg.AssignReplicasToDirsRequest) { q.Directories[0].ID = metadata.UnassignedDirectory })
 }

@@ -38,7 +38,7 @@ type process struct {
 	served        raft.RequestID
 	highWatermark raft.Offset
 	voters        []raft.Voter // as of the current effect: one step may commit with one set, and then append the next
-	readyFrom     raft.Offset  // the lowest high watermark that a leader has sent it, or that it can have as one; 0: none
+	readyFrom     raft.Offset  // the lowest high watermark that a leader has sent it, or first batch end as leader; 0: none
 	status        raft.Status  // after the last step
 }
 
@@ -327,13 +327,13 @@ func (p *process) OnInput(in raft.Input) raft.Input {
 		p.w.check.snapshot(p, in.Snapshot.ID)
 	case raft.Answered:
 		if r, ok := in.Response.(*raft.FetchResponse); ok && r.HighWatermark > 0 {
-			p.mayBeReadyFrom(r.HighWatermark)
+			p.lowerReadyFrom(r.HighWatermark)
 		}
 	}
 	return in
 }
 
-func (p *process) mayBeReadyFrom(end raft.Offset) { p.readyFrom = min(end, cmp.Or(p.readyFrom, end)) }
+func (p *process) lowerReadyFrom(end raft.Offset) { p.readyFrom = min(end, cmp.Or(p.readyFrom, end)) }
 
 // OnEffect sees an effect before it is carried out, and may replace it.
 func (p *process) OnEffect(e raft.Effect) raft.Effect {

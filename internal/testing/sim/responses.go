@@ -18,8 +18,8 @@ type position struct {
 	offset raft.Offset
 }
 
-// acknowledged checks a response. The log must be committed up to its decision, and the image at that very offset must
-// have what it promises. The checker sees to it that this is never lost.
+// acknowledged checks a response. The log must be committed up to its decision, and have what it promises. Later
+// decisions may undo that, so the image at that offset counts. The checker ensures that it is never lost.
 func (h *history) acknowledged(p *process, decided position, request kmsg.Request, response kmsg.Response) {
 	image := h.images[decided.offset]
 	require := func(code int16, count *int, holds func() bool) {
@@ -48,8 +48,9 @@ func (h *history) acknowledged(p *process, decided position, request kmsg.Reques
 		})
 	case *kmsg.DeleteTopicsResponse:
 		require(r.Topics[0].ErrorCode, &did.deleted, func() bool {
-			_, exists := image.TopicByID(request.(*kmsg.DeleteTopicsRequest).Topics[0].TopicID)
-			return !exists
+			id := request.(*kmsg.DeleteTopicsRequest).Topics[0].TopicID
+			_, exists := image.TopicByID(id)
+			return !exists && r.Topics[0].TopicID == id
 		})
 	case *kmsg.AlterPartitionAssignmentsResponse:
 		require(errorcode.Of(r), &did.reassignments, func() bool {
@@ -60,23 +61,28 @@ func (h *history) acknowledged(p *process, decided position, request kmsg.Reques
 			return isElected(image, request.(*kmsg.ElectLeadersRequest))
 		})
 	case *kmsg.AlterPartitionResponse:
-		for _, t := range r.Topics {
-			want := t.Partitions[0]
-			require(want.ErrorCode, &did.isrChanges, func() bool {
-				got, _ := image.Partition(t.TopidID, want.Partition)
-				return got.Epoch == want.PartitionEpoch && slices.Equal(got.ISR.IDs(), want.ISR)
+		if r.ErrorCode != 0 {
+			return
+		}
+		for i, t := range request.(*kmsg.AlterPartitionRequest).Topics {
+			result := r.Topics[i].Partitions[0]
+			require(result.ErrorCode, &did.isrChanges, func() bool {
+				got, _ := image.Partition(t.TopicID, t.Partitions[0].Partition)
+				return hasISR(&got, &t.Partitions[0]) && slices.Equal(got.ISR.IDs(), result.ISR) &&
+					got.Epoch == result.PartitionEpoch && got.Leader == result.LeaderID && got.LeaderEpoch == result.LeaderEpoch
 			})
 		}
 	case *kmsg.AssignReplicasToDirsResponse:
+		if r.ErrorCode != 0 {
+			return
+		}
 		q := request.(*kmsg.AssignReplicasToDirsRequest)
-		for _, dir := range r.Directories {
-			for _, t := range dir.Topics {
-				require(t.Partitions[0].ErrorCode, &did.assignments, func() bool {
-					got, _ := image.Partition(t.TopicID, t.Partitions[0].Partition)
-					// Any change of a partition can complete a reassignment that removes this replica.
-					return got.Directory(q.BrokerID) == q.Directories[0].ID || !got.Replicas.Contains(q.BrokerID)
-				})
-			}
+		for i, t := range q.Directories[0].Topics {
+			require(r.Directories[0].Topics[i].Partitions[0].ErrorCode, &did.directoryAssignments, func() bool {
+				got, exists := image.Partition(t.TopicID, t.Partitions[0].Partition)
+				// Any change of a partition can complete a reassignment that removes this replica.
+				return exists && (got.Directory(q.BrokerID) == q.Directories[0].ID || !got.Replicas.Contains(q.BrokerID))
+			})
 		}
 	case *kmsg.BrokerRegistrationResponse:
 		require(r.ErrorCode, &did.registrations, func() bool {
@@ -96,7 +102,7 @@ func (h *history) acknowledged(p *process, decided position, request kmsg.Reques
 	case *kmsg.AllocateProducerIDsResponse:
 		block := producerIDBlock{r.ProducerIDStart, r.ProducerIDStart + int64(r.ProducerIDLen)}
 		if r.ErrorCode == 0 {
-			h.handOut(p, block)
+			h.checkAllocation(p, block)
 		}
 		require(r.ErrorCode, &did.producerIDs, func() bool { return image.NextProducerID() == block.end })
 	}
@@ -113,15 +119,36 @@ func isReassigned(image *metadata.Image, q *kmsg.AlterPartitionAssignmentsReques
 	return slices.Equal(slices.DeleteFunc(p.Replicas.IDs(), p.Removing.Contains), want.Replicas)
 }
 
+// hasISR reports whether a partition has the proposed ISR, without the replicas that a reassignment has removed.
+func hasISR(p *metadata.Partition, proposal *kmsg.AlterPartitionRequestTopicPartition) bool {
+	var want []int32
+	for _, member := range proposal.NewEpochISR {
+		if p.Replicas.Contains(member.BrokerID) {
+			want = append(want, member.BrokerID)
+		}
+	}
+	return slices.Equal(p.ISR.IDs(), want)
+}
+
+// isElected reports whether the requested leader leads, if it can. An election succeeds with any change of its
+// partition, such as the completion of a reassignment.
 func isElected(image *metadata.Image, q *kmsg.ElectLeadersRequest) bool {
 	topic, _ := image.TopicByName(q.Topics[0].Topic)
 	p, exists := image.Partition(topic.ID, q.Topics[0].Partitions[0])
-	return exists && p.Leader != metadata.NoLeader && (q.ElectionType == uncleanElection || p.PreferredLeads())
+	if !exists {
+		return false
+	}
+	serves := func(id int32) bool { return canServe(image, &p, id) }
+	if q.ElectionType == uncleanElection {
+		return p.Leader != metadata.NoLeader || !slices.ContainsFunc(p.Replicas.IDs(), serves)
+	}
+	preferred := p.Replicas.At(0)
+	return p.Leader == preferred || !serves(preferred) || !p.ISR.Contains(preferred)
 }
 
 type producerIDBlock struct{ start, end int64 }
 
-func (h *history) handOut(p *process, block producerIDBlock) {
+func (h *history) checkAllocation(p *process, block producerIDBlock) {
 	for _, other := range h.producerIDs {
 		if first := max(block.start, other.start); first < min(block.end, other.end) {
 			h.w.fail("%s hands out producer id %d twice", p, first)

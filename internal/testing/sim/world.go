@@ -82,7 +82,7 @@ type counts struct {
 	created, deleted, reassigned                 int
 	isrChanges, producerIDs, elections           int
 	reassignments, requestedElections            int
-	assignments, kraftUpgrades                   int
+	directoryAssignments, kraftUpgrades          int
 	eligibleElections, uncleanElections          int
 }
 
