@@ -269,7 +269,10 @@ func TestCorruptPKCS12(t *testing.T) {
 }
 
 func FuzzPKCS12(f *testing.F) {
-	f.Add(read(f, "stores/unencrypted.p12"))
+	// Without a password, a wrong MAC does not stop the reader, so changed bytes reach the ciphers.
+	for _, name := range []string{"unencrypted", "legacy", "openssl"} {
+		f.Add(read(f, "stores/"+name+".p12"))
+	}
 	f.Fuzz(func(_ *testing.T, data []byte) { readPKCS12(data, "") })
 }
 
