@@ -51,7 +51,7 @@ func measureBaseline(l *lab) ([]*figure, error) {
 }
 
 // pairedRatio returns how many times faster this build is, as the geometric mean over the pairs of clusters. All turns
-// of a pair are summed, so that a cost counts that hits only some of them.
+// of a pair are summed, so that a slowdown in a few turns counts. The latency of a turn is its median.
 func pairedRatio(f *figure, turns int) (ratio, standardError float64) {
 	var n, sum, squares float64
 	for first := 0; first < len(f.samples[ours]); first += turns {

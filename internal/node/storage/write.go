@@ -67,8 +67,8 @@ func (st *Storage) complete() error {
 	return st.checkUsable()
 }
 
-// makeDir makes a directory if it does not exist, and takes its lock then. The metadata directory gets the directory of
-// the log before its meta.properties: it tells format that the node was started, not formatted.
+// makeDir makes a directory if it does not exist, and takes its lock then. The metadata directory gets the partition
+// directory before its meta.properties: it tells format that the node was started, not formatted.
 func (st *Storage) makeDir(d *logDir) error {
 	path := d.Path
 	if d.isMetadata {

@@ -25,7 +25,7 @@ var lastPort atomic.Int32
 // that restarts finds it still free.
 func FreshPort() int {
 	for {
-		if port := 10000 + int(lastPort.Add(1)); !inUse(address(port)) { // by a process that listens on all addresses
+		if port := 10000 + int(lastPort.Add(1)); !inUse(address(port)) { // another process may listen on all addresses
 			return port
 		}
 	}
