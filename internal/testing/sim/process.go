@@ -38,7 +38,7 @@ type process struct {
 	served        raft.RequestID
 	highWatermark raft.Offset
 	voters        []raft.Voter // as of the current effect: one step may commit with one set, and then append the next
-	readyFrom     raft.Offset  // the lowest high watermark that a leader has sent it, or first batch end as leader; 0: none
+	readyFrom     raft.Offset  // the lowest high watermark that it was sent, or can have as leader; 0: none
 	status        raft.Status  // after the last step
 }
 
