@@ -438,8 +438,9 @@ func (w *world) checkEnd() {
 				w.fail("%s has not answered a %T in %d s", p, c.request, (w.now-c.came)/second)
 			}
 		}
+		refused := m.outside(w.leader()) // so it never learns that its uncommitted batches have diverged
 		for _, b := range p.directory.batches {
-			if have, ok := chainAt(c.committed, b.end()); ok && have != b.chain {
+			if have, ok := chainAt(c.committed, b.end()); ok && have != b.chain && !refused {
 				w.fail("%s has another batch at offset %d than is committed", p, b.base)
 			}
 		}
