@@ -86,19 +86,31 @@ func (d *Draft) decide(want *proposal) metadata.Partition {
 		p.ELR = metadata.Brokers{}
 	}
 
-	if leader == old.Leader && includes(p.Replicas, old.Replicas) &&
-		(d.level.Includes(noEpochBump) || includes(p.ISR, old.ISR)) {
-		return p
+	if leader != old.Leader || !includes(p.Replicas, old.Replicas) ||
+		!d.level.Includes(noEpochBump) && !includes(p.ISR, old.ISR) {
+		p.LeaderEpoch++
 	}
-	p.LeaderEpoch++
-	switch {
-	case !d.withELR:
-	case leader != nobody:
-		p.LastKnownELR = metadata.Brokers{}
-	case p.LastKnownELR.Len() == 0:
-		p.LastKnownELR = metadata.BrokersOf(old.Leader)
+	if d.withELR {
+		p.LastKnownELR = lastKnownLeader(old, &p)
 	}
 	return p
+}
+
+// lastKnownLeader returns the replica that may lead next if neither the ISR nor the ELR has one.
+//
+// Unlike Kafka, which sets it only when the leader goes, and only if it is empty: it is not maintained while the
+// feature is off. So it may be missing, or name a leader of long ago, and counts only once the ISR is empty.
+func lastKnownLeader(old, next *metadata.Partition) metadata.Brokers {
+	switch {
+	case old.Leader == nobody && old.ISR.Len() > 0 && next.ISR.Len() == 0:
+		return metadata.BrokersOf(old.ISR.At(0))
+	case next.LeaderEpoch == old.LeaderEpoch:
+	case next.Leader != nobody:
+		return metadata.Brokers{}
+	case old.Leader != nobody || old.LastKnownELR.Len() == 0:
+		return metadata.BrokersOf(old.Leader)
+	}
+	return old.LastKnownELR
 }
 
 // endReassignment ends a reassignment if its new replicas are in sync. If fewer come than go, all that stay must be.
@@ -165,7 +177,8 @@ func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUn
 	if leader != nobody {
 		return leader, false
 	}
-	if last := old.LastKnownELR; d.withELR && complete.Len() == 0 && last.Len() == 1 && online(last.At(0)) {
+	last := old.LastKnownELR
+	if d.withELR && old.ISR.Len() == 0 && complete.Len() == 0 && last.Len() == 1 && online(last.At(0)) {
 		return last.At(0), true
 	}
 	if want.election == unclean || want.election == usual && d.rulesOf(want.topic).unclean {

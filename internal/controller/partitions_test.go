@@ -42,6 +42,20 @@ func TestDecide(t *testing.T) {
 			`"isr":[1],"leader":1,"leaderRecoveryState":1,"lastKnownElr":[]`,
 		},
 		{
+			"a last known leader from before the feature was off is replaced by the leader", withELR, []int32{2},
+			metadata.Partition{ISR: of(1), LastKnownELR: of(2), Leader: 1}, 1, true, "",
+			`"isr":[],"leader":-1,"lastKnownElr":[1]`,
+		},
+		{
+			"or by the last ISR member", withELR, []int32{2},
+			metadata.Partition{ISR: of(1), LastKnownELR: of(2), Leader: nobody}, 1, true, "",
+			`"isr":[],"lastKnownElr":[1]`,
+		},
+		{
+			"a partition that was offline when the feature came gets a last known leader", withELR, []int32{2},
+			metadata.Partition{ISR: of(1), Leader: nobody}, 1, true, "", `"isr":[],"lastKnownElr":[1]`,
+		},
+		{
 			"recovering already", withELR, []int32{1},
 			metadata.Partition{LastKnownELR: of(1), Leader: nobody, Recovering: true}, nobody, false, "",
 			`"isr":[1],"leader":1,"lastKnownElr":[]`,

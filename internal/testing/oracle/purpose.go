@@ -27,6 +27,7 @@ var onPurpose = []struct {
 	{"a broker that shuts down gets no replicas from a new controller either", (*Difference).places},
 	{"a new controller does not ask whether a broker has read that it registered once more", (*Difference).reads},
 	{"eligible leader replicas can lead after they were turned off", (*Difference).leftOver},
+	{"the last known leader is from the last ISR, also after the feature was off", (*Difference).lastKnownLeader},
 	{"a controller can be unregistered below 4.4-IV2", (*Difference).tombstone},
 }
 
@@ -171,6 +172,20 @@ func (d *Difference) leftOver(*Twin) bool {
 	if d.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 || !elects && !d.sameAnswer() {
 		return false
 	}
+	return d.onlyIn(func(old metadata.Partition) bool { return old.ELR.Len() > 0 })
+}
+
+// lastKnownLeader reports whether the records differ only in partitions that got or lost their leader while eligible
+// leader replicas were off.
+func (d *Difference) lastKnownLeader(*Twin) bool {
+	return d.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 && d.sameAnswer() &&
+		d.onlyIn(func(old metadata.Partition) bool {
+			return old.ISR.Len() > 0 && (old.Leader == metadata.NoLeader || old.LastKnownELR.Len() > 0)
+		})
+}
+
+// onlyIn reports whether the records differ, and only in changes of partitions that match.
+func (d *Difference) onlyIn(matches func(old metadata.Partition) bool) bool {
 	theirs, ours := arranged(d.Step.Records), arranged(d.ours)
 	differ := false
 	for _, v := range slices.Concat(theirs, ours) {
@@ -178,7 +193,7 @@ func (d *Difference) leftOver(*Twin) bool {
 			continue
 		}
 		p := partitionOf(v)
-		if old, _ := d.before.Partition(p.topic, int32(p.id)); old.ELR.Len() == 0 {
+		if old, _ := d.before.Partition(p.topic, int32(p.id)); !matches(old) {
 			return false
 		}
 		differ = true

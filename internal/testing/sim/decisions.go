@@ -61,6 +61,8 @@ func (h *history) checkPartition(image *metadata.Image, old, next *metadata.Part
 		return "the partition epoch does not advance"
 	case next.LeaderEpoch < old.LeaderEpoch, next.LeaderEpoch == old.LeaderEpoch && leader != old.Leader:
 		return "the leader epoch does not advance"
+	case old.ISR.Len() > 0 && next.ISR.Len() == 0 && !slices.ContainsFunc(old.ISR.IDs(), next.LastKnownELR.Contains):
+		return "the last known leader is not from the last ISR"
 	case leader == old.Leader || leader == metadata.NoLeader:
 	case !canServe(image, next, leader):
 		return "the new leader is offline"
