@@ -81,7 +81,19 @@ func (c *Core) checkFetch(r *FetchRequest) Code {
 	return NoError
 }
 
+// hidesEpoch reports whether a replica that fetches in an older epoch must not learn this node's, because it is an
+// observer and the epoch has no leader yet. It gets BROKER_NOT_AVAILABLE, and asks the bootstrap servers.
+//
+// Unlike Kafka: 1. A candidate raises its epoch, responds to a broker, and dies. 2. The other voters keep their leader.
+// 3. The broker can neither go back to that epoch nor start an election, so it gets no metadata until the next one.
+func (c *Core) hidesEpoch(from ReplicaKey, epoch Epoch) bool {
+	return c.state.leaderID == None && epoch < c.state.epoch && from.NodeID >= 0 && voterOf(c.voters(), from) == nil
+}
+
 func (c *Core) fetchError(in Received, code Code) *FetchResponse {
+	if r := in.Request.(*FetchRequest); c.hidesEpoch(r.Replica, r.Epoch) {
+		return &FetchResponse{Code: BrokerNotAvailable, LeaderView: noView, HighWatermark: Unknown}
+	}
 	return &FetchResponse{Partition: code, LeaderView: c.view(in.Listener), HighWatermark: Unknown, LogStart: c.log.start}
 }
 

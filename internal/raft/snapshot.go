@@ -166,6 +166,10 @@ func (c *Core) handleFetchSnapshot(in Received, r *FetchSnapshotRequest) {
 		c.reply(in, &FetchSnapshotResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}
+	if c.hidesEpoch(r.Replica, r.Epoch) {
+		c.reply(in, &FetchSnapshotResponse{Code: BrokerNotAvailable, LeaderView: noView})
+		return
+	}
 	out := &FetchSnapshotResponse{
 		Partition: c.checkLeaderOnly(r.Epoch), LeaderView: c.view(in.Listener), SnapshotID: r.SnapshotID,
 	}
