@@ -45,6 +45,8 @@ type replica struct {
 	lastCaughtUp Millis    // when it last had the whole log; -1: never
 	clusterID    string    // of its last fetch; "": none
 
+	probe *addressProbe // the latest one, until its address is stored
+
 	// What a bootstrapping leader has learned.
 	versions *ApiVersionsResponse // nil: none yet
 	silent   bool                 // it cannot be reached
@@ -295,6 +297,9 @@ func (c *Core) begin(v Voter) {
 }
 
 func (c *Core) handleBeginQuorumEpochResponse(o outgoing, r *BeginQuorumEpochResponse) {
+	if l, ok := c.role.(*leader); ok && l.endProbe(c, o, cmp.Or(r.Code, r.Partition)) {
+		return // a client chose that address, so the epoch in the response is not trusted
+	}
 	if c.topLevel(o, r.Code) {
 		c.partition(o, r.Partition, r.LeaderView)
 	}

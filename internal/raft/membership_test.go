@@ -297,9 +297,54 @@ func TestMovedVoter(t *testing.T) {
 		if r, ok := l.answerTo(id).(*UpdateVoterResponse); !ok || r.Code != test.code {
 			t.Errorf("%s: %+v", test.reason, r)
 		}
+		if test.code == NoError {
+			l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
+		}
 		if moved := l.core.voterEndpoints(2)[0] == q.Endpoints[0]; moved != (test.code == NoError) {
 			t.Errorf("%s: moved: %t", test.reason, moved)
 		}
+	}
+}
+
+// A voter that is down is as silent as the sender of the request.
+func TestNewAddressIsProbed(t *testing.T) {
+	for reason, failure := range map[string]func(RequestID) Input{
+		"nothing listens": func(id RequestID) Input { return SendFailed{id, Refused} },
+		"another node": func(id RequestID) Input {
+			return Answered{id, &BeginQuorumEpochResponse{Partition: InvalidVoterKey, LeaderView: view(1, 1)}}
+		},
+		"another cluster": func(id RequestID) Input {
+			return Answered{id, &BeginQuorumEpochResponse{Code: InconsistentClusterID, LeaderView: noView}}
+		},
+		"a higher epoch": func(id RequestID) Input {
+			return Answered{id, &BeginQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(9, None)}}
+		},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			l := dynamicLeader(t)
+			q := updateRequest(2)
+			q.Endpoints[0].Host = "renamed"
+			l.ask(q)
+			l.after(1000)
+			probe := l.sent(2)
+			if probe.To.Endpoint != q.Endpoints[0] || probe.Request.(*BeginQuorumEpochRequest).Voter != q.Voter {
+				t.Fatalf("the probe is %+v", probe)
+			}
+			l.step(failure(probe.ID))
+			notice, _ := effect[Notice](l)
+			if l.core.Role() != Leader || l.core.voterEndpoints(2)[0] != testEndpoint(2) ||
+				!strings.Contains(notice.Text, "renamed") {
+				t.Fatalf("%+v, %+v", l.core.Status(), notice)
+			}
+
+			if l.ask(q) == nil {
+				t.Fatal("the repeated request is held again")
+			}
+			l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
+			if got := l.core.voterEndpoints(2)[0]; got != q.Endpoints[0] {
+				t.Errorf("the voter responds at its new address, but has %v", got)
+			}
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/google/uuid"
@@ -9,13 +10,22 @@ import (
 // voterMove is an UpdateRaftVoter with a new address, which the leader holds to find out whether the voter sent it.
 // A follower has one request to its leader in flight, in Kafka too. So the sender is silent until the response, and a
 // voter that goes on fetching is not the sender. A client can forge requests, but cannot suppress those of the voter.
+// A voter that is down is silent too, so an addressProbe follows.
 //
 // Unlike Kafka, which stores the address at once: any client could give all voters false addresses, and no leader would
 // be elected any more.
 type voterMove struct {
 	in Received
 	to Voter
-	at Millis // when it is accepted
+	at Millis // when the hold ends
+}
+
+// addressProbe is a BeginQuorumEpoch to the new address of a voter. Any other node refuses it, because it has the
+// voter's key. The UpdateRaftVoter is acknowledged before: its sender must fetch again, and repeats the request until
+// the voter set has the address.
+type addressProbe struct {
+	id RequestID
+	to Voter
 }
 
 // moveHoldMillis is how long a voterMove is held. The sender's timeouts must not expire meanwhile.
@@ -36,11 +46,15 @@ func (c *Core) handleUpdateVoter(in Received, r *UpdateVoterRequest) {
 	}
 	l := c.role.(*leader)
 	l.heardFrom(c, v.Key)
-	switch entry := voterOf(c.voters(), v.Key); {
+	entry, address := voterOf(c.voters(), v.Key), c.defaultEndpoint(v.Endpoints)
+	switch probe := l.replica(entry.Key).probe; {
 	case c.history.version() == 0:
 		// No record can hold it, so it is kept for the upgrade.
 		l.updates = with(l.updates, v)
-	case c.defaultEndpoint(entry.Endpoints) != c.defaultEndpoint(v.Endpoints):
+	case probe != nil && c.defaultEndpoint(probe.to.Endpoints) == address:
+		// It is not held again, or an unreachable address would keep the voter from fetching half of the time.
+		l.probeAddress(c, v)
+	case c.defaultEndpoint(entry.Endpoints) != address:
 		l.moves = append(l.moves, voterMove{in, v, c.now + c.moveHoldMillis()})
 		l.releaseFetch(c, v.Key)
 		return
@@ -83,15 +97,43 @@ func (l *leader) refuseMove(c *Core, key ReplicaKey) {
 	}
 }
 
-// completeMoves stores the addresses of the voters that have stayed silent. A voter that is refused asks again.
+// completeMoves probes the addresses of the voters that have stayed silent. A voter that is refused asks again.
 func (l *leader) completeMoves(c *Core) {
 	for len(l.moves) > 0 && l.moves[0].at <= c.now {
 		m := l.moves[0]
 		l.moves = l.moves[1:]
 		code := c.checkUpdate(c.state.epoch, m.to)
 		if code == NoError {
-			c.appendControl(Voters{with(c.voters(), m.to)})
+			l.probeAddress(c, m.to)
 		}
 		c.replyUpdate(m.in, code)
 	}
+}
+
+// probeAddress sends an addressProbe, unless one is in flight. It does not wait for a request to the old address.
+func (l *leader) probeAddress(c *Core, v Voter) {
+	r := l.replica(v.Key)
+	if r.probe != nil && slices.ContainsFunc(c.out.inFlight, func(o outgoing) bool { return o.id == r.probe.id }) {
+		return
+	}
+	c.out.forget(v.Key.NodeID)
+	c.begin(v)
+	r.probe = &addressProbe{c.out.last, v}
+}
+
+// endProbe reports whether a BeginQuorumEpoch was an addressProbe, and stores the address if the voter has accepted it.
+func (l *leader) endProbe(c *Core, o outgoing, code Code) bool {
+	r := l.replicas[o.request.(*BeginQuorumEpochRequest).Voter]
+	if r == nil || r.probe == nil || r.probe.id != o.id {
+		return false
+	}
+	switch v := r.probe.to; {
+	case code != NoError:
+		c.tell(Notice{fmt.Sprintf("voter %d keeps its old address, because it does not respond at %.300q: "+
+			"check its advertised.listeners", o.to, c.defaultEndpoint(v.Endpoints).Address()), None, code})
+	case c.checkUpdate(c.state.epoch, v) == NoError:
+		r.probe = nil
+		c.appendControl(Voters{with(c.voters(), v)})
+	}
+	return true
 }

@@ -30,6 +30,11 @@ type backoff struct {
 // reset forgets everything. Later responses match no request and are dropped.
 func (r *requests) reset() { r.inFlight, r.backoffs = nil, nil }
 
+// forget gives up the request to a node.
+func (r *requests) forget(to NodeID) {
+	r.inFlight = slices.DeleteFunc(r.inFlight, func(o outgoing) bool { return o.to == to })
+}
+
 // waitsFor reports whether a request to a node is in flight.
 func (r *requests) waitsFor(to NodeID) bool {
 	return slices.ContainsFunc(r.inFlight, func(o outgoing) bool { return o.to == to })
@@ -139,7 +144,7 @@ func (c *Core) sendFailed(o outgoing, reason SendFailure) {
 	case *VoteRequest:
 		c.voteFailed(o, reason)
 	case *BeginQuorumEpochRequest:
-		if l, ok := c.role.(*leader); ok {
+		if l, ok := c.role.(*leader); ok && !l.endProbe(c, o, BrokerNotAvailable) {
 			l.begun(o.to)
 		}
 	case *UpdateVoterRequest:
