@@ -98,6 +98,11 @@ func (c *checker) ledAppend(p *process, in raft.Batch, b batch) {
 			}
 		}
 	}
+	for _, v := range b.voters {
+		if host := v.Endpoints[0].Host; host != c.directoryOf(v.Key).machine.endpoint.Host {
+			c.w.fail("%s gives voter %d the address of %s", p, v.Key.NodeID, host)
+		}
+	}
 	before, at := d.voterSet()
 	if b.voters == nil || before == nil || at <= d.start && d.start > 0 {
 		return
@@ -351,6 +356,9 @@ func (c *checker) stepped(p *process, s raft.Status) {
 	d.epoch = s.Epoch
 	if s.LeaderID != raft.None {
 		c.leads(p, s.Epoch, s.LeaderID)
+	}
+	if _, led := c.leaders[s.Epoch]; !led && s.Epoch > 0 && !p.machine.controller {
+		c.w.fail("%s is an observer, and enters epoch %d, which may never get a leader", p, s.Epoch)
 	}
 	if s.LogEnd != d.end() || s.HighWatermark != raft.Unknown && s.HighWatermark != p.highWatermark {
 		c.w.fail("%s has the log end %d and the high watermark %d, but by its effects they are %d and %d",
