@@ -45,7 +45,7 @@ type replica struct {
 	lastCaughtUp Millis    // when it last had the whole log; -1: never
 	clusterID    string    // of its last fetch; "": none
 
-	probe *addressProbe // the latest one, until its address is stored
+	probe *addressProbe // in flight, or failed
 
 	// What a bootstrapping leader has learned.
 	versions *ApiVersionsResponse // nil: none yet
@@ -297,7 +297,7 @@ func (c *Core) begin(v Voter) {
 }
 
 func (c *Core) handleBeginQuorumEpochResponse(o outgoing, r *BeginQuorumEpochResponse) {
-	if l, ok := c.role.(*leader); ok && l.endProbe(c, o, cmp.Or(r.Code, r.Partition)) {
+	if l, ok := c.role.(*leader); ok && l.endProbe(c, o, r.Code == NoError && r.Partition == NoError) {
 		return // a client chose that address, so the epoch in the response is not trusted
 	}
 	if c.topLevel(o, r.Code) {

@@ -341,6 +341,11 @@ func TestNewAddressIsProbed(t *testing.T) {
 				t.Fatal("the repeated request is held again")
 			}
 			l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
+			if l.ask(q) != nil || l.core.voterEndpoints(2)[0] != testEndpoint(2) {
+				t.Fatal("the address has become reachable, and is stored without a hold")
+			}
+			l.after(1000)
+			l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
 			if got := l.core.voterEndpoints(2)[0]; got != q.Endpoints[0] {
 				t.Errorf("the voter responds at its new address, but has %v", got)
 			}

@@ -24,8 +24,9 @@ type voterMove struct {
 // voter's key. The UpdateRaftVoter is acknowledged before: its sender must fetch again, and repeats the request until
 // the voter set has the address.
 type addressProbe struct {
-	id RequestID
-	to Voter
+	id   RequestID
+	to   Voter
+	held bool // it follows a voterMove
 }
 
 // moveHoldMillis is how long a voterMove is held. The sender's timeouts must not expire meanwhile.
@@ -52,8 +53,8 @@ func (c *Core) handleUpdateVoter(in Received, r *UpdateVoterRequest) {
 		// No record can hold it, so it is kept for the upgrade.
 		l.updates = with(l.updates, v)
 	case probe != nil && c.defaultEndpoint(probe.to.Endpoints) == address:
-		// It is not held again, or an unreachable address would keep the voter from fetching half of the time.
-		l.probeAddress(c, v)
+		// While the address is unreachable, further holds would only keep the voter from fetching.
+		l.probeAddress(c, addressProbe{to: v})
 	case c.defaultEndpoint(entry.Endpoints) != address:
 		l.moves = append(l.moves, voterMove{in, v, c.now + c.moveHoldMillis()})
 		l.releaseFetch(c, v.Key)
@@ -104,36 +105,38 @@ func (l *leader) completeMoves(c *Core) {
 		l.moves = l.moves[1:]
 		code := c.checkUpdate(c.state.epoch, m.to)
 		if code == NoError {
-			l.probeAddress(c, m.to)
+			l.probeAddress(c, addressProbe{to: m.to, held: true})
 		}
 		c.replyUpdate(m.in, code)
 	}
 }
 
 // probeAddress sends an addressProbe, unless one is in flight. It does not wait for a request to the old address.
-func (l *leader) probeAddress(c *Core, v Voter) {
-	r := l.replica(v.Key)
+func (l *leader) probeAddress(c *Core, probe addressProbe) {
+	r := l.replica(probe.to.Key)
 	if r.probe != nil && slices.ContainsFunc(c.out.inFlight, func(o outgoing) bool { return o.id == r.probe.id }) {
 		return
 	}
-	c.out.forget(v.Key.NodeID)
-	c.begin(v)
-	r.probe = &addressProbe{c.out.last, v}
+	c.out.forget(probe.to.Key.NodeID)
+	c.begin(probe.to)
+	probe.id, r.probe = c.out.last, &probe
 }
 
 // endProbe reports whether a BeginQuorumEpoch was an addressProbe, and stores the address if the voter has accepted it.
-func (l *leader) endProbe(c *Core, o outgoing, code Code) bool {
+func (l *leader) endProbe(c *Core, o outgoing, accepted bool) bool {
 	r := l.replicas[o.request.(*BeginQuorumEpochRequest).Voter]
 	if r == nil || r.probe == nil || r.probe.id != o.id {
 		return false
 	}
-	switch v := r.probe.to; {
-	case code != NoError:
-		c.tell(Notice{fmt.Sprintf("voter %d keeps its old address, because it does not respond at %.300q: "+
-			"check its advertised.listeners", o.to, c.defaultEndpoint(v.Endpoints).Address()), None, code})
-	case c.checkUpdate(c.state.epoch, v) == NoError:
-		r.probe = nil
-		c.appendControl(Voters{with(c.voters(), v)})
+	probe := r.probe
+	if !accepted {
+		c.tell(Notice{fmt.Sprintf("voter %d keeps its old address, because it was not found at %.300s: "+
+			"check its advertised.listeners", o.to, c.defaultEndpoint(probe.to.Endpoints).Address()), None, VoterNotFound})
+		return true
+	}
+	r.probe = nil
+	if probe.held && c.checkUpdate(c.state.epoch, probe.to) == NoError {
+		c.appendControl(Voters{with(c.voters(), probe.to)})
 	}
 	return true
 }

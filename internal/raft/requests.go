@@ -144,7 +144,7 @@ func (c *Core) sendFailed(o outgoing, reason SendFailure) {
 	case *VoteRequest:
 		c.voteFailed(o, reason)
 	case *BeginQuorumEpochRequest:
-		if l, ok := c.role.(*leader); ok && !l.endProbe(c, o, BrokerNotAvailable) {
+		if l, ok := c.role.(*leader); ok && !l.endProbe(c, o, false) {
 			l.begun(o.to)
 		}
 	case *UpdateVoterRequest:
