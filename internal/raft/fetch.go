@@ -38,6 +38,10 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 		c.reply(in, &FetchResponse{Code: InconsistentClusterID, LeaderView: noView, HighWatermark: Unknown})
 		return
 	}
+	if c.hidesEpoch(r.Replica, r.Epoch) {
+		c.reply(in, &FetchResponse{Code: BrokerNotAvailable, LeaderView: noView, HighWatermark: Unknown})
+		return
+	}
 	if code := c.checkFetch(r); code != NoError {
 		c.reply(in, c.fetchError(in, code))
 		return
@@ -81,19 +85,18 @@ func (c *Core) checkFetch(r *FetchRequest) Code {
 	return NoError
 }
 
-// hidesEpoch reports whether a replica that fetches in an older epoch must not learn this node's, because it is an
-// observer and the epoch has no leader yet. It gets BROKER_NOT_AVAILABLE, and asks the bootstrap servers.
+// hidesEpoch reports whether a replica that fetches in an older epoch must not learn this node's: it is an observer,
+// and this node has begun the epoch as a candidate, perhaps alone. The response is BROKER_NOT_AVAILABLE, as if this
+// node were down. Other nodes do not hide the epoch: they may take a voter that the candidate needs for an observer.
 //
 // Unlike Kafka: 1. A candidate raises its epoch, responds to a broker, and dies. 2. The other voters keep their leader.
 // 3. The broker can neither go back to that epoch nor start an election, so it gets no metadata until the next one.
 func (c *Core) hidesEpoch(from ReplicaKey, epoch Epoch) bool {
-	return c.state.leaderID == None && epoch < c.state.epoch && from.NodeID >= 0 && voterOf(c.voters(), from) == nil
+	return c.state.leaderID == None && c.state.voted.NodeID == c.cfg.NodeID && epoch < c.state.epoch &&
+		from.NodeID >= 0 && voterOf(c.voters(), from) == nil
 }
 
 func (c *Core) fetchError(in Received, code Code) *FetchResponse {
-	if r := in.Request.(*FetchRequest); c.hidesEpoch(r.Replica, r.Epoch) {
-		return &FetchResponse{Code: BrokerNotAvailable, LeaderView: noView, HighWatermark: Unknown}
-	}
 	return &FetchResponse{Partition: code, LeaderView: c.view(in.Listener), HighWatermark: Unknown, LogStart: c.log.start}
 }
 

@@ -2,7 +2,7 @@ package raft
 
 import "testing"
 
-func TestObserversLearnOnlyEpochsWithLeader(t *testing.T) {
+func TestCandidateHidesEpochFromObservers(t *testing.T) {
 	for _, test := range []struct {
 		role string
 		from NodeID
@@ -10,7 +10,8 @@ func TestObserversLearnOnlyEpochsWithLeader(t *testing.T) {
 		want Epoch
 	}{
 		{"candidate", 9, BrokerNotAvailable, noView.Epoch},
-		{"unattached", 9, BrokerNotAvailable, noView.Epoch},
+		{"unattached, voted for 2", 9, NoError, 3},
+		{"leader", 9, NoError, 3},
 		{"candidate", 2, NoError, 3},
 		{"candidate", None, NoError, 3},
 		{"follower", 9, NoError, 3},

@@ -25,6 +25,7 @@ var update = flag.Bool("update", false, "rewrite the message flows in testdata")
 //	crash ID | start ID            end the process as in a power loss; start it again
 //	wipe ID                        replace the disk of a crashed node by an empty one
 //	join ID                        switch on auto-join for the next start
+//	bootstrap ID SERVER            add a bootstrap server for the next start
 //	forget ID                      delete the quorum-state file
 //	hold ID | sync ID              hold back the fsyncs of appends; complete them
 //	append ID COUNT                append a batch from the upper layer
@@ -133,6 +134,10 @@ var commands = map[string]func(*testscript.TestScript, bool, []string){
 	"describe": command(func(cl *cluster, s script) {
 		cl.request(s.id(0), &DescribeQuorumRequest{})
 		s.deliverTool(cl)
+	}),
+	"bootstrap": command(func(cl *cluster, s script) {
+		cfg := &s.node(cl).cfg
+		cfg.BootstrapServers = append(slices.Clone(cfg.BootstrapServers), testEndpoint(s.id(1)))
 	}),
 	"move": command(func(cl *cluster, s script) {
 		n := s.node(cl)

@@ -72,15 +72,25 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 //   - A node that hears its leader keeps its epoch (Ongaro's thesis, 4.2.3). If the candidate has a majority, the
 //     leader will notice.
 //   - Among voters, the next epoch is believed. It costs nothing to be wrong about it.
+//   - A voter cannot ask a candidate that was added while it was away. It advances by one epoch with each request.
 //   - For all others, this node looks for itself (see probeLeader), and the candidate asks again. An observer does so
 //     even for the next epoch, because no leader would follow it to one that doesn't exist.
 func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 	id := r.Replica.NodeID
-	switch {
-	case !c.grantsPreVote() || id == c.cfg.NodeID:
+	if !c.grantsPreVote() || id == c.cfg.NodeID {
 		return NoError, false
-	case c.isVoter() && voterByID(c.voters(), id) != nil && r.ReplicaEpoch == c.state.epoch+1:
+	}
+	known := voterByID(c.voters(), id) != nil
+	added := !known && c.history.version() > 0
+	if added {
+		c.notice("candidate %d is not in this node's voter set: if this node finds no leader, "+
+			"add the new controllers to its controller.quorum.bootstrap.servers and restart it", id)
+	}
+	switch {
+	case c.isVoter() && (known || added) && r.ReplicaEpoch == c.state.epoch+1:
 		return NoError, true
+	case c.isVoter() && added:
+		c.toUnattached(c.state.epoch+1, None)
 	}
 	c.probeTarget = id
 	return BrokerNotAvailable, false

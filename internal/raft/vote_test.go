@@ -254,3 +254,14 @@ func TestListener(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownCandidateRaisesEpochByOne(t *testing.T) {
+	l := newLone(t, dynamic(3))
+	q := &VoteRequest{Voter: noReplica, Replica: ReplicaKey{9, dirID(9, 1)}, ReplicaEpoch: 6, LastEpoch: 2, LastOffset: 10}
+	for want := Epoch(4); want <= 6; want++ {
+		r := l.ask(q).(*VoteResponse)
+		if got := l.core.Status().Epoch; got != want || r.VoteGranted != (want == 6) {
+			t.Fatalf("epoch %d, want %d: %+v", got, want, r)
+		}
+	}
+}

@@ -357,9 +357,6 @@ func (c *checker) stepped(p *process, s raft.Status) {
 	if s.LeaderID != raft.None {
 		c.leads(p, s.Epoch, s.LeaderID)
 	}
-	if _, led := c.leaders[s.Epoch]; !led && s.Epoch > 0 && !p.machine.controller {
-		c.w.fail("%s is an observer, and enters epoch %d, which may never get a leader", p, s.Epoch)
-	}
 	if s.LogEnd != d.end() || s.HighWatermark != raft.Unknown && s.HighWatermark != p.highWatermark {
 		c.w.fail("%s has the log end %d and the high watermark %d, but by its effects they are %d and %d",
 			p, s.LogEnd, s.HighWatermark, d.end(), p.highWatermark)

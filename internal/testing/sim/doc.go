@@ -33,7 +33,7 @@
 //     it.
 //   - Committed batches never change and are never truncated. Snapshots contain only what is committed.
 //   - Voter sets change by one voter at a time, and only when the set before is committed.
-//   - No voter gets the address of another node. A broker enters only epochs that have a leader.
+//   - No voter gets the address of another node.
 //   - All nodes apply the same records and reach the same image. The image has a cluster id exactly if its level has
 //     cluster ids, and the id never changes (docs/design.md, section 11).
 //   - A voter with a cluster id never votes for a node that would bootstrap the cluster without one. The voters that
