@@ -47,6 +47,14 @@ func staleLeader() tamper {
 	})
 }
 
+func staleLastKnownLeader() tamper {
+	return rewrite(record.PartitionChange, func(image *metadata.Image, r record.Record) {
+		if image.FeatureLevel(metadata.EligibleReplicasFeature) > 0 && r.Int("Leader") == int64(metadata.NoLeader) {
+			r.SetInt32s("LastKnownElr", []int32{99})
+		}
+	})
+}
+
 func reusedBrokerEpoch() tamper {
 	return rewrite(record.RegisterBroker, func(image *metadata.Image, r record.Record) {
 		if old := image.Broker(int32(r.Int("BrokerId"))); old != nil {

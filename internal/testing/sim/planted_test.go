@@ -52,6 +52,8 @@ func TestPlantedBugs(t *testing.T) {
 		{"the log differs from the leader's image", "calm", 5, "another image", otherRecord},
 		{"a leader from outside the ISR", "brokers", 30, "neither in sync nor eligible", staleLeader},
 		{"an unclean election that was not allowed", "brokers", 30, "neither in sync nor eligible", alwaysUnclean},
+		{"an outdated last known leader", "brokers", 30, "not from the last ISR", staleLastKnownLeader},
+		{"a new address is not probed", "forgers", 30, "the address of", unprobedAddress},
 		{"a broker epoch is used again", "brokers", 5, "goes back", reusedBrokerEpoch},
 		{"producer ids are used again", "split", 5, "twice", reusedProducerIDs},
 		{"sessions expire between heartbeats", "brokers", 5, "after a silence of only", sessionTimeout(300)},
@@ -394,5 +396,16 @@ func takesAll() tamper {
 		fake.Replica.DirectoryID = mark
 		r.Request = &fake
 		return r
+	}}
+}
+
+// Any node accepts the probe of a voter's new address.
+func unprobedAddress() tamper {
+	return tamper{effect: func(_ *process, e raft.Effect) raft.Effect {
+		s, _ := e.(raft.Reply)
+		if r, ok := s.Response.(*raft.BeginQuorumEpochResponse); ok && r.Partition == raft.InvalidVoterKey {
+			r.Partition = raft.NoError
+		}
+		return e
 	}}
 }
