@@ -107,7 +107,7 @@ func lastKnownLeader(old, next *metadata.Partition) metadata.Brokers {
 	case next.LeaderEpoch == old.LeaderEpoch:
 	case next.Leader != nobody:
 		return metadata.Brokers{}
-	case old.Leader != nobody || old.LastKnownELR.Len() == 0:
+	case old.Leader != nobody || old.LastKnownELR.Len() == 0: // as in Kafka, this can store -1
 		return metadata.BrokersOf(old.Leader)
 	}
 	return old.LastKnownELR

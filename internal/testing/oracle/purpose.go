@@ -103,8 +103,8 @@ func (d *Difference) loses(*Twin) bool {
 	return false
 }
 
-// places reports whether new partitions only have other replicas, while there is a broker that shuts down and that the
-// controller has not heard of yet. Kafka counts on it, so that one of the two may refuse a topic for a lack of brokers.
+// places reports whether new partitions only have other replicas, while there is a broker that shuts down and has not
+// asked this controller yet. Kafka counts on it, so that one of the two may refuse a topic for a lack of brokers.
 func (d *Difference) places(t *Twin) bool {
 	if !slices.ContainsFunc(d.before.Brokers(), func(b *metadata.Broker) bool {
 		return b.InControlledShutdown && !b.Fenced && !t.heard[b.ID]
@@ -172,20 +172,45 @@ func (d *Difference) leftOver(*Twin) bool {
 	if d.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 || !elects && !d.sameAnswer() {
 		return false
 	}
-	return d.onlyIn(func(old metadata.Partition) bool { return old.ELR.Len() > 0 })
+	return d.onlyIn(func(_ uuid.UUID, old metadata.Partition) bool { return old.ELR.Len() > 0 })
 }
 
-// lastKnownLeader reports whether the records differ only in partitions that got or lost their leader while eligible
-// leader replicas were off.
+// lastKnownLeader reports whether the records differ only in partitions whose last known leader is missing or outdated.
+// Kafka keeps it so, or elects it. Ours takes one from the ISR.
 func (d *Difference) lastKnownLeader(*Twin) bool {
-	return d.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 && d.sameAnswer() &&
-		d.onlyIn(func(old metadata.Partition) bool {
-			return old.ISR.Len() > 0 && (old.Leader == metadata.NoLeader || old.LastKnownELR.Len() > 0)
-		})
+	kafka, our := d.after(d.Step.Records), d.after(d.ours)
+	return kafka != nil && our != nil && d.sameAnswer() && d.onlyIn(func(topic uuid.UUID, old metadata.Partition) bool {
+		theirs, _ := kafka.Partition(topic, old.ID)
+		ours, _ := our.Partition(topic, old.ID)
+		if old.ISR.Len() > 0 && theirs.Recovering && old.LastKnownELR.Contains(theirs.Leader) {
+			return ours.Leader == metadata.NoLeader || ours.Recovering
+		}
+		fromISR := slices.ContainsFunc(old.ISR.IDs(), ours.LastKnownELR.Contains)
+		ours.LastKnownELR = old.LastKnownELR
+		return fromISR && sameButELROrder(ours, theirs)
+	})
+}
+
+func sameButELROrder(a, b metadata.Partition) bool {
+	for _, p := range []*metadata.Partition{&a, &b} {
+		p.ELR = metadata.BrokersOf(slices.Sorted(slices.Values(p.ELR.IDs()))...)
+	}
+	return a == b
+}
+
+// after returns the image that the records of one controller lead to, or nil if they are invalid.
+func (d *Difference) after(values [][]byte) *metadata.Image {
+	image := d.before.Clone()
+	for _, v := range values {
+		if r, err := record.Decode(v); err != nil || image.Replay(r, image.Offset+1) != nil {
+			return nil
+		}
+	}
+	return image
 }
 
 // onlyIn reports whether the records differ, and only in changes of partitions that match.
-func (d *Difference) onlyIn(matches func(old metadata.Partition) bool) bool {
+func (d *Difference) onlyIn(matches func(topic uuid.UUID, old metadata.Partition) bool) bool {
 	theirs, ours := arranged(d.Step.Records), arranged(d.ours)
 	differ := false
 	for _, v := range slices.Concat(theirs, ours) {
@@ -193,7 +218,7 @@ func (d *Difference) onlyIn(matches func(old metadata.Partition) bool) bool {
 			continue
 		}
 		p := partitionOf(v)
-		if old, _ := d.before.Partition(p.topic, int32(p.id)); !matches(old) {
+		if old, _ := d.before.Partition(p.topic, int32(p.id)); !matches(p.topic, old) {
 			return false
 		}
 		differ = true

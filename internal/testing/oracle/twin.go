@@ -65,7 +65,7 @@ type Twin struct {
 	ids       []byte         // of what Kafka has just created: ours draws the same
 	unknown   int            // how many other ids ours has drawn
 	leaving   map[int32]bool // brokers whose last heartbeat was answered with the permission to go
-	heard     map[int32]bool // brokers that the controller has had a heartbeat of
+	heard     map[int32]bool // brokers whose last heartbeat to this controller asked for a shutdown
 
 	registered map[int32]raft.Offset // of the last RegisterBrokerRecord of a broker
 	led        raft.Offset           // where the controller took office
@@ -114,8 +114,8 @@ func (t *Twin) Follow(s Step) error {
 		t.next++
 	}
 	if r, ok := d.answer.(*kmsg.BrokerHeartbeatResponse); ok && r.ErrorCode == 0 {
-		broker := d.request.(*kmsg.BrokerHeartbeatRequest).BrokerID
-		t.leaving[broker], t.heard[broker] = r.ShouldShutdown, true
+		q := d.request.(*kmsg.BrokerHeartbeatRequest)
+		t.leaving[q.BrokerID], t.heard[q.BrokerID] = r.ShouldShutdown, q.WantShutdown
 	}
 	return err
 }
