@@ -72,6 +72,9 @@ func (h *history) checkPartition(image *metadata.Image, old, next *metadata.Part
 		did.eligibleElections++
 	case reassigned && old.Leader != metadata.NoLeader && !next.Recovering && next.ISR.Contains(leader):
 		// The old leader has reported it in sync with this very change.
+	case reassigned && mayBeUnclean:
+		// As in Kafka, a cancellation that leaves no ISR takes the first replica, and does not mark it as recovering.
+		did.uncleanElections++
 	case !next.Recovering:
 		return "the new leader was neither in sync nor eligible, and is not marked as recovering"
 	case mayBeUnclean,
