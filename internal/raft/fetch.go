@@ -93,7 +93,7 @@ func (c *Core) checkFetch(r *FetchRequest) Code {
 // 3. The broker can neither go back to that epoch nor start an election, so it gets no metadata until the next one.
 func (c *Core) hidesEpoch(from ReplicaKey, epoch Epoch) bool {
 	return c.state.leaderID == None && c.state.voted.NodeID == c.cfg.NodeID && epoch < c.state.epoch &&
-		from.NodeID >= 0 && voterOf(c.voters(), from) == nil
+		from.NodeID >= 0 && voterOf(c.voters(), from) == nil // tools have no id, and store no epoch
 }
 
 func (c *Core) fetchError(in Received, code Code) *FetchResponse {

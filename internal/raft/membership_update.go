@@ -20,9 +20,9 @@ type voterMove struct {
 	at Millis // when the hold ends
 }
 
-// addressProbe is a BeginQuorumEpoch to the new address of a voter. Any other node refuses it, because it has the
-// voter's key. The UpdateRaftVoter is acknowledged before: its sender must fetch again, and repeats the request until
-// the voter set has the address.
+// addressProbe is a BeginQuorumEpoch to the new address of a voter. The request names the voter's key, so any other
+// node refuses it. The UpdateRaftVoter is acknowledged first: its sender must fetch again, and repeats the request
+// until the voter set has the address.
 type addressProbe struct {
 	id   RequestID
 	to   Voter

@@ -1,5 +1,7 @@
 package raft
 
+import "slices"
+
 // handleVote answers votes and pre-votes (KIP-595, KIP-996).
 func (c *Core) handleVote(in Received, r *VoteRequest) {
 	c.endPause(r)
@@ -81,16 +83,19 @@ func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 		return NoError, false
 	}
 	known := voterByID(c.voters(), id) != nil
-	added := !known && c.history.version() > 0
-	if added {
-		c.notice("candidate %d is not in this node's voter set: if this node finds no leader, "+
-			"add the new controllers to its controller.quorum.bootstrap.servers and restart it", id)
+	mayBeNew := !known && c.history.version() > 0 && c.isOwnKey(r.Voter)
+	if mayBeNew {
+		c.notice("a candidate is not in this node's voter set: if this node finds no leader, " +
+			"list all controllers in its controller.quorum.bootstrap.servers and restart it")
 	}
 	switch {
-	case c.isVoter() && (known || added) && r.ReplicaEpoch == c.state.epoch+1:
+	case c.isVoter() && (known || mayBeNew) && r.ReplicaEpoch == c.state.epoch+1:
 		return NoError, true
-	case c.isVoter() && added:
+	case c.isVoter() && mayBeNew:
+		// A Fetch to a bootstrap server goes on, because it may bring the epoch in one step.
+		kept := slices.DeleteFunc(c.out.inFlight, func(o outgoing) bool { return o.to > None })
 		c.toUnattached(c.state.epoch+1, None)
+		c.out.inFlight = kept
 	}
 	c.probeTarget = id
 	return BrokerNotAvailable, false

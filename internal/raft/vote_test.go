@@ -265,3 +265,20 @@ func TestUnknownCandidateRaisesEpochByOne(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownCandidateLeavesBootstrapFetch(t *testing.T) {
+	l := newLone(t, dynamic(3))
+	l.core.cfg.BootstrapServers = []Endpoint{testEndpoint(9)}
+	l.step(Tick{})
+	fetch := l.sent(-2)
+	q := &VoteRequest{Voter: testVoter(8).Key, Replica: testVoter(9).Key, ReplicaEpoch: 1000}
+	if l.ask(q); l.core.Status().Epoch != 3 {
+		t.Fatal("a Vote for another voter raises the epoch")
+	}
+	q.Voter = testVoter(1).Key
+	l.ask(q)
+	l.step(Answered{fetch.ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(1000, None)}})
+	if r := l.ask(q).(*VoteResponse); !r.VoteGranted {
+		t.Errorf("%+v", r)
+	}
+}
