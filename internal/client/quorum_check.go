@@ -81,15 +81,22 @@ func (c *Cluster) checkVoters(ctx context.Context, doing string, change func([]R
 	})
 }
 
-// awaitMajority waits until a majority of voters has fetched since the leader sent first.
+// awaitMajority waits until a majority of voters has fetched twice since the leader sent first. Once is not enough: a
+// Kafka leader counts a waiting Fetch again when it responds, even if the voter has died meanwhile.
 func (c *Cluster) awaitMajority(ctx context.Context, first *Quorum, voters []Replica) (err error) {
 	leader, _ := first.Leader() // its LastFetch is the time of the response, by its own clock
+	fetchedOnce := false
 	for q, start := first, time.Now(); q.LeaderEpoch == first.LeaderEpoch; {
 		silent := slices.DeleteFunc(slices.Clone(voters), func(v Replica) bool {
 			return v.NodeID == q.LeaderID || q.lastFetch(v) > leader.LastFetch
 		})
 		if 2*len(silent) < len(voters) {
-			return nil
+			if fetchedOnce {
+				return nil
+			}
+			leader, _ = q.Leader()
+			fetchedOnce, start = true, time.Now()
+			continue
 		}
 		if time.Since(start) >= liveTimeout || !sleep(ctx, livePollTime) {
 			p := c.finding(ErrNoMajority, "the voters %v would have no live majority: no fetch from %v in %v",
