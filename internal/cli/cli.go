@@ -28,6 +28,7 @@ const (
 	optionJSON       = "json"
 	optionHelp       = "help"
 	optionVersion    = "version"
+	optionDryRun     = "dry-run"
 	optionOverride   = "override"  // its values may be passwords
 	optionCredential = "add-scram" // its values are secret
 )

@@ -39,7 +39,8 @@ func (s *Session) warnOfVariables(g *Grammar) {
 }
 
 // environment sets each option that is not among the arguments from its variable. An argument of an exclusive group
-// turns off the variables of that group. A list has one value on each line.
+// turns off the variables of that group, except that of --dry-run: its user relies on nothing being changed. A list has
+// one value on each line.
 func (p *parser) environment(table []option) *problem.Problem {
 	for _, o := range table {
 		name := p.variable(p.out.Command, o.long)
@@ -48,7 +49,7 @@ func (p *parser) environment(table []option) *problem.Problem {
 			continue
 		}
 		rivals := p.rivals(o.long)
-		if p.out.Typed(o.long) || slices.ContainsFunc(rivals, p.out.Typed) {
+		if p.out.Typed(o.long) || o.long != optionDryRun && slices.ContainsFunc(rivals, p.out.Typed) {
 			continue
 		}
 		if o.switchOnly {
@@ -61,7 +62,12 @@ func (p *parser) environment(table []option) *problem.Problem {
 			}
 		}
 		for _, other := range rivals {
-			if from := p.out.From[other]; from != "" {
+			switch from := p.out.From[other]; {
+			case p.out.Typed(other):
+				e := Usage("the option %s is not allowed with %s", from, name)
+				e.Fix = "omit " + from + " for a dry run, or unset the variable to make the change"
+				return e
+			case from != "":
 				e := Usage("the variables %s and %s cannot both be set", from, name)
 				e.Fix = "unset one of them"
 				return e
