@@ -67,10 +67,10 @@ type Controller struct {
 	registrations map[int32]raft.Offset // of the RegisterBrokerRecords that this Controller has appended, by broker
 	buckets       buckets               // of mutation quotas
 
-	began       raft.Millis
-	ticked      raft.Millis // the last Tick
-	fencedEarly raft.Millis // when FenceCrashed last fenced a broker
-	tasks       []*periodicTask
+	began  raft.Millis
+	ticked raft.Millis // the last Tick
+	early  earlyFencing
+	tasks  []*periodicTask
 }
 
 // session is what a broker said last.

@@ -14,6 +14,11 @@ type Crash struct {
 	BrokerEpoch int64
 }
 
+// earlyFencing is what a Controller remembers about crashes.
+type earlyFencing struct {
+	last raft.Millis // when it last fenced a broker early
+}
+
 // FenceCrashed returns the records of an expired session for a crashed broker, or nil to let its session run out.
 //
 // Unlike Kafka, which always waits for the session. Two rules bound the damage of false evidence:
@@ -26,14 +31,14 @@ type Crash struct {
 func (c *Controller) FenceCrashed(now raft.Millis, nextOffset raft.Offset, crash Crash) *Draft {
 	b := c.image.Broker(crash.BrokerID)
 	if b == nil || b.Epoch != crash.BrokerEpoch || b.Fenced ||
-		now-max(c.began, c.fencedEarly) < c.cfg.SessionTimeoutMillis || c.isLastInSync(b.ID) {
+		now-max(c.began, c.early.last) < c.cfg.SessionTimeoutMillis || c.isLastInSync(b.ID) {
 		return nil
 	}
 	d := c.draft(nextOffset)
 	d.fenceFor(b.ID, slog.LevelWarn, because("it has crashed: its connections were closed, and its ports refuse new ones"))
 	d.counts.EarlyFencings++
 	d.then = func() {
-		c.fencedEarly = now
+		c.early.last = now
 		s := c.sessions[b.ID]
 		s.leaving = true // its next process may register at once
 		c.sessions[b.ID] = s

@@ -73,6 +73,9 @@ func (a *active) updateFeatures(sender Sender, q *kmsg.UpdateFeaturesRequest) (k
 	return update.Response, a.write(sender, draft)
 }
 
+// deadline returns when tick has work.
+func (a *active) deadline() raft.Millis { return a.controller.Deadline() }
+
 // tick runs one periodic task. A broker that waits for the response to a heartbeat is alive.
 func (a *active) tick() error {
 	for _, d := range a.deferred {

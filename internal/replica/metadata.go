@@ -204,22 +204,12 @@ func (m *Metadata) Handle(sender Sender, q kmsg.Request, respond func(kmsg.Respo
 	return err
 }
 
-// BrokerCrashed lets the active controller, if this node is that, decide on evidence of a crash.
-func (m *Metadata) BrokerCrashed(crash controller.Crash) error {
-	if !m.isActive() {
-		return nil
-	}
-	return m.active.write(nil, func(next raft.Offset) *controller.Draft {
-		return m.active.controller.FenceCrashed(m.host.Now(), next, crash)
-	})
-}
-
 // Deadline returns when Tick has work, or Never.
 func (m *Metadata) Deadline() raft.Millis {
 	if !m.isActive() {
 		return Never
 	}
-	return m.active.controller.Deadline()
+	return m.active.deadline()
 }
 
 // Tick runs one periodic task if one is due. To fence a broker with many partitions takes long, and the heartbeats that
