@@ -58,7 +58,9 @@ Example:
 		}),
 		ArgumentFiles: true,
 		Exclusive: [][]string{
-			{"standalone", "no-initial-controllers", "initial-controllers"},
+			{"standalone", "no-initial-controllers", "initial-controllers", "auto"},
+			{"auto", "cluster-id-from-quorum"},
+			{"auto", "restore"},
 			{"cluster-id-from-quorum", "cluster-id"},
 			{"cluster-id-from-quorum", "standalone"},
 			{"cluster-id-from-quorum", "initial-controllers"},
@@ -68,8 +70,10 @@ Example:
 		},
 		EmptyCounts: []string{"cluster-id"},
 		// These variables may be set for format. They must not change what recover or start does.
-		ArgumentsOnly: map[string][]string{"recover": {"cluster-id"}, "start": {"standalone", "dry-run"}},
-		Bare:          map[string]string{"start": "config"},
-		Logging:       []string{"start"},
+		ArgumentsOnly: map[string][]string{
+			"recover": {"cluster-id"}, "start": {"standalone", "dry-run", "release-version", "add-scram"},
+		},
+		Bare:    map[string]string{"start": "config"},
+		Logging: []string{"start"},
 	}
 }

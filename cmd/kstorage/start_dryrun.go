@@ -15,7 +15,7 @@ import (
 type dryRunResult struct {
 	cli.Document
 	NodeID  int32 `json:"nodeId"`
-	Formats bool  `json:"formats"` // whether --standalone would create a cluster
+	Formats bool  `json:"formats"` // whether --standalone or --auto would format the node
 }
 
 // dryRun reports all obstacles to a start.
@@ -26,10 +26,10 @@ func (s *session) dryRun(ctx *urfave.Context, in config.Input) error {
 	if conf == nil {
 		return obstacles
 	}
-	check, formats := node.Check, false
-	if ctx.Bool("standalone") && invalid == nil {
-		plan, err := s.planStandalone(in, conf)
-		if obstacles, formats = errors.Join(obstacles, err), plan != nil; formats {
+	check, formatting := node.Check, ""
+	if invalid == nil {
+		formatting, err = s.previewFormat(ctx, in, conf)
+		if obstacles = errors.Join(obstacles, err); formatting != "" {
 			check = node.CheckSettings
 		}
 	}
@@ -41,8 +41,5 @@ func (s *session) dryRun(ctx *urfave.Context, in config.Input) error {
 		return err
 	}
 	text := fmt.Sprintf("Found no obstacle to starting node %d with kstorage.\n", conf.NodeID)
-	if formats {
-		text += "The start would format the log directories as a new cluster.\n"
-	}
-	return s.Result(dryRunResult{s.Document(), conf.NodeID, formats}, text)
+	return s.Result(dryRunResult{s.Document(), conf.NodeID, formatting != ""}, text+formatting)
 }
