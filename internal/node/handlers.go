@@ -72,6 +72,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 		return h.keepAway(ctx, r, request)
 	}
 	h.warnOfSnapshot(v, request, answer)
+	locateLeader(v.Image, r.Listener, request, answer)
 	response := raftrpc.EncodeResponse(r.Body, answer, data, h.wallAt)
 	logVoterChange(h.log, r, response)
 	return response

@@ -366,7 +366,11 @@ func (c *Core) view(listener string) LeaderView {
 	if v.LeaderID == c.cfg.NodeID {
 		endpoints = c.cfg.Listeners
 	}
-	v.Endpoint, _ = endpoint(endpoints, listener)
+	var ok bool
+	if v.Endpoint, ok = endpoint(endpoints, listener); !ok {
+		// A response brings the leader's address on one listener only.
+		v.Endpoint, _ = endpoint(c.voterEndpoints(v.LeaderID), listener)
+	}
 	return v
 }
 

@@ -282,3 +282,19 @@ func TestUnknownCandidateLeavesBootstrapFetch(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// A follower has learned the leader's address on the default listener only. The voter set has the others.
+func TestFollowerNamesLeaderOnSecondListener(t *testing.T) {
+	second := Endpoint{"SECOND", "n2", 9094}
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		dynamic(3)(cfg, r)
+		r.Snapshots[0].Voters[1].Endpoints = append(r.Snapshots[0].Voters[1].Endpoints, second)
+	})
+	l.step(Tick{})
+	l.step(Answered{l.core.out.inFlight[0].id,
+		&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: LeaderView{2, 4, testEndpoint(2)}}})
+	l.step(Received{ID: 1, Listener: "SECOND", Request: &FetchRequest{Replica: ReplicaKey{NodeID: 9}}})
+	if r := l.answerTo(1).(*FetchResponse); r.LeaderID != 2 || r.Endpoint != second {
+		t.Errorf("%+v", r.LeaderView)
+	}
+}
