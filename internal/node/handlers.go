@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
+	"kstorage/internal/security"
 	"kstorage/internal/wire"
 )
 
@@ -60,6 +61,9 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 		return refusal
 	}
 	h.warnOfACL(r, request)
+	if begin, ok := request.(*raft.BeginQuorumEpochRequest); ok {
+		begin.Trusted = h.rules != nil && r.Principal != security.Anonymous // package apis has checked the ACLs
+	}
 	if h.foreign(r, request) && !v.KafkaCanRead() && v.Leader.LeaderID == h.nodeID {
 		return h.keepAway(ctx, r, request)
 	}

@@ -25,7 +25,8 @@
 //   - A voter that may have lost its disk has no vote until all others have an empty log too (unformatted.go).
 //
 // Anybody can send a request, in the name of any node. So a request alone changes no leader, and the epoch only by one
-// (quorumepoch.go, vote.go). Answers are believed: they come from addresses of the configuration and of the voter set.
+// (quorumepoch.go, vote.go). Responses are believed: they come from addresses of the configuration and of the voter set,
+// unless the node stays without a leader.
 //
 // Each file has one role or concern. All role changes are in transition.go. The roles with their timers are in
 // unattached.go, election.go (Prospective, Candidate), follower.go, leader.go and resigned.go. The other files handle
@@ -63,6 +64,7 @@ type Core struct {
 	shutdownBy      Millis // deadline of a shutdown in progress; never: none
 	pause           pause
 	probeTarget     NodeID // a node that may lead, or know a later epoch; None: there is none
+	leaderlessSince Millis // since when this node neither leads nor hears a leader; never: it does
 	done            bool   // after Fatal and ShutdownDone
 	fatal           string
 	told            []told
@@ -94,6 +96,8 @@ func New(cfg Config, r Recovered) *Core {
 		recovered:   &r,
 		announced:   LeaderChanged{LeaderID: None, StartOffset: Unknown},
 		shutdownBy:  never,
+
+		leaderlessSince: never,
 	}
 }
 
@@ -132,6 +136,7 @@ func (c *Core) poll() {
 		}
 	}
 	c.probeLeader()
+	c.noteLeaderless()
 	c.pollShutdown()
 }
 

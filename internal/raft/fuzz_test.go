@@ -279,7 +279,7 @@ func (v *victim) request() Request {
 	case 0, 1:
 		return &VoteRequest{v.cluster(), v.key(), v.epoch(), v.key(), v.epoch() - 1, v.offset(), v.flag()}
 	case 2:
-		return &BeginQuorumEpochRequest{v.cluster(), v.key(), v.node(), v.epoch(), v.endpoints()}
+		return &BeginQuorumEpochRequest{v.cluster(), v.key(), v.node(), v.epoch(), v.endpoints(), false}
 	case 3:
 		return &EndQuorumEpochRequest{v.cluster(), v.node(), v.epoch(), []ReplicaKey{v.key(), v.key()}, v.endpoints()}
 	case 4, 5:

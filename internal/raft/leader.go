@@ -267,7 +267,7 @@ func (l *leader) restartCheck(c *Core) {
 // beginQuorumEpoch tells voters that don't fetch who the leader is, at once and then once in each period. It also
 // forgets the observers that don't fetch.
 func (l *leader) beginQuorumEpoch(c *Core) {
-	period := max(1, c.cfg.FetchTimeoutMillis/2)
+	period := c.beginPeriod()
 	if l.beginAt <= c.now {
 		l.beginAt = c.now + period
 		l.forgetObservers(c)
@@ -284,6 +284,8 @@ func (l *leader) beginQuorumEpoch(c *Core) {
 		}
 	}
 }
+
+func (c *Core) beginPeriod() Millis { return max(1, c.cfg.FetchTimeoutMillis/2) }
 
 // begin sends a BeginQuorumEpoch.
 func (c *Core) begin(v Voter) {

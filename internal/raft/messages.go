@@ -67,6 +67,9 @@ type (
 		LeaderID  NodeID
 		Epoch     Epoch
 		Endpoints []Endpoint // the leader's; v0: none
+		// Trusted is not on the wire. The receiving driver sets it if the sender is authenticated, and a configured
+		// authorizer allows the request.
+		Trusted bool
 	}
 	BeginQuorumEpochResponse struct {
 		Code      Code

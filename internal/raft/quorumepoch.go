@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// A request can come from anybody who reaches the port, in the name of any node. So BeginQuorumEpoch and EndQuorumEpoch
-// only say where to look: this node asks the named leader for records, at the address that it knows, and believes the
-// answer.
+// Any client of the port can send a request in the name of any node. So BeginQuorumEpoch and EndQuorumEpoch only say
+// where to look: this node asks the named leader for records, at the address that it knows, and believes the response.
+// It tries the address in the request only if it trusts the sender, or if it stays without a leader: the leader may
+// have joined or moved while this node was away, and may need it for a majority.
 //
-// Unlike Kafka, which believes the request: anybody could name a leader that isn't one, an address of his own, or the
-// last possible epoch.
+// Unlike Kafka, which believes the request: a client could take a node away from a working leader, by naming a false
+// leader, its own address, or the last possible epoch.
 
 // handleBeginQuorumEpoch handles a leader's announcement (KIP-595).
 func (c *Core) handleBeginQuorumEpoch(in Received, r *BeginQuorumEpochRequest) {
@@ -24,6 +25,9 @@ func (c *Core) handleBeginQuorumEpoch(in Received, r *BeginQuorumEpochRequest) {
 	}
 	if code == NoError && !c.isOwnKey(r.Voter) {
 		code = InvalidVoterKey
+	}
+	if code == NoError {
+		c.tryClaimedAddress(r)
 	}
 	c.reply(in, &BeginQuorumEpochResponse{Partition: code, LeaderView: c.viewOf(in.Listener, r.Epoch, r.LeaderID)})
 }
@@ -77,6 +81,35 @@ func (c *Core) probeLeader() {
 	}
 	c.probeTarget = None
 }
+
+// tryClaimedAddress sends a Fetch to the address in a BeginQuorumEpoch, as to one more bootstrap server. If that is not
+// possible now, the leader repeats its request.
+func (c *Core) tryClaimedAddress(r *BeginQuorumEpochRequest) {
+	at := c.defaultEndpoint(r.Endpoints)
+	known := c.defaultEndpoint(c.voterEndpoints(r.LeaderID))
+	if r.Epoch == c.state.epoch && r.LeaderID == c.state.leaderID && len(c.state.endpoints) > 0 {
+		return
+	}
+	if at.Host != "" && at.Address() != known.Address() && r.LeaderID != c.cfg.NodeID &&
+		(r.Trusted || c.staysLeaderless()) && c.mayFetch() && c.ready(c.claimedID()) {
+		c.send(c.claimedID(), at, c.fetchRequest())
+	}
+}
+
+// claimedID returns the node id that stands for an address from a request.
+func (c *Core) claimedID() NodeID { return bootstrapID(len(c.cfg.BootstrapServers)) }
+
+func (c *Core) noteLeaderless() {
+	if c.grantsPreVote() {
+		c.leaderlessSince = min(c.leaderlessSince, c.now)
+	} else {
+		c.leaderlessSince = never
+	}
+}
+
+// staysLeaderless reports whether this node has looked for a leader in vain for as long as leaders take to repeat
+// BeginQuorumEpoch. If its voters or bootstrap servers knew one, it would follow it by now.
+func (c *Core) staysLeaderless() bool { return c.leaderlessSince <= c.now-c.beginPeriod() }
 
 // viewOf returns the LeaderView for the response to a leader. Like Kafka's, it names the sender as the leader.
 func (c *Core) viewOf(listener string, epoch Epoch, id NodeID) LeaderView {

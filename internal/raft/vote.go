@@ -75,6 +75,8 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 //     leader will notice.
 //   - Among voters, the next epoch is believed. It costs nothing to be wrong about it.
 //   - A voter cannot ask a candidate that was added while it was away. It advances by one epoch with each request.
+//   - A controller that stays without a leader counts as a voter if the request names its directory. It may have missed
+//     its own addition, or the upgrade of kraft.version.
 //   - For all others, this node looks for itself (see probeLeader), and the candidate asks again. An observer does so
 //     even for the next epoch, because no leader would follow it to one that doesn't exist.
 func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
@@ -83,15 +85,13 @@ func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 		return NoError, false
 	}
 	known := voterByID(c.voters(), id) != nil
-	mayBeNew := !known && c.history.version() > 0 && c.isOwnKey(r.Voter)
-	if mayBeNew {
-		c.notice("a candidate is not in this node's voter set: if this node finds no leader, " +
-			"list all controllers in its controller.quorum.bootstrap.servers and restart it")
-	}
+	named := r.Voter == c.ownKey() && c.cfg.CanBeVoter && c.staysLeaderless()
+	voter := c.isVoter() || named
+	mayBeNew := !known && (named || c.history.version() > 0 && c.isOwnKey(r.Voter))
 	switch {
-	case c.isVoter() && (known || mayBeNew) && r.ReplicaEpoch == c.state.epoch+1:
+	case voter && (known || mayBeNew) && r.ReplicaEpoch == c.state.epoch+1:
 		return NoError, true
-	case c.isVoter() && mayBeNew:
+	case voter && mayBeNew:
 		// A Fetch to a bootstrap server goes on, because it may bring the epoch in one step.
 		kept := slices.DeleteFunc(c.out.inFlight, func(o outgoing) bool { return o.to > None })
 		c.toUnattached(c.state.epoch+1, None)
