@@ -43,6 +43,9 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 		return
 	}
 	if code := c.checkFetch(r); code != NoError {
+		if l, ok := c.role.(*leader); ok && code == UnknownLeaderEpoch {
+			l.noteHigherEpoch(c, r)
+		}
 		c.reply(in, c.fetchError(in, code))
 		return
 	}
@@ -54,6 +57,11 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 	}
 	l := c.role.(*leader)
 	f := pendingFetch{in, r, c.now + min(r.MaxWaitMillis, maxFetchWaitMillis)}
+	if l.hasOtherHistory(c, f) {
+		c.warnOfOtherHistory(r, BrokerNotAvailable)
+		c.reply(in, &FetchResponse{Code: BrokerNotAvailable, LeaderView: noView, HighWatermark: Unknown})
+		return
+	}
 	if f.place(c).valid() && r.Replica.NodeID >= 0 {
 		l.heardFetch(c, r)
 		l.advance(c)
@@ -147,6 +155,7 @@ func (l *leader) commitIsNews(c *Core, known Offset) bool {
 func (l *leader) roundMillis() Millis { return Millis(len(l.replicas) * 40 / 1000) }
 
 func (l *leader) answer(c *Core, f pendingFetch) *FetchResponse {
+	delete(l.suspects, f.request.Replica)
 	place := f.place(c) // the log may have been cut since the Fetch came
 	r := c.fetchError(f.in, NoError)
 	r.HighWatermark = l.reportedHW(c)
@@ -206,7 +215,7 @@ func (c *Core) handleDescribeQuorum(in Received) {
 	r := &DescribeQuorumResponse{
 		LeaderID: c.cfg.NodeID, Epoch: c.state.epoch, HighWatermark: l.reportedHW(c), Nodes: c.voters(),
 	}
-	own := ReplicaState{c.ownKey(), c.log.end, c.now, c.now}
+	own := l.ownState(c)
 	if !c.isVoter() {
 		r.Observers = append(r.Observers, own)
 	}

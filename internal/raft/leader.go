@@ -17,6 +17,8 @@ type leader struct {
 	epochStart Offset                  // of its LeaderChange record
 	hwKnown    bool                    // a record of this epoch is committed
 	replicas   map[ReplicaKey]*replica // all other voters and the observers
+	suspects   map[ReplicaKey]*suspect // replicas that may have another history
+	fsync      fsyncWait
 
 	fetches  pendingFetches // waiting for news
 	toldEnd  Offset         // the log's end and the high watermark at the last look at the fetches
@@ -59,6 +61,8 @@ func (c *Core) toLeader(granting []NodeID) {
 	l := &leader{
 		epochStart: c.log.end,
 		replicas:   map[ReplicaKey]*replica{},
+		suspects:   map[ReplicaKey]*suspect{},
+		fsync:      fsyncWait{c.log.synced, never, never},
 		checkBy:    c.now + c.checkQuorumMillis(),
 		beginAt:    c.now,
 		votersAt:   never,
@@ -118,6 +122,9 @@ func (l *leader) poll(c *Core) {
 		l.restartCheck(c)
 	}
 	if l.appendChange(c); c.role != l {
+		return
+	}
+	if l.checkFsync(c); c.role != l {
 		return
 	}
 	l.completeMoves(c)
@@ -271,6 +278,7 @@ func (l *leader) beginQuorumEpoch(c *Core) {
 	if l.beginAt <= c.now {
 		l.beginAt = c.now + period
 		l.forgetObservers(c)
+		l.forgetSuspects(c)
 		l.toBegin = l.toBegin[:0]
 		for _, v := range c.otherVoters() {
 			if r := l.replica(v.Key); r.lastFetch < 0 || c.now-r.lastFetch >= period {

@@ -25,6 +25,7 @@ var probeDifferences = map[string]struct{ ours, reason string }{
 		"top 0 part 0 hw 19 logstart 0 records 1222B diverging(-1,-1) leader(1,1) snapshot(-1,-1) nodes 0",
 		"kmsg reads a tagged field at any version; no real node sends one too early",
 	},
+	"Fetch v18 beyond the end": {"top 8", "the replica has another history, and must not truncate it"},
 	"Vote v2 pre-vote with a HIGHER epoch": {"top 0 part 0 leader -1 epoch 6 granted false nodes 0",
 		"a stranger cannot end the term of a leader"},
 	"DescribeQuorum v2 four seconds later": {"top 0 part 0 leader 1 epoch 1 hw 37", "the same"},

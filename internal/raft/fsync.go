@@ -1,0 +1,55 @@
+package raft
+
+// fsyncWait is a leader's wait for its own fsync.
+//
+// Unlike Kafka, whose leader stops responding during an fsync and is replaced after the fetch timeout: this leader goes
+// on, and its followers commit without it. It would lead for ever, and the next failure would stop all commits.
+type fsyncWait struct {
+	synced Offset // the durable end of the log during this wait
+	since  Millis // when the wait began; never: the whole log is durable
+	// outrunSince is when a majority of followers began to have more on disk than the leader; never: it does not.
+	outrunSince Millis
+}
+
+// checkFsync makes the leader resign if a majority of all voters has kept up without it for a whole check quorum period.
+// The period starts when the followers have finished their fsyncs, so equally slow disks cause no election. The
+// followers' Fetches drive this check, so it needs no timer.
+func (l *leader) checkFsync(c *Core) {
+	w := &l.fsync
+	if w.synced != c.log.synced || c.log.synced == c.log.end {
+		*w = fsyncWait{c.log.synced, never, never}
+	}
+	if c.log.synced == c.log.end {
+		return
+	}
+	w.since = min(w.since, c.now)
+	if w.since == c.now || !l.outrun(c) {
+		w.outrunSince = never
+		return
+	}
+	w.outrunSince = min(w.outrunSince, c.now)
+	if c.now-w.outrunSince >= c.checkQuorumMillis() {
+		c.notice("resigning as leader of epoch %d: its fsync hangs, and the other voters are a majority", c.state.epoch)
+		c.toResigned(l)
+	}
+}
+
+// outrun reports whether the followers that keep up and have more on disk than the leader are a majority of all voters.
+func (l *leader) outrun(c *Core) bool {
+	ahead := 0
+	for _, v := range c.voters() {
+		if r := l.replicas[v.Key]; r != nil && r.end > c.log.synced && r.lastCaughtUp >= 0 &&
+			c.now-r.lastCaughtUp <= c.cfg.FetchTimeoutMillis {
+			ahead++
+		}
+	}
+	return ahead >= majority(len(c.voters()))
+}
+
+// ownState describes the leader in a DescribeQuorum response. After the fetch timeout, a hanging fsync shows as lag.
+func (l *leader) ownState(c *Core) ReplicaState {
+	if w := l.fsync; w.since != never && c.now-w.since >= c.cfg.FetchTimeoutMillis {
+		return ReplicaState{c.ownKey(), c.log.synced, c.now, w.since}
+	}
+	return ReplicaState{c.ownKey(), c.log.end, c.now, c.now}
+}

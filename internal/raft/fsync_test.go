@@ -1,0 +1,79 @@
+package raft
+
+import (
+	"fmt"
+	"testing"
+)
+
+func startedCluster(t *testing.T, voters int) *cluster {
+	cl := newCluster(t.Fatalf)
+	for id := range NodeID(voters) {
+		cl.addNode(id+1, voters, nil, false)
+	}
+	for _, n := range cl.nodes {
+		cl.start(n)
+	}
+	cl.tick(3000, true)
+	return cl
+}
+
+// The fsyncs of all voters take the same time, and end at different moments. No disk is better than the leader's.
+func TestEquallySlowDisksKeepTheLeader(t *testing.T) {
+	const step = 100
+	for _, fsync := range []int{500, 1000, 1900} {
+		for offset := 0; offset < fsync; offset += 300 {
+			t.Run(fmt.Sprint(fsync, "ms, ", offset, "ms apart"), func(t *testing.T) {
+				cl := startedCluster(t, 3)
+				for now := 0; now < 20_000; now += step {
+					cl.appendTo(cl.node(1), 1)
+					for i, n := range cl.nodes {
+						if n.hold = true; (now+i*offset)%fsync == 0 {
+							cl.sync(n)
+						}
+					}
+					cl.tick(step, true)
+				}
+				if s := cl.node(1).core.Status(); s.Role != Leader || s.Epoch != 1 || s.HighWatermark < 10 {
+					t.Errorf("%v of epoch %d, high watermark %d", s.Role, s.Epoch, s.HighWatermark)
+				}
+			})
+		}
+	}
+}
+
+// A leader that has waited long for its fsync does not resign because the followers finish theirs a moment earlier.
+func TestLeaderOutlastsSharedStall(t *testing.T) {
+	l := inRole(t, "leader")
+	end := l.core.Status().LogEnd
+	fetch := func(offset Offset, epoch Epoch, millis Millis) {
+		for ; millis > 0; millis -= 500 {
+			l.now += 500
+			for _, id := range []NodeID{2, 3} {
+				l.ask(&FetchRequest{Replica: ReplicaKey{NodeID: id}, Epoch: 3, FetchOffset: offset, LastFetchedEpoch: epoch})
+			}
+		}
+	}
+	fetch(end-1, 2, 10_000)
+	if fetch(end, 3, 2500); l.core.Role() != Leader {
+		t.Fatal("the leader resigns although the followers were as slow")
+	}
+	if fetch(end, 3, 1000); l.core.Role() != Resigned {
+		t.Errorf("the node is %v although the followers have been ahead for 3 s", l.core.Role())
+	}
+}
+
+func TestHangingFsyncShowsAsLag(t *testing.T) {
+	l := newLone(t, func(cfg *Config, _ *Recovered) { cfg.StaticVoters = cfg.StaticVoters[:1] })
+	l.step(Tick{})
+	appended, _ := effect[AppendLog](l)
+	own := func() ReplicaState { return l.ask(&DescribeQuorumRequest{}).(*DescribeQuorumResponse).Voters[0] }
+	if l.after(1999); own().LogEnd != 11 || own().LastCaughtUp != l.now {
+		t.Errorf("during an ordinary fsync: %+v", own())
+	}
+	if l.after(1); own().LogEnd != 10 || own().LastCaughtUp != 1000 {
+		t.Errorf("during a hanging fsync: %+v", own())
+	}
+	if l.step(Synced{appended.EndOffset, appended.Generation}); own().LogEnd != 11 || own().LastCaughtUp != l.now {
+		t.Errorf("after the fsync: %+v", own())
+	}
+}
