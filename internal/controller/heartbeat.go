@@ -46,6 +46,7 @@ func (c *Controller) heartbeat(
 		resp.ErrorCode, resp.IsFenced = kerr.InvalidRequest.Code, b.Fenced
 		return nil, resp
 	}
+	c.early.heartbeat(b.ID)
 	s, ok := c.sessions[b.ID]
 	if !ok || s.epoch != b.Epoch {
 		s = newSession(b.Epoch, now)

@@ -90,7 +90,7 @@ func (n *node) newLoops(
 	m.raftLoop = newRaftLoop(cfg, log.Log, log.Recovered, n.peers, notify, n.clock, n.Log)
 	n.raftLoop, n.metadataLoop = m.raftLoop, m
 	n.crashes = crashwatch.New(n.views, func(crash controller.Crash) {
-		m.Post(func() error { return m.metadata.BrokerCrashed(crash) })
+		m.Post(func() error { return m.metadata.BrokerCrashed(crash, n.crashes.Connected) })
 	})
 	n.crashes.Log = n.Log
 	config := replica.Config{

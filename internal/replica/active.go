@@ -19,7 +19,8 @@ type active struct {
 	host       MetadataHost
 	events     *eventLog
 
-	deferred []deferred // ascending by end
+	deferred  []deferred              // ascending by end
+	connected func(broker int32) bool // see BrokerCrashed
 }
 
 // deferred is a response that is sent when the log below end is committed and loaded.
@@ -74,10 +75,19 @@ func (a *active) updateFeatures(sender Sender, q *kmsg.UpdateFeaturesRequest) (k
 }
 
 // deadline returns when tick has work.
-func (a *active) deadline() raft.Millis { return a.controller.Deadline() }
+func (a *active) deadline() raft.Millis {
+	if at, ok := a.controller.SuspectDeadline(); ok {
+		return min(at, a.controller.Deadline())
+	}
+	return a.controller.Deadline()
+}
 
-// tick runs one periodic task. A broker that waits for the response to a heartbeat is alive.
+// tick does what deadline has announced: one periodic task, or else the check of a suspect. A broker that waits for the
+// response to a heartbeat is alive.
 func (a *active) tick() error {
+	if a.controller.Deadline() > a.host.Now() {
+		return a.checkSuspect()
+	}
 	for _, d := range a.deferred {
 		if q, ok := d.request.(*kmsg.BrokerHeartbeatRequest); ok {
 			a.controller.Heard(a.host.Now(), q)

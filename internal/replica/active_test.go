@@ -10,7 +10,6 @@ import (
 	"kstorage/features"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
 )
 
 func brokerRegistration(id int32) *kmsg.BrokerRegistrationRequest {
@@ -44,17 +43,10 @@ func TestHeartbeatBeforeFencing(t *testing.T) {
 		heartbeat = &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: epoch}
 		n.request(heartbeat)
 	}
-	tickUntil := func(end raft.Millis) {
-		for n.metadata.Deadline() <= end {
-			n.now = n.metadata.Deadline()
-			n.must(n.metadata.Tick())
-			n.settle()
-		}
-	}
-	tickUntil(9000)
+	n.tickUntil(9000)
 	heartbeat.CurrentMetadataOffset = -1 // it would not be unfenced again
 	n.Post(func() error { return n.metadata.Handle(nil, heartbeat, func(kmsg.Response) {}) })
-	tickUntil(12_000)
+	n.tickUntil(12_000)
 	for _, b := range n.Load().Image.Brokers() {
 		if b.Fenced != (b.ID != heartbeat.BrokerID) {
 			t.Errorf("broker %d: fenced %t", b.ID, b.Fenced)

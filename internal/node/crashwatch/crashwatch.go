@@ -6,6 +6,8 @@
 //  2. Its last request of each kind came over a connection that is closed now, so nothing has arrived since.
 //  3. Each registered port that this node has reached in this broker epoch, at least one, refuses a connection.
 //
+// The Watcher also knows which of the other brokers still run as the process that is registered: see Connected.
+//
 // Probes go only to the address that the heartbeats came from, never to a host that a registration names. They send no
 // bytes.
 package crashwatch
@@ -62,6 +64,7 @@ type Watcher struct {
 type broker struct {
 	identity
 	conns      map[kmsg.Key]wire.Conn // of its last request of each kind
+	fetching   wire.Conn              // of its last Fetch before its last accepted heartbeat
 	unwatch    func() bool            // cancels the awaitEvidence that waits for the connection of its last heartbeat
 	heartbeats uint                   // while it is unfenced and fetches
 	reached    []uint16               // ports
@@ -155,9 +158,20 @@ func (w *Watcher) accepted(ctx context.Context, r *wire.Request) {
 		w.brokers[q.BrokerID] = b
 	}
 	b.unwatch = context.AfterFunc(ctx, func() { w.awaitEvidence(b, r.Conn) })
-	if b.conns[kmsg.Fetch] != nil { // without one, the evidence cannot become complete
+	if b.fetching = b.conns[kmsg.Fetch]; b.fetching != nil { // without one, the evidence cannot become complete
 		w.startSurveys(ctx, b, registration.Endpoints)
 	}
+}
+
+// Connected reports whether the last Fetch of a broker came from its registered process, and that process still holds
+// its connections. A Fetch names no broker epoch. But a connection that was in use before an accepted heartbeat is not
+// that of a later process.
+func (w *Watcher) Connected(id int32) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	b := w.brokers[id]
+	return b != nil && b.fetching != nil && b.fetching == b.conns[kmsg.Fetch] &&
+		b.fetching.State() == wire.Open && b.conns[kmsg.BrokerHeartbeat].State() == wire.Open
 }
 
 // forgetUnregistered bounds the memory. The caller holds mu.

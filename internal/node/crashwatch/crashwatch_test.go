@@ -259,6 +259,32 @@ func TestIncompleteEvidence(t *testing.T) {
 	})
 }
 
+func TestConnected(t *testing.T) {
+	hangUp := func(f *fixture, l *link) {
+		l.socket.Close()
+		f.await("the end of a connection", func() bool { return l.server.State() != wire.Open })
+	}
+	for name, test := range map[string]struct {
+		change func(*fixture)
+		want   bool
+	}{
+		"running":                     {func(*fixture) {}, true},
+		"Fetch connection closed":     {func(f *fixture) { hangUp(f, f.fetches) }, false},
+		"heartbeat connection closed": {func(f *fixture) { hangUp(f, f.beats) }, false},
+		"new process after a reboot":  {func(f *fixture) { f.send(f.connect(), fetch(17)) }, false},
+		"new Fetch connection":        {func(f *fixture) { f.send(f.connect(), fetch(17)); f.beatUntil(2) }, true},
+	} {
+		f := newFixture(t, "PLAINTEXT")
+		if f.watcher.Connected(watched.BrokerID) {
+			t.Error("connected before its first request")
+		}
+		f.arm(2)
+		if test.change(f); f.watcher.Connected(watched.BrokerID) != test.want {
+			t.Errorf("%s: connected is not %t", name, test.want)
+		}
+	}
+}
+
 func TestProbesSendNoBytes(t *testing.T) {
 	f := newFixture(t, "PLAINTEXT")
 	f.arm(2)

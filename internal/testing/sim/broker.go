@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
 )
 
@@ -162,19 +161,3 @@ var (
 	fenceBroker   = onBroker(func(b *broker) { b.wantFence = true })
 	loseDirectory = onBroker(func(b *broker) { b.offline = b.directories()[:1] })
 )
-
-// reportCrash gives the leader evidence that a broker has crashed. Mostly it is false.
-func reportCrash(w *world) {
-	p := w.leader()
-	if p == nil {
-		return
-	}
-	h := &p.metadata
-	if b := h.view.Image.Broker(int32(pick(w, w.brokers).id)); b != nil {
-		h.Post(func() error {
-			h.onEvidence = true
-			defer func() { h.onEvidence = false }()
-			return h.BrokerCrashed(controller.Crash{BrokerID: b.ID, BrokerEpoch: b.Epoch})
-		})
-	}
-}

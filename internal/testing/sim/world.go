@@ -30,6 +30,7 @@ type world struct {
 	network  *network
 	history  *history
 	check    *checker
+	evidence map[*process]evidence
 	tamper   tamper
 	trace    trace
 
@@ -92,7 +93,7 @@ type violation string
 // run makes one run. If log is not nil, it gets a line for everything that happens.
 func run(s *scenario, seed uint64, t tamper, log io.Writer) (r result) {
 	w := &world{
-		scenario: s, random: rand.New(rand.NewPCG(seed, 1)), tamper: t,
+		scenario: s, random: rand.New(rand.NewPCG(seed, 1)), tamper: t, evidence: map[*process]evidence{},
 		lastChange: -10 * second, log: log, verbose: log != nil,
 	}
 	defer func() {
