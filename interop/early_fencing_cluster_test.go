@@ -101,9 +101,13 @@ func (c *watchedCluster) addBroker() *watchedBroker {
 		"sasl.enabled.mechanisms=PLAIN",
 		"listener.name.sasl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required;",
 		"initial.broker.registration.timeout.ms=240000", "log.cleaner.dedupe.buffer.size=10000000"))
-	byKstorage.format(c.T, &node{config: b.Config()}, "--kafka-version", lab.kafka.version)
+	c.formatBroker(b)
 	c.brokers = append(c.brokers, b)
 	return b
+}
+
+func (c *watchedCluster) formatBroker(b *watchedBroker) {
+	byKstorage.format(c.T, &node{config: b.Config()}, "--kafka-version", lab.kafka.version)
 }
 
 func (b *watchedBroker) listeners(host string) string {

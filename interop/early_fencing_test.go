@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -28,6 +29,7 @@ import (
 const (
 	portWatched = "Broker port watched for early fencing"
 	fencedEarly = "it has crashed"
+	skipped     = "Early fencing skipped"
 )
 
 func TestEarlyFencingOfKilledBroker(t *testing.T) {
@@ -126,16 +128,17 @@ func TestEarlyFencingUnderFaults(t *testing.T) {
 }
 
 func (c *watchedCluster) causeFaults() {
-	direct, proxied := c.addBroker(), c.addBroker()
+	direct, proxied, third := c.addBroker(), c.addBroker(), c.addBroker()
 	inbound, outbound := c.addSidecar(proxied)
 	c.startBroker(direct)
 	c.startBroker(proxied)
+	c.startBroker(third)
 	c.awaitArmed()
-	writes := c.startWrites()
+	writes := c.startWrites(proxied, direct, third)
 	settle := func(fault string, want int) {
 		c.awaitArmed()
 		writes.awaitProgress()
-		writes.awaitFullISR() // the last member would not be fenced early
+		writes.awaitFullISR() // early fencing needs two other members
 		if got := c.earlyFencings(); got != want {
 			c.Fatalf("%d early fencings after %s, want %d", got, fault, want)
 		}
@@ -185,6 +188,63 @@ func (c *watchedCluster) causeFaults() {
 	writes.checkNoneLost()
 }
 
+// TestEarlyFencingAfterDeadHost fails both replicas of a partition. The first one returns with a new disk, so the
+// second one must stay the last ISR member.
+func TestEarlyFencingAfterDeadHost(t *testing.T) {
+	if !all() {
+		t.Skip("needs INTEROP_ALL")
+	}
+	t.Parallel()
+	for name, crashes := range map[string]bool{"crash": true, "sidecar": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			startWatchedCluster(t, 1, "PLAINTEXT").failBothReplicas(crashes)
+		})
+	}
+}
+
+func (c *watchedCluster) failBothReplicas(crashes bool) {
+	controller, first, second := c.controllers[0], c.addBroker(), c.addBroker()
+	var sidecars []*sidecar
+	if !crashes {
+		inbound, outbound := c.addSidecar(second)
+		sidecars = []*sidecar{inbound, outbound}
+	}
+	c.startBroker(first)
+	c.startBroker(second)
+	c.awaitArmed()
+	writes := c.startWrites(first, second)
+	writes.awaitProgress()
+	writes.awaitFullISR()
+
+	c.check(first.Signal(syscall.SIGSTOP)) // like a dead host, it closes no connection
+	time.Sleep(4 * time.Second)            // two heartbeat intervals, so that its session ends first
+	if crashes {
+		c.check(second.Crash())
+		c.startBroker(second)
+	}
+	for _, s := range sidecars {
+		s.stop()
+	}
+	decision := c.await(controller, `(%s|Broker fenced).* broker=%d .*`, skipped, second.ID)[0]
+	if !strings.Contains(decision, "needs 2 other ISR members") {
+		c.Error(decision)
+	}
+	for _, s := range sidecars {
+		s.start(c.T)
+	}
+	c.await(controller, `Broker fenced.* broker=%d .*session expired`, first.ID)
+
+	c.check(first.Crash())
+	c.check(os.RemoveAll(first.Path("data")))
+	c.formatBroker(first)
+	c.startBroker(first)
+	c.await(first.Node, started)
+	c.await(second.Node, started)
+	writes.awaitFullISR()
+	writes.checkNoneLost()
+}
+
 func (c *watchedCluster) stop(n *harness.Node, signal syscall.Signal) {
 	c.check(n.Signal(signal))
 	_, err := n.End()
@@ -198,15 +258,19 @@ type numberWriter struct {
 	acknowledged atomic.Int64
 }
 
-func (c *watchedCluster) startWrites() *numberWriter {
+func (c *watchedCluster) startWrites(replicas ...*watchedBroker) *numberWriter {
 	client, err := kgo.NewClient(kgo.SeedBrokers(hostPort(harness.SharedHost, c.brokers[0].ports[0])),
 		kgo.DefaultProduceTopic("numbers"), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MetadataMinAge(time.Second/4),
 		kgo.ProduceRequestTimeout(time.Second))
 	c.check(err)
 	c.Cleanup(client.Close)
 	create := kmsg.NewPtrCreateTopicsRequest()
+	assignment := make([]kmsg.CreateTopicsRequestTopicReplicaAssignment, 1)
+	for _, b := range replicas {
+		assignment[0].Replicas = append(assignment[0].Replicas, int32(b.ID))
+	}
 	create.Topics = []kmsg.CreateTopicsRequestTopic{
-		{Topic: "numbers", NumPartitions: 1, ReplicationFactor: int16(len(c.brokers))},
+		{Topic: "numbers", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assignment},
 	}
 	r, err := create.RequestWith(c.Context(), client)
 	c.check(err)
@@ -245,10 +309,10 @@ func (w *numberWriter) checkNoneLost() {
 	defer cancel()
 	read := make([]bool, w.acknowledged.Load())
 	w.client.AddConsumeTopics("numbers")
-	for !read[len(read)-1] && ctx.Err() == nil {
+	for last := -1; last < len(read)-1 && ctx.Err() == nil; {
 		w.client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-			if number, _ := strconv.Atoi(string(r.Value)); number < len(read) {
-				read[number] = true
+			if last, _ = strconv.Atoi(string(r.Value)); last < len(read) {
+				read[last] = true
 			}
 		})
 	}
