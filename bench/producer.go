@@ -143,10 +143,11 @@ func (c *liveCluster) warmUp() error {
 	return nil
 }
 
+// killBroker follows "settle", so all three replicas are in sync. kstorage fences a broker early only then.
 func (c *liveCluster) killBroker() error {
 	b := c.brokers[c.kills%len(c.brokers)]
 	time.Sleep(max(startupWork, time.Until(c.lastKill.Add(killInterval))))
-	err := c.measureWait("producer's wait, crashed broker", 10, func() error {
+	err := c.measureWait("producer's wait, crashed broker", 20, func() error {
 		c.kills, c.lastKill = c.kills+1, time.Now()
 		return b.Crash()
 	})
