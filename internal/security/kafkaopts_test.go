@@ -38,7 +38,7 @@ func FuzzJAASFile(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, text string) { parseJAASFile(text) })
 }
 
-// The trust store of KAFKA_OPTS is read again with the key store. If it is gone, the system's CAs do not replace it.
+// The trust store of KAFKA_OPTS is watched too. If it is gone, the system's CAs do not replace it.
 func TestJVMTrustStoreStays(t *testing.T) {
 	keys, trust := keyFile(t, "server"), filepath.Join(t.TempDir(), "trust.jks")
 	if err := os.WriteFile(trust, read(t, "truststore.jks"), 0o600); err != nil {

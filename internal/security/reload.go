@@ -5,29 +5,25 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"kstorage/internal/disk"
 	"kstorage/internal/problem"
 )
 
-// Stores are the key store and the trust store of a listener, or of connections to others. When one of their files has
-// changed, they are read again. nil has no certificate.
+// Stores are the key store and the trust store of a listener, or of connections to others. Each is read again when its
+// file has changed, whatever becomes of the other. nil has no certificate.
 type Stores struct {
-	get   Lookup
-	files []string
+	get Lookup
 	// A new certificate may have another name, or lack a host.
 	otherName, otherHosts bool
 
-	mu       sync.Mutex
-	newest   certificates
-	seen     []os.FileInfo // of files, when they were last read
-	damaged  bool          // the files have changed and cannot be used
-	onReload func(error)
+	mu          sync.Mutex
+	newest      certificates
+	trust, keys watchedFile
+	onReload    func(error)
 }
 
 // certificates are those of one side of a connection.
@@ -40,25 +36,25 @@ type certificates struct {
 func openStores(get Lookup, w *warnings) (*Stores, error) {
 	s := &Stores{get: get}
 	s.otherName, s.otherHosts = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
-	for _, key := range []string{"ssl.truststore.location", "ssl.keystore.location"} {
-		if path, _, _ := get(key); path != "" {
-			s.files = append(s.files, path)
-		}
+	s.keys.path, _, _ = get("ssl.keystore.location")
+	s.trust.path, _, _ = get("ssl.truststore.location")
+	if inline, _, _ := get("ssl.truststore.certificates"); s.trust.path == "" && inline == "" {
+		s.trust.path = systemProperties(get)[trustStoreProperty]
 	}
 	// The files are looked at before they are read. So a change in between is noticed later.
-	s.seen, _ = look(s.files)
-	var err error
-	s.newest, err = readStores(get, w)
-	return s, err
+	s.trust.changed()
+	s.keys.changed()
+	roots, trustErr := trustStore(get, w)
+	keys, keysErr := keyStore(get, w)
+	s.newest = certificates{roots: roots}.withKeys(keys)
+	return s, errors.Join(trustErr, keysErr)
 }
 
-func readStores(get Lookup, w *warnings) (c certificates, err error) {
-	var errs [2]error
-	c.roots, errs[0] = trustStore(get, w)
-	if c.keys, errs[1] = keyStore(get, w); len(c.keys) > 0 {
-		c.certificate = &c.keys[0]
+func (c certificates) withKeys(keys []tls.Certificate) certificates {
+	if c.keys, c.certificate = keys, nil; len(keys) > 0 {
+		c.certificate = &keys[0]
 	}
-	return c, errors.Join(errs[:]...)
+	return c
 }
 
 // forServer returns the first certificate that a server asks for, else the first one: Kafka's brokers do not send a
@@ -71,7 +67,7 @@ func (c certificates) forServer(request *tls.CertificateRequestInfo) (*tls.Certi
 	return &c.keys[max(i, 0)], nil
 }
 
-// OnReload sets what is called when a file has changed: with nil if it is in use now, else with the reason why the
+// OnReload sets what is called when a store was read again: with nil if it is in use now, else with the reason why the
 // certificates before stay in use. It is called while somebody connects, so it must not wait.
 func (s *Stores) OnReload(report func(error)) {
 	if s == nil {
@@ -206,58 +202,41 @@ func hostsOf(c *tls.Certificate) []string {
 	return hosts
 }
 
-// current returns the certificates as the files have them now. If those cannot be used, the ones before stay in use: a
-// file may be half written.
+// current returns the certificates as the files have them now. If a store cannot be used, the one before stays in use:
+// its file may be half written.
 //
 // It looks at the files each time. That takes some microseconds, and a handshake a hundred times as long.
 func (s *Stores) current() certificates {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	seen, err := look(s.files)
-	if err == nil && same(seen, s.seen) || err != nil && s.damaged {
-		return s.newest
+	if s.trust.reload(s.reloadTrust, s.onReload) {
+		s.keys.retryAt = time.Time{} // a refused certificate may have waited for its CA
 	}
-	s.seen = seen
-	var changed certificates
-	if err == nil {
-		changed, err = readStores(s.get, new(warnings))
-	}
-	if err == nil {
-		if changed.roots == nil { // the trust store of KAFKA_OPTS may be gone, and the system's must not replace it
-			changed.roots = s.newest.roots
-		}
-		err = s.sameNode(changed)
-	}
-	if err == nil {
-		s.newest = changed
-	}
-	// A file that is being written may be damaged in several ways. One report is enough.
-	if s.onReload != nil && (err == nil || !s.damaged) {
-		s.onReload(err)
-	}
-	s.damaged = err != nil
+	s.keys.reload(s.reloadKeys, s.onReload)
 	return s.newest
 }
 
-func look(files []string) ([]os.FileInfo, error) {
-	var all []os.FileInfo
-	for _, path := range files {
-		info, err := os.Stat(path)
-		if err != nil {
-			return nil, &problem.Problem{
-				What:  "cannot reload a key store or trust store",
-				Where: path + ": " + disk.Reason(err),
-				Err:   err,
-			}
-		}
-		all = append(all, info)
+func (s *Stores) reloadTrust() error {
+	roots, err := trustStore(s.get, new(warnings))
+	switch {
+	case err != nil:
+		return err
+	case roots == nil: // the trust store of KAFKA_OPTS is gone, and the system's must not replace it
+		return &problem.Problem{What: "cannot read the trust store", Where: s.trust.path}
 	}
-	return all, nil
+	s.newest.roots = roots
+	return nil
 }
 
-// same reports whether nobody has written or replaced a file.
-func same(a, b []os.FileInfo) bool {
-	return slices.EqualFunc(a, b, func(a, b os.FileInfo) bool {
-		return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
-	})
+func (s *Stores) reloadKeys() error {
+	keys, err := keyStore(s.get, new(warnings))
+	if err != nil {
+		return err
+	}
+	changed := s.newest.withKeys(keys)
+	if err := s.sameNode(changed); err != nil {
+		return err
+	}
+	s.newest = changed
+	return nil
 }

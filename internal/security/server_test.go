@@ -274,7 +274,7 @@ func TestReloadKeepsTrust(t *testing.T) {
 	checkProblem(t, reports[0], "this node's trust store does not accept the new certificate")
 
 	copyFile(other, trust) // the authority has changed, too
-	if s.Stores().current().certificate == before || len(reports) != 2 || reports[1] != nil {
+	if s.Stores().current().certificate == before || len(reports) != 3 || errors.Join(reports[1:]...) != nil {
 		t.Errorf("it is not in use with its authority: %v", reports)
 	}
 }

@@ -1,0 +1,56 @@
+package security
+
+import (
+	"os"
+	"time"
+)
+
+// retryInterval is how often a store that cannot be used is read again although its file looks the same. Its
+// permissions may have been corrected, or its certificate may have become valid. Decrypting it delays handshakes.
+const retryInterval = 5 * time.Second
+
+// watchedFile decides when the file of a store is read again.
+type watchedFile struct {
+	path    string      // "": the store has no file
+	seen    os.FileInfo // when it was last read; nil: it was missing
+	failure string      // the last one that was reported; "": the file is in use
+	retryAt time.Time
+}
+
+// changed reports whether the file was written, replaced or removed since the last call.
+func (f *watchedFile) changed() bool {
+	if f.path == "" {
+		return false
+	}
+	before := f.seen
+	now, err := os.Stat(f.path)
+	if err != nil {
+		f.seen = nil
+		return before != nil
+	}
+	f.seen = now
+	return before == nil || !os.SameFile(before, now) || before.Size() != now.Size() ||
+		!before.ModTime().Equal(now.ModTime())
+}
+
+// reload calls read if that is due, and reports whether it has succeeded. report may be nil.
+func (f *watchedFile) reload(read func() error, report func(error)) bool {
+	changed := f.changed()
+	if !changed && (f.failure == "" || time.Now().Before(f.retryAt)) {
+		return false
+	}
+	err := read()
+	f.retryAt = time.Now().Add(retryInterval)
+	switch {
+	case err == nil:
+		f.failure = ""
+	case f.failure == "" || !changed && f.failure != err.Error():
+		f.failure = err.Error()
+	default: // a file that is being written may be corrupt in several ways, and one report is enough
+		return false
+	}
+	if report != nil {
+		report(err)
+	}
+	return err == nil
+}
