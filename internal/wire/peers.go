@@ -42,7 +42,8 @@ type Peers struct {
 	peers    map[raft.NodeID]*peer
 	refused  map[raft.NodeID]string // why there is no login, as the log says
 	silent   map[raft.NodeID]Silent // those that did not answer the last request
-	rotation time.Duration          // the backoff of rotate
+	broken   reconnects
+	rotation time.Duration // the backoff of rotate
 	closed   bool
 	running  sync.WaitGroup // requests, and clients that are being closed
 }
@@ -65,6 +66,7 @@ func NewPeers(self Self, dial DialFunc, log *slog.Logger, deliver func(raft.Inpu
 	return &Peers{
 		self: self, dial: dial, log: log, deliver: deliver,
 		peers: map[raft.NodeID]*peer{}, refused: map[raft.NodeID]string{}, silent: map[raft.NodeID]Silent{},
+		broken: reconnects{},
 	}
 }
 
@@ -94,32 +96,37 @@ func (p *Peers) Send(s raft.Send) {
 	}
 	to.busy, to.used = true, now
 	if s.To.Endpoint.Host == "" || s.To.Endpoint.Port == 0 {
-		p.running.Go(func() { p.finish(to, s, nil, errNoAddress) })
+		p.running.Go(func() { p.finish(to, s, false, nil, errNoAddress) })
 		return
 	}
 	timeout := time.Duration(s.TimeoutMillis) * time.Millisecond
 	key := int16(raftrpc.Key(s.Request))
 	newest := newestOf(key)
 	build := func(version int16) (kmsg.Request, error) { return raftrpc.EncodeRequest(s.Request, version) }
-	done := func(r kmsg.Response, err error) { p.finish(to, s, r, err) }
-	if !to.client.start(timeout, key, newest, build, done) {
-		p.running.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), timeout)
-			defer cancel()
-			r, err := to.client.Call(ctx, key, newest, build)
-			if login, ok := errors.AsType[*LoginError](err); ok && login.lasting() {
-				select {
-				case <-time.After(loginPause):
-				case <-to.client.closing.Done():
-				}
-			}
-			done(r, err)
-		})
+	done := func(r kmsg.Response, err error) { p.finish(to, s, true, r, err) }
+	if to.client.start(timeout, key, newest, build, done) {
+		return
 	}
+	if err := p.broken.admit(addr, now); err != nil {
+		p.running.Go(func() { p.finish(to, s, false, nil, err) })
+		return
+	}
+	p.running.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		r, err := to.client.Call(ctx, key, newest, build)
+		if login, ok := errors.AsType[*LoginError](err); ok && login.lasting() {
+			select {
+			case <-time.After(loginPause):
+			case <-to.client.closing.Done():
+			}
+		}
+		done(r, err)
+	})
 }
 
-// finish delivers what has become of a request.
-func (p *Peers) finish(to *peer, s raft.Send, answer kmsg.Response, err error) {
+// finish delivers what has become of a request. tried is false if the request has failed without using the network.
+func (p *Peers) finish(to *peer, s raft.Send, tried bool, answer kmsg.Response, err error) {
 	var r raft.Response
 	if err == nil {
 		r, err = decodeAnswer(answer)
@@ -130,6 +137,9 @@ func (p *Peers) finish(to *peer, s raft.Send, answer kmsg.Response, err error) {
 	}
 	p.mu.Lock()
 	p.note(s.To.NodeID, to.addr, err)
+	if tried {
+		p.broken.note(to.addr, err, time.Now())
+	}
 	if fetched, ok := r.(*raft.FetchResponse); ok {
 		p.rotate(s.To.NodeID, to, fetched)
 	}
