@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
+	"kstorage/internal/wire"
 )
 
 // Kafka's intervals of a broker's life, beside broker.heartbeat.interval.ms.
@@ -66,14 +67,18 @@ type Broker struct {
 	channel *Channel
 	log     *slog.Logger
 
-	running chan struct{} // closed when the broker is in RUNNING
-	state   atomic.Int32
-	refusal atomic.Pointer[error] // of the last attempt to register; nil: there was none yet
+	failures failureLog    // of reportDowngrade
+	running  chan struct{} // closed when the broker is in RUNNING
+	state    atomic.Int32
+	refusal  atomic.Pointer[error] // of the last attempt to register; nil: there was none yet
 }
 
 // NewBroker returns a broker that has not registered yet. It owns channel.
 func NewBroker(cfg BrokerConfig, channel *Channel, log *slog.Logger) *Broker {
-	return &Broker{BrokerConfig: cfg, views: channel.views, channel: channel, log: log, running: make(chan struct{})}
+	return &Broker{
+		BrokerConfig: cfg, views: channel.views, channel: channel, log: log, running: make(chan struct{}),
+		failures: failureLog{log: log, role: "Broker"},
+	}
 }
 
 // State returns the current state.
@@ -239,6 +244,8 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 			wait := registrationBackoff
 			if errors.Is(failure, responseError(kerr.NotController.Code)) {
 				wait = startHeartbeats // it leads, and has not loaded all yet
+			} else if errors.Is(failure, wire.ErrHandshake) {
+				wait = reconnectPause
 			}
 			pause = time.After(wait)
 		}
@@ -272,8 +279,10 @@ func wayOut(failure error) string {
 	case kerr.UnsupportedVersion.Code:
 		return "the cluster uses features that this release does not support (kfeatures describe lists them): " +
 			"run the release of the other nodes"
+	case kerr.ClusterAuthorizationFailed.Code:
+		return "allow this node's principal CLUSTER_ACTION on the cluster, or add it to super.users of all controllers"
 	}
-	return "check the active controller and the network between it and this broker"
+	return "check the active controller and the network between it and this node"
 }
 
 // next is v's channel where there is no pause to keep.
@@ -317,7 +326,7 @@ func (b *Broker) reportDowngrade(ctx context.Context) {
 	if _, due := b.announce(v); !due {
 		return
 	}
-	if _, err := b.ask(ctx, v); err != nil {
-		b.log.Debug("Broker registration failed", "error", err)
+	if _, err := b.ask(ctx, v); ctx.Err() == nil {
+		b.failures.note(err)
 	}
 }

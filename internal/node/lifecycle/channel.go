@@ -18,6 +18,9 @@ import (
 // RequestTimeout is Kafka's timeout for one request to the active controller.
 const RequestTimeout = 5 * time.Second
 
+// reconnectPause is the wait after the active controller's address has accepted a connection and closed it.
+const reconnectPause = 500 * time.Millisecond
+
 // ErrNoController says that there is no active controller to ask, as far as this node knows.
 var ErrNoController = errors.New("no active controller is known")
 

@@ -47,18 +47,25 @@ func NewController(
 func (r *Controller) Run(ctx context.Context) {
 	defer r.channel.Close()
 	backoff := registrationBackoff
+	failures := failureLog{log: r.log, role: "Controller"}
 	for {
 		v := r.views.Load()
 		var pause <-chan time.Time
 		if q := DueRegistration(r.request, r.supported, v); q != nil {
-			if err := r.register(ctx, q); err == nil {
+			err := r.register(ctx, q)
+			if ctx.Err() != nil {
+				return
+			}
+			if failures.note(err); err == nil {
 				backoff, pause = registrationBackoff, time.After(registrationShows)
-			} else if ctx.Err() == nil {
-				r.log.Debug("Controller registration failed", "error", err, "retryIn", backoff)
+			} else {
 				pause = time.After(backoff)
 				backoff = min(2*backoff, registrationBackoffMax)
 			}
 		} else if v.CaughtUp && v.Image.Controller(r.request.ControllerID) != nil {
+			if v.Leader.LeaderID != raft.None {
+				failures.note(nil) // a request whose response was lost may have been committed
+			}
 			pause = time.After(registrationCheck)
 		}
 		select {
