@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"iter"
 	"slices"
 
@@ -66,15 +65,15 @@ func (l *Log) truncate(end raft.Offset) error {
 // Reset carries out a ResetLog: the log becomes empty, and starts at the snapshot's end offset. The snapshot must
 // exist.
 func (l *Log) Reset(id raft.SnapshotID) error {
-	return l.change(func() error {
-		if err := l.reset(id); err != nil {
+	return l.attempt(func() error {
+		if err := l.fail(l.reset(id)); err != nil {
 			return err
 		}
-		return l.fs.SyncDir(l.dir)
+		return errors.Join(l.removeSnapshots(), l.fail(l.fs.SyncDir(l.dir)))
 	})
 }
 
-// reset is Reset without the sync of the directory.
+// reset replaces the segments. The caller syncs the directory.
 func (l *Log) reset(id raft.SnapshotID) error {
 	// The new file is created after the old ones are removed: it would not continue them.
 	s := l.newSegment(id.EndOffset)
@@ -102,12 +101,13 @@ func (l *Log) reset(id raft.SnapshotID) error {
 	l.mu.Lock()
 	s.file = f
 	l.mu.Unlock()
-	return l.removeSnapshots()
+	return nil
 }
 
-// DeletePrefix carries out a DeletePrefix. A snapshot that ends at start or later must exist.
+// DeletePrefix carries out a DeletePrefix. A snapshot that ends at start or later must exist. The log start moves even
+// if a file cannot be removed, and the next call tries that file again.
 func (l *Log) DeletePrefix(start raft.Offset) error {
-	return l.change(func() error { return l.deletePrefix(start) })
+	return l.attempt(func() error { return l.deletePrefix(start) })
 }
 
 func (l *Log) deletePrefix(start raft.Offset) error {
@@ -116,16 +116,21 @@ func (l *Log) deletePrefix(start raft.Offset) error {
 		panic(fmt.Sprintf("raftlog: delete up to offset %d from a log that ends at %d", start, end))
 	}
 	l.start = max(l.start, start)
-	n := 0
-	for n+1 < len(l.segments) && l.segments[n+1].base <= l.start {
-		n++
-	}
-	gone := l.segments[:n]
-	l.segments = slices.Clone(l.segments[n:])
 	l.drops++
 	l.mu.Unlock()
-	if err := l.removeSegments(slices.All(gone)); err != nil {
-		return err
+	// The first failure ends the work. A gap between segments would stop the next start, and so would the overlap that a
+	// purge leaves, once its snapshot is gone.
+	for len(l.segments) > 1 && l.segments[1].base <= l.start {
+		s := l.segments[0]
+		if err := l.removeFiles(s); err != nil {
+			return err
+		}
+		l.mu.Lock()
+		l.segments = slices.Clone(l.segments[1:])
+		l.mu.Unlock()
+		if err := s.file.Close(); err != nil {
+			return err
+		}
 	}
 	if err := l.removeSnapshots(); err != nil {
 		return err
@@ -134,13 +139,9 @@ func (l *Log) deletePrefix(start raft.Offset) error {
 }
 
 // DeleteSnapshot carries out a DeleteSnapshot. It is no barrier: a snapshot that is back after a crash does no harm.
+// One that cannot be removed goes with the log that it covers.
 func (l *Log) DeleteSnapshot(id raft.SnapshotID) error {
-	return l.change(func() error {
-		l.mu.Lock()
-		l.snapshots = slices.DeleteFunc(l.snapshots, func(other raft.SnapshotID) bool { return other == id })
-		l.mu.Unlock()
-		return l.fs.Remove(l.SnapshotPath(id))
-	})
+	return l.attempt(func() error { return l.removeSnapshot(id) })
 }
 
 // removeSegments removes the files of segments that are no longer in the log, in the given order. A concurrent Read of
@@ -154,14 +155,18 @@ func (l *Log) removeSegments(gone iter.Seq2[int, *segment]) error {
 		return err
 	}
 	for _, s := range gone {
-		// Kafka's files for the segment go too.
-		stem := l.path(segmentStem(s.base))
-		for _, suffix := range []string{".index", ".timeindex", ".txnindex", ".snapshot"} {
-			if err := l.fs.Remove(stem + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
+		if err := l.removeFiles(s); err != nil {
+			return err
 		}
-		if err := l.fs.Remove(s.name); err != nil {
+	}
+	return nil
+}
+
+// removeFiles removes Kafka's files for a segment, and then the segment.
+func (l *Log) removeFiles(s *segment) error {
+	stem := l.path(segmentStem(s.base))
+	for _, suffix := range []string{".index", ".timeindex", ".txnindex", ".snapshot", segmentSuffix} {
+		if err := l.remove(stem + suffix); err != nil {
 			return err
 		}
 	}
@@ -170,18 +175,20 @@ func (l *Log) removeSegments(gone iter.Seq2[int, *segment]) error {
 
 // removeSnapshots removes the snapshots that end before the log's start. The caller syncs the directory.
 func (l *Log) removeSnapshots() error {
-	l.mu.Lock()
-	n := 0
-	for n < len(l.snapshots) && l.snapshots[n].EndOffset < l.start {
-		n++
-	}
-	gone := l.snapshots[:n]
-	l.snapshots = slices.Clone(l.snapshots[n:])
-	l.mu.Unlock()
-	for _, id := range gone {
-		if err := l.fs.Remove(l.SnapshotPath(id)); err != nil {
+	for len(l.snapshots) > 0 && l.snapshots[0].EndOffset < l.start {
+		if err := l.removeSnapshot(l.snapshots[0]); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+func (l *Log) removeSnapshot(id raft.SnapshotID) error {
+	if err := l.remove(l.SnapshotPath(id)); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.snapshots = slices.DeleteFunc(l.snapshots, func(other raft.SnapshotID) bool { return other == id })
 	return nil
 }

@@ -16,28 +16,32 @@ import (
 // replays nothing that could tell it so.
 const purgeMarkerName = "downgrade-in-progress"
 
-// PurgeDue reports what SetPurgeDue was last called with, by this process or an earlier one.
+// PurgeDue reports whether the marker is on the disk.
 func (l *Log) PurgeDue() bool { return l.purgeDue.Load() }
 
-// SetPurgeDue makes it durable that a purge is due, or done.
+// SetPurgeDue makes it durable that a purge is due, or done. After an error the log stays usable.
 func (l *Log) SetPurgeDue(due bool) error {
-	return l.change(func() error {
-		if l.purgeDue.Swap(due) == due {
+	return l.attempt(func() error {
+		switch {
+		case l.PurgeDue() == due:
 			return nil
-		}
-		if due {
-			return l.replaceFile(purgeMarkerName, nil)
-		}
-		if err := l.fs.Remove(l.path(purgeMarkerName)); err != nil {
+		case due:
+			err := l.replaceFile(purgeMarkerName, nil)
+			l.purgeDue.Store(err == nil)
 			return err
 		}
+		if err := l.remove(l.path(purgeMarkerName)); err != nil {
+			return err
+		}
+		l.purgeDue.Store(false)
 		return l.fs.SyncDir(l.dir)
 	})
 }
 
-// PurgePrefix carries out a PurgePrefix. A snapshot must end at start, and the purge must be due.
+// PurgePrefix carries out a PurgePrefix. A snapshot must end at start, and the purge must be due. After an error that
+// leaves the log usable, the call must be repeated.
 func (l *Log) PurgePrefix(start raft.Offset) error {
-	return l.change(func() error {
+	return l.attempt(func() error {
 		if err := l.flush(); err != nil {
 			return err
 		}
@@ -64,13 +68,26 @@ func (l *Log) splitAt(offset raft.Offset) error {
 		return err
 	}
 	s := l.newSegment(offset)
-	if err := disk.Temp(l.fs, s.name+".tmp", 0o644, func(w io.Writer) error {
-		_, err := io.CopyN(w, io.NewSectionReader(old.file, position, old.size), old.size-position)
+	temp, size := s.name+".tmp", old.size-position
+	if err := l.checkSpace(temp, 0, size); err != nil {
+		return err
+	}
+	if err := disk.Temp(l.fs, temp, 0o644, func(w io.Writer) error {
+		_, err := io.CopyN(w, io.NewSectionReader(old.file, position, old.size), size)
 		return err
 	}); err != nil {
 		return err
 	}
-	if err := disk.Replace(l.fs, s.name+".tmp", s.name); err != nil {
+	if err := l.renameTemp(temp, s.name); err != nil {
+		return err
+	}
+	// Recovery prefers the copy from here on, so appends to the old segment would be lost.
+	return l.fail(l.insertSegment(i+1, s))
+}
+
+// insertSegment makes the name of a new segment durable, and opens it.
+func (l *Log) insertSegment(i int, s *segment) (err error) {
+	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
 	if s.file, err = l.fs.OpenAppend(s.name); err != nil {
@@ -81,7 +98,7 @@ func (l *Log) splitAt(offset raft.Offset) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.segments = slices.Insert(l.segments, i+1, s)
+	l.segments = slices.Insert(l.segments, i, s)
 	return nil
 }
 

@@ -18,8 +18,15 @@
 //
 // All other changes are barriers: they are durable when they return. WriteEpochStarts also syncs everything appended
 // before it, and Truncate everything that it leaves. A file is replaced by writing NAME.tmp, syncing it and renaming
-// it. After a failed write or fsync the log is unusable: all calls return that error. Nothing is retried, because after
-// a failed fsync nobody knows what is on the disk.
+// it.
+//
+// # Failures
+//
+// After a failed write or fsync of a segment, quorum-state or leader-epoch-checkpoint the log is unusable: all calls
+// return that error, and so does Err. Nothing is retried, because the state of the disk is unknown.
+//
+// The log is complete without a new snapshot, and without the deletion of old files. If those fail, Err stays nil and
+// the caller may try again. A snapshot that fails is removed, and it never takes the last of the disk's space.
 //
 // # Recovery
 //
@@ -95,7 +102,7 @@ type Log struct {
 	purgeDue atomic.Bool
 
 	downloading sync.Mutex // guards download; taken before writing
-	download    *SnapshotWriter
+	download    *download
 
 	writing sync.Mutex // held while files other than temporary snapshots change; taken before mu
 	buf     []byte     // for writing a group of several batches
@@ -110,6 +117,7 @@ type Log struct {
 	appended  raft.Synced       // the last AppendLog
 	synced    raft.Synced       // the last durable AppendLog
 	snapshots []raft.SnapshotID // ascending
+	leftovers []string          // files of failed snapshots that could not be removed
 	drops     uint64            // how often batches were removed
 }
 
@@ -131,8 +139,8 @@ func (l *Log) fail(err error) error {
 	return err
 }
 
-// broken returns the error that made the log unusable.
-func (l *Log) broken() error {
+// Err returns the error that made the log unusable, or nil.
+func (l *Log) Err() error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.err
@@ -147,6 +155,13 @@ func (l *Log) end() raft.Offset {
 		return l.recent[n-1].last + 1
 	}
 	return l.active().end
+}
+
+// EndOffset returns the log's end offset, unsynced batches included.
+func (l *Log) EndOffset() raft.Offset {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.end()
 }
 
 // SizeBytes returns the size of the log without its snapshots.
@@ -179,12 +194,25 @@ func (l *Log) WriteEpochStarts(entries []raft.EpochStart) error {
 
 // change changes files, unless the log is unusable. If do fails, it becomes unusable.
 func (l *Log) change(do func() error) error {
+	return l.attempt(func() error { return l.fail(do()) })
+}
+
+// attempt is change for work that the log can do without: if do fails, the log stays usable.
+func (l *Log) attempt(do func() error) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	if err := l.broken(); err != nil {
+	if err := l.Err(); err != nil {
 		return err
 	}
-	return l.fail(do())
+	return do()
+}
+
+// remove removes a file, unless an earlier attempt or an operator already has.
+func (l *Log) remove(path string) error {
+	if err := l.fs.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // replaceFile replaces the content of a file.
@@ -205,7 +233,15 @@ func (l *Log) writeFile(name string, content []byte) error {
 	if err := disk.Temp(l.fs, temp, 0o644, write); err != nil {
 		return err
 	}
-	return l.fs.Rename(temp, l.path(name))
+	return l.renameTemp(temp, l.path(name))
+}
+
+// renameTemp renames a temporary file, or removes it if that fails.
+func (l *Log) renameTemp(temp, path string) error {
+	if err := l.fs.Rename(temp, path); err != nil {
+		return errors.Join(err, l.remove(temp))
+	}
+	return nil
 }
 
 // Close syncs the log, unless it is unusable, and closes its files.
@@ -215,9 +251,8 @@ func (l *Log) Close() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	err := l.flush()
-	if l.download != nil {
-		err = errors.Join(err, l.download.Abort())
-		l.download = nil
+	if d := l.download; d != nil && d.writer != nil {
+		err = errors.Join(err, l.dropDownload())
 	}
 	return errors.Join(err, l.closeFiles())
 }

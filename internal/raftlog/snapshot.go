@@ -19,7 +19,7 @@ type SnapshotWriter struct {
 	log  *Log
 	id   raft.SnapshotID
 	temp string
-	file disk.File
+	file disk.File // nil after the end
 	size int64
 
 	unsynced int64 // bytes written by Write since the last sync
@@ -31,7 +31,10 @@ const syncEvery = 4 << 20
 
 // CreateSnapshot begins a snapshot that the caller writes while the log stays in use.
 func (l *Log) CreateSnapshot(id raft.SnapshotID) (*SnapshotWriter, error) {
-	if err := l.broken(); err != nil {
+	if err := l.Err(); err != nil {
+		return nil, err
+	}
+	if err := l.discard(); err != nil { // or failed attempts could fill the disk
 		return nil, err
 	}
 	// Kafka uses a random number here. A counter is enough: Open has removed the files of earlier processes.
@@ -39,7 +42,7 @@ func (l *Log) CreateSnapshot(id raft.SnapshotID) (*SnapshotWriter, error) {
 	temp := l.path(fmt.Sprintf("%s-%d%s", name[:len(name)-len(snapshot.Suffix)], l.parts.Add(1), partSuffix))
 	f, err := l.fs.Create(temp, 0o600)
 	if err != nil {
-		return nil, l.fail(err)
+		return nil, err
 	}
 	return &SnapshotWriter{log: l, id: id, temp: temp, file: f}, nil
 }
@@ -51,7 +54,7 @@ func (w *SnapshotWriter) Write(b []byte) (n int, err error) {
 		b, n = b[written:], n+written
 		if w.unsynced += int64(written); err == nil && w.unsynced >= syncEvery {
 			w.unsynced = 0
-			err = w.log.fail(w.file.SyncData())
+			err = w.file.SyncData()
 		}
 	}
 	return n, err
@@ -59,101 +62,140 @@ func (w *SnapshotWriter) Write(b []byte) (n int, err error) {
 
 // write is Write without syncs.
 func (w *SnapshotWriter) write(b []byte) (int, error) {
-	if err := w.log.broken(); err != nil {
+	if err := w.log.Err(); err != nil {
+		return 0, err
+	}
+	if err := w.log.checkSpace(w.temp, w.size, int64(len(b))); err != nil {
 		return 0, err
 	}
 	n, err := w.file.Write(b)
 	w.size += int64(n)
-	return n, w.log.fail(err)
+	return n, err
 }
 
-// Commit checks the snapshot, renames it to its final name and makes that durable. If the snapshot is invalid, Commit
-// removes it and returns a *CorruptError. It decodes no records: snapshot.Writer has done that.
+// Commit checks the snapshot, renames it to its final name and makes that durable. If it fails, it removes the
+// temporary file. An invalid snapshot is a *CorruptError. Commit decodes no records: snapshot.Writer has done that.
 func (w *SnapshotWriter) Commit() (raft.Snapshot, error) { return w.commit(intact) }
 
-func (w *SnapshotWriter) commit(check func(*snapshot.Reader) error) (raft.Snapshot, error) {
+func (w *SnapshotWriter) commit(check func(*snapshot.Reader) error) (s raft.Snapshot, err error) {
 	l := w.log
-	if err := l.broken(); err != nil {
-		return raft.Snapshot{}, errors.Join(err, w.file.Close())
+	if err = l.Err(); err == nil {
+		s, err = l.checkSnapshot(w.temp, w.id, check) // this takes long, so no lock is held
 	}
-	// This takes long, so no lock is held.
-	s, err := l.checkSnapshot(w.temp, w.id, check)
-	if err != nil {
-		return raft.Snapshot{}, errors.Join(err, w.Abort())
+	if err == nil {
+		err = w.file.Chmod(0o400)
 	}
-	err = w.file.Chmod(0o400)
 	if err == nil {
 		err = w.file.Sync()
 	}
-	if err = errors.Join(err, w.file.Close()); err != nil {
-		return raft.Snapshot{}, l.fail(err)
+	if err == nil {
+		err = w.close()
 	}
-	return s, l.change(func() error {
-		if err := disk.Replace(l.fs, w.temp, l.SnapshotPath(w.id)); err != nil {
-			return err
-		}
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		i, found := slices.BinarySearchFunc(l.snapshots, w.id, raft.SnapshotID.Compare)
-		if !found {
-			l.snapshots = slices.Insert(l.snapshots, i, w.id)
-		}
+	if err == nil {
+		err = l.attempt(w.rename)
+	}
+	if err != nil {
+		return raft.Snapshot{}, errors.Join(err, w.Abort())
+	}
+	return s, nil
+}
+
+func (w *SnapshotWriter) rename() error {
+	l := w.log
+	if err := l.fs.Rename(w.temp, l.SnapshotPath(w.id)); err != nil {
+		return err
+	}
+	// The file is complete, so it stays if the sync fails. It is listed, to be deleted with the log that it covers.
+	l.mu.Lock()
+	if i, found := slices.BinarySearchFunc(l.snapshots, w.id, raft.SnapshotID.Compare); !found {
+		l.snapshots = slices.Insert(l.snapshots, i, w.id)
+	}
+	l.mu.Unlock()
+	return l.fs.SyncDir(l.dir)
+}
+
+func (w *SnapshotWriter) close() error {
+	f := w.file
+	if w.file = nil; f == nil {
 		return nil
-	})
+	}
+	return f.Close()
 }
 
 // Abort removes the file.
-func (w *SnapshotWriter) Abort() error {
-	return w.log.fail(errors.Join(w.file.Close(), w.log.fs.Remove(w.temp)))
+func (w *SnapshotWriter) Abort() error { return errors.Join(w.close(), w.log.discard(w.temp)) }
+
+// download is a snapshot that is being fetched.
+type download struct {
+	id       raft.SnapshotID
+	position int64
+	writer   *SnapshotWriter // nil after a failure
+	err      error
 }
 
-// WriteSnapshotChunk carries out a WriteSnapshotChunk. It panics if the chunk does not continue the one before.
+// WriteSnapshotChunk carries out a WriteSnapshotChunk. If the chunk cannot be written, the file is removed, the further
+// chunks are ignored, and InstallSnapshot returns the error. It panics if the chunk does not continue the one before.
 func (l *Log) WriteSnapshotChunk(c raft.WriteSnapshotChunk) error {
 	l.downloading.Lock()
 	defer l.downloading.Unlock()
+	if err := l.Err(); err != nil {
+		return err
+	}
 	if c.Position == 0 {
-		if err := l.dropDownload(); err != nil {
-			return err
-		}
-		var err error
-		if l.download, err = l.CreateSnapshot(c.ID); err != nil {
-			return err
+		err := l.dropDownload()
+		l.download = &download{id: c.ID, err: err}
+		if err == nil {
+			l.download.writer, l.download.err = l.CreateSnapshot(c.ID)
 		}
 	}
-	if l.download == nil || l.download.id != c.ID || l.download.size != c.Position {
-		panic(fmt.Sprintf("raftlog: chunk at byte %d of snapshot %v does not continue %+v", c.Position, c.ID, l.download))
+	d := l.download
+	if d == nil || d.id != c.ID || d.position != c.Position {
+		panic(fmt.Sprintf("raftlog: chunk at byte %d of snapshot %v does not continue %+v", c.Position, c.ID, d))
 	}
-	_, err := l.download.write(c.Bytes)
-	return err
+	d.position += int64(len(c.Bytes))
+	if d.writer != nil {
+		if _, err := d.writer.write(c.Bytes); err != nil {
+			d.writer, d.err = nil, errors.Join(err, d.writer.Abort())
+		}
+	}
+	return nil
 }
 
-// InstallSnapshot carries out an InstallSnapshot. After a *CorruptError the caller tells the core SnapshotRejected; any
-// other error stops the node.
+// InstallSnapshot carries out an InstallSnapshot. After an error the caller tells the core SnapshotRejected, unless the
+// log is unusable.
 func (l *Log) InstallSnapshot(id raft.SnapshotID) (raft.Snapshot, error) {
 	l.downloading.Lock()
-	w := l.download
+	d := l.download
 	l.download = nil
 	l.downloading.Unlock()
-	if w == nil || w.id != id {
-		panic(fmt.Sprintf("raftlog: install snapshot %v, but the download is %+v", id, w))
+	if d == nil || d.id != id {
+		panic(fmt.Sprintf("raftlog: install snapshot %v, but the download is %+v", id, d))
 	}
-	return w.commit(readable)
+	if d.err != nil {
+		return raft.Snapshot{}, d.err
+	}
+	return d.writer.commit(readable)
 }
 
-// DropSnapshotChunks carries out a DropSnapshotChunks.
+// DropSnapshotChunks carries out a DropSnapshotChunks. It also returns the error of a chunk.
 func (l *Log) DropSnapshotChunks() error {
 	l.downloading.Lock()
 	defer l.downloading.Unlock()
+	if err := l.Err(); err != nil {
+		return err
+	}
 	return l.dropDownload()
 }
 
 func (l *Log) dropDownload() error {
-	w := l.download
-	l.download = nil
-	if err := l.broken(); w == nil || err != nil {
-		return err
+	d := l.download
+	if l.download = nil; d == nil {
+		return nil
 	}
-	return w.Abort()
+	if d.err != nil {
+		return d.err
+	}
+	return d.writer.Abort()
 }
 
 // ReadSnapshot returns up to maxBytes bytes of a snapshot, beginning at position.
@@ -173,7 +215,7 @@ func (l *Log) ReadSnapshot(id raft.SnapshotID, position int64, maxBytes int32) (
 
 // OpenSnapshot opens a snapshot for reading.
 func (l *Log) OpenSnapshot(id raft.SnapshotID) (disk.Reader, error) {
-	if err := l.broken(); err != nil {
+	if err := l.Err(); err != nil {
 		return nil, err
 	}
 	return l.fs.Open(l.SnapshotPath(id))

@@ -10,7 +10,8 @@
 // effects. Metadata loads what is committed, learns the cluster id, writes snapshots, and is the active controller
 // while this node leads. Metadata may wait for Consensus. Consensus never waits for Metadata.
 //
-// An error of either side stops the node.
+// An error of either side stops the node. A failed write that leaves the log usable is no error: it is logged, counted
+// and tried again (failures.go).
 package replica
 
 import (

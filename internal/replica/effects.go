@@ -59,6 +59,11 @@ type Consensus struct {
 	appended bool // there are appends that no Sync covers yet
 	syncing  bool
 	cleanAt  raft.Millis
+
+	// The core fetches nothing until it has the result of an InstallSnapshot. So a failure is reported after the pause.
+	download backoff
+	unstored raft.SnapshotID
+	purge    backoff
 }
 
 // NewConsensus returns the consensus side of a node, on an open log and what was recovered from it.
@@ -106,17 +111,30 @@ func (c *Consensus) Installed(id raft.SnapshotID, s raft.Snapshot, err error) er
 	if _, corrupt := errors.AsType[*raftlog.CorruptError](err); corrupt {
 		return c.Step(raft.SnapshotRejected{ID: id})
 	} else if err != nil {
+		c.unstored = id
+		c.download.fail(c.host.Now())
+		return c.tolerate(raft.InstallSnapshot{ID: id}, err)
+	}
+	c.download = backoff{}
+	return c.Step(raft.SnapshotInstalled{Snapshot: s})
+}
+
+// tolerate reports the error of an effect to the metadata side, unless it has made the log unusable.
+func (c *Consensus) tolerate(e raft.Effect, err error) error {
+	if err == nil || c.log.Err() != nil {
 		return err
 	}
-	return c.Step(raft.SnapshotInstalled{Snapshot: s})
+	c.host.Notify(failedEffect{e, err})
+	return nil
 }
 
 // Deadline returns when Tick has work. That may be in the past.
 func (c *Consensus) Deadline() raft.Millis {
+	own := min(c.cleanAt, c.download.deadline(), c.purge.deadline())
 	if at, ok := c.Core.Deadline(); ok {
-		return min(at, c.cleanAt)
+		return min(at, own)
 	}
-	return c.cleanAt
+	return own
 }
 
 // Tick does what is due, if anything.
@@ -125,6 +143,10 @@ func (c *Consensus) Tick() error {
 	case c.cleanAt <= now:
 		c.cleanAt = now + cleanIntervalMillis
 		return c.Step(raft.Clean{WallMillis: c.host.WallMillis(), LogSizeBytes: c.log.SizeBytes()})
+	case c.download.expire(now):
+		return c.Step(raft.SnapshotRejected{ID: c.unstored})
+	case c.purge.expire(now):
+		return c.Step(raft.Purge{})
 	case c.Deadline() <= now:
 		return c.Step(raft.Tick{})
 	}
@@ -143,24 +165,26 @@ func (c *Consensus) carryOut(e raft.Effect) error {
 	case raft.TruncateLog:
 		return c.log.Truncate(e.EndOffset)
 	case raft.ResetLog:
-		return c.log.Reset(e.ID)
+		return c.tolerate(e, c.log.Reset(e.ID))
 	case raft.DeletePrefix:
 		c.cleanAt = 0 // the core makes one deletion at a time
-		return c.log.DeletePrefix(e.LogStart)
+		return c.tolerate(e, c.log.DeletePrefix(e.LogStart))
 	case raft.PurgePrefix:
 		if err := c.log.PurgePrefix(e.LogStart); err != nil {
-			return err
+			c.purge.fail(c.host.Now())
+			return c.tolerate(e, err)
 		}
+		c.purge = backoff{}
 		c.host.Notify(e)
 	case raft.DeleteSnapshot:
 		c.cleanAt = 0
-		return c.log.DeleteSnapshot(e.ID)
+		return c.tolerate(e, c.log.DeleteSnapshot(e.ID))
 	case raft.WriteSnapshotChunk:
 		return c.log.WriteSnapshotChunk(e)
 	case raft.InstallSnapshot:
 		c.host.StartInstall(e.ID)
 	case raft.DropSnapshotChunks:
-		return c.log.DropSnapshotChunks()
+		return c.tolerate(e, c.log.DropSnapshotChunks())
 	case raft.Send:
 		c.host.Send(e)
 	case raft.Reply:

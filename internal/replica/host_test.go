@@ -27,25 +27,35 @@ const clusterA = "Wq9rPWnzQ4uv0sRyMKXc1w"
 type testNode struct {
 	Views
 	t         *testing.T
+	disk      *limitedDisk
 	log       *raftlog.Log
 	consensus *Consensus
 	metadata  *Metadata
 	logged    bytes.Buffer
 
-	now        raft.Millis
-	queue      []Task
-	response   raft.Response // the last one of the core
-	inputs     []raft.Input  // from the metadata side
-	clusterID  string
-	persistErr error
+	now           raft.Millis
+	queue         []Task
+	response      raft.Response // the last one of the core
+	inputs        []raft.Input  // from the metadata side
+	clusterID     string
+	persistErr    error
+	propertiesErr error
 }
+
+// limitedDisk reports as much free space as the test says.
+type limitedDisk struct {
+	*crashdisk.Disk
+	free int64
+}
+
+func (d *limitedDisk) FreeBytes(string) int64 { return d.free }
 
 func level(version int16) []byte { return snapshot.FeatureLevel(features.MetadataVersionName, version) }
 
 // newTestNode returns a node that has not started, whose log has a batch for each list of records.
 func newTestNode(t *testing.T, clusterID string, batches ...[][]byte) *testNode {
-	n := &testNode{t: t, clusterID: clusterID}
-	fsys := crashdisk.New()
+	fsys := &limitedDisk{crashdisk.New(), 1 << 40}
+	n := &testNode{t: t, disk: fsys, clusterID: clusterID}
 	open := func() (recovered raft.Recovered) {
 		var err error
 		n.log, recovered, err = raftlog.Open(fsys, "/log", raftlog.Config{SegmentBytes: 1 << 30, SegmentMillis: 1 << 40})
@@ -121,7 +131,7 @@ func (n *testNode) OnEffect(e raft.Effect) raft.Effect  { return e }
 func (n *testNode) AfterEffect(raft.Effect)             {}
 func (n *testNode) Post(task Task)                      { n.queue = append(n.queue, task) }
 func (n *testNode) Background(work func() Task)         { n.Post(work()) }
-func (n *testNode) DowngradeProperties() error          { return nil }
+func (n *testNode) DowngradeProperties() error          { return n.propertiesErr }
 func (n *testNode) ClusterID() string                   { return n.clusterID }
 func (n *testNode) PropertiesFile() string              { return "meta.properties" }
 func (n *testNode) Inspect(read func(*raft.Core)) error { read(n.consensus.Core); return nil }

@@ -21,19 +21,21 @@ type Metadata struct {
 	downgrade downgrade
 	bootstrap bootstrap
 	events    eventLog
+	failures  *failureLog
 	active    *active // nil unless this node is the active controller
 }
 
 // NewMetadata returns the metadata side of a node, and publishes its first view. It loads the newest of the recovered
 // snapshots before the node takes part in elections: as the leader it could do nothing until that is loaded.
 func NewMetadata(cfg Config, host MetadataHost, recovered []raft.Snapshot) (*Metadata, error) {
+	failures := &failureLog{log: cfg.Log, logger: cfg.Logger}
 	m := &Metadata{
-		cfg: cfg, host: host,
+		cfg: cfg, host: host, failures: failures,
 		quorum:    newQuorumState(raft.NodeID(cfg.Controller.NodeID), cfg.Logger),
 		loader:    newLoader(cfg.Log, cfg.Snapshots, host.Now()),
 		identity:  identity{storage: cfg.Storage, logger: cfg.Logger, clusterID: cfg.Storage.ClusterID()},
-		snapshots: snapshots{log: cfg.Log, host: host, logger: cfg.Logger},
-		downgrade: downgrade{log: cfg.Log, logger: cfg.Logger},
+		snapshots: snapshots{log: cfg.Log, host: host, logger: cfg.Logger, failures: failures},
+		downgrade: downgrade{log: cfg.Log, logger: cfg.Logger, clock: host, failures: failures},
 		bootstrap: bootstrap{records: cfg.Bootstrap},
 		events:    eventLog{logger: cfg.Logger},
 	}
@@ -62,6 +64,8 @@ func (m *Metadata) Apply(e raft.Effect) error {
 			return err
 		}
 		return m.load()
+	case failedEffect:
+		return m.failures.effect(e)
 	case raft.LeaderChanged:
 		if a := m.active; a != nil && (e.LeaderID != m.quorum.self || e.Epoch != a.writer.epoch) {
 			m.cfg.Logger.Info("No longer the active controller", "epoch", a.writer.epoch)
@@ -110,7 +114,7 @@ func (m *Metadata) load() error {
 
 // compact writes a snapshot if the policy or a downgrade needs one, and purges the log for a downgrade.
 func (m *Metadata) compact() error {
-	if m.snapshots.writing {
+	if m.snapshots.writing || m.downgrade.unmarked {
 		return nil
 	}
 	l := &m.loader
@@ -121,6 +125,10 @@ func (m *Metadata) compact() error {
 		} else {
 			m.downgrade.purge(m.host)
 		}
+	}
+	if m.snapshots.failed {
+		id, _ = l.SnapshotID() // it need not be newer than the failed one
+		due = id != raft.SnapshotID{} && !m.snapshots.retry.waiting()
 	}
 	if !due {
 		return nil
@@ -177,8 +185,9 @@ func (m *Metadata) reconcile(image *metadata.Image) error {
 		return m.identity.checkLevel(version)
 	case m.identity.clusterID != "" && !version.SupportsClusterID():
 		// The node may have skipped the downgrade's record with a fetched snapshot.
-		return m.cfg.Storage.DowngradeProperties()
+		return m.downgrade.rewriteProperties(m.cfg.Storage)
 	}
+	m.downgrade.staleProperties = false
 	return nil
 }
 
@@ -186,7 +195,8 @@ func (m *Metadata) publish() {
 	q, image := &m.quorum, m.loader.Image()
 	m.host.Publish(View{
 		Leader: q.leader, LastLeader: q.lastLeader, Awaits: q.awaits, ClusterID: m.identity.clusterID,
-		Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(), Downgrading: m.cfg.Log.PurgeDue(),
+		Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(),
+		Downgrading: m.downgrade.unfinished(),
 	})
 }
 
@@ -206,6 +216,10 @@ func (m *Metadata) Handle(sender Sender, q kmsg.Request, respond func(kmsg.Respo
 
 // Deadline returns when Tick has work, or Never.
 func (m *Metadata) Deadline() raft.Millis {
+	return min(m.snapshots.retry.deadline(), m.downgrade.retry.deadline(), m.controllerDeadline())
+}
+
+func (m *Metadata) controllerDeadline() raft.Millis {
 	if !m.isActive() {
 		return Never
 	}
@@ -215,7 +229,10 @@ func (m *Metadata) Deadline() raft.Millis {
 // Tick runs one periodic task if one is due. To fence a broker with many partitions takes long, and the heartbeats that
 // arrive meanwhile go before the next task.
 func (m *Metadata) Tick() error {
-	due := func() bool { return m.Deadline() <= m.host.Now() }
+	if now := m.host.Now(); m.snapshots.retry.expire(now) || m.downgrade.retry.expire(now) {
+		return m.load()
+	}
+	due := func() bool { return m.controllerDeadline() <= m.host.Now() }
 	if !due() {
 		return nil
 	}
@@ -235,6 +252,7 @@ type Stats struct {
 	LastSnapshot    WrittenSnapshot
 	ClusterIDSource string // where the id was learned from; "": it was known at the start
 	Counts          controller.Counts
+	Failures        Failures
 }
 
 // Stats returns the current figures.
@@ -242,6 +260,6 @@ func (m *Metadata) Stats() Stats {
 	return Stats{
 		Active: m.isActive(), Leaders: m.quorum.leaders, LeaderSince: m.quorum.leaderSince,
 		SnapshotLoads: m.loader.snapshotLoads, LastSnapshot: m.snapshots.last, ClusterIDSource: m.identity.source,
-		Counts: m.events.counts,
+		Counts: m.events.counts, Failures: m.failures.counts,
 	}
 }

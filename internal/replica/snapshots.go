@@ -12,11 +12,14 @@ import (
 
 // snapshots writes snapshots (KIP-630), one at a time. That happens in the background: a published image never changes.
 type snapshots struct {
-	log    *raftlog.Log
-	host   MetadataHost
-	logger *slog.Logger
+	log      *raftlog.Log
+	host     MetadataHost
+	logger   *slog.Logger
+	failures *failureLog
 
 	writing bool
+	failed  bool // the last attempt has failed, so a snapshot is due whatever the policy says
+	retry   backoff
 	last    WrittenSnapshot
 }
 
@@ -35,6 +38,7 @@ func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID, done Task
 		return err
 	}
 	loader.SnapshotTaken(id, s.host.Now())
+	s.failed = false
 	if obsolete != nil { // a newer one was fetched, for example
 		s.logger.Info("Snapshot skipped", "reason", obsolete)
 		return nil
@@ -48,8 +52,10 @@ func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID, done Task
 	s.host.Background(func() Task {
 		written, err := writeSnapshot(s.log, id, header, image)
 		return func() error {
-			if err != nil {
-				return err
+			if s.writing = false; err != nil {
+				s.failed = true
+				s.retry.fail(s.host.Now())
+				return s.failures.snapshot("Cannot write a snapshot, so the metadata log keeps growing", err)
 			}
 			loader.SetSnapshotSize(written.SizeBytes)
 			s.finish(written)
@@ -60,7 +66,7 @@ func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID, done Task
 }
 
 func (s *snapshots) finish(written raft.Snapshot) {
-	s.writing, s.last = false, WrittenSnapshot{written.ID.EndOffset, written.SizeBytes, s.host.WallMillis()}
+	s.retry, s.last = backoff{}, WrittenSnapshot{written.ID.EndOffset, written.SizeBytes, s.host.WallMillis()}
 	s.logger.Info("Snapshot written", "file", s.log.SnapshotPath(written.ID), "bytes", written.SizeBytes)
 	s.host.Input(raft.SnapshotCreated{Snapshot: written})
 }

@@ -50,6 +50,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path"
@@ -356,6 +357,9 @@ func (d *Disk) Access(name string) error {
 	_, err := d.directory("access", name)
 	return err
 }
+
+// FreeBytes reports no limit. FailAt can play a full disk.
+func (d *Disk) FreeBytes(string) int64 { return math.MaxInt64 }
 
 // directory returns the node of the directory name.
 func (d *Disk) directory(op, name string) (*node, error) {
