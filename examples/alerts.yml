@@ -60,6 +60,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.api }} fails with {{ $labels.error }} on {{ $labels.instance }}."
+      - alert: KstorageDiskHangs
+        expr: kstorage_disk_wait_seconds >= 5
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} hangs. The node stores no records until it responds."
+      - alert: KstorageSnapshotFails
+        expr: increase(kstorage_snapshot_failures_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write a snapshot. Free space: the node stops when its disk is full."
+      - alert: KstorageCleanupFails
+        expr: increase(kstorage_cleanup_failures_total[2h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot delete old files, or finish a downgrade. Its log says why."
       - alert: KstorageSlowFsync
         expr: histogram_quantile(0.99, rate(kstorage_fsync_duration_seconds_bucket[5m])) > 0.5
         for: 10m

@@ -62,7 +62,7 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	s := &status.State{
 		Now: now, Started: now.Add(-time.Since(n.clock.start)), Version: n.Version,
 		NodeID: raft.NodeID(n.settings.NodeID), Roles: n.settings.roles(),
-		ClusterID: n.storage.ClusterID(), Events: n.display.events.Recent(),
+		ClusterID: n.storage.ClusterID(), Events: n.display.events.Recent(), Disk: n.disk.oldest(),
 		Operations: &n.operations, Certificates: n.certificateExpiry(),
 	}
 	s.ClusterIDFrom = n.clusterIDFrom("")
@@ -205,6 +205,7 @@ func (n *node) lookAtCluster(ctx context.Context, s *status.State) error {
 		Stale: v.Leader.LeaderID == raft.None || n.silent(v) > 0 || !v.CaughtUp,
 	}
 	s.Metadata.Topics, s.Metadata.Partitions = image.Topics()
+	s.Metadata.SnapshotFailures, s.Metadata.CleanupFailures = stats.Failures.Snapshots, stats.Failures.Cleanups
 	if last := stats.LastSnapshot; last.SizeBytes > 0 {
 		s.Metadata.Snapshot = status.Snapshot{SizeBytes: last.SizeBytes, Written: time.UnixMilli(last.WallMillis)}
 	}

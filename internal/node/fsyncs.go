@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"io/fs"
 	"log/slog"
 	"slices"
@@ -11,64 +12,116 @@ import (
 	"kstorage/internal/status"
 )
 
-// slowFsync is the time after which an fsync is logged.
-const slowFsync = 5 * time.Second
+// slowFsync is the time after which an operation of the disk counts as hanging.
+const slowFsync = status.HangsAfter
 
-// watchedFS measures each fsync, and warns of one that hangs while it does.
+// watchedFS measures each fsync, and warns of one that hangs while it does. It watches the other changes too: on a disk
+// that hangs, a write or a rename may block before the fsync is reached.
 type watchedFS struct {
 	disk.FS
 	log   *slog.Logger
 	times *status.Histogram
 
 	mu      sync.Mutex
-	running []*fsync // oldest first, without those that were logged
-	armed   bool     // a call of check is scheduled. A timer for each fsync would slow commits down.
+	running []*operation // oldest first
+	armed   bool         // a call of check is scheduled. A timer for each fsync would slow commits down.
 }
 
-type fsync struct {
-	path  string
-	began time.Time
+type operation struct {
+	name   string // fsync, or another system call
+	path   string
+	began  time.Time
+	logged bool
 }
+
+const fsync = "fsync"
 
 func (w *watchedFS) watch(path string, sync func() error) error {
-	f := w.begin(path)
-	err := sync()
-	took := time.Since(f.began)
-	w.times.Observe(took)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if i := slices.Index(w.running, f); i >= 0 {
-		w.running = slices.Delete(w.running, i, i+1)
-	} else {
-		w.log.Warn("The fsync has returned", "path", path, "after", took.Round(time.Millisecond))
-	}
-	return err
+	defer w.end(w.begin(fsync, path))
+	return sync()
 }
 
-func (w *watchedFS) begin(path string) *fsync {
+func (w *watchedFS) begin(name, path string) *operation {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f := &fsync{path, time.Now()}
-	w.running = append(w.running, f)
+	op := &operation{name: name, path: path, began: time.Now()}
+	w.running = append(w.running, op)
 	if !w.armed {
 		w.armed = true
 		time.AfterFunc(slowFsync, w.check)
 	}
-	return f
+	return op
 }
 
-// check logs the fsyncs that hang, and runs again when the next one would.
+func (w *watchedFS) end(op *operation) {
+	took := time.Since(op.began)
+	if op.name == fsync {
+		w.times.Observe(took)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	i := slices.Index(w.running, op)
+	w.running = slices.Delete(w.running, i, i+1)
+	if op.logged {
+		w.log.Warn("The "+op.name+" has returned", "path", op.path, "after", took.Round(time.Millisecond))
+	}
+}
+
+// check logs the operations that hang, and runs again when the next one would.
 func (w *watchedFS) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for ; len(w.running) > 0; w.running = w.running[1:] {
-		if left := slowFsync - time.Since(w.running[0].began); left > 0 {
+	for _, op := range w.running {
+		if left := slowFsync - time.Since(op.began); left > 0 {
 			time.AfterFunc(left, w.check)
 			return
 		}
-		w.log.Warn("An fsync hangs: check the disk", "path", w.running[0].path, "for", slowFsync)
+		if op.logged {
+			continue
+		}
+		subject := "A " + op.name
+		if op.name == fsync {
+			subject = "An fsync"
+		}
+		op.logged = true
+		w.log.Warn(subject+" hangs: check the disk", "path", op.path, "for", slowFsync, "ready", false)
 	}
 	w.armed = false
+}
+
+// oldest returns the operation that has been running longest, or the zero value.
+func (w *watchedFS) oldest() status.DiskOperation {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.running) == 0 {
+		return status.DiskOperation{}
+	}
+	op := w.running[0]
+	return status.DiskOperation{Name: op.name, Path: op.path, Running: time.Since(op.began)}
+}
+
+// awaitHang waits for stallCheck, and then until an operation hangs. It returns false if ctx ends first.
+func (w *watchedFS) awaitHang(ctx context.Context) (status.DiskOperation, bool) {
+	for {
+		select {
+		case <-ctx.Done():
+			return status.DiskOperation{}, false
+		case <-time.After(stallCheck):
+		}
+		if op := w.oldest(); op.Hangs() {
+			return op, true
+		}
+	}
+}
+
+func (w *watchedFS) Rename(oldName, newName string) error {
+	defer w.end(w.begin("rename", newName))
+	return w.FS.Rename(oldName, newName)
+}
+
+func (w *watchedFS) Remove(name string) error {
+	defer w.end(w.begin("removal", name))
+	return w.FS.Remove(name)
 }
 
 func (w *watchedFS) SyncDir(name string) error {
@@ -76,6 +129,7 @@ func (w *watchedFS) SyncDir(name string) error {
 }
 
 func (w *watchedFS) Create(name string, perm fs.FileMode) (disk.File, error) {
+	defer w.end(w.begin("creation", name))
 	f, err := w.FS.Create(name, perm)
 	if err != nil {
 		return nil, err
@@ -95,6 +149,16 @@ type watchedFile struct {
 	disk.File
 	fs   *watchedFS
 	path string
+}
+
+func (f *watchedFile) Write(b []byte) (int, error) {
+	defer f.fs.end(f.fs.begin("write", f.path))
+	return f.File.Write(b)
+}
+
+func (f *watchedFile) Truncate(size int64) error {
+	defer f.fs.end(f.fs.begin("truncation", f.path))
+	return f.File.Truncate(size)
 }
 
 func (f *watchedFile) Sync() error     { return f.fs.watch(f.path, f.File.Sync) }

@@ -79,14 +79,34 @@ type Options struct {
 
 // Run runs a node until ctx ends, and then lets it hand over; that is no error. Errors are *problem.Problem, joined,
 // where a person can do something; else what has happened between the nodes.
+//
+// If the disk hangs, Run closes the listeners and returns an error without waiting for it. The process must then exit.
 func Run(ctx context.Context, o Options) error {
 	n := newNode(o)
-	defer n.close()
-	err := n.open()
-	if err == nil {
-		err = n.run(ctx)
+	var result error
+	running, end := context.WithCancel(context.Background())
+	go func() {
+		defer end()
+		result = n.openAndRun(ctx)
+	}()
+	select {
+	case <-running.Done():
+	case <-ctx.Done():
+		if err := n.awaitStuckShutdown(running); err != nil {
+			// The system keeps the ports of a process open until its last system call has returned.
+			n.closeListeners()
+			return err
+		}
 	}
-	return withFix(err)
+	return withFix(result)
+}
+
+func (n *node) openAndRun(ctx context.Context) error {
+	defer n.close()
+	if err := n.open(); err != nil {
+		return err
+	}
+	return n.run(ctx)
 }
 
 func newNode(o Options) *node {
@@ -94,7 +114,8 @@ func newNode(o Options) *node {
 	if o.Status != nil {
 		n.display = n.newDisplay()
 	}
-	n.FS = &watchedFS{FS: o.FS, log: n.Log, times: &n.operations.Fsync}
+	n.disk = &watchedFS{FS: o.FS, log: n.Log, times: &n.operations.Fsync}
+	n.FS = n.disk
 	if o.RequestLog != nil {
 		n.requests = newRequestLog(o.RequestLog, o.Log)
 	}
@@ -134,6 +155,7 @@ type node struct {
 	display      *display     // nil: there is none
 	operations   status.Operations
 	clock        clock
+	disk         *watchedFS
 	storage      *storage.Storage
 	raftLog      *raftlog.Log
 	raftLoop     *raftLoop
@@ -145,6 +167,7 @@ type node struct {
 	toBrokers    caller
 	broker       *lifecycle.Broker // nil without the role
 	register     *lifecycle.Controller
+	binding      sync.Mutex // guards the growth of servers against closeListeners
 	servers      []*server
 	limits       *wire.Limits // of all servers together
 	requests     *requestLog  // nil: there is none
@@ -189,6 +212,9 @@ func (n *node) open() (err error) {
 		return err
 	}
 	n.raftLog = opened.Log
+	for _, change := range opened.Log.Repaired {
+		n.Log.Warn("Metadata log repaired", "change", change)
+	}
 
 	cfg := s.Raft
 	cfg.DirectoryID, cfg.ClusterID = n.storage.DirectoryID(), n.storage.ClusterID()
@@ -244,11 +270,8 @@ func (n *node) open() (err error) {
 func (n *node) close() {
 	if n.display != nil {
 		n.display.close()
-		n.Status.Close() // the display has closed it only if it served
 	}
-	for _, s := range n.servers {
-		s.listener.Close()
-	}
+	n.closeListeners()
 	if n.raftLog != nil {
 		n.raftLog.Close()
 	}
@@ -260,8 +283,21 @@ func (n *node) close() {
 	}
 }
 
+func (n *node) closeListeners() {
+	if n.Status != nil {
+		n.Status.Close() // the display closes it only if it served
+	}
+	n.binding.Lock()
+	defer n.binding.Unlock()
+	for _, s := range n.servers {
+		s.listener.Close()
+	}
+}
+
 // bind binds the listeners, so that those who connect early wait, and an open port is known before it is advertised.
 func (n *node) bind() error {
+	n.binding.Lock()
+	defer n.binding.Unlock()
 	s := &n.settings
 	for _, l := range s.Listeners {
 		listener, err := net.Listen("tcp", l.Address())
@@ -342,6 +378,7 @@ func (n *node) run(ctx context.Context) error {
 			part(n.serve(s))
 		}
 	}
+	parts.Go(func() { n.watchStall(inner) })
 
 	// A broker's clients wait until it runs, as in Kafka.
 	var err error

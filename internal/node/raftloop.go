@@ -133,6 +133,14 @@ func (l *raftLoop) OnInput(in raft.Input) raft.Input {
 }
 
 func (l *raftLoop) OnEffect(e raft.Effect) raft.Effect {
+	switch e := e.(type) {
+	case raft.TruncateLog:
+		l.logger.Warn("Truncating the metadata log: the leader does not have these uncommitted records",
+			"fromOffset", l.log.EndOffset(), "toOffset", e.EndOffset, "leader", l.consensus.Core.Status().LeaderID)
+	case raft.ResetLog:
+		l.logger.Info("Replacing the metadata log with the leader's snapshot",
+			"fromOffset", l.log.EndOffset(), "toOffset", e.ID.EndOffset)
+	}
 	if l.meter == nil {
 		return e
 	}

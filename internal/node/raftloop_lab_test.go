@@ -31,11 +31,12 @@ type lab struct {
 
 // labNode is a running quorum with its disk, and what it told the layer above.
 type labNode struct {
-	lab   *lab
-	q     *raftLoop
-	log   *raftlog.Log
-	err   error         // of run
-	ended chan struct{} // run has returned
+	lab    *lab
+	q      *raftLoop
+	log    *raftlog.Log
+	err    error         // of run
+	ended  chan struct{} // run has returned
+	logged lines
 
 	mu     sync.Mutex
 	told   []raft.Effect
@@ -85,7 +86,7 @@ func (l *lab) start(cfg raft.Config, fsys disk.FS, dir string, change ...func(*r
 	n := &labNode{lab: l, log: log, ended: make(chan struct{}), higher: make(chan struct{}, 1)}
 	c := clock{start: time.Now(), wall: time.Now}
 	peers := &labPeers{node: n, running: map[raft.NodeID]context.CancelFunc{}}
-	n.q = newRaftLoop(cfg, log, found, peers, n.above, c, slog.New(slog.DiscardHandler))
+	n.q = newRaftLoop(cfg, log, found, peers, n.above, c, slog.New(slog.NewTextHandler(&n.logged, nil)))
 	l.mu.Lock()
 	l.nodes[cfg.NodeID] = n
 	l.mu.Unlock()

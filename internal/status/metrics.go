@@ -38,7 +38,10 @@ func metrics(s *State) []byte {
 func (e *exposition) node(s *State) {
 	e.family("kstorage_node_info", gauge, "The identity of this node. cluster_id is empty while it is unknown.")
 	e.value(1, "version", s.Version, "node_id", strconv.Itoa(int(s.NodeID)), "roles", s.Roles, "cluster_id", s.ClusterID)
-	e.one("kstorage_ready", gauge, "1 if the node is ready, as in /readyz.", truth(s.Waits == "" && s.Fault == ""))
+	e.one("kstorage_ready", gauge, "1 if the node is ready, as in /readyz.", truth(s.ready()))
+	e.one("kstorage_disk_wait_seconds", gauge,
+		"The age of the oldest fsync or write that has not returned; 0 if none. From 5 on, the node is not ready.",
+		s.Disk.Running.Seconds())
 }
 
 func (e *exposition) quorum(now time.Time, q *Quorum) {
@@ -103,6 +106,10 @@ func (e *exposition) metadata(s *State, m *Metadata) {
 		e.value(float64(l.Level), "featureName", camel(l.Name))
 	}
 	e.one(p+"handleloadsnapshotcount", counter, "The number of snapshots loaded since the start.", float64(m.Loads))
+	e.one("kstorage_snapshot_failures_total", counter,
+		"Snapshots that this node could not write, its own and the leader's.", float64(m.SnapshotFailures))
+	e.one("kstorage_cleanup_failures_total", counter,
+		"Failed deletions of old segments and snapshots, and failed steps of a downgrade.", float64(m.CleanupFailures))
 	if !m.Snapshot.Written.IsZero() {
 		const p = "kafka_server_snapshotemitter_latestsnapshotgenerated"
 		e.one(p+"bytes", gauge, "The size of the latest snapshot that this node has written.", float64(m.Snapshot.SizeBytes))

@@ -43,7 +43,7 @@ func page(s *State, r *http.Request) (int, string, []byte) {
 		Reloads   bool
 	}{s, "ready", good, "", summary(s), note(s), r.URL.Query().Get("reload") != "off"}
 	switch {
-	case s.Fault != "":
+	case s.Fault != "" || s.Disk.Hangs():
 		view.Condition, view.Tone = "fault", view.Summary[0].Tone
 	case s.Waits != "":
 		view.Condition, view.Tone = "waiting", view.Summary[0].Tone

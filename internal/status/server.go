@@ -130,12 +130,14 @@ func health(s *State, _ *http.Request) (int, string, []byte) {
 // if they may see the page, too.
 func (a *Access) readiness(s *State, _ *http.Request) (int, string, []byte) {
 	switch {
+	case s.ready():
+		return http.StatusOK, plainText, []byte("ready\n")
+	case s.Disk.Hangs() && !a.protects():
+		return http.StatusServiceUnavailable, plainText, []byte("the disk hangs: " + s.Disk.String() + "\n")
 	case s.Fault != "":
 		return health(s, nil)
-	case s.Waits != "" && a.protects():
+	case a.protects():
 		return http.StatusServiceUnavailable, plainText, []byte("waiting: the log and the status page say why\n")
-	case s.Waits != "":
-		return http.StatusServiceUnavailable, plainText, []byte("waiting for " + s.Waits + "\n")
 	}
-	return http.StatusOK, plainText, []byte("ready\n")
+	return http.StatusServiceUnavailable, plainText, []byte("waiting for " + s.Waits + "\n")
 }

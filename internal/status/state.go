@@ -1,6 +1,7 @@
 package status
 
 import (
+	"fmt"
 	"time"
 
 	"kstorage/features"
@@ -21,6 +22,7 @@ type State struct {
 	Waits         string // what the node waits for; "": it is ready
 	Fault         string // why the node does not respond; "": it does
 
+	Disk       DiskOperation // the one that has been running longest
 	Quorum     *Quorum
 	Metadata   *Metadata
 	Controller *Controller // only with this role
@@ -30,6 +32,24 @@ type State struct {
 
 	Operations   *Operations
 	Certificates map[string]time.Time // when they expire, by their use
+}
+
+func (s *State) ready() bool { return s.Waits == "" && s.Fault == "" && !s.Disk.Hangs() }
+
+// HangsAfter is the time after which an operation of the disk counts as hanging.
+const HangsAfter = 5 * time.Second
+
+// DiskOperation is a write or an fsync that has not returned yet. The zero value stands for none.
+type DiskOperation struct {
+	Name, Path string
+	Running    time.Duration
+}
+
+// Hangs reports whether the node is not ready because of this operation.
+func (o DiskOperation) Hangs() bool { return o.Running >= HangsAfter }
+
+func (o DiskOperation) String() string {
+	return fmt.Sprintf("the %s of %s began %v ago", o.Name, o.Path, o.Running.Round(time.Second))
 }
 
 // lostLeader reports whether the node has no leader, but had one since its start.
@@ -129,6 +149,8 @@ type Metadata struct {
 	Unbalanced  int // partitions that are not led by their first replica
 	Loads       int // snapshots loaded so far
 	Snapshot    Snapshot
+
+	SnapshotFailures, CleanupFailures int // since the start
 }
 
 // Snapshot is the last snapshot that this node has written since its start. The zero value means none.

@@ -32,6 +32,9 @@ func (l line) alarming() bool { return l.Tone == warn || l.Tone == bad }
 // summary returns what an operator wants to know first: what the node waits for, then what it knows about the cluster.
 func summary(s *State) []line {
 	var lines []line
+	if s.Disk.Hangs() {
+		lines = append(lines, line{bad, "The disk hangs", ": " + s.Disk.String()})
+	}
 	switch {
 	case s.Fault != "":
 		lines = append(lines, line{bad, "Fault", ": " + s.Fault})

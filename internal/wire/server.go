@@ -104,6 +104,7 @@ type Server struct {
 
 	mu          sync.Mutex
 	connections map[*connection]bool
+	suspended   bool
 }
 
 // NewServer returns a server. It accepts no connections until Serve is called.
@@ -199,11 +200,25 @@ func (s *Server) admit(c net.Conn) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.suspended {
+		own.evict()
+	}
 	s.connections[own] = true
 	s.done.Go(func() { // Serve is in done too, so Close still waits
 		own.serve()
 		s.remove(own)
 	})
+}
+
+// Suspend(true) closes all connections, and each new one, until Suspend(false). The clients turn to other nodes.
+func (s *Server) Suspend(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.suspended = on; on {
+		for c := range s.connections {
+			c.evict()
+		}
+	}
 }
 
 // remove forgets a connection.

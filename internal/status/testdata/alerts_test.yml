@@ -142,3 +142,30 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 39m
         exp_samples: [{labels: '{alertname="KstorageCertificateExpires"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - series: kstorage_disk_wait_seconds{job="kstorage"}
+        values: 0.2x19 30+60x20
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 19m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 39m
+        exp_samples: [{labels: '{alertname="KstorageDiskHangs"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - series: kstorage_snapshot_failures_total{job="kstorage"}
+        values: 3x19 4+1x20
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 19m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 39m
+        exp_samples: [{labels: '{alertname="KstorageSnapshotFails"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - series: kstorage_cleanup_failures_total{job="kstorage"}
+        values: 0x19 1x20
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 19m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 39m
+        exp_samples: [{labels: '{alertname="KstorageCleanupFails"}', value: 1}]
