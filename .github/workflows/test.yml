@@ -1,10 +1,9 @@
-# Runs the linters and the tests after each change. The release workflow calls it for tags.
+# Runs the linters and the tests after each change.
 name: test
 on:
   push:
     branches: ["**"]
   pull_request:
-  workflow_call:
 permissions:
   contents: read
 jobs:

@@ -1,0 +1,53 @@
+# Runs what is too long for .ci/run. The random tests get new seeds each night, and a failure prints how to replay it.
+name: nightly
+on:
+  schedule:
+    - cron: "0 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  nightly:
+    name: ${{ matrix.name }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: simulation
+            run: |
+              go test -timeout 0 ./internal/testing/sim -run '^TestSim$' -first="$SEED" -duration=1h
+              go test -timeout 1h ./internal/raft -run '^TestRandom$' -seed="$SEED" -seeds=2000
+          - name: pairs of failures
+            run: go test -timeout 3h ./internal/controller -run '^TestPairsOfFailures$' -pair-stride=1
+          - name: fuzz
+            run: make fuzz FUZZTIME=2m
+          - name: chaos
+            run: make chaos
+          - name: e2e
+            run: make e2e
+          - name: interop
+            run: |
+              export INTEROP_ALL=1
+              go test -tags "$TAGS" -timeout 5h -parallel 3 -skip '^TestPages$' ./interop/... ./docs ./internal/node
+          - name: interop with new seeds
+            run: |
+              go test -tags "$TAGS" -timeout 2h ./interop -run '^TestSameAsKafka$' -seed="$SEED" -trials=3000
+              go test -tags "$TAGS" -timeout 2h ./interop/kafkacontroller -seed="$SEED" -clusters=5
+          - name: light brokers # alone, because it needs an idle machine
+            run: go test -tags "$TAGS" -timeout 1h ./interop -run '^TestFailoverWithMutualTLS$' -light-brokers=1000
+    env:
+      TAGS: urfave_cli_no_docs,interop
+      GOFLAGS: -count=1
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version-file: go.mod
+      - name: Choose the seeds
+        run: echo "SEED=$((GITHUB_RUN_NUMBER * 1000000))" | tee -a "$GITHUB_ENV"
+      - run: ${{ matrix.run }}
+      - name: Show the failing inputs that the fuzzer has saved
+        if: failure()
+        run: git add --intent-to-add . && git diff
