@@ -16,30 +16,47 @@ import (
 // TestReleasedDirectories runs the scripts of testdata/script/released on copies of the log directories that earlier
 // releases wrote.
 func TestReleasedDirectories(t *testing.T) {
-	self, err := os.Executable()
-	must(t, err)
-	dirs, err := filepath.Glob("../../testdata/released/*/*/d1")
-	if err != nil || len(dirs) == 0 {
-		t.Fatalf("no directories: %v", err)
+	forEachReleased(t, "d1", func(t *testing.T, dir string) {
+		if filepath.Base(dir) == "formatted" {
+			runReleased(t, dir, "formatted")
+		} else {
+			runReleased(t, dir, "started", releasedVars(t, dir)...)
+		}
+	})
+}
+
+// TestReleasedBackups checks and restores the backups that earlier releases wrote.
+func TestReleasedBackups(t *testing.T) {
+	forEachReleased(t, "metadata.backup", func(t *testing.T, dir string) { runReleased(t, dir, "backup") })
+}
+
+// forEachReleased runs a test for each recorded directory that has a file of this name.
+func forEachReleased(t *testing.T, name string, test func(t *testing.T, dir string)) {
+	files, err := filepath.Glob("../../testdata/released/*/*/" + name)
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no recordings: %v", err)
 	}
-	for _, d1 := range dirs {
-		dir := filepath.Dir(d1)
+	for _, file := range files {
+		dir := filepath.Dir(file)
 		t.Run(strings.TrimPrefix(dir, "../../testdata/released/"), func(t *testing.T) {
 			t.Parallel()
-			scripts, vars := "formatted", []string(nil)
-			if filepath.Base(dir) != "formatted" {
-				scripts, vars = "started", releasedVars(t, dir)
-			}
-			commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "unchanged": unchanged}
-			nodetest.Run(t, self, "../../testdata/script/released/"+scripts, false, commands, func(e *testscript.Env) {
-				e.Vars = append(e.Vars, vars...)
-				e.Setenv(nodetest.PowerDropped, "1")
-				if err := os.CopyFS(e.WorkDir, os.DirFS(dir)); err != nil {
-					e.T().Fatal(err)
-				}
-			})
+			test(t, dir)
 		})
 	}
+}
+
+// runReleased runs scripts on a copy of dir.
+func runReleased(t *testing.T, dir, scripts string, vars ...string) {
+	self, err := os.Executable()
+	must(t, err)
+	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "unchanged": unchanged}
+	nodetest.Run(t, self, "../../testdata/script/released/"+scripts, false, commands, func(e *testscript.Env) {
+		e.Vars = append(e.Vars, vars...)
+		e.Setenv(nodetest.PowerDropped, "1")
+		if err := os.CopyFS(e.WorkDir, os.DirFS(dir)); err != nil {
+			e.T().Fatal(err)
+		}
+	})
 }
 
 // releasedVars returns what the scripts expect of a directory: the LEVEL of metadata.version, and the END offset and

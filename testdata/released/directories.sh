@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Writes the log directories of a release with its own binaries. Needs Linux and jq. See README.md.
+# Writes the log directories and the backup of a release with its own binaries.
+# Needs Linux and jq. See README.md.
 # usage: directories.sh CHECKOUT OUT
 set -euo pipefail
 checkout=$(realpath "$1")
@@ -28,6 +29,9 @@ start() {
 }
 stop() { kill $! && wait $!; }
 upgrade() { kfeatures --bootstrap-controller $host:19093 upgrade --feature "metadata.version=$level"; }
+restore() {
+  kstorage format -c F -s -t $id --restore "$checkout"/internal/metadata/testdata/kafka-4.4/*211-*.checkpoint
+}
 
 # snapshot runs the node until it has written snapshots, and keeps the newest one.
 snapshot() {
@@ -68,10 +72,19 @@ stop
 keep snapshot
 
 if [[ $(kstorage format --help) == *--restore* ]]; then
-  kstorage format -c F -s -t $id --restore "$checkout"/internal/metadata/testdata/kafka-4.4/*211-*.checkpoint
+  restore
   sed -i -e 's/broker,//' -e 's/PLAINTEXT:[^,]*,//' F # a kstorage broker cannot have the topics
 else
   kstorage format -c F -s -S "$user" -t $id
 fi
 snapshot
 keep kafka-level
+
+if [[ $(kstorage --help) == *backup* ]]; then
+  restore
+  start
+  mkdir -p "$out/backup"
+  kstorage backup --bootstrap-controller $host:19093 --output "$out/backup/metadata.backup"
+  stop
+  kstorage dump --state --json "$out/backup/metadata.backup" >"$out/backup/state.jsonl"
+fi
