@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"encoding/binary"
 	"os"
 
 	"kstorage/internal/backup"
 	"kstorage/internal/disk"
+	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 )
 
@@ -30,10 +32,14 @@ func isBackup(path string) bool {
 func (r *checkResult) checkBackup(path string) {
 	b, err := readBackup(path)
 	if err != nil {
-		r.Problems = append(r.Problems, &problem.Problem{
+		p := &problem.Problem{
 			What: path + " cannot be restored", Where: disk.Reason(err), Err: err,
 			Fix: "take a new backup with kstorage backup",
-		})
+		}
+		if b != nil && b.Image.CheckVersion() != nil {
+			p.Fix = metadata.FixOldVersion + "\nthen " + p.Fix
+		}
+		r.Problems = append(r.Problems, p)
 		return
 	}
 	r.Backups = append(r.Backups, summarizeBackup(path, b))
@@ -49,5 +55,5 @@ func readBackup(path string) (*backup.Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b, b.Check()
+	return b, cmp.Or(b.Image.CheckVersion(), b.Check())
 }

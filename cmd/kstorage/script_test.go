@@ -31,7 +31,8 @@ var update = flag.Bool("update", false, "rewrite the texts that scripts compare 
 //	                             read as if the directories were formatted
 //	lock FILE...                 hold the locks of a running node until the end of the script
 //
-// and those of nodetest. CID is a cluster id, and SNAPSHOT a file that Kafka 4.4.0 wrote.
+// and those of nodetest. CID is a cluster id, SNAPSHOT a file that Kafka 4.4.0 wrote, and KAFKA32 a directory with
+// the files of a cluster that Kafka 3.2 created.
 func TestScript(t *testing.T) {
 	self, err := os.Executable()
 	must(t, err)
@@ -43,9 +44,12 @@ func TestScript(t *testing.T) {
 	}
 	snapshot, err := filepath.Abs("../../internal/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint")
 	must(t, err)
+	unversioned, err := filepath.Abs("../../internal/node/testdata/kafka-3.2")
+	must(t, err)
 	nodetest.Run(t, self, "../../testdata/script", *update, commands, func(e *testscript.Env) {
 		e.Setenv("TZ", "UTC")
 		e.Setenv("SNAPSHOT", snapshot)
+		e.Setenv("KAFKA32", unversioned)
 		e.Setenv(nodetest.PowerDropped, "1")
 		e.Setenv("KSTORAGE_TEST_SEED", "1")
 		e.Setenv("KSTORAGE_TEST_TIME", "1796017003")

@@ -49,7 +49,8 @@ func checkStoredMetadata(dirs *storage.Config) (warnings []string, err error) {
 		}
 	}
 	if image != nil {
-		errs = append(errs, image.CheckMigration(), checkReplicas(image, dirs), checkTopicConfigs(image))
+		errs = append(errs, image.CheckVersion(), image.CheckMigration(),
+			checkReplicas(image, dirs), checkTopicConfigs(image))
 	}
 	return warnings, errors.Join(errs...)
 }

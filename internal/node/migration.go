@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"errors"
 	"iter"
 	"strings"
 
@@ -10,30 +11,43 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
+	"kstorage/internal/rescue"
 	"kstorage/internal/snapshot"
 )
 
 // withoutZooKeeper is 4.0-IV0. No release that migrates from ZooKeeper has it as a stable level.
 const withoutZooKeeper features.MetadataVersion = 22
 
-// checkMigration refuses a metadata directory whose log ends in an unfinished migration from ZooKeeper. It writes
-// nothing, and does not build the whole image. It skips what it cannot read: the recovery of the log reports that.
+// checkMigration refuses a metadata directory that only Kafka 3.x can run: its log ends in an unfinished migration from
+// ZooKeeper, or has no metadata.version. It writes nothing, and builds the whole image only for a log without feature
+// levels. It skips what it cannot read: the recovery of the log reports that.
 func checkMigration(fsys disk.FS, metadataDir string) error {
 	dir := disk.Join(metadataDir, checkpoint.MetadataDir)
 	newest, segments := listLog(fsys, dir)
 	image := metadata.NewImage()
-	for b := range metadataBatches(fsys, disk.Join(dir, newest.String())) {
-		replayOnly(image, b, record.FeatureLevel)
-		replayOnly(image, b, record.ZkMigrationState)
-		break // a snapshot begins with these records
+	hasRecords, hasLevels := false, false
+	if newest.EndOffset > 0 { // the zero checkpoint is only a proposal
+		for b := range metadataBatches(fsys, disk.Join(dir, newest.String())) {
+			hasRecords, hasLevels = true, replayOnly(image, b, record.FeatureLevel)
+			replayOnly(image, b, record.ZkMigrationState)
+			break // a snapshot begins with these records
+		}
 	}
-	if newest.EndOffset > 0 && image.MetadataVersion().Includes(withoutZooKeeper) {
+	if image.MetadataVersion().Includes(withoutZooKeeper) {
 		return image.CheckMigration()
 	}
 	for _, name := range segments {
 		for b := range metadataBatches(fsys, disk.Join(dir, name)) {
 			if b.BaseOffset >= newest.EndOffset {
+				hasRecords, hasLevels = true, hasLevels || replayOnly(image, b, record.FeatureLevel)
 				replayOnly(image, b, record.ZkMigrationState)
+			}
+		}
+	}
+	if hasRecords && !hasLevels {
+		if stored, err := rescue.Read(fsys, metadataDir); err == nil && !stored.Damaged {
+			if whole, err := stored.Image(); err == nil {
+				return errors.Join(whole.CheckVersion(), whole.CheckMigration())
 			}
 		}
 	}
@@ -69,15 +83,18 @@ func metadataBatches(fsys disk.FS, path string) iter.Seq[*record.Batch] {
 	}
 }
 
-// replayOnly replays the records of one type, whose key is below 128, without decoding the others.
-func replayOnly(image *metadata.Image, b *record.Batch, m *record.Message) {
+// replayOnly replays the records of one type, whose key is below 128, without decoding the others. It reports whether
+// the batch has one.
+func replayOnly(image *metadata.Image, b *record.Batch, m *record.Message) (found bool) {
 	prefix := []byte{record.FrameVersion, byte(m.Key)}
 	for e, err := range b.Entries() {
 		if err != nil || !bytes.HasPrefix(e.Value, prefix) {
 			continue
 		}
+		found = true
 		if r, err := record.Decode(e.Value); err != nil || image.Replay(r, 0) != nil {
-			return
+			break
 		}
 	}
+	return found
 }

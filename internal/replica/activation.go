@@ -20,12 +20,20 @@ type bootstrap struct {
 func (m *Metadata) isActive() bool { return m.active != nil && !m.active.writer.deposed }
 
 // activate makes this node the active controller if it leads and has loaded the first record of its epoch.
+//
+// A node that has loaded all metadata of a cluster without a metadata.version stops here, whether it leads or follows.
+// As the leader it would bootstrap that cluster again, at a level that locks out its Kafka nodes.
 func (m *Metadata) activate() error {
-	l, next := m.quorum.leader, m.loader.NextOffset()
-	if l.LeaderID != m.quorum.self || m.active != nil || l.StartOffset == raft.Unknown || next <= l.StartOffset {
+	l, next, image := m.quorum.leader, m.loader.NextOffset(), m.loader.Image()
+	leads := l.LeaderID == m.quorum.self && l.StartOffset != raft.Unknown && next > l.StartOffset
+	if leads || !m.loader.committed.Behind && !m.loader.hasBacklog() {
+		if err := image.CheckVersion(); err != nil {
+			return err
+		}
+	}
+	if !leads || m.active != nil {
 		return nil
 	}
-	image := m.loader.Image()
 	if image.MetadataVersion() == 0 && m.bootstrap.granted != l.Epoch {
 		return m.requestBootstrap(l.Epoch)
 	}

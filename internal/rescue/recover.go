@@ -59,9 +59,8 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 					"do not start the node before it is recovered")
 		}
 	}
-	if len(s.Copies) == 0 || s.Copies[0].image != nil && s.Copies[0].image.MetadataVersion() == 0 {
-		return nil, newProblem("there is no metadata to recover the cluster from", o.Directory,
-			"pass the metadata directory of another node with --from: every broker has one")
+	if err := s.requireMetadata(o); err != nil {
+		return nil, err
 	}
 	from := s.Copies[0]
 	p := &Plan{From: from, folder: filepath.Join(o.Directory, checkpoint.MetadataDir)}
@@ -93,6 +92,22 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	p.image = controller.Without(from.image, o.Lost)
 	p.Topics, p.Partitions = p.image.Topics()
 	return p, nil
+}
+
+// requireMetadata refuses copies of which even the furthest has no metadata.version.
+func (s *Survey) requireMetadata(o Options) error {
+	if len(s.Copies) > 0 {
+		from := s.Copies[0]
+		if from.image == nil || from.image.MetadataVersion() != 0 {
+			return nil
+		}
+		if p, ok := errors.AsType[*problem.Problem](from.image.CheckVersion()); ok {
+			return newProblem(p.What, from.Path, "keep all copies: kstorage cannot recover a cluster at this level\n"+
+				"if a majority of the controllers can start, "+metadata.FixOldVersion)
+		}
+	}
+	return newProblem("there is no metadata to recover the cluster from", o.Directory,
+		"pass the metadata directory of another node with --from: every broker has one")
 }
 
 // refuse returns what stands against a recovery.
