@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"unicode"
 
@@ -37,7 +39,8 @@ func (s *session) recoverCommand() *urfave.Command {
 				Usage: "The `PATH` of the metadata directory of another node, or of a file with the output of " +
 					"kstorage check --json there. Pass one for each broker whose disk can be read."},
 			&urfave.StringFlag{Name: "lost",
-				Usage: "The node `ID`s of brokers whose disks are lost, separated by commas."},
+				Usage: "The node `ID`s of brokers whose disks are lost, and of stopped voters that the command cannot " +
+					"check, separated by commas."},
 			&urfave.StringFlag{Name: "cluster-id",
 				Usage: "The `ID` of the cluster. Without it, the command only prints what it would do."},
 		},
@@ -62,6 +65,7 @@ type recoverResult struct {
 	Recovered  bool         `json:"recovered"` // the node is the only voter, by this run or one before
 	Topics     int          `json:"topics"`
 	Partitions int          `json:"partitions"`
+	Unchecked  []int32      `json:"unchecked"` // voters without a known address, which --lost has declared stopped
 }
 
 func (s *session) recover(ctx *urfave.Context) error {
@@ -103,13 +107,15 @@ func (s *session) recover(ctx *urfave.Context) error {
 	}
 	survey := rescue.Compare(copies, nil)
 	o := rescue.Options{Controller: voterOf(controller), Directory: dir, Lost: lost, NowMillis: s.Now().UnixMilli()}
+	address := func(a config.Address) string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
 	for _, v := range conf.QuorumVoters {
-		o.StaticVoters = append(o.StaticVoters, v.NodeID)
+		o.StaticVoters = append(o.StaticVoters, rescue.Voter{NodeID: v.NodeID, Addresses: []string{address(v.Address)}})
 	}
+	for _, a := range conf.BootstrapServers {
+		o.BootstrapServers = append(o.BootstrapServers, address(a))
+	}
+	o.Responds = probe(survey.Addresses(o))
 	plan, err := survey.Plan(o)
-	if err == nil && !plan.Recovered {
-		err = othersAnswer(survey, controller.NodeID)
-	}
 	if err != nil {
 		return err
 	}
@@ -120,7 +126,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 				Fix: "check that this is the right machine"}
 		}
 	}
-	text := planText(plan, survey, controller.NodeID, lost)
+	text := planText(plan, survey, controller.NodeID)
 	switch {
 	case plan.Recovered:
 	case id == "":
@@ -138,6 +144,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 	}
 	return s.Result(recoverResult{
 		s.Document(), plan.From, plan.File, false, plan.Recovered || id != "", plan.Topics, plan.Partitions,
+		append([]int32{}, plan.Unchecked...),
 	}, text)
 }
 
@@ -248,24 +255,22 @@ func lockOwn(dir string) (release func(), err error) {
 	return nil, p
 }
 
-// othersAnswer refuses to recover a quorum of which another voter lives: there would be two.
-func othersAnswer(s *rescue.Survey, self int32) error {
-	for _, v := range s.Voters {
-		for _, address := range v.Addresses {
-			if v.NodeID != self && answers(address) == nil {
-				return &problem.Problem{
-					What: fmt.Sprintf("controller %d is still responding: a recovery would create two clusters",
-						v.NodeID),
-					Where: address,
-					Fix:   "stop it. If a majority of the controllers can run on their own disks, start them instead",
-				}
-			}
-		}
+// probe reports for each address whether it accepts a connection. It tries all at once: a dead host takes seconds.
+func probe(addresses []string) map[string]bool {
+	errs := make([]error, len(addresses))
+	var probes sync.WaitGroup
+	for i, address := range addresses {
+		probes.Go(func() { errs[i] = answers(address) })
 	}
-	return nil
+	probes.Wait()
+	responds := map[string]bool{}
+	for i, address := range addresses {
+		responds[address] = errs[i] == nil
+	}
+	return responds
 }
 
-func planText(p *rescue.Plan, s *rescue.Survey, self int32, lost []int32) string {
+func planText(p *rescue.Plan, s *rescue.Survey, self int32) string {
 	if p.Recovered {
 		return fmt.Sprintf("Nothing to recover: node %d is the only voter already. Start it.\n", self)
 	}
@@ -288,11 +293,15 @@ func planText(p *rescue.Plan, s *rescue.Survey, self int32, lost []int32) string
 	if p.From.Unfinished {
 		b.WriteString("The last transaction in the newest copy is incomplete and is discarded.\n")
 	}
+	if len(p.Unchecked) > 0 {
+		fmt.Fprintf(&b, "Voters %s were not checked, because no address is known. If they still run, "+
+			"there will be two clusters.\n", listed(p.Unchecked))
+	}
 	fmt.Fprintf(&b, "New file: %s\n\n", p.File)
 	fmt.Fprintf(&b, "Start node %d first, and leave the brokers running. Then add controllers.\n", self)
-	if len(lost) > 0 {
+	if len(p.Lost) > 0 {
 		fmt.Fprintf(&b, "If one of the brokers %s is still running, restart it before it reaches this controller. "+
-			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(lost))
+			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(p.Lost))
 	}
 	if len(others) > 0 {
 		fmt.Fprintf(&b, "If an old disk of controllers %s is found, do not start it before node %d runs.\n",

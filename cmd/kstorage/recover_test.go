@@ -10,7 +10,7 @@ import (
 // TestPlanNamesOldControllers: they are in the order of their ids, as numbers.
 func TestPlanNamesOldControllers(t *testing.T) {
 	s := &rescue.Survey{Voters: []rescue.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 10}}}
-	text := planText(&rescue.Plan{From: &rescue.Copy{}}, s, 1, nil)
+	text := planText(&rescue.Plan{From: &rescue.Copy{}}, s, 1)
 	if want := "an old disk of controllers 2, 10 is found"; !strings.Contains(text, want) {
 		t.Errorf("want %q in\n%s", want, text)
 	}

@@ -280,8 +280,8 @@ func (c *Copy) setVoters(found raft.Recovered) {
 		c.problem("the metadata log has no voter set, although kraft.version is "+fmt.Sprint(version), c.Path,
 			"use the copy of another node")
 	}
-	if !c.dynamic { // the configuration has them, and quorum-state their ids; those that have registered have addresses
-		for _, id := range found.QuorumState.Voters {
+	if !c.dynamic { // the configuration has them, and the files their ids; those that have registered have addresses
+		for _, id := range staticVoters(found) {
 			v := raft.Voter{Key: raft.ReplicaKey{NodeID: id}}
 			if r := c.registration(int32(id)); r != nil {
 				for _, e := range r.Endpoints {
@@ -300,6 +300,22 @@ func (c *Copy) setVoters(found raft.Recovered) {
 		c.problem(fmt.Sprintf("node %d votes with directory id %s, but this directory has %s", c.NodeID, v.DirectoryID,
 			c.DirectoryID), c.Path, "remove the old voter and add this one: kstorage quorum remove-controller, add-controller")
 	}
+}
+
+// staticVoters returns the voters in quorum-state, or else those of the last election in the log. A node that has only
+// controller.quorum.bootstrap.servers writes none to quorum-state.
+func staticVoters(found raft.Recovered) (ids []raft.NodeID) {
+	if len(found.QuorumState.Voters) > 0 {
+		return found.QuorumState.Voters
+	}
+	for _, b := range found.Control {
+		for _, r := range b.Control {
+			if election, ok := r.(raft.LeaderChange); ok {
+				ids = election.Voters
+			}
+		}
+	}
+	return ids
 }
 
 // registration returns that of a controller, or nil.

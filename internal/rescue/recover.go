@@ -27,11 +27,13 @@ const keptPrefix = "before-recovery-"
 
 // Options say for which controller a plan is made.
 type Options struct {
-	Controller   raft.Voter // the node, its directory id, and the addresses of its listeners
-	Directory    string     // the log directory with its metadata log
-	StaticVoters []int32    // controller.quorum.voters; none: the voters are in the metadata
-	Lost         []int32    // brokers that will not come back
-	NowMillis    int64      // since the Unix epoch
+	Controller       raft.Voter      // the node, its directory id, and the addresses of its listeners
+	Directory        string          // the log directory with its metadata log
+	StaticVoters     []Voter         // controller.quorum.voters; none: the voters are in the metadata
+	BootstrapServers []string        // controller.quorum.bootstrap.servers
+	Lost             []int32         // brokers, and voters that cannot be checked, that will not come back
+	Responds         map[string]bool // for each of Survey.Addresses, whether it has accepted a connection
+	NowMillis        int64           // since the Unix epoch
 }
 
 // Plan is a recovery that has not happened yet.
@@ -41,6 +43,8 @@ type Plan struct {
 	Recovered  bool   // there is nothing to do: the node is the only voter already
 	Topics     int
 	Partitions int
+	Unchecked  []int32 // voters without a known address, which only Options.Lost has declared stopped
+	Lost       []int32 // the brokers that the recovery gives up
 
 	folder string
 	header snapshot.Header
@@ -69,8 +73,15 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		p.Recovered = true
 		return p, problem.Join(s.leftOut())
 	}
-	if err := s.refuse(o); err != nil {
+	unchecked, live := s.refuseLive(o)
+	if err := problem.Join(append(live, s.refuse(o)...)); err != nil {
 		return nil, err
+	}
+	p.Unchecked = unchecked
+	for _, id := range o.Lost {
+		if from.image.Broker(id) != nil {
+			p.Lost = append(p.Lost, id)
+		}
 	}
 	epoch := int32(0)
 	for _, c := range s.Copies {
@@ -89,7 +100,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		p.header.KRaftVersion, p.header.Voters = 1, []raft.Voter{o.Controller}
 	}
 	// Otherwise the lost brokers would lead until the first leader gives them up.
-	p.image = controller.Without(from.image, o.Lost)
+	p.image = controller.Without(from.image, p.Lost)
 	p.Topics, p.Partitions = p.image.Topics()
 	return p, nil
 }
@@ -111,7 +122,7 @@ func (s *Survey) requireMetadata(o Options) error {
 }
 
 // refuse returns what stands against a recovery.
-func (s *Survey) refuse(o Options) error {
+func (s *Survey) refuse(o Options) []*problem.Problem {
 	from := s.Copies[0]
 	against := slices.Concat(s.otherClusters(), s.otherHistories())
 	for _, c := range s.Copies {
@@ -128,7 +139,7 @@ func (s *Survey) refuse(o Options) error {
 	default:
 		against = append(against, s.refuseState(o)...)
 	}
-	return problem.Join(against)
+	return against
 }
 
 // refuseState returns what the state in the furthest copy has against a recovery.
@@ -138,17 +149,22 @@ func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 		against = append(against, newProblem(p.What, from.Path,
 			"ZooKeeper still has the metadata: revert the brokers to ZooKeeper mode, as Kafka 3.9 documents it"))
 	}
-	if !from.dynamic && !slices.Equal(o.StaticVoters, []int32{int32(o.Controller.Key.NodeID)}) {
+	var voters []int32
+	for _, v := range o.StaticVoters {
+		voters = append(voters, v.NodeID)
+	}
+	if !from.dynamic && !slices.Equal(voters, []int32{int32(o.Controller.Key.NodeID)}) {
 		against = append(against, newProblem(
 			"controller.quorum.voters defines this static quorum, and this node is not its only voter",
-			fmt.Sprintf("controller.quorum.voters: %s", strings.Trim(fmt.Sprint(o.StaticVoters), "[]")),
+			"controller.quorum.voters: "+idList(voters),
 			"list only this node in its own controller.quorum.voters; other nodes need no change"))
 	}
 	if unseen := s.unseenBrokers(o); len(unseen) > 0 {
-		list := strings.ReplaceAll(strings.Trim(fmt.Sprint(unseen), "[]"), " ", ",")
+		list := idList(unseen)
 		against = append(against, newProblem("brokers "+list+" may have newer metadata than the copies here", from.Path,
 			"pass their metadata with --from: a fresh copy of the directory, "+
-				"or the output of kstorage check --json on it\nif their disks are lost: --lost "+list))
+				"or the output of kstorage check --json on it\nif their disks are lost: --lost "+
+				idList(append(unseen, o.Lost...))))
 	}
 	return against
 }

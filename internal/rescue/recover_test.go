@@ -22,14 +22,19 @@ import (
 	"kstorage/internal/testing/crashdisk"
 )
 
-// plan plans a recovery of node 1 from all directories.
+// plan plans a recovery of node 1 from all directories. Only the addresses in o.Responds respond.
 func plan(t testing.TB, fsys disk.FS, o Options, dirs ...string) (*Plan, error) {
 	t.Helper()
 	var copies []*Copy
 	for _, dir := range dirs {
 		copies = append(copies, readCopy(t, fsys, dir))
 	}
-	return Compare(copies, nil).Plan(o)
+	s, running := Compare(copies, nil), o.Responds
+	o.Responds = map[string]bool{}
+	for _, address := range s.Addresses(o) {
+		o.Responds[address] = running[address]
+	}
+	return s.Plan(o)
 }
 
 func mustPlan(t testing.TB, fsys disk.FS, o Options, dirs ...string) *Plan {
@@ -89,7 +94,7 @@ func TestStaticVoters(t *testing.T) {
 	d := crashdisk.New()
 	own := newHistory(t, 1).level().topic(3).store(d, 1)
 	o := optionsOf(1)
-	o.StaticVoters = []int32{1}
+	o.StaticVoters, o.Lost = configured(1), []int32{1}
 	must(t, mustPlan(t, d, o, own).Write(d))
 	if found, image := openAsNode(t, d, own); found.Snapshots[0].KRaftVersion != 0 || image == nil {
 		t.Errorf("the node starts with %+v", found)
@@ -317,7 +322,8 @@ func TestRefusals(t *testing.T) {
 		}, lostBoth, "different histories"},
 		{"voters that only the configuration knows", func(d disk.FS) []string {
 			return []string{newHistory(t, 1).level().topic(3).store(d, 1)}
-		}, func(o *Options) { o.StaticVoters = []int32{1, 2, 3} }, "voters defines this static quorum"},
+		}, func(o *Options) { o.StaticVoters, o.Lost = configured(1, 2, 3), []int32{1} },
+			"voters defines this static quorum"},
 		{"a damaged log of its own", func(d disk.FS) []string {
 			dir := founded(t).topic(8).topic(9).store(d, 1)
 			damage(t, d, dir, 300)
