@@ -1,12 +1,19 @@
 package logdir
 
+import "kstorage/checkpoint"
+
 // Fixes that start, format and check share. A quorum that goes on with older metadata, or with none, under the same
 // cluster id makes brokers delete topics. So no fix restores or empties a log unless a newer one takes its place.
 const (
+	noRestore = "do not restore a backup of the metadata log: brokers would delete newer topics\n"
+
 	// FixLostLog is for a controller whose metadata log is corrupt or gone.
-	FixLostLog = "do not restore a backup of the metadata log: brokers would delete newer topics\n" +
+	FixLostLog = noRestore +
 		"if the other voters have a leader, replace this node's metadata: see docs/replace-a-disk.md\n" +
 		"otherwise, or if this is the only voter, use kstorage recover: see docs/disaster-recovery.md"
+
+	// FixLostOnlyLog is FixLostLog for a controller that is known to be the only voter.
+	FixLostOnlyLog = noRestore + "use kstorage recover with the copies of the brokers: see docs/disaster-recovery.md"
 
 	// FixLostProperties is for a directory with data and without meta.properties.
 	FixLostProperties = "restore meta.properties alone from a backup of this directory, or write it by hand; " +
@@ -23,6 +30,14 @@ const (
 	FixReservedID = "set directory.id to the id by which the cluster knows the directory; " +
 		"for a new directory, kstorage random-uuid prints one"
 )
+
+// FixLostVoterLog is FixLostLog for one of several voters, whose metadata directory dir is still formatted.
+func FixLostVoterLog(dir string) string {
+	return noRestore +
+		"if the other voters have a leader, move meta.properties and " + checkpoint.MetadataDir + " out of " + dir +
+		", and continue as if the disk were lost: see docs/replace-a-disk.md\n" +
+		"otherwise use kstorage recover: see docs/disaster-recovery.md"
+}
 
 // FixBrokerLog is for a broker whose metadata log in the directory log is corrupt.
 func FixBrokerLog(log string) string {

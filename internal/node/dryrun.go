@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/node/storage"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
 	"kstorage/internal/rescue"
 )
 
@@ -27,18 +28,22 @@ func CheckSettings(c *config.Config, localHostName func() string) (warnings []st
 func Check(c *config.Config, localHostName func() string) (warnings []string, err error) {
 	s, settingsErr := newSettings(c, localHostName, nil)
 	dirs := s.storageConfig()
-	dirsErr := storage.Check(disk.OS, dirs, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
-	logWarnings, logErr := checkStoredMetadata(&dirs)
+	var logWarnings []string
+	var intact *raft.Recovered
+	stored, logErr := rescue.Read(disk.OS, dirs.MetadataDir)
+	if errors.Is(logErr, fs.ErrNotExist) {
+		logErr = nil
+		logWarnings = []string{dirs.MetadataDir + " has no metadata log, so the cluster's metadata was not checked"}
+	} else if logErr == nil {
+		if logWarnings, logErr = checkStoredMetadata(stored, &dirs); !stored.Damaged {
+			intact = new(stored.Recovered())
+		}
+	}
+	dirsErr := storage.Check(disk.OS, dirs, intact, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
 	return append(s.Warnings, logWarnings...), errors.Join(settingsErr, dirsErr, logErr)
 }
 
-func checkStoredMetadata(dirs *storage.Config) (warnings []string, err error) {
-	stored, err := rescue.Read(disk.OS, dirs.MetadataDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return []string{dirs.MetadataDir + " has no metadata log, so the cluster's metadata was not checked"}, nil
-	} else if err != nil {
-		return nil, err
-	}
+func checkStoredMetadata(stored *rescue.Copy, dirs *storage.Config) (warnings []string, err error) {
 	errs := []error{storage.CheckVoters(dirs, stored.Recovered())}
 	image, unreadable := stored.Image()
 	for _, p := range stored.Problems {

@@ -9,13 +9,15 @@ import (
 
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
 )
 
-// Check returns the errors of Open and ReadBootstrap that can be found without writing. It takes no lock and does not
-// read the metadata log, so the node may be running.
-func Check(fsys disk.FS, s Config, log *slog.Logger) error {
+// Check returns the errors of Open and ReadBootstrap that can be found without writing, and that of OpenLog for a lost
+// log. stored is what the caller has read of the metadata log, or nil. Check takes no lock, so the node may be running.
+func Check(fsys disk.FS, s Config, stored *raft.Recovered, log *slog.Logger) error {
 	st := &Storage{fs: fsys, s: &s, log: log}
-	for _, step := range []func() error{st.list, st.checkAccess, st.read, st.verify, st.checkContents} {
+	steps := []func() error{st.list, st.checkAccess, st.read, st.verify, st.checkContents, st.checkDeletedLog}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}
@@ -25,6 +27,9 @@ func Check(fsys disk.FS, s Config, log *slog.Logger) error {
 	}
 	st.warnOfNewCluster()
 	_, _, err := st.ReadBootstrap()
+	if stored != nil {
+		err = errors.Join(err, st.checkLostLog(*stored))
+	}
 	return errors.Join(err, st.checkUsable())
 }
 

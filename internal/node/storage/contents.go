@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
+	"kstorage/internal/raftlog"
 	"kstorage/metaprops"
 )
 
@@ -68,7 +69,7 @@ func (st *Storage) checkContents() error {
 			errs = append(errs, &problem.Problem{
 				What:  fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", c.metadata, st.s.MetadataDir),
 				Where: st.s.File,
-				Fix:   "set metadata.log.dir to " + d.Path + "; if both directories have a log, kstorage check shows the newer one",
+				Fix:   st.fixMisplacedLog(d),
 			})
 		case d.State != metaprops.Formatted: // chooseMissing tells of it
 		case c.topics != "":
@@ -89,6 +90,27 @@ func (st *Storage) checkContents() error {
 		st.log.Info("Ignoring lost+found; Apache Kafka refuses to start with it", "dirs", strings.Join(lost, ", "))
 	}
 	return errors.Join(errs...)
+}
+
+// fixMisplacedLog is the way out if d, which is not the metadata directory, has a metadata log. The usual cause is a
+// new first entry in log.dirs. A format may have given that one a log without records since.
+func (st *Storage) fixMisplacedLog(d *logDir) string {
+	hasRecords := func(log string) bool {
+		has, err := raftlog.HasRecords(st.fs, log)
+		return has || err != nil
+	}
+	set := "set metadata.log.dir to " + d.Path
+	if _, err := st.fs.Stat(st.PartitionDir()); errors.Is(err, fs.ErrNotExist) {
+		return set
+	}
+	switch own, other := hasRecords(st.PartitionDir()), hasRecords(d.contents.metadata); {
+	case other && !own:
+		return set + ", and remove " + st.PartitionDir() + ", which has no records"
+	case own && !other:
+		return "remove " + d.contents.metadata + ", which has no records"
+	}
+	return "set metadata.log.dir to the directory with the newer log, and move the other log elsewhere:\n" +
+		"kstorage check " + st.s.MetadataDir + " " + d.Path
 }
 
 // dataFile is the name of a file that a node leaves in a log directory or in a partition, and nobody else.

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,7 +16,6 @@ import (
 type MetadataLog struct {
 	Log         *raftlog.Log // the caller closes it
 	Recovered   raft.Recovered
-	Voters      int // the size of the newest voter set
 	IsVoter     bool
 	Unformatted bool // see raft.Config
 }
@@ -27,7 +27,8 @@ func (st *Storage) OpenLog() (MetadataLog, error) {
 	if err != nil {
 		return MetadataLog{}, err
 	}
-	if err := st.checkLog(m); err != nil { // before a wipe: it is a voter
+	// Before a wipe: both are about a voter.
+	if err := cmp.Or(st.checkLostLog(m.Recovered), CheckVoters(st.s, m.Recovered)); err != nil {
 		m.Log.Close()
 		return MetadataLog{}, err
 	}
@@ -63,22 +64,9 @@ func (st *Storage) openLog() (MetadataLog, error) {
 	sets := st.s.voterSets(r)
 	voters := sets[len(sets)-1]
 	return MetadataLog{
-		Log: log, Recovered: r, Voters: len(voters),
+		Log: log, Recovered: r,
 		IsVoter: st.s.isVoter(voters, st.DirectoryID()), Unformatted: st.isUnformattedVoter(r),
 	}, nil
-}
-
-// checkLog refuses a log that does not fit the configuration or meta.properties.
-func (st *Storage) checkLog(m MetadataLog) error {
-	if m.IsVoter && m.Voters == 1 && m.Recovered.LogEnd == 0 && st.LearnedID() {
-		return &problem.Problem{
-			What: fmt.Sprintf("the metadata log is empty, but it had the cluster id %s: the only voter has lost its log",
-				st.ClusterID()),
-			Where: st.PartitionDir(),
-			Fix:   logdir.FixLostLog,
-		}
-	}
-	return CheckVoters(st.s, m.Recovered)
 }
 
 // blank tells whether nothing but a zero checkpoint was found.

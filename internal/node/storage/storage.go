@@ -93,7 +93,9 @@ func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *s
 		random = rand.Reader
 	}
 	st := &Storage{fs: fsys, s: &s, random: random, now: now, log: log}
-	steps := []func() error{st.list, st.lockAll, st.read, st.verify, st.settle, st.checkContents, st.complete}
+	steps := []func() error{
+		st.list, st.lockAll, st.read, st.verify, st.settle, st.checkContents, st.checkDeletedLog, st.complete,
+	}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			st.Close()

@@ -105,6 +105,8 @@ func (s Config) metadataOn(dir string) Config {
 	return s
 }
 
+var quiet = slog.New(slog.DiscardHandler)
+
 // opens makes the random ids of each start differ from those of the others.
 var opens byte
 
@@ -241,7 +243,7 @@ func TestStorageIsRefused(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {
 			d := test.files.disk(t)
-			if err := Check(&brokenDisk{d, test.broken}, test.s, slog.New(slog.DiscardHandler)); err == nil || d.Steps() > 0 {
+			if err := Check(&brokenDisk{d, test.broken}, test.s, nil, quiet); err == nil || d.Steps() > 0 {
 				t.Errorf("Check returns %v after %d writes", err, d.Steps())
 			}
 			st, _, err := openOn(&brokenDisk{d, test.broken}, test.s)
@@ -374,7 +376,7 @@ func TestStorageOpens(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {
 			d := test.files.disk(t)
-			if err := Check(&brokenDisk{d, test.broken}, test.s, slog.New(slog.DiscardHandler)); err != nil || d.Steps() > 0 {
+			if err := Check(&brokenDisk{d, test.broken}, test.s, nil, quiet); err != nil || d.Steps() > 0 {
 				t.Errorf("Check returns %v after %d writes", err, d.Steps())
 			}
 			st, log, err := openOn(&brokenDisk{d, test.broken}, test.s)
