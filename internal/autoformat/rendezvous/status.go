@@ -1,0 +1,79 @@
+package rendezvous
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/kafkaid"
+)
+
+// Voter is an initial voter with its present disk.
+type Voter struct {
+	Address     string    `json:"address"` // its entry in the list of initial voters
+	NodeID      int32     `json:"nodeId"`
+	DirectoryID uuid.UUID `json:"directoryId"`
+}
+
+// State is what an initial voter stores.
+type State struct {
+	Voter
+	Proposal  []Voter `json:"proposal"` // sorted by address; nil if the node is empty
+	Formatted bool    `json:"-"`
+}
+
+// ClusterID returns the id of the proposal, or "".
+func (s State) ClusterID() string { return clusterID(s.Proposal) }
+
+// clusterID hashes the voters into an id of the usual form.
+func clusterID(voters []Voter) string {
+	if voters == nil {
+		return ""
+	}
+	var text []byte
+	for _, v := range voters {
+		text = fmt.Appendf(text, "%d@%s:%s,", v.NodeID, v.Address, v.DirectoryID)
+	}
+	for {
+		id := uuid.NewHash(sha256.New(), uuid.Nil, text, 4)
+		if s := kafkaid.String(id); s[0] != '-' { // a command line would take it for an option
+			return s
+		}
+		text = id[:]
+	}
+}
+
+// Status is what an initial voter reports to its peers, in requests and in responses.
+type Status struct {
+	Voter
+	ClusterID string `json:"clusterId"` // of its proposal, or ""
+	Formatted bool   `json:"formatted"`
+}
+
+// Settings has the values by name that all initial voters must share. A value that only one side has is not compared.
+type Settings map[string]string
+
+// Kind says what was found at an address.
+type Kind int
+
+// The kinds of responses.
+const (
+	Silent  Kind = iota // nothing responded
+	Waiting             // an initial voter that follows this rule and does not run yet
+	Running             // a controller
+)
+
+// Response is the outcome of one request.
+type Response struct {
+	Kind Kind
+	// Of a running controller, Status has only the cluster id, and only if the controller has reported or confirmed it.
+	Status
+	Settings  Settings // of a waiting node
+	HasLeader bool     // a running controller knows a leader
+}
+
+// Disagreement is a setting in which a peer differs from this node.
+type Disagreement struct {
+	Address, Setting, Own, Theirs string
+}
