@@ -12,7 +12,10 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/autoformat"
 	"kstorage/internal/cli"
+	"kstorage/internal/client"
+	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
 )
@@ -20,19 +23,21 @@ import (
 func (s *session) formatCommand() *urfave.Command {
 	clusterID := &urfave.StringFlag{Name: "cluster-id", Aliases: []string{"t"},
 		Usage: "The cluster `ID`. Without it, the cluster chooses one itself, at a level that Kafka nodes cannot join."}
-	optionalID := `Format the first controllers of a new cluster alike, all with the same --cluster-id or all
-without one. Without one, the first leader chooses the id and all nodes learn it. That needs
+	optionalID := `Otherwise, format the first controllers of a new cluster alike, all with the same --cluster-id or
+all without one. Without one, the first leader chooses the id and all nodes learn it. That needs
 metadata.version ` + features.KIP1262.String() + `, which Apache Kafka cannot read. To let Kafka nodes join later, run
 kfeatures downgrade --release-version 4.4 --wait.
 
 `
 	if s.ForKafka() {
-		clusterID.Usage, optionalID = "The cluster `ID`. Required, unless --cluster-id-from-quorum is given.", ""
+		optionalID = ""
+		clusterID.Usage = "The cluster `ID`. Required, unless --auto or --cluster-id-from-quorum is given."
 	}
 	return &urfave.Command{
 		Name:  "format",
 		Usage: "Format the log directories of a node.",
 		UsageText: `kstorage format --config FILE [OPTIONS]
+kstorage format --config FILE --auto [OPTIONS]
 kstorage format --config FILE --cluster-id-from-quorum [OPTIONS]
 kstorage format --config FILE --standalone [OPTIONS]
 kstorage format --config FILE --initial-controllers LIST [OPTIONS]
@@ -59,11 +64,15 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 				Usage: "Add a user to the new cluster by a SCRAM `CREDENTIAL`, such as " +
 					"'SCRAM-SHA-256=[name=alice,password=alice-secret]'. " +
 					"In place of the password it can have salt=\"BASE64\" and saltedpassword=\"BASE64\"."},
+			&urfave.BoolFlag{Name: "auto", Category: own,
+				Usage: "Do what this node needs, on any node and before every start: nothing if it is formatted, join the " +
+					"cluster if that has a leader, or bootstrap one if all controllers in the configuration are empty. " +
+					"With a cluster id, it only joins."},
 			&urfave.BoolFlag{Name: fromQuorum, Category: own,
 				Usage: "Ask the controllers in the configuration for the cluster id, with its TLS and SASL settings. " +
 					"For brokers, and for controllers that join an existing cluster."},
 			&urfave.StringFlag{Name: "timeout", Category: own,
-				Usage: "With --cluster-id-from-quorum, wait for the controllers up to this `DURATION`. Default: 1m."},
+				Usage: "With --auto or --cluster-id-from-quorum, wait for the controllers up to this `DURATION`. Default: 1m."},
 			&urfave.StringFlag{Name: "restore", Category: own,
 				Usage: "Start the new cluster with the topics, configurations, ACLs, users, quotas and delegation tokens in this " +
 					"`SNAPSHOT` of another one, a backup or a .checkpoint file. Format each of the first controllers with it."},
@@ -72,7 +81,10 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 			&urfave.BoolFlag{Name: "dry-run", Category: own,
 				Usage: "Check everything and print what would be done, but change nothing."},
 		},
-		Description: optionalID +
+		Description: `With --auto, every node runs the same line before every start:
+kstorage format --auto --config server.properties && kafka-server-start.sh server.properties
+
+` + optionalID +
 			`The files are for Apache Kafka 4.4 or newer, whatever the metadata.version. For an older server,
 pass --kafka-version and a cluster id. The default is then the newest metadata.version of that
 release. If kstorage is in the bin directory of a Kafka distribution, the files are for its release.
@@ -85,10 +97,18 @@ Example:
 }
 
 func (s *session) format(ctx *urfave.Context) error {
-	if s.ForKafka() && !ctx.IsSet("cluster-id") && !ctx.Bool(fromQuorum) {
+	if s.ForKafka() && !ctx.IsSet("cluster-id") && !ctx.Bool(fromQuorum) && !ctx.Bool("auto") {
 		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", fromQuorum)
 	}
-	options, err := s.formatOptions(ctx)
+	options, conf, err := s.formatOptions(ctx)
+	switch {
+	case err != nil:
+	case ctx.Bool("auto"):
+		return s.formatAuto(ctx, conf, options)
+	case ctx.Bool(fromQuorum):
+		identify := func() (client.Identity, error) { return s.identify(ctx, conf) }
+		options, err = autoformat.FromQuorum(conf, options, s.From[fromQuorum], identify)
+	}
 	if err != nil {
 		return err
 	}
@@ -113,21 +133,26 @@ func (s *session) format(ctx *urfave.Context) error {
 			return s.explain(err)
 		}
 	}
+	source, n := "", notice(plan, options)
+	if options.ClusterID != nil && !s.Typed("cluster-id") && len(plan.Format) > 0 {
+		source = fmt.Sprintf("Using the cluster id %s from %s.", plan.ClusterID, options.ClusterIDFrom)
+	}
+	return s.printFormatted(plan, join("\n", source, n), s.formatResult(plan, n, dryRun))
+}
+
+// printFormatted prints the result of a plan, after the notes.
+func (s *session) printFormatted(plan *format.Plan, notes string, document formatDocument) error {
 	for _, d := range plan.Format {
 		if path, err := filepath.Abs(d.Path); err == nil && !filepath.IsAbs(d.Path) {
 			s.Note(fmt.Sprintf("%s is relative to the current directory: %s. "+
 				"A node that is started in another directory does not find it.", d.Path, path))
 		}
 	}
-	if options.ClusterID != nil && !s.Typed("cluster-id") && len(plan.Format) > 0 {
-		s.Note(fmt.Sprintf("Using the cluster id %s from %s.", plan.ClusterID, options.ClusterIDFrom))
+	if notes != "" {
+		s.Note(notes)
 	}
-	n := notice(plan, options)
-	if n != "" {
-		s.Note(n)
-	}
-	err = s.Result(s.formatResult(plan, n, dryRun), formatText(plan, dryRun))
-	if err != nil && !dryRun && len(plan.Format) > 0 {
+	err := s.Result(document, formatText(plan, document.DryRun))
+	if err != nil && !document.DryRun && len(plan.Format) > 0 {
 		var paths []string
 		for _, d := range plan.Format {
 			paths = append(paths, d.Path)
@@ -142,10 +167,10 @@ func (s *session) format(ctx *urfave.Context) error {
 }
 
 // formatOptions reads the configuration and the options of the command.
-func (s *session) formatOptions(ctx *urfave.Context) (format.Options, error) {
+func (s *session) formatOptions(ctx *urfave.Context) (format.Options, *config.Config, error) {
 	o, conf, err := s.nodeOptions(ctx)
 	if err != nil {
-		return o, err
+		return o, nil, err
 	}
 	o.ClusterIDFrom = s.From["cluster-id"]
 	o.IgnoreFormatted = ctx.Bool("ignore-formatted")
@@ -160,6 +185,12 @@ func (s *session) formatOptions(ctx *urfave.Context) (format.Options, error) {
 		list := ctx.String("initial-controllers")
 		o.InitialControllers = &list
 	}
+	err = s.readChoices(ctx, &o)
+	return o, conf, err
+}
+
+// readChoices reads the options that describe a new cluster and its servers.
+func (s *session) readChoices(ctx *urfave.Context, o *format.Options) (err error) {
 	for _, arg := range ctx.StringSlice("add-scram") {
 		o.Scram = append(o.Scram, format.NewScramArgument(arg))
 	}
@@ -169,12 +200,12 @@ func (s *session) formatOptions(ctx *urfave.Context) (format.Options, error) {
 		o.Server, s.From["kafka-version"], err = s.KafkaBeside()
 	}
 	if err != nil {
-		return o, s.explain(err)
+		return s.explain(err)
 	}
 	release, levels := s.chosenVersion(ctx)
 	if release != nil {
 		if o.Release, err = features.ParseVersion(*release, o.Unstable); err != nil {
-			return o, s.explain(err)
+			return s.explain(err)
 		}
 	}
 	var errs []error
@@ -182,11 +213,7 @@ func (s *session) formatOptions(ctx *urfave.Context) (format.Options, error) {
 		l, err := features.ParseLevel(level)
 		o.Features, errs = append(o.Features, l), append(errs, err)
 	}
-	if err := errors.Join(errs...); err != nil || !ctx.Bool(fromQuorum) {
-		return o, s.explain(err)
-	}
-	err = s.joinQuorum(ctx, conf, &o)
-	return o, err
+	return s.explain(errors.Join(errs...))
 }
 
 // chosenVersion returns --release-version (nil: not given) and --feature. If a variable and an option both set
@@ -292,21 +319,22 @@ func skippedText(dirs []*format.DirError) string {
 // formatDocument is the JSON document of format.
 type formatDocument struct {
 	cli.Document
-	DryRun            bool              `json:"dryRun"`
-	NodeID            int32             `json:"nodeId"`
-	ClusterID         *string           `json:"clusterId"`
-	ClusterIDProposal *string           `json:"clusterIdProposal"`
-	MetadataVersion   *string           `json:"metadataVersion"`
-	Notice            string            `json:"notice,omitempty"`
-	KRaftVersion      int16             `json:"kraftVersion"`
-	Features          []features.Level  `json:"features"`
-	Users             []user            `json:"users"`
-	Restored          *format.Restored  `json:"restored,omitempty"`
-	Voters            []voter           `json:"voters"`
-	Formatted         []formatDirectory `json:"formatted"`
-	AlreadyFormatted  []string          `json:"alreadyFormatted"`
-	Identified        []string          `json:"identified"` // those that got the cluster id
-	Skipped           []string          `json:"skipped"`
+	DryRun            bool               `json:"dryRun"`
+	Auto              autoformat.Outcome `json:"auto,omitempty"`
+	NodeID            int32              `json:"nodeId"`
+	ClusterID         *string            `json:"clusterId"`
+	ClusterIDProposal *string            `json:"clusterIdProposal"`
+	MetadataVersion   *string            `json:"metadataVersion"`
+	Notice            string             `json:"notice,omitempty"`
+	KRaftVersion      int16              `json:"kraftVersion"`
+	Features          []features.Level   `json:"features"`
+	Users             []user             `json:"users"`
+	Restored          *format.Restored   `json:"restored,omitempty"`
+	Voters            []voter            `json:"voters"`
+	Formatted         []formatDirectory  `json:"formatted"`
+	AlreadyFormatted  []string           `json:"alreadyFormatted"`
+	Identified        []string           `json:"identified"` // those that got the cluster id
+	Skipped           []string           `json:"skipped"`
 }
 
 type user struct {

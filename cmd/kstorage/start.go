@@ -21,15 +21,22 @@ import (
 
 func (s *session) startCommand() *urfave.Command {
 	return &urfave.Command{
-		Name:      "start",
-		Category:  own,
-		Usage:     "Run a controller for Kafka brokers, or a broker without topics.",
-		UsageText: "kstorage start [--config] FILE [OPTIONS]\nkstorage start --standalone [OPTIONS]",
+		Name:     "start",
+		Category: own,
+		Usage:    "Run a controller for Kafka brokers, or a broker without topics.",
+		UsageText: "kstorage start [--config] FILE [OPTIONS]\nkstorage start --auto FILE [OPTIONS]\n" +
+			"kstorage start --standalone [OPTIONS]",
 		Flags: []urfave.Flag{
 			configFlag("standalone"),
+			&urfave.BoolFlag{Name: "auto", Usage: "If the node is empty, first format it as format --auto does, " +
+				"and wait for the other controllers as long as that takes."},
 			&urfave.BoolFlag{Name: "standalone", Usage: "If all log directories are empty, format them as a new cluster " +
 				"with a random id and this node as its only controller. Without a configuration, listen on " +
 				"localhost:9093 and use ./data."},
+			&urfave.StringFlag{Name: "release-version", Usage: "With --auto or --standalone, give a new cluster the " +
+				"feature levels of this `RELEASE`, so that its brokers can join. Default: 4.4."},
+			&urfave.StringSliceFlag{Name: "add-scram", Usage: "With --auto or --standalone, add a user to a new cluster " +
+				"by a SCRAM `CREDENTIAL`, as for format."},
 			&urfave.BoolFlag{Name: "dry-run", Usage: "Report all obstacles to a start, and exit with 1 if there are any. " +
 				"It locks, binds and writes nothing, so Kafka may still run on this node."},
 			&urfave.StringFlag{Name: "log-level", Usage: "Log from this `LEVEL` on: debug, info (the default), warn or error."},
@@ -49,10 +56,11 @@ func (s *session) startCommand() *urfave.Command {
 SIGTERM or SIGINT stops it cleanly. It works in one cluster with nodes of Apache Kafka, which store
 the topics.
 
-Format the node before its first start, or pass --standalone. If the cluster started without a
-cluster id, this is not needed for brokers and later controllers: they learn the id from the quorum.
+Pass --auto or --standalone, or format the node before its first start. If the cluster started without
+a cluster id, this is not needed for brokers and later controllers: they learn the id from the quorum.
 
 Example:
+  kstorage start --auto server.properties
   kstorage start --standalone
   kstorage start server.properties --dry-run`,
 		Action: s.start,
@@ -64,13 +72,16 @@ func (s *session) start(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkFormatOptions(ctx); err != nil {
+		return err
+	}
 	in, err := s.configInput(ctx, "config")
 	if err != nil {
 		return err
 	}
 	builtIn := !ctx.IsSet("config") && !ctx.Bool("config-from-env")
 	if builtIn {
-		in.Content = []byte(builtInConfig)
+		s.useBuiltIn(&in)
 	}
 	if ctx.Bool("dry-run") {
 		s.JSONLines = false
@@ -80,22 +91,27 @@ func (s *session) start(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
+	if w := s.ignoredClusterID(ctx, conf); w != "" {
+		s.logger(level).Warn(w)
+	}
 	if ctx.Bool("standalone") {
-		if err := s.formatStandalone(in, conf, s.logger(level)); err != nil {
+		if err := s.formatStandalone(ctx, in, conf, s.logger(level)); err != nil {
 			return err
 		}
 	}
 	notify := func(state string) {
 		node.Notify(state)
 		if builtIn && state == "READY=1" {
-			s.Note(s.nextSteps(conf))
+			s.Note(s.nextSteps(conf, ctx.String("release-version")))
 		}
 	}
-	return s.withBufferedStderr(func() error { return s.runNode(ctx, conf, level, notify) })
+	return s.withBufferedStderr(func() error { return s.runNode(ctx, in, conf, level, notify) })
 }
 
 // runNode runs the node until a signal stops it.
-func (s *session) runNode(ctx *urfave.Context, conf *config.Config, level *slog.LevelVar, notify func(string)) error {
+func (s *session) runNode(
+	ctx *urfave.Context, in config.Input, conf *config.Config, level *slog.LevelVar, notify func(string),
+) error {
 	stopped, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
 	context.AfterFunc(stopped, stop) // a second signal ends the process at once
@@ -106,6 +122,14 @@ func (s *session) runNode(ctx *urfave.Context, conf *config.Config, level *slog.
 	}
 	if requestLog != nil {
 		defer requestLog.Close()
+	}
+	if ctx.Bool("auto") {
+		if err := s.startAuto(stopped, ctx, in, conf, log); errors.Is(err, context.Canceled) {
+			log.Info("Stopped")
+			return nil
+		} else if err != nil {
+			return err
+		}
 	}
 	page, access, err := s.statusPage(ctx)
 	if err != nil {

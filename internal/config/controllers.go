@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -27,6 +28,38 @@ func (c *Config) OtherControllers(localHostName func() string) (key string, othe
 		}
 	}
 	return "controller.quorum.bootstrap.servers", others
+}
+
+// InitialVoters returns the sorted addresses of the static voters, or else of the bootstrap servers, and this node's
+// among them, if any. A dynamic voter must advertise exactly one of them: a listener that is bound to all interfaces
+// would match localhost on every node. A broker gets the addresses at which it looks for the leader.
+func (c *Config) InitialVoters(localHostName func() string) (addresses []string, self string) {
+	static := len(c.QuorumVoters) > 0 && (c.IsController || len(c.BootstrapServers) == 0)
+	own := map[string]bool{}
+	add := func(a Address, isOwn bool) {
+		if addresses = append(addresses, a.HostPort()); isOwn {
+			self, own[a.HostPort()] = a.HostPort(), true
+		}
+	}
+	if static {
+		for _, v := range c.QuorumVoters {
+			add(v.Address, v.NodeID == c.NodeID)
+		}
+	} else {
+		for _, a := range c.BootstrapServers {
+			add(a, c.IsController && c.AdvertisedControllerListeners[0].hasAddress(a, localHostName))
+		}
+	}
+	if len(own) > 1 {
+		self = ""
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses), self
+}
+
+// HostPort returns the address in a form that is equal for all its spellings.
+func (a Address) HostPort() string {
+	return net.JoinHostPort(cmp.Or(strings.ToLower(a.Host), "localhost"), strconv.Itoa(int(a.Port)))
 }
 
 func (l Listener) hasAddress(a Address, localHostName func() string) bool {

@@ -1,0 +1,265 @@
+package autoformat
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/format"
+	"kstorage/internal/autoformat/rendezvous"
+	"kstorage/internal/kafkaid"
+	"kstorage/internal/problem"
+	"kstorage/internal/wire"
+)
+
+const (
+	// The pause between two requests to an address doubles from minPause to maxPause. A peer's news ends it.
+	minPause, maxPause = 10 * time.Millisecond, 500 * time.Millisecond
+	// quiet is the time before the first report of a wait, and between two reports.
+	quiet = time.Second
+)
+
+// meeting hosts a rendezvous.Machine.
+type meeting struct {
+	*node
+	connect func(address string) *wire.Client
+	changed chan struct{}            // the machine has got an input
+	wake    map[string]chan struct{} // by address: ask at once
+
+	metadata metadataReader
+	obstacle *problem.Problem // why the last attempt to join has failed
+	nextJoin time.Time
+	result   Result // Plan is nil until the node is formatted
+
+	mu      sync.Mutex
+	machine *rendezvous.Machine
+	reports map[string]report // the latest by address
+}
+
+// meet polls the controllers until the node is formatted and may go on. result is that of a node that is formatted.
+func (n *node) meet(ctx context.Context, settings rendezvous.Settings, state rendezvous.State, result Result) (
+	Result, error,
+) {
+	connect, err := n.connector()
+	if err != nil {
+		return Result{}, err
+	}
+	cfg := rendezvous.Config{Peers: n.peers(), Bootstraps: n.bootstraps(), ClusterID: n.required, Settings: settings}
+	state.Address = n.self
+	m := &meeting{
+		node: n, connect: connect, changed: make(chan struct{}, 1), wake: map[string]chan struct{}{},
+		result: result, machine: rendezvous.New(cfg, state), reports: map[string]report{},
+	}
+	for _, address := range cfg.Peers {
+		m.wake[address] = make(chan struct{}, 1)
+	}
+	if cfg.Bootstraps && state.DirectoryID == uuid.Nil {
+		if err := m.reset(); err != nil {
+			return Result{}, err
+		}
+	}
+	if cfg.Bootstraps && len(cfg.Peers) > 0 && !n.DryRun {
+		stop, err := n.listen(func(from rendezvous.Status) message { return message{m.respond(from), settings} })
+		if err != nil {
+			return Result{}, err
+		}
+		defer stop()
+	}
+
+	var polls sync.WaitGroup
+	defer polls.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if n.Timeout > 0 {
+		ctx, cancel = context.WithTimeout(ctx, n.Timeout)
+		defer cancel()
+	}
+	for _, address := range cfg.Peers {
+		polls.Go(func() { m.poll(ctx, address) })
+	}
+	if n.DryRun {
+		polls.Wait()
+		return m.preview(ctx)
+	}
+	return m.run(ctx)
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (m *meeting) respond(from rendezvous.Status) rendezvous.Status {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.machine.Request(from)
+	signal(m.changed)
+	if m.reports[from.Address].Status != from {
+		signal(m.wake[from.Address])
+	}
+	return m.machine.Status()
+}
+
+// poll asks an address until ctx ends, or once in a dry run.
+func (m *meeting) poll(ctx context.Context, address string) {
+	c := m.connect(address)
+	defer func() { c.Close() }()
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		m.mu.Lock()
+		own := m.machine.Status()
+		m.mu.Unlock()
+		r := ask(ctx, c, address, own, cmp.Or(m.required, own.ClusterID))
+		if ctx.Err() != nil {
+			return // the previous report says more
+		}
+		m.mu.Lock()
+		m.machine.Response(address, own, r.Response)
+		m.reports[address] = r
+		m.mu.Unlock()
+		if signal(m.changed); m.DryRun {
+			return
+		}
+		if !m.bootstraps() && !r.HasLeader { // the name may have several controllers, and the next connection another one
+			c.Close()
+			c = m.connect(address)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.wake[address]:
+			pause = minPause
+		case <-time.After(pause):
+		}
+	}
+}
+
+func (m *meeting) next() rendezvous.Step {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.machine.Next(time.Now())
+}
+
+func (m *meeting) run(ctx context.Context) (Result, error) {
+	reported, nextReport := "", time.Now().Add(quiet)
+	for ticks := time.Tick(maxPause / 2); ; {
+		step := m.next()
+		var err error
+		switch step.Action {
+		case rendezvous.Propose:
+			err = m.save(step.State)
+		case rendezvous.Reset:
+			err = m.reset()
+		case rendezvous.Format:
+			err = m.format(step.State)
+		case rendezvous.Fail:
+			err = m.disagreement(step.Disagreement)
+		case rendezvous.Finish:
+			return m.result, m.store.clear()
+		case rendezvous.Join:
+			if err = m.tryJoin(ctx, step.Address); err == nil && m.result.Plan != nil {
+				return m.result, m.store.clear()
+			}
+		}
+		if err != nil {
+			return Result{}, err
+		}
+		if step.Action != rendezvous.Wait && step.Action != rendezvous.Join {
+			continue
+		}
+		if waits := m.waitsFor(step); time.Now().After(nextReport) && waits.Error() != reported {
+			reported, nextReport = waits.Error(), time.Now().Add(quiet)
+			m.Waits(waits)
+		}
+		select {
+		case <-m.changed:
+		case <-ticks:
+		case <-ctx.Done():
+			switch {
+			case !errors.Is(ctx.Err(), context.DeadlineExceeded):
+				return Result{}, ctx.Err()
+			case m.result.Plan != nil: // the peers will find the node running
+				return m.result, m.store.clear()
+			}
+			return Result{}, m.timedOut(m.waitsFor(step))
+		}
+	}
+}
+
+// preview ends a dry run. Its peers cannot see it, so none of them would propose a cluster.
+func (m *meeting) preview(ctx context.Context) (_ Result, err error) {
+	m.next()
+	step := m.machine.Next(time.Now().Add(time.Hour)) // after all grace periods
+	switch step.Action {
+	case rendezvous.Propose, rendezvous.Format:
+		m.result, err = m.bootstrap(step.State)
+	case rendezvous.Fail:
+		err = m.disagreement(step.Disagreement)
+	case rendezvous.Join:
+		err = m.tryJoin(ctx, step.Address)
+	}
+	if err == nil && m.result.Plan == nil {
+		m.result = Result{Outcome: Waiting, Plan: &format.Plan{NodeID: m.Config.NodeID}, Waits: m.waitsFor(step)}
+	}
+	return m.result, err
+}
+
+func (m *meeting) reset() error {
+	id, err := kafkaid.New(m.Format.Random)
+	if err != nil {
+		return err
+	}
+	return m.save(rendezvous.State{Voter: rendezvous.Voter{Address: m.self, NodeID: m.Config.NodeID, DirectoryID: id}})
+}
+
+func (m *meeting) save(state rendezvous.State) error {
+	if !m.DryRun {
+		if err := m.store.save(state); err != nil {
+			return err
+		}
+	}
+	m.stored(state)
+	return nil
+}
+
+func (m *meeting) format(state rendezvous.State) (err error) {
+	if m.result, err = m.bootstrap(state); err == nil {
+		err = m.store.markFormatted()
+	}
+	if err == nil {
+		m.stored(state)
+	}
+	return err
+}
+
+// stored publishes a durable state.
+func (m *meeting) stored(state rendezvous.State) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.machine.Stored(state)
+	for _, c := range m.wake {
+		signal(c)
+	}
+}
+
+// tryJoin sets the result, or the obstacle.
+func (m *meeting) tryJoin(ctx context.Context, address string) (err error) {
+	m.mu.Lock()
+	r := m.reports[address]
+	m.mu.Unlock()
+	if time.Now().Before(m.nextJoin) || !r.HasLeader || r.ClusterID == "" {
+		return nil
+	}
+	cluster, obstacle := m.inspect(ctx, r)
+	if obstacle == nil {
+		m.result, err = m.join(cluster, address)
+	} else if ctx.Err() == nil || m.obstacle == nil {
+		m.obstacle, m.nextJoin = obstacle, time.Now().Add(maxPause)
+	}
+	return err
+}
