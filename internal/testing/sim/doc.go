@@ -15,6 +15,7 @@
 //	process     a node on a machine: the host of its consensus side
 //	metadata    the host of its metadata side, which lags behind
 //	broker      a Kafka broker: registers, sends heartbeats, changes ISRs, loses directories, shuts down
+//	crashes     reports crashes of brokers, mostly false ones, and checks the early fencings
 //	clients     write, create, delete, reassign, upgrade and downgrade
 //	history     replays the committed log, and compares views and snapshots with it
 //	responses   checks what the active controller acknowledges
@@ -43,6 +44,7 @@
 //   - A partition's leader comes from the ISR or the eligible replicas, unless an unclean election was allowed.
 //   - Epochs of brokers and partitions never go back. No producer id is handed out twice.
 //   - A broker whose heartbeats arrive is not fenced, but for one in a session timeout on false evidence of a crash.
+//   - An early fencing leaves each replicated partition two ISR members that have outlived the evidence.
 //   - A node is ready only when it has caught up.
 //   - Recent records are retained. A node that has finished a downgrade has no file that Kafka cannot read.
 //   - A static voter that has lost its disk doesn't vote again where it has voted. An unformatted one is not refused if
