@@ -32,6 +32,8 @@ type Storage interface {
 	PersistClusterID(id string) error
 	// DowngradeProperties rewrites those that are not of version 1.
 	DowngradeProperties() error
+	// MarkLog notes outside the log that it has a committed and durable record.
+	MarkLog()
 	// PropertiesFile names meta.properties of the metadata directory, for errors.
 	PropertiesFile() string
 }

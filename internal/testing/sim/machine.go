@@ -254,6 +254,7 @@ func (m *machine) supported() []features.Range {
 }
 
 func (m *machine) ClusterID() string      { return m.clusterID }
+func (m *machine) MarkLog()               {}
 func (m *machine) PropertiesFile() string { return "meta.properties" }
 
 func (m *machine) PersistClusterID(id string) error {
