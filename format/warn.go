@@ -53,7 +53,14 @@ func (p *planner) warnDirectories() {
 		}
 	}
 	p.Warnings = append(p.Warnings, logdir.Hazards(p.disk, p.options.LogDirs)...)
-	if p.options.Controller && len(p.Formatted) > 0 && p.formats(p.options.MetadataLogDir) {
+	if !p.options.Controller || len(p.Formatted) == 0 || !p.formats(p.options.MetadataLogDir) {
+		return
+	}
+	hasLog := func(d directory) bool { return d.State == metaprops.Formatted && len(d.metadata) > 0 }
+	if i := slices.IndexFunc(p.dirs, hasLog); i >= 0 {
+		p.warning("the metadata log is in %[1]s, but the metadata directory is %[2]s: set metadata.log.dir to %[1]s, "+
+			"and keep no %[3]s in %[2]s", p.dirs[i].Path, p.options.MetadataLogDir, checkpoint.MetadataDir)
+	} else {
 		p.warning("node %d starts without its metadata log: %s is empty, but %s is formatted. If a majority of the voters "+
 			"loses its log, committed metadata is lost: format one controller at a time, and wait until it has caught up",
 			p.NodeID, p.options.MetadataLogDir, strings.Join(p.Formatted, ", "))

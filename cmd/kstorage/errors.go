@@ -93,6 +93,9 @@ func (s *session) explainOne(err error) error {
 		return errors.Join(unusable...)
 	case *format.Refusal:
 		a := rules[e.Rule]
+		if e.Rule == format.LostMetadata && e.Hint != "" {
+			a.fix = "" // the log is not lost: the hint says where it is
+		}
 		p.Verbatim, p.Where, p.Fix = a.known, s.given(a.options...), join("\n", e.Hint, a.fix)
 	case *format.AlreadyFormattedError:
 		p.Verbatim = true
