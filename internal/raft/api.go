@@ -166,7 +166,7 @@ type (
 	// SnapshotInstalled is the result of an InstallSnapshot.
 	SnapshotInstalled struct{ Snapshot Snapshot }
 
-	// SnapshotRejected is the result of an InstallSnapshot whose file was damaged. The file has been deleted.
+	// SnapshotRejected is the result of an InstallSnapshot whose file was corrupt, or could not be written.
 	SnapshotRejected struct{ ID SnapshotID }
 
 	// Purge asks the core to drop all that is below the newest snapshot, whatever retention says. PurgePrefix follows.
@@ -194,7 +194,7 @@ const (
 //
 // WriteQuorumState, WriteEpochStarts, TruncateLog, ResetLog and DeletePrefix are barriers: they are durable before the
 // effects after them are carried out. AppendLog is not: reads for a Reply see it at once, and Synced reports its fsync
-// later. A failed write or fsync stops the node.
+// later. A failed write or fsync of the log or of quorum-state stops the node.
 type Effect interface{ effect() }
 
 type (

@@ -130,7 +130,7 @@ func (c *Core) handleSnapshotRejected(id SnapshotID) {
 		return
 	}
 	c.installing = SnapshotID{}
-	c.notice("dropped the fetched snapshot %v: it is corrupt", id)
+	c.notice("dropped the fetched snapshot %v", id)
 	if f, ok := c.role.(*follower); ok && f.had == id {
 		c.backOff(c.state.leaderID)
 	}
