@@ -130,6 +130,12 @@ func withFix(err error) error {
 			Fix: "check that the metadata directory is mounted. If its disk is lost, or if this node is new,\n" +
 				"see docs/replace-a-disk.md",
 		}
+	} else if ok && fatal.Reformatted {
+		return &problem.Problem{
+			What: fatal.Reason, Err: err,
+			Fix: "empty the metadata directory of this node, and let it join with kstorage format --auto:\n" +
+				"see docs/replace-a-disk.md. --standalone is only for the first start of a new cluster",
+		}
 	} else if ok {
 		return &problem.Problem{
 			What: fatal.Reason, Err: err,

@@ -305,10 +305,12 @@ type (
 	ShutdownDone struct{}
 
 	// Fatal stops the node: a peer or the disk has broken a guarantee. Later inputs have no effect. Unformatted is set if
-	// nobody formatted this voter, and its quorum already has a log or a leader.
+	// nobody formatted this voter, and its quorum already has a log or a leader. Reformatted is set if the node was
+	// formatted as the only voter of a cluster that exists already.
 	Fatal struct {
 		Reason      string
 		Unformatted bool
+		Reformatted bool
 	}
 )
 

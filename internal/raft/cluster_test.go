@@ -38,6 +38,8 @@ type testNode struct {
 	last   Status
 	voted  map[Epoch]ReplicaKey
 
+	otherHistory bool // the invariants of the cluster do not include it
+
 	leads    Epoch // the last epoch that it led
 	roleSaid string
 }
@@ -455,6 +457,9 @@ func (cl *cluster) tick(millis Millis, delivery bool) {
 
 // check verifies the invariants of each node and of the cluster. It runs after each step.
 func (cl *cluster) check(n *testNode, effects []Effect) {
+	if n.otherHistory {
+		return
+	}
 	s := n.core.Status()
 	if s.Epoch < n.last.Epoch {
 		cl.failed("node %d: epoch %d becomes %d", n.id, n.last.Epoch, s.Epoch)

@@ -22,6 +22,7 @@
 //   - Only an entry of the leader's own epoch is committed by counting (arithmetic.go).
 //   - Voters change one at a time, and only after the leader has committed a record in its epoch (membership.go).
 //   - Nothing below the high watermark is ever truncated (follower.go, snapshot.go).
+//   - Two histories under one cluster id do not merge (lineage.go, divergent.go).
 //   - A voter that may have lost its disk has no vote until all others have an empty log too (unformatted.go).
 //
 // Anybody can send a request, in the name of any node. So a request alone changes no leader, and the epoch only by one
@@ -63,9 +64,10 @@ type Core struct {
 	announcedVoters VotersChanged
 	shutdownBy      Millis // deadline of a shutdown in progress; never: none
 	pause           pause
-	probeTarget     NodeID // a node that may lead, or know a later epoch; None: there is none
-	leaderlessSince Millis // since when this node neither leads nor hears a leader; never: it does
-	done            bool   // after Fatal and ShutdownDone
+	probeTarget     NodeID   // a node that may lead, or know a later epoch; None: there is none
+	leaderlessSince Millis   // since when this node neither leads nor hears a leader; never: it does
+	lineageKnown    []NodeID // the bootstrap servers that have responded to askLineage
+	done            bool     // after Fatal and ShutdownDone
 	fatal           string
 	told            []told
 	effects         []Effect

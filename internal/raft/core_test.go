@@ -41,7 +41,7 @@ func newLone(t *testing.T, change func(*Config, *Recovered)) *lone {
 // dynamic makes the node one of the dynamic voters 1 to n of a zero checkpoint.
 func dynamic(n int) func(*Config, *Recovered) {
 	return func(cfg *Config, r *Recovered) {
-		cfg.StaticVoters = nil
+		cfg.StaticVoters, cfg.BootstrapServers = nil, cfg.BootstrapServers[:min(n, 3)]
 		var voters []Voter
 		for id := 1; id <= n; id++ {
 			voters = append(voters, testVoter(NodeID(id)))

@@ -14,6 +14,7 @@ func (p *prospective) deadline(*Core) Millis { return p.electionAt }
 
 func (p *prospective) poll(c *Core) {
 	switch {
+	case p.votes.won() && c.onlyVoter() && c.out.fetching() && p.electionAt > c.now: // askLineage is in progress
 	case p.votes.won():
 		c.toCandidate()
 	case p.early != nil && (p.votes.count(rejected) > 0 || p.electionAt <= c.now):

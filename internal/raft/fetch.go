@@ -105,7 +105,11 @@ func (c *Core) hidesEpoch(from ReplicaKey, epoch Epoch) bool {
 }
 
 func (c *Core) fetchError(in Received, code Code) *FetchResponse {
-	return &FetchResponse{Partition: code, LeaderView: c.view(in.Listener), HighWatermark: Unknown, LogStart: c.log.start}
+	r := &FetchResponse{Partition: code, LeaderView: c.view(in.Listener), HighWatermark: Unknown, LogStart: c.log.start}
+	if in.Request.(*FetchRequest).WantsLineage {
+		r.Lineage = c.lineage()
+	}
+	return r
 }
 
 // hasNews reports whether a Fetch must be answered now. Every record is news to a voter, which must have it before it

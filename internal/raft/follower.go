@@ -26,6 +26,7 @@ func (c *Core) fetchWaitMillis() Millis {
 type follower struct {
 	fetchBy Millis // a voter starts an election if no Fetch succeeds until then
 	hears   bool   // the leader's last answer was a success
+	checked bool   // no request has failed since then, so the leader is still the process whose Lineage was checked
 	turn    Millis // how long to wait with an election if the leader has resigned; never: it hasn't said so
 
 	// Unlike Kafka, which waits for the fetch timer: when the leader's process is gone, its host refuses connections,
@@ -93,7 +94,9 @@ func (f *follower) poll(c *Core) {
 	case f.download != nil:
 		r = c.fetchSnapshotRequest(f.download)
 	default:
-		r = c.fetchRequest()
+		fetch := c.fetchRequest()
+		fetch.WantsLineage = fetch.WantsLineage && !f.checked
+		r = fetch
 	}
 	c.send(leader, c.defaultEndpoint(c.state.endpoints), r)
 }
@@ -116,19 +119,20 @@ func (c *Core) fetchRequest() *FetchRequest {
 		FetchOffset:      c.log.end,
 		LastFetchedEpoch: c.log.lastEpoch(),
 		HighWatermark:    c.hw,
+		WantsLineage:     c.history.version() > 0,
 	}
 }
 
 // succeeded notes that the leader is alive and serves this node.
 func (f *follower) succeeded(c *Core) {
 	f.fetchBy = c.now + c.cfg.FetchTimeoutMillis
-	f.hears, f.turn = true, never
+	f.hears, f.checked, f.turn = true, true, never
 	f.reconnecting, f.earlyTries, f.earlyAt = false, 0, never
 }
 
 // lost notes that the leader doesn't lead any more, or that its process is gone.
 func (f *follower) lost(c *Core) {
-	f.hears = false
+	f.hears, f.checked = false, false
 	f.takeTurn(c)
 }
 
@@ -142,6 +146,7 @@ func (f *follower) takeTurn(c *Core) {
 
 // connectionFailed handles a request of any kind to the leader that got no response.
 func (f *follower) connectionFailed(c *Core, reason SendFailure) {
+	f.checked = false
 	switch reason {
 	case Disconnected:
 		if f.reconnecting {
@@ -173,6 +178,9 @@ func (c *Core) earlyTurn() Millis {
 }
 
 func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
+	if !c.checkLineage(o, r) {
+		return
+	}
 	ok := c.topLevel(o, r.Code) && c.partition(o, r.Partition, r.LeaderView)
 	f, follows := c.role.(*follower)
 	if !follows {

@@ -284,7 +284,7 @@ func (v *victim) request() Request {
 		return &EndQuorumEpochRequest{v.cluster(), v.node(), v.epoch(), []ReplicaKey{v.key(), v.key()}, v.endpoints()}
 	case 4, 5:
 		return &FetchRequest{v.cluster(), v.key(), Millis(v.pick(3)-1) * 500, int32(v.pick(3)) - 1,
-			v.epoch(), v.offset(), v.epoch(), v.offset()}
+			v.epoch(), v.offset(), v.epoch(), v.offset(), v.flag()}
 	case 6:
 		return &FetchSnapshotRequest{v.cluster(), v.key(), int32(v.pick(3)) * 50, v.epoch(),
 			SnapshotID{v.offset(), v.epoch()}, int64(v.pick(120)) - 1}
@@ -462,7 +462,8 @@ func (v *victim) checkEffect(e Effect, hw Offset) {
 	case InstallSnapshot:
 		v.install = &e.ID
 	case Send:
-		if q, ok := e.Request.(*FetchRequest); ok && (q.FetchOffset != v.disk.end || v.appended != nil) {
+		if q, ok := e.Request.(*FetchRequest); ok && q.Replica != noReplica && // that of askLineage acknowledges nothing
+			(q.FetchOffset != v.disk.end || v.appended != nil) {
 			v.t.Fatalf("a Fetch from %d, and not all is durable", q.FetchOffset)
 		}
 		if q, ok := e.Request.(*VoteRequest); ok && (q.LastOffset != v.disk.end || v.appended != nil) {

@@ -279,6 +279,7 @@ func (l *leader) beginQuorumEpoch(c *Core) {
 		l.beginAt = c.now + period
 		l.forgetObservers(c)
 		l.forgetSuspects(c)
+		c.askLineage()
 		l.toBegin = l.toBegin[:0]
 		for _, v := range c.otherVoters() {
 			if r := l.replica(v.Key); r.lastFetch < 0 || c.now-r.lastFetch >= period {

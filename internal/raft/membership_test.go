@@ -488,6 +488,7 @@ func TestFirstBatch(t *testing.T) {
 		{"in the log, with another port", func(cfg *Config, r *Recovered) {
 			inLog(cfg, r)
 			cfg.Listeners = []Endpoint{{"CONTROLLER", "n1", 9999}}
+			cfg.BootstrapServers = cfg.Listeners
 		}, 3},
 	} {
 		l := newLone(t, func(cfg *Config, r *Recovered) {

@@ -101,6 +101,7 @@ type (
 		FetchOffset      Offset
 		LastFetchedEpoch Epoch
 		HighWatermark    Offset // below v18: NoHighWatermark
+		WantsLineage     bool   // only kstorage asks for it
 	}
 	// FetchResponse has records, or reports a divergence or a snapshot to fetch. In a Reply, Read tells the driver what to
 	// read from the log. In an Answered, Batches has the records: whole batches, without a partial one at the end.
@@ -114,6 +115,7 @@ type (
 		SnapshotID    *SnapshotID
 		Read          LogRange
 		Batches       []Batch
+		Lineage       *Lineage // if the request wants it, and the sender is kstorage
 	}
 
 	// FetchSnapshotRequest asks for the next bytes of a snapshot.

@@ -24,6 +24,7 @@ var update = flag.Bool("update", false, "rewrite the message flows in testdata")
 //	disconnect A B | refuse A B    break the connection from A to B; also refuse new ones until heal
 //	crash ID | start ID            end the process as in a power loss; start it again
 //	wipe ID                        replace the disk of a crashed node by an empty one
+//	standalone ID                  format a crashed node as the only voter, on a new disk
 //	join ID                        switch on auto-join for the next start
 //	bootstrap ID SERVER            add a bootstrap server for the next start
 //	forget ID                      delete the quorum-state file
@@ -103,6 +104,14 @@ var commands = map[string]func(*testscript.TestScript, bool, []string){
 		n.disk = testDisk{quorum: NoQuorumState(), snapshots: zero}
 		n.cfg.DirectoryID[15]++
 		n.voted = map[Epoch]ReplicaKey{}
+	}),
+	"standalone": command(func(cl *cluster, s script) {
+		n := s.node(cl)
+		n.cfg.DirectoryID[15]++
+		own := testVoter(n.id)
+		own.Key.DirectoryID = n.cfg.DirectoryID
+		n.disk = testDisk{quorum: NoQuorumState(), snapshots: []Snapshot{{KRaftVersion: 1, Voters: []Voter{own}}}}
+		n.otherHistory, cl.mayDie = true, true
 	}),
 	"join":   command(func(cl *cluster, s script) { s.node(cl).cfg.AutoJoin = true }),
 	"forget": command(func(cl *cluster, s script) { s.node(cl).disk.quorum = NoQuorumState() }),

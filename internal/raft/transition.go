@@ -203,6 +203,9 @@ func (c *Core) toProspective(early *follower) {
 		p.electionAt = min(p.electionAt, early.fetchBy)
 	}
 	c.become(p, c.state)
+	if c.askLineage() {
+		p.electionAt = min(p.electionAt, c.now+lineageWaitMillis)
+	}
 }
 
 // toCandidate starts an election in the next epoch and votes for this node.

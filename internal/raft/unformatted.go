@@ -110,7 +110,8 @@ func (u *unformatted) heard(c *Core, o outgoing, r *VoteResponse) {
 		c.emit(Awaits{nodeIDs(u.missing(c))})
 		return
 	default:
-		c.stop(Fatal{fmt.Sprintf("this voter has an empty disk, but voter %d already has a log or a leader", o.to), true})
+		reason := fmt.Sprintf("this voter has an empty disk, but voter %d already has a log or a leader", o.to)
+		c.stop(Fatal{Reason: reason, Unformatted: true})
 		return
 	}
 	c.backOff(o.to)

@@ -88,6 +88,9 @@ func (p *replayer) checkSent(f *traceFrame) {
 		p.fail("%v", err)
 	}
 	maskRequest(q, want)
+	if fetch, ok := q.(*kmsg.FetchRequest); ok {
+		fetch.UnknownTags = kmsg.Tags{} // Kafka does not ask for a Lineage
+	}
 	if got := requestFrame(q, clientID, correlationID); !bytes.Equal(got, f.bytes) {
 		p.fail("%s", diffBytes(got, f.bytes, q, want))
 	}

@@ -34,6 +34,9 @@ func encodeFetchRequest(r *raft.FetchRequest, version int16) (kmsg.Request, erro
 	}
 	q.MaxWaitMillis = int32(r.MaxWaitMillis)
 	q.MinBytes = 0
+	if r.WantsLineage {
+		q.UnknownTags.Set(lineageTag, nil)
+	}
 	q.MaxBytes = r.MaxBytes
 	q.Topics = []kmsg.FetchRequestTopic{{TopicID: metadataTopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	return q, nil
@@ -59,6 +62,7 @@ func decodeFetchRequest(q *kmsg.FetchRequest, clusterID string) (raft.Request, r
 		FetchOffset:      raft.Offset(p.FetchOffset),
 		LastFetchedEpoch: raft.Epoch(p.LastFetchedEpoch),
 		HighWatermark:    raft.Offset(p.HighWatermark), // below 18 the default: raft.NoHighWatermark
+		WantsLineage:     wantsLineage(&q.UnknownTags),
 	}, nil
 }
 
@@ -66,6 +70,9 @@ func encodeFetchResponse(out *kmsg.FetchResponse, r *raft.FetchResponse, records
 	out.ErrorCode = int16(r.Code)
 	if r.Code != raft.NoError {
 		return
+	}
+	if r.Lineage != nil {
+		out.UnknownTags.Set(lineageTag, encodeLineage(r.Lineage))
 	}
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.ErrorCode = int16(r.Partition)
@@ -99,7 +106,7 @@ func decodeFetchResponse(r *kmsg.FetchResponse) (raft.Response, []byte, error) {
 		return nil, nil, errPartition
 	}
 	p := r.Topics[0].Partitions[0]
-	out.Partition = raft.Code(p.ErrorCode)
+	out.Partition, out.Lineage = raft.Code(p.ErrorCode), decodeLineage(&r.UnknownTags)
 	out.LeaderID, out.Epoch = raft.NodeID(p.CurrentLeader.LeaderID), raft.Epoch(p.CurrentLeader.LeaderEpoch)
 	for _, n := range r.Brokers {
 		addEndpoint(&out.LeaderView, n.NodeID, n.Host, n.Port)

@@ -1,0 +1,81 @@
+package raft
+
+import "testing"
+
+// standalone returns node 1, which was formatted as the only voter. Nodes 2 and 3 are its other bootstrap servers.
+func standalone(t *testing.T) *lone {
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		servers := cfg.BootstrapServers
+		dynamic(1)(cfg, r)
+		cfg.BootstrapServers, r.QuorumState = servers, NoQuorumState()
+	})
+	l.step(Tick{})
+	return l
+}
+
+func TestOnlyVoterChecksLineage(t *testing.T) {
+	own, replaced, other := testVoter(1).Key, ReplicaKey{1, dirID(1, 9)}, testVoter(2).Key
+	for _, test := range []struct {
+		reason           string
+		lineage          *Lineage
+		stopsEmpty       bool
+		stopsWithRecords bool
+	}{
+		{"a Kafka node", nil, false, false},
+		{"a node without a log", &Lineage{Initial: other}, false, false},
+		{"a node of this history", &Lineage{noReplica, []ReplicaKey{own}}, false, false},
+		{"this node's id with another disk", &Lineage{noReplica, []ReplicaKey{replaced, other}}, true, true},
+		{"another standalone node", &Lineage{other, []ReplicaKey{other}}, true, false},
+	} {
+		for _, hasRecords := range []bool{false, true} {
+			l := standalone(t)
+			if hasRecords {
+				// Silent servers delay the election only briefly, and are asked again.
+				if l.after(lineageWaitMillis); l.core.Role() != Leader {
+					t.Fatal(l.core.Role())
+				}
+			}
+			l.step(Answered{l.sent(bootstrapID(1)).ID,
+				&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(7, 2), Lineage: test.lineage}})
+			want := !hasRecords && test.stopsEmpty || hasRecords && test.stopsWithRecords
+			if f, _ := effect[Fatal](l); f.Reformatted != want || l.core.Status().Epoch > 1 {
+				t.Errorf("%s, with records: %v: %v", test.reason, hasRecords, l.effects)
+			}
+		}
+	}
+}
+
+func TestRequestsStopNoStandaloneNode(t *testing.T) {
+	l := standalone(t)
+	l.after(lineageWaitMillis)
+	l.syncAll()
+	old := ReplicaKey{1, dirID(1, 9)}
+	l.ask(&VoteRequest{Voter: old, Replica: testVoter(2).Key, ReplicaEpoch: 7})
+	l.ask(&BeginQuorumEpochRequest{
+		Voter: noReplica, LeaderID: 9, Epoch: 7, Endpoints: []Endpoint{testEndpoint(9)}, Trusted: true,
+	})
+	l.step(Answered{l.sent(l.core.claimedID()).ID,
+		&FetchResponse{LeaderView: view(7, 9), Lineage: &Lineage{noReplica, []ReplicaKey{old}}}})
+	if s := l.core.Status(); s.Fatal != "" || s.Role != Leader {
+		t.Errorf("%+v", s)
+	}
+}
+
+// A follower checks the leader again after a broken connection: another process may listen there now.
+func TestFollowerChecksLineageAfterFailure(t *testing.T) {
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		dynamic(3)(cfg, r)
+		r.QuorumState.LeaderID = 2
+	})
+	l.step(Tick{})
+	wants := func() bool { return l.sent(2).Request.(*FetchRequest).WantsLineage }
+	if !wants() {
+		t.Error("the first Fetch does not ask")
+	}
+	if l.step(Answered{l.sent(2).ID, &FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown}}); wants() {
+		t.Error("every Fetch asks")
+	}
+	if l.step(SendFailed{l.sent(2).ID, Disconnected}); !wants() {
+		t.Error("the Fetch on a new connection does not ask")
+	}
+}
