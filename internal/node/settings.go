@@ -268,7 +268,7 @@ func (r *settingsReader) endpoints(listeners []config.Listener) []raft.Endpoint 
 func (r *settingsReader) raft() raft.Config {
 	c := raft.DefaultConfig()
 	c.NodeID = raft.NodeID(r.NodeID)
-	c.CanBeVoter = r.IsController
+	c.CanBeVoter, c.OpensElection = r.IsController, true
 	c.DefaultListener = strings.ToUpper(r.ControllerListenerNames[0])
 	if r.IsController {
 		c.Listeners = r.endpoints(r.AdvertisedControllerListeners)

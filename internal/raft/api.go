@@ -17,6 +17,7 @@ type Config struct {
 	BootstrapServers []Endpoint // host and port; their node ids are -2, -3, ...
 	AutoJoin         bool       // controller.quorum.auto.join.enable
 	Unformatted      bool       // nobody formatted this node, one of several StaticVoters (unformatted.go)
+	OpensElection    bool       // the first election of a new quorum does not wait for a timer (election.go)
 
 	ElectionTimeoutMillis    Millis
 	ElectionBackoffMaxMillis Millis

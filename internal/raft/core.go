@@ -271,6 +271,10 @@ func (c *Core) start(r Recovered) {
 	if c.onlyVoter() && c.role.kind() != Candidate {
 		// There is no other voter to wait for.
 		c.toProspective(nil)
+	} else if c.opensFirstElection() {
+		p := &prospective{electionAt: c.electionTimeout(), votes: c.newRound(), opening: true}
+		p.votes.needed = len(p.votes.voters)
+		c.become(p, c.state)
 	}
 }
 

@@ -1,5 +1,7 @@
 package raft
 
+import "slices"
+
 // prospective asks for pre-votes: would this node win? None of its requests disturbs a live leader.
 type prospective struct {
 	electionAt Millis
@@ -7,6 +9,8 @@ type prospective struct {
 	// early is the follower whose leader's host refused a connection. It resumes if the leader turns out to be alive. It
 	// is nil if a timer started the pre-vote.
 	early *follower
+	// opening is set in the round of opensFirstElection.
+	opening bool
 }
 
 func (*prospective) kind() Role              { return Prospective }
@@ -33,6 +37,16 @@ func (p *prospective) poll(c *Core) {
 			c.askBootstrap()
 		}
 	}
+}
+
+// opensFirstElection reports whether this node asks for pre-votes as soon as it starts: it has the lowest id among the
+// voters, and has never seen an epoch. It needs the pre-votes of all voters then. Otherwise two voters that have lost
+// their disks could elect each other before the third has a chance. If the round fails, the usual timers apply.
+//
+// Unlike Kafka, where a new quorum waits one to two election timeouts.
+func (c *Core) opensFirstElection() bool {
+	return c.cfg.OpensElection && c.state.epoch == 0 && c.role.kind() == Unattached && c.isVoter() &&
+		c.canCampaign() && slices.Min(nodeIDs(c.voters())) == c.cfg.NodeID
 }
 
 // candidate asks for votes in a new epoch.
@@ -115,7 +129,7 @@ func (c *Core) voteFailed(o outgoing, reason SendFailure) {
 	if !ok || reason != Unsupported {
 		return
 	}
-	if p.early != nil || !c.isVoter() {
+	if p.early != nil || !c.isVoter() || p.opening {
 		// Without this peer's answer the leader may still be alive; the fetch timer will tell. And a removed node that
 		// doesn't know of its removal would raise the epoch of the remaining voters again and again. (So nobody is elected if
 		// only a node whose removal isn't committed can win, and only through peers without pre-votes. Kafka has the same

@@ -38,17 +38,27 @@ type follower struct {
 
 	updateAt Millis // when to send this node's endpoints to the leader, or to join (join.go)
 	updated  bool   // the leader has them, in this epoch (kraft.version 0)
+	// removedOld is set between the removal of this node's old entry and the request to add it.
+	removedOld bool
+	warned     bool // of an old entry that this node will not remove
+
 	download *download
 	had      SnapshotID // the last completed download
 }
 
 func (c *Core) newFollower() *follower {
-	return &follower{
+	f := &follower{
 		fetchBy:  c.now + c.cfg.FetchTimeoutMillis,
 		turn:     never,
 		earlyAt:  never,
 		updateAt: c.now + c.updatePeriod(),
 	}
+	if entry := voterOf(c.voters(), c.ownKey()); entry != nil && c.history.version() > 0 &&
+		c.defaultEndpoint(entry.Endpoints) != c.defaultEndpoint(c.cfg.Listeners) {
+		// The leader holds a new address (membership_update.go). It must not be stored later than Kafka stores it.
+		f.updateAt -= c.moveHoldMillis()
+	}
+	return f
 }
 
 func (*follower) kind() Role { return Follower }

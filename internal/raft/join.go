@@ -1,5 +1,7 @@
 package raft
 
+import "fmt"
+
 // updatePeriod is how often a follower checks whether the leader must update, add or remove its voter entry.
 func (c *Core) updatePeriod() Millis { return max(1, c.cfg.FetchTimeoutMillis) }
 
@@ -21,20 +23,36 @@ func (c *Core) updateRequest(f *follower) Request {
 			MaxKRaftVersion: maxKRaftVersion,
 		}
 	}
+	old := voterByID(c.voters(), c.cfg.NodeID) // the same node before its disk was replaced
+	if old != nil && !c.cfg.AutoJoin {
+		f.warnOfOldEntry(c, old.Key)
+	}
 	// A node without a cluster id may be in the wrong cluster, and must not get a vote there.
 	if !c.cfg.AutoJoin || !c.cfg.CanBeVoter || version == 0 || c.cfg.ClusterID == "" || c.shutdownBy != never {
 		return nil
 	}
-	if old := voterByID(c.voters(), c.cfg.NodeID); old != nil {
-		// This is the same node before its disk was replaced.
+	if old != nil && !f.removedOld {
 		return &RemoveVoterRequest{ClusterID: c.clusterID(), Voter: old.Key}
 	}
+	f.removedOld = false
 	return &AddVoterRequest{
 		ClusterID:     c.clusterID(),
 		TimeoutMillis: c.cfg.RequestTimeoutMillis,
 		Voter:         c.ownKey(),
 		Endpoints:     c.cfg.Listeners,
 	}
+}
+
+// warnOfOldEntry warns once in an epoch that this controller's place in the voter set is taken by its lost disk. A node
+// that has not caught up may know only an outdated set.
+func (f *follower) warnOfOldEntry(c *Core, old ReplicaKey) {
+	if f.warned || !c.cfg.CanBeVoter || !f.hears || c.behind || c.hw == Unknown {
+		return
+	}
+	f.warned = true
+	c.tell(Notice{fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: the voter set has "+
+		"its old disk, %v. Run on this node: kstorage quorum --bootstrap-controller %s --command-config server.properties "+
+		"add-controller --replace", old, c.defaultEndpoint(c.state.endpoints).Address()), None, InvalidVoterKey})
 }
 
 func (c *Core) handleUpdateVoterResponse(o outgoing, r *UpdateVoterResponse) {
@@ -60,6 +78,12 @@ func (c *Core) handleUpdateVoterResponse(o outgoing, r *UpdateVoterResponse) {
 // handleJoinResponse handles the response to an auto-join request. The next period checks the voter set again, which
 // alone shows whether this node is in it.
 func (c *Core) handleJoinResponse(o outgoing, r *ChangeVoterResponse) {
+	_, removal := o.request.(*RemoveVoterRequest)
+	if f, ok := c.role.(*follower); ok && removal && r.Code == NoError {
+		// Unlike Kafka, which waits for the next period: meanwhile the smaller voter set looks complete, and a script may
+		// stop another voter.
+		f.removedOld, f.updateAt = true, c.now
+	}
 	switch r.Code {
 	case NoError, RequestTimedOut, DuplicateVoter, VoterNotFound:
 	default:

@@ -41,7 +41,7 @@ func TestUpdateRequest(t *testing.T) {
 			s := l.core.Status()
 			l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(s.Epoch, 2), HighWatermark: Unknown}})
 		}
-		l.now += 1999
+		l.now = l.core.role.(*follower).updateAt - 1
 		answer()
 		l.sentFetch()
 		l.now++
@@ -157,6 +157,49 @@ func TestShutdown(t *testing.T) {
 		t.Errorf("another leader is known: %v", l.effects)
 	}
 	if l.after(5000); len(l.effects) > 0 {
+		t.Errorf("%v", l.effects)
+	}
+}
+
+// replacedFollower returns controller 3 on a new disk, which has caught up with leader 2.
+func replacedFollower(t *testing.T, autoJoin bool) *lone {
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		dynamic(3)(cfg, r)
+		cfg.NodeID, cfg.DirectoryID, cfg.AutoJoin = 3, dirID(3, 2), autoJoin
+		r.QuorumState.LeaderID = 2
+	})
+	l.step(Tick{})
+	for range 4 {
+		l.now += 500
+		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2)}})
+	}
+	return l
+}
+
+func TestAutoJoinAddsRightAfterRemoving(t *testing.T) {
+	l := replacedFollower(t, true)
+	l.step(Answered{l.sent(2).ID, &ChangeVoterResponse{}})
+	if r, ok := l.sent(2).Request.(*AddVoterRequest); !ok || r.Voter != l.core.ownKey() {
+		t.Errorf("%v", l.effects)
+	}
+}
+
+func TestOldEntryWithoutAutoJoin(t *testing.T) {
+	if l := replacedFollower(t, false); !l.noticed("add-controller --replace") {
+		t.Errorf("%v", l.effects)
+	}
+}
+
+// The request and the leader's hold together take as long as Kafka's follower waits.
+func TestNewAddressIsReportedEarly(t *testing.T) {
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		dynamic(3)(cfg, r)
+		cfg.Listeners, r.QuorumState.LeaderID = []Endpoint{{"CONTROLLER", "n1", 9999}}, 2
+	})
+	l.step(Tick{})
+	l.now += l.core.updatePeriod() - l.core.moveHoldMillis()
+	l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2)}})
+	if _, ok := l.sent(2).Request.(*UpdateVoterRequest); !ok {
 		t.Errorf("%v", l.effects)
 	}
 }

@@ -86,11 +86,10 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	case l.replicas[r.Voter] == nil || !l.replicas[r.Voter].caughtUp(c.now):
 		// Unlike Kafka, which connects first: anybody could make the leader connect anywhere.
 		return RequestTimedOut, fmt.Sprintf("node %v has not caught up with the leader", r.Voter)
-	case !c.ready(r.Voter.NodeID):
-		return RequestTimedOut, fmt.Sprintf("node %d cannot be contacted at the moment", r.Voter.NodeID)
 	}
 	// A voter that the others cannot reach, or that doesn't support the current version, would count in majorities but
 	// never answer. So the leader contacts it first.
+	c.out.forget(r.Voter.NodeID) // a request to the entry that was just removed
 	c.send(r.Voter.NodeID, at, &ApiVersionsRequest{})
 	l.beginChange(c, in, c.otherVoters())
 	l.change.add, l.change.early = &Voter{Key: r.Voter, Endpoints: upperCase(r.Endpoints)}, !r.AckWhenCommitted

@@ -72,7 +72,7 @@ func TestAddVoterChecks(t *testing.T) {
 			nil, func(r *AddVoterRequest) { r.Voter = ReplicaKey{2, dirID(2, 9)} }, DuplicateVoter},
 		{"never fetched: it is not contacted", nil, func(r *AddVoterRequest) { r.Voter = ReplicaKey{5, dirID(5, 1)} },
 			RequestTimedOut},
-		{"its connection is backing off", func(l *lone) { l.core.backOff(4) }, nil, RequestTimedOut},
+		{"a request to its old entry has just failed", func(l *lone) { l.core.backOff(4) }, nil, NoError},
 	} {
 		l := dynamicLeader(t)
 		if test.prepare != nil {

@@ -129,7 +129,7 @@ func (m *machine) config() raft.Config {
 	w := m.w
 	c := raft.DefaultConfig()
 	c.NodeID, c.DirectoryID, c.ClusterID = m.id, m.directory.key.DirectoryID, m.clusterID
-	c.CanBeVoter, c.AutoJoin = m.controller, m.autoJoin
+	c.CanBeVoter, c.AutoJoin, c.OpensElection = m.controller, m.autoJoin, true
 	c.DefaultListener = m.endpoint.Listener
 	if m.controller {
 		c.Listeners = []raft.Endpoint{m.endpoint}
