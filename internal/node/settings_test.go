@@ -171,7 +171,7 @@ unclean.leader.election.interval.ms=24
 			BootstrapServers: []raft.Endpoint{c1, local}, AutoJoin: true,
 			ElectionTimeoutMillis: 1, ElectionBackoffMaxMillis: 2, FetchTimeoutMillis: 3, RequestTimeoutMillis: 4,
 			RetryBackoffMillis: 5, FetchMaxBytes: 6, SnapshotMaxBytes: 7, RetentionMillis: 9, RetentionBytes: 10,
-			MinRetentionMillis: 300_000,
+			MinRetentionMillis: 300_000, OpensElection: true,
 		},
 		Log:       raftlog.Config{SegmentBytes: 8388609, SegmentMillis: 12},
 		Snapshots: metadata.SnapshotPolicy{MaxBytes: 13, MaxIntervalMillis: 14},

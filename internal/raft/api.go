@@ -177,6 +177,7 @@ type (
 	Clean struct {
 		WallMillis   int64 // milliseconds since the Unix epoch
 		LogSizeBytes int64
+		LowOnSpace   bool // the disk has less free space than the log takes
 	}
 )
 

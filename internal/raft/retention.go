@@ -8,6 +8,8 @@ import "slices"
 // snapshot, and a running Kafka broker that loads a snapshot does not notice which partitions it has lost: it goes on
 // acknowledging writes to them. Followers keep the log too, because any of them may lead next.
 //
+// That time yields on a disk that is low on space, because a full disk stops the node, and Kafka would go on.
+//
 // The age is measured on the monotonic clock, from the time of the snapshot or from the node's start. So no jump of a
 // wall clock shortens it.
 
@@ -32,7 +34,7 @@ func (c *Core) handleClean(in Clean) {
 	case next.ID.EndOffset > c.hw:
 		// Followers below the log start are sent to a snapshot, and this node restarts from there. So only what is known to
 		// be committed may be below it.
-	case c.now-next.since >= c.cfg.MinRetentionMillis, in.LogSizeBytes > maxRetainedLogBytes:
+	case c.now-next.since >= c.cfg.MinRetentionMillis, in.LogSizeBytes > maxRetainedLogBytes, in.LowOnSpace:
 		c.emit(DeletePrefix{next.ID.EndOffset})
 		c.startLogAt(1)
 	case len(snapshots) > maxRetainedSnapshots:

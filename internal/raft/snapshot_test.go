@@ -344,3 +344,15 @@ func TestClean(t *testing.T) {
 		}
 	}
 }
+
+// The operator has sized the disk by metadata.max.retention.bytes, and a burst of changes exceeds it.
+func TestRecentLogYieldsToLowSpace(t *testing.T) {
+	for _, low := range []bool{false, true} {
+		l := inRole(t, "follower")
+		l.core.log.snapshots, l.core.hw = []Snapshot{{}, {ID: SnapshotID{7, 2}, since: l.now}}, 10
+		l.step(Clean{LogSizeBytes: 500 << 20, LowOnSpace: low})
+		if _, deleted := effect[DeletePrefix](l); deleted != low {
+			t.Errorf("low on space: %v: %v", low, l.effects)
+		}
+	}
+}

@@ -10,10 +10,13 @@ import (
 // It is twice the largest batch. A smaller file leaves only its own size, because without snapshots the log only grows.
 const reserveBytes = 16 << 20
 
+// FreeBytes returns the space that is left on the log's disk.
+func (l *Log) FreeBytes() int64 { return l.fs.FreeBytes(l.dir) }
+
 // checkSpace returns an error unless a temporary file of size bytes may grow by more.
 func (l *Log) checkSpace(path string, size, more int64) error {
 	reserve := min(size+more, reserveBytes)
-	free := l.fs.FreeBytes(l.dir)
+	free := l.FreeBytes()
 	if free >= more+reserve {
 		return nil
 	}

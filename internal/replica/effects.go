@@ -142,7 +142,8 @@ func (c *Consensus) Tick() error {
 	switch now := c.host.Now(); {
 	case c.cleanAt <= now:
 		c.cleanAt = now + cleanIntervalMillis
-		return c.Step(raft.Clean{WallMillis: c.host.WallMillis(), LogSizeBytes: c.log.SizeBytes()})
+		size := c.log.SizeBytes()
+		return c.Step(raft.Clean{WallMillis: c.host.WallMillis(), LogSizeBytes: size, LowOnSpace: c.log.FreeBytes() < size})
 	case c.download.expire(now):
 		return c.Step(raft.SnapshotRejected{ID: c.unstored})
 	case c.purge.expire(now):
