@@ -107,7 +107,9 @@ func (p *parser) command(word string) (*cli.Command, *problem.Problem) {
 	found := match(p.App.Commands, word, commandName, ownCommand)
 	switch len(found) {
 	case 0:
-		return nil, Usage("there is no command %s; the commands are %s", p.shown(word), names(p.App.Commands, ", "))
+		e := Usage("there is no command %s; the commands are %s", p.shown(word), names(p.App.Commands, ", "))
+		e.Fix = problem.DidYouMean(word, strings.Fields(names(p.App.Commands, " ")))
+		return nil, e
 	case 1:
 		return found[0], nil
 	}

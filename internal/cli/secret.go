@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// credential matches only what must be a SCRAM credential.
-var credential = regexp.MustCompile(`(?i)^\s*scram-sha-|password=`)
+// credential matches only what must be a SCRAM credential. The name of a topic can begin like one.
+var credential = regexp.MustCompile(`(?i)^\s*scram-sha-.*[=[]|password=`)
 
 // mayHoldSecret reports whether a word looks like a SCRAM credential or a part of one.
 func mayHoldSecret(word string) bool {

@@ -18,4 +18,14 @@ func IsTypo(word, name string) bool {
 	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
 }
 
+// DidYouMean returns a question with the name of which word is a typo, or "".
+func DidYouMean(word string, names []string) string {
+	for _, name := range names {
+		if IsTypo(word, name) {
+			return "did you mean " + name + "?"
+		}
+	}
+	return ""
+}
+
 var plain = strings.NewReplacer("_", ".", "-", ".")
