@@ -38,6 +38,7 @@ const (
 	unsafe         = "unsafe"
 	dryRun         = "dry-run"
 	wait           = "wait"
+	latest         = "latest"
 )
 
 func (s *session) grammar() *cli.Grammar {
@@ -54,7 +55,8 @@ environment variable named beside it.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 describe
-  kfeatures --bootstrap-controller localhost:9093 upgrade --release-version 4.4 --wait`,
+  kfeatures --bootstrap-controller localhost:9093 plan
+  kfeatures --bootstrap-controller localhost:9093 upgrade --latest --wait`,
 			Commands: []*urfave.Command{
 				s.describeCommand(),
 				s.upgradeCommand(),
@@ -62,14 +64,19 @@ Example:
 				s.disableCommand(),
 				cli.VersionMapping(s.Session, s.explain),
 				cli.FeatureDependencies(s.Session, s.explain),
-				cli.Completion(s.Session),
+				s.planCommand(),
+				cli.Completion(s.Session, nil),
 				cli.Version(s.Session, version),
 			},
 		}),
-		Exclusive: [][]string{{cli.BootstrapServer, cli.BootstrapController}, {dryRun, wait}},
+		Exclusive: [][]string{
+			{cli.BootstrapServer, cli.BootstrapController}, {dryRun, wait},
+			{latest, releaseVersion}, {latest, feature}, {latest, metadata},
+		},
 		// The environment never decides what a command changes.
 		ArgumentsOnly: map[string][]string{
-			"upgrade":              {feature, metadata, releaseVersion},
+			"upgrade":              {feature, metadata, releaseVersion, latest},
+			"plan":                 {releaseVersion},
 			"downgrade":            {feature, metadata, releaseVersion, unsafe},
 			"disable":              {feature, unsafe},
 			"feature-dependencies": {feature},

@@ -3,13 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/features"
 	"kstorage/internal/cli"
+	"kstorage/internal/health"
 )
 
 // The commands that change levels.
@@ -21,11 +21,21 @@ const (
 
 func (s *session) upgradeCommand() *urfave.Command {
 	return &urfave.Command{
-		Name:      upgrade,
-		Usage:     "Raise feature levels.",
-		UsageText: "kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE",
-		Flags:     levelOptions("raise", waitFlag(), cli.TimeoutFlag()),
-		Description: fmt.Sprintf(`Either all levels are raised or none. Every node of the cluster must support them.
+		Name:  upgrade,
+		Usage: "Raise feature levels.",
+		UsageText: "kfeatures --bootstrap-server ADDRESSES upgrade --latest\n" +
+			"kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE",
+		Flags: levelOptions("raise", &urfave.BoolFlag{Name: latest, Category: own,
+			Usage: "Go to the newest Kafka release that every registered node supports. plan shows what that changes."},
+			waitFlag(), cli.TimeoutFlag()),
+		Description: fmt.Sprintf(`Every node of the cluster must support the levels.
+A warning names what cannot be undone.
+After a failure some levels may be raised: kraft.version is raised before the others, and Kafka 3.9
+decides on each feature alone.
+
+--latest raises metadata.version, and the features whose default the new release changes. It leaves
+kraft.version and disabled features as they are, and leaves out eligible leader replicas if they
+may lower min.insync.replicas. If there is nothing to raise, the exit code is 0.
 
 Apache Kafka cannot join a cluster at metadata.version %s. To revert, run
 downgrade --release-version 4.4 --wait.
@@ -43,8 +53,8 @@ func (s *session) downgradeCommand() *urfave.Command {
 		Usage:     "Lower feature levels.",
 		UsageText: "kfeatures --bootstrap-server ADDRESSES downgrade --feature FEATURE=LEVEL",
 		Flags:     levelOptions("lower", unsafeFlag(), waitFlag(), cli.TimeoutFlag()),
-		Description: `Either all levels are lowered or none. The cluster refuses a lower metadata.version if the
-metadata format changed in between.
+		Description: `The cluster refuses a lower metadata.version if the metadata format changed in between. Kafka 3.9
+decides on each feature alone; newer controllers lower all levels or none.
 
 From 4.4-KIP1262, --release-version 4.4 returns to a level that Apache Kafka can join.
 --wait then also waits until every registered node has rewritten its files.
@@ -74,7 +84,8 @@ func (s *session) disableCommand() *urfave.Command {
 
 func waitFlag() urfave.Flag {
 	return &urfave.BoolFlag{Name: wait, Category: own,
-		Usage: "Return when every broker reports the new levels, or with --bootstrap-controller every controller."}
+		Usage: "Return when every broker reports the new levels, or with --bootstrap-controller every " +
+			"controller that votes or is up."}
 }
 
 func unsafeFlag() urfave.Flag {
@@ -102,8 +113,10 @@ func (s *session) levels(ctx *urfave.Context) ([]features.Level, error) {
 		if err != nil {
 			return nil, err
 		}
-		off := func(l features.Level) bool { return s.Command == upgrade && l.Level == 0 }
-		return slices.DeleteFunc(features.Mapping(v), off), nil
+		if s.Command == upgrade {
+			return health.ReleaseTarget(v).Levels, nil
+		}
+		return features.Mapping(v), nil
 	}
 	var out []features.Level
 	var errs []error

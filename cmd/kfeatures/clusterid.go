@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/features"
+	"kstorage/internal/cli"
 	"kstorage/internal/client"
 )
 
@@ -45,11 +47,18 @@ func (s *session) prepareWayBack(
 }
 
 // awaitNodes returns the nodes when all report the levels. A downgrade to 4.4-IV2 also waits for their files.
-func (s *session) awaitNodes(cluster *client.Cluster, wanted []features.Level) ([]client.Node, error) {
+func (s *session) awaitNodes(
+	ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level,
+) ([]client.Node, error) {
 	if s.Command == downgrade && slices.Contains(wanted, withoutClusterID) {
 		if err := cluster.WaitDowngraded(context.Background()); err != nil {
 			return nil, err
 		}
 	}
-	return cluster.Wait(context.Background(), wanted)
+	nodes, gone, err := cluster.Wait(context.Background(), wanted)
+	for _, n := range gone {
+		s.Warn(fmt.Sprintf("%v is down and no voter, so it was not waited for; if it is gone for good, run: "+
+			"kstorage unregister %s %d", n, cli.Connection(ctx), n.ID))
+	}
+	return nodes, err
 }

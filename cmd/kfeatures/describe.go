@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 
@@ -33,12 +32,11 @@ Example:
 }
 
 func (s *session) describe(ctx *urfave.Context) error {
-	id := int64(client.AnyNode)
+	id := int32(client.AnyNode)
 	if ctx.IsSet(nodeID) {
 		var err error
-		if id, err = strconv.ParseInt(ctx.String(nodeID), 10, 32); err != nil || id < 0 {
-			return cli.Usage("the value of %s is not a node id, a number from 0 to %d: %q",
-				s.From[nodeID], math.MaxInt32, ctx.String(nodeID))
+		if id, err = cli.NodeID(ctx.String(nodeID), s.From[nodeID]); err != nil {
+			return err
 		}
 	}
 	cluster, err := s.cluster(ctx)
@@ -46,7 +44,7 @@ func (s *session) describe(ctx *urfave.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	d, err := cluster.Describe(context.Background(), int32(id))
+	d, err := cluster.Describe(context.Background(), id)
 	if err != nil {
 		return s.explain(err)
 	}

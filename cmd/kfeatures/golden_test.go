@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -149,9 +151,10 @@ func (c goldenCase) run(t *testing.T) outcome {
 }
 
 var (
-	epoch     = regexp.MustCompile(`Epoch: \d+`)
-	total     = regexp.MustCompile(`(?m)^\d+ out of \d+ operation\(s\) failed\.$`)
-	sentences = regexp.MustCompile(
+	epoch       = regexp.MustCompile(`Epoch: \d+`)
+	total       = regexp.MustCompile(`(?m)^\d+ out of \d+ operation\(s\) failed\.$`)
+	consequence = regexp.MustCompile(`(?m)^WARNING: .*(cannot be undone|acks=all|cannot read the|check the cluster).*\n`)
+	sentences   = regexp.MustCompile(
 		`Command line error: (You must specify|unrecognized arguments: '--(bootstrap|command)).*`)
 )
 
@@ -171,6 +174,7 @@ func (c goldenCase) differences(got outcome) map[string]string {
 		differ("stdout", c.text("stdout"), epoch.ReplaceAllString(got.stdout, "Epoch: $$EPOCH"))
 	}
 	want := c.text("stderr")
+	got.stderr = consequence.ReplaceAllString(got.stderr, "")
 	switch {
 	case (strings.TrimSpace(want) == "") != (strings.TrimSpace(got.stderr) == ""):
 		differ("stderr", want, got.stderr)
@@ -262,10 +266,26 @@ func newPlayer(t *testing.T, c goldenCase) *player {
 	for i := range cluster.Brokers {
 		cluster.Brokers[i].Port = p.controller.Port()
 	}
+	// It also asks for the voters, to see whether the quorum is static, and for min.insync.replicas.
+	for port := range p.answers {
+		p.answers[port][kmsg.DescribeQuorum.Int16()] = onlyVoter(uuid.UUID{1})
+		p.answers[port][kmsg.DescribeConfigs.Int16()] = kmsg.NewPtrDescribeConfigsResponse()
+		p.answers[port][kmsg.Fetch.Int16()] = &kmsg.FetchResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}
+	}
 	if len(readFrames(t, c.name)) == 0 {
 		p.compose(t)
 	}
 	return p
+}
+
+// onlyVoter describes a quorum of node 1. The directory id is zero for a static one.
+func onlyVoter(directory uuid.UUID) *kmsg.DescribeQuorumResponse {
+	r := kmsg.NewPtrDescribeQuorumResponse()
+	r.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{
+		LeaderID:      1,
+		CurrentVoters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 1, ReplicaDirectoryID: directory}},
+	}}}}
+	return r
 }
 
 func (p *player) answer(port int, q kmsg.Request) kmsg.Response {
@@ -328,6 +348,7 @@ func (p *player) check(t *testing.T) {
 		}
 	}
 	asked := append(p.broker.Asked(kmsg.UpdateFeatures), p.controller.Asked(kmsg.UpdateFeatures)...)
+	asked = slices.DeleteFunc(asked, func(q kmsg.Request) bool { return asksForRange(q.(*kmsg.UpdateFeaturesRequest)) })
 	var want []kmsg.UpdateFeaturesRequestFeatureUpdate
 	validateOnly := slices.Contains(p.c.lines("cmd"), "--dry-run")
 	if len(p.updates) > 0 {
@@ -359,6 +380,11 @@ func (p *player) check(t *testing.T) {
 	if fmt.Sprint(want) != fmt.Sprint(got.FeatureUpdates) || got.ValidateOnly != validateOnly {
 		t.Errorf("asked for %v, validate only %v; expected %v, %v", got.FeatureUpdates, got.ValidateOnly, want, validateOnly)
 	}
+}
+
+// asksForRange reports whether a request only makes the leader name its release.
+func asksForRange(q *kmsg.UpdateFeaturesRequest) bool {
+	return q.ValidateOnly && q.FeatureUpdates[0].MaxVersionLevel == math.MaxInt16
 }
 
 func (p *player) upgradeType() int8 {

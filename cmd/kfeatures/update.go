@@ -43,22 +43,35 @@ func (s *session) update(ctx *urfave.Context) error {
 		return err
 	}
 	defer cluster.Close()
+	if ctx.Bool(latest) {
+		return s.upgradeToLatest(ctx, cluster)
+	}
 	wanted, err := s.levels(ctx)
 	if err != nil {
 		return s.explain(err)
 	}
-	slices.SortFunc(wanted, func(a, b features.Level) int { return strings.Compare(a.Name, b.Name) })
-	t := client.Upgrade
-	switch {
-	case ctx.Bool(unsafe):
-		t = client.UnsafeDowngrade
-	case s.Command != upgrade:
-		t = client.SafeDowngrade
-	}
+	sortLevels(wanted)
 	var refused []error
-	if wanted, err = s.prepareWayBack(ctx, cluster, wanted); err == nil {
+	if s.Command == upgrade {
+		refused, err = s.raise(ctx, cluster, wanted)
+	} else if wanted, err = s.prepareWayBack(ctx, cluster, wanted); err == nil {
+		t := client.SafeDowngrade
+		if ctx.Bool(unsafe) {
+			t = client.UnsafeDowngrade
+		}
 		refused, err = cluster.Update(context.Background(), wanted, t, ctx.Bool(dryRun))
 	}
+	return s.report(ctx, cluster, wanted, refused, err)
+}
+
+func sortLevels(levels []features.Level) {
+	slices.SortFunc(levels, func(a, b features.Level) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// report prints the outcome of Cluster.Update, and waits if it is asked to.
+func (s *session) report(
+	ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level, refused []error, err error,
+) error {
 	if err != nil {
 		refused = slices.Repeat([]error{lineReason(err)}, len(wanted))
 	}
@@ -103,7 +116,7 @@ func (s *session) wait(
 	if !s.JSON {
 		err = s.Result(nil, lines)
 	}
-	nodes, waitErr := s.awaitNodes(cluster, wanted)
+	nodes, waitErr := s.awaitNodes(ctx, cluster, wanted)
 	if waitErr != nil {
 		s.Note("The levels are changed, but not every node reports them yet.")
 	}

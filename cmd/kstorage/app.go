@@ -30,7 +30,7 @@ func (s *session) grammar() *cli.Grammar {
 			Usage: "kstorage runs controllers of Apache Kafka clusters, formats the log directories of nodes, " +
 				"and shows what is in them.",
 			UsageText: "kstorage COMMAND [OPTIONS]",
-			Description: `Run kstorage COMMAND --help for the options of a command. Each option can also be set by the
+			Description: `Run kstorage COMMAND --help for the options of a command. An option can also be set by the
 environment variable named beside it.
 
 Pages that a message names, such as docs/disaster-recovery.md, are in /usr/share/doc/kstorage or
@@ -48,11 +48,14 @@ Example:
 				s.startCommand(),
 				s.statusCommand(),
 				s.quorumCommand(),
+				s.unregisterCommand(),
 				s.backupCommand(),
 				s.checkCommand(),
 				s.recoverCommand(),
 				s.dumpCommand(),
-				cli.Completion(s.Session),
+				cli.Completion(s.Session, cli.Choices{
+					"quorum": quorumActionNames(), "--log-level": {"debug", "info", "warn", "error"},
+				}),
 				cli.Version(s.Session, version),
 			}),
 		}),
@@ -69,9 +72,11 @@ Example:
 			{"status", "replication"},
 		},
 		EmptyCounts: []string{"cluster-id"},
-		// These variables may be set for format. They must not change what recover or start does.
 		ArgumentsOnly: map[string][]string{
+			// These variables may be set for format. They must not change what recover or start does.
 			"recover": {"cluster-id"}, "start": {"standalone", "dry-run", "release-version", "add-scram"},
+			// A forgotten variable must not overrule a guard, or change what the exit code means.
+			"quorum": {"replace"}, "unregister": {"force"}, "status": {"can-stop"},
 		},
 		Bare:    map[string]string{"start": "config"},
 		Logging: []string{"start"},

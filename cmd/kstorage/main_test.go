@@ -24,10 +24,11 @@ func TestMain(m *testing.M) {
 	syscall.Umask(0o022)
 	program := func() { os.Exit(run(os.Args[1:], testWorld())) }
 	testscript.Main(m, map[string]func(){
-		"kstorage":         program,
-		"kafka-storage":    program,
-		"kafka-storage.sh": program,
-		lockHolder:         holdLock,
+		"kstorage":                 program,
+		"kafka-storage":            program,
+		"kafka-storage.sh":         program,
+		"kafka-metadata-quorum.sh": program,
+		lockHolder:                 holdLock,
 	})
 }
 

@@ -25,18 +25,20 @@ func (s *session) quorumCommand() *urfave.Command {
 			&urfave.StringFlag{Name: "config", Aliases: []string{"c"}, Category: own,
 				Usage: "add-controller: The configuration `FILE` of the new controller, its server.properties. " +
 					"Default: the file of --command-config."},
+			&urfave.BoolFlag{Name: "replace", Category: own, Usage: "add-controller: Take the place of the voter with " +
+				"this node id, whose disk is lost. Succeed if the controller already votes."},
 			&urfave.StringFlag{Name: "controller-id", Aliases: []string{"i"},
 				Usage: "remove-controller: The node `ID` of the controller."},
 			&urfave.StringFlag{Name: "controller-directory-id", Aliases: []string{"d"},
-				Usage: "remove-controller: The `ID` of its metadata directory."},
+				Usage: "remove-controller: The `ID` of its metadata directory. Default: that of the voter."},
 			&urfave.BoolFlag{Name: "unregister",
-				Usage: "remove-controller: Also delete the controller's registration. A former voter needs no directory id."},
+				Usage: "remove-controller: Also delete the controller's registration, even if it is no voter any more."},
 			&urfave.BoolFlag{Name: "dry-run",
 				Usage: "add-controller, remove-controller: Print what would be done, and warn if it would be refused."},
 			cli.TimeoutFlag(),
 		),
-		Description: `This command is a drop-in replacement for kafka-metadata-quorum. Options may appear before or
-after the action.
+		Description: `This command is a drop-in replacement for kafka-metadata-quorum: a copy of the program by
+that name, with or without .sh, runs it. Options may appear before or after the action.
 
 Actions:
   describe           Show the state of the quorum, with --status or --replication.
@@ -62,20 +64,30 @@ type quorumAction struct {
 
 var quorumActions = []quorumAction{
 	{"describe", []string{"status", "replication", "human-readable"}, (*session).describeQuorum},
-	{"add-controller", []string{"config", "config-from-env", "override", "dry-run"}, (*session).addController},
+	{"add-controller", []string{"config", "config-from-env", "override", "replace", "dry-run"},
+		(*session).addController},
 	{"remove-controller", []string{"controller-id", "controller-directory-id", "unregister", "dry-run"},
 		(*session).removeController},
 }
 
+func quorumActionNames() (names []string) {
+	for _, a := range quorumActions {
+		names = append(names, a.name)
+	}
+	return names
+}
+
 func (s *session) quorum(ctx *urfave.Context) error {
-	const actions = "the actions are describe, add-controller, remove-controller"
+	actions := strings.Join(quorumActionNames(), ", ")
 	word := ctx.Args().First()
 	i := slices.IndexFunc(quorumActions, func(a quorumAction) bool { return strings.HasPrefix(a.name, word) })
 	switch {
 	case ctx.NArg() == 0:
-		return cli.Usage("no action given; " + actions)
+		return cli.Usage("no action given; the actions are %s", actions)
 	case i < 0 || word == "":
-		return cli.Usage("there is no action %q; "+actions, word)
+		e := cli.Usage("there is no action %q; the actions are %s", word, actions)
+		e.Fix = problem.DidYouMean(word, quorumActionNames())
+		return e
 	case ctx.NArg() > 1:
 		return cli.Usage("unrecognized arguments: %q", ctx.Args().Get(1))
 	}

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -14,6 +11,7 @@ import (
 
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
+	"kstorage/internal/health"
 	"kstorage/internal/kafkaid"
 )
 
@@ -25,6 +23,7 @@ type changedController struct {
 	Endpoints    []string `json:"endpoints,omitempty"`
 	DryRun       bool     `json:"dryRun"`
 	Unregistered *bool    `json:"unregistered,omitempty"` // if --unregister was given
+	Replaced     string   `json:"replacedDirectoryId,omitempty"`
 }
 
 func (s *session) addController(ctx *urfave.Context) error {
@@ -50,15 +49,47 @@ func (s *session) addController(ctx *urfave.Context) error {
 	}
 	defer cluster.Close()
 	document := changedController{
-		Document: s.Document(), NodeID: controller.NodeID, DirectoryID: kafkaid.String(controller.DirectoryID),
+		NodeID: controller.NodeID, DirectoryID: kafkaid.String(controller.DirectoryID),
 		Endpoints: endpoints(controller.Endpoints), DryRun: ctx.Bool("dry-run"),
 	}
-	if document.DryRun {
-		s.warnOfCheck(ctx, func(ctx context.Context) error { return cluster.CheckAddition(ctx, controller) })
-	} else if err := cluster.AddController(ctx.Context, controller); err != nil {
+	old, err := s.addVoter(ctx, client.Membership{Cluster: cluster}, controller)
+	if err != nil {
 		return err
 	}
-	return s.Result(document, controller.AddedText(document.DryRun))
+	text := controller.AddedText(document.DryRun)
+	if old != nil && old.DirectoryID == controller.DirectoryID {
+		text = fmt.Sprintf("Controller %d with directory id %s is already a voter\n", old.NodeID, document.DirectoryID)
+	} else if old != nil {
+		document.Replaced = kafkaid.String(old.DirectoryID)
+		text = client.RemovedText(old.NodeID, old.DirectoryID, document.DryRun) + text
+	}
+	document.Document = s.Document()
+	return s.Result(document, text)
+}
+
+// addVoter makes the controller a voter. With --replace, it returns the voter that had its node id.
+func (s *session) addVoter(
+	ctx *urfave.Context, m client.Membership, c client.Controller,
+) (old *client.Replica, err error) {
+	switch replace := ctx.Bool("replace"); {
+	case ctx.Bool("dry-run"):
+		s.warnOfCheck(ctx, func(ctx context.Context) (err error) {
+			if replace {
+				old, err = m.CheckReplacement(ctx, c)
+			}
+			if err != nil || old != nil {
+				return err
+			}
+			return m.CheckAddition(ctx, c)
+		})
+		return old, nil
+	case !replace:
+		return nil, m.Add(ctx.Context, c)
+	}
+	if old, err = m.CheckReplacement(ctx.Context, c); err != nil {
+		return nil, err
+	}
+	return old, m.Replace(ctx.Context, c, old)
 }
 
 // dryRunTimeout bounds the check of a dry run without --timeout. Kafka's dry run needs no cluster.
@@ -83,29 +114,19 @@ func (s *session) warnOfCheck(ctx *urfave.Context, check func(context.Context) e
 // removal is what remove-controller is asked to do.
 type removal struct {
 	nodeID      int32
-	directoryID uuid.UUID // zero if it is left out, to unregister a former voter
+	directoryID uuid.UUID // zero if it is left out
 	unregister  bool
 }
 
 func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
 	node, directory := ctx.String("controller-id"), ctx.String("controller-directory-id")
 	r.unregister = ctx.Bool("unregister")
-	var missing []string
 	if node == "" {
-		missing = append(missing, "--controller-id")
+		return r, cli.Usage("remove-controller needs --controller-id")
 	}
-	if directory == "" && !r.unregister {
-		missing = append(missing, "--controller-directory-id")
+	if r.nodeID, err = cli.NodeID(node, s.From["controller-id"]); err != nil {
+		return r, err
 	}
-	if len(missing) > 0 {
-		return r, cli.Usage("remove-controller needs %s", strings.Join(missing, " and "))
-	}
-	nodeID, err := strconv.ParseInt(node, 10, 32)
-	if err != nil || nodeID < 0 {
-		return r, cli.Usage("the value of %s is not a node id, a number from 0 to %d: %q",
-			s.From["controller-id"], math.MaxInt32, node)
-	}
-	r.nodeID = int32(nodeID)
 	if directory != "" {
 		if r.directoryID, err = kafkaid.Parse(directory); err != nil {
 			return r, cli.Usage("the value of %s is not a directory id: %v", s.From["controller-directory-id"], err)
@@ -114,31 +135,32 @@ func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
 	return r, nil
 }
 
-// removeVoter takes the controller out of the voter set, and returns the line to print. A former voter that is to be
-// unregistered needs neither.
-func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r removal) (text string, err error) {
-	text = client.RemovedText(r.nodeID, r.directoryID, ctx.Bool("dry-run"))
-	check := func(ctx context.Context) error {
-		err := cluster.CheckRemoval(ctx, r.nodeID, r.directoryID)
-		if r.unregister && errors.Is(err, client.ErrNotVoter) {
+// removeVoter takes the controller out of the voter set, fills in its directory id, and returns the line to print. A
+// former voter that is to be unregistered needs none of that.
+func (s *session) removeVoter(ctx *urfave.Context, m client.Membership, r *removal) (text string, err error) {
+	former := false
+	check := func(ctx context.Context) (err error) {
+		r.directoryID, err = m.CheckRemoval(ctx, r.nodeID, r.directoryID)
+		if former = r.unregister && errors.Is(err, health.ErrNotVoter); former {
 			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is affected", r.nodeID))
-			text, err = "", nil
+			return nil
 		}
 		return err
 	}
 	if ctx.Bool("dry-run") {
 		s.warnOfCheck(ctx, check)
-		return text, nil
+	} else if err = check(ctx.Context); !former && (err == nil || leaderRefuses(err) && r.directoryID != uuid.Nil) {
+		err = m.Remove(ctx.Context, r.nodeID, r.directoryID)
 	}
-	switch err := check(ctx.Context); {
-	case errors.Is(err, client.ErrInvalidChange) && ctx.String("controller-directory-id") == "":
-		return "", cli.Usage("%v; a voter needs --controller-directory-id", err)
-	case errors.Is(err, client.ErrInvalidChange), errors.Is(err, client.ErrNotVoter):
-		// The leader refuses it, with the error that scripts know from Kafka's tool.
-	case err != nil || text == "":
-		return "", err
+	if former {
+		return "", nil
 	}
-	return text, cluster.RemoveController(ctx.Context, r.nodeID, r.directoryID)
+	return client.RemovedText(r.nodeID, r.directoryID, ctx.Bool("dry-run")), err
+}
+
+// leaderRefuses reports whether a finding can be left to the leader, whose error scripts know from Kafka's tool.
+func leaderRefuses(err error) bool {
+	return errors.Is(err, health.ErrInvalidChange) || errors.Is(err, health.ErrNotVoter)
 }
 
 func (s *session) removeController(ctx *urfave.Context) error {
@@ -151,7 +173,8 @@ func (s *session) removeController(ctx *urfave.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	text, err := s.removeVoter(ctx, cluster, r)
+	m := client.Membership{Cluster: cluster}
+	text, err := s.removeVoter(ctx, m, &r)
 	if err != nil {
 		return err
 	}
@@ -160,7 +183,7 @@ func (s *session) removeController(ctx *urfave.Context) error {
 	}
 	if r.unregister {
 		if !document.DryRun {
-			err = cluster.UnregisterController(ctx.Context, r.nodeID)
+			err = m.UnregisterController(ctx.Context, r.nodeID)
 		}
 		document.Unregistered = new(err == nil && !document.DryRun)
 		if err == nil {

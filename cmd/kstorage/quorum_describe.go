@@ -63,9 +63,9 @@ func (s *session) describeQuorum(ctx *urfave.Context) error {
 		q.ClusterID = s.Field(q.ClusterID)
 	}
 	if status {
-		return s.Result(s.statusDocument(q), q.StatusText())
+		return s.Result(s.statusDocument(q), client.StatusText(q))
 	}
-	return s.Result(s.replicationDocument(q), q.ReplicationText(human, s.Now()))
+	return s.Result(s.replicationDocument(q), client.ReplicationText(q, human, s.Now()))
 }
 
 func (s *session) statusDocument(q *client.Quorum) any {

@@ -1,10 +1,10 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -14,31 +14,78 @@ import (
 	"kstorage/features"
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
+	"kstorage/internal/health"
 )
 
 func (s *session) statusCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "status", Category: own,
-		Usage:     "Check the health of a running cluster.",
-		UsageText: "kstorage status --bootstrap-controller ADDRESSES [--wait] [--json]",
+		Usage: "Check the health of a running cluster, or whether a node can stop.",
+		UsageText: "kstorage status --bootstrap-controller ADDRESSES [--voters N] [--partitions] [--wait]\n" +
+			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]",
 		Flags: append(cli.ClusterFlags(),
-			&urfave.BoolFlag{Name: "wait", Usage: "Wait until the quorum is healthy, up to --timeout."},
+			&urfave.StringFlag{Name: "voters", Usage: "Also require at least `N` voters."},
+			&urfave.BoolFlag{Name: "partitions",
+				Usage: "Also require that no broker is fenced or down, and no partition is offline or under-replicated."},
+			&urfave.StringFlag{Name: "can-stop", Usage: "Exit with 0 only if stopping the node with this `ID` leaves a " +
+				"majority of caught-up voters, and leaves each of its partitions a leader and min.insync.replicas."},
+			&urfave.StringFlag{Name: "min-insync-replicas", Usage: "For --can-stop: `N` is min.insync.replicas in the " +
+				"files of the brokers. Default: ask the brokers."},
+			&urfave.BoolFlag{Name: "wait", Usage: "Wait for the exit code 0, up to --timeout. " +
+				"Without --can-stop, also wait while the voter set is changing."},
 			cli.TimeoutFlag(),
 		),
-		Description: `The exit code is 0 only if there is a leader and every voter is up and caught up. A voter is up if it
-fetches while the command runs, so --wait can pace a rolling restart of the controllers.
+		Description: `The exit code is 0 only if all addresses that respond are one cluster, it has a leader, and every
+voter is up and caught up. A node is up if it fetches the metadata log while the command runs.
+Brokers count only with --partitions or --can-stop. What the command cannot see is a warning, and
+never counts as good.
 
-Brokers do not affect the exit code. A controller reports those that have fetched from the leader in
-the last five minutes. Pass --bootstrap-server to see the registered ones, including combined nodes.
+With --can-stop, nothing else decides the exit code. A node that is down can stop. A partition that
+has no replica beyond its minimum is a warning, if its other replicas are in sync.
+
+Through a controller, these two options read the metadata log, which needs the CLUSTER_ACTION
+permission. Through a broker, they need DESCRIBE on all topics, and --can-stop also DESCRIBE_CONFIGS
+on them and on the cluster.
 
 Example:
-  kstorage status --bootstrap-controller localhost:9093 --wait`,
+  kstorage status --bootstrap-controller localhost:9093 --wait
+  kstorage status --bootstrap-server localhost:9092 --can-stop 2 --wait --timeout 10m`,
 		Action: s.status,
 	}
 }
 
+// statusQuestion is what status is asked.
+type statusQuestion struct {
+	health.Requirements
+	stopping *int32 // --can-stop
+	minISR   int    // 0: not given
+}
+
+func (s *session) parseStatus(ctx *urfave.Context) (q statusQuestion, err error) {
+	count := func(option string) (int, error) {
+		n, err := strconv.Atoi(ctx.String(option))
+		if ctx.IsSet(option) && (err != nil || n < 1) {
+			return 0, cli.Usage("the value of %s is not a number above 0: %q", s.From[option], ctx.String(option))
+		}
+		return n, nil
+	}
+	var errs [4]error
+	q.Partitions = ctx.Bool("partitions")
+	q.Voters, errs[0] = count("voters")
+	q.minISR, errs[1] = count("min-insync-replicas")
+	if ctx.IsSet("can-stop") {
+		q.stopping = new(int32)
+		*q.stopping, errs[2] = cli.NodeID(ctx.String("can-stop"), s.From["can-stop"])
+	} else if s.Typed("min-insync-replicas") {
+		errs[2] = cli.Usage("the option --min-insync-replicas needs --can-stop")
+	}
+	errs[3] = requireBootstrap(ctx)
+	return q, errors.Join(errs[:]...)
+}
+
 func (s *session) status(ctx *urfave.Context) error {
-	if err := requireBootstrap(ctx); err != nil {
+	q, err := s.parseStatus(ctx)
+	if err != nil {
 		return err
 	}
 	cluster, err := s.Cluster(ctx, version)
@@ -46,15 +93,87 @@ func (s *session) status(ctx *urfave.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	status, err := cluster.Status(context.Background(), ctx.Bool("wait"))
-	if status == nil {
+	if q.stopping != nil {
+		return s.canStop(ctx, cluster, q)
+	}
+	// Through a broker, only a node's own response shows that it is a kstorage broker, which stays fenced.
+	survey := client.Survey{Doing: "confirm that the quorum is healthy", Partitions: q.Partitions, Settings: q.Partitions}
+	if q.Partitions {
+		survey.Doing = "confirm that the cluster is healthy"
+	}
+	changes, changing := health.VoterChanges{Timeout: cluster.Remaining()}, ""
+	if ctx.Bool("wait") {
+		survey.Settings, survey.Pending = true, func(v *health.View) string {
+			changing = changes.Pending(v, time.Now())
+			if status := health.NewStatus(v, q.Requirements); !status.Healthy {
+				return status.Reason
+			}
+			return changing
+		}
+	}
+	v, leaderless, err := survey.Run(ctx.Context, cluster)
+	if v == nil && !leaderless {
 		return err
+	}
+	status := health.NewStatus(v, q.Requirements)
+	if status.Healthy && changing != "" {
+		status.Healthy, status.Reason = false, changing
+	}
+	verdict := map[bool]string{true: "Healthy", false: "Unhealthy"}[status.Healthy]
+	text := fmt.Sprintf("%s: %s.\n%s", verdict, s.Field(status.Reason), s.statusText(status))
+	if v != nil {
+		text += fmt.Sprintf("\nThe verdict covers %s.\n", status.Covers)
+	}
+	return s.statusResult(v, status, nil, text, status.Healthy, err)
+}
+
+func (s *session) canStop(ctx *urfave.Context, cluster *client.Cluster, q statusQuestion) error {
+	id := *q.stopping
+	if s.Typed("voters") || s.Typed("partitions") {
+		s.Warn("with --can-stop, --voters and --partitions do not change the exit code")
+	}
+	survey := client.Survey{Doing: fmt.Sprintf("confirm that node %d can stop", id),
+		Partitions: true, Settings: true, Stopping: &id, MinISRSet: q.minISR > 0}
+	if ctx.Bool("wait") {
+		survey.Pending = func(v *health.View) string {
+			if stop, err := health.CanStop(v, id, q.minISR); err == nil && !stop.Allowed {
+				return stop.Reason
+			}
+			return ""
+		}
+	}
+	v, leaderless, err := survey.Run(ctx.Context, cluster)
+	if v == nil && !leaderless {
+		return err
+	}
+	stop, unknown := health.CanStop(v, id, q.minISR)
+	if unknown != nil {
+		return unknown
+	}
+	for _, warning := range stop.Warnings {
+		s.Warn(warning)
+	}
+	status := health.NewStatus(v, q.Requirements)
+	verdict := map[bool]string{true: "can", false: "cannot"}[stop.Allowed]
+	text := fmt.Sprintf("Node %d %s stop: %s.\n%s", id, verdict, s.Field(stop.Reason), s.statusText(status))
+	return s.statusResult(v, status, stop, text, stop.Allowed, err)
+}
+
+// statusResult prints a verdict. err is why the survey has ended, if it has failed.
+func (s *session) statusResult(
+	v *health.View, status *health.Status, stop *health.Stop, text string, good bool, err error,
+) error {
+	if v != nil {
+		for _, unseen := range v.Unseen {
+			s.Warn(unseen)
+		}
 	}
 	err = errors.Join(err, s.Result(struct {
 		cli.Document
-		*client.Status
-	}{s.Document(), status}, s.statusText(status)))
-	if err == nil && !status.Healthy {
+		*health.Status
+		Stop *health.Stop `json:"canStop,omitempty"`
+	}{s.Document(), status, stop}, text))
+	if err == nil && !good {
 		return cli.ErrReported
 	}
 	return err
@@ -68,15 +187,10 @@ func requireBootstrap(ctx *urfave.Context) error {
 	return nil
 }
 
-func (s *session) statusText(status *client.Status) string {
+func (s *session) statusText(status *health.Status) string {
 	var b strings.Builder
-	verdict := "Unhealthy"
-	if status.Healthy {
-		verdict = "Healthy"
-	}
-	fmt.Fprintf(&b, "%s: %s.\n", verdict, status.Reason)
 	if status.LeaderID < 0 {
-		return b.String()
+		return ""
 	}
 	fmt.Fprintf(&b, "Cluster %s, leader %d, epoch %d, high watermark %d\n\n",
 		s.Field(status.ClusterID), status.LeaderID, status.LeaderEpoch, status.HighWatermark)
@@ -94,10 +208,14 @@ func (s *session) statusText(status *client.Status) string {
 		fmt.Fprintf(w, "%s\t%s\n", s.Field(f.Name), level)
 	}
 	w.Flush()
+	if p := status.Partitions; p != nil {
+		fmt.Fprintf(&b, "\nPartitions: %d, offline: %d, under-replicated: %d\n",
+			p.Total, p.Offline.Count, p.UnderReplicated.Count)
+	}
 	return b.String()
 }
 
-func printNodes(w io.Writer, role string, nodes []client.NodeStatus) {
+func printNodes(w io.Writer, role string, nodes []health.NodeStatus) {
 	for _, n := range nodes {
 		fetched := "-\t-"
 		if n.FetchAgeMillis >= 0 {

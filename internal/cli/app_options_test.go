@@ -156,7 +156,7 @@ Example:
 }
 
 func TestFishCompletesOptionsOfTheApplication(t *testing.T) {
-	got, err := completion(featuresGrammar().App, "fish")
+	got, err := completion(featuresGrammar().App, nil, "fish")
 	want := `complete -c tool -n __fish_use_subcommand -l server -r
 complete -c tool -n __fish_use_subcommand -l controller -r
 complete -c tool -n __fish_use_subcommand -l version

@@ -15,10 +15,14 @@ import (
 // tool.
 var kafkaTools = map[string]string{"kstorage": "kafka-storage", "kfeatures": "kafka-features"}
 
+// QuorumTool is Kafka's name of kstorage quorum.
+const QuorumTool = "kafka-metadata-quorum"
+
 // calledAs returns the name of Kafka's tool by which the program was called, or the name of the program.
 func calledAs(path, program string) string {
 	name := filepath.Base(path)
-	if strings.TrimSuffix(name, ".sh") == kafkaTools[program] {
+	tool := strings.TrimSuffix(name, ".sh")
+	if tool == kafkaTools[program] || tool == QuorumTool && program == "kstorage" {
 		return name
 	}
 	return program
@@ -27,7 +31,15 @@ func calledAs(path, program string) string {
 // ForKafka reports whether the program was called by the name of Kafka's tool.
 func (s *Session) ForKafka() bool { return kafkaTools[s.Program] == "" }
 
-var programName = regexp.MustCompile(`(^|[^\w/.-])(kstorage|kfeatures) `)
+// impliedCommand returns the command that the name of the program stands for, or "".
+func (s *Session) impliedCommand() string {
+	if strings.TrimSuffix(s.Program, ".sh") == QuorumTool {
+		return "quorum"
+	}
+	return ""
+}
+
+var programName = regexp.MustCompile(`(^|[^\w/.-])(kstorage quorum|kstorage|kfeatures) `)
 
 // renamed replaces the names of the programs in a text by Kafka's names, if the program was called by such a name. The
 // machine may not have the others.
@@ -37,7 +49,11 @@ func (s *Session) renamed(text string) string {
 	}
 	return programName.ReplaceAllStringFunc(text, func(found string) string {
 		m := programName.FindStringSubmatch(found)
-		return m[1] + kafkaTools[m[2]] + filepath.Ext(s.Program) + " "
+		program, command, _ := strings.Cut(m[2], " ")
+		if command != "" && command == s.impliedCommand() {
+			return m[1] + s.Program + " "
+		}
+		return m[1] + strings.TrimSpace(kafkaTools[program]+filepath.Ext(s.Program)+" "+command) + " "
 	})
 }
 

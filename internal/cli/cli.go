@@ -68,7 +68,11 @@ func NewSession(world World, program string) *Session {
 // Run executes the command that argv names and returns the exit code.
 func (s *Session) Run(g *Grammar, argv []string) int {
 	var err error
-	s.Args, err = g.Canonical(argv, s.Env)
+	words, implied := argv, s.impliedCommand()
+	if implied != "" && !slices.Equal(argv, []string{"--" + optionVersion}) {
+		words = slices.Concat([]string{implied}, argv)
+	}
+	s.Args, err = g.Canonical(words, s.Env)
 	s.JSONLines = slices.Contains(g.Logging, s.Command)
 	if s.Command != "" && !s.Help {
 		s.warnOfVariables(g)
@@ -76,7 +80,7 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 	switch {
 	case len(argv) == 0 && !s.JSON:
 		// Kafka's tools print their usage here, on stderr and with the exit code 1.
-		s.Note(s.renamed(strings.TrimSuffix(g.Help(""), "\n")))
+		s.Note(s.renamed(strings.TrimSuffix(g.Help(implied), "\n")))
 		return 1
 	case err != nil:
 	case s.Help:

@@ -3,6 +3,9 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"math"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -37,6 +40,30 @@ func ClusterFlags() []cli.Flag {
 func TimeoutFlag() cli.Flag {
 	return &cli.StringFlag{Name: timeout, Category: Own,
 		Usage: "Give up after this `DURATION`, such as 30s. Default: default.api.timeout.ms of --command-config, else 1m."}
+}
+
+// Connection returns the options with which the cluster was named, for a command that the user is to run next.
+func Connection(ctx *cli.Context) string {
+	var words []string
+	for _, option := range []string{BootstrapServer, BootstrapController, CommandConfig} {
+		if value := ctx.String(option); unquoted.MatchString(value) {
+			words = append(words, "--"+option, value)
+		} else if value != "" {
+			words = append(words, "--"+option, shellQuote(value))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+var unquoted = regexp.MustCompile(`^[\w.,:/-]+$`)
+
+// NodeID parses a node id. from names its option.
+func NodeID(text, from string) (int32, error) {
+	id, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || id < 0 {
+		return 0, Usage("the value of %s is not a node id, a number from 0 to %d: %q", from, math.MaxInt32, text)
+	}
+	return int32(id), nil
 }
 
 // Cluster returns the cluster that the options name. One of the two lists of addresses must be set. version

@@ -2,16 +2,23 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"kstorage/features"
 )
 
 var shells = []string{"bash", "zsh", "fish"}
 
-// Completion is the command completion. It prints a script that completes the commands and options of the application
-// and, where an option takes a value or a command takes arguments, file names.
-func Completion(s *Session) *cli.Command {
+// Choices has the words that complete the value of an option, by "--name", or the argument of a command, by its name.
+// Other values and arguments are completed as file names.
+type Choices map[string][]string
+
+// Completion is the command completion. It prints a script that completes the commands and options of the application,
+// and their values. It knows releases and features itself.
+func Completion(s *Session, choices Choices) *cli.Command {
 	return &cli.Command{
 		Name: "completion", Category: Own, Args: true,
 		Usage:       "Print a completion script for a shell.",
@@ -21,7 +28,7 @@ func Completion(s *Session) *cli.Command {
 			if ctx.NArg() != 1 {
 				return Usage("name one shell: %s", strings.Join(shells, ", "))
 			}
-			script, err := completion(ctx.App, ctx.Args().First())
+			script, err := completion(ctx.App, choices, ctx.Args().First())
 			if err != nil {
 				return err
 			}
@@ -34,36 +41,77 @@ func Completion(s *Session) *cli.Command {
 }
 
 // completion is the script for a shell.
-func completion(app *cli.App, shell string) (string, error) {
+func completion(app *cli.App, choices Choices, shell string) (string, error) {
 	switch shell {
 	case "bash":
-		return bash(app), nil
+		return bash(app, choices), nil
 	case "zsh":
 		return fmt.Sprintf(`#compdef %[1]s
 autoload -U +X bashcompinit && bashcompinit
 %[2]s# In a directory of $fpath, this file is the function _%[1]s, and the first completion calls it.
 [ "$funcstack[1]" != _%[1]s ] || _bash_complete -o filenames -F _%[1]s
-`, app.Name, bash(app)), nil
+`, app.Name, bash(app, choices)), nil
 	case "fish":
-		return fish(app), nil
+		return fish(app, choices), nil
 	}
 	return "", Usage("there is no completion for %s, only for %s", new(parser).shown(shell), strings.Join(shells, ", "))
 }
 
-func bash(app *cli.App) string {
-	var cases strings.Builder
+// ofOption returns the words for the value of an option; nil: file names.
+func (c Choices) ofOption(f cli.Flag) (words []string) {
+	switch long := f.Names()[0]; long {
+	case "release-version", "metadata", "kafka-version":
+		for _, v := range features.Versions() {
+			_, unknown := features.ParseRelease(v.Release())
+			if v.Production() && !slices.Contains(words, v.Release()) && (unknown == nil || long != "kafka-version") {
+				words = append(words, v.Release())
+			}
+		}
+	case "feature":
+		suffix := ""
+		if strings.Contains(f.(cli.DocGenerationFlag).GetUsage(), "=LEVEL") {
+			suffix = "="
+		}
+		for _, l := range features.Mapping(features.LatestKafka) {
+			words = append(words, l.Name+suffix)
+		}
+	default:
+		return c["--"+long]
+	}
+	return words
+}
+
+// ofCommand returns the words for the argument of a command; nil: file names.
+func (c Choices) ofCommand(name string) []string {
+	if name == "completion" {
+		return shells
+	}
+	return c[name]
+}
+
+func bash(app *cli.App, choices Choices) string {
+	var cases, offers strings.Builder
 	for _, c := range app.Commands {
 		words, values := completed(c.Flags)
-		if c.Args {
+		actions := choices.ofCommand(c.Name)
+		if c.Args && actions == nil {
 			values = append(values, c.Name) // its first argument
 		}
-		fmt.Fprintf(&cases, "    %s) words=%q values=%q ;;\n", c.Name, strings.Join(words, " "), strings.Join(values, " "))
+		fmt.Fprintf(&cases, "    %s) words=%q values=%q actions=%q ;;\n",
+			c.Name, strings.Join(words, " "), strings.Join(values, " "), strings.Join(actions, " "))
+		for _, f := range c.Flags {
+			if offered := choices.ofOption(f); offered != nil {
+				_, spellings := completed([]cli.Flag{f})
+				fmt.Fprintf(&offers, "    %s/%s) choices=%q ;;\n",
+					c.Name, strings.Join(spellings, "|"+c.Name+"/"), strings.Join(offered, " "))
+			}
+		}
 	}
 	words, values := completed(app.Flags)
 	fmt.Fprintf(&cases, "    '') words=%q values=%q ;;\n",
 		names(app.Commands, " ")+" "+strings.Join(words, " "), strings.Join(values, " "))
 	return fmt.Sprintf(`_%[1]s() {
-  local word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD-1]} command words values i
+  local word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD-1]} command words values actions choices i
   for ((i = 1; i < COMP_CWORD; i++)); do
     case ${COMP_WORDS[i]} in
       %[3]s) command=${COMP_WORDS[i]}; break ;;
@@ -71,8 +119,16 @@ func bash(app *cli.App) string {
   done
   case $command in
 %[2]s  esac
-  if [ "$before" = completion ]; then
-    COMPREPLY=($(compgen -W %[4]q -- "$word"))
+  case $command/$before in
+%[4]s  esac
+  for ((i++; i < COMP_CWORD; i++)); do
+    [[ " $actions " != *" ${COMP_WORDS[i]} "* ]] || actions= # a command takes one
+  done
+  if [[ -n $choices ]]; then
+    [[ $choices != *= ]] || compopt -o nospace +o filenames 2>/dev/null # the level follows
+    COMPREPLY=($(compgen -W "$choices" -- "$word"))
+  elif [[ -n $actions && $word != -* && " $values " != *" $before "* ]]; then
+    COMPREPLY=($(compgen -W "$actions" -- "$word"))
   elif [[ -z $command && " $values " != *" $before "* ]]; then
     COMPREPLY=($(compgen -W "$words" -- "$word"))
   elif [[ $word == [^-]* || -z $word && " $values " == *" $before "* ]]; then
@@ -83,7 +139,7 @@ func bash(app *cli.App) string {
   fi
 }
 complete -o filenames -F _%[1]s %[1]s
-`, app.Name, cases.String(), names(app.Commands, "|"), strings.Join(shells, " "))
+`, app.Name, cases.String(), names(app.Commands, "|"), offers.String())
 }
 
 // completed returns the options as words, and those words that take a value.
@@ -101,23 +157,30 @@ func completed(flags []cli.Flag) (words, values []string) {
 	return words, values
 }
 
-func fish(app *cli.App) string {
+func fish(app *cli.App, choices Choices) string {
 	var b strings.Builder
 	for _, c := range app.Commands {
+		when := "'__fish_seen_subcommand_from " + c.Name + "'"
 		fmt.Fprintf(&b, "complete -c %s -f -n __fish_use_subcommand -a %s -d %s\n", app.Name, c.Name, shellQuote(c.Usage))
-		fishOptions(&b, app, "'__fish_seen_subcommand_from "+c.Name+"'", c.Flags)
+		if actions := choices.ofCommand(c.Name); actions != nil {
+			fmt.Fprintf(&b, "complete -c %s -f -n %s -a '%s'\n", app.Name, when, strings.Join(actions, " "))
+		}
+		fishOptions(&b, app, choices, when, c.Flags)
 	}
-	fishOptions(&b, app, "__fish_use_subcommand", app.Flags)
+	fishOptions(&b, app, choices, "__fish_use_subcommand", app.Flags)
 	return b.String()
 }
 
-func fishOptions(b *strings.Builder, app *cli.App, when string, flags []cli.Flag) {
-	for _, o := range table(flags) {
+func fishOptions(b *strings.Builder, app *cli.App, choices Choices, when string, flags []cli.Flag) {
+	for _, f := range flags {
+		o := row(f)
 		fmt.Fprintf(b, "complete -c %s -n %s -l %s", app.Name, when, o.long)
 		if o.short != "" {
 			fmt.Fprintf(b, " -s %s", o.short)
 		}
-		if !o.switchOnly {
+		if offered := choices.ofOption(f); offered != nil {
+			fmt.Fprintf(b, " -x -a '%s'", strings.Join(offered, " "))
+		} else if !o.switchOnly {
 			b.WriteString(" -r")
 		}
 		b.WriteByte('\n')

@@ -113,7 +113,8 @@ It shows.
 func TestCompletion(t *testing.T) {
 	fish := `complete -c tool -f -n __fish_use_subcommand -a make -d 'Make it.'
 complete -c tool -n '__fish_seen_subcommand_from make' -l config -s c -r
-complete -c tool -n '__fish_seen_subcommand_from make' -l feature -r
+complete -c tool -n '__fish_seen_subcommand_from make' -l feature -x -a 'metadata.version= kraft.version= ` +
+		`transaction.version= group.version= eligible.leader.replicas.version= share.version= streams.version='
 complete -c tool -n '__fish_seen_subcommand_from make' -l dry-run
 complete -c tool -n '__fish_seen_subcommand_from make' -l force -s f
 complete -c tool -n '__fish_seen_subcommand_from make' -l json
@@ -124,15 +125,15 @@ complete -c tool -n '__fish_seen_subcommand_from show' -l help -s h
 complete -c tool -n __fish_use_subcommand -l version
 complete -c tool -n __fish_use_subcommand -l help -s h
 `
-	if got, err := completion(helpGrammar().App, "fish"); err != nil || got != fish {
+	if got, err := completion(helpGrammar().App, nil, "fish"); err != nil || got != fish {
 		t.Errorf("%v, got\n%s\nwant\n%s", err, got, fish)
 	}
 	for _, shell := range shells {
-		if got, err := completion(helpGrammar().App, shell); err != nil || !strings.Contains(got, "tool") {
+		if got, err := completion(helpGrammar().App, nil, shell); err != nil || !strings.Contains(got, "tool") {
 			t.Errorf("%s: %v, %s", shell, err, got)
 		}
 	}
-	_, err := completion(helpGrammar().App, "tcsh")
+	_, err := completion(helpGrammar().App, nil, "tcsh")
 	if usage := (*problem.Problem)(nil); !errors.As(err, &usage) || usage.Err != errUsage ||
 		!strings.Contains(usage.What, `"tcsh"`) || !strings.Contains(usage.What, "bash, zsh, fish") {
 		t.Errorf("got %v", err)
@@ -141,11 +142,11 @@ complete -c tool -n __fish_use_subcommand -l help -s h
 
 // The test calls the completion function like bash does.
 func TestBashCompletes(t *testing.T) {
-	script, err := completion(helpGrammar().App, "bash")
+	script, err := completion(helpGrammar().App, nil, "bash")
 	if err != nil {
 		t.Fatal(err)
 	}
-	features, err := completion(featuresGrammar().App, "bash")
+	features, err := completion(featuresGrammar().App, nil, "bash")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -139,7 +139,8 @@ func (s *Session) problem(err error) *problem.Problem {
 	shown := *p
 	shown.Fix = s.renamed(p.Fix)
 	if p.Err == errUsage {
-		shown.Fix = strings.TrimPrefix(shown.Fix+"\nsee "+strings.TrimSpace(s.Program+" "+s.Command)+" --help", "\n")
+		call := strings.TrimSpace(s.Program + " " + strings.TrimPrefix(s.Command, s.impliedCommand()))
+		shown.Fix = strings.TrimPrefix(shown.Fix+"\nsee "+call+" --help", "\n")
 	}
 	return &shown
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/internal/backup"
+	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
@@ -49,7 +50,7 @@ func setFix(err error, fix string) {
 	}
 }
 
-// fetcher is one call of Backup.
+// fetcher reads the metadata log. It keeps what it has read, so a second reading fetches only what is new.
 type fetcher struct {
 	*Cluster
 	progress Progress
@@ -69,6 +70,20 @@ func (f *fetcher) fetchCommitted(ctx context.Context) error {
 		return err
 	}
 	f.options.FullTimeout = true // the addresses are right, so an outage is worth waiting for
+	if err := f.catchUp(ctx, q); err != nil {
+		return err
+	}
+	// A leader that is cut off from the voters may not know yet that its successor has committed more.
+	w := health.NewWatch(q)
+	followed := func() bool { return w.HasMajority(w.Last.Voters) }
+	if err := f.watch(ctx, w, followed); err != nil || followed() {
+		return err
+	}
+	return &notReady{err: fmt.Errorf("no majority of the voters follows %v", f.leader)}
+}
+
+// catchUp fetches what the builder lacks, up to the high watermark of q.
+func (f *fetcher) catchUp(ctx context.Context, q *Quorum) (err error) {
 	if f.leader, err = f.responsible(ctx); err != nil {
 		return err
 	}
@@ -80,11 +95,7 @@ func (f *fetcher) fetchCommitted(ctx context.Context) error {
 			return err
 		}
 	}
-	// A leader that is cut off from the voters may not know yet that its successor has committed more.
-	if err = f.awaitMajority(ctx, q, q.Voters); errors.Is(err, ErrNoMajority) {
-		return &notReady{err: fmt.Errorf("no majority of the voters follows %v", f.leader)}
-	}
-	return err
+	return nil
 }
 
 // fetch sends one Fetch, and applies the records below end, or the snapshot that the response names.

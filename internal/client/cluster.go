@@ -68,6 +68,9 @@ func (c *Cluster) Close() {
 	}
 }
 
+// Remaining returns what is left of Settings.Timeout.
+func (c *Cluster) Remaining() time.Duration { return time.Until(c.deadline) }
+
 // tellAfter is the time after which the user is told what the client waits for.
 const tellAfter = 2 * time.Second
 

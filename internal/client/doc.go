@@ -1,6 +1,6 @@
 // Package client queries and changes a running cluster, for kfeatures and `kstorage quorum`. These are drop-in
 // replacements for kafka-features (KIP-584, KIP-778, KIP-1022) and kafka-metadata-quorum (KIP-836, KIP-853). It also
-// checks the health of the quorum for `kstorage status`, and fetches the metadata for `kstorage backup`.
+// fetches the metadata for `kstorage backup`, and the view of the cluster that package health judges: see Survey.
 //
 //	bootstrap addresses --DescribeCluster--> the node that answers for the cluster --> the request
 //
@@ -11,7 +11,7 @@
 // If no address answers, the client tries them again for some seconds, since the cluster may be starting. It then gives
 // up, so that a wrong address is noticed soon. If the cluster answers but has no active controller, the client tries
 // again, with Kafka's backoff, until the timeout. It also repeats a feature update whose answer was lost, because the
-// update is idempotent. It never repeats a change of the voters, because the first one may have been made.
+// update is idempotent. If a change of the voters ends with an error, the voter set decides whether it was made.
 //
 // Settings come from the properties file of a Java client. Package security reads those for TLS. sasl.mechanism can be
 // PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, also with delegation tokens (tokenauth). GSSAPI, OAUTHBEARER, custom classes

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"syscall"
@@ -117,6 +118,16 @@ func unreachable(err error) error {
 		s.why = "no connection in time"
 	}
 	return s
+}
+
+// retryDisconnect makes a *notReady of a lost connection. That may mean a wrong security.protocol, but also a node that
+// is stopping, or a proxy in front of one that is down.
+func retryDisconnect(err error) error {
+	lost := errors.Is(err, ErrNoNode) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	if lost && !errors.As(err, new(*notReady)) {
+		return &notReady{err: err, until: comingUp}
+	}
+	return err
 }
 
 // unresolvedOrSlow reports whether a name did not resolve, or a node did not respond in time. Both happen while a

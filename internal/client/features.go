@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
 )
@@ -35,8 +36,12 @@ type Description struct {
 const AnyNode = -1
 
 // Describe returns the features as the node with this id sees them. With AnyNode, it chooses the node.
-func (c *Cluster) Describe(ctx context.Context, nodeID int32) (d Description, err error) {
-	err = c.retry(ctx, "describe the features", func(ctx context.Context) error {
+func (c *Cluster) Describe(ctx context.Context, nodeID int32) (Description, error) {
+	return c.describe(ctx, "describe the features", nodeID)
+}
+
+func (c *Cluster) describe(ctx context.Context, doing string, nodeID int32) (d Description, err error) {
+	err = c.retry(ctx, doing, func(ctx context.Context) error {
 		var n Node
 		if nodeID == AnyNode {
 			n, err = c.responsible(ctx)
@@ -90,6 +95,14 @@ func (d Description) Finalized(feature string) features.Level {
 	return features.Level{Name: feature, Level: d.Features[i].Level}
 }
 
+// Levels returns the finalized levels.
+func (d Description) Levels() (levels []features.Level) {
+	for _, f := range d.Features {
+		levels = append(levels, features.Level{Name: f.Name, Level: f.Level})
+	}
+	return levels
+}
+
 // named returns the node with this id.
 func (c *Cluster) named(ctx context.Context, id int32) (Node, error) {
 	n, err := c.find(ctx)
@@ -123,7 +136,7 @@ const (
 	UnsafeDowngrade UpgradeType = 3 // even if metadata may be lost
 )
 
-// Update changes the levels of features, either all or none. With validateOnly, the cluster only checks the change. A
+// Update changes the levels of features. With validateOnly, the cluster only checks the change. A
 // feature may already have its new level. refused has, for each level, the reason why the cluster refuses it, or nil.
 // err is set if the cluster did not decide, or if its decision is not known.
 func (c *Cluster) Update(
@@ -194,16 +207,25 @@ func (c *Cluster) refusals(
 }
 
 // Wait waits until every broker, or with Options.Controllers every controller, reports these levels, and returns these
-// nodes. It does not wait for fenced brokers.
-func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes []Node, err error) {
+// nodes. It does not wait for fenced brokers, nor for the controllers in gone: they are registered, but are down and
+// no voters.
+func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes, gone []Node, err error) {
+	behindOnly := false // the last try failed only for nodes that do not report the levels
 	err = c.retry(ctx, "confirm the levels on every node", func(ctx context.Context) error {
 		n, err := c.find(ctx)
 		if err != nil {
+			behindOnly = behindOnly && expired(ctx)
 			return err
 		}
 		if nodes = n.members(); len(nodes) == 0 {
 			return &notReady{err: fmt.Errorf("%v knows no nodes", n)}
 		}
+		if c.options.Controllers && !behindOnly {
+			gone = goneControllers(ctx, c, nodes)
+		}
+		nodes = slices.DeleteFunc(nodes, func(m Node) bool {
+			return slices.ContainsFunc(gone, func(g Node) bool { return g.ID == m.ID })
+		})
 		// All at once, so that one that hangs does not use up the time of the others.
 		behind := make([]error, len(nodes))
 		var asked sync.WaitGroup
@@ -212,11 +234,36 @@ func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes []No
 		}
 		asked.Wait()
 		if err := errors.Join(behind...); err != nil {
+			behindOnly = true
 			return &notReady{err: err}
 		}
 		return nil
 	})
-	return nodes, err
+	if behindOnly && err != nil {
+		setFix(err, "start the nodes that do not report the levels, or check their logs; to wait longer, pass --timeout")
+	}
+	return nodes, gone, err
+}
+
+// goneControllers returns those of the registered controllers that are down and no voters, if the leader can tell.
+func goneControllers(ctx context.Context, c *Cluster, controllers []Node) []Node {
+	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
+	defer cancel()
+	q, err := c.askCommitted(ctx)
+	if err != nil {
+		return nil
+	}
+	w := health.NewWatch(q)
+	gone := func() []Node {
+		return slices.DeleteFunc(slices.Clone(controllers), func(n Node) bool {
+			_, votes := w.Last.Voter(n.ID)
+			return votes || w.IsUp(n.ID)
+		})
+	}
+	if c.watch(ctx, w, func() bool { return len(gone()) == 0 }) != nil {
+		return nil
+	}
+	return gone()
 }
 
 // reports returns an error if a node does not report all levels.

@@ -2,7 +2,6 @@ package client
 
 import (
 	"fmt"
-	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -13,7 +12,7 @@ import (
 )
 
 // StatusText returns what Kafka's tool prints for --status.
-func (q *Quorum) StatusText() string {
+func StatusText(q *Quorum) string {
 	records, millis := q.MaxFollowerLag()
 	return fmt.Sprintf(`ClusterId:              %s
 LeaderId:               %d
@@ -52,10 +51,6 @@ func endpointsText(endpoints []Endpoint, separator string) string {
 	return strings.Join(out, separator)
 }
 
-func (e Endpoint) String() string {
-	return e.Listener + "://" + net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
-}
-
 // done returns what has happened, or what a dry run stands for.
 func done(did, doing string, dryRun bool) string {
 	if dryRun {
@@ -85,7 +80,7 @@ func UnregisteredText(nodeID int32, dryRun bool) string {
 // now.
 //
 // Unlike Kafka: if the leader's clock is ahead of this machine's, a time is "0 ms ago"; Kafka's tool prints no table.
-func (q *Quorum) ReplicationText(human bool, now time.Time) string {
+func ReplicationText(q *Quorum, human bool, now time.Time) string {
 	moment := func(millis int64) string {
 		if human && millis >= 0 {
 			return fmt.Sprintf("%d ms ago", max(0, now.UnixMilli()-millis))

@@ -84,20 +84,20 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 		if err != nil {
 			return "", err
 		}
-		return q.StatusText(), nil
+		return StatusText(q), nil
 	case "describe --replication":
 		q, err := cluster.DescribeQuorum(t.Context())
 		if err != nil {
 			return "", err
 		}
-		return q.ReplicationText(false, time.Time{}), nil
+		return ReplicationText(q, false, time.Time{}), nil
 	case "add-controller":
 		q := tape.sent(int16(kmsg.AddRaftVoter)).(*kmsg.AddRaftVoterRequest)
 		v := Controller{NodeID: q.VoterID, DirectoryID: q.VoterDirectoryID}
 		for _, l := range q.Listeners {
-			v.Endpoints = append(v.Endpoints, Endpoint{l.Name, l.Host, l.Port})
+			v.Endpoints = append(v.Endpoints, Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
 		}
-		if err := cluster.AddController(t.Context(), v); err != nil {
+		if err := (Membership{cluster}).addVoter(t.Context(), v); err != nil {
 			return "", err
 		}
 		return v.AddedText(false), nil
@@ -111,12 +111,12 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.RemoveController(t.Context(), id, directoryID); err != nil {
+	if err := (Membership{cluster}).removeVoter(t.Context(), id, directoryID); err != nil {
 		return "", err
 	}
 	text := RemovedText(id, directoryID, false)
 	if args[len(args)-1] == "--unregister" {
-		err = cluster.UnregisterController(t.Context(), id)
+		err = Membership{cluster}.UnregisterController(t.Context(), id)
 		text += UnregisteredText(id, false)
 	}
 	return text, err

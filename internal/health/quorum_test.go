@@ -1,12 +1,6 @@
-package client
+package health
 
-import (
-	"strings"
-	"testing"
-	"time"
-
-	"github.com/google/uuid"
-)
+import "testing"
 
 func TestMaxFollowerLag(t *testing.T) {
 	leader := Replica{NodeID: 1, LogEndOffset: 10, LastCaughtUp: 1000}
@@ -29,25 +23,6 @@ func TestMaxFollowerLag(t *testing.T) {
 		if records, millis := q.MaxFollowerLag(); records != test.records || millis != test.millis {
 			t.Errorf("%s: %d records, %d ms; expected %d and %d", reason, records, millis, test.records, test.millis)
 		}
-	}
-}
-
-func TestReplicationText(t *testing.T) {
-	now := time.UnixMilli(5000)
-	directory := uuid.UUID{15: 1}
-	q := Quorum{LeaderID: 2,
-		Voters: []Replica{{NodeID: 10, LogEndOffset: 3, LastFetch: -1, LastCaughtUp: -1},
-			{NodeID: 2, DirectoryID: directory, LogEndOffset: 7, LastFetch: 5001, LastCaughtUp: 4000}},
-		// The disk of the leader was replaced.
-		Observers: []Replica{{NodeID: 2, LogEndOffset: 0, LastFetch: 0, LastCaughtUp: -1}},
-	}
-	// The leader's clock is a millisecond ahead.
-	want := "NodeId|DirectoryId           |LogEndOffset|Lag|LastFetchTimestamp|LastCaughtUpTimestamp|Status  |\n" +
-		"2     |AAAAAAAAAAAAAAAAAAAAAQ|7           |0  |0 ms ago          |1000 ms ago          |Leader  |\n" +
-		"10    |AAAAAAAAAAAAAAAAAAAAAA|3           |4  |-1                |-1                   |Follower|\n" +
-		"2     |AAAAAAAAAAAAAAAAAAAAAA|0           |7  |5000 ms ago       |-1                   |Observer|\n"
-	if got := strings.ReplaceAll(q.ReplicationText(true, now), "\t", "|"); got != want {
-		t.Errorf("got\n%s\nexpected\n%s", got, want)
 	}
 }
 

@@ -1,0 +1,287 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/health"
+	"kstorage/internal/problem"
+)
+
+// Membership changes the voters and the registrations of a cluster.
+type Membership struct{ *Cluster }
+
+// finding completes a problem of package health, which may be nil.
+func (m Membership) finding(p *problem.Problem) error {
+	if p == nil {
+		return nil
+	}
+	if p.What = "cannot " + m.doing; errors.Is(p, health.ErrTooEarly) {
+		return &notReady{err: p}
+	}
+	return p
+}
+
+// checkVoters checks the voter set that change makes of the current one.
+func (m Membership) checkVoters(
+	ctx context.Context, doing string, change func(*Quorum) ([]Replica, *problem.Problem),
+) error {
+	return m.retry(ctx, doing, func(ctx context.Context) error {
+		first, err := m.askLeader(ctx)
+		if err != nil {
+			return err
+		}
+		voters, p := change(first)
+		if p != nil {
+			return m.finding(p)
+		}
+		w := health.NewWatch(first)
+		if err := m.watch(ctx, w, func() bool { return w.HasMajority(voters) }); err != nil {
+			return err
+		}
+		return m.finding(w.CheckMajority(voters))
+	})
+}
+
+// CheckRemoval returns why a controller cannot or must not be removed: a finding of package health, or the error that
+// prevented the check. If directoryID is zero, it stands for that of the voter, which CheckRemoval returns.
+func (m Membership) CheckRemoval(ctx context.Context, id int32, directoryID uuid.UUID) (uuid.UUID, error) {
+	found := directoryID
+	err := m.checkVoters(ctx, fmt.Sprintf("remove controller %d", id), func(q *Quorum) ([]Replica, *problem.Problem) {
+		voter, _ := q.Voter(id)
+		found = cmp.Or(directoryID, voter.DirectoryID)
+		voters, p := q.Without(id, found)
+		if p != nil && found == uuid.Nil { // no request can be sent for the leader to refuse
+			code := kerr.VoterNotFound
+			if !q.Dynamic() {
+				code = kerr.UnsupportedVersion
+			}
+			p.Err, p.Fix = errors.Join(p.Err, code), voterFixes[code]
+		}
+		return voters, p
+	})
+	return found, err
+}
+
+// CheckAddition is CheckRemoval for a new voter.
+func (m Membership) CheckAddition(ctx context.Context, v Controller) error {
+	return m.checkVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(q *Quorum) ([]Replica, *problem.Problem) {
+		return q.With(v.NodeID, v.DirectoryID)
+	})
+}
+
+// CheckReplacement returns the voter with the node id of v, if there is one. That may be v itself. If it is another, it
+// waits until v has caught up, and returns an error if v must not replace that voter.
+func (m Membership) CheckReplacement(ctx context.Context, v Controller) (old *Replica, err error) {
+	err = m.retry(ctx, fmt.Sprintf("replace controller %d", v.NodeID), func(ctx context.Context) error {
+		q, err := m.askCommitted(ctx)
+		if err != nil {
+			return err
+		}
+		if v.ClusterID != q.ClusterID {
+			return m.finding(otherCluster(v, q))
+		}
+		voter, votes := q.Voter(v.NodeID)
+		if old = nil; votes {
+			old = &voter
+		}
+		if !votes || voter.DirectoryID == v.DirectoryID {
+			return nil
+		}
+		w := health.NewWatch(q)
+		if err := m.watch(ctx, w, func() bool { return len(w.Silent([]Replica{voter})) == 0 }); err != nil {
+			return err
+		}
+		if now, _ := w.Last.Voter(v.NodeID); now.DirectoryID != voter.DirectoryID {
+			return &notReady{err: errors.New("the voter set has changed")}
+		}
+		return m.finding(w.CheckReplacement(voter, v.DirectoryID))
+	})
+	if errors.Is(err, health.ErrTooEarly) {
+		setFix(err, "nothing was changed; start the controller, or check its log; to wait longer, pass --timeout")
+	}
+	return old, err
+}
+
+const fixNoClusterID = "the controller has not learned its cluster id yet, and cannot become a voter before that: " +
+	"check its log"
+
+func otherCluster(v Controller, q *Quorum) *problem.Problem {
+	if v.ClusterID == "" {
+		return &problem.Problem{Where: "its directory has no cluster id", Fix: fixNoClusterID}
+	}
+	return &problem.Problem{
+		Where: fmt.Sprintf("its directory has the cluster id %s, the quorum has %s", v.ClusterID, q.ClusterID),
+		Fix:   voterFixes[kerr.InconsistentClusterID], Err: kerr.InconsistentClusterID,
+	}
+}
+
+// Replace makes v a voter instead of old, which is from CheckReplacement. It can be repeated after a failure, and a
+// controller with auto-join may do either step first.
+func (m Membership) Replace(ctx context.Context, v Controller, old *Replica) error {
+	if old != nil && old.DirectoryID != v.DirectoryID {
+		err := m.removeVoter(ctx, old.NodeID, old.DirectoryID)
+		if err != nil && !m.committed(ctx, func(q *Quorum) bool { return !votes(q, old.NodeID, old.DirectoryID) }) {
+			return err
+		}
+	}
+	joined := func(q *Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) }
+	for err := error(nil); !m.committed(ctx, joined); {
+		// The leader responds with REQUEST_TIMED_OUT while another change is pending, or the controller is a little behind.
+		if err != nil && (!errors.Is(err, kerr.RequestTimedOut) || m.Remaining() < 2*slowAfter || !sleep(ctx, slowAfter)) {
+			return err
+		}
+		if err = m.addVoter(ctx, v); err == nil {
+			break
+		}
+	}
+	return nil
+}
+
+func votes(q *Quorum, id int32, directoryID uuid.UUID) bool {
+	voter, ok := q.Voter(id)
+	return ok && voter.DirectoryID == directoryID
+}
+
+// Add makes a controller that already follows the quorum a voter (KIP-853).
+func (m Membership) Add(ctx context.Context, v Controller) error {
+	return m.changeVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func() error { return m.addVoter(ctx, v) },
+		func(q *Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) })
+}
+
+// Remove makes a voter an observer (KIP-853).
+func (m Membership) Remove(ctx context.Context, id int32, directoryID uuid.UUID) error {
+	return m.changeVoters(ctx, fmt.Sprintf("remove controller %d", id),
+		func() error { return m.removeVoter(ctx, id, directoryID) },
+		func(q *Quorum) bool { return !votes(q, id, directoryID) })
+}
+
+// changeVoters calls send, and judges an error by the voter set. A leader that resigns responds with NOT_LEADER
+// although its successor may commit the change. This client or a forwarding broker then repeats the request, and the
+// successor refuses it as a duplicate.
+func (m Membership) changeVoters(ctx context.Context, doing string, send func() error, made func(*Quorum) bool) error {
+	var before *Quorum
+	err := m.retry(ctx, doing, func(ctx context.Context) (err error) {
+		before, err = m.askLeader(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err = send(); err != nil && !made(before) && m.committed(ctx, made) {
+		return nil
+	}
+	return err
+}
+
+// committed reports whether the voter set has a property, and is committed. A leader also shows an uncommitted one.
+func (m Membership) committed(ctx context.Context, has func(*Quorum) bool) (ok bool) {
+	var first *Quorum
+	m.retry(ctx, "confirm the voters", func(ctx context.Context) error {
+		q, err := m.askCommitted(ctx)
+		if err != nil || !has(q) {
+			return err
+		}
+		if first == nil || first.LeaderEpoch != q.LeaderEpoch {
+			first = q
+		}
+		uncommitted := func(r Replica) bool { return r.LogEndOffset > q.HighWatermark }
+		if ok = !slices.ContainsFunc(first.Replicas(), uncommitted); !ok {
+			return &notReady{err: errors.New("the voter set is not committed yet")}
+		}
+		return nil
+	})
+	return ok
+}
+
+func (m Membership) addVoter(ctx context.Context, v Controller) error {
+	q := kmsg.NewPtrAddRaftVoterRequest()
+	if v.ClusterID != "" { // Unlike Kafka: a directory of another cluster is refused
+		q.ClusterID = &v.ClusterID
+	}
+	q.TimeoutMillis = int32(m.options.Settings.RequestTimeout.Milliseconds())
+	q.VoterID, q.VoterDirectoryID = v.NodeID, v.DirectoryID
+	for _, e := range v.Endpoints {
+		q.Listeners = append(q.Listeners, kmsg.AddRaftVoterRequestListener{Name: e.Listener, Host: e.Host, Port: e.Port})
+	}
+	q.AckWhenCommitted = true
+	err := m.change(ctx, fmt.Sprintf("add controller %d", v.NodeID), q, voterFixes)
+	if errors.Is(err, kerr.InvalidRequest) && v.ClusterID == "" {
+		setFix(err, fixNoClusterID)
+	}
+	return err
+}
+
+func (m Membership) removeVoter(ctx context.Context, id int32, directoryID uuid.UUID) error {
+	q := kmsg.NewPtrRemoveRaftVoterRequest()
+	q.VoterID, q.VoterDirectoryID = id, directoryID
+	return m.change(ctx, fmt.Sprintf("remove controller %d", id), q, voterFixes)
+}
+
+// change sends a change. It repeats it for a new leader, but not if the response was lost.
+func (m Membership) change(ctx context.Context, doing string, q kmsg.Request, fixes map[*kerr.Error]string) error {
+	uncertain := false // a request may have taken effect
+	err := m.retry(ctx, doing, func(ctx context.Context) error {
+		n, err := m.responsible(ctx)
+		if err != nil {
+			return err
+		}
+		response, err := m.ask(ctx, n, q, false)
+		if err != nil {
+			uncertain = uncertain || !explain(err).unsent
+			return err
+		}
+		if err = changeRefusal(response); err == nil || uncertain && notRegistered(err) {
+			return nil
+		}
+		failed := m.unanswered(n, err)
+		if errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
+			uncertain = true
+			return &notReady{err: failed}
+		}
+		code, _ := errors.AsType[*kerr.Error](err)
+		failed.Fix = cmp.Or(fixes[code], failed.Fix)
+		uncertain = uncertain || code == kerr.RequestTimedOut
+		return failed
+	})
+	if uncertain && fixes == nil {
+		return maybeDone(err, "check the registered nodes with kfeatures plan")
+	} else if uncertain {
+		return maybeDone(err, "check the voters with describe --status")
+	}
+	return err
+}
+
+func changeRefusal(response kmsg.Response) error {
+	switch r := response.(type) {
+	case *kmsg.AddRaftVoterResponse:
+		return refused(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.RemoveRaftVoterResponse:
+		return refused(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.UnregisterControllerResponse:
+		return refused(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.UnregisterBrokerResponse:
+		return refused(r.ErrorCode, r.ErrorMessage)
+	}
+	panic(fmt.Sprintf("%T is no response to a change", response))
+}
+
+// voterFixes says what to do if the cluster refuses a change.
+var voterFixes = map[*kerr.Error]string{
+	kerr.RequestTimedOut: "check that the controller is running and follows the leader " +
+		"(describe --replication), then run the command again",
+	kerr.UnsupportedVersion: "this quorum has static voters, set by controller.quorum.voters\n" +
+		"to make them dynamic, run kfeatures upgrade --feature kraft.version=1",
+	kerr.InconsistentClusterID: "the controller's directory belongs to a different cluster " +
+		"than the bootstrap addresses",
+	kerr.DuplicateVoter: "describe --status shows the voters\n" +
+		"if the disk of the controller was replaced, pass --replace",
+	kerr.VoterNotFound: "describe --status shows the voters and their directory ids; the last voter cannot be removed",
+}

@@ -1,0 +1,152 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/features"
+	"kstorage/internal/health"
+)
+
+// nodeTimeout is how long a node may take to describe itself. Its listener may be closed to this machine.
+const nodeTimeout = 5 * time.Second
+
+const (
+	rolesKey    = "process.roles"
+	autoJoinKey = "controller.quorum.auto.join.enable"
+)
+
+// nodeReport is what a node says about itself.
+type nodeReport struct {
+	ranges  []features.Range // nil: it does not respond
+	configs []kmsg.DescribeConfigsResponseResourceConfig
+	err     error
+}
+
+// askNodes asks the nodes that are up for their ranges and settings, all at once. It returns those that run a
+// newer release than they have registered.
+func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
+	ctx, cancel := context.WithTimeout(ctx, min(nodeTimeout, s.Remaining()/2))
+	defer cancel()
+	v := s.view
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(s.addresses)), func(id int32) bool {
+		_, votes := v.Watch.Last.Voter(id)
+		return !v.Watch.IsUp(id) || votes && !s.Registrations
+	})
+	reports := make([]nodeReport, len(ids))
+	var requests sync.WaitGroup
+	for i, id := range ids {
+		requests.Go(func() { reports[i] = s.askNode(ctx, id) })
+	}
+	requests.Wait()
+	for i, r := range reports {
+		n := v.Node(ids[i])
+		if r.ranges != nil && n.Ranges == nil {
+			n.Support(r.ranges)
+		}
+		if features.RangeOf(r.ranges, features.MetadataVersionName).Max > int16(n.Newest) {
+			outdated = append(outdated, n.ID)
+		}
+		if r.err == nil {
+			s.addSettings(n, r.configs)
+			continue
+		}
+		// A broker that was killed and restarted fetches long before it serves, and stays in the ISR until it is fenced.
+		n.Unreachable = r.ranges == nil && s.Stopping != nil && !s.MinISRSet && !s.options.Controllers
+		if s.Registrations && !n.Fenced && (s.Stopping != nil || s.Upgrade) {
+			s.unseen("cannot read the settings of node %d: %s", n.ID, s.reasons(r.err))
+		}
+	}
+	return outdated
+}
+
+// askNode tries the addresses of a node in turn.
+func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
+	addresses := s.addresses[id]
+	r.err = errors.New("it has no listener with the security.protocol of this client")
+	for i, address := range addresses {
+		deadline, _ := ctx.Deadline()
+		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
+		r = s.askNodeAt(share, Node{ID: id, Address: address})
+		if cancel(); r.err == nil {
+			break
+		}
+	}
+	return r
+}
+
+func (s *surveyor) askNodeAt(ctx context.Context, n Node) nodeReport {
+	d, err := s.features(ctx, n)
+	if err != nil {
+		return nodeReport{err: err}
+	}
+	r := nodeReport{ranges: []features.Range{}}
+	for _, f := range d.Features {
+		r.ranges = append(r.ranges, features.Range{Name: f.Name, Min: f.Min, Max: f.Max})
+	}
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	request.IncludeSynonyms = true
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(n.ID)),
+		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey},
+	}}
+	response, err := s.ask(ctx, n, request, true)
+	if r.err = err; err != nil {
+		return r
+	}
+	r.err = errors.New("its response is empty")
+	for _, resource := range response.(*kmsg.DescribeConfigsResponse).Resources {
+		r.configs, r.err = resource.Configs, refused(resource.ErrorCode, resource.ErrorMessage)
+	}
+	return r
+}
+
+// addSettings takes the synonyms of min.insync.replicas apart: enabling eligible leader replicas changes which applies.
+func (s *surveyor) addSettings(n *health.Node, configs []kmsg.DescribeConfigsResponseResourceConfig) {
+	values, minimums := map[string]string{}, map[kmsg.ConfigSource]int{}
+	for _, c := range configs {
+		if c.Value == nil {
+			continue
+		}
+		if values[c.Name] = *c.Value; c.Name != minISRKey {
+			continue
+		}
+		minimums[c.Source] = parseMinISR(*c.Value)
+		for _, synonym := range c.ConfigSynonyms {
+			if synonym.Value != nil {
+				minimums[synonym.Source] = parseMinISR(*synonym.Value)
+			}
+		}
+	}
+	if len(minimums) == 0 {
+		return
+	}
+	controller := strings.Contains(values[rolesKey], "controller")
+	n.File = &health.Settings{
+		MinISR:   cmp.Or(minimums[kmsg.ConfigSourceStaticBrokerConfig], minimums[kmsg.ConfigSourceDefaultConfig], 1),
+		AutoJoin: controller && strings.EqualFold(values[autoJoinKey], "true"),
+	}
+	if !s.view.Complete {
+		n.Controller = n.Controller || controller
+		n.DynamicMinISR = minimums[kmsg.ConfigSourceDynamicBrokerConfig]
+		s.view.DefaultMinISR = max(s.view.DefaultMinISR, minimums[kmsg.ConfigSourceDynamicDefaultBrokerConfig])
+	}
+}
+
+// parseMinISR returns 0 for "". The controller has validated other values.
+func parseMinISR(text string) int {
+	if text == "" {
+		return 0
+	}
+	n, _ := strconv.Atoi(strings.TrimSpace(text))
+	return n
+}

@@ -1,0 +1,98 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/health"
+	"kstorage/internal/problem"
+	"kstorage/internal/wire"
+)
+
+// Unregister deletes the registrations of a node that is gone, and returns which. A broker does not show them all, so
+// then it tries both kinds. It calls warn with what it could not see.
+func (m Membership) Unregister(
+	ctx context.Context, id int32, force, dryRun bool, warn func(string),
+) (done health.Registrations, err error) {
+	doing := fmt.Sprintf("unregister node %d", id)
+	survey := Survey{Doing: doing, Partitions: true, ExpectGone: &id}
+	v, _, err := survey.Run(ctx, m.Cluster)
+	if err != nil {
+		return done, err
+	}
+	has, p := health.CanUnregister(v, id, force)
+	if p != nil && errors.Is(p, health.ErrTooEarly) {
+		survey.Pending = func(v *health.View) string {
+			if has, p = health.CanUnregister(v, id, force); p != nil && errors.Is(p, health.ErrTooEarly) {
+				return p.Where
+			}
+			return ""
+		}
+		if v, _, err = survey.Run(ctx, m.Cluster); err != nil {
+			setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
+			return done, err
+		}
+	}
+	for _, text := range v.Unseen {
+		warn(text)
+	}
+	if p != nil || dryRun {
+		return has, m.finding(p)
+	}
+	// A registration that the view has shown may be gone because a broker has repeated the request for a new leader.
+	seen := v.Node(id)
+	if has.Broker {
+		err := m.unregisterBroker(ctx, id)
+		if err != nil && !notRegistered(err) {
+			return done, err
+		}
+		done.Broker = err == nil || seen.Broker && v.Complete
+	}
+	if has.Controller {
+		switch err := m.UnregisterController(ctx, id); {
+		case err == nil || notRegistered(err):
+			done.Controller = err == nil || seen.Controller
+		case cannotUnregister(err) && done.Broker && !seen.Controller:
+			warn(fmt.Sprintf("if node %d was also a controller, that registration stays: kfeatures plan shows it", id))
+		default:
+			return done, err
+		}
+	}
+	if done == (health.Registrations{}) {
+		return done, &problem.Problem{What: "cannot " + doing, Where: "it is not registered"}
+	}
+	return done, nil
+}
+
+// UnregisterController deletes the registration of a controller that is not a voter.
+func (m Membership) UnregisterController(ctx context.Context, id int32) error {
+	q := kmsg.NewPtrUnregisterControllerRequest()
+	q.ControllerID = id
+	err := m.change(ctx, fmt.Sprintf("unregister controller %d", id), q, nil)
+	if cannotUnregister(err) {
+		setFix(err, "check that the id is that of a registered controller that is not a voter\n"+
+			"Kafka cannot unregister a controller below metadata.version 4.4-IV2; if it holds back an upgrade,\n"+
+			health.UnregisterWayOut)
+	}
+	return err
+}
+
+// cannotUnregister reports whether an error of UnregisterController means that the cluster is too old for the request.
+func cannotUnregister(err error) bool {
+	return errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, wire.ErrUnsupported)
+}
+
+func (m Membership) unregisterBroker(ctx context.Context, id int32) error {
+	q := kmsg.NewPtrUnregisterBrokerRequest()
+	q.BrokerID = id
+	return m.change(ctx, fmt.Sprintf("unregister broker %d", id), q, nil)
+}
+
+// notRegistered reports whether an unregistration was refused because there is no such registration.
+func notRegistered(err error) bool {
+	return errors.Is(err, kerr.BrokerIDNotRegistered) || errors.Is(err, kerr.ControllerIDNotRegistered)
+}

@@ -1,0 +1,148 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kstorage/features"
+	"kstorage/internal/health"
+)
+
+// UpgradeSurvey is the view that a plan needs.
+func UpgradeSurvey(doing string) Survey {
+	return Survey{Doing: doing, Registrations: true, Settings: true, Upgrade: true}
+}
+
+// ViewBeforeUpgrade returns as much of a view as health.Consequences and View.StaysStatic need for these levels. Most
+// upgrades need only the present levels. What it cannot see beyond those is no error: the user has named the levels.
+func ViewBeforeUpgrade(ctx context.Context, c *Cluster, levels []features.Level) (*health.View, error) {
+	const doing = "update the features"
+	d, err := c.describe(ctx, doing, AnyNode)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
+	defer cancel()
+	v := &health.View{}
+	if v.SetLevels(d.Levels(), nil); slices.ContainsFunc(levels, v.MakesDynamic) {
+		q, _ := c.DescribeQuorum(ctx)
+		v.SetLevels(d.Levels(), q)
+	}
+	if !slices.ContainsFunc(levels, v.MakesDynamic) && !slices.ContainsFunc(levels, v.EnablesELR) {
+		return v, nil
+	}
+	survey := UpgradeSurvey("check the cluster before the upgrade")
+	survey.Registrations = slices.ContainsFunc(levels, v.EnablesELR)
+	survey.Settings = survey.Registrations
+	full, _, err := survey.Run(ctx, c)
+	if err != nil {
+		v.Unseen = []string{strings.ReplaceAll(err.Error(), "\n", "; ")}
+		return v, nil
+	}
+	return full, nil
+}
+
+// Raise is Cluster.Update for an upgrade. v is from ViewBeforeUpgrade. It judges kraft.version by the voter set, and
+// does not send it to a leader that would only pretend.
+func Raise(
+	ctx context.Context, c *Cluster, v *health.View, levels []features.Level, validateOnly bool,
+) (refused []error, err error) {
+	i := slices.IndexFunc(levels, v.MakesDynamic)
+	if i < 0 {
+		return c.Update(ctx, levels, Upgrade, validateOnly)
+	}
+	static := func(why string) error {
+		return sentence(fmt.Sprintf("The quorum stays static: %s; %s.", why, health.LeaderNeeded))
+	}
+	if why := v.StaysStatic(levels[i]); why != "" {
+		if others := slices.Concat(levels[:i], levels[i+1:]); len(others) > 0 {
+			if refused, err = c.Update(ctx, others, Upgrade, validateOnly); err != nil {
+				return nil, err
+			}
+		}
+		return slices.Insert(refused, i, static(why)), nil
+	}
+	if refused, err = c.Update(ctx, levels, Upgrade, validateOnly); err != nil || validateOnly || refused[i] != nil {
+		return refused, err
+	}
+	if q, err := c.DescribeQuorum(ctx); err != nil {
+		refused[i] = sentence("The request was accepted, but the voters are not confirmed: " + c.reasons(err))
+	} else if !q.Dynamic() {
+		refused[i] = static(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
+	}
+	return refused, nil
+}
+
+// sentence is a refusal of this client, which stands where Kafka's tool prints that of the cluster.
+type sentence string
+
+func (s sentence) Error() string { return string(s) }
+
+// Validate asks by validate-only requests which of the targets the cluster accepts, up to the first that also the view
+// allows. A refusal names a node with its range, which Validate adds to the view: a broker does not show the
+// registrations. The error is for a cluster that did not decide, or did not let this user ask.
+func Validate(ctx context.Context, c *Cluster, v *health.View, targets ...*health.Target) error {
+	for _, t := range targets {
+		if v.Complete && !v.Supports(t) {
+			continue
+		}
+		// Kafka names only one feature. The range of metadata.version tells the most, so that goes first.
+		refusal, err := validate(ctx, c, v, t.Levels[:1])
+		if err == nil && refusal == nil && len(t.Levels) > 1 {
+			refusal, err = validate(ctx, c, v, t.Levels)
+		}
+		if err != nil {
+			return err
+		}
+		if t.Accepted = refusal == nil; !t.Accepted {
+			t.Refusal = refusal.Error()
+		} else if v.Supports(t) {
+			break
+		}
+	}
+	return nil
+}
+
+// askLeaderRelease asks for a level that no node supports. The leader checks itself first, and refuses with its range.
+// If the request fails, the release stays unknown.
+func askLeaderRelease(ctx context.Context, c *Cluster, v *health.View) {
+	defer func(doing string) { c.doing = doing }(c.doing)
+	validate(ctx, c, v, []features.Level{{Name: features.MetadataVersionName, Level: math.MaxInt16}})
+}
+
+// refusedRange matches a refusal of Kafka 3.3 to 4.4 and of kstorage. Only its text has the node and its range.
+var refusedRange = regexp.MustCompile(
+	`feature metadata\.version\. (Broker|Controller|Local controller) (\d+) only supports versions (?:\d+-)?(\d+)`)
+
+func validate(ctx context.Context, c *Cluster, v *health.View, levels []features.Level) (refusal, err error) {
+	refusals, err := c.Update(ctx, levels, Upgrade, true)
+	if refusal = cmp.Or(refusals...); err != nil || refusal == nil {
+		return nil, err
+	}
+	if errors.Is(refusal, kerr.ClusterAuthorizationFailed) {
+		return nil, c.unanswered(Node{ID: -1, Address: c.bootstrap[0]}, refusal)
+	}
+	if m := refusedRange.FindStringSubmatch(refusal.Error()); m != nil {
+		id, _ := strconv.ParseInt(m[2], 10, 32)
+		level, _ := strconv.ParseInt(m[3], 10, 16)
+		n, newest := v.Node(int32(id)), features.MetadataVersion(level)
+		if n.Newest == 0 || newest < n.Newest {
+			n.Newest, n.Ranges = newest, nil // the leader's word counts, also against what the node says itself
+		}
+		if m[1] != "Broker" {
+			n.Controller = true
+		} else if !n.Broker {
+			n.Broker, n.Fenced = true, true // or it would have been listed
+		}
+	}
+	return refusal, nil
+}

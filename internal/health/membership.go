@@ -1,0 +1,140 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/kafkaid"
+	"kstorage/internal/problem"
+)
+
+// The findings about a change of the members. A *problem.Problem wraps them.
+var (
+	ErrNotVoter      = errors.New("not a voter")      // no voter has the node id
+	ErrInvalidChange = errors.New("invalid change")   // the leader would refuse it for another reason
+	ErrNoMajority    = errors.New("no live majority") // the change would stop the quorum
+	ErrTooEarly      = errors.New("too early")        // the obstacle ends by itself, or when a node has started
+)
+
+func finding(kind error, format string, args ...any) *problem.Problem {
+	return &problem.Problem{Where: fmt.Sprintf(format, args...), Err: kind}
+}
+
+func (r Replica) directoryText() string {
+	if r.DirectoryID == uuid.Nil {
+		return "of a static quorum (controller.quorum.voters)"
+	}
+	return "with directory id " + kafkaid.String(r.DirectoryID)
+}
+
+// Without returns the voters after a removal, or why the leader would refuse it.
+func (q *Quorum) Without(id int32, directoryID uuid.UUID) ([]Replica, *problem.Problem) {
+	switch voter, ok := q.Voter(id); {
+	case !ok:
+		return nil, finding(ErrNotVoter, "it is not a voter; the voters are %v", nodeIDs(q.Voters))
+	case voter.DirectoryID != directoryID || !q.Dynamic():
+		return nil, finding(ErrInvalidChange, "it is a voter %s", voter.directoryText())
+	case len(q.Voters) == 1:
+		return nil, finding(ErrInvalidChange, "it is the only voter")
+	}
+	return slices.DeleteFunc(slices.Clone(q.Voters), func(v Replica) bool { return v.NodeID == id }), nil
+}
+
+// With returns the voters after an addition, or why the leader would refuse it.
+func (q *Quorum) With(id int32, directoryID uuid.UUID) ([]Replica, *problem.Problem) {
+	for _, old := range q.Voters {
+		if old.NodeID == id || old.DirectoryID == uuid.Nil {
+			return nil, finding(ErrInvalidChange, "node %d is a voter %s", old.NodeID, old.directoryText())
+		}
+	}
+	return append(slices.Clone(q.Voters), Replica{NodeID: id, DirectoryID: directoryID}), nil
+}
+
+// CheckMajority returns a problem unless a majority of these voters is up. A Kafka leader does not check that.
+func (w *Watch) CheckMajority(voters []Replica) *problem.Problem {
+	if w.HasMajority(voters) {
+		return nil
+	}
+	p := finding(ErrNoMajority, "the voters %v would have no live majority: no fetch from %v in %v",
+		nodeIDs(voters), w.Silent(voters), WatchTime)
+	p.Fix = "nothing was changed; start the controllers that do not fetch, or remove those voters first"
+	return p
+}
+
+// CheckReplacement returns why the voter old must not be removed in favour of its successor with a new directory. The
+// watch must have lasted all of WatchTime, unless old is up.
+func (w *Watch) CheckReplacement(old Replica, directoryID uuid.UUID) *problem.Problem {
+	remaining, p := w.Last.Without(old.NodeID, old.DirectoryID)
+	if w.state(old) != Down {
+		p = finding(ErrInvalidChange, "the voter %s is up, so its disk is not lost", old.directoryText())
+		p.Fix = "nothing was changed; stop that controller, or give the new one another node.id"
+	}
+	if p != nil {
+		return p
+	}
+	if !slices.ContainsFunc(w.Last.Observers, func(r Replica) bool {
+		return r.key() == replicaKey{old.NodeID, directoryID} && w.state(r) == Up
+	}) {
+		p = finding(ErrTooEarly, "the controller with directory id %s has not caught up with the leader",
+			kafkaid.String(directoryID))
+		p.Fix = "nothing was changed; start the controller, or check its log"
+		return p
+	}
+	return w.CheckMajority(remaining)
+}
+
+// Registrations are those that a node has, or may have.
+type Registrations struct{ Broker, Controller bool }
+
+// UnregisterWayOut is for a controller that a Kafka leader cannot unregister.
+const UnregisterWayOut = "start a controller of the new release with this node.id, formatted with " +
+	"--no-initial-controllers and without auto-join: it renews the registration\n" +
+	"then stop it; once metadata.version is 4.4-IV2, it can be unregistered"
+
+// CanUnregister returns the registrations of a node that is gone, or why they must stay. The watch must have lasted all
+// of WatchTime, unless the node is up. force overrules only the replicas of a broker.
+func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Problem) {
+	n := v.Nodes[id]
+	if n == nil {
+		n = &Node{ID: id}
+	}
+	refuse := func(kind error, why, fix string) (Registrations, *problem.Problem) {
+		return Registrations{}, &problem.Problem{Where: why, Fix: fix, Err: kind}
+	}
+	switch doubt := v.doubt(); {
+	case doubt != nil:
+		return refuse(ErrInvalidChange, doubt.What, doubt.Fix)
+	case v.Watch.IsUp(id):
+		return refuse(ErrInvalidChange, "it is up", "stop it first")
+	case v.votes(id):
+		return refuse(ErrInvalidChange, "it is a voter",
+			fmt.Sprintf("remove it first: kstorage quorum remove-controller --controller-id %d", id))
+	case v.Complete && !n.Broker && !n.Controller:
+		return refuse(ErrInvalidChange, "it is not registered", "kfeatures plan lists the registered nodes")
+	}
+	const forceHint = "to unregister it anyway, pass --force"
+	if replicas := v.replicasOn(id); !force && v.Partitions == nil {
+		return refuse(ErrInvalidChange, partitionsUnseen, forceHint)
+	} else if !force && replicas.Count > 0 && n.Broker {
+		return refuse(ErrInvalidChange, "it has replicas of "+replicas.describe("partition"),
+			"reassign these partitions to other brokers\n"+forceHint)
+	}
+	if n.Broker && !n.Fenced {
+		return refuse(ErrTooEarly, "it does not fetch, but is not fenced yet", "check that the broker has stopped")
+	}
+	return Registrations{Broker: n.Broker || !v.Complete, Controller: n.Controller || !v.Complete}, nil
+}
+
+func (v *View) replicasOn(id int32) (t Tally) {
+	if v.Partitions != nil {
+		for p := range v.Partitions {
+			if p.Replicas.Contains(id) {
+				t.add(p)
+			}
+		}
+	}
+	return t
+}

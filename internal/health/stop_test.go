@@ -1,0 +1,156 @@
+package health
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+	"pgregory.net/rapid"
+)
+
+func TestCanStop(t *testing.T) {
+	three, brokers := ids(1, 2, 3), ids(4, 5, 6)
+	with := func(p Partition, down ...int32) cluster {
+		return cluster{voters: three, brokers: brokers, down: down, partitions: []Partition{p}}
+	}
+	full := partition(brokers, brokers, 0)
+	unasked := func(v *View) { v.Node(6).File = nil }
+	for name, test := range map[string]struct {
+		cluster
+		change      func(*View)
+		id          int32
+		assumed     int
+		no, warning string // parts of the reason for a no, and of the warning
+	}{
+		"a voter of three":      {cluster: with(full), id: 1},
+		"the only voter":        {cluster: cluster{voters: ids(1)}, id: 1, no: "no majority"},
+		"another voter is down": {cluster: with(full, 3), id: 2, no: "no majority"},
+		"another voter lags": {
+			cluster: cluster{voters: three, lagging: ids(3)}, id: 2, no: "no majority"},
+		"the voter that is down":                        {cluster: with(full, 3), id: 3},
+		"the leader is cut off, so the voter may be up": {cluster: with(full, 2, 3), id: 3, no: "no majority follows"},
+		"a broker of three":                             {cluster: with(full), id: 4},
+		"a killed broker is still in the ISR": {
+			cluster: with(full, 5), id: 4, no: "below min.insync.replicas; broker 5 is down"},
+		"a silent broker may still lead": {cluster: with(full, 4, 5), id: 4, no: "below min.insync.replicas"},
+		"a fenced broker is down": {
+			cluster: with(full, 4, 5), id: 4, change: func(v *View) { v.Node(4).Fenced = true }},
+		"another broker shuts down": {cluster: with(full), id: 4, no: "broker 5 is shutting down",
+			change: func(v *View) { v.Node(5).Stopping = true }},
+		"the topic needs less":  {cluster: with(partition(brokers, ids(4, 5), 1)), id: 4},
+		"the last of the ISR":   {cluster: with(partition(brokers, ids(4), 1)), id: 4, no: "no leader"},
+		"a partition of others": {cluster: with(partition(ids(5, 6), nil, 0)), id: 4},
+		"one replica":           {cluster: with(partition(ids(4), ids(4), 0)), id: 4, warning: "offline"},
+		"no replica to spare": {
+			cluster: with(partition(ids(4, 5), ids(4, 5), 0)), id: 4, warning: "refuse acks=all"},
+		"none to spare, and one is missing": {cluster: with(partition(brokers, ids(4, 5), 3)), id: 4, no: "below"},
+		"a broker cannot be asked":          {cluster: with(full), change: unasked, id: 4, no: "--min-insync-replicas"},
+		"the operator knows its file":       {cluster: with(full), change: unasked, id: 4, assumed: 2},
+		"the operator is wrong":             {cluster: with(full, 5), id: 4, assumed: 1, no: "below"},
+		"the dynamic default overrides the files": {cluster: with(full, 5), id: 4,
+			change: func(v *View) { unasked(v); v.DefaultMinISR = 1 }},
+		"the next leader has its own minimum": {cluster: with(full, 5), id: 4, no: "below",
+			change: func(v *View) { v.DefaultMinISR, v.Node(6).DynamicMinISR = 1, 2 }},
+		"the topic cannot be read": {cluster: with(partition(brokers, ids(4, 5), UnknownMinISR)), id: 4, assumed: 1,
+			no: "unknown min.insync.replicas"},
+		"the partitions are not seen": {cluster: with(full), id: 1, no: partitionsUnseen,
+			change: func(v *View) { v.Partitions = nil }},
+	} {
+		v := test.view()
+		if test.change != nil {
+			test.change(v)
+		}
+		s, err := CanStop(v, test.id, test.assumed)
+		if err != nil || s.Allowed != (test.no == "") || !strings.Contains(s.Reason, test.no) ||
+			(s.Warnings == nil) != (test.warning == "") || !strings.Contains(strings.Join(s.Warnings, ""), test.warning) {
+			t.Errorf("%s: %+v, %v", name, s, err)
+		}
+	}
+	if s, err := CanStop(with(full).view(), 9, 0); err == nil {
+		t.Errorf("an unknown id: %+v", s)
+	}
+}
+
+// Hiding the settings of brokers or topics never turns a no into a yes, as long as the operator's value is true.
+func TestUnseenNeverCountsAsGood(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		brokers := ids(4, 5, 6, 7)
+		some := func(from []int32, least int) []int32 {
+			return rapid.SliceOfNDistinct(rapid.SampledFrom(from), least, len(from), rapid.ID).Draw(t, "ids")
+		}
+		replicas := some(brokers, 1)
+		c := cluster{voters: ids(1), brokers: brokers, down: some(brokers, 0),
+			partitions: []Partition{partition(replicas, some(replicas, 0), rapid.IntRange(0, 3).Draw(t, "topic"))}}
+		seen, _ := CanStop(c.view(), 4, 0)
+		if c.partitions = slices.Clone(c.partitions); rapid.Bool().Draw(t, "hide the topic") {
+			c.partitions[0].MinISR = UnknownMinISR
+		}
+		v := c.view()
+		for _, id := range some(brokers, 0) {
+			v.Node(id).File = nil
+		}
+		if hidden, _ := CanStop(v, 4, 2*rapid.IntRange(0, 1).Draw(t, "assumed")); hidden.Allowed && !seen.Allowed {
+			t.Fatal(seen.Reason)
+		}
+	})
+}
+
+func TestCanUnregister(t *testing.T) {
+	c := cluster{voters: ids(1, 2, 3), observers: ids(4, 7), brokers: ids(5, 6, 7, 8, 9), down: ids(3, 4, 5, 6, 7, 8),
+		fenced: ids(5, 6, 7, 9), partitions: []Partition{partition(ids(6), nil, 0)}}
+	for name, test := range map[string]struct {
+		id      int32
+		force   bool
+		want    Registrations
+		refusal string
+	}{
+		"a controller":         {id: 4, want: Registrations{Controller: true}},
+		"a broker":             {id: 5, want: Registrations{Broker: true}},
+		"a combined node":      {id: 7, want: Registrations{true, true}},
+		"replicas":             {id: 6, refusal: "replicas of 1 partition (t-0)"},
+		"replicas, with force": {id: 6, force: true, want: Registrations{Broker: true}},
+		"a voter":              {id: 3, force: true, refusal: "it is a voter"},
+		"fenced, but up":       {id: 9, force: true, refusal: "it is up"},
+		"only cut off":         {id: 8, force: true, refusal: "not fenced yet"},
+		"an unknown id":        {id: 10, refusal: "not registered"},
+	} {
+		got, p := CanUnregister(c.view(), test.id, test.force)
+		if got != test.want || p != nil && !strings.Contains(p.Where, test.refusal) {
+			t.Errorf("%s: %+v, %v", name, got, p)
+		}
+	}
+	v := c.view()
+	v.Partitions = nil
+	if _, p := CanUnregister(v, 5, false); p == nil {
+		t.Error("a broker is unregistered although its replicas are not seen")
+	}
+}
+
+func TestCheckReplacement(t *testing.T) {
+	for name, test := range map[string]struct {
+		cluster // observer 9 is the successor of voter 3
+		want    error
+	}{
+		"the disk is lost":          {cluster{down: ids(3)}, nil},
+		"the voter is up":           {cluster{}, ErrInvalidChange},
+		"the successor is down":     {cluster{down: ids(3, 9)}, ErrTooEarly},
+		"the successor is behind":   {cluster{down: ids(3), lagging: ids(9)}, ErrTooEarly},
+		"another voter is down too": {cluster{down: ids(2, 3)}, ErrNoMajority},
+	} {
+		test.voters, test.observers = ids(1, 2, 3), ids(9)
+		var w *Watch
+		for now := int64(1000); now <= 2000; now += 500 {
+			q := test.quorum(now)
+			if q.Observers[0].NodeID = 3; w == nil {
+				w = NewWatch(q)
+			}
+			w.Add(q)
+		}
+		p := w.CheckReplacement(w.Last.Voters[2], uuid.UUID{9})
+		if (p == nil) != (test.want == nil) || p != nil && !errors.Is(p, test.want) {
+			t.Errorf("%s: %v", name, p)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/features"
+	"kstorage/internal/metadata"
+)
+
+// cluster describes a view for a test. Node 1 leads. Its clock is also the high watermark.
+type cluster struct {
+	voters, brokers []int32
+	observers       []int32 // controllers that are no voters
+	down, lagging   []int32
+	fenced          []int32
+	static          bool
+	partitions      []Partition
+}
+
+func ids(list ...int32) []int32 { return list }
+
+func partition(replicas, isr []int32, minISR int) Partition {
+	p := Partition{Topic: "t", Leader: metadata.NoLeader, MinISR: minISR,
+		Replicas: metadata.BrokersOf(replicas...), ISR: metadata.BrokersOf(isr...)}
+	if len(isr) > 0 {
+		p.Leader = isr[0]
+	}
+	return p
+}
+
+func (c cluster) quorum(now int64) *Quorum {
+	q := &Quorum{ClusterID: "id", LeaderID: 1, LeaderEpoch: 3, HighWatermark: now}
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.voters, c.brokers, c.observers)))) {
+		r := Replica{NodeID: id, DirectoryID: uuid.UUID{byte(id)}, LogEndOffset: now, LastFetch: now, LastCaughtUp: now}
+		if slices.Contains(c.down, id) {
+			r.LastFetch = min(now, 1500) // killed at 1000, while its Fetch waited
+		}
+		if slices.Contains(c.lagging, id) {
+			r.LogEndOffset = 5
+		}
+		if !slices.Contains(c.voters, id) {
+			q.Observers = append(q.Observers, r)
+			continue
+		}
+		if c.static {
+			r.DirectoryID = uuid.Nil
+		}
+		q.Voters = append(q.Voters, r)
+	}
+	return q
+}
+
+// view returns a complete view at 3.9. Every node runs Kafka 4.4, and has min.insync.replicas=2 in its file.
+func (c cluster) view() *View {
+	v := &View{Watch: NewWatch(c.quorum(1000)), Complete: true}
+	v.Watch.Add(c.quorum(1500))
+	v.Watch.Add(c.quorum(2000))
+	v.SetLevels([]features.Level{metadataLevel(21)}, v.Watch.Last)
+	for _, r := range v.Watch.Last.Replicas() {
+		n := v.Node(r.NodeID)
+		n.Broker, n.Fenced = slices.Contains(c.brokers, n.ID), slices.Contains(c.fenced, n.ID)
+		n.Controller = slices.Contains(c.voters, n.ID) || slices.Contains(c.observers, n.ID)
+		n.File = &Settings{MinISR: 2}
+		runs(n, "4.4")
+	}
+	v.Partitions = func(yield func(*Partition) bool) {
+		for i, p := range c.partitions {
+			if p.ID = int32(i); !yield(&p) {
+				return
+			}
+		}
+	}
+	return v
+}
+
+// runs gives a node the ranges of a Kafka release.
+func runs(n *Node, release string) {
+	version, _ := features.ParseVersion(release, false)
+	var ranges []features.Range
+	for _, l := range features.Mapping(version) {
+		ranges = append(ranges, features.Range{Name: l.Name, Max: l.Level})
+	}
+	n.Ranges = nil
+	n.Support(ranges)
+}
+
+func TestStatus(t *testing.T) {
+	three, all := ids(1, 2, 3), Requirements{Partitions: true}
+	for name, test := range map[string]struct {
+		cluster
+		Requirements
+		change func(*View)
+		fault  string // "": healthy
+	}{
+		"an observer and a broker are down": {
+			cluster: cluster{voters: three, observers: ids(4), brokers: ids(5), down: ids(4, 5), fenced: ids(5)}},
+		"a voter was just killed": {cluster: cluster{voters: three, down: ids(3)}, fault: "voter 3 is down"},
+		"the followers commit without the leader": {
+			cluster: cluster{voters: three, lagging: ids(1)}, fault: "voter 1 is lagging"},
+		"the fsync of the only voter hangs": {cluster: cluster{voters: ids(1)}, fault: "voter 1 is lagging",
+			change: func(v *View) { v.Watch.Last.Voters[0].LastCaughtUp = 200 }},
+		"too few voters": {cluster: cluster{voters: ids(1, 2)}, Requirements: Requirements{Voters: 3},
+			fault: "the quorum has 2 voters, not 3"},
+		"offline partitions are not asked for": {
+			cluster: cluster{voters: three, partitions: []Partition{partition(ids(4), nil, 0)}}},
+		"many offline partitions": {Requirements: all, fault: "7 offline partitions (t-0, t-1, t-2, t-3, t-4, ...)",
+			cluster: cluster{voters: three, partitions: slices.Repeat([]Partition{partition(ids(4), nil, 0)}, 7)}},
+		"an under-replicated partition": {Requirements: all, fault: "1 under-replicated partition (t-0)",
+			cluster: cluster{voters: three, brokers: three, partitions: []Partition{partition(three, ids(1, 2), 0)}}},
+		"a fenced broker": {Requirements: all, fault: "broker 4 is fenced",
+			cluster: cluster{voters: three, brokers: ids(4), fenced: ids(4)}},
+		"a broker that is down but not fenced yet": {Requirements: all, fault: "broker 4 is down",
+			cluster: cluster{voters: three, brokers: ids(4), down: ids(4)}},
+		"a kstorage broker is always fenced": {Requirements: all,
+			cluster: cluster{voters: three, brokers: ids(4), fenced: ids(4)},
+			change:  func(v *View) { v.Node(4).Ranges = features.Claims(false) }},
+		"the partitions are not seen": {Requirements: all, cluster: cluster{voters: three}, fault: partitionsUnseen,
+			change: func(v *View) { v.Partitions = nil }},
+	} {
+		v := test.view()
+		if test.change != nil {
+			test.change(v)
+		}
+		if s := NewStatus(v, test.Requirements); s.Healthy != (test.fault == "") || !s.Healthy && s.Reason != test.fault {
+			t.Errorf("%s: %t, %s", name, s.Healthy, s.Reason)
+		}
+	}
+}
+
+func TestStatusOfNodes(t *testing.T) {
+	s := NewStatus(cluster{voters: ids(1), observers: ids(2), brokers: ids(1, 4, 5), fenced: ids(4, 5), down: ids(5),
+		lagging: ids(2)}.view(), Requirements{})
+	if !slices.Equal(s.Brokers, []NodeStatus{{1, Up, 0, 0}, {4, Fenced, 0, 0}, {5, Down, 0, 500}}) ||
+		!slices.Equal(s.Observers, []NodeStatus{{2, Up, 1995, 0}}) {
+		t.Errorf("brokers %v, observers %v", s.Brokers, s.Observers)
+	}
+}
+
+func TestSplit(t *testing.T) {
+	for name, test := range map[string]struct {
+		static bool
+		change func(*Quorum)
+		split  bool
+	}{
+		"the same leader":                 {change: func(*Quorum) {}},
+		"an election in between":          {change: func(q *Quorum) { q.LeaderID, q.LeaderEpoch = 2, 4 }},
+		"two leaders in one epoch":        {change: func(q *Quorum) { q.LeaderID = 2 }, split: true},
+		"the node id with another disk":   {change: func(q *Quorum) { q.Voters[0].DirectoryID[1] = 9 }, split: true},
+		"the same static leader":          {static: true, change: func(*Quorum) {}},
+		"a static node id somewhere else": {true, func(q *Quorum) { q.Voters[0].Endpoints = []Endpoint{{Host: "x"}} }, true},
+	} {
+		c := cluster{voters: ids(1, 2, 3), static: test.static}
+		v, other := c.view(), c.quorum(1000)
+		test.change(other)
+		v.Addresses = []Address{{Address: "silent:1"}, {"other:1", "id", other}}
+		if split := v.Split(); (split != nil) != test.split {
+			t.Errorf("%s: %v", name, split)
+		}
+	}
+}
+
+func TestVoterChanges(t *testing.T) {
+	gap := cluster{voters: ids(1, 2), observers: ids(3)}
+	for name, test := range map[string]struct {
+		cluster
+		file  *Settings
+		waits time.Duration
+	}{
+		"between the two steps of auto-join": {gap, &Settings{AutoJoin: true}, joinTime},
+		"a mere observer":                    {gap, &Settings{}, 0},
+		"an observer that cannot be asked":   {gap, nil, mayJoinTime},
+		"an observer that is down":           {cluster{voters: ids(1, 2), observers: ids(3), down: ids(3)}, nil, 0},
+		"a broker":                           {cluster{voters: ids(1, 2), brokers: ids(3)}, nil, 0},
+		"a static quorum":                    {cluster{voters: ids(1, 2), observers: ids(3), static: true}, nil, 0},
+		"it takes an hour to catch up": {
+			cluster{voters: ids(1, 2), observers: ids(3), lagging: ids(3)}, &Settings{AutoJoin: true}, time.Hour},
+	} {
+		v, changes, waited := test.view(), VoterChanges{Timeout: time.Minute}, time.Duration(0)
+		v.Node(3).File = test.file
+		for waited < time.Hour && changes.Pending(v, time.Unix(0, 0).Add(waited)) != "" {
+			waited += time.Second
+		}
+		if waited != test.waits {
+			t.Errorf("%s: waits %v", name, waited)
+		}
+	}
+	v := cluster{voters: ids(1, 2, 3)}.view()
+	v.Watch.Add(cluster{voters: ids(1, 2)}.quorum(2500))
+	if why := new(VoterChanges).Pending(v, time.Time{}); !strings.Contains(why, "just changed") {
+		t.Errorf("a voter was removed during the watch: %q", why)
+	}
+}
