@@ -1,0 +1,27 @@
+#!/bin/sh
+# Restarts the nodes of a cluster one at a time, then raises its feature levels. It works for Kafka and kstorage.
+#
+#   roll.sh ./upgrade-node "1 2 3" --bootstrap-controller kafka1:9093,kafka2:9093,kafka3:9093
+#
+# The first argument is a program that takes a node id. It must stop that node, wait until the process has ended, and
+# start it with the new release. The arguments after the ids go to kstorage and kfeatures: the addresses,
+# --command-config, and --timeout for each wait (default: 30m).
+#
+# The script ends at the first failure, and can be run again.
+set -eu
+
+if [ $# -lt 3 ]; then
+  echo 'usage: roll.sh RESTART_PROGRAM "ID..." --bootstrap-controller ADDRESSES [OPTION...]' >&2
+  exit 1
+fi
+restart=$1 ids=$2
+shift 2
+set -- --timeout 30m "$@"
+
+kstorage status "$@" --partitions --wait
+for id in $ids; do
+  kstorage status "$@" --can-stop "$id" --wait
+  "$restart" "$id"
+  kstorage status "$@" --partitions --wait
+done
+kfeatures "$@" upgrade --latest --wait
