@@ -3,24 +3,36 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
+	"kstorage/internal/raft"
 	"kstorage/internal/record"
+	"kstorage/internal/testing/cluster"
 )
 
 const (
 	backupPartitions = 400_000
 	backupRounds     = 9
+	surveyRounds     = 3
 
 	nodeStart system = "the start of a node"
+	ofBackup  system = "kstorage backup"
 )
 
-// measureBackup compares backup and dump --state with the start of a controller on the same snapshot.
+// measureBackup compares backup and dump --state with the start of a controller on the same snapshot, and plan and
+// status --can-stop with backup.
 func measureBackup(l *lab) ([]*figure, error) {
+	if err := l.build("kfeatures"); err != nil {
+		return nil, err
+	}
 	nodes, err := l.newCluster(ours, 1)
 	if err != nil {
 		return nil, err
@@ -39,7 +51,7 @@ func measureBackup(l *lab) ([]*figure, error) {
 	if saved, err := readContents(m.node.Path("backup")); err != nil || saved != m.contents {
 		return nil, errors.Join(err, fmt.Errorf("the backup has %+v, want %+v", saved, m.contents))
 	}
-	return all, nil
+	return all, m.surveyRounds(&all)
 }
 
 // fillForBackup leaves the controller with a log of the partitions, and its own snapshot of them.
@@ -101,4 +113,83 @@ func (m *million) backupRound(all *figures) error {
 		all.add(nodeStart, startPeak, f)
 	}
 	return nil
+}
+
+// surveyRounds measures the commands that read the metadata as backup does. The brokers fetch, so the commands wait for
+// their signs of life, and --can-stop says yes.
+func (m *million) surveyRounds(all *figures) error {
+	if err := m.node.start(); err != nil {
+		return err
+	}
+	defer m.node.Kill()
+	brokers, err := m.fetchAsBrokers()
+	if err != nil {
+		return err
+	}
+	defer brokers.close()
+	measure := func(program string, args ...string) (seconds, mib float64, err error) {
+		command := func() *exec.Cmd {
+			cmd := exec.Command(m.lab.program(program), args...)
+			cmd.Env = []string{strings.ToUpper(program) + "_BOOTSTRAP_CONTROLLER=" + m.node.Address}
+			return cmd
+		}
+		began := time.Now()
+		if out, err := command().CombinedOutput(); err != nil {
+			return 0, 0, fmt.Errorf("%q: %w\n%s", args, err, out)
+		}
+		seconds = time.Since(began).Seconds()
+		mib, err = peakOf(command())
+		return seconds, mib, err
+	}
+	for range sized(surveyRounds, 1) {
+		backupSeconds, backupMiB, err := measure("kstorage", "backup", "--output", m.node.Path("backup"))
+		if err != nil {
+			return err
+		}
+		for _, command := range []string{"kfeatures plan", "kstorage status --can-stop 7"} {
+			words := strings.Fields(command)
+			seconds, mib, err := measure(words[0], words[1:]...)
+			if err != nil {
+				return err
+			}
+			name := strings.TrimSuffix(command, " 7") + ", 400,000 partitions"
+			f := figure{name: name, unit: "s", rivals: []rival{{ofBackup, 1}}}
+			all.add(ours, seconds, f)
+			all.add(ofBackup, backupSeconds, f)
+			f.name, f.unit = f.name+", peak memory", "MiB"
+			all.add(ours, mib, f)
+			all.add(ofBackup, backupMiB, f)
+		}
+	}
+	return nil
+}
+
+// fetchAsBrokers follows the log from its end, with the id of each registered broker.
+func (m *million) fetchAsBrokers() (*observers, error) {
+	id := clusterID
+	fetch := raft.FetchRequest{
+		ClusterID: &id, MaxWaitMillis: fetchWait, MaxBytes: raft.DefaultConfig().FetchMaxBytes, HighWatermark: raft.Unknown,
+	}
+	err := errors.Join(m.node.until(m.node.registerBroker), m.node.until(func(ctx context.Context) error {
+		q, err := cluster.DescribeQuorum(ctx, m.node.client)
+		if err == nil {
+			fetch.FetchOffset, fetch.Epoch = raft.Offset(q.HighWatermark), raft.Epoch(q.LeaderEpoch)
+		}
+		return err
+	}))
+	if err != nil {
+		return nil, err
+	}
+	fetch.LastFetchedEpoch = fetch.Epoch
+	brokers := &observers{ended: make(chan error, manyBrokers), closing: make(chan struct{})}
+	for broker := range manyBrokers {
+		if broker == m.node.ID { // a combined node
+			continue
+		}
+		fetch.Replica = raft.ReplicaKey{NodeID: raft.NodeID(broker), DirectoryID: uuid.New()}
+		o := &observer{fetch: fetch}
+		brokers.all = append(brokers.all, o)
+		brokers.running.Go(func() { brokers.ended <- o.run(m.node.Address, brokers.closing) })
+	}
+	return brokers, brokers.await(int64(fetch.FetchOffset))
 }
