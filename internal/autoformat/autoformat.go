@@ -91,10 +91,11 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err := n.dirs.checkEmpty(n.required != ""); err != nil {
 		return Result{}, err
 	}
-	if state.Formatted || n.required != "" && n.required != state.ClusterID() {
-		state = rendezvous.State{} // a directory id that has been formatted may have voted
+	trace := n.dirs.trace(state.Proposal != nil && !state.Formatted)
+	if state.Formatted || trace != "" || n.required != "" && n.required != state.ClusterID() {
+		state = rendezvous.State{} // its directory id may have voted, or its proposal is another cluster
 	}
-	n.joinOnly = n.whyJoinOnly(state)
+	n.joinOnly = n.whyJoinOnly(trace)
 	settings, err := n.rehearse()
 	if err != nil {
 		return Result{}, err
@@ -107,8 +108,8 @@ func Run(ctx context.Context, o Options) (Result, error) {
 
 func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" }
 
-func (n *node) whyJoinOnly(state rendezvous.State) string {
-	switch trace := n.dirs.trace(state.Proposal != nil); {
+func (n *node) whyJoinOnly(trace string) string {
+	switch {
 	case !n.Config.IsController:
 		return ""
 	case n.Format.ClusterID != nil:

@@ -38,5 +38,5 @@ func FromQuorum(conf *config.Config, o format.Options, option string, identify f
 		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.MetadataVersion, found.Address))
 	}
 	o.ClusterID, o.ClusterIDFrom = &found.ClusterID, "the controller at "+found.Address
-	return atLevel(o, found.MetadataVersion), nil
+	return atLevel(o, found.MetadataVersion)
 }

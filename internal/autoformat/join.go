@@ -49,7 +49,13 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	if n.Format.ClusterID == nil {
 		o.ClusterIDFrom = "the controller at " + address
 	}
-	o = atLevel(o, level)
+	if n.Kstorage {
+		o.Server = nil
+	}
+	o, err := atLevel(o, level)
+	if err != nil {
+		return Result{}, err
+	}
 	plan, err := n.apply(o)
 	r := Result{Outcome: Joined, Plan: plan}
 	r.Notes = append(r.Notes, fmt.Sprintf("The node joins the cluster %s of the controller at %s.", id, address))
@@ -96,10 +102,16 @@ func kafkaCannotJoin(level features.MetadataVersion, address string) string {
 
 // atLevel makes o write files that every server can read which can join a cluster at this level. The cluster has its
 // own levels, so those of o, which are for a new cluster, do not count.
-func atLevel(o format.Options, level features.MetadataVersion) format.Options {
+func atLevel(o format.Options, level features.MetadataVersion) (format.Options, error) {
 	o.Release, o.Features = 0, nil
 	if !level.Production() || level.SupportsClusterID() {
-		return o
+		return o, nil
+	}
+	if o.Server != nil && !o.Server.DefaultVersion(o.Unstable).Includes(level) {
+		return o, &problem.Problem{
+			What: fmt.Sprintf("the cluster's metadata.version %s is too new for Kafka %s", level, o.Server),
+			Fix:  "run Kafka " + level.Release() + " or newer on this node, and correct or remove --kafka-version",
+		}
 	}
 	oldest, _ := features.ParseRelease("3.9")
 	if o.Release = level; !o.StaticVoters || len(o.Scram) > 0 {
@@ -110,7 +122,7 @@ func atLevel(o format.Options, level features.MetadataVersion) format.Options {
 			o.Server = oldest
 		}
 	}
-	return o
+	return o, nil
 }
 
 // abbreviate lists the first names.

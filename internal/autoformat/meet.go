@@ -45,7 +45,7 @@ func (n *node) meet(ctx context.Context, settings rendezvous.Settings, state ren
 	Result, error,
 ) {
 	connect, err := n.connector()
-	if err != nil {
+	if err != nil && len(n.peers()) > 0 {
 		return Result{}, err
 	}
 	cfg := rendezvous.Config{Peers: n.peers(), Bootstraps: n.bootstraps(), ClusterID: n.required, Settings: settings}

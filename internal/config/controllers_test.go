@@ -1,6 +1,9 @@
 package config
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestOtherControllers(t *testing.T) {
 	for _, tt := range []struct {
@@ -18,6 +21,24 @@ func TestOtherControllers(t *testing.T) {
 			"\ncontroller.quorum.bootstrap.servers="+tt.server)
 		if _, others := c.OtherControllers(func() string { return "node1.example.com" }); len(others) != tt.others {
 			t.Errorf("%+v: got %q", tt, others)
+		}
+	}
+}
+
+func TestInitialVoters(t *testing.T) {
+	const servers, voters = "controller.quorum.bootstrap.servers=", "controller.quorum.voters="
+	for _, tt := range []struct{ advertised, quorum, addresses, self string }{
+		{"a:1", servers + "b:1,A:1,a:1", "a:1 b:1", "a:1"},
+		{"a:1", servers + "localhost:1", "localhost:1", ""},
+		{":1", servers + "node1:1,node2:1", "node1:1 node2:1", "node1:1"},
+		{":1", servers + "node1:1,localhost:1", "localhost:1 node1:1", ""},
+		{"a:1", servers + "all:1\n" + voters + "1@x:1,2@a:1", "a:1 x:1", "x:1"},
+	} {
+		c := mustParse(t, base+"node.id=1\nprocess.roles=controller\nlisteners=CONTROLLER://:1\n"+
+			"advertised.listeners=CONTROLLER://"+tt.advertised+"\n"+tt.quorum)
+		addresses, self := c.InitialVoters(func() string { return "node1.example.com" })
+		if strings.Join(addresses, " ") != tt.addresses || self != tt.self {
+			t.Errorf("%+v: got %q and %q", tt, addresses, self)
 		}
 	}
 }

@@ -1,0 +1,89 @@
+package rendezvous
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+var voters = []Voter{{"a", 1, uuid.UUID{1}}, {"b", 2, uuid.UUID{2}}, {"c", 3, uuid.UUID{3}}}
+
+// expect checks the action at a time after the start.
+func expect(t *testing.T, m *Machine, at time.Duration, want Action) {
+	t.Helper()
+	if step := m.Next(time.Unix(1, 0).Add(at)); step.Action != want {
+		t.Fatalf("after %v: %+v, want action %d", at, step, want)
+	}
+}
+
+func leaderOf(cluster string) Response {
+	return Response{Kind: Running, Status: Status{ClusterID: cluster}, HasLeader: true}
+}
+
+func TestJoinWaitsBrieflyForAnotherCluster(t *testing.T) {
+	m := New(Config{Peers: []string{"b", "c"}}, State{})
+	m.Response("b", Status{}, leaderOf("X"))
+	expect(t, m, 0, Wait)
+	expect(t, m, grace, Join)
+	m.Response("c", Status{}, leaderOf("Y"))
+	expect(t, m, time.Hour, Wait)
+}
+
+func TestJoinsOnlyTheRequiredCluster(t *testing.T) {
+	m := New(Config{Peers: []string{"b", "c"}, ClusterID: "Y"}, State{})
+	m.Response("b", Status{}, leaderOf("X"))
+	expect(t, m, time.Hour, Wait)
+	m.Response("c", Status{}, leaderOf("Y"))
+	if step := m.Next(time.Time{}); step.Action != Join || step.Address != "c" {
+		t.Errorf("%+v", step)
+	}
+}
+
+func TestDisagreement(t *testing.T) {
+	for name, c := range map[string]struct {
+		peer string
+		then Response
+		want Action
+	}{
+		"the peer has failed too": {"b", Response{}, Fail},
+		"the peer was corrected":  {"b", Response{Kind: Waiting, Status: Status{Voter: voters[1]}}, Wait},
+		"a cluster has a leader":  {"c", leaderOf("X"), Join},
+		"one name has two nodes":  {"b", Response{Kind: Waiting, Status: Status{Voter: voters[2]}}, Fail},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := New(Config{Peers: []string{"b", "c"}, Bootstraps: true, Settings: Settings{"level": "1"}},
+				State{Voter: voters[0]})
+			other := Response{Kind: Waiting, Status: Status{Voter: voters[1]}, Settings: Settings{"level": "2"}}
+			m.Response("b", Status{}, other)
+			expect(t, m, 0, Wait)
+			m.Response(c.peer, Status{}, c.then)
+			expect(t, m, grace, c.want)
+		})
+	}
+}
+
+func TestFormattedNodeGoesOn(t *testing.T) {
+	formatted := func() *Machine {
+		return New(Config{Peers: []string{"b", "c"}, Bootstraps: true}, State{voters[0], voters, true})
+	}
+	status := func(i int) Status { return Status{voters[i], clusterID(voters), true} }
+
+	alone := formatted()
+	expect(t, alone, 0, Wait)
+	expect(t, alone, longLinger-1, Wait)
+	expect(t, alone, longLinger, Finish)
+
+	m := formatted()
+	m.Request(status(1))
+	m.Request(Status{voters[2], "another", true})
+	expect(t, m, 0, Wait)
+	expect(t, m, shortLinger, Finish)
+
+	m = formatted()
+	m.Request(status(1))
+	m.Response("c", Status{}, Response{Kind: Waiting, Status: status(2)})
+	expect(t, m, 0, Wait) // the request was sent before this node was formatted
+	m.Response("c", m.Status(), Response{Kind: Waiting, Status: status(2)})
+	expect(t, m, 0, Finish)
+}

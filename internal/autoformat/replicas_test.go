@@ -1,0 +1,81 @@
+package autoformat
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/backup"
+	"kstorage/internal/config"
+	"kstorage/internal/metadata"
+	"kstorage/internal/record"
+)
+
+func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
+	of, none := metadata.BrokersOf, metadata.NoLeader
+	const unclean = "unclean.leader.election.enable"
+	for _, c := range []struct {
+		name        string
+		p           metadata.Partition // the empty broker is 1; the replicas are 1, 2 and 3 unless set
+		topic, file string             // their values of unclean
+		kept, waits bool
+	}{
+		{name: "another replica leads", p: metadata.Partition{Leader: 2, ISR: of(2, 3)}},
+		{name: "not fenced yet", p: metadata.Partition{Leader: 2, ISR: of(1, 2)}, waits: true},
+		{name: "last in sync", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(1)}, waits: true},
+		{name: "last in sync, on a disk that is left", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(1)},
+			kept: true},
+		{name: "only replica", p: metadata.Partition{Leader: none, LeaderEpoch: 1, Replicas: of(1), ISR: of(1)}},
+		{name: "no replica", p: metadata.Partition{Leader: none, LeaderEpoch: 1, Replicas: of(2, 3)}, file: "true"},
+		{name: "restored", p: metadata.Partition{Leader: none, ISR: of(1), LastKnownELR: of(1)}},
+		{name: "another is last in sync", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}},
+		{name: "only eligible one", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ELR: of(1)}, waits: true},
+		{name: "last known leader", waits: true,
+			p: metadata.Partition{Leader: none, LeaderEpoch: 1, ELR: of(1, 2), LastKnownELR: of(1)}},
+		{name: "another is the last known leader",
+			p: metadata.Partition{Leader: none, LeaderEpoch: 1, ELR: of(1, 2), LastKnownELR: of(2)}},
+		{name: "unclean topic", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}, topic: "true", waits: true},
+		{name: "unclean file", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}, file: "true", waits: true},
+		{name: "clean topic", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}, topic: "false", file: "true"},
+		{name: "unclean with a leader", p: metadata.Partition{Leader: 2, ISR: of(2)}, topic: "true"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			text := "process.roles=broker\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.bootstrap.servers=c:1\n"
+			if c.file != "" {
+				text += unclean + "=" + c.file
+			}
+			conf, err := config.Parse(config.Input{Content: []byte(text)}, nil)
+			must(t, err)
+			image, id := metadata.NewImage(), uuid.UUID{1}
+			topic := record.New(record.Topic, 0)
+			topic.SetText("Name", "orders")
+			topic.SetUUID("TopicId", id)
+			must(t, image.Replay(topic, 0))
+			if c.topic != "" {
+				setting := record.New(record.Config, 0)
+				setting.SetInt("ResourceType", int64(config.OfTopic))
+				setting.SetText("ResourceName", "orders")
+				setting.SetText("Name", unclean)
+				setting.SetText("Value", c.topic)
+				must(t, image.Replay(setting, 1))
+			}
+			if c.p.Replicas.Len() == 0 {
+				c.p.Replicas = of(1, 2, 3)
+			}
+			c.p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, c.p.Replicas.Len())...)
+			must(t, image.SetPartition(id, c.p))
+			p := checkReplicas(&backup.Backup{Image: image}, conf, map[string]bool{"orders-0": c.kept})
+			if (p != nil) != c.waits || p != nil && !strings.Contains(p.Where, "orders-0") {
+				t.Errorf("waits for %v", p)
+			}
+		})
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
