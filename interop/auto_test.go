@@ -1,0 +1,251 @@
+//go:build interop
+
+package interop
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/errorcode"
+	"kstorage/interop/kafkajars"
+	"kstorage/metaprops"
+)
+
+func onlyWithAll(t *testing.T) {
+	t.Helper()
+	if !all() {
+		t.Skip("it needs INTEROP_ALL=1")
+	}
+	t.Parallel()
+}
+
+// autoKafka is an engine that runs `kstorage format --auto && kafka-server-start.sh`. flags are more options of format.
+func autoKafka(r *release, flags ...string) engine {
+	return engine{name: "Kafka " + r.version, start: func(t *testing.T, n *node) *server {
+		t.Helper()
+		r.archived.Do(func() { r.makeArchive(t) })
+		cmd := r.java("info", "-XX:SharedArchiveFile="+r.archive, "InteropHost", "server", n.config)
+		line := `"$0" format --auto --config "$CONFIG" --timeout 4m ` + strings.Join(flags, " ") + ` && exec "$@"`
+		shell := exec.Command("sh", append([]string{"-c", line, lab.kstorage}, cmd.Args...)...)
+		shell.Dir, shell.Env = cmd.Dir, []string{"PATH=" + os.Getenv("PATH"), "CONFIG=" + n.config}
+		return runServer(t, n, shell)
+	}}
+}
+
+func startAuto(t *testing.T, n *node, flags ...string) *server {
+	t.Helper()
+	cmd := exec.Command(lab.kstorage, append([]string{"start", "--auto", n.config}, flags...)...)
+	cmd.Dir, cmd.Env = lab.scratch, []string{"PATH=" + os.Getenv("PATH")}
+	return runServer(t, n, cmd)
+}
+
+func kafka39(t *testing.T) *release {
+	t.Helper()
+	jars, err := kafkajars.Version("pom.xml", "3.9.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newRelease("3.9.1", jars)
+	r.jars = withoutLog4j1(t, jars)
+	return r
+}
+
+func loseDisk(t *testing.T, s *server) {
+	t.Helper()
+	killServers(s)
+	if err := os.RemoveAll(s.node.metadata); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func storedIDs(n *node) metaprops.Properties {
+	return metaprops.Load(n.dirs, n.metadata, nil).Dirs[0].Properties
+}
+
+func checkOneCluster(t *testing.T, nodes ...*node) {
+	t.Helper()
+	for _, n := range nodes {
+		if id, first := storedIDs(n).ClusterID, storedIDs(nodes[0]).ClusterID; id == "" || id != first {
+			t.Fatalf("node %d has the cluster id %q, node %d has %q", n.id, id, nodes[0].id, first)
+		}
+	}
+}
+
+// waitVoters waits until the present disks of the nodes are the voters.
+func waitVoters(t *testing.T, nodes ...*node) {
+	t.Helper()
+	waitQuorum(t, "the voters", nodes, func(q quorumState) bool {
+		return len(q.voters) == len(nodes) && !slices.ContainsFunc(q.voters, func(v replica) bool {
+			return metaprops.DirectoryID(v.directoryID) != storedIDs(nodes[v.id-1]).DirectoryID || v.end < q.highWatermark
+		})
+	})
+	checkOneCluster(t, nodes...)
+}
+
+// TestAutoReplacesEachDisk runs three combined Kafka nodes with one line. An empty node binds its controller listener
+// until its old broker session has expired, so the running nodes connect to it meanwhile.
+func TestAutoReplacesEachDisk(t *testing.T) {
+	onlyWithAll(t)
+	folder, line := t.TempDir(), autoKafka(lab.kafka)
+	var nodes []*node
+	for id := 1; id <= 3; id++ {
+		nodes = append(nodes, newNode(t, folder, id, "broker,controller", []string{"d1"},
+			"controller.quorum.auto.join.enable=true", "metadata.log.max.record.bytes.between.snapshots=1000"))
+	}
+	for _, n := range nodes {
+		n.write(t, bootstrapServers(nodes...))
+	}
+	servers := startAll(t, line, nodes...)
+	waitVoters(t, nodes...)
+	c := &carried{admin: []string{"--bootstrap-server", nodes[0].brokerAddress()}}
+	c.create(t, "orders", "--partitions 2 --replication-factor 3")
+	produce(t, nodes[0], "orders")
+	for i, n := range nodes {
+		c.waitPartitions(t, "all replicas in sync", partition.inSync)
+		loseDisk(t, servers[i])
+		servers[i] = line.start(t, n)
+		servers[i].wait(t, "The node joins the cluster")
+		servers[i].wait(t, started)
+		waitVoters(t, nodes...)
+	}
+	c.waitPartitions(t, "all replicas in sync", partition.inSync)
+	checkRecords(t, nodes[0], "orders", 2)
+}
+
+// TestAutoKafka39 bootstraps Kafka 3.9. A later controller gets its files from the cluster's level alone.
+func TestAutoKafka39(t *testing.T) {
+	onlyWithAll(t)
+	folder, older := t.TempDir(), kafka39(t)
+	nodes := quorumOf(t, folder, 3)
+	servers := startAll(t, autoKafka(older, "--kafka-version", "3.9.1"), nodes...)
+	waitVoters(t, nodes...)
+
+	later := newNode(t, folder, 4, "controller", []string{"d1"}).write(t, bootstrapServers(nodes...))
+	if r := byKstorage.run(t, later, "format", "--cluster-id-from-quorum"); r.exit != 0 {
+		t.Fatal(r)
+	}
+	s := older.start(t, later)
+	s.wait(t, started)
+	waitFollowing(t, nodes, later)
+	killServers(s)
+
+	// Kafka 3.9 has no auto-join, so the warning's command gives the node its vote back.
+	loseDisk(t, servers[2])
+	s = autoKafka(older).start(t, nodes[2])
+	_, command, _ := strings.Cut(s.wait(t, "^WARNING: voter 3 has the directory id"), "replace that voter: kstorage ")
+	s.wait(t, started)
+	waitFollowing(t, nodes, nodes[2])
+	if r := kstorage(t, folder, nil, strings.Fields(command)...); r.exit != 0 {
+		t.Fatal(r)
+	}
+	waitVoters(t, nodes...)
+}
+
+func TestAutoStaticQuorum(t *testing.T) {
+	onlyWithAll(t)
+	nodes, line := quorumOf(t, t.TempDir(), 3), autoKafka(lab.kafka)
+	for _, n := range nodes {
+		n.write(t, staticVoters(nodes...))
+	}
+	servers := startAll(t, line, nodes...)
+	loseDisk(t, servers[0])
+	line.start(t, nodes[0]).wait(t, started)
+	waitFollowing(t, nodes, nodes...)
+	checkOneCluster(t, nodes...)
+}
+
+// TestAutoSecured bootstraps with client certificates and an authorizer. Without INTEROP_ALL, only one controller is
+// Kafka. Then a broker joins whose user has only the permission that every broker has.
+func TestAutoSecured(t *testing.T) {
+	t.Parallel()
+	c := newGuarded(t, 3, 3)
+	var servers []*server
+	for i, n := range c.controllers {
+		if i == 0 || all() {
+			servers = append(servers, autoKafka(lab.kafka).start(t, n))
+		} else {
+			servers = append(servers, startAuto(t, n))
+		}
+	}
+	for _, s := range servers {
+		s.wait(t, started)
+	}
+	checkOneCluster(t, c.controllers...)
+
+	broker := c.brokers[2] // no super user
+	waitsFor := func(text string) {
+		t.Helper()
+		eventually(t, text, func() error {
+			if r := byKstorage.run(t, broker, "format", "--auto", "--timeout", "1s"); !strings.Contains(r.stderr, text) {
+				return errors.New(r.String())
+			}
+			return nil
+		})
+	}
+	waitsFor("the CLUSTER_ACTION permission")
+	grant := &kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: "kafka-cluster", Principal: "User:CN=node6", Host: "*",
+		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationClusterAction,
+		PermissionType: kmsg.ACLPermissionTypeAllow,
+	}}}
+	eventually(t, "the ACL", func() error {
+		for _, n := range c.controllers {
+			if errorcode.Of(call(t, c.folder, n.controllerAddress(), "admin").ask(t, grant)) == 0 {
+				return nil
+			}
+		}
+		return errors.New("no active controller")
+	})
+	waitsFor("the ALTER permission on the cluster, or add it to super.users of the controllers, or pass --cluster-id")
+	if r := byKstorage.run(t, broker, "format", "--auto", "-t", storedIDs(c.controllers[0]).ClusterID); r.exit != 0 {
+		t.Fatal(r)
+	}
+}
+
+// TestAutoKeepsOtherReplicas loses the disk of the last replica in sync, and follows the advice. Kafka 3.9 has no
+// eligible leader replicas.
+func TestAutoKeepsOtherReplicas(t *testing.T) {
+	onlyWithAll(t)
+	for _, r := range []*release{lab.kafka, kafka39(t)} {
+		t.Run(r.version, func(t *testing.T) {
+			folder, line := t.TempDir(), autoKafka(r)
+			controller := quorumOf(t, folder, 1)[0]
+			startAuto(t, controller, "--release-version", r.version)
+			last := newNode(t, folder, 2, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
+			other := newNode(t, folder, 3, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
+			servers := startAll(t, line, last, other)
+			c := &carried{admin: []string{"--bootstrap-server", other.brokerAddress()}}
+			c.create(t, "orders", "--replica-assignment 2:3,2:3")
+			produce(t, last, "orders")
+			stopServers(t, servers[1])
+			loseDisk(t, servers[0])
+
+			startAll(t, line, other)
+			s := line.start(t, last)
+			s.wait(t, "^Waiting for other leaders: the empty broker 2 .*: orders-0, orders-1$")
+			const advice = "--election-type unclean --topic TOPIC --partition N"
+			eventually(t, "the advice", func() error {
+				if r := byKstorage.run(t, last, "format", "--auto", "--timeout", "1s"); !strings.Contains(r.stderr, advice) {
+					return errors.New(r.String())
+				}
+				return nil
+			})
+			if _, err := os.Stat(filepath.Join(last.metadata, metaprops.FileName)); err == nil {
+				t.Fatal("the empty broker is formatted")
+			}
+			for _, index := range []string{"0", "1"} {
+				c.tool(t, electionTool, strings.NewReplacer("TOPIC", "orders", "N", index).Replace(advice))
+			}
+			s.wait(t, started)
+			c.waitPartitions(t, "all replicas in sync", partition.inSync)
+			checkRecords(t, last, "orders", 2)
+		})
+	}
+}
