@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/apis"
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
@@ -92,10 +93,9 @@ func (n *node) listen(respond responder) (stop func(), err error) {
 	versions := wire.VersionInfo{SupportedFeatures: features.Claims(conf.UnstableFeatureVersions), FinalizedEpoch: -1}
 	server := wire.NewServer(wire.ServerConfig{
 		Listener: name, Handler: respond, Security: protection, Logger: n.Log,
-		APIs: append(slices.Clone(wire.RaftAPIs), wire.API{Key: int16(kmsg.DescribeCluster), Max: 1},
-			wire.API{Key: int16(kmsg.SASLHandshake), Max: 1}, wire.API{Key: int16(kmsg.SASLAuthenticate), Max: 2}),
+		APIs:     apis.ControllerAPIs, // a Kafka broker does not disconnect from a controller that lacks one
 		Versions: func() wire.VersionInfo { return versions },
-		Limits:   wire.NewLimits(1000, 0), MaxFrameBytes: 64 << 10, IdleTimeout: time.Minute,
+		Limits:   wire.NewLimits(1000, 0), IdleTimeout: time.Minute,
 	})
 	go server.Serve(listener) //nolint:errcheck // the peers report a listener that fails
 	return func() { server.Close(); listener.Close() }, nil
