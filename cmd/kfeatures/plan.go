@@ -67,7 +67,7 @@ func (s *session) plan(ctx *urfave.Context) error {
 	}
 	planner := health.Planner{View: v, Connection: cli.Connection(ctx)}
 	var plan *health.Plan
-	command := fmt.Sprintf("%s %s %s --", program, planner.Connection, upgrade)
+	command := fmt.Sprintf("%s %s %s --", s.Program, planner.Connection, upgrade)
 	if ctx.IsSet(releaseVersion) {
 		plan = planner.Release(targets[0])
 		command += releaseVersion + " " + plan.Release

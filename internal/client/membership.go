@@ -193,7 +193,7 @@ func (m Membership) committed(ctx context.Context, has func(*Quorum) bool) (ok b
 			first = q
 		}
 		uncommitted := func(r Replica) bool { return r.LogEndOffset > q.HighWatermark }
-		if ok = !slices.ContainsFunc(first.Replicas(), uncommitted); !ok {
+		if ok = !slices.ContainsFunc(slices.Collect(first.Replicas()), uncommitted); !ok {
 			return &notReady{err: errors.New("the voter set is not committed yet")}
 		}
 		return nil

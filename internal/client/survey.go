@@ -136,7 +136,7 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 		return err
 	}
 	s.view.SetLevels(d.Levels(), q)
-	for _, r := range q.Replicas() {
+	for r := range q.Replicas() {
 		s.view.Node(r.NodeID)
 	}
 	if s.options.Controllers {

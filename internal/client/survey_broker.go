@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -57,15 +57,12 @@ func (s *surveyor) addPartitions(ctx context.Context, broker Node) error {
 	if err != nil {
 		return err
 	}
-	var rows []health.Partition
 	minimums := map[string]int{} // of the topics on the node that stops
 	for _, t := range topics {
-		if err := refused(t.ErrorCode, nil); err != nil || t.Topic == nil {
-			return &notReady{err: s.unanswered(broker, errors.Join(err, errors.New("a topic is not described")))}
+		if t.ErrorCode != 0 || t.Topic == nil {
+			return &notReady{err: fmt.Errorf("%v does not describe every topic: error %d", broker, t.ErrorCode)}
 		}
 		for _, p := range t.Partitions {
-			rows = append(rows, health.Partition{Topic: *t.Topic, ID: p.Partition, Leader: p.Leader,
-				Replicas: metadata.BrokersOf(p.Replicas...), ISR: metadata.BrokersOf(p.ISR...)})
 			for _, id := range p.Replicas {
 				if n := s.view.Node(id); !n.Broker {
 					n.Broker, n.Fenced = true, true
@@ -80,9 +77,14 @@ func (s *surveyor) addPartitions(ctx context.Context, broker Node) error {
 		return err
 	}
 	s.view.Partitions = func(yield func(*health.Partition) bool) {
-		for i := range rows {
-			if rows[i].MinISR = minimums[rows[i].Topic]; !yield(&rows[i]) {
-				return
+		var row health.Partition
+		for _, t := range topics {
+			row.Topic, row.MinISR = *t.Topic, minimums[*t.Topic]
+			for _, p := range t.Partitions {
+				row.ID, row.Leader = p.Partition, p.Leader
+				if row.Replicas, row.ISR = metadata.BrokersOf(p.Replicas...), metadata.BrokersOf(p.ISR...); !yield(&row) {
+					return
+				}
 			}
 		}
 	}

@@ -38,10 +38,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	ctx, cancel := context.WithTimeout(ctx, min(nodeTimeout, s.Remaining()/2))
 	defer cancel()
 	v := s.view
-	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(s.addresses)), func(id int32) bool {
-		_, votes := v.Watch.Last.Voter(id)
-		return !v.Watch.IsUp(id) || votes && !s.Registrations
-	})
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(s.addresses)), func(id int32) bool { return !s.needs(v.Node(id)) })
 	reports := make([]nodeReport, len(ids))
 	var requests sync.WaitGroup
 	for i, id := range ids {
@@ -62,11 +59,18 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		}
 		// A broker that was killed and restarted fetches long before it serves, and stays in the ISR until it is fenced.
 		n.Unreachable = r.ranges == nil && s.Stopping != nil && !s.MinISRSet && !s.options.Controllers
-		if s.Registrations && !n.Fenced && (s.Stopping != nil || s.Upgrade) {
+		if !n.Fenced && (s.Stopping != nil || s.Upgrade) {
 			s.unseen("cannot read the settings of node %d: %s", n.ID, s.reasons(r.err))
 		}
 	}
 	return outdated
+}
+
+// needs reports whether a verdict can depend on what a node says about itself.
+func (s *surveyor) needs(n *health.Node) bool {
+	_, votes := s.view.Watch.Last.Voter(n.ID)
+	mayJoin, mayBeKstorage := s.Pending != nil && !votes, s.Partitions && n.Fenced && n.Ranges == nil
+	return s.view.Watch.IsUp(n.ID) && (s.Stopping != nil || s.Upgrade || mayJoin || mayBeKstorage)
 }
 
 // askNode tries the addresses of a node in turn.

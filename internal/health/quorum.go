@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"iter"
 	"net"
 	"slices"
 	"strconv"
@@ -56,7 +57,17 @@ func (q *Quorum) Dynamic() bool {
 }
 
 // Replicas returns the voters and the observers.
-func (q *Quorum) Replicas() []Replica { return slices.Concat(q.Voters, q.Observers) }
+func (q *Quorum) Replicas() iter.Seq[Replica] {
+	return func(yield func(Replica) bool) {
+		for _, group := range [][]Replica{q.Voters, q.Observers} {
+			for _, r := range group {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // now returns the time of the description by the leader's clock.
 func (q *Quorum) now() int64 {
@@ -74,12 +85,12 @@ func nodeIDs(replicas []Replica) (ids []int32) {
 
 // Leader returns the leader. While it removes itself from the voters, it is among the observers.
 func (q *Quorum) Leader() (Replica, bool) {
-	all := q.Replicas()
-	i := slices.IndexFunc(all, func(r Replica) bool { return r.NodeID == q.LeaderID })
-	if i < 0 {
-		return Replica{}, false
+	for r := range q.Replicas() {
+		if r.NodeID == q.LeaderID {
+			return r, true
+		}
 	}
-	return all[i], true
+	return Replica{}, false
 }
 
 // MaxFollowerLag returns how far the slowest voter is behind the leader, in records and in milliseconds. -1: not known.

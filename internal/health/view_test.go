@@ -61,7 +61,7 @@ func (c cluster) view() *View {
 	v.Watch.Add(c.quorum(1500))
 	v.Watch.Add(c.quorum(2000))
 	v.SetLevels([]features.Level{metadataLevel(21)}, v.Watch.Last)
-	for _, r := range v.Watch.Last.Replicas() {
+	for r := range v.Watch.Last.Replicas() {
 		n := v.Node(r.NodeID)
 		n.Broker, n.Fenced = slices.Contains(c.brokers, n.ID), slices.Contains(c.fenced, n.ID)
 		n.Controller = slices.Contains(c.voters, n.ID) || slices.Contains(c.observers, n.ID)

@@ -40,7 +40,7 @@ func (w *Watch) Add(q *Quorum) bool {
 		return false
 	}
 	before := w.Last.now()
-	for _, r := range q.Replicas() {
+	for r := range q.Replicas() {
 		if r.LastFetch > before {
 			w.fetches[r.key()]++
 		}
@@ -78,7 +78,7 @@ func (w *Watch) state(r Replica) NodeState {
 // replica returns the entry of a node. Of a node whose disk was replaced, that is the one that fetched last.
 func (w *Watch) replica(id int32) Replica {
 	last := Replica{NodeID: id, LogEndOffset: -1, LastFetch: -1, LastCaughtUp: -1}
-	for _, r := range w.Last.Replicas() {
+	for r := range w.Last.Replicas() {
 		if r.NodeID == id && r.LastFetch > last.LastFetch {
 			last = r
 		}
