@@ -15,6 +15,7 @@ type bootstrap struct {
 	records   []record.Record
 	requested raft.Epoch // in which this leader has asked the core for permission
 	granted   raft.Epoch // in which it has got it
+	marked    bool       // Storage.MarkLog was called
 }
 
 func (m *Metadata) isActive() bool { return m.active != nil && !m.active.writer.deposed }
@@ -31,6 +32,7 @@ func (m *Metadata) activate() error {
 			return err
 		}
 	}
+	m.markLog()
 	if !leads || m.active != nil {
 		return nil
 	}
@@ -69,6 +71,20 @@ func (m *Metadata) activate() error {
 			"run kfeatures downgrade --release-version 4.4 --wait", "metadata.version", level)
 	}
 	return nil
+}
+
+// markLog lets the storage note that the cluster is bootstrapped, so that a later start does not take a lost log for a
+// new one. A follower loads records before it has synced them, and a crash could still leave its log empty. It then
+// tries again at the next commit.
+func (m *Metadata) markLog() {
+	if m.bootstrap.marked || m.loader.Image().MetadataVersion() == 0 || m.identity.clusterID == "" {
+		return
+	}
+	var synced raft.Offset
+	if err := m.host.Inspect(func(c *raft.Core) { synced = c.Status().SyncedEnd }); err == nil && synced > 0 {
+		m.bootstrap.marked = true
+		m.cfg.Storage.MarkLog()
+	}
 }
 
 // requestBootstrap asks the core whether this leader may bootstrap the cluster, which may take seconds.

@@ -92,3 +92,25 @@ func TestInterruptedBootstrapFinishes(t *testing.T) {
 		}
 	}
 }
+
+// markedStorage counts the calls of MarkLog.
+type markedStorage struct {
+	Storage
+	marks int
+}
+
+func (s *markedStorage) MarkLog() { s.marks++ }
+
+// The log is marked once, and only when no crash can leave it empty.
+func TestMarkLog(t *testing.T) {
+	n := newTestNode(t, clusterA, [][]byte{level(33)})
+	storage := &markedStorage{Storage: n}
+	n.metadata.cfg.Storage = storage
+	// Before its first step, the core reports that nothing is synced, like that of a follower after its first Fetch.
+	if n.must(n.metadata.Apply(raft.Committed{HighWatermark: 1})); storage.marks != 0 {
+		t.Error("a log without a durable record is marked")
+	}
+	if n.must(n.lead()); storage.marks != 1 {
+		t.Errorf("%d marks", storage.marks)
+	}
+}
