@@ -17,10 +17,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/record"
+	"kstorage/internal/snapshot"
 	"kstorage/internal/wire"
 	"kstorage/metaprops"
 )
@@ -32,8 +34,10 @@ func aloneIn(t *testing.T, dir string) Options {
 		t.Fatal(err)
 	}
 	properties := filepath.Join(dir, "server.properties")
+	level := snapshot.FeatureLevel(features.MetadataVersionName, int16(features.DefaultVersion(true, false)))
 	for name, content := range map[string]string{
-		filepath.Join(dir, "d", metaprops.FileName): metaProperties(1, clusterA, dirA),
+		filepath.Join(dir, "d", metaprops.FileName):       metaProperties(1, clusterA, dirA),
+		filepath.Join(dir, "d", checkpoint.BootstrapName): snapshotFile(t, level),
 		properties: "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://127.0.0.1:0\n" +
 			"controller.listener.names=CONTROLLER\n" +
 			"controller.quorum.voters=1@127.0.0.1:1\nlog.dirs=" + filepath.Join(dir, "d") +
