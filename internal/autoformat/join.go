@@ -83,6 +83,9 @@ func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Rel
 		reason = "Kafka before 4.2 ignores controller.quorum.auto.join.enable"
 	}
 	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
+	if conf.Protocols[strings.ToUpper(conf.ControllerListenerNames[0])] != "PLAINTEXT" {
+		command += " --command-config CLIENT.properties"
+	}
 	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
 	if i < 0 || voters[i].Key.DirectoryID == uuid.Nil {
 		r.Notes = append(r.Notes, fmt.Sprintf("The node has no vote, and %s. Once it runs, make it a voter: %s",
