@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -52,19 +53,34 @@ func (d *Draft) reassign(topic string, id int32, replicas []int32, otherNumber b
 		return problemf(kerr.InvalidReplicationFactor,
 			"The replication factor is changed from %d to %d", now, len(replicas))
 	}
-	// Unlike Kafka: there, what a reassignment adds or removes stays if the one that replaces it adds or removes nothing.
-	// So a replica is removed that was to stay, or the reassignment never ends.
-	target := metadata.BrokersOf(replicas...)
-	removing := slices.Sorted(slices.Values(minus(p.Replicas, target).IDs()))
-	adding := slices.Sorted(slices.Values(minus(target, p.Replicas).IDs()))
+	// Unlike Kafka: a request replaces the ongoing reassignment, and starts from the original replicas. Kafka keeps parts
+	// of the old one. So it can remove a replica that was to stay, never complete, or keep new replicas when cancelled.
+	target, original := metadata.BrokersOf(replicas...), minus(p.Replicas, p.Adding)
+	dropped := d.droppable(t.ID, &p, minus(p.Adding, target))
+	removing := slices.Sorted(slices.Values(minus(minus(p.Replicas, dropped), target).IDs()))
+	adding := slices.Sorted(slices.Values(minus(target, original).IDs()))
 	want := propose(t.ID, &p)
-	want.Replicas = metadata.BrokersOf(slices.Concat(replicas, removing)...)
+	want.Replicas, want.ISR = metadata.BrokersOf(slices.Concat(replicas, removing)...), minus(p.ISR, dropped)
 	want.Removing, want.Adding = metadata.BrokersOf(removing...), metadata.BrokersOf(adding...)
 	want.election = clean
 	if _, changed := d.settle(&want); changed {
 		d.tallies.reassigned.add(t.ID, id)
 	}
 	return problem{}
+}
+
+// droppable returns the abandoned replicas, which only the replaced reassignment wanted, that the partition can do
+// without. The others stay like original replicas, until the new ones are in sync. They cannot stay in Adding, because
+// a Kafka controller would never complete such a reassignment.
+func (d *Draft) droppable(topic uuid.UUID, p *metadata.Partition, abandoned metadata.Brokers) metadata.Brokers {
+	if p.Leader == nobody { // any replica may have the last copy of a record
+		return metadata.Brokers{}
+	}
+	dropped := minus(abandoned, p.ELR)
+	if minus(p.ISR, dropped).Len() < max(p.Replicas.Len()-p.Adding.Len(), d.rulesOf(topic).minInSync) {
+		return minus(dropped, p.ISR)
+	}
+	return dropped
 }
 
 // cancelReassignment takes away the replicas that a reassignment adds, and keeps those that it removes.
