@@ -112,6 +112,7 @@ func (p *planner) loadSnapshot(file string) (clusterID string, err error) {
 		return "", errors.New("it contains only bootstrap metadata; use a later snapshot")
 	}
 	image, restored := metadata.NewImage(), &Restored{}
+	jump := restoreJump(p.options.Now().UnixMilli(), in.Header.LastContainedLogTime)
 	for r, err := range in.Records() {
 		if in.Unknown != nil {
 			return "", fmt.Errorf("this release does not know the record at offset %d: %s", r.Offset, in.Unknown.Reason)
@@ -121,6 +122,10 @@ func (p *planner) loadSnapshot(file string) (clusterID string, err error) {
 		}
 		if r.Version > r.Message.Latest {
 			return "", fmt.Errorf("this release does not know version %d of %s", r.Version, r.Message.Name)
+		}
+		if r.Message == record.Partition {
+			epoch := r.Int("LeaderEpoch")
+			r.SetInt("LeaderEpoch", max(epoch, min(epoch+jump, maxRestoredEpoch)))
 		}
 		if err := image.Replay(r.Record, raft.Offset(r.Offset)); err != nil {
 			return "", errors.Unwrap(err) // without offset and epoch
@@ -133,8 +138,28 @@ func (p *planner) loadSnapshot(file string) (clusterID string, err error) {
 	if err := image.CheckMigration(); err != nil {
 		return "", err
 	}
+	ids := record.New(record.ProducerIds, 0)
+	ids.SetInt("NextProducerId", image.NextProducerID()+jump*producerIDBlock)
+	if err := image.Replay(ids, image.Offset+1); err != nil {
+		return "", errors.Unwrap(err)
+	}
 	p.snapshot, p.Restored = image, restored
 	return cmp.Or(in.Header.ClusterID, image.ClusterID()), errors.Unwrap(image.Check())
+}
+
+const (
+	maxRestoredEpoch = math.MaxInt32 / 4 * 3 // leaves room for elections
+	producerIDBlock  = 1000                  // what a broker gets at a time
+)
+
+// restoreJump returns how many leader epochs and blocks of producer ids a restore skips. Running clients remember those
+// of the old cluster, which went on after the backup. A Java consumer ignores a lower leader epoch of the same topic
+// id, and reads nothing. Two producers with one id lose records as duplicates.
+//
+// The jump grows by one each second, so that a second restore of the same backup also passes the first.
+func restoreJump(nowMillis, backupMillis int64) int64 {
+	const least, maxAgeSeconds = 100_000, 10 * 365 * 24 * 3600
+	return least + min(max(nowMillis/1000-backupMillis/1000, 0), maxAgeSeconds)
 }
 
 // withoutFile removes the name of the file from an error.
@@ -161,7 +186,7 @@ func (p *planner) checkSnapshot(old string) error {
 	}
 	r := p.Restored
 	records := len(p.snapshot.FinalizedFeatures()) + r.Topics + r.Partitions + r.Configs + r.ACLs + r.Users + r.Quotas +
-		r.Tokens
+		r.Tokens + 1 // the next producer id
 	if !level.Includes(metadata.Transactions) && records > maxAtomicRecords {
 		return refuse(BadSnapshot, "cannot restore %s: it has %d records, but without transactions, which metadata.version "+
 			"%s does not have, a cluster begins with at most %d", o.Restore, records, level, maxAtomicRecords)

@@ -9,9 +9,12 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"kstorage/checkpoint"
 	"kstorage/features"
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
@@ -171,10 +174,50 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, err := checkpoint.Read(f, "zero")
-	const records = 5 + 3 + 17 + 11 + 3 + 3 + 5 + 3
+	const records = 5 + 3 + 17 + 11 + 3 + 3 + 5 + 3 + 1
 	if err != nil || len(b.Voters) != 1 || b.KRaftVersion != 1 || b.Records != records ||
 		!reflect.DeepEqual(b.Features, levels) {
 		t.Errorf("the zero checkpoint has %+v, %v; want %d records", b, err, records)
+	}
+}
+
+// TestRestorePassesOldEpochs: running clients know the epochs and producer ids of the old cluster, which went on after
+// the backup, and those of an earlier restore.
+func TestRestorePassesOldEpochs(t *testing.T) {
+	load := func(r io.Reader) *metadata.Image {
+		l := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
+		if err := l.LoadSnapshot(r, "snapshot", raft.SnapshotID{EndOffset: 1}, 0); err != nil {
+			t.Fatal(err)
+		}
+		return l.Image()
+	}
+	old := load(strings.NewReader(kafkasSnapshot()))
+	taken := time.UnixMilli(old.Timestamp)
+	for _, now := range []time.Time{taken.Add(-time.Hour), taken.Add(time.Hour), taken.AddDate(100, 0, 0)} {
+		d := diskWith(t, map[string]string{oldSnapshot: kafkasSnapshot()})
+		o := standaloneOptions("/d1")
+		o.ClusterID, o.Restore, o.Now = ptr(otherID), oldSnapshot, func() time.Time { return now }
+		p, err := newPlan(o, d)
+		if err == nil {
+			err = p.Apply()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		f, err := d.Open("/d1/" + checkpoint.MetadataDir + "/" + checkpoint.ZeroName)
+		if err != nil {
+			t.Fatal(err)
+		}
+		restored := load(f)
+		for topic, was := range old.AllPartitions() {
+			if is, _ := restored.Partition(topic, was.ID); is.LeaderEpoch < was.LeaderEpoch+1000 {
+				t.Fatalf("%v: leader epoch %d after %d", now, is.LeaderEpoch, was.LeaderEpoch)
+			}
+		}
+		if restored.NextProducerID() < old.NextProducerID()+1_000_000 {
+			t.Errorf("%v: producer id %d after %d", now, restored.NextProducerID(), old.NextProducerID())
+		}
+		old = restored
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kstorage/interop/kafkajars"
 )
 
 // TestRestore begins a new cluster with the backup of a Kafka controller. Its topics, users, ACLs and
@@ -33,6 +35,7 @@ func TestRestore(t *testing.T) {
 	const quota = "--entity-type users --entity-name bob"
 	c.tool(t, configTool, quota+" --alter --add-config producer_byte_rate=1024.0")
 	checkHealthy(t, old)
+	lastProducer := producerID(t, old)
 	file := filepath.Join(old.folder(), "backup")
 	kstorage(t, old.folder(), nil, "backup", "--bootstrap-controller", old.controllerAddress(), "--output", file).
 		require(t, 0, clusterID)
@@ -58,6 +61,9 @@ func TestRestore(t *testing.T) {
 	c = &carried{admin: []string{"--bootstrap-server", broker.brokerAddress()}}
 	c.waitPartitions(t, "leaders", partition.led)
 	produce(t, broker, "orders")
+	if id := producerID(t, broker); id <= lastProducer {
+		t.Errorf("producer id %d after %d", id, lastProducer)
+	}
 	c.shows(t, "producer_byte_rate=1024.0", true, configTool, quota+" --describe")
 	r := mustKafkaTool(t, topicTool, "--bootstrap-server", broker.saslAddress(), "--list",
 		"--command-config", scramClient(t, "SCRAM-SHA-256", "alice", "wonderland"))
@@ -71,6 +77,56 @@ func TestRestore(t *testing.T) {
 	}
 	if after := topicData(t, old); !slices.Equal(after, data) || len(data) != 4 {
 		t.Errorf("the old disk had\n%q\nand has\n%q", data, after)
+	}
+}
+
+// TestRestoreUnderRunningConsumer restores a backup while a consumer of Kafka 3.9 runs. The consumer has seen a higher
+// leader epoch than the backup has, and must read the records of the new cluster from the first one.
+func TestRestoreUnderRunningConsumer(t *testing.T) {
+	if !all() {
+		t.Skip("needs INTEROP_ALL")
+	}
+	t.Parallel()
+	controller := quorumOf(t, t.TempDir(), 1)[0]
+	broker := newNode(t, t.TempDir(), 2, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
+	byKstorage.format(t, controller, "-s")
+	byKstorage.format(t, broker)
+	c := &carried{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
+	c.start(t, ofKstorage, controller)
+	c.start(t, ofKafka, broker)
+	c.create(t, "orders", "--partitions 2 --replication-factor 1")
+	file := filepath.Join(t.TempDir(), "backup")
+	kstorage(t, broker.folder(), nil, "backup", "--bootstrap-controller", controller.controllerAddress(),
+		"--output", file).require(t, 0, clusterID)
+	stopServers(t, c.servers[2]) // two more leader epochs
+	c.start(t, ofKafka, broker)
+	produce(t, broker, "orders")
+
+	const version = "3.9.1"
+	jars, err := kafkajars.Version("pom.xml", version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	consumer := runServer(t, &node{}, newRelease(version, jars).java("off",
+		"org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", broker.brokerAddress(),
+		"--topic", "orders", "--partition", "0", "--offset", "earliest", "--property", "print.offset=true"))
+	consumer.wait(t, `^Offset:0\ta`)
+
+	killServers(c.servers[1], c.servers[2])
+	for n, args := range map[*node][]string{controller: {"-s", "--restore", file}, broker: nil} {
+		if err := os.RemoveAll(n.metadata); err != nil {
+			t.Fatal(err)
+		}
+		if r := byKstorage.run(t, n, "format", append(args, "-t", "K1hPz5rNQ3ODiMrn4pLjMA")...); r.exit != 0 {
+			t.Fatal(r)
+		}
+	}
+	c.start(t, ofKstorage, controller)
+	c.start(t, ofKafka, broker)
+	produce(t, broker, "orders")
+	consumer.wait(t, `^Offset:0\ta`)
+	if log := wholeLog(c.servers[1].Process); strings.Contains(log, "Unclean") {
+		t.Error(log)
 	}
 }
 

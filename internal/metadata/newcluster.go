@@ -8,15 +8,15 @@ import (
 )
 
 // ForNewCluster returns i as the beginning of another cluster, whose metadata has the id clusterID; "" for none. It has
-// all that people have defined. What nodes have made of it is gone: registrations, producer ids, leaders and epochs. A
-// reassignment that was under way counts as done.
+// all that people have defined. What nodes have made of it is gone: registrations, leaders and partition epochs. Leader
+// epochs and producer ids go on, because clients remember them. A reassignment that was under way counts as done.
 //
-// The first replica of a partition will lead it, as soon as its broker is there. With all replicas in the ISR, nobody
-// would: a broker that registers for the first time may have lost its disk, and leaves the ISR. With eligible leader
-// replicas, even the last one does; then the last known leader may lead.
+// The first replica of a partition will lead it, as soon as its broker is there. With all replicas in the ISR, none
+// would under a Kafka controller: a broker that registers for the first time may have lost its disk, and leaves the
+// ISR. With eligible leader replicas, even the last one does; then the last known leader may lead.
 func (i *Image) ForNewCluster(clusterID string) *Image {
 	next := i.Clone()
-	next.clusterID, next.nextProducerID, next.migration = clusterID, -1, noMigration
+	next.clusterID, next.migration = clusterID, noMigration
 	next.brokers, next.controllers = btree.Map[int32, *Broker]{}, btree.Map[int32, *Controller]{}
 	for topic, old := range i.AllPartitions() {
 		replicas := old.Replicas
@@ -29,7 +29,7 @@ func (i *Image) ForNewCluster(clusterID string) *Image {
 		}
 		first := BrokersOf(replicas.IDs()[:min(1, replicas.Len())]...) // a broken snapshot may have none
 		p := Partition{
-			ID: old.ID, Leader: NoLeader, Replicas: replicas, ISR: first,
+			ID: old.ID, Leader: NoLeader, LeaderEpoch: old.LeaderEpoch, Replicas: replicas, ISR: first,
 			Directories: DirectoriesOf(directories...),
 		}
 		if i.FeatureLevel(EligibleReplicasFeature) > 0 {

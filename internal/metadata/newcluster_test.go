@@ -25,7 +25,7 @@ func TestForNewCluster(t *testing.T) {
 	restored := l.Image().ForNewCluster("")
 	want, _ := snapshotRecords(t, file)
 	got, _ := snapshotRecords(t, snapshotOf(t, restored))
-	for _, m := range []*record.Message{record.RegisterBroker, record.RegisterController, record.ProducerIds} {
+	for _, m := range []*record.Message{record.RegisterBroker, record.RegisterController} {
 		if len(want[m.Type]) == 0 {
 			t.Errorf("the snapshot has no %s", m.Type)
 		}
@@ -39,7 +39,7 @@ func TestForNewCluster(t *testing.T) {
 	compareRecords(t, got, want)
 	for _, p := range restored.AllPartitions() {
 		first := BrokersOf(p.Replicas.At(0))
-		if p.Leader != NoLeader || p.ISR != first || p.LastKnownELR != first || p.ELR.Len()+int(p.LeaderEpoch+p.Epoch) > 0 {
+		if p.Leader != NoLeader || p.ISR != first || p.LastKnownELR != first || p.ELR.Len() > 0 || !p.NeverLed() {
 			t.Errorf("got %+v", p)
 		}
 	}
@@ -66,7 +66,7 @@ func TestForNewClusterEndsReassignments(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Partition{
-		ID: 3, Leader: NoLeader, Replicas: BrokersOf(4, 2), ISR: BrokersOf(4),
+		ID: 3, Leader: NoLeader, LeaderEpoch: 5, Replicas: BrokersOf(4, 2), ISR: BrokersOf(4),
 		Directories: DirectoriesOf(uuid.UUID{15: 1}, uuid.UUID{15: 1}),
 	}
 	if got, _ := i.ForNewCluster("new").Partition(topic, 3); got != want {

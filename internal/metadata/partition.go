@@ -43,6 +43,10 @@ func (p *Partition) PreferredLeads() bool {
 	return p.Replicas.Len() > 0 && p.Replicas.At(0) == p.Leader
 }
 
+// NeverLed reports whether the partition is as a restore has left it. Then no replica has records, so none can lack
+// any. All other partitions are created with a leader.
+func (p *Partition) NeverLed() bool { return p.Leader == NoLeader && p.Epoch == 0 }
+
 // Reassigning reports whether the partition is about to get other replicas.
 func (p *Partition) Reassigning() bool { return p.Adding.Len()+p.Removing.Len() > 0 }
 
