@@ -72,7 +72,8 @@ func (c *Controller) registerBroker(
 		if old != nil && q.PreviousBrokerEpoch == old.Epoch {
 			d.leave(b.ID, false, inSync(b.ID))
 		} else {
-			d.leave(b.ID, true, inSyncOrEligible(b.ID))
+			concerned := inSyncOrEligible(b.ID)
+			d.leave(b.ID, true, func(p *metadata.Partition) bool { return concerned(p) && !p.NeverLed() })
 		}
 	}
 	d.add(b.Record(d.level))

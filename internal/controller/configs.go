@@ -1,7 +1,10 @@
 package controller
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -101,7 +104,8 @@ func (c *Controller) incrementalAlterConfigs(
 func (d *Draft) withConfigs(records []record.Record, q kmsg.Request, resp kmsg.Response, validateOnly bool) (
 	*Draft, kmsg.Response,
 ) {
-	records = append(records, d.clearELR(records)...)
+	clears := d.clearELR(records)
+	records = append(records, clears...)
 	switch {
 	case len(records) > maxItems:
 		return nil, tooMany(q)
@@ -109,10 +113,39 @@ func (d *Draft) withConfigs(records []record.Record, q kmsg.Request, resp kmsg.R
 		return nil, resp
 	}
 	d.Atomic = true
+	before := d.image.Clone()
 	for _, r := range records {
 		d.add(r)
 	}
+	if clears != nil && before.Leads(nobody) > 0 {
+		d.reportStranded(before)
+	}
 	return d, resp
+}
+
+// reportStranded warns of the offline partitions whose candidates for a leader were cleared. As in Kafka, they stay
+// offline when their brokers return. To keep the candidates would take a record for each partition, in a batch that
+// cannot be split.
+func (d *Draft) reportStranded(before *metadata.Image) {
+	var stranded tally
+	var eligible metadata.Brokers
+	for topic, old := range before.AllPartitions() {
+		if old.ISR.Len() > 0 {
+			continue
+		}
+		if p, _ := d.image.Partition(topic, old.ID); p.Epoch == old.Epoch {
+			continue
+		}
+		if stranded.add(topic, old.ID); stranded.n == 1 {
+			eligible = cmp.Or(old.ELR, old.LastKnownELR)
+		}
+	}
+	if stranded.n > 0 {
+		topic, _ := d.image.TopicByID(stranded.topic)
+		d.report(slog.LevelWarn, "Offline partitions lost their eligible leader replicas and need an unclean election",
+			slog.Int("partitions", stranded.n), slog.String("first", fmt.Sprint(topic.Name, "-", stranded.partition)),
+			slog.Any("eligible", eligible.IDs()), because(minInSyncReplicas+" changed"))
+	}
 }
 
 // clearELR returns the records that must follow changes of min.insync.replicas: who was an eligible leader under the

@@ -64,7 +64,7 @@ type Controller struct {
 	kraftVersion  int16
 	voters        []int32               // the latest ones
 	sessions      map[int32]session     // by broker
-	registrations map[int32]raft.Offset // of the RegisterBrokerRecords that this Controller has appended, by broker
+	registrations map[int32]raft.Offset // of the newest RegisterBrokerRecords, by broker
 	buckets       buckets               // of mutation quotas
 
 	began  raft.Millis
@@ -102,6 +102,7 @@ func New(cfg Config, image *metadata.Image, now raft.Millis, transactionOpen boo
 		tasks:         periodicTasks(cfg, now),
 	}
 	for _, b := range image.Brokers() {
+		c.registrations[b.ID] = b.RegisteredAt
 		if !b.Fenced {
 			c.sessions[b.ID] = newSession(b.Epoch, now)
 		}

@@ -32,6 +32,7 @@ type Draft struct {
 	brokers []brokerRecord
 	names   int // bytes that the names of resources take in records about configurations
 
+	sessions  map[int32]session // the Controller's; read only
 	inherited *inherited
 	invalid   map[string]record.Record // by shownKey; see toDelete
 
@@ -51,7 +52,8 @@ func (c *Controller) draft(nextOffset raft.Offset) *Draft {
 	level := c.image.MetadataVersion()
 	return &Draft{
 		Base: nextOffset, image: c.image.Clone(), level: level, cfg: &c.cfg, inherited: c.inherited,
-		withELR: level.Includes(metadata.EligibleReplicas) && c.image.FeatureLevel(metadata.EligibleReplicasFeature) > 0,
+		sessions: c.sessions,
+		withELR:  level.Includes(metadata.EligibleReplicas) && c.image.FeatureLevel(metadata.EligibleReplicasFeature) > 0,
 	}
 }
 

@@ -162,11 +162,10 @@ func (d *Draft) assign(b *metadata.Broker, topic uuid.UUID, id int32, directory 
 	directories[at] = directory
 	want := propose(topic, &p)
 	want.Directories, want.election = metadata.DirectoriesOf(directories...), clean
-	now, _ := d.settle(&want)
 	if !b.Online(directory) {
-		want = propose(topic, &now)
-		want.ISR, want.gone = now.ISR.Without(b.ID), b.ID
-		d.settle(&want)
+		// Unlike Kafka: one record has both changes. A failover between two would leave a leader in a lost directory.
+		want.ISR, want.gone, want.election = p.ISR.Without(b.ID), b.ID, usual
 	}
+	d.settle(&want)
 	return nil
 }

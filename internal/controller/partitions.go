@@ -76,7 +76,7 @@ func (d *Draft) decide(want *proposal) metadata.Partition {
 	p.Leader = leader
 	switch {
 	case isUnclean:
-		p.ISR, p.ELR, p.Recovering = metadata.BrokersOf(leader), metadata.Brokers{}, true
+		p.ISR, p.ELR, p.Recovering = metadata.BrokersOf(leader), metadata.Brokers{}, !old.NeverLed()
 	case p.ELR.Contains(leader):
 		p.ISR, p.ELR = metadata.BrokersOf(leader), p.ELR.Without(leader)
 	case p.ISR.Len() == 0 && !d.withELR: // nobody else would know who may lead
@@ -147,8 +147,14 @@ func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers 
 	if !d.withELR && !leftOver || isr.Len() >= d.rulesOf(want.topic).minInSync {
 		return metadata.Brokers{}
 	}
+	candidates := want.old.ISR.IDs()
+	// Unlike Kafka: an ELR beside an ISR that could commit records is outdated. It is left over if min.insync.replicas was
+	// lowered while the feature was off.
+	if len(candidates) < d.rulesOf(want.topic).configuredMinInSync {
+		candidates = append(candidates, want.old.ELR.IDs()...)
+	}
 	var list []int32
-	for _, b := range slices.Concat(want.old.ELR.IDs(), want.old.ISR.IDs()) {
+	for _, b := range candidates {
 		if !isr.Contains(b) && !(want.crashed && b == want.gone) {
 			list = append(list, b)
 		}
@@ -232,34 +238,29 @@ func inSyncOrEligible(broker int32) func(p *metadata.Partition) bool {
 
 // topicRules are the configurations of a topic that matter to its partitions.
 type topicRules struct {
-	topic     uuid.UUID
-	minInSync int
-	unclean   bool // replicas may lead that lack records
+	topic               uuid.UUID
+	configuredMinInSync int
+	minInSync           int  // at most the number of replicas of the first partition
+	unclean             bool // replicas may lead that lack records
 }
 
 // rulesOf returns the rules of a topic. The last ones are kept, because most requests change many partitions of it.
 func (d *Draft) rulesOf(topic uuid.UUID) *topicRules {
 	if d.rules == nil || d.rules.topic != topic {
 		t, _ := d.image.TopicByID(topic)
+		n, err := strconv.Atoi(d.topicConfig(t.Name, minInSyncReplicas))
+		if err != nil || n < 1 {
+			n = 1
+		}
 		d.rules = &topicRules{
-			topic:     topic,
-			minInSync: d.minInSync(t),
-			unclean:   strings.EqualFold(d.topicConfig(t.Name, "unclean.leader.election.enable"), "true"),
+			topic: topic, configuredMinInSync: n, minInSync: n,
+			unclean: strings.EqualFold(d.topicConfig(t.Name, "unclean.leader.election.enable"), "true"),
+		}
+		if p, ok := d.image.Partition(topic, 0); ok {
+			d.rules.minInSync = min(n, p.Replicas.Len())
 		}
 	}
 	return d.rules
-}
-
-// minInSync returns min.insync.replicas of a topic, but at most the number of replicas of its first partition.
-func (d *Draft) minInSync(t metadata.Topic) int {
-	n, err := strconv.Atoi(d.topicConfig(t.Name, minInSyncReplicas))
-	if err != nil {
-		n = 1
-	}
-	if p, ok := d.image.Partition(t.ID, 0); ok {
-		n = min(n, p.Replicas.Len())
-	}
-	return n
 }
 
 // includes reports whether a has all brokers of b.

@@ -113,6 +113,7 @@ func TestDecide(t *testing.T) {
 				w.append([]record.Record{configOf(config.OfTopic, "t1", "unclean.leader.election.enable", test.config)})
 			}
 			p := test.p
+			p.Epoch = 1 // it has had a leader
 			if p.Replicas = of(1, 2, 3); p.Directories.Len() == 0 {
 				p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, 3)...)
 			}

@@ -309,10 +309,12 @@ func (d *Draft) checkReplicas(brokers []int32) problem {
 func (d *Draft) place(partitions, replicas int) ([][]int32, error) {
 	var list []placement.Broker
 	for _, b := range d.image.Brokers() {
-		if b.InControlledShutdown && !b.Fenced || !b.TakesReplicas() {
-			continue // one that has shut down counts as fenced
+		if s, ok := d.sessions[b.ID]; ok && s.shutdownOffset >= 0 || !b.TakesReplicas() {
+			continue
 		}
-		host := placement.Broker{ID: b.ID, Fenced: b.Fenced}
+		// Unlike Kafka: a broker whose shutdown began under another controller counts as fenced. Kafka counts it as
+		// active, and refuses the request if a partition gets no other replica.
+		host := placement.Broker{ID: b.ID, Fenced: b.Fenced || b.InControlledShutdown}
 		if b.Rack != nil {
 			host.Rack = *b.Rack
 		}

@@ -142,6 +142,7 @@ func TestPlace(t *testing.T) {
 		b.ID = int32(id)
 		w.append([]record.Record{b.Record(33)})
 	}
+	w.c.sessions[2] = session{shutdownOffset: 1}
 	lists, err := w.c.draft(0).place(1, 3)
 	if err != nil || !slices.Equal(slices.Sorted(slices.Values(lists[0])), []int32{0, 1, 3}) {
 		t.Errorf("%v, %v", lists, err)

@@ -56,6 +56,10 @@ type Broker struct {
 	MigratingZooKeeper   bool        // left over from KIP-866
 	LogDirs              []uuid.UUID // sorted as Kafka sorts ids
 	CordonedLogDirs      []uuid.UUID // nil (null in the record) if the broker has not said. KIP-1066
+
+	// RegisteredAt is the offset of the newest RegisterBrokerRecord, or of the snapshot that has it. So it can differ
+	// between nodes.
+	RegisteredAt raft.Offset `json:"-"`
 }
 
 // Online reports whether the broker has a directory. A reserved id is none: the broker has not said yet where the

@@ -93,6 +93,9 @@ func (l *Loader) LoadSnapshot(r io.Reader, file string, id raft.SnapshotID, now 
 		}
 	}
 	image.Offset = id.EndOffset - 1
+	for _, b := range image.Brokers() {
+		b.RegisteredAt = image.Offset
+	}
 	if err := l.publish(image); err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ func (i *Image) apply(r record.Record) error {
 		i.clusterID = r.Text("ClusterId")
 	case record.RegisterBroker:
 		b := brokerOf(r)
+		b.RegisteredAt = i.Offset + 1
 		i.brokers.Set(b.ID, b)
 	case record.UnregisterBroker:
 		b, err := i.brokerInEpoch(r.Int("BrokerId"), r.Int("BrokerEpoch"))

@@ -1,0 +1,303 @@
+package controller
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/features"
+	"kstorage/internal/config"
+	"kstorage/internal/errorcode"
+	"kstorage/internal/metadata"
+	"kstorage/internal/record"
+	"kstorage/internal/testing/oracle/javarandom"
+)
+
+// The worst cases of the differences from Kafka that COMPAT.md lists.
+
+// newEligibleWorld returns a world with eligible leader replicas, three brokers, and a partition on all of them whose
+// min.insync.replicas is 2.
+func newEligibleWorld(t testing.TB) (w *world, topic uuid.UUID) {
+	w = newWorld(t, withELR...)
+	w.c.cfg.Dice, w.c.cfg.Random = javarandom.New(1), &counter{}
+	for id := int32(1); id <= 3; id++ {
+		w.boot(id, 1)
+	}
+	records := topicOf(1, 2, 3)
+	w.append(append(records, configOf(config.OfTopic, "t1", minInSyncReplicas, "2")))
+	return w, records[0].UUID("TopicId")
+}
+
+// boot registers a broker as after a crash, and unfences it.
+func (w *world) boot(id int32, incarnation byte) {
+	w.t.Helper()
+	q := registration(id, incarnation)
+	q.Features = append(q.Features,
+		kmsg.BrokerRegistrationRequestFeature{Name: metadata.EligibleReplicasFeature, MaxSupportedVersion: 1})
+	if code := errorcode.Of(w.handle(q)); code != 0 {
+		w.t.Fatalf("broker %d is refused: %s", id, errorcode.Name(code))
+	}
+	w.setFenced(false, id)
+}
+
+func (w *world) setFenced(fenced bool, ids ...int32) {
+	for _, id := range ids {
+		q := heartbeat(id, w.c.Image().Broker(id).Epoch)
+		q.WantFence = fenced
+		w.beat(q)
+	}
+}
+
+// requestShutdown sends the heartbeat of a controlled shutdown, and reports whether the broker may go.
+func (w *world) requestShutdown(id int32) bool {
+	q := heartbeat(id, w.c.Image().Broker(id).Epoch)
+	q.WantShutdown = true
+	return w.beat(q).ShouldShutdown
+}
+
+func (w *world) failOver() { w.c = New(w.c.cfg, w.c.Image().Clone(), w.now, false) }
+
+func setMinInSync(kind int8, resource, value string) kmsg.Request {
+	return &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceType(kind), ResourceName: resource,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: minInSyncReplicas, Value: &value}},
+	}}}
+}
+
+// TestReplacedRightAfterShutdown: a process with an empty disk takes the id while the old process still runs.
+func TestReplacedRightAfterShutdown(t *testing.T) {
+	w, topic := newEligibleWorld(t)
+	w.setFenced(true, 3, 2)
+	old := heartbeat(1, w.c.Image().Broker(1).Epoch)
+	if w.requestShutdown(1) || !w.requestShutdown(1) {
+		t.Fatal("the shutdown must take two heartbeats")
+	}
+	w.boot(1, 2)
+	if r := w.beat(old); r.ErrorCode != kerr.StaleBrokerEpoch.Code {
+		t.Errorf("the old process gets %+v", r)
+	}
+	if w.setFenced(false, 2); w.partition(topic).Leader != 2 {
+		t.Errorf("broker %d leads, not the one with all records", w.partition(topic).Leader)
+	}
+}
+
+// TestNewReplicasAfterFailoverDuringShutdown: Kafka's new controller still counts on the broker, so a topic that needs
+// it is created. But it must not be the only replica.
+func TestNewReplicasAfterFailoverDuringShutdown(t *testing.T) {
+	w, _ := newEligibleWorld(t)
+	w.requestShutdown(1)
+	if r := w.createTopics(newTopic("all", 1, 3)); r[0].ErrorCode != kerr.InvalidReplicationFactor.Code {
+		t.Errorf("before the failover: %+v", r[0])
+	}
+	w.failOver()
+	for _, r := range w.createTopics(newTopic("all", 6, 3), newTopic("single", 6, 1)) {
+		if r.ErrorCode != 0 {
+			t.Fatalf("%s: %s", r.Topic, refusal(r.ErrorCode, r.ErrorMessage))
+		}
+		for p := range w.c.Image().Partitions(r.TopicID) {
+			if p.ISR.Contains(1) || !p.PreferredLeads() {
+				t.Errorf("%s: replicas %v, ISR %v", r.Topic, p.Replicas.IDs(), p.ISR.IDs())
+			}
+		}
+	}
+}
+
+func TestSecondRegistrationCountsAfterFailover(t *testing.T) {
+	w := newWorld(t, withoutELR...)
+	epoch, _ := w.register(1, 1)
+	w.register(1, 1)
+	w.failOver()
+	q := heartbeat(1, epoch)
+	if q.CurrentMetadataOffset = epoch; !w.beat(q).IsFenced {
+		t.Error("unfenced before it has read the second registration")
+	}
+	if q.CurrentMetadataOffset++; w.beat(q).IsFenced {
+		t.Error("still fenced")
+	}
+}
+
+// TestLostDirectoryAtFailover: the log may keep only the first record of a decision.
+func TestLostDirectoryAtFailover(t *testing.T) {
+	w, topic := newEligibleWorld(t)
+	d, _ := w.c.Handle(w.now, w.end, &kmsg.AssignReplicasToDirsRequest{
+		BrokerID: 1, BrokerEpoch: w.c.Image().Broker(1).Epoch,
+		Directories: []kmsg.AssignReplicasToDirsRequestDirectory{{
+			ID: metadata.LostDirectory, Topics: []kmsg.AssignReplicasToDirsRequestDirectoryTopic{{
+				TopicID: topic, Partitions: make([]kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition, 1),
+			}},
+		}},
+	})
+	w.append(recordsOf(d)[:1])
+	if p := w.partition(topic); p.Leader != 2 || p.ISR.Contains(1) || p.Directory(1) != metadata.LostDirectory {
+		t.Errorf("leader %d, ISR %v, directory %v", p.Leader, p.ISR.IDs(), p.Directory(1))
+	}
+}
+
+// TestOutdatedEligibleReplica: while the feature is off, a lower min.insync.replicas clears no eligible replicas. The
+// leader then commits records alone.
+func TestOutdatedEligibleReplica(t *testing.T) {
+	w, topic := newEligibleWorld(t)
+	w.setFenced(true, 3, 2)
+	w.append([]record.Record{feature(metadata.EligibleReplicasFeature, 0)})
+	w.handle(setMinInSync(config.OfTopic, "t1", "1"))
+	w.append([]record.Record{feature(metadata.EligibleReplicasFeature, 1)})
+	w.setFenced(false, 2)
+	w.setFenced(true, 1)
+	if p := w.partition(topic); p.Leader != nobody || p.ELR != metadata.BrokersOf(1) {
+		t.Errorf("leader %d, ELR %v", p.Leader, p.ELR.IDs())
+	}
+}
+
+// TestCrashWhileEligibleReplicasAreOff: a replica that was left eligible may lose records later.
+func TestCrashWhileEligibleReplicasAreOff(t *testing.T) {
+	w, topic := newEligibleWorld(t)
+	w.setFenced(true, 3, 2, 1)
+	w.append([]record.Record{feature(metadata.EligibleReplicasFeature, 0)})
+	w.failOver()
+	w.boot(1, 2)
+	if w.setFenced(false, 2); w.partition(topic).Leader != 2 {
+		t.Errorf("broker %d leads, not the one with all records", w.partition(topic).Leader)
+	}
+}
+
+// TestRemovedLastKnownLeader: Kafka can leave a last known leader that a reassignment has removed. Its controller then
+// fails at the next election, such as that of a registration.
+func TestRemovedLastKnownLeader(t *testing.T) {
+	w, topic := newEligibleWorld(t)
+	w.boot(4, 1)
+	w.setFenced(true, 3, 2, 1)
+	p, d := w.partition(topic), w.c.draft(w.end)
+	p.ELR, p.LastKnownELR = metadata.BrokersOf(1), metadata.BrokersOf(4)
+	d.addPartition(topic, p)
+	w.appended(d)
+	w.failOver()
+	if w.boot(1, 2); w.partition(topic).Leader != nobody {
+		t.Errorf("broker %d leads", w.partition(topic).Leader)
+	}
+	if w.handle(&kmsg.ElectLeadersRequest{ElectionType: 1}); w.partition(topic).Leader != 1 {
+		t.Errorf("broker %d leads after an unclean election", w.partition(topic).Leader)
+	}
+}
+
+// TestMinInSyncOfOfflinePartition follows the advice of docs/monitoring.md.
+func TestMinInSyncOfOfflinePartition(t *testing.T) {
+	const set = "INFO Configuration set"
+	for kind, resource := range map[int8]string{config.OfTopic: "t1", config.OfServer: ""} {
+		w, topic := newEligibleWorld(t)
+		w.append(topicOf(3, 2))
+		w.requireEvents(setMinInSync(kind, resource, "3"), set)
+		w.handle(setMinInSync(kind, resource, "2"))
+		w.setFenced(true, 1, 2, 3)
+		count := map[int8]string{config.OfTopic: "1", config.OfServer: "2"}[kind]
+		w.requireEvents(setMinInSync(kind, resource, "1"), set,
+			"WARN Offline partitions lost their eligible leader replicas and need an unclean election [partitions="+count+
+				" first=t1-0 eligible=[2 3] ")
+
+		w.setFenced(false, 1, 2, 3)
+		w.move(3, 1, 2)
+		w.handle(&kmsg.ElectLeadersRequest{ElectionType: 1})
+		if p := w.partition(topic); p.Leader != 3 {
+			t.Errorf("broker %d leads", p.Leader)
+		}
+	}
+}
+
+// TestLargeReassignmentAtFailover: the log keeps half of a request that Kafka would refuse, and the client retries.
+func TestLargeReassignmentAtFailover(t *testing.T) {
+	const partitions = maxItems + 2
+	w := newTopicsWorld(t)
+	records := topicOf(1)
+	topic := records[0].UUID("TopicId")
+	w.append(records[:1])
+	d := w.c.draft(w.end)
+	d.addPartitions(topic, 0, slices.Repeat([][]int32{{1}}, partitions))
+	w.appended(d)
+	request := func(replicas ...int32) kmsg.Request {
+		list := make([]kmsg.AlterPartitionAssignmentsRequestTopicPartition, partitions)
+		for i := range list {
+			list[i].Partition, list[i].Replicas = int32(i), replicas
+		}
+		return &kmsg.AlterPartitionAssignmentsRequest{
+			Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "t1", Partitions: list}},
+		}
+	}
+	d, _ = w.c.Handle(w.now, w.end, request(2))
+	w.append(recordsOf(d)[:partitions/2])
+	w.failOver()
+	if d, _ = w.c.Handle(w.now, w.end, request(2)); d.Len() != partitions/2 || d.Atomic {
+		t.Fatalf("the retry has %d records, atomic: %v", d.Len(), d.Atomic)
+	}
+	w.appended(d)
+	w.handle(request())
+	if image := w.c.Image(); image.Replicas(1) != partitions || image.Replicas(2) != 0 {
+		t.Errorf("after the cancellation, the brokers have %d and %d replicas", image.Replicas(1), image.Replicas(2))
+	}
+}
+
+// TestMutationQuotaAfterFailover: an election forgives a debt, but grants only one bucket.
+func TestMutationQuotaAfterFailover(t *testing.T) {
+	w := newTopicsWorld(t)
+	quota := quotaEntity{"user": nil}.record(mutationRate)
+	quota.SetFloat("Value", 2) // the bucket holds 22 tokens
+	w.append([]record.Record{quota})
+	create := func(name string) int16 {
+		topics := []kmsg.CreateTopicsRequestTopic{newTopic(name, 23, 1)}
+		return errorcode.Of(w.handle(&Mutation{Request: &kmsg.CreateTopicsRequest{Version: 7, Topics: topics}}))
+	}
+	create("a")
+	w.failOver()
+	if first, second := create("b"), create("c"); first != 0 || second != kerr.ThrottlingQuotaExceeded.Code {
+		t.Errorf("errors %d and %d", first, second)
+	}
+}
+
+// TestRepeatedUnregistration: a retry succeeds, and a Kafka controller finds ranges that allow the upgrade.
+func TestRepeatedUnregistration(t *testing.T) {
+	w := newWorld(t, feature(features.MetadataVersionName, 21), controllerOf(101, kafkaClaims(21)))
+	w.c.cfg.Supported = features.Claims(false)
+	w.c.SetQuorum(1, []int32{100})
+	for range 2 {
+		code := errorcode.Of(w.handle(&kmsg.UnregisterControllerRequest{ControllerID: 101}))
+		left := w.c.Image().Controller(101)
+		if code != 0 || len(left.Endpoints) > 0 || features.RangeOf(left.Features, features.MetadataVersionName).Max != 33 {
+			t.Errorf("error %d, registration %+v", code, left)
+		}
+	}
+}
+
+// TestUnregisteredStaticVoter: only the removal from a dynamic quorum excuses a voter that has not registered.
+func TestUnregisteredStaticVoter(t *testing.T) {
+	w := newWorld(t, feature(features.MetadataVersionName, 21))
+	w.c.cfg.Supported, w.c.cfg.StaticVoters = features.Claims(false), []int32{100, 101}
+	w.c.SetQuorum(0, []int32{100})
+	w.setVersion(25, upgrade, "controller 101 has not registered")
+	w.c.SetQuorum(1, []int32{100, 101})
+	w.setVersion(25, upgrade, "controller 101 has not registered")
+	w.c.SetQuorum(1, []int32{100})
+	w.setVersion(25, upgrade, "")
+}
+
+// TestFirstElectionsOfRestore: no replica has records, so none can lack any. Later elections count as usual.
+func TestFirstElectionsOfRestore(t *testing.T) {
+	for _, levels := range [][]record.Record{withELR, withoutELR} {
+		for _, first := range []int32{1, 2} { // 2 is elected only on request
+			records := topicOf(1, 2)
+			topic := records[0].UUID("TopicId")
+			w := newWorld(t, slices.Concat(levels, records)...)
+			w.c = New(w.c.cfg, w.c.Image().ForNewCluster(""), w.now, false)
+			w.boot(first, 1)
+			w.handle(&kmsg.ElectLeadersRequest{ElectionType: 1})
+			if p := w.partition(topic); p.Leader != first || p.Recovering {
+				t.Errorf("%s: broker %d leads, recovering: %v", short(levels), p.Leader, p.Recovering)
+			}
+			w.setFenced(true, first)
+			w.boot(3-first, 1)
+			if d, _ := w.c.Handle(w.now, w.end, &kmsg.ElectLeadersRequest{ElectionType: 1}); d.Counts().UncleanElections != 1 {
+				t.Errorf("%s: the second election counts as %+v", short(levels), d.Counts())
+			}
+		}
+	}
+}
