@@ -28,6 +28,8 @@ type Controller struct {
 	// Decide lets the active controller answer a request. On another node the answer is NOT_CONTROLLER. nil: the node
 	// stops.
 	Decide func(context.Context, kmsg.Request) kmsg.Response
+	// LookupHost resolves the host name of a quota. nil: no name resolves.
+	LookupHost func(ctx context.Context, host string) ([]string, error)
 }
 
 // Handle implements wire.Handler.
@@ -80,6 +82,8 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 		return c.deleteTopics(c.metered(ctx, r), from, q)
 	case *kmsg.CreatePartitionsRequest:
 		return c.createPartitions(c.metered(ctx, r), from, q)
+	case *kmsg.AlterClientQuotasRequest:
+		return c.decide(ctx, c.resolveHosts(ctx, q))
 	case *kmsg.DescribeConfigsRequest:
 		return describeConfigs(from, c.Config, c.Root, q)
 	case *kmsg.AlterConfigsRequest:

@@ -169,7 +169,9 @@ func (c *Controller) decide(
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		return c.alterScram(nextOffset, q)
 	case *kmsg.AlterClientQuotasRequest:
-		return c.alterQuotas(nextOffset, q)
+		return c.alterQuotas(nextOffset, q, nil)
+	case *HostQuotas:
+		return c.alterQuotas(nextOffset, q.AlterClientQuotasRequest, q.Resolvable)
 	case *kmsg.CreateACLsRequest:
 		return c.createACLs(nextOffset, q)
 	case *kmsg.DeleteACLsRequest:

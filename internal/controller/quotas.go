@@ -36,9 +36,20 @@ var (
 	addressQuotas = map[string]quotaType{"connection_creation_rate": {"an INT", math.MaxInt32}}
 )
 
+// HostQuotas is an AlterClientQuotas request with the results of looking up its host names, for Handle.
+type HostQuotas struct {
+	*kmsg.AlterClientQuotasRequest
+	Resolvable map[string]bool
+}
+
+// Unwrap lets package errorcode refuse the request.
+func (h *HostQuotas) Unwrap() kmsg.Request { return h.AlterClientQuotasRequest }
+
 // alterQuotas decides about an AlterClientQuotasRequest (KIP-546). An entity that is in it again is refused, but what
 // its first entry changes is done, as in Kafka.
-func (c *Controller) alterQuotas(next raft.Offset, q *kmsg.AlterClientQuotasRequest) (*Draft, kmsg.Response) {
+func (c *Controller) alterQuotas(
+	next raft.Offset, q *kmsg.AlterClientQuotasRequest, resolvable map[string]bool,
+) (*Draft, kmsg.Response) {
 	if len(q.Entries) > maxItems {
 		return nil, tooMany(q)
 	}
@@ -60,7 +71,7 @@ func (c *Controller) alterQuotas(next raft.Offset, q *kmsg.AlterClientQuotasRequ
 		}
 		refused := problemf(kerr.InvalidRequest, "Ignoring duplicate entity %s", entity)
 		if !again && !repeated(e.Ops) {
-			refused = d.alterQuotasOf(entity, e.Ops)
+			refused = d.alterQuotasOf(entity, e.Ops, resolvable)
 		}
 		if refused.code != 0 {
 			resp.Entries[place].ErrorCode, resp.Entries[place].ErrorMessage = refused.code, refused.text()
@@ -82,8 +93,10 @@ func repeated(ops []kmsg.AlterClientQuotasRequestEntryOp) bool {
 }
 
 // alterQuotasOf changes quotas of an entity: all of them, or none if one is refused.
-func (d *Draft) alterQuotasOf(entity quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp) problem {
-	types, refused := d.quotaTypes(entity)
+func (d *Draft) alterQuotasOf(
+	entity quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp, resolvable map[string]bool,
+) problem {
+	types, refused := d.quotaTypes(entity, resolvable)
 	if refused.code != 0 {
 		return refused
 	}
@@ -116,7 +129,7 @@ func (d *Draft) alterQuotasOf(entity quotaEntity, ops []kmsg.AlterClientQuotasRe
 }
 
 // quotaTypes returns the types of the quotas that an entity can have.
-func (d *Draft) quotaTypes(entity quotaEntity) (map[string]quotaType, problem) {
+func (d *Draft) quotaTypes(entity quotaEntity, resolvable map[string]bool) (map[string]quotaType, problem) {
 	for _, part := range entity.parts() {
 		switch {
 		case part.Type != "user" && part.Type != "client-id" && part.Type != "ip":
@@ -134,16 +147,15 @@ func (d *Draft) quotaTypes(entity quotaEntity) (map[string]quotaType, problem) {
 	case len(entity) > 1:
 		return nil, problemf(kerr.InvalidRequest,
 			"Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
-	case address != nil && !d.validAddress(entity, *address):
+	case address != nil && !resolvable[*address] && !d.validAddress(entity, *address):
 		return nil, problemf(kerr.InvalidRequest, "%s is not a valid IP or resolvable host.", *address)
 	}
 	return addressQuotas, problem{}
 }
 
-// validAddress reports whether entity can have quotas for an address.
+// validAddress reports whether entity can have quotas for an address that was not resolved.
 //
-// Unlike Kafka: it can't be the name of a host, because a DNS server would hold up the controller. But a controller of
-// Apache Kafka may have written one, and that can be changed and removed.
+// Unlike Kafka: the quota of a host name that no longer resolves can be changed and removed.
 func (d *Draft) validAddress(entity quotaEntity, address string) bool {
 	if ip, err := netip.ParseAddr(address); err == nil && ip.Zone() == "" {
 		return true
