@@ -182,7 +182,7 @@ func TestRemovedLastKnownLeader(t *testing.T) {
 	}
 }
 
-// TestMinInSyncOfOfflinePartition follows the advice of docs/monitoring.md.
+// TestMinInSyncOfOfflinePartition follows the advice of docs/troubleshooting.md.
 func TestMinInSyncOfOfflinePartition(t *testing.T) {
 	const set = "INFO Configuration set"
 	for kind, resource := range map[int8]string{config.OfTopic: "t1", config.OfServer: ""} {
@@ -202,6 +202,21 @@ func TestMinInSyncOfOfflinePartition(t *testing.T) {
 		if p := w.partition(topic); p.Leader != 3 {
 			t.Errorf("broker %d leads", p.Leader)
 		}
+	}
+}
+
+// TestGrowthDuringReassignment: the first partition has its old and its new replicas for a while.
+func TestGrowthDuringReassignment(t *testing.T) {
+	w, topic := newMovingWorld(t, 1, 2, 3)
+	w.c.cfg.Dice = javarandom.New(1)
+	grow := func(count int32) {
+		w.handle(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t1", Count: count}}})
+	}
+	grow(2)
+	w.move(4, 5, 6)
+	grow(3)
+	if p, _ := w.c.Image().Partition(topic, 2); p.Replicas.Len() != 3 {
+		t.Errorf("the new partition has the replicas %v", p.Replicas.IDs())
 	}
 }
 

@@ -220,17 +220,17 @@ func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance
 	if p := quota.charge(more); p.code != 0 {
 		return p
 	}
-	first, _ := d.image.Partition(topic.ID, 0)
+	factor := d.replicationFactor(topic.ID)
 	var lists [][]int32
 	for i, a := range t.Assignment {
-		if p := d.checkNewReplicas(int32(topic.Partitions+i), a.Replicas, first.Replicas.Len()); p.code != 0 {
+		if p := d.checkNewReplicas(int32(topic.Partitions+i), a.Replicas, factor); p.code != 0 {
 			return p
 		}
 		lists = append(lists, a.Replicas)
 	}
 	if t.Assignment == nil {
 		var err error
-		if lists, err = d.place(more, first.Replicas.Len()); err != nil {
+		if lists, err = d.place(more, factor); err != nil {
 			return problem{kerr.InvalidReplicationFactor.Code, err.Error()}
 		}
 	}
@@ -238,6 +238,19 @@ func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance
 	d.report(slog.LevelInfo, "Partitions added",
 		slog.String("topic", t.Topic), slog.Int("from", topic.Partitions), slog.Int("to", int(t.Count)))
 	return problem{}
+}
+
+// replicationFactor returns how many replicas the new partitions of a topic get.
+//
+// Unlike Kafka, which takes any partition's: one that is being reassigned has old and new replicas, so it comes last.
+func (d *Draft) replicationFactor(topic uuid.UUID) int {
+	for p := range d.image.Partitions(topic) {
+		if !p.Reassigning() {
+			return p.Replicas.Len()
+		}
+	}
+	first, _ := d.image.Partition(topic, 0)
+	return first.Replicas.Len()
 }
 
 // deleteTopics decides about a DeleteTopicsRequest, which has ids only. Unlike Kafka: it can have more than 10,000.
