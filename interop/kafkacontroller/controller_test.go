@@ -112,7 +112,7 @@ func (r *run) do(seeds []uint64) error {
 	now := oracle.Start
 	err := do(oracle.Step{Now: now, Key: -1, Cluster: r.cluster})
 	traffic := oracle.NewTraffic(strings.Split(*aboutFlag, ",")...)
-	for i := 0; err == nil && i < len(seeds); i++ {
+	for i := 0; err == nil && i < len(seeds) && !r.twin.KafkaMayFail(); i++ {
 		at, q := traffic.Next(seeds[i]&^silent, now, r.twin.Image())
 		for now < at && err == nil {
 			s := r.twin.Pass(now, at)

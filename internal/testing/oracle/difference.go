@@ -27,7 +27,7 @@ type Difference struct {
 
 // same reports whether both have decided the same.
 func (d *Difference) same() bool {
-	return d.sameAnswer() && slices.EqualFunc(arranged(d.Step.Records), arranged(d.ours), bytes.Equal)
+	return d.sameAnswer() && sameRecords(d.Step.Records, d.ours)
 }
 
 func (d *Difference) sameAnswer() bool {

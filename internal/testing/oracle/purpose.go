@@ -2,7 +2,6 @@ package oracle
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -10,118 +9,119 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
 	"kstorage/internal/record"
 )
 
-// onPurpose has the differences that are on purpose.
+// onPurpose has the intended differences that concern a whole request. Each states our exact response and records, so
+// that it excuses no other result. purpose_partitions.go has those that concern one partition.
 var onPurpose = []struct {
 	reason  string
 	applies func(*Difference, *Twin) bool
 }{
 	{"a broker that was told to go does not keep its next incarnation out for a session timeout", (*Difference).restart},
 	{"a fenced broker that goes is not fenced again, with the elections that come of it", (*Difference).fencesAgain},
-	{"a reassignment forgets what the one before adds and removes", (*Difference).reassignsAgain},
-	{"a request is decided on with what its first parts have changed", (*Difference).again},
-	{"a replica in a lost directory leaves the ISR at once", (*Difference).loses},
-	{"a broker that shuts down gets no replicas from a new controller either", (*Difference).places},
-	{"a new controller does not ask whether a broker has read that it registered once more", (*Difference).reads},
-	{"eligible leader replicas can lead after they were turned off", (*Difference).leftOver},
-	{"the last known leader is from the last ISR, also after the feature was off", (*Difference).lastKnownLeader},
+	{"a lost directory is handled after what the same heartbeat has changed", (*Difference).losesAfterwards},
+	{"a broker that began to shut down under another controller counts as fenced", (*Difference).places},
 	{"a controller can be unregistered below 4.4-IV2", (*Difference).tombstone},
 }
 
-func (d *Difference) tombstone(*Twin) bool {
-	q, ok := d.request.(*kmsg.UnregisterControllerRequest)
-	return ok && d.before.Controller(q.ControllerID) != nil && len(d.ours) == 1 &&
-		d.theirs().(*kmsg.UnregisterControllerResponse).ErrorCode == kerr.UnsupportedVersion.Code
+// decision returns what a new controller of ours decides. It knows no session of a fenced broker. An excuse uses it for
+// a request on which the other steps show that it agrees with Kafka's.
+func (t *Twin) decision(image *metadata.Image, next raft.Offset, q kmsg.Request) ([][]byte, kmsg.Response) {
+	draft, response := controller.New(t.cfg, image.Clone(), t.now, false).Handle(t.now, next, q)
+	return values(draft), received(response)
 }
 
+func sameRecords(a, b [][]byte) bool { return slices.EqualFunc(arranged(a), arranged(b), bytes.Equal) }
+
+// restart: we decide as if the session had expired.
 func (d *Difference) restart(t *Twin) bool {
 	q, ok := d.request.(*kmsg.BrokerRegistrationRequest)
-	return ok && t.leaving[q.BrokerID] &&
-		d.theirs().(*kmsg.BrokerRegistrationResponse).ErrorCode == kerr.DuplicateBrokerRegistration.Code
+	if !ok || !t.leaving[q.BrokerID] ||
+		d.theirs().(*kmsg.BrokerRegistrationResponse).ErrorCode != kerr.DuplicateBrokerRegistration.Code {
+		return false
+	}
+	records, response := t.decision(d.before, t.next, q)
+	return sameRecords(d.ours, records) && Same(d.answer, response)
 }
 
-func (d *Difference) fencesAgain(*Twin) bool {
+// directoryRecords returns the records for only the lost and cordoned directories of a heartbeat.
+func (t *Twin) directoryRecords(image *metadata.Image, heartbeat kmsg.BrokerHeartbeatRequest) [][]byte {
+	heartbeat.WantShutdown, heartbeat.WantFence = false, image.Broker(heartbeat.BrokerID).Fenced
+	records, _ := t.decision(image, t.next, &heartbeat)
+	return records
+}
+
+// fencesAgain: we write only what the heartbeat says about directories.
+func (d *Difference) fencesAgain(t *Twin) bool {
 	q, ok := d.request.(*kmsg.BrokerHeartbeatRequest)
-	return ok && q.WantShutdown && d.before.Broker(q.BrokerID).Fenced && d.sameAnswer()
+	return ok && q.WantShutdown && d.sameAnswer() && d.before.Broker(q.BrokerID).Fenced &&
+		sameRecords(d.ours, t.directoryRecords(d.before, *q))
 }
 
-// reassignsAgain: if a reassignment adds or removes nothing, Kafka keeps what the one before adds or removes. So a
-// replica goes that was to stay, or the reassignment never ends.
-func (d *Difference) reassignsAgain(*Twin) bool {
-	q, ok := d.request.(*kmsg.AlterPartitionAssignmentsRequest)
-	if !ok || !d.sameAnswer() {
+// losesAfterwards: both begin with the same records. Kafka then decides on the directories as if it had not written
+// them, and may leave a leader in a lost directory. We decide on the state after them.
+func (d *Difference) losesAfterwards(t *Twin) bool {
+	q, ok := d.request.(*kmsg.BrokerHeartbeatRequest)
+	if !ok || len(q.OfflineLogDirs) == 0 || !d.sameAnswer() {
 		return false
 	}
-	for _, t := range q.Topics {
-		topic, _ := d.before.TopicByName(t.Topic)
-		for _, p := range t.Partitions {
-			if old, ok := d.before.Partition(topic.ID, p.Partition); ok && old.Reassigning() && p.Replicas != nil {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// again reports whether the records are the same, except that one of the controllers changes some partitions once more.
-// Kafka decides about all parts of a request on the state before it. So a partition may get a leader whose log
-// directory it has just lost, which ours corrects; or Kafka changes it twice, and ours need not.
-func (d *Difference) again(*Twin) bool {
-	theirs, ours := arranged(d.Step.Records), arranged(d.ours)
-	return d.sameAnswer() && (changesAgain(theirs, ours) || changesAgain(ours, theirs))
-}
-
-func changesAgain(records, more [][]byte) bool {
-	changed := map[changedPartition]bool{}
-	for _, v := range records {
-		at := slices.IndexFunc(more, func(o []byte) bool { return bytes.Equal(o, v) })
-		if at < 0 {
-			return false
-		}
-		more = slices.Delete(slices.Clone(more), at, at+1)
-		changed[partitionOf(v)] = true
-	}
-	delete(changed, changedPartition{})
-	return !slices.ContainsFunc(more, func(v []byte) bool { return !changed[partitionOf(v)] })
-}
-
-// loses reports whether a broker assigns a replica to a directory that it has lost. Kafka decides about the directory
-// and about the ISR, each on the state before the request.
-func (d *Difference) loses(*Twin) bool {
-	q, ok := d.request.(*kmsg.AssignReplicasToDirsRequest)
-	if !ok || !d.sameAnswer() {
+	shared := len(d.Step.Records) - len(t.directoryRecords(d.before, *q))
+	if shared < 0 || shared > len(d.ours) {
 		return false
 	}
-	for _, dir := range q.Directories {
-		if !d.before.Broker(q.BrokerID).Online(dir.ID) {
-			return true
-		}
-	}
-	return false
+	first := d.Step.Records[:shared]
+	return sameRecords(d.ours[:shared], first) && sameRecords(d.ours[shared:], t.directoryRecords(d.after(first), *q))
 }
 
-// places reports whether new partitions only have other replicas, while there is a broker that shuts down and has not
-// asked this controller yet. Kafka counts on it, so that one of the two may refuse a topic for a lack of brokers.
-func (d *Difference) places(t *Twin) bool {
-	if !slices.ContainsFunc(d.before.Brokers(), func(b *metadata.Broker) bool {
-		return b.InControlledShutdown && !b.Fenced && !t.heard[b.ID]
-	}) {
-		return false
-	}
+// places: only the random choice of replicas differs. The first replica of each new partition is active and leads, and
+// the active replicas are in sync. Where Kafka has chosen no active replica and refuses, we succeed. Without any
+// active broker, both refuse in other words.
+func (d *Difference) places(*Twin) bool {
 	theirs, ours := placements(d.theirs()), placements(d.answer)
-	refused := 0
-	for topic, result := range theirs {
-		if strings.Contains(result+ours[topic], `"ErrorCode":38,`) { // INVALID_REPLICATION_FACTOR
-			refused++
-		} else if ours[topic] != result {
+	if len(theirs) == 0 || len(theirs) != len(ours) ||
+		!slices.ContainsFunc(d.before.Brokers(), func(b *metadata.Broker) bool {
+			return b.InControlledShutdown && !b.Fenced
+		}) {
+		return false
+	}
+	kafka, our := d.after(d.Step.Records), d.after(d.ours)
+	anyActive := slices.ContainsFunc(d.before.Brokers(), func(b *metadata.Broker) bool {
+		return !b.Fenced && !b.InControlledShutdown && b.TakesReplicas()
+	})
+	refused := false
+	for name, result := range theirs {
+		switch {
+		case ours[name] == result:
+		case !anyActive && strings.Contains(result, `"ErrorCode":38,`): // INVALID_REPLICATION_FACTOR
+			if !strings.Contains(ours[name], "All brokers are currently fenced, or have") {
+				return false
+			}
+		case strings.Contains(result, "fenced or in controlled shutdown.") && strings.Contains(ours[name], `"ErrorCode":0,`):
+			refused = true
+		default:
 			return false
 		}
 	}
-	return len(theirs) > 0 &&
-		(refused > 0 || slices.EqualFunc(unplaced(d.Step.Records), unplaced(d.ours), bytes.Equal))
+	for topic, p := range our.AllPartitions() {
+		if _, existed := d.before.Partition(topic, p.ID); existed {
+			continue
+		}
+		named, _ := our.TopicByID(topic)
+		named, _ = kafka.TopicByName(named.Name)
+		their, _ := kafka.Partition(named.ID, p.ID)
+		active := where(p.Replicas, func(id int32) bool { return canLead(our, p, id) })
+		if p.ISR != active || !p.PreferredLeads() && p.Replicas != their.Replicas ||
+			!refused && p.Replicas.Len() != their.Replicas.Len() {
+			return false
+		}
+	}
+	// After a refusal, our topics draw other ids than Kafka's.
+	return refused || sameRecords(without(record.Partition, d.Step.Records), without(record.Partition, d.ours)) &&
+		len(d.ours) == len(d.Step.Records)
 }
 
 // placements returns what a response says of each topic that gets new partitions.
@@ -141,104 +141,42 @@ func placements(r kmsg.Response) map[string]string {
 	return topics
 }
 
-// unplaced returns records without what says where new partitions are.
-func unplaced(values [][]byte) [][]byte {
-	list := slices.Clone(values)
-	for i, v := range list {
-		if r, err := record.Decode(v); err == nil && r.Message == record.Partition {
-			id := r.UUID("TopicId")
-			list[i] = fmt.Appendf([]byte("p "), "%s %d", id, r.Int("PartitionId"))
-		}
-	}
-	return arranged(list)
-}
-
-// reads reports whether a broker has registered once more, has not read that yet, and another controller leads since.
-func (d *Difference) reads(t *Twin) bool {
-	q, ok := d.request.(*kmsg.BrokerHeartbeatRequest)
-	if !ok {
+// tombstone: we succeed, and write a registration with our ranges and without endpoints.
+func (d *Difference) tombstone(t *Twin) bool {
+	q, ok := d.request.(*kmsg.UnregisterControllerRequest)
+	if !ok || d.before.Controller(q.ControllerID) == nil {
 		return false
 	}
-	at := t.registered[q.BrokerID]
-	return at < t.led && q.CurrentMetadataOffset < int64(at) &&
-		d.answer.(*kmsg.BrokerHeartbeatResponse).IsCaughtUp && !d.theirs().(*kmsg.BrokerHeartbeatResponse).IsCaughtUp
+	want := metadata.Controller{ID: q.ControllerID, IncarnationID: metadata.TombstoneID, Features: t.cfg.Supported}
+	value, err := want.Record().AppendValue(nil)
+	return err == nil && sameRecords(d.ours, [][]byte{value}) &&
+		d.answer.(*kmsg.UnregisterControllerResponse).ErrorCode == 0 &&
+		d.theirs().(*kmsg.UnregisterControllerResponse).ErrorCode == kerr.UnsupportedVersion.Code
 }
 
-// leftOver reports whether all that one of the controllers does and the other does not is about partitions that still
-// have eligible leader replicas, though the feature is off. Kafka forgets them, and with them who can lead; an election
-// that only forgets them counts as one.
-func (d *Difference) leftOver(*Twin) bool {
-	_, elects := d.request.(*kmsg.ElectLeadersRequest)
-	if d.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 || !elects && !d.sameAnswer() {
-		return false
-	}
-	return d.onlyIn(func(_ uuid.UUID, old metadata.Partition) bool { return old.ELR.Len() > 0 })
-}
-
-// lastKnownLeader reports whether the records differ only in partitions whose last known leader is missing or outdated.
-// Kafka keeps it so, or elects it. Ours takes one from the ISR.
-func (d *Difference) lastKnownLeader(*Twin) bool {
-	kafka, our := d.after(d.Step.Records), d.after(d.ours)
-	return kafka != nil && our != nil && d.sameAnswer() && d.onlyIn(func(topic uuid.UUID, old metadata.Partition) bool {
-		theirs, _ := kafka.Partition(topic, old.ID)
-		ours, _ := our.Partition(topic, old.ID)
-		if old.ISR.Len() > 0 && theirs.Recovering && old.LastKnownELR.Contains(theirs.Leader) {
-			return ours.Leader == metadata.NoLeader || ours.Recovering
-		}
-		fromISR := slices.ContainsFunc(old.ISR.IDs(), ours.LastKnownELR.Contains)
-		ours.LastKnownELR = old.LastKnownELR
-		return fromISR && sameButELROrder(ours, theirs)
-	})
-}
-
-func sameButELROrder(a, b metadata.Partition) bool {
-	for _, p := range []*metadata.Partition{&a, &b} {
-		p.ELR = metadata.BrokersOf(slices.Sorted(slices.Values(p.ELR.IDs()))...)
-	}
-	return a == b
-}
-
-// after returns the image that the records of one controller lead to, or nil if they are invalid.
+// after returns the image that records lead to. Both controllers have applied them before, so they are valid.
 func (d *Difference) after(values [][]byte) *metadata.Image {
 	image := d.before.Clone()
 	for _, v := range values {
-		if r, err := record.Decode(v); err != nil || image.Replay(r, image.Offset+1) != nil {
-			return nil
+		r, err := record.Decode(v)
+		if err == nil {
+			err = image.Replay(r, image.Offset+1)
+		}
+		if err != nil {
+			panic(err)
 		}
 	}
 	return image
 }
 
-// onlyIn reports whether the records differ, and only in changes of partitions that match.
-func (d *Difference) onlyIn(matches func(topic uuid.UUID, old metadata.Partition) bool) bool {
-	theirs, ours := arranged(d.Step.Records), arranged(d.ours)
-	differ := false
-	for _, v := range slices.Concat(theirs, ours) {
-		if contains(theirs, v) && contains(ours, v) {
-			continue
-		}
-		p := partitionOf(v)
-		if old, _ := d.before.Partition(p.topic, int32(p.id)); !matches(p.topic, old) {
-			return false
-		}
-		differ = true
-	}
-	return differ
+// without returns the records that are not of one type.
+func without(m *record.Message, values [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(values), func(v []byte) bool {
+		r, err := record.Decode(v)
+		return err == nil && r.Message == m
+	})
 }
 
 func contains(records [][]byte, one []byte) bool {
 	return slices.ContainsFunc(records, func(r []byte) bool { return bytes.Equal(r, one) })
-}
-
-type changedPartition struct {
-	topic uuid.UUID
-	id    int64
-}
-
-// partitionOf returns the partition that a record changes, if it does.
-func partitionOf(value []byte) (p changedPartition) {
-	if r, err := record.Decode(value); err == nil && r.Message == record.PartitionChange {
-		p = changedPartition{r.UUID("TopicId"), r.Int("PartitionId")}
-	}
-	return p
 }

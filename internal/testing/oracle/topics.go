@@ -207,8 +207,8 @@ func (t *Traffic) createPartitions() kmsg.Request {
 	return q
 }
 
-// uniform reports whether all partitions of a topic have as many replicas as the first one. New partitions get as many
-// as the first one has. In Kafka it is the first one in a hash map.
+// uniform reports whether all partitions of a topic have as many replicas as the first one. Otherwise the replication
+// factor of new partitions is left to chance in Kafka: it is that of the first partition in a hash map.
 func (t *Traffic) uniform(topic uuid.UUID) bool {
 	first, _ := t.image.Partition(topic, 0)
 	for p := range t.image.Partitions(topic) {

@@ -65,10 +65,6 @@ type Twin struct {
 	ids       []byte         // of what Kafka has just created: ours draws the same
 	unknown   int            // how many other ids ours has drawn
 	leaving   map[int32]bool // brokers whose last heartbeat was answered with the permission to go
-	heard     map[int32]bool // brokers whose last heartbeat to this controller asked for a shutdown
-
-	registered map[int32]raft.Offset // of the last RegisterBrokerRecord of a broker
-	led        raft.Offset           // where the controller took office
 
 	now    raft.Millis       // the time of the request that is answered
 	draft  *controller.Draft // what it leads to
@@ -77,6 +73,17 @@ type Twin struct {
 
 // Image returns the state after the last step.
 func (t *Twin) Image() *metadata.Image { return t.c.Image() }
+
+// KafkaMayFail reports whether a reassignment has removed a last known leader. The controller of Kafka 4.4.0 throws an
+// exception when it tries to elect that replica, and resigns. So the comparison ends there.
+func (t *Twin) KafkaMayFail() bool {
+	for _, p := range t.Image().AllPartitions() {
+		if minus(p.LastKnownELR, p.Replicas).Without(metadata.NoLeader) != none {
+			return true
+		}
+	}
+	return false
+}
 
 // Follow lets our controller do a step. It returns a *Difference if that does otherwise than Apache Kafka's.
 func (t *Twin) Follow(s Step) error {
@@ -107,15 +114,10 @@ func (t *Twin) Follow(s Step) error {
 			err = t.adopt(d.before, records)
 		}
 	}
-	for _, r := range records {
-		if r.Message == record.RegisterBroker {
-			t.registered[int32(r.Int("BrokerId"))] = t.next
-		}
-		t.next++
-	}
+	t.next += raft.Offset(len(records))
 	if r, ok := d.answer.(*kmsg.BrokerHeartbeatResponse); ok && r.ErrorCode == 0 {
 		q := d.request.(*kmsg.BrokerHeartbeatRequest)
-		t.leaving[q.BrokerID], t.heard[q.BrokerID] = r.ShouldShutdown, q.WantShutdown
+		t.leaving[q.BrokerID] = r.ShouldShutdown
 	}
 	return err
 }
@@ -149,7 +151,14 @@ func (t *Twin) explain(d *Difference) error {
 			return nil
 		}
 	}
-	return d
+	reasons := d.partitionReasons(t)
+	if reasons == nil {
+		return d
+	}
+	for _, reason := range reasons {
+		t.OnPurpose[reason]++
+	}
+	return nil
 }
 
 // start begins another cluster.
@@ -162,10 +171,7 @@ func (t *Twin) start(c *Cluster) error {
 	if err != nil {
 		return err
 	}
-	*t = Twin{
-		OnPurpose: map[string]int{}, cfg: controller.NewConfig(file), bootstrap: bootstrap,
-		registered: map[int32]raft.Offset{},
-	}
+	*t = Twin{OnPurpose: map[string]int{}, cfg: controller.NewConfig(file), bootstrap: bootstrap}
 	t.cfg.MaxIdleIntervalMillis = 0 // the JVM's controller does not write such records
 	t.cfg.ClusterID, t.cfg.Random, t.cfg.Dice = ClusterID, t, func(n int) int { return t.dice(n) }
 	t.apis = &apis.Controller{
@@ -190,7 +196,7 @@ func (t *Twin) start(c *Cluster) error {
 
 // lead makes another controller the active one.
 func (t *Twin) lead(d *Difference) error {
-	t.leaving, t.heard, t.led = map[int32]bool{}, map[int32]bool{}, t.next
+	t.leaving = map[int32]bool{}
 	t.c = controller.New(t.cfg, d.before, d.Step.Now, false)
 	t.c.SetQuorum(1, []int32{t.cfg.NodeID})
 	appends, err := t.c.Activate(t.bootstrap)

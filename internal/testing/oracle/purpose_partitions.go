@@ -1,0 +1,265 @@
+package oracle
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/features"
+	"kstorage/internal/config"
+	"kstorage/internal/metadata"
+	"kstorage/internal/record"
+)
+
+// onPurposeInPartition has the intended differences in the change of one partition. Each returns the state that we must
+// give the partition, or false if it does not apply. The epochs follow from the state: see withEpochs.
+var onPurposeInPartition = []struct {
+	reason string
+	want   func(*change) (metadata.Partition, bool)
+}{
+	{"a reassignment replaces the ongoing one, and starts from the original replicas", (*change).reassignsAgain},
+	{"one record puts a replica into a lost directory and takes it out of the ISR", (*change).loses},
+	{"eligible leader replicas can lead after they were turned off", (*change).leftOver},
+	{"the last known leader is from the last ISR, also after the feature was off", (*change).lastKnownLeader},
+}
+
+// change is a step in which the controllers give a partition different states.
+type change struct {
+	*Difference
+	twin        *Twin
+	image       *metadata.Image // after Kafka's records
+	topic       metadata.Topic
+	old, theirs metadata.Partition
+}
+
+var none metadata.Brokers
+
+// partitionReasons returns the reason for each partition that differs. It returns nil if one has no reason, or if
+// anything else differs.
+func (d *Difference) partitionReasons(t *Twin) (reasons []string) {
+	if !sameRecords(without(record.PartitionChange, d.Step.Records), without(record.PartitionChange, d.ours)) {
+		return nil
+	}
+	kafka, our, response := d.after(d.Step.Records), d.after(d.ours), d.theirs()
+partitions:
+	for id, old := range d.before.AllPartitions() {
+		c := change{Difference: d, twin: t, image: kafka, old: *old}
+		c.topic, _ = d.before.TopicByID(id)
+		c.theirs, _ = kafka.Partition(id, old.ID)
+		ours, _ := our.Partition(id, old.ID)
+		if ours == c.theirs {
+			continue
+		}
+		for _, why := range onPurposeInPartition {
+			if want, ok := why.want(&c); ok && c.withEpochs(want) == ours {
+				reasons = append(reasons, why.reason)
+				if r, ok := response.(*kmsg.ElectLeadersResponse); ok && ours == *old {
+					c.failElection(r)
+				}
+				continue partitions
+			}
+		}
+		return nil
+	}
+	if d.answer != nil && !Same(d.answer, response) {
+		return nil
+	}
+	return reasons
+}
+
+// failElection corrects Kafka's response, in which any change of the partition counts as an election.
+func (c *change) failElection(r *kmsg.ElectLeadersResponse) {
+	code, text := kerr.PreferredLeaderNotAvailable.Code, "The preferred leader was not available."
+	if c.request.(*kmsg.ElectLeadersRequest).ElectionType == 1 {
+		code, text = kerr.EligibleLeadersNotAvailable.Code, "Eligible topic partition leaders are not available."
+	}
+	for _, topic := range r.Topics {
+		for i := range topic.Partitions {
+			if p := &topic.Partitions[i]; topic.Topic == c.topic.Name && p.Partition == c.old.ID {
+				p.ErrorCode, p.ErrorMessage = code, &text
+			}
+		}
+	}
+}
+
+// withEpochs returns p with the epochs that it has after at most one record.
+func (c *change) withEpochs(p metadata.Partition) metadata.Partition {
+	const noBumpForISR features.MetadataVersion = 12 // 3.6-IV0
+	p.Epoch, p.LeaderEpoch = c.old.Epoch, c.old.LeaderEpoch
+	if p != c.old {
+		p.Epoch++
+	}
+	if p.Leader != c.old.Leader || minus(c.old.Replicas, p.Replicas) != none ||
+		!c.before.MetadataVersion().Includes(noBumpForISR) && minus(c.old.ISR, p.ISR) != none {
+		p.LeaderEpoch++
+	}
+	return p
+}
+
+// reassignsAgain: Kafka keeps the old Adding or Removing if the new one would be empty, and otherwise forgets it.
+func (c *change) reassignsAgain() (metadata.Partition, bool) {
+	p, target := c.old, c.target()
+	if target == none || !p.Reassigning() {
+		return p, false
+	}
+	original, dropped := minus(p.Replicas, p.Adding), minus(minus(p.Adding, target), p.ELR)
+	if p.Leader == metadata.NoLeader {
+		dropped = none
+	} else if minus(p.ISR, dropped).Len() < max(original.Len(), c.minInSync()) {
+		dropped = minus(dropped, p.ISR)
+	}
+	p.Adding, p.Removing = sorted(minus(target, original)), sorted(minus(minus(p.Replicas, dropped), target))
+	p.Replicas, p.ISR = join(target, p.Removing), minus(p.ISR, dropped)
+
+	lagging, staying := minus(target, p.ISR), minus(p.ISR, p.Removing)
+	if lagging == none || staying != none && minus(p.Adding, p.ISR) == none && p.Adding.Len() >= p.Removing.Len() {
+		p.Replicas, p.ISR, p.Adding, p.Removing = target, staying, none, none
+	}
+	var directories []uuid.UUID
+	for _, id := range p.Replicas.IDs() {
+		directories = append(directories, cmp.Or(c.old.Directory(id), c.theirs.Directory(id)))
+	}
+	p.Directories = metadata.DirectoriesOf(directories...)
+	if p.ELR = sorted(minus(join(c.old.ELR, c.old.ISR), p.ISR)); !c.withELR() || p.ISR.Len() >= c.minInSync() {
+		p.ELR = none
+	}
+	if !p.ISR.Contains(p.Leader) {
+		p.Leader = c.firstLeader(&p, p.ISR)
+	}
+	return p, true
+}
+
+// target returns the replicas that the request gives the partition, if it does.
+func (c *change) target() metadata.Brokers {
+	if q, ok := c.request.(*kmsg.AlterPartitionAssignmentsRequest); ok {
+		for _, topic := range q.Topics {
+			for _, p := range topic.Partitions {
+				if topic.Topic == c.topic.Name && p.Partition == c.old.ID {
+					return metadata.BrokersOf(p.Replicas...)
+				}
+			}
+		}
+	}
+	return none
+}
+
+// loses: Kafka writes one record for the directory and one for the ISR, each on the state before the request. We write
+// its last one, with the directory.
+func (c *change) loses() (p metadata.Partition, ok bool) {
+	q, ok := c.request.(*kmsg.AssignReplicasToDirsRequest)
+	if !ok {
+		return p, false
+	}
+	var directory uuid.UUID
+	for _, dir := range q.Directories {
+		for _, topic := range dir.Topics {
+			for _, assigned := range topic.Partitions {
+				if topic.TopicID == c.topic.ID && assigned.Partition == c.old.ID {
+					directory = dir.ID
+				}
+			}
+		}
+	}
+	for _, v := range c.Step.Records {
+		if next, _ := c.after([][]byte{v}).Partition(c.topic.ID, c.old.ID); next != c.old {
+			p = next
+		}
+	}
+	if at, directories := p.Replicas.Index(q.BrokerID), p.Directories.IDs(); at >= 0 {
+		directories[at] = directory
+		p.Directories = metadata.DirectoriesOf(directories...)
+	}
+	return p, !c.before.Broker(q.BrokerID).Online(directory)
+}
+
+// leftOver: with the feature off, Kafka forgets the ELR at the next election, and keeps a crashed broker in it. We keep
+// the ELR of a partition without an ISR until a replica leads.
+func (c *change) leftOver() (metadata.Partition, bool) {
+	p := c.theirs
+	if p.ELR = none; c.old.ISR == none && p.Leader == metadata.NoLeader {
+		p.ELR = c.old.ELR
+		if q, ok := c.request.(*kmsg.BrokerRegistrationRequest); ok {
+			if old := c.before.Broker(q.BrokerID); old == nil || old.Epoch != q.PreviousBrokerEpoch {
+				p.ELR = p.ELR.Without(q.BrokerID)
+			}
+		}
+		if p.Leader = c.firstLeader(&p, p.ELR); p.Leader != metadata.NoLeader {
+			p.ISR, p.ELR = metadata.BrokersOf(p.Leader), none
+		}
+	}
+	return p, !c.withELR() && c.old.ELR != none
+}
+
+// lastKnownLeader: when the ISR becomes empty, Kafka may keep a missing or outdated last known leader, or elect it. We
+// note the last ISR member, and elect a replica only if the topic allows unclean elections.
+func (c *change) lastKnownLeader() (metadata.Partition, bool) {
+	p := c.theirs
+	if !c.withELR() || c.old.ISR == none {
+		return p, false
+	}
+	if p.Recovering && !c.old.ISR.Contains(p.Leader) && c.old.LastKnownELR.Contains(p.Leader) {
+		if strings.EqualFold(c.config("unclean.leader.election.enable"), "true") {
+			p.Leader = c.firstLeader(&p, minus(p.Replicas, c.old.ISR))
+			p.ISR = metadata.BrokersOf(p.Leader)
+			return p, true
+		}
+		p.Leader, p.ISR, p.Recovering = metadata.NoLeader, none, c.old.Recovering
+	}
+	if p.LastKnownELR = metadata.BrokersOf(c.old.Leader); c.old.Leader == metadata.NoLeader {
+		p.LastKnownELR = metadata.BrokersOf(c.old.ISR.At(0))
+	}
+	return p, p.Leader == metadata.NoLeader
+}
+
+func (c *change) withELR() bool { return c.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 }
+
+func (c *change) config(name string) string {
+	value, ok := c.before.Config(config.OfTopic, c.topic.Name, name)
+	if !ok {
+		node := c.before.NodeConfig(c.twin.cfg.NodeID, c.twin.cfg.Settings)
+		value = node.TopicDefault(name)
+	}
+	return strings.TrimSpace(value)
+}
+
+func (c *change) minInSync() int {
+	n, _ := strconv.Atoi(c.config("min.insync.replicas"))
+	first, _ := c.before.Partition(c.topic.ID, 0)
+	return min(n, first.Replicas.Len())
+}
+
+// firstLeader returns the first replica among the candidates that can lead, or NoLeader.
+func (c *change) firstLeader(p *metadata.Partition, candidates metadata.Brokers) int32 {
+	for _, id := range p.Replicas.IDs() {
+		if candidates.Contains(id) && canLead(c.image, p, id) {
+			return id
+		}
+	}
+	return metadata.NoLeader
+}
+
+func canLead(image *metadata.Image, p *metadata.Partition, id int32) bool {
+	b := image.Broker(id)
+	return b != nil && !b.Fenced && !b.InControlledShutdown && b.Online(p.Directory(id))
+}
+
+func where(list metadata.Brokers, keep func(int32) bool) metadata.Brokers {
+	return metadata.BrokersOf(slices.DeleteFunc(list.IDs(), func(id int32) bool { return !keep(id) })...)
+}
+
+func minus(a, b metadata.Brokers) metadata.Brokers {
+	return where(a, func(id int32) bool { return !b.Contains(id) })
+}
+
+func join(a, b metadata.Brokers) metadata.Brokers {
+	return metadata.BrokersOf(append(a.IDs(), b.IDs()...)...)
+}
+
+func sorted(list metadata.Brokers) metadata.Brokers {
+	return metadata.BrokersOf(slices.Sorted(slices.Values(list.IDs()))...)
+}
