@@ -128,7 +128,8 @@ func validate(ctx context.Context, c *Cluster, v *health.View, levels []features
 	if refusal = cmp.Or(refusals...); err != nil || refusal == nil {
 		return nil, err
 	}
-	if errors.Is(refusal, kerr.ClusterAuthorizationFailed) {
+	// Another error, such as a missing permission, says nothing about the levels.
+	if !errors.Is(refusal, kerr.InvalidUpdateVersion) && !errors.Is(refusal, kerr.InvalidRequest) {
 		return nil, c.unanswered(Node{ID: -1, Address: c.bootstrap[0]}, refusal)
 	}
 	if m := refusedRange.FindStringSubmatch(refusal.Error()); m != nil {
