@@ -90,17 +90,20 @@ func TestStatusOfVoter(t *testing.T) {
 		voter        fetching
 		once, waited health.NodeState
 	}{
-		"always a little behind": {func(now int64) (int64, int64) { return now - now%500, now - 600 }, health.Up, health.Up},
-		"never fetched":          {func(int64) (int64, int64) { return -1, -1 }, health.Down, health.Down},
-		"killed a moment ago":    {func(int64) (int64, int64) { return 1000, 1000 }, health.Down, health.Down},
+		"always a little behind": {
+			func(now int64) (int64, int64) { return now - now%500, now - 600 }, health.Up, health.Up},
+		"never fetched":       {func(int64) (int64, int64) { return -1, -1 }, health.Down, health.Down},
+		"killed a moment ago": {func(int64) (int64, int64) { return 1000, 1000 }, health.Down, health.Down},
 		"killed while its Fetch waits at a Kafka leader": {
 			func(now int64) (int64, int64) { return min(now-now%500, 1500), 1000 }, health.Down, health.Down},
-		"catches up in 20 s": {func(now int64) (int64, int64) { return now, now * min(1, now/20_000) }, health.Lagging, health.Up},
+		"catches up in 20 s": {
+			func(now int64) (int64, int64) { return now, now * min(1, now/20_000) }, health.Lagging, health.Up},
 	} {
 		for wait, want := range map[bool]health.NodeState{false: test.once, true: test.waited} {
 			synctest.Test(t, func(t *testing.T) {
 				s, err := newTalk(t, network{"c1:1": leading(t, test.voter)}, "c1:1", true).status(t.Context(), wait)
-				if s == nil || s.Voters[1].State != want || s.Healthy != (want == health.Up) || (err != nil) != (wait && want != health.Up) {
+				if s == nil || s.Voters[1].State != want || s.Healthy != (want == health.Up) ||
+					(err != nil) != (wait && want != health.Up) {
 					t.Errorf("%s, wait %t: %+v, %v", name, wait, s, err)
 				}
 			})
