@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -42,7 +44,7 @@ func (n *node) newDisplay() *display {
 func (d *display) serve(n *node) {
 	n.Log.Info("Status page", "url", n.StatusAccess.URL(n.Status.Addr()))
 	d.serving.Go(func() {
-		if err := d.server.Serve(n.Status); err != nil {
+		if err := d.server.Serve(n.Status); err != nil && !errors.Is(err, net.ErrClosed) {
 			n.Log.Error("Status page stopped", "error", err)
 		}
 	})
