@@ -19,6 +19,7 @@ jobs:
             run: |
               go test -timeout 0 ./internal/testing/sim -run '^TestSim$' -first="$SEED" -duration=1h
               go test -timeout 1h ./internal/raft -run '^TestRandom$' -seed="$SEED" -seeds=2000
+              go test -timeout 1h ./internal/autoformat/rendezvous -run '^TestSimulation$' -seed="$SEED" -seeds=100000
           - name: pairs of failures
             run: go test -timeout 3h ./internal/controller -run '^TestPairsOfFailures$' -pair-stride=1
           - name: fuzz
