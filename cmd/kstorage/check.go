@@ -32,7 +32,8 @@ func (s *session) checkCommand() *urfave.Command {
 run. To compare nodes on several machines, save the output of kstorage check --json on each of
 them, and pass these files. PATH may also be a file of kstorage backup.
 
-It changes nothing. The exit code is 0 if no problem is found, else 1.
+It connects to the voters that the logs name, and reports those that do not respond. It changes
+nothing. The exit code is 0 if no problem is found, else 1.
 
 Example:
   kstorage check /var/lib/kafka`,
