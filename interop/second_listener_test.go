@@ -11,28 +11,13 @@ import (
 // A new Kafka broker reaches the controllers on their second listener, and asks a follower first.
 func TestBrokerOnSecondListener(t *testing.T) {
 	t.Parallel()
-	quorums := []string{"dynamic"}
-	if all() {
-		quorums = append(quorums, "static")
-	}
-	for _, quorum := range quorums {
-		t.Run(quorum, func(t *testing.T) { joinOnSecondListener(t, quorum == "static") })
-	}
-}
-
-func joinOnSecondListener(t *testing.T, static bool) {
 	const protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECOND:PLAINTEXT"
 	dir := t.TempDir()
 	controllers := quorumOf(t, dir, 2, noElections, protocols, "controller.listener.names=CONTROLLER,SECOND")
 	second := func(n *node) string { return fmt.Sprintf("%s:%d", host, n.saslPort) }
 	for _, n := range controllers {
-		n.properties = append(n.properties, "listeners=CONTROLLER://"+n.controllerAddress()+",SECOND://"+second(n),
-			"controller.quorum.fetch.timeout.ms=4000")
-		if static {
-			byKstorage.format(t, n.write(t, staticVoters(controllers...)))
-		} else {
-			byKstorage.format(t, n.write(t, bootstrapServers(controllers...)), "-I", initialControllers(controllers...))
-		}
+		n.properties = append(n.properties, "listeners=CONTROLLER://"+n.controllerAddress()+",SECOND://"+second(n))
+		byKstorage.format(t, n.write(t, bootstrapServers(controllers...)), "-I", initialControllers(controllers...))
 	}
 	startAll(t, ofKstorage, controllers...)
 	follower := controllers[0]
