@@ -57,15 +57,14 @@ func NewConfig(file *config.Config) Config {
 
 // Controller is the active controller of one leader epoch. One goroutine owns it.
 type Controller struct {
-	cfg           Config
-	image         *metadata.Image // speculative: committed and appended
-	inherited     *inherited      // by topics in it
-	aborts        bool            // a transaction was open when the epoch began
-	kraftVersion  int16
-	voters        []int32               // the latest ones
-	sessions      map[int32]session     // by broker
-	registrations map[int32]raft.Offset // of the newest RegisterBrokerRecords, by broker
-	buckets       buckets               // of mutation quotas
+	cfg          Config
+	image        *metadata.Image // speculative: committed and appended
+	inherited    *inherited      // by topics in it
+	aborts       bool            // a transaction was open when the epoch began
+	kraftVersion int16
+	voters       []int32           // the latest ones
+	sessions     map[int32]session // by broker
+	buckets      buckets           // of mutation quotas
 
 	began  raft.Millis
 	ticked raft.Millis // the last Tick
@@ -91,18 +90,16 @@ func New(cfg Config, image *metadata.Image, now raft.Millis, transactionOpen boo
 		cfg.Settings = &config.Config{}
 	}
 	c := &Controller{
-		cfg:           cfg,
-		image:         image,
-		inherited:     newInherited(),
-		aborts:        transactionOpen,
-		sessions:      map[int32]session{},
-		registrations: map[int32]raft.Offset{},
-		began:         now,
-		ticked:        now,
-		tasks:         periodicTasks(cfg, now),
+		cfg:       cfg,
+		image:     image,
+		inherited: newInherited(),
+		aborts:    transactionOpen,
+		sessions:  map[int32]session{},
+		began:     now,
+		ticked:    now,
+		tasks:     periodicTasks(cfg, now),
 	}
 	for _, b := range image.Brokers() {
-		c.registrations[b.ID] = b.RegisteredAt
 		if !b.Fenced {
 			c.sessions[b.ID] = newSession(b.Epoch, now)
 		}
@@ -202,9 +199,8 @@ func (c *Controller) Appended(d *Draft) {
 		id := int32(r.Int("BrokerId"))
 		switch r.Message {
 		case record.BrokerRegistrationChange:
-			c.changed(r.Record, d.next()-1)
+			c.changed(r, d.next()-1)
 		case record.RegisterBroker:
-			c.registrations[id] = r.offset
 			if s, ok := c.sessions[id]; ok && s.epoch == r.Int("BrokerEpoch") {
 				c.sessions[id] = newSession(s.epoch, s.contact)
 			} else {
@@ -212,7 +208,6 @@ func (c *Controller) Appended(d *Draft) {
 			}
 		case record.UnregisterBroker:
 			delete(c.sessions, id)
-			delete(c.registrations, id)
 		}
 	}
 }
@@ -252,7 +247,7 @@ func (c *Controller) Settled(q kmsg.Request, next raft.Offset) bool {
 		return false
 	}
 	s, ok := c.sessions[h.BrokerID]
-	return ok && s.epoch == h.BrokerEpoch && s.changed < next && c.registrations[h.BrokerID] < next
+	return ok && s.epoch == h.BrokerEpoch && s.changed < next && c.image.Broker(h.BrokerID).RegisteredAt < next
 }
 
 // live reports whether a session has not ended.

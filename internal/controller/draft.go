@@ -28,9 +28,9 @@ type Draft struct {
 	rules   *topicRules // the last ones
 	then    func()      // to be called when the records are appended; may be nil
 	encoded []byte
-	ends    []int // of the records in encoded
-	brokers []brokerRecord
-	names   int // bytes that the names of resources take in records about configurations
+	ends    []int           // of the records in encoded
+	brokers []record.Record // about registrations, from which a Controller keeps its sessions
+	names   int             // bytes that the names of resources take in records about configurations
 
 	sessions  map[int32]session // the Controller's; read only
 	inherited *inherited
@@ -40,12 +40,6 @@ type Draft struct {
 	events  []Event
 	counts  Counts
 	tallies tallies
-}
-
-// brokerRecord is a record about a registration, from which a Controller learns more than its image has.
-type brokerRecord struct {
-	record.Record
-	offset raft.Offset
 }
 
 func (c *Controller) draft(nextOffset raft.Offset) *Draft {
@@ -117,7 +111,7 @@ func (d *Draft) apply(r record.Record) {
 	d.rules = nil
 	switch r.Message {
 	case record.RegisterBroker, record.BrokerRegistrationChange, record.UnregisterBroker:
-		d.brokers = append(d.brokers, brokerRecord{r, d.next()})
+		d.brokers = append(d.brokers, r)
 	case record.Config:
 		if r.Int("ResourceType") == int64(config.OfServer) {
 			d.inherited = newInherited()

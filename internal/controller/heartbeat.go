@@ -52,7 +52,7 @@ func (c *Controller) heartbeat(
 		s = newSession(b.Epoch, now)
 	}
 	s.contact, s.metadataOffset = now, q.CurrentMetadataOffset
-	resp.IsCaughtUp = q.CurrentMetadataOffset >= c.registeredAt(b)
+	resp.IsCaughtUp = q.CurrentMetadataOffset >= int64(b.RegisteredAt)
 	next := c.step(b, s, q, resp.IsCaughtUp)
 	s.leaving = next == mayGo
 	c.sessions[b.ID] = s
@@ -104,15 +104,6 @@ func (c *Controller) step(b *metadata.Broker, s session, q *kmsg.BrokerHeartbeat
 		return fence
 	}
 	return stay
-}
-
-// registeredAt returns the offset of a broker's newest RegisterBrokerRecord, or, if that is older than this
-// Controller, the epoch that it gave.
-func (c *Controller) registeredAt(b *metadata.Broker) int64 {
-	if at, ok := c.registrations[b.ID]; ok {
-		return int64(at)
-	}
-	return b.Epoch
 }
 
 // lowestOffset returns up to where the brokers have read the log that are unfenced and not about to go.

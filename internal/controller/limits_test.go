@@ -141,8 +141,8 @@ func TestForgottenBrokers(t *testing.T) {
 	q := kmsg.NewPtrUnregisterBrokerRequest()
 	q.BrokerID = 1
 	w.handle(q)
-	if len(w.c.sessions)+len(w.c.registrations) != 0 {
-		t.Errorf("%v, %v", w.c.sessions, w.c.registrations)
+	if len(w.c.sessions) != 0 {
+		t.Errorf("%v", w.c.sessions)
 	}
 }
 
