@@ -3,6 +3,7 @@ package node
 import (
 	"math"
 	"math/rand/v2"
+	"net"
 	"syscall"
 
 	"github.com/google/uuid"
@@ -144,7 +145,7 @@ func (n *node) serve(s *server) func() error {
 		handler := &apis.Controller{
 			Config: n.Config, Cluster: n.cluster, Root: root, Rules: n.settings.Rules,
 			Waits:  func() string { return n.waitsFor(n.views.Load()) },
-			Quorum: quorum.Handle, Decide: n.metadataLoop.request,
+			Quorum: quorum.Handle, Decide: n.metadataLoop.request, LookupHost: net.DefaultResolver.LookupHost,
 		}
 		config.Handler, config.MaxBody = handler, handler.MaxBody
 		if !n.NoEarlyFencing {
