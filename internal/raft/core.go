@@ -26,8 +26,8 @@
 //   - A voter that may have lost its disk has no vote until all others have an empty log too (unformatted.go).
 //
 // Anybody can send a request, in the name of any node. So a request alone changes no leader, and the epoch only by one
-// (quorumepoch.go, vote.go). Responses are believed: they come from addresses of the configuration and of the voter set,
-// unless the node stays without a leader.
+// (quorumepoch.go, vote.go). Responses are believed: they come from addresses of the configuration and of the voter
+// set, unless the node stays without a leader.
 //
 // Each file has one role or concern. All role changes are in transition.go. The roles with their timers are in
 // unattached.go, election.go (Prospective, Candidate), follower.go, leader.go and resigned.go. The other files handle

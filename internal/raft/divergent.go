@@ -25,8 +25,8 @@ const aheadMillis Millis = 10_000
 // hasOtherHistory reports whether the sender of a Fetch in the leader's epoch has records that the leader has lost.
 //
 // A refused replica repeats its offset, and the leader's log grows past it. So the leader remembers that offset. A
-// forged Fetch cannot lock out a healthy replica: the offset was beyond the log's end, so the healthy replica gets there
-// only through a later response, which erases the suspect.
+// forged Fetch cannot lock out a healthy replica: the offset was beyond the log's end, so the healthy replica gets
+// there only through a later response, which erases the suspect.
 func (l *leader) hasOtherHistory(c *Core, f pendingFetch) bool {
 	r := f.request
 	if r.LastFetchedEpoch == c.state.epoch && r.FetchOffset > c.log.end {

@@ -11,7 +11,7 @@ type fsyncWait struct {
 	outrunSince Millis
 }
 
-// checkFsync makes the leader resign if a majority of all voters has kept up without it for a whole check quorum period.
+// checkFsync makes the leader resign if a majority of all voters has kept up without it for a check quorum period.
 // The period starts when the followers have finished their fsyncs, so equally slow disks cause no election. The
 // followers' Fetches drive this check, so it needs no timer.
 func (l *leader) checkFsync(c *Core) {

@@ -12,8 +12,8 @@ import (
 // Unlike Kafka, where the two logs merge:
 //   - A replica takes no records from an initial voter that its own log has never had as a voter.
 //   - A node that was always the only voter asks the other bootstrap servers for their voters, before it leads and
-//     until each has responded. It follows no node whose voters lack it. It stops if its log is still empty, or if those
-//     voters have its node id under another directory id.
+//     until each has responded. It follows no node whose voters lack it. It stops if its log is still empty, or if
+//     those voters have its node id under another directory id.
 //
 // Only responses count, so no forged request can stop a node. Kafka nodes send no Lineage, and have no such protection.
 
@@ -39,8 +39,8 @@ func (c *Core) lineage() *Lineage {
 	return l
 }
 
-// isInitialVoter reports whether this node is in its zero checkpoint's voter set, and in each set since. After the first
-// snapshot the node has forgotten the sets between, so it claims that only if it still is the only voter.
+// isInitialVoter reports whether this node is in its zero checkpoint's voter set, and in each set since. After the
+// first snapshot the node has forgotten the sets between, so it claims that only if it still is the only voter.
 func (c *Core) isInitialVoter() bool {
 	sets := c.history.voters
 	lacks := func(set votersAt) bool { return voterOf(set.voters, c.ownKey()) == nil }

@@ -22,7 +22,8 @@ func TestLineageCrossesTheWire(t *testing.T) {
 		Initial: raft.ReplicaKey{NodeID: raft.None}, Voters: []raft.ReplicaKey{{NodeID: 7, DirectoryID: [16]byte{1, 15: 2}}},
 	}
 	response := &kmsg.FetchResponse{Version: 17}
-	if err := response.ReadFrom(EncodeResponse(q, &raft.FetchResponse{Lineage: want}, nil, nil).AppendTo(nil)); err != nil {
+	encoded := EncodeResponse(q, &raft.FetchResponse{Lineage: want}, nil, nil).AppendTo(nil)
+	if err := response.ReadFrom(encoded); err != nil {
 		t.Fatal(err)
 	}
 	if r, _, _ := DecodeResponse(response); !reflect.DeepEqual(r.(*raft.FetchResponse).Lineage, want) {
