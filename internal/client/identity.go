@@ -126,7 +126,8 @@ func (c *Cluster) identify(ctx context.Context, address string) (Identity, error
 	}
 	version := features.MetadataVersion(d.Finalized(features.MetadataVersionName).Level)
 	switch {
-	case unsupported && version > 0 && !version.Includes(metadata.ControllerRegistration):
+	case unsupported && version.Known() && !version.Includes(metadata.ControllerRegistration):
+		// Kafka 3.9 reports 3.0-IV1, which is not known here, until it has loaded the metadata.
 		failed := c.unanswered(n, described)
 		failed.Fix = "below metadata.version 3.7-IV0, controllers do not report the id: pass --cluster-id"
 		return Identity{}, failed
