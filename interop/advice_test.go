@@ -36,7 +36,10 @@ func TestAdviceKeepsTopics(t *testing.T) {
 	recoverFirst := func(args ...string) {
 		recoverOn(t, first, 1, "do not start it before it is recovered")
 		byKstorage.format(t, first, "--no-initial-controllers", "--ignore-formatted")
-		recoverOn(t, first, 0, "Recovered.", slices.Concat(args, from(broker), []string{"--cluster-id", clusterID})...)
+		// The broker's quorum-state names two voters that have never run, so no copy has their addresses.
+		args = slices.Concat(args, from(broker), []string{"--cluster-id", clusterID})
+		recoverOn(t, first, 1, "--lost 2,3", args...)
+		recoverOn(t, first, 0, "Recovered.", append(args, "--lost", "2,3")...)
 		c.start(t, ofKstorage, first)
 	}
 
