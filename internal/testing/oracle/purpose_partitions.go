@@ -26,6 +26,7 @@ var onPurposeInPartition = []struct {
 	{"one record puts a replica into a lost directory and takes it out of the ISR", (*change).loses},
 	{"eligible leader replicas can lead after they were turned off", (*change).leftOver},
 	{"the last known leader is from the last ISR, also after the feature was off", (*change).lastKnownLeader},
+	{"a new controller elects the leaders that are missing", (*change).finishes},
 }
 
 // change is a step in which the controllers give a partition different states.
@@ -214,6 +215,17 @@ func (c *change) lastKnownLeader() (metadata.Partition, bool) {
 		p.LastKnownELR = metadata.BrokersOf(c.old.ISR.At(0))
 	}
 	return p, p.Leader == metadata.NoLeader
+}
+
+// finishes: Kafka waits for the next unfencing. We elect the first replica that is in sync, or else eligible.
+func (c *change) finishes() (metadata.Partition, bool) {
+	p := c.old
+	p.Leader = c.firstLeader(&p, cmp.Or(p.ISR, p.ELR))
+	p.ISR, p.ELR = cmp.Or(p.ISR, metadata.BrokersOf(p.Leader)), p.ELR.Without(p.Leader)
+	if c.withELR() {
+		p.LastKnownELR = none
+	}
+	return p, c.request == nil && c.theirs == c.old && c.old.Leader == metadata.NoLeader && p.Leader != metadata.NoLeader
 }
 
 func (c *change) withELR() bool { return c.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 }
