@@ -249,7 +249,7 @@ func (d *Draft) rulesOf(topic uuid.UUID) *topicRules {
 	if d.rules == nil || d.rules.topic != topic {
 		t, _ := d.image.TopicByID(topic)
 		n, err := strconv.Atoi(d.topicConfig(t.Name, minInSyncReplicas))
-		if err != nil || n < 1 {
+		if err != nil {
 			n = 1
 		}
 		d.rules = &topicRules{

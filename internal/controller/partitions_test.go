@@ -163,6 +163,7 @@ func TestMinInSync(t *testing.T) {
 		{"the topic", []record.Record{minISR(config.OfServer, "", "3"), minISR(config.OfTopic, "t1", "2")}, 2},
 		{"the replicas", []record.Record{minISR(config.OfTopic, "t1", "9")}, 5},
 		{"blanks", []record.Record{minISR(config.OfTopic, "t1", " 2 ")}, 2},
+		{"zero, which a broker setting can be", []record.Record{minISR(config.OfServer, "", "0")}, 0},
 		{"no number", []record.Record{minISR(config.OfTopic, "t1", "two")}, 1},
 	} {
 		t.Run(test.reason, func(t *testing.T) {

@@ -77,7 +77,7 @@ func (d *Draft) droppable(topic uuid.UUID, p *metadata.Partition, abandoned meta
 		return metadata.Brokers{}
 	}
 	dropped := minus(abandoned, p.ELR)
-	if minus(p.ISR, dropped).Len() < max(p.Replicas.Len()-p.Adding.Len(), d.rulesOf(topic).minInSync) {
+	if minus(p.ISR, dropped).Len() < max(p.Replicas.Len()-p.Adding.Len(), d.rulesOf(topic).minInSync, 1) {
 		return minus(dropped, p.ISR)
 	}
 	return dropped
