@@ -133,8 +133,9 @@ func withFix(err error) error {
 	} else if ok && fatal.Reformatted {
 		return &problem.Problem{
 			What: fatal.Reason, Err: err,
-			Fix: "empty the metadata directory of this node, and let it join with kstorage format --auto:\n" +
-				"see docs/replace-a-disk.md. --standalone is only for the first start of a new cluster",
+			Fix: "if this node was formatted after a lost disk, move its metadata directory aside, and let it join with " +
+				"kstorage format --auto: see docs/replace-a-disk.md\n" +
+				"if the other controllers are the ones to give up, stop them, and start this node again",
 		}
 	} else if ok {
 		return &problem.Problem{

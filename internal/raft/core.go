@@ -22,7 +22,7 @@
 //   - Only an entry of the leader's own epoch is committed by counting (arithmetic.go).
 //   - Voters change one at a time, and only after the leader has committed a record in its epoch (membership.go).
 //   - Nothing below the high watermark is ever truncated (follower.go, snapshot.go).
-//   - Two histories under one cluster id do not merge (lineage.go, divergent.go).
+//   - A node that detects another history under its cluster id keeps apart from it (lineage.go, divergent.go).
 //   - A voter that may have lost its disk has no vote until all others have an empty log too (unformatted.go).
 //
 // Anybody can send a request, in the name of any node. So a request alone changes no leader, and the epoch only by one
@@ -65,8 +65,8 @@ type Core struct {
 	shutdownBy      Millis // deadline of a shutdown in progress; never: none
 	pause           pause
 	probeTarget     NodeID   // a node that may lead, or know a later epoch; None: there is none
-	leaderlessSince Millis   // since when this node neither leads nor hears a leader; never: it does
-	lineageKnown    []NodeID // the bootstrap servers that have responded to askLineage
+	leaderlessSince Millis   // since when this node looks for a leader in vain; may be in the future, or never
+	lineageKnown    []NodeID // the bootstrap servers that askLineage need not ask again
 	done            bool     // after Fatal and ShutdownDone
 	fatal           string
 	told            []told

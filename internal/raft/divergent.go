@@ -43,9 +43,12 @@ func (l *leader) hasOtherHistory(c *Core, f pendingFetch) bool {
 }
 
 func (c *Core) warnOfOtherHistory(r *FetchRequest, code Code) {
+	if r.Replica.NodeID < 0 { // a tool has no log
+		return
+	}
 	c.tell(Notice{fmt.Sprintf("refusing node %d, whose metadata log has another history: it ends at offset %d in epoch "+
-		"%d, and this leader lacks those records. If the controllers have lost their logs, stop them now and recover the "+
-		"cluster from that node's copy: see docs/disaster-recovery.md",
+		"%d, and this leader lacks those records. If the controllers have lost their logs, stop them, and do not restart "+
+		"them: the next leader may make that node truncate its log. Recover from its copy: see docs/disaster-recovery.md",
 		r.Replica.NodeID, r.FetchOffset, r.LastFetchedEpoch), None, code})
 }
 

@@ -113,6 +113,9 @@ func (c *Core) handleVoteResponse(o outgoing, r *VoteResponse) {
 	default:
 		return // the response has ended the round
 	}
+	if valid && !r.VoteGranted && r.LeaderID != None {
+		c.heardOfLeader()
+	}
 	switch {
 	case valid && r.VoteGranted:
 		votes.record(o.to, granted)

@@ -26,7 +26,6 @@ func (c *Core) fetchWaitMillis() Millis {
 type follower struct {
 	fetchBy Millis // a voter starts an election if no Fetch succeeds until then
 	hears   bool   // the leader's last answer was a success
-	checked bool   // no request has failed since then, so the leader is still the process whose Lineage was checked
 	turn    Millis // how long to wait with an election if the leader has resigned; never: it hasn't said so
 
 	// Unlike Kafka, which waits for the fetch timer: when the leader's process is gone, its host refuses connections,
@@ -104,9 +103,7 @@ func (f *follower) poll(c *Core) {
 	case f.download != nil:
 		r = c.fetchSnapshotRequest(f.download)
 	default:
-		fetch := c.fetchRequest()
-		fetch.WantsLineage = fetch.WantsLineage && !f.checked
-		r = fetch
+		r = c.fetchRequest()
 	}
 	c.send(leader, c.defaultEndpoint(c.state.endpoints), r)
 }
@@ -136,13 +133,13 @@ func (c *Core) fetchRequest() *FetchRequest {
 // succeeded notes that the leader is alive and serves this node.
 func (f *follower) succeeded(c *Core) {
 	f.fetchBy = c.now + c.cfg.FetchTimeoutMillis
-	f.hears, f.checked, f.turn = true, true, never
+	f.hears, f.turn = true, never
 	f.reconnecting, f.earlyTries, f.earlyAt = false, 0, never
 }
 
 // lost notes that the leader doesn't lead any more, or that its process is gone.
 func (f *follower) lost(c *Core) {
-	f.hears, f.checked = false, false
+	f.hears = false
 	f.takeTurn(c)
 }
 
@@ -156,7 +153,6 @@ func (f *follower) takeTurn(c *Core) {
 
 // connectionFailed handles a request of any kind to the leader that got no response.
 func (f *follower) connectionFailed(c *Core, reason SendFailure) {
-	f.checked = false
 	switch reason {
 	case Disconnected:
 		if f.reconnecting {
@@ -188,6 +184,10 @@ func (c *Core) earlyTurn() Millis {
 }
 
 func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
+	if o.to == c.claimedID() {
+		c.handleClaimedResponse(o, r)
+		return
+	}
 	if !c.checkLineage(o, r) {
 		return
 	}

@@ -23,7 +23,7 @@ func (l *leader) checkFsync(c *Core) {
 		return
 	}
 	w.since = min(w.since, c.now)
-	if w.since == c.now || !l.outrun(c) {
+	if !l.outrun(c) {
 		w.outrunSince = never
 		return
 	}
@@ -38,8 +38,9 @@ func (l *leader) checkFsync(c *Core) {
 func (l *leader) outrun(c *Core) bool {
 	ahead := 0
 	for _, v := range c.voters() {
+		// Under steady writes, a follower is caught up as of its previous Fetch.
 		if r := l.replicas[v.Key]; r != nil && r.end > c.log.synced && r.lastCaughtUp >= 0 &&
-			c.now-r.lastCaughtUp <= c.cfg.FetchTimeoutMillis {
+			max(c.now-r.lastFetch, r.lastFetch-r.lastCaughtUp) <= c.cfg.FetchTimeoutMillis {
 			ahead++
 		}
 	}

@@ -77,3 +77,17 @@ func TestHangingFsyncShowsAsLag(t *testing.T) {
 		t.Errorf("after the fsync: %+v", own())
 	}
 }
+
+func TestLeaderResignsToSlowFollowersUnderLoad(t *testing.T) {
+	l := inRole(t, "leader")
+	for start := l.now; l.core.Role() == Leader; l.now += 1500 {
+		if l.now-start > 8000 {
+			t.Fatal("the leader does not resign")
+		}
+		end := l.core.log.end
+		l.ask(&AppendRequest{Batch{BaseOffset: end, LastOffset: end, Epoch: 3, Bytes: []byte{0}}})
+		for _, id := range []NodeID{2, 3} {
+			l.ask(&FetchRequest{Replica: ReplicaKey{NodeID: id}, Epoch: 3, FetchOffset: end, LastFetchedEpoch: 3})
+		}
+	}
+}

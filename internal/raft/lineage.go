@@ -12,22 +12,23 @@ import (
 // Unlike Kafka, where the two logs merge:
 //   - A replica takes no records from an initial voter that its own log has never had as a voter.
 //   - A node that was always the only voter asks the other bootstrap servers for their voters, before it leads and
-//     until each has responded. It follows no node whose voters lack it. It stops if its log is still empty, or if
-//     those voters have its node id under another directory id.
+//     until each agrees. It follows no node whose voters lack it. It stops if its log is still empty, or if
+//     those voters are several and have a leader. Otherwise either side may be the mistake, so it only warns.
 //
-// Only responses count, so no forged request can stop a node. Kafka nodes send no Lineage, and have no such protection.
+// Only responses from known addresses count, so no request can stop a node this way. Kafka nodes send no Lineage.
 
 // Lineage tells which history a node's log belongs to. It is a tagged field of a Fetch response that Kafka ignores.
 type Lineage struct {
-	Initial ReplicaKey   // the sender, if it has been a voter since its history began; otherwise its NodeID is None
-	Voters  []ReplicaKey // the latest voter set in the sender's log; empty if the log has none
+	Initial   ReplicaKey   // the sender, if it has been a voter since its history began; otherwise its NodeID is None
+	Voters    []ReplicaKey // the latest voter set in the sender's log; empty if the log has none
+	HasLeader bool         // the sender leads, or hears its leader
 }
 
 // lineageWaitMillis is how long the only voter waits for the other bootstrap servers before it leads.
 const lineageWaitMillis Millis = 500
 
 func (c *Core) lineage() *Lineage {
-	l := &Lineage{Initial: noReplica}
+	l := &Lineage{Initial: noReplica, HasLeader: !c.grantsPreVote()}
 	if c.isInitialVoter() {
 		l.Initial = c.ownKey()
 	}
@@ -54,7 +55,7 @@ func (c *Core) mayBeReformatted() bool {
 	return zero != nil && !others(votersAt{voters: zero.Voters}) && !slices.ContainsFunc(c.history.voters, others)
 }
 
-// askLineage sends a Fetch to each other bootstrap server that has not responded yet, and reports whether there is one.
+// askLineage sends a Fetch to each other bootstrap server that is not known to agree, and reports whether there is one.
 // The Fetch is that of a tool in epoch 0, so it changes nothing and brings no records.
 func (c *Core) askLineage() (asked bool) {
 	if c.cfg.ClusterID == "" || !c.mayBeReformatted() {
@@ -75,47 +76,42 @@ func (c *Core) askLineage() (asked bool) {
 
 // checkLineage reports whether a Fetch response may be used. That of askLineage has no other use.
 func (c *Core) checkLineage(o outgoing, r *FetchResponse) bool {
-	asked := o.request.(*FetchRequest).Replica == noReplica
-	if asked && r.Code != BrokerNotAvailable {
-		c.lineageKnown = append(c.lineageKnown, o.to)
-	}
-	theirs := r.Lineage
+	theirs, asked := r.Lineage, o.request.(*FetchRequest).Replica == noReplica
 	switch {
-	case theirs == nil:
-		return !asked
-	case c.mayBeReformatted() && len(theirs.Voters) > 0 && !slices.Contains(theirs.Voters, c.ownKey()):
-		c.leaveOtherHistory(o.to, theirs.Voters)
-	case theirs.Initial.NodeID != None && !asked && !c.mayBeInitial(theirs.Initial):
-		c.tell(Notice{fmt.Sprintf("ignoring node %d: it was formatted as an initial voter again, with the id of this "+
-			"cluster, and has another history. Stop it, and see docs/replace-a-disk.md", theirs.Initial.NodeID),
-			None, InvalidVoterKey})
+	case theirs != nil && c.mayBeReformatted() && len(theirs.Voters) > 0 && !slices.Contains(theirs.Voters, c.ownKey()):
+		c.leaveOtherHistory(o.to, theirs)
+	case asked:
+		if r.Code != BrokerNotAvailable && (theirs == nil || len(theirs.Voters) > 0) {
+			c.lineageKnown = append(c.lineageKnown, o.to)
+		}
+	case theirs == nil || c.mayBeInitial(theirs.Initial):
+		return true
+	case r.LeaderID == theirs.Initial.NodeID: // a sender that does not lead may have missed its removal
+		c.tell(Notice{fmt.Sprintf("ignoring node %d, which leads another history under this cluster id: a controller was "+
+			"formatted as an initial voter again. See docs/troubleshooting.md", r.LeaderID), None, InvalidVoterKey})
 		if f, ok := c.role.(*follower); ok && o.to == c.state.leaderID {
 			f.lost(c)
 		}
-	default:
-		return !asked
 	}
 	c.backOff(o.to)
 	return false
 }
 
-// mayBeInitial reports whether this node's log allows that a replica has been a voter from the beginning. Its removal
-// may be in this log without being committed, so one set that has it is enough.
+// mayBeInitial reports whether this node's log agrees with the Initial of a Lineage. The removal of that voter may be in
+// this log without being committed, so one set that has it is enough.
 func (c *Core) mayBeInitial(key ReplicaKey) bool {
 	_, offset := c.history.latest()
-	return offset == Unknown ||
+	return key.NodeID == None || offset == Unknown ||
 		slices.ContainsFunc(c.history.voters, func(set votersAt) bool { return voterOf(set.voters, key) != nil })
 }
 
 // leaveOtherHistory handles voters of this cluster id that lack this node, which is the only voter of its own log.
-func (c *Core) leaveOtherHistory(from NodeID, voters []ReplicaKey) {
+func (c *Core) leaveOtherHistory(from NodeID, theirs *Lineage) {
 	text := fmt.Sprintf("this node was formatted as the only voter (--standalone), but %s has a log of the same cluster "+
-		"id with the voters %v. This node is %v", c.nameOf(from), voters, c.ownKey())
-	replaced := slices.ContainsFunc(voters, func(k ReplicaKey) bool { return k.NodeID == c.cfg.NodeID })
-	if from != c.claimedID() && (replaced || c.log.end == 0) {
+		"id with the voters %v. This node is %v", c.nameOf(from), theirs.Voters, c.ownKey())
+	if c.log.end == 0 || theirs.HasLeader && len(theirs.Voters) > 1 {
 		c.stop(Fatal{Reason: text, Reformatted: true})
 		return
 	}
-	// Either side may be the mistake, so this node goes on.
 	c.tell(Notice{text + ". These are two clusters: stop the one that was formatted by mistake", None, InvalidVoterKey})
 }

@@ -23,9 +23,11 @@ func TestOnlyVoterChecksLineage(t *testing.T) {
 	}{
 		{"a Kafka node", nil, false, false},
 		{"a node without a log", &Lineage{Initial: other}, false, false},
-		{"a node of this history", &Lineage{noReplica, []ReplicaKey{own}}, false, false},
-		{"this node's id with another disk", &Lineage{noReplica, []ReplicaKey{replaced, other}}, true, true},
-		{"another standalone node", &Lineage{other, []ReplicaKey{other}}, true, false},
+		{"a node of this history", &Lineage{noReplica, []ReplicaKey{own}, true}, false, false},
+		{"a quorum with this node's old disk", &Lineage{noReplica, []ReplicaKey{replaced, other}, true}, true, true},
+		{"a quorum that has removed it", &Lineage{noReplica, []ReplicaKey{other, testVoter(3).Key}, true}, true, true},
+		{"a leftover without a leader", &Lineage{noReplica, []ReplicaKey{replaced, other}, false}, true, false},
+		{"another standalone node", &Lineage{other, []ReplicaKey{other}, true}, true, false},
 	} {
 		for _, hasRecords := range []bool{false, true} {
 			l := standalone(t)
@@ -55,27 +57,8 @@ func TestRequestsStopNoStandaloneNode(t *testing.T) {
 		Voter: noReplica, LeaderID: 9, Epoch: 7, Endpoints: []Endpoint{testEndpoint(9)}, Trusted: true,
 	})
 	l.step(Answered{l.sent(l.core.claimedID()).ID,
-		&FetchResponse{LeaderView: view(7, 9), Lineage: &Lineage{noReplica, []ReplicaKey{old}}}})
+		&FetchResponse{LeaderView: view(7, 9), Lineage: &Lineage{noReplica, []ReplicaKey{old, old}, true}}})
 	if s := l.core.Status(); s.Fatal != "" || s.Role != Leader {
 		t.Errorf("%+v", s)
-	}
-}
-
-// A follower checks the leader again after a broken connection: another process may listen there now.
-func TestFollowerChecksLineageAfterFailure(t *testing.T) {
-	l := newLone(t, func(cfg *Config, r *Recovered) {
-		dynamic(3)(cfg, r)
-		r.QuorumState.LeaderID = 2
-	})
-	l.step(Tick{})
-	wants := func() bool { return l.sent(2).Request.(*FetchRequest).WantsLineage }
-	if !wants() {
-		t.Error("the first Fetch does not ask")
-	}
-	if l.step(Answered{l.sent(2).ID, &FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown}}); wants() {
-		t.Error("every Fetch asks")
-	}
-	if l.step(SendFailed{l.sent(2).ID, Disconnected}); !wants() {
-		t.Error("the Fetch on a new connection does not ask")
 	}
 }

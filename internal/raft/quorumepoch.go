@@ -96,15 +96,33 @@ func (c *Core) tryClaimedAddress(r *BeginQuorumEpochRequest) {
 	}
 }
 
+// handleClaimedResponse takes the leader from a response of a claimed address. A client chose that address, so neither
+// its records nor its errors count. The only voter of a history follows no other node.
+func (c *Core) handleClaimedResponse(o outgoing, r *FetchResponse) {
+	if r.Code == NoError && !c.mayBeReformatted() && (r.Lineage == nil || c.mayBeInitial(r.Lineage.Initial)) {
+		c.adopt(o, r.Partition, r.LeaderView)
+	}
+	c.backOff(o.to)
+}
+
 // claimedID returns the node id that stands for an address from a request.
 func (c *Core) claimedID() NodeID { return bootstrapID(len(c.cfg.BootstrapServers)) }
 
+// noteLeaderless counts only the time in which this node looks for a leader, not that in which it waits for its disk.
 func (c *Core) noteLeaderless() {
-	if c.grantsPreVote() {
-		c.leaderlessSince = min(c.leaderlessSince, c.now)
-	} else {
+	switch {
+	case !c.grantsPreVote() || !c.mayFetch():
 		c.leaderlessSince = never
+	case c.leaderlessSince == never:
+		c.leaderlessSince = c.now
 	}
+}
+
+// heardOfLeader notes that a voter has rejected a pre-vote and named a leader. The quorum then has one, as far as this
+// node knows, until the next round of pre-votes is over. If the quorum has none and needs this node, it asks for its
+// vote, which ends that time.
+func (c *Core) heardOfLeader() {
+	c.leaderlessSince = c.now + c.cfg.FetchTimeoutMillis + 2*c.cfg.ElectionTimeoutMillis
 }
 
 // staysLeaderless reports whether this node has looked for a leader in vain for as long as leaders take to repeat

@@ -37,13 +37,35 @@ func TestClaimedAddress(t *testing.T) {
 	}
 }
 
-// A node stops if all of its bootstrap servers belong to another cluster. A claimed address is not one of them.
-func TestClaimedAddressIsNoBootstrapServer(t *testing.T) {
-	l := inRole(t, "unattached")
-	l.after(1000)
-	l.ask(&BeginQuorumEpochRequest{Voter: noReplica, LeaderID: 9, Epoch: 5, Endpoints: []Endpoint{testEndpoint(9)}})
-	l.step(Answered{l.sent(l.core.claimedID()).ID, &FetchResponse{Code: InconsistentClusterID}})
-	if n, ok := effect[Notice](l); !ok || n.From != None {
-		t.Errorf("%v", l.effects)
+// The server at a claimed address names this node's leader, and contradicts what is committed.
+func TestClaimedAddressStopsNoNode(t *testing.T) {
+	for _, response := range []*FetchResponse{
+		{Code: InconsistentClusterID}, // from all bootstrap servers, this stops a node
+		{LeaderView: view(3, 2), HighWatermark: 0},
+		{LeaderView: view(3, 2), Diverging: &EpochEnd{1, 0}},
+	} {
+		l := inRole(t, "follower, fetched")
+		l.ask(&BeginQuorumEpochRequest{
+			Voter: noReplica, LeaderID: 9, Epoch: 5, Endpoints: []Endpoint{testEndpoint(9)}, Trusted: true,
+		})
+		if l.step(Answered{l.sent(l.core.claimedID()).ID, response}); len(l.effects) > 0 {
+			t.Errorf("%+v: %v", response, l.effects)
+		}
+	}
+}
+
+// Follower 3 does not hear the leader, but the quorum has one.
+func TestQuorumWithLeaderIgnoresClaims(t *testing.T) {
+	for reason, fault := range map[string]func(*cluster){
+		"a slow fsync": func(cl *cluster) { cl.node(3).hold = true; cl.appendTo(cl.node(1), 1) },
+		"a cut link":   func(cl *cluster) { cl.cuts = [][2]NodeID{{1, 3}} },
+	} {
+		cl := startedCluster(t, 3)
+		fault(cl)
+		for range 200 {
+			if cl.tick(100, true); cl.node(3).core.staysLeaderless() {
+				t.Fatalf("%s: node 3 would try a claimed address at %d ms", reason, cl.now)
+			}
+		}
 	}
 }

@@ -216,11 +216,7 @@ func (c *Core) topLevel(o outgoing, code Code) bool {
 	case BrokerNotAvailable:
 	default:
 		text := fmt.Sprintf("%s responded to %s with an error", c.nameOf(o.to), requestName(o.request))
-		from := o.to
-		if from == c.claimedID() {
-			from = None // a client chose that address, so the error must not count towards stopping this node
-		}
-		c.tell(Notice{text, from, code})
+		c.tell(Notice{text, o.to, code})
 	}
 	c.backOff(o.to)
 	return false
@@ -231,9 +227,6 @@ func (c *Core) nameOf(id NodeID) string {
 	if i := int(-2 - id); id < None && i < len(c.cfg.BootstrapServers) {
 		e := c.cfg.BootstrapServers[i]
 		return fmt.Sprintf("%s:%d", e.Host, e.Port)
-	}
-	if id == c.claimedID() {
-		return "the leader that a BeginQuorumEpoch named"
 	}
 	return fmt.Sprintf("node %d", id)
 }

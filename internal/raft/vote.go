@@ -55,7 +55,7 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 	if c.state.voted.NodeID == None {
 		// The vote is on disk before any later effect: a node that crashed and forgot it could vote twice in one epoch, and
 		// so elect two leaders.
-		c.state.voted = r.Replica
+		c.state.voted, c.leaderlessSince = r.Replica, min(c.leaderlessSince, c.now)
 		c.writeQuorumState()
 		switch role := c.role.(type) {
 		case *unattached:
@@ -75,10 +75,10 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 //     leader will notice.
 //   - Among voters, the next epoch is believed. It costs nothing to be wrong about it.
 //   - A voter cannot ask a candidate that was added while it was away. It advances by one epoch with each request.
-//   - A controller that stays without a leader counts as a voter if the request names its directory. It may have missed
-//     its own addition, or the upgrade of kraft.version.
 //   - For all others, this node looks for itself (see probeLeader), and the candidate asks again. An observer does so
 //     even for the next epoch, because no leader would follow it to one that doesn't exist.
+//   - But a controller that stays without a leader counts as a voter if the request names its directory. It may have
+//     missed its own addition, or the upgrade of kraft.version. After a forged request it waits for the next election.
 func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 	id := r.Replica.NodeID
 	if !c.grantsPreVote() || id == c.cfg.NodeID {

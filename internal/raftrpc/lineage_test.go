@@ -20,6 +20,7 @@ func TestLineageCrossesTheWire(t *testing.T) {
 	}
 	want := &raft.Lineage{
 		Initial: raft.ReplicaKey{NodeID: raft.None}, Voters: []raft.ReplicaKey{{NodeID: 7, DirectoryID: [16]byte{1, 15: 2}}},
+		HasLeader: true,
 	}
 	response := &kmsg.FetchResponse{Version: 17}
 	encoded := EncodeResponse(q, &raft.FetchResponse{Lineage: want}, nil, nil).AppendTo(nil)
@@ -29,7 +30,7 @@ func TestLineageCrossesTheWire(t *testing.T) {
 	if r, _, _ := DecodeResponse(response); !reflect.DeepEqual(r.(*raft.FetchResponse).Lineage, want) {
 		t.Errorf("%+v", r)
 	}
-	for _, size := range []int{0, keyBytes - 1, keyBytes + 1} {
+	for _, size := range []int{0, 1, keyBytes, keyBytes + 2} {
 		response.UnknownTags.Set(lineageTag, make([]byte, size))
 		if l := decodeLineage(&response.UnknownTags); l != nil {
 			t.Errorf("%d bytes give %+v", size, l)
