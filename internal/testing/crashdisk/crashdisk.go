@@ -91,6 +91,9 @@ func (d *Disk) FailAt(step int, err error) { d.faultAt, d.faultErr = step, err }
 // CrashAt makes the disk crash at a step.
 func (d *Disk) CrashAt(step int) { d.FailAt(step, ErrCrashed) }
 
+// Crashed reports whether the step of CrashAt has been reached.
+func (d *Disk) Crashed() bool { return d.crashed }
+
 // Steps returns the number of the last step.
 func (d *Disk) Steps() int { return d.steps }
 

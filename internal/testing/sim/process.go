@@ -53,6 +53,10 @@ func (p *process) run(do func()) {
 		p.w.at(p.pausedTo, func() { p.run(do) })
 		return
 	}
+	if p.machine.disk.Crashed() { // the node has tolerated the error, but the machine is gone
+		p.stopped(crashdisk.ErrCrashed)
+		return
+	}
 	do()
 }
 
