@@ -97,8 +97,8 @@ func (c *Core) checkLineage(o outgoing, r *FetchResponse) bool {
 	return false
 }
 
-// mayBeInitial reports whether this node's log agrees with the Initial of a Lineage. The removal of that voter may be in
-// this log without being committed, so one set that has it is enough.
+// mayBeInitial reports whether this node's log agrees with the Initial of a Lineage. The removal of that voter may be
+// in this log without being committed, so one set that has it is enough.
 func (c *Core) mayBeInitial(key ReplicaKey) bool {
 	_, offset := c.history.latest()
 	return key.NodeID == None || offset == Unknown ||
