@@ -41,6 +41,7 @@ install: ## After make build: install all below PREFIX (/usr/local), with DESTDI
 	install -m 644 *.md LICENSE $(DOC)/
 	install -m 644 docs/*.md docs/*.png docs/*.svg $(DOC)/docs/
 	install -m 644 examples/*.* examples/Dockerfile $(DOC)/examples/
+	install -m 755 examples/roll.sh $(DOC)/examples/
 	install -m 644 examples/secured/*.properties $(DOC)/examples/secured/
 	install -m 755 examples/secured/*.sh $(DOC)/examples/secured/
 	for p in kstorage kfeatures; do \
