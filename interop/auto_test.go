@@ -141,7 +141,9 @@ func TestAutoKafka39(t *testing.T) {
 	s = autoKafka(older).start(t, nodes[2])
 	_, command, _ := strings.Cut(s.wait(t, "^WARNING: voter 3 has the directory id"), "replace that voter: kstorage ")
 	s.wait(t, started)
-	waitFollowing(t, nodes, nodes[2])
+	waitQuorum(t, "the new disk as an observer", nodes, func(q quorumState) bool {
+		return slices.ContainsFunc(q.observers, func(r replica) bool { return r.id == 3 && r.end >= q.highWatermark })
+	})
 	if r := kstorage(t, folder, nil, strings.Fields(command)...); r.exit != 0 {
 		t.Fatal(r)
 	}
