@@ -280,6 +280,7 @@ func (w *world) mix(voters []*machine) {
 	w.random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	for i, m := range voters {
 		m.clusterID, m.level = id, features.KIP1262
+		m.old = m.old && kafka == 0 // without pre-votes, a voter that cannot read the log starts elections for ever
 		switch {
 		case i < kafka:
 			m.kafka, m.level = true, features.LatestKafka
