@@ -22,6 +22,8 @@ jobs:
               go test -timeout 1h ./internal/autoformat/rendezvous -run '^TestSimulation$' -seed="$SEED" -seeds=100000
           - name: pairs of failures
             run: go test -timeout 3h ./internal/controller -run '^TestPairsOfFailures$' -pair-stride=1
+          - name: bootstrap with kills
+            run: go test -tags "$TAGS" -timeout 1h ./cmd/kstorage -run '^TestAutoSurvivesKills$' -auto-rounds=200
           - name: fuzz
             run: make fuzz FUZZTIME=2m
           - name: chaos
