@@ -50,7 +50,7 @@ func couldLead(p *metadata.Partition, broker int32, unclean func() bool) bool {
 	switch {
 	case p.Replicas.Len() < 2 || !p.Replicas.Contains(broker):
 		return false
-	case p.Leader == metadata.NoLeader && p.LeaderEpoch == 0:
+	case p.NeverLed():
 		return false // a restored partition has never had a leader, so no replica has data
 	case p.ISR.Contains(broker):
 		return true // even beside others: if they fail before the broker is fenced, it stays as the last one

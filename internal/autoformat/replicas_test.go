@@ -1,11 +1,16 @@
 package autoformat
 
 import (
+	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/uuid"
 
+	"kstorage/checkpoint"
+	"kstorage/format"
 	"kstorage/internal/backup"
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
@@ -23,21 +28,20 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 	}{
 		{name: "another replica leads", p: metadata.Partition{Leader: 2, ISR: of(2, 3)}},
 		{name: "not fenced yet", p: metadata.Partition{Leader: 2, ISR: of(1, 2)}, waits: true},
-		{name: "last in sync", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(1)}, waits: true},
-		{name: "last in sync, on a disk that is left", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(1)},
+		{name: "last in sync", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(1)}, waits: true},
+		{name: "last in sync, on a disk that is left", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(1)},
 			kept: true},
-		{name: "only replica", p: metadata.Partition{Leader: none, LeaderEpoch: 1, Replicas: of(1), ISR: of(1)}},
-		{name: "no replica", p: metadata.Partition{Leader: none, LeaderEpoch: 1, Replicas: of(2, 3)}, file: "true"},
-		{name: "restored", p: metadata.Partition{Leader: none, ISR: of(1), LastKnownELR: of(1)}},
-		{name: "another is last in sync", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}},
-		{name: "only eligible one", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ELR: of(1)}, waits: true},
+		{name: "only replica", p: metadata.Partition{Leader: none, Epoch: 1, Replicas: of(1), ISR: of(1)}},
+		{name: "no replica", p: metadata.Partition{Leader: none, Epoch: 1, Replicas: of(2, 3)}, file: "true"},
+		{name: "another is last in sync", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}},
+		{name: "only eligible one", p: metadata.Partition{Leader: none, Epoch: 1, ELR: of(1)}, waits: true},
 		{name: "last known leader", waits: true,
-			p: metadata.Partition{Leader: none, LeaderEpoch: 1, ELR: of(1, 2), LastKnownELR: of(1)}},
+			p: metadata.Partition{Leader: none, Epoch: 1, ELR: of(1, 2), LastKnownELR: of(1)}},
 		{name: "another is the last known leader",
-			p: metadata.Partition{Leader: none, LeaderEpoch: 1, ELR: of(1, 2), LastKnownELR: of(2)}},
-		{name: "unclean topic", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}, topic: "true", waits: true},
-		{name: "unclean file", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}, file: "true", waits: true},
-		{name: "clean topic", p: metadata.Partition{Leader: none, LeaderEpoch: 1, ISR: of(2)}, topic: "false", file: "true"},
+			p: metadata.Partition{Leader: none, Epoch: 1, ELR: of(1, 2), LastKnownELR: of(2)}},
+		{name: "unclean topic", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}, topic: "true", waits: true},
+		{name: "unclean file", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}, file: "true", waits: true},
+		{name: "clean topic", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}, topic: "false", file: "true"},
 		{name: "unclean with a leader", p: metadata.Partition{Leader: 2, ISR: of(2)}, topic: "true"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -70,6 +74,36 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 				t.Errorf("waits for %v", p)
 			}
 		})
+	}
+}
+
+// TestEmptyBrokersJoinRestoredCluster: each first replica is alone in its ISR, but no replica has data to lose.
+func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
+	dir, clusterID := t.TempDir(), "MkU3OEVBNTcwNTJENDM2Qg"
+	plan, err := format.New(format.Options{
+		NodeID: 100, Controller: true, Standalone: true, LogDirs: []string{dir}, ClusterID: &clusterID,
+		ControllerListener: checkpoint.Endpoint{Name: "CONTROLLER", Host: "localhost", Port: 9093},
+		Restore:            "../metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint",
+	})
+	must(t, err)
+	must(t, plan.Apply())
+	zero, err := os.ReadFile(filepath.Join(dir, checkpoint.MetadataDir, checkpoint.ZeroName))
+	must(t, err)
+	restored, err := backup.Read(bytes.NewReader(zero), "zero")
+	must(t, err)
+	firstReplicas := map[int32]bool{}
+	for _, p := range restored.Image.AllPartitions() {
+		if p.Replicas.Len() > 1 {
+			firstReplicas[p.Replicas.At(0)] = true
+		}
+	}
+	if len(firstReplicas) == 0 {
+		t.Fatal("the backup has no replicated partition")
+	}
+	for id := range firstReplicas {
+		if p := checkReplicas(restored, &config.Config{NodeID: id}, nil); p != nil {
+			t.Errorf("broker %d waits for %v", id, p)
+		}
 	}
 }
 
