@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -163,6 +164,19 @@ func TestCrashWhileEligibleReplicasAreOff(t *testing.T) {
 	}
 }
 
+// TestLastEligibleReplicaCrashesWhileOff: without the feature, no last known leader is elected. So the last eligible
+// replica must lead when it returns, as in Kafka.
+func TestLastEligibleReplicaCrashesWhileOff(t *testing.T) {
+	w, topic := newEligibleWorld(t)
+	w.setFenced(true, 3, 2, 1)
+	w.append([]record.Record{feature(metadata.EligibleReplicasFeature, 0)})
+	w.failOver()
+	w.boot(2, 2)
+	if w.boot(1, 2); w.partition(topic).Leader != 1 {
+		t.Errorf("broker %d leads after a power failure", w.partition(topic).Leader)
+	}
+}
+
 // TestRemovedLastKnownLeader: Kafka can leave a last known leader that a reassignment has removed. Its controller then
 // fails at the next election, such as that of a registration.
 func TestRemovedLastKnownLeader(t *testing.T) {
@@ -220,18 +234,41 @@ func TestGrowthDuringReassignment(t *testing.T) {
 	}
 }
 
-// TestLargeReassignmentAtFailover: the log keeps half of a request that Kafka would refuse, and the client retries.
-func TestLargeReassignmentAtFailover(t *testing.T) {
-	const partitions = maxItems + 2
-	w := newTopicsWorld(t)
-	records := topicOf(1)
-	topic := records[0].UUID("TopicId")
-	w.append(records[:1])
+// large is more partitions or topics than Kafka takes in one request.
+const large = maxItems + 2
+
+// newLargeWorld returns a world with the brokers 1 to 3, and a topic t1 with a large number of equal partitions.
+func newLargeWorld(t testing.TB, replicas ...int32) *world {
+	w, topic := newTopicsWorld(t), topicOf(1)[0]
+	w.append([]record.Record{topic})
 	d := w.c.draft(w.end)
-	d.addPartitions(topic, 0, slices.Repeat([][]int32{{1}}, partitions))
+	d.addPartitions(topic.UUID("TopicId"), 0, slices.Repeat([][]int32{replicas}, large))
 	w.appended(d)
+	return w
+}
+
+// handleAcrossFailover lets the log keep half of the records of a large request. It returns the response to the
+// client's retry, which must write the other half.
+func (w *world) handleAcrossFailover(q kmsg.Request) kmsg.Response {
+	w.t.Helper()
+	d, _ := w.c.Handle(w.now, w.end, q)
+	if d.Len() != large || d.Atomic {
+		w.t.Fatalf("the request has %d records, atomic: %v", d.Len(), d.Atomic)
+	}
+	w.append(recordsOf(d)[:large/2])
+	w.failOver()
+	d, response := w.c.Handle(w.now, w.end, q)
+	if d.Len() != large/2 {
+		w.t.Fatalf("the retry has %d records", d.Len())
+	}
+	w.appended(d)
+	return response
+}
+
+func TestLargeReassignmentAtFailover(t *testing.T) {
+	w := newLargeWorld(t, 1)
 	request := func(replicas ...int32) kmsg.Request {
-		list := make([]kmsg.AlterPartitionAssignmentsRequestTopicPartition, partitions)
+		list := make([]kmsg.AlterPartitionAssignmentsRequestTopicPartition, large)
 		for i := range list {
 			list[i].Partition, list[i].Replicas = int32(i), replicas
 		}
@@ -239,16 +276,59 @@ func TestLargeReassignmentAtFailover(t *testing.T) {
 			Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "t1", Partitions: list}},
 		}
 	}
-	d, _ = w.c.Handle(w.now, w.end, request(2))
-	w.append(recordsOf(d)[:partitions/2])
-	w.failOver()
-	if d, _ = w.c.Handle(w.now, w.end, request(2)); d.Len() != partitions/2 || d.Atomic {
-		t.Fatalf("the retry has %d records, atomic: %v", d.Len(), d.Atomic)
-	}
-	w.appended(d)
+	w.handleAcrossFailover(request(2))
 	w.handle(request())
-	if image := w.c.Image(); image.Replicas(1) != partitions || image.Replicas(2) != 0 {
+	if image := w.c.Image(); image.Replicas(1) != large || image.Replicas(2) != 0 {
 		t.Errorf("after the cancellation, the brokers have %d and %d replicas", image.Replicas(1), image.Replicas(2))
+	}
+}
+
+// TestLargeElectionAtFailover: the retry elects no partition twice, which after an unclean election could cost records.
+func TestLargeElectionAtFailover(t *testing.T) {
+	for kind, how := range electionTypes {
+		w := newLargeWorld(t, 1, 2)
+		d := w.c.draft(w.end)
+		for topic, old := range w.c.Image().AllPartitions() {
+			p := *old
+			if p.Leader = 2; how == unclean {
+				p.Leader, p.Epoch, p.ISR = nobody, 1, metadata.BrokersOf(2)
+			}
+			d.addPartition(topic, p)
+		}
+		w.appended(d)
+		w.setFenced(how == unclean, 2)
+		r := w.handleAcrossFailover(&kmsg.ElectLeadersRequest{ElectionType: kind}).(*kmsg.ElectLeadersResponse)
+		if results := len(r.Topics[0].Partitions); results != large/2 || w.c.Image().Leads(1) != large {
+			t.Errorf("type %d: %d results, and broker 1 leads %d partitions", kind, results, w.c.Image().Leads(1))
+		}
+	}
+}
+
+// TestLargeDeletionAtFailover: a topic goes together with its partitions and configurations, or stays whole.
+func TestLargeDeletionAtFailover(t *testing.T) {
+	w, q := newTopicsWorld(t), &kmsg.DeleteTopicsRequest{Version: 6}
+	var records []record.Record
+	for i := range large {
+		name, id, topic := fmt.Sprint("t", i), uuid.UUID{1, byte(i >> 8), byte(i)}, topicOf(1)
+		topic[0].SetText("Name", name)
+		topic[0].SetUUID("TopicId", id)
+		topic[1].SetUUID("TopicId", id)
+		records = append(records, topic[0], topic[1], configOf(config.OfTopic, name, minInSyncReplicas, "1"))
+		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: id})
+	}
+	w.append(records)
+	for i, r := range w.handleAcrossFailover(q).(*kmsg.DeleteTopicsResponse).Topics {
+		var want int16
+		if i < large/2 {
+			want = kerr.UnknownTopicID.Code
+		}
+		_, configured := w.c.Image().Config(config.OfTopic, fmt.Sprint("t", i), minInSyncReplicas)
+		if r.ErrorCode != want || configured {
+			t.Fatalf("topic %d: error %d, still configured: %v", i, r.ErrorCode, configured)
+		}
+	}
+	if topics, partitions := w.c.Image().Topics(); topics+partitions > 0 {
+		t.Errorf("%d topics and %d partitions are left", topics, partitions)
 	}
 }
 

@@ -159,6 +159,9 @@ func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers 
 			list = append(list, b)
 		}
 	}
+	if list == nil && !d.withELR { // no last known leader would lead, so the last one stays, like the last ISR member
+		return want.old.ELR
+	}
 	slices.Sort(list)
 	return metadata.BrokersOf(slices.Compact(list)...)
 }

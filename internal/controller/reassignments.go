@@ -77,7 +77,9 @@ func (d *Draft) droppable(topic uuid.UUID, p *metadata.Partition, abandoned meta
 		return metadata.Brokers{}
 	}
 	dropped := minus(abandoned, p.ELR)
-	if minus(p.ISR, dropped).Len() < max(p.Replicas.Len()-p.Adding.Len(), d.rulesOf(topic).minInSync, 1) {
+	// Kafka keeps those that are in sync. Without them, the partition must still take writes after one more failure.
+	needed := max(p.Replicas.Len()-p.Adding.Len(), d.rulesOf(topic).configuredMinInSync+1, 2)
+	if minus(p.ISR, dropped).Len() < needed {
 		return minus(dropped, p.ISR)
 	}
 	return dropped

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -142,6 +143,7 @@ func TestRepeatedReassignment(t *testing.T) {
 			ids{5, 6}, ids{1, 2, 3}, ids{1, 2, 3}},
 		{"it stays for min.insync.replicas", "2", ids{1}, ids{1, 2, 3}, ids{1, 2}, ids{1, 3, 4},
 			ids{3, 4}, ids{2}, ids{1, 2}},
+		{"it stays as the second copy", "1", ids{1}, ids{2, 3}, ids{1, 2}, ids{4}, ids{4}, ids{1, 2}, ids{1, 2}},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
 			w, topic := newMovingWorld(t, test.original...)
@@ -185,6 +187,22 @@ func TestReplacedReassignmentKeepsLastCopies(t *testing.T) {
 		w.append([]record.Record{configOf(config.OfTopic, "t1", minInSyncReplicas, "2")})
 		if w.move(5, 6); !w.partition(topic).Replicas.Contains(3) {
 			t.Errorf("%s: the replica was removed", reason)
+		}
+	}
+}
+
+// TestReplacedReassignmentSurvivesFailure: a broker fails right after the target has changed, or has failed unnoticed.
+// In Kafka, the new replica that is in sync then keeps the partition writable.
+func TestReplacedReassignmentSurvivesFailure(t *testing.T) {
+	for _, original := range [][]int32{{1}, {1, 2}} {
+		w, topic := newMovingWorld(t, original...)
+		w.append([]record.Record{configOf(config.OfTopic, "t1", minInSyncReplicas, fmt.Sprint(len(original)))})
+		w.move(3, 4)
+		w.setISR(topic, append(original, 3)...)
+		w.move(5, 6)
+		w.setFenced(true, 1)
+		if p := w.partition(topic); p.Leader == nobody || p.ISR.Len() < len(original) {
+			t.Errorf("from %v: leader %d, ISR %v", original, p.Leader, p.ISR.IDs())
 		}
 	}
 }

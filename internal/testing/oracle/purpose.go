@@ -3,9 +3,7 @@ package oracle
 import (
 	"bytes"
 	"slices"
-	"strings"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -77,68 +75,33 @@ func (d *Difference) losesAfterwards(t *Twin) bool {
 	return sameRecords(d.ours[:shared], first) && sameRecords(d.ours[shared:], t.directoryRecords(d.after(first), *q))
 }
 
-// places: only the random choice of replicas differs. The first replica of each new partition is active and leads, and
-// the active replicas are in sync. Where Kafka has chosen no active replica and refuses, we succeed. Without any
-// active broker, both refuse in other words.
-func (d *Difference) places(*Twin) bool {
-	theirs, ours := placements(d.theirs()), placements(d.answer)
-	if len(theirs) == 0 || len(theirs) != len(ours) ||
-		!slices.ContainsFunc(d.before.Brokers(), func(b *metadata.Broker) bool {
-			return b.InControlledShutdown && !b.Fenced
-		}) {
+// places: we decide exactly as if those brokers were fenced, with the same random numbers.
+func (d *Difference) places(t *Twin) bool {
+	if key := kmsg.Key(d.Step.Key); key != kmsg.CreateTopics && key != kmsg.CreatePartitions {
 		return false
 	}
-	kafka, our := d.after(d.Step.Records), d.after(d.ours)
-	anyActive := slices.ContainsFunc(d.before.Brokers(), func(b *metadata.Broker) bool {
-		return !b.Fenced && !b.InControlledShutdown && b.TakesReplicas()
-	})
-	refused := false
-	for name, result := range theirs {
-		switch {
-		case ours[name] == result:
-		case !anyActive && strings.Contains(result, `"ErrorCode":38,`): // INVALID_REPLICATION_FACTOR
-			if !strings.Contains(ours[name], "All brokers are currently fenced, or have") {
-				return false
+	var changes []record.Record
+	for _, b := range d.before.Brokers() {
+		if b.InControlledShutdown && !b.Fenced {
+			r := record.New(record.BrokerRegistrationChange, 1)
+			r.SetInt("BrokerId", int64(b.ID))
+			r.SetInt("BrokerEpoch", b.Epoch)
+			if t.shuttingDown[b.ID] {
+				r.SetInt("InControlledShutdown", 1)
+			} else {
+				r.SetInt("Fenced", 1)
 			}
-		case strings.Contains(result, "fenced or in controlled shutdown.") && strings.Contains(ours[name], `"ErrorCode":0,`):
-			refused = true
-		default:
-			return false
+			changes = append(changes, r)
 		}
 	}
-	for topic, p := range our.AllPartitions() {
-		if _, existed := d.before.Partition(topic, p.ID); existed {
-			continue
-		}
-		named, _ := our.TopicByID(topic)
-		named, _ = kafka.TopicByName(named.Name)
-		their, _ := kafka.Partition(named.ID, p.ID)
-		active := where(p.Replicas, func(id int32) bool { return canLead(our, p, id) })
-		if p.ISR != active || !p.PreferredLeads() && p.Replicas != their.Replicas ||
-			!refused && p.Replicas.Len() != their.Replicas.Len() {
-			return false
-		}
+	if !slices.ContainsFunc(changes, func(r record.Record) bool { return r.Int("Fenced") == 1 }) {
+		return false
 	}
-	// After a refusal, our topics draw other ids than Kafka's.
-	return refused || sameRecords(without(record.Partition, d.Step.Records), without(record.Partition, d.ours)) &&
-		len(d.ours) == len(d.Step.Records)
-}
-
-// placements returns what a response says of each topic that gets new partitions.
-func placements(r kmsg.Response) map[string]string {
-	topics := map[string]string{}
-	switch r := r.(type) {
-	case *kmsg.CreateTopicsResponse:
-		for _, t := range r.Topics {
-			t.TopicID = uuid.Nil // a topic that is refused draws none
-			topics[t.Topic] = Show(t)
-		}
-	case *kmsg.CreatePartitionsResponse:
-		for _, t := range r.Topics {
-			topics[t.Topic] = Show(t)
-		}
-	}
-	return topics
+	defer func(c *controller.Controller) { t.c = c }(t.c)
+	t.c = controller.New(t.cfg, d.before.Clone(), t.now, false)
+	t.c.Appended(t.c.Draft(t.next, changes))
+	response := t.ask(d)
+	return response != nil && sameRecords(d.ours, values(t.draft)) && Same(d.answer, response)
 }
 
 // tombstone: we succeed, and write a registration with our ranges and without endpoints.

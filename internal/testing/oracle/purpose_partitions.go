@@ -111,7 +111,7 @@ func (c *change) reassignsAgain() (metadata.Partition, bool) {
 	original, dropped := minus(p.Replicas, p.Adding), minus(minus(p.Adding, target), p.ELR)
 	if p.Leader == metadata.NoLeader {
 		dropped = none
-	} else if minus(p.ISR, dropped).Len() < max(original.Len(), c.minInSync()) {
+	} else if minus(p.ISR, dropped).Len() < max(original.Len(), c.configuredMinInSync()+1, 2) {
 		dropped = minus(dropped, p.ISR)
 	}
 	p.Adding, p.Removing = sorted(minus(target, original)), sorted(minus(minus(p.Replicas, dropped), target))
@@ -179,14 +179,14 @@ func (c *change) loses() (p metadata.Partition, ok bool) {
 }
 
 // leftOver: with the feature off, Kafka forgets the ELR at the next election, and keeps a crashed broker in it. We keep
-// the ELR of a partition without an ISR until a replica leads.
+// the ELR of a partition without an ISR until a replica leads, and remove a crashed broker unless it is the last one.
 func (c *change) leftOver() (metadata.Partition, bool) {
 	p := c.theirs
 	if p.ELR = none; c.old.ISR == none && p.Leader == metadata.NoLeader {
 		p.ELR = c.old.ELR
 		if q, ok := c.request.(*kmsg.BrokerRegistrationRequest); ok {
 			if old := c.before.Broker(q.BrokerID); old == nil || old.Epoch != q.PreviousBrokerEpoch {
-				p.ELR = p.ELR.Without(q.BrokerID)
+				p.ELR = cmp.Or(p.ELR.Without(q.BrokerID), p.ELR)
 			}
 		}
 		if p.Leader = c.firstLeader(&p, p.ELR); p.Leader != metadata.NoLeader {
@@ -239,10 +239,14 @@ func (c *change) config(name string) string {
 	return strings.TrimSpace(value)
 }
 
-func (c *change) minInSync() int {
+func (c *change) configuredMinInSync() int {
 	n, _ := strconv.Atoi(c.config("min.insync.replicas"))
+	return n
+}
+
+func (c *change) minInSync() int {
 	first, _ := c.before.Partition(c.topic.ID, 0)
-	return min(n, first.Replicas.Len())
+	return min(c.configuredMinInSync(), first.Replicas.Len())
 }
 
 // firstLeader returns the first replica among the candidates that can lead, or NoLeader.
@@ -260,12 +264,8 @@ func canLead(image *metadata.Image, p *metadata.Partition, id int32) bool {
 	return b != nil && !b.Fenced && !b.InControlledShutdown && b.Online(p.Directory(id))
 }
 
-func where(list metadata.Brokers, keep func(int32) bool) metadata.Brokers {
-	return metadata.BrokersOf(slices.DeleteFunc(list.IDs(), func(id int32) bool { return !keep(id) })...)
-}
-
 func minus(a, b metadata.Brokers) metadata.Brokers {
-	return where(a, func(id int32) bool { return !b.Contains(id) })
+	return metadata.BrokersOf(slices.DeleteFunc(a.IDs(), b.Contains)...)
 }
 
 func join(a, b metadata.Brokers) metadata.Brokers {

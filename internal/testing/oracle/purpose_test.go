@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/errorcode"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
 )
@@ -53,5 +55,40 @@ func TestReassignmentExcuseIsExact(t *testing.T) {
 		if (err == nil) != (reason == "") {
 			t.Errorf("%q: %v", reason, err)
 		}
+	}
+}
+
+// TestPlacementExcuseIsExact: broker 1 began to shut down under another controller, and Kafka refuses a topic.
+func TestPlacementExcuseIsExact(t *testing.T) {
+	var twin Twin
+	if err := twin.start(NewCluster(features.LatestKafka)); err != nil {
+		t.Fatal(err)
+	}
+	if err := twin.lead(&Difference{before: metadata.NewImage()}); err != nil {
+		t.Fatal(err)
+	}
+	var brokers []record.Record
+	for id := int32(1); id <= 3; id++ {
+		b := metadata.Broker{ID: id, InControlledShutdown: id == 1, LogDirs: []uuid.UUID{{byte(id), 1}}}
+		brokers = append(brokers, b.Record(features.LatestKafka))
+	}
+	twin.c.Appended(twin.c.Draft(0, brokers))
+	q := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 1000, Topics: []kmsg.CreateTopicsRequestTopic{
+		{Topic: "t", NumPartitions: 3, ReplicationFactor: 3},
+	}}
+	d := &Difference{Step: Ask(Start, SuperUser, q), request: q, before: twin.Image()}
+	d.Step.Response = errorcode.Answer(q, kerr.InvalidReplicationFactor.Code,
+		"All brokers specified in the manual partition assignment for partition 0 are fenced or in controlled shutdown.",
+	).AppendTo(nil)
+	d.answer = twin.ask(d)
+	ours := values(twin.draft)
+	if d.ours = ours; len(ours) != 4 || twin.explain(d) != nil {
+		t.Fatalf("our result is not excused: %v", d)
+	}
+	if d.ours = ours[:3]; twin.explain(d) == nil {
+		t.Error("a missing partition is excused")
+	}
+	if d.ours, twin.shuttingDown[1] = ours, true; twin.explain(d) == nil {
+		t.Error("a replica is excused on a broker that began to shut down under this controller")
 	}
 }

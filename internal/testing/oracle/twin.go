@@ -62,9 +62,11 @@ type Twin struct {
 	apis      *apis.Controller
 	next      raft.Offset // the end of Kafka's log
 	dice      func(int) int
-	ids       []byte         // of what Kafka has just created: ours draws the same
-	unknown   int            // how many other ids ours has drawn
-	leaving   map[int32]bool // brokers whose last heartbeat was answered with the permission to go
+	ids       []byte // of what Kafka has just created: ours draws the same
+	unknown   int    // how many other ids ours has drawn for the request
+
+	leaving      map[int32]bool // brokers whose last heartbeat was answered with the permission to go
+	shuttingDown map[int32]bool // brokers whose controlled shutdown began under the active controller
 
 	now    raft.Millis       // the time of the request that is answered
 	draft  *controller.Draft // what it leads to
@@ -115,6 +117,14 @@ func (t *Twin) Follow(s Step) error {
 		}
 	}
 	t.next += raft.Offset(len(records))
+	for _, r := range records {
+		switch {
+		case r.Message == record.RegisterBroker, r.Message == record.BrokerRegistrationChange && r.Int("Fenced") != 0:
+			delete(t.shuttingDown, int32(r.Int("BrokerId")))
+		case r.Message == record.BrokerRegistrationChange && r.Int("InControlledShutdown") == 1:
+			t.shuttingDown[int32(r.Int("BrokerId"))] = true
+		}
+	}
 	if r, ok := d.answer.(*kmsg.BrokerHeartbeatResponse); ok && r.ErrorCode == 0 {
 		q := d.request.(*kmsg.BrokerHeartbeatRequest)
 		t.leaving[q.BrokerID] = r.ShouldShutdown
@@ -196,7 +206,7 @@ func (t *Twin) start(c *Cluster) error {
 
 // lead makes another controller the active one.
 func (t *Twin) lead(d *Difference) error {
-	t.leaving = map[int32]bool{}
+	t.leaving, t.shuttingDown = map[int32]bool{}, map[int32]bool{}
 	t.c = controller.New(t.cfg, d.before, d.Step.Now, false)
 	t.c.SetQuorum(1, []int32{t.cfg.NodeID})
 	appends, err := t.c.Activate(t.bootstrap)
@@ -235,26 +245,9 @@ func (t *Twin) request(d *Difference, theirs []record.Record) error {
 		return err
 	}
 	d.request = q
-	t.now, t.draft, t.dice, t.ids = d.Step.Now, nil, javarandom.New(int64(t.next)), nil
-	for _, r := range theirs {
-		switch r.Message {
-		case record.Topic:
-			t.created(r.UUID("TopicId"))
-		case record.AccessControlEntry:
-			t.created(r.UUID("Id"))
-		}
-	}
-	if r, ok := d.theirs().(*kmsg.CreateTopicsResponse); ok && q.(*kmsg.CreateTopicsRequest).ValidateOnly {
-		for _, topic := range r.Topics {
-			if topic.TopicID != uuid.Nil {
-				t.created(topic.TopicID)
-			}
-		}
-	}
-	if d.answer = t.apis.Handle(context.Background(), from(d.Step.User, q)); d.answer == nil {
+	if d.answer = t.ask(d); d.answer == nil {
 		return fmt.Errorf("our controller has no answer to %s", &d.Step)
 	}
-	d.answer = received(d.answer)
 	d.ours = values(t.draft)
 	// What is on purpose another way with us is done Kafka's way, so that both stay in one state.
 	if !slices.EqualFunc(d.ours, d.Step.Records, bytes.Equal) {
@@ -264,6 +257,33 @@ func (t *Twin) request(d *Difference, theirs []record.Record) error {
 		t.c.Appended(t.draft)
 	}
 	return nil
+}
+
+// ask returns our response to the request of a step, or nil, and leaves our records in t.draft. Our controller draws
+// the random numbers and ids that Kafka's has drawn.
+func (t *Twin) ask(d *Difference) kmsg.Response {
+	t.now, t.draft, t.dice, t.ids, t.unknown = d.Step.Now, nil, javarandom.New(int64(t.next)), nil, 0
+	theirs, _ := decode(d.Step.Records) // Follow has checked them
+	for _, r := range theirs {
+		switch r.Message {
+		case record.Topic:
+			t.created(r.UUID("TopicId"))
+		case record.AccessControlEntry:
+			t.created(r.UUID("Id"))
+		}
+	}
+	if r, ok := d.theirs().(*kmsg.CreateTopicsResponse); ok && d.request.(*kmsg.CreateTopicsRequest).ValidateOnly {
+		for _, topic := range r.Topics {
+			if topic.TopicID != uuid.Nil {
+				t.created(topic.TopicID)
+			}
+		}
+	}
+	response := t.apis.Handle(context.Background(), from(d.Step.User, d.request))
+	if response == nil {
+		return nil
+	}
+	return received(response)
 }
 
 // received returns a response as a client gets it: without what its version does not have.
