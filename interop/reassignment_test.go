@@ -11,6 +11,9 @@ import (
 // TestRepeatedReassignment executes a reassignment twice, which is how Kafka's manual changes a throttle, and cancels
 // it. The fetches of the target broker wait for more bytes than there are, so that it never catches up.
 func TestRepeatedReassignment(t *testing.T) {
+	if !all() {
+		t.Skip("needs INTEROP_ALL")
+	}
 	t.Parallel()
 	folder := t.TempDir()
 	controller := quorumOf(t, folder, 1)[0]
