@@ -7,8 +7,10 @@ import (
 	"syscall"
 	"testing"
 
+	"kstorage/internal/logdir"
 	"kstorage/internal/raft"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/metaprops"
 )
 
 func oneOfThreeOn(dirs ...string) Config {
@@ -25,9 +27,10 @@ func isLostLog(err error) bool {
 
 // Each case is a node with an empty log.
 func TestLostLog(t *testing.T) {
-	const marker, bootstrap, properties = "/d1/" + markerName, "/d1/bootstrap.checkpoint", "/d1/meta.properties"
+	const marker, bootstrap, properties = "/d1/" + logdir.MarkerName, "/d1/bootstrap.checkpoint", "/d1/meta.properties"
 	own, earlier := metaProperties(1, clusterA, dirA), metaProperties(1, clusterA, dirB)
-	only, several := voterOn("/d1"), oneOfThreeOn("/d1")
+	only, several, dynamic, observer := voterOn("/d1"), oneOfThreeOn("/d1"), controllerOn("/d1"), oneOfThreeOn("/d1")
+	observer.StaticVoters = observer.StaticVoters[1:]
 	for _, test := range []struct {
 		reason string
 		s      Config
@@ -47,7 +50,11 @@ func TestLostLog(t *testing.T) {
 		{"an older release has learned the id", only, files{properties: metaProperties(2, clusterA, dirA)}, true},
 		{"format gave the id to a voter that had only voted", several,
 			files{properties: metaProperties(2, clusterA, dirA)}, false},
-		{"no voter", controllerOn("/d1"), files{marker: own}, false},
+		{"marked before a downgrade", several, files{bootstrap: "x", marker: metaProperties(2, clusterA, dirA)}, true},
+		{"no voter", observer, files{marker: own}, false},
+		{"marked, and the voters were in the log", dynamic, files{marker: own}, true},
+		{"formatted again to join", dynamic, files{marker: earlier}, false},
+		{"only meta.properties, to join", dynamic, nil, false},
 		{"no cluster id, so that it takes a new one", only,
 			files{properties: metaProperties(2, "", dirA), marker: own}, false},
 	} {
@@ -101,7 +108,8 @@ func TestMarkLogIsInterruptedAnywhere(t *testing.T) {
 		for _, d := range disks {
 			st := open(d)
 			for _, dir := range st.dirs {
-				if p, err := st.readMarker(dir); p != dir.Properties && !errors.Is(err, syscall.ENOENT) {
+				data, err := d.ReadFile(dir.Path + "/" + logdir.MarkerName)
+				if p, _ := metaprops.Decode(data); p != dir.Properties && !errors.Is(err, syscall.ENOENT) {
 					t.Fatalf("step %d, %s: the marker is %+v, %v", step, crashed.LastStep(), p, err)
 				}
 			}

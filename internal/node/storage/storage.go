@@ -172,6 +172,15 @@ func (st *Storage) online(state metaprops.State) []*logDir {
 	return out
 }
 
+// formatted returns the directories that can be used and have a meta.properties.
+func (st *Storage) formatted() metaprops.Ensemble {
+	e := metaprops.Ensemble{MetadataDir: st.s.MetadataDir}
+	for _, d := range st.online(metaprops.Formatted) {
+		e.Dirs = append(e.Dirs, d.Dir)
+	}
+	return e
+}
+
 // fail takes a directory out of use. Without its metadata directory a node cannot run, and it cannot make its first
 // start without any of them: that is an error.
 func (st *Storage) fail(d *logDir, op, path string, err error) error {
@@ -274,10 +283,9 @@ func (st *Storage) read() error {
 
 // verify checks that the files belong to this node and to one cluster.
 func (st *Storage) verify() error {
-	e := metaprops.Ensemble{MetadataDir: st.s.MetadataDir}
+	e := st.formatted()
 	var errs []error
-	for _, d := range st.online(metaprops.Formatted) {
-		e.Dirs = append(e.Dirs, d.Dir)
+	for _, d := range e.Dirs {
 		switch p := d.Properties; {
 		case p.Blank():
 			errs = append(errs, &problem.Problem{
