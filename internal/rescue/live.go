@@ -92,9 +92,14 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, against []*problem.Pr
 		named = append(named, p.addresses...)
 		switch i := slices.IndexFunc(p.addresses, responds); {
 		case i >= 0:
+			fix := stop
+			if !p.votes {
+				fix += "\nif another program has this address now, add the controller to --lost: --lost " +
+					idList(append([]int32{p.nodeID}, o.Lost...))
+			}
 			against = append(against, newProblem(
 				fmt.Sprintf("controller %d is still responding: a recovery would create two clusters", p.nodeID),
-				p.addresses[i], stop))
+				p.addresses[i], fix))
 		case !p.votes || slices.ContainsFunc(p.addresses, tried):
 		case slices.Contains(o.Lost, p.nodeID):
 			unchecked = append(unchecked, p.nodeID)

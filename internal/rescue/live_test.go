@@ -1,6 +1,7 @@
 package rescue
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -135,5 +136,15 @@ func TestUncheckedVotersAreNamed(t *testing.T) {
 	p := mustPlan(t, d, o, static(t, 1, 2, 3).register(record.RegisterBroker, 4).store(d, 1))
 	if !slices.Equal(p.Unchecked, []int32{2, 3}) || !slices.Equal(p.Lost, []int32{4}) {
 		t.Errorf("plan %+v", p)
+	}
+}
+
+// A controller stays registered after its removal, and its address may be in use again. The fix names the way out.
+func TestAddressOfFormerController(t *testing.T) {
+	d, o := crashdisk.New(), optionsOf(1)
+	o.Lost, o.Responds = []int32{4, 5}, map[string]bool{"c6:9093": true}
+	_, err := plan(t, d, o, founded(t).register(record.RegisterController, 6).store(d, 1))
+	if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasSuffix(p.Fix, "--lost 4,5,6") {
+		t.Errorf("%#v", err)
 	}
 }
