@@ -77,6 +77,7 @@ type Disk struct {
 	last     string
 	faultAt  int
 	faultErr error // ErrCrashed: a crash
+	faulted  bool
 	crashed  bool
 }
 
@@ -93,6 +94,9 @@ func (d *Disk) CrashAt(step int) { d.FailAt(step, ErrCrashed) }
 
 // Crashed reports whether the step of CrashAt has been reached.
 func (d *Disk) Crashed() bool { return d.crashed }
+
+// Faulted reports whether a step has met the fault of FailAt or CrashAt. Kill and Restart forget it.
+func (d *Disk) Faulted() bool { return d.faulted }
 
 // Steps returns the number of the last step.
 func (d *Disk) Steps() int { return d.steps }
@@ -118,7 +122,7 @@ func (d *Disk) step(op, name string) error {
 	if d.steps != d.faultAt {
 		return nil
 	}
-	d.crashed = d.faultErr == ErrCrashed
+	d.faulted, d.crashed = true, d.faultErr == ErrCrashed
 	return d.faultErr
 }
 

@@ -66,6 +66,9 @@ func (h *metadataHost) turn() {
 	case h.p.dead:
 	case err != nil:
 		h.p.stopped(err)
+	case !h.p.machine.disk.Faulted() && h.Stats().Failures != replica.Failures{}:
+		// The node only counts such a failure, so a bug in the snapshot encoder would go unnoticed.
+		h.p.w.fail("%s counts the failed writes %+v on a disk without a fault", h.p, h.Stats().Failures)
 	default:
 		h.p.wake(&h.alarm, h.Deadline(), h.schedule)
 	}
