@@ -16,9 +16,6 @@ import (
 	"kstorage/metaprops"
 )
 
-// markerName is the file by which a kstorage controller remembers that it has had a log.
-const markerName = "metadata-log.marker"
-
 // directories is the log directories of a node.
 type directories struct{ metaprops.Ensemble }
 
@@ -98,7 +95,8 @@ func (d directories) trace(proposed bool) string {
 			path := disk.Join(dir.Path, e.Name())
 			hasMetadata := e.Name() == checkpoint.BootstrapName ||
 				e.Name() == checkpoint.MetadataDir && !logdir.OnlyStarted(dir) && len(entries(path)) > 0
-			if hasMetadata && !proposed || e.Name() == markerName || strings.HasSuffix(e.Name(), "-offset-checkpoint") {
+			hasRun := e.Name() == logdir.MarkerName || strings.HasSuffix(e.Name(), "-offset-checkpoint")
+			if hasMetadata && !proposed || hasRun {
 				return path
 			}
 		}
@@ -117,12 +115,14 @@ func (d directories) checkLog(alone bool) error {
 	}
 	// A controller that is formatted for Kafka before 4.4 has no log until its first start.
 	_, missing := os.Stat(disk.Join(own.Path, checkpoint.BootstrapName))
-	text, _ := disk.OS.ReadFile(disk.Join(own.Path, markerName))
-	marked, _ := metaprops.Decode(text)
-	if missing == nil && marked != own.Properties && !(alone && len(d.partitions()) > 0) {
+	evidence := logdir.MarkerEvidence(disk.OS, d.Ensemble, alone)
+	if missing == nil && evidence == "" && !(alone && len(d.partitions()) > 0) {
 		return nil
 	}
 	p := &problem.Problem{What: "this controller is formatted, but has lost its metadata log", Where: log}
+	if evidence != "" {
+		p.Where += " has no records, but " + evidence
+	}
 	if p.Fix = logdir.FixLostVoterLog(own.Path); alone {
 		p.Fix = logdir.FixLostLog
 	}
