@@ -129,8 +129,11 @@ func (c *change) reassignsAgain() (metadata.Partition, bool) {
 	if p.ELR = sorted(minus(join(c.old.ELR, c.old.ISR), p.ISR)); !c.withELR() || p.ISR.Len() >= c.minInSync() {
 		p.ELR = none
 	}
-	if !p.ISR.Contains(p.Leader) {
+	if !p.ISR.Contains(p.Leader) || !canLead(c.image, &p, p.Leader) { // Kafka can leave a leader in a lost directory
 		p.Leader = c.firstLeader(&p, p.ISR)
+	}
+	if c.withELR() && p.Leader == metadata.NoLeader && c.old.Leader != metadata.NoLeader {
+		p.LastKnownELR = metadata.BrokersOf(c.old.Leader)
 	}
 	return p, true
 }

@@ -33,6 +33,9 @@ func TestReassignmentExcuseIsExact(t *testing.T) {
 	if err := before.Replay(topic, 0); err != nil {
 		t.Fatal(err)
 	}
+	if err := before.Replay((&metadata.Broker{ID: 1}).Record(features.LatestKafka), 1); err != nil {
+		t.Fatal(err)
+	}
 	if err := before.SetPartition(id, old); err != nil {
 		t.Fatal(err)
 	}
