@@ -212,15 +212,19 @@ func TestAutoSecured(t *testing.T) {
 }
 
 // TestAutoKeepsOtherReplicas loses the disk of the last replica in sync, and follows the advice. Kafka 3.9 has no
-// eligible leader replicas.
+// eligible leader replicas. A broker that keeps its metadata directory is just as empty.
 func TestAutoKeepsOtherReplicas(t *testing.T) {
 	onlyWithAll(t)
-	for _, r := range []*release{lab.kafka, kafka39(t)} {
-		t.Run(r.version, func(t *testing.T) {
+	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t), "data disk": lab.kafka} {
+		t.Run(name, func(t *testing.T) {
 			folder, line := t.TempDir(), autoKafka(r)
 			controller := quorumOf(t, folder, 1)[0]
 			startAuto(t, controller, "--release-version", r.version)
-			last := newNode(t, folder, 2, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
+			last := newNode(t, folder, 2, "broker", []string{"d1"})
+			if name == "data disk" {
+				last.properties = append(last.properties, "metadata.log.dir="+filepath.Join(folder, "metadata"))
+			}
+			last.write(t, bootstrapServers(controller))
 			other := newNode(t, folder, 3, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
 			servers := startAll(t, line, last, other)
 			c := &carried{admin: []string{"--bootstrap-server", other.brokerAddress()}}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -106,7 +107,7 @@ func (s *session) format(ctx *urfave.Context) error {
 	case ctx.Bool("auto"):
 		return s.formatAuto(ctx, conf, options)
 	case ctx.Bool(fromQuorum):
-		identify := func() (client.Identity, error) { return s.identify(ctx, conf) }
+		identify := func(limit time.Duration) (client.Identity, error) { return s.identify(ctx, conf, limit) }
 		options, err = autoformat.FromQuorum(conf, options, s.From[fromQuorum], identify)
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ func (s *session) formatTimeout(ctx *urfave.Context) (time.Duration, error) {
 	return timeout, nil
 }
 
-func (s *session) identify(ctx *urfave.Context, conf *config.Config) (client.Identity, error) {
+func (s *session) identify(ctx *urfave.Context, conf *config.Config, limit time.Duration) (client.Identity, error) {
 	o, err := client.QuorumOptions(conf)
 	if err != nil {
 		return client.Identity{}, err
@@ -34,6 +34,9 @@ func (s *session) identify(ctx *urfave.Context, conf *config.Config) (client.Ide
 	o.Program, o.Version, o.Tell = program, version, s.Note
 	if o.Settings.Timeout, err = s.formatTimeout(ctx); err != nil {
 		return client.Identity{}, err
+	}
+	if limit > 0 {
+		o.Settings.Timeout = min(o.Settings.Timeout, limit)
 	}
 	if o.InstanceID, err = kafkaid.New(s.Random); err != nil {
 		return client.Identity{}, err

@@ -112,7 +112,7 @@ func (s *session) startAuto(stopped context.Context, ctx *urfave.Context, in con
 				Waits: waits.Load().(string), Operations: &status.Operations{},
 			}
 		}, access, log)
-		go server.Serve(page) //nolint:errcheck // the node binds the address again, and reports a failure
+		go server.Serve(page) // the node binds the address again, and reports a failure
 		defer page.Close()
 		defer server.Close()
 	}

@@ -73,6 +73,7 @@ type node struct {
 	voters   []string // the addresses of the initial voters
 	required string   // the only cluster that it may join, or ""
 	joinOnly string   // why a controller does not bootstrap, or ""
+	lostData bool     // a broker has kept its metadata directory, but lost replicas
 	store    store
 }
 
@@ -106,7 +107,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	return n.meet(ctx, settings, state, Result{})
 }
 
-func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" }
+func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && !n.lostData }
 
 func (n *node) whyJoinOnly(trace string) string {
 	switch {
@@ -117,9 +118,18 @@ func (n *node) whyJoinOnly(trace string) string {
 	case trace != "":
 		return trace + " shows that it has been part of a cluster"
 	case n.self == "":
-		return "controller.quorum.bootstrap.servers does not have its advertised address exactly once"
+		return "controller.quorum.bootstrap.servers does not have its advertised address " + n.advertised() + " exactly once"
 	}
 	return ""
+}
+
+// advertised returns the address of a controller.
+func (n *node) advertised() string {
+	l := n.Config.AdvertisedControllerListeners[0]
+	if l.Host == "" {
+		l.Host = n.Format.LocalHostName()
+	}
+	return config.Address{Host: l.Host, Port: uint16(l.Port)}.HostPort()
 }
 
 // peers returns the addresses to ask.
@@ -195,14 +205,14 @@ func (n *node) complete(ctx context.Context, state rendezvous.State) (Result, er
 			return Result{}, err
 		}
 	}
-	o := n.Format
-	o.IgnoreFormatted, o.NoInitialControllers, o.Scram = true, o.Controller, nil
-	plan, err := n.apply(o)
-	result := Result{Outcome: Nothing, Plan: plan}
+	if n.Config.IsBroker && len(n.dirs.In(metaprops.Empty)) > 0 && n.dirs.lostReplicas(n.Config.NodeID) {
+		return n.replaceData(ctx)
+	}
+	result, err := n.addDirectories()
 	if err != nil || n.DryRun {
 		return result, err
 	}
-	if state.Proposal == nil || state.ClusterID() != plan.ClusterID || n.self == "" || n.dirs.hasRun() {
+	if state.Proposal == nil || state.ClusterID() != result.Plan.ClusterID || n.self == "" || n.dirs.hasRun() {
 		return result, n.store.clear()
 	}
 	state.Formatted, result.Outcome = true, Bootstrapped
@@ -210,6 +220,18 @@ func (n *node) complete(ctx context.Context, state rendezvous.State) (Result, er
 		return Result{}, err
 	}
 	return n.meet(ctx, nil, state, result)
+}
+
+// completing returns the options for the empty data directories of a formatted node.
+func (n *node) completing() format.Options {
+	o := n.Format
+	o.IgnoreFormatted, o.NoInitialControllers, o.Scram = true, o.Controller, nil
+	return o
+}
+
+func (n *node) addDirectories() (Result, error) {
+	plan, err := n.apply(n.completing())
+	return Result{Outcome: Nothing, Plan: plan}, err
 }
 
 // bootstrap formats the node as an initial voter.

@@ -2,7 +2,9 @@ package autoformat
 
 import (
 	"fmt"
+	"time"
 
+	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/client"
 	"kstorage/internal/config"
@@ -10,11 +12,15 @@ import (
 	"kstorage/metaprops"
 )
 
+// levelTimeout bounds the wait of a node that has its id, and can be formatted without a response.
+const levelTimeout = 5 * time.Second
+
+// Identify asks the controllers. A positive limit shortens the user's timeout.
+type Identify func(limit time.Duration) (client.Identity, error)
+
 // FromQuorum completes o for --cluster-id-from-quorum, which option names. A formatted node keeps what it has, and does
 // not call identify.
-func FromQuorum(conf *config.Config, o format.Options, option string, identify func() (client.Identity, error)) (
-	format.Options, error,
-) {
+func FromQuorum(conf *config.Config, o format.Options, option string, identify Identify) (format.Options, error) {
 	if conf.IsController && o.StaticVoters {
 		return o, &problem.Problem{
 			What:  fmt.Sprintf("node %d is a static voter: on an empty disk it would vote without its log", conf.NodeID),
@@ -25,12 +31,22 @@ func FromQuorum(conf *config.Config, o format.Options, option string, identify f
 	o.NoInitialControllers = conf.IsController
 	dirs := readDirectories(conf)
 	if len(dirs.In(metaprops.Formatted)) > 0 {
-		return o, nil
+		if !conf.IsController || dirs.metadata().State != metaprops.Empty || o.Server != nil || !o.IgnoreFormatted {
+			return o, nil
+		}
+		// A controller has lost only its metadata directory. It has its id, but its files depend on the level.
+		found, err := identify(levelTimeout)
+		if id, _ := dirs.ClusterID(); err != nil || id != "" && id != found.ClusterID {
+			o.Warnings = append(o.Warnings, "no controller reports the level of this node's cluster, so the files are for "+
+				"Kafka "+features.LatestKafka.Release()+" or newer; for an older server, pass --kafka-version")
+			return o, nil
+		}
+		return joinAt(o, found.MetadataVersion)
 	}
 	if err := dirs.refusePartitions(); err != nil {
 		return o, err
 	}
-	found, err := identify()
+	found, err := identify(0)
 	if err != nil {
 		return o, err
 	}
@@ -38,5 +54,13 @@ func FromQuorum(conf *config.Config, o format.Options, option string, identify f
 		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.MetadataVersion, found.Address))
 	}
 	o.ClusterID, o.ClusterIDFrom = &found.ClusterID, "the controller at "+found.Address
-	return atLevel(o, found.MetadataVersion)
+	return joinAt(o, found.MetadataVersion)
+}
+
+// joinAt is atLevel with a warning about the options that it drops.
+func joinAt(o format.Options, level features.MetadataVersion) (format.Options, error) {
+	if text := overruled(o, level); text != "" {
+		o.Warnings = append(o.Warnings, "the node ignores "+text)
+	}
+	return atLevel(o, level)
 }

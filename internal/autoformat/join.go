@@ -22,7 +22,7 @@ func (m *meeting) inspect(ctx context.Context, r report) (*backup.Backup, *probl
 	defer leader.Close()
 	var obstacle *problem.Problem
 	var err error
-	if m.Config.IsController && m.Format.StaticVoters {
+	if m.Config.IsController && m.Format.StaticVoters && !m.lostData {
 		obstacle, err = awaitOtherVoters(ctx, leader, m.Config.NodeID)
 	}
 	var cluster *backup.Backup
@@ -37,9 +37,25 @@ func (m *meeting) inspect(ctx context.Context, r report) (*backup.Backup, *probl
 	case cluster.Image.MetadataVersion() == 0:
 		obstacle = &problem.Problem{What: "the first records of the cluster", Where: r.leader + " has not committed them"}
 	case m.Config.IsBroker:
-		obstacle = checkReplicas(cluster, m.Config, m.dirs.partitions())
+		obstacle = checkReplicas(cluster, m.Config, m.dirs.partitions(), m.manualOptions(cluster))
 	}
 	return cluster, obstacle
+}
+
+// manualOptions returns the options of format with which the node joins without the guards.
+func (n *node) manualOptions(cluster *backup.Backup) string {
+	o, _ := atLevel(n.joining(cluster.Header.ClusterID), cluster.Image.MetadataVersion())
+	text := "--cluster-id " + cluster.Header.ClusterID
+	if o.Controller {
+		text += " --no-initial-controllers"
+	}
+	if o.Controller && o.Server != nil {
+		text += " --kafka-version " + o.Server.String()
+	}
+	if o.IgnoreFormatted {
+		text += " --ignore-formatted"
+	}
+	return text
 }
 
 // join formats the node with the id of a cluster that the controller at address has reported.
@@ -61,6 +77,9 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	r.Notes = append(r.Notes, fmt.Sprintf("The node joins the cluster %s of the controller at %s.", id, address))
 	if n.Format.ClusterID != nil {
 		r.Notes = append(r.Notes, "With a given cluster id, --auto only joins.")
+	}
+	if text := overruled(n.Format, level); text != "" {
+		r.Notes = append(r.Notes, "The node ignores "+text+".") // all nodes run the same line, also after an upgrade
 	}
 	if level.SupportsClusterID() && !n.Kstorage {
 		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, address))
@@ -126,6 +145,21 @@ func atLevel(o format.Options, level features.MetadataVersion) (format.Options, 
 		}
 	}
 	return o, nil
+}
+
+// overruled names the options that atLevel drops, with the reason, or returns "".
+func overruled(o format.Options, level features.MetadataVersion) string {
+	var names []string
+	if o.Release != 0 && o.Release != level {
+		names = append(names, "--release-version")
+	}
+	if len(o.Features) > 0 {
+		names = append(names, "--feature")
+	}
+	if names == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s: the cluster has its own levels, with metadata.version %s", strings.Join(names, " and "), level)
 }
 
 // abbreviate lists the first names.

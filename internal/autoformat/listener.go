@@ -97,7 +97,7 @@ func (n *node) listen(respond responder) (stop func(), err error) {
 		Versions: func() wire.VersionInfo { return versions },
 		Limits:   wire.NewLimits(1000, 0), IdleTimeout: time.Minute,
 	})
-	go server.Serve(listener) //nolint:errcheck // the peers report a listener that fails
+	go server.Serve(listener) // the peers report a listener that fails
 	return func() { server.Close(); listener.Close() }, nil
 }
 

@@ -256,9 +256,12 @@ func (m *meeting) tryJoin(ctx context.Context, address string) (err error) {
 		return nil
 	}
 	cluster, obstacle := m.inspect(ctx, r)
-	if obstacle == nil {
+	switch {
+	case obstacle == nil && m.lostData:
+		m.result, err = m.addDirectories()
+	case obstacle == nil:
 		m.result, err = m.join(cluster, address)
-	} else if ctx.Err() == nil || m.obstacle == nil {
+	case ctx.Err() == nil || m.obstacle == nil:
 		m.obstacle, m.nextJoin = obstacle, time.Now().Add(maxPause)
 	}
 	return err

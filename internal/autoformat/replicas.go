@@ -11,8 +11,9 @@ import (
 )
 
 // checkReplicas returns what an empty broker must wait for, or nil. As the leader of a partition whose data it has
-// lost, it would make the other replicas truncate theirs. kept has the names of the partitions that it still has.
-func checkReplicas(cluster *backup.Backup, conf *config.Config, kept map[string]bool) *problem.Problem {
+// lost, it would make the other replicas truncate theirs. kept has the names of the partitions that it still has,
+// and manual the options of format that skip this check.
+func checkReplicas(cluster *backup.Backup, conf *config.Config, kept map[string]bool, manual string) *problem.Problem {
 	image, id := cluster.Image, conf.NodeID
 	var names []string
 	for topic := range image.AllTopics() {
@@ -40,7 +41,7 @@ func checkReplicas(cluster *backup.Backup, conf *config.Config, kept map[string]
 		Where: abbreviate(names),
 		Fix: "check that the disk is mounted. If it is lost, start the other replicas, and elect one of them:\n" +
 			"kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean --topic TOPIC --partition N\n" +
-			"only if no replica has the data, format without --auto: --cluster-id " + cluster.Header.ClusterID,
+			"only if no replica has the data, format without --auto: " + manual,
 	}
 }
 

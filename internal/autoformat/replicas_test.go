@@ -11,10 +11,12 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/format"
+	"kstorage/features"
 	"kstorage/internal/backup"
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
+	"kstorage/metaprops"
 )
 
 func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
@@ -69,7 +71,7 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			}
 			c.p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, c.p.Replicas.Len())...)
 			must(t, image.SetPartition(id, c.p))
-			p := checkReplicas(&backup.Backup{Image: image}, conf, map[string]bool{"orders-0": c.kept})
+			p := checkReplicas(&backup.Backup{Image: image}, conf, map[string]bool{"orders-0": c.kept}, "")
 			if (p != nil) != c.waits || p != nil && !strings.Contains(p.Where, "orders-0") {
 				t.Errorf("waits for %v", p)
 			}
@@ -101,9 +103,31 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		t.Fatal("the backup has no replicated partition")
 	}
 	for id := range firstReplicas {
-		if p := checkReplicas(restored, &config.Config{NodeID: id}, nil); p != nil {
+		if p := checkReplicas(restored, &config.Config{NodeID: id}, nil, ""); p != nil {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
+	}
+}
+
+// The advice to skip the guard must have all options that format needs on this node.
+func TestManualOptions(t *testing.T) {
+	image, level := metadata.NewImage(), record.New(record.FeatureLevel, 0)
+	version, err := features.ParseVersion("4.0", false)
+	must(t, err)
+	level.SetText("Name", features.MetadataVersionName)
+	level.SetInt("FeatureLevel", int64(version))
+	must(t, image.Replay(level, 0))
+	cluster := &backup.Backup{Image: image}
+	cluster.Header.ClusterID = "ID"
+
+	n := &node{}
+	if got, want := n.manualOptions(cluster), "--cluster-id ID"; got != want {
+		t.Errorf("an empty broker gets %q, want %q", got, want)
+	}
+	n.Format.Controller, n.dirs.Dirs = true, []metaprops.Dir{{State: metaprops.Formatted}}
+	want := "--cluster-id ID --no-initial-controllers --kafka-version 4.0 --ignore-formatted"
+	if got := n.manualOptions(cluster); got != want {
+		t.Errorf("a combined node with a formatted directory gets %q, want %q", got, want)
 	}
 }
 
