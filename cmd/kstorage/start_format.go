@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -167,16 +169,22 @@ func (s *session) previewFormat(ctx *urfave.Context, in config.Input, conf *conf
 }
 
 // ignoredClusterID returns a warning if the variables of Kafka's image have an id that the node does not have. That
-// image formats with it at each start, which gives an old id an empty log after a lost disk.
+// image formats with it at each start, which gives an old id an empty log after a lost disk. The variable of
+// format --cluster-id does not reach start --auto either.
 func (s *session) ignoredClusterID(ctx *urfave.Context, conf *config.Config) string {
-	id, _ := s.Env("CLUSTER_ID")
-	if id == "" || !ctx.Bool("config-from-env") {
-		return ""
+	ignored := map[string]bool{
+		"CLUSTER_ID": ctx.Bool("config-from-env"), "KSTORAGE_CLUSTER_ID": ctx.Command.Name == "start" && ctx.Bool("auto"),
 	}
-	if stored, _ := logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS).ClusterID(); stored == id {
-		return ""
+	for _, name := range slices.Sorted(maps.Keys(ignored)) {
+		id, _ := s.Env(name)
+		if id == "" || !ignored[name] {
+			continue
+		}
+		if stored, _ := logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS).ClusterID(); stored != id {
+			return fmt.Sprintf("%s=%s is ignored: a new cluster gets another id, and brokers that are formatted with "+
+				"this one can never join it. To use the id, run kstorage format --cluster-id once on the empty directories of "+
+				"each controller. Otherwise remove the variable, and use --auto on all nodes", name, id)
+		}
 	}
-	return fmt.Sprintf("CLUSTER_ID=%s is ignored: a new cluster gets another id, and brokers that are formatted with "+
-		"this one can never join it. To use the id, run kstorage format --cluster-id once on the empty directories of "+
-		"each controller. Otherwise remove the variable, and use --auto on all nodes", id)
+	return ""
 }

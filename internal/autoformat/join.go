@@ -1,6 +1,7 @@
 package autoformat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -32,7 +33,8 @@ func (m *meeting) inspect(ctx context.Context, r report) (*backup.Backup, *probl
 	switch {
 	case err != nil:
 		obstacle = explain(r.leader, err)
-		obstacle.What = "a response of the leader"
+		// Without a majority, the remaining controllers keep naming their last leader.
+		obstacle.What, obstacle.Fix = "a response of the leader", cmp.Or(obstacle.Fix, m.fixNoLeader())
 	case obstacle != nil:
 	case cluster.Image.MetadataVersion() == 0:
 		obstacle = &problem.Problem{What: "the first records of the cluster", Where: r.leader + " has not committed them"}

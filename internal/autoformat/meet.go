@@ -250,7 +250,7 @@ func (m *meeting) stored(state rendezvous.State) {
 // tryJoin sets the result, or the obstacle.
 func (m *meeting) tryJoin(ctx context.Context, address string) (err error) {
 	m.mu.Lock()
-	r := m.reports[address]
+	r := newestLeader(m.reports, address)
 	m.mu.Unlock()
 	if time.Now().Before(m.nextJoin) || !r.HasLeader || r.ClusterID == "" {
 		return nil
@@ -265,4 +265,16 @@ func (m *meeting) tryJoin(ctx context.Context, address string) (err error) {
 		m.obstacle, m.nextJoin = obstacle, time.Now().Add(maxPause)
 	}
 	return err
+}
+
+// newestLeader returns the report with the highest epoch in the cluster of an address. A controller that is cut off
+// from the others keeps naming its last leader.
+func newestLeader(reports map[string]report, address string) report {
+	newest := reports[address]
+	for _, r := range reports {
+		if r.HasLeader && r.ClusterID == newest.ClusterID && r.epoch > newest.epoch {
+			newest = r
+		}
+	}
+	return newest
 }

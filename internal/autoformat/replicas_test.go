@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
-	"kstorage/format"
 	"kstorage/features"
+	"kstorage/format"
 	"kstorage/internal/backup"
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"

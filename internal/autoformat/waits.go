@@ -11,6 +11,13 @@ import (
 	"kstorage/internal/problem"
 )
 
+func (n *node) fixNoLeader() string {
+	if n.lostData {
+		return "start the other controllers\n" + fixLostData
+	}
+	return "start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md"
+}
+
 // waitsFor says what the node waits for, as Options.Waits needs it.
 func (m *meeting) waitsFor(step rendezvous.Step) *problem.Problem {
 	if step.Action == rendezvous.Join && m.obstacle != nil {
@@ -56,12 +63,11 @@ func (m *meeting) waitsFor(step rendezvous.Step) *problem.Problem {
 		p.What = "controllers of one cluster"
 		fix = "list only one cluster in controller.quorum.bootstrap.servers or controller.quorum.voters"
 	case m.lostData:
-		p.What, fix = "a leader, because this broker has lost replicas", "start the other controllers\n"+fixLostData
+		p.What, fix = "a leader, because this broker has lost replicas", m.fixNoLeader()
 	case formatted:
-		fix = "start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md\n" +
-			"only if the cluster has never had a leader, empty the directories of all controllers"
+		fix = m.fixNoLeader() + "\nonly if the cluster has never had a leader, empty the directories of all controllers"
 	case m.Config.IsController && m.self == "" && m.required == "":
-		fix += "\nif this node is an initial voter, give its controller listener its entry of the list in advertised.listeners"
+		fix += "\nif this node is an initial voter, put its entry of the list into advertised.listeners"
 	case m.bootstraps():
 		p.What = "the initial voters " + cmp.Or(strings.Join(awaited, ", "), "to agree")
 		fix = "run the same command on all initial voters at the same time: a silent one may have the cluster's data"
