@@ -71,7 +71,7 @@ Example:
 			{"bootstrap-server", "bootstrap-controller"},
 			{"status", "replication"},
 		},
-		EmptyCounts: []string{"cluster-id"},
+		EmptyCounts: []string{"cluster-id", "controller-directory-id"},
 		ArgumentsOnly: map[string][]string{
 			// These variables may be set for format. They must not change what recover or start does.
 			"recover": {"cluster-id"}, "start": {"standalone", "dry-run", "release-version", "add-scram"},

@@ -32,7 +32,8 @@ func (s *session) quorumCommand() *urfave.Command {
 			&urfave.StringFlag{Name: "controller-directory-id", Aliases: []string{"d"},
 				Usage: "remove-controller: The `ID` of its metadata directory. Default: that of the voter."},
 			&urfave.BoolFlag{Name: "unregister",
-				Usage: "remove-controller: Also delete the controller's registration, even if it is no voter any more."},
+				Usage: "remove-controller: Also delete the controller's registration. Without a directory id, it accepts " +
+					"only a former voter."},
 			&urfave.BoolFlag{Name: "dry-run",
 				Usage: "add-controller, remove-controller: Print what would be done, and warn if it would be refused."},
 			cli.TimeoutFlag(),

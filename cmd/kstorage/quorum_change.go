@@ -115,6 +115,7 @@ func (s *session) warnOfCheck(ctx *urfave.Context, check func(context.Context) e
 type removal struct {
 	nodeID      int32
 	directoryID uuid.UUID // zero if it is left out
+	lookUp      bool      // take the directory id from the voter set
 	unregister  bool
 }
 
@@ -127,7 +128,10 @@ func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
 	if r.nodeID, err = cli.NodeID(node, s.From["controller-id"]); err != nil {
 		return r, err
 	}
-	if directory != "" {
+	// Scripts rely on two refusals: --unregister without a directory id never removes a voter, and an id that they have
+	// failed to look up does not stand for any voter.
+	r.lookUp = !r.unregister && !ctx.IsSet("controller-directory-id")
+	if directory != "" || !r.lookUp && !r.unregister {
 		if r.directoryID, err = kafkaid.Parse(directory); err != nil {
 			return r, cli.Usage("the value of %s is not a directory id: %v", s.From["controller-directory-id"], err)
 		}
@@ -140,16 +144,21 @@ func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
 func (s *session) removeVoter(ctx *urfave.Context, m client.Membership, r *removal) (text string, err error) {
 	former := false
 	check := func(ctx context.Context) (err error) {
-		r.directoryID, err = m.CheckRemoval(ctx, r.nodeID, r.directoryID)
+		r.directoryID, err = m.CheckRemoval(ctx, r.nodeID, r.directoryID, r.lookUp)
 		if former = r.unregister && errors.Is(err, health.ErrNotVoter); former {
 			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is affected", r.nodeID))
 			return nil
+		}
+		if r.unregister && r.directoryID == uuid.Nil && errors.Is(err, health.ErrInvalidChange) {
+			e := cli.Usage("%v; with --unregister, a voter needs --controller-directory-id", err)
+			e.Fix = "or run the command without --unregister first"
+			return e
 		}
 		return err
 	}
 	if ctx.Bool("dry-run") {
 		s.warnOfCheck(ctx, check)
-	} else if err = check(ctx.Context); !former && (err == nil || leaderRefuses(err) && r.directoryID != uuid.Nil) {
+	} else if err = check(ctx.Context); !former && (err == nil || leaderRefuses(err) && !r.lookUp) {
 		err = m.Remove(ctx.Context, r.nodeID, r.directoryID)
 	}
 	if former {

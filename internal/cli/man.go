@@ -26,8 +26,10 @@ func (g *Grammar) Man(also string) string {
 	b.WriteString(".SH EXIT STATUS\n0 on success, else 1.\n")
 	b.WriteString(".SH ENVIRONMENT\nThe variable that sets an option is named beside it. ")
 	b.WriteString("An empty variable counts as unset")
+	joint := ", except "
 	for _, long := range g.EmptyCounts {
-		b.WriteString(", except " + g.variable("", long))
+		b.WriteString(joint + g.variable("", long))
+		joint = " and "
 	}
 	b.WriteString(".\n")
 	fmt.Fprintf(&b, ".SH SEE ALSO\n.BR %s (1)\n", also)

@@ -51,14 +51,15 @@ func (m Membership) checkVoters(
 }
 
 // CheckRemoval returns why a controller cannot or must not be removed: a finding of package health, or the error that
-// prevented the check. If directoryID is zero, it stands for that of the voter, which CheckRemoval returns.
-func (m Membership) CheckRemoval(ctx context.Context, id int32, directoryID uuid.UUID) (uuid.UUID, error) {
+// prevented the check. With lookUp, it takes the directory id of the voter instead, and returns it.
+func (m Membership) CheckRemoval(ctx context.Context, id int32, directoryID uuid.UUID, lookUp bool) (uuid.UUID, error) {
 	found := directoryID
 	err := m.checkVoters(ctx, fmt.Sprintf("remove controller %d", id), func(q *Quorum) ([]Replica, *problem.Problem) {
-		voter, _ := q.Voter(id)
-		found = cmp.Or(directoryID, voter.DirectoryID)
+		if voter, _ := q.Voter(id); lookUp {
+			found = voter.DirectoryID
+		}
 		voters, p := q.Without(id, found)
-		if p != nil && found == uuid.Nil { // no request can be sent for the leader to refuse
+		if p != nil && lookUp && found == uuid.Nil { // no request can be sent for the leader to refuse
 			code := kerr.VoterNotFound
 			if !q.Dynamic() {
 				code = kerr.UnsupportedVersion
