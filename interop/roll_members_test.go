@@ -106,6 +106,9 @@ func TestPlanSecured(t *testing.T) {
 		run(way, "kstorage status --partitions").require(t, 0, `Partitions: 2,`)
 		run(way, "kstorage status --can-stop 4").require(t, 0, `WARNING: 2 partitions .* with one replica`)
 	}
+	admin.tool(t, aclTool, "--add --deny-principal User:alice --topic ord --resource-pattern-type prefixed")
+	admin.shows(t, "permissionType=DENY", true, aclTool, "--list")
+	run(alice, "kstorage status --can-stop 4").require(t, 1, `(?s)cannot stop.*may not describe "ord\*"`)
 
 	run(admin.admin, "kfeatures plan").require(t, 0, `left out, because it may weaken acks=all`)
 	run(toController, "kfeatures upgrade --release-version 4.4 --dry-run").require(t, 0, `brokers \[4\] falls from 2 to 1`)

@@ -58,8 +58,11 @@ var (
 )
 
 // speaks returns a node that serves some APIs with a function, which returns errSilent or errClosed instead of an
-// answer.
-func speaks(t *testing.T, keys []int16, answer func(kmsg.Request) (kmsg.Response, error)) server {
+// answer. changes alter its ApiVersions response.
+func speaks(
+	t *testing.T, keys []int16, answer func(kmsg.Request) (kmsg.Response, error),
+	changes ...func(*kmsg.ApiVersionsResponse),
+) server {
 	return func(frame []byte) []byte {
 		header, body, err := wire.DecodeRequestHeader(frame)
 		if err != nil {
@@ -78,6 +81,9 @@ func speaks(t *testing.T, keys []int16, answer func(kmsg.Request) (kmsg.Response
 			for _, key := range keys {
 				versions.ApiKeys = append(versions.ApiKeys,
 					kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: kmsg.RequestForKey(key).MaxVersion()})
+			}
+			for _, change := range changes {
+				change(versions)
 			}
 			r = versions
 		} else if r, err = answer(q); err == errSilent {

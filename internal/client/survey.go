@@ -29,6 +29,9 @@ type Survey struct {
 	Pending func(*health.View) string
 }
 
+// checksBrokers reports whether a broker must respond to count as in sync.
+func (s Survey) checksBrokers() bool { return s.Stopping != nil && !s.MinISRSet }
+
 // Run fetches the view. An error comes with the last view, if there is one. leaderless is set if no leader responds.
 func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
 	wait := s.Pending != nil
@@ -149,9 +152,12 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	}
 	if s.Settings {
 		// A node that was just upgraded fetches a moment before it registers. Until then it would hold back the upgrade.
-		outdated := s.askNodes(ctx)
-		if s.Upgrade && outdated != nil && time.Since(s.start) < min(registrationTime, s.Remaining()/2) {
-			return &notReady{err: fmt.Errorf("the nodes %v have not registered their new release yet", outdated)}
+		if outdated := s.askNodes(ctx); s.Upgrade && outdated != nil {
+			err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
+			if time.Since(s.start) < min(registrationTime, s.Remaining()/2) {
+				return &notReady{err: err}
+			}
+			s.unseen("%v", err)
 		}
 	}
 	if s.Upgrade && s.view.Node(q.LeaderID).Newest == 0 {

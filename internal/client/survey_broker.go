@@ -33,7 +33,8 @@ func (s *surveyor) throughBroker(ctx context.Context, broker Node) error {
 	for _, m := range (Node{cluster: r}).members() {
 		s.addresses[m.ID] = []string{m.Address}
 	}
-	if r.Version < 2 && s.Registrations && s.Stopping == nil { // KIP-1073
+	s.view.FencedUnlisted = r.Version < 2 // KIP-1073
+	if s.view.FencedUnlisted && s.Registrations && s.Stopping == nil {
 		s.unseen("%v does not list fenced brokers, so one may be missing: --bootstrap-controller shows all", broker)
 	}
 	if !s.Partitions {
@@ -43,19 +44,16 @@ func (s *surveyor) throughBroker(ctx context.Context, broker Node) error {
 }
 
 func (s *surveyor) addPartitions(ctx context.Context, broker Node) error {
-	// A broker silently leaves out the topics that the user may not describe. It does refuse a topic that is named.
-	probe, err := s.askTopics(ctx, broker, "kstorage-probe-"+kafkaid.String(s.options.InstanceID))
+	topics, err := s.askTopics(ctx, broker)
 	if err != nil {
 		return err
 	}
-	if len(probe) != 1 || probe[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
-		s.unseen("%v may hide topics: give the user of this client the DESCRIBE permission on all topics, "+
-			"or pass --bootstrap-controller", broker)
+	if why, err := s.mayHideTopics(ctx, broker, topics); err != nil {
+		return err
+	} else if why != "" {
+		s.unseen("%v may hide topics: %s; give it the DESCRIBE permission on all topics, or pass --bootstrap-controller",
+			broker, why)
 		return nil
-	}
-	topics, err := s.askTopics(ctx, broker, "")
-	if err != nil {
-		return err
 	}
 	minimums := map[string]int{} // of the topics on the node that stops
 	for _, t := range topics {
@@ -91,11 +89,59 @@ func (s *surveyor) addPartitions(ctx context.Context, broker Node) error {
 	return nil
 }
 
-// askTopics describes one topic without creating it, or all for "".
-func (s *surveyor) askTopics(ctx context.Context, broker Node, name string) ([]kmsg.MetadataResponseTopic, error) {
+// mayHideTopics returns why the visible topics may not be all, or "". A broker silently leaves out the topics that the
+// user may not describe, but refuses one that is named. So this names a topic for each pattern that has ACLs, and one
+// that has none.
+func (s *surveyor) mayHideTopics(
+	ctx context.Context, broker Node, visible []kmsg.MetadataResponseTopic,
+) (why string, err error) {
+	request := kmsg.NewPtrDescribeACLsRequest()
+	request.ResourceType, request.ResourcePatternType = kmsg.ACLResourceTypeTopic, kmsg.ACLResourcePatternTypeAny
+	request.Operation, request.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	response, err := s.ask(ctx, broker, request, true)
+	if err != nil {
+		return "", err
+	}
+	acls := response.(*kmsg.DescribeACLsResponse)
+	if acls.ErrorCode == kerr.SecurityDisabled.Code {
+		return "", nil
+	} else if err := refused(acls.ErrorCode, acls.ErrorMessage); err != nil {
+		return fmt.Sprintf("the user of this client cannot list the ACLs (%v)", err), nil
+	}
+	unused := "kstorage-probe-" + kafkaid.String(s.options.InstanceID)
+	probes := map[string]string{unused: "*"} // the pattern that each name stands for
+	for _, r := range acls.Resources {
+		if r.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed {
+			probes[r.ResourceName+unused] = r.ResourceName + "*"
+		} else if r.ResourceName != "*" {
+			probes[r.ResourceName] = r.ResourceName
+		}
+	}
+	for _, t := range visible {
+		if t.Topic != nil {
+			delete(probes, *t.Topic)
+		}
+	}
+	for names := range slices.Chunk(slices.Sorted(maps.Keys(probes)), topicsPerRequest) {
+		topics, err := s.askTopics(ctx, broker, names...)
+		if err != nil {
+			return "", err
+		}
+		for _, t := range topics {
+			if t.ErrorCode == kerr.TopicAuthorizationFailed.Code && t.Topic != nil {
+				return fmt.Sprintf("the user of this client may not describe %q", probes[*t.Topic]), nil
+			}
+		}
+	}
+	return "", nil
+}
+
+// askTopics describes topics without creating them. Without names, it describes all that the user may see.
+func (s *surveyor) askTopics(ctx context.Context, broker Node, names ...string) ([]kmsg.MetadataResponseTopic, error) {
 	request := kmsg.NewPtrMetadataRequest()
-	if request.AllowAutoTopicCreation = false; name != "" {
-		request.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
+	request.AllowAutoTopicCreation = false
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 	response, err := s.ask(ctx, broker, request, true)
 	if err != nil {

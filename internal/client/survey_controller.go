@@ -75,7 +75,9 @@ func (s *surveyor) addImage(image *metadata.Image) {
 		n.Broker, n.Fenced, n.Stopping = true, b.Fenced, b.InControlledShutdown
 		n.DynamicMinISR = minISR(config.OfServer, strconv.Itoa(int(b.ID)))
 		n.Support(b.Features)
-		if v.DefaultMinISR == 0 && n.DynamicMinISR == 0 && !s.MinISRSet && (s.Stopping != nil || s.Upgrade) {
+		if s.checksBrokers() { // the controller of a combined node responds even if its broker does not
+			s.addresses[b.ID] = append(s.usableListeners(b), s.addresses[b.ID]...)
+		} else if s.Upgrade && v.DefaultMinISR == 0 && n.DynamicMinISR == 0 {
 			s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(b)...)
 		}
 	}

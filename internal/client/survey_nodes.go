@@ -21,8 +21,9 @@ import (
 const nodeTimeout = 5 * time.Second
 
 const (
-	rolesKey    = "process.roles"
-	autoJoinKey = "controller.quorum.auto.join.enable"
+	rolesKey        = "process.roles"
+	fetchTimeoutKey = "controller.quorum.fetch.timeout.ms"
+	autoJoinKey     = "controller.quorum.auto.join.enable"
 )
 
 // nodeReport is what a node says about itself.
@@ -30,6 +31,7 @@ type nodeReport struct {
 	ranges  []features.Range // nil: it does not respond
 	configs []kmsg.DescribeConfigsResponseResourceConfig
 	err     error
+	serves  bool // it has responded as a broker
 }
 
 // askNodes asks the nodes that are up for their ranges and settings, all at once. It returns those that run a
@@ -45,6 +47,9 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		requests.Go(func() { reports[i] = s.askNode(ctx, id) })
 	}
 	requests.Wait()
+	// A client of the controllers may be shut out from all brokers. Then their silence says nothing.
+	reachesBrokers := !s.options.Controllers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.serves })
+	unconfirmed := false
 	for i, r := range reports {
 		n := v.Node(ids[i])
 		if r.ranges != nil && n.Ranges == nil {
@@ -53,15 +58,19 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		if features.RangeOf(r.ranges, features.MetadataVersionName).Max > int16(n.Newest) {
 			outdated = append(outdated, n.ID)
 		}
+		overridden := v.Complete && max(v.DefaultMinISR, n.DynamicMinISR) > 0 // so its file does not matter
 		if r.err == nil {
 			s.addSettings(n, r.configs)
-			continue
-		}
-		// A broker that was killed and restarted fetches long before it serves, and stays in the ISR until it is fenced.
-		n.Unreachable = r.ranges == nil && s.Stopping != nil && !s.MinISRSet && !s.options.Controllers
-		if !n.Fenced && (s.Stopping != nil || s.Upgrade) {
+		} else if !n.Fenced && (s.Stopping != nil && !overridden || s.Upgrade) {
 			s.unseen("cannot read the settings of node %d: %s", n.ID, s.reasons(r.err))
 		}
+		// A broker that was killed and restarted fetches long before it serves, and stays in the ISR until it is fenced.
+		silent := s.checksBrokers() && n.Broker && !r.serves
+		n.Unreachable, unconfirmed = silent && reachesBrokers, unconfirmed || silent && !reachesBrokers && !n.Fenced
+	}
+	if unconfirmed {
+		s.unseen("no broker responds to this client, so one that has crashed and is starting again counts as up " +
+			"until it is fenced: --bootstrap-server shows that")
 	}
 	return outdated
 }
@@ -80,7 +89,9 @@ func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 	for i, address := range addresses {
 		deadline, _ := ctx.Deadline()
 		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
+		served := r.serves
 		r = s.askNodeAt(share, Node{ID: id, Address: address})
+		r.serves = r.serves || served
 		if cancel(); r.err == nil {
 			break
 		}
@@ -93,7 +104,8 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node) nodeReport {
 	if err != nil {
 		return nodeReport{err: err}
 	}
-	r := nodeReport{ranges: []features.Range{}}
+	_, err = s.version(ctx, n.Address, kmsg.Metadata)
+	r := nodeReport{ranges: []features.Range{}, serves: err == nil}
 	for _, f := range d.Features {
 		r.ranges = append(r.ranges, features.Range{Name: f.Name, Min: f.Min, Max: f.Max})
 	}
@@ -101,7 +113,7 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node) nodeReport {
 	request.IncludeSynonyms = true
 	request.Resources = []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(n.ID)),
-		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey},
+		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey},
 	}}
 	response, err := s.ask(ctx, n, request, true)
 	if r.err = err; err != nil {
@@ -135,9 +147,11 @@ func (s *surveyor) addSettings(n *health.Node, configs []kmsg.DescribeConfigsRes
 		return
 	}
 	controller := strings.Contains(values[rolesKey], "controller")
+	fetchTimeout, _ := strconv.Atoi(values[fetchTimeoutKey])
 	n.File = &health.Settings{
-		MinISR:   cmp.Or(minimums[kmsg.ConfigSourceStaticBrokerConfig], minimums[kmsg.ConfigSourceDefaultConfig], 1),
-		AutoJoin: controller && strings.EqualFold(values[autoJoinKey], "true"),
+		FetchTimeout: time.Duration(fetchTimeout) * time.Millisecond,
+		MinISR:       cmp.Or(minimums[kmsg.ConfigSourceStaticBrokerConfig], minimums[kmsg.ConfigSourceDefaultConfig], 1),
+		AutoJoin:     controller && strings.EqualFold(values[autoJoinKey], "true"),
 	}
 	if !s.view.Complete {
 		n.Controller = n.Controller || controller
@@ -148,9 +162,6 @@ func (s *surveyor) addSettings(n *health.Node, configs []kmsg.DescribeConfigsRes
 
 // parseMinISR returns 0 for "". The controller has validated other values.
 func parseMinISR(text string) int {
-	if text == "" {
-		return 0
-	}
 	n, _ := strconv.Atoi(strings.TrimSpace(text))
 	return n
 }

@@ -40,11 +40,14 @@ func (m Membership) Unregister(
 	for _, text := range v.Unseen {
 		warn(text)
 	}
+	seen := v.Node(id)
+	if dryRun && (has.Broker && !seen.Broker || has.Controller && !seen.Controller) {
+		warn(fmt.Sprintf("only the metadata log shows whether node %d has each of these registrations", id))
+	}
 	if p != nil || dryRun {
 		return has, m.finding(p)
 	}
 	// A registration that the view has shown may be gone because a broker has repeated the request for a new leader.
-	seen := v.Node(id)
 	if has.Broker {
 		err := m.unregisterBroker(ctx, id)
 		if err != nil && !notRegistered(err) {

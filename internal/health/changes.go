@@ -8,7 +8,7 @@ import (
 // A controller with auto-join replaces its old entry in two steps: it removes the entry, and adds itself a fetch
 // timeout later. In between, the other voters look like a healthy quorum. These times bound the wait for the addition.
 const (
-	joinTime      = 30 * time.Second // for an observer that has auto-join enabled
+	joinTime      = 30 * time.Second // for an observer with auto-join, unless its fetch timeout is long
 	mayJoinTime   = 10 * time.Second // for one whose settings the client could not read
 	mayJoinFactor = 2                // the latter takes at most this part of the timeout: it may be a mere observer
 )
@@ -39,7 +39,7 @@ func (c *VoterChanges) Pending(v *View, now time.Time) string {
 			if !w.IsCaughtUp(n.ID) {
 				c.since = now
 			}
-			if now.Sub(c.since) < joinTime {
+			if now.Sub(c.since) < max(joinTime, 2*n.File.FetchTimeout) {
 				return fmt.Sprintf("controller %d is about to join the voters", n.ID)
 			}
 		case n.File == nil && v.mayBeController(n) && now.Sub(c.since) < min(mayJoinTime, c.Timeout/mayJoinFactor):

@@ -87,8 +87,12 @@ func NewStatus(v *View, r Requirements) *Status {
 	s.Reason, s.Covers = "every voter is up and caught up", "the quorum of "+counted(len(q.Voters), "voter")
 	if r.Partitions {
 		faults = append(faults, s.addPartitions(v)...)
-		s.Reason += ", every broker is up, and every partition is fully replicated"
-		s.Covers += ", the brokers and the partitions"
+		which := ""
+		if v.FencedUnlisted {
+			which = " with replicas"
+		}
+		s.Reason += ", every broker" + which + " is up, and every partition is fully replicated"
+		s.Covers += ", the brokers" + which + " and the partitions"
 	} else {
 		s.Covers += ", but no brokers or partitions"
 	}

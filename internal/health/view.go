@@ -15,6 +15,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -33,6 +34,8 @@ type View struct {
 	// Complete is set if the client has read the metadata log. Nodes then has every registration, and every dynamic
 	// value of min.insync.replicas is known.
 	Complete bool
+	// FencedUnlisted is set if the broker does not list fenced brokers, as in Kafka 3.9. Only replicas reveal one.
+	FencedUnlisted bool
 	// DefaultMinISR is the dynamic min.insync.replicas for all brokers; 0: none, or not seen.
 	DefaultMinISR int
 	// Partitions is nil if the client has not seen all of them. A Partition is valid until the next one.
@@ -47,7 +50,7 @@ type Node struct {
 	Broker, Controller bool // with View.Complete: it is registered as such
 	Fenced             bool // a broker that is fenced
 	Stopping           bool // a broker in controlled shutdown
-	Unreachable        bool // a broker that does not respond on the listener of the bootstrap address
+	Unreachable        bool // a broker that does not respond, although this client can reach brokers
 
 	Ranges []features.Range         // the levels that it supports; nil: not seen
 	Newest features.MetadataVersion // the highest one that it supports; 0: not seen
@@ -58,8 +61,9 @@ type Node struct {
 
 // Settings are from the server.properties of a node. The metadata does not have them.
 type Settings struct {
-	MinISR   int
-	AutoJoin bool // it is a controller that makes itself a voter
+	MinISR       int
+	AutoJoin     bool          // it is a controller that makes itself a voter
+	FetchTimeout time.Duration // also the pause between the steps of auto-join
 }
 
 // Partition is the state of a partition.

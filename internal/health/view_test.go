@@ -172,6 +172,7 @@ func TestVoterChanges(t *testing.T) {
 		waits time.Duration
 	}{
 		"between the two steps of auto-join": {gap, &Settings{AutoJoin: true}, joinTime},
+		"a long fetch timeout":               {gap, &Settings{AutoJoin: true, FetchTimeout: time.Minute}, 2 * time.Minute},
 		"a mere observer":                    {gap, &Settings{}, 0},
 		"an observer that cannot be asked":   {gap, nil, mayJoinTime},
 		"an observer that is down":           {cluster{voters: ids(1, 2), observers: ids(3), down: ids(3)}, nil, 0},
