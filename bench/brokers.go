@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -111,7 +112,7 @@ func (b *lightBroker) beat(ctx context.Context) {
 
 func (b *lightBroker) heartbeat(ctx context.Context, wantFence bool) (fenced bool, err error) {
 	q := kmsg.NewPtrBrokerHeartbeatRequest()
-	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset, q.WantFence = b.id, b.epoch, b.epoch, wantFence
+	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset, q.WantFence = b.id, b.epoch, math.MaxInt32, wantFence
 	r, err := b.client.Do(ctx, q)
 	if err != nil {
 		return false, err

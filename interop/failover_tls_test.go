@@ -124,7 +124,7 @@ func (f *lightFleet) start(t *testing.T, id int32) {
 		t.Fatal(r, err)
 	}
 	epoch := r.(*kmsg.BrokerRegistrationResponse).BrokerEpoch
-	heartbeat := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: epoch}
+	heartbeat := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: 1 << 30}
 	f.running.Go(func() { f.repeat(t.Context(), clients[0], first, heartbeat, 2*time.Second) })
 	f.running.Go(func() { f.repeat(t.Context(), clients[1], first, kmsg.NewPtrApiVersionsRequest(), time.Second/2) })
 }

@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -89,8 +90,10 @@ func (w *topics) runBroker(id int32) {
 		if r == nil {
 			r, _ = k.acknowledged(q).(*kmsg.BrokerRegistrationResponse)
 		} else if w.silent.Load() != id {
-			epoch := r.BrokerEpoch
-			k.acknowledged(&kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: epoch})
+			// It claims to have the whole log. A controller that has loaded a snapshot wants more than the broker's epoch.
+			k.acknowledged(&kmsg.BrokerHeartbeatRequest{
+				BrokerID: id, BrokerEpoch: r.BrokerEpoch, CurrentMetadataOffset: math.MaxInt32,
+			})
 		}
 	}
 }
