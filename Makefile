@@ -66,7 +66,8 @@ check: gofmt ## Run gofmt, vet, staticcheck and the quick tests, in less than a 
 	$(GO) test -short -p 4 -skip "$$(echo '$(SLOW)' | tr ' ' '|')" -tags $(TAGS) $(PKG)
 
 test: ## Run all tests that need only Go, bash, curl and OpenSSL; RACE=1 with the race detector (needs a C compiler).
-	$(if $(RACE),CGO_ENABLED=1) $(GO) test $(if $(RACE),-race) -p $(JOBS) -parallel $(JOBS) -timeout 30m -tags $(TAGS) $(PKG)
+	$(if $(RACE),CGO_ENABLED=1) $(GO) test $(if $(RACE),-race) -p $(JOBS) -parallel $(JOBS) -timeout 30m \
+	  -tags $(TAGS) $(PKG)
 
 service: build ## Run the systemd unit in a container; needs root and systemd-nspawn (Debian: systemd-container).
 	timeout 60 systemd-nspawn $(if $(wildcard /run/systemd/system),,--register=no --keep-unit) --quiet --directory=/ \
