@@ -102,6 +102,11 @@ func (w *SnapshotWriter) commit(check func(*snapshot.Reader) error) (s raft.Snap
 
 func (w *SnapshotWriter) rename() error {
 	l := w.log
+	if w.id.EndOffset < l.start {
+		// A fetched snapshot has replaced the log meanwhile. This one would stay behind, perhaps with records that a
+		// downgrade has purged.
+		return l.discard(w.temp)
+	}
 	if err := l.fs.Rename(w.temp, l.SnapshotPath(w.id)); err != nil {
 		return err
 	}
