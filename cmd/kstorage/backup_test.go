@@ -30,7 +30,7 @@ func TestBackupSurvivesFailover(t *testing.T) {
 
 	c := client.NewCluster(client.Options{
 		Bootstrap: quorum.Addresses(), Controllers: true, Settings: client.DefaultSettings(), FullTimeout: true,
-		Tell: func(text string) { t.Log(text) },
+		OnWait: func(text string) { t.Log(text) },
 	})
 	defer c.Close()
 	killed := false

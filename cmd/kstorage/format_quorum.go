@@ -31,7 +31,7 @@ func (s *session) identify(ctx *urfave.Context, conf *config.Config, limit time.
 	if err != nil {
 		return client.Identity{}, err
 	}
-	o.Program, o.Version, o.Tell = program, version, s.Note
+	o.Program, o.Version, o.OnWait = program, version, s.Note
 	if o.Settings.Timeout, err = s.formatTimeout(ctx); err != nil {
 		return client.Identity{}, err
 	}

@@ -71,7 +71,7 @@ func NodeID(text, from string) (int32, error) {
 func (s *Session) Cluster(ctx *cli.Context, version string) (*client.Cluster, error) {
 	options := client.Options{
 		Controllers: ctx.String(BootstrapController) != "", Settings: client.DefaultSettings(),
-		Program: s.Program, Version: version, Tell: s.Note,
+		Program: s.Program, Version: version, OnWait: s.Note,
 	}
 	addresses := BootstrapServer
 	if options.Controllers {

@@ -29,7 +29,7 @@ type Options struct {
 	Program, Version string            // the client software, as brokers report it
 	InstanceID       uuid.UUID         // of this process, sent in request headers (KIP-1313)
 	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP
-	Tell             func(text string) // is called, from several goroutines, with what the client waits for
+	OnWait           func(text string) // is called, from several goroutines, with what the client waits for
 }
 
 // Cluster is a client of a cluster. It is for one goroutine.
@@ -120,7 +120,7 @@ func (c *Cluster) retry(ctx context.Context, doing string, try func(context.Cont
 		}
 		if text := c.reasons(last); !reported[text] && time.Since(start) >= min(tellAfter, settings.Timeout/2) {
 			reported[text] = true
-			c.options.Tell(fmt.Sprintf("waiting up to %v more: %s", left.Round(time.Second), text))
+			c.options.OnWait(fmt.Sprintf("waiting up to %v more: %s", left.Round(time.Second), text))
 		}
 		if !sleep(ctx, backoff) {
 			return c.timedOut(last)
@@ -282,7 +282,7 @@ func (c *Cluster) call(ctx context.Context, address string, use func(context.Con
 		case <-time.After(tellAfter):
 			limit, _ := ctx.Deadline()
 			left := time.Until(limit).Round(time.Second)
-			c.options.Tell(fmt.Sprintf("waiting for %s to respond, up to %v more", address, left))
+			c.options.OnWait(fmt.Sprintf("waiting for %s to respond, up to %v more", address, left))
 		}
 	})
 	defer watch.Wait() // no message after the answer

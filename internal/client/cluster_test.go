@@ -66,7 +66,7 @@ func newTalk(t *testing.T, n network, bootstrap string, controllers bool) *talk 
 	}
 	k := &talk{}
 	k.Cluster = NewCluster(Options{Bootstrap: list, Controllers: controllers, Settings: DefaultSettings(), Dial: n.dial,
-		Tell: func(text string) { k.told = append(k.told, text) }})
+		OnWait: func(text string) { k.told = append(k.told, text) }})
 	t.Cleanup(k.Close)
 	return k
 }

@@ -43,7 +43,7 @@ func replay(t *testing.T, file string) {
 	}
 	args := strings.Fields(string(archive.Comment))[1:]
 	o := Options{Controllers: args[0] == "--bootstrap-controller", Settings: DefaultSettings(),
-		Tell: func(text string) { t.Log(text) }}
+		OnWait: func(text string) { t.Log(text) }}
 	if o.Bootstrap, err = ParseBootstrap(args[1], args[0]); err != nil {
 		t.Fatal(err)
 	}

@@ -174,7 +174,7 @@ func askAddresses(ctx context.Context, c *Cluster) (result func() []health.Addre
 	for _, address := range c.options.Bootstrap {
 		for _, target := range resolve(ctx, c, address) {
 			o := c.options
-			o.Bootstrap, o.Tell = []string{address}, func(string) {}
+			o.Bootstrap, o.OnWait = []string{address}, func(string) {}
 			o.Dial = func(ctx context.Context, to string) (net.Conn, error) {
 				if to == address { // TLS still verifies the name
 					to = target

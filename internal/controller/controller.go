@@ -30,11 +30,11 @@ type Config struct {
 	Supported    []features.Range // what this node claims; see features.Claims
 	StaticVoters []int32          // controller.quorum.voters
 
-	Random io.Reader      // for new ids
-	Dice   placement.Dice // place new replicas
+	Random      io.Reader             // for new ids
+	RandomIndex placement.RandomIndex // place new replicas
 }
 
-// NewConfig returns what server.properties says. It lacks ClusterID, Random and Dice.
+// NewConfig returns what server.properties says. It lacks ClusterID, Random and RandomIndex.
 func NewConfig(file *config.Config) Config {
 	// Thirty years are as good as the longest time that a setting can have.
 	long := func(key string) raft.Millis { return raft.Millis(min(file.Long(key), 1e12)) }

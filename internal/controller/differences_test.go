@@ -23,7 +23,7 @@ import (
 // min.insync.replicas is 2.
 func newEligibleWorld(t testing.TB) (w *world, topic uuid.UUID) {
 	w = newWorld(t, withELR...)
-	w.c.cfg.Dice, w.c.cfg.Random = javarandom.New(1), &counter{}
+	w.c.cfg.RandomIndex, w.c.cfg.Random = javarandom.New(1), &counter{}
 	for id := int32(1); id <= 3; id++ {
 		w.boot(id, 1)
 	}
@@ -222,7 +222,7 @@ func TestMinInSyncOfOfflinePartition(t *testing.T) {
 // TestGrowthDuringReassignment: the first partition has its old and its new replicas for a while.
 func TestGrowthDuringReassignment(t *testing.T) {
 	w, topic := newMovingWorld(t, 1, 2, 3)
-	w.c.cfg.Dice = javarandom.New(1)
+	w.c.cfg.RandomIndex = javarandom.New(1)
 	grow := func(count int32) {
 		w.handle(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t1", Count: count}}})
 	}

@@ -340,7 +340,7 @@ func (d *Draft) place(partitions, replicas int) ([][]int32, error) {
 	if replicas <= len(list) && len(d.encoded)+partitions*(partitionBytes+replicas*replicaBytes) > record.MaxBatchBytes {
 		return nil, errors.New("all new replicas together are too many for one request")
 	}
-	return placement.Place(partitions, replicas, list, d.cfg.Dice)
+	return placement.Place(partitions, replicas, list, d.cfg.RandomIndex)
 }
 
 // addPartitions adds partitions to a topic, whose replicas are on the given brokers. The active ones are in sync.

@@ -19,7 +19,7 @@ import (
 // newTopicsWorld returns a world with the brokers 1 to 3, which are unfenced, and 4, which is fenced.
 func newTopicsWorld(t testing.TB) *world {
 	w := newWorld(t, withoutELR...)
-	w.c.cfg.Dice, w.c.cfg.Random = javarandom.New(1), rand.NewChaCha8([32]byte{})
+	w.c.cfg.RandomIndex, w.c.cfg.Random = javarandom.New(1), rand.NewChaCha8([32]byte{})
 	for id := range int32(4) {
 		epoch, _ := w.register(id+1, 1)
 		if id < 3 {
@@ -131,7 +131,7 @@ func TestManyPartitions(t *testing.T) {
 func TestPlace(t *testing.T) {
 	dir := uuid.UUID{0: 1}
 	w := newWorld(t, withoutELR...)
-	w.c.cfg.Dice = javarandom.New(1)
+	w.c.cfg.RandomIndex = javarandom.New(1)
 	for id, b := range []metadata.Broker{
 		{},
 		{Fenced: true},

@@ -98,7 +98,7 @@ func (n *node) newLoops(
 		Controller: n.settings.Controller, Snapshots: n.settings.Snapshots, Bootstrap: bootstrap, IsVoter: log.IsVoter,
 		MaxBatchRecords: 10_000, Log: log.Log, Storage: n.storage, Logger: n.Log,
 	}
-	config.Controller.Random, config.Controller.Dice = n.Random, rand.IntN
+	config.Controller.Random, config.Controller.RandomIndex = n.Random, rand.IntN
 	m.metadata, err = replica.NewMetadata(config, m, log.Recovered.Snapshots)
 	return err
 }

@@ -46,7 +46,7 @@ type settings struct {
 	Raft       raft.Config // complete but for DirectoryID, ClusterID and Random
 	Log        raftlog.Config
 	Snapshots  metadata.SnapshotPolicy
-	Controller controller.Config // complete but for ClusterID, Random and Dice
+	Controller controller.Config // complete but for ClusterID, Random and RandomIndex
 	Server     wire.ServerConfig // the limits of a listener
 
 	MaxConnections      int // of all listeners

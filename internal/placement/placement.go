@@ -25,8 +25,8 @@ type Broker struct {
 	Fenced bool
 }
 
-// Dice returns a random number from 0 to n-1.
-type Dice func(n int) int
+// RandomIndex returns a random number from 0 to n-1.
+type RandomIndex func(n int) int
 
 // refusal is why Place fails, in Kafka's words: people and tools search for them.
 type refusal string
@@ -34,8 +34,8 @@ type refusal string
 func (e refusal) Error() string { return string(e) }
 
 // Place returns the brokers of each new partition, the preferred leader first.
-func Place(partitions, replicas int, brokers []Broker, dice Dice) ([][]int32, error) {
-	c := newCircle(brokers, dice)
+func Place(partitions, replicas int, brokers []Broker, random RandomIndex) ([][]int32, error) {
+	c := newCircle(brokers, random)
 	switch {
 	case replicas <= 0:
 		return nil, refusal(fmt.Sprintf("Invalid replication factor %d: the replication factor must be positive.", replicas))
@@ -56,12 +56,12 @@ func Place(partitions, replicas int, brokers []Broker, dice Dice) ([][]int32, er
 
 // circle has the order in which racks take turns.
 type circle struct {
-	racks []rack
-	first int // whose turn it is to lead
-	live  int // brokers in all racks
-	round int // one for each partition since the order was drawn
-	all   []*turns
-	dice  Dice
+	racks  []rack
+	first  int // whose turn it is to lead
+	live   int // brokers in all racks
+	round  int // one for each partition since the order was drawn
+	all    []*turns
+	random RandomIndex
 }
 
 type rack struct {
@@ -77,8 +77,8 @@ type turns struct {
 }
 
 // newCircle draws for the racks in the order of their names. Unlike Kafka: there it is the order of a hash map.
-func newCircle(brokers []Broker, dice Dice) *circle {
-	c := &circle{dice: dice}
+func newCircle(brokers []Broker, random RandomIndex) *circle {
+	c := &circle{random: random}
 	brokers = slices.Clone(brokers)
 	slices.SortFunc(brokers, func(a, b Broker) int {
 		return cmp.Or(cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
@@ -98,11 +98,11 @@ func newCircle(brokers []Broker, dice Dice) *circle {
 	}
 	for _, t := range c.all {
 		if len(t.brokers) > 0 {
-			t.first = dice(len(t.brokers))
+			t.first = random(len(t.brokers))
 		}
 	}
 	if len(c.racks) > 0 {
-		c.first = dice(len(c.racks))
+		c.first = random(len(c.racks))
 	}
 	return c
 }
@@ -144,9 +144,9 @@ func (c *circle) after(rack int) int { return (rack + 1) % len(c.racks) }
 // draw draws a new order of the racks, and of the brokers in each. Like Kafka, it counts turns of round 0 that no later
 // round has reset. So a fenced broker may get a replica although a live one of its rack is free.
 func (c *circle) draw() {
-	shuffle(c.racks, c.dice)
+	shuffle(c.racks, c.random)
 	for _, t := range c.all {
-		shuffle(t.brokers, c.dice)
+		shuffle(t.brokers, c.random)
 	}
 	c.round = 0
 }
@@ -168,9 +168,9 @@ func (t *turns) next(round int) (broker int32, ok bool) {
 }
 
 // shuffle throws the dice in the order of Java's Collections.shuffle.
-func shuffle[T any](list []T, dice Dice) {
+func shuffle[T any](list []T, random RandomIndex) {
 	for i := len(list) - 1; i > 0; i-- {
-		j := dice(i + 1)
+		j := random(i + 1)
 		list[i], list[j] = list[j], list[i]
 	}
 }

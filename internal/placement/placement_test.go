@@ -21,10 +21,10 @@ func TestKafka(t *testing.T) {
 	}
 	for line := range strings.Lines(string(b)) {
 		cells := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
-		dice := javarandom.New(int64(number(t, cells[0])))
+		random := javarandom.New(int64(number(t, cells[0])))
 		brokers := parseBrokers(t, cells[1])
 		for i, want := range cells[4:] {
-			lists, err := Place(number(t, cells[2]), number(t, cells[3]), brokers, dice)
+			lists, err := Place(number(t, cells[2]), number(t, cells[3]), brokers, random)
 			got := text(lists)
 			if err != nil {
 				got = err.Error()
@@ -150,9 +150,9 @@ func BenchmarkPlace(b *testing.B) {
 	for _, partitions := range []int{1, 10_000} {
 		b.Run(strconv.Itoa(partitions), func(b *testing.B) {
 			b.ReportAllocs()
-			dice := javarandom.New(1)
+			random := javarandom.New(1)
 			for b.Loop() {
-				if _, err := Place(partitions, 3, brokers, dice); err != nil {
+				if _, err := Place(partitions, 3, brokers, random); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -60,7 +60,7 @@ func newNonsense(t *testing.T, seed uint64) *nonsense {
 	}
 	n := &nonsense{dice: rand.New(rand.NewPCG(seed, 1)), traffic: NewTraffic(), now: Start, log: metadata.NewImage()}
 	cfg := controller.NewConfig(file)
-	cfg.ClusterID, cfg.Random, cfg.Dice = ClusterID, rand.NewChaCha8([32]byte{byte(seed)}), n.dice.IntN
+	cfg.ClusterID, cfg.Random, cfg.RandomIndex = ClusterID, rand.NewChaCha8([32]byte{byte(seed)}), n.dice.IntN
 	n.c = controller.New(cfg, metadata.NewImage(), n.now, false)
 	bootstrap, err := decode(cluster.Bootstrap)
 	if err != nil {

@@ -183,7 +183,7 @@ func (t *Twin) start(c *Cluster) error {
 	}
 	*t = Twin{OnPurpose: map[string]int{}, cfg: controller.NewConfig(file), bootstrap: bootstrap}
 	t.cfg.MaxIdleIntervalMillis = 0 // the JVM's controller does not write such records
-	t.cfg.ClusterID, t.cfg.Random, t.cfg.Dice = ClusterID, t, func(n int) int { return t.dice(n) }
+	t.cfg.ClusterID, t.cfg.Random, t.cfg.RandomIndex = ClusterID, t, func(n int) int { return t.dice(n) }
 	t.apis = &apis.Controller{
 		Config:  file,
 		Cluster: func() apis.Cluster { return apis.Cluster{ID: ClusterID, Image: t.c.Image(), Loaded: true} },

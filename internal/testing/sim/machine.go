@@ -232,7 +232,7 @@ func (m *machine) metadataConfig(log *raftlog.Log) replica.Config {
 	must(err)
 	return replica.Config{
 		Controller: controller.Config{
-			NodeID: int32(m.id), Supported: m.supported(), Random: w, Dice: w.intN,
+			NodeID: int32(m.id), Supported: m.supported(), Random: w, RandomIndex: w.intN,
 			SessionTimeoutMillis: sessionTimeoutMillis, UncleanElectionMillis: 5000,
 			BalanceMillis: pick(w, []raft.Millis{0, 7000}), // it would hide partitions that were left without a leader
 		},
