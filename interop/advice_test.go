@@ -18,7 +18,7 @@ func TestAdviceKeepsTopics(t *testing.T) {
 	root := t.TempDir()
 	voters := quorumOf(t, root, 3)
 	first, broker := voters[0], newNode(t, root, 4, "broker", []string{"d1"})
-	c := &carried{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
+	c := &brokerCluster{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
 	byKstorage.format(t, first.write(t, staticVoters(first)))
 	c.start(t, ofKstorage, first)
 	broker.write(t, staticVoters(voters...))
@@ -112,7 +112,7 @@ func corruptLog(t *testing.T, n *node, command, fix string) {
 	if command == "check" {
 		target = n.metadata
 	}
-	if r := kstorage(t, n.folder(), nil, command, target); r.exit != 1 || !strings.Contains(r.stderr, fix) {
+	if r := kstorage(t, n.dir(), nil, command, target); r.exit != 1 || !strings.Contains(r.stderr, fix) {
 		t.Fatalf("want %q: %s", fix, r)
 	}
 }

@@ -93,10 +93,10 @@ func waitVoters(t *testing.T, nodes ...*node) {
 // until its old broker session has expired, so the running nodes connect to it meanwhile.
 func TestAutoReplacesEachDisk(t *testing.T) {
 	onlyWithAll(t)
-	folder, line := t.TempDir(), autoKafka(lab.kafka)
+	dir, line := t.TempDir(), autoKafka(lab.kafka)
 	var nodes []*node
 	for id := 1; id <= 3; id++ {
-		nodes = append(nodes, newNode(t, folder, id, "broker,controller", []string{"d1"},
+		nodes = append(nodes, newNode(t, dir, id, "broker,controller", []string{"d1"},
 			"controller.quorum.auto.join.enable=true", "metadata.log.max.record.bytes.between.snapshots=1000"))
 	}
 	for _, n := range nodes {
@@ -104,7 +104,7 @@ func TestAutoReplacesEachDisk(t *testing.T) {
 	}
 	servers := startAll(t, line, nodes...)
 	waitVoters(t, nodes...)
-	c := &carried{admin: []string{"--bootstrap-server", nodes[0].brokerAddress()}}
+	c := &brokerCluster{admin: []string{"--bootstrap-server", nodes[0].brokerAddress()}}
 	c.create(t, "orders", "--partitions 2 --replication-factor 3")
 	produce(t, nodes[0], "orders")
 	for i, n := range nodes {
@@ -122,12 +122,12 @@ func TestAutoReplacesEachDisk(t *testing.T) {
 // TestAutoKafka39 bootstraps Kafka 3.9. A later controller gets its files from the cluster's level alone.
 func TestAutoKafka39(t *testing.T) {
 	onlyWithAll(t)
-	folder, older := t.TempDir(), kafka39(t)
-	nodes := quorumOf(t, folder, 3)
+	dir, older := t.TempDir(), kafka39(t)
+	nodes := quorumOf(t, dir, 3)
 	servers := startAll(t, autoKafka(older, "--kafka-version", "3.9.1"), nodes...)
 	waitVoters(t, nodes...)
 
-	later := newNode(t, folder, 4, "controller", []string{"d1"}).write(t, bootstrapServers(nodes...))
+	later := newNode(t, dir, 4, "controller", []string{"d1"}).write(t, bootstrapServers(nodes...))
 	if r := byKstorage.run(t, later, "format", "--cluster-id-from-quorum"); r.exit != 0 {
 		t.Fatal(r)
 	}
@@ -144,7 +144,7 @@ func TestAutoKafka39(t *testing.T) {
 	waitQuorum(t, "the new disk as an observer", nodes, func(q quorumState) bool {
 		return slices.ContainsFunc(q.observers, func(r replica) bool { return r.id == 3 && r.end >= q.highWatermark })
 	})
-	if r := kstorage(t, folder, nil, strings.Fields(command)...); r.exit != 0 {
+	if r := kstorage(t, dir, nil, strings.Fields(command)...); r.exit != 0 {
 		t.Fatal(r)
 	}
 	waitVoters(t, nodes...)
@@ -167,7 +167,7 @@ func TestAutoStaticQuorum(t *testing.T) {
 // Kafka. Then a broker joins whose user has only the permission that every broker has.
 func TestAutoSecured(t *testing.T) {
 	t.Parallel()
-	c := newGuarded(t, 3, 3)
+	c := newSecuredCluster(t, 3, 3)
 	var servers []*server
 	for i, n := range c.controllers {
 		if i == 0 || all() {
@@ -199,7 +199,7 @@ func TestAutoSecured(t *testing.T) {
 	}}}
 	eventually(t, "the ACL", func() error {
 		for _, n := range c.controllers {
-			if errorcode.Of(call(t, c.folder, n.controllerAddress(), "admin").ask(t, grant)) == 0 {
+			if errorcode.Of(call(t, c.dir, n.controllerAddress(), "admin").ask(t, grant)) == 0 {
 				return nil
 			}
 		}
@@ -217,17 +217,17 @@ func TestAutoKeepsOtherReplicas(t *testing.T) {
 	onlyWithAll(t)
 	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t), "data disk": lab.kafka} {
 		t.Run(name, func(t *testing.T) {
-			folder, line := t.TempDir(), autoKafka(r)
-			controller := quorumOf(t, folder, 1)[0]
+			dir, line := t.TempDir(), autoKafka(r)
+			controller := quorumOf(t, dir, 1)[0]
 			startAuto(t, controller, "--release-version", r.version)
-			last := newNode(t, folder, 2, "broker", []string{"d1"})
+			last := newNode(t, dir, 2, "broker", []string{"d1"})
 			if name == "data disk" {
-				last.properties = append(last.properties, "metadata.log.dir="+filepath.Join(folder, "metadata"))
+				last.properties = append(last.properties, "metadata.log.dir="+filepath.Join(dir, "metadata"))
 			}
 			last.write(t, bootstrapServers(controller))
-			other := newNode(t, folder, 3, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
+			other := newNode(t, dir, 3, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
 			servers := startAll(t, line, last, other)
-			c := &carried{admin: []string{"--bootstrap-server", other.brokerAddress()}}
+			c := &brokerCluster{admin: []string{"--bootstrap-server", other.brokerAddress()}}
 			c.create(t, "orders", "--replica-assignment 2:3,2:3")
 			produce(t, last, "orders")
 			stopServers(t, servers[1])

@@ -30,17 +30,17 @@ func TestStatusAndBackup(t *testing.T) {
 
 // operated is a cluster with a Kafka broker, whose controller listener uses SASL_SSL.
 type operated struct {
-	guarded
+	securedCluster
 	leader, broker *node
 }
 
-const plainLogin = `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required ` +
+const plainJAAS = `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required ` +
 	`username="%s" password="secret" user_admin="secret" user_operator="secret";`
 
 func startOperated(t *testing.T, e engine) *operated {
-	c := &operated{guarded: guarded{folder: t.TempDir()}}
-	certificates(t, c.folder, "authority")
-	certificates(t, c.folder, "node", "node", host)
+	c := &operated{securedCluster: securedCluster{dir: t.TempDir()}}
+	certificates(t, c.dir, "authority")
+	certificates(t, c.dir, "node", "node", host)
 	if e.name != ofKstorage.name {
 		c.broker = c.newNode(t, 1, "broker,controller")
 		e.format(t, c.leader, "-s")
@@ -57,12 +57,12 @@ func startOperated(t *testing.T, e engine) *operated {
 
 // newNode configures a node. The first one is the leader.
 func (c *operated) newNode(t *testing.T, id int, roles string) *node {
-	n := newNode(t, c.folder, id, roles, []string{"d1"}, noElections,
+	n := newNode(t, c.dir, id, roles, []string{"d1"}, noElections,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:SASL_SSL",
 		"sasl.mechanism.controller.protocol=PLAIN", "listener.name.controller.sasl.enabled.mechanisms=PLAIN",
-		"listener.name.controller.plain."+fmt.Sprintf(plainLogin, "admin"),
-		"ssl.keystore.type=PEM", "ssl.keystore.location="+filepath.Join(c.folder, "node.pem"),
-		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(c.folder, "authority.pem"),
+		"listener.name.controller.plain."+fmt.Sprintf(plainJAAS, "admin"),
+		"ssl.keystore.type=PEM", "ssl.keystore.location="+filepath.Join(c.dir, "node.pem"),
+		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(c.dir, "authority.pem"),
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:admin;User:ANONYMOUS", "metadata.log.max.record.bytes.between.snapshots=4096")
 	if c.leader == nil {
@@ -74,10 +74,10 @@ func (c *operated) newNode(t *testing.T, id int, roles string) *node {
 // run runs kstorage as the user operator.
 func (c *operated) run(t *testing.T, args string) result {
 	t.Helper()
-	return kstorage(t, c.folder, []string{
+	return kstorage(t, c.dir, []string{
 		"KSTORAGE_BOOTSTRAP_CONTROLLER=" + c.leader.controllerAddress(), "KSTORAGE_TIMEOUT=" + serverLimit.String(),
 		"KSTORAGE_COMMAND_CONFIG=" + c.client(t, "operator",
-			"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n"+fmt.Sprintf(plainLogin, "operator")),
+			"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n"+fmt.Sprintf(plainJAAS, "operator")),
 	}, strings.Fields(args)...)
 }
 
@@ -89,7 +89,7 @@ func (r result) require(t *testing.T, exit int, pattern string) {
 }
 
 func (c *operated) checkBackup(t *testing.T) {
-	admin := &carried{admin: []string{"--bootstrap-server", c.broker.brokerAddress()}}
+	admin := &brokerCluster{admin: []string{"--bootstrap-server", c.broker.brokerAddress()}}
 	admin.tool(t, aclTool, "--add --cluster --allow-principal User:operator --operation Alter")
 	c.run(t, "backup --output saved").require(t, 1, "ALTER and CLUSTER_ACTION")
 	admin.tool(t, aclTool, "--add --cluster --allow-principal User:operator --operation ClusterAction")
@@ -104,16 +104,16 @@ func (c *operated) checkBackup(t *testing.T) {
 	admin.create(t, "late", "--partitions 1 --replication-factor 1")
 	c.run(t, "backup --output saved").require(t, 0, "topics=2, partitions=51")
 
-	n, file := newNode(t, t.TempDir(), 1, "controller", []string{"d1"}), filepath.Join(c.folder, "saved")
+	n, file := newNode(t, t.TempDir(), 1, "controller", []string{"d1"}), filepath.Join(c.dir, "saved")
 	n.write(t, bootstrapServers(n))
 	byKstorage.run(t, n, "format", "-s", "--restore", file, "-t", clusterID).require(t, 1, "is the id of the cluster")
 	byKstorage.run(t, n, "format", "-s", "--restore", file, "-t", "K1hPz5rNQ3ODiMrn4pLjMA").require(t, 0, "ACLs=2")
 	startAll(t, ofKstorage, n)
-	kstorage(t, c.folder, nil, "status", "--wait", "--bootstrap-controller", n.controllerAddress()).require(t, 0, "K1hP")
+	kstorage(t, c.dir, nil, "status", "--wait", "--bootstrap-controller", n.controllerAddress()).require(t, 0, "K1hP")
 	c.run(t, "dump --state --topic late "+n.metadata).require(t, 0, "partition")
 
 	// Kafka skips the cluster id in the header.
-	named := filepath.Join(c.folder, "00000000000000000001-0000000001.checkpoint")
+	named := filepath.Join(c.dir, "00000000000000000001-0000000001.checkpoint")
 	writeFile(t, named, readFile(t, file))
 	kafkaTool(t, dumpTool, "--cluster-metadata-decoder", "--files", named).require(t, 0, `(?s)SnapshotHeader.*"late"`)
 }
@@ -131,7 +131,7 @@ func (c *operated) checkStatus(t *testing.T) {
 			return nil
 		})
 	}
-	kstorage(t, c.folder, nil, "status", "--wait", "--bootstrap-server", c.broker.brokerAddress()).
+	kstorage(t, c.dir, nil, "status", "--wait", "--bootstrap-server", c.broker.brokerAddress()).
 		require(t, 0, fmt.Sprintf(`(?s)3 +voter +up.*%d +broker .*metadata.version`, c.broker.id))
 	c.run(t, "backup --output saved").require(t, 0, "topics=2")
 	c.run(t, "status --wait").require(t, 0, "^Healthy")

@@ -72,14 +72,14 @@ func TestServersBoot(t *testing.T) {
 // Three voters form the quorum. A controller formatted with -N and a broker join it. Node 1 has two log directories.
 func bootInitialControllers(t *testing.T, level string) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	var voters []*node
 	for id := 1; id <= 3; id++ {
 		dirs := []string{"d1", "d2"}[:1+id%2]
-		voters = append(voters, newNode(t, folder, id, "controller", dirs))
+		voters = append(voters, newNode(t, dir, id, "controller", dirs))
 	}
-	joining := newNode(t, folder, 4, "controller", []string{"d1"}, autoJoin)
-	broker := newNode(t, folder, 5, "broker", []string{"d1", "d2"})
+	joining := newNode(t, dir, 4, "controller", []string{"d1"}, autoJoin)
+	broker := newNode(t, dir, 5, "broker", []string{"d1", "d2"})
 	quorum := bootstrapServers(voters...)
 	for _, v := range voters {
 		args := slices.Concat([]string{"-r", level, "-I", initialControllers(voters...)}, scramAt(t, level))
@@ -97,7 +97,7 @@ func bootInitialControllers(t *testing.T, level string) {
 		}
 	}
 	c.checkFeatures(t, "1")
-	c.checkLogins(t, broker)
+	c.checkSCRAM(t, broker)
 	c.stop(t)
 	c.checkFiles(t)
 }
@@ -111,7 +111,7 @@ func bootStandalone(t *testing.T, level string) {
 	c := boot(t, level, n)
 	c.checkQuorum(t, []int{1}, nil)
 	c.checkFeatures(t, "1")
-	c.checkLogins(t, n)
+	c.checkSCRAM(t, n)
 	c.stop(t)
 	c.checkFiles(t)
 }
@@ -119,9 +119,9 @@ func bootStandalone(t *testing.T, level string) {
 // controller.quorum.voters names the controller. kstorage formats the controller, kafka-storage the broker.
 func bootStatic(t *testing.T, level string) {
 	t.Parallel()
-	folder := t.TempDir()
-	controller := newNode(t, folder, 1, "controller", []string{"d1"})
-	broker := newNode(t, folder, 2, "broker", []string{"d1"})
+	dir := t.TempDir()
+	controller := newNode(t, dir, 1, "controller", []string{"d1"})
+	broker := newNode(t, dir, 2, "broker", []string{"d1"})
 	quorum := staticVoters(controller)
 	byKstorage.format(t, controller.write(t, quorum), slices.Concat([]string{"-r", level}, scramAt(t, level))...)
 	byKafka.format(t, broker.write(t, quorum), "-r", level)
@@ -129,7 +129,7 @@ func bootStatic(t *testing.T, level string) {
 	c := boot(t, level, controller, broker)
 	c.checkQuorum(t, []int{1}, []int{2})
 	c.checkFeatures(t, "0")
-	c.checkLogins(t, broker)
+	c.checkSCRAM(t, broker)
 	c.stop(t)
 	c.checkFiles(t)
 }
@@ -254,7 +254,7 @@ func (c *cluster) checkFeatures(t *testing.T, kraftVersion string) {
 	// A broker that has just started may not know kraft.version yet: it reads it from its log.
 	eventually(t, "the features", func() error {
 		described := kafkaTool(t, featureTool, slices.Concat(c.admin, []string{"describe"})...)
-		got := map[string]string{} // empty if the broker could not answer yet
+		got := map[string]string{} // empty if the broker could not respond yet
 		for _, m := range finalizedLine.FindAllStringSubmatch(described.stdout, -1) {
 			got[m[1]] = m[2]
 		}
@@ -268,13 +268,13 @@ func (c *cluster) checkFeatures(t *testing.T, kraftVersion string) {
 	})
 }
 
-// checkLogins logs in to the SASL listener of a broker as both users. Wrong passwords must fail.
-func (c *cluster) checkLogins(t *testing.T, broker *node) {
+// checkSCRAM authenticates at the SASL listener of a broker as both users. Wrong passwords must fail.
+func (c *cluster) checkSCRAM(t *testing.T, broker *node) {
 	t.Helper()
 	if scramAt(t, c.level) == nil {
 		return
 	}
-	for _, login := range []struct {
+	for _, credentials := range []struct {
 		mechanism, user, password string
 		good                      bool
 	}{
@@ -283,13 +283,13 @@ func (c *cluster) checkLogins(t *testing.T, broker *node) {
 		{"SCRAM-SHA-256", "alice", "builder", false},
 		{"SCRAM-SHA-512", "alice", "wonderland", false}, // alice has the other mechanism only
 	} {
-		config := scramClient(t, login.mechanism, login.user, login.password)
+		config := scramClient(t, credentials.mechanism, credentials.user, credentials.password)
 		r := kafkaTool(t, clusterTool, "cluster-id", "--bootstrap-server", broker.saslAddress(), "--config", config)
 		switch {
-		case login.good && (r.exit != 0 || !strings.Contains(r.stdout, clusterID)):
-			t.Errorf("%+v: login failed: %s", login, r)
-		case !login.good && (r.exit == 0 || !strings.Contains(r.stdout+r.stderr, "SaslAuthenticationException")):
-			t.Errorf("%+v: login should be refused: %s", login, r)
+		case credentials.good && (r.exit != 0 || !strings.Contains(r.stdout, clusterID)):
+			t.Errorf("%+v: authentication failed: %s", credentials, r)
+		case !credentials.good && (r.exit == 0 || !strings.Contains(r.stdout+r.stderr, "SaslAuthenticationException")):
+			t.Errorf("%+v: authentication should fail: %s", credentials, r)
 		}
 	}
 }
@@ -298,6 +298,6 @@ func (c *cluster) checkLogins(t *testing.T, broker *node) {
 func scramClient(t *testing.T, mechanism, user, password string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "client.properties")
-	writeFile(t, path, "security.protocol=SASL_PLAINTEXT\n"+login(mechanism, user, password))
+	writeFile(t, path, "security.protocol=SASL_PLAINTEXT\n"+scramSettings(mechanism, user, password))
 	return path
 }

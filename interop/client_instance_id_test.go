@@ -87,13 +87,13 @@ func telemetryOf(t *testing.T, path, clientID string) (out []string) {
 // clients of two versions, and franz-go. They ask which metrics to push, and push none.
 func TestClientsOfKstorage(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	controller := newNode(t, folder, 1, "controller", []string{"d1"})
-	broker := newNode(t, folder, 2, "broker", []string{"d1"}).plaintext()
+	dir := t.TempDir()
+	controller := newNode(t, dir, 1, "controller", []string{"d1"})
+	broker := newNode(t, dir, 2, "broker", []string{"d1"}).plaintext()
 	byKafka.format(t, controller.write(t, bootstrapServers(controller)), "-r", "4.4-IV2", "--standalone")
 	byKstorage.format(t, broker.write(t, bootstrapServers(controller)), "-r", "4.4-IV2")
 	startServer(t, controller).wait(t, started)
-	requests := filepath.Join(folder, "requests.log")
+	requests := filepath.Join(dir, "requests.log")
 	b := startLogging(t, broker, requests)
 	b.wait(t, started)
 
@@ -153,7 +153,7 @@ func TestClientsOfKstorage(t *testing.T) {
 		t.Errorf("%+v, %v", pushed, err)
 	}
 	// The log is complete only after the broker has stopped.
-	stopInOrder(t, unhindered, b)
+	stopInOrder(t, promptStopTimeout, b)
 	for _, client := range clients {
 		got := telemetryOf(t, requests, client)
 		if !slices.Equal(got, []string{"GetTelemetrySubscriptions"}) {
@@ -194,8 +194,8 @@ func exchange(t *testing.T, address string, q kmsg.Request, id uuid.UUID) string
 // without: the responses are the same. Our commands, which send an id, work too.
 func TestKafkaSkipsTheClientInstanceID(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	n := newNode(t, folder, 1, "broker,controller", []string{"d1"})
+	dir := t.TempDir()
+	n := newNode(t, dir, 1, "broker,controller", []string{"d1"})
 	byKafka.format(t, n.write(t, bootstrapServers(n)), "-r", "4.4-IV2", "--standalone")
 	startServer(t, n).wait(t, started)
 
@@ -220,7 +220,7 @@ func TestKafkaSkipsTheClientInstanceID(t *testing.T) {
 				}
 				// Some responses change over time: a broker's ApiVersions changes with each record.
 				var plain, tagged string
-				eventually(t, "the same answer twice", func() error {
+				eventually(t, "the same response twice", func() error {
 					plain, tagged = exchange(t, address, q, uuid.Nil), exchange(t, address, q, uuid.UUID{0xa})
 					if again := exchange(t, address, q, uuid.Nil); plain != again {
 						return fmt.Errorf("%s v%d: %x, then %x", kmsg.NameForKey(api.Key), version, plain, again)

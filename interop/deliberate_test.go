@@ -18,7 +18,7 @@ var differences = []struct {
 	{"format", "a cluster id that begins or ends with a blank is a mistake of the script", func(tr trial) bool {
 		return strings.TrimSpace(tr.clusterID) != tr.clusterID
 	}},
-	{"format", "a reserved or repeated directory id can't tell one voter from another", func(tr trial) bool {
+	{"format", "a reserved or repeated directory id does not identify a voter", func(tr trial) bool {
 		return strings.Contains(tr.voters, zeroDirectoryID) || strings.Count(tr.voters, ownDirectoryID) > 1
 	}},
 	{"format", "a bad directory stops the first format, a bad metadata directory stops each", func(tr trial) bool {
@@ -49,9 +49,9 @@ func (tr trial) formatted(dir string) bool { return tr.before[dir+"/meta.propert
 
 // unreadable reports whether dir is not a directory, or its meta.properties is one.
 func (tr trial) unreadable(dir string) bool {
-	_, notFolder := tr.before[dir]
+	_, notDir := tr.before[dir]
 	_, notFile := tr.before[dir+"/meta.properties/"]
-	return notFolder || notFile
+	return notDir || notFile
 }
 
 // setting returns the value of a key in the configuration, or "" if it is not set.
@@ -65,7 +65,7 @@ func (tr trial) setting(key string) string {
 	return value
 }
 
-// directories returns the names of the log directories and of the metadata directory, without the trial's folder.
+// directories returns the base names of the log directories and of the metadata directory.
 func (tr trial) directories() (dirs []string, metadata string) {
 	list := tr.setting("log.dirs")
 	if list == "" {

@@ -21,7 +21,7 @@ var (
 )
 
 // TestSameAsKafka runs generated format commands, each followed by info, with both tools, one after the other in the
-// same folder. It compares exit codes, standard output and all files. The variable differences lists what differs on
+// same directory. It compares exit codes, standard output and all files. The variable differences lists what differs on
 // purpose.
 //
 //	go test -tags interop -run TestSameAsKafka ./interop -args -seed 7 -trials 2000
@@ -69,7 +69,7 @@ func TestSameAsKafka(t *testing.T) {
 	}
 }
 
-// prepare empties the folder, writes the files with which the trial begins, and returns them.
+// prepare empties the directory work, writes the files with which the trial begins, and returns them.
 func (tr trial) prepare(t *testing.T, work string) files {
 	t.Helper()
 	old, err := filepath.Glob(filepath.Join(work, "*"))
@@ -83,11 +83,11 @@ func (tr trial) prepare(t *testing.T, work string) files {
 	}
 	for path, content := range tr.before {
 		full := filepath.Join(work, path)
-		folder := filepath.Dir(full)
+		dir := filepath.Dir(full)
 		if strings.HasSuffix(path, "/") {
-			folder = full
+			dir = full
 		}
-		if err := os.MkdirAll(folder, 0o755); err != nil {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.HasSuffix(path, "/") {
@@ -98,7 +98,7 @@ func (tr trial) prepare(t *testing.T, work string) files {
 	return filesIn(t, work)
 }
 
-// files is the content of a folder: the mode of each path and, for a file, its text with random parts masked.
+// files is the content of a directory: the mode of each path and, for a file, its text with random parts masked.
 type files map[string]string
 
 var (

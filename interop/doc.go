@@ -7,22 +7,22 @@
 // and Maven until the jars are fetched. If one of them is missing, the tests fail and name it: a skipped interop test
 // proves nothing. A run takes less than ten minutes on two cores, and half an hour with INTEROP_ALL.
 //
-// Maven fetches Kafka's jars with pom.xml, once per version, into the user's cache folder. Environment variables change
-// the defaults:
+// Maven fetches Kafka's jars with pom.xml, once per version, into the user's cache directory. Environment variables
+// change the defaults:
 //
 //	INTEROP_KAFKA     the version of Kafka (default: the one in pom.xml). The tests expect what 4.4.0 does. The test
 //	                  of older clients always uses 4.0.0 as well.
 //	INTEROP_ALL       1: test every metadata.version from 3.3-IV3 to 4.4-IV2, and every release from 3.9 on
-//	INTEROP_CACHE     the folder for the jars, and for archives with which servers start faster (default: kstorage in
-//	                  the user's cache folder)
+//	INTEROP_CACHE     the directory for the jars, and for archives with which servers start faster (default: kstorage in
+//	                  the user's cache directory)
 //	INTEROP_KSTORAGE  the kstorage binary to test (default: built from cmd/kstorage)
 //	INTEROP_KFEATURES the kfeatures binary to test (default: built from cmd/kfeatures)
 //
 // One JVM (java/InteropHost.java) runs all of Kafka's tools, another one clients that go on while nodes fail
 // (java/Traffic.java). Each server, Kafka's or `kstorage start`, is a process group that ends with its test, and also
 // when the test process disappears. This needs Linux, and so does the loopback address that each test process has to
-// itself. No test sleeps: it waits for a line in a server's log, or asks until the answer is right, always with a
-// limit. A test that fails prints the end of its servers' logs.
+// itself. No test sleeps: it waits for a line in a server's log, or polls until the response is right, always with a
+// timeout. A test that fails prints the end of its servers' logs.
 //
-// Package kafkacontroller, a folder below, compares the decisions of active controllers.
+// Package kafkacontroller, in a subdirectory, compares the decisions of active controllers.
 package interop

@@ -48,7 +48,7 @@ func TestDowngradeToKafka(t *testing.T) {
 
 // downgraded is a cluster whose first broker joins after the downgrade. All other nodes begin with kstorage.
 type downgraded struct {
-	*guarded
+	*securedCluster
 	admin, alice string // files with client settings
 
 	id     string // as it was at 4.4-KIP1262
@@ -56,10 +56,10 @@ type downgraded struct {
 }
 
 func newDowngraded(t *testing.T) *downgraded {
-	c := &downgraded{guarded: newGuarded(t, 3, 2)}
+	c := &downgraded{securedCluster: newSecuredCluster(t, 3, 2)}
 	c.admin = c.client(t, "admin",
-		"security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+filepath.Join(c.folder, "admin.pem"))
-	c.alice = c.client(t, "alice", "security.protocol=SASL_SSL\n"+login("SCRAM-SHA-512", "alice", "secret"))
+		"security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+filepath.Join(c.dir, "admin.pem"))
+	c.alice = c.client(t, "alice", "security.protocol=SASL_SSL\n"+scramSettings("SCRAM-SHA-512", "alice", "secret"))
 	for _, b := range c.brokers {
 		b.properties = append(b.properties, "initial.broker.registration.timeout.ms=240000",
 			"log.cleaner.dedupe.buffer.size=10000000", "broker.heartbeat.interval.ms=200")
@@ -153,7 +153,7 @@ func (c *downgraded) addAlice(t *testing.T) {
 		{Name: "alice", Mechanism: scramSHA512, Iterations: iterations, Salt: salt, SaltedPassword: salted},
 	}}
 	eventually(t, "a new user", func() error {
-		_, err := harness.Accepted(call(t, c.folder, c.active(t).controllerAddress(), "admin").ask(t, q))
+		_, err := harness.Accepted(call(t, c.dir, c.active(t).controllerAddress(), "admin").ask(t, q))
 		return err
 	})
 }
@@ -165,9 +165,9 @@ func (c *downgraded) storeRecord(t *testing.T, b *node) {
 		t.Fatal(r)
 	}
 	broker := startAll(t, ofKafka, b)[0]
-	client := carried{admin: []string{"--bootstrap-server", b.brokerAddress(), "--command-config", c.admin}}
+	client := brokerCluster{admin: []string{"--bootstrap-server", b.brokerAddress(), "--command-config", c.admin}}
 	client.create(t, "orders", "")
-	payload := filepath.Join(c.folder, "payload")
+	payload := filepath.Join(c.dir, "payload")
 	writeFile(t, payload, "first-order\n")
 	client.tool(t, performanceTool, "--topic orders --num-records 1 --throughput -1 --payload-file "+payload)
 	out := client.tool(t, consumerTool, "--topic orders --partition 0 --offset 0 --max-messages 1 --timeout-ms 60000")

@@ -22,23 +22,23 @@ var savedScram = []string{
 // modes lists the ways to format the nodes of a cluster.
 var modes = []struct {
 	name  string
-	nodes func(t *testing.T, folder string) []*node
+	nodes func(t *testing.T, dir string) []*node
 	flags func(nodes []*node) []string
 }{
 	{
 		name: "standalone",
-		nodes: func(t *testing.T, folder string) []*node {
-			n := newNode(t, folder, 1, "broker,controller", []string{"d1"})
+		nodes: func(t *testing.T, dir string) []*node {
+			n := newNode(t, dir, 1, "broker,controller", []string{"d1"})
 			return []*node{n.write(t, bootstrapServers(n))}
 		},
 		flags: func([]*node) []string { return slices.Concat([]string{"-s"}, savedScram) },
 	},
 	{
 		name: "initial controllers",
-		nodes: func(t *testing.T, folder string) []*node {
+		nodes: func(t *testing.T, dir string) []*node {
 			var nodes []*node
 			for id := 1; id <= 3; id++ {
-				nodes = append(nodes, newNode(t, folder, id, "controller", []string{"d1"}))
+				nodes = append(nodes, newNode(t, dir, id, "controller", []string{"d1"}))
 			}
 			for _, n := range nodes {
 				n.write(t, bootstrapServers(nodes...))
@@ -51,32 +51,32 @@ var modes = []struct {
 	},
 	{
 		name: "static voters",
-		nodes: func(t *testing.T, folder string) []*node {
-			n := newNode(t, folder, 1, "controller", []string{"d1"})
+		nodes: func(t *testing.T, dir string) []*node {
+			n := newNode(t, dir, 1, "controller", []string{"d1"})
 			return []*node{n.write(t, staticVoters(n))}
 		},
 		flags: func([]*node) []string { return savedScram },
 	},
 	{
 		name: "no initial controllers",
-		nodes: func(t *testing.T, folder string) []*node {
-			n := newNode(t, folder, 1, "controller", []string{"d1"})
+		nodes: func(t *testing.T, dir string) []*node {
+			n := newNode(t, dir, 1, "controller", []string{"d1"})
 			return []*node{n.write(t, bootstrapServers(n))}
 		},
 		flags: func([]*node) []string { return slices.Concat([]string{"-N"}, savedScram) },
 	},
 	{
 		name: "broker only",
-		nodes: func(t *testing.T, folder string) []*node {
-			n := newNode(t, folder, 2, "broker", []string{"d1"})
+		nodes: func(t *testing.T, dir string) []*node {
+			n := newNode(t, dir, 2, "broker", []string{"d1"})
 			return []*node{n.write(t, "controller.quorum.bootstrap.servers="+host+":19093")}
 		},
 		flags: func([]*node) []string { return nil },
 	},
 	{
 		name: "two log directories",
-		nodes: func(t *testing.T, folder string) []*node {
-			n := newNode(t, folder, 1, "broker,controller", []string{"data", "metadata"}).putMetadataLast()
+		nodes: func(t *testing.T, dir string) []*node {
+			n := newNode(t, dir, 1, "broker,controller", []string{"data", "metadata"}).putMetadataLast()
 			return []*node{n.write(t, bootstrapServers(n))}
 		},
 		flags: func([]*node) []string { return slices.Concat([]string{"-s"}, savedScram) },
@@ -90,8 +90,8 @@ func TestKafkaReadsFormatted(t *testing.T) {
 	for _, level := range testedLevels() {
 		for _, mode := range modes {
 			t.Run(level+" "+mode.name, func(t *testing.T) {
-				folder := t.TempDir()
-				nodes := mode.nodes(t, folder)
+				dir := t.TempDir()
+				nodes := mode.nodes(t, dir)
 				flags := slices.Concat([]string{"-t", clusterID, "-r", level}, mode.flags(nodes))
 				if scramAt(t, level) == nil {
 					flags = slices.DeleteFunc(flags, func(f string) bool {
@@ -181,7 +181,7 @@ func TestKafkaRefusesKIP1262(t *testing.T) {
 	t.Run("without a cluster id", func(t *testing.T) {
 		n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"})
 		n.write(t, bootstrapServers(n))
-		r := kstorage(t, n.folder(), nil, "format", "-c", n.config, "-s")
+		r := kstorage(t, n.dir(), nil, "format", "-c", n.config, "-s")
 		if r.exit != 0 || !strings.Contains(r.stdout, "metadata.version 4.4-KIP1262.") {
 			t.Fatal(r)
 		}

@@ -88,8 +88,8 @@ func retryKafkaTool(t *testing.T, class string, args ...string) result {
 	return r
 }
 
-// kstorage runs the command under test in folder dir. Its environment has only PATH and env, so that the tests do not
-// depend on the KSTORAGE_ variables of whoever runs them.
+// kstorage runs the command under test in dir. Its environment has only PATH and env, so that the tests do not
+// depend on the KSTORAGE_ variables of the user's shell.
 func kstorage(t *testing.T, dir string, env []string, args ...string) result {
 	t.Helper()
 	return runCommand(t, lab.kstorage, dir, env, args...)
@@ -127,7 +127,7 @@ func runCommand(t *testing.T, path, dir string, env []string, args ...string) re
 type toolHost struct {
 	mu     sync.Mutex
 	jvm    *process
-	answer *bufio.Reader
+	stdout *bufio.Reader
 }
 
 func (h *toolHost) run(class string, args ...string) (result, error) {
@@ -149,13 +149,13 @@ func (h *toolHost) run(class string, args ...string) (result, error) {
 		err error
 	}
 	replies := make(chan reply, 1)
-	go func(jvm *process, answer *bufio.Reader) {
+	go func(jvm *process, stdout *bufio.Reader) {
 		var r reply
 		if _, r.err = jvm.stdin.Write(frame); r.err == nil {
-			r.result, r.err = readAnswer(answer)
+			r.result, r.err = readResult(stdout)
 		}
 		replies <- r
-	}(h.jvm, h.answer)
+	}(h.jvm, h.stdout)
 	var r reply
 	begin := time.Now()
 	select {
@@ -172,7 +172,7 @@ func (h *toolHost) run(class string, args ...string) (result, error) {
 	return r.result, r.err
 }
 
-func readAnswer(r *bufio.Reader) (result, error) {
+func readResult(r *bufio.Reader) (result, error) {
 	number := func() (int32, error) {
 		var n int32
 		err := binary.Read(r, binary.BigEndian, &n)
@@ -205,17 +205,17 @@ func readAnswer(r *bufio.Reader) (result, error) {
 func (h *toolHost) start() error {
 	cmd := lab.kafka.java("warn", "InteropHost", "tools")
 	cmd.Args = slices.Insert(cmd.Args, 1, "--add-exports=java.base/sun.security.tools.keytool=ALL-UNNAMED")
-	answer, stdout, err := os.Pipe()
+	results, stdout, err := os.Pipe()
 	if err != nil {
 		return err
 	}
 	defer stdout.Close() // the JVM has its own
 	cmd.Stdout = stdout
 	if h.jvm, err = startProcess(cmd); err != nil {
-		answer.Close()
+		results.Close()
 		return err
 	}
-	h.answer = bufio.NewReader(answer)
+	h.stdout = bufio.NewReader(results)
 	return nil
 }
 

@@ -15,11 +15,11 @@ import (
 
 // lab has what all tests share. TestMain fills it, and no test changes it.
 var lab struct {
-	scratch   string // a temporary folder, in which JVMs run
+	scratch   string // a temporary directory, in which JVMs run
 	kstorage  string // the commands under test
 	kfeatures string
 	kafka     *release
-	classes   string    // the folder with InteropHost
+	classes   string    // the directory with InteropHost
 	logConfig string    // log4j2.properties for both kinds of JVM
 	tools     *toolHost // runs Kafka's command line tools
 }

@@ -63,7 +63,7 @@ func inDistribution(t *testing.T, jars string) formatter {
 	}
 	return formatter{tool, func(t *testing.T, n *node, command string, args ...string) result {
 		t.Helper()
-		return runCommand(t, tool, n.folder(), nil, append([]string{command, "-c", n.config}, args...)...)
+		return runCommand(t, tool, n.dir(), nil, append([]string{command, "-c", n.config}, args...)...)
 	}}
 }
 
@@ -106,20 +106,20 @@ func TestKafkaVersion(t *testing.T) {
 			})
 			t.Run("static voters and a broker", func(t *testing.T) {
 				t.Parallel()
-				folder := t.TempDir()
-				controller := newNode(t, folder, 1, "controller", []string{"d1"})
-				broker := newNode(t, folder, 2, "broker", []string{"d1"})
+				dir := t.TempDir()
+				controller := newNode(t, dir, 1, "controller", []string{"d1"})
+				broker := newNode(t, dir, 2, "broker", []string{"d1"})
 				quorum := staticVoters(controller)
 				bootOlder(t, version, older, "0", nil, controller.write(t, quorum), broker.write(t, quorum))
 			})
 			t.Run("initial controllers and a broker", func(t *testing.T) {
 				t.Parallel()
-				folder := t.TempDir()
+				dir := t.TempDir()
 				nodes := []*node{
-					newNode(t, folder, 1, "controller", []string{"d1"}),
-					newNode(t, folder, 2, "controller", []string{"d1"}),
-					newNode(t, folder, 3, "controller", []string{"d1"}),
-					newNode(t, folder, 4, "broker", []string{"d1", "d2"}),
+					newNode(t, dir, 1, "controller", []string{"d1"}),
+					newNode(t, dir, 2, "controller", []string{"d1"}),
+					newNode(t, dir, 3, "controller", []string{"d1"}),
+					newNode(t, dir, 4, "broker", []string{"d1", "d2"}),
 				}
 				for _, n := range nodes {
 					n.write(t, bootstrapServers(nodes[:3]...))
@@ -155,7 +155,7 @@ func bootOlder(t *testing.T, version string, older engine, kraftVersion string, 
 		c.checkQuorum(t, voters, observers)
 		c.checkFeatures(t, kraftVersion)
 		if last := nodes[len(nodes)-1]; last.broker {
-			c.checkLogins(t, last)
+			c.checkSCRAM(t, last)
 		}
 		end()
 		c.stop(t)

@@ -49,9 +49,9 @@ var wantTypes = []string{
 // compares how kstorage and Kafka's own tools read the files.
 func TestKstorageReadsKafka(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	first := newNode(t, folder, 1, "broker,controller", []string{"d1"})
-	second := newNode(t, folder, 2, "broker", []string{"d1", "d2"})
+	dir := t.TempDir()
+	first := newNode(t, dir, 1, "broker,controller", []string{"d1"})
+	second := newNode(t, dir, 2, "broker", []string{"d1", "d2"})
 	nodes := []*node{first, second}
 	for _, n := range nodes {
 		n.properties = append(n.properties,
@@ -99,7 +99,7 @@ func TestKstorageReadsKafka(t *testing.T) {
 	// The newest level.
 	retryKafkaTool(t, featureTool, slices.Concat(c.admin, []string{"upgrade", "--release-version", "4.4-IV2"})...)
 	admin(topicTool, "--create --topic payments --partitions 2 --replication-factor 2")
-	moves := filepath.Join(folder, "moves.json")
+	moves := filepath.Join(dir, "moves.json")
 	writeFile(t, moves, fmt.Sprintf(
 		`{"version":1,"partitions":[{"topic":"payments","partition":0,"replicas":[2],"log_dirs":["%s"]}]}`,
 		second.dirs[1]))
@@ -117,8 +117,8 @@ func TestKstorageReadsKafka(t *testing.T) {
 	alice := scramClient(t, "SCRAM-SHA-256", "alice", "wonderland")
 	token := func(args ...string) result {
 		t.Helper()
-		login := []string{"--bootstrap-server", first.saslAddress(), "--command-config", alice}
-		return retryKafkaTool(t, tokenTool, append(login, args...)...)
+		credentials := []string{"--bootstrap-server", first.saslAddress(), "--command-config", alice}
+		return retryKafkaTool(t, tokenTool, append(credentials, args...)...)
 	}
 	hmac := regexp.MustCompile(`\S+==? `)
 	for _, what := range [][]string{

@@ -30,19 +30,19 @@ type refusedWay struct {
 func startSecured(t *testing.T, level string) secured {
 	t.Helper()
 	files := newStores(t)
-	folder := t.TempDir()
-	n := newNode(t, folder, 1, "broker,controller", []string{"d1"})
+	dir := t.TempDir()
+	n := newNode(t, dir, 1, "broker,controller", []string{"d1"})
 	at := n.secure(t, files)
 	byKstorage.format(t, n.write(t, bootstrapServers(n)), slices.Concat([]string{"-r", level, "-s"}, scram)...)
 	s := secured{server: startServer(t, n), broker: toBroker(n), controller: toControllers(n), tls: map[string]way{}}
 
 	secure := func(name, bootstrap, address, protocol string, settings ...string) way {
-		path := filepath.Join(folder, name+".properties")
+		path := filepath.Join(dir, name+".properties")
 		writeFile(t, path, "security.protocol="+protocol+"\n"+strings.Join(settings, ""))
 		return way{name, []string{"--" + bootstrap, address, "--command-config", path}}
 	}
 	const server, controller = "bootstrap-server", "bootstrap-controller"
-	alice, bob := login("SCRAM-SHA-256", "alice", "wonderland"), login("SCRAM-SHA-512", "bob", "builder")
+	alice, bob := scramSettings("SCRAM-SHA-256", "alice", "wonderland"), scramSettings("SCRAM-SHA-512", "bob", "builder")
 	s.scram256 = secure("SCRAM-SHA-256", server, n.saslAddress(), "SASL_PLAINTEXT", alice)
 	s.scram512 = secure("SCRAM-SHA-512", server, n.saslAddress(), "SASL_PLAINTEXT", bob)
 	s.scramTLS = secure("SCRAM over TLS", server, at["SASLSSL"], "SASL_SSL", bob, files.trusting("PKCS12"))
@@ -53,7 +53,7 @@ func startSecured(t *testing.T, level string) secured {
 		files.trusting("PEM"), files.certified("PEM"))
 	s.controllerScramTLS = secure("controller, SCRAM over TLS", controller, at["CONTROLLERSASLSSL"], "SASL_SSL",
 		alice, files.trusting("JKS"))
-	wrong256, wrong512 := login("SCRAM-SHA-256", "alice", "builder"), login("SCRAM-SHA-512", "bob", "x")
+	wrong256, wrong512 := scramSettings("SCRAM-SHA-256", "alice", "builder"), scramSettings("SCRAM-SHA-512", "bob", "x")
 	s.refused = []refusedWay{
 		{secure("wrong password", server, n.saslAddress(), "SASL_PLAINTEXT", wrong256),
 			"invalid credentials with SASL mechanism SCRAM-SHA-256"},

@@ -20,14 +20,14 @@ import (
 // broker. The two brokers never run at the same time, because kafka-features may ask any broker that runs.
 func TestFeaturesOfKstorage(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	controllers := quorumOf(t, folder, 3, noElections)
+	dir := t.TempDir()
+	controllers := quorumOf(t, dir, 3, noElections)
 	for _, c := range controllers {
 		byKafka.format(t, c.write(t, staticVoters(controllers...)), "-r", "4.3-IV0")
 	}
 	servers := startAll(t, ofKstorage, controllers...)
-	theirs := newNode(t, folder, 4, "broker", []string{"d1"}).write(t, staticVoters(controllers...))
-	ours := newNode(t, folder, 5, "broker", []string{"d1"}).plaintext().write(t, staticVoters(controllers...))
+	theirs := newNode(t, dir, 4, "broker", []string{"d1"}).write(t, staticVoters(controllers...))
+	ours := newNode(t, dir, 5, "broker", []string{"d1"}).plaintext().write(t, staticVoters(controllers...))
 	for _, b := range []*node{theirs, ours} {
 		byKafka.format(t, b, "-r", "4.3-IV0")
 	}
@@ -88,8 +88,8 @@ func TestFeaturesOfKstorage(t *testing.T) {
 	checkSameLogs(t, append(controllers, ours, theirs)...)
 }
 
-// waitUpgradable waits until the upgrade in args is possible: all nodes must have told the active controller which
-// levels they support, which takes a moment after its election.
+// waitUpgradable waits until the upgrade in args is possible: all nodes must have registered their supported levels
+// with the active controller, which takes a moment after its election.
 func waitUpgradable(t *testing.T, w way, args ...string) {
 	t.Helper()
 	eventually(t, "all nodes support the upgrade", func() error {
@@ -151,9 +151,9 @@ func TestKRaftVersionOfMixed(t *testing.T) {
 // newer release would. It must not raise metadata.version past what they know.
 func TestKafkaKeepsToKnownLevels(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	const unstable = "unstable.feature.versions.enable=true"
-	leader := newNode(t, folder, 1, "controller", []string{"d1"}, unstable)
+	leader := newNode(t, dir, 1, "controller", []string{"d1"}, unstable)
 	byKafka.format(t, leader.write(t, bootstrapServers(leader)), "-r", "4.4-IV2", "-s")
 	startServer(t, leader).wait(t, started)
 	direct := toControllers(leader)
@@ -164,8 +164,8 @@ func TestKafkaKeepsToKnownLevels(t *testing.T) {
 		options []string
 		refusal string
 	}{
-		{newNode(t, folder, 2, "controller", []string{"d1"}), []string{"-N"}, "Controller 2 only supports versions 7-33"},
-		{newNode(t, folder, 3, "broker", []string{"d1"}).plaintext(), nil, "Broker 3 only supports versions 7-33"},
+		{newNode(t, dir, 2, "controller", []string{"d1"}), []string{"-N"}, "Controller 2 only supports versions 7-33"},
+		{newNode(t, dir, 3, "broker", []string{"d1"}).plaintext(), nil, "Broker 3 only supports versions 7-33"},
 	} {
 		byKstorage.format(t, test.node.write(t, bootstrapServers(leader)), append(test.options, "-r", "4.4-IV2")...)
 		startKstorage(t, test.node).wait(t, started)
@@ -188,9 +188,9 @@ func TestKafkaKeepsToKnownLevels(t *testing.T) {
 // cluster id. kfeatures waits until all nodes report the level.
 func TestUpgradeCommitsClusterID(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	controllers := quorumOf(t, folder, 3, noElections)
-	broker := newNode(t, folder, 4, "broker", []string{"d1", "d2"}).plaintext().write(t, bootstrapServers(controllers...))
+	dir := t.TempDir()
+	controllers := quorumOf(t, dir, 3, noElections)
+	broker := newNode(t, dir, 4, "broker", []string{"d1", "d2"}).plaintext().write(t, bootstrapServers(controllers...))
 	nodes := append(controllers, broker)
 	for _, c := range controllers {
 		byKafka.format(t, c, "-r", "4.4-IV2", "-I", initialControllers(controllers...))

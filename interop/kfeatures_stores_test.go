@@ -19,7 +19,7 @@ import (
 
 const storePassword = "changeit"
 
-// stores is a folder with key stores that keytool made. server.p12 has the key of a server at host, clients.p12 the
+// stores is a directory with key stores that keytool made. server.p12 has the key of a server at host, clients.p12 the
 // certificates that it trusts. trust.TYPE and client.TYPE are a client's stores, in each type of storeTypes.
 type stores string
 
@@ -147,8 +147,8 @@ func (s stores) settings(store, kind, file string) string {
 	return text
 }
 
-// login returns the settings of a client that logs in with SCRAM.
-func login(mechanism, user, password string) string {
+// scramSettings returns the settings of a client that authenticates with SCRAM.
+func scramSettings(mechanism, user, password string) string {
 	return fmt.Sprintf("sasl.mechanism=%s\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule "+
 		"required username=\"%s\" password=\"%s\";\n", mechanism, user, password)
 }

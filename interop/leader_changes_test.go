@@ -21,7 +21,7 @@ var leaderChanges = flag.Int("leader-changes", 4,
 // changeLeaders gives one follower the other engine. Each round then reassigns the partitions of the traffic and moves
 // the quorum's leadership to the other engine. In every third round a broker is dead meanwhile, and a reassignment
 // waits for it. It returns the topics that it has created, and the quorum as each leader last described it.
-func (c *carried) changeLeaders(t *testing.T, traffic *server) (created []string, committed []quorumState) {
+func (c *brokerCluster) changeLeaders(t *testing.T, traffic *server) (created []string, committed []quorumState) {
 	m := &mixed{kafka: ofKafka, nodes: c.controllers, broker: c.servers[4]}
 	for _, n := range m.nodes {
 		m.engines, m.servers = append(m.engines, c.engine), append(m.servers, c.servers[n.id])
@@ -39,7 +39,7 @@ func (c *carried) changeLeaders(t *testing.T, traffic *server) (created []string
 		replicas[round%3] = brokers[:2] // the next round adds the victim again
 		c.reassign(t, replicas)
 		m.changeEngine(t, []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[round/2%2])
-		goesOn(t, fmt.Sprintf("change %d of the leadership", round+1), traffic)
+		awaitTraffic(t, fmt.Sprintf("change %d of the leadership", round+1), traffic)
 		if dies {
 			c.restartFenced(t, victim)
 		}
@@ -74,7 +74,7 @@ func (m *mixed) changeEngine(t *testing.T, signal syscall.Signal) {
 }
 
 // reassign starts to move the partitions of the traffic. Kafka's tool would refuse a target that is fenced.
-func (c *carried) reassign(t *testing.T, replicas [][]int32) {
+func (c *brokerCluster) reassign(t *testing.T, replicas [][]int32) {
 	t.Helper()
 	for _, topic := range trafficTopics {
 		err := harness.Ask(asQuorum(c.controllers).Addresses(), harness.Reassignment(topic, replicas...), harness.Accepted)
@@ -85,7 +85,7 @@ func (c *carried) reassign(t *testing.T, replicas [][]int32) {
 }
 
 // waitReassigned waits until the partitions of the traffic have these replicas, and all partitions are in sync.
-func (c *carried) waitReassigned(t *testing.T, replicas [][]int32) {
+func (c *brokerCluster) waitReassigned(t *testing.T, replicas [][]int32) {
 	t.Helper()
 	want := map[string]string{}
 	for _, topic := range trafficTopics {
@@ -100,7 +100,7 @@ func (c *carried) waitReassigned(t *testing.T, replicas [][]int32) {
 }
 
 // restartFenced waits until other brokers lead the partitions of a dead one, and restarts it.
-func (c *carried) restartFenced(t *testing.T, broker int) {
+func (c *brokerCluster) restartFenced(t *testing.T, broker int) {
 	t.Helper()
 	id := strconv.Itoa(broker)
 	c.waitPartitions(t, "new leaders", func(p partition) bool {

@@ -17,13 +17,13 @@ import (
 // Another `make run` goes on with the same cluster.
 func TestKafkaJoinsMakeRun(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	// The recipe runs elsewhere, at this test's address, with the program that is built already.
 	for _, file := range []string{"../Makefile", "../examples/broker.properties"} {
 		text := strings.ReplaceAll(readFile(t, file), "localhost:", host+":")
-		writeFile(t, filepath.Join(folder, filepath.Base(file)), text)
+		writeFile(t, filepath.Join(dir, filepath.Base(file)), text)
 	}
-	if err := os.Symlink(filepath.Dir(lab.kstorage), filepath.Join(folder, "bin")); err != nil {
+	if err := os.Symlink(filepath.Dir(lab.kstorage), filepath.Join(dir, "bin")); err != nil {
 		t.Fatal(err)
 	}
 	scripts := t.TempDir()
@@ -33,7 +33,7 @@ func TestKafkaJoinsMakeRun(t *testing.T) {
 	start := func(id int, command string) *server {
 		t.Helper()
 		cmd := exec.Command("sh", "-c", "exec "+command)
-		cmd.Dir = folder
+		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "PATH="+scripts+":"+os.Getenv("PATH"), fmt.Sprintf(
 			"KSTORAGE_OVERRIDE=listeners=CONTROLLER://%s:9093\ncontroller.quorum.bootstrap.servers=%[1]s:9093", host))
 		s := runServer(t, &node{id: id}, cmd)
@@ -43,7 +43,7 @@ func TestKafkaJoinsMakeRun(t *testing.T) {
 	const run = "make --old-file=build run"
 	first := start(1, run)
 	first.wait(t, "To start over")
-	properties := readFile(t, filepath.Join(folder, "data", "meta.properties"))
+	properties := readFile(t, filepath.Join(dir, "data", "meta.properties"))
 
 	var commands []string // format, start the broker
 	lines, _ := first.Lines(0)
@@ -55,12 +55,12 @@ func TestKafkaJoinsMakeRun(t *testing.T) {
 	if len(commands) != 2 {
 		t.Fatalf("make run prints no way to add a broker: %q", lines)
 	}
-	if r := runCommand(t, "/bin/sh", folder, nil, "-c", commands[0]); r.exit != 0 {
+	if r := runCommand(t, "/bin/sh", dir, nil, "-c", commands[0]); r.exit != 0 {
 		t.Fatal(r)
 	}
 	broker := start(2, commands[1])
 
-	c := carried{admin: []string{"--bootstrap-server", host + ":9094"}}
+	c := brokerCluster{admin: []string{"--bootstrap-server", host + ":9094"}}
 	c.tool(t, topicTool, "--create --topic orders")
 	c.tool(t, performanceTool, "--topic orders --num-records 10 --record-size 10 --throughput -1")
 	out := c.tool(t, consumerTool, "--topic orders --group bar --from-beginning --max-messages 10 --timeout-ms 60000")
@@ -71,7 +71,7 @@ func TestKafkaJoinsMakeRun(t *testing.T) {
 	stopServers(t, broker)
 	first.kill()
 	start(1, run)
-	if again := readFile(t, filepath.Join(folder, "data", "meta.properties")); again != properties {
+	if again := readFile(t, filepath.Join(dir, "data", "meta.properties")); again != properties {
 		t.Errorf("meta.properties was\n%sand is\n%s", properties, again)
 	}
 }

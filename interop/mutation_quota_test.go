@@ -80,7 +80,7 @@ func (m *mutator) requests() {
 	}
 }
 
-// precedence adds ever more specific quotas. The debts show which one applies, and who shares a bucket.
+// precedence adds ever more specific quotas. The debts show which one applies, and which clients share a bucket.
 func (m *mutator) precedence() {
 	for i, entity := range []string{
 		"client-id", "client-id=c", "user", "user client-id", "user client-id=c", "user=u", "user=u client-id",
@@ -191,7 +191,7 @@ func (m *mutator) ask(q kmsg.Request) kmsg.Response {
 	return r
 }
 
-// askActive sends a request until the node answers it as the active controller.
+// askActive sends a request until the node responds as the active controller.
 func askActive(t *testing.T, address string, q kmsg.Request) (response kmsg.Response) {
 	t.Helper()
 	err := harness.Ask([]string{address}, q, func(r kmsg.Response) (bool, error) {

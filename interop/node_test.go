@@ -16,7 +16,7 @@ const clusterID = harness.ID
 
 var host = harness.Loopback()
 
-// node is a server.properties and its content. The log directories are in the folder of the file.
+// node is a server.properties and its content. The log directories are beside the file.
 type node struct {
 	id         int
 	controller bool
@@ -29,12 +29,12 @@ type node struct {
 	controllerPort, brokerPort, saslPort int
 }
 
-// newNode makes a node, with its folder nodeID below folder. roles is process.roles. A broker has the listeners
-// PLAINTEXT and SASL, where clients log in with SCRAM. extra has more lines for server.properties.
-func newNode(t *testing.T, folder string, id int, roles string, dirs []string, extra ...string) *node {
+// newNode makes a node, with its directory nodeID below dir. roles is process.roles. A broker has the listeners
+// PLAINTEXT and SASL, where clients authenticate with SCRAM. extra has more lines for server.properties.
+func newNode(t *testing.T, dir string, id int, roles string, dirs []string, extra ...string) *node {
 	t.Helper()
 	n := &node{id: id, controller: strings.Contains(roles, "controller"), broker: strings.Contains(roles, "broker")}
-	n.config = filepath.Join(folder, fmt.Sprintf("node%d", id), "server.properties")
+	n.config = filepath.Join(dir, fmt.Sprintf("node%d", id), "server.properties")
 	for _, d := range dirs {
 		n.dirs = append(n.dirs, filepath.Join(filepath.Dir(n.config), d))
 	}
@@ -72,7 +72,7 @@ func newNode(t *testing.T, folder string, id int, roles string, dirs []string, e
 func (n *node) controllerAddress() string { return fmt.Sprintf("%s:%d", host, n.controllerPort) }
 func (n *node) brokerAddress() string     { return fmt.Sprintf("%s:%d", host, n.brokerPort) }
 func (n *node) saslAddress() string       { return fmt.Sprintf("%s:%d", host, n.saslPort) }
-func (n *node) folder() string            { return filepath.Dir(n.config) }
+func (n *node) dir() string               { return filepath.Dir(n.config) }
 func (n *node) metadataDir() string       { return filepath.Join(n.metadata, "__cluster_metadata-0") }
 
 // putMetadataLast makes the last log directory the metadata directory. By default, it is the first.
@@ -86,7 +86,7 @@ func (n *node) putMetadataLast() *node {
 // Unlike harness.WriteProperties, it keeps empty values and the text of the examples: Kafka must read them as they are.
 func (n *node) write(t *testing.T, quorum string) *node {
 	t.Helper()
-	if err := os.MkdirAll(n.folder(), 0o755); err != nil {
+	if err := os.MkdirAll(n.dir(), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	writeFile(t, n.config, strings.Join(append(n.properties, quorum), "\n")+"\n")
@@ -148,7 +148,7 @@ type formatter struct {
 var (
 	byKstorage = formatter{"kstorage", func(t *testing.T, n *node, command string, args ...string) result {
 		t.Helper()
-		return kstorage(t, n.folder(), nil, append([]string{command, "-c", n.config}, args...)...)
+		return kstorage(t, n.dir(), nil, append([]string{command, "-c", n.config}, args...)...)
 	}}
 	byKafka = formatter{"kafka-storage", func(t *testing.T, n *node, command string, args ...string) result {
 		t.Helper()

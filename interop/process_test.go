@@ -102,7 +102,7 @@ func startServer(t *testing.T, n *node) *server {
 }
 
 // runServer starts cmd as the server of n and kills it at the end of the test. It is an error if the server ends
-// without being told to. If the test has failed, runServer prints the end of the server's log.
+// unexpectedly. If the test has failed, runServer prints the end of the server's log.
 func runServer(t *testing.T, n *node, cmd *exec.Cmd) *server {
 	t.Helper()
 	p, err := startProcess(cmd)

@@ -279,14 +279,14 @@ func appendToLast(t *testing.T, n *node, data []byte) {
 // TestRaftlogOpensKafka kills busy Kafka controllers and a broker, and opens their logs with raftlog.
 func TestRaftlogOpensKafka(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	var nodes []*node
 	for id := 1; id <= 3; id++ {
-		nodes = append(nodes, newNode(t, folder, id, "controller", []string{"d1"}))
+		nodes = append(nodes, newNode(t, dir, id, "controller", []string{"d1"}))
 	}
 	quorum := bootstrapServers(nodes...)
 	voters := initialControllers(nodes...)
-	nodes = append(nodes, newNode(t, folder, 4, "broker", []string{"d1"}))
+	nodes = append(nodes, newNode(t, dir, 4, "broker", []string{"d1"}))
 	for _, n := range nodes {
 		n.properties = append(n.properties,
 			"metadata.max.idle.interval.ms=50",                     // a record every 50 ms

@@ -15,12 +15,12 @@ func TestRepeatedReassignment(t *testing.T) {
 		t.Skip("needs INTEROP_ALL")
 	}
 	t.Parallel()
-	folder := t.TempDir()
-	controller := quorumOf(t, folder, 1)[0]
+	dir := t.TempDir()
+	controller := quorumOf(t, dir, 1)[0]
 	byKstorage.format(t, controller, "-s")
-	c := &carried{servers: map[int]*server{}}
+	c := &brokerCluster{servers: map[int]*server{}}
 	for id := 2; id <= 3; id++ {
-		b := newNode(t, folder, id, "broker", []string{"d1"}, "replica.fetch.min.bytes=1000000",
+		b := newNode(t, dir, id, "broker", []string{"d1"}, "replica.fetch.min.bytes=1000000",
 			"replica.fetch.wait.max.ms=600000", "replica.lag.time.max.ms=600000", "replica.socket.timeout.ms=600000")
 		byKstorage.format(t, b.write(t, bootstrapServers(controller)))
 		c.brokers = append(c.brokers, b)
@@ -31,7 +31,7 @@ func TestRepeatedReassignment(t *testing.T) {
 	c.create(t, "orders", "--replica-assignment 2,2")
 	produce(t, c.brokers[0], "orders")
 
-	moves := filepath.Join(folder, "moves.json")
+	moves := filepath.Join(dir, "moves.json")
 	writeFile(t, moves, `{"version":1,"partitions":[
 		{"topic":"orders","partition":0,"replicas":[3]},{"topic":"orders","partition":1,"replicas":[2,3]}]}`)
 	for range 2 {

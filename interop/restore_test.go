@@ -25,7 +25,7 @@ func TestRestore(t *testing.T) {
 	byKstorage.format(t, old.write(t, bootstrapServers(old)), append([]string{"-s"}, scram...)...)
 	before := startServer(t, old)
 	before.wait(t, started)
-	c := &carried{admin: []string{"--bootstrap-server", old.brokerAddress()}}
+	c := &brokerCluster{admin: []string{"--bootstrap-server", old.brokerAddress()}}
 	for _, topic := range []string{"orders", "secrets"} {
 		c.create(t, topic, "--partitions 2 --replication-factor 1")
 		produce(t, old, topic)
@@ -36,8 +36,8 @@ func TestRestore(t *testing.T) {
 	c.tool(t, configTool, quota+" --alter --add-config producer_byte_rate=1024.0")
 	checkHealthy(t, old)
 	lastProducer := producerID(t, old)
-	file := filepath.Join(old.folder(), "backup")
-	kstorage(t, old.folder(), nil, "backup", "--bootstrap-controller", old.controllerAddress(), "--output", file).
+	file := filepath.Join(old.dir(), "backup")
+	kstorage(t, old.dir(), nil, "backup", "--bootstrap-controller", old.controllerAddress(), "--output", file).
 		require(t, 0, clusterID)
 	killServers(before)
 
@@ -54,11 +54,11 @@ func TestRestore(t *testing.T) {
 	}
 	startServer(t, controller).wait(t, started)
 	data := topicData(t, old)
-	stray := newNode(t, filepath.Dir(old.folder()), 1, "broker", []string{"d1"},
+	stray := newNode(t, filepath.Dir(old.dir()), 1, "broker", []string{"d1"},
 		"initial.broker.registration.timeout.ms=3000")
 	refused := startServer(t, stray.write(t, bootstrapServers(controller)))
 	startServer(t, broker).wait(t, started)
-	c = &carried{admin: []string{"--bootstrap-server", broker.brokerAddress()}}
+	c = &brokerCluster{admin: []string{"--bootstrap-server", broker.brokerAddress()}}
 	c.waitPartitions(t, "leaders", partition.led)
 	produce(t, broker, "orders")
 	if id := producerID(t, broker); id <= lastProducer {
@@ -91,12 +91,12 @@ func TestRestoreUnderRunningConsumer(t *testing.T) {
 	broker := newNode(t, t.TempDir(), 2, "broker", []string{"d1"}).write(t, bootstrapServers(controller))
 	byKstorage.format(t, controller, "-s")
 	byKstorage.format(t, broker)
-	c := &carried{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
+	c := &brokerCluster{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
 	c.start(t, ofKstorage, controller)
 	c.start(t, ofKafka, broker)
 	c.create(t, "orders", "--partitions 2 --replication-factor 1")
 	file := filepath.Join(t.TempDir(), "backup")
-	kstorage(t, broker.folder(), nil, "backup", "--bootstrap-controller", controller.controllerAddress(),
+	kstorage(t, broker.dir(), nil, "backup", "--bootstrap-controller", controller.controllerAddress(),
 		"--output", file).require(t, 0, clusterID)
 	stopServers(t, c.servers[2]) // two more leader epochs
 	c.start(t, ofKafka, broker)

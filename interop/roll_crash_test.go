@@ -15,10 +15,10 @@ func TestCanStopAfterCrash(t *testing.T) {
 		t.Skip("needs INTEROP_ALL")
 	}
 	t.Parallel()
-	c, kafka := &rolled{carried: carried{servers: map[int]*server{}}}, engineOf(t, "4.1.1")
-	folder := t.TempDir()
+	c, kafka := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}, engineOf(t, "4.1.1")
+	dir := t.TempDir()
 	for id := 1; id <= 3; id++ {
-		c.brokers = append(c.brokers, newNode(t, folder, id, "broker,controller", []string{"d1"}, noElections,
+		c.brokers = append(c.brokers, newNode(t, dir, id, "broker,controller", []string{"d1"}, noElections,
 			"min.insync.replicas=2", "broker.session.timeout.ms=600000", "initial.broker.registration.timeout.ms=600000"))
 	}
 	for _, n := range c.brokers {

@@ -71,18 +71,18 @@ func TestPlanSecured(t *testing.T) {
 		t.Skip("needs INTEROP_ALL")
 	}
 	t.Parallel()
-	c := newGuarded(t, 1, 1)
+	c := newSecuredCluster(t, 1, 1)
 	controller, broker := c.controllers[0], c.brokers[0]
 	broker.properties = append(broker.properties, "min.insync.replicas=2")
 	byKstorage.format(t, controller, "--standalone", "-r", "4.0", "-S", "SCRAM-SHA-512=[name=alice,password=secret]")
 	byKstorage.format(t, broker.write(t, ""))
 	servers := startAll(t, ofKafka, controller, broker)
 	certificate := []string{"--command-config", c.client(t, "admin",
-		"security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+filepath.Join(c.folder, "admin.pem"))}
+		"security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+filepath.Join(c.dir, "admin.pem"))}
 	toController := slices.Concat(controllerAdmin(controller), certificate)
 	alice := []string{"--bootstrap-server", broker.saslAddress(), "--command-config",
-		c.client(t, "alice", "security.protocol=SASL_SSL\n"+login("SCRAM-SHA-512", "alice", "secret"))}
-	admin := &carried{admin: slices.Concat([]string{"--bootstrap-server", broker.brokerAddress()}, certificate)}
+		c.client(t, "alice", "security.protocol=SASL_SSL\n"+scramSettings("SCRAM-SHA-512", "alice", "secret"))}
+	admin := &brokerCluster{admin: slices.Concat([]string{"--bootstrap-server", broker.brokerAddress()}, certificate)}
 	run := func(way []string, command string) result {
 		t.Helper()
 		r := runThrough(t, way, command)

@@ -27,10 +27,10 @@ func TestRoll(t *testing.T) {
 		t.Skip("needs INTEROP_ALL")
 	}
 	t.Parallel()
-	c, old := &rolled{carried: carried{servers: map[int]*server{}}}, engineOf(t, "3.9.1")
-	folder := t.TempDir()
+	c, old := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}, engineOf(t, "3.9.1")
+	dir := t.TempDir()
 	for id := 1; id <= 3; id++ {
-		c.brokers = append(c.brokers, newNode(t, folder, id, "broker,controller", []string{"d1"},
+		c.brokers = append(c.brokers, newNode(t, dir, id, "broker,controller", []string{"d1"},
 			noElections, "min.insync.replicas=2", "broker.session.timeout.ms=30000"))
 	}
 	for _, n := range c.brokers {
@@ -85,7 +85,7 @@ func TestRoll(t *testing.T) {
 }
 
 type rolled struct {
-	carried
+	brokerCluster
 	addresses []string // of the brokers
 }
 

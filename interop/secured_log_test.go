@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// readLogs deletes a topic through the broker and kills the broker. The logs of the controllers alone must say who did
-// the one, and what came of the other.
-func (c *guarded) readLogs(t *testing.T, controllers []*server, broker *server) {
+// readLogs deletes a topic through the broker and kills the broker. The logs of the controllers alone must show which
+// user deleted the topic, and what the broker's crash caused.
+func (c *securedCluster) readLogs(t *testing.T, controllers []*server, broker *server) {
 	t.Helper()
 	logged := func(pattern string) {
 		t.Helper()
@@ -29,7 +29,7 @@ func (c *guarded) readLogs(t *testing.T, controllers []*server, broker *server) 
 		})
 	}
 	admin := c.client(t, "cleanup", "client.id=cleanup\nsecurity.protocol=SSL\nssl.keystore.type=PEM\n"+
-		"ssl.keystore.location="+filepath.Join(c.folder, "admin.pem"))
+		"ssl.keystore.location="+filepath.Join(c.dir, "admin.pem"))
 	run := func(class, args, want string) {
 		t.Helper()
 		r := kafkaTool(t, class, append(strings.Fields(args), "--command-config", admin)...)

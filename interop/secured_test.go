@@ -26,15 +26,15 @@ import (
 	"kstorage/internal/wire"
 )
 
-// certificates runs examples/secured/certificates.sh in folder.
-func certificates(t *testing.T, folder string, args ...string) {
+// certificates runs examples/secured/certificates.sh in dir.
+func certificates(t *testing.T, dir string, args ...string) {
 	t.Helper()
 	script, err := filepath.Abs("../examples/secured/certificates.sh")
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(script, args...)
-	cmd.Dir = folder
+	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%q: %v\n%s", cmd.Args, err, out)
 	}
@@ -46,17 +46,17 @@ type caller struct {
 	from *bufio.Reader
 }
 
-// call connects as a user whose certificate is in folder. Nobody has none.
-func call(t *testing.T, folder, address, user string) *caller {
+// call connects as a user whose certificate is in dir. The anonymous user has none.
+func call(t *testing.T, dir, address, user string) *caller {
 	t.Helper()
-	authority, err := os.ReadFile(filepath.Join(folder, "authority.pem"))
+	ca, err := os.ReadFile(filepath.Join(dir, "authority.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
-	config.RootCAs.AppendCertsFromPEM(authority)
+	config.RootCAs.AppendCertsFromPEM(ca)
 	if user != oracle.Nobody {
-		file := filepath.Join(folder, user+".pem")
+		file := filepath.Join(dir, user+".pem")
 		pair, err := tls.LoadX509KeyPair(file, file)
 		if err != nil {
 			t.Fatal(err)
@@ -71,7 +71,7 @@ func call(t *testing.T, folder, address, user string) *caller {
 	return &caller{conn, bufio.NewReader(conn)}
 }
 
-// ask returns the answer to a request. nil: the connection was closed.
+// ask returns the response to a request. nil: the connection was closed.
 func (c *caller) ask(t *testing.T, q kmsg.Request) kmsg.Response {
 	t.Helper()
 	c.conn.SetDeadline(time.Now().Add(serverLimit))
@@ -89,29 +89,29 @@ func (c *caller) ask(t *testing.T, q kmsg.Request) kmsg.Response {
 	return r
 }
 
-// guarded is a cluster laid out as Strimzi does it. Its nodes are those of examples/secured. Clients log in to the
-// listener CLIENTS of the brokers. All others have certificates.
-type guarded struct {
-	folder      string
+// securedCluster is a cluster laid out as Strimzi does it. Its nodes are those of examples/secured. Clients use SASL at
+// the listener CLIENTS of the brokers. All other connections use certificates.
+type securedCluster struct {
+	dir         string
 	controllers []*node
 	brokers     []*node // from id 4 on
 }
 
-// newGuarded makes certificates and the server.properties of all nodes.
-func newGuarded(t *testing.T, controllers, brokers int) *guarded {
+// newSecuredCluster makes certificates and the server.properties of all nodes.
+func newSecuredCluster(t *testing.T, controllers, brokers int) *securedCluster {
 	t.Helper()
-	c := &guarded{folder: t.TempDir()}
-	certificates(t, c.folder, "authority")
-	certificates(t, c.folder, "user", "admin")
-	certificates(t, c.folder, "user", "stranger")
+	c := &securedCluster{dir: t.TempDir()}
+	certificates(t, c.dir, "authority")
+	certificates(t, c.dir, "user", "admin")
+	certificates(t, c.dir, "user", "unauthorized")
 	var addresses []string
 	for id := 1; id <= controllers; id++ {
-		n := newNode(t, c.folder, id, "controller", []string{"data"})
+		n := newNode(t, c.dir, id, "controller", []string{"data"})
 		c.controllers = append(c.controllers, n)
 		addresses = append(addresses, fmt.Sprint("HOST:909", id), n.controllerAddress())
 	}
 	for id := 4; id < 4+brokers; id++ {
-		n := newNode(t, c.folder, id, "broker", []string{"data"})
+		n := newNode(t, c.dir, id, "broker", []string{"data"})
 		c.brokers = append(c.brokers, n)
 		addresses = append(addresses, fmt.Sprint("HOST:909", id), n.brokerAddress(),
 			fmt.Sprint("HOST:919", id), n.saslAddress())
@@ -120,7 +120,7 @@ func newGuarded(t *testing.T, controllers, brokers int) *guarded {
 		addresses = append(addresses, fmt.Sprint("HOST:909", id), c.controllers[0].controllerAddress())
 	}
 	for _, n := range c.nodes() {
-		certificates(t, c.folder, "node", fmt.Sprint("node", n.id), host)
+		certificates(t, c.dir, "node", fmt.Sprint("node", n.id), host)
 		template := "../examples/secured/controller.properties"
 		if n.broker {
 			template = "../examples/secured/broker.properties"
@@ -128,8 +128,8 @@ func newGuarded(t *testing.T, controllers, brokers int) *guarded {
 		text := strings.ReplaceAll(readFile(t, template), "ID", fmt.Sprint(n.id))
 		text = strings.NewReplacer(append(addresses,
 			fmt.Sprint("data", n.id), n.metadata,
-			fmt.Sprint("=node", n.id, ".pem"), "="+filepath.Join(c.folder, fmt.Sprint("node", n.id, ".pem")),
-			"authority.pem", filepath.Join(c.folder, "authority.pem"),
+			fmt.Sprint("=node", n.id, ".pem"), "="+filepath.Join(c.dir, fmt.Sprint("node", n.id, ".pem")),
+			"authority.pem", filepath.Join(c.dir, "authority.pem"),
 			"User:CN=node4;", "User:CN=node4;User:CN=node5;",
 			"CONTROLLER", "CONTROLPLANE-9090", // Strimzi's names
 			"REPLICATION", "REPLICATION-9091", "name.replication.", "name.replication-9091.",
@@ -143,29 +143,29 @@ func newGuarded(t *testing.T, controllers, brokers int) *guarded {
 	return c
 }
 
-func (c *guarded) nodes() []*node { return slices.Concat(c.controllers, c.brokers) }
+func (c *securedCluster) nodes() []*node { return slices.Concat(c.controllers, c.brokers) }
 
 // client writes the settings of a client of Kafka, and returns their path.
-func (c *guarded) client(t *testing.T, name, settings string) string {
+func (c *securedCluster) client(t *testing.T, name, settings string) string {
 	t.Helper()
-	path := filepath.Join(c.folder, name+".properties")
+	path := filepath.Join(c.dir, name+".properties")
 	writeFile(t, path, settings+"\nssl.truststore.type=PEM\nssl.truststore.location="+
-		filepath.Join(c.folder, "authority.pem")+"\n")
+		filepath.Join(c.dir, "authority.pem")+"\n")
 	return path
 }
 
-// serve checks that users can log in to a broker, and may do what ACLs say.
-func (c *guarded) serve(t *testing.T, broker *node) {
+// serve checks that users can authenticate at a broker, and may do what ACLs say.
+func (c *securedCluster) serve(t *testing.T, broker *node) {
 	t.Helper()
 	admin := []string{"--bootstrap-server", broker.brokerAddress(), "--command-config", c.client(t, "admin",
-		"security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+filepath.Join(c.folder, "admin.pem"))}
+		"security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+filepath.Join(c.dir, "admin.pem"))}
 	alice := []string{"--bootstrap-server", broker.saslAddress(), "--command-config",
-		c.client(t, "alice", "security.protocol=SASL_SSL\n"+login("SCRAM-SHA-512", "alice", "secret"))}
+		c.client(t, "alice", "security.protocol=SASL_SSL\n"+scramSettings("SCRAM-SHA-512", "alice", "secret"))}
 	// What one step changes, the node that the next one asks may hear a moment later.
-	prints := func(who []string, want, class, args string) {
+	prints := func(client []string, want, class, args string) {
 		t.Helper()
 		eventually(t, want, func() error {
-			r := kafkaTool(t, class, append(slices.Clone(who), strings.Fields(args)...)...)
+			r := kafkaTool(t, class, append(slices.Clone(client), strings.Fields(args)...)...)
 			if !strings.Contains(r.stdout+r.stderr, want) {
 				return errors.New(r.String())
 			}
@@ -185,44 +185,43 @@ func (c *guarded) serve(t *testing.T, broker *node) {
 
 var errorCodes = regexp.MustCompile(`"ErrorCode":(-?\d+)`)
 
-// refused are the errors for who lacks a right: for topics, groups and the cluster. Two tell no more than that: nobody
+// refused are the authorization errors for topics, groups and the cluster, and two that reveal no more: no user
 // may create __cluster_metadata (42), and there is no topic with a made-up id (100).
 var refused = []string{"29", "30", "31", "42", "100"}
 
-// withoutRights are the APIs of controllers that no right opens.
-var withoutRights = []kmsg.Key{kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.CreateDelegationToken,
+// unaffectedByACLs are the APIs of controllers whose error does not depend on ACLs.
+var unaffectedByACLs = []kmsg.Key{kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.CreateDelegationToken,
 	kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken, kmsg.DescribeDelegationToken, kmsg.DescribeUserSCRAMCredentials}
 
 // active returns the active controller.
-func (c *guarded) active(t *testing.T) *node {
+func (c *securedCluster) active(t *testing.T) *node {
 	t.Helper()
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.Version, q.EndpointType = 1, 2
-	answer := call(t, c.folder, c.controllers[0].controllerAddress(), "admin").ask(t, q).(*kmsg.DescribeClusterResponse)
-	if answer.ControllerID < 1 {
-		t.Fatal(oracle.Show(answer))
+	response := call(t, c.dir, c.controllers[0].controllerAddress(), "admin").ask(t, q).(*kmsg.DescribeClusterResponse)
+	if response.ControllerID < 1 {
+		t.Fatal(oracle.Show(response))
 	}
-	return c.controllers[answer.ControllerID-1]
+	return c.controllers[response.ControllerID-1]
 }
 
-// refuseStranger sends the active controller all that one can ask, with a certificate that has no rights. Nothing
-// changes.
-func (c *guarded) refuseStranger(t *testing.T) {
+// refuseUnauthorized sends the active controller every kind of request, as a user without ACLs. Nothing changes.
+func (c *securedCluster) refuseUnauthorized(t *testing.T) {
 	t.Helper()
 	active := c.active(t)
 	before := records(t, active)
-	stranger := call(t, c.folder, active.controllerAddress(), "stranger")
+	unauthorized := call(t, c.dir, active.controllerAddress(), "unauthorized")
 	asked := oracle.Asked{Broker: 4, Epoch: 1, Mine: uuid.UUID{1}, Other: uuid.UUID{2}}
 	for _, q := range slices.Concat(asked.Questions(), asked.Envelopes()) {
-		answer := oracle.Show(stranger.ask(t, q))
-		for _, code := range errorCodes.FindAllStringSubmatch(answer, -1) {
-			if !slices.Contains(refused, code[1]) && !slices.Contains(withoutRights, kmsg.Key(q.Key())) {
-				t.Errorf("a stranger asks %s and gets %s", oracle.Show(q), answer)
+		response := oracle.Show(unauthorized.ask(t, q))
+		for _, code := range errorCodes.FindAllStringSubmatch(response, -1) {
+			if !slices.Contains(refused, code[1]) && !slices.Contains(unaffectedByACLs, kmsg.Key(q.Key())) {
+				t.Errorf("a user without ACLs sends %s and gets %s", oracle.Show(q), response)
 			}
 		}
 	}
 	if after := records(t, active); len(after) != len(before) {
-		t.Errorf("a stranger has changed the cluster: %q", after[len(before):])
+		t.Errorf("a user without ACLs has changed the cluster: %q", after[len(before):])
 	}
 }
 
@@ -235,10 +234,10 @@ func records(t *testing.T, n *node) [][]byte {
 	})
 }
 
-// TestSecuredKafkaBroker runs a broker of Apache Kafka on kstorage controllers, all of them secured.
+// TestSecuredKafkaBroker runs a Kafka broker on kstorage controllers, all of them secured.
 func TestSecuredKafkaBroker(t *testing.T) {
 	t.Parallel()
-	c := newGuarded(t, 3, 1)
+	c := newSecuredCluster(t, 3, 1)
 	for _, n := range c.controllers {
 		byKstorage.format(t, n, "--initial-controllers", initialControllers(c.controllers...))
 	}
@@ -256,7 +255,7 @@ func TestSecuredKafkaBroker(t *testing.T) {
 	}
 	servers := start()
 	c.serve(t, c.brokers[0])
-	c.refuseStranger(t)
+	c.refuseUnauthorized(t)
 	killServers(servers...)
 	servers = start()
 	c.readLogs(t, servers[:3], servers[3])
@@ -265,7 +264,7 @@ func TestSecuredKafkaBroker(t *testing.T) {
 // TestSecuredKstorageBroker is the reverse: clients begin at a broker of kstorage, and Apache Kafka runs the rest.
 func TestSecuredKstorageBroker(t *testing.T) {
 	t.Parallel()
-	c := newGuarded(t, 1, 2)
+	c := newSecuredCluster(t, 1, 2)
 	byKstorage.format(t, c.controllers[0], "--standalone")
 	for _, n := range c.brokers {
 		byKstorage.format(t, n)

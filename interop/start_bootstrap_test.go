@@ -23,30 +23,30 @@ import (
 	"kstorage/internal/wire"
 )
 
-var recordBroker = flag.Bool("record-broker", false, "keep what a broker answers in internal/apis/testdata/broker.gz")
+var recordBroker = flag.Bool("record-broker", false, "record a broker's responses in internal/apis/testdata/broker.gz")
 
-// TestMetadataOfBrokers asks a broker of Apache Kafka and one of kstorage, which has no topics, where the topics of
+// TestMetadataOfBrokers asks a Kafka broker and a kstorage broker, which has no topics, where the topics of
 // their cluster are. Both say the same. Other brokers are fenced, have lost a disk, or lack the listener.
 func TestMetadataOfBrokers(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	kafka := newNode(t, folder, 1, "broker,controller", []string{"d1"}, "broker.session.timeout.ms=600000",
+	dir := t.TempDir()
+	kafka := newNode(t, dir, 1, "broker,controller", []string{"d1"}, "broker.session.timeout.ms=600000",
 		"auto.create.topics.enable=false")
-	own := newNode(t, folder, 2, "broker", []string{"d1"}).plaintext()
+	own := newNode(t, dir, 2, "broker", []string{"d1"}).plaintext()
 	byKstorage.format(t, kafka.write(t, staticVoters(kafka)), "-r", "4.4-IV2")
 	byKstorage.format(t, own.write(t, staticVoters(kafka)), "-r", "4.4-IV2")
 	startServer(t, kafka).wait(t, started)
 	s := startKstorage(t, own)
 	s.wait(t, started)
 
-	tell := func(q kmsg.Request) kmsg.Response {
+	send := func(q kmsg.Request) kmsg.Response {
 		t.Helper()
-		return talk(t, kafka.controllerAddress(), q)
+		return sendRequest(t, kafka.controllerAddress(), q)
 	}
 	beats := map[int32]*kmsg.BrokerHeartbeatRequest{}
 	for id, listener := range map[int32]string{3: "PLAINTEXT", 4: "PLAINTEXT", 5: "OTHER"} {
-		beats[id] = joinBroker(t, tell, id, listener)
-		tell(beats[id])
+		beats[id] = joinBroker(t, send, id, listener)
+		send(beats[id])
 	}
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version, create.TimeoutMillis = 7, 60_000
@@ -66,22 +66,22 @@ func TestMetadataOfBrokers(t *testing.T) {
 		create.Topics = append(create.Topics, topic)
 	}
 	ids := map[string]uuid.UUID{}
-	for _, topic := range tell(create).(*kmsg.CreateTopicsResponse).Topics {
+	for _, topic := range send(create).(*kmsg.CreateTopicsResponse).Topics {
 		if ids[topic.Topic] = topic.TopicID; topic.ErrorCode != 0 {
 			t.Fatalf("%+v", topic)
 		}
 	}
 	beats[4].WantFence = true
-	tell(beats[4])
+	send(beats[4])
 	beats[3].OfflineLogDirs = [][16]byte{directoryOf(3, 1)}
-	tell(beats[3])
+	send(beats[3])
 
 	var steps []oracle.Step
 	for _, q := range brokerQuestions(ids) {
 		step := oracle.Ask(0, oracle.SuperUser, q)
 		// Kafka draws the controller among all brokers, and names none if the one drawn lacks the listener.
-		eventually(t, "the same answer", func() error {
-			theirs, ours := talk(t, kafka.brokerAddress(), q), talk(t, own.brokerAddress(), q)
+		eventually(t, "the same response", func() error {
+			theirs, ours := sendRequest(t, kafka.brokerAddress(), q), sendRequest(t, own.brokerAddress(), q)
 			if !oracle.Same(ours, theirs) {
 				return fmt.Errorf("%s %s\nKafka: %s\nwe:    %s",
 					kmsg.NameForKey(q.Key()), oracle.Show(q), oracle.Show(theirs), oracle.Show(ours))
@@ -100,22 +100,22 @@ func TestMetadataOfBrokers(t *testing.T) {
 }
 
 // TestBootstrapServer gives Kafka's clients and tools a kstorage broker as their only bootstrap server. Topics are on a
-// broker of Apache Kafka, which joins later.
+// Kafka broker, which joins later.
 func TestBootstrapServer(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	controller := newNode(t, folder, 1, "controller", []string{"d1"})
-	own := newNode(t, folder, 2, "broker", []string{"d1"}).plaintext()
-	broker := newNode(t, folder, 3, "broker", []string{"d1"}, "share.coordinator.state.topic.replication.factor=1",
+	dir := t.TempDir()
+	controller := newNode(t, dir, 1, "controller", []string{"d1"})
+	own := newNode(t, dir, 2, "broker", []string{"d1"}).plaintext()
+	broker := newNode(t, dir, 3, "broker", []string{"d1"}, "share.coordinator.state.topic.replication.factor=1",
 		"share.coordinator.state.topic.min.isr=1", "transaction.state.log.min.isr=1")
 	for _, n := range []*node{controller, own, broker} {
 		byKstorage.format(t, n.write(t, staticVoters(controller)), "-r", "4.4-IV2")
 	}
 	startAll(t, ofKstorage, controller, own)
-	c := &carried{admin: []string{"--bootstrap-server", own.brokerAddress()}}
+	c := &brokerCluster{admin: []string{"--bootstrap-server", own.brokerAddress()}}
 	r := kafkaTool(t, topicTool, append(slices.Clone(c.admin), "--create", "--topic", "numbers")...)
 	if r.exit == 0 || !strings.Contains(r.stdout+r.stderr, "Unable to replicate") {
-		t.Errorf("nobody can store a topic: %s", r)
+		t.Errorf("no broker can store a topic: %s", r)
 	}
 
 	startServer(t, broker).wait(t, started)
@@ -130,8 +130,8 @@ func TestBootstrapServer(t *testing.T) {
 	checkTraffic(t, traffic)
 }
 
-// talk sends a request, in its version, and returns the response.
-func talk(t *testing.T, address string, q kmsg.Request) kmsg.Response {
+// sendRequest sends a request, in its version, and returns the response.
+func sendRequest(t *testing.T, address string, q kmsg.Request) kmsg.Response {
 	t.Helper()
 	r, _, err := wire.DecodeResponse(q, []byte("\x00\x00\x00\x07"+exchange(t, address, q, uuid.Nil)))
 	if err != nil {
@@ -142,7 +142,7 @@ func talk(t *testing.T, address string, q kmsg.Request) kmsg.Response {
 
 // joinBroker registers a broker that is only a name, and returns its heartbeat.
 func joinBroker(
-	t *testing.T, tell func(kmsg.Request) kmsg.Response, id int32, listener string,
+	t *testing.T, send func(kmsg.Request) kmsg.Response, id int32, listener string,
 ) *kmsg.BrokerHeartbeatRequest {
 	t.Helper()
 	q := kmsg.NewPtrBrokerRegistrationRequest()
@@ -157,7 +157,7 @@ func joinBroker(
 	q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{
 		Name: features.MetadataVersionName, MinSupportedVersion: 7, MaxSupportedVersion: int16(features.LatestKafka),
 	})
-	r := tell(q).(*kmsg.BrokerRegistrationResponse)
+	r := send(q).(*kmsg.BrokerRegistrationResponse)
 	if r.ErrorCode != 0 {
 		t.Fatalf("broker %d: %+v", id, r)
 	}

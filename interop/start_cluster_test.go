@@ -26,8 +26,8 @@ var withACLs = []string{
 	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 }
 
-// everywhere are settings of brokers that store the topics of their coordinators on three brokers.
-var everywhere = []string{
+// replicatedCoordinators are settings of brokers that store the topics of their coordinators on three brokers.
+var replicatedCoordinators = []string{
 	"offsets.topic.replication.factor=3",
 	"transaction.state.log.replication.factor=3",
 	"transaction.state.log.min.isr=2",
@@ -37,8 +37,8 @@ var everywhere = []string{
 	"group.share.delivery.count.limit=10", // a record that is not confirmed so often is lost
 }
 
-// carried is a cluster of real brokers.
-type carried struct {
+// brokerCluster is a cluster of real brokers.
+type brokerCluster struct {
 	engine               engine // of the controllers
 	controllers, brokers []*node
 	servers              map[int]*server // by node id
@@ -47,20 +47,20 @@ type carried struct {
 
 // tool runs one of Kafka's tools until it succeeds: what it needs may reach the broker that it asks a moment later.
 // args has blanks between the arguments.
-func (c *carried) tool(t *testing.T, class, args string) string {
+func (c *brokerCluster) tool(t *testing.T, class, args string) string {
 	t.Helper()
 	return retryKafkaTool(t, class, append(slices.Clone(c.admin), strings.Fields(args)...)...).stdout
 }
 
 // create creates a topic, as soon as the controllers and the brokers know each other.
-func (c *carried) create(t *testing.T, topic, layout string) {
+func (c *brokerCluster) create(t *testing.T, topic, layout string) {
 	t.Helper()
 	c.tool(t, topicTool, "--create --if-not-exists --topic "+topic+" "+layout)
 }
 
 // shows waits until a tool prints text, or no longer prints it: what controllers decide reaches the brokers a moment
 // later.
-func (c *carried) shows(t *testing.T, text string, want bool, class, args string) {
+func (c *brokerCluster) shows(t *testing.T, text string, want bool, class, args string) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%q in the output of %s %s: %v", text, class, args, want), func() error {
 		if out := c.tool(t, class, args); strings.Contains(out, text) != want {
@@ -85,7 +85,7 @@ func (p partition) inSync() bool    { return p.led() && len(p.isr) == len(p.repl
 func (p partition) preferred() bool { return p.inSync() && p.leader == p.replicas[0] }
 
 // waitPartitions waits until want accepts all partitions.
-func (c *carried) waitPartitions(t *testing.T, what string, want func(partition) bool) {
+func (c *brokerCluster) waitPartitions(t *testing.T, what string, want func(partition) bool) {
 	t.Helper()
 	eventually(t, what, func() error {
 		lines := partitionLine.FindAllStringSubmatch(c.tool(t, topicTool, "--describe"), -1)
@@ -131,7 +131,7 @@ func createTopics(t *testing.T, broker *node) *creator {
 			if err == nil {
 				err = kerr.ErrorForCode(r.Topics[0].ErrorCode)
 			}
-			// An answer can be lost with the controller that had committed the topic.
+			// A response can be lost with the controller that had committed the topic.
 			if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
 				names = append(names, name)
 			}
@@ -151,7 +151,7 @@ func (c *creator) stop() []string {
 }
 
 // checkTopics checks that the cluster has the topics that were created.
-func (c *carried) checkTopics(t *testing.T, created []string) {
+func (c *brokerCluster) checkTopics(t *testing.T, created []string) {
 	t.Helper()
 	t.Logf("%d topics were created", len(created))
 	if len(created) == 0 {
@@ -183,8 +183,8 @@ func startTraffic(t *testing.T, brokers ...*node) *server {
 	return traffic
 }
 
-// goesOn waits until all clients have done something after now.
-func goesOn(t *testing.T, what string, traffic *server) {
+// awaitTraffic waits until all clients have done something after now.
+func awaitTraffic(t *testing.T, what string, traffic *server) {
 	t.Helper()
 	begin := time.Now()
 	lines, _ := traffic.Lines(0)
@@ -228,12 +228,12 @@ func TestClusterOfKafkaBrokers(t *testing.T) {
 		engines = append(engines, ofKafka)
 	}
 	for _, e := range engines {
-		t.Run(e.name, func(t *testing.T) { carryBrokers(t, e) })
+		t.Run(e.name, func(t *testing.T) { testBrokerCluster(t, e) })
 	}
 }
 
-func carryBrokers(t *testing.T, e engine) {
-	c := startCarried(t, e)
+func testBrokerCluster(t *testing.T, e engine) {
+	c := startBrokerCluster(t, e)
 	for _, topic := range trafficTopics {
 		c.create(t, topic, "--partitions 3 --replication-factor 3 --config min.insync.replicas=2")
 	}
@@ -268,14 +268,14 @@ func carryBrokers(t *testing.T, e engine) {
 	checkDumps(t, c.controllers[0])
 }
 
-// startCarried starts controllers of an engine, and brokers that fetch their snapshot.
-func startCarried(t *testing.T, e engine) *carried {
+// startBrokerCluster starts controllers of an engine, and brokers that fetch their snapshot.
+func startBrokerCluster(t *testing.T, e engine) *brokerCluster {
 	t.Helper()
 	const level = "4.4-IV2"
-	folder := t.TempDir()
-	controllers := quorumOf(t, folder, 3, "metadata.log.max.record.bytes.between.snapshots=3000",
+	dir := t.TempDir()
+	controllers := quorumOf(t, dir, 3, "metadata.log.max.record.bytes.between.snapshots=3000",
 		"metadata.max.idle.interval.ms=50")
-	c := &carried{engine: e, controllers: controllers, servers: map[int]*server{}}
+	c := &brokerCluster{engine: e, controllers: controllers, servers: map[int]*server{}}
 	for _, n := range controllers {
 		n.properties = append(n.properties, withACLs...)
 		n.write(t, bootstrapServers(controllers...))
@@ -286,7 +286,7 @@ func startCarried(t *testing.T, e engine) *carried {
 		waitSnapshots(t, s.node, 1)
 	}
 	for id := 4; id <= 6; id++ {
-		b := newNode(t, folder, id, "broker", []string{"d1", "d2"}, slices.Concat(everywhere, withACLs)...)
+		b := newNode(t, dir, id, "broker", []string{"d1", "d2"}, slices.Concat(replicatedCoordinators, withACLs)...)
 		byKstorage.format(t, b.write(t, bootstrapServers(controllers...)), "-r", level)
 		c.brokers = append(c.brokers, b)
 	}
@@ -300,13 +300,13 @@ func startCarried(t *testing.T, e engine) *carried {
 	quorum := cluster{level: level, admin: c.admin}
 	quorum.checkQuorum(t, []int{1, 2, 3}, []int{4, 5, 6})
 	quorum.checkFeatures(t, "1")
-	quorum.checkLogins(t, c.brokers[0])
+	quorum.checkSCRAM(t, c.brokers[0])
 	checkReplication(t, quorum, 1, 2, 3, 4, 5, 6)
 	return c
 }
 
 // loseController kills the active controller while partitions move.
-func (c *carried) loseController(t *testing.T, traffic *server) {
+func (c *brokerCluster) loseController(t *testing.T, traffic *server) {
 	t.Helper()
 	moves := filepath.Join(t.TempDir(), "moves.json")
 	writeFile(t, moves, `{"version":1,"partitions":[
@@ -315,7 +315,7 @@ func (c *carried) loseController(t *testing.T, traffic *server) {
 	c.tool(t, partitionsTool, "--execute --reassignment-json-file "+moves)
 	c.servers[active].kill()
 	c.create(t, "without-the-first", "--partitions 2 --replication-factor 3")
-	goesOn(t, "the active controller was killed", traffic)
+	awaitTraffic(t, "the active controller was killed", traffic)
 	c.shows(t, "is still in progress", false, partitionsTool, "--verify --reassignment-json-file "+moves)
 	c.shows(t, "Replicas: 6,5,4", true, topicTool, "--describe --topic numbers")
 	c.shows(t, "Replicas: 6,4\t", true, topicTool, "--describe --topic orders")
@@ -323,21 +323,21 @@ func (c *carried) loseController(t *testing.T, traffic *server) {
 }
 
 // shutBrokerDown stops a broker in order. When it is back, an election gives it its partitions back.
-func (c *carried) shutBrokerDown(t *testing.T, traffic *server) {
+func (c *brokerCluster) shutBrokerDown(t *testing.T, traffic *server) {
 	t.Helper()
 	c.servers[5].signal(syscall.SIGTERM)
 	c.servers[5].wait(t, `The controller has asked us to exit controlled shutdown`)
 	stopServers(t, c.servers[5])
-	goesOn(t, "a broker shut down", traffic)
+	awaitTraffic(t, "a broker shut down", traffic)
 	c.servers[5] = startServer(t, c.servers[5].node)
 	c.waitPartitions(t, "all replicas in sync", partition.inSync)
 	c.tool(t, electionTool, "--election-type preferred --all-topic-partitions")
 	c.waitPartitions(t, "preferred leaders", partition.preferred)
-	goesOn(t, "the election", traffic)
+	awaitTraffic(t, "the election", traffic)
 }
 
 // checkTopicTools creates topics, lets one grow, and deletes one.
-func (c *carried) checkTopicTools(t *testing.T) {
+func (c *brokerCluster) checkTopicTools(t *testing.T) {
 	t.Helper()
 	c.create(t, "orders", "--replica-assignment 4:5,5:6 --config retention.ms=60000")
 	c.tool(t, topicTool, "--alter --topic orders --partitions 4")
@@ -353,7 +353,7 @@ func (c *carried) checkTopicTools(t *testing.T) {
 }
 
 // checkConfigTools sets configurations and quotas, and asks the brokers for them.
-func (c *carried) checkConfigTools(t *testing.T) {
+func (c *brokerCluster) checkConfigTools(t *testing.T) {
 	t.Helper()
 	for _, test := range []struct{ entity, config string }{
 		{"--entity-type topics --entity-name orders", "max.message.bytes=2000"},
@@ -371,8 +371,8 @@ func (c *carried) checkConfigTools(t *testing.T) {
 	c.shows(t, "retention.ms", false, configTool, "--entity-type topics --entity-name orders --describe")
 }
 
-// checkUsers creates a user, who sees a topic only when an ACL allows it.
-func (c *carried) checkUsers(t *testing.T) {
+// checkUsers creates a user that sees a topic only when an ACL allows it.
+func (c *brokerCluster) checkUsers(t *testing.T) {
 	t.Helper()
 	c.tool(t, configTool, "--entity-type users --entity-name carol --alter --add-config SCRAM-SHA-512=[password=x]")
 	config := scramClient(t, "SCRAM-SHA-512", "carol", "x")

@@ -71,17 +71,17 @@ func TestKafkaReadsStarted(t *testing.T) {
 	for _, level := range levels {
 		t.Run(level, func(t *testing.T) {
 			t.Parallel()
-			folder := t.TempDir()
-			controller := newNode(t, folder, 1, "controller", []string{"d1"}, manySnapshots...)
-			broker := newNode(t, folder, 2, "broker", []string{"d1", "d2"}, manySnapshots...).plaintext()
-			observer := newNode(t, folder, 3, "controller", []string{"d1"}, manySnapshots...)
+			dir := t.TempDir()
+			controller := newNode(t, dir, 1, "controller", []string{"d1"}, manySnapshots...)
+			broker := newNode(t, dir, 2, "broker", []string{"d1", "d2"}, manySnapshots...).plaintext()
+			observer := newNode(t, dir, 3, "controller", []string{"d1"}, manySnapshots...)
 			quorum := bootstrapServers(controller)
 			byKstorage.format(t, controller.write(t, quorum), slices.Concat([]string{"-r", level, "-s"}, scram)...)
 			byKstorage.format(t, broker.write(t, quorum), "-r", level)
 			byKstorage.format(t, observer.write(t, quorum), "-r", level, "-N")
 			nodes := []*node{controller, broker, observer}
 			servers := startAll(t, ofKstorage, controller, broker)
-			stopInOrder(t, unhindered, servers[1]) // this writes records, too
+			stopInOrder(t, promptStopTimeout, servers[1]) // this writes records, too
 			waitSnapshots(t, controller, 1)
 			servers = append(servers, startAll(t, ofKstorage, observer)...)
 			if len(snapshots(t, observer)) == 0 {

@@ -48,11 +48,11 @@ func startKstorage(t *testing.T, n *node) *server {
 const noElections = "controller.quorum.fetch.timeout.ms=10000"
 
 // quorumOf makes count controllers with the ids 1, 2, … and writes their server.properties.
-func quorumOf(t *testing.T, folder string, count int, extra ...string) []*node {
+func quorumOf(t *testing.T, dir string, count int, extra ...string) []*node {
 	t.Helper()
 	var nodes []*node
 	for id := 1; id <= count; id++ {
-		nodes = append(nodes, newNode(t, folder, id, "controller", []string{"d1"}, extra...))
+		nodes = append(nodes, newNode(t, dir, id, "controller", []string{"d1"}, extra...))
 	}
 	for _, n := range nodes {
 		n.write(t, bootstrapServers(nodes...))
@@ -85,9 +85,9 @@ func startAll(t *testing.T, e engine, nodes ...*node) []*server {
 	return servers
 }
 
-// unhindered is the time within which a kstorage node must stop if it has nothing to wait for. A broker waits up to 5
-// seconds for the controllers to let it go, and a leader as long for a successor.
-const unhindered = 4500 * time.Millisecond
+// promptStopTimeout is the time within which a kstorage node must stop if it has nothing to wait for. A broker waits up
+// to 5 seconds for a controlled shutdown, and a leader as long for a successor.
+const promptStopTimeout = 4500 * time.Millisecond
 
 // stopInOrder stops a server, which must shut down within limit.
 func stopInOrder(t *testing.T, limit time.Duration, s *server) {
@@ -124,7 +124,7 @@ func (q quorumState) replica(id int) (replica, bool) {
 	return all[i], true
 }
 
-// askQuorum asks the nodes one after the other until the leader answers.
+// askQuorum asks the nodes one after the other until the leader responds.
 func askQuorum(t *testing.T, nodes ...*node) (quorumState, error) {
 	var errs []error
 	for _, n := range nodes {

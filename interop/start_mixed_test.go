@@ -37,9 +37,9 @@ func startMixed(
 	t *testing.T, level string, static bool, ofBroker engine, engines []engine, settings ...string,
 ) *mixed {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	settings = append(settings, "metadata.max.idle.interval.ms=50")
-	m := &mixed{engines: engines, nodes: quorumOf(t, folder, len(engines), settings...)}
+	m := &mixed{engines: engines, nodes: quorumOf(t, dir, len(engines), settings...)}
 	m.kafka = engines[slices.IndexFunc(engines, func(e engine) bool { return e.name != ofKstorage.name })]
 	quorum, voters := bootstrapServers(m.nodes...), []string{"-I", initialControllers(m.nodes...)}
 	if static {
@@ -49,7 +49,7 @@ func startMixed(
 		engines[i].format(t, n.write(t, quorum), append([]string{"-r", level}, voters...)...)
 		m.servers = append(m.servers, engines[i].start(t, n))
 	}
-	broker := newNode(t, folder, 4, "broker", []string{"d1"}).plaintext().write(t, quorum)
+	broker := newNode(t, dir, 4, "broker", []string{"d1"}).plaintext().write(t, quorum)
 	byKstorage.format(t, broker, "-r", level)
 	m.broker = ofBroker.start(t, broker)
 	for _, s := range append(m.servers, m.broker) {
@@ -87,7 +87,7 @@ func (m *mixed) freezeThird(t *testing.T) (quorumState, func()) {
 		m.servers[third].signal(syscall.SIGSTOP)
 		thaw := func() { m.servers[third].signal(syscall.SIGCONT) }
 		others := slices.Delete(slices.Clone(m.nodes), third, third+1)
-		// The leader answers the Fetch that is waiting with the first record that it appends. This response is in the
+		// The leader completes the waiting Fetch with the first record that it appends. This response is in the
 		// suspended node's socket. The node lacks only what comes after it, so wait for two records.
 		waitCommit(t, others)
 		after := waitCommit(t, others)
@@ -113,7 +113,7 @@ func (m *mixed) stopLeader(t *testing.T) {
 	before := waitFollowing(t, m.nodes, m.nodes...)
 	limit := serverLimit
 	if m.engines[before.leader-1].name == ofKstorage.name {
-		limit = unhindered
+		limit = promptStopTimeout
 	}
 	begin := time.Now()
 	stopInOrder(t, limit, m.servers[before.leader-1])
@@ -193,7 +193,7 @@ func TestMixedQuorum(t *testing.T) {
 			direct.checkFeatures(t, test.kraftVersion)
 			checkReplication(t, direct, 1, 2, 3, 4)
 			if creating != nil {
-				c := carried{admin: []string{"--bootstrap-server", m.broker.node.brokerAddress()}}
+				c := brokerCluster{admin: []string{"--bootstrap-server", m.broker.node.brokerAddress()}}
 				c.checkTopics(t, creating.stop())
 			}
 			killServers(append(m.servers, m.broker)...)
@@ -261,11 +261,11 @@ func checkSameLogs(t *testing.T, nodes ...*node) {
 func TestStartedInKafkaQuorum(t *testing.T) {
 	t.Parallel()
 	const level = "4.4-IV2"
-	folder := t.TempDir()
-	controller := newNode(t, folder, 1, "controller", []string{"d1"}, manySnapshots...)
-	broker := newNode(t, folder, 2, "broker", []string{"d1", "d2"}).plaintext()
-	joining := newNode(t, folder, 3, "controller", []string{"d1"}, slices.Concat(manySnapshots, []string{autoJoin})...)
-	unformatted := newNode(t, folder, 4, "broker", []string{"d1"}).plaintext()
+	dir := t.TempDir()
+	controller := newNode(t, dir, 1, "controller", []string{"d1"}, manySnapshots...)
+	broker := newNode(t, dir, 2, "broker", []string{"d1", "d2"}).plaintext()
+	joining := newNode(t, dir, 3, "controller", []string{"d1"}, slices.Concat(manySnapshots, []string{autoJoin})...)
+	unformatted := newNode(t, dir, 4, "broker", []string{"d1"}).plaintext()
 	quorum := bootstrapServers(controller, joining)
 	byKafka.format(t, controller.write(t, quorum), "-r", level, "-s")
 	byKafka.format(t, broker.write(t, quorum), "-r", level)
@@ -310,7 +310,7 @@ func TestStartedInKafkaQuorum(t *testing.T) {
 	waiting.kill()
 
 	// The second voter stores the same as the first, and leads as soon as the first is removed.
-	stopInOrder(t, unhindered, late[0])
+	stopInOrder(t, promptStopTimeout, late[0])
 	for _, n := range []*node{controller, joining} {
 		waitSnapshotOfAll(t, n, controller, joining)
 	}

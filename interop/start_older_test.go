@@ -18,10 +18,10 @@ func TestOlderBrokers(t *testing.T) {
 
 func upgradeBrokers(t *testing.T, version string) {
 	older := engineOf(t, version)
-	folder := t.TempDir()
-	controllers := quorumOf(t, folder, 2)
-	old := newNode(t, folder, 3, "broker", []string{"d1", "d2"})
-	recent := newNode(t, folder, 4, "broker", []string{"d1"})
+	dir := t.TempDir()
+	controllers := quorumOf(t, dir, 2)
+	old := newNode(t, dir, 3, "broker", []string{"d1", "d2"})
+	recent := newNode(t, dir, 4, "broker", []string{"d1"})
 	for _, n := range []*node{old, recent} {
 		n.write(t, bootstrapServers(controllers...))
 	}
@@ -31,7 +31,7 @@ func upgradeBrokers(t *testing.T, version string) {
 	older.format(t, old)
 	byKstorage.format(t, recent)
 
-	c := &carried{servers: map[int]*server{}, admin: []string{"--bootstrap-server", recent.brokerAddress()}}
+	c := &brokerCluster{servers: map[int]*server{}, admin: []string{"--bootstrap-server", recent.brokerAddress()}}
 	c.start(t, ofKstorage, controllers...)
 	c.start(t, older, old)
 	c.start(t, ofKafka, recent)

@@ -60,15 +60,15 @@ func checkContents(t *testing.T, what string, got, want []string) {
 	}
 }
 
-// TestDirectoryChangesHands runs a controller of kstorage and one of Kafka on the same directory in turns, while a
+// TestEnginesShareDirectory runs a controller of kstorage and one of Kafka on the same directory in turns, while a
 // Kafka broker keeps its topics. Each continues where the other has stopped, and its next snapshot has everything that
 // the other's had.
-func TestDirectoryChangesHands(t *testing.T) {
+func TestEnginesShareDirectory(t *testing.T) {
 	t.Parallel()
 	const level = "4.4-IV2"
-	folder := t.TempDir()
-	controller := newNode(t, folder, 1, "controller", []string{"d1"}, manySnapshots...)
-	broker := newNode(t, folder, 2, "broker", []string{"d1", "d2"})
+	dir := t.TempDir()
+	controller := newNode(t, dir, 1, "controller", []string{"d1"}, manySnapshots...)
+	broker := newNode(t, dir, 2, "broker", []string{"d1", "d2"})
 	for _, n := range []*node{controller, broker} {
 		n.properties = append(n.properties, withACLs...)
 		n.properties = append(n.properties, "broker.heartbeat.interval.ms=300", "broker.session.timeout.ms=3000")
@@ -105,13 +105,13 @@ func TestDirectoryChangesHands(t *testing.T) {
 
 	// kstorage creates the cluster.
 	c := startAll(t, ofKstorage, controller)
-	founded := quiet(c...)
+	initial := quiet(c...)
 
 	// Kafka takes over and fills it.
 	c = startBoth()
 	waitSnapshotOfAll(t, controller, controller)
 	found := contents(t, controller)
-	for _, r := range founded {
+	for _, r := range initial {
 		if !slices.Contains(found, r) {
 			t.Errorf("Kafka has lost %s", r)
 		}
@@ -136,7 +136,7 @@ func TestDirectoryChangesHands(t *testing.T) {
 	produce()
 	filled := quiet(c...)
 	checkProducerIDs(t, filled, 1000)
-	if len(filled) < len(founded)+10 {
+	if len(filled) < len(initial)+10 {
 		t.Fatalf("the snapshot lacks something: %s", strings.Join(filled, "\n"))
 	}
 	// kstorage takes over.
@@ -157,7 +157,7 @@ func TestDirectoryChangesHands(t *testing.T) {
 		if r := admin(aclTool, "--list"); !strings.Contains(r.stdout, acl) {
 			t.Errorf("the ACL is missing: %s", r)
 		}
-		(&cluster{level: "4.4-IV2"}).checkLogins(t, broker)
+		(&cluster{level: "4.4-IV2"}).checkSCRAM(t, broker)
 	}
 	checkAll()
 	produce()

@@ -16,10 +16,10 @@ import (
 func TestToolsAskStarted(t *testing.T) {
 	t.Parallel()
 	const level = "4.4-IV2"
-	folder := t.TempDir()
-	voters := quorumOf(t, folder, 3, noElections)
-	joining := newNode(t, folder, 4, "controller", []string{"d1"})
-	broker := newNode(t, folder, 5, "broker", []string{"d1", "d2"}).plaintext()
+	dir := t.TempDir()
+	voters := quorumOf(t, dir, 3, noElections)
+	joining := newNode(t, dir, 4, "controller", []string{"d1"})
+	broker := newNode(t, dir, 5, "broker", []string{"d1", "d2"}).plaintext()
 	for _, v := range voters {
 		byKafka.format(t, v, "-r", level, "-I", initialControllers(voters...))
 	}
@@ -87,10 +87,10 @@ func TestToolsAskStarted(t *testing.T) {
 	change(direct, "VoterNotFoundException", remove...)
 	through.checkQuorum(t, left, []int{leader.id, 5})
 
-	stopInOrder(t, unhindered, servers[4])
+	stopInOrder(t, promptStopTimeout, servers[4])
 	retryKafkaTool(t, clusterTool, slices.Concat([]string{"unregister"}, direct.admin, []string{"--id", "5"})...)
 	state = waitQuorum(t, "a leader", append(voters, joining), anyLeader)
-	stopInOrder(t, unhindered, servers[state.leader-1])
+	stopInOrder(t, promptStopTimeout, servers[state.leader-1])
 	waitQuorum(t, "another leader", append(voters, joining), func(q quorumState) bool { return q.epoch > state.epoch })
 	killServers(servers...)
 	for _, s := range servers {
@@ -120,17 +120,17 @@ func (n *node) endpoint() string {
 
 var endpointLine = regexp.MustCompile(`(?m)^(\d+)\s+(\S+)\s+(\d+)\s`)
 
-// checkEndpoints waits until clients are told of these nodes alone. want is in ascending order.
+// checkEndpoints waits until the cluster lists only these nodes to clients. want is in ascending order.
 func checkEndpoints(t *testing.T, admin []string, want ...string) {
 	t.Helper()
-	eventually(t, "the nodes of which clients are told", func() error {
+	eventually(t, "the listed nodes", func() error {
 		r := retryKafkaTool(t, clusterTool, append([]string{"list-endpoints"}, admin...)...)
-		var told []string
+		var listed []string
 		for _, m := range endpointLine.FindAllStringSubmatch(r.stdout, -1) {
-			told = append(told, strings.Join(m[1:], " "))
+			listed = append(listed, strings.Join(m[1:], " "))
 		}
-		if slices.Sort(told); !slices.Equal(told, want) {
-			return fmt.Errorf("%q, not %q: %s", told, want, r)
+		if slices.Sort(listed); !slices.Equal(listed, want) {
+			return fmt.Errorf("%q, not %q: %s", listed, want, r)
 		}
 		return nil
 	})

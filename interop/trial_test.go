@@ -13,7 +13,7 @@ import (
 type trial struct {
 	settings [][2]string       // keys and values of the configuration; the last value of a key counts
 	config   string            // the text of server.properties
-	before   map[string]string // path: content; a path that ends in a slash is a folder
+	before   map[string]string // path: content; a path that ends in a slash is a directory
 	args     []string
 
 	clusterID  string // of args
@@ -32,7 +32,7 @@ type choice struct {
 func newTrial(random *rand.Rand, work string) trial {
 	c := choice{Rand: random, trial: trial{before: map[string]string{}}, rare: []int{50, 15, 5}[random.IntN(3)]}
 	c.configure(work)
-	c.fillFolder()
+	c.fillDirs()
 	c.commandLine(work)
 	return c.trial
 }
@@ -123,8 +123,8 @@ func (c *choice) configure(work string) {
 	c.config = b.String()
 }
 
-// fillFolder sometimes puts files into the directories.
-func (c *choice) fillFolder() {
+// fillDirs sometimes puts files into the directories.
+func (c *choice) fillDirs() {
 	meta := func(lines ...string) string {
 		head, end := c.pick("#\n#Mon Jan 01 00:00:00 UTC 2024\n", ""), c.pick("\n", "\r\n")
 		return head + strings.Join(lines, end) + c.pick(end, "")

@@ -38,7 +38,7 @@ func renameAndStopVoter(t *testing.T, leads, follows engine) {
 	startAll(t, leads, nodes[0])
 	running := startAll(t, follows, renamed)
 	quorum := func(args string) result {
-		return kstorage(t, other.folder(), nil,
+		return kstorage(t, other.dir(), nil,
 			strings.Fields("quorum --bootstrap-controller "+nodes[0].controllerAddress()+" "+args)...)
 	}
 	eventually(t, "the new address", func() error {

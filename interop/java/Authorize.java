@@ -32,7 +32,7 @@ import org.apache.kafka.server.authorizer.AuthorizationResult;
  * <pre>
  * rules   super.users  allow.everyone.if.no.acl.found            begins anew, without ACLs
  * acl     type  pattern  operation  permission  name  principal  host
- * ask     type  operation  name  principal  address              answers true or false
+ * ask     type  operation  name  principal  address              prints true or false
  * any     type  operation  principal  address                    the same, for any resource of the type
  * </pre>
  */

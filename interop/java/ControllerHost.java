@@ -89,21 +89,21 @@ import scala.collection.immutable.Map.Map1;
 
 /**
  * Apache Kafka's active controller in this process: QuorumController behind ControllerApis, as a controller node has
- * them. Its log is a list in memory that commits at once, and its clock moves when it is told to. The dice that place
- * replicas are new for each request: their seed is the end of the log.
+ * them. Its log is a list in memory that commits at once, and its clock moves only on command. The random source that
+ * places replicas is seeded for each request, with the end offset of the log.
  *
- * <p>Commands come on standard input, and each one is answered on standard output. Numbers are big endian. "bytes" and
+ * <p>Commands come on standard input, and each one gets a reply on standard output. Numbers are big endian. "bytes" and
  * "text" are their length in 4 bytes and that many bytes; "list" is a count in 4 bytes and that many "bytes".
  *
  * <pre>
  * 0 start    time in milliseconds (8), text: the node's properties, list: the records with which the cluster begins
  * 1 time     time in milliseconds (8), a broker whose session may have ended (4; 0 for none)
  * 2 request  bytes: what a client sends, without the size in front
- * 3 failover time in milliseconds (8): the controller loses its office and gets it again
+ * 3 failover time in milliseconds (8): the controller resigns and becomes active again
  * </pre>
  *
- * The answer is bytes, namely the response with its header (none if there is none, or if the connection is closed), and
- * a list of the records that were appended since the last answer, as the log has them.
+ * The reply is bytes, namely the response with its header (none if there is none, or if the connection is closed), and
+ * a list of the records that were appended since the last reply, as the log has them.
  */
 public final class ControllerHost {
     private static final long LIMIT_SECONDS = 60;
@@ -209,7 +209,7 @@ public final class ControllerHost {
     }
 
     private final Log log = new Log();
-    private final Random dice = new Random();
+    private final Random random = new Random();
     private final BlockingQueue<byte[]> responses = new ArrayBlockingQueue<>(1);
     private final KRaftMetadataCache cache = new KRaftMetadataCache(1, log::kraftVersion);
     private final QuorumController controller;
@@ -238,7 +238,7 @@ public final class ControllerHost {
             .setConfigSchema(KafkaRaftServer.configSchema())
             .setConfigurationValidator(new ControllerConfigurationValidator(config))
             .setStaticConfig(config.originals())
-            .setReplicaPlacer(new StripedReplicaPlacer(dice))
+            .setReplicaPlacer(new StripedReplicaPlacer(random))
             .setBootstrapMetadata(BootstrapMetadata.fromRecords(first, "test"))
             .setDefaultReplicationFactor((short) config.defaultReplicationFactor())
             .setDefaultNumPartitions(config.numPartitions())
@@ -289,7 +289,7 @@ public final class ControllerHost {
         RequestContext context = new RequestContext(header, "", InetAddress.getLoopbackAddress(), Optional.empty(),
             new KafkaPrincipal(KafkaPrincipal.USER_TYPE, user), new ListenerName("CONTROLLER"), SecurityProtocol.SSL,
             ClientInformation.EMPTY, false, Optional.of(new DefaultKafkaPrincipalBuilder(null, null)));
-        dice.setSeed(log.logEndOffset());
+        random.setSeed(log.logEndOffset());
         apis.handle(new Request(0, context, CLOCK.nanoseconds(), MemoryPool.NONE, buffer, requestMetrics),
             RequestLocal.noCaching());
         byte[] response = responses.poll(LIMIT_SECONDS, TimeUnit.SECONDS);
@@ -395,7 +395,7 @@ public final class ControllerHost {
             l.handleLeaderChange(leader);
         }
 
-        /** Lets the leader change to nobody and back. */
+        /** Reports an epoch without a leader, and then this node as the leader. */
         void elect() {
             listener.handleLeaderChange(new LeaderAndEpoch(OptionalInt.empty(), leader.epoch() + 1));
             leader = new LeaderAndEpoch(OptionalInt.of(1), leader.epoch() + 2);

@@ -18,7 +18,7 @@ import java.util.concurrent.LinkedBlockingQueue;
  *
  * <p>{@code InteropHost tools} runs main methods of Kafka's tools one after another in this JVM, because starting one
  * costs half a second and running one a few milliseconds. A request on standard input is a count and that many
- * strings: the class and its arguments. The answer on standard output is the exit code and two strings: what the tool
+ * strings: the class and its arguments. The reply on standard output is the exit code and two strings: what the tool
  * printed on its standard output and on its standard error. Numbers are 4 bytes, big endian; a string is its length in
  * bytes and UTF-8. The log goes to the real standard error.
  *

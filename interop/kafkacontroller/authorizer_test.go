@@ -14,7 +14,7 @@ import (
 	"kstorage/interop/kafkajars"
 )
 
-// TestAuthorizer asks StandardAuthorizer and ours the same questions. -record keeps its answers in
+// TestAuthorizer asks StandardAuthorizer and ours the same questions. -record keeps Kafka's decisions in
 // internal/acl/testdata.
 func TestAuthorizer(t *testing.T) {
 	_, jars, err := kafkajars.Get("../pom.xml")
@@ -30,7 +30,7 @@ func TestAuthorizer(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, failure.Bytes())
 	}
-	answers := strings.Fields(string(out))
+	results := strings.Fields(string(out))
 	var ours oracle.Authorizer
 	for i, line := range lines {
 		got, err := ours.Answer(line)
@@ -40,11 +40,11 @@ func TestAuthorizer(t *testing.T) {
 		if got == "" {
 			continue
 		}
-		if got != answers[0] {
+		if got != results[0] {
 			t.Errorf("line %d: %s: ours says %s", i+1, line, got)
 		}
-		lines[i] += "\t" + answers[0]
-		answers = answers[1:]
+		lines[i] += "\t" + results[0]
+		results = results[1:]
 	}
 	if *recordFlag {
 		const file = "../../internal/acl/testdata/answers.tsv"

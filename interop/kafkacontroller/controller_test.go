@@ -90,10 +90,10 @@ const (
 )
 
 func newRun(host *Host, level features.MetadataVersion, seed uint64) *run {
-	dice := rand.New(rand.NewPCG(seed, 0))
-	r := &run{host: host, cluster: oracle.NewCluster(level, oracle.SomeSettings(dice)...)}
+	random := rand.New(rand.NewPCG(seed, 0))
+	r := &run{host: host, cluster: oracle.NewCluster(level, oracle.SomeSettings(random)...)}
 	for range *requestsFlag {
-		r.seeds = append(r.seeds, dice.Uint64()&^silent)
+		r.seeds = append(r.seeds, random.Uint64()&^silent)
 	}
 	return r
 }

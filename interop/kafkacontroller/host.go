@@ -20,13 +20,13 @@ import (
 
 // Host is the JVM. It has one controller at a time.
 type Host struct {
-	classes string // a temporary folder
+	classes string // a temporary directory
 	jvm     *cluster.Process
 	to      io.WriteCloser
 	from    *bufio.Reader
 }
 
-// Start starts a JVM. interop is the path of the folder with pom.xml.
+// Start starts a JVM. interop is the path of the directory with pom.xml.
 func Start(interop string) (*Host, error) {
 	_, jars, err := kafkajars.Get(filepath.Join(interop, "pom.xml"))
 	if err != nil {

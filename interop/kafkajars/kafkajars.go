@@ -1,8 +1,8 @@
-// Package kafkajars fetches the jars of Apache Kafka with Maven, once per version, into the user's cache folder.
+// Package kafkajars fetches the jars of Apache Kafka with Maven, once per version, into the user's cache directory.
 // Environment variables change the defaults:
 //
 //	INTEROP_KAFKA  the version (default: the one in pom.xml)
-//	INTEROP_CACHE  the folder for the jars (default: kstorage in the user's cache folder)
+//	INTEROP_CACHE  the directory for the jars (default: kstorage in the user's cache directory)
 package kafkajars
 
 import (
@@ -17,34 +17,34 @@ import (
 	"strconv"
 )
 
-// Get returns the version of Kafka and the folder with its jars and their dependencies. It fetches them if they are
+// Get returns the version of Kafka and the directory with its jars and their dependencies. It fetches them if they are
 // not there. pom is the path of the pom.xml that names them. An error says what is missing on this machine.
-func Get(pom string) (version, folder string, err error) {
+func Get(pom string) (version, dir string, err error) {
 	if version, err = versionOf(pom); err != nil {
 		return "", "", err
 	}
-	folder, err = Version(pom, version)
-	return version, folder, err
+	dir, err = Version(pom, version)
+	return version, dir, err
 }
 
 // Version is Get for the given version of Kafka.
-func Version(pom, version string) (folder string, err error) {
+func Version(pom, version string) (dir string, err error) {
 	cache := os.Getenv("INTEROP_CACHE")
 	if cache == "" {
 		user, err := os.UserCacheDir()
 		if err != nil {
-			return "", fmt.Errorf("find a cache folder for Kafka's jars (INTEROP_CACHE sets one): %w", err)
+			return "", fmt.Errorf("find a cache directory for Kafka's jars (INTEROP_CACHE sets one): %w", err)
 		}
 		cache = filepath.Join(user, "kstorage")
 	}
-	folder = filepath.Join(cache, "kafka-"+version)
+	dir = filepath.Join(cache, "kafka-"+version)
 	err = checkJava()
-	if _, missing := os.Stat(folder); missing != nil {
+	if _, missing := os.Stat(dir); missing != nil {
 		if err = errors.Join(err, checkMaven()); err == nil {
-			err = fetch(pom, version, folder)
+			err = fetch(pom, version, dir)
 		}
 	}
-	return folder, err
+	return dir, err
 }
 
 func versionOf(pom string) (string, error) {
@@ -63,7 +63,7 @@ func versionOf(pom string) (string, error) {
 }
 
 func checkJava() error {
-	const fix = "install a JDK, version 17 or newer, and put its bin folder on the PATH " +
+	const fix = "install a JDK, version 17 or newer, and put its bin directory on the PATH " +
 		"(Debian: apt-get install openjdk-17-jdk-headless)"
 	if _, err := exec.LookPath("java"); err != nil {
 		return fmt.Errorf("no java on the PATH: %s", fix)
@@ -89,18 +89,18 @@ func checkMaven() error {
 	return nil
 }
 
-// fetch fills the folder. Maven first puts the jars into a temporary folder beside it. So the folder exists only when
+// fetch fills dir. Maven first puts the jars into a temporary directory beside it. So dir exists only when
 // it is complete, and two runs at the same time do no harm.
-func fetch(pom, version, folder string) error {
-	if err := os.MkdirAll(filepath.Dir(folder), 0o755); err != nil {
+func fetch(pom, version, dir string) error {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
 	}
-	partial, err := os.MkdirTemp(filepath.Dir(folder), "partial-")
+	partial, err := os.MkdirTemp(filepath.Dir(dir), "partial-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(partial)
-	fmt.Fprintf(os.Stderr, "fetching Apache Kafka %s with Maven into %s\n", version, folder)
+	fmt.Fprintf(os.Stderr, "fetching Apache Kafka %s with Maven into %s\n", version, dir)
 	mvn := exec.Command("mvn", "-q", "-B", "-f", pom, "-Dkafka.version="+version,
 		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+partial)
 	if out, err := mvn.CombinedOutput(); err != nil {
@@ -109,7 +109,7 @@ func fetch(pom, version, folder string) error {
 	if err := os.Chmod(partial, 0o755); err != nil {
 		return err
 	}
-	if err := os.Rename(partial, folder); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := os.Rename(partial, dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil

@@ -21,9 +21,9 @@ var scripts = map[string]string{
 	"kafka-topics.sh":           "org.apache.kafka.tools.TopicCommand",
 }
 
-// WriteScripts writes scripts into folder, with the names of those in the bin folder of a Kafka distribution. They run
-// classes of the folder jars. logConfig is the path of log4j2.properties, for which they set interop.log.level.
-func WriteScripts(folder, jars, logConfig string) error {
+// WriteScripts writes scripts into dir, with the names of those in the bin directory of a Kafka distribution. They run
+// classes of the directory jars. logConfig is the path of log4j2.properties, for which they set interop.log.level.
+func WriteScripts(dir, jars, logConfig string) error {
 	for name, class := range scripts {
 		level := "error"
 		if class == "kafka.Kafka" {
@@ -32,7 +32,7 @@ func WriteScripts(folder, jars, logConfig string) error {
 		text := fmt.Sprintf("#!/bin/sh\nexec java "+QuickJVM+" "+
 			"'-Dlog4j2.configurationFile=%s' -Dinterop.log.level=%s -cp '%s/*' %s \"$@\"\n",
 			logConfig, level, jars, class)
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o755); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
 			return err
 		}
 	}

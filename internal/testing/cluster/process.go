@@ -22,12 +22,12 @@ var Trace = regexp.MustCompile(`(?m)^panic: |^goroutine `)
 type Process struct {
 	name  string
 	cmd   *exec.Cmd
-	ended chan struct{}
+	ended chan struct{} // closed when the process has ended and its log is complete
 
-	mu    sync.Mutex
-	lines []string
+	mu    sync.Mutex    // guards the fields below
+	lines []string      // the complete lines of the log; only appended to
 	rest  string        // an unfinished line
-	more  chan struct{} // closed when the log grows
+	more  chan struct{} // closed and replaced when the log grows
 }
 
 // Start starts cmd. Output that cmd does not redirect goes to the log, and to copies.
@@ -41,7 +41,7 @@ func Start(name string, cmd *exec.Cmd, copies ...io.Writer) (*Process, error) {
 		return nil, err
 	}
 	go func() {
-		cmd.Wait() //nolint:errcheck // ProcessState has the result
+		cmd.Wait() // ProcessState has the result
 		close(p.ended)
 	}()
 	return p, nil
@@ -128,7 +128,7 @@ func (p *Process) Signal(signal syscall.Signal) error {
 
 // Quit sends a signal and waits until the process has shut down with exit code 0.
 func (p *Process) Quit(signal syscall.Signal) error {
-	p.Signal(signal) //nolint:errcheck // End reports it if the process has ended
+	p.Signal(signal) // End reports it if the process has ended
 	code, err := p.End()
 	if err == nil && code != 0 {
 		err = p.Fault("ended with exit code %d after %v", code, signal)
@@ -164,7 +164,7 @@ func (p *Process) Ended() bool {
 
 // Kill kills the process if it is still running.
 func (p *Process) Kill() {
-	p.Signal(syscall.SIGKILL) //nolint:errcheck // it may have ended
+	p.Signal(syscall.SIGKILL) // it may have ended
 	<-p.ended
 }
 

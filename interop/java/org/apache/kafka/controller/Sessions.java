@@ -9,7 +9,7 @@ import org.apache.kafka.metadata.BrokerRegistration;
 
 /**
  * Lets a controller look at the session of one broker. By itself it looks at all of them from time to time, and takes
- * the first one that has ended in the order of a hash map. A test could not tell when it fences whom.
+ * the first one that has ended in the order of a hash map. A test could not predict which broker it fences when.
  */
 public final class Sessions {
     private Sessions() { }

@@ -38,7 +38,7 @@ func checkHealthy(t *testing.T, nodes ...*node) {
 		args = append(args, n.metadata)
 	}
 	for range 20 {
-		if r := kstorage(t, nodes[0].folder(), nil, args...); r.exit != 0 {
+		if r := kstorage(t, nodes[0].dir(), nil, args...); r.exit != 0 {
 			t.Fatal(r)
 		}
 	}
@@ -53,7 +53,7 @@ func from(nodes ...*node) (args []string) {
 }
 
 // start starts nodes at the same time and waits until all have started.
-func (c *carried) start(t *testing.T, e engine, nodes ...*node) {
+func (c *brokerCluster) start(t *testing.T, e engine, nodes ...*node) {
 	t.Helper()
 	for _, s := range startAll(t, e, nodes...) {
 		c.servers[s.node.id] = s
@@ -65,7 +65,7 @@ func addControllers(t *testing.T, controllers []*node, observers ...*node) {
 	t.Helper()
 	waitFollowing(t, controllers[:1], observers...)
 	for _, n := range observers {
-		r := kstorage(t, n.folder(), nil, "quorum", "--bootstrap-controller", controllers[0].controllerAddress(),
+		r := kstorage(t, n.dir(), nil, "quorum", "--bootstrap-controller", controllers[0].controllerAddress(),
 			"add-controller", "--config", n.config)
 		if r.exit != 0 {
 			t.Fatal(r)
@@ -136,8 +136,9 @@ func producerID(t *testing.T, broker *node) int64 {
 	return id
 }
 
-// wayBack runs the commands of docs/disaster-recovery.md after a mistaken recovery. copies is a folder for the copies.
-func wayBack(t *testing.T, broker, controller *node, copies string) {
+// undoRecovery runs the commands of docs/disaster-recovery.md after a mistaken recovery. The copies go into the
+// directory copies.
+func undoRecovery(t *testing.T, broker, controller *node, copies string) {
 	t.Helper()
 	_, section, _ := strings.Cut(readFile(t, "../docs/disaster-recovery.md"),
 		"\n## If a broker stops after the recovery\n")
@@ -154,20 +155,20 @@ func wayBack(t *testing.T, broker, controller *node, copies string) {
 	}
 }
 
-// TestWorstNight takes most of the controllers from a cluster of Apache Kafka, under traffic, and recovers it. The
+// TestDisasterRecovery takes a majority of the controllers from a Kafka cluster, under traffic, and recovers it. The
 // brokers go on without a restart, and nothing is lost. Later, the controllers get new addresses.
-func TestWorstNight(t *testing.T) {
+func TestDisasterRecovery(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	controllers := quorumOf(t, folder, 3)
+	dir := t.TempDir()
+	controllers := quorumOf(t, dir, 3)
 	bootstrap := bootstrapServers(controllers...)
 	for _, n := range controllers {
 		byKstorage.format(t, n, "-I", initialControllers(controllers...))
 	}
 	moved := freePorts(t, 3) // where the controllers will be in the end
-	c := &carried{engine: ofKafka, controllers: controllers, servers: map[int]*server{}}
+	c := &brokerCluster{engine: ofKafka, controllers: controllers, servers: map[int]*server{}}
 	for id := 4; id <= 5; id++ {
-		b := newNode(t, folder, id, "broker", []string{"d1"}, "controller.quorum.fetch.timeout.ms=500",
+		b := newNode(t, dir, id, "broker", []string{"d1"}, "controller.quorum.fetch.timeout.ms=500",
 			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 			"share.coordinator.state.topic.num.partitions=1")
 		byKstorage.format(t, b.write(t, fmt.Sprintf("%s,%s:%d", bootstrap, host, moved[0])))
@@ -198,7 +199,7 @@ func TestWorstNight(t *testing.T) {
 	waitQuorum(t, "a recovered quorum", controllers[:1], func(q quorumState) bool {
 		return q.epoch > recovered && len(q.voters) == 1 && q.voters[0].id == 1
 	})
-	goesOn(t, "the recovery", traffic)
+	awaitTraffic(t, "the recovery", traffic)
 	commit()
 	checkRecords(t, c.brokers[0], "late", 3)
 	c.create(t, "recovered", twice)
@@ -241,7 +242,7 @@ func TestWorstNight(t *testing.T) {
 	}
 	recoverOn(t, first, 0, "Recovered.", append(from(slices.Concat(others, c.brokers)...), "--cluster-id", clusterID)...)
 	c.start(t, ofKstorage, first)
-	goesOn(t, "the controllers have moved", traffic)
+	awaitTraffic(t, "the controllers have moved", traffic)
 	c.start(t, ofKstorage, others...)
 	addControllers(t, controllers, others...)
 	c.create(t, "moved", twice)
@@ -255,15 +256,15 @@ func TestWorstNight(t *testing.T) {
 // and keeps its data, and there is a way back. The voters are in the configuration, and two of them are brokers, too.
 func TestMistakenRecovery(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	dirs := []string{"d1"}
-	first, second := newNode(t, folder, 1, "broker,controller", dirs), newNode(t, folder, 2, "broker,controller", dirs)
-	third, broker := newNode(t, folder, 3, "controller", dirs), newNode(t, folder, 4, "broker", dirs)
+	first, second := newNode(t, dir, 1, "broker,controller", dirs), newNode(t, dir, 2, "broker,controller", dirs)
+	third, broker := newNode(t, dir, 3, "controller", dirs), newNode(t, dir, 4, "broker", dirs)
 	controllers := []*node{first, second, third}
 	for _, n := range []*node{first, second, third, broker} {
 		byKstorage.format(t, n.write(t, staticVoters(controllers...)))
 	}
-	c := &carried{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
+	c := &brokerCluster{servers: map[int]*server{}, admin: []string{"--bootstrap-server", broker.brokerAddress()}}
 	c.start(t, ofKafka, first, second, broker)
 	c.start(t, ofKstorage, third)
 	c.create(t, "shared", "--replica-assignment 2:1,2:1")
@@ -297,7 +298,7 @@ func TestMistakenRecovery(t *testing.T) {
 	if after := topicData(t, broker); !slices.Equal(after, data) || len(data) != 2 {
 		t.Errorf("the broker that has stopped had\n%q\nand has\n%q", data, after)
 	}
-	stopped := filepath.Join(folder, "stopped")
+	stopped := filepath.Join(dir, "stopped")
 	if err := os.CopyFS(stopped, os.DirFS(broker.metadata)); err != nil {
 		t.Fatal(err)
 	}
@@ -318,7 +319,7 @@ func TestMistakenRecovery(t *testing.T) {
 		t.Fatal(err)
 	}
 	copies := t.TempDir()
-	wayBack(t, broker, first, copies)
+	undoRecovery(t, broker, first, copies)
 	recoverOn(t, first, 0, "Recovered.", "--from", filepath.Join(copies, "kafka4"), "--lost", "2",
 		"--cluster-id", clusterID)
 	c.start(t, ofKafka, first, broker)

@@ -14,56 +14,56 @@ import (
 	"kstorage/metaprops"
 )
 
-var rounds = flag.Int("rounds", 1, "how often TestFounding founds each cluster")
+var rounds = flag.Int("rounds", 1, "how often TestNewCluster bootstraps each cluster")
 
-// founder is a voter of a new cluster.
-type founder struct {
+// initialVoter is a voter of a new cluster.
+type initialVoter struct {
 	engine engine
-	format []string // options; nil: nobody formats it
+	format []string // options; nil: it starts unformatted
 	late   bool     // it starts when the others run or wait
 }
 
 var (
-	kafkaWithID = founder{engine: ofKafka, format: slices.Concat([]string{"-t", clusterID}, scram)}
-	withID      = founder{engine: ofKstorage, format: slices.Concat([]string{"-t", clusterID}, scram)}
-	withoutID   = founder{engine: ofKstorage, format: scram}
-	unformatted = founder{engine: ofKstorage}
+	kafkaWithID = initialVoter{engine: ofKafka, format: slices.Concat([]string{"-t", clusterID}, scram)}
+	withID      = initialVoter{engine: ofKstorage, format: slices.Concat([]string{"-t", clusterID}, scram)}
+	withoutID   = initialVoter{engine: ofKstorage, format: scram}
+	unformatted = initialVoter{engine: ofKstorage}
 )
 
-func late(f founder) founder {
+func late(f initialVoter) initialVoter {
 	f.late = true
 	return f
 }
 
-// TestFounding founds clusters whose voters were formatted in different ways, or not at all. A majority that can go
-// together founds its cluster. The others end with an error. What it says brings them back.
+// TestNewCluster bootstraps clusters whose voters were formatted in different ways, or not at all. A majority that was
+// formatted alike bootstraps the cluster. The others end with an error, whose advice brings them back.
 //
-//	go test -tags interop -run TestFounding -parallel 8 ./interop -args -rounds 100
-func TestFounding(t *testing.T) {
+//	go test -tags interop -run TestNewCluster -parallel 8 ./interop -args -rounds 100
+func TestNewCluster(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name     string
-		founders []founder
-		together int // so many of them found the cluster, the first ones
+		voters   []initialVoter
+		together int // how many of the first voters bootstrap the cluster
 	}{
-		{"two with an id and one without", []founder{withID, withID, withoutID}, 2},
-		{"two with an id and one without that starts late", []founder{withID, withID, late(withoutID)}, 2},
-		{"one with an id and two without", []founder{withoutID, withoutID, withID}, 2},
-		{"all without an id", []founder{withoutID, withoutID, withoutID}, 3},
-		{"none formatted", []founder{unformatted, unformatted, unformatted}, 3},
-		{"one formatted", []founder{withoutID, unformatted, unformatted}, 3},
-		{"one formatted that starts late", []founder{late(withoutID), unformatted, unformatted}, 3},
-		{"one formatted and another one starts late", []founder{withoutID, unformatted, late(unformatted)}, 3},
+		{"two with an id and one without", []initialVoter{withID, withID, withoutID}, 2},
+		{"two with an id and one without that starts late", []initialVoter{withID, withID, late(withoutID)}, 2},
+		{"one with an id and two without", []initialVoter{withoutID, withoutID, withID}, 2},
+		{"all without an id", []initialVoter{withoutID, withoutID, withoutID}, 3},
+		{"none formatted", []initialVoter{unformatted, unformatted, unformatted}, 3},
+		{"one formatted", []initialVoter{withoutID, unformatted, unformatted}, 3},
+		{"one formatted that starts late", []initialVoter{late(withoutID), unformatted, unformatted}, 3},
+		{"one formatted and another one starts late", []initialVoter{withoutID, unformatted, late(unformatted)}, 3},
 		// It starts first, because a JVM takes seconds.
-		{"two Kafka and one without an id", []founder{kafkaWithID, kafkaWithID, withoutID}, 2},
+		{"two Kafka and one without an id", []initialVoter{kafkaWithID, kafkaWithID, withoutID}, 2},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			for round := range *rounds {
 				t.Run(fmt.Sprint(round), func(t *testing.T) {
 					t.Parallel()
-					f := newFounding(t, round, test.founders...)
-					id := f.found(t, test.together)
+					f := formatCluster(t, round, test.voters...)
+					id := f.bootstrap(t, test.together)
 					for i := test.together; i < len(f.nodes); i++ {
 						f.join(t, i, id)
 					}
@@ -74,51 +74,51 @@ func TestFounding(t *testing.T) {
 	}
 }
 
-// founding is a new cluster.
-type founding struct {
-	founders []founder
-	nodes    []*node
-	servers  []*server
+// newCluster is a new cluster.
+type newCluster struct {
+	voters  []initialVoter
+	nodes   []*node
+	servers []*server
 }
 
-// newFounding formats the voters. Their ids change with each round, because ids matter in elections.
-func newFounding(t *testing.T, round int, founders ...founder) *founding {
+// formatCluster formats the voters. Their ids change with each round, because ids matter in elections.
+func formatCluster(t *testing.T, round int, voters ...initialVoter) *newCluster {
 	t.Helper()
-	f := &founding{founders, quorumOf(t, t.TempDir(), len(founders)), nil}
+	f := &newCluster{voters, quorumOf(t, t.TempDir(), len(voters)), nil}
 	first := round % len(f.nodes)
 	f.nodes = slices.Concat(f.nodes[first:], f.nodes[:first])
 	f.servers = make([]*server, len(f.nodes))
 	for i, n := range f.nodes {
 		n.write(t, staticVoters(f.nodes...))
-		if founders[i].format != nil {
-			f.format(t, i, founders[i].format...)
+		if voters[i].format != nil {
+			f.format(t, i, voters[i].format...)
 		}
 	}
 	return f
 }
 
-func (f *founding) format(t *testing.T, i int, options ...string) {
+func (f *newCluster) format(t *testing.T, i int, options ...string) {
 	t.Helper()
-	if r := f.founders[i].engine.run(t, f.nodes[i], "format", options...); r.exit != 0 {
+	if r := f.voters[i].engine.run(t, f.nodes[i], "format", options...); r.exit != 0 {
 		t.Fatal(r)
 	}
 }
 
-func (f *founding) start(t *testing.T, i int) {
+func (f *newCluster) start(t *testing.T, i int) {
 	t.Helper()
-	f.servers[i] = f.founders[i].engine.start(t, f.nodes[i])
+	f.servers[i] = f.voters[i].engine.start(t, f.nodes[i])
 }
 
-// found starts the voters and waits until the first ones have founded the cluster. It returns the id of the cluster.
-func (f *founding) found(t *testing.T, together int) string {
+// bootstrap starts the voters and waits until the first ones have bootstrapped the cluster. It returns the cluster id.
+func (f *newCluster) bootstrap(t *testing.T, together int) string {
 	t.Helper()
-	for i, founder := range f.founders {
-		if !founder.late {
+	for i, v := range f.voters {
+		if !v.late {
 			f.start(t, i)
 		}
 	}
-	for i, founder := range f.founders {
-		if !founder.late {
+	for i, v := range f.voters {
+		if !v.late {
 			continue
 		}
 		for _, s := range f.servers {
@@ -142,7 +142,7 @@ func (f *founding) found(t *testing.T, together int) string {
 }
 
 // loseDisk empties the directories of a voter that has ended.
-func (f *founding) loseDisk(t *testing.T, i int) {
+func (f *newCluster) loseDisk(t *testing.T, i int) {
 	t.Helper()
 	for _, dir := range f.nodes[i].dirs {
 		if err := os.RemoveAll(dir); err != nil {
@@ -152,7 +152,7 @@ func (f *founding) loseDisk(t *testing.T, i int) {
 }
 
 // join waits until a voter ends, because it has another cluster id or none, and brings it back.
-func (f *founding) join(t *testing.T, i int, id string) {
+func (f *newCluster) join(t *testing.T, i int, id string) {
 	t.Helper()
 	n := f.nodes[i]
 	if text := f.servers[i].endsByItself(t); !strings.Contains(text, "cluster id") {
@@ -172,16 +172,16 @@ func (f *founding) join(t *testing.T, i int, id string) {
 }
 
 // check takes the disk from the leader, and then starts all nodes again. The cluster must go on and lose nothing.
-func (f *founding) check(t *testing.T, id string) {
+func (f *newCluster) check(t *testing.T, id string) {
 	t.Helper()
-	founded := waitQuorum(t, "a leader", f.nodes, anyLeader)
-	lost := slices.IndexFunc(f.nodes, func(n *node) bool { return n.id == founded.leader })
+	initial := waitQuorum(t, "a leader", f.nodes, anyLeader)
+	lost := slices.IndexFunc(f.nodes, func(n *node) bool { return n.id == initial.leader })
 	f.servers[lost].kill()
 	f.loseDisk(t, lost)
 	f.start(t, lost)
 	text := f.servers[lost].endsByItself(t)
-	if f.founders[lost].engine.name == ofKstorage.name && !strings.Contains(text, "this voter has an empty disk") {
-		t.Errorf("node %d ended without a word about its disk:\n%s", founded.leader, text)
+	if f.voters[lost].engine.name == ofKstorage.name && !strings.Contains(text, "this voter has an empty disk") {
+		t.Errorf("node %d ended without a word about its disk:\n%s", initial.leader, text)
 	}
 	waitCommit(t, f.nodes)
 	f.format(t, lost, "-t", id)
@@ -198,13 +198,13 @@ func (f *founding) check(t *testing.T, id string) {
 	}
 	waitFollowing(t, f.nodes, f.nodes...)
 	killServers(f.servers...)
-	checkKept(t, []quorumState{founded, full}, f.nodes...)
+	checkKept(t, []quorumState{initial, full}, f.nodes...)
 	checkSameLogs(t, f.nodes...)
 	for _, n := range f.nodes {
 		if got := clusterIDOf(t, n); got != id {
 			t.Errorf("node %d has the cluster id %q, not %q", n.id, got, id)
 		}
-		if slices.ContainsFunc(f.founders, func(f founder) bool { return f.format != nil }) {
+		if slices.ContainsFunc(f.voters, func(f initialVoter) bool { return f.format != nil }) {
 			checkUsers(t, n)
 		}
 	}
@@ -235,13 +235,13 @@ func clusterIDOf(t *testing.T, n *node) string {
 	return p.ClusterID
 }
 
-// TestKafkaFoundsWithoutAsking: a server of Apache Kafka founds a cluster whose other two voters cannot learn the id.
+// TestKafkaBootstrapsWithoutChecks: a Kafka server bootstraps a cluster whose other two voters cannot learn the id.
 // They end, and come back with the id and their logs.
-func TestKafkaFoundsWithoutAsking(t *testing.T) {
+func TestKafkaBootstrapsWithoutChecks(t *testing.T) {
 	t.Parallel()
-	f := newFounding(t, 0, kafkaWithID, withoutID, withoutID)
+	f := formatCluster(t, 0, kafkaWithID, withoutID, withoutID)
 	f.start(t, 0)
-	for i := 1; i < len(f.nodes); i++ { // one after the other: two together can found a cluster without Kafka
+	for i := 1; i < len(f.nodes); i++ { // one after the other: two together can bootstrap a cluster without Kafka
 		f.start(t, i)
 		f.servers[i].endsByItself(t)
 	}
@@ -252,7 +252,7 @@ func TestKafkaFoundsWithoutAsking(t *testing.T) {
 	f.check(t, clusterID)
 }
 
-// TestLateKafkaVoter: two voters have founded the cluster at the level that Apache Kafka cannot read. Its server, the
+// TestLateKafkaVoter: two voters have bootstrapped the cluster at the level that Kafka cannot read. A Kafka server, the
 // third voter, gets no records, and lives on.
 func TestLateKafkaVoter(t *testing.T) {
 	t.Parallel()

@@ -14,36 +14,36 @@ import (
 	"kstorage/internal/testing/oracle"
 )
 
-var recordRights = flag.Bool("record-rights", false,
-	"keep what a broker answers whom in internal/apis/testdata/access-broker.txt")
+var recordAccess = flag.Bool("record-access", false,
+	"record a broker's responses to each user in internal/apis/testdata/access-broker.txt")
 
-// TestRightsAtBrokers asks a broker of Apache Kafka in the name of users with different rights.
-func TestRightsAtBrokers(t *testing.T) {
+// TestACLsAtBrokers sends requests to a Kafka broker as users with different ACLs.
+func TestACLsAtBrokers(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	certificates(t, folder, "authority")
-	certificates(t, folder, "node", "node", host)
-	n := newNode(t, folder, 1, "broker,controller", []string{"d1"}, "auto.create.topics.enable=false",
+	dir := t.TempDir()
+	certificates(t, dir, "authority")
+	certificates(t, dir, "node", "node", host)
+	n := newNode(t, dir, 1, "broker,controller", []string{"d1"}, "auto.create.topics.enable=false",
 		"transaction.state.log.min.isr=1",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:admin;User:node",
 		"listener.security.protocol.map=PLAINTEXT:SSL,SASL:PLAINTEXT,CONTROLLER:SSL",
-		"ssl.keystore.type=PEM", "ssl.keystore.location="+filepath.Join(folder, "node.pem"),
-		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(folder, "authority.pem"),
+		"ssl.keystore.type=PEM", "ssl.keystore.location="+filepath.Join(dir, "node.pem"),
+		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(dir, "authority.pem"),
 		"ssl.client.auth=requested", "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/")
 	byKstorage.format(t, n.write(t, staticVoters(n)), "-r", "4.4-IV2")
 	startServer(t, n).wait(t, started)
 
 	users := oracle.Users
-	if !*recordRights {
+	if !*recordAccess {
 		users = users[:4] // the others are in the recording
 	}
 	callers := map[string]*caller{}
 	for _, user := range users {
 		if user != oracle.Nobody {
-			certificates(t, folder, "user", user)
+			certificates(t, dir, "user", user)
 		}
-		callers[user] = call(t, folder, n.brokerAddress(), user)
+		callers[user] = call(t, dir, n.brokerAddress(), user)
 	}
 	admin := callers[oracle.SuperUser]
 	created := admin.ask(t, oracle.CreateTopics("mine", "other")).(*kmsg.CreateTopicsResponse).Topics
@@ -51,8 +51,8 @@ func TestRightsAtBrokers(t *testing.T) {
 	if created[0].Topic == "other" {
 		asked.Mine, asked.Other = asked.Other, asked.Mine
 	}
-	rights := oracle.GiveRights()
-	admin.ask(t, rights)
+	grant := oracle.GiveRights()
+	admin.ask(t, grant)
 
 	questions := asked.BrokerQuestions()
 	eventually(t, "all ACLs, coordinators and producer ids", func() error {
@@ -64,8 +64,8 @@ func TestRightsAtBrokers(t *testing.T) {
 		for _, r := range admin.ask(t, given).(*kmsg.DescribeACLsResponse).Resources {
 			acls += len(r.ACLs)
 		}
-		if acls != len(rights.Creations) {
-			return fmt.Errorf("%d of %d ACLs", acls, len(rights.Creations))
+		if acls != len(grant.Creations) {
+			return fmt.Errorf("%d of %d ACLs", acls, len(grant.Creations))
 		}
 		for _, q := range questions {
 			code := int16(0)
@@ -102,15 +102,15 @@ func TestRightsAtBrokers(t *testing.T) {
 			if r := callers[user].ask(t, q); r != nil {
 				response = r.AppendTo(nil)
 			} else {
-				callers[user] = call(t, folder, n.brokerAddress(), user)
+				callers[user] = call(t, dir, n.brokerAddress(), user)
 			}
 			m.Add(&question, user, response, nil)
 		}
 		m.Questions = append(m.Questions, question)
 	}
-	if *recordRights {
-		err := m.Write("../internal/apis/testdata/access-broker.txt", "What a broker of Apache Kafka 4.4.0 answers whom. "+
-			"TestRightsAtBrokers in interop makes this file, with -record-rights.")
+	if *recordAccess {
+		err := m.Write("../internal/apis/testdata/access-broker.txt", "The responses of a Kafka 4.4.0 broker to each user. "+
+			"TestACLsAtBrokers in interop makes this file, with -record-access.")
 		if err != nil {
 			t.Fatal(err)
 		}
