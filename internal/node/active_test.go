@@ -59,9 +59,9 @@ func aloneIn(t *testing.T, dir string) Options {
 }
 
 // batchesOf shows the batches of a log, each with the names of its records.
-func batchesOf(t *testing.T, folder string) (list []string) {
+func batchesOf(t *testing.T, dir string) (list []string) {
 	t.Helper()
-	log, err := os.Open(filepath.Join(folder, "00000000000000000000.log"))
+	log, err := os.Open(filepath.Join(dir, "00000000000000000000.log"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -79,7 +79,7 @@ func (n *node) newLoops(
 	cfg raft.Config, log storage.MetadataLog, bootstrap []record.Record, toControllers caller,
 ) (err error) {
 	m := &metadataLoop{clock: n.clock, Views: n.views, box: newMailbox(), queueTimes: &n.operations.Queue}
-	refusals := newRefusals(cfg)
+	refusals := newClusterIDRefusals(cfg)
 	notify := func(e raft.Effect) {
 		m.Post(func() error {
 			if refusals.observe(e, n.views.Load()) {
@@ -106,24 +106,24 @@ func (n *node) newLoops(
 // maxRequestBytes is enough for the AlterPartition of a broker that leads 400,000 partitions.
 const maxRequestBytes = 16 << 20
 
-// ownDescriptors are the file descriptors that clients leave to the node: for its files, for its connections to other
+// reservedDescriptors are the file descriptors that clients leave to the node: for its files, for its connections to other
 // nodes, and for those of the status page. If there are few, they get half.
-const ownDescriptors = 256
+const reservedDescriptors = 256
 
 // clientDescriptors is how many of the file descriptors that a process may have are for the connections of clients. Go
 // has raised the soft limit to the hard one.
 func clientDescriptors(all uint64) int {
-	return int(min(all-min(all/2, ownDescriptors), math.MaxInt32))
+	return int(min(all-min(all/2, reservedDescriptors), math.MaxInt32))
 }
 
 // newLimits returns the limits that all listeners share.
 func (s *settings) newLimits() *wire.Limits {
-	most := s.MaxConnections
+	limit := s.MaxConnections
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
-		most = min(most, clientDescriptors(files.Cur))
+		limit = min(limit, clientDescriptors(files.Cur))
 	}
-	return wire.NewLimits(most, s.MaxConnectionsPerIP)
+	return wire.NewLimits(limit, s.MaxConnectionsPerIP)
 }
 
 // serve lets a listener answer its clients.
@@ -132,7 +132,7 @@ func (n *node) serve(s *server) func() error {
 	config.Limits, config.Security = n.limits, s.Security
 	config.Listener, config.Logger, config.Versions = s.Name, n.trafficLog, n.versions
 	config.MixedInstanceIDs = n.MixedInstanceIDs
-	if n.requests != nil || n.display != nil {
+	if n.requests != nil || n.statusServer != nil {
 		config.Handled = n.handled
 	}
 	root := apis.RootLogger{Logger: n.Log, Level: n.LogLevel}
@@ -155,7 +155,7 @@ func (n *node) serve(s *server) func() error {
 		config.APIs, config.Versions = apis.BrokerAPIs, n.brokerVersions
 		handler := &apis.Broker{
 			Config: n.Config, Cluster: n.cluster, Root: root, Rules: n.settings.Rules, Random: n.Random,
-			Forward: n.forward, Ask: n.toBrokers.ask,
+			Forward: n.forward, Ask: n.toBrokers.forward,
 		}
 		config.Handler, config.MaxBody = handler, handler.MaxBody
 	}

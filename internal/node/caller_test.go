@@ -13,8 +13,8 @@ import (
 	"kstorage/internal/wire"
 )
 
-// TestAsksAreLimited: clients cannot use up the file descriptors of a broker by what it has to ask others for them.
-func TestAsksAreLimited(t *testing.T) {
+// TestForwardsAreLimited: clients cannot use up the file descriptors of a broker by what it has to ask others for them.
+func TestForwardsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open, made atomic.Int32
 		c := newCaller(nil, wire.Self{})
@@ -26,19 +26,19 @@ func TestAsksAreLimited(t *testing.T) {
 			return nil, ctx.Err()
 		}
 		var asking sync.WaitGroup
-		for range 2 * maxAsks {
+		for range 2 * maxForwards {
 			asking.Go(func() {
-				if r, err := c.ask(t.Context(), "h:9", kmsg.NewPtrFindCoordinatorRequest()); err == nil {
+				if r, err := c.forward(t.Context(), "h:9", kmsg.NewPtrFindCoordinatorRequest()); err == nil {
 					t.Errorf("an answer: %v", r)
 				}
 			})
 		}
 		synctest.Wait()
-		if n := open.Load(); n != maxAsks {
+		if n := open.Load(); n != maxForwards {
 			t.Errorf("%d connections at the same time", n)
 		}
 		asking.Wait() // nobody waits for ever
-		if n := made.Load(); n < maxAsks {
+		if n := made.Load(); n < maxForwards {
 			t.Errorf("%d connections", n)
 		}
 	})

@@ -29,11 +29,11 @@ func RunForCommits(ctx context.Context, o Options, load func(CommitFunc)) error 
 }
 
 func (n *node) commit(ctx context.Context, r record.Record) error {
-	answers := make(chan kmsg.Response, 1)
+	responses := make(chan kmsg.Response, 1)
 	m := n.metadataLoop
-	m.Post(func() error { return m.metadata.Commit([]record.Record{r}, func(r kmsg.Response) { answers <- r }) })
+	m.Post(func() error { return m.metadata.Commit([]record.Record{r}, func(r kmsg.Response) { responses <- r }) })
 	select {
-	case a := <-answers:
+	case a := <-responses:
 		if code := a.(*kmsg.BrokerHeartbeatResponse).ErrorCode; code != 0 {
 			return errors.New(errorcode.Name(code))
 		}

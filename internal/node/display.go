@@ -20,9 +20,9 @@ import (
 	"kstorage/internal/status"
 )
 
-// display shows the node over HTTP. It asks the loops when it is asked itself; between two looks it costs nothing but
+// statusServer shows the node over HTTP. It asks the loops when it is asked itself; between two looks it costs nothing but
 // the meter of the raft loop.
-type display struct {
+type statusServer struct {
 	events   status.Events
 	server   *status.Server
 	leader   *lifecycle.Channel // clients' requests do not wait for those of the page
@@ -31,17 +31,17 @@ type display struct {
 	stopping atomic.Bool // it hands over
 }
 
-// newDisplay returns the display of a node, and lets it keep what the node logs from here on. Lines about connections
+// newStatusServer returns the display of a node, and lets it keep what the node logs from here on. Lines about connections
 // are not in it: they could drive the events out.
-func (n *node) newDisplay() *display {
-	d := &display{}
+func (n *node) newStatusServer() *statusServer {
+	d := &statusServer{}
 	n.Log = slog.New(d.events.Handler(n.Log.Handler()))
 	d.server = status.NewServer(n.state, n.StatusAccess, n.trafficLog)
 	return d
 }
 
 // serve begins to answer.
-func (d *display) serve(n *node) {
+func (d *statusServer) serve(n *node) {
 	n.Log.Info("Status page", "url", n.StatusAccess.URL(n.Status.Addr()))
 	d.serving.Go(func() {
 		if err := d.server.Serve(n.Status); err != nil && !errors.Is(err, net.ErrClosed) {
@@ -50,7 +50,7 @@ func (d *display) serve(n *node) {
 	})
 }
 
-func (d *display) close() {
+func (d *statusServer) close() {
 	d.server.Close()
 	d.serving.Wait()
 	if d.leader != nil {
@@ -64,11 +64,11 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	s := &status.State{
 		Now: now, Started: now.Add(-time.Since(n.clock.start)), Version: n.Version,
 		NodeID: raft.NodeID(n.settings.NodeID), Roles: n.settings.roles(),
-		ClusterID: n.storage.ClusterID(), Events: n.display.events.Recent(), Disk: n.disk.oldest(),
+		ClusterID: n.storage.ClusterID(), Events: n.statusServer.events.Recent(), Disk: n.disk.oldest(),
 		Operations: &n.operations, Certificates: n.certificateExpiry(),
 	}
 	s.ClusterIDFrom = n.clusterIDFrom("")
-	if !n.display.opened.Load() {
+	if !n.statusServer.opened.Load() {
 		s.Waits = "the recovery of its metadata log"
 		return s
 	}
@@ -77,15 +77,15 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 		s.Broker = &status.Broker{State: state.String(), StateCode: state.Code()}
 	}
 	s.Waits = n.waitsFor(n.views.Load())
-	if n.display.stopping.Load() {
+	if n.statusServer.stopping.Load() {
 		s.Waits = "the end of its shutdown"
 	}
-	if err := n.lookAtQuorum(ctx, s); err != nil {
+	if err := n.readQuorum(ctx, s); err != nil {
 		s.Fault = "the consensus layer does not respond: " + err.Error()
-	} else if err := n.lookAtCluster(ctx, s); err != nil {
+	} else if err := n.readCluster(ctx, s); err != nil {
 		s.Fault = "the metadata layer does not respond: " + err.Error()
 	} else if q := s.Quorum; asksLeader && q.Role != raft.Leader && q.LeaderID != raft.None {
-		ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+		ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 		defer cancel()
 		q.Replicas = n.askLeader(ctx, s)
 	}
@@ -106,8 +106,8 @@ func (n *node) clusterIDFrom(source string) string {
 	return "given when the node was formatted, stored in " + file
 }
 
-func (n *node) lookAtQuorum(ctx context.Context, s *status.State) error {
-	answer, _, err := n.raftLoop.call(ctx, "", &raft.DescribeQuorumRequest{})
+func (n *node) readQuorum(ctx context.Context, s *status.State) error {
+	response, _, err := n.raftLoop.call(ctx, "", &raft.DescribeQuorumRequest{})
 	if err != nil {
 		return err
 	}
@@ -119,21 +119,21 @@ func (n *node) lookAtQuorum(ctx context.Context, s *status.State) error {
 	}
 	s.Quorum = q
 	if v := n.views.Load(); v.Leader.LeaderID == q.LeaderID && v.Leader.Endpoint.Host != "" {
-		q.LeaderAddress, q.LeaderSilent = v.Leader.Endpoint.Address(), n.silent(v)
+		q.LeaderAddress, q.LeaderSilent = v.Leader.Endpoint.Address(), n.leaderSilence(v)
 	}
 	if q.Leaderless() {
 		for _, s := range n.peers.Silent() {
 			q.Silent = append(q.Silent, s.ID)
 		}
 	}
-	if d := answer.(*raft.DescribeQuorumResponse); q.Role == raft.Leader && d.Partition == raft.NoError {
+	if d := response.(*raft.DescribeQuorumResponse); q.Role == raft.Leader && d.Partition == raft.NoError {
 		q.Replicas = append(n.replicas(s, d.Voters, true), n.replicas(s, d.Observers, false)...)
 	}
 	return nil
 }
 
-// leaderPatience is how long the status page waits for the leader.
-const leaderPatience = time.Second
+// leaderTimeout is how long the status page waits for the leader.
+const leaderTimeout = time.Second
 
 // askLeader returns the replicas as the leader knows them, or nil if it does not tell.
 func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Replica) {
@@ -141,11 +141,11 @@ func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Rep
 	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
 		Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
 	}}
-	answer, err := n.display.leader.Do(ctx, q)
+	response, err := n.statusServer.leader.Do(ctx, q)
 	if err != nil {
 		return nil
 	}
-	r := answer.(*kmsg.DescribeQuorumResponse)
+	r := response.(*kmsg.DescribeQuorumResponse)
 	if r.ErrorCode != 0 || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
 		return nil
 	}
@@ -193,7 +193,7 @@ func (n *node) replicas(s *status.State, states []raft.ReplicaState, voters bool
 	return out
 }
 
-func (n *node) lookAtCluster(ctx context.Context, s *status.State) error {
+func (n *node) readCluster(ctx context.Context, s *status.State) error {
 	var stats replica.Stats
 	if err := n.metadataLoop.box.do(ctx, func() { stats = n.metadataLoop.metadata.Stats() }); err != nil {
 		return err
@@ -204,7 +204,7 @@ func (n *node) lookAtCluster(ctx context.Context, s *status.State) error {
 		Offset: image.Offset, Timestamp: image.Timestamp, Version: image.MetadataVersion(), Levels: v.Levels,
 		Brokers: image.Brokers(), Controllers: image.Controllers(), Loads: stats.SnapshotLoads,
 		Offline: image.Leads(metadata.NoLeader), Unbalanced: image.Unbalanced(),
-		Stale: v.Leader.LeaderID == raft.None || n.silent(v) > 0 || !v.CaughtUp,
+		Stale: v.Leader.LeaderID == raft.None || n.leaderSilence(v) > 0 || !v.CaughtUp,
 	}
 	s.Metadata.Topics, s.Metadata.Partitions = image.Topics()
 	s.Metadata.SnapshotFailures, s.Metadata.CleanupFailures = stats.Failures.Snapshots, stats.Failures.Cleanups

@@ -29,7 +29,7 @@ import (
 func TestNoDisplay(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	n := newNode(Options{Log: log})
-	if n.display != nil || n.Log != log || n.trafficLog != log {
+	if n.statusServer != nil || n.Log != log || n.trafficLog != log {
 		t.Errorf("%+v", n)
 	}
 }
@@ -43,7 +43,7 @@ func TestDisplay(t *testing.T) {
 	}
 	defer listener.Close()
 	n := newNode(Options{Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Now: time.Now, Status: listener})
-	defer n.display.close()
+	defer n.statusServer.close()
 	n.storage, err = storage.Open(crashdisk.New(), storage.Config{MetadataDir: "/d1"}, nil, time.Now, n.trafficLog)
 	if err != nil {
 		t.Fatal(err)
@@ -56,9 +56,9 @@ func TestDisplay(t *testing.T) {
 	}
 
 	n.metadataLoop = &metadataLoop{box: newMailbox()}
-	n.raftLoop = &raftLoop{box: newMailbox(), waiting: map[raft.RequestID]chan replica.Response{}}
+	n.raftLoop = &raftLoop{box: newMailbox(), pending: map[raft.RequestID]chan replica.Response{}}
 	n.views = replica.NewViews(replica.View{Leader: raft.LeaderChanged{LeaderID: 1}, Image: metadata.NewImage()})
-	n.display.opened.Store(true)
+	n.statusServer.opened.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	if s := n.state(ctx, true); s.Fault == "" || s.Quorum != nil {
@@ -116,8 +116,8 @@ func TestAskLeader(t *testing.T) {
 				r.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []partition{p}}}
 				return r
 			})
-			n := &node{display: &display{leader: lifecycle.NewChannel(replica.NewViews(v), caller{}.client)}}
-			defer n.display.leader.Close()
+			n := &node{statusServer: &statusServer{leader: lifecycle.NewChannel(replica.NewViews(v), caller{}.client)}}
+			defer n.statusServer.leader.Close()
 			s := &status.State{Now: time.Now(), Quorum: &status.Quorum{Status: raft.Status{LeaderID: 9}}}
 			got := n.askLeader(t.Context(), s)
 			if !c.told {

@@ -134,7 +134,7 @@ func fromClient(q kmsg.Request) *wire.Request {
 // TestBrokerForwards: a broker's client gets the answer of the active controller. Where there is none, or another node
 // than the one that is asked, the answer is NOT_CONTROLLER, as in Kafka.
 func TestBrokerForwards(t *testing.T) {
-	_, address := answered(t)
+	_, address := activeListener(t)
 	n := newLab(t).start(labConfig(1, 1, 2), disk.OS, t.TempDir())
 	t.Cleanup(func() { kill(n) })
 	other := listenWith(t, controllerOf(t, n.q, notActive))
@@ -177,9 +177,9 @@ func TestBrokerForwards(t *testing.T) {
 	}
 }
 
-// answered is a controller listener on which node 1 leads a cluster at 4.4-IV2, of one voter; the requests of the test
+// activeListener is a controller listener on which node 1 leads a cluster at 4.4-IV2, of one voter; the requests of the test
 // write nothing.
-func answered(t *testing.T) (*wire.Client, string) {
+func activeListener(t *testing.T) (*wire.Client, string) {
 	t.Helper()
 	n, _, _ := runAlone(t, t.TempDir())
 	for v := n.views.Load(); !v.CaughtUp; v = n.views.Load() {
@@ -236,7 +236,7 @@ func serveWith(t *testing.T, listener net.Listener, h wire.Handler) {
 
 // TestEnvelope has the answers of a real 4.4.0 controller, but for what is marked.
 func TestEnvelope(t *testing.T) {
-	client, _ := answered(t)
+	client, _ := activeListener(t)
 	// frame is a request without its length, with a client id unless that is null.
 	frame := func(q kmsg.Request, version int16, correlationID int32, null bool) []byte {
 		q.SetVersion(version)

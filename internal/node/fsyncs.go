@@ -100,13 +100,13 @@ func (w *watchedFS) oldest() status.DiskOperation {
 	return status.DiskOperation{Name: op.name, Path: op.path, Running: time.Since(op.began)}
 }
 
-// awaitHang waits for stallCheck, and then until an operation hangs. It returns false if ctx ends first.
+// awaitHang waits for stallCheckInterval, and then until an operation hangs. It returns false if ctx ends first.
 func (w *watchedFS) awaitHang(ctx context.Context) (status.DiskOperation, bool) {
 	for {
 		select {
 		case <-ctx.Done():
 			return status.DiskOperation{}, false
-		case <-time.After(stallCheck):
+		case <-time.After(stallCheckInterval):
 		}
 		if op := w.oldest(); op.Hangs() {
 			return op, true

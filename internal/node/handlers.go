@@ -42,15 +42,15 @@ func (n *node) handled(h *wire.Handled) {
 
 // quorumHandler lets the consensus core answer the requests that are its own.
 type quorumHandler struct {
-	nodeID   raft.NodeID
-	raftLoop *raftLoop
-	views    *replica.Views
-	clock    clock
-	log      *slog.Logger
-	kept     nodes // those that keepAway has told of
-	rules    *acl.Rules
-	skipped  sync.Map // the last fetch offset that warnOfSnapshot has logged, by broker
-	byACL    nodes    // those that warnOfACL has told of
+	nodeID         raft.NodeID
+	raftLoop       *raftLoop
+	views          *replica.Views
+	clock          clock
+	log            *slog.Logger
+	warnedWithheld nodeSet // those that withhold has told of
+	rules          *acl.Rules
+	warnedSnapshot sync.Map // the last fetch offset that warnOfSnapshot has logged, by broker
+	warnedACL      nodeSet  // those that warnOfACL has told of
 }
 
 // Handle implements wire.Handler.
@@ -64,27 +64,27 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 	if begin, ok := request.(*raft.BeginQuorumEpochRequest); ok {
 		begin.Trusted = h.rules != nil && r.Principal != security.Anonymous // package apis has checked the ACLs
 	}
-	if h.foreign(r, request) && !v.KafkaCanRead() && v.Leader.LeaderID == h.nodeID {
-		return h.keepAway(ctx, r, request)
+	if h.isKafkaFetch(r, request) && !v.KafkaCanRead() && v.Leader.LeaderID == h.nodeID {
+		return h.withhold(ctx, r, request)
 	}
-	answer, data, err := h.raftLoop.call(ctx, r.Listener, request)
+	response, data, err := h.raftLoop.call(ctx, r.Listener, request)
 	if err != nil {
 		return nil
 	}
 	// The view shows only what is committed, and followers get records before that.
-	if h.foreign(r, request) && record.Contains(data, record.ClusterID) {
-		return h.keepAway(ctx, r, request)
+	if h.isKafkaFetch(r, request) && record.Contains(data, record.ClusterID) {
+		return h.withhold(ctx, r, request)
 	}
-	h.warnOfSnapshot(v, request, answer)
-	locateLeader(v.Image, r.Listener, request, answer)
-	response := raftrpc.EncodeResponse(r.Body, answer, data, h.wallAt)
-	logVoterChange(h.log, r, response)
-	return response
+	h.warnOfSnapshot(v, request, response)
+	locateLeader(v.Image, r.Listener, request, response)
+	encoded := raftrpc.EncodeResponse(r.Body, response, data, h.wallAt)
+	logVoterChange(h.log, r, encoded)
+	return encoded
 }
 
 // warnOfACL tells once of each controller that is no super user. It works until all controllers are stopped.
 func (h *quorumHandler) warnOfACL(r *wire.Request, q raft.Request) {
-	if vote, ok := q.(*raft.VoteRequest); ok && !h.rules.SuperUser(r.Principal) && h.byACL.add(vote.Replica.NodeID) {
+	if vote, ok := q.(*raft.VoteRequest); ok && !h.rules.SuperUser(r.Principal) && h.warnedACL.add(vote.Replica.NodeID) {
 		h.log.Warn("A controller gets its permissions from an ACL. ACLs are loaded only while there is a leader: "+
 			"if all controllers are stopped, they cannot elect one. Add its user to super.users of all controllers",
 			"node", vote.Replica.NodeID, "user", r.Principal)
@@ -103,7 +103,7 @@ func (h *quorumHandler) warnOfSnapshot(v *replica.View, request raft.Request, re
 	if b == nil || !b.StoresTopics() || q.FetchOffset == 0 || q.HighWatermark == raft.Unknown {
 		return
 	}
-	if last, _ := h.skipped.Swap(b.ID, q.FetchOffset); last != q.FetchOffset {
+	if last, _ := h.warnedSnapshot.Swap(b.ID, q.FetchOffset); last != q.FetchOffset {
 		h.log.Warn("A broker is behind the log start and is sent a snapshot. Unless it has just started, restart it: "+
 			"it may keep leading partitions that have moved away",
 			"broker", b.ID, "fetchOffset", q.FetchOffset, "logStartOffset", r.LogStart)
@@ -130,8 +130,8 @@ func (n *node) forward(ctx context.Context, r *wire.Request) kmsg.Response {
 	e := resp.(*kmsg.EnvelopeResponse)
 	switch e.ErrorCode {
 	case 0:
-		if answer, _, err := wire.DecodeResponse(r.Body, e.ResponseData); err == nil {
-			return answer
+		if response, _, err := wire.DecodeResponse(r.Body, e.ResponseData); err == nil {
+			return response
 		}
 	case kerr.NotController.Code, kerr.UnsupportedVersion.Code:
 		return errorcode.Refuse(r.Body, e.ErrorCode)

@@ -74,8 +74,8 @@ func TestFetchedSnapshot(t *testing.T) {
 	}
 }
 
-// TestRightsByACL: a controller that is no super user works for now, and the log says when it no longer will.
-func TestRightsByACL(t *testing.T) {
+// TestVoterAuthorizedByACL: a controller that is no super user works for now, and the log says when it no longer will.
+func TestVoterAuthorizedByACL(t *testing.T) {
 	l := newLab(t)
 	n := l.start(labConfig(1, 1), disk.OS, t.TempDir())
 	t.Cleanup(func() { kill(n) })

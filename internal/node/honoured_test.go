@@ -71,7 +71,7 @@ socket.request.max.bytes=1
 unclean.leader.election.interval.ms=1
 unstable.feature.versions.enable=true`
 
-	const login = "org.apache.kafka.common.security.plain.PlainLoginModule required " +
+	const jaas = "org.apache.kafka.common.security.plain.PlainLoginModule required " +
 		"username=node password=b user_node=b;\n"
 	const secured = `process.roles=broker,controller
 node.id=1
@@ -87,7 +87,7 @@ ssl.truststore.password=changeit
 sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.controller.protocol=PLAIN
 sasl.mechanism.inter.broker.protocol=PLAIN
-listener.name.controller.plain.sasl.jaas.config=` + login + "listener.name.brokers.plain.sasl.jaas.config=" + login
+listener.name.controller.plain.sasl.jaas.config=` + jaas + "listener.name.brokers.plain.sasl.jaas.config=" + jaas
 	const changesOfSecured = `authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 connection.failed.authentication.delay.ms=1
 connections.max.reauth.ms=1

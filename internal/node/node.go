@@ -112,7 +112,7 @@ func (n *node) openAndRun(ctx context.Context) error {
 func newNode(o Options) *node {
 	n := &node{Options: o, trafficLog: o.Log, clock: clock{start: time.Now(), wall: o.Now}}
 	if o.Status != nil {
-		n.display = n.newDisplay()
+		n.statusServer = n.newStatusServer()
 	}
 	n.disk = &watchedFS{FS: o.FS, log: n.Log, times: &n.operations.Fsync}
 	n.FS = n.disk
@@ -145,7 +145,7 @@ func withFix(err error) error {
 		}
 	}
 	failed, ok := errors.AsType[*fs.PathError](err)
-	if _, told := errors.AsType[*problem.Problem](err); !ok || told {
+	if _, explained := errors.AsType[*problem.Problem](err); !ok || explained {
 		return err
 	}
 	return &problem.Problem{
@@ -158,8 +158,8 @@ func withFix(err error) error {
 type node struct {
 	Options
 	settings     settings
-	trafficLog   *slog.Logger // of what clients do
-	display      *display     // nil: there is none
+	trafficLog   *slog.Logger  // of what clients do
+	statusServer *statusServer // nil: there is none
 	operations   status.Operations
 	clock        clock
 	disk         *watchedFS
@@ -173,8 +173,8 @@ type node struct {
 	crashes      *crashwatch.Watcher
 	toBrokers    caller
 	broker       *lifecycle.Broker // nil without the role
-	register     *lifecycle.Controller
-	binding      sync.Mutex // guards the growth of servers against closeListeners
+	registration *lifecycle.Controller
+	serversMu    sync.Mutex // guards the growth of servers against closeListeners
 	servers      []*server
 	limits       *wire.Limits // of all servers together
 	requests     *requestLog  // nil: there is none
@@ -207,8 +207,8 @@ func (n *node) open() (err error) {
 	if err := n.bind(); err != nil {
 		return err
 	}
-	if n.display != nil {
-		n.display.serve(n)
+	if n.statusServer != nil {
+		n.statusServer.serve(n)
 	}
 	bootstrap, err := n.readBootstrap()
 	if err != nil {
@@ -257,7 +257,7 @@ func (n *node) open() (err error) {
 		return err
 	}
 	if s.IsController {
-		n.register = lifecycle.NewController(n.controllerRequest(incarnation), s.Controller.Supported, channel(), n.Log)
+		n.registration = lifecycle.NewController(n.controllerRequest(incarnation), s.Controller.Supported, channel(), n.Log)
 	}
 	if s.IsBroker {
 		n.broker = lifecycle.NewBroker(lifecycle.BrokerConfig{
@@ -265,18 +265,18 @@ func (n *node) open() (err error) {
 			HeartbeatInterval: s.HeartbeatInterval, RegistrationTimeout: s.RegistrationTimeout,
 		}, channel(), n.Log)
 	}
-	if n.display != nil {
+	if n.statusServer != nil {
 		n.raftLoop.meter = &status.Meter{CommitTimes: &n.operations.Commit}
-		n.display.leader = channel()
-		n.display.opened.Store(true)
+		n.statusServer.leader = channel()
+		n.statusServer.opened.Store(true)
 	}
 	return nil
 }
 
 // close lets go of what open has taken.
 func (n *node) close() {
-	if n.display != nil {
-		n.display.close()
+	if n.statusServer != nil {
+		n.statusServer.close()
 	}
 	n.closeListeners()
 	if n.raftLog != nil {
@@ -294,8 +294,8 @@ func (n *node) closeListeners() {
 	if n.Status != nil {
 		n.Status.Close() // the display closes it only if it served
 	}
-	n.binding.Lock()
-	defer n.binding.Unlock()
+	n.serversMu.Lock()
+	defer n.serversMu.Unlock()
 	for _, s := range n.servers {
 		s.listener.Close()
 	}
@@ -303,8 +303,8 @@ func (n *node) closeListeners() {
 
 // bind binds the listeners, so that those who connect early wait, and an open port is known before it is advertised.
 func (n *node) bind() error {
-	n.binding.Lock()
-	defer n.binding.Unlock()
+	n.serversMu.Lock()
+	defer n.serversMu.Unlock()
 	s := &n.settings
 	for _, l := range s.Listeners {
 		listener, err := net.Listen("tcp", l.Address())
@@ -324,7 +324,7 @@ func (n *node) bind() error {
 		address := listener.Addr().(*net.TCPAddr)
 		s.bound(l.Name, uint16(address.Port))
 		if !address.IP.IsLoopback() {
-			n.warnOfStrangers(l)
+			n.warnOfOpenListener(l)
 		}
 	}
 	return nil
@@ -371,8 +371,8 @@ func (n *node) run(ctx context.Context) error {
 	parts.Go(func() { n.watchCertificates(inner) })
 	brokerDone := make(chan struct{})
 	var running <-chan struct{} = brokerDone
-	if n.register != nil {
-		parts.Go(func() { n.register.Run(inner) })
+	if n.registration != nil {
+		parts.Go(func() { n.registration.Run(inner) })
 		parts.Go(func() { n.watchVoters(waits) })
 	}
 	if n.broker != nil {
@@ -405,7 +405,7 @@ func (n *node) run(ctx context.Context) error {
 		select {
 		case err = <-failed:
 		case <-ctx.Done():
-			err = n.handOver(brokerDone, raftDone, failed)
+			err = n.shutdown(brokerDone, raftDone, failed)
 		}
 	}
 	n.raftLoop.fail(errStopped)
@@ -424,11 +424,11 @@ func (n *node) run(ctx context.Context) error {
 	return err
 }
 
-// handOver ends the node's part in its cluster: a broker asks for leave, then a leader resigns.
-func (n *node) handOver(brokerDone, raftDone <-chan struct{}, failed <-chan error) error {
+// shutdown ends the node's part in its cluster: a broker asks for leave, then a leader resigns.
+func (n *node) shutdown(brokerDone, raftDone <-chan struct{}, failed <-chan error) error {
 	n.Log.Info("Shutting down")
-	if n.display != nil {
-		n.display.stopping.Store(true)
+	if n.statusServer != nil {
+		n.statusServer.stopping.Store(true)
 	}
 	n.Notify("STOPPING=1")
 	ends := func(part <-chan struct{}) error {

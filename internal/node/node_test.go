@@ -13,8 +13,8 @@ import (
 	"kstorage/internal/replica"
 )
 
-// TestHandOverFails: a node whose disk fails while it hands over does not end as if all were well.
-func TestHandOverFails(t *testing.T) {
+// TestShutdownFails: a node whose disk fails while it hands over does not end as if all were well.
+func TestShutdownFails(t *testing.T) {
 	reason := errors.New("the disk is gone")
 	over := make(chan struct{})
 	close(over)
@@ -25,7 +25,7 @@ func TestHandOverFails(t *testing.T) {
 	for range 100 { // which of two channels a select takes is chance
 		failed := make(chan error, 1)
 		failed <- reason
-		if err := n.handOver(over, over, failed); !errors.Is(err, reason) {
+		if err := n.shutdown(over, over, failed); !errors.Is(err, reason) {
 			t.Fatalf("it ends with %v", err)
 		}
 	}

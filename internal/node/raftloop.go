@@ -31,17 +31,17 @@ type raftLoop struct {
 	logger    *slog.Logger
 	meter     *status.Meter // nil: nobody looks
 
-	box     *mailbox
-	syncs   chan raft.Role // starts a Sync, for a node in this role
-	helpers sync.WaitGroup // the goroutines beside the loop
+	box        *mailbox
+	syncs      chan raft.Role // starts a Sync, for a node in this role
+	background sync.WaitGroup // the goroutines beside the loop
 
-	refusal atomic.Int32 // the error with which another node has refused this one, maybe for lack of rights, since then
-	heard   atomic.Int64 // when the leader answered a Fetch for the last time, in raft.Millis; 0: never
-	appends atomic.Int64 // AppendLogs so far
+	authError   atomic.Int32 // the error with which another node has refused this one, maybe for lack of rights, since then
+	lastFetchAt atomic.Int64 // when the leader answered a Fetch for the last time, in raft.Millis; 0: never
+	appends     atomic.Int64 // AppendLogs so far
 
 	mu      sync.Mutex
 	lastID  raft.RequestID
-	waiting map[raft.RequestID]chan replica.Response // the calls without an answer
+	pending map[raft.RequestID]chan replica.Response // the calls without an answer
 }
 
 // sender sends the requests of the core; *wire.Peers is one. The answer or the failure comes back as an input.
@@ -79,7 +79,7 @@ func newRaftLoop(
 		logger:  logger,
 		box:     newMailbox(),
 		syncs:   make(chan raft.Role, 1),
-		waiting: map[raft.RequestID]chan replica.Response{},
+		pending: map[raft.RequestID]chan replica.Response{},
 	}
 	l.consensus = replica.NewConsensus(cfg, log, rec, l)
 	return l
@@ -89,12 +89,12 @@ func newRaftLoop(
 // those of the disk, which name the file, and what fail was called with. When it returns, all calls have got an
 // answer or an error, nothing is sent or written any more, and no goroutine is left.
 func (l *raftLoop) run() error {
-	l.helpers.Go(l.syncLoop)
+	l.background.Go(l.syncLoop)
 	reason := l.loop()
 	l.box.close(fmt.Errorf("%w: %w", errStopped, reason))
 	close(l.syncs)
 	l.peers.Close()
-	l.helpers.Wait()
+	l.background.Wait()
 	if errors.Is(reason, replica.ErrShutdown) {
 		return nil
 	}
@@ -125,8 +125,8 @@ func (l *raftLoop) turn() error {
 func (l *raftLoop) OnInput(in raft.Input) raft.Input {
 	if a, ok := in.(raft.Answered); ok {
 		if r, ok := a.Response.(*raft.FetchResponse); ok && r.Code == raft.NoError && r.Partition == raft.NoError {
-			l.heard.Store(int64(l.Now()))
-			l.refusal.Store(0)
+			l.lastFetchAt.Store(int64(l.Now()))
+			l.authError.Store(0)
 		}
 	}
 	return in
@@ -166,7 +166,7 @@ func (l *raftLoop) AfterEffect(e raft.Effect) {
 			l.logger.Warn(e.Text, "error", errorcode.Name(int16(e.Code)))
 		}
 		if e.Code == raft.ClusterAuthorization || e.Code == raft.UnknownServerError {
-			l.refusal.Store(int32(e.Code))
+			l.authError.Store(int32(e.Code))
 		}
 	}
 }
@@ -200,7 +200,7 @@ func (l *raftLoop) syncLoop() {
 }
 
 func (l *raftLoop) StartInstall(id raft.SnapshotID) {
-	l.helpers.Go(func() {
+	l.background.Go(func() {
 		s, err := l.log.InstallSnapshot(id)
 		if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
 			l.logger.Warn("The fetched snapshot is corrupt", "error", corrupt)
@@ -212,8 +212,8 @@ func (l *raftLoop) StartInstall(id raft.SnapshotID) {
 func (l *raftLoop) Reply(id raft.RequestID, r replica.Response) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if caller := l.waiting[id]; caller != nil { // else it has given up
-		delete(l.waiting, id)
+	if caller := l.pending[id]; caller != nil { // else it has given up
+		delete(l.pending, id)
 		caller <- r
 	}
 }
@@ -232,16 +232,16 @@ func (l *raftLoop) fail(reason error) { l.box.put(func() error { return reason }
 // ctx ends, the answer is dropped, but the request may take effect. Errors: that of ctx, and one with errStopped and
 // the reason in it.
 func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (raft.Response, []byte, error) {
-	answers := make(chan replica.Response, 1)
+	responses := make(chan replica.Response, 1)
 	l.mu.Lock()
 	l.lastID++
 	id := l.lastID
-	l.waiting[id] = answers
+	l.pending[id] = responses
 	l.mu.Unlock()
 	l.input(raft.Received{ID: id, Listener: listener, Request: r})
 	var err error
 	select {
-	case a := <-answers:
+	case a := <-responses:
 		return a.Message, a.Bytes, nil
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -250,9 +250,9 @@ func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (r
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.waiting, id)
+	delete(l.pending, id)
 	select {
-	case a := <-answers: // came at the same time, and an answer is worth more than an error
+	case a := <-responses: // came at the same time, and an answer is worth more than an error
 		return a.Message, a.Bytes, nil
 	default:
 		return nil, nil, err

@@ -38,9 +38,9 @@ type labNode struct {
 	ended  chan struct{} // run has returned
 	logged lines
 
-	mu     sync.Mutex
-	told   []raft.Effect
-	higher chan struct{} // has a token when the high watermark has risen
+	mu      sync.Mutex
+	effects []raft.Effect
+	higher  chan struct{} // has a token when the high watermark has risen
 }
 
 // labConfig is a controller of a quorum with static voters.
@@ -122,7 +122,7 @@ func kill(nodes ...*labNode) {
 
 func (n *labNode) above(e raft.Effect) {
 	n.mu.Lock()
-	n.told = append(n.told, e)
+	n.effects = append(n.effects, e)
 	n.mu.Unlock()
 	if _, ok := e.(raft.Committed); ok {
 		select {
@@ -136,7 +136,7 @@ func (n *labNode) above(e raft.Effect) {
 func effects[E raft.Effect](n *labNode) (list []E) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, e := range n.told {
+	for _, e := range n.effects {
 		if e, ok := e.(E); ok {
 			list = append(list, e)
 		}
@@ -148,8 +148,8 @@ func effects[E raft.Effect](n *labNode) (list []E) {
 func (n *labNode) forget() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	clear(n.told)
-	n.told = n.told[:0]
+	clear(n.effects)
+	n.effects = n.effects[:0]
 }
 
 func (n *labNode) highWatermark() raft.Offset {

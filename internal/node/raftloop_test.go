@@ -140,17 +140,17 @@ func TestQuorumOfOneShutsDown(t *testing.T) {
 	inBubble(t, func(t *testing.T, l *lab) {
 		n := l.start(labConfig(1, 1), disk.OS, t.TempDir())
 		s := l.leader(n).status()
-		answers := make(chan raft.Response, 1)
+		responses := make(chan raft.Response, 1)
 		go func() {
 			response, _, _ := n.q.call(context.Background(), "", fetch(s, 60_000))
-			answers <- response
+			responses <- response
 		}()
 		synctest.Wait()
 		n.q.shutdown()
 		if <-n.ended; n.err != nil {
 			t.Error(n.err)
 		}
-		if r, ok := (<-answers).(*raft.FetchResponse); !ok || r.Partition != raft.NotLeaderOrFollower {
+		if r, ok := (<-responses).(*raft.FetchResponse); !ok || r.Partition != raft.NotLeaderOrFollower {
 			t.Errorf("the call that waited: %+v", r)
 		}
 		if _, _, err := n.q.call(t.Context(), "", fetch(s, 0)); !errors.Is(err, errStopped) {
@@ -247,8 +247,8 @@ func TestQuorumForgetsCalls(t *testing.T) {
 			t.Errorf("the call that was given up: %v", err)
 		}
 		n.q.mu.Lock()
-		if len(n.q.waiting) != 0 {
-			t.Errorf("%d calls wait", len(n.q.waiting))
+		if len(n.q.pending) != 0 {
+			t.Errorf("%d calls wait", len(n.q.pending))
 		}
 		n.q.mu.Unlock()
 		time.Sleep(time.Second) // the core answers it
@@ -429,8 +429,8 @@ func TestQuorumCleans(t *testing.T) {
 			t.Errorf("the observer loads %v", loads)
 		}
 		// What the layer above loads comes before what is committed behind it.
-		load := slices.Index(observer.told, raft.Effect(raft.LoadSnapshot{ID: newest}))
-		commit := slices.Index(observer.told, raft.Effect(raft.Committed{HighWatermark: end}))
+		load := slices.Index(observer.effects, raft.Effect(raft.LoadSnapshot{ID: newest}))
+		commit := slices.Index(observer.effects, raft.Effect(raft.Committed{HighWatermark: end}))
 		if load < 0 || commit < load {
 			t.Errorf("the snapshot is told at %d, the commit at %d", load, commit)
 		}

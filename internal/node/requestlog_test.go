@@ -33,9 +33,9 @@ func handled() *wire.Handled {
 // bounded, the loss is told, and so is when it goes on; the end of the node doesn't wait for it.
 func TestRequestLogHoldsNoRequestUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var told lines
+		var logged lines
 		w := &stuck{release: make(chan struct{})}
-		l := newRequestLog(w, slog.New(slog.NewTextHandler(&told, nil)))
+		l := newRequestLog(w, slog.New(slog.NewTextHandler(&logged, nil)))
 		for range 1000 {
 			l.write(handled())
 		}
@@ -43,8 +43,8 @@ func TestRequestLogHoldsNoRequestUp(t *testing.T) {
 		if len(l.pending) > maxPendingBytes || l.lost < 500 {
 			t.Errorf("%d bytes wait, %d lines are lost", len(l.pending), l.lost)
 		}
-		if n := strings.Count(told.String(), "Request log lines lost"); n != 1 {
-			t.Errorf("told %d times:\n%s", n, told.String())
+		if n := strings.Count(logged.String(), "Request log lines lost"); n != 1 {
+			t.Errorf("told %d times:\n%s", n, logged.String())
 		}
 		w.release <- struct{}{}
 		synctest.Wait()
@@ -56,8 +56,8 @@ func TestRequestLogHoldsNoRequestUp(t *testing.T) {
 		l.write(handled()) // a connection that is still open
 		close(w.release)
 		<-l.done
-		if !strings.Contains(told.String(), "Request log resumed") {
-			t.Errorf("told:\n%s", told.String())
+		if !strings.Contains(logged.String(), "Request log resumed") {
+			t.Errorf("told:\n%s", logged.String())
 		}
 		if n := strings.Count(w.String(), "\n"); n < 50 || n+l.lost > 1000 {
 			t.Errorf("%d lines", n)
@@ -83,9 +83,9 @@ func (f *full) Write(b []byte) (int, error) {
 // TestRequestLogBehindAFullDisk has a line that came on the disk in part: the next one stands on a line of its own.
 func TestRequestLogBehindAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var told lines
+		var logged lines
 		w := &full{}
-		l := newRequestLog(w, slog.New(slog.NewTextHandler(&told, nil)))
+		l := newRequestLog(w, slog.New(slog.NewTextHandler(&logged, nil)))
 		for range 4 {
 			l.write(handled())
 			synctest.Wait()
@@ -95,7 +95,7 @@ func TestRequestLogBehindAFullDisk(t *testing.T) {
 		if len(got) != 4 || !strings.HasPrefix(got[1], "{") || !strings.HasPrefix(got[2], "{") || got[3] != "" {
 			t.Errorf("%d lines", len(got))
 		}
-		if text := told.String(); strings.Count(text, "no space left on device") != 1 || !strings.Contains(text, "lost=2") {
+		if text := logged.String(); strings.Count(text, "no space left on device") != 1 || !strings.Contains(text, "lost=2") {
 			t.Errorf("told:\n%s", text)
 		}
 	})

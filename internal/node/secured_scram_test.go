@@ -50,8 +50,8 @@ func scramRecord(t *testing.T, mechanism, user, password string) record.Record {
 const scram256 = "SCRAM-SHA-256"
 
 func scramCase(user, password string) securityCase {
-	login := strings.NewReplacer("username=node", "username="+user, "password=secret", "password="+password)
-	return securityCase{protocol: "SASL_PLAINTEXT", lines: login.Replace(saslLines(scram256, scramModule))}
+	jaas := strings.NewReplacer("username=node", "username="+user, "password=secret", "password="+password)
+	return securityCase{protocol: "SASL_PLAINTEXT", lines: jaas.Replace(saslLines(scram256, scramModule))}
 }
 
 // authenticate opens a session of a user whose password is secret.

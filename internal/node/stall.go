@@ -8,8 +8,8 @@ import (
 	"kstorage/internal/problem"
 )
 
-// stallCheck is how often a node looks whether its disk hangs.
-const stallCheck = 500 * time.Millisecond
+// stallCheckInterval is how often a node looks whether its disk hangs.
+const stallCheckInterval = 500 * time.Millisecond
 
 // watchStall makes a controller look dead while its raft loop waits for a disk that hangs. Its view stands still then.
 // A deposed leader would go on naming itself as the active controller, and acknowledging the heartbeats that the new

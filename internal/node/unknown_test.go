@@ -29,22 +29,22 @@ func valueOf(t *testing.T, r record.Record) []byte {
 func TestRunMeetsUnknownLevel(t *testing.T) {
 	dir := t.TempDir()
 	options := aloneIn(t, dir)
-	logFolder := filepath.Join(dir, "d", "__cluster_metadata-0")
-	if err := os.MkdirAll(logFolder, 0o755); err != nil {
+	logDir := filepath.Join(dir, "d", "__cluster_metadata-0")
+	if err := os.MkdirAll(logDir, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	batch := record.AppendBatch(nil, record.BatchHeader{LeaderEpoch: 1},
 		record.Entry{Value: valueOf(t, finalized(features.MetadataVersionName, 36))})
-	if err := os.WriteFile(filepath.Join(logFolder, "00000000000000000000.log"), batch, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(logDir, "00000000000000000000.log"), batch, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	err := Run(t.Context(), options)
 	e, ok := errors.AsType[*problem.Problem](err)
 	if !ok || !strings.HasPrefix(e.What, "the cluster has metadata.version 36, ") ||
-		e.Where != "offset 0 of the metadata log "+logFolder {
+		e.Where != "offset 0 of the metadata log "+logDir {
 		t.Errorf("%#v", err)
 	}
-	after, err := os.ReadFile(filepath.Join(logFolder, "00000000000000000000.log"))
+	after, err := os.ReadFile(filepath.Join(logDir, "00000000000000000000.log"))
 	if err != nil || !bytes.Equal(after, batch) {
 		t.Errorf("the log is now %x, %v", after, err)
 	}

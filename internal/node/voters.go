@@ -41,8 +41,8 @@ type voterWatch struct {
 }
 
 type watchedVoter struct {
-	heard  raft.Millis // its last fetch, or when the watch began
-	silent bool
+	lastFetch raft.Millis // its last fetch, or when the watch began
+	silent    bool
 }
 
 func (w *voterWatch) observe(now raft.Millis, voters []raft.ReplicaState) {
@@ -51,16 +51,16 @@ func (w *voterWatch) observe(now raft.Millis, voters []raft.ReplicaState) {
 	for _, r := range voters {
 		v, known := before[r.Key]
 		if !known {
-			v.heard = now
+			v.lastFetch = now
 		}
-		heard := max(v.heard, r.LastFetch)
-		silent := now-heard > silentVoterMillis
+		lastFetch := max(v.lastFetch, r.LastFetch)
+		silent := now-lastFetch > silentVoterMillis
 		if silent && !v.silent {
-			w.log.Warn("Voter silent", "node", r.Key.NodeID, "silentMillis", now-heard)
+			w.log.Warn("Voter silent", "node", r.Key.NodeID, "silentMillis", now-lastFetch)
 		} else if v.silent && !silent {
 			w.log.Info("Voter fetches again", "node", r.Key.NodeID)
 		}
-		w.voters[r.Key] = watchedVoter{heard, silent}
+		w.voters[r.Key] = watchedVoter{lastFetch, silent}
 	}
 }
 

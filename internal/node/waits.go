@@ -15,31 +15,31 @@ import (
 
 // A node that waits says for what after the first time, and then again each time the second has passed.
 const (
-	firstWait = 5 * time.Second
-	laterWait = time.Minute
+	firstWaitReport    = 5 * time.Second
+	waitReportInterval = time.Minute
 )
 
 // waitsFor returns what this node waits for, "" for nothing: then it is ready.
 func (n *node) waitsFor(v *replica.View) string {
 	version := v.Image.MetadataVersion()
-	silence, shutOut := n.silent(v), ""
+	silence, refusal := n.leaderSilence(v), ""
 	if v.Leader.LeaderID == raft.None || silence > 0 {
-		shutOut = n.shutOut()
+		refusal = n.certificateRefusal()
 	}
 	switch {
-	case n.lacksRights(v):
+	case n.isUnauthorized(v):
 		return fmt.Sprintf("authorization to join the quorum: other controllers refuse this node with %s. "+
 			"Add its principal (from its certificate or SASL username) to super.users of all controllers. "+
 			"For a controller, an ACL is not enough: it applies only while there is a leader",
-			errorcode.Name(int16(n.raftLoop.refusal.Load())))
-	case shutOut != "":
-		return shutOut
+			errorcode.Name(int16(n.raftLoop.authError.Load())))
+	case refusal != "":
+		return refusal
 	case len(v.Awaits) > 0:
 		return fmt.Sprintf("the other nodes of controller.quorum.voters: no response yet from %s. "+
 			"This node was not formatted, so it needs all of them until the cluster has its first metadata. "+
 			"Apache Kafka responds only in version 4.0 or newer", strings.Trim(fmt.Sprint(v.Awaits), "[]"))
 	case v.Leader.LeaderID == raft.None:
-		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s", n.bootstrapServers(), n.needsMajority())
+		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s", n.bootstrapServers(), n.noLeaderAdvice())
 		if version == 0 {
 			why += ". If this is a new cluster, format its first controllers with kstorage format, " +
 				"either all with the same --cluster-id or all without, and start all of them"
@@ -47,7 +47,7 @@ func (n *node) waitsFor(v *replica.View) string {
 		return why
 	case silence > 0:
 		return fmt.Sprintf("a response from the leader, node %d at %s, silent for %v. %s",
-			v.Leader.LeaderID, v.Leader.Endpoint.Address(), silence, n.needsMajority())
+			v.Leader.LeaderID, v.Leader.Endpoint.Address(), silence, n.noLeaderAdvice())
 	case !v.CaughtUp:
 		return fmt.Sprintf("the cluster metadata from the leader, node %d at %s",
 			v.Leader.LeaderID, v.Leader.Endpoint.Address())
@@ -66,16 +66,16 @@ func (n *node) waitsFor(v *replica.View) string {
 	return ""
 }
 
-// lacksRights reports whether other controllers do not let this node take part. Those that do not know the ACLs yet
+// isUnauthorized reports whether other controllers do not let this node take part. Those that do not know the ACLs yet
 // answer with UNKNOWN_SERVER_ERROR, as Kafka's do.
-func (n *node) lacksRights(v *replica.View) bool {
-	code := raft.Code(n.raftLoop.refusal.Load())
+func (n *node) isUnauthorized(v *replica.View) bool {
+	code := raft.Code(n.raftLoop.authError.Load())
 	refused := code == raft.ClusterAuthorization || code == raft.UnknownServerError && n.settings.Rules != nil
 	return refused && v.Leader.LeaderID != n.settings.Raft.NodeID
 }
 
-// shutOut says who refuses the certificate of this node, and what to do. "": nobody.
-func (n *node) shutOut() string {
+// refusal says who refuses the certificate of this node, and what to do. "": nobody.
+func (n *node) certificateRefusal() string {
 	var by []string
 	for _, s := range n.peers.Silent() {
 		if s.Login != nil && s.Login.OwnCertificate() {
@@ -91,8 +91,8 @@ func (n *node) shutOut() string {
 		strings.Join(slices.Compact(by), ", "), n.settings.ToControllers.Stores().Refused())
 }
 
-// needsMajority says what to do about a quorum without a leader.
-func (n *node) needsMajority() string {
+// noLeaderAdvice says what to do about a quorum without a leader.
+func (n *node) noLeaderAdvice() string {
 	var silent, unresolved, advice []string
 	lost := false
 	for _, s := range n.peers.Silent() {
@@ -123,13 +123,13 @@ func (n *node) needsMajority() string {
 	return strings.Join(advice, ". ")
 }
 
-// silent is for how long the leader has not answered this node, 0 if that is not worth a word. A follower keeps its
+// leaderSilence is for how long the leader has not answered this node, 0 if that is not worth a word. A follower keeps its
 // leader, as Kafka's does, until it finds another one.
-func (n *node) silent(v *replica.View) time.Duration {
+func (n *node) leaderSilence(v *replica.View) time.Duration {
 	if v.Leader.LeaderID == n.settings.Raft.NodeID {
 		return 0
 	}
-	silence := n.clock.Now() - raft.Millis(n.raftLoop.heard.Load())
+	silence := n.clock.Now() - raft.Millis(n.raftLoop.lastFetchAt.Load())
 	if silence <= 2*n.settings.Raft.FetchTimeoutMillis {
 		return 0
 	}
@@ -146,7 +146,7 @@ func (n *node) bootstrapServers() string {
 
 // reportWaits logs what the node waits for.
 func (n *node) reportWaits(ctx context.Context) {
-	timer := time.NewTimer(firstWait)
+	timer := time.NewTimer(firstWaitReport)
 	defer timer.Stop()
 	for {
 		select {
@@ -157,7 +157,7 @@ func (n *node) reportWaits(ctx context.Context) {
 		if why := n.waitsFor(n.views.Load()); why != "" {
 			n.Log.Warn("Waiting", "for", why)
 		}
-		timer.Reset(laterWait)
+		timer.Reset(waitReportInterval)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestWaitForDNS(t *testing.T) {
 		Request: &raft.VoteRequest{}, TimeoutMillis: 600_000,
 	})
 	<-tried
-	got := n.needsMajority()
+	got := n.noLeaderAdvice()
 	if !strings.HasPrefix(got, "DNS does not resolve h:9 (no such host)") || strings.Contains(got, "disks") {
 		t.Error(got)
 	}

@@ -36,7 +36,7 @@ func TestWaitForSilentLeader(t *testing.T) {
 			n := &node{raftLoop: &raftLoop{}, peers: &wire.Peers{}, clock: clock{start: time.Now().Add(-10 * time.Hour)}}
 			n.settings.Raft = raft.DefaultConfig()
 			n.settings.Raft.NodeID = tt.id
-			n.raftLoop.heard.Store(int64(n.clock.Now()) - tt.ago.Milliseconds())
+			n.raftLoop.lastFetchAt.Store(int64(n.clock.Now()) - tt.ago.Milliseconds())
 			if got := n.waitsFor(&v); !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
 				t.Errorf("it waits for %q, want %q", got, tt.want)
 			}
@@ -44,8 +44,8 @@ func TestWaitForSilentLeader(t *testing.T) {
 	}
 }
 
-// TestWaitForRights: a node that may not take part hears that, not that the network may be down.
-func TestWaitForRights(t *testing.T) {
+// TestWaitForAuthorization: a node that may not take part hears that, not that the network may be down.
+func TestWaitForAuthorization(t *testing.T) {
 	for _, test := range []struct {
 		code  raft.Code
 		rules *acl.Rules

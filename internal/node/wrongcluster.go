@@ -14,15 +14,15 @@ import (
 	"kstorage/internal/replica"
 )
 
-// refusals tell that a node is in the wrong place: every server that it asks belongs to another cluster.
-type refusals struct {
+// clusterIDRefusals tell that a node is in the wrong place: every server that it asks belongs to another cluster.
+type clusterIDRefusals struct {
 	servers []raft.Endpoint // those that it asks for the leader, itself aside
 	refused map[raft.NodeID]bool
 }
 
-// newRefusals leaves the node's own endpoints out.
-func newRefusals(cfg raft.Config) *refusals {
-	s := &refusals{refused: map[raft.NodeID]bool{}}
+// newClusterIDRefusals leaves the node's own endpoints out.
+func newClusterIDRefusals(cfg raft.Config) *clusterIDRefusals {
+	s := &clusterIDRefusals{refused: map[raft.NodeID]bool{}}
 	for _, e := range cfg.BootstrapServers {
 		isOwn := func(own raft.Endpoint) bool { return own.Host == e.Host && own.Port == e.Port }
 		if !slices.ContainsFunc(cfg.Listeners, isOwn) {
@@ -32,10 +32,10 @@ func newRefusals(cfg raft.Config) *refusals {
 	return s
 }
 
-// noticed takes a notice of the core and tells whether by now all servers, and the leader if one is known, have refused
+// add takes a notice of the core and tells whether by now all servers, and the leader if one is known, have refused
 // this node for its cluster id. A leader may be one that an earlier process has left in quorum-state. Voters do not
 // count for servers, though they are the same nodes: one of them that refuses twice is not two.
-func (s *refusals) noticed(n raft.Notice, leader raft.NodeID) bool {
+func (s *clusterIDRefusals) add(n raft.Notice, leader raft.NodeID) bool {
 	if n.Code != raft.InconsistentClusterID || n.From == raft.None {
 		return false
 	}
@@ -50,10 +50,10 @@ func (s *refusals) noticed(n raft.Notice, leader raft.NodeID) bool {
 }
 
 // reset forgets: there is another leader, or one that takes this node.
-func (s *refusals) reset() { clear(s.refused) }
+func (s *clusterIDRefusals) reset() { clear(s.refused) }
 
 // otherCluster says to which cluster the servers belong, as far as they tell.
-func (s *refusals) otherCluster(c caller) (clusterID, address string) {
+func (s *clusterIDRefusals) otherCluster(c caller) (clusterID, address string) {
 	for _, e := range s.servers {
 		address = e.Address()
 		client := c.client(address)
@@ -73,12 +73,12 @@ func (s *refusals) otherCluster(c caller) (clusterID, address string) {
 	return "", address
 }
 
-// ownControllers is what to do about a node that reads the metadata of another cluster.
-const ownControllers = "set controller.quorum.bootstrap.servers or controller.quorum.voters " +
+// ownControllersFix is what to do about a node that reads the metadata of another cluster.
+const ownControllersFix = "set controller.quorum.bootstrap.servers or controller.quorum.voters " +
 	"to the controllers of this node's cluster"
 
 // observe takes an effect of the core, with the view before it. It reports whether this node is in the wrong cluster.
-func (s *refusals) observe(e raft.Effect, v *replica.View) bool {
+func (s *clusterIDRefusals) observe(e raft.Effect, v *replica.View) bool {
 	switch e := e.(type) {
 	case raft.Committed:
 		s.reset()
@@ -87,7 +87,7 @@ func (s *refusals) observe(e raft.Effect, v *replica.View) bool {
 			s.reset()
 		}
 	case raft.Notice:
-		return v.ClusterID != "" && s.noticed(e, v.Leader.LeaderID)
+		return v.ClusterID != "" && s.add(e, v.Leader.LeaderID)
 	}
 	return false
 }
@@ -102,6 +102,6 @@ func (n *node) wrongCluster(theirs, address string) error {
 		What: fmt.Sprintf("this node has cluster id %s, but all controllers that respond have %s, such as %s",
 			n.storage.ClusterID(), other, address),
 		Where: n.storage.PropertiesFile(),
-		Fix:   ownControllers + "\n" + replica.OtherClusterFix,
+		Fix:   ownControllersFix + "\n" + replica.OtherClusterFix,
 	}
 }

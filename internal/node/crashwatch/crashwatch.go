@@ -44,17 +44,17 @@ const (
 
 	// maxPorts limits the probes that one registration can cause.
 	maxPorts = 16
-	// maxSurveys limits the file descriptors of probes when all brokers turn to a new active controller.
-	maxSurveys = 32
+	// maxDiscoveries limits the file descriptors of probes when all brokers turn to a new active controller.
+	maxDiscoveries = 32
 )
 
 // Watcher follows the requests of brokers on all controller listeners of a node.
 type Watcher struct {
 	Log *slog.Logger // may be replaced before Wrap is called
 
-	views   *replica.Views
-	report  func(controller.Crash)
-	surveys *semaphore.Weighted
+	views       *replica.Views
+	report      func(controller.Crash)
+	discoveries *semaphore.Weighted
 
 	mu      sync.Mutex
 	brokers map[int32]*broker
@@ -80,7 +80,7 @@ type identity struct {
 func New(views *replica.Views, report func(controller.Crash)) *Watcher {
 	return &Watcher{
 		Log: slog.New(slog.DiscardHandler), views: views, report: report,
-		surveys: semaphore.NewWeighted(maxSurveys), brokers: map[int32]*broker{},
+		discoveries: semaphore.NewWeighted(maxDiscoveries), brokers: map[int32]*broker{},
 	}
 }
 
@@ -143,7 +143,7 @@ func (w *Watcher) accepted(ctx context.Context, r *wire.Request) {
 	if !isTCP || registration == nil || registration.Epoch != q.BrokerEpoch || !registration.StoresTopics() {
 		return
 	}
-	who := identity{
+	id := identity{
 		controller.Crash{BrokerID: q.BrokerID, BrokerEpoch: q.BrokerEpoch}, remote.AddrPort().Addr().Unmap(), r.Principal,
 	}
 	w.mu.Lock()
@@ -152,14 +152,14 @@ func (w *Watcher) accepted(ctx context.Context, r *wire.Request) {
 	if b != nil {
 		b.unwatch()
 	}
-	if b == nil || b.identity != who {
+	if b == nil || b.identity != id {
 		w.forgetUnregistered(image)
-		b = &broker{identity: who, conns: map[kmsg.Key]wire.Conn{kmsg.BrokerHeartbeat: r.Conn}}
+		b = &broker{identity: id, conns: map[kmsg.Key]wire.Conn{kmsg.BrokerHeartbeat: r.Conn}}
 		w.brokers[q.BrokerID] = b
 	}
 	b.unwatch = context.AfterFunc(ctx, func() { w.awaitEvidence(b, r.Conn) })
 	if b.fetching = b.conns[kmsg.Fetch]; b.fetching != nil { // without one, the evidence cannot become complete
-		w.startSurveys(ctx, b, registration.Endpoints)
+		w.discoverPorts(ctx, b, registration.Endpoints)
 	}
 }
 
@@ -184,25 +184,25 @@ func (w *Watcher) forgetUnregistered(image *metadata.Image) {
 	}
 }
 
-// startSurveys counts a heartbeat. A broker opens its ports some time after it is unfenced, and some may never be
+// discoverPorts counts a heartbeat. A broker opens its ports some time after it is unfenced, and some may never be
 // reachable from here. So they are tried at heartbeats 1, 2, 4, 8 and so on. The caller holds mu.
-func (w *Watcher) startSurveys(ctx context.Context, b *broker, endpoints []metadata.Endpoint) {
+func (w *Watcher) discoverPorts(ctx context.Context, b *broker, endpoints []metadata.Endpoint) {
 	if b.heartbeats++; bits.OnesCount(b.heartbeats) != 1 {
 		return
 	}
 	for _, e := range endpoints[:min(len(endpoints), maxPorts)] {
 		if !slices.Contains(b.reached, e.Port) {
-			go w.survey(ctx, b, e.Port)
+			go w.discoverPort(ctx, b, e.Port)
 		}
 	}
 }
 
-// survey finds out whether a port of a running broker can be reached.
-func (w *Watcher) survey(ctx context.Context, b *broker, port uint16) {
-	if w.surveys.Acquire(ctx, 1) != nil {
+// discoverPort finds out whether a port of a running broker can be reached.
+func (w *Watcher) discoverPort(ctx context.Context, b *broker, port uint16) {
+	if w.discoveries.Acquire(ctx, 1) != nil {
 		return
 	}
-	defer w.surveys.Release(1)
+	defer w.discoveries.Release(1)
 	if b.probe(port) != nil {
 		return
 	}

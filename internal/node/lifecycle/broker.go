@@ -22,8 +22,8 @@ import (
 
 // Kafka's intervals of a broker's life, beside broker.heartbeat.interval.ms.
 const (
-	startHeartbeats    = 10 * time.Millisecond // until the broker runs, and while it shuts down; each failure doubles it
-	controlledShutdown = 5 * time.Second       // then the broker stops without it
+	fastHeartbeatInterval     = 10 * time.Millisecond // until the broker runs, and while it shuts down; each failure doubles it
+	controlledShutdownTimeout = 5 * time.Second       // then the broker stops without it
 )
 
 // BrokerState is where a broker is in its life.
@@ -67,10 +67,10 @@ type Broker struct {
 	channel *Channel
 	log     *slog.Logger
 
-	failures failureLog    // of reportDowngrade
-	running  chan struct{} // closed when the broker is in RUNNING
-	state    atomic.Int32
-	refusal  atomic.Pointer[error] // of the last attempt to register; nil: there was none yet
+	failures    failureLog    // of reportDowngrade
+	running     chan struct{} // closed when the broker is in RUNNING
+	state       atomic.Int32
+	lastFailure atomic.Pointer[error] // of the last attempt to register; nil: there was none yet
 }
 
 // NewBroker returns a broker that has not registered yet. It owns channel.
@@ -93,7 +93,7 @@ func (b *Broker) WaitsFor() string {
 		return ""
 	}
 	why := "the active controller to register and unfence this broker"
-	if refusal := b.refusal.Load(); refusal != nil {
+	if refusal := b.lastFailure.Load(); refusal != nil {
 		why += fmt.Sprintf("; the last attempt failed: %v", *refusal)
 		if errors.Is(*refusal, responseError(kerr.DuplicateBrokerRegistration.Code)) {
 			why += ". The cluster still has a session of a broker with this node.id. Unless that broker is running elsewhere, " +
@@ -107,18 +107,18 @@ func (b *Broker) WaitsFor() string {
 // the reason why the broker must stop.
 func (b *Broker) Run(ctx, work context.Context) error {
 	defer b.channel.Close()
-	asking, cancel := context.WithCancel(ctx) // what is asked for does not outlive work
+	requestCtx, cancel := context.WithCancel(ctx) // what is asked for does not outlive work
 	defer cancel()
 	defer context.AfterFunc(work, cancel)()
-	epoch, registered, err := b.register(asking)
+	epoch, registered, err := b.register(requestCtx)
 	if !registered {
 		return err
 	}
 	fenced, failure, failures := true, "", 0
 	for {
-		state, aside := b.State(), b.views.Load().Image.StoresTopics()
-		b.reportDowngrade(asking)
-		resp, err := b.heartbeat(asking, epoch, state, aside)
+		state, stayFenced := b.State(), b.views.Load().Image.StoresTopics()
+		b.reportDowngrade(requestCtx)
+		resp, err := b.heartbeat(requestCtx, epoch, state, stayFenced)
 		image := b.views.Load().Image
 		switch replicas := image.Replicas(b.Registration.BrokerID); {
 		case replicas > 0 && state != brokerStopping && (state != brokerStarting || err == nil && resp.IsCaughtUp):
@@ -137,19 +137,19 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		case state == brokerStarting && resp.IsCaughtUp:
 			b.enter(brokerRecovery)
 			continue
-		case state == brokerRecovery && resp.IsFenced == aside:
+		case state == brokerRecovery && resp.IsFenced == stayFenced:
 			b.enter(brokerRunning)
 			close(b.running)
 			if version := image.MetadataVersion(); !version.Includes(metadata.CordonedDirectories) {
 				b.log.Warn("An active controller of Apache Kafka may assign partitions to this broker, which cannot store them: "+
 					"it can refuse them only from metadata.version 4.3-IV0 on", "metadata.version", version)
 			}
-			fenced = aside
+			fenced = stayFenced
 			continue // reports the cordoned directories at once
 		case state == brokerStopping && resp.ShouldShutdown:
 			return nil
 		case state == brokerRunning && resp.IsFenced != fenced:
-			b.log.Info("The controller fenced or unfenced this broker", "fenced", resp.IsFenced, "othersHaveTopics", aside)
+			b.log.Info("The controller fenced or unfenced this broker", "fenced", resp.IsFenced, "othersHaveTopics", stayFenced)
 		}
 		if err == nil {
 			fenced, failure, failures = resp.IsFenced, "", 0
@@ -158,30 +158,30 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		}
 		pause := b.HeartbeatInterval
 		if state != brokerRunning || failures > 0 {
-			pause = min(pause, startHeartbeats<<min(failures, 20)) // 20: hours
+			pause = min(pause, fastHeartbeatInterval<<min(failures, 20)) // 20: hours
 		}
-		if b.rest(asking, pause, aside); asking.Err() == nil {
+		if b.awaitNextHeartbeat(requestCtx, pause, stayFenced); requestCtx.Err() == nil {
 			continue
 		}
 		switch {
 		case ctx.Err() != nil, state == brokerStarting: // nobody counts on it yet
 			return nil
 		case state == brokerStopping:
-			b.log.Warn("Controlled shutdown timed out; stopping without it", "waited", controlledShutdown)
+			b.log.Warn("Controlled shutdown timed out; stopping without it", "waited", controlledShutdownTimeout)
 			return nil
 		}
 		b.enter(brokerStopping)
-		asking, cancel = context.WithTimeout(ctx, controlledShutdown)
+		requestCtx, cancel = context.WithTimeout(ctx, controlledShutdownTimeout)
 		defer cancel() // once
 	}
 }
 
-// rest is the pause between two heartbeats. It ends early when this broker is to step aside, or back.
-func (b *Broker) rest(ctx context.Context, pause time.Duration, aside bool) {
+// awaitNextHeartbeat is the pause between two heartbeats. It ends early when this broker is to step aside, or back.
+func (b *Broker) awaitNextHeartbeat(ctx context.Context, pause time.Duration, stayFenced bool) {
 	over := time.After(pause)
 	for {
 		v := b.views.Load()
-		if v.Image.StoresTopics() != aside {
+		if v.Image.StoresTopics() != stayFenced {
 			return
 		}
 		select {
@@ -196,12 +196,12 @@ func (b *Broker) rest(ctx context.Context, pause time.Duration, aside bool) {
 
 // heartbeat returns the response also where it has an error.
 func (b *Broker) heartbeat(
-	ctx context.Context, epoch int64, state BrokerState, aside bool,
+	ctx context.Context, epoch int64, state BrokerState, stayFenced bool,
 ) (*kmsg.BrokerHeartbeatResponse, error) {
 	image := b.views.Load().Image
 	q := kmsg.NewPtrBrokerHeartbeatRequest()
 	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset = b.Registration.BrokerID, epoch, int64(image.Offset)
-	q.WantFence = state == brokerStarting || aside && state != brokerStopping
+	q.WantFence = state == brokerStarting || stayFenced && state != brokerStopping
 	q.WantShutdown = state == brokerStopping
 	resp, err := b.channel.call(ctx, q.Key(), q.MaxVersion(), func(version int16) (kmsg.Request, error) {
 		q.SetVersion(version)
@@ -234,16 +234,16 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 			if timeout == nil {
 				timeout = time.After(b.RegistrationTimeout)
 			}
-			if epoch, failure = b.ask(ctx, v); failure == nil {
-				b.refusal.Store(nil)
+			if epoch, failure = b.sendRegistration(ctx, v); failure == nil {
+				b.lastFailure.Store(nil)
 				b.log.Info("Broker registered", "broker", b.Registration.BrokerID, "epoch", epoch)
 				return epoch, true, nil
 			}
 			refusal := failure
-			b.refusal.Store(&refusal)
+			b.lastFailure.Store(&refusal)
 			wait := registrationBackoff
 			if errors.Is(failure, responseError(kerr.NotController.Code)) {
-				wait = startHeartbeats // it leads, and has not loaded all yet
+				wait = fastHeartbeatInterval // it leads, and has not loaded all yet
 			} else if errors.Is(failure, wire.ErrHandshake) {
 				wait = reconnectPause
 			}
@@ -257,16 +257,16 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 				What: fmt.Sprintf("broker %d could not register within %v: %v",
 					b.Registration.BrokerID, b.RegistrationTimeout, failure),
 				Where: "initial.broker.registration.timeout.ms",
-				Fix:   wayOut(failure),
+				Fix:   registrationFix(failure),
 			}
 		case <-pause:
-		case <-next(v, pause):
+		case <-nextView(v, pause):
 		}
 	}
 }
 
-// wayOut is what a person can do about a registration that fails.
-func wayOut(failure error) string {
+// registrationFix is what a person can do about a registration that fails.
+func registrationFix(failure error) string {
 	code, _ := errors.AsType[responseError](failure)
 	switch int16(code) {
 	case kerr.DuplicateBrokerRegistration.Code:
@@ -285,15 +285,15 @@ func wayOut(failure error) string {
 	return "check the active controller and the network between it and this node"
 }
 
-// next is v's channel where there is no pause to keep.
-func next(v *replica.View, pause <-chan time.Time) <-chan struct{} {
+// nextView is v's channel where there is no pause to keep.
+func nextView(v *replica.View, pause <-chan time.Time) <-chan struct{} {
 	if pause != nil {
 		return nil
 	}
 	return v.Replaced()
 }
 
-func (b *Broker) ask(ctx context.Context, v *replica.View) (epoch int64, err error) {
+func (b *Broker) sendRegistration(ctx context.Context, v *replica.View) (epoch int64, err error) {
 	b.Registration.LogDirs = b.LogDirs() // now: one may have failed when the cluster id was stored
 	q := *b.Registration
 	q.ClusterID = v.ClusterID
@@ -326,7 +326,7 @@ func (b *Broker) reportDowngrade(ctx context.Context) {
 	if _, due := b.announce(v); !due {
 		return
 	}
-	if _, err := b.ask(ctx, v); ctx.Err() == nil {
+	if _, err := b.sendRegistration(ctx, v); ctx.Err() == nil {
 		b.failures.note(err)
 	}
 }

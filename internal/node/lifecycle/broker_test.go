@@ -177,10 +177,10 @@ func TestHeartbeatsBackOff(t *testing.T) {
 				}
 				want := []time.Duration{time.Hour}
 				if tt.want == brokerStarting {
-					want[0] = startHeartbeats
+					want[0] = fastHeartbeatInterval
 				}
 				for i := range fail {
-					want = slices.Insert(want, i, startHeartbeats<<(i+1))
+					want = slices.Insert(want, i, fastHeartbeatInterval<<(i+1))
 				}
 				if got := BrokerState(b.state.Load()); !slices.Equal(pauses, want) || got != tt.want {
 					t.Errorf("pauses of %v, not %v, in state %v", pauses, want, got)

@@ -17,14 +17,14 @@ import (
 
 // TestBrokerWithReplicasStops: before it runs, and also when they come later.
 func TestBrokerWithReplicasStops(t *testing.T) {
-	answers := unfences(func(context.Context, *kmsg.BrokerHeartbeatRequest, *kmsg.BrokerHeartbeatResponse) {})
+	handler := unfences(func(context.Context, *kmsg.BrokerHeartbeatRequest, *kmsg.BrokerHeartbeatResponse) {})
 	id := uuid.UUID{0: 1}
 	topic := record.New(record.Topic, 0)
 	topic.SetUUID("TopicId", id)
 	replica := metadata.Partition{Replicas: metadata.BrokersOf(1), Directories: metadata.DirectoriesOf(uuid.Nil)}
 	for name, late := range map[string]bool{"at the start": false, "later": true} {
 		t.Run(name, func(t *testing.T) {
-			v := viewOf(t, answers)
+			v := viewOf(t, handler)
 			withReplica := imageOf(t, topic)
 			if err := withReplica.SetPartition(id, replica); err != nil {
 				t.Fatal(err)

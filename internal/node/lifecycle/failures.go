@@ -6,10 +6,10 @@ import (
 )
 
 // A registration that fails during an election is normal. One that keeps failing is logged after firstWarning, and then
-// once in laterWarnings.
+// once in warningInterval.
 const (
-	firstWarning  = 5 * time.Second
-	laterWarnings = time.Minute
+	firstWarning    = 5 * time.Second
+	warningInterval = time.Minute
 )
 
 // failureLog logs a registration that keeps failing.
@@ -33,11 +33,11 @@ func (f *failureLog) note(err error) {
 	if f.since.IsZero() {
 		f.since = now
 	}
-	if now.Sub(f.since) < firstWarning || now.Sub(f.warned) < laterWarnings {
+	if now.Sub(f.since) < firstWarning || now.Sub(f.warned) < warningInterval {
 		f.log.Debug(f.role+" registration failed", "error", err)
 		return
 	}
 	f.warned = now
 	f.log.Warn(f.role+" registration keeps failing, so changes of feature levels may be refused or stay unfinished",
-		"error", err, "for", now.Sub(f.since).Round(time.Second), "fix", wayOut(err))
+		"error", err, "for", now.Sub(f.since).Round(time.Second), "fix", registrationFix(err))
 }

@@ -19,11 +19,11 @@ const (
 	registrationBackoff    = 100 * time.Millisecond
 	registrationBackoffMax = 2 * time.Second
 
-	// registrationShows is how long the record of an accepted registration may be on the way to this node.
-	registrationShows = time.Second
+	// registrationLag is how long the record of an accepted registration may be on the way to this node.
+	registrationLag = time.Second
 
-	// registrationCheck is how often a registered controller looks at the view. To wake at each commit would slow those.
-	registrationCheck = 250 * time.Millisecond
+	// registrationCheckInterval is how often a registered controller looks at the view. To wake at each commit would slow those.
+	registrationCheckInterval = 250 * time.Millisecond
 )
 
 // Controller keeps a controller registered (KIP-919): as soon as the metadata is there, and each time it
@@ -57,7 +57,7 @@ func (r *Controller) Run(ctx context.Context) {
 				return
 			}
 			if failures.note(err); err == nil {
-				backoff, pause = registrationBackoff, time.After(registrationShows)
+				backoff, pause = registrationBackoff, time.After(registrationLag)
 			} else {
 				pause = time.After(backoff)
 				backoff = min(2*backoff, registrationBackoffMax)
@@ -66,13 +66,13 @@ func (r *Controller) Run(ctx context.Context) {
 			if v.Leader.LeaderID != raft.None {
 				failures.note(nil) // a request whose response was lost may have been committed
 			}
-			pause = time.After(registrationCheck)
+			pause = time.After(registrationCheckInterval)
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-pause:
-		case <-next(v, pause):
+		case <-nextView(v, pause):
 		}
 	}
 }

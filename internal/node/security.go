@@ -17,21 +17,21 @@ func (n *node) securityProtocol(listener string) int16 {
 	return int16(slices.Index(config.SecurityProtocols, n.Config.Protocols[listener]))
 }
 
-// warnOfStrangers says who can change the cluster over a listener that other machines can reach, if that is more than
+// warnOfOpenListener says who can change the cluster over a listener that other machines can reach, if that is more than
 // those with rights.
-func (n *node) warnOfStrangers(l listen) {
+func (n *node) warnOfOpenListener(l listen) {
 	user := security.Anonymous
-	who := "Any client that can connect to this listener can change the cluster. " +
+	warning := "Any client that can connect to this listener can change the cluster. " +
 		"Require SASL or client certificates, and set authorizer.class.name. " +
 		"Until then, bind the listener to a private address, or protect it with a firewall"
 	if !l.Security.Anybody() {
 		user.Name = ""
-		who = "Any authenticated client of this listener can change the cluster. " +
+		warning = "Any authenticated client of this listener can change the cluster. " +
 			"Set authorizer.class.name and super.users"
 	}
 	// Without any ACL: whom the settings alone allow it.
 	if n.settings.Rules.Allowed(metadata.NewImage(), acl.Client{Principal: user}, acl.Alter, acl.Cluster) {
-		n.Log.Warn(who, "listener", l.Name)
+		n.Log.Warn(warning, "listener", l.Name)
 	}
 }
 

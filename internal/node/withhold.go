@@ -19,9 +19,9 @@ import (
 // or upgrades it, while such a server is known. This is for those that come later: they get an error instead of
 // records, live on, and ask again.
 
-// foreign reports whether a request is a Fetch of the log or a snapshot by a replica that does not know the level. Only
+// isKafkaFetch reports whether a request is a Fetch of the log or a snapshot by a replica that does not know the level. Only
 // this program does. Servers name their software when they connect.
-func (h *quorumHandler) foreign(r *wire.Request, q raft.Request) bool {
+func (h *quorumHandler) isKafkaFetch(r *wire.Request, q raft.Request) bool {
 	switch q.(type) {
 	case *raft.FetchRequest, *raft.FetchSnapshotRequest:
 		return r.Software != raftrpc.Software
@@ -29,11 +29,11 @@ func (h *quorumHandler) foreign(r *wire.Request, q raft.Request) bool {
 	return false
 }
 
-// keepAwayFor is how long the answer takes. Apache Kafka asks again at once, and logs each error.
-const keepAwayFor = 500 * time.Millisecond
+// withholdDelay is how long the answer takes. Apache Kafka asks again at once, and logs each error.
+const withholdDelay = 500 * time.Millisecond
 
-// keepAway refuses a Fetch, and tells once for each node why.
-func (h *quorumHandler) keepAway(ctx context.Context, r *wire.Request, q raft.Request) kmsg.Response {
+// withhold refuses a Fetch, and tells once for each node why.
+func (h *quorumHandler) withhold(ctx context.Context, r *wire.Request, q raft.Request) kmsg.Response {
 	id := raft.None
 	switch q := q.(type) {
 	case *raft.FetchRequest:
@@ -41,7 +41,7 @@ func (h *quorumHandler) keepAway(ctx context.Context, r *wire.Request, q raft.Re
 	case *raft.FetchSnapshotRequest:
 		id = q.Replica.NodeID
 	}
-	if h.kept.add(id) {
+	if h.warnedWithheld.add(id) {
 		h.log.Warn("Withholding metadata from a node that does not support the cluster's metadata.version: "+
 			"it could never start again",
 			"node", id, "software", r.Software, "remote", r.Remote)
@@ -49,19 +49,19 @@ func (h *quorumHandler) keepAway(ctx context.Context, r *wire.Request, q raft.Re
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-time.After(keepAwayFor):
+	case <-time.After(withholdDelay):
 		return errorcode.Refuse(r.Body, kerr.UnsupportedVersion.Code)
 	}
 }
 
-// nodes is a set of node ids. It stays small: anybody can make up an id.
-type nodes struct {
+// nodeSet is a set of node ids. It stays small: anybody can make up an id.
+type nodeSet struct {
 	mu  sync.Mutex
 	ids map[raft.NodeID]bool
 }
 
 // add reports whether the id is new.
-func (n *nodes) add(id raft.NodeID) bool {
+func (n *nodeSet) add(id raft.NodeID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.ids[id] || len(n.ids) == 100 {
