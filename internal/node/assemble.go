@@ -20,8 +20,8 @@ import (
 	"kstorage/internal/wire"
 )
 
-// brokerVersions is what a broker tells in its answers to ApiVersions: the epoch of its features is that of its image,
-// and a client that means another node or cluster is to look anew (KIP-1242).
+// brokerVersions returns the content of a broker's ApiVersions response. Its feature epoch is the offset of the image.
+// With the cluster id and node id, a client that expects others is made to bootstrap again (KIP-1242).
 func (n *node) brokerVersions() wire.VersionInfo {
 	info, v := n.versions(), n.views.Load()
 	if len(info.FinalizedFeatures) > 0 {
@@ -31,8 +31,8 @@ func (n *node) brokerVersions() wire.VersionInfo {
 	return info
 }
 
-// versions is what the node tells in its answers to ApiVersions. A node that does not know its cluster leaves
-// kraft.version out, so that no leader makes it a voter.
+// versions returns the content of an ApiVersions response. A node without a cluster id omits kraft.version, so that no
+// leader makes it a voter.
 func (n *node) versions() wire.VersionInfo {
 	v := n.views.Load()
 	info := wire.VersionInfo{FinalizedFeatures: v.Levels, FinalizedEpoch: int64(v.Image.FeaturesOffset())}
@@ -106,12 +106,12 @@ func (n *node) newLoops(
 // maxRequestBytes is enough for the AlterPartition of a broker that leads 400,000 partitions.
 const maxRequestBytes = 16 << 20
 
-// reservedDescriptors are the file descriptors that clients leave to the node: for its files, for its connections to other
-// nodes, and for those of the status page. If there are few, they get half.
+// reservedDescriptors is the number of file descriptors that clients cannot use. The node needs them for its files, its
+// connections to other nodes and the status server. If the process has few, it reserves half.
 const reservedDescriptors = 256
 
-// clientDescriptors is how many of the file descriptors that a process may have are for the connections of clients. Go
-// has raised the soft limit to the hard one.
+// clientDescriptors returns how many of the process's file descriptors are for client connections. Go has raised the
+// soft limit to the hard one.
 func clientDescriptors(all uint64) int {
 	return int(min(all-min(all/2, reservedDescriptors), math.MaxInt32))
 }
@@ -126,7 +126,7 @@ func (s *settings) newLimits() *wire.Limits {
 	return wire.NewLimits(limit, s.MaxConnectionsPerIP)
 }
 
-// serve lets a listener answer its clients.
+// serve creates the server of a listener, and returns the function that runs it.
 func (n *node) serve(s *server) func() error {
 	config := n.settings.Server
 	config.Limits, config.Security = n.limits, s.Security

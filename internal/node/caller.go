@@ -10,16 +10,16 @@ import (
 	"kstorage/internal/wire"
 )
 
-// maxForwards is how many requests of clients are passed on to other brokers at the same time. Each needs a connection, and
-// so one of reservedDescriptors.
+// maxForwards limits the requests that are forwarded to other brokers at the same time. Each needs a connection, and so
+// one of reservedDescriptors.
 const maxForwards = 32
 
-// caller connects to other nodes, as this node's settings secure it. The zero value makes plain connections, and cannot
-// ask.
+// caller connects to other nodes with this node's security settings. The zero value makes plaintext connections, and
+// cannot forward.
 type caller struct {
 	self  wire.Self
 	dial  wire.DialFunc
-	slots chan struct{} // has a token for each that is under way
+	slots chan struct{} // has a token for each forwarded request in flight
 }
 
 func newCaller(to *security.Client, self wire.Self) caller {
@@ -28,8 +28,8 @@ func newCaller(to *security.Client, self wire.Self) caller {
 
 func (c caller) client(address string) *wire.Client { return wire.NewClient(address, c.self, c.dial) }
 
-// forward lets the node at address answer a client, in the client's version. Clients need it once at most, when they begin,
-// so each request has its own connection.
+// forward sends a client's request to the broker at address, in the client's version. A client needs this at most
+// once, when it starts, so each request has its own connection.
 func (c caller) forward(ctx context.Context, address string, q kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, lifecycle.RequestTimeout)
 	defer cancel()

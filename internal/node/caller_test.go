@@ -18,7 +18,7 @@ func TestForwardsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open, made atomic.Int32
 		c := newCaller(nil, wire.Self{})
-		c.dial = func(ctx context.Context, _ string) (net.Conn, error) { // a broker that does not answer
+		c.dial = func(ctx context.Context, _ string) (net.Conn, error) { // a broker that does not respond
 			made.Add(1)
 			open.Add(1)
 			defer open.Add(-1)
@@ -29,7 +29,7 @@ func TestForwardsAreLimited(t *testing.T) {
 		for range 2 * maxForwards {
 			asking.Go(func() {
 				if r, err := c.forward(t.Context(), "h:9", kmsg.NewPtrFindCoordinatorRequest()); err == nil {
-					t.Errorf("an answer: %v", r)
+					t.Errorf("a response: %v", r)
 				}
 			})
 		}
@@ -37,7 +37,7 @@ func TestForwardsAreLimited(t *testing.T) {
 		if n := open.Load(); n != maxForwards {
 			t.Errorf("%d connections at the same time", n)
 		}
-		asking.Wait() // nobody waits for ever
+		asking.Wait() // every caller returns
 		if n := made.Load(); n < maxForwards {
 			t.Errorf("%d connections", n)
 		}

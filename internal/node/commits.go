@@ -12,12 +12,12 @@ import (
 	"kstorage/internal/record"
 )
 
-// CommitFunc lets the active controller write a record, and waits until it is committed and loaded, as the answer to a
-// request does. It is an error if the node is not the active controller.
+// CommitFunc makes the active controller write a record, and waits until the record is committed and loaded, as a
+// response does. It fails if the node is not the active controller.
 type CommitFunc func(context.Context, record.Record) error
 
-// RunForCommits is Run for the benchmarks: clients inside of the process take the place of those that come over the
-// network. load gets the function that they call, and is called when the node runs.
+// RunForCommits is Run for the benchmarks, with clients inside the process instead of on the network. It calls load on
+// a new goroutine once the node is open.
 func RunForCommits(ctx context.Context, o Options, load func(CommitFunc)) error {
 	n := newNode(o)
 	defer n.close()

@@ -82,7 +82,7 @@ func sampleRequests(t *testing.T) func(key, version int16) kmsg.Request {
 	}
 }
 
-// byAnyNode are what any controller answers.
+// byAnyNode are the APIs that any controller serves.
 var byAnyNode = []kmsg.Key{
 	kmsg.Envelope, kmsg.DescribeCluster, kmsg.Fetch, kmsg.FetchSnapshot,
 	kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch,
@@ -91,9 +91,9 @@ var byAnyNode = []kmsg.Key{
 	kmsg.DescribeConfigs, kmsg.DescribeACLs, kmsg.ListPartitionReassignments,
 }
 
-// TestNoController: a node that is not the active controller says so, whatever it is asked, served or not. A broker
-// that forwards learns that from the envelope; the answer in it would go to the client, and the broker would ask the
-// same node again.
+// TestNoController: a node that is not the active controller responds with NOT_CONTROLLER, whether it serves the API or
+// not. The error must be the Envelope's: a forwarding broker would pass an inner one to its client, and keep asking
+// the same node.
 func TestNoController(t *testing.T) {
 	n := newLab(t).start(labConfig(1, 1, 2), disk.OS, t.TempDir())
 	t.Cleanup(func() { kill(n) })
@@ -131,8 +131,8 @@ func fromClient(q kmsg.Request) *wire.Request {
 	return &wire.Request{Body: q, Principal: security.Anonymous, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
 }
 
-// TestBrokerForwards: a broker's client gets the answer of the active controller. Where there is none, or another node
-// than the one that is asked, the answer is NOT_CONTROLLER, as in Kafka.
+// TestBrokerForwards: a broker's client gets the active controller's response. If there is no active controller, or it
+// is not the node that the broker asks, the response is NOT_CONTROLLER, as in Kafka.
 func TestBrokerForwards(t *testing.T) {
 	_, address := activeListener(t)
 	n := newLab(t).start(labConfig(1, 1, 2), disk.OS, t.TempDir())
@@ -177,8 +177,8 @@ func TestBrokerForwards(t *testing.T) {
 	}
 }
 
-// activeListener is a controller listener on which node 1 leads a cluster at 4.4-IV2, of one voter; the requests of the test
-// write nothing.
+// activeListener returns a listener of node 1, the only voter of a cluster at 4.4-IV2. The test's requests write
+// nothing.
 func activeListener(t *testing.T) (*wire.Client, string) {
 	t.Helper()
 	n, _, _ := runAlone(t, t.TempDir())
@@ -218,7 +218,7 @@ func listenWith(t *testing.T, h wire.Handler) string {
 	return listener.Addr().String()
 }
 
-// serveWith lets h answer as a controller at listener, until the test ends.
+// serveWith serves the controller APIs with h on listener, until the test ends.
 func serveWith(t *testing.T, listener net.Listener, h wire.Handler) {
 	s := wire.NewServer(wire.ServerConfig{
 		Listener: "CONTROLLER", APIs: apis.ControllerAPIs, Logger: slog.New(slog.DiscardHandler), Handler: h,
@@ -234,7 +234,7 @@ func serveWith(t *testing.T, listener net.Listener, h wire.Handler) {
 	})
 }
 
-// TestEnvelope has the answers of a real 4.4.0 controller, but for what is marked.
+// TestEnvelope has the responses of a real 4.4.0 controller, except where marked.
 func TestEnvelope(t *testing.T) {
 	client, _ := activeListener(t)
 	// frame is a request without its length, with a client id unless that is null.

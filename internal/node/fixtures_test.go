@@ -50,7 +50,7 @@ func snapshotFile(t *testing.T, records ...[]byte) string {
 	return b.String()
 }
 
-// handlerFunc answers as an active controller does.
+// handlerFunc responds as an active controller does.
 type handlerFunc func(ctx context.Context, q kmsg.Request) kmsg.Response
 
 func (f handlerFunc) Handle(ctx context.Context, r *wire.Request) kmsg.Response {

@@ -15,8 +15,8 @@ import (
 // slowFsync is the time after which an operation of the disk counts as hanging.
 const slowFsync = status.HangsAfter
 
-// watchedFS measures each fsync, and warns of one that hangs while it does. It watches the other changes too: on a disk
-// that hangs, a write or a rename may block before the fsync is reached.
+// watchedFS measures each fsync, and warns while one hangs. It also watches the other changes, because on a disk that
+// hangs, a write or a rename may block before the fsync is reached.
 type watchedFS struct {
 	disk.FS
 	log   *slog.Logger
@@ -27,11 +27,12 @@ type watchedFS struct {
 	armed   bool         // a call of check is scheduled. A timer for each fsync would slow commits down.
 }
 
+// operation is a system call in progress.
 type operation struct {
 	name   string // fsync, or another system call
 	path   string
 	began  time.Time
-	logged bool
+	logged bool // check has warned that it hangs; guarded by watchedFS.mu
 }
 
 const fsync = "fsync"

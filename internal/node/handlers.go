@@ -40,17 +40,17 @@ func (n *node) handled(h *wire.Handled) {
 	}
 }
 
-// quorumHandler lets the consensus core answer the requests that are its own.
+// quorumHandler passes the quorum's requests to the consensus core.
 type quorumHandler struct {
 	nodeID         raft.NodeID
 	raftLoop       *raftLoop
 	views          *replica.Views
 	clock          clock
 	log            *slog.Logger
-	warnedWithheld nodeSet // those that withhold has told of
-	rules          *acl.Rules
-	warnedSnapshot sync.Map // the last fetch offset that warnOfSnapshot has logged, by broker
-	warnedACL      nodeSet  // those that warnOfACL has told of
+	warnedWithheld nodeSet    // the nodes that withhold has logged
+	rules          *acl.Rules // nil without an authorizer
+	warnedSnapshot sync.Map   // the last fetch offset that warnOfSnapshot has logged, by broker
+	warnedACL      nodeSet    // the nodes that warnOfACL has logged
 }
 
 // Handle implements wire.Handler.
@@ -82,7 +82,8 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 	return encoded
 }
 
-// warnOfACL tells once of each controller that is no super user. It works until all controllers are stopped.
+// warnOfACL warns once for each controller that is not a super user. Such a controller works only until all
+// controllers are stopped at the same time.
 func (h *quorumHandler) warnOfACL(r *wire.Request, q raft.Request) {
 	if vote, ok := q.(*raft.VoteRequest); ok && !h.rules.SuperUser(r.Principal) && h.warnedACL.add(vote.Replica.NodeID) {
 		h.log.Warn("A controller gets its permissions from an ACL. ACLs are loaded only while there is a leader: "+
@@ -110,7 +111,7 @@ func (h *quorumHandler) warnOfSnapshot(v *replica.View, request raft.Request, re
 	}
 }
 
-// wallAt is a time of the core as milliseconds since the Unix epoch; it keeps the clock's -1 for never.
+// wallAt converts a time of the core to milliseconds since the Unix epoch. It keeps -1, which means never.
 func (h *quorumHandler) wallAt(at raft.Millis) int64 {
 	if at < 0 {
 		return -1
@@ -118,8 +119,8 @@ func (h *quorumHandler) wallAt(at raft.Millis) int64 {
 	return h.clock.WallMillis() - int64(h.clock.Now()-at)
 }
 
-// forward lets the active controller answer a client. Without one, or if the node that is asked is none any more, the
-// answer says so, and clients ask again.
+// forward sends a client's request to the active controller in an Envelope. If none is known, or the addressed node has
+// resigned, the response is NOT_CONTROLLER, and the client retries.
 func (n *node) forward(ctx context.Context, r *wire.Request) kmsg.Response {
 	resp, err := n.forwarding.Do(ctx, apis.Envelope(r))
 	if errors.Is(err, lifecycle.ErrNoController) {

@@ -127,7 +127,7 @@ func softly() *kmsg.ApiVersionsRequest {
 }
 
 // TestEveryAPIRefusesAnotherInstance asks all that both listeners serve, in each flexible version, for another instance
-// than that of the connection: each answer says so in its own shape, and the connection goes on.
+// than that of the connection: each response has the error in its own form, and the connection stays usable.
 func TestEveryAPIRefusesAnotherInstance(t *testing.T) {
 	var log lines
 	n, stop := serving(t, &log)
@@ -185,7 +185,7 @@ func TestRequestLog(t *testing.T) {
 		q.Version = 9
 		c.c.Write(wire.AppendRequest(nil, q, wire.Self{InstanceID: idA}, 9))
 		if _, err := c.r.ReadByte(); err == nil {
-			t.Error("Produce is answered")
+			t.Error("Produce gets a response")
 		}
 	}
 	stop()

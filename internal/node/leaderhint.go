@@ -5,8 +5,8 @@ import (
 	"kstorage/internal/raft"
 )
 
-// locateLeader completes the leader's address in a response to a replica's fetch, because a Kafka broker exits if it
-// is told of a leader that it cannot locate. The voters of a static quorum know each other on the first controller
+// locateLeader completes the leader's address in a response to a replica's fetch, because a Kafka broker exits if the
+// response names a leader that it cannot locate. The voters of a static quorum know each other on the first controller
 // listener only, so the address on another listener comes from the leader's registration. Without one, the response
 // names no leader, and the replica asks its other bootstrap servers.
 func locateLeader(image *metadata.Image, listener string, request raft.Request, response raft.Response) {

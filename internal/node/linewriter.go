@@ -11,7 +11,7 @@ import (
 const (
 	// maxPendingBytes holds the events of the largest request, with 10,000 items.
 	maxPendingBytes = 4 << 20
-	// flushTimeout is how long the last lines may take at the end.
+	// flushTimeout is how long Close waits for the last lines.
 	flushTimeout = 3 * time.Second
 
 	// Above burstWrites in a second, lines are gathered for gatherTime. A write for each would slow commits down.
@@ -28,12 +28,12 @@ type LineWriter struct {
 	onLoss   func(error)
 	onResume func(lost int)
 	more     chan struct{} // has a token while lines wait; closed by Close
-	done     chan struct{} // all is written
+	done     chan struct{} // closed when run has ended
 
 	mu      sync.Mutex
-	pending []byte // whole lines
-	lost    int    // lines since the last that was written
-	closed  bool
+	pending []byte // whole lines that run has not taken yet; at most maxPendingBytes
+	lost    int    // lines lost since the last successful write
+	closed  bool   // Close has closed more
 }
 
 // NewLineWriter returns a LineWriter for w. onLoss is called for the first lost line, and must not block or write to
@@ -93,7 +93,7 @@ func (l *LineWriter) run() {
 		if n > 0 {
 			torn = text[n-1] != '\n'
 		} else if torn {
-			n = 1 // no line: it was to end a torn one
+			n = 1 // the newline that ends a torn line is not a lost line
 		}
 		if lost := l.written(text[n:], err); lost > 0 {
 			l.onResume(lost)

@@ -10,22 +10,21 @@ import (
 	"kstorage/internal/replica"
 )
 
-// mailbox has the work of a loop: functions of any goroutine, which the loop calls in the order of the calls of put. It
-// has no bound, so that nobody who puts something in ever waits: the loops of a node put into each other's mailboxes,
-// and two that waited for each other would stand still for ever. What bounds it is that each sender has one thing
-// under way: a connection its request, the disk its fsync.
+// mailbox is the task queue of a loop. Any goroutine may put a task, and the loop runs them in order. The queue is
+// unbounded, so put never blocks: the two loops put tasks into each other's mailboxes, and could otherwise deadlock.
+// It stays short because each sender has one operation in flight: a connection its request, the disk its fsync.
 type mailbox struct {
 	ready chan struct{} // has a token if there may be work
 	ended chan struct{} // closed by close
 
 	// Used only by the loop's goroutine.
-	alarm   *time.Timer // calls wake, which is cheaper than a select on a timer's channel at each turn
-	alarmAt raft.Millis
-	spare   []func() error // memory for work
+	alarm   *time.Timer    // calls wake, which is cheaper than a select on a timer's channel at each turn
+	alarmAt raft.Millis    // when alarm fires; replica.Never or a past time if it is not set
+	spare   []func() error // an empty slice that run swaps with work, to reuse its memory
 
 	mu      sync.Mutex
-	work    []func() error
-	stopped error // why the loop has ended
+	work    []func() error // the queued tasks, oldest first; empty once stopped is set
+	stopped error          // why the loop has ended; set once, before ended is closed
 }
 
 func newMailbox() *mailbox {
@@ -65,8 +64,8 @@ func (m *mailbox) wake() {
 	}
 }
 
-// do lets the loop call f, and waits for it. Errors: that of ctx, after which f may still be called, and why the loop
-// has ended.
+// do runs f on the loop's goroutine and waits for it. It returns the reason why the loop has ended, or the error of
+// ctx. After the latter, f may still run.
 func (m *mailbox) do(ctx context.Context, f func()) error {
 	done := make(chan struct{})
 	m.put(func() error { f(); close(done); return nil })
@@ -80,7 +79,7 @@ func (m *mailbox) do(ctx context.Context, f func()) error {
 	}
 }
 
-// run does the work that is there, up to the first error.
+// run runs the queued tasks, up to the first error.
 func (m *mailbox) run() error {
 	m.mu.Lock()
 	work := m.work
@@ -96,7 +95,7 @@ func (m *mailbox) run() error {
 	return nil
 }
 
-// close drops the work that is there, and what is put in from now on. reason is why the loop has ended.
+// close drops the queued tasks and all later ones. reason is why the loop has ended.
 func (m *mailbox) close(reason error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

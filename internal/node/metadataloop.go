@@ -15,19 +15,19 @@ import (
 	"kstorage/internal/status"
 )
 
-// metadataLoop is the goroutine of a replica.Metadata, and its host.
+// metadataLoop is the goroutine that drives a replica.Metadata, and implements its host interface.
 type metadataLoop struct {
 	clock
 	*replica.Views
-	metadata   *replica.Metadata
+	metadata   *replica.Metadata // used only on the loop's goroutine
 	raftLoop   *raftLoop
 	box        *mailbox
-	queueTimes *status.Histogram
-	background sync.WaitGroup
+	queueTimes *status.Histogram // how long requests wait in box
+	background sync.WaitGroup    // the goroutines of Background and CallAsync
 }
 
-// run ends with ctx, with the raft loop, which has a reason of its own (nil), or with the reason why the node must
-// stop.
+// run returns the reason why the node must stop. It returns nil when ctx ends, and when the raft loop has stopped,
+// because that loop reports its own reason.
 func (m *metadataLoop) run(ctx context.Context) error {
 	defer m.background.Wait()
 	defer m.metadata.Deactivate()
@@ -54,7 +54,7 @@ func (m *metadataLoop) loop(ctx context.Context) error {
 	}
 }
 
-// request lets the active controller respond to a request. It returns nil when ctx ends.
+// request passes q to the active controller and waits for the response. It returns nil if ctx ends first.
 func (m *metadataLoop) request(ctx context.Context, q kmsg.Request) kmsg.Response {
 	response := make(chan kmsg.Response, 1)
 	sender := func() []slog.Attr { return apis.Sender(apis.RequestOf(ctx)) }

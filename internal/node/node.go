@@ -2,7 +2,7 @@
 // protocol are made elsewhere: by the consensus core (package raft) and by the active controller (package controller).
 // Package replica orders their steps.
 //
-//	      connections               one goroutine each, which waits for its answer (package wire)
+//	      connections               one goroutine each, which waits for its response (package wire)
 //	       |        |
 //	raft loop  ->  metadata loop    The raft loop runs the core, and never waits for the metadata loop.
 //	 |      |         |             The metadata loop loads what is committed. While this node leads, it is the
@@ -20,7 +20,7 @@
 //     the committed metadata.
 //  5. If this node leads a new cluster, write the bootstrap records (KIP-1170).
 //
-// When its context ends, a broker performs a controlled shutdown, a leader hands over, and everything is flushed.
+// When its context ends, a broker performs a controlled shutdown, a leader resigns, and everything is flushed.
 package node
 
 import (
@@ -51,7 +51,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Options are what a node needs of the machine it runs on.
+// Options are a node's configuration and its environment.
 type Options struct {
 	Config        *config.Config
 	FS            disk.FS
@@ -61,24 +61,24 @@ type Options struct {
 	Log           *slog.Logger
 	// LogLevel is the level of Log, which clients may change; nil: it is fixed.
 	LogLevel *slog.LevelVar
-	// RequestLog gets a JSON line for each request that a listener answers or refuses; nil: there is no such log.
+	// RequestLog gets a JSON line for each request that a listener serves or refuses; nil: no request log.
 	RequestLog io.Writer
-	// MixedInstanceIDs lets listeners answer and log requests that they would refuse for their client instance id.
+	// MixedInstanceIDs makes listeners serve and log requests that they would refuse for their client instance id.
 	MixedInstanceIDs bool
 	// NoEarlyFencing leaves a crashed broker to its session timeout, and probes no ports.
 	NoEarlyFencing bool
-	// Status is where the node shows itself over HTTP; nil: nowhere. The node closes it.
+	// Status is the listener of the HTTP status server; nil: no status server. The node closes it.
 	Status net.Listener
-	// StatusAccess says who may see it there; nil: everybody.
+	// StatusAccess secures the status server; nil: any client may read it.
 	StatusAccess *status.Access
-	// Version is that of the program, for those who look.
+	// Version is the program's version, which the status server reports.
 	Version string
-	// Notify tells a service manager of the node's state; see the function Notify.
+	// Notify reports the node's state to a service manager; see the function Notify.
 	Notify func(state string)
 }
 
-// Run runs a node until ctx ends, and then lets it hand over; that is no error. Errors are *problem.Problem, joined,
-// where a person can do something; else what has happened between the nodes.
+// Run runs a node until ctx ends, shuts it down gracefully and returns nil. An error that the operator can fix is a
+// *problem.Problem, or several that are joined.
 //
 // If the disk hangs, Run closes the listeners and returns an error without waiting for it. The process must then exit.
 func Run(ctx context.Context, o Options) error {
@@ -122,7 +122,7 @@ func newNode(o Options) *node {
 	return n
 }
 
-// withFix makes a failure of the disk, and what the core ends for, an *problem.Problem.
+// withFix turns a disk error or a fatal error of the core into a *problem.Problem.
 func withFix(err error) error {
 	if fatal, ok := errors.AsType[*replica.FatalError](err); ok && fatal.Unformatted {
 		return &problem.Problem{
@@ -154,30 +154,30 @@ func withFix(err error) error {
 	}
 }
 
-// node is the parts of a node. open sets all of them.
+// node holds the parts of a node. newNode and open set them, and then they do not change.
 type node struct {
 	Options
 	settings     settings
-	trafficLog   *slog.Logger  // of what clients do
-	statusServer *statusServer // nil: there is none
+	trafficLog   *slog.Logger  // for lines about connections, which the status page does not keep
+	statusServer *statusServer // nil without Options.Status
 	operations   status.Operations
 	clock        clock
-	disk         *watchedFS
+	disk         *watchedFS // also in Options.FS
 	storage      *storage.Storage
 	raftLog      *raftlog.Log
 	raftLoop     *raftLoop
 	peers        *wire.Peers
 	metadataLoop *metadataLoop
 	views        *replica.Views
-	forwarding   *lifecycle.Channel
+	forwarding   *lifecycle.Channel // for the requests that a broker forwards to the active controller
 	crashes      *crashwatch.Watcher
 	toBrokers    caller
-	broker       *lifecycle.Broker // nil without the role
-	registration *lifecycle.Controller
-	serversMu    sync.Mutex // guards the growth of servers against closeListeners
+	broker       *lifecycle.Broker     // nil without the broker role
+	registration *lifecycle.Controller // nil without the controller role
+	serversMu    sync.Mutex            // orders bind's appends to servers with closeListeners
 	servers      []*server
-	limits       *wire.Limits // of all servers together
-	requests     *requestLog  // nil: there is none
+	limits       *wire.Limits // shared by all servers
+	requests     *requestLog  // nil without Options.RequestLog
 }
 
 // server is a bound listener.
@@ -273,7 +273,7 @@ func (n *node) open() (err error) {
 	return nil
 }
 
-// close lets go of what open has taken.
+// close releases what open has acquired, also after open has failed.
 func (n *node) close() {
 	if n.statusServer != nil {
 		n.statusServer.close()
@@ -292,7 +292,7 @@ func (n *node) close() {
 
 func (n *node) closeListeners() {
 	if n.Status != nil {
-		n.Status.Close() // the display closes it only if it served
+		n.Status.Close() // the status server closes it only if it served
 	}
 	n.serversMu.Lock()
 	defer n.serversMu.Unlock()
@@ -301,7 +301,8 @@ func (n *node) closeListeners() {
 	}
 }
 
-// bind binds the listeners, so that those who connect early wait, and an open port is known before it is advertised.
+// bind binds the listeners before they serve. Early connections then wait, and port 0 is resolved before it is
+// advertised.
 func (n *node) bind() error {
 	n.serversMu.Lock()
 	defer n.serversMu.Unlock()
@@ -348,7 +349,7 @@ func (n *node) run(ctx context.Context) error {
 	waits, stopWaits := context.WithCancel(ctx)
 	defer stopWaits()
 	var parts sync.WaitGroup
-	failed := make(chan error, 1) // the first one counts
+	failed := make(chan error, 1) // keeps only the first error
 	part := func(run func() error) (done chan struct{}) {
 		done = make(chan struct{})
 		parts.Go(func() {
@@ -365,7 +366,7 @@ func (n *node) run(ctx context.Context) error {
 
 	raftDone := part(n.raftLoop.run)
 	part(func() error { return n.metadataLoop.run(inner) })
-	// A node that shuts down waits for nobody.
+	// These two end when the shutdown begins, so that a stopping node reports neither readiness nor a wait.
 	parts.Go(func() { n.waitReady(waits) })
 	parts.Go(func() { n.reportWaits(waits) })
 	parts.Go(func() { n.watchCertificates(inner) })
@@ -387,7 +388,7 @@ func (n *node) run(ctx context.Context) error {
 	}
 	parts.Go(func() { n.watchStall(inner) })
 
-	// A broker's clients wait until it runs, as in Kafka.
+	// The broker's listeners serve only once the broker is RUNNING, as in Kafka.
 	var err error
 	stopping := false
 	select {
@@ -424,7 +425,7 @@ func (n *node) run(ctx context.Context) error {
 	return err
 }
 
-// shutdown ends the node's part in its cluster: a broker asks for leave, then a leader resigns.
+// shutdown leaves the cluster gracefully: a broker performs its controlled shutdown, and then a leader resigns.
 func (n *node) shutdown(brokerDone, raftDone <-chan struct{}, failed <-chan error) error {
 	n.Log.Info("Shutting down")
 	if n.statusServer != nil {
@@ -438,7 +439,7 @@ func (n *node) shutdown(brokerDone, raftDone <-chan struct{}, failed <-chan erro
 			return err
 		}
 		select {
-		case err := <-failed: // a part that fails says so before it ends
+		case err := <-failed: // a part sends its error before it ends
 			return err
 		default:
 			return nil

@@ -31,7 +31,7 @@ func TestShutdownFails(t *testing.T) {
 	}
 }
 
-// TestStoppingNodeIsNotReady: a broker that is told to stop before it was unfenced is not announced afterwards.
+// TestStoppingNodeIsNotReady: a broker that begins to stop before it is unfenced never reports readiness.
 func TestStoppingNodeIsNotReady(t *testing.T) {
 	notify := func(state string) { t.Errorf("it says %s", state) }
 	n := &node{Options: Options{Log: slog.New(slog.DiscardHandler), Notify: notify}}
@@ -43,7 +43,7 @@ func TestStoppingNodeIsNotReady(t *testing.T) {
 	n.waitReady(ctx)
 }
 
-// TestOpenListeners: the log names the listeners that are open to everybody on other machines.
+// TestOpenListeners: the log names the listeners that any client on another machine can use.
 func TestOpenListeners(t *testing.T) {
 	for _, test := range []struct {
 		hosts []string

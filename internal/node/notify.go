@@ -5,15 +5,14 @@ import (
 	"os"
 )
 
-// Notify tells the service manager that started the process, if there is one, of its state: READY=1, STOPPING=1,
-// STATUS=... (the protocol of sd_notify: a datagram to the socket that NOTIFY_SOCKET names). That nobody listens
-// is no failure of the node.
+// Notify reports a state such as READY=1 or STOPPING=1 to the service manager, if there is one. As sd_notify does, it
+// sends a datagram to the socket that NOTIFY_SOCKET names. It ignores errors, because the node works without a manager.
 func Notify(state string) {
 	socket := os.Getenv("NOTIFY_SOCKET")
 	if socket == "" {
 		return
 	}
-	if socket[0] == '@' { // an abstract one
+	if socket[0] == '@' { // an abstract socket
 		socket = "\x00" + socket[1:]
 	}
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
@@ -21,5 +20,5 @@ func Notify(state string) {
 		return
 	}
 	defer conn.Close()
-	conn.Write([]byte(state)) //nolint:errcheck // see above
+	conn.Write([]byte(state))
 }

@@ -17,43 +17,44 @@ import (
 	"kstorage/internal/status"
 )
 
-// raftLoop is the goroutine of a replica.Consensus, and its host.
+// raftLoop is the goroutine that drives a replica.Consensus, and implements its host interface.
 //
 //	inputs   -> mailbox -> Step -> effects   one goroutine, which waits only for the barriers of the disk
 //	log.Sync                                 a second one, one call at a time
-//	log.InstallSnapshot                      one for each
+//	log.InstallSnapshot                      one for each fetched snapshot
 type raftLoop struct {
 	clock
-	consensus *replica.Consensus
+	consensus *replica.Consensus // used only on the loop's goroutine
 	log       *raftlog.Log
 	peers     sender
-	notify    func(raft.Effect) // must not block
+	notify    func(raft.Effect) // passes an effect to the metadata loop; must not block
 	logger    *slog.Logger
-	meter     *status.Meter // nil: nobody looks
+	meter     *status.Meter // nil without a status server
 
 	box        *mailbox
-	syncs      chan raft.Role // starts a Sync, for a node in this role
-	background sync.WaitGroup // the goroutines beside the loop
+	syncs      chan raft.Role // starts a Sync, with the node's current role; at most one is outstanding
+	background sync.WaitGroup // syncLoop and the installations of snapshots
 
-	authError   atomic.Int32 // the error with which another node has refused this one, maybe for lack of rights, since then
-	lastFetchAt atomic.Int64 // when the leader answered a Fetch for the last time, in raft.Millis; 0: never
-	appends     atomic.Int64 // AppendLogs so far
+	// The loop writes these, and other goroutines read them.
+	lastFetchAt atomic.Int64 // raft.Millis of the last successful Fetch response; 0: none yet
+	authError   atomic.Int32 // the last error code since lastFetchAt that may mean a failed authorization; 0: none
+	appends     atomic.Int64 // AppendLog effects so far; only grows
 
 	mu      sync.Mutex
-	lastID  raft.RequestID
-	pending map[raft.RequestID]chan replica.Response // the calls without an answer
+	lastID  raft.RequestID                           // of the newest call; only grows
+	pending map[raft.RequestID]chan replica.Response // the calls that await a response; each has capacity 1
 }
 
-// sender sends the requests of the core; *wire.Peers is one. The answer or the failure comes back as an input.
+// sender sends the core's requests, as *wire.Peers does. The response or the failure comes back as an input.
 type sender interface {
 	Send(raft.Send) // never blocks
-	Close()         // gives up what is under way
+	Close()         // cancels the requests in flight
 }
 
-// clock has the two times of a node.
+// clock provides monotonic time and wall time.
 type clock struct {
 	start time.Time        // of the process, with its monotonic reading
-	wall  func() time.Time // what the time of day is
+	wall  func() time.Time // for timestamps; may jump
 }
 
 func (c clock) Now() raft.Millis { return raft.Millis(time.Since(c.start) / time.Millisecond) }
@@ -62,11 +63,10 @@ func (c clock) until(at raft.Millis) time.Duration {
 }
 func (c clock) WallMillis() int64 { return c.wall().UnixMilli() }
 
-// errStopped is in the error of each call that the end of a loop has left without an answer.
+// errStopped is wrapped by the error of each call that has no response when its loop ends.
 var errStopped = errors.New("the loop has stopped")
 
-// newRaftLoop returns a loop that does not run yet, on an open log and what was recovered of it. It closes peers
-// at its end, but not the log.
+// newRaftLoop returns a loop for an open log and its recovered state. When run ends, it closes peers, but not the log.
 func newRaftLoop(
 	cfg raft.Config, log *raftlog.Log, rec raft.Recovered, peers sender, notify func(raft.Effect), c clock,
 	logger *slog.Logger,
@@ -85,9 +85,9 @@ func newRaftLoop(
 	return l
 }
 
-// run runs the loop until a shutdown is done, which is no error. Errors: *replica.FatalError, *raftlog.CorruptError,
-// those of the disk, which name the file, and what fail was called with. When it returns, all calls have got an
-// answer or an error, nothing is sent or written any more, and no goroutine is left.
+// run runs the loop, and returns nil after a shutdown. Errors: *replica.FatalError, *raftlog.CorruptError, a disk error
+// that names the file, or the argument of fail. When run returns, every call has got a response or an error, nothing
+// more is sent or written, and all goroutines of the loop have ended.
 func (l *raftLoop) run() error {
 	l.background.Go(l.syncLoop)
 	reason := l.loop()
@@ -114,7 +114,7 @@ func (l *raftLoop) loop() error {
 	}
 }
 
-// turn does what is due: the work in the mailbox, then what the clock asks for.
+// turn runs the tasks in the mailbox, and then the expired timers.
 func (l *raftLoop) turn() error {
 	if err := l.box.run(); err != nil {
 		return err
@@ -179,7 +179,7 @@ func (l *raftLoop) StartSync()           { l.syncs <- l.consensus.Core.Role() }
 const gatherYields = 10
 
 func (l *raftLoop) syncLoop() {
-	var before, group int64 // appends in front of the last group, and in it
+	var before, group int64 // the number of appends up to the end of the last group, and in that group
 	for role := range l.syncs {
 		switch {
 		case group > 1:
@@ -212,25 +212,24 @@ func (l *raftLoop) StartInstall(id raft.SnapshotID) {
 func (l *raftLoop) Reply(id raft.RequestID, r replica.Response) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if caller := l.pending[id]; caller != nil { // else it has given up
+	if caller := l.pending[id]; caller != nil { // nil: the call was cancelled
 		delete(l.pending, id)
 		caller <- r
 	}
 }
 
-// input hands an input to the core. Like all that follows it is for any goroutine, and never blocks.
+// input queues an input for the core. It never blocks. Any goroutine may call it and the methods below.
 func (l *raftLoop) input(in raft.Input) { l.box.put(func() error { return l.consensus.Step(in) }) }
 
-// shutdown lets the node hand over; then run returns nil.
+// shutdown starts a graceful shutdown, in which a leader resigns. Then run returns nil.
 func (l *raftLoop) shutdown() { l.input(raft.Shutdown{}) }
 
-// fail ends run with a reason, at once and without handing over.
+// fail makes run return reason, without a graceful shutdown.
 func (l *raftLoop) fail(reason error) { l.box.put(func() error { return reason }) }
 
-// call lets the core answer a request that came in through a listener; "" is the node itself. It waits for the
-// answer and returns it with the records of a Fetch or the piece of a FetchSnapshot, which must not be changed. When
-// ctx ends, the answer is dropped, but the request may take effect. Errors: that of ctx, and one with errStopped and
-// the reason in it.
+// call passes a request to the core and waits for the response. listener is "" for the node's own requests. The bytes
+// are the records of a Fetch or the chunk of a FetchSnapshot, and the caller must not change them. If ctx ends first,
+// the request may still take effect. Errors: that of ctx, or one that wraps errStopped and the loop's reason.
 func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (raft.Response, []byte, error) {
 	responses := make(chan replica.Response, 1)
 	l.mu.Lock()
@@ -252,7 +251,7 @@ func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (r
 	defer l.mu.Unlock()
 	delete(l.pending, id)
 	select {
-	case a := <-responses: // came at the same time, and an answer is worth more than an error
+	case a := <-responses: // a response that arrived at the same time wins over the error
 		return a.Message, a.Bytes, nil
 	default:
 		return nil, nil, err

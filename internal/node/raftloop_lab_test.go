@@ -29,7 +29,7 @@ type lab struct {
 	nodes map[raft.NodeID]*labNode // that run
 }
 
-// labNode is a running quorum with its disk, and what it told the layer above.
+// labNode is a running quorum with its disk, and the effects that it has passed to the layer above.
 type labNode struct {
 	lab    *lab
 	q      *raftLoop
@@ -132,7 +132,7 @@ func (n *labNode) above(e raft.Effect) {
 	}
 }
 
-// effects returns what the layer above was told, of one type.
+// effects returns the recorded effects of one type.
 func effects[E raft.Effect](n *labNode) (list []E) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -144,7 +144,7 @@ func effects[E raft.Effect](n *labNode) (list []E) {
 	return list
 }
 
-// forget lets go of what the layer above was told.
+// forget drops the recorded effects.
 func (n *labNode) forget() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

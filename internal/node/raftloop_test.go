@@ -251,7 +251,7 @@ func TestQuorumForgetsCalls(t *testing.T) {
 			t.Errorf("%d calls wait", len(n.q.pending))
 		}
 		n.q.mu.Unlock()
-		time.Sleep(time.Second) // the core answers it
+		time.Sleep(time.Second) // the core responds to it
 		began := time.Now()
 		response, records, err := n.q.call(t.Context(), "", fetch(s, 500))
 		if r, ok := response.(*raft.FetchResponse); !ok || r.Partition != raft.NoError || len(records) != 0 || err != nil {
@@ -432,7 +432,7 @@ func TestQuorumCleans(t *testing.T) {
 		load := slices.Index(observer.effects, raft.Effect(raft.LoadSnapshot{ID: newest}))
 		commit := slices.Index(observer.effects, raft.Effect(raft.Committed{HighWatermark: end}))
 		if load < 0 || commit < load {
-			t.Errorf("the snapshot is told at %d, the commit at %d", load, commit)
+			t.Errorf("the snapshot is reported at %d, the commit at %d", load, commit)
 		}
 		kill(leader, observer)
 	})

@@ -12,7 +12,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// requestLog writes a line for each request, a JSON document.
+// requestLog writes a line of JSON for each request.
 type requestLog struct{ *LineWriter }
 
 func newRequestLog(w io.Writer, log *slog.Logger) *requestLog {
@@ -21,7 +21,7 @@ func newRequestLog(w io.Writer, log *slog.Logger) *requestLog {
 		func(lost int) { log.Warn("Request log resumed", "lost", lost) })}
 }
 
-// requestLine is such a document. What is not known is null.
+// requestLine is a line of the request log. Unknown values are null.
 type requestLine struct {
 	Time     string `json:"time"` // when the request had been read
 	Listener string `json:"listener"`
@@ -76,6 +76,6 @@ func (l *requestLog) write(h *wire.Handled) {
 	if f := h.Forwarded; f != nil {
 		line.Forwarded = &forwardedRequest{fieldsOf(f), nullIfEmpty(f.Error)}
 	}
-	text, _ := json.Marshal(line) // texts and numbers: it cannot fail
+	text, _ := json.Marshal(line) // cannot fail for strings and numbers
 	l.Write(append(text, '\n'))
 }

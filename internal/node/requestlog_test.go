@@ -29,8 +29,8 @@ func handled() *wire.Handled {
 	return &wire.Handled{Listener: "L", Remote: &net.TCPAddr{}, Header: header, Began: time.Now()}
 }
 
-// TestRequestLogHoldsNoRequestUp has a file that hangs, as a pipe does that nobody reads: requests go on, memory is
-// bounded, the loss is told, and so is when it goes on; the end of the node doesn't wait for it.
+// TestRequestLogHoldsNoRequestUp has a file that blocks, as a pipe without a reader does. Requests go on, memory is
+// bounded, the loss and the resumption are logged, and the node's shutdown does not wait for the file.
 func TestRequestLogHoldsNoRequestUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logged lines
@@ -44,7 +44,7 @@ func TestRequestLogHoldsNoRequestUp(t *testing.T) {
 			t.Errorf("%d bytes wait, %d lines are lost", len(l.pending), l.lost)
 		}
 		if n := strings.Count(logged.String(), "Request log lines lost"); n != 1 {
-			t.Errorf("told %d times:\n%s", n, logged.String())
+			t.Errorf("logged %d times:\n%s", n, logged.String())
 		}
 		w.release <- struct{}{}
 		synctest.Wait()
@@ -57,7 +57,7 @@ func TestRequestLogHoldsNoRequestUp(t *testing.T) {
 		close(w.release)
 		<-l.done
 		if !strings.Contains(logged.String(), "Request log resumed") {
-			t.Errorf("told:\n%s", logged.String())
+			t.Errorf("logged:\n%s", logged.String())
 		}
 		if n := strings.Count(w.String(), "\n"); n < 50 || n+l.lost > 1000 {
 			t.Errorf("%d lines", n)
@@ -96,7 +96,7 @@ func TestRequestLogBehindAFullDisk(t *testing.T) {
 			t.Errorf("%d lines", len(got))
 		}
 		if text := logged.String(); strings.Count(text, "no space left on device") != 1 || !strings.Contains(text, "lost=2") {
-			t.Errorf("told:\n%s", text)
+			t.Errorf("logged:\n%s", text)
 		}
 	})
 }

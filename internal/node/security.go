@@ -17,8 +17,8 @@ func (n *node) securityProtocol(listener string) int16 {
 	return int16(slices.Index(config.SecurityProtocols, n.Config.Protocols[listener]))
 }
 
-// warnOfOpenListener says who can change the cluster over a listener that other machines can reach, if that is more than
-// those with rights.
+// warnOfOpenListener warns if any client of a listener, or any authenticated one, can change the cluster. The caller
+// leaves out loopback listeners.
 func (n *node) warnOfOpenListener(l listen) {
 	user := security.Anonymous
 	warning := "Any client that can connect to this listener can change the cluster. " +
@@ -29,14 +29,14 @@ func (n *node) warnOfOpenListener(l listen) {
 		warning = "Any authenticated client of this listener can change the cluster. " +
 			"Set authorizer.class.name and super.users"
 	}
-	// Without any ACL: whom the settings alone allow it.
+	// The image is empty, so only the settings decide, and no ACL.
 	if n.settings.Rules.Allowed(metadata.NewImage(), acl.Client{Principal: user}, acl.Alter, acl.Cluster) {
 		n.Log.Warn(warning, "listener", l.Name)
 	}
 }
 
-// watchCertificates logs what becomes of the certificates of this node: they expire, or their files change. A node runs
-// for longer than many certificates are valid, so it looks each day.
+// watchCertificates logs when this node's certificates are about to expire, and when their files change. A node runs
+// for longer than many certificates are valid, so it checks the expiry each day.
 func (n *node) watchCertificates(ctx context.Context) {
 	for _, warning := range problem.All(n.StatusAccess.Warnings()) {
 		n.Log.Warn(warning.Error(), "of", "status page")

@@ -129,7 +129,7 @@ func tlsCases() (cases []securityCase) {
 	return cases
 }
 
-// saslCases combines mechanisms with the sources of login modules, and has the other uses of KAFKA_OPTS.
+// saslCases combines mechanisms with the sources of JAAS entries, and has the other uses of KAFKA_OPTS.
 func saslCases() (cases []securityCase) {
 	const jaas = "-Xmx1g -Dnode.password=secret -Djava.security.auth.login.config="
 	const file, forListener = "../security/testdata/jaas.conf", "../security/testdata/jaas-listener.conf"

@@ -20,7 +20,7 @@ func (w *warnings) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A certificate that expires while the node runs is told again each day.
+// A certificate that expires while the node runs is logged again each day.
 func TestExpiringCertificates(t *testing.T) {
 	s := mustLoadSettings(t, combined+`listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT
 ssl.keystore.location=../security/testdata/keystore.p12

@@ -7,7 +7,7 @@ import (
 	"kstorage/internal/problem"
 )
 
-// securityWarnings names the security settings that do not do what they seem to say.
+// securityWarnings returns a line for each security setting that does not have the effect that it suggests.
 func securityWarnings(c *config.Config, s *settings) []string {
 	all := []error{c.SecurityWarnings(), s.Rules.Warnings(), s.ToControllers.Warnings(), s.ToBrokers.Warnings()}
 	for _, l := range s.Listeners {

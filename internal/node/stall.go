@@ -8,11 +8,11 @@ import (
 	"kstorage/internal/problem"
 )
 
-// stallCheckInterval is how often a node looks whether its disk hangs.
+// stallCheckInterval is how often a node checks whether its disk hangs.
 const stallCheckInterval = 500 * time.Millisecond
 
-// watchStall makes a controller look dead while its raft loop waits for a disk that hangs. Its view stands still then.
-// A deposed leader would go on naming itself as the active controller, and acknowledging the heartbeats that the new
+// watchStall closes the controller connections while the raft loop waits for a disk that hangs. The view is stale
+// then: a deposed leader would keep naming itself as the active controller, and acknowledge heartbeats that the new
 // leader misses.
 func (n *node) watchStall(ctx context.Context) {
 	// A loop that is silent for this long has lost any leadership, so a suspension starts no election.
@@ -50,7 +50,7 @@ func (n *node) awaitStuckShutdown(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-time.After(slowFsync): // a handover needs no more, and a broker may still get its controlled shutdown
+	case <-time.After(slowFsync): // enough to resign, and a broker may still get its controlled shutdown
 	}
 	op, hangs := n.disk.awaitHang(ctx)
 	if !hangs {

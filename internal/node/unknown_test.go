@@ -50,7 +50,7 @@ func TestRunMeetsUnknownLevel(t *testing.T) {
 	}
 }
 
-// TestRunMeetsUnknownSnapshot: so does one whose snapshot has a record to come. The file is not damaged.
+// TestRunMeetsUnknownSnapshot: a node also stops at an unknown record in its snapshot, which is not corrupt.
 func TestRunMeetsUnknownSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	options := aloneIn(t, dir)

@@ -35,14 +35,15 @@ func (n *node) watchVoters(ctx context.Context) {
 	}
 }
 
+// voterWatch logs each change between a voter that fetches and one that is silent.
 type voterWatch struct {
 	log    *slog.Logger
-	voters map[raft.ReplicaKey]watchedVoter
+	voters map[raft.ReplicaKey]watchedVoter // those of the last observe; empty unless this node leads
 }
 
 type watchedVoter struct {
-	lastFetch raft.Millis // its last fetch, or when the watch began
-	silent    bool
+	lastFetch raft.Millis // the later of the voter's last fetch and its first observation
+	silent    bool        // the warning is logged, and the voter has not fetched since
 }
 
 func (w *voterWatch) observe(now raft.Millis, voters []raft.ReplicaState) {

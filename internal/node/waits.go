@@ -13,13 +13,13 @@ import (
 	"kstorage/internal/replica"
 )
 
-// A node that waits says for what after the first time, and then again each time the second has passed.
+// A node that is not ready logs the reason after firstWaitReport, and then once in each waitReportInterval.
 const (
 	firstWaitReport    = 5 * time.Second
 	waitReportInterval = time.Minute
 )
 
-// waitsFor returns what this node waits for, "" for nothing: then it is ready.
+// waitsFor returns what this node waits for, or "" if it is ready.
 func (n *node) waitsFor(v *replica.View) string {
 	version := v.Image.MetadataVersion()
 	silence, refusal := n.leaderSilence(v), ""
@@ -66,15 +66,15 @@ func (n *node) waitsFor(v *replica.View) string {
 	return ""
 }
 
-// isUnauthorized reports whether other controllers do not let this node take part. Those that do not know the ACLs yet
-// answer with UNKNOWN_SERVER_ERROR, as Kafka's do.
+// isUnauthorized reports whether other controllers refuse to authorize this node. One that has not loaded the ACLs yet
+// responds with UNKNOWN_SERVER_ERROR, as Kafka does.
 func (n *node) isUnauthorized(v *replica.View) bool {
 	code := raft.Code(n.raftLoop.authError.Load())
 	refused := code == raft.ClusterAuthorization || code == raft.UnknownServerError && n.settings.Rules != nil
 	return refused && v.Leader.LeaderID != n.settings.Raft.NodeID
 }
 
-// refusal says who refuses the certificate of this node, and what to do. "": nobody.
+// certificateRefusal returns which nodes refuse this node's certificate and what to do, or "" if none does.
 func (n *node) certificateRefusal() string {
 	var by []string
 	for _, s := range n.peers.Silent() {
@@ -91,7 +91,7 @@ func (n *node) certificateRefusal() string {
 		strings.Join(slices.Compact(by), ", "), n.settings.ToControllers.Stores().Refused())
 }
 
-// noLeaderAdvice says what to do about a quorum without a leader.
+// noLeaderAdvice returns what to do about a quorum without a leader.
 func (n *node) noLeaderAdvice() string {
 	var silent, unresolved, advice []string
 	lost := false
@@ -123,8 +123,8 @@ func (n *node) noLeaderAdvice() string {
 	return strings.Join(advice, ". ")
 }
 
-// leaderSilence is for how long the leader has not answered this node, 0 if that is not worth a word. A follower keeps its
-// leader, as Kafka's does, until it finds another one.
+// leaderSilence returns the time since the leader's last successful Fetch response, or 0 up to two fetch timeouts. A
+// follower keeps its leader until it finds another one, as in Kafka, so the view does not show that the leader is gone.
 func (n *node) leaderSilence(v *replica.View) time.Duration {
 	if v.Leader.LeaderID == n.settings.Raft.NodeID {
 		return 0
@@ -161,7 +161,7 @@ func (n *node) reportWaits(ctx context.Context) {
 	}
 }
 
-// waitReady says when the node is ready for the first time. Kafka's words are what container images wait for.
+// waitReady reports when the node is ready for the first time. It logs Kafka's line, which container images wait for.
 func (n *node) waitReady(ctx context.Context) {
 	running := (<-chan struct{})(nil)
 	if n.broker != nil {

@@ -26,7 +26,7 @@ func TestWaitForSilentLeader(t *testing.T) {
 		ago    time.Duration
 		want   string
 	}{
-		{"it has answered", 1, 3 * time.Second, ""},
+		{"it has responded", 1, 3 * time.Second, ""},
 		{"it has not", 1, 5 * time.Second,
 			"a response from the leader, node 2 at h:9, silent for 5s. " +
 				"Check that a majority of the controllers is running and reachable"},
@@ -44,7 +44,7 @@ func TestWaitForSilentLeader(t *testing.T) {
 	}
 }
 
-// TestWaitForAuthorization: a node that may not take part hears that, not that the network may be down.
+// TestWaitForAuthorization: an unauthorized node reports that, and not a network problem.
 func TestWaitForAuthorization(t *testing.T) {
 	for _, test := range []struct {
 		code  raft.Code

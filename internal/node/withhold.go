@@ -14,13 +14,13 @@ import (
 	"kstorage/internal/wire"
 )
 
-// At the level that carries the cluster id (KIP-1262) the log has a record that Apache Kafka cannot read. A server of
-// its that has got this record stops, and never starts again with its directory. Nobody founds a cluster at that level,
-// or upgrades it, while such a server is known. This is for those that come later: they get an error instead of
-// records, live on, and ask again.
+// At the level that has the cluster id (KIP-1262), the log has a record that Kafka cannot read. A Kafka node that has
+// fetched this record stops, and can never start with its directory again. No leader bootstraps or upgrades to that
+// level while it knows such a node. This file protects the Kafka nodes that come later: they get an error instead of
+// records, keep running, and retry.
 
-// isKafkaFetch reports whether a request is a Fetch of the log or a snapshot by a replica that does not know the level. Only
-// this program does. Servers name their software when they connect.
+// isKafkaFetch reports whether a request is a Fetch or FetchSnapshot from other software than kstorage, which alone
+// knows the level. Nodes name their software in ApiVersions when they connect.
 func (h *quorumHandler) isKafkaFetch(r *wire.Request, q raft.Request) bool {
 	switch q.(type) {
 	case *raft.FetchRequest, *raft.FetchSnapshotRequest:
@@ -29,10 +29,10 @@ func (h *quorumHandler) isKafkaFetch(r *wire.Request, q raft.Request) bool {
 	return false
 }
 
-// withholdDelay is how long the answer takes. Apache Kafka asks again at once, and logs each error.
+// withholdDelay delays the refusal, because Kafka retries at once and logs each error.
 const withholdDelay = 500 * time.Millisecond
 
-// withhold refuses a Fetch, and tells once for each node why.
+// withhold refuses a Fetch or FetchSnapshot, and logs the reason once for each node.
 func (h *quorumHandler) withhold(ctx context.Context, r *wire.Request, q raft.Request) kmsg.Response {
 	id := raft.None
 	switch q := q.(type) {
@@ -54,13 +54,13 @@ func (h *quorumHandler) withhold(ctx context.Context, r *wire.Request, q raft.Re
 	}
 }
 
-// nodeSet is a set of node ids. It stays small: anybody can make up an id.
+// nodeSet is a set of node ids that is safe for concurrent use. It holds at most 100, because a client can send any id.
 type nodeSet struct {
 	mu  sync.Mutex
 	ids map[raft.NodeID]bool
 }
 
-// add reports whether the id is new.
+// add adds id, and reports whether the set has changed.
 func (n *nodeSet) add(id raft.NodeID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

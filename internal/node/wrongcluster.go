@@ -14,13 +14,13 @@ import (
 	"kstorage/internal/replica"
 )
 
-// clusterIDRefusals tell that a node is in the wrong place: every server that it asks belongs to another cluster.
+// clusterIDRefusals detects that every server that this node asks belongs to another cluster. Only the metadata loop
+// uses it.
 type clusterIDRefusals struct {
-	servers []raft.Endpoint // those that it asks for the leader, itself aside
-	refused map[raft.NodeID]bool
+	servers []raft.Endpoint      // the bootstrap servers other than this node
+	refused map[raft.NodeID]bool // the senders of INCONSISTENT_CLUSTER_ID since reset; below raft.None: bootstrap servers
 }
 
-// newClusterIDRefusals leaves the node's own endpoints out.
 func newClusterIDRefusals(cfg raft.Config) *clusterIDRefusals {
 	s := &clusterIDRefusals{refused: map[raft.NodeID]bool{}}
 	for _, e := range cfg.BootstrapServers {
@@ -32,9 +32,9 @@ func newClusterIDRefusals(cfg raft.Config) *clusterIDRefusals {
 	return s
 }
 
-// add takes a notice of the core and tells whether by now all servers, and the leader if one is known, have refused
-// this node for its cluster id. A leader may be one that an earlier process has left in quorum-state. Voters do not
-// count for servers, though they are the same nodes: one of them that refuses twice is not two.
+// add records a notice of the core. It reports whether all bootstrap servers, and the leader if one is known, have now
+// refused this node's cluster id. The leader may be one that an earlier process has left in quorum-state. Refusals
+// under a voter's id do not count, because the same node may also have refused as a bootstrap server.
 func (s *clusterIDRefusals) add(n raft.Notice, leader raft.NodeID) bool {
 	if n.Code != raft.InconsistentClusterID || n.From == raft.None {
 		return false
@@ -49,10 +49,11 @@ func (s *clusterIDRefusals) add(n raft.Notice, leader raft.NodeID) bool {
 	return servers >= max(len(s.servers), 1) && (leader == raft.None || s.refused[leader])
 }
 
-// reset forgets: there is another leader, or one that takes this node.
+// reset forgets the refusals, because the leader has changed or has accepted this node.
 func (s *clusterIDRefusals) reset() { clear(s.refused) }
 
-// otherCluster says to which cluster the servers belong, as far as they tell.
+// otherCluster asks the servers for their cluster id, and returns the first one with the server's address. If no server
+// reports one, it returns "" and the last address.
 func (s *clusterIDRefusals) otherCluster(c caller) (clusterID, address string) {
 	for _, e := range s.servers {
 		address = e.Address()
@@ -92,7 +93,7 @@ func (s *clusterIDRefusals) observe(e raft.Effect, v *replica.View) bool {
 	return false
 }
 
-// wrongCluster is the reason to stop.
+// wrongCluster returns the error with which a node in the wrong cluster stops.
 func (n *node) wrongCluster(theirs, address string) error {
 	other := "another cluster id"
 	if theirs != "" {

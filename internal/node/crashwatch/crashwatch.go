@@ -66,8 +66,8 @@ type broker struct {
 	conns      map[kmsg.Key]wire.Conn // of its last request of each kind
 	fetching   wire.Conn              // of its last Fetch before its last accepted heartbeat
 	unwatch    func() bool            // cancels the awaitEvidence that waits for the connection of its last heartbeat
-	heartbeats uint                   // while it is unfenced and fetches
-	reached    []uint16               // ports
+	heartbeats uint                   // accepted so far while it was unfenced and had fetched
+	reached    []uint16               // the ports that have accepted a probe; only grows
 }
 
 type identity struct {

@@ -20,13 +20,15 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Kafka's intervals of a broker's life, beside broker.heartbeat.interval.ms.
+// Kafka's fixed times of the broker lifecycle.
 const (
-	fastHeartbeatInterval     = 10 * time.Millisecond // until the broker runs, and while it shuts down; each failure doubles it
-	controlledShutdownTimeout = 5 * time.Second       // then the broker stops without it
+	// fastHeartbeatInterval applies while the broker starts or shuts down, and after failures, each of which doubles it.
+	fastHeartbeatInterval = 10 * time.Millisecond
+	// After controlledShutdownTimeout, the broker stops without the controller's permission.
+	controlledShutdownTimeout = 5 * time.Second
 )
 
-// BrokerState is where a broker is in its life.
+// BrokerState is a state of the broker lifecycle. A broker enters them in ascending order.
 type BrokerState int32
 
 const (
@@ -55,22 +57,22 @@ type BrokerConfig struct {
 // Broker is the lifecycle of a broker as the active controller sees it (KIP-631): registration, then heartbeats, first
 // fenced until it has caught up, then unfenced; at the end it requests a controlled shutdown.
 //
-// It has no topics and takes no replicas: from 4.3-IV0 on it reports all its directories as cordoned, below it warns.
-// It stops if the cluster counts on it for a replica all the same.
+// The broker stores no topics. From 4.3-IV0 on it reports all its directories as cordoned, and below that level it
+// warns. It stops if it is assigned a replica anyway.
 //
-// Clients ask any broker that they know for a coordinator, a producer id and more, which it cannot answer. So while
-// another broker has topics, this one steps aside: it asks to stay fenced, and no client is sent to it. It goes on to
-// tell those that come by themselves where the others are.
+// Clients ask any broker that they know for a coordinator, a producer id and more, which this broker cannot provide. So
+// while another broker stores topics, this one asks to stay fenced, and no Metadata response lists it. It still serves
+// as a bootstrap address.
 type Broker struct {
 	BrokerConfig
 	views   *replica.Views
 	channel *Channel
 	log     *slog.Logger
 
-	failures    failureLog    // of reportDowngrade
-	running     chan struct{} // closed when the broker is in RUNNING
-	state       atomic.Int32
-	lastFailure atomic.Pointer[error] // of the last attempt to register; nil: there was none yet
+	failures    failureLog            // of reportDowngrade
+	running     chan struct{}         // closed when the broker is in RUNNING
+	state       atomic.Int32          // a BrokerState; only Run changes it
+	lastFailure atomic.Pointer[error] // of the last attempt to register; nil before the first and after a success
 }
 
 // NewBroker returns a broker that has not registered yet. It owns channel.
@@ -87,7 +89,7 @@ func (b *Broker) State() BrokerState { return BrokerState(b.state.Load()) }
 // Running returns a channel that is closed when the broker enters RUNNING.
 func (b *Broker) Running() <-chan struct{} { return b.running }
 
-// WaitsFor says what keeps the broker from running, or "".
+// WaitsFor returns what keeps the broker from running, or "".
 func (b *Broker) WaitsFor() string {
 	if b.State() >= brokerRunning {
 		return ""
@@ -107,7 +109,7 @@ func (b *Broker) WaitsFor() string {
 // the reason why the broker must stop.
 func (b *Broker) Run(ctx, work context.Context) error {
 	defer b.channel.Close()
-	requestCtx, cancel := context.WithCancel(ctx) // what is asked for does not outlive work
+	requestCtx, cancel := context.WithCancel(ctx) // cancelling work ends the request in flight
 	defer cancel()
 	defer context.AfterFunc(work, cancel)()
 	epoch, registered, err := b.register(requestCtx)
@@ -149,7 +151,8 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		case state == brokerStopping && resp.ShouldShutdown:
 			return nil
 		case state == brokerRunning && resp.IsFenced != fenced:
-			b.log.Info("The controller fenced or unfenced this broker", "fenced", resp.IsFenced, "othersHaveTopics", stayFenced)
+			b.log.Info("The controller fenced or unfenced this broker",
+				"fenced", resp.IsFenced, "othersHaveTopics", stayFenced)
 		}
 		if err == nil {
 			fenced, failure, failures = resp.IsFenced, "", 0
@@ -158,13 +161,13 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		}
 		pause := b.HeartbeatInterval
 		if state != brokerRunning || failures > 0 {
-			pause = min(pause, fastHeartbeatInterval<<min(failures, 20)) // 20: hours
+			pause = min(pause, fastHeartbeatInterval<<min(failures, 20)) // 20 doublings are hours
 		}
 		if b.awaitNextHeartbeat(requestCtx, pause, stayFenced); requestCtx.Err() == nil {
 			continue
 		}
 		switch {
-		case ctx.Err() != nil, state == brokerStarting: // nobody counts on it yet
+		case ctx.Err() != nil, state == brokerStarting: // a starting broker is fenced, and needs no controlled shutdown
 			return nil
 		case state == brokerStopping:
 			b.log.Warn("Controlled shutdown timed out; stopping without it", "waited", controlledShutdownTimeout)
@@ -172,11 +175,11 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		}
 		b.enter(brokerStopping)
 		requestCtx, cancel = context.WithTimeout(ctx, controlledShutdownTimeout)
-		defer cancel() // once
+		defer cancel() // the loop gets here only once
 	}
 }
 
-// awaitNextHeartbeat is the pause between two heartbeats. It ends early when this broker is to step aside, or back.
+// awaitNextHeartbeat waits for pause. It returns early when ctx ends, or when the view calls for another stayFenced.
 func (b *Broker) awaitNextHeartbeat(ctx context.Context, pause time.Duration, stayFenced bool) {
 	over := time.After(pause)
 	for {
@@ -194,7 +197,7 @@ func (b *Broker) awaitNextHeartbeat(ctx context.Context, pause time.Duration, st
 	}
 }
 
-// heartbeat returns the response also where it has an error.
+// heartbeat sends a heartbeat. If the response has an error code, it returns both the response and an error.
 func (b *Broker) heartbeat(
 	ctx context.Context, epoch int64, state BrokerState, stayFenced bool,
 ) (*kmsg.BrokerHeartbeatResponse, error) {
@@ -243,7 +246,7 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 			b.lastFailure.Store(&refusal)
 			wait := registrationBackoff
 			if errors.Is(failure, responseError(kerr.NotController.Code)) {
-				wait = fastHeartbeatInterval // it leads, and has not loaded all yet
+				wait = fastHeartbeatInterval // the leader is still loading its log
 			} else if errors.Is(failure, wire.ErrHandshake) {
 				wait = reconnectPause
 			}
@@ -265,7 +268,7 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 	}
 }
 
-// registrationFix is what a person can do about a registration that fails.
+// registrationFix returns what the operator can do about a failed registration.
 func registrationFix(failure error) string {
 	code, _ := errors.AsType[responseError](failure)
 	switch int16(code) {
@@ -285,7 +288,8 @@ func registrationFix(failure error) string {
 	return "check the active controller and the network between it and this node"
 }
 
-// nextView is v's channel where there is no pause to keep.
+// nextView returns a channel that is closed when v is replaced. During a pause it returns nil, so that a new view does
+// not cut the pause short.
 func nextView(v *replica.View, pause <-chan time.Time) <-chan struct{} {
 	if pause != nil {
 		return nil
@@ -294,7 +298,7 @@ func nextView(v *replica.View, pause <-chan time.Time) <-chan struct{} {
 }
 
 func (b *Broker) sendRegistration(ctx context.Context, v *replica.View) (epoch int64, err error) {
-	b.Registration.LogDirs = b.LogDirs() // now: one may have failed when the cluster id was stored
+	b.Registration.LogDirs = b.LogDirs() // read late: a directory may have failed when the cluster id was stored
 	q := *b.Registration
 	q.ClusterID = v.ClusterID
 	ranges, _ := b.announce(v)

@@ -26,7 +26,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// handlerFunc answers as an active controller does.
+// handlerFunc responds as an active controller does.
 type handlerFunc func(ctx context.Context, q kmsg.Request) kmsg.Response
 
 func (f handlerFunc) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
@@ -44,8 +44,8 @@ func viewOf(t *testing.T, f handlerFunc) replica.View {
 	}
 }
 
-// memory listens for connections in memory, which a test in a bubble needs: its time passes only when nobody waits for
-// a real network.
+// memory listens for connections in memory. A synctest bubble needs that: its time stands still while a goroutine
+// waits for a real network.
 type memory struct {
 	net.Listener
 	dialled chan net.Conn
@@ -121,7 +121,7 @@ func startBroker(t *testing.T, v replica.View, change ...func(*Broker)) (b *Brok
 	return b, endWork, done
 }
 
-// unfences is an active controller that lets a broker run, and leaves what follows to f.
+// unfences is an active controller that lets a broker run, and passes the later heartbeats to f.
 func unfences(
 	f func(ctx context.Context, q *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse),
 ) handlerFunc {
@@ -190,7 +190,7 @@ func TestHeartbeatsBackOff(t *testing.T) {
 	}
 }
 
-// TestUnregisteredBrokerGoes: nobody has to give it leave.
+// TestUnregisteredBrokerGoes: an unregistered broker stops without a controlled shutdown.
 func TestUnregisteredBrokerGoes(t *testing.T) {
 	b, endWork, done := startBroker(t, viewOf(t,
 		unfences(func(_ context.Context, _ *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse) {
@@ -203,7 +203,7 @@ func TestUnregisteredBrokerGoes(t *testing.T) {
 	}
 }
 
-// TestBrokerRequestsShutdownAtOnce: not after a heartbeat that has no answer.
+// TestBrokerRequestsShutdownAtOnce: the broker does not first wait for a heartbeat in flight.
 func TestBrokerRequestsShutdownAtOnce(t *testing.T) {
 	silent, asked := make(chan struct{}, 1), make(chan struct{}, 1)
 	b, endWork, done := startBroker(t, viewOf(t,

@@ -21,7 +21,7 @@ const RequestTimeout = 5 * time.Second
 // reconnectPause is the wait after the active controller's address has accepted a connection and closed it.
 const reconnectPause = 500 * time.Millisecond
 
-// ErrNoController says that there is no active controller to ask, as far as this node knows.
+// ErrNoController means that this node knows no active controller.
 var ErrNoController = errors.New("no active controller is known")
 
 // Channel is a connection to the active controller, over TCP also when that is this node, as in Kafka. It is safe for
@@ -31,8 +31,8 @@ type Channel struct {
 	connect func(address string) *wire.Client
 
 	mu      sync.Mutex
-	address string
-	client  *wire.Client
+	address string       // the leader's address at the last request; "" if and only if client is nil
+	client  *wire.Client // connects to address
 }
 
 // NewChannel returns a channel to the leader of the newest view.
@@ -63,7 +63,7 @@ func (c *Channel) call(
 		c.address, c.client = address, c.connect(address)
 	}
 	client := c.client
-	c.mu.Unlock() // who waits for a turn gives up when ctx ends
+	c.mu.Unlock() // the client queues the requests, because there the wait can end with ctx
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	return client.Call(ctx, key, newest, build)

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestChannelTimeouts: a request that waits for the answer to another one gives up in its own time, and both do when
-// another controller is to be asked.
+// TestChannelTimeouts: a request that is queued behind another one keeps its own timeout, and both fail when the active
+// controller changes.
 func TestChannelTimeouts(t *testing.T) {
 	asked := make(chan bool)
 	v := viewOf(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {

@@ -2,12 +2,12 @@ package lifecycle
 
 import "kstorage/internal/errorcode"
 
-// responseError is the code of a response that refuses.
+// responseError is the nonzero error code of a response.
 type responseError int16
 
 func (e responseError) Error() string { return errorcode.Name(int16(e)) }
 
-// codeError is the error that a code of a response stands for, nil for none.
+// codeError returns a response's error code as an error, or nil for 0.
 func codeError(code int16) error {
 	if code == 0 {
 		return nil

@@ -6,7 +6,7 @@ import (
 )
 
 // A registration that fails during an election is normal. One that keeps failing is logged after firstWarning, and then
-// once in warningInterval.
+// once in each warningInterval.
 const (
 	firstWarning    = 5 * time.Second
 	warningInterval = time.Minute
@@ -17,7 +17,8 @@ type failureLog struct {
 	log  *slog.Logger
 	role string
 
-	since, warned time.Time // zero: the last attempt has succeeded; there was no warning since
+	since  time.Time // the first failure after the last success; zero if there is none
+	warned time.Time // the last warning after the last success; zero if there is none
 }
 
 // note takes the outcome of an attempt.

@@ -24,7 +24,7 @@ func listenWith(t *testing.T, h wire.Handler) string {
 	return listener.Addr().String()
 }
 
-// serveWith lets h answer as a controller at listener, until the test ends.
+// serveWith serves the controller APIs with h on listener, until the test ends.
 func serveWith(t *testing.T, listener net.Listener, h wire.Handler) {
 	s := wire.NewServer(wire.ServerConfig{
 		Listener: "CONTROLLER", APIs: apis.ControllerAPIs, Logger: slog.New(slog.DiscardHandler), Handler: h,

@@ -19,15 +19,16 @@ const (
 	registrationBackoff    = 100 * time.Millisecond
 	registrationBackoffMax = 2 * time.Second
 
-	// registrationLag is how long the record of an accepted registration may be on the way to this node.
+	// registrationLag is how long the record of an accepted registration may take to reach this node.
 	registrationLag = time.Second
 
-	// registrationCheckInterval is how often a registered controller looks at the view. To wake at each commit would slow those.
+	// registrationCheckInterval is how often a registered controller checks the view. Waking at each commit would slow
+	// the commits down.
 	registrationCheckInterval = 250 * time.Millisecond
 )
 
-// Controller keeps a controller registered (KIP-919): as soon as the metadata is there, and each time it
-// shows another incarnation under the node's id, or none.
+// Controller keeps a controller registered (KIP-919). It registers once the node has caught up, and again whenever the
+// metadata has no registration under the node's id, or one of another incarnation.
 type Controller struct {
 	request   *kmsg.ControllerRegistrationRequest
 	supported []features.Range
