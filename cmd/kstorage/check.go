@@ -18,7 +18,8 @@ import (
 	"kstorage/internal/cli"
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
-	"kstorage/internal/rescue"
+	"kstorage/internal/recovery"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/textfile"
 )
 
@@ -44,7 +45,7 @@ Example:
 // checkResult is the JSON document of check.
 type checkResult struct {
 	cli.Document
-	Copies   []*rescue.Copy     `json:"copies"`
+	Copies   []*storedlog.Copy  `json:"copies"`
 	Problems []*problem.Problem `json:"problems"`
 	Backups  []backupSummary    `json:"backups"`
 }
@@ -58,8 +59,8 @@ func (s *session) check(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	survey := rescue.Compare(copies, answers)
-	r, text := checkResult{s.Document(), []*rescue.Copy{}, survey.Problems, []backupSummary{}}, ""
+	survey := recovery.Compare(copies, answers)
+	r, text := checkResult{s.Document(), []*storedlog.Copy{}, survey.Problems, []backupSummary{}}, ""
 	if len(copies) > 0 {
 		r.Copies, text = survey.Copies, surveyText(survey)
 		r.checkEmpty(survey.Copies[0])
@@ -82,8 +83,8 @@ func (s *session) check(ctx *urfave.Context) error {
 }
 
 // checkEmpty adds a problem if even the furthest copy has no record.
-func (r *checkResult) checkEmpty(furthest *rescue.Copy) {
-	if furthest.EndOffset == 0 && !furthest.Damaged {
+func (r *checkResult) checkEmpty(furthest *storedlog.Copy) {
+	if furthest.EndOffset == 0 && !furthest.Corrupt {
 		r.Problems = append(r.Problems, &problem.Problem{
 			What: furthest.Path + " has no metadata",
 			Fix:  "if the node is new, start it; if this is meant as a backup, take one with kstorage backup",
@@ -92,8 +93,8 @@ func (r *checkResult) checkEmpty(furthest *rescue.Copy) {
 }
 
 // readCopies reads directories, and the results of other machines. A directory that is given twice is read once.
-func readCopies(paths []string) ([]*rescue.Copy, error) {
-	var copies []*rescue.Copy
+func readCopies(paths []string) ([]*storedlog.Copy, error) {
+	var copies []*storedlog.Copy
 	var errs []error
 	var seen []fs.FileInfo
 	for _, path := range paths {
@@ -108,10 +109,10 @@ func readCopies(paths []string) ([]*rescue.Copy, error) {
 			found, err := readCheck(path)
 			copies, errs = append(copies, found...), append(errs, err)
 		default:
-			c, err := rescue.Read(disk.OS, path)
+			c, err := storedlog.Read(disk.OS, path)
 			if errs = append(errs, err); err == nil {
 				copies = append(copies, c)
-				rescue.Forget(copies)
+				recovery.Forget(copies)
 			}
 		}
 		seen = append(seen, info)
@@ -120,7 +121,7 @@ func readCopies(paths []string) ([]*rescue.Copy, error) {
 }
 
 // readCheck reads what check --json has written.
-func readCheck(path string) ([]*rescue.Copy, error) {
+func readCheck(path string) ([]*storedlog.Copy, error) {
 	b, err := textfile.Read(path)
 	if err != nil {
 		return nil, &problem.Problem{What: "cannot read " + path, Where: disk.Reason(err), Err: err}
@@ -148,7 +149,7 @@ func answers(address string) error {
 	return conn.Close()
 }
 
-func surveyText(s *rescue.Survey) string {
+func surveyText(s *recovery.Survey) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tEPOCH\tEND OFFSET\tSNAPSHOT\tDIRECTORY")

@@ -24,7 +24,8 @@ import (
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
-	"kstorage/internal/rescue"
+	"kstorage/internal/recovery"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -59,13 +60,13 @@ Example:
 // recoverResult is the JSON document of recover.
 type recoverResult struct {
 	cli.Document
-	From       *rescue.Copy `json:"from"`
-	File       string       `json:"file"`
-	Complete   bool         `json:"complete"`  // always false: no copy proves that it is current
-	Recovered  bool         `json:"recovered"` // the node is the only voter, by this run or one before
-	Topics     int          `json:"topics"`
-	Partitions int          `json:"partitions"`
-	Unchecked  []int32      `json:"unchecked"` // voters without a known address, which --lost has declared stopped
+	From       *storedlog.Copy `json:"from"`
+	File       string          `json:"file"`
+	Complete   bool            `json:"complete"`  // always false: no copy proves that it is current
+	Recovered  bool            `json:"recovered"` // the node is the only voter, by this run or one before
+	Topics     int             `json:"topics"`
+	Partitions int             `json:"partitions"`
+	Unchecked  []int32         `json:"unchecked"` // voters without a known address, which --lost has declared stopped
 }
 
 func (s *session) recover(ctx *urfave.Context) error {
@@ -105,11 +106,11 @@ func (s *session) recover(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	survey := rescue.Compare(copies, nil)
-	o := rescue.Options{Controller: voterOf(controller), Directory: dir, Lost: lost, NowMillis: s.Now().UnixMilli()}
+	survey := recovery.Compare(copies, nil)
+	o := recovery.Options{Controller: voterOf(controller), Directory: dir, Lost: lost, NowMillis: s.Now().UnixMilli()}
 	address := func(a config.Address) string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
 	for _, v := range conf.QuorumVoters {
-		o.StaticVoters = append(o.StaticVoters, rescue.Voter{NodeID: v.NodeID, Addresses: []string{address(v.Address)}})
+		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{address(v.Address)}})
 	}
 	for _, a := range conf.BootstrapServers {
 		o.BootstrapServers = append(o.BootstrapServers, address(a))
@@ -270,7 +271,7 @@ func probe(addresses []string) map[string]bool {
 	return responds
 }
 
-func planText(p *rescue.Plan, s *rescue.Survey, self int32) string {
+func planText(p *recovery.Plan, s *recovery.Survey, self int32) string {
 	if p.Recovered {
 		return fmt.Sprintf("Nothing to recover: node %d is the only voter already. Start it.\n", self)
 	}
@@ -286,7 +287,7 @@ func planText(p *rescue.Plan, s *rescue.Survey, self int32) string {
 	}
 	fmt.Fprintf(&b, "Records committed after offset %d may be lost.\n", p.From.EndOffset-1)
 	for _, c := range s.Copies {
-		if c.Damaged {
+		if c.Corrupt {
 			fmt.Fprintf(&b, "The copy in %s is corrupt, and is used only up to offset %d.\n", c.Path, c.EndOffset-1)
 		}
 	}

@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/rescue"
+	"kstorage/internal/recovery"
+	"kstorage/internal/storedlog"
 )
 
 // TestPlanNamesOldControllers: they are in the order of their ids, as numbers.
 func TestPlanNamesOldControllers(t *testing.T) {
-	s := &rescue.Survey{Voters: []rescue.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 10}}}
-	text := planText(&rescue.Plan{From: &rescue.Copy{}}, s, 1)
+	s := &recovery.Survey{Voters: []storedlog.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 10}}}
+	text := planText(&recovery.Plan{From: &storedlog.Copy{}}, s, 1)
 	if want := "an old disk of controllers 2, 10 is found"; !strings.Contains(text, want) {
 		t.Errorf("want %q in\n%s", want, text)
 	}

@@ -12,7 +12,7 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
-	"kstorage/internal/rescue"
+	"kstorage/internal/storedlog"
 )
 
 // state is the metadata in a directory or a snapshot.
@@ -37,13 +37,13 @@ func load(path string) (*state, error) {
 }
 
 func loadDirectory(path string) (*state, error) {
-	c, err := rescue.Read(disk.OS, path)
+	c, err := storedlog.Read(disk.OS, path)
 	if err != nil {
 		return nil, err
 	}
-	image, err := c.Image()
+	image := c.Image
 	switch {
-	case err != nil, c.Damaged && image.Offset == raft.Unknown:
+	case c.ReplayErr != nil, c.Corrupt && image.Offset == raft.Unknown:
 		return nil, problem.Join(c.Problems)
 	case image.Offset == raft.Unknown:
 		return nil, &problem.Problem{
@@ -52,9 +52,8 @@ func loadDirectory(path string) (*state, error) {
 		}
 	}
 	s := &state{image: image, clusterID: cmp.Or(image.ClusterID(), c.ClusterID)}
-	recovered := c.Recovered()
-	s.kraftVersion, s.voters = recovered.Quorum()
-	if c.Damaged {
+	s.kraftVersion, s.voters = c.Recovered.Quorum()
+	if c.Corrupt {
 		s.corruption = problem.Join(c.Problems)
 	}
 	return s, nil

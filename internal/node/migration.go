@@ -11,8 +11,8 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
-	"kstorage/internal/rescue"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 )
 
 // withoutZooKeeper is 4.0-IV0. No release that migrates from ZooKeeper has it as a stable level.
@@ -45,10 +45,8 @@ func checkMigration(fsys disk.FS, metadataDir string) error {
 		}
 	}
 	if hasRecords && !hasLevels {
-		if stored, err := rescue.Read(fsys, metadataDir); err == nil && !stored.Damaged {
-			if whole, err := stored.Image(); err == nil {
-				return errors.Join(whole.CheckVersion(), whole.CheckMigration())
-			}
+		if c, err := storedlog.Read(fsys, metadataDir); err == nil && !c.Corrupt && c.ReplayErr == nil {
+			return errors.Join(c.Image.CheckVersion(), c.Image.CheckMigration())
 		}
 	}
 	return image.CheckMigration()

@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/testing/crashdisk"
 )
 
@@ -90,7 +91,7 @@ func TestFindings(t *testing.T) {
 				d := crashdisk.New()
 				dirs := test.prepare(d)
 				before := tree(t, d, "/")
-				var copies []*Copy
+				var copies []*storedlog.Copy
 				for _, dir := range dirs {
 					copies = append(copies, readCopy(t, d, dir))
 				}
@@ -115,7 +116,7 @@ func TestFindings(t *testing.T) {
 func TestFurthest(t *testing.T) {
 	d := crashdisk.New()
 	long, short := founded(t).topic(8).topic(9).store(d, 1), founded(t).lead(2).store(d, 2)
-	s := Compare([]*Copy{readCopy(t, d, long), readCopy(t, d, short)}, nil)
+	s := Compare([]*storedlog.Copy{readCopy(t, d, long), readCopy(t, d, short)}, nil)
 	if s.Copies[0].Path != short {
 		t.Errorf("the furthest is %+v", s.Copies[0])
 	}
@@ -151,10 +152,10 @@ func TestDamageBeforeSnapshot(t *testing.T) {
 		must(t, n.log.Close())
 		damage(t, d, n.dir, 300)
 		c := readCopy(t, d, n.dir)
-		if c.EndOffset != int64(n.next) || !c.Damaged || len(c.Problems) != 1 {
+		if c.EndOffset != int64(n.next) || !c.Corrupt || len(c.Problems) != 1 {
 			t.Errorf("the copy ends at %d, want %d; problems %v", c.EndOffset, n.next, c.Problems)
 		}
-		if topics, _ := c.image.Topics(); topics != 5 {
+		if topics, _ := c.Image.Topics(); topics != 5 {
 			t.Errorf("%d topics", topics)
 		}
 	})
@@ -191,7 +192,7 @@ func TestSilentVoters(t *testing.T) {
 		{[]string{one, ahead}, []string{"c2:9093"}, "voter 2 does not respond"},
 		{[]string{one, ahead}, []string{"c2:9093", "c3:9093"}, "broker 4 has 2 more records than any controller here"},
 	} {
-		var copies []*Copy
+		var copies []*storedlog.Copy
 		for _, dir := range test.dirs {
 			copies = append(copies, readCopy(t, d, dir))
 		}
@@ -213,10 +214,10 @@ func TestCopyOfAnotherMachine(t *testing.T) {
 	here, copied := readCopy(t, d, own), readCopy(t, d, there)
 	text, err := json.Marshal(copied)
 	must(t, err)
-	var sent Copy
+	var sent storedlog.Copy
 	must(t, json.Unmarshal(text, &sent))
-	s := Compare([]*Copy{here, &sent}, nil)
-	if want := Compare([]*Copy{here, copied}, nil).Problems; !reflect.DeepEqual(s.Problems, want) {
+	s := Compare([]*storedlog.Copy{here, &sent}, nil)
+	if want := Compare([]*storedlog.Copy{here, copied}, nil).Problems; !reflect.DeepEqual(s.Problems, want) {
 		t.Errorf("problems %v, want %v", s.Problems, want)
 	}
 	o := optionsOf(1)
@@ -227,7 +228,7 @@ func TestCopyOfAnotherMachine(t *testing.T) {
 	}
 
 	// The copy itself does, whatever else is said about the same node.
-	for _, copies := range [][]*Copy{{here, &sent, copied}, {copied, &sent, here}} {
+	for _, copies := range [][]*storedlog.Copy{{here, &sent, copied}, {copied, &sent, here}} {
 		Forget(copies)
 		if p, err := Compare(copies, nil).Plan(o); err != nil || p.From != copied {
 			t.Errorf("with the copy: %+v, %v", p, err)

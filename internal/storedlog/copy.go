@@ -1,4 +1,4 @@
-package rescue
+package storedlog
 
 import (
 	"cmp"
@@ -42,24 +42,22 @@ type Copy struct {
 	Marks        []Mark  `json:"marks"`
 	LastMillis   int64   `json:"lastMillis"` // when the last record was written, since the Unix epoch
 	Unfinished   bool    `json:"unfinished"` // it ends in an unfinished transaction, which does not count
-	Damaged      bool    `json:"damaged"`    // the node cannot start with it, and may know more
+	Corrupt      bool    `json:"damaged"`    // the node cannot start with it, and may know more
 	Strays       int     `json:"strays"`     // folders of partitions that the cluster does not know
 	Backup       bool    `json:"backup"`     // it has snapshots only, so it is not the directory of a node
 	// Problems are those of this copy alone.
 	Problems []*problem.Problem `json:"problems"`
 
-	image     *metadata.Image // nil: it cannot be read to its end, or is not here
-	unknown   error           // why image is nil
-	dynamic   bool            // the voters are in the metadata
-	waiting   bool            // the node has been recovered, but not started since
-	recovered raft.Recovered
+	// These are zero in a Copy that was decoded from JSON.
+	Image     *metadata.Image `json:"-"` // nil if ReplayErr is set
+	ReplayErr error           `json:"-"` // the first record that is unknown, or contradicts earlier ones
+	Dynamic   bool            `json:"-"` // the voters are in the metadata log
+	Recovered raft.Recovered  `json:"-"` // what a starting node would find in the log
 }
 
-// Image returns the metadata of a copy from Read, or why it cannot be read to its end.
-func (c *Copy) Image() (*metadata.Image, error) { return c.image, c.unknown }
-
-// Recovered returns what a starting node would find in the log of a copy from Read.
-func (c *Copy) Recovered() raft.Recovered { return c.recovered }
+// KeptPrefix begins the name of the directory, in that of the metadata log, to which a recovery links the old files.
+// The epoch of the recovery follows. Kafka ignores the directory.
+const KeptPrefix = "before-recovery-"
 
 // Voter is a voter of the quorum.
 type Voter struct {
@@ -68,7 +66,8 @@ type Voter struct {
 	Addresses   []string `json:"addresses"`
 }
 
-func voterOf(v raft.Voter) Voter {
+// VoterOf converts a voter of the consensus core.
+func VoterOf(v raft.Voter) Voter {
 	out := Voter{NodeID: int32(v.Key.NodeID), Addresses: []string{}}
 	if v.Key.DirectoryID != uuid.Nil {
 		out.DirectoryID = kafkaid.String(v.Key.DirectoryID)
@@ -169,7 +168,7 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 		return nil, err
 	}
 	defer log.Close()
-	c.recovered, c.EndOffset = found, int64(found.LogEnd)
+	c.Recovered, c.EndOffset = found, int64(found.LogEnd)
 	c.HighestEpoch = int32(found.QuorumState.Epoch)
 	for _, e := range found.EpochStarts {
 		c.HighestEpoch = max(c.HighestEpoch, int32(e.Epoch))
@@ -179,9 +178,8 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	}
 	// A node that has run has a segment. One that was just recovered may have none.
 	c.Backup = c.Snapshot > 0 && !slices.ContainsFunc(files, func(e fs.DirEntry) bool {
-		return strings.HasSuffix(e.Name(), ".log") || strings.HasPrefix(e.Name(), keptPrefix)
+		return strings.HasSuffix(e.Name(), ".log") || strings.HasPrefix(e.Name(), KeptPrefix)
 	})
-	c.waiting = c.Epoch-int32(found.QuorumState.Epoch) > epochJump/2
 	c.setVoters(found)
 	c.setRole()
 	return c, nil
@@ -205,7 +203,7 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 			c.problem("the metadata log is corrupt: "+damage.Reason, fmt.Sprintf("%s, byte %d", damage.File, damage.Offset),
 				logdir.FixLostLog)
 		}
-		c.Damaged, reason = true, damage.Reason
+		c.Corrupt, reason = true, damage.Reason
 		if err := view.leaveOut(damage); err != nil {
 			return nil, found, err
 		}
@@ -242,13 +240,13 @@ func (c *Copy) replay(log *raftlog.Log, found raft.Recovered) error {
 			}
 			rest = rest[b.Size:]
 		}
-		if c.unknown == nil && len(batches) > 0 {
+		if c.ReplayErr == nil && len(batches) > 0 {
 			c.unreadable(loader.Replay(batches))
 		}
 	}
 	c.HighestEpoch = max(c.HighestEpoch, c.Epoch)
-	if c.unknown == nil {
-		c.image = loader.Image()
+	if c.ReplayErr == nil {
+		c.Image = loader.Image()
 		_, c.Unfinished = loader.InTransaction()
 	}
 	return nil
@@ -259,7 +257,7 @@ func (c *Copy) unreadable(err error) {
 	if err == nil {
 		return
 	}
-	c.unknown = err
+	c.ReplayErr = err
 	c.problem("the metadata cannot be read to its end", err.Error(),
 		"use the release of kstorage that matches the cluster; if Apache Kafka cannot read it either, "+
 			"use another node's copy")
@@ -275,12 +273,12 @@ func (c *Copy) mark(b *record.Batch) {
 // setVoters finds the newest voters in the metadata.
 func (c *Copy) setVoters(found raft.Recovered) {
 	version, newest := found.Quorum()
-	c.dynamic = version > 0
-	if c.dynamic && newest == nil && c.EndOffset > 0 {
+	c.Dynamic = version > 0
+	if c.Dynamic && newest == nil && c.EndOffset > 0 {
 		c.problem("the metadata log has no voter set, although kraft.version is "+fmt.Sprint(version), c.Path,
 			"use the copy of another node")
 	}
-	if !c.dynamic { // the configuration has them, and the files their ids; those that have registered have addresses
+	if !c.Dynamic { // the configuration has them, and the files their ids; those that have registered have addresses
 		for _, id := range staticVoters(found) {
 			v := raft.Voter{Key: raft.ReplicaKey{NodeID: id}}
 			if r := c.registration(int32(id)); r != nil {
@@ -293,7 +291,7 @@ func (c *Copy) setVoters(found raft.Recovered) {
 	}
 	c.Voters = []Voter{}
 	for _, v := range newest {
-		c.Voters = append(c.Voters, voterOf(v))
+		c.Voters = append(c.Voters, VoterOf(v))
 	}
 	slices.SortFunc(c.Voters, func(a, b Voter) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	if v, ok := c.voter(); ok && c.DirectoryID != "" && v.DirectoryID != "" && v.DirectoryID != c.DirectoryID {
@@ -320,10 +318,10 @@ func staticVoters(found raft.Recovered) (ids []raft.NodeID) {
 
 // registration returns that of a controller, or nil.
 func (c *Copy) registration(id int32) *metadata.Controller {
-	if c.image == nil {
+	if c.Image == nil {
 		return nil
 	}
-	return c.image.Controller(id)
+	return c.Image.Controller(id)
 }
 
 // voter returns the node's own entry among the voters.
@@ -340,11 +338,11 @@ func (c *Copy) setRole() {
 	switch {
 	case votes, c.registration(c.NodeID) != nil:
 		c.Role = "controller"
-	case c.image != nil && c.image.Broker(c.NodeID) != nil:
+	case c.Image != nil && c.Image.Broker(c.NodeID) != nil:
 		c.Role = "broker"
 	}
 }
 
 func (c *Copy) problem(what, where, fix string) {
-	c.Problems = append(c.Problems, newProblem(what, where, fix))
+	c.Problems = append(c.Problems, &problem.Problem{What: what, Where: where, Fix: fix})
 }

@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kstorage/internal/problem"
+	"kstorage/internal/storedlog"
 )
 
 // epochJump is how much the epoch of a recovered cluster is above all that were seen before. The leaders of the old
@@ -15,8 +16,8 @@ const epochJump = 1_000_000
 
 // Survey is what copies of the metadata say together.
 type Survey struct {
-	Copies   []*Copy            // the furthest first
-	Voters   []Voter            // as the furthest one names them; none: they are in controller.quorum.voters
+	Copies   []*storedlog.Copy  // the furthest first
+	Voters   []storedlog.Voter  // as the furthest one names them; none: they are in controller.quorum.voters
 	Problems []*problem.Problem // of each copy, and of all together
 }
 
@@ -25,9 +26,9 @@ func newProblem(what, where, fix string) *problem.Problem {
 }
 
 // furthestFirst also prefers a copy that is here to its description.
-func furthestFirst(a, b *Copy) int {
-	described := func(c *Copy) int {
-		if c.image == nil {
+func furthestFirst(a, b *storedlog.Copy) int {
+	described := func(c *storedlog.Copy) int {
+		if c.Image == nil {
 			return 1
 		}
 		return 0
@@ -37,17 +38,17 @@ func furthestFirst(a, b *Copy) int {
 
 // Forget lets go of the metadata of all copies but the furthest, which is all that a recovery needs. It takes as much
 // memory as in a running node.
-func Forget(copies []*Copy) {
+func Forget(copies []*storedlog.Copy) {
 	furthest := slices.MinFunc(copies, furthestFirst)
 	for _, c := range copies {
 		if c != furthest {
-			c.image = nil
+			c.Image = nil
 		}
 	}
 }
 
 // Compare compares copies. answers reports whether somebody answers at the address of a voter; nil: nobody is asked.
-func Compare(copies []*Copy, answers func(address string) error) *Survey {
+func Compare(copies []*storedlog.Copy, answers func(address string) error) *Survey {
 	s := &Survey{Copies: slices.Clone(copies), Problems: []*problem.Problem{}}
 	slices.SortStableFunc(s.Copies, furthestFirst)
 	if len(s.Copies) == 0 {
@@ -67,7 +68,7 @@ func Compare(copies []*Copy, answers func(address string) error) *Survey {
 
 // otherClusters looks for copies of different clusters.
 func (s *Survey) otherClusters() []*problem.Problem {
-	var known *Copy
+	var known *storedlog.Copy
 	for _, c := range s.Copies {
 		switch {
 		case c.ClusterID == "":
@@ -98,8 +99,8 @@ func (s *Survey) otherHistories() (found []*problem.Problem) {
 }
 
 // divergence returns the first offset at which two copies are known to differ within an epoch.
-func divergence(a, b *Copy) (offset int64, ok bool) {
-	marks := map[int64]Mark{}
+func divergence(a, b *storedlog.Copy) (offset int64, ok bool) {
+	marks := map[int64]storedlog.Mark{}
 	for _, m := range a.Marks {
 		marks[m.Offset] = m
 	}
@@ -172,10 +173,10 @@ func (s *Survey) leftOver() (found []*problem.Problem) {
 
 // Seen reports whether an intact copy of a voter is here. An empty one may be that of a new disk. No copy proves that
 // it is current, so this says nothing about committed records.
-func (s *Survey) Seen(v Voter) bool {
-	return slices.ContainsFunc(s.Copies, func(c *Copy) bool {
+func (s *Survey) Seen(v storedlog.Voter) bool {
+	return slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool {
 		return c.NodeID == v.NodeID && (v.DirectoryID == "" || v.DirectoryID == c.DirectoryID) && c.EndOffset > 0 &&
-			!c.Damaged
+			!c.Corrupt
 	})
 }
 
@@ -207,7 +208,7 @@ func (s *Survey) silent(answers func(address string) error) (found []*problem.Pr
 // only read later.
 func (s *Survey) ahead() []*problem.Problem {
 	first := s.Copies[0]
-	best := slices.IndexFunc(s.Copies, func(c *Copy) bool { return c.Role == "controller" })
+	best := slices.IndexFunc(s.Copies, func(c *storedlog.Copy) bool { return c.Role == "controller" })
 	if first.Role != "broker" || best < 0 || first.EndOffset <= s.Copies[best].EndOffset {
 		return nil
 	}

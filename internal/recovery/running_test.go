@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"io/fs"
@@ -11,6 +11,7 @@ import (
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/testing/crashdisk"
 )
 
@@ -105,7 +106,7 @@ func (n *node) snapshot(d disk.FS, id raft.SnapshotID) {
 	must(n.t, err)
 	out, err := snapshot.NewWriter(w, snapshot.Header{LeaderEpoch: int32(id.Epoch), KRaftVersion: 1,
 		Voters: []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}})
-	must(n.t, err, readCopy(n.t, d, n.dir).image.WriteSnapshot(out), out.Close())
+	must(n.t, err, readCopy(n.t, d, n.dir).Image.WriteSnapshot(out), out.Close())
 	_, err = w.Commit()
 	must(n.t, err)
 }
@@ -144,7 +145,7 @@ func TestRunningNode(t *testing.T) {
 					n := newNode(t, d, test.segmentBytes)
 					n.topics(3)
 					b := &busy{FS: d, every: every, do: func() { test.do(d, n) }}
-					c, err := Read(b, n.dir)
+					c, err := storedlog.Read(b, n.dir)
 					if err != nil {
 						t.Errorf("something happens each %d steps: %v", every, err)
 					} else if len(c.Problems) > 0 {

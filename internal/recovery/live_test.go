@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"errors"
@@ -14,13 +14,14 @@ import (
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/testing/crashdisk"
 )
 
 // configured is controller.quorum.voters.
-func configured(nodes ...int) (voters []Voter) {
+func configured(nodes ...int) (voters []storedlog.Voter) {
 	for _, node := range nodes {
-		voters = append(voters, Voter{NodeID: int32(node), Addresses: voterOf(voterWith(node)).Addresses})
+		voters = append(voters, storedlog.Voter{NodeID: int32(node), Addresses: storedlog.VoterOf(voterWith(node)).Addresses})
 	}
 	return voters
 }
@@ -123,7 +124,7 @@ func TestLiveControllers(t *testing.T) {
 func TestUntriedAddresses(t *testing.T) {
 	d, o := crashdisk.New(), optionsOf(1)
 	lostBoth(&o)
-	_, err := Compare([]*Copy{readCopy(t, d, founded(t).store(d, 1))}, nil).Plan(o)
+	_, err := Compare([]*storedlog.Copy{readCopy(t, d, founded(t).store(d, 1))}, nil).Plan(o)
 	if err == nil || !strings.Contains(err.Error(), "voters 2,3 were not checked") {
 		t.Error(err)
 	}

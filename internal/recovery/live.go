@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
+	"kstorage/internal/storedlog"
 )
 
 // peer is another controller, with all that the copies and the configuration know about it.
@@ -33,24 +34,24 @@ func (s *Survey) peers(o Options) (peers []peer, known bool) {
 	// No copy of a static quorum has the final word on its voters: they are in the configuration of each node.
 	for _, c := range s.Copies {
 		for _, v := range c.Voters {
-			add(v.NodeID, c == from || !from.dynamic, v.Addresses)
+			add(v.NodeID, c == from || !from.Dynamic, v.Addresses)
 		}
 	}
-	if from.image != nil {
-		for _, r := range from.image.Controllers() {
+	if from.Image != nil {
+		for _, r := range from.Image.Controllers() {
 			add(r.ID, false, addressesOf(r.Endpoints))
 		}
 	}
 	known = len(byID) > 0
 	for _, v := range o.StaticVoters {
-		add(v.NodeID, !from.dynamic, v.Addresses)
+		add(v.NodeID, !from.Dynamic, v.Addresses)
 	}
 	delete(byID, int32(o.Controller.Key.NodeID))
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		p := byID[id]
 		// Controllers register from 3.7-IV0 on. Before, a combined node shows by its broker, which is the same process.
-		if p.votes && len(p.addresses) == 0 && from.image != nil && from.image.Broker(id) != nil {
-			p.addresses = addressesOf(from.image.Broker(id).Endpoints)
+		if p.votes && len(p.addresses) == 0 && from.Image != nil && from.Image.Broker(id) != nil {
+			p.addresses = addressesOf(from.Image.Broker(id).Endpoints)
 		}
 		if p.votes || !slices.Contains(o.Lost, id) { // another program may have the address of a former controller
 			peers = append(peers, p)
@@ -74,7 +75,7 @@ func (s *Survey) Addresses(o Options) []string {
 	for _, p := range peers {
 		addresses = append(addresses, p.addresses...)
 	}
-	own := voterOf(o.Controller).Addresses // the node is stopped, but a proxy in front of it may respond
+	own := storedlog.VoterOf(o.Controller).Addresses // the node is stopped, but a proxy in front of it may respond
 	slices.Sort(addresses)
 	return slices.DeleteFunc(slices.Compact(addresses), func(a string) bool { return slices.Contains(own, a) })
 }

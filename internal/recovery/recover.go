@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"bufio"
@@ -19,26 +19,23 @@ import (
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 )
-
-// keptPrefix begins the name of the folder to which a recovery links the old files, in that of the metadata log. Apache
-// Kafka leaves it alone. Each recovery has its own, with its epoch.
-const keptPrefix = "before-recovery-"
 
 // Options say for which controller a plan is made.
 type Options struct {
-	Controller       raft.Voter      // the node, its directory id, and the addresses of its listeners
-	Directory        string          // the log directory with its metadata log
-	StaticVoters     []Voter         // controller.quorum.voters; none: the voters are in the metadata
-	BootstrapServers []string        // controller.quorum.bootstrap.servers
-	Lost             []int32         // brokers, and voters that cannot be checked, that will not come back
-	Responds         map[string]bool // for each of Survey.Addresses, whether it has accepted a connection
-	NowMillis        int64           // since the Unix epoch
+	Controller       raft.Voter        // the node, its directory id, and the addresses of its listeners
+	Directory        string            // the log directory with its metadata log
+	StaticVoters     []storedlog.Voter // controller.quorum.voters; none: the voters are in the metadata
+	BootstrapServers []string          // controller.quorum.bootstrap.servers
+	Lost             []int32           // brokers, and voters that cannot be checked, that will not come back
+	Responds         map[string]bool   // for each of Survey.Addresses, whether it has accepted a connection
+	NowMillis        int64             // since the Unix epoch
 }
 
 // Plan is a recovery that has not happened yet.
 type Plan struct {
-	From       *Copy
+	From       *storedlog.Copy
 	File       string // that will be added
 	Recovered  bool   // there is nothing to do: the node is the only voter already
 	Topics     int
@@ -55,7 +52,7 @@ type Plan struct {
 // joined: reasons why the cluster could lose more than it has lost already.
 func (s *Survey) Plan(o Options) (*Plan, error) {
 	for _, c := range s.Copies {
-		if c.Path == o.Directory && c.Damaged {
+		if c.Path == o.Directory && c.Corrupt {
 			folder := filepath.Join(c.Path, checkpoint.MetadataDir)
 			return nil, newProblem("the metadata log of this node is corrupt, so the node cannot start",
 				c.Problems[0].Where,
@@ -68,8 +65,9 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	}
 	from := s.Copies[0]
 	p := &Plan{From: from, folder: filepath.Join(o.Directory, checkpoint.MetadataDir)}
-	alone := reflect.DeepEqual(from.Voters, []Voter{voterOf(o.Controller)})
-	if from.Path == o.Directory && !from.Backup && (alone || from.waiting && !from.dynamic) {
+	alone := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
+	notStarted := from.Epoch-int32(from.Recovered.QuorumState.Epoch) > epochJump/2 // since a recovery
+	if from.Path == o.Directory && !from.Backup && (alone || notStarted && !from.Dynamic) {
 		p.Recovered = true
 		return p, problem.Join(s.leftOut())
 	}
@@ -79,7 +77,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	}
 	p.Unchecked = unchecked
 	for _, id := range o.Lost {
-		if from.image.Broker(id) != nil {
+		if from.Image.Broker(id) != nil {
 			p.Lost = append(p.Lost, id)
 		}
 	}
@@ -95,12 +93,12 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	// would be taken for one.
 	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch + epochJump + int32(o.NowMillis%epochJump)}
 	p.File = filepath.Join(p.folder, id.String())
-	p.header = snapshot.Header{LeaderEpoch: id.Epoch, AppendTime: o.NowMillis, LastContainedLogTime: from.image.Timestamp}
-	if from.dynamic {
+	p.header = snapshot.Header{LeaderEpoch: id.Epoch, AppendTime: o.NowMillis, LastContainedLogTime: from.Image.Timestamp}
+	if from.Dynamic {
 		p.header.KRaftVersion, p.header.Voters = 1, []raft.Voter{o.Controller}
 	}
 	// Otherwise the lost brokers would lead until the first leader gives them up.
-	p.image = controller.Without(from.image, p.Lost)
+	p.image = controller.Without(from.Image, p.Lost)
 	p.Topics, p.Partitions = p.image.Topics()
 	return p, nil
 }
@@ -109,10 +107,10 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 func (s *Survey) requireMetadata(o Options) error {
 	if len(s.Copies) > 0 {
 		from := s.Copies[0]
-		if from.image == nil || from.image.MetadataVersion() != 0 {
+		if from.Image == nil || from.Image.MetadataVersion() != 0 {
 			return nil
 		}
-		if p, ok := errors.AsType[*problem.Problem](from.image.CheckVersion()); ok {
+		if p, ok := errors.AsType[*problem.Problem](from.Image.CheckVersion()); ok {
 			return newProblem(p.What, from.Path, "keep all copies: kstorage cannot recover a cluster at this level\n"+
 				"if a majority of the controllers can start, "+metadata.FixOldVersion)
 		}
@@ -126,13 +124,13 @@ func (s *Survey) refuse(o Options) []*problem.Problem {
 	from := s.Copies[0]
 	against := slices.Concat(s.otherClusters(), s.otherHistories())
 	for _, c := range s.Copies {
-		if c.NodeID < 0 || c == from && c.unknown != nil {
+		if c.NodeID < 0 || c == from && c.ReplayErr != nil {
 			against = append(against, c.Problems...)
 		}
 	}
 	switch {
-	case from.unknown != nil: // nobody knows what it says
-	case from.image == nil:
+	case from.ReplayErr != nil: // nobody knows what it says
+	case from.Image == nil:
 		against = append(against, newProblem("the newest copy is not on this machine", from.Path, fmt.Sprintf(
 			"copy meta.properties and the directory %s of node %d to a local directory, and pass that with --from",
 			checkpoint.MetadataDir, from.NodeID)))
@@ -145,7 +143,7 @@ func (s *Survey) refuse(o Options) []*problem.Problem {
 // refuseState returns what the state in the furthest copy has against a recovery.
 func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 	from := s.Copies[0]
-	if p, ok := errors.AsType[*problem.Problem](from.image.CheckMigration()); ok {
+	if p, ok := errors.AsType[*problem.Problem](from.Image.CheckMigration()); ok {
 		against = append(against, newProblem(p.What, from.Path,
 			"ZooKeeper still has the metadata: revert the brokers to ZooKeeper mode, as Kafka 3.9 documents it"))
 	}
@@ -153,7 +151,7 @@ func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 	for _, v := range o.StaticVoters {
 		voters = append(voters, v.NodeID)
 	}
-	if !from.dynamic && !slices.Equal(voters, []int32{int32(o.Controller.Key.NodeID)}) {
+	if !from.Dynamic && !slices.Equal(voters, []int32{int32(o.Controller.Key.NodeID)}) {
 		against = append(against, newProblem(
 			"controller.quorum.voters defines this static quorum, and this node is not its only voter",
 			"controller.quorum.voters: "+idList(voters),
@@ -175,10 +173,10 @@ const freshMillis = 60_000
 // unseenBrokers returns the other brokers that are not lost, and of which no whole and fresh copy is here. Fenced
 // brokers count too, with a copy of any age: records that all copies here lack may have unfenced them.
 func (s *Survey) unseenBrokers(o Options) (unseen []int32) {
-	for _, b := range s.Copies[0].image.Brokers() {
-		seen := slices.ContainsFunc(s.Copies, func(c *Copy) bool {
+	for _, b := range s.Copies[0].Image.Brokers() {
+		seen := slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool {
 			fresh := b.Fenced || s.Copies[0].LastMillis-c.LastMillis < freshMillis
-			return c.NodeID == b.ID && !c.Damaged && !c.Backup && fresh
+			return c.NodeID == b.ID && !c.Corrupt && !c.Backup && fresh
 		})
 		if !seen && !slices.Contains(o.Lost, b.ID) && b.ID != int32(o.Controller.Key.NodeID) {
 			unseen = append(unseen, b.ID)
@@ -190,7 +188,7 @@ func (s *Survey) unseenBrokers(o Options) (unseen []int32) {
 // Write carries out the plan. If it is interrupted, the directory is as before, or recovered. If it fails, it is as
 // before. The caller holds the lock of the directory.
 func (p *Plan) Write(fsys disk.FS) (err error) {
-	kept := filepath.Join(p.folder, keptPrefix+fmt.Sprint(p.header.LeaderEpoch))
+	kept := filepath.Join(p.folder, storedlog.KeptPrefix+fmt.Sprint(p.header.LeaderEpoch))
 	temp := p.File + ".part"
 	defer func() {
 		if err != nil { // what cannot be removed either is in nobody's way

@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -179,9 +180,9 @@ func tree(t testing.TB, fsys disk.FS, dir string) string {
 	return b.String()
 }
 
-func readCopy(t testing.TB, fsys disk.FS, dir string) *Copy {
+func readCopy(t testing.TB, fsys disk.FS, dir string) *storedlog.Copy {
 	t.Helper()
-	c, err := Read(fsys, dir)
+	c, err := storedlog.Read(fsys, dir)
 	must(t, err)
 	return c
 }

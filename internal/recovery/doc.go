@@ -1,4 +1,4 @@
-// Package rescue examines copies of the metadata log, and recovers a cluster that has lost most of its controllers.
+// Package recovery examines copies of the metadata log, and recovers a cluster that has lost most of its controllers.
 //
 // # Survey
 //
@@ -28,4 +28,4 @@
 //   - One with a single record more keeps that, and the old epochs, until it restarts.
 //   - One with more records than that stops at once. With a higher end offset it would load the snapshot, too, and
 //     delete the topics that the snapshot lacks.
-package rescue
+package recovery

@@ -1,4 +1,4 @@
-package rescue
+package recovery
 
 import (
 	"bytes"
@@ -19,13 +19,14 @@ import (
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/testing/crashdisk"
 )
 
 // plan plans a recovery of node 1 from all directories. Only the addresses in o.Responds respond.
 func plan(t testing.TB, fsys disk.FS, o Options, dirs ...string) (*Plan, error) {
 	t.Helper()
-	var copies []*Copy
+	var copies []*storedlog.Copy
 	for _, dir := range dirs {
 		copies = append(copies, readCopy(t, fsys, dir))
 	}
@@ -50,9 +51,9 @@ func openAsNode(t testing.TB, fsys disk.FS, dir string) (raft.Recovered, *metada
 	log, found, err := raftlog.Open(fsys, path.Join(dir, checkpoint.MetadataDir), raftlog.Config{SegmentBytes: 1 << 30})
 	must(t, err)
 	defer log.Close()
-	var c Copy
-	must(t, c.replay(log, found), c.unknown)
-	return found, c.image
+	c := readCopy(t, fsys, dir) // the files as the node has repaired them
+	must(t, c.ReplayErr)
+	return found, c.Image
 }
 
 // TestRecovery: the node becomes the only voter of the same cluster, in a much later epoch, at the same offset.
@@ -113,10 +114,10 @@ func TestNewDisks(t *testing.T) {
 	must(t, log.WriteQuorumState(raft.QuorumState{LeaderID: 1, Epoch: 1, Voted: raft.ReplicaKey{NodeID: raft.None},
 		Voters: []raft.NodeID{1, 2, 3}}), log.Close())
 	old, empty := readCopy(t, d, dir), readCopy(t, d, newHistory(t, 0).store(d, 2))
-	if s := Compare([]*Copy{old, empty}, nil); len(s.Voters) != 3 || s.Seen(s.Voters[1]) {
+	if s := Compare([]*storedlog.Copy{old, empty}, nil); len(s.Voters) != 3 || s.Seen(s.Voters[1]) {
 		t.Errorf("voters %+v", s.Voters)
 	}
-	if s := Compare([]*Copy{old, readCopy(t, d, newHistory(t, 1).level().store(d, 3))}, nil); !s.Seen(s.Voters[2]) {
+	if s := Compare([]*storedlog.Copy{old, readCopy(t, d, newHistory(t, 1).level().store(d, 3))}, nil); !s.Seen(s.Voters[2]) {
 		t.Error("two of three voters are here")
 	}
 }
@@ -180,7 +181,7 @@ func backup(t testing.TB, fsys disk.FS, node int, voters ...raft.Voter) string {
 	w, err := snapshot.NewWriter(&file, snapshot.Header{LeaderEpoch: c.Epoch, KRaftVersion: 1, Voters: voters})
 	must(t, err)
 	entries, err := fsys.ReadDir(log)
-	must(t, err, c.image.WriteSnapshot(w), w.Close())
+	must(t, err, c.Image.WriteSnapshot(w), w.Close())
 	for _, e := range entries {
 		must(t, fsys.Remove(path.Join(log, e.Name())))
 	}
@@ -199,7 +200,7 @@ func TestUndo(t *testing.T) {
 	must(t, p.Write(d), d.Remove(p.File))
 	after := tree(t, d, dir)
 	for line := range strings.Lines(after) {
-		if !strings.Contains(line, keptPrefix) && !strings.Contains(before, line) {
+		if !strings.Contains(line, storedlog.KeptPrefix) && !strings.Contains(before, line) {
 			t.Errorf("changed: %.100s", line)
 		}
 	}
@@ -391,7 +392,7 @@ func BenchmarkMillion(b *testing.B) {
 	lostBoth(&o)
 	for b.Loop() {
 		p := mustPlan(b, disk.OS, o, dir)
-		kept := path.Join(dir, checkpoint.MetadataDir, fmt.Sprint(keptPrefix, p.header.LeaderEpoch))
+		kept := path.Join(dir, checkpoint.MetadataDir, fmt.Sprint(storedlog.KeptPrefix, p.header.LeaderEpoch))
 		must(b, p.Write(disk.OS), os.Remove(p.File), os.RemoveAll(kept))
 	}
 }
