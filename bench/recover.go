@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"kstorage/internal/rescue"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -54,7 +54,7 @@ func (m *million) reports() string { return m.node.Path("brokers.json") }
 // writeReports writes the output of check --json for brokers that all have the controller's log.
 func (m *million) writeReports() error {
 	var report struct {
-		Copies []rescue.Copy `json:"copies"`
+		Copies []storedlog.Copy `json:"copies"`
 	}
 	out, err := exec.Command(m.lab.kstorage, "check", "--json", m.began()).Output()
 	if json.Unmarshal(out, &report) != nil || len(report.Copies) != 1 {

@@ -10,18 +10,18 @@ import (
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
-	"kstorage/internal/rescue"
+	"kstorage/internal/storedlog"
 )
 
 // lostReplicas reports whether a broker lacks a replicated partition that its own metadata log assigns to it. An empty
 // data directory then replaces a lost disk. If the log cannot be read, that must be assumed.
 func (d directories) lostReplicas(broker int32) bool {
-	log, err := rescue.Read(disk.OS, d.MetadataDir)
+	log, err := storedlog.Read(disk.OS, d.MetadataDir)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
-	image, err := log.Image()
-	if err != nil {
+	image := log.Image
+	if log.ReplayErr != nil {
 		return true
 	}
 	kept := d.partitions()

@@ -14,7 +14,7 @@ import (
 	"kstorage/internal/node/storage"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
-	"kstorage/internal/rescue"
+	"kstorage/internal/storedlog"
 )
 
 // CheckSettings returns what a start would report about the configuration, including its key and trust stores.
@@ -30,24 +30,24 @@ func Check(c *config.Config, localHostName func() string) (warnings []string, er
 	dirs := s.storageConfig()
 	var logWarnings []string
 	var intact *raft.Recovered
-	stored, logErr := rescue.Read(disk.OS, dirs.MetadataDir)
+	stored, logErr := storedlog.Read(disk.OS, dirs.MetadataDir)
 	if errors.Is(logErr, fs.ErrNotExist) {
 		logErr = nil
 		logWarnings = []string{dirs.MetadataDir + " has no metadata log, so the cluster's metadata was not checked"}
 	} else if logErr == nil {
-		if logWarnings, logErr = checkStoredMetadata(stored, &dirs); !stored.Damaged {
-			intact = new(stored.Recovered())
+		if logWarnings, logErr = checkStoredMetadata(stored, &dirs); !stored.Corrupt {
+			intact = &stored.Recovered
 		}
 	}
 	dirsErr := storage.Check(disk.OS, dirs, intact, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
 	return append(s.Warnings, logWarnings...), errors.Join(settingsErr, dirsErr, logErr)
 }
 
-func checkStoredMetadata(stored *rescue.Copy, dirs *storage.Config) (warnings []string, err error) {
-	errs := []error{storage.CheckVoters(dirs, stored.Recovered())}
-	image, unreadable := stored.Image()
+func checkStoredMetadata(stored *storedlog.Copy, dirs *storage.Config) (warnings []string, err error) {
+	errs := []error{storage.CheckVoters(dirs, stored.Recovered)}
+	image := stored.Image
 	for _, p := range stored.Problems {
-		if stored.Damaged || unreadable != nil {
+		if stored.Corrupt || stored.ReplayErr != nil {
 			errs = append(errs, p)
 		} else {
 			warnings = append(warnings, p.Error())
