@@ -40,7 +40,7 @@ func TestACLsAtBrokers(t *testing.T) {
 	}
 	callers := map[string]*caller{}
 	for _, user := range users {
-		if user != oracle.Nobody {
+		if user != oracle.Anonymous {
 			certificates(t, dir, "user", user)
 		}
 		callers[user] = call(t, dir, n.brokerAddress(), user)
@@ -51,7 +51,7 @@ func TestACLsAtBrokers(t *testing.T) {
 	if created[0].Topic == "other" {
 		asked.Mine, asked.Other = asked.Other, asked.Mine
 	}
-	grant := oracle.GiveRights()
+	grant := oracle.GrantACLs()
 	admin.ask(t, grant)
 
 	questions := asked.BrokerQuestions()

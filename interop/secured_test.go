@@ -55,7 +55,7 @@ func call(t *testing.T, dir, address, user string) *caller {
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(ca)
-	if user != oracle.Nobody {
+	if user != oracle.Anonymous {
 		file := filepath.Join(dir, user+".pem")
 		pair, err := tls.LoadX509KeyPair(file, file)
 		if err != nil {

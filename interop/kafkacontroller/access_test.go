@@ -50,7 +50,7 @@ func accessCluster(t *testing.T, host *Host, c *oracle.Cluster) [][]byte {
 	}
 	do(oracle.Step{Now: oracle.Start, Key: -1, Cluster: c})
 	for _, q := range []kmsg.Request{
-		broker, beat, oracle.CreateTopics("mine", "other"), oracle.GiveRights(),
+		broker, beat, oracle.CreateTopics("mine", "other"), oracle.GrantACLs(),
 	} {
 		do(oracle.Ask(oracle.Start, oracle.SuperUser, q))
 	}
@@ -106,8 +106,8 @@ func TestAccess(t *testing.T) {
 		m.Questions = append(m.Questions, question)
 	}
 	if *recordFlag {
-		err := m.Write("../../internal/apis/testdata/access-controller.txt", "What a controller of Apache Kafka 4.4.0 "+
-			"answers whom. TestAccess in interop/kafkacontroller makes this file, with -record.")
+		err := m.Write("../../internal/apis/testdata/access-controller.txt", "The responses of a Kafka 4.4.0 "+
+			"controller to each user. TestAccess in interop/kafkacontroller makes this file, with -record.")
 		if err != nil {
 			t.Fatal(err)
 		}

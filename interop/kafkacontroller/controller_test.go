@@ -53,7 +53,7 @@ func TestController(t *testing.T) {
 				err := r.do(r.seeds)
 				requests += len(r.seeds)
 				steps = append(steps, r.steps...)
-				for reason, times := range r.twin.OnPurpose {
+				for reason, times := range r.twin.Intended {
 					onPurpose[reason] += times
 				}
 				if errors.As(err, new(*oracle.Difference)) {

@@ -27,7 +27,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Bounds for a node under attack. Nodes that nobody attacks stay far below them.
+// Bounds for a node under attack. Other nodes stay far below them.
 const (
 	descriptors = 256       // that a node may have open
 	maxMemory   = 512 << 20 // without the race detector
@@ -109,11 +109,11 @@ func TestFalseNodes(t *testing.T) {
 		t.Helper()
 		client := wire.NewClient(n.listener, wire.Self{ClientID: "attacker"}, nil)
 		defer client.Close()
-		answer, err := send(context.Background(), client, r)
+		response, err := send(context.Background(), client, r)
 		if err != nil {
-			c.fatalf("%s does not answer %+v: %v", n.Name(), r, err)
+			c.fatalf("%s does not respond to %+v: %v", n.Name(), r, err)
 		}
-		return answer
+		return response
 	}
 	askAll := func(requests []raft.Request) {
 		t.Helper()
@@ -123,11 +123,11 @@ func TestFalseNodes(t *testing.T) {
 			}
 		}
 	}
-	keepsLeader := func(who string) {
+	keepsLeader := func(cause string) {
 		t.Helper()
 		for _, n := range c.nodes {
 			if now := view(n); now != before {
-				c.fatalf("%s changed the leader of %s: it was %+v, and is %+v", who, n.Name(), before, now)
+				c.fatalf("%s changed the leader of %s: it was %+v, and is %+v", cause, n.Name(), before, now)
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func TestFalseNodes(t *testing.T) {
 	code := ask(leader, newVoter(listener.Addr().(*net.TCPAddr).Port)).(*raft.ChangeVoterResponse).Code
 	listener.Close()
 	if code == raft.NoError || asked.Load() {
-		t.Errorf("a made-up voter was answered with error code %d; the leader connected to it: %v", code, asked.Load())
+		t.Errorf("a made-up voter got error code %d; the leader connected to it: %v", code, asked.Load())
 	}
 
 	// A recovery from a lost majority raises the epoch by a million.
@@ -180,7 +180,7 @@ func TestFalseNodes(t *testing.T) {
 		requireOneLeader(t, c)
 	}
 
-	// Nor does the leader believe that voters have moved there. Otherwise nobody could replace it.
+	// Nor does the leader believe that voters have moved there. Otherwise no voter could replace it.
 	leader = c.nodes[view(c.nodes[0]).LeaderID-1]
 	at := falseNode(t)
 	for _, id := range slices.Concat(ids[1:], ids[1:]) {
@@ -209,7 +209,7 @@ func TestFalseNodes(t *testing.T) {
 // falseLeader returns the leader that an attacker names to a voter: another one to each.
 func falseLeader(voter int) raft.NodeID { return raft.NodeID(1 + voter%3) }
 
-// falseNode starts a server of the attacker, and returns its address. Its answers ask a node to give up.
+// falseNode starts a server of the attacker, and returns its address. Its responses ask a node to give up.
 func falseNode(t *testing.T) []raft.Endpoint {
 	f := nodetest.StartFake(t, &nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response {
 		switch q := q.(type) {
@@ -262,7 +262,7 @@ func requireOneLeader(t *testing.T, c *testbed) {
 	c.alive()
 }
 
-// view asks a controller for the leader and its epoch, by a pre-vote that nobody grants.
+// view asks a controller for the leader and its epoch, by a pre-vote that no voter grants.
 func view(n *node) raft.LeaderView {
 	client := wire.NewClient(n.listener, wire.Self{ClientID: "test"}, n.dial)
 	defer client.Close()
@@ -288,7 +288,7 @@ func registerAtLeader(ctx context.Context, c *testbed) bool {
 	return accepted.Load() > 0
 }
 
-// requireHealthy fails the test unless a node soon answers its health check.
+// requireHealthy fails the test unless a node soon passes its health check.
 func requireHealthy(t *testing.T, n *node) {
 	t.Helper()
 	must(t, cluster.Get("http://"+n.status+"/healthz", func(code int, _ []byte) bool { return code == http.StatusOK }))

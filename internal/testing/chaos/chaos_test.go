@@ -148,7 +148,7 @@ func run(t *testing.T, controllers int) {
 	ledger.checkAcknowledged(c, load.history)
 	checkHistory(t, load.history)
 	unknown := len(load.history) - load.acked
-	t.Logf("%d rounds in %v: %d requests acknowledged, %d without an answer; "+
+	t.Logf("%d rounds in %v: %d requests acknowledged, %d without a response; "+
 		"%d batches, %d epochs, %d snapshots; faults: %s",
 		*rounds, time.Since(began).Round(time.Second), load.acked, unknown, len(ledger.committed.batches),
 		len(ledger.leaders), len(ledger.snapshots), f)

@@ -64,7 +64,7 @@ func newVolume(t *testing.T, path string) (volume, error) {
 	if !v.owned {
 		return v, nil
 	}
-	t.Cleanup(func() { unix.Unmount(path, unix.MNT_DETACH) }) //nolint:errcheck // it disappears with the process anyway
+	t.Cleanup(func() { unix.Unmount(path, unix.MNT_DETACH) }) // it disappears with the process anyway
 	return v, unix.Mount("kstorage-test", path, "tmpfs", 0, fmt.Sprintf("size=%d", volumeBytes))
 }
 

@@ -35,7 +35,7 @@ import (
 )
 
 // attack is what an attacker does to a controller. An attacker is a client without ACLs. It knows the addresses of the
-// nodes, and what DescribeQuorum tells everybody, such as the ids of the voters.
+// nodes, and what DescribeQuorum reports to any client, such as the ids of the voters.
 type attack struct {
 	name    string
 	run     func(ctx context.Context, c *testbed, n *node) // until ctx ends
@@ -55,7 +55,7 @@ var attacks = []attack{
 	{"made-up voter", fakeVoter, refused, nil},
 }
 
-// securedAttacks are for attackers who cannot log in.
+// securedAttacks are for attackers that cannot authenticate.
 var securedAttacks = []attack{
 	{"idle connections", idleConnections, tooManyConnections, nil},
 	{"slow requests", slowRequests, logged("not a Kafka request, or too large"), nil},
@@ -122,7 +122,7 @@ func hold(ctx context.Context, address string, count int, talk func(net.Conn)) {
 	// The node has to keep what the attacker does not read.
 	small := func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) {
-			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10) //nolint:errcheck // it is only a wish
+			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10) // the size is only a hint
 		})
 	}
 	var open sync.WaitGroup
@@ -157,8 +157,8 @@ func sleep(ctx context.Context, d time.Duration) {
 // sendAndDrain returns a function for hold. It sends data and waits until the node closes the connection.
 func sendAndDrain(data string) func(net.Conn) {
 	return func(conn net.Conn) {
-		io.WriteString(conn, data) //nolint:errcheck // the connection may break
-		io.Copy(io.Discard, conn)  //nolint:errcheck // as above
+		io.WriteString(conn, data) // the connection may break
+		io.Copy(io.Discard, conn)
 	}
 }
 
@@ -170,7 +170,7 @@ func idleConnections(ctx context.Context, _ *testbed, n *node) {
 func idleHTTP(ctx context.Context, c *testbed, n *node) {
 	const request = "GET /healthz HTTP/1.1\r\nHost: node\r\n"
 	hold(ctx, n.status, floodConnections, func(conn net.Conn) {
-		io.WriteString(conn, request+strings.Repeat("\r\n", rand.IntN(2))) //nolint:errcheck // the connection may break
+		io.WriteString(conn, request+strings.Repeat("\r\n", rand.IntN(2))) // the connection may break
 		_, err := io.Copy(io.Discard, conn)
 		if errors.Is(err, syscall.ECONNRESET) { // a timeout closes without a reset
 			c.refused.Store(true)
@@ -216,7 +216,7 @@ func unreadResponses(ctx context.Context, _ *testbed, n *node) {
 	newer.Wait()
 }
 
-// fetchAll returns requests for the whole log and the newest snapshot. The node answers them if it leads.
+// fetchAll returns requests for the whole log and the newest snapshot. The node serves them if it leads.
 func fetchAll(n *node) string {
 	epoch := view(n).Epoch
 	replica := raft.ReplicaKey{NodeID: fakeNodeID, DirectoryID: uuid.New()}
@@ -283,9 +283,9 @@ func slowRequests(ctx context.Context, c *testbed, n *node) {
 func brokenRequests(ctx context.Context, c *testbed, n *node) {
 	versions := kmsg.NewPtrApiVersionsRequest()
 	versions.Version, versions.ClientSoftwareName, versions.ClientSoftwareVersion = 3, "attacker", "1"
-	nobody := wire.Self{ClientID: "attacker"}
-	somebody := wire.Self{ClientID: "attacker", InstanceID: uuid.New()}
-	mixed := wire.AppendRequest(wire.AppendRequest(nil, versions, nobody, 1), versions, somebody, 2)
+	withoutInstanceID := wire.Self{ClientID: "attacker"}
+	withInstanceID := wire.Self{ClientID: "attacker", InstanceID: uuid.New()}
+	mixed := wire.AppendRequest(wire.AppendRequest(nil, versions, withoutInstanceID, 1), versions, withInstanceID, 2)
 	begin := frame(&raft.BeginQuorumEpochRequest{
 		Voter: raft.ReplicaKey{NodeID: raft.None}, LeaderID: raft.NodeID(n.ID), Epoch: lastEpoch,
 	})
@@ -298,7 +298,7 @@ func brokenRequests(ctx context.Context, c *testbed, n *node) {
 		begin + begin + begin + begin, // a node that claims to be the receiver
 	}
 	hold(ctx, n.listener, floodConnections, func(conn net.Conn) {
-		conn.SetReadDeadline(time.Now().Add(reconnectPause)) //nolint:errcheck // the connection is open
+		conn.SetReadDeadline(time.Now().Add(reconnectPause))
 		sendAndDrain(requests[rand.IntN(len(requests))])(conn)
 	})
 }
@@ -347,18 +347,18 @@ func falseElections(ctx context.Context, c *testbed, n *node) {
 	}
 }
 
-// send sends a request of a node and returns the answer.
+// send sends a request of a node and returns the response.
 func send(ctx context.Context, client *wire.Client, r raft.Request) (raft.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	key := raftrpc.Key(r).Int16()
-	answer, err := client.Call(ctx, key, kmsg.RequestForKey(key).MaxVersion(), func(version int16) (kmsg.Request, error) {
+	response, err := client.Call(ctx, key, kmsg.RequestForKey(key).MaxVersion(), func(version int16) (kmsg.Request, error) {
 		return raftrpc.EncodeRequest(r, version)
 	})
 	if err != nil {
 		return nil, err
 	}
-	out, _, err := raftrpc.DecodeResponse(answer)
+	out, _, err := raftrpc.DecodeResponse(response)
 	return out, err
 }
 
@@ -388,7 +388,7 @@ func halfHandshakes(ctx context.Context, _ *testbed, n *node) {
 		sendAndDrain("\x16\x03\x01\x40\x00\x01\x00\xff\xff"+strings.Repeat("x", 8<<10)))
 }
 
-// encrypted is a connection after the TLS handshake. The attacker does not care who the node is.
+// encrypted is a connection after the TLS handshake. The attacker does not verify the node's certificate.
 func encrypted(conn net.Conn) net.Conn {
 	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 }
@@ -411,8 +411,8 @@ func unauthenticatedRequests(ctx context.Context, _ *testbed, n *node) {
 	})
 }
 
-// login returns the requests with which a user logs in.
-func login(user, password string) string {
+// saslRequests returns the requests with which a user authenticates.
+func saslRequests(user, password string) string {
 	offer := wire.AppendRequest(nil, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"}, wire.Self{}, 1)
 	token := &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: []byte("\x00" + user + "\x00" + password)}
 	return string(wire.AppendRequest(offer, token, wire.Self{}, 2))
@@ -421,11 +421,11 @@ func login(user, password string) string {
 // guessedPasswords tries to log in.
 func guessedPasswords(ctx context.Context, _ *testbed, n *node) {
 	hold(ctx, n.listener, tlsConnections, func(conn net.Conn) {
-		sendAndDrain(login("node", strconv.Itoa(rand.Int())))(encrypted(conn))
+		sendAndDrain(saslRequests("node", strconv.Itoa(rand.Int())))(encrypted(conn))
 	})
 }
 
-// longRequests logs in as somebody without ACLs, and sends requests that take 70 times their bytes in memory. If they
+// longRequests authenticates as a user without ACLs, and sends requests that take 70 times their bytes in memory. If they
 // were decoded, each would have 800,000 quotas.
 func longRequests(ctx context.Context, _ *testbed, n *node) {
 	const length = 4<<20 - 100
@@ -435,6 +435,6 @@ func longRequests(ctx context.Context, _ *testbed, n *node) {
 	quotas = append(quotas, 0x80, 0x80, 0x33)                // the number of entries
 	quotas = append(quotas, bytes.Repeat([]byte{1, 1, 1, 99, 0}, length)[:4+length-len(quotas)]...)
 	hold(ctx, n.listener, 8, func(conn net.Conn) {
-		sendAndDrain(login("guest", "guest") + string(quotas))(encrypted(conn))
+		sendAndDrain(saslRequests("guest", "guest") + string(quotas))(encrypted(conn))
 	})
 }

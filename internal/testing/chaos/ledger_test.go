@@ -141,7 +141,7 @@ func segments(c *testbed, n *node) (files []string, bases []int64) {
 	return files, bases
 }
 
-// dump returns the output of kstorage dump. If a file is damaged, it also returns an error.
+// dump returns the output of kstorage dump. If a file is corrupt, it also returns an error.
 func (c *testbed) dump(files ...string) ([]byte, error) {
 	c.t.Helper()
 	var out, errs bytes.Buffer
@@ -311,7 +311,7 @@ func (l *ledger) checkAcknowledged(c *testbed, history []operation) {
 		}
 	}
 	for _, o := range history {
-		if !o.answered {
+		if !o.responded {
 			continue
 		}
 		if o.incarnation == uuid.Nil {

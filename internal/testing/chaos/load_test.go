@@ -31,7 +31,7 @@ type load struct {
 	history  []operation
 	acked    int
 	more     chan struct{} // closed when acked grows
-	failure  error         // an impossible answer
+	failure  error         // an impossible response
 	subjects []*subject    // one for each group of clients
 	next     int32         // next broker id
 }
@@ -53,7 +53,7 @@ type subject struct {
 	broker       int32
 	incarnations []uuid.UUID
 	requests     int
-	unknown      int // requests without an answer
+	unknown      int // requests without a response
 }
 
 const (
@@ -68,8 +68,8 @@ type operation struct {
 	incarnation uuid.UUID // to register; zero: unregister the broker
 	fresh       bool      // no other request has this incarnation
 	call        time.Duration
-	end         time.Duration // time of the answer
-	answered    bool
+	end         time.Duration // time of the response
+	responded   bool
 	epoch       int64 // of the registration
 }
 
@@ -158,7 +158,7 @@ func (l *load) note(o operation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.history = append(l.history, o)
-	if o.answered {
+	if o.responded {
 		l.acked++
 		close(l.more)
 		l.more = make(chan struct{})
@@ -196,7 +196,7 @@ type client struct {
 	number      int
 	random      *rand.Rand
 	connections []*wire.Client
-	active      int // the controller that answered last
+	active      int // the controller that responded last
 }
 
 func (l *load) client(number int, random *rand.Rand) *client {
@@ -225,7 +225,7 @@ func (k *client) work(ctx context.Context) error {
 		return err
 	}
 	o.end = time.Since(k.load.began)
-	if !o.answered {
+	if !o.responded {
 		k.load.mu.Lock()
 		s.unknown++
 		k.load.mu.Unlock()
@@ -234,7 +234,7 @@ func (k *client) work(ctx context.Context) error {
 	return nil
 }
 
-// Error codes of answers.
+// Error codes of responses.
 const (
 	staleBrokerEpoch = 77
 	requestTimedOut  = 7
@@ -242,8 +242,8 @@ const (
 	notRegistered    = 102
 )
 
-// find looks for the active controller, so that almost no request goes to another one. The answer NOT_CONTROLLER does
-// not tell whether a request had an effect: a leader also gives it for records that may or may not survive the end of
+// find looks for the active controller, so that almost no request goes to another one. NOT_CONTROLLER does
+// not show whether a request had an effect: a leader also gives it for records that may or may not survive the end of
 // its epoch.
 func (k *client) find(ctx context.Context) error {
 	q := kmsg.NewPtrBrokerHeartbeatRequest() // of a nonexistent broker
@@ -263,7 +263,7 @@ func (k *client) find(ctx context.Context) error {
 	}
 }
 
-// do sends a request. done is false if the request certainly had no effect. Errors: an impossible answer, and that of
+// do sends a request. done is false if the request certainly had no effect. Errors: an impossible response, and that of
 // ctx.
 func (k *client) do(ctx context.Context, o *operation) (done bool, err error) {
 	var q kmsg.Request
@@ -290,7 +290,7 @@ func (k *client) do(ctx context.Context, o *operation) (done bool, err error) {
 	}
 	switch {
 	case code == 0:
-		o.answered = true
+		o.responded = true
 		return true, nil
 	case code == requestTimedOut || code == notController:
 		return true, nil
@@ -335,7 +335,7 @@ func (l *load) mark() operation {
 		if err != nil {
 			l.bed.fatalf("%v", err)
 		}
-		if o.answered {
+		if o.responded {
 			l.note(o)
 			return o
 		}

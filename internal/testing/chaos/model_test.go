@@ -17,8 +17,8 @@ import (
 // registered is the registration of a broker id, as far as its clients can know it.
 type registered struct {
 	incarnation uuid.UUID // zero if there is none
-	epoch       int64     // unknownEpoch if no client was told
-	floor       int64     // the last epoch that a client was told
+	epoch       int64     // unknownEpoch if no client has received it
+	floor       int64     // the last epoch that a client has received
 }
 
 const unknownEpoch = -1
@@ -29,11 +29,11 @@ const unknownEpoch = -1
 //   - Another incarnation gets an epoch higher than all before, which is an offset of the log.
 //   - Only a registered broker can be unregistered.
 //
-// Every request writes, so every answer waits until it is committed, and is true then. Heartbeats are not part of the
-// model, because they only read: in Kafka too, a leader that does not know yet that it was replaced answers them with
+// Every request writes, so every response waits until it is committed, and is true then. Heartbeats are not part of the
+// model, because they only read: in Kafka too, a leader that does not know yet that it was replaced serves them with
 // old state.
 //
-// A request without an answer may take effect at any time after its call, or never.
+// A request without a response may take effect at any time after its call, or never.
 var model = (&porcupine.NondeterministicModel{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		of := map[int32]int{}
@@ -56,23 +56,23 @@ var model = (&porcupine.NondeterministicModel{
 		if ok {
 			states = append(states, after)
 		}
-		if !o.answered {
+		if !o.responded {
 			states = append(states, s)
 		}
 		return states
 	},
 }).ToModel()
 
-// after returns the state after an operation, or false if the operation cannot have this answer in state s.
+// after returns the state after an operation, or false if the operation cannot have this response in state s.
 func (s registered) after(o operation) (registered, bool) {
 	switch {
 	case o.incarnation == uuid.Nil:
 		return registered{epoch: unknownEpoch, floor: s.floor}, s.incarnation != uuid.Nil
-	case o.incarnation == s.incarnation && (!o.answered || s.epoch == o.epoch):
+	case o.incarnation == s.incarnation && (!o.responded || s.epoch == o.epoch):
 		return s, true
 	case o.incarnation == s.incarnation && s.epoch != unknownEpoch:
 		return s, false
-	case !o.answered:
+	case !o.responded:
 		return registered{o.incarnation, unknownEpoch, s.floor}, true
 	}
 	return registered{o.incarnation, o.epoch, o.epoch}, o.epoch > s.floor
@@ -85,7 +85,7 @@ func checkHistory(t testing.TB, history []operation) {
 	var all []porcupine.Operation
 	for _, o := range history {
 		p := porcupine.Operation{ClientId: o.client, Input: o, Call: int64(o.call), Return: int64(o.end)}
-		if !o.answered {
+		if !o.responded {
 			p.Return = math.MaxInt64
 		}
 		all = append(all, p)
@@ -101,7 +101,7 @@ func checkHistory(t testing.TB, history []operation) {
 
 	var ended []operation
 	for _, o := range history {
-		if o.answered && o.fresh {
+		if o.responded && o.fresh {
 			ended = append(ended, o)
 		}
 	}
@@ -116,7 +116,7 @@ func checkHistory(t testing.TB, history []operation) {
 			}
 		}
 		if o.epoch <= highest.epoch {
-			t.Errorf("epochs decrease: %+v was answered before this call: %+v", highest, o)
+			t.Errorf("epochs decrease: %+v completed before this call: %+v", highest, o)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func checkHistory(t testing.TB, history []operation) {
 func TestModel(t *testing.T) {
 	a, b := uuid.New(), uuid.New()
 	at := func(call, end time.Duration, o operation) operation {
-		o.broker, o.call, o.end, o.answered = 1000, call, end, end > 0
+		o.broker, o.call, o.end, o.responded = 1000, call, end, end > 0
 		return o
 	}
 	register := func(incarnation uuid.UUID, epoch int64, call, end time.Duration) operation {
@@ -148,19 +148,19 @@ func TestModel(t *testing.T) {
 			porcupine.Illegal},
 		{"an unregistration is lost", []operation{register(a, 5, 1, 2), unregister(3, 4), register(a, 5, 5, 6)},
 			porcupine.Illegal},
-		{"no answer, but an effect", []operation{register(a, 5, 1, 2), register(b, 0, 3, 0), register(b, 8, 4, 5)},
+		{"no response, but an effect", []operation{register(a, 5, 1, 2), register(b, 0, 3, 0), register(b, 8, 4, 5)},
 			porcupine.Ok},
-		{"no answer and no effect", []operation{register(a, 5, 1, 2), register(b, 0, 3, 0), register(a, 5, 4, 5)},
+		{"no response and no effect", []operation{register(a, 5, 1, 2), register(b, 0, 3, 0), register(a, 5, 4, 5)},
 			porcupine.Ok},
-		{"no answer, and a late effect", []operation{register(a, 5, 1, 2), unregister(3, 0), register(a, 5, 4, 5),
+		{"no response, and a late effect", []operation{register(a, 5, 1, 2), unregister(3, 0), register(a, 5, 4, 5),
 			register(a, 9, 6, 7)}, porcupine.Ok},
-		{"no answer, and an effect before the call", []operation{register(a, 5, 1, 2), register(a, 7, 3, 4),
+		{"no response, and an effect before the call", []operation{register(a, 5, 1, 2), register(a, 7, 3, 4),
 			unregister(5, 0)}, porcupine.Illegal},
 	} {
 		var all []porcupine.Operation
 		for _, o := range test.history {
 			p := porcupine.Operation{Input: o, Call: int64(o.call), Return: int64(o.end)}
-			if !o.answered {
+			if !o.responded {
 				p.Return = math.MaxInt64
 			}
 			all = append(all, p)

@@ -16,7 +16,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// echo is a server that answers each frame with the same frame, and reports the client ids of the frames.
+// echo is a server that sends each frame back, and reports the client ids of the frames.
 type echo struct {
 	listener net.Listener
 	came     chan string // client ids
@@ -42,7 +42,7 @@ func newEcho(t *testing.T) *echo {
 					}
 					h, _, _ := wire.DecodeRequestHeader(frame)
 					e.came <- *h.ClientID
-					c.Write(request(*h.ClientID)) //nolint:errcheck // the client notices
+					c.Write(request(*h.ClientID)) // the client notices
 				}
 			}()
 		}
@@ -72,7 +72,7 @@ func TestNetwork(t *testing.T) {
 		must(t, err)
 		return c
 	}
-	answered := func(c net.Conn) {
+	requireEcho := func(c net.Conn) {
 		t.Helper()
 		_, err := wire.ReadFrame(c, wire.MaxFrame, nil)
 		must(t, err)
@@ -90,7 +90,7 @@ func TestNetwork(t *testing.T) {
 		n.set(state, way)
 		c := dial("raft-client-1")
 		came("raft-client-1")
-		answered(c)
+		requireEcho(c)
 	}
 
 	// Blocked data arrives when the link is up again. Other links are not blocked.
@@ -99,18 +99,18 @@ func TestNetwork(t *testing.T) {
 		c := dial("raft-client-1")
 		other := dial("raft-client-2")
 		came("raft-client-2")
-		answered(other)
+		requireEcho(other)
 		n.set(linkUp, way)
 		came("raft-client-1")
-		answered(c)
+		requireEcho(c)
 	}
 
-	// A blocked answer. The client id of the channel to the active controller is only the node id.
+	// A blocked response. The client id of the channel to the active controller is only the node id.
 	n.set(responsesBlocked, way)
 	c := dial("1")
 	came("1")
 	n.set(linkUp, way)
-	answered(c)
+	requireEcho(c)
 
 	// Existing connections are reset. New ones are accepted and then reset.
 	n.set(linkReset, way)
@@ -124,7 +124,7 @@ func TestNetwork(t *testing.T) {
 	// A closed port refuses new connections. Existing ones stay until they are reset.
 	c = dial("load")
 	came("load")
-	answered(c)
+	requireEcho(c)
 	n.refuse(3)
 	if _, err := net.Dial("tcp", address); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("connect to a closed port: %v", err)
@@ -132,7 +132,7 @@ func TestNetwork(t *testing.T) {
 	_, err := c.Write(request("load"))
 	must(t, err)
 	came("load")
-	answered(c)
+	requireEcho(c)
 	n.reset(3)
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("read from a reset connection: %v", err)

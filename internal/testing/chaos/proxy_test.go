@@ -17,7 +17,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// A link connects one node to another: it carries requests to the other node, and the answers to them. Its zero value
+// A link connects one node to another: it carries requests to the other node, and the responses to them. Its zero value
 // is up.
 type link int
 
@@ -25,7 +25,7 @@ const (
 	linkUp           link = iota
 	linkReset             // connections are reset as soon as their sender is known
 	linkBlocked           // nothing passes
-	requestsBlocked       // only answers pass
+	requestsBlocked       // only responses pass
 	responsesBlocked      // only requests pass
 	linkDelayed           // fetchAll passes with a delay
 )
@@ -113,7 +113,7 @@ func (n *network) refuse(node int) {
 // still have a copy of the descriptor.
 func closePort(l net.Listener) {
 	if c, err := l.(*net.TCPListener).SyscallConn(); err == nil {
-		c.Control(func(fd uintptr) { unix.Shutdown(int(fd), unix.SHUT_RDWR) }) //nolint:errcheck // the port is closed then
+		c.Control(func(fd uintptr) { unix.Shutdown(int(fd), unix.SHUT_RDWR) }) // the port is closed then
 	}
 	l.Close()
 }
@@ -151,7 +151,7 @@ func (n *network) resetWhere(which func(*proxiedConn) bool) {
 func (n *network) abort(p *proxiedConn) {
 	for _, c := range []net.Conn{p.near, p.far} {
 		if c != nil {
-			c.(*net.TCPConn).SetLinger(0) //nolint:errcheck // it may be closed
+			c.(*net.TCPConn).SetLinger(0) // it may be closed
 		}
 	}
 	n.drop(p)
@@ -227,8 +227,8 @@ func (n *network) serve(to int, near net.Conn) {
 	if _, err := far.Write(first); err != nil {
 		return
 	}
-	var answers sync.WaitGroup
-	answers.Go(func() {
+	var responses sync.WaitGroup
+	responses.Go(func() {
 		n.carry(p, bufio.NewReader(far), near, true)
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -238,26 +238,26 @@ func (n *network) serve(to int, near net.Conn) {
 	n.mu.Lock()
 	n.drop(p)
 	n.mu.Unlock()
-	answers.Wait()
+	responses.Wait()
 }
 
 // carry forwards data in one direction until the sender closes the connection. All data arrives before the close.
-func (n *network) carry(p *proxiedConn, from *bufio.Reader, to net.Conn, answers bool) {
+func (n *network) carry(p *proxiedConn, from *bufio.Reader, to net.Conn, responses bool) {
 	for {
 		_, failure := from.Peek(1)
-		if !n.pass(p, answers) || failure != nil {
+		if !n.pass(p, responses) || failure != nil {
 			return
 		}
 		some, _ := from.Peek(from.Buffered())
 		if _, err := to.Write(bytes.Clone(some)); err != nil {
 			return
 		}
-		from.Discard(len(some)) //nolint:errcheck // it is buffered
+		from.Discard(len(some)) // it is buffered
 	}
 }
 
 // pass waits until the next data may pass. It returns false if the connection was reset.
-func (n *network) pass(p *proxiedConn, answers bool) bool {
+func (n *network) pass(p *proxiedConn, responses bool) bool {
 	delayed := false
 	for {
 		n.mu.Lock()
@@ -270,7 +270,7 @@ func (n *network) pass(p *proxiedConn, answers bool) bool {
 			defer n.mu.Unlock()
 			n.abort(p)
 			return false
-		case state == linkBlocked, state == requestsBlocked && !answers, state == responsesBlocked && answers:
+		case state == linkBlocked, state == requestsBlocked && !responses, state == responsesBlocked && responses:
 		case state == linkDelayed && !delayed:
 			later, changed = time.After(linkDelay), nil
 		default:

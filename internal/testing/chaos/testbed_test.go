@@ -34,8 +34,8 @@ type testbed struct {
 	nodes       []*node
 	addresses   []string // of the controllers' proxies, which everybody uses
 	id          string
-	dial        wire.DialFunc // connects to controllers, with a login where they want one
-	config      string        // file with the same login, for commands; "": none
+	dial        wire.DialFunc // connects to controllers, and authenticates where they require it
+	config      string        // file with the same credentials, for commands; "": none
 	refused     atomic.Bool   // an attacker has seen a node enforce a limit
 }
 
@@ -59,7 +59,7 @@ type shape struct {
 	controllers, brokers int
 	snapshotBytes        int  // of records between two snapshots
 	descriptors          int  // that a node may have open; 0: as many as the test
-	secured              bool // controllers have TLS, and all who connect to them log in
+	secured              bool // controllers have TLS, and all their clients authenticate
 	steady               bool // a leader stays until its process ends, however busy the machine is
 	topics               bool // all nodes are formatted with a cluster id, at a level that Kafka brokers support
 }
@@ -149,7 +149,7 @@ func (c *testbed) secure(dir string) []string {
 	c.t.Helper()
 	const (
 		testdata = "../../security/testdata/"
-		login    = "org.apache.kafka.common.security.plain.PlainLoginModule required " + `username="node" password="secret"`
+		jaas     = "org.apache.kafka.common.security.plain.PlainLoginModule required " + `username="node" password="secret"`
 	)
 	var store []byte
 	for _, name := range []string{"server-key.pem", "server.pem", "ca.pem"} {
@@ -165,7 +165,7 @@ func (c *testbed) secure(dir string) []string {
 		"ssl.endpoint.identification.algorithm= ", // empty: each test has another address
 	}
 	client := append(slices.Clone(stores),
-		"security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.jaas.config="+login+";")
+		"security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.jaas.config="+jaas+";")
 	c.config = filepath.Join(dir, "client.properties")
 	must(c.t, os.WriteFile(c.config, []byte(strings.Join(client, "\n")), 0o600))
 	settings, _, err := clients.ReadSettings(c.config)
@@ -175,7 +175,7 @@ func (c *testbed) secure(dir string) []string {
 		"listener.security.protocol.map=CONTROLLER:SASL_SSL,PLAINTEXT:PLAINTEXT",
 		"sasl.mechanism.controller.protocol=PLAIN",
 		"listener.name.controller.sasl.enabled.mechanisms=PLAIN",
-		"listener.name.controller.plain.sasl.jaas.config="+login+` user_node="secret" user_guest="guest";`,
+		"listener.name.controller.plain.sasl.jaas.config="+jaas+` user_node="secret" user_guest="guest";`,
 		"listener.name.controller.connections.max.reauth.ms=5000",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:node",
 	)
@@ -226,7 +226,7 @@ func (c *testbed) alive() {
 }
 
 // voters repeats a command at a node until the cluster has the wanted voters. The command may fail, or succeed without
-// an answer.
+// a response.
 func (c *testbed) voters(n *node, want []int32, args ...string) {
 	c.t.Helper()
 	args = append([]string{"quorum", "--bootstrap-controller", strings.Join(c.addresses, ",")}, args...)

@@ -15,10 +15,10 @@ var accessKinds = []kind{
 	{"producers", 6, (*Traffic).allocateProducerIDs},
 }
 
-// SuperUser may do everything. The others have the rights that ACLs give them.
+// SuperUser may do everything. The other users need ACLs.
 const SuperUser = "admin"
 
-// User returns who sends the request that Next has returned.
+// User returns the user that sends the request from the last call of Next.
 func (t *Traffic) User() string {
 	return pick(t, SuperUser, SuperUser, SuperUser, SuperUser, "alice", "bob")
 }
@@ -27,7 +27,7 @@ func (t *Traffic) userName() string { return pick(t, "alice", "bob", "carol", "d
 
 func (t *Traffic) alterQuotas() kmsg.Request {
 	q := kmsg.NewPtrAlterClientQuotasRequest()
-	q.Version = int16(t.dice.IntN(2))
+	q.Version = int16(t.random.IntN(2))
 	q.ValidateOnly = t.oneIn(10)
 	entry := kmsg.NewAlterClientQuotasRequestEntry()
 	types := pick(t, []string{"user"}, []string{"user"}, []string{"client-id"}, []string{"user", "client-id"},
@@ -46,7 +46,7 @@ func (t *Traffic) alterQuotas() kmsg.Request {
 	if slices.Contains(types, "ip") {
 		keys = []string{"connection_creation_rate"}
 	}
-	for _, key := range t.distinct(t.dice.IntN(3), func() string { return pick(t, keys...) }) {
+	for _, key := range t.distinct(t.random.IntN(3), func() string { return pick(t, keys...) }) {
 		op := kmsg.NewAlterClientQuotasRequestEntryOp()
 		op.Key, op.Remove, op.Value = key, t.oneIn(3), pick(t, 1, 1024, 1e12)
 		entry.Ops = append(entry.Ops, op)
@@ -63,7 +63,7 @@ func (t *Traffic) alterQuotas() kmsg.Request {
 
 func (t *Traffic) alterUsers() kmsg.Request {
 	q := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-	for _, name := range t.distinct(1+t.dice.IntN(2), t.userName) {
+	for _, name := range t.distinct(1+t.random.IntN(2), t.userName) {
 		mechanism := int8(pick(t, 1, 1, 2, 2, 0, 3))
 		if t.oneIn(3) {
 			d := kmsg.NewAlterUserSCRAMCredentialsRequestDeletion()
@@ -74,7 +74,7 @@ func (t *Traffic) alterUsers() kmsg.Request {
 		u := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
 		u.Name, u.Mechanism = name, mechanism
 		u.Iterations = pick[int32](t, 4096, 4096, 8192, 16384, 4095, 16385)
-		u.Salt, u.SaltedPassword = []byte{1, 2, 3, byte(t.dice.IntN(9))}, []byte{4, 5, 6}
+		u.Salt, u.SaltedPassword = []byte{1, 2, 3, byte(t.random.IntN(9))}, []byte{4, 5, 6}
 		q.Upsertions = append(q.Upsertions, u)
 	}
 	return q
@@ -82,8 +82,8 @@ func (t *Traffic) alterUsers() kmsg.Request {
 
 func (t *Traffic) createACLs() kmsg.Request {
 	q := kmsg.NewPtrCreateACLsRequest()
-	q.Version = int16(1 + t.dice.IntN(3))
-	for range 1 + t.dice.IntN(3) {
+	q.Version = int16(1 + t.random.IntN(3))
+	for range 1 + t.random.IntN(3) {
 		c := kmsg.NewCreateACLsRequestCreation()
 		c.ResourceType = kmsg.ACLResourceType(pick(t, 2, 2, 3, 4, 5, 6, 7))
 		if c.ResourceName = pick(t, topicNames...); c.ResourceType == kmsg.ACLResourceTypeCluster && !t.oneIn(5) {
@@ -106,8 +106,8 @@ func (t *Traffic) createACLs() kmsg.Request {
 
 func (t *Traffic) deleteACLs() kmsg.Request {
 	q := kmsg.NewPtrDeleteACLsRequest()
-	q.Version = int16(1 + t.dice.IntN(3))
-	for range 1 + t.dice.IntN(2) {
+	q.Version = int16(1 + t.random.IntN(3))
+	for range 1 + t.random.IntN(2) {
 		q.Filters = append(q.Filters, t.aclFilter())
 	}
 	return q
@@ -133,7 +133,7 @@ func (t *Traffic) aclFilter() kmsg.DeleteACLsRequestFilter {
 
 func (t *Traffic) allocateProducerIDs() kmsg.Request {
 	q := kmsg.NewPtrAllocateProducerIDsRequest()
-	q.BrokerID = int32(1 + t.dice.IntN(maxBrokers))
+	q.BrokerID = int32(1 + t.random.IntN(maxBrokers))
 	if b := t.image.Broker(q.BrokerID); b != nil {
 		q.BrokerEpoch = b.Epoch - int64(t.mistake(10))
 	}

@@ -18,10 +18,10 @@ import (
 	"kstorage/internal/wire"
 )
 
-// AuthorizerLines makes up rules, ACLs and questions for authorizers, in the form that interop/java/Authorize.java
+// AuthorizerLines generates rules, ACLs and queries for authorizers, in the form that interop/java/Authorize.java
 // reads.
 func AuthorizerLines(seed uint64, clusters int) (lines []string) {
-	t := &Traffic{dice: rand.New(rand.NewPCG(seed, 0))}
+	t := &Traffic{random: rand.New(rand.NewPCG(seed, 0))}
 	add := func(words ...any) { lines = append(lines, strings.Join(strings.Fields(fmt.Sprintln(words...)), "\t")) }
 	kind := func() int { return pick(t, 2, 2, 2, 3) }
 	operation := func() int { return pick(t, 3, 4, 6, 7, 8, 8, 10, 10, 11) }
@@ -33,7 +33,7 @@ func AuthorizerLines(seed uint64, clusters int) (lines []string) {
 	for range clusters {
 		add("rules", pick(t, ";", "User:root", ";User:b;User:root;"), pick(t, "true", "false", "TRUE", "1"))
 		begin := len(lines)
-		for range t.dice.IntN(30) {
+		for range t.random.IntN(30) {
 			host := pick(t, "*", "*", "*", "10.0.0.1", "10.0.0.0/24", "2001:db8::/32", "::1", "0:0:0:0:0:0:0:1")
 			add("acl", kind(), pick(t, 3, 4), pick(t, 2, operation()), pick(t, 2, 3, 3, 3), name(),
 				pick(t, user(), user(), "User:*"), host)
@@ -50,7 +50,7 @@ func AuthorizerLines(seed uint64, clusters int) (lines []string) {
 	return lines
 }
 
-// Rules returns those of an authorizer with these settings.
+// Rules returns the rules of an authorizer with these settings.
 func Rules(superUsers, everyone string) *acl.Rules {
 	settings := map[string]string{
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -63,7 +63,7 @@ func Rules(superUsers, everyone string) *acl.Rules {
 	return r
 }
 
-// from is a request that reaches a listener.
+// from returns q as a listener receives it from a user.
 func from(user string, q kmsg.Request) *wire.Request {
 	return &wire.Request{
 		Listener: "CONTROLLER", Body: q, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 50_000},
@@ -71,14 +71,14 @@ func from(user string, q kmsg.Request) *wire.Request {
 	}
 }
 
-// Authorizer answers such lines as ours does.
+// Authorizer executes the lines of AuthorizerLines with package acl.
 type Authorizer struct {
-	rules *acl.Rules
-	image *metadata.Image
+	rules *acl.Rules      // from the last "rules" line
+	image *metadata.Image // the ACLs since that line
 }
 
-// Answer does what a line says. Only questions have an answer.
-func (a *Authorizer) Answer(line string) (answer string, err error) {
+// Answer executes a line. Only queries have a result.
+func (a *Authorizer) Answer(line string) (result string, err error) {
 	word := strings.Split(line, "\t")
 	code := func(i int) int8 {
 		n, problem := strconv.ParseInt(word[i], 10, 8)
@@ -104,10 +104,10 @@ func (a *Authorizer) Answer(line string) (answer string, err error) {
 		err = a.image.Replay(entry.Record(), 0)
 	case "ask":
 		on := acl.Resource{Type: kmsg.ACLResourceType(code(1)), Name: word[3]}
-		answer = strconv.FormatBool(a.rules.Allowed(a.image, client(word[4], word[5]), acl.Operation(code(2)), on))
+		result = strconv.FormatBool(a.rules.Allowed(a.image, client(word[4], word[5]), acl.Operation(code(2)), on))
 	case "any":
 		on := kmsg.ACLResourceType(code(1))
-		answer = strconv.FormatBool(a.rules.AllowedSomewhere(a.image, client(word[3], word[4]), acl.Operation(code(2)), on))
+		result = strconv.FormatBool(a.rules.AllowedSomewhere(a.image, client(word[3], word[4]), acl.Operation(code(2)), on))
 	}
-	return answer, err
+	return result, err
 }

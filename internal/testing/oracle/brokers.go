@@ -16,9 +16,9 @@ import (
 type process struct {
 	id          int32
 	incarnation uuid.UUID
-	offline     []uuid.UUID // log directories
-	cordoned    []uuid.UUID
-	stopping    bool
+	offline     []uuid.UUID // its failed log directories
+	cordoned    []uuid.UUID // its cordoned log directories
+	stopping    bool        // it has begun a controlled shutdown
 	next        raft.Millis // when it sends something again
 }
 
@@ -36,7 +36,7 @@ var brokerKinds = []kind{
 	{"brokers", 1, (*Traffic).stopBroker},
 	{"brokers", 1, (*Traffic).loseDirectory},
 	{"brokers", 1, (*Traffic).cordonDirectories},
-	{"brokers", 1, (*Traffic).strangeHeartbeat},
+	{"brokers", 1, (*Traffic).staleHeartbeat},
 	{"brokers", 1, (*Traffic).unregisterBroker},
 }
 
@@ -88,11 +88,11 @@ func (t *Traffic) beat(p *process) kmsg.Request {
 	b := t.registration(p)
 	p.next = t.now + heartbeatMillis
 	q := kmsg.NewPtrBrokerHeartbeatRequest()
-	q.Version = int16(t.dice.IntN(3))
+	q.Version = int16(t.random.IntN(3))
 	q.BrokerID, q.BrokerEpoch = p.id, b.Epoch
 	q.CurrentMetadataOffset = int64(t.image.Offset)
 	if t.oneIn(20) {
-		q.CurrentMetadataOffset = b.Epoch - int64(t.dice.IntN(3))
+		q.CurrentMetadataOffset = b.Epoch - int64(t.random.IntN(3))
 	}
 	q.WantFence = t.oneIn(50)
 	q.WantShutdown = p.stopping
@@ -107,7 +107,7 @@ func (t *Traffic) beat(p *process) kmsg.Request {
 			q.CordonedLogDirs = append(q.CordonedLogDirs, dir)
 		}
 	}
-	if p.stopping && b.Fenced { // the last answer told it to go
+	if p.stopping && b.Fenced { // the last response allowed it to shut down
 		delete(t.processes, p.id)
 	}
 	return q
@@ -122,13 +122,13 @@ func directories(broker int32, count int) (dirs [][16]byte) {
 }
 
 func (t *Traffic) startBroker() kmsg.Request {
-	id := int32(1 + t.dice.IntN(maxBrokers))
+	id := int32(1 + t.random.IntN(maxBrokers))
 	if t.processes[id] != nil {
 		return nil
 	}
 	p := &process{id: id}
 	for i := range p.incarnation {
-		p.incarnation[i] = byte(t.dice.Uint32())
+		p.incarnation[i] = byte(t.random.Uint32())
 	}
 	t.processes[id] = p
 	return t.register(p)
@@ -144,7 +144,7 @@ func (t *Traffic) registerAgain() kmsg.Request {
 func (t *Traffic) register(p *process) kmsg.Request {
 	p.next = t.now + registerMillis
 	q := kmsg.NewPtrBrokerRegistrationRequest()
-	q.Version = int16(t.dice.IntN(5))
+	q.Version = int16(t.random.IntN(5))
 	q.BrokerID, q.ClusterID, q.IncarnationID = p.id, ClusterID, p.incarnation
 	q.PreviousBrokerEpoch = -1
 	if old := t.image.Broker(p.id); old != nil && !t.oneIn(3) {
@@ -154,7 +154,7 @@ func (t *Traffic) register(p *process) kmsg.Request {
 	l.Name, l.Host, l.Port = "PLAINTEXT", "localhost", uint16(9000+p.id)
 	q.Listeners = append(q.Listeners, l)
 	for _, r := range features.Claims(false) {
-		if r.Name == features.ClusterIDName { // by which kstorage says that it takes no replicas
+		if r.Name == features.ClusterIDName { // by which kstorage announces that it takes no replicas
 			continue
 		}
 		f := kmsg.NewBrokerRegistrationRequestFeature()
@@ -174,7 +174,7 @@ func (t *Traffic) register(p *process) kmsg.Request {
 	return q
 }
 
-// killBroker lets a broker disappear without a word.
+// killBroker stops a broker without a controlled shutdown.
 func (t *Traffic) killBroker() kmsg.Request {
 	if p := t.running(); p != nil {
 		delete(t.processes, p.id)
@@ -185,7 +185,7 @@ func (t *Traffic) killBroker() kmsg.Request {
 // pauseBroker lets a broker be silent for some time.
 func (t *Traffic) pauseBroker() kmsg.Request {
 	if p := t.running(); p != nil {
-		p.next += raft.Millis(t.dice.IntN(30_000))
+		p.next += raft.Millis(t.random.IntN(30_000))
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func (t *Traffic) stopBroker() kmsg.Request {
 func (t *Traffic) loseDirectory() kmsg.Request {
 	p := t.running()
 	if p != nil && p.offline == nil {
-		p.offline = []uuid.UUID{directories(p.id, 2)[t.dice.IntN(2)]}
+		p.offline = []uuid.UUID{directories(p.id, 2)[t.random.IntN(2)]}
 	}
 	return t.beat(p)
 }
@@ -220,16 +220,16 @@ func (t *Traffic) cordonDirectories() kmsg.Request {
 	return t.beat(p)
 }
 
-// strangeHeartbeat returns a heartbeat with an epoch that may not be the broker's.
-func (t *Traffic) strangeHeartbeat() kmsg.Request {
+// staleHeartbeat returns a heartbeat with an epoch that may not be the broker's.
+func (t *Traffic) staleHeartbeat() kmsg.Request {
 	q := kmsg.NewPtrBrokerHeartbeatRequest()
-	q.BrokerID = int32(t.dice.IntN(maxBrokers + 2))
-	q.BrokerEpoch = int64(t.dice.IntN(int(t.image.Offset) + 2))
+	q.BrokerID = int32(t.random.IntN(maxBrokers + 2))
+	q.BrokerEpoch = int64(t.random.IntN(int(t.image.Offset) + 2))
 	return q
 }
 
 func (t *Traffic) unregisterBroker() kmsg.Request {
 	q := kmsg.NewPtrUnregisterBrokerRequest()
-	q.BrokerID = int32(t.dice.IntN(maxBrokers + 2))
+	q.BrokerID = int32(t.random.IntN(maxBrokers + 2))
 	return q
 }

@@ -88,7 +88,7 @@ func (t *Traffic) choose(count int, from settings) (list []setting) {
 	}
 	if len(list) > 0 && t.oneIn(8) {
 		s := &list[0]
-		switch t.dice.IntN(3) {
+		switch t.random.IntN(3) {
 		case 0:
 			s.name = "no.such.config"
 		case 1:
@@ -112,9 +112,9 @@ func (t *Traffic) hasELR() bool {
 	return false
 }
 
-// resource returns something that has configurations, and those.
+// resource returns a resource, and the configurations that it can have.
 func (t *Traffic) resource() (kind kmsg.ConfigResourceType, name string, configs settings) {
-	switch n := t.dice.IntN(20); {
+	switch n := t.random.IntN(20); {
 	case n < 12:
 		return kmsg.ConfigResourceTypeTopic, t.topicName(), topicSettings
 	case n < 17:
@@ -130,10 +130,10 @@ func (t *Traffic) resource() (kind kmsg.ConfigResourceType, name string, configs
 
 func (t *Traffic) incrementalAlterConfigs() kmsg.Request {
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	q.Version = int16(t.dice.IntN(2))
+	q.Version = int16(t.random.IntN(2))
 	q.ValidateOnly = t.oneIn(10)
 	seen := map[string]bool{}
-	for range 1 + t.dice.IntN(2) {
+	for range 1 + t.random.IntN(2) {
 		kind, name, configs := t.resource()
 		if key := fmt.Sprint(kind, name); seen[key] {
 			continue
@@ -142,7 +142,7 @@ func (t *Traffic) incrementalAlterConfigs() kmsg.Request {
 		}
 		r := kmsg.NewIncrementalAlterConfigsRequestResource()
 		r.ResourceType, r.ResourceName = kind, name
-		for _, s := range t.choose(1+t.dice.IntN(3), configs) {
+		for _, s := range t.choose(1+t.random.IntN(3), configs) {
 			c := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 			c.Name, c.Op, c.Value = s.name, s.op, s.value
 			r.Configs = append(r.Configs, c)
@@ -157,12 +157,12 @@ func (t *Traffic) alterConfigs() kmsg.Request {
 		return nil
 	}
 	q := kmsg.NewPtrAlterConfigsRequest()
-	q.Version = int16(t.dice.IntN(3))
+	q.Version = int16(t.random.IntN(3))
 	q.ValidateOnly = t.oneIn(10)
 	kind, name, configs := t.resource()
 	r := kmsg.NewAlterConfigsRequestResource()
 	r.ResourceType, r.ResourceName = kind, name
-	for _, s := range t.choose(t.dice.IntN(4), configs) {
+	for _, s := range t.choose(t.random.IntN(4), configs) {
 		c := kmsg.NewAlterConfigsRequestResourceConfig()
 		c.Name, c.Value = s.name, s.value
 		r.Configs = append(r.Configs, c)

@@ -16,22 +16,22 @@ import (
 	"kstorage/internal/record"
 )
 
-// Difference is an error: our controller decides otherwise than Apache Kafka's.
+// Difference is an error: our controller's decision differs from Kafka's.
 type Difference struct {
-	Step    Step            // with what Kafka's did
-	request kmsg.Request    // nil if only time has passed
-	before  *metadata.Image // the state before the step
-	answer  kmsg.Response   // of ours
-	ours    [][]byte        // the records that ours writes
+	Step     Step            // with Kafka's response and records
+	request  kmsg.Request    // nil if only time has passed
+	before   *metadata.Image // the state before the step
+	response kmsg.Response   // of our controller
+	ours     [][]byte        // the records that our controller writes
 }
 
-// same reports whether both have decided the same.
+// same reports whether both controllers have decided the same.
 func (d *Difference) same() bool {
-	return d.sameAnswer() && sameRecords(d.Step.Records, d.ours)
+	return d.sameResponse() && sameRecords(d.Step.Records, d.ours)
 }
 
-func (d *Difference) sameAnswer() bool {
-	return d.answer == nil || bytes.Equal(d.answer.AppendTo(nil), d.Step.Response) || Same(d.answer, d.theirs())
+func (d *Difference) sameResponse() bool {
+	return d.response == nil || bytes.Equal(d.response.AppendTo(nil), d.Step.Response) || Same(d.response, d.theirs())
 }
 
 // theirs returns the response of Kafka's controller, or nil.
@@ -47,8 +47,8 @@ func (d *Difference) theirs() kmsg.Response {
 	return r
 }
 
-// arranged sorts records of one kind that follow each other: in Kafka their order is often that of a hash map. And in
-// one heartbeat it may change a partition twice in the same way.
+// arranged sorts records of one kind that follow each other: in Kafka their order is often that of a hash map. It also
+// drops duplicates, because in one heartbeat Kafka may change a partition twice in the same way.
 func arranged(values [][]byte) [][]byte {
 	values = slices.Clone(values)
 	const typeAt = 1 // after the version of the frame
@@ -66,22 +66,22 @@ func arranged(values [][]byte) [][]byte {
 func (d *Difference) Error() string {
 	var b strings.Builder
 	fmt.Fprintln(&b, d.Step.String())
-	if !d.sameAnswer() {
-		fmt.Fprintf(&b, "  Kafka answers %s\n  we answer     %s\n", Show(d.theirs()), Show(d.answer))
+	if !d.sameResponse() {
+		fmt.Fprintf(&b, "  Kafka responds %s\n  we respond     %s\n", Show(d.theirs()), Show(d.response))
 	}
 	for _, side := range []struct {
-		who         string
+		writer      string
 		list, other [][]byte
 	}{{"Kafka", d.Step.Records, d.ours}, {"we", d.ours, d.Step.Records}} {
 		for _, v := range side.list {
-			who := "both"
+			writer := "both"
 			if !contains(side.other, v) {
-				who = "only " + side.who
-			} else if side.who == "we" {
+				writer = "only " + side.writer
+			} else if side.writer == "we" {
 				continue
 			}
-			fmt.Fprintf(&b, "  %-10s write %s\n", who, showRecord(v))
-			if r, err := record.Decode(v); err == nil && r.Message == record.PartitionChange && who != "both" {
+			fmt.Fprintf(&b, "  %-10s write %s\n", writer, showRecord(v))
+			if r, err := record.Decode(v); err == nil && r.Message == record.PartitionChange && writer != "both" {
 				if p, ok := d.before.Partition(r.UUID("TopicId"), int32(r.Int("PartitionId"))); ok {
 					fmt.Fprintf(&b, "%12s before %s\n", "", showRecord(p.AppendRecord(nil, r.UUID("TopicId"), 2)))
 				}
@@ -91,7 +91,7 @@ func (d *Difference) Error() string {
 	return b.String()
 }
 
-// String shows a step without what came of it.
+// String shows a step without its response and records.
 func (s *Step) String() string {
 	if s.Failover {
 		return fmt.Sprint(s.Now, " another controller becomes the active one")

@@ -15,7 +15,7 @@ var featureKinds = []kind{
 // updateFeatures changes the level of a feature: mostly to a higher one, if that is possible.
 func (t *Traffic) updateFeatures() kmsg.Request {
 	q := kmsg.NewPtrUpdateFeaturesRequest()
-	q.Version = int16(t.dice.IntN(3))
+	q.Version = int16(t.random.IntN(3))
 	q.TimeoutMillis = timeoutMillis
 	q.ValidateOnly = q.Version > 0 && t.oneIn(5)
 	f := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
@@ -37,7 +37,7 @@ func (t *Traffic) updateFeatures() kmsg.Request {
 func (t *Traffic) registerController() kmsg.Request {
 	q := kmsg.NewPtrControllerRegistrationRequest()
 	q.ControllerID = pick[int32](t, 1, 1, 7)
-	q.IncarnationID = [16]byte{15: byte(t.dice.IntN(3))}
+	q.IncarnationID = [16]byte{15: byte(t.random.IntN(3))}
 	l := kmsg.NewControllerRegistrationRequestListener()
 	l.Name, l.Host, l.Port = "CONTROLLER", "localhost", 9093
 	q.Listeners = append(q.Listeners, l)

@@ -14,7 +14,7 @@ var frontKinds = []kind{
 	{"front", 3, (*Traffic).undecided},
 }
 
-// twice names something in a request twice, or what nobody may create.
+// twice names something in a request twice, or a topic that no client may create.
 func (t *Traffic) twice() kmsg.Request {
 	q := pick(t, t.createTopics, t.createPartitions, t.alterConfigs, t.incrementalAlterConfigs)()
 	switch q := q.(type) {
@@ -39,9 +39,9 @@ func (t *Traffic) twice() kmsg.Request {
 // deleteNamed deletes topics by their names and ids, with the mistakes that one can make.
 func (t *Traffic) deleteNamed() kmsg.Request {
 	q := kmsg.NewPtrDeleteTopicsRequest()
-	q.Version = int16(1 + t.dice.IntN(6))
+	q.Version = int16(1 + t.random.IntN(6))
 	q.TimeoutMillis = timeoutMillis
-	for range 1 + t.dice.IntN(3) {
+	for range 1 + t.random.IntN(3) {
 		name := t.topicName()
 		topic, _ := t.image.TopicByName(name)
 		if !t.deletable(topic) {
@@ -66,7 +66,7 @@ func (t *Traffic) deleteNamed() kmsg.Request {
 	return q
 }
 
-// undecided asks for what a controller announces and does not do, or for nothing.
+// undecided returns a request that a controller announces but does not serve, or an empty request.
 func (t *Traffic) undecided() kmsg.Request {
 	user := kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: "alice"}
 	q := pick[kmsg.Request](t,
@@ -85,7 +85,7 @@ func (t *Traffic) undecided() kmsg.Request {
 	)
 	for _, api := range apis.ControllerAPIs {
 		if api.Key == q.Key() {
-			q.SetVersion(api.Min + int16(t.dice.IntN(int(api.Max-api.Min)+1)))
+			q.SetVersion(api.Min + int16(t.random.IntN(int(api.Max-api.Min)+1)))
 		}
 	}
 	return q

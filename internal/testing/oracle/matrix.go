@@ -22,42 +22,45 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Matrix is what a node of Apache Kafka answers to the same requests of different users. In its file, the first word of
-// a line says what the line has. Lines with # show the data of the next line for people.
+// Matrix has the responses of a Kafka node to the same requests of different users. In its file, the first word of a
+// line is the line's kind. A line with # shows the data of the next line in readable form.
 type Matrix struct {
 	Properties []string // lines of server.properties
 	Records    [][]byte // the log before each request
 	Questions  []Question
 
-	known string // Records, for people
+	known string // Records in readable form; computed at first use
 }
 
-// Question is a request, with an answer for each group of users.
+// Question is a request, with an outcome for each group of users.
 type Question struct {
 	Step
-	Answers []Answer
+	Outcomes []Outcome
 }
 
-// Answer is what some users get, and the records that this leads to.
-type Answer struct {
+// Outcome is the response that some users get, and the records that their request writes.
+type Outcome struct {
 	Response []byte // none: the connection is closed
 	Records  [][]byte
 	Users    []string
 }
 
-// others are all users who are in no other group.
+// responseLine is the kind of a response's line in the recordings.
+const responseLine = "answer"
+
+// others stands for all users that are in no other group.
 const others = "others"
 
-// Add adds what a user got. If others got the same, he joins them.
+// Add adds a user's outcome. Users with equivalent outcomes share a group.
 func (m *Matrix) Add(q *Question, user string, response []byte, records [][]byte) {
-	news := m.says(q, user, response, records)
-	for i := range q.Answers {
-		if a := &q.Answers[i]; m.says(q, a.Users[0], a.Response, a.Records) == news {
+	normalized := m.normalize(q, user, response, records)
+	for i := range q.Outcomes {
+		if a := &q.Outcomes[i]; m.normalize(q, a.Users[0], a.Response, a.Records) == normalized {
 			a.Users = append(a.Users, user)
 			return
 		}
 	}
-	q.Answers = append(q.Answers, Answer{Response: response, Records: records, Users: []string{user}})
+	q.Outcomes = append(q.Outcomes, Outcome{Response: response, Records: records, Users: []string{user}})
 }
 
 var (
@@ -66,9 +69,9 @@ var (
 	denied   = regexp.MustCompile(`("ErrorCode":(29|30|31|53),"ErrorMessage":)(null|"[^"]*")`)
 )
 
-// says returns what an answer says, without what is another way each time: new ids, the order of items, and the name of
-// the user. The text that belongs to a lack of rights does not count: Kafka often has none.
-func (m *Matrix) says(q *Question, user string, response []byte, records [][]byte) string {
+// normalize returns an outcome as text, without what varies between runs: new ids, the order of items, and the name of
+// the user. It also drops the message of an authorization error, because Kafka often has none.
+func (m *Matrix) normalize(q *Question, user string, response []byte, records [][]byte) string {
 	if m.known == "" {
 		m.known = showRecords("", m.Records)
 	}
@@ -84,7 +87,7 @@ func (m *Matrix) says(q *Question, user string, response []byte, records [][]byt
 	return strings.ReplaceAll(text, strconv.Quote(user), "user")
 }
 
-// show returns a response for people.
+// show returns a response in readable form.
 func (q *Question) show(response []byte) string {
 	if len(response) == 0 {
 		return "the connection is closed"
@@ -101,7 +104,7 @@ func (q *Question) show(response []byte) string {
 	var v any
 	text, err := json.Marshal(r)
 	if err == nil {
-		text = refusal.ReplaceAll(text, []byte("Cluster authorization failed.")) // not what Java makes of a request
+		text = refusal.ReplaceAll(text, []byte("Cluster authorization failed.")) // without the quoted request
 		err = json.Unmarshal(text, &v)
 	}
 	if err != nil {
@@ -128,7 +131,7 @@ func (q *Question) message() kmsg.Request {
 	return message
 }
 
-// title returns the request for people.
+// title returns the request in readable form.
 func (q *Question) title() string {
 	message := q.message()
 	if e, ok := message.(*kmsg.EnvelopeRequest); ok {
@@ -159,15 +162,15 @@ func (m *Matrix) Write(file, title string) error {
 	for _, q := range m.Questions {
 		fmt.Fprintf(&b, "\n# %s\n", q.title())
 		fmt.Fprintf(&b, "request %d %d %s\n", q.Key, q.Version, base64.StdEncoding.EncodeToString(q.Request))
-		slices.SortStableFunc(q.Answers, func(a, b Answer) int { return len(a.Users) - len(b.Users) })
-		for i, a := range q.Answers {
+		slices.SortStableFunc(q.Outcomes, func(a, b Outcome) int { return len(a.Users) - len(b.Users) })
+		for i, a := range q.Outcomes {
 			users := strings.Join(a.Users, " ")
-			if i == len(q.Answers)-1 {
+			if i == len(q.Outcomes)-1 {
 				users = others
 			}
 			fmt.Fprintf(&b, "to %s\n", users)
 			fmt.Fprintf(&b, "# %s\n", q.show(a.Response))
-			fmt.Fprintf(&b, "answer %s\n", base64.StdEncoding.EncodeToString(a.Response))
+			fmt.Fprintf(&b, "%s %s\n", responseLine, base64.StdEncoding.EncodeToString(a.Response))
 			b.WriteString(showRecords("write", a.Records))
 		}
 	}
@@ -206,13 +209,13 @@ func (m *Matrix) read(line string) error {
 		m.Properties = append(m.Properties, rest)
 		return nil
 	case "to":
-		a := Answer{Users: words}
+		a := Outcome{Users: words}
 		if rest == others {
 			a.Users = slices.DeleteFunc(slices.Clone(Users), func(user string) bool {
-				return slices.ContainsFunc(q.Answers, func(a Answer) bool { return slices.Contains(a.Users, user) })
+				return slices.ContainsFunc(q.Outcomes, func(a Outcome) bool { return slices.Contains(a.Users, user) })
 			})
 		}
-		q.Answers = append(q.Answers, a)
+		q.Outcomes = append(q.Outcomes, a)
 		return nil
 	}
 	data, err := base64.StdEncoding.DecodeString(words[len(words)-1])
@@ -226,10 +229,10 @@ func (m *Matrix) read(line string) error {
 		m.Questions = append(m.Questions, Question{Step: Step{Request: data}})
 		q = &m.Questions[len(m.Questions)-1]
 		_, err = fmt.Sscan(rest, &q.Key, &q.Version)
-	case "answer":
-		q.Answers[len(q.Answers)-1].Response = data
+	case responseLine:
+		q.Outcomes[len(q.Outcomes)-1].Response = data
 	case "write":
-		a := &q.Answers[len(q.Answers)-1]
+		a := &q.Outcomes[len(q.Outcomes)-1]
 		a.Records = append(a.Records, data)
 	default:
 		err = fmt.Errorf("a line of %q", kind)
@@ -237,15 +240,14 @@ func (m *Matrix) read(line string) error {
 	return err
 }
 
-// Compare lets our controller answer all questions. Its error has the answers that differ.
+// Compare sends all requests to our controller. Its error lists the outcomes that differ.
 func (m *Matrix) Compare() error { return m.compare(m.askController) }
 
-// CompareBroker is Compare for a broker of ours.
+// CompareBroker is Compare for our broker.
 func (m *Matrix) CompareBroker() error { return m.compare(m.askBroker) }
 
-// asker returns what a node of ours answers, and the records that it writes. theirs is what Kafka's did. The cluster is
-// in the state of image.
-type asker func(image *metadata.Image, q *Question, theirs Answer, user string) ([]byte, [][]byte, error)
+// asker returns our node's response and records in the state image. theirs is Kafka's outcome.
+type asker func(image *metadata.Image, q *Question, theirs Outcome, user string) ([]byte, [][]byte, error)
 
 func (m *Matrix) compare(ask asker) error {
 	records, err := decode(m.Records)
@@ -261,16 +263,16 @@ func (m *Matrix) compare(ask asker) error {
 	var differences []error
 	for i := range m.Questions {
 		q := &m.Questions[i]
-		for _, a := range q.Answers {
-			theirs := m.says(q, a.Users[0], a.Response, a.Records)
+		for _, a := range q.Outcomes {
+			theirs := m.normalize(q, a.Users[0], a.Response, a.Records)
 			for _, user := range a.Users {
 				response, written, err := ask(image, q, a, user)
 				if err != nil {
 					return fmt.Errorf("%s asks %s: %w", user, q.title(), err)
 				}
-				if ours := m.says(q, user, response, written); ours != theirs {
+				if ours := m.normalize(q, user, response, written); ours != theirs {
 					differences = append(differences,
-						fmt.Errorf("%s asks %s\nwe answer     %s\nKafka answers %s", user, q.title(), ours, theirs))
+						fmt.Errorf("%s asks %s\nwe respond     %s\nKafka responds %s", user, q.title(), ours, theirs))
 				}
 			}
 		}
@@ -279,7 +281,7 @@ func (m *Matrix) compare(ask asker) error {
 }
 
 func (m *Matrix) askController(
-	image *metadata.Image, q *Question, theirs Answer, user string,
+	image *metadata.Image, q *Question, theirs Outcome, user string,
 ) ([]byte, [][]byte, error) {
 	d := &Difference{Step: q.Step, before: image}
 	d.Step.User, d.Step.Now, d.Step.Response = user, Start, theirs.Response
@@ -298,12 +300,12 @@ func (m *Matrix) askController(
 	if err := t.request(d, written); err != nil {
 		return nil, nil, err
 	}
-	return d.answer.AppendTo(nil), d.ours, nil
+	return d.response.AppendTo(nil), d.ours, nil
 }
 
-// askBroker asks a broker of ours. Behind it are a controller of ours and Kafka's broker, which answers as it answered
-// the super user.
-func (m *Matrix) askBroker(image *metadata.Image, q *Question, _ Answer, user string) ([]byte, [][]byte, error) {
+// askBroker asks our broker. It forwards to our controller, and relays to a fake Kafka broker that repeats the recorded
+// response to the super user.
+func (m *Matrix) askBroker(image *metadata.Image, q *Question, _ Outcome, user string) ([]byte, [][]byte, error) {
 	file, err := config.Load(os.DevNull, nil, m.Properties...)
 	if err != nil {
 		return nil, nil, err
@@ -315,7 +317,7 @@ func (m *Matrix) askBroker(image *metadata.Image, q *Question, _ Answer, user st
 	if err := t.lead(&Difference{Step: Step{Now: Start}, before: image}); err != nil {
 		return nil, nil, err
 	}
-	t.now, t.dice = Start, func(int) int { return 0 }
+	t.now, t.random = Start, func(int) int { return 0 }
 	cluster := apis.Cluster{ID: ClusterID, Controller: 1, Image: image, Loaded: true}
 	b := &apis.Broker{
 		Config:  file,
@@ -330,9 +332,9 @@ func (m *Matrix) askBroker(image *metadata.Image, q *Question, _ Answer, user st
 			return resp
 		},
 		Ask: func(_ context.Context, _ string, asked kmsg.Request) (kmsg.Response, error) {
-			i := slices.IndexFunc(q.Answers, func(a Answer) bool { return slices.Contains(a.Users, SuperUser) })
+			i := slices.IndexFunc(q.Outcomes, func(a Outcome) bool { return slices.Contains(a.Users, SuperUser) })
 			resp := asked.ResponseKind()
-			err := resp.ReadFrom(q.Answers[i].Response)
+			err := resp.ReadFrom(q.Outcomes[i].Response)
 			if r, ok := resp.(*kmsg.FindCoordinatorResponse); ok {
 				r.Coordinators = slices.DeleteFunc(r.Coordinators, func(c kmsg.FindCoordinatorResponseCoordinator) bool {
 					return !slices.Contains(asked.(*kmsg.FindCoordinatorRequest).CoordinatorKeys, c.Key)
@@ -349,7 +351,7 @@ func (m *Matrix) askBroker(image *metadata.Image, q *Question, _ Answer, user st
 // listener is that of the broker that was asked.
 const listener = "PLAINTEXT"
 
-// silentQuorum is the consensus core behind both controllers here: its responses say nothing.
+// silentQuorum is the consensus core behind both controllers here: its responses are empty.
 func silentQuorum(_ context.Context, r *wire.Request) kmsg.Response {
 	resp := r.Body.ResponseKind()
 	switch r := resp.(type) { // "" and not null

@@ -13,14 +13,14 @@ import (
 	"kstorage/internal/record"
 )
 
-// onPurpose has the intended differences that concern a whole request. Each states our exact response and records, so
+// intended has the intended differences that concern a whole request. Each states our exact response and records, so
 // that it excuses no other result. purpose_partitions.go has those that concern one partition.
-var onPurpose = []struct {
+var intended = []struct {
 	reason  string
 	applies func(*Difference, *Twin) bool
 }{
-	{"a broker that was told to go does not keep its next incarnation out for a session timeout", (*Difference).restart},
-	{"a fenced broker that goes is not fenced again, with the elections that come of it", (*Difference).fencesAgain},
+	{"a broker that may shut down does not keep its next incarnation out for a session timeout", (*Difference).restart},
+	{"a fenced broker that shuts down is not fenced again, and causes no elections", (*Difference).fencesAgain},
 	{"a lost directory is handled after what the same heartbeat has changed", (*Difference).losesAfterwards},
 	{"a broker that began to shut down under another controller counts as fenced", (*Difference).places},
 	{"a controller can be unregistered below 4.4-IV2", (*Difference).tombstone},
@@ -38,12 +38,12 @@ func sameRecords(a, b [][]byte) bool { return slices.EqualFunc(arranged(a), arra
 // restart: we decide as if the session had expired.
 func (d *Difference) restart(t *Twin) bool {
 	q, ok := d.request.(*kmsg.BrokerRegistrationRequest)
-	if !ok || !t.leaving[q.BrokerID] ||
+	if !ok || !t.mayShutDown[q.BrokerID] ||
 		d.theirs().(*kmsg.BrokerRegistrationResponse).ErrorCode != kerr.DuplicateBrokerRegistration.Code {
 		return false
 	}
 	records, response := t.decision(d.before, t.next, q)
-	return sameRecords(d.ours, records) && Same(d.answer, response)
+	return sameRecords(d.ours, records) && Same(d.response, response)
 }
 
 // directoryRecords returns the records for only the lost and cordoned directories of a heartbeat.
@@ -56,7 +56,7 @@ func (t *Twin) directoryRecords(image *metadata.Image, heartbeat kmsg.BrokerHear
 // fencesAgain: we write only what the heartbeat says about directories.
 func (d *Difference) fencesAgain(t *Twin) bool {
 	q, ok := d.request.(*kmsg.BrokerHeartbeatRequest)
-	return ok && q.WantShutdown && d.sameAnswer() && d.before.Broker(q.BrokerID).Fenced &&
+	return ok && q.WantShutdown && d.sameResponse() && d.before.Broker(q.BrokerID).Fenced &&
 		sameRecords(d.ours, t.directoryRecords(d.before, *q))
 }
 
@@ -64,7 +64,7 @@ func (d *Difference) fencesAgain(t *Twin) bool {
 // them, and may leave a leader in a lost directory. We decide on the state after them.
 func (d *Difference) losesAfterwards(t *Twin) bool {
 	q, ok := d.request.(*kmsg.BrokerHeartbeatRequest)
-	if !ok || len(q.OfflineLogDirs) == 0 || !d.sameAnswer() {
+	if !ok || len(q.OfflineLogDirs) == 0 || !d.sameResponse() {
 		return false
 	}
 	shared := len(d.Step.Records) - len(t.directoryRecords(d.before, *q))
@@ -101,7 +101,7 @@ func (d *Difference) places(t *Twin) bool {
 	t.c = controller.New(t.cfg, d.before.Clone(), t.now, false)
 	t.c.Appended(t.c.Draft(t.next, changes))
 	response := t.ask(d)
-	return response != nil && sameRecords(d.ours, values(t.draft)) && Same(d.answer, response)
+	return response != nil && sameRecords(d.ours, values(t.draft)) && Same(d.response, response)
 }
 
 // tombstone: we succeed, and write a registration with our ranges and without endpoints.
@@ -113,7 +113,7 @@ func (d *Difference) tombstone(t *Twin) bool {
 	want := metadata.Controller{ID: q.ControllerID, IncarnationID: metadata.TombstoneID, Features: t.cfg.Supported}
 	value, err := want.Record().AppendValue(nil)
 	return err == nil && sameRecords(d.ours, [][]byte{value}) &&
-		d.answer.(*kmsg.UnregisterControllerResponse).ErrorCode == 0 &&
+		d.response.(*kmsg.UnregisterControllerResponse).ErrorCode == 0 &&
 		d.theirs().(*kmsg.UnregisterControllerResponse).ErrorCode == kerr.UnsupportedVersion.Code
 }
 

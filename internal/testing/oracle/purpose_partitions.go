@@ -16,9 +16,9 @@ import (
 	"kstorage/internal/record"
 )
 
-// onPurposeInPartition has the intended differences in the change of one partition. Each returns the state that we must
+// intendedInPartition has the intended differences in the change of one partition. Each returns the state that we must
 // give the partition, or false if it does not apply. The epochs follow from the state: see withEpochs.
-var onPurposeInPartition = []struct {
+var intendedInPartition = []struct {
 	reason string
 	want   func(*change) (metadata.Partition, bool)
 }{
@@ -56,7 +56,7 @@ partitions:
 		if ours == c.theirs {
 			continue
 		}
-		for _, why := range onPurposeInPartition {
+		for _, why := range intendedInPartition {
 			if want, ok := why.want(&c); ok && c.withEpochs(want) == ours {
 				reasons = append(reasons, why.reason)
 				if r, ok := response.(*kmsg.ElectLeadersResponse); ok && ours == *old {
@@ -67,7 +67,7 @@ partitions:
 		}
 		return nil
 	}
-	if d.answer != nil && !Same(d.answer, response) {
+	if d.response != nil && !Same(d.response, response) {
 		return nil
 	}
 	return reasons

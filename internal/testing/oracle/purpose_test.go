@@ -83,7 +83,7 @@ func TestPlacementExcuseIsExact(t *testing.T) {
 	d.Step.Response = errorcode.Answer(q, kerr.InvalidReplicationFactor.Code,
 		"All brokers specified in the manual partition assignment for partition 0 are fenced or in controlled shutdown.",
 	).AppendTo(nil)
-	d.answer = twin.ask(d)
+	d.response = twin.ask(d)
 	ours := values(twin.draft)
 	if d.ours = ours; len(ours) != 4 || twin.explain(d) != nil {
 		t.Fatalf("our result is not excused: %v", d)

@@ -11,13 +11,15 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Nobody is a user who has not said who he is.
-const Nobody = "ANONYMOUS"
+// Anonymous is the user of a client that has not authenticated.
+const Anonymous = "ANONYMOUS"
 
-// Users are those who ask all questions. The name of most says what the user may do, and nothing else:
-// OPERATION.KIND.NAME, and _ for more.
+// withoutACLs is an authenticated user that has no ACL. The recordings have this name.
+const withoutACLs = "stranger"
+
+// Users send all questions. Most names list the user's ACLs, each as OPERATION.KIND.NAME, separated by _.
 var Users = []string{
-	Nobody, "stranger", SuperUser,
+	Anonymous, withoutACLs, SuperUser,
 	"all.cluster.kafka-cluster", "create.cluster.kafka-cluster", "delete.cluster.kafka-cluster",
 	"alter.cluster.kafka-cluster", "describe.cluster.kafka-cluster", "clusteraction.cluster.kafka-cluster",
 	"describeconfigs.cluster.kafka-cluster", "alterconfigs.cluster.kafka-cluster",
@@ -30,8 +32,8 @@ var Users = []string{
 	"write.transactionalid.mine", "describe.transactionalid.mine",
 }
 
-// GiveRights returns the request that gives the users what their names say.
-func GiveRights() *kmsg.CreateACLsRequest {
+// GrantACLs returns the request that creates the ACLs that the users' names list.
+func GrantACLs() *kmsg.CreateACLsRequest {
 	q := latest(kmsg.NewPtrCreateACLsRequest())
 	for _, user := range Users {
 		for right := range strings.SplitSeq(user, "_") {
@@ -59,7 +61,7 @@ func GiveRights() *kmsg.CreateACLsRequest {
 // CreateTopics returns the request that creates topics with one replica each.
 func CreateTopics(names ...string) *kmsg.CreateTopicsRequest {
 	q := latest(kmsg.NewPtrCreateTopicsRequest())
-	q.TimeoutMillis = soon
+	q.TimeoutMillis = requestTimeoutMillis
 	for _, name := range names {
 		topic := kmsg.NewCreateTopicsRequestTopic()
 		topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, 1, 1
@@ -92,9 +94,9 @@ type Asked struct {
 	Mine, Other uuid.UUID
 }
 
-const soon = 60_000 // milliseconds
+const requestTimeoutMillis = 60_000 // milliseconds
 
-// Questions returns a request for each API of a controller's listener, and for each way in which it looks at rights.
+// Questions returns a request for each API of a controller's listener, and for each authorization check of it.
 func (a Asked) Questions() []kmsg.Request {
 	unknown := uuid.UUID{0: 9, 15: 9}
 	text := kmsg.StringPtr
@@ -141,32 +143,32 @@ func (a Asked) topicQuestions(unknown uuid.UUID) []kmsg.Request {
 	create := CreateTopics("new", "mine", "__cluster_metadata")
 
 	remove := latest(kmsg.NewPtrDeleteTopicsRequest())
-	remove.TimeoutMillis = soon
+	remove.TimeoutMillis = requestTimeoutMillis
 	remove.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: text("mine")}, {Topic: text("new")}, {TopicID: a.Other},
 		{TopicID: unknown}}
 	removeID := latest(kmsg.NewPtrDeleteTopicsRequest())
-	removeID.TimeoutMillis = soon
+	removeID.TimeoutMillis = requestTimeoutMillis
 	removeID.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: a.Mine}, {Topic: text("other")}}
 	removeNames := older(5, kmsg.NewPtrDeleteTopicsRequest())
-	removeNames.TimeoutMillis, removeNames.TopicNames = soon, []string{"mine", "other", "new"}
+	removeNames.TimeoutMillis, removeNames.TopicNames = requestTimeoutMillis, []string{"mine", "other", "new"}
 
 	grow := latest(kmsg.NewPtrCreatePartitionsRequest())
-	grow.TimeoutMillis = soon
+	grow.TimeoutMillis = requestTimeoutMillis
 	grow.Topics = []kmsg.CreatePartitionsRequestTopic{
 		{Topic: "mine", Count: 2}, {Topic: "other", Count: 1}, {Topic: "new"}}
 
 	elect := latest(kmsg.NewPtrElectLeadersRequest())
-	elect.TimeoutMillis = soon
+	elect.TimeoutMillis = requestTimeoutMillis
 	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "mine", Partitions: []int32{0}}}
 	electNone := latest(kmsg.NewPtrElectLeadersRequest())
 	electNone.Topics = []kmsg.ElectLeadersRequestTopic{}
 
 	move := latest(kmsg.NewPtrAlterPartitionAssignmentsRequest())
-	move.TimeoutMillis = soon
+	move.TimeoutMillis = requestTimeoutMillis
 	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "mine",
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{a.Broker}}}}}
 	moves := latest(kmsg.NewPtrListPartitionReassignmentsRequest())
-	moves.TimeoutMillis = soon
+	moves.TimeoutMillis = requestTimeoutMillis
 
 	return []kmsg.Request{create, latest(kmsg.NewPtrCreateTopicsRequest()), remove, removeID, removeNames,
 		latest(kmsg.NewPtrDeleteTopicsRequest()), grow, latest(kmsg.NewPtrCreatePartitionsRequest()), elect, electNone,
@@ -235,7 +237,7 @@ func (a Asked) nodeQuestions() []kmsg.Request {
 	assign := latest(kmsg.NewPtrAssignReplicasToDirsRequest())
 	assign.BrokerID, assign.BrokerEpoch = a.Broker, a.Epoch+1
 	update := latest(kmsg.NewPtrUpdateFeaturesRequest())
-	update.TimeoutMillis, update.ValidateOnly = soon, true
+	update.TimeoutMillis, update.ValidateOnly = requestTimeoutMillis, true
 	update.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
 		{Feature: "group.version", MaxVersionLevel: 0, UpgradeType: 2}}
 	nodes := latest(kmsg.NewPtrDescribeClusterRequest())
@@ -250,11 +252,10 @@ func (a Asked) nodeQuestions() []kmsg.Request {
 	return list
 }
 
-// Envelopes returns requests that a broker forwards: for a client who may do what he asks for, for others, and with
-// mistakes.
+// Envelopes returns requests that a broker forwards: for an authorized client, for others, and with mistakes.
 func (a Asked) Envelopes() (list []kmsg.Request) {
 	create := latest(kmsg.NewPtrCreateTopicsRequest())
-	create.TimeoutMillis, create.ValidateOnly = soon, true
+	create.TimeoutMillis, create.ValidateOnly = requestTimeoutMillis, true
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "new", 1, 1
 	create.Topics = []kmsg.CreateTopicsRequestTopic{topic}
@@ -267,7 +268,7 @@ func (a Asked) Envelopes() (list []kmsg.Request) {
 	}{
 		{create, principal(SuperUser), local},
 		{create, principal("create.cluster.kafka-cluster"), local},
-		{create, principal("stranger"), local},
+		{create, principal(withoutACLs), local},
 		{create, principal("ANONYMOUS"), local},
 		{create, principal(SuperUser), make([]byte, 16)},
 		{create, principal(SuperUser), []byte{127, 0, 0}},
@@ -285,14 +286,14 @@ func (a Asked) Envelopes() (list []kmsg.Request) {
 	return list
 }
 
-// principal returns a user as Envelopes have him.
+// principal returns a user in the encoding of an Envelope.
 func principal(name string) []byte {
 	p := kmsg.NewDefaultPrincipalData()
 	p.Type, p.Name = "User", name
 	return p.AppendTo(nil) // begins with its version
 }
 
-// BrokerQuestions returns requests for each API that a broker answers by itself, and some that it forwards. They change
+// BrokerQuestions returns requests for each API that a broker serves by itself, and some that it forwards. They change
 // nothing.
 func (a Asked) BrokerQuestions() []kmsg.Request {
 	unknown := uuid.UUID{0: 9, 15: 9}
@@ -326,7 +327,7 @@ func (a Asked) BrokerQuestions() []kmsg.Request {
 		}
 	}
 	producer, transactional := latest(kmsg.NewPtrInitProducerIDRequest()), latest(kmsg.NewPtrInitProducerIDRequest())
-	producer.TransactionTimeoutMillis, transactional.TransactionTimeoutMillis = soon, soon
+	producer.TransactionTimeoutMillis, transactional.TransactionTimeoutMillis = requestTimeoutMillis, requestTimeoutMillis
 	transactional.TransactionalID = text("mine")
 
 	quotas := latest(kmsg.NewPtrDescribeClientQuotasRequest())

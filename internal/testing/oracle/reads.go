@@ -14,7 +14,7 @@ var readKinds = []kind{
 
 func (t *Traffic) describeConfigs() kmsg.Request {
 	q := kmsg.NewPtrDescribeConfigsRequest()
-	q.Version = int16(1 + t.dice.IntN(4))
+	q.Version = int16(1 + t.random.IntN(4))
 	q.IncludeSynonyms = t.oneIn(2)
 	kind, name, configs := t.resource()
 	r := kmsg.NewDescribeConfigsRequestResource()
@@ -29,7 +29,7 @@ func (t *Traffic) describeConfigs() kmsg.Request {
 func (t *Traffic) describeACLs() kmsg.Request {
 	f := t.aclFilter()
 	q := kmsg.NewPtrDescribeACLsRequest()
-	q.Version = int16(1 + t.dice.IntN(3))
+	q.Version = int16(1 + t.random.IntN(3))
 	q.ResourceType, q.ResourceName, q.ResourcePatternType = f.ResourceType, f.ResourceName, f.ResourcePatternType
 	q.Principal, q.Host, q.Operation, q.PermissionType = f.Principal, f.Host, f.Operation, f.PermissionType
 	return q

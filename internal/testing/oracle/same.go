@@ -10,9 +10,9 @@ import (
 
 var refusal = regexp.MustCompile(`Request (Request\([^"]* )?needs \w+ permission\.`)
 
-// Same reports whether two responses say the same. In Kafka, the items of a response may have the order of a hash map,
-// or are shuffled, and it is left to chance which broker clients are to ask for the controller. Who may
-// not send a request is told by Kafka what Java makes of it, or only the error.
+// Same reports whether two responses are equivalent. It ignores the order of items, which in Kafka is that of a hash
+// map or random, and ControllerID, which is a random broker. It also ignores whether an authorization error quotes the
+// request, as Kafka's sometimes does.
 func Same(a, b kmsg.Response) bool {
 	var both [2]any
 	for i, r := range []kmsg.Response{a, b} {

@@ -20,13 +20,14 @@ type Cluster struct {
 	Bootstrap  [][]byte // the records of the zero checkpoint
 }
 
-// Step is something that happens to an active controller, and what Apache Kafka's did then.
+// Step is an input of an active controller, with the response and records of Kafka's controller. The recordings
+// store it with gob, so its fields must keep their names.
 type Step struct {
 	Cluster  *Cluster // not nil: another cluster begins here
 	Failover bool     // another controller becomes the active one
 	Now      raft.Millis
 	Silent   int32  // a broker that our controller has just fenced because its session has ended; 0: none
-	User     string // who sends the request
+	User     string // the sender of the request
 	Key      int16  // of the request; -1: only time has passed
 	Version  int16
 	Request  []byte // without its header, like Response

@@ -79,7 +79,7 @@ func (t *Traffic) partitions(count int, fits func(*metadata.Partition) bool) []p
 			}
 		}
 	}
-	t.dice.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	t.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	return list[:min(count, len(list))]
 }
 
@@ -94,16 +94,16 @@ func (t *Traffic) someBrokers(count int) []int32 {
 	for _, b := range t.image.Brokers() {
 		ids = append(ids, b.ID)
 	}
-	t.dice.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	t.random.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	return ids[:min(count, len(ids))]
 }
 
 func (t *Traffic) createTopics() kmsg.Request {
 	q := kmsg.NewPtrCreateTopicsRequest()
-	q.Version = int16(2 + t.dice.IntN(6))
+	q.Version = int16(2 + t.random.IntN(6))
 	q.TimeoutMillis = timeoutMillis
 	q.ValidateOnly = t.oneIn(10)
-	for _, name := range t.distinct(1+t.dice.IntN(2), t.newName) {
+	for _, name := range t.distinct(1+t.random.IntN(2), t.newName) {
 		topic := kmsg.NewCreateTopicsRequestTopic()
 		topic.Topic = name
 		topic.NumPartitions = pick[int32](t, 1, 1, 2, 3, 5)
@@ -117,7 +117,7 @@ func (t *Traffic) createTopics() kmsg.Request {
 			topic.NumPartitions, topic.ReplicationFactor = -1, -1
 			topic.ReplicaAssignment = t.assignment()
 		}
-		for _, s := range t.choose(t.dice.IntN(3), topicSettings) {
+		for _, s := range t.choose(t.random.IntN(3), topicSettings) {
 			c := kmsg.NewCreateTopicsRequestTopicConfig()
 			c.Name, c.Value = s.name, s.value
 			topic.Configs = append(topic.Configs, c)
@@ -128,12 +128,12 @@ func (t *Traffic) createTopics() kmsg.Request {
 }
 
 func (t *Traffic) assignment() (list []kmsg.CreateTopicsRequestTopicReplicaAssignment) {
-	replicas := 1 + t.dice.IntN(3)
-	for id := range int32(1 + t.dice.IntN(3)) {
+	replicas := 1 + t.random.IntN(3)
+	for id := range int32(1 + t.random.IntN(3)) {
 		a := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
 		a.Partition, a.Replicas = id, t.someBrokers(replicas)
 		if t.oneIn(20) {
-			a.Partition = int32(t.dice.IntN(4))
+			a.Partition = int32(t.random.IntN(4))
 		}
 		list = append(list, a)
 	}
@@ -181,18 +181,18 @@ func (t *Traffic) deletable(topic metadata.Topic) bool {
 
 func (t *Traffic) createPartitions() kmsg.Request {
 	q := kmsg.NewPtrCreatePartitionsRequest()
-	q.Version = int16(t.dice.IntN(4))
+	q.Version = int16(t.random.IntN(4))
 	q.TimeoutMillis = timeoutMillis
 	q.ValidateOnly = t.oneIn(10)
-	for _, name := range t.distinct(1+t.dice.IntN(2), t.topicName) {
+	for _, name := range t.distinct(1+t.random.IntN(2), t.topicName) {
 		topic := kmsg.NewCreatePartitionsRequestTopic()
 		topic.Topic = name
 		old, _ := t.image.TopicByName(name)
 		if !t.uniform(old.ID) {
 			continue
 		}
-		if topic.Count = int32(old.Partitions + t.dice.IntN(4)); old.Partitions > 20 || t.oneIn(20) {
-			topic.Count = int32(t.dice.IntN(3))
+		if topic.Count = int32(old.Partitions + t.random.IntN(4)); old.Partitions > 20 || t.oneIn(20) {
+			topic.Count = int32(t.random.IntN(3))
 		}
 		if len(q.Topics) > 0 || t.oneIn(3) { // Kafka places the topics in the order of a hash set
 			topic.Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{}
@@ -229,11 +229,11 @@ func (t *Traffic) alterPartition() kmsg.Request {
 		return nil
 	}
 	q := kmsg.NewPtrAlterPartitionRequest()
-	q.Version = int16(2 + t.dice.IntN(2))
+	q.Version = int16(2 + t.random.IntN(2))
 	q.BrokerID = led[0].Leader
-	led = t.partitions(1+t.dice.IntN(3), func(p *metadata.Partition) bool { return p.Leader == q.BrokerID })
+	led = t.partitions(1+t.random.IntN(3), func(p *metadata.Partition) bool { return p.Leader == q.BrokerID })
 	if t.oneIn(20) {
-		q.BrokerID = int32(1 + t.dice.IntN(maxBrokers))
+		q.BrokerID = int32(1 + t.random.IntN(maxBrokers))
 	}
 	if b := t.image.Broker(q.BrokerID); b != nil {
 		q.BrokerEpoch = b.Epoch - int64(t.mistake(30))
@@ -292,18 +292,18 @@ func (t *Traffic) mistake(n int) int32 {
 
 func (t *Traffic) electLeaders() kmsg.Request {
 	q := kmsg.NewPtrElectLeadersRequest()
-	q.Version = int16(t.dice.IntN(3))
+	q.Version = int16(t.random.IntN(3))
 	if q.Version > 0 {
-		q.ElectionType = int8(t.dice.IntN(2))
+		q.ElectionType = int8(t.random.IntN(2))
 	}
 	q.TimeoutMillis = timeoutMillis
 	if t.oneIn(3) {
 		return q // all partitions
 	}
-	for _, name := range t.distinct(1+t.dice.IntN(2), t.topicName) {
+	for _, name := range t.distinct(1+t.random.IntN(2), t.topicName) {
 		item := kmsg.NewElectLeadersRequestTopic()
 		item.Topic = name
-		item.Partitions = []int32{int32(t.dice.IntN(4))}
+		item.Partitions = []int32{int32(t.random.IntN(4))}
 		q.Topics = append(q.Topics, item)
 	}
 	return q
@@ -311,14 +311,14 @@ func (t *Traffic) electLeaders() kmsg.Request {
 
 func (t *Traffic) reassign() kmsg.Request {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	q.Version = int16(t.dice.IntN(2))
+	q.Version = int16(t.random.IntN(2))
 	q.TimeoutMillis = timeoutMillis
 	if q.Version > 0 {
 		q.AllowReplicationFactorChange = !t.oneIn(3)
 	}
 	// Kafka 4.4.0 may elect the last leader although a reassignment has removed it, and then its active controller fails.
 	safe := func(p *metadata.Partition) bool { return p.LastKnownELR.Len() == 0 }
-	for _, p := range t.partitions(1+t.dice.IntN(2), safe) {
+	for _, p := range t.partitions(1+t.random.IntN(2), safe) {
 		part := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
 		part.Partition = t.partitionID(p.Partition)
 		if !t.oneIn(4) {
@@ -326,7 +326,7 @@ func (t *Traffic) reassign() kmsg.Request {
 		}
 		item := kmsg.NewAlterPartitionAssignmentsRequestTopic()
 		if item.Topic = p.topic.Name; t.oneIn(30) {
-			item.Topic = "nobody"
+			item.Topic = "missing"
 		}
 		item.Partitions = append(item.Partitions, part)
 		q.Topics = append(q.Topics, item)
@@ -348,16 +348,15 @@ func (t *Traffic) listReassignments() kmsg.Request {
 // assignDirectories lets a broker say in which directories it has replicas.
 func (t *Traffic) assignDirectories() kmsg.Request {
 	q := kmsg.NewPtrAssignReplicasToDirsRequest()
-	q.BrokerID = int32(1 + t.dice.IntN(maxBrokers))
+	q.BrokerID = int32(1 + t.random.IntN(maxBrokers))
 	if b := t.image.Broker(q.BrokerID); b != nil {
 		q.BrokerEpoch = b.Epoch - int64(t.mistake(30))
 	}
-	// A replica that comes back this way is not elected. Ours makes up for it when the controller changes, Kafka's does
-	// not.
+	// A replica that comes back this way is not elected. Our next active controller elects it, Kafka's does not.
 	has := func(p *metadata.Partition) bool {
 		return p.Leader != metadata.NoLeader && (p.Replicas.Contains(q.BrokerID) || t.oneIn(30))
 	}
-	for _, p := range t.partitions(1+t.dice.IntN(3), has) {
+	for _, p := range t.partitions(1+t.random.IntN(3), has) {
 		part := kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition()
 		part.Partition = t.partitionID(p.Partition)
 		item := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()

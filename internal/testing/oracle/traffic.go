@@ -10,12 +10,12 @@ import (
 	"kstorage/internal/raft"
 )
 
-// Traffic makes up what brokers and clients ask of an active controller.
+// Traffic generates the requests of brokers and clients to an active controller.
 type Traffic struct {
-	dice      *rand.Rand
-	now       raft.Millis
-	image     *metadata.Image // after all that was asked so far
-	processes map[int32]*process
+	random    *rand.Rand         // seeded anew by each call of Next
+	now       raft.Millis        // of the last request
+	image     *metadata.Image    // the state after all earlier requests
+	processes map[int32]*process // the running brokers, by id
 	kinds     []kind
 }
 
@@ -27,7 +27,7 @@ type kind struct {
 }
 
 // NewTraffic returns the traffic of a new cluster. If subjects are given, most requests are about them; the others
-// still come, because without brokers and topics there is little to ask.
+// still come, because without brokers and topics few requests are possible.
 func NewTraffic(subjects ...string) *Traffic {
 	t := &Traffic{processes: map[int32]*process{}}
 	for _, k := range slices.Concat(
@@ -42,12 +42,12 @@ func NewTraffic(subjects ...string) *Traffic {
 }
 
 // SomeSettings returns lines of server.properties that matter to topics.
-func SomeSettings(dice *rand.Rand) (list []string) {
+func SomeSettings(random *rand.Rand) (list []string) {
 	for _, line := range []string{
 		"unclean.leader.election.enable=true", "min.insync.replicas=2", "auto.leader.rebalance.enable=false",
 		"compression.type=zstd", "log.retention.hours=5",
 	} {
-		if dice.IntN(4) == 0 {
+		if random.IntN(4) == 0 {
 			list = append(list, line)
 		}
 	}
@@ -67,7 +67,7 @@ func Subjects() []string {
 // Next returns the next request, and the time at which it comes. image is the state after all that came before it.
 // Equal seeds, and equal calls before, give equal requests.
 func (t *Traffic) Next(seed uint64, now raft.Millis, image *metadata.Image) (raft.Millis, kmsg.Request) {
-	t.dice, t.image = rand.New(rand.NewPCG(seed, 0)), image
+	t.random, t.image = rand.New(rand.NewPCG(seed, 0)), image
 	t.now = now + t.pause()
 	if p := t.nextProcess(); p != nil && p.next <= t.now {
 		t.now = max(now, p.next)
@@ -78,7 +78,7 @@ func (t *Traffic) Next(seed uint64, now raft.Millis, image *metadata.Image) (raf
 		total += k.weight
 	}
 	for {
-		at := t.dice.IntN(total)
+		at := t.random.IntN(total)
 		for _, k := range t.kinds {
 			if at -= k.weight; at >= 0 {
 				continue
@@ -94,13 +94,13 @@ func (t *Traffic) Next(seed uint64, now raft.Millis, image *metadata.Image) (raf
 // pause returns the time until the next request: mostly next to nothing, now and then seconds.
 func (t *Traffic) pause() raft.Millis {
 	if t.oneIn(20) {
-		return raft.Millis(t.dice.IntN(3000))
+		return raft.Millis(t.random.IntN(3000))
 	}
-	return raft.Millis(t.dice.IntN(20))
+	return raft.Millis(t.random.IntN(20))
 }
 
 // oneIn reports true once in n times.
-func (t *Traffic) oneIn(n int) bool { return t.dice.IntN(n) == 0 }
+func (t *Traffic) oneIn(n int) bool { return t.random.IntN(n) == 0 }
 
 // pick returns one of the choices.
-func pick[T any](t *Traffic, choices ...T) T { return choices[t.dice.IntN(len(choices))] }
+func pick[T any](t *Traffic, choices ...T) T { return choices[t.random.IntN(len(choices))] }

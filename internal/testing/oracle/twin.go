@@ -21,7 +21,7 @@ import (
 	"kstorage/internal/testing/oracle/javarandom"
 )
 
-// Start is the time at which clusters begin: the clock of a controller shows any.
+// Start is the time at which clusters begin. The value is arbitrary.
 const Start raft.Millis = 1_000_000
 
 // ClusterID is the id of all clusters here.
@@ -52,25 +52,25 @@ func NewCluster(level features.MetadataVersion, settings ...string) *Cluster {
 	return c
 }
 
-// Twin is our controller, with the checks in front of it. It does what Apache Kafka's has done.
+// Twin is our controller, behind the checks of package apis. It repeats the steps of Kafka's controller.
 type Twin struct {
-	OnPurpose map[string]int // how often it has done something else for a reason
+	Intended map[string]int // how often each intended difference has occurred, by its reason
 
 	cfg       controller.Config
 	bootstrap []record.Record
 	c         *controller.Controller
 	apis      *apis.Controller
-	next      raft.Offset // the end of Kafka's log
-	dice      func(int) int
-	ids       []byte // of what Kafka has just created: ours draws the same
-	unknown   int    // how many other ids ours has drawn for the request
+	next      raft.Offset   // the end of Kafka's log
+	random    func(int) int // Java's generator, seeded for each request as in Kafka's controller
+	ids       []byte        // the ids that Kafka drew for the request, and that our controller has not drawn yet
+	unknown   int           // how many other ids our controller has drawn for the request
 
-	leaving      map[int32]bool // brokers whose last heartbeat was answered with the permission to go
+	mayShutDown  map[int32]bool // brokers whose last heartbeat response had ShouldShutdown
 	shuttingDown map[int32]bool // brokers whose controlled shutdown began under the active controller
 
-	now    raft.Millis       // the time of the request that is answered
-	draft  *controller.Draft // what it leads to
-	passed *Difference       // what the last Pass has done
+	now    raft.Millis       // the time of the current request
+	draft  *controller.Draft // the records of the current request, or nil
+	passed *Difference       // the records of the last Pass, until Follow compares them
 }
 
 // Image returns the state after the last step.
@@ -87,7 +87,7 @@ func (t *Twin) KafkaMayFail() bool {
 	return false
 }
 
-// Follow lets our controller do a step. It returns a *Difference if that does otherwise than Apache Kafka's.
+// Follow lets our controller do a step. It returns a *Difference if the result differs from Kafka's.
 func (t *Twin) Follow(s Step) error {
 	records, err := decode(s.Records)
 	if err != nil {
@@ -125,14 +125,14 @@ func (t *Twin) Follow(s Step) error {
 			t.shuttingDown[int32(r.Int("BrokerId"))] = true
 		}
 	}
-	if r, ok := d.answer.(*kmsg.BrokerHeartbeatResponse); ok && r.ErrorCode == 0 {
+	if r, ok := d.response.(*kmsg.BrokerHeartbeatResponse); ok && r.ErrorCode == 0 {
 		q := d.request.(*kmsg.BrokerHeartbeatRequest)
-		t.leaving[q.BrokerID] = r.ShouldShutdown
+		t.mayShutDown[q.BrokerID] = r.ShouldShutdown
 	}
 	return err
 }
 
-// adopt gives partitions the state that they have with Kafka, after what is on purpose another way with us.
+// adopt gives partitions the state that they have with Kafka, after an intended difference.
 func (t *Twin) adopt(before *metadata.Image, theirs []record.Record) error {
 	kafka := before.Clone()
 	for _, r := range theirs {
@@ -153,11 +153,11 @@ func (t *Twin) adopt(before *metadata.Image, theirs []record.Record) error {
 	return err
 }
 
-// explain returns d, or nil if the difference is on purpose.
+// explain returns d, or nil if the difference is intended.
 func (t *Twin) explain(d *Difference) error {
-	for _, why := range onPurpose {
+	for _, why := range intended {
 		if why.applies(d, t) {
-			t.OnPurpose[why.reason]++
+			t.Intended[why.reason]++
 			return nil
 		}
 	}
@@ -166,7 +166,7 @@ func (t *Twin) explain(d *Difference) error {
 		return d
 	}
 	for _, reason := range reasons {
-		t.OnPurpose[reason]++
+		t.Intended[reason]++
 	}
 	return nil
 }
@@ -181,9 +181,9 @@ func (t *Twin) start(c *Cluster) error {
 	if err != nil {
 		return err
 	}
-	*t = Twin{OnPurpose: map[string]int{}, cfg: controller.NewConfig(file), bootstrap: bootstrap}
+	*t = Twin{Intended: map[string]int{}, cfg: controller.NewConfig(file), bootstrap: bootstrap}
 	t.cfg.MaxIdleIntervalMillis = 0 // the JVM's controller does not write such records
-	t.cfg.ClusterID, t.cfg.Random, t.cfg.RandomIndex = ClusterID, t, func(n int) int { return t.dice(n) }
+	t.cfg.ClusterID, t.cfg.Random, t.cfg.RandomIndex = ClusterID, t, func(n int) int { return t.random(n) }
 	t.apis = &apis.Controller{
 		Config:  file,
 		Cluster: func() apis.Cluster { return apis.Cluster{ID: ClusterID, Image: t.c.Image(), Loaded: true} },
@@ -206,7 +206,7 @@ func (t *Twin) start(c *Cluster) error {
 
 // lead makes another controller the active one.
 func (t *Twin) lead(d *Difference) error {
-	t.leaving, t.shuttingDown = map[int32]bool{}, map[int32]bool{}
+	t.mayShutDown, t.shuttingDown = map[int32]bool{}, map[int32]bool{}
 	t.c = controller.New(t.cfg, d.before, d.Step.Now, false)
 	t.c.SetQuorum(1, []int32{t.cfg.NodeID})
 	appends, err := t.c.Activate(t.bootstrap)
@@ -219,8 +219,8 @@ func (t *Twin) lead(d *Difference) error {
 	return nil
 }
 
-// Pass lets time pass until our controller does something by itself, or until end. It returns the step to follow. It is
-// ours that says when the session of a broker is looked at, because with Kafka's that is left to chance.
+// Pass lets time pass until our controller does something by itself, or until end. It returns the step to follow. Our
+// controller chooses when a broker's session expires, because in Kafka that depends on the order of a hash map.
 func (t *Twin) Pass(now, end raft.Millis) Step {
 	s := Step{Now: min(end, max(t.c.Deadline(), now+1)), Key: -1}
 	t.passed = &Difference{before: t.c.Image()}
@@ -245,11 +245,11 @@ func (t *Twin) request(d *Difference, theirs []record.Record) error {
 		return err
 	}
 	d.request = q
-	if d.answer = t.ask(d); d.answer == nil {
-		return fmt.Errorf("our controller has no answer to %s", &d.Step)
+	if d.response = t.ask(d); d.response == nil {
+		return fmt.Errorf("our controller has no response to %s", &d.Step)
 	}
 	d.ours = values(t.draft)
-	// What is on purpose another way with us is done Kafka's way, so that both stay in one state.
+	// After a difference, our controller applies Kafka's records, so that both stay in the same state.
 	if !slices.EqualFunc(d.ours, d.Step.Records, bytes.Equal) {
 		t.draft = t.c.Draft(t.next, theirs)
 	}
@@ -262,7 +262,7 @@ func (t *Twin) request(d *Difference, theirs []record.Record) error {
 // ask returns our response to the request of a step, or nil, and leaves our records in t.draft. Our controller draws
 // the random numbers and ids that Kafka's has drawn.
 func (t *Twin) ask(d *Difference) kmsg.Response {
-	t.now, t.draft, t.dice, t.ids, t.unknown = d.Step.Now, nil, javarandom.New(int64(t.next)), nil, 0
+	t.now, t.draft, t.random, t.ids, t.unknown = d.Step.Now, nil, javarandom.New(int64(t.next)), nil, 0
 	theirs, _ := decode(d.Step.Records) // Follow has checked them
 	for _, r := range theirs {
 		switch r.Message {

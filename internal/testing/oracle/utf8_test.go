@@ -14,10 +14,10 @@ import (
 // TestInvalidUTF8 makes one string at a time invalid in ordinary requests. None may reach a record.
 func TestInvalidUTF8(t *testing.T) {
 	for seed := range uint64(10) {
-		n := newNonsense(t, seed)
+		n := newArbitraryCluster(t, seed)
 		for range 300 {
 			var q kmsg.Request
-			n.now, q = n.traffic.Next(n.dice.Uint64(), n.now, n.c.Image())
+			n.now, q = n.traffic.Next(n.random.Uint64(), n.now, n.c.Image())
 			for i := range stringsIn(reflect.ValueOf(q)) {
 				bad := kmsg.RequestForKey(q.Key())
 				bad.SetVersion(q.GetVersion())

@@ -2,7 +2,7 @@
 // as Apache Kafka.
 package javarandom
 
-// New returns dice that fall as those of "new Random(seed)": each call is nextInt(n).
+// New returns a function with the sequence of "new Random(seed)": each call is nextInt(n).
 func New(seed int64) func(n int) int {
 	const factor, mask = 0x5DEECE66D, 1<<48 - 1
 	state := (uint64(seed) ^ factor) & mask

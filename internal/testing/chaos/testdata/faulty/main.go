@@ -26,7 +26,7 @@ func skewedNow() time.Time {
 	return time.Now().Add(offset)
 }
 
-// afterStall calls sync once the directory disk-stall does not exist. A file in it tells the test that a sync waits.
+// afterStall calls sync once the directory disk-stall does not exist. A file in it shows the test that a sync waits.
 func afterStall(sync func() error) error {
 	for os.WriteFile("disk-stall/waiting", nil, 0o644) == nil {
 		time.Sleep(10 * time.Millisecond)

@@ -28,20 +28,20 @@ import (
 	"kstorage/internal/wire"
 )
 
-// TestNonsense asks controllers and brokers all that can be written: also what no client would ask. Each gets an answer
-// that can be sent, and the log can be replayed.
-func TestNonsense(t *testing.T) {
+// TestArbitraryRequests sends controllers and brokers any request that can be encoded. Each gets a response that can be
+// encoded, and the log can be replayed.
+func TestArbitraryRequests(t *testing.T) {
 	for seed := range uint64(60) {
-		n := newNonsense(t, seed)
+		n := newArbitraryCluster(t, seed)
 		for range 400 {
 			n.ask(t)
 		}
 	}
 }
 
-// nonsense makes up requests of values that stand somewhere in the cluster, or at the limits.
-type nonsense struct {
-	dice    *rand.Rand
+// arbitraryCluster generates requests from values that occur in the cluster, or at the limits.
+type arbitraryCluster struct {
+	random  *rand.Rand
 	traffic *Traffic
 	now     raft.Millis
 	c       *controller.Controller
@@ -51,16 +51,16 @@ type nonsense struct {
 	broker  *apis.Broker
 }
 
-func newNonsense(t *testing.T, seed uint64) *nonsense {
+func newArbitraryCluster(t *testing.T, seed uint64) *arbitraryCluster {
 	levels := []features.MetadataVersion{7, 14, 17, 25, 33}
 	cluster := NewCluster(levels[seed%uint64(len(levels))])
 	file, err := config.Load(os.DevNull, nil, cluster.Properties...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &nonsense{dice: rand.New(rand.NewPCG(seed, 1)), traffic: NewTraffic(), now: Start, log: metadata.NewImage()}
+	n := &arbitraryCluster{random: rand.New(rand.NewPCG(seed, 1)), traffic: NewTraffic(), now: Start, log: metadata.NewImage()}
 	cfg := controller.NewConfig(file)
-	cfg.ClusterID, cfg.Random, cfg.RandomIndex = ClusterID, rand.NewChaCha8([32]byte{byte(seed)}), n.dice.IntN
+	cfg.ClusterID, cfg.Random, cfg.RandomIndex = ClusterID, rand.NewChaCha8([32]byte{byte(seed)}), n.random.IntN
 	n.c = controller.New(cfg, metadata.NewImage(), n.now, false)
 	bootstrap, err := decode(cluster.Bootstrap)
 	if err != nil {
@@ -95,18 +95,20 @@ func newNonsense(t *testing.T, seed uint64) *nonsense {
 			if e.ErrorCode != 0 {
 				return errorcode.Refuse(r.Body, e.ErrorCode)
 			}
-			answer, _, err := wire.DecodeResponse(r.Body, e.ResponseData)
+			response, _, err := wire.DecodeResponse(r.Body, e.ResponseData)
 			if err != nil {
 				t.Fatalf("%+v in an envelope: %v", r.Body, err)
 			}
-			return answer
+			return response
 		},
-		Ask: func(context.Context, string, kmsg.Request) (kmsg.Response, error) { return nil, errors.New("nobody") },
+		Ask: func(context.Context, string, kmsg.Request) (kmsg.Response, error) {
+			return nil, errors.New("no broker")
+		},
 	}
 	return n
 }
 
-func (n *nonsense) append(t *testing.T, d *controller.Draft) {
+func (n *arbitraryCluster) append(t *testing.T, d *controller.Draft) {
 	for i := range d.Len() {
 		r, err := record.Decode(d.Value(i))
 		if err == nil {
@@ -123,20 +125,20 @@ func (n *nonsense) append(t *testing.T, d *controller.Draft) {
 	}
 }
 
-func (n *nonsense) ask(t *testing.T) {
+func (n *arbitraryCluster) ask(t *testing.T) {
 	var q kmsg.Request
 	handler := wire.Handler(n.apis)
-	if n.now, q = n.traffic.Next(n.dice.Uint64(), n.now, n.c.Image()); n.dice.IntN(2) == 0 {
+	if n.now, q = n.traffic.Next(n.random.Uint64(), n.now, n.c.Image()); n.random.IntN(2) == 0 {
 		served := apis.ControllerAPIs
-		if n.dice.IntN(2) == 0 {
+		if n.random.IntN(2) == 0 {
 			handler, served = n.broker, apis.BrokerAPIs
 		}
-		api := served[n.dice.IntN(len(served))]
+		api := served[n.random.IntN(len(served))]
 		if api.Key == int16(kmsg.Envelope) || slices.Contains(wire.RaftAPIs, api) {
 			return
 		}
 		q = kmsg.RequestForKey(api.Key)
-		q.SetVersion(api.Min + int16(n.dice.IntN(int(api.Max-api.Min)+1)))
+		q.SetVersion(api.Min + int16(n.random.IntN(int(api.Max-api.Min)+1)))
 		n.fill(reflect.ValueOf(q).Elem())
 	}
 	read := kmsg.RequestForKey(q.Key())
@@ -149,9 +151,9 @@ func (n *nonsense) ask(t *testing.T) {
 			t.Fatalf("%v\n%s\n%.500s", r, debug.Stack(), fmt.Sprintf("%T %+v", read, read))
 		}
 	}()
-	resp := handler.Handle(t.Context(), from([]string{security.Anonymous.Name, "a"}[n.dice.IntN(2)], read))
+	resp := handler.Handle(t.Context(), from([]string{security.Anonymous.Name, "a"}[n.random.IntN(2)], read))
 	if resp == nil {
-		t.Fatalf("no answer to %+v", read)
+		t.Fatalf("no response to %+v", read)
 	}
 	received(resp)
 	for n.c.Deadline() <= n.now {
@@ -170,10 +172,10 @@ var texts = []string{
 }
 
 // fill gives each field of a request a value.
-func (n *nonsense) fill(v reflect.Value) {
+func (n *arbitraryCluster) fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Bool:
-		v.SetBool(n.dice.IntN(2) == 0)
+		v.SetBool(n.random.IntN(2) == 0)
 	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		numbers := []int64{
 			0, 1, 2, 3, 4, -1, -2, 8, 16, 32, 100, 10_000, int64(n.next), math.MaxInt64, math.MinInt64, math.MaxInt32,
@@ -183,47 +185,47 @@ func (n *nonsense) fill(v reflect.Value) {
 				numbers = append(numbers, b.Epoch, b.Epoch, b.Epoch)
 			}
 		}
-		v.SetInt(numbers[n.dice.IntN(len(numbers))])
+		v.SetInt(numbers[n.random.IntN(len(numbers))])
 	case reflect.Uint16:
-		v.SetUint(uint64(n.dice.IntN(1 << 16)))
+		v.SetUint(uint64(n.random.IntN(1 << 16)))
 	case reflect.Float64:
-		v.SetFloat([]float64{0, 1, 0.5, -1, math.NaN(), math.Inf(1), 1e300}[n.dice.IntN(7)])
+		v.SetFloat([]float64{0, 1, 0.5, -1, math.NaN(), math.Inf(1), 1e300}[n.random.IntN(7)])
 	case reflect.String:
-		text := texts[n.dice.IntN(len(texts))]
-		if n.dice.IntN(3) == 0 {
+		text := texts[n.random.IntN(len(texts))]
+		if n.random.IntN(3) == 0 {
 			for topic := range n.c.Image().AllTopics() {
-				if text = topic.Name; n.dice.IntN(3) == 0 {
+				if text = topic.Name; n.random.IntN(3) == 0 {
 					break
 				}
 			}
 		}
 		v.SetString(text)
 	case reflect.Pointer:
-		if n.dice.IntN(4) == 0 {
+		if n.random.IntN(4) == 0 {
 			v.SetZero()
 			return
 		}
 		v.Set(reflect.New(v.Type().Elem()))
 		n.fill(v.Elem())
 	case reflect.Array:
-		id := uuid.UUID{15: byte(n.dice.IntN(4))}
+		id := uuid.UUID{15: byte(n.random.IntN(4))}
 		for topic := range n.c.Image().AllTopics() {
-			if id = topic.ID; n.dice.IntN(3) == 0 {
+			if id = topic.ID; n.random.IntN(3) == 0 {
 				break
 			}
 		}
 		for _, b := range n.c.Image().Brokers() {
-			if len(b.LogDirs) > 0 && n.dice.IntN(8) == 0 {
+			if len(b.LogDirs) > 0 && n.random.IntN(8) == 0 {
 				id = b.LogDirs[0]
 			}
 		}
 		v.Set(reflect.ValueOf([16]byte(id)))
 	case reflect.Slice:
-		if n.dice.IntN(6) == 0 {
+		if n.random.IntN(6) == 0 {
 			v.SetZero()
 			return
 		}
-		v.Set(reflect.MakeSlice(v.Type(), n.dice.IntN(4), 4))
+		v.Set(reflect.MakeSlice(v.Type(), n.random.IntN(4), 4))
 		for i := range v.Len() {
 			n.fill(v.Index(i))
 		}
