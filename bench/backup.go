@@ -121,7 +121,7 @@ func (m *million) backupRound(all *figures) error {
 }
 
 // surveyRounds measures the commands that read the metadata as backup does. The brokers fetch, so the commands wait for
-// their signs of life, and --can-stop says yes.
+// their fetches, and --can-stop succeeds.
 func (m *million) surveyRounds(all *figures) error {
 	if err := m.node.start(); err != nil {
 		return err

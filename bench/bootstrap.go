@@ -57,7 +57,7 @@ func (l *lab) bootstrapOnce(s system) (time.Duration, error) {
 		return 0, err
 	}
 	for _, n := range nodes {
-		if err := n.until(n.tellsVersion); err != nil {
+		if err := n.until(n.knowsMetadataVersion); err != nil {
 			return 0, err
 		}
 	}

@@ -23,7 +23,7 @@ const (
 	heartbeatInterval = 10 * time.Millisecond // brokers send one every two seconds; this finds each stall
 )
 
-// lightBroker is a broker as a controller sees it: it registers and sends heartbeats. Nobody can produce to it.
+// lightBroker is a broker as a controller sees it: it registers and sends heartbeats. It serves no clients.
 type lightBroker struct {
 	id     int32
 	epoch  int64
@@ -31,10 +31,10 @@ type lightBroker struct {
 
 	mu      sync.Mutex    // held while a heartbeat is under way
 	silent  bool          // it sends no heartbeats for now
-	active  bool          // it was told that it isn't fenced
-	waits   time.Time     // since when it waits for an answer; zero: it doesn't
-	slowest time.Duration // the longest time that it has waited
-	fenced  bool          // though it was not silent
+	active  bool          // the last heartbeat response has reported it as unfenced
+	waits   time.Time     // when it sent its first heartbeat that has not succeeded yet; zero: none
+	slowest time.Duration // its longest wait since the last call of fleet.slowest
+	fenced  bool          // the controller has fenced it although it sent heartbeats
 }
 
 // fleet is the brokers of a cluster.
@@ -117,8 +117,8 @@ func (b *lightBroker) heartbeat(ctx context.Context, wantFence bool) (fenced boo
 	if err != nil {
 		return false, err
 	}
-	answer := r.(*kmsg.BrokerHeartbeatResponse)
-	return answer.IsFenced, failed(answer, answer.ErrorCode)
+	response := r.(*kmsg.BrokerHeartbeatResponse)
+	return response.IsFenced, failed(response, response.ErrorCode)
 }
 
 func failed(r kmsg.Response, code int16) error {
@@ -150,11 +150,11 @@ func (f *fleet) await() error {
 	})
 }
 
-// slowest returns the longest time for which a broker has waited for the answer to a heartbeat since the last call. It
+// slowest returns the longest time for which a broker has waited for a heartbeat response since the last call. It
 // fails if a broker was fenced that is alive.
 func (f *fleet) slowest() (longest time.Duration, err error) {
 	for _, b := range f.brokers {
-		b.mu.Lock() // after the answer that is under way
+		b.mu.Lock() // waits for the heartbeat in flight
 		longest = max(longest, b.slowest)
 		b.slowest = 0
 		if b.fenced {
@@ -165,9 +165,9 @@ func (f *fleet) slowest() (longest time.Duration, err error) {
 	return longest, err
 }
 
-// fence makes a broker ask to be fenced, which happens to one that is silent for too long. The answer comes when others
-// lead its partitions, and that is committed. Then the broker comes back. longest is the longest time for which another
-// broker has waited for the answer to a heartbeat meanwhile.
+// fence makes a broker ask to be fenced, as if its session had expired. The response comes when the new leaders of its
+// partitions are committed. Then the broker comes back. longest is the longest time for which another broker has
+// waited for a heartbeat response meanwhile.
 func (f *fleet) fence(b *lightBroker) (took, longest time.Duration, err error) {
 	b.silence(true)
 	if _, err := f.slowest(); err != nil {
@@ -191,7 +191,7 @@ func (f *fleet) fence(b *lightBroker) (took, longest time.Duration, err error) {
 	return took, longest, f.await()
 }
 
-// restart kills the leader and starts it again. It returns the time until it answers the heartbeat of a broker.
+// restart kills the leader and starts it again. It returns the time until it responds to a broker's heartbeat.
 func (f *fleet) restart() (time.Duration, error) {
 	for _, b := range f.brokers {
 		b.silence(true)
@@ -232,13 +232,13 @@ func create(
 	if err != nil {
 		return nil, err
 	}
-	answer := r.(*kmsg.CreateTopicsResponse)
-	for _, t := range answer.Topics {
-		if err := failed(answer, t.ErrorCode); err != nil {
+	response := r.(*kmsg.CreateTopicsResponse)
+	for _, t := range response.Topics {
+		if err := failed(response, t.ErrorCode); err != nil {
 			return nil, fmt.Errorf("%w: %s", err, *t.ErrorMessage)
 		}
 	}
-	return answer, nil
+	return response, nil
 }
 
 // ledTopic is a topic whose partitions are all led by the first broker.
@@ -293,12 +293,12 @@ func (t *ledTopic) alter(ctx context.Context, count int) error {
 	if err != nil {
 		return err
 	}
-	answer := r.(*kmsg.AlterPartitionResponse)
-	if err := failed(answer, answer.ErrorCode); err != nil {
+	response := r.(*kmsg.AlterPartitionResponse)
+	if err := failed(response, response.ErrorCode); err != nil {
 		return err
 	}
-	for _, p := range answer.Topics[0].Partitions {
-		if err := failed(answer, p.ErrorCode); err != nil {
+	for _, p := range response.Topics[0].Partitions {
+		if err := failed(response, p.ErrorCode); err != nil {
 			return err
 		}
 		if t.epochs[p.Partition]++; p.PartitionEpoch != t.epochs[p.Partition] {

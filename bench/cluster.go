@@ -62,7 +62,7 @@ func (l *lab) startCluster(s system, count int) ([]*node, error) {
 	return nodes, nil
 }
 
-// newCluster creates a quorum of count nodes in a new folder. It formats controllers as the voters.
+// newCluster creates a quorum of count nodes in a new directory. It formats controllers as the voters.
 func (l *lab) newCluster(s system, count int) ([]*node, error) {
 	l.clusters++
 	quorum := cluster.NewQuorum(filepath.Join(l.scratch, fmt.Sprint(l.clusters)), count,
@@ -74,7 +74,7 @@ func (l *lab) newCluster(s system, count int) ([]*node, error) {
 	var nodes []*node
 	for _, member := range quorum {
 		n := &node{Node: member, client: wire.NewClient(member.Address, wire.Self{ClientID: "bench"}, nil)}
-		n.active, n.commit, n.command = n.tellsVersion, n.registerBroker, l.commands[s]
+		n.active, n.commit, n.command = n.knowsMetadataVersion, n.registerBroker, l.commands[s]
 		switch s {
 		case oursInside:
 			n.takesOrders, n.commit = true, n.commitOne
@@ -113,7 +113,7 @@ func (n *node) start() error {
 // kill sends SIGKILL and does not wait.
 func (n *node) kill() { n.Signal(syscall.SIGKILL) }
 
-// removeAll kills all nodes and removes their folder.
+// removeAll kills all nodes and removes their directory.
 func removeAll(nodes []*node) {
 	for _, n := range nodes {
 		n.Kill()
@@ -136,8 +136,8 @@ var errNotYet = errors.New("not yet")
 
 func (n *node) untilActive() error { return n.until(n.active) }
 
-// tellsVersion returns nil if the node knows the cluster's metadata.version: an active controller has committed it.
-func (n *node) tellsVersion(ctx context.Context) error {
+// knowsMetadataVersion returns nil if the node has loaded the metadata.version that an active controller has committed.
+func (n *node) knowsMetadataVersion(ctx context.Context) error {
 	levels, err := n.levels(ctx)
 	if err != nil {
 		return err
@@ -194,11 +194,11 @@ func register(ctx context.Context, client *wire.Client, broker int32) (offset in
 	if err != nil {
 		return 0, err
 	}
-	answer := r.(*kmsg.BrokerRegistrationResponse)
-	if answer.ErrorCode != 0 {
-		return 0, fmt.Errorf("BrokerRegistration: %s", errorcode.Name(answer.ErrorCode))
+	response := r.(*kmsg.BrokerRegistrationResponse)
+	if response.ErrorCode != 0 {
+		return 0, fmt.Errorf("BrokerRegistration: %s", errorcode.Name(response.ErrorCode))
 	}
-	return answer.BrokerEpoch, nil
+	return response.BrokerEpoch, nil
 }
 
 func without(nodes []*node, gone *node) []*node {

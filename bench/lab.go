@@ -12,7 +12,7 @@ import (
 	"kstorage/interop/kafkajars"
 )
 
-// lab has the programs, and the folder for their nodes.
+// lab has the programs, and the directory for their nodes.
 type lab struct {
 	scratch, kstorage string
 	commands          map[system]func(config string) *exec.Cmd                            // run a node

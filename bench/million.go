@@ -116,8 +116,8 @@ type million struct {
 
 func (m *million) data() string  { return filepath.Join(m.node.Dir, "data") }
 func (m *million) began() string { return filepath.Join(m.node.Dir, "began") }
-func (m *million) in(folder, name string) string {
-	return filepath.Join(folder, "__cluster_metadata-0", name)
+func (m *million) in(dir, name string) string {
+	return filepath.Join(dir, "__cluster_metadata-0", name)
 }
 
 // begin creates the cluster with kstorage and keeps its data. The log then has a few records.
@@ -173,12 +173,12 @@ func (m *million) begin() error {
 }
 
 // appendLog appends the million records to the log. It returns the log's end offset.
-func (m *million) appendLog(folder string) (end int64, err error) {
-	return m.appendRequests(folder, manyRequests(m.version))
+func (m *million) appendLog(dir string) (end int64, err error) {
+	return m.appendRequests(dir, manyRequests(m.version))
 }
 
-func (m *million) appendRequests(folder string, requests iter.Seq[[]record.Record]) (end int64, err error) {
-	path := m.in(folder, segmentName)
+func (m *million) appendRequests(dir string, requests iter.Seq[[]record.Record]) (end int64, err error) {
+	path := m.in(dir, segmentName)
 	old, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err
@@ -196,8 +196,8 @@ func (m *million) appendRequests(folder string, requests iter.Seq[[]record.Recor
 
 // putCheckpoint replaces the log by a snapshot of the million records and an empty log after it. It returns the log's
 // end offset.
-func (m *million) putCheckpoint(folder string) (end int64, err error) {
-	zero, err := os.Open(m.in(folder, snapshot.ID{}.String()))
+func (m *million) putCheckpoint(dir string) (end int64, err error) {
+	zero, err := os.Open(m.in(dir, snapshot.ID{}.String()))
 	if err != nil {
 		return 0, err
 	}
@@ -210,19 +210,19 @@ func (m *million) putCheckpoint(folder string) (end int64, err error) {
 	h.LeaderEpoch, h.AppendTime = m.epoch, time.Now().UnixMilli()
 	h.LastContainedLogTime = h.AppendTime
 	end = 2 * manyRecords
-	path := m.in(folder, snapshot.ID{EndOffset: end, Epoch: m.epoch}.String())
+	path := m.in(dir, snapshot.ID{EndOffset: end, Epoch: m.epoch}.String())
 	if err := writeFile(path, func(w io.Writer) error { return writeCheckpoint(w, h, m.records, m.version) }); err != nil {
 		return 0, err
 	}
 	return end, errors.Join(
-		os.Remove(m.in(folder, segmentName)),
-		os.WriteFile(m.in(folder, fmt.Sprintf("%020d.log", end)), nil, 0o644),
-		os.WriteFile(m.in(folder, "leader-epoch-checkpoint"), []byte("0\n0\n"), 0o644),
+		os.Remove(m.in(dir, segmentName)),
+		os.WriteFile(m.in(dir, fmt.Sprintf("%020d.log", end)), nil, 0o644),
+		os.WriteFile(m.in(dir, "leader-epoch-checkpoint"), []byte("0\n0\n"), 0o644),
 	)
 }
 
 // measure measures starts of both systems. Each starts on a copy of the cluster's first data, changed by prepare.
-func (m *million) measure(on string, prepare func(folder string) (end int64, err error)) ([]*figure, error) {
+func (m *million) measure(on string, prepare func(dir string) (end int64, err error)) ([]*figure, error) {
 	took := &figure{name: "start on a " + on + " of 1,000,000 records", unit: "s", rivals: []rival{{kafka, 10}}}
 	most := &figure{name: took.name + ", peak memory", unit: "MiB", limit: 300, rivals: []rival{{kafka, 0}}}
 	template := m.began() + "-" + on

@@ -58,7 +58,7 @@ type observer struct {
 	read  func(raft.Batch) error // nil if it does not decode the records
 
 	mu    sync.Mutex
-	heard []heard
+	heard []heard // one entry for each Fetch response, in order
 }
 
 // heard records when an observer learned that records are committed.
@@ -212,11 +212,11 @@ func (o *observer) loop(conn net.Conn) error {
 		if err != nil {
 			return err
 		}
-		answer, payload, err := raftrpc.DecodeResponse(r)
+		response, payload, err := raftrpc.DecodeResponse(r)
 		if err != nil {
 			return err
 		}
-		if err := o.take(answer.(*raft.FetchResponse), payload); err != nil {
+		if err := o.take(response.(*raft.FetchResponse), payload); err != nil {
 			return err
 		}
 	}
@@ -254,10 +254,10 @@ func (o *observer) take(r *raft.FetchResponse, payload []byte) error {
 
 // commit is a record that a client has written.
 type commit struct {
-	sent     time.Time // when the request was due
-	answered time.Time
-	offset   int64
-	err      error
+	sent      time.Time // when the request was due
+	responded time.Time
+	offset    int64
+	err       error
 }
 
 // commits registers count brokers with ids from first on, one each interval. It does not wait for earlier responses.
@@ -274,7 +274,7 @@ func commits(leader *node, first, count int, interval time.Duration) ([]commit, 
 			for i := range due {
 				c := &all[i]
 				c.offset, c.err = register(ctx, client, int32(first+i))
-				c.answered = time.Now()
+				c.responded = time.Now()
 			}
 		})
 	}
@@ -293,10 +293,10 @@ func commits(leader *node, first, count int, interval time.Duration) ([]commit, 
 	return all, err
 }
 
-// answers returns how long the clients waited for their responses, in milliseconds.
-func answers(all []commit) (took []float64) {
+// responseTimes returns how long the clients waited for their responses, in milliseconds.
+func responseTimes(all []commit) (took []float64) {
 	for _, c := range all {
-		took = append(took, milliseconds(c.answered.Sub(c.sent)))
+		took = append(took, milliseconds(c.responded.Sub(c.sent)))
 	}
 	return took
 }
@@ -377,7 +377,7 @@ func (l *lab) observed(s system, voters int, add func(name, unit string, limit, 
 		add(fmt.Sprintf("p99 until an observer knows of a commit, at %s", load.name), "ms", 100, p99)
 		fmt.Fprintf(os.Stderr, "bench: %s, %d voters, %s: an observer knows after %.3g ms (median), %.3g (p99), "+
 			"%.3g (worst), the client after %.3g (median), %.3g (p99)\n", s, voters, load.name,
-			quantile(took, 0.5), p99, slices.Max(took), quantile(answers(done), 0.5), quantile(answers(done), 0.99))
+			quantile(took, 0.5), p99, slices.Max(took), quantile(responseTimes(done), 0.5), quantile(responseTimes(done), 0.99))
 	}
 
 	before, err := leader.cpuTime()

@@ -32,7 +32,7 @@ type securedClient struct {
 	open           *wire.Client // has a connection
 }
 
-// measureSecured measures what TLS, a login and ACLs cost.
+// measureSecured measures what TLS, SASL and ACLs cost.
 func measureSecured(l *lab) ([]*figure, error) {
 	script, err := filepath.Abs("examples/secured/certificates.sh")
 	if err != nil {
@@ -130,7 +130,7 @@ func (c *securedClient) new() *wire.Client {
 	return wire.NewClient(c.address, wire.Self{ClientID: "bench"}, c.dial)
 }
 
-// connect makes a new connection and waits for the first answer.
+// connect makes a new connection and waits for the first response.
 func (c *securedClient) connect(ctx context.Context) error {
 	client := c.new()
 	defer client.Close()
@@ -145,20 +145,20 @@ func (c *securedClient) register(ctx context.Context) error {
 
 // secure gives a controller an authorizer, and a listener for each protocol. It returns the clients to compare.
 func (l *lab) secure(n *node) ([]*securedClient, error) {
-	const login = "org.apache.kafka.common.security.plain.PlainLoginModule required "
+	const jaas = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	addresses := []string{cluster.FreshAddress(), cluster.FreshAddress()}
 	pem := func(name string) string { return filepath.Join(l.scratch, name+".pem") }
 	err := n.Configure(
-		"listeners=CONTROLLER://"+n.Address+",TLS://"+addresses[0]+",LOGIN://"+addresses[1],
-		"controller.listener.names=CONTROLLER,TLS,LOGIN",
-		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,TLS:SSL,LOGIN:SASL_SSL",
+		"listeners=CONTROLLER://"+n.Address+",TLS://"+addresses[0]+",SASL://"+addresses[1],
+		"controller.listener.names=CONTROLLER,TLS,SASL",
+		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,TLS:SSL,SASL:SASL_SSL",
 		"ssl.keystore.type=PEM",
 		"ssl.keystore.location="+pem("node"),
 		"ssl.truststore.type=PEM",
 		"ssl.truststore.location="+pem("authority"),
 		"listener.name.tls.ssl.client.auth=required",
-		"listener.name.login.sasl.enabled.mechanisms=PLAIN",
-		"listener.name.login.plain.sasl.jaas.config="+login+`user_admin="secret";`,
+		"listener.name.sasl.sasl.enabled.mechanisms=PLAIN",
+		"listener.name.sasl.plain.sasl.jaas.config="+jaas+`user_admin="secret";`,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:ANONYMOUS;User:admin;User:CN=admin", // no ACL is looked up for them
 	)
@@ -178,7 +178,7 @@ func (l *lab) secure(n *node) ([]*securedClient, error) {
 			"ssl.truststore.type":     "PEM",
 			"ssl.truststore.location": pem("authority"),
 			"sasl.mechanism":          "PLAIN",
-			"sasl.jaas.config":        login + `username="admin" password="secret";`,
+			"sasl.jaas.config":        jaas + `username="admin" password="secret";`,
 		}
 		to, err := security.ReadClient(c.protocol, "sasl.mechanism", func(key string) (value, where string, ok bool) {
 			value, ok = settings[key]
@@ -210,9 +210,9 @@ func (n *node) createACLs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := r.(*kmsg.CreateACLsResponse)
-	for _, a := range answer.Results {
-		if err := failed(answer, a.ErrorCode); err != nil {
+	response := r.(*kmsg.CreateACLsResponse)
+	for _, a := range response.Results {
+		if err := failed(response, a.ErrorCode); err != nil {
 			return err
 		}
 	}

@@ -18,8 +18,8 @@ import (
 // bytes, which is the mean in the metadata of a large cluster. Other systems add their own overhead to the same value.
 const PayloadBytes = 46
 
-// patience is how long a commit may take. Only a system that has failed takes so long.
-const patience = 30 * time.Second
+// commitTimeout is how long a commit may take. Only a system that has failed takes so long.
+const commitTimeout = 30 * time.Second
 
 // Order asks Clients clients to write records for Millis milliseconds. Each client writes at least one.
 type Order struct{ Clients, Millis int }
@@ -55,8 +55,8 @@ func Serve(in io.Reader, out io.Writer, commit func(ctx context.Context, client 
 // Run carries out one order. It returns the error of the first commit that fails.
 func Run(o Order, commit func(ctx context.Context, client int) error) (Result, error) {
 	end := time.Now().Add(time.Duration(o.Millis) * time.Millisecond)
-	late := fmt.Errorf("a commit takes longer than %s", patience)
-	ctx, cancel := context.WithDeadlineCause(context.Background(), end.Add(patience), late)
+	late := fmt.Errorf("a commit takes longer than %s", commitTimeout)
+	ctx, cancel := context.WithDeadlineCause(context.Background(), end.Add(commitTimeout), late)
 	defer cancel()
 	all := make([][]time.Duration, o.Clients)
 	failures := make(chan error, o.Clients)

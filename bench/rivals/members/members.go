@@ -17,7 +17,7 @@ type Members []string
 // Main is the main function of a node. It parses the options, calls run, and exits with 1 if run returns an error.
 func Main(run func(id uint64, dir string, all Members) error) {
 	id := flag.Uint64("id", 0, "the `ID` of this node, at least 1")
-	dir := flag.String("dir", "", "the `folder` for its log")
+	dir := flag.String("dir", "", "the `directory` for its log")
 	list := flag.String("members", "", "the `addresses` of all nodes in the order of their ids, separated by commas")
 	flag.Parse()
 	if err := run(*id, *dir, strings.Split(*list, ",")); err != nil {
