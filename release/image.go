@@ -27,9 +27,9 @@ const (
 func (r *release) writeImage(file string, p platform) error {
 	var content bytes.Buffer
 	t := newTree(&content, r.time)
-	// Where the archive lacks a folder, Docker 20.10 creates one that only root can enter.
-	for _, folder := range []string{"usr", "usr/local", "usr/local/bin", "licenses", "var", "var/lib"} {
-		t.addFolder(folder, 0)
+	// Where the archive lacks a directory, Docker 20.10 creates one that only root can enter.
+	for _, dir := range []string{"usr", "usr/local", "usr/local/bin", "licenses", "var", "var/lib"} {
+		t.addDir(dir, 0)
 	}
 	t.add(filepath.Join(p.tree, "bin"), "usr/local/bin")
 	for _, name := range licences.Files {
@@ -37,7 +37,7 @@ func (r *release) writeImage(file string, p platform) error {
 	}
 	// For a volume, for the built-in configuration, and for Kafka's default of log.dirs.
 	for _, dir := range []string{"var/lib/kafka", "data", "tmp"} {
-		t.addFolder(dir, imageUser)
+		t.addDir(dir, imageUser)
 	}
 	if err := t.close(); err != nil {
 		return err

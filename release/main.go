@@ -33,7 +33,7 @@ type release struct {
 	version string // a semantic version without v
 	time    time.Time
 	tags    string // the build tags of the programs
-	work    string // a temporary folder
+	work    string // a temporary directory
 }
 
 // platform is a platform whose programs are installed in tree, as below /usr/local.
@@ -59,7 +59,7 @@ func run(tags string) error {
 	} {
 		os.Setenv(name, value)
 	}
-	answer, err := output("git", "describe", "--tags", "--always", "--dirty", "--abbrev=12", "--match=v[0-9]*")
+	description, err := output("git", "describe", "--tags", "--always", "--dirty", "--abbrev=12", "--match=v[0-9]*")
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func run(tags string) error {
 	if err := os.Mkdir(out, 0o755); err != nil {
 		return err
 	}
-	r := &release{version: version(answer, commits), time: time.Unix(seconds, 0).UTC(), tags: tags, work: work}
+	r := &release{version: version(description, commits), time: time.Unix(seconds, 0).UTC(), tags: tags, work: work}
 	log.Print("kstorage ", r.version)
 	if err := r.make("build", "BIN="+r.host()); err != nil {
 		return err
@@ -102,12 +102,12 @@ func run(tags string) error {
 
 var described = regexp.MustCompile(`^(?:v(.+?)(?:-(\d+)-g([0-9a-f]{12,}))?|([0-9a-f]{12,}))(-dirty)?$`)
 
-// version returns the semantic version for an answer of git describe. What follows + tells builds between releases
-// apart. It begins with the number of commits, by which apt and dnf see which build is newer.
-func version(answer, commits string) string {
-	m := described.FindStringSubmatch(answer)
+// version returns the semantic version for the output of git describe. The part after + distinguishes builds between
+// releases. It begins with the number of commits, by which apt and dnf see which build is newer.
+func version(description, commits string) string {
+	m := described.FindStringSubmatch(description)
 	if m == nil {
-		return answer
+		return description
 	}
 	base, build := m[1], ""
 	switch {
@@ -123,7 +123,7 @@ func version(answer, commits string) string {
 	return base + "+" + build[1:]
 }
 
-// host is the folder with programs that run on this machine. They print the completions.
+// host is the directory with programs that run on this machine. They print the completions.
 func (r *release) host() string { return filepath.Join(r.work, "host") }
 
 func (r *release) make(args ...string) error {
@@ -178,7 +178,7 @@ func (r *release) platform(p platform) error {
 	return r.writePackages(filepath.Join(out, name), p)
 }
 
-func (r *release) writeArchive(file, folder string, p platform) error {
+func (r *release) writeArchive(file, name string, p platform) error {
 	f, err := os.Create(file)
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (r *release) writeArchive(file, folder string, p platform) error {
 		return err
 	}
 	t := newTree(z, r.time)
-	t.add(p.tree, folder)
+	t.add(p.tree, name)
 	if err := t.close(); err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@ package main
 import "testing"
 
 func TestVersion(t *testing.T) {
-	for answer, want := range map[string]string{
+	for description, want := range map[string]string{
 		"v1.2.3":                       "1.2.3",
 		"v1.2.3-dirty":                 "1.2.3+dirty",
 		"v1.2.3-rc.1":                  "1.2.3-rc.1",
@@ -12,8 +12,8 @@ func TestVersion(t *testing.T) {
 		"0123456789ab":                 "0.0.0+905.g0123456789ab", // no release yet
 		"0123456789ab-dirty":           "0.0.0+905.g0123456789ab.dirty",
 	} {
-		if got := version(answer, "905"); got != want {
-			t.Errorf("%s: %s, want %s", answer, got, want)
+		if got := version(description, "905"); got != want {
+			t.Errorf("%s: %s, want %s", description, got, want)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func (r *release) writePackages(name string, p platform) error {
 	if err := r.writePackage("rpm", name, p); err != nil {
 		return err
 	}
-	// The zsh of Debian looks for the functions of packages in another folder.
+	// The zsh of Debian looks for the functions of packages in another directory.
 	zsh := filepath.Join(p.tree, zshFunctions)
 	if err := os.Rename(zsh, filepath.Join(filepath.Dir(zsh), "vendor-completions")); err != nil {
 		return err

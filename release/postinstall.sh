@@ -8,7 +8,7 @@ if ! getent passwd kafka >/dev/null; then
   useradd --system --gid kafka --home-dir /var/lib/kafka --no-create-home --shell /usr/sbin/nologin kafka
 fi
 
-# Another package of Kafka may already own this folder.
+# Another package of Kafka may already own this directory.
 [ -d /var/lib/kafka ] || install -d -o kafka -g kafka /var/lib/kafka
 
 if [ -d /run/systemd/system ]; then

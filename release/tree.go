@@ -14,13 +14,13 @@ import (
 type tree struct {
 	w    *tar.Writer
 	time time.Time
-	err  error
+	err  error // the first error; later additions do nothing
 }
 
 func newTree(w io.Writer, t time.Time) *tree { return &tree{w: tar.NewWriter(w), time: t} }
 
-// add adds the files below dir, with name in place of dir. It adds no folders, so that unpacking the archive into an
-// existing one, such as /usr/local, does not change their owners and modes.
+// add adds the files below dir, with name in place of dir. It adds no directories, so that unpacking the archive into
+// an existing one, such as /usr/local, does not change their owners and modes.
 func (t *tree) add(dir, name string) {
 	if t.err != nil {
 		return
@@ -54,8 +54,8 @@ func (t *tree) add(dir, name string) {
 	})
 }
 
-// addFolder adds an empty folder that belongs to the user and the group with the number owner.
-func (t *tree) addFolder(name string, owner int) {
+// addDir adds an empty directory that belongs to the user and the group with the number owner.
+func (t *tree) addDir(name string, owner int) {
 	if t.err == nil {
 		t.err = t.w.WriteHeader(&tar.Header{
 			Typeflag: tar.TypeDir, Name: name + "/", Mode: 0o755, ModTime: t.time, Uid: owner, Gid: owner,

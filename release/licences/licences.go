@@ -16,8 +16,8 @@ import (
 // Files are the files that Write writes.
 var Files = []string{"LICENSE", "THIRD-PARTY-NOTICES"}
 
-// Write writes our own licence and those of others into dir, for programs with the build tags. The current folder is
-// that of the repository.
+// Write writes our own licence and those of others into dir, for programs with the build tags. The working directory
+// must be the root of the repository.
 func Write(dir, tags string) error {
 	notices, err := notices(tags)
 	if err != nil {
@@ -38,15 +38,15 @@ func Write(dir, tags string) error {
 
 var licence = regexp.MustCompile(`(?i)^(licen[cs]e|copying|copyright|notice|patents)([.-].*)?$`)
 
-// notices returns the licences of others. Some packages have a licence of their own, so it looks into the folder of
+// notices returns the licences of others. Some packages have a licence of their own, so it looks into the directory of
 // each package and into those above, up to the root of the module.
 func notices(tags string) (string, error) {
-	// Not .Root: for packages that Go has from a module that is also required here, it is the folder of that module.
-	goRoot, err := ask("env", "GOROOT")
+	// Not .Root: for packages that Go has from a module that is also required here, it is that module's directory.
+	goRoot, err := goOutput("env", "GOROOT")
 	if err != nil {
 		return "", err
 	}
-	packages, err := ask("list", "-deps", "-tags", tags, "-f",
+	packages, err := goOutput("list", "-deps", "-tags", tags, "-f",
 		`{{if .Standard}}{{.Dir}}|`+goRoot+`|Go{{else if not .Module.Main}}`+
 			`{{.Dir}}|{{.Module.Dir}}|{{.Module.Path}} {{.Module.Version}}{{end}}`, "./cmd/...")
 	if err != nil {
@@ -87,8 +87,8 @@ func notices(tags string) (string, error) {
 	return b.String(), nil
 }
 
-// ask returns what the go command prints.
-func ask(args ...string) (string, error) {
+// goOutput returns what the go command prints.
+func goOutput(args ...string) (string, error) {
 	cmd := exec.Command("go", args...)
 	cmd.Stderr = os.Stderr
 	text, err := cmd.Output()
