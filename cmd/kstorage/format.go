@@ -79,6 +79,9 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 					"`SNAPSHOT` of another one, a backup or a .checkpoint file. Format each of the first controllers with it."},
 			&urfave.StringFlag{Name: "kafka-version", Category: own,
 				Usage: "Write files for an older Apache Kafka server of this `VERSION`, such as 4.0.1. The oldest is 3.9."},
+			&urfave.StringFlag{Name: writeConfig, Category: own,
+				Usage: "After formatting, or if there is nothing to format, write the settings of --config, --config-from-env " +
+					"and --override to this `FILE` for Kafka. Only its owner can read it."},
 			&urfave.BoolFlag{Name: "dry-run", Category: own,
 				Usage: "Check everything and print what would be done, but change nothing."},
 		},
@@ -101,11 +104,23 @@ func (s *session) format(ctx *urfave.Context) error {
 	if s.ForKafka() && !ctx.IsSet("cluster-id") && !ctx.Bool(fromQuorum) && !ctx.Bool("auto") {
 		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", fromQuorum)
 	}
-	options, conf, err := s.formatOptions(ctx)
+	in, err := s.configInput(ctx, "config")
+	if err != nil {
+		return err
+	}
+	conf, err := s.parseConfig(in)
+	if err != nil {
+		return err
+	}
+	options, err := s.formatOptions(ctx, in)
+	if err != nil {
+		return err
+	}
+	saveConfig, err := s.configWriter(ctx, in, conf)
 	switch {
 	case err != nil:
 	case ctx.Bool("auto"):
-		return s.formatAuto(ctx, conf, options)
+		return s.formatAuto(ctx, conf, options, saveConfig)
 	case ctx.Bool(fromQuorum):
 		identify := func(limit time.Duration) (client.Identity, error) { return s.identify(ctx, conf, limit) }
 		options, err = autoformat.FromQuorum(conf, options, s.From[fromQuorum], identify)
@@ -133,6 +148,9 @@ func (s *session) format(ctx *urfave.Context) error {
 		if err != nil {
 			return s.explain(err)
 		}
+	}
+	if err := saveConfig(); err != nil {
+		return err
 	}
 	source, n := "", notice(plan, options)
 	if options.ClusterID != nil && !s.Typed("cluster-id") && len(plan.Format) > 0 {
@@ -167,11 +185,11 @@ func (s *session) printFormatted(plan *format.Plan, notes string, document forma
 	return err
 }
 
-// formatOptions reads the configuration and the options of the command.
-func (s *session) formatOptions(ctx *urfave.Context) (format.Options, *config.Config, error) {
-	o, conf, err := s.nodeOptions(ctx)
+// formatOptions combines the node's configuration with the options of the command.
+func (s *session) formatOptions(ctx *urfave.Context, in config.Input) (format.Options, error) {
+	o, err := s.parseOptions(in)
 	if err != nil {
-		return o, nil, err
+		return o, err
 	}
 	o.ClusterIDFrom = s.From["cluster-id"]
 	o.IgnoreFormatted = ctx.Bool("ignore-formatted")
@@ -187,7 +205,7 @@ func (s *session) formatOptions(ctx *urfave.Context) (format.Options, *config.Co
 		o.InitialControllers = &list
 	}
 	err = s.readChoices(ctx, &o)
-	return o, conf, err
+	return o, err
 }
 
 // readChoices reads the options that describe a new cluster and its servers.

@@ -12,8 +12,10 @@ import (
 	"kstorage/internal/problem"
 )
 
-// formatAuto is format --auto.
-func (s *session) formatAuto(ctx *urfave.Context, conf *config.Config, options format.Options) error {
+// formatAuto is format --auto. It calls saveConfig when the node is formatted.
+func (s *session) formatAuto(
+	ctx *urfave.Context, conf *config.Config, options format.Options, saveConfig func() error,
+) error {
 	timeout, err := s.formatTimeout(ctx)
 	if err != nil {
 		return err
@@ -30,6 +32,9 @@ func (s *session) formatAuto(ctx *urfave.Context, conf *config.Config, options f
 	}
 	for _, w := range append(r.Plan.Warnings, r.Warnings...) {
 		s.Warn(w)
+	}
+	if err := saveConfig(); err != nil {
+		return err
 	}
 	if r.Outcome == autoformat.Bootstrapped {
 		r.Notes = append(r.Notes, notice(r.Plan, options))

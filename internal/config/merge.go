@@ -1,0 +1,55 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"unicode/utf16"
+
+	"kstorage/internal/config/javaprops"
+	"kstorage/internal/textfile"
+)
+
+// Merge returns a server.properties with the settings of the file, the variables and the overrides. c is what Parse
+// has returned for in. The text is ASCII and includes passwords, which c no longer has. References to config providers
+// stay references, so that their secrets are not copied.
+func Merge(in Input, c *Config) ([]byte, error) {
+	text, _, decodeErr := textfile.Decode(in.Content)
+	lines, parseErr := javaprops.Parse(text)
+	variables, variablesErr := variableProperties(in.Variables, secretsDir)
+	l := newLoader(in, nil)
+	for _, line := range lines {
+		l.add(property{Property: line})
+	}
+	for _, p := range variables {
+		l.add(p)
+	}
+	if err := cmp.Or(decodeErr, parseErr, variablesErr, l.addOverrides(in.Overrides)); err != nil {
+		return nil, err
+	}
+	out := []byte("# kstorage format --write-config generates this file. Do not edit it.\n")
+	for _, p := range l.properties {
+		if c.Has(p.Key) { // Parse may have ignored the line after a byte order mark
+			out = append(appendEscaped(out, p.Key, true), '=')
+			out = append(appendEscaped(out, p.Value, false), '\n')
+		}
+	}
+	return out, nil
+}
+
+// appendEscaped appends a key or a value in the ASCII form that java.util.Properties reads back unchanged.
+func appendEscaped(dst []byte, text string, isKey bool) []byte {
+	for i, c := range utf16.Encode([]rune(text)) {
+		switch {
+		case c == '\n':
+			dst = append(dst, `\n`...)
+		case c < ' ' || c > '~':
+			dst = fmt.Appendf(dst, `\u%04x`, c)
+		case c == '\\', c == ' ' && i == 0, isKey && slices.Contains([]byte(" =:#!"), byte(c)):
+			dst = append(dst, '\\', byte(c))
+		default:
+			dst = append(dst, byte(c))
+		}
+	}
+	return dst
+}
