@@ -68,20 +68,6 @@ func (s *session) parseConfig(in config.Input) (*config.Config, error) {
 	return conf, nil
 }
 
-// nodeOptions is like config, and also returns the configuration as package format needs it.
-func (s *session) nodeOptions(ctx *urfave.Context) (format.Options, *config.Config, error) {
-	in, err := s.configInput(ctx, "config")
-	if err != nil {
-		return format.Options{}, nil, err
-	}
-	conf, err := s.parseConfig(in)
-	if err != nil {
-		return format.Options{}, nil, err
-	}
-	o, err := s.parseOptions(in)
-	return o, conf, err
-}
-
 // parseOptions omits the warnings, which parseConfig prints.
 func (s *session) parseOptions(in config.Input) (format.Options, error) {
 	o, err := format.ParseOptions(format.Input(in))
