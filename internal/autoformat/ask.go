@@ -150,7 +150,7 @@ func explain(address string, err error) *problem.Problem {
 	const fixSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener"
 	p := &problem.Problem{What: address, Err: err}
 	refused, isRefusal := errors.AsType[refusal](err)
-	login, isLogin := errors.AsType[*wire.LoginError](err)
+	auth, isAuth := errors.AsType[*wire.LoginError](err)
 	switch {
 	case isRefusal && refused.code == kerr.ClusterAuthorizationFailed.Code:
 		p.Where = refused.Error()
@@ -172,9 +172,9 @@ func explain(address string, err error) *problem.Problem {
 		p.Where = "refuses connections"
 	case errors.Is(err, context.DeadlineExceeded):
 		p.Where = "does not respond"
-	case isLogin && (login.Code != 0 || !errors.As(err, new(*net.OpError))):
-		p.Where, p.Fix = "fails with "+login.Error(), fixSecurity
-	case isLogin, errors.Is(err, wire.ErrHandshake):
+	case isAuth && (auth.Code != 0 || !errors.As(err, new(*net.OpError))):
+		p.Where, p.Fix = "fails with "+auth.Error(), fixSecurity
+	case isAuth, errors.Is(err, wire.ErrHandshake):
 		p.Where, p.Fix = "closes the connection", fixSecurity
 	case errors.Is(err, wire.ErrDisconnected):
 		p.Where = "cannot be reached"

@@ -92,31 +92,31 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err := n.dirs.checkEmpty(n.required != ""); err != nil {
 		return Result{}, err
 	}
-	trace := n.dirs.trace(state.Proposal != nil && !state.Formatted)
-	if state.Formatted || trace != "" || n.required != "" && n.required != state.ClusterID() {
+	oldClusterFile := n.dirs.oldClusterFile(state.Proposal != nil && !state.Formatted)
+	if state.Formatted || oldClusterFile != "" || n.required != "" && n.required != state.ClusterID() {
 		state = rendezvous.State{} // its directory id may have voted, or its proposal is another cluster
 	}
-	n.joinOnly = n.whyJoinOnly(trace)
-	settings, err := n.rehearse()
+	n.joinOnly = n.whyJoinOnly(oldClusterFile)
+	settings, err := n.checkPlan()
 	if err != nil {
 		return Result{}, err
 	}
 	if !n.bootstraps() && len(n.peers()) == 0 {
-		return Result{}, n.nobodyToJoin()
+		return Result{}, n.noPeersError()
 	}
-	return n.meet(ctx, settings, state, Result{})
+	return n.runRendezvous(ctx, settings, state, Result{})
 }
 
 func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && !n.lostData }
 
-func (n *node) whyJoinOnly(trace string) string {
+func (n *node) whyJoinOnly(oldClusterFile string) string {
 	switch {
 	case !n.Config.IsController:
 		return ""
 	case n.Format.ClusterID != nil:
 		return n.Format.ClusterIDFrom + " gives a cluster id, and an old id must never get an empty log"
-	case trace != "":
-		return trace + " shows that it has been part of a cluster"
+	case oldClusterFile != "":
+		return oldClusterFile + " shows that it has been part of a cluster"
 	case n.self == "":
 		return "controller.quorum.bootstrap.servers does not have its advertised address " + n.advertised() + " exactly once"
 	}
@@ -137,7 +137,7 @@ func (n *node) peers() []string {
 	return slices.DeleteFunc(slices.Clone(n.voters), func(address string) bool { return address == n.self })
 }
 
-func (n *node) nobodyToJoin() error {
+func (n *node) noPeersError() error {
 	return &problem.Problem{
 		What:  fmt.Sprintf("node %d can only join a cluster, but it knows no other controller", n.Config.NodeID),
 		Where: n.joinOnly,
@@ -147,10 +147,10 @@ func (n *node) nobodyToJoin() error {
 	}
 }
 
-// rehearse reports what would stop the formatting, before any peer relies on this node. It returns the settings that
+// checkPlan reports what would stop the formatting, before any peer relies on this node. It returns the settings that
 // the initial voters must share.
-func (n *node) rehearse() (rendezvous.Settings, error) {
-	o := n.joining(cmp.Or(n.required, kafkaid.String(uuid.UUID{1})))
+func (n *node) checkPlan() (rendezvous.Settings, error) {
+	o := n.joinOptions(cmp.Or(n.required, kafkaid.String(uuid.UUID{1})))
 	if !n.bootstraps() {
 		o.Release, o.Features = 0, nil
 	}
@@ -187,8 +187,8 @@ func (n *node) rehearse() (rendezvous.Settings, error) {
 	return settings, nil
 }
 
-// joining returns the options for a node without a vote of its own.
-func (n *node) joining(clusterID string) format.Options {
+// joinOptions returns the options for a node without a vote of its own.
+func (n *node) joinOptions(clusterID string) format.Options {
 	o := n.Format
 	o.ClusterID, o.NoInitialControllers = &clusterID, o.Controller
 	o.IgnoreFormatted = len(n.dirs.In(metaprops.Formatted)) > 0
@@ -219,24 +219,24 @@ func (n *node) complete(ctx context.Context, state rendezvous.State) (Result, er
 	if err := n.store.markFormatted(); err != nil {
 		return Result{}, err
 	}
-	return n.meet(ctx, nil, state, result)
+	return n.runRendezvous(ctx, nil, state, result)
 }
 
-// completing returns the options for the empty data directories of a formatted node.
-func (n *node) completing() format.Options {
+// addOptions returns the options for the empty data directories of a formatted node.
+func (n *node) addOptions() format.Options {
 	o := n.Format
 	o.IgnoreFormatted, o.NoInitialControllers, o.Scram = true, o.Controller, nil
 	return o
 }
 
 func (n *node) addDirectories() (Result, error) {
-	plan, err := n.apply(n.completing())
+	plan, err := n.apply(n.addOptions())
 	return Result{Outcome: Nothing, Plan: plan}, err
 }
 
 // bootstrap formats the node as an initial voter.
 func (n *node) bootstrap(state rendezvous.State) (Result, error) {
-	o := n.joining(state.ClusterID())
+	o := n.joinOptions(state.ClusterID())
 	o.NoInitialControllers = false
 	var list, ids []string
 	for _, v := range state.Proposal {

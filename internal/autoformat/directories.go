@@ -84,9 +84,9 @@ func (d directories) refusePartitions() error {
 	return nil
 }
 
-// trace returns a path that an earlier cluster has left, or "". If the node has proposed a cluster, the first metadata
+// oldClusterFile returns a path that an earlier cluster has left, or "". If the node has proposed a cluster, the first metadata
 // is that of its own interrupted run. format.New refuses a log that was in use.
-func (d directories) trace(proposed bool) string {
+func (d directories) oldClusterFile(proposed bool) string {
 	for _, dir := range d.Dirs {
 		if dir.State == metaprops.Formatted {
 			return dir.File()

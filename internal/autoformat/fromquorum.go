@@ -59,7 +59,7 @@ func FromQuorum(conf *config.Config, o format.Options, option string, identify I
 
 // joinAt is atLevel with a warning about the options that it drops.
 func joinAt(o format.Options, level features.MetadataVersion) (format.Options, error) {
-	if text := overruled(o, level); text != "" {
+	if text := ignoredOptions(o, level); text != "" {
 		o.Warnings = append(o.Warnings, "the node ignores "+text)
 	}
 	return atLevel(o, level)

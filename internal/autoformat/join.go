@@ -18,7 +18,7 @@ import (
 )
 
 // inspect reads the metadata of a cluster with a leader. It returns what the node must wait for before it joins.
-func (m *meeting) inspect(ctx context.Context, r report) (*backup.Backup, *problem.Problem) {
+func (m *host) inspect(ctx context.Context, r report) (*backup.Backup, *problem.Problem) {
 	leader := m.connect(r.leader)
 	defer leader.Close()
 	var obstacle *problem.Problem
@@ -46,7 +46,7 @@ func (m *meeting) inspect(ctx context.Context, r report) (*backup.Backup, *probl
 
 // manualOptions returns the options of format with which the node joins without the guards.
 func (n *node) manualOptions(cluster *backup.Backup) string {
-	o, _ := atLevel(n.joining(cluster.Header.ClusterID), cluster.Image.MetadataVersion())
+	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), cluster.Image.MetadataVersion())
 	text := "--cluster-id " + cluster.Header.ClusterID
 	if o.Controller {
 		text += " --no-initial-controllers"
@@ -63,7 +63,7 @@ func (n *node) manualOptions(cluster *backup.Backup) string {
 // join formats the node with the id of a cluster that the controller at address has reported.
 func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	id, level := cluster.Header.ClusterID, cluster.Image.MetadataVersion()
-	o := n.joining(id)
+	o := n.joinOptions(id)
 	if n.Format.ClusterID == nil {
 		o.ClusterIDFrom = "the controller at " + address
 	}
@@ -80,7 +80,7 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	if n.Format.ClusterID != nil {
 		r.Notes = append(r.Notes, "With a given cluster id, --auto only joins.")
 	}
-	if text := overruled(n.Format, level); text != "" {
+	if text := ignoredOptions(n.Format, level); text != "" {
 		r.Notes = append(r.Notes, "The node ignores "+text+".") // all nodes run the same line, also after an upgrade
 	}
 	if level.SupportsClusterID() && !n.Kstorage {
@@ -149,8 +149,8 @@ func atLevel(o format.Options, level features.MetadataVersion) (format.Options, 
 	return o, nil
 }
 
-// overruled names the options that atLevel drops, with the reason, or returns "".
-func overruled(o format.Options, level features.MetadataVersion) string {
+// ignoredOptions names the options that atLevel drops, with the reason, or returns "".
+func ignoredOptions(o format.Options, level features.MetadataVersion) string {
 	var names []string
 	if o.Release != 0 && o.Release != level {
 		names = append(names, "--release-version")

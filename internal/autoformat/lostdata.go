@@ -37,7 +37,7 @@ func (d directories) lostReplicas(broker int32) bool {
 
 // replaceData formats the empty data directories of a broker that has lost replicas, once it could lead none of them.
 func (n *node) replaceData(ctx context.Context) (Result, error) {
-	plan, err := format.New(n.completing())
+	plan, err := format.New(n.addOptions())
 	if err != nil {
 		return Result{}, err
 	}
@@ -49,7 +49,7 @@ func (n *node) replaceData(ctx context.Context) (Result, error) {
 			Fix:   fixLostData,
 		}
 	}
-	return n.meet(ctx, nil, rendezvous.State{}, Result{})
+	return n.runRendezvous(ctx, nil, rendezvous.State{}, Result{})
 }
 
 // fixLostData is for a broker with lost replicas that finds no quorum.

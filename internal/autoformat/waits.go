@@ -19,7 +19,7 @@ func (n *node) fixNoLeader() string {
 }
 
 // waitsFor says what the node waits for, as Options.Waits needs it.
-func (m *meeting) waitsFor(step rendezvous.Step) *problem.Problem {
+func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	if step.Action == rendezvous.Join && m.obstacle != nil {
 		return m.obstacle
 	}

@@ -122,7 +122,7 @@ func (l *loader) limits() {
 	if buffer, threads := "log.cleaner.dedupe.buffer.size", "log.cleaner.threads"; l.usable(buffer, threads) {
 		const mebibyte = 1 << 20
 		if n := l.number(threads); n == 0 || l.number(buffer)/n <= mebibyte {
-			l.fail(l.set(buffer, threads),
+			l.fail(l.firstSet(buffer, threads),
 				fmt.Sprintf("%s is not more than 1 MiB for each of %s", l.describe(buffer), l.describe(threads)),
 				"use at least one thread, and more than 1048576 bytes for each")
 		}
@@ -208,8 +208,8 @@ func (l *loader) groups() {
 	if key := "group.coordinator.rebalance.protocols"; l.usable(key) && !slices.Contains(l.List(key), "classic") {
 		l.fail(key, "the classic protocol cannot be disabled", "add classic, or remove the line")
 	}
-	if key := "group.streams.rack.aware.assignment.tags"; l.usable(key) && l.values[key].doubled != nil {
-		l.fail(key, fmt.Sprintf("%q is listed twice", l.values[key].doubled[0]), "remove one of them")
+	if key := "group.streams.rack.aware.assignment.tags"; l.usable(key) && l.values[key].duplicates != nil {
+		l.fail(key, fmt.Sprintf("%q is listed twice", l.values[key].duplicates[0]), "remove one of them")
 	}
 }
 
@@ -248,7 +248,7 @@ func (l *loader) less(low, high string) {
 // failPair reports that high does not exceed low as it should, as a problem of the one that the file sets.
 func (l *loader) failPair(low, high, relation string) {
 	what := fmt.Sprintf("%s is %s %s", l.describe(high), relation, l.describe(low))
-	l.fail(l.set(high, low), what, fmt.Sprintf("raise %s or lower %s", high, low))
+	l.fail(l.firstSet(high, low), what, fmt.Sprintf("raise %s or lower %s", high, low))
 }
 
 func (l *loader) describe(key string) string {
@@ -263,8 +263,8 @@ func (l *loader) shown(key string) string {
 	return strconv.FormatInt(l.number(key), 10)
 }
 
-// set returns the first of keys that the file sets, else the first: this is the one to change.
-func (l *loader) set(keys ...string) string {
+// firstSet returns the first of keys that the file sets, else the first: this is the one to change.
+func (l *loader) firstSet(keys ...string) string {
 	for _, key := range keys {
 		if l.Has(key) {
 			return key

@@ -194,7 +194,7 @@ func (l *loader) parseValues() {
 				fix = "set a variable such as " + variableOfKey(s.name) + "=" + examples[s.name]
 			}
 			for _, p := range l.properties {
-				if meant(p.Key) == s.name {
+				if intendedSetting(p.Key) == s.name {
 					fix = fmt.Sprintf("correct %s (%s)", p.Key, l.place(p.Line))
 				}
 			}

@@ -88,8 +88,8 @@ func (n Node) lookup(name string, source Source) (text string, ok bool) {
 	return s.fallback, true
 }
 
-// families are settings of servers with several names, the one that counts first.
-var families = [...][]string{
+// synonymGroups are settings of servers with several names, the one that counts first.
+var synonymGroups = [...][]string{
 	{"log.roll.ms", "log.roll.hours"},
 	{"log.roll.jitter.ms", "log.roll.jitter.hours"},
 	{"log.retention.ms", "log.retention.minutes", "log.retention.hours"},
@@ -98,7 +98,7 @@ var families = [...][]string{
 
 // namesOf returns the names under which a file or the metadata may have a setting.
 func namesOf(name string) []string {
-	for _, names := range families {
+	for _, names := range synonymGroups {
 		if slices.Contains(names, name) && name != "log.flush.scheduler.interval.ms" { // it is a setting of its own too
 			return names
 		}
@@ -178,13 +178,13 @@ func (n Node) inherited(k *key) (text string, source Source) {
 		if s.Source == FromDefault && k.fallback != null {
 			break // it is the same
 		}
-		return n.adopt(k, s), s.Source
+		return n.fromServer(k, s), s.Source
 	}
 	return k.fallback, FromDefault
 }
 
-// adopt returns the value of k that follows from a setting of servers.
-func (n Node) adopt(k *key, s Synonym) string {
+// fromServer returns the value of k that follows from a setting of servers.
+func (n Node) fromServer(k *key, s Synonym) string {
 	unit := int64(0)
 	switch {
 	case k.name == "streams.assignor.name": // the first of the assignors

@@ -254,8 +254,8 @@ func join[T any](list []T, text func(T) string) string {
 	return strings.Join(texts, "|")
 }
 
-// TestWordsOfKafka has clients be told the same of a value as by Kafka.
-func TestWordsOfKafka(t *testing.T) {
+// TestKafkaMessages has clients be told the same of a value as by Kafka.
+func TestKafkaMessages(t *testing.T) {
 	for _, c := range kafkaCases[kafkaCase](t, "values.jsonl") {
 		ofValue := strings.Contains(c.Refused, " for configuration "+c.Key+": ") ||
 			strings.Contains(c.Refused, "Configuration '"+c.Key+"' ")

@@ -44,12 +44,12 @@ const (
 
 // value is the value of a setting. Its kind says which field has it.
 type value struct {
-	null    bool
-	text    string   // string and class; a password is not kept
-	number  int64    // int, long, short, and boolean (0 or 1)
-	double  float64  // double
-	list    []string // list, without duplicates
-	doubled []string // the entries of a list that had duplicates
+	null       bool
+	text       string   // string and class; a password is not kept
+	number     int64    // int, long, short, and boolean (0 or 1)
+	double     float64  // double
+	list       []string // list, without duplicates
+	duplicates []string // the entries of a list that had duplicates
 }
 
 // findSetting returns the setting with this name.
@@ -245,8 +245,8 @@ func (s *setting) checkList(rule string, nonEmpty bool, v *value) *refusal {
 		switch {
 		case !slices.Contains(v.list, entry):
 			v.list = append(v.list, entry)
-		case !slices.Contains(v.doubled, entry):
-			v.doubled = append(v.doubled, entry)
+		case !slices.Contains(v.duplicates, entry):
+			v.duplicates = append(v.duplicates, entry)
 		}
 	}
 	return nil
@@ -261,21 +261,21 @@ func (s *setting) checkRange(rule, text string, n float64) *refusal {
 	if exception != "" && text == exception {
 		return nil
 	}
-	least, most, _ := strings.Cut(strings.Trim(span, "[]"), ",...")
-	most = strings.TrimPrefix(most, ",")
-	low, _ := strconv.ParseFloat(least, 64)
-	high, err := strconv.ParseFloat(most, 64)
+	minimum, maximum, _ := strings.Cut(strings.Trim(span, "[]"), ",...")
+	maximum = strings.TrimPrefix(maximum, ",")
+	low, _ := strconv.ParseFloat(minimum, 64)
+	high, err := strconv.ParseFloat(maximum, 64)
 	var reason, wrong string
 	switch {
 	case n < low:
-		reason, wrong = "Value must be at least "+least, "less than the minimum of "+least
+		reason, wrong = "Value must be at least "+minimum, "less than the minimum of "+minimum
 	case n > high && err == nil: // without a maximum there is an error
-		reason, wrong = "Value must be no more than "+most, "more than the maximum of "+most
+		reason, wrong = "Value must be no more than "+maximum, "more than the maximum of "+maximum
 	default:
 		return nil
 	}
 	if exception != "" {
-		reason = fmt.Sprintf("Value must be between %s and %s or equal to %s", least, most, exception)
+		reason = fmt.Sprintf("Value must be between %s and %s or equal to %s", minimum, maximum, exception)
 	}
 	return s.refuse(text, reason, text+" is "+wrong, "the range is "+rule)
 }

@@ -11,9 +11,9 @@ import (
 	"kstorage/internal/problem"
 )
 
-// meant returns the setting of which key is a misspelling, "" if it is none. Keys that Kafka does not define are
+// intendedSetting returns the setting of which key is a misspelling, "" if it is none. Keys that Kafka does not define are
 // otherwise accepted, because plugins may read them.
-func meant(key string) string {
+func intendedSetting(key string) string {
 	if _, known := findSetting(key); known {
 		return ""
 	}
@@ -35,16 +35,16 @@ func (l *loader) warn() {
 		l.warnOfNesting()
 	}
 	for _, p := range l.properties {
-		if name := meant(p.Key); name != "" {
+		if name := intendedSetting(p.Key); name != "" {
 			l.warning(p.Key, "Kafka has no such setting; did you mean "+name+"?")
 		}
-		if doubled := l.values[p.Key].doubled; doubled != nil {
-			l.warning(p.Key, fmt.Sprintf("%q is listed more than once", doubled))
+		if duplicates := l.values[p.Key].duplicates; duplicates != nil {
+			l.warning(p.Key, fmt.Sprintf("%q is listed more than once", duplicates))
 		}
 	}
 	const heartbeat, session = "broker.heartbeat.interval.ms", "broker.session.timeout.ms"
 	if l.number(heartbeat)*2 > l.number(session) {
-		l.warning(l.set(heartbeat, session), fmt.Sprintf("%s is more than half of %s: one late heartbeat fences the broker",
+		l.warning(l.firstSet(heartbeat, session), fmt.Sprintf("%s is more than half of %s: one late heartbeat fences the broker",
 			l.describe(heartbeat), l.describe(session)))
 	}
 }

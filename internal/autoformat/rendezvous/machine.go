@@ -57,8 +57,8 @@ type Machine struct {
 	formatted map[string]bool     // the peers that are known to have clusterID
 	released  map[string]bool     // the peers that need no more responses
 
-	disagreement            Disagreement
-	joinAt, failAt, leaveAt time.Time // zero: not set
+	disagreement             Disagreement
+	joinAt, failAt, finishAt time.Time // zero: not set
 }
 
 // New returns a Machine. A node that has stored nothing passes the zero State.
@@ -224,10 +224,10 @@ func (m *Machine) linger(now time.Time) Step {
 	if 2*(len(m.formatted)+1) > len(m.cfg.Peers)+1 {
 		limit = now.Add(shortLinger)
 	}
-	if m.leaveAt.IsZero() || limit.Before(m.leaveAt) {
-		m.leaveAt = limit
+	if m.finishAt.IsZero() || limit.Before(m.finishAt) {
+		m.finishAt = limit
 	}
-	if len(m.released) == len(m.cfg.Peers) || !now.Before(m.leaveAt) {
+	if len(m.released) == len(m.cfg.Peers) || !now.Before(m.finishAt) {
 		return Step{Action: Finish}
 	}
 	return Step{}

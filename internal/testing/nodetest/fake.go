@@ -83,7 +83,7 @@ func (n *Fake) serve(conn net.Conn) {
 		conn = tls.Server(conn, n.TLS)
 	}
 	r := bufio.NewReader(conn)
-	state := loginState{login: n.Login}
+	state := saslState{user: n.Login}
 	for {
 		frame, err := wire.ReadFrame(r, 1<<20, nil)
 		if err != nil {
@@ -99,15 +99,15 @@ func (n *Fake) serve(conn net.Conn) {
 			n.instances[h.ClientInstanceID] = true
 		}
 		n.mu.Unlock()
-		answer, mine := state.answer(q)
-		if !mine {
-			answer = n.Answer(q)
+		response, handled := state.respond(q)
+		if !handled {
+			response = n.Answer(q)
 		}
-		if answer == nil {
+		if response == nil {
 			return
 		}
-		answer.SetVersion(q.GetVersion())
-		if _, err := conn.Write(wire.AppendResponse(nil, answer, h.CorrelationID)); err != nil {
+		response.SetVersion(q.GetVersion())
+		if _, err := conn.Write(wire.AppendResponse(nil, response, h.CorrelationID)); err != nil {
 			return
 		}
 	}

@@ -19,12 +19,12 @@ import (
 const (
 	// The pause between two requests to an address doubles from minPause to maxPause. A peer's news ends it.
 	minPause, maxPause = 10 * time.Millisecond, 500 * time.Millisecond
-	// quiet is the time before the first report of a wait, and between two reports.
-	quiet = time.Second
+	// reportInterval is the time before the first report of a wait, and between two reports.
+	reportInterval = time.Second
 )
 
-// meeting hosts a rendezvous.Machine.
-type meeting struct {
+// host hosts a rendezvous.Machine.
+type host struct {
 	*node
 	connect func(address string) *wire.Client
 	changed chan struct{}            // the machine has got an input
@@ -40,8 +40,8 @@ type meeting struct {
 	reports map[string]report // the latest by address
 }
 
-// meet polls the controllers until the node is formatted and may go on. result is that of a node that is formatted.
-func (n *node) meet(ctx context.Context, settings rendezvous.Settings, state rendezvous.State, result Result) (
+// runRendezvous polls the controllers until the node is formatted and may go on. result is that of a node that is formatted.
+func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, state rendezvous.State, result Result) (
 	Result, error,
 ) {
 	connect, err := n.connector()
@@ -50,7 +50,7 @@ func (n *node) meet(ctx context.Context, settings rendezvous.Settings, state ren
 	}
 	cfg := rendezvous.Config{Peers: n.peers(), Bootstraps: n.bootstraps(), ClusterID: n.required, Settings: settings}
 	state.Address = n.self
-	m := &meeting{
+	m := &host{
 		node: n, connect: connect, changed: make(chan struct{}, 1), wake: map[string]chan struct{}{},
 		result: result, machine: rendezvous.New(cfg, state), reports: map[string]report{},
 	}
@@ -95,7 +95,7 @@ func signal(c chan struct{}) {
 	}
 }
 
-func (m *meeting) respond(from rendezvous.Status) rendezvous.Status {
+func (m *host) respond(from rendezvous.Status) rendezvous.Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.machine.Request(from)
@@ -107,7 +107,7 @@ func (m *meeting) respond(from rendezvous.Status) rendezvous.Status {
 }
 
 // poll asks an address until ctx ends, or once in a dry run.
-func (m *meeting) poll(ctx context.Context, address string) {
+func (m *host) poll(ctx context.Context, address string) {
 	c := m.connect(address)
 	defer func() { c.Close() }()
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
@@ -139,14 +139,14 @@ func (m *meeting) poll(ctx context.Context, address string) {
 	}
 }
 
-func (m *meeting) next() rendezvous.Step {
+func (m *host) next() rendezvous.Step {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.machine.Next(time.Now())
 }
 
-func (m *meeting) run(ctx context.Context) (Result, error) {
-	reported, nextReport := "", time.Now().Add(quiet)
+func (m *host) run(ctx context.Context) (Result, error) {
+	reported, nextReport := "", time.Now().Add(reportInterval)
 	for ticks := time.Tick(maxPause / 2); ; {
 		step := m.next()
 		var err error
@@ -173,7 +173,7 @@ func (m *meeting) run(ctx context.Context) (Result, error) {
 			continue
 		}
 		if waits := m.waitsFor(step); time.Now().After(nextReport) && waits.Error() != reported {
-			reported, nextReport = waits.Error(), time.Now().Add(quiet)
+			reported, nextReport = waits.Error(), time.Now().Add(reportInterval)
 			m.Waits(waits)
 		}
 		select {
@@ -192,7 +192,7 @@ func (m *meeting) run(ctx context.Context) (Result, error) {
 }
 
 // preview ends a dry run. Its peers cannot see it, so none of them would propose a cluster.
-func (m *meeting) preview(ctx context.Context) (_ Result, err error) {
+func (m *host) preview(ctx context.Context) (_ Result, err error) {
 	m.next()
 	step := m.machine.Next(time.Now().Add(time.Hour)) // after all grace periods
 	switch step.Action {
@@ -209,7 +209,7 @@ func (m *meeting) preview(ctx context.Context) (_ Result, err error) {
 	return m.result, err
 }
 
-func (m *meeting) reset() error {
+func (m *host) reset() error {
 	id, err := kafkaid.New(m.Format.Random)
 	if err != nil {
 		return err
@@ -217,7 +217,7 @@ func (m *meeting) reset() error {
 	return m.save(rendezvous.State{Voter: rendezvous.Voter{Address: m.self, NodeID: m.Config.NodeID, DirectoryID: id}})
 }
 
-func (m *meeting) save(state rendezvous.State) error {
+func (m *host) save(state rendezvous.State) error {
 	if !m.DryRun {
 		if err := m.store.save(state); err != nil {
 			return err
@@ -227,7 +227,7 @@ func (m *meeting) save(state rendezvous.State) error {
 	return nil
 }
 
-func (m *meeting) format(state rendezvous.State) (err error) {
+func (m *host) format(state rendezvous.State) (err error) {
 	if m.result, err = m.bootstrap(state); err == nil {
 		err = m.store.markFormatted()
 	}
@@ -238,7 +238,7 @@ func (m *meeting) format(state rendezvous.State) (err error) {
 }
 
 // stored publishes a durable state.
-func (m *meeting) stored(state rendezvous.State) {
+func (m *host) stored(state rendezvous.State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.machine.Stored(state)
@@ -248,7 +248,7 @@ func (m *meeting) stored(state rendezvous.State) {
 }
 
 // tryJoin sets the result, or the obstacle.
-func (m *meeting) tryJoin(ctx context.Context, address string) (err error) {
+func (m *host) tryJoin(ctx context.Context, address string) (err error) {
 	m.mu.Lock()
 	r := newestLeader(m.reports, address)
 	m.mu.Unlock()

@@ -22,32 +22,32 @@ type Login struct {
 	User, Password string
 }
 
-// loginState is how far a connection is.
-type loginState struct {
-	login *Login
+// saslState is how far a connection is.
+type saslState struct {
+	user  *Login
 	step  int // of SaslAuthenticate, 2: logged in
 	first string
 	nonce string
 }
 
-// answer answers what belongs to a login, and closes what comes before its end but ApiVersions.
-func (s *loginState) answer(q kmsg.Request) (answer kmsg.Response, mine bool) {
-	if s.login == nil {
+// respond answers what belongs to a login, and closes what comes before its end but ApiVersions.
+func (s *saslState) respond(q kmsg.Request) (response kmsg.Response, handled bool) {
+	if s.user == nil {
 		return nil, false
 	}
 	switch q := q.(type) {
 	case *kmsg.SASLHandshakeRequest:
 		r := kmsg.NewPtrSASLHandshakeResponse()
-		r.SupportedMechanisms = []string{s.login.Mechanism}
-		if q.Mechanism != s.login.Mechanism {
+		r.SupportedMechanisms = []string{s.user.Mechanism}
+		if q.Mechanism != s.user.Mechanism {
 			r.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 		}
 		return r, true
 	case *kmsg.SASLAuthenticateRequest:
 		r := kmsg.NewPtrSASLAuthenticateResponse()
 		ok := false
-		if s.login.Mechanism == "PLAIN" {
-			ok = bytes.Equal(q.SASLAuthBytes, []byte("\x00"+s.login.User+"\x00"+s.login.Password))
+		if s.user.Mechanism == "PLAIN" {
+			ok = bytes.Equal(q.SASLAuthBytes, []byte("\x00"+s.user.User+"\x00"+s.user.Password))
 			s.step = 2
 		} else {
 			r.SASLAuthBytes, ok = s.scram(string(q.SASLAuthBytes))
@@ -66,9 +66,9 @@ func (s *loginState) answer(q kmsg.Request) (answer kmsg.Response, mine bool) {
 }
 
 // scram is the server's side of RFC 5802.
-func (s *loginState) scram(message string) ([]byte, bool) {
+func (s *saslState) scram(message string) ([]byte, bool) {
 	newHash, size := sha256.New, sha256.Size
-	if s.login.Mechanism == "SCRAM-SHA-512" {
+	if s.user.Mechanism == "SCRAM-SHA-512" {
 		newHash, size = sha512.New, sha512.Size
 	}
 	const salt, iterations = "salt", 4096
@@ -79,9 +79,9 @@ func (s *loginState) scram(message string) ([]byte, bool) {
 		s.nonce = nonce + "server"
 		encoded := base64.StdEncoding.EncodeToString([]byte(salt))
 		s.first = bare + "," + fmt.Sprintf("r=%s,s=%s,i=%d", s.nonce, encoded, iterations)
-		return []byte(s.first[len(bare)+1:]), ok && user == s.login.User
+		return []byte(s.first[len(bare)+1:]), ok && user == s.user.User
 	}
-	salted, err := pbkdf2.Key(newHash, s.login.Password, []byte(salt), iterations, size)
+	salted, err := pbkdf2.Key(newHash, s.user.Password, []byte(salt), iterations, size)
 	if err != nil {
 		return nil, false
 	}
