@@ -39,7 +39,7 @@ func (n *node) connector() (func(address string) *wire.Client, error) {
 	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, conf.Conceal(err)
 }
 
-// report is what was found at an address.
+// report is the result of polling an address once.
 type report struct {
 	rendezvous.Response
 	leader string     // the address of the leader, if there is one

@@ -38,10 +38,10 @@ type Options struct {
 	Format   format.Options
 	Scram    []string      // the texts of Format.Scram, for the listener
 	Kstorage bool          // the server will be kstorage, whatever Format.Server says
-	DryRun   bool          // ask each controller once, and bind and write nothing
+	DryRun   bool          // ask each controller once, without binding a listener or writing a file
 	Timeout  time.Duration // 0: none
 	Log      *slog.Logger  // for the listener
-	// Waits is called when the reason to wait changes. What completes "waiting for".
+	// Waits is called when the reason to wait changes. The problem's What completes the words "waiting for".
 	Waits func(*problem.Problem)
 }
 
@@ -65,7 +65,7 @@ type Result struct {
 	Warnings []string // in addition to those of Plan
 }
 
-// node is one run.
+// node is the state of one run. It is complete before runRendezvous starts.
 type node struct {
 	Options
 	dirs     directories
@@ -193,7 +193,7 @@ func (n *node) joinOptions(clusterID string) format.Options {
 	o.ClusterID, o.NoInitialControllers = &clusterID, o.Controller
 	o.IgnoreFormatted = len(n.dirs.In(metaprops.Formatted)) > 0
 	if !o.Controller {
-		o.Scram = nil // all nodes run the same line
+		o.Scram = nil // all nodes run the same command
 	}
 	return o
 }

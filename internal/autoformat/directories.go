@@ -84,8 +84,8 @@ func (d directories) refusePartitions() error {
 	return nil
 }
 
-// oldClusterFile returns a path that an earlier cluster has left, or "". If the node has proposed a cluster, the first metadata
-// is that of its own interrupted run. format.New refuses a log that was in use.
+// oldClusterFile returns a path that an earlier cluster has left, or "". If the node has proposed a cluster, bootstrap
+// metadata is from its own interrupted run. format.New refuses a log that was in use.
 func (d directories) oldClusterFile(proposed bool) string {
 	for _, dir := range d.Dirs {
 		if dir.State == metaprops.Formatted {

@@ -17,30 +17,32 @@ import (
 )
 
 const (
-	// The pause between two requests to an address doubles from minPause to maxPause. A peer's news ends it.
+	// The pause between two requests to an address doubles from minPause to maxPause. A new status ends it.
 	minPause, maxPause = 10 * time.Millisecond, 500 * time.Millisecond
 	// reportInterval is the time before the first report of a wait, and between two reports.
 	reportInterval = time.Second
 )
 
-// host hosts a rendezvous.Machine.
+// host drives a rendezvous.Machine: it polls the peers, responds to them, and carries out the machine's steps.
 type host struct {
 	*node
 	connect func(address string) *wire.Client
-	changed chan struct{}            // the machine has got an input
-	wake    map[string]chan struct{} // by address: ask at once
+	changed chan struct{}            // has a token if the machine has got an input since run last woke
+	wake    map[string]chan struct{} // by address; a token ends the pause of its poll
 
+	// Only the goroutine of run or preview uses these.
 	metadata metadataReader
 	obstacle *problem.Problem // why the last attempt to join has failed
-	nextJoin time.Time
-	result   Result // Plan is nil until the node is formatted
+	nextJoin time.Time        // no attempt to join starts before this time
+	result   Result           // Plan is nil until the node is formatted
 
-	mu      sync.Mutex
+	mu      sync.Mutex // guards the rest against the polls and the listener
 	machine *rendezvous.Machine
 	reports map[string]report // the latest by address
 }
 
-// runRendezvous polls the controllers until the node is formatted and may go on. result is that of a node that is formatted.
+// runRendezvous polls the controllers until the node is formatted and its peers need no more responses. A node that is
+// already formatted passes its result.
 func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, state rendezvous.State, result Result) (
 	Result, error,
 ) {
@@ -116,7 +118,7 @@ func (m *host) poll(ctx context.Context, address string) {
 		m.mu.Unlock()
 		r := ask(ctx, c, address, own, cmp.Or(m.required, own.ClusterID))
 		if ctx.Err() != nil {
-			return // the previous report says more
+			return // keep the previous report, which explains the wait better than a cancellation
 		}
 		m.mu.Lock()
 		m.machine.Response(address, own, r.Response)
@@ -125,7 +127,7 @@ func (m *host) poll(ctx context.Context, address string) {
 		if signal(m.changed); m.DryRun {
 			return
 		}
-		if !m.bootstraps() && !r.HasLeader { // the name may have several controllers, and the next connection another one
+		if !m.bootstraps() && !r.HasLeader { // the name may resolve to several controllers, so try a new connection
 			c.Close()
 			c = m.connect(address)
 		}
@@ -247,7 +249,7 @@ func (m *host) stored(state rendezvous.State) {
 	}
 }
 
-// tryJoin sets the result, or the obstacle.
+// tryJoin formats the node for the cluster at address and sets m.result. If a guard forbids that, it sets m.obstacle.
 func (m *host) tryJoin(ctx context.Context, address string) (err error) {
 	m.mu.Lock()
 	r := newestLeader(m.reports, address)

@@ -81,7 +81,7 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 		r.Notes = append(r.Notes, "With a given cluster id, --auto only joins.")
 	}
 	if text := ignoredOptions(n.Format, level); text != "" {
-		r.Notes = append(r.Notes, "The node ignores "+text+".") // all nodes run the same line, also after an upgrade
+		r.Notes = append(r.Notes, "The node ignores "+text+".") // the command stays the same after an upgrade
 	}
 	if level.SupportsClusterID() && !n.Kstorage {
 		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, address))
@@ -92,7 +92,7 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	return r, err
 }
 
-// adviseOnVote says how a new controller becomes a voter, unless it does so by itself.
+// adviseOnVote adds to r how a new controller becomes a voter, unless auto-join does that.
 func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Release, address string) {
 	conf := n.Config
 	reason := "controller.quorum.auto.join.enable is not set"
@@ -124,8 +124,8 @@ func kafkaCannotJoin(level features.MetadataVersion, address string) string {
 		level, address, features.LatestKafka.Release())
 }
 
-// atLevel makes o write files that every server can read which can join a cluster at this level. The cluster has its
-// own levels, so those of o, which are for a new cluster, do not count.
+// atLevel makes o write files that are readable by every server that supports this level. It drops the levels of o,
+// which are for a new cluster.
 func atLevel(o format.Options, level features.MetadataVersion) (format.Options, error) {
 	o.Release, o.Features = 0, nil
 	if !level.Production() || level.SupportsClusterID() {

@@ -18,7 +18,7 @@ func (n *node) fixNoLeader() string {
 	return "start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md"
 }
 
-// waitsFor says what the node waits for, as Options.Waits needs it.
+// waitsFor returns what the node waits for, as Options.Waits needs it.
 func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	if step.Action == rendezvous.Join && m.obstacle != nil {
 		return m.obstacle

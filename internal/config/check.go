@@ -263,7 +263,7 @@ func (l *loader) shown(key string) string {
 	return strconv.FormatInt(l.number(key), 10)
 }
 
-// firstSet returns the first of keys that the file sets, else the first: this is the one to change.
+// firstSet returns the first of keys that the file sets, or else keys[0]. The operator should change that one.
 func (l *loader) firstSet(keys ...string) string {
 	for _, key := range keys {
 		if l.Has(key) {

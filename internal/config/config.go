@@ -15,9 +15,9 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Config is a configuration that Kafka 4.4.0 accepts. Its fields are what the settings mean together. Its typed methods
-// return a single setting, or Kafka's default if the file does not set it. It does not change after Load. Passwords
-// are out of sight: see Security.
+// Config is a configuration that Kafka 4.4.0 accepts. Its fields are derived from the settings. Its typed methods
+// return a single setting, or Kafka's default if the file does not set it. It does not change after Load. Only Security
+// and Plugin return passwords.
 type Config struct {
 	File      string // its path, or what stands in for it in messages
 	Arguments string // the options that give another command this configuration, except for secrets
@@ -33,9 +33,9 @@ type Config struct {
 
 	Listeners               []Listener // to bind, in the order of the file
 	ControllerListenerNames []string   // Raft uses the first
-	// AdvertisedListeners are what a broker tells clients and other brokers. AdvertisedControllerListeners are what a
-	// controller tells other voters, in the order of ControllerListenerNames. An empty Host stands for the name of this
-	// host.
+	// A broker advertises AdvertisedListeners to clients and other brokers. A controller advertises
+	// AdvertisedControllerListeners to other voters, in the order of ControllerListenerNames. An empty Host stands for
+	// the name of this host.
 	AdvertisedListeners           []Listener
 	AdvertisedControllerListeners []Listener
 	// Protocols has the security protocol of each listener, by its name in upper case. Listeners of controllers are among
@@ -49,13 +49,13 @@ type Config struct {
 	AutoJoin                bool
 	UnstableFeatureVersions bool
 
-	// Warnings are about what Kafka accepts, but what the author of the file hardly meant. Each names its line.
+	// Warnings describe what Kafka accepts, but what is probably a mistake. Each names its line.
 	Warnings []string
 
-	properties []property     // what the file sets, each key once
-	index      map[string]int // of a key in properties
-	values     map[string]value
-	kafkaOpts  func() string // KAFKA_OPTS; a function, because it may contain passwords
+	properties []property       // what the file sets, each key once
+	index      map[string]int   // the position of each key in properties
+	values     map[string]value // the parsed values of the settings that are set and valid
+	kafkaOpts  func() string    // KAFKA_OPTS; a function, because it may contain passwords
 }
 
 // property is the last line of the file that sets its key.
@@ -64,7 +64,7 @@ type property struct {
 	resolved           string        // Value after config providers
 	from               string        // its variable or fromOverride, and where config providers found it
 	concealed          bool          // part of resolved is from a file, and must not be shown
-	secret             func() string // what resolved was, if nobody may see it: a function never gets into a log
+	secret             func() string // returns a secret value, and Value and resolved are ""; no log prints a function
 	missing            error         // why a config provider has no value that only a running node needs
 }
 
@@ -136,12 +136,12 @@ func (l *loader) finish() (*Config, error) {
 	return l.Config, nil
 }
 
-// loader builds a Config and collects what is wrong with it.
+// loader builds a Config and collects its problems and warnings.
 type loader struct {
 	*Config
 	problems []finding[error]
 	warnings []finding[string]
-	failed   map[string]bool // settings without a usable value
+	failed   map[string]bool // the keys without a usable value, which later checks skip
 }
 
 // finding is a problem or a warning about a line of the file, or about no line if that is 0.
@@ -150,7 +150,7 @@ type finding[T any] struct {
 	what T
 }
 
-// inOrder sorts by lines. What is about no line comes last.
+// inOrder sorts findings by their lines. Those without a line come last.
 func inOrder[T any](findings []finding[T]) []T {
 	slices.SortStableFunc(findings, func(a, b finding[T]) int { return cmp.Compare(uint(a.line-1), uint(b.line-1)) })
 	var out []T

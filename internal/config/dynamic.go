@@ -10,16 +10,16 @@ import (
 	"kstorage/internal/javatext"
 )
 
-// Node is the configuration of a node while it runs: what the metadata has for this node, then what it has for all
-// nodes, then server.properties, then Kafka's defaults. The first value counts (KIP-226).
+// Node is the configuration of a running node (KIP-226). In order of precedence: the dynamic configuration of this
+// node, the cluster-wide dynamic configuration, server.properties, and Kafka's defaults.
 type Node struct {
 	File     *Config
 	Own, All map[string]string // from the metadata: for this node, and for all
 	parsed   bool              // see Running
 }
 
-// Running returns the configuration with which the node runs. It has no settings that nodes do not accept from the
-// metadata, where an active controller takes anything, and values are parsed: " 07" is 7.
+// Running returns the effective configuration. It omits the dynamic settings that nodes do not accept, because the
+// active controller stores any. Its values are canonical: " 07" is 7.
 func (n Node) Running() Node {
 	accepted := func(settings map[string]string, single bool) map[string]string {
 		rest := map[string]string{}
@@ -52,7 +52,7 @@ type Synonym struct {
 	Source      Source
 }
 
-// synonyms returns the values of a setting of servers, the one that counts first.
+// synonyms yields the values of a server setting, in order of precedence.
 func (n Node) synonyms(name string) iter.Seq[Synonym] {
 	return func(yield func(Synonym) bool) {
 		names := namesOf(name)
@@ -88,7 +88,7 @@ func (n Node) lookup(name string, source Source) (text string, ok bool) {
 	return s.fallback, true
 }
 
-// synonymGroups are settings of servers with several names, the one that counts first.
+// synonymGroups are the server settings with several names, in order of precedence.
 var synonymGroups = [...][]string{
 	{"log.roll.ms", "log.roll.hours"},
 	{"log.roll.jitter.ms", "log.roll.jitter.hours"},
@@ -109,7 +109,7 @@ func namesOf(name string) []string {
 	return []string{name}
 }
 
-// accepts reports whether nodes take a setting from the metadata, from what it has for a single node or for all.
+// accepts reports whether nodes apply a dynamic setting. single is true if it is set for one node, not cluster-wide.
 func accepts(name, text string, single bool) bool {
 	s, ok := settingOf(name)
 	if !ok {
@@ -130,14 +130,14 @@ func accepts(name, text string, single bool) bool {
 // Entry is a configuration as clients see it.
 type Entry struct {
 	Name     string
-	Value    *string // nil: it has none, or nobody may see it
+	Value    *string // nil if there is no value, or if it is secret
 	Source   Source
 	Type     int8 // with the number that it has in DescribeConfigs; 0: only a plugin knows it
 	Secret   bool
 	ReadOnly bool
 
 	key *key   // nil for a setting of servers
-	own Source // the first one in which the value was looked for
+	own Source // the source with the highest precedence for this resource
 }
 
 // Entries returns the configuration of a topic, a group or a client metrics subscription, by name. own is what the
@@ -196,7 +196,7 @@ func (n Node) fromServer(k *key, s Synonym) string {
 		unit = 60 * 1000
 	}
 	if unit > 0 {
-		v, _ := javatext.ParseInt(javatext.Trim(s.Value), 32) // what is no number counts as 0
+		v, _ := javatext.ParseInt(javatext.Trim(s.Value), 32) // an invalid number counts as 0
 		return strconv.FormatInt(v*unit, 10)
 	}
 	if !n.parsed {
@@ -209,8 +209,8 @@ func (n Node) fromServer(k *key, s Synonym) string {
 	return text
 }
 
-// Synonyms returns all values from which that of e was chosen, the one that counts first. Like Kafka, it leaves out
-// those in front that have another name.
+// Synonyms returns all values from which that of e was chosen, in order of precedence. Like Kafka, it omits leading
+// values that have another name.
 func (n Node) Synonyms(e Entry) []Synonym {
 	var list []Synonym
 	server := e.Name
@@ -235,7 +235,7 @@ func (n Node) Synonyms(e Entry) []Synonym {
 	return list
 }
 
-// Settings returns the configuration of this node, by name.
+// Settings returns the configuration of this node, sorted by name.
 func (n Node) Settings() []Entry {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(n.Own)), maps.Keys(n.All))
 	for i := range settings {
@@ -247,7 +247,7 @@ func (n Node) Settings() []Entry {
 	return n.servers(names, FromNode, FromDefault)
 }
 
-// ForAll returns what the metadata has for all nodes, by name.
+// ForAll returns the cluster-wide dynamic configuration, sorted by name.
 func (n Node) ForAll() []Entry {
 	return n.servers(slices.Collect(maps.Keys(n.All)), FromAllNodes, FromAllNodes)
 }

@@ -45,9 +45,9 @@ func (c *Config) ofController(e Listener) bool {
 	return slices.Contains(c.ControllerListenerNames, e.Name)
 }
 
-// advertiseController finds what a controller tells the other voters: the advertised address of each of its listeners,
-// else the address to bind. If the first listener binds to all addresses, controller.quorum.voters may have a better
-// one.
+// advertiseController finds the endpoints that a controller advertises: for each of its listeners the advertised
+// address, or else the address to bind. If the first listener binds to all addresses, controller.quorum.voters may
+// have a better one.
 func (l *loader) advertiseController(advertised []Listener) {
 	for i, name := range l.ControllerListenerNames {
 		name = strings.ToUpper(name)

@@ -16,7 +16,7 @@ import (
 
 // kafkaCase is a line of the files in testdata, all about Apache Kafka 4.4.0: golden.jsonl has the configurations of
 // recorded runs of kafka-storage, the others what Record.java recorded from KafkaConfig. The properties are
-// those of the file Base, without the keys Without, and Lines. $WORK is the folder testdata/providers.
+// those of the file Base, without the keys Without, and Lines. $WORK is the directory testdata/providers.
 type kafkaCase struct {
 	Name    string            `json:"name"`
 	Base    string            `json:"base"`
@@ -254,7 +254,7 @@ func join[T any](list []T, text func(T) string) string {
 	return strings.Join(texts, "|")
 }
 
-// TestKafkaMessages has clients be told the same of a value as by Kafka.
+// TestKafkaMessages checks that clients get Kafka's message for an invalid value.
 func TestKafkaMessages(t *testing.T) {
 	for _, c := range kafkaCases[kafkaCase](t, "values.jsonl") {
 		ofValue := strings.Contains(c.Refused, " for configuration "+c.Key+": ") ||

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// What has a configuration in the metadata, which changes while the cluster runs (KIP-226), with Kafka's numbers.
+// The resource types that have a dynamic configuration (KIP-226), with Kafka's numbers.
 const (
 	OfTopic         int8 = 2
 	OfServer        int8 = 4  // a broker or a controller; the name "" means all

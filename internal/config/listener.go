@@ -13,7 +13,7 @@ import (
 
 const plaintext = "PLAINTEXT"
 
-// SecurityProtocols are what a connection can have.
+// SecurityProtocols are Kafka's security protocols. The index of each is its id.
 var SecurityProtocols = []string{plaintext, "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
 // Listener is an entry of listeners or advertised.listeners.
@@ -32,7 +32,7 @@ func find(listeners []Listener, name string) *Listener {
 	return &listeners[i]
 }
 
-// anyHost is the address that binds to all interfaces. Nobody can connect to it.
+// anyHost is the address that binds to all interfaces. It is not routable.
 const anyHost = "0.0.0.0"
 
 // parseListener parses an entry NAME://HOST:PORT, where HOST may be empty or an IPv6 address in brackets.

@@ -11,7 +11,8 @@ var identifying = []string{
 	"controller.quorum.voters", "controller.quorum.bootstrap.servers",
 }
 
-// withoutInvalid passes the valid settings to an empty loader, and returns its configuration, or nil.
+// withoutInvalid passes the valid settings to the empty loader rest, and returns its configuration. It returns nil if
+// an identifying setting is invalid, or if the remaining settings fail the checks.
 func (l *loader) withoutInvalid(rest *loader) *Config {
 	for _, p := range l.properties {
 		switch {

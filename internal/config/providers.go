@@ -15,8 +15,8 @@ import (
 	"kstorage/internal/textfile"
 )
 
-// provider returns the text that ${NAME:KEY} or ${NAME:PATH:KEY} stands for, and from where it has it. If ok is false,
-// there is no such key, and the reference stays as it is.
+// provider returns the text that ${NAME:KEY} or ${NAME:PATH:KEY} stands for, and its source. If ok is false, there is
+// no such key, and the reference stays as it is.
 type provider func(path, key string) (text, from string, ok bool, err error)
 
 // fromFile begins the source of a text that is from a file.
@@ -172,7 +172,7 @@ func (l *loader) expand(p *property, providers map[string]provider) {
 func (l *loader) unresolved(p property) string {
 	parts := reference.FindStringSubmatch(p.resolved)
 	switch {
-	case parts == nil || !strings.Contains(p.Value, parts[0]): // the second: it is a part of what was read from a file
+	case parts == nil || !strings.Contains(p.Value, parts[0]): // a provider has returned what looks like a reference
 		return ""
 	case parts[2] != "" && !l.Has("config.providers."+parts[1]+".class"):
 		return fmt.Sprintf("%s is not replaced: there is no config provider %q", parts[0], parts[1])

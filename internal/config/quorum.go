@@ -69,7 +69,7 @@ func parseAddress(text string) (Address, bool) {
 	return Address{host, uint16(port)}, err == nil
 }
 
-// quorum reads who the controllers are.
+// quorum reads the static voters and the bootstrap servers, and checks them against the roles.
 func (l *loader) quorum() {
 	const votersKey, serversKey = "controller.quorum.voters", "controller.quorum.bootstrap.servers"
 	const joinKey = "controller.quorum.auto.join.enable"

@@ -11,10 +11,10 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Security returns a lookup for what secures a listener, with the names that the settings have for all listeners. What
-// the file sets for this listener alone, such as listener.name.internal.ssl.keystore.location, takes precedence. The
-// lookup returns the value without blanks at its ends, and its place; of a setting that is not there, the name that it
-// would have for this listener. It is a security.Lookup, with the two further keys of that.
+// Security returns a security.Lookup for the TLS and SASL settings of a listener. Its keys have no listener prefix, but
+// a prefixed setting such as listener.name.internal.ssl.keystore.location takes precedence. The lookup returns the
+// trimmed value and its place. For a missing setting, the place is the prefixed key. It also knows the keys
+// listener.name and KAFKA_OPTS.
 func (c *Config) Security(listener string) func(key string) (value, where string, ok bool) {
 	prefix := listenerPrefix(listener)
 	return func(key string) (value, where string, ok bool) {
@@ -29,7 +29,7 @@ func (c *Config) Security(listener string) func(key string) (value, where string
 		if value, where, ok = c.Plugin(prefix + key); ok {
 			return value, where, ok
 		}
-		// Kafka reads these for single listeners only: certificates where clients log in, and logins.
+		// Kafka reads these only with a listener prefix: ssl.client.auth on a SASL listener, and JAAS configurations.
 		single := key == "ssl.client.auth" && strings.HasPrefix(c.Protocols[listener], "SASL_") ||
 			strings.HasSuffix(key, ".sasl.jaas.config")
 		if !single {
@@ -155,7 +155,7 @@ func (c *Config) respell(key string) string {
 	return key
 }
 
-// secures reports whether a setting is about who may use a listener, and how.
+// secures reports whether a setting is about the encryption or authentication of a listener.
 func secures(key string) bool {
 	s, ok := settingOf(key)
 	return ok && s.secures()

@@ -86,11 +86,10 @@ func (s *setting) defaultValue() value {
 	return v
 }
 
-// refusal is why a value is not accepted: in our words for the author of a server.properties, and in Kafka's for those
-// who change the configuration of a running cluster.
+// refusal is why a value is not accepted. Problem is for the author of a server.properties.
 type refusal struct {
 	problem.Problem
-	kafka string
+	kafka string // Kafka's message, for a client that alters the configuration of a running cluster
 }
 
 // refuse returns a refusal of given, which is a value or an entry of a list. reason is Kafka's.
@@ -352,7 +351,7 @@ func withPoint(number string) string {
 	return number + ".0"
 }
 
-// isClassName reports whether text is a well-formed name of a Java class. Only Kafka can tell whether the class exists.
+// isClassName reports whether text is a well-formed name of a Java class. Only a JVM can check that it exists.
 func isClassName(text string) bool {
 	for part := range strings.SplitSeq(text, ".") {
 		if part == "" {

@@ -8,12 +8,12 @@ const (
 	honoured use = iota + 1
 
 	// inherited settings are defaults of topics and groups, and limits of these. An active controller needs them; a node
-	// that is no controller ignores them.
+	// without the controller role ignores them.
 	inherited
 
-	// ignored settings have no meaning on a node without topics, or they are about mechanisms of SASL that a node refuses.
-	// A warning names them. queued.max.request.bytes is ignored because listeners have a lower limit,
-	// controller.quorum.append.linger.ms because a write to disk takes all that arrived during the last one.
+	// ignored settings have no meaning on a node without topics, or belong to SASL mechanisms that a node refuses. A
+	// warning names them. queued.max.request.bytes is ignored because listeners have a lower limit, and
+	// controller.quorum.append.linger.ms because each fsync covers all appends that arrived during the previous one.
 	ignored
 
 	// refused settings protect something and are not implemented yet. A node does not start with them, unless they

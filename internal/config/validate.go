@@ -10,10 +10,10 @@ import (
 	"kstorage/internal/javatext"
 )
 
-// InvalidError is why Kafka does not take a configuration, in its own words, which clients print.
+// InvalidError is Kafka's message for an invalid configuration, which clients print.
 type InvalidError struct {
 	Message string
-	Request bool // Kafka calls the request invalid, not the configuration
+	Request bool // the error code is INVALID_REQUEST, not INVALID_CONFIG
 }
 
 func (e *InvalidError) Error() string { return e.Message }
@@ -25,9 +25,8 @@ func invalid(format string, args ...any) error {
 // values are parsed values, by name.
 type values map[string]value
 
-// Check checks the whole configuration of a topic, a group or a client metrics subscription, which has had another one
-// until now, against the configuration with which the node runs. Errors are *InvalidError: like Kafka, it reports one
-// problem.
+// Check checks the whole new configuration of a topic, a group or a client metrics subscription against the node's
+// configuration. had is the previous one. Like Kafka, it reports only the first problem, as an *InvalidError.
 func (n Node) Check(resource int8, had, given map[string]string) error {
 	if unknown := unknownNames(resource, had, given); unknown != nil {
 		switch name := slices.Min(unknown); resource {
@@ -62,7 +61,8 @@ func (n Node) Check(resource int8, had, given map[string]string) error {
 	return checkClientMetrics(own)
 }
 
-// unknownNames returns what is new in given and not in the tables. What is old is known to another version of Kafka.
+// unknownNames returns the new or changed keys of given that the tables lack. An unchanged key may be known to another
+// version of Kafka.
 func unknownNames(resource int8, had, given map[string]string) (names []string) {
 	for name, text := range given {
 		if old, isOld := had[name]; findKey(resource, name) == nil && !(isOld && old == text) {
@@ -108,7 +108,7 @@ func (t topic) number(name string) int64 { return t.value(name).number }
 
 func (t topic) is(name string) bool { return t.number(name) == 1 }
 
-// keepAll is the value of local.retention.ms and local.retention.bytes that stands for what the topic keeps in all.
+// keepAll is the value of local.retention.ms and local.retention.bytes that means the topic's whole retention.
 const keepAll = -2
 
 // checkRemote checks the configuration of a topic with tiered storage (KIP-405).

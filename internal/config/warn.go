@@ -11,7 +11,7 @@ import (
 	"kstorage/internal/problem"
 )
 
-// intendedSetting returns the setting of which key is a misspelling, "" if it is none. Keys that Kafka does not define are
+// intendedSetting returns the setting of which key is a misspelling, or "". Keys that Kafka does not define are
 // otherwise accepted, because plugins may read them.
 func intendedSetting(key string) string {
 	if _, known := findSetting(key); known {
@@ -44,8 +44,8 @@ func (l *loader) warn() {
 	}
 	const heartbeat, session = "broker.heartbeat.interval.ms", "broker.session.timeout.ms"
 	if l.number(heartbeat)*2 > l.number(session) {
-		l.warning(l.firstSet(heartbeat, session), fmt.Sprintf("%s is more than half of %s: one late heartbeat fences the broker",
-			l.describe(heartbeat), l.describe(session)))
+		l.warning(l.firstSet(heartbeat, session), fmt.Sprintf(
+			"%s is more than half of %s: one late heartbeat fences the broker", l.describe(heartbeat), l.describe(session)))
 	}
 }
 
@@ -87,7 +87,7 @@ func (l *loader) warnOfPath(key, dir string) {
 	}
 }
 
-// warnOfNesting warns of a metadata directory inside a log directory: a broker takes its folder for that of a topic.
+// warnOfNesting warns of a metadata directory inside a log directory: a Kafka broker takes it for a partition.
 func (l *loader) warnOfNesting() {
 	if !l.IsBroker {
 		return

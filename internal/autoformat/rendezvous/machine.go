@@ -51,14 +51,18 @@ type Step struct {
 // Machine is the rule for one run of one node. It is not safe for concurrent use.
 type Machine struct {
 	cfg       Config
-	state     State
+	state     State               // the last durable state; Status reports no other
 	clusterID string              // of state
-	latest    map[string]Response // by address
-	formatted map[string]bool     // the peers that are known to have clusterID
-	released  map[string]bool     // the peers that need no more responses
+	latest    map[string]Response // the last response of each peer that was asked
+	formatted map[string]bool     // the peers that are known to be formatted with clusterID; only grows
+	released  map[string]bool     // the peers that need no more responses; only grows
 
-	disagreement             Disagreement
-	joinAt, failAt, finishAt time.Time // zero: not set
+	disagreement Disagreement // the last one found; valid while failAt is set
+
+	// The deadlines are zero until they are set.
+	joinAt   time.Time // when the node joins without a result from each peer; set once
+	failAt   time.Time // when the node fails; cleared if the disagreement ends, or if a controller runs
+	finishAt time.Time // when a formatted node stops responding; only moves earlier
 }
 
 // New returns a Machine. A node that has stored nothing passes the zero State.
@@ -86,8 +90,8 @@ func (m *Machine) Response(address string, sent Status, r Response) {
 	}
 }
 
-// Request takes the status of a request, which the host answers with Status. It can only end the wait of a formatted
-// node: the sender may finish on this response, and would then never respond again.
+// Request takes the status of a request, to which the host responds with Status. A request can only end the wait of a
+// formatted node: the sender may finish on this response, and would then never respond again.
 func (m *Machine) Request(from Status) {
 	if m.state.Formatted && from.Formatted && from.ClusterID == m.clusterID && slices.Contains(m.cfg.Peers, from.Address) {
 		m.formatted[from.Address], m.released[from.Address] = true, true

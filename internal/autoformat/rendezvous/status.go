@@ -54,7 +54,7 @@ type Status struct {
 // Settings has the values by name that all initial voters must share. A value that only one side has is not compared.
 type Settings map[string]string
 
-// Kind says what was found at an address.
+// Kind is the kind of node that responds at an address.
 type Kind int
 
 // The kinds of responses.

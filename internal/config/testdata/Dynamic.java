@@ -22,7 +22,7 @@ import org.apache.kafka.server.metrics.ClientMetricsConfigs;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
 /**
- * Records what Kafka knows about dynamic configurations. Run it in this folder with the jars of the wanted Kafka:
+ * Records what Kafka knows about dynamic configurations. Run it in this directory with the jars of the wanted Kafka:
  *
  *   javac -cp 'KAFKA/*' -d /tmp/record Dynamic.java
  *   java -cp 'KAFKA/*:/tmp/record' Dynamic

@@ -17,7 +17,7 @@ import org.apache.kafka.server.ProcessRole;
 
 /**
  * Records what Kafka makes of the cases in the files that are its arguments: the fields "ok" and "refused" of each line
- * are replaced. Run it in this folder with the jars of the wanted Kafka; config providers see its environment:
+ * are replaced. Run it in this directory with the jars of the wanted Kafka; config providers see its environment:
  *
  *   javac -cp 'KAFKA/*' -d /tmp/record Record.java
  *   env PROBE_DIR=fromenv PROBE_NUM=6 PROBE_ONE=1 PROBE_ROLES=broker,controller PROBE_EMPTY= PROBE_SP=' 6 ' \

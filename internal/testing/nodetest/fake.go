@@ -17,21 +17,21 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Fake is a listener that answers as Answer says: the response in the request's version; nil closes the connection.
+// Fake is a listener that sends what Answer returns, in the request's version. A nil response closes the connection.
 type Fake struct {
 	TLS    *tls.Config // nil: connections are not encrypted
-	Login  *Login      // nil: nobody has to
+	Login  *Login      // nil: no authentication
 	Answer func(q kmsg.Request) kmsg.Response
 
 	listener    net.Listener
 	mu          sync.Mutex
-	requests    []kmsg.Request
-	instances   map[uuid.UUID]bool // of clients, in request headers that can say it
+	requests    []kmsg.Request     // all so far, in order
+	instances   map[uuid.UUID]bool // the client instance ids of all flexible request headers so far
 	connections sync.WaitGroup
-	open        map[net.Conn]bool
+	open        map[net.Conn]bool // the connections that the cleanup must close
 }
 
-// StartFake lets n listen until the end of the test.
+// StartFake makes n listen until the end of the test.
 func StartFake(t testing.TB, n *Fake) *Fake {
 	t.Helper()
 	var err error
@@ -65,10 +65,10 @@ func StartFake(t testing.TB, n *Fake) *Fake {
 	return n
 }
 
-// Address is where it listens.
+// Address returns the listener's address.
 func (n *Fake) Address() string { return n.listener.Addr().String() }
 
-// Port is that of its address.
+// Port returns the listener's port.
 func (n *Fake) Port() int32 { return int32(n.listener.Addr().(*net.TCPAddr).Port) }
 
 func (n *Fake) serve(conn net.Conn) {
@@ -126,15 +126,15 @@ func (n *Fake) Asked(key kmsg.Key) []kmsg.Request {
 	return out
 }
 
-// Instances returns the instances of clients that its requests named, in headers that can say it.
+// Instances returns the client instance ids of the flexible request headers so far.
 func (n *Fake) Instances() []uuid.UUID {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.Collect(maps.Keys(n.instances))
 }
 
-// DeadAddress is one at which nobody listens, and nobody can as long as the test runs: a socket has it that takes no
-// connections.
+// DeadAddress returns an address that refuses connections until the test ends: a socket is bound to it, and does not
+// listen.
 func DeadAddress(t testing.TB) string {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
 	must(t, err)
@@ -146,7 +146,7 @@ func DeadAddress(t testing.TB) string {
 	return fmt.Sprintf("127.0.0.1:%d", name.(*unix.SockaddrInet4).Port)
 }
 
-// ClusterAnswer names nodes, by their ids, with their ports.
+// ClusterAnswer returns a DescribeCluster response. ports has the port of each node id.
 func ClusterAnswer(controller int32, ports map[int32]int32) *kmsg.DescribeClusterResponse {
 	r := kmsg.NewPtrDescribeClusterResponse()
 	r.ControllerID = controller
@@ -157,7 +157,8 @@ func ClusterAnswer(controller int32, ports map[int32]int32) *kmsg.DescribeCluste
 	return r
 }
 
-// VersionsAnswer is that of a broker, or of a controller, with features of the form name: min, max, finalized.
+// VersionsAnswer returns the ApiVersions response of a broker or a controller. features has the minimum, maximum and
+// finalized level of each name.
 func VersionsAnswer(controller bool, features map[string][3]int16) *kmsg.ApiVersionsResponse {
 	r := kmsg.NewPtrApiVersionsResponse()
 	keys := map[kmsg.Key]int16{

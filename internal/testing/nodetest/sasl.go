@@ -16,21 +16,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Login is what a listener with SASL knows: one user, in one mechanism.
+// Login is the only user and mechanism of a listener with SASL.
 type Login struct {
 	Mechanism      string
 	User, Password string
 }
 
-// saslState is how far a connection is.
+// saslState is the progress of a connection's authentication.
 type saslState struct {
 	user  *Login
-	step  int // of SaslAuthenticate, 2: logged in
-	first string
-	nonce string
+	step  int    // the SaslAuthenticate requests that have succeeded; 2: authenticated
+	first string // SCRAM's client-first and server-first messages
+	nonce string // the client's nonce, followed by the server's
 }
 
-// respond answers what belongs to a login, and closes what comes before its end but ApiVersions.
+// respond handles the SASL requests. Before the authentication, it returns a nil response for all others but
+// ApiVersions, which closes the connection.
 func (s *saslState) respond(q kmsg.Request) (response kmsg.Response, handled bool) {
 	if s.user == nil {
 		return nil, false

@@ -82,7 +82,7 @@ var Commands = map[string]func(*testscript.TestScript, bool, []string){
 	"register":   register,
 }
 
-// Run runs the scripts in a folder, with these commands and the Commands. kstorage is the file of the program. The
+// Run runs the scripts in a directory, with these commands and the Commands. kstorage is the file of the program. The
 // variable CID of a script is a cluster id.
 func Run(t *testing.T, kstorage, dir string, update bool,
 	commands map[string]func(*testscript.TestScript, bool, []string), setup func(*testscript.Env),
@@ -331,7 +331,7 @@ func files(ts *testscript.TestScript) map[string]string {
 	out := map[string]string{}
 	root := ts.MkAbs(".")
 	filepath.WalkDir(root,
-		func(path string, entry os.DirEntry, err error) error { //nolint:errcheck // unreadable files are ignored
+		func(path string, entry os.DirEntry, err error) error { // ignores unreadable files
 			if err == nil && entry.Type().IsRegular() {
 				content, _ := os.ReadFile(path)
 				path, _ = filepath.Rel(root, path)
