@@ -10,34 +10,34 @@ func majority(n int) int { return n/2 + 1 }
 
 // tally counts the votes of one election round. The voters are those at the start of the round.
 type tally struct {
-	voters  []Voter
-	answers map[NodeID]answer // those of others than the voters don't count
-	needed  int               // votes to win
+	voters []Voter
+	states map[NodeID]voteState // those of others than the voters don't count
+	needed int                  // votes to win
 }
 
-type answer uint8
+type voteState uint8
 
 const (
-	unanswered answer = iota
+	unrecorded voteState = iota
 	granted
 	rejected
 )
 
 // newTally starts a round with the node's own vote granted.
 func newTally(voters []Voter, own NodeID) tally {
-	return tally{voters, map[NodeID]answer{own: granted}, majority(len(voters))}
+	return tally{voters, map[NodeID]voteState{own: granted}, majority(len(voters))}
 }
 
 // record notes an answer. Only a voter's first answer counts, so duplicates from the network change nothing.
-func (t *tally) record(id NodeID, a answer) {
-	if t.answers[id] == unanswered {
-		t.answers[id] = a
+func (t *tally) record(id NodeID, a voteState) {
+	if t.states[id] == unrecorded {
+		t.states[id] = a
 	}
 }
 
-func (t *tally) count(a answer) (n int) {
+func (t *tally) count(a voteState) (n int) {
 	for _, v := range t.voters {
-		if t.answers[v.Key.NodeID] == a {
+		if t.states[v.Key.NodeID] == a {
 			n++
 		}
 	}
@@ -48,14 +48,14 @@ func (t *tally) won() bool { return t.count(granted) >= t.needed }
 
 // lost reports whether winning has become impossible.
 func (t *tally) lost() bool {
-	return t.count(granted)+t.count(unanswered) < t.needed
+	return t.count(granted)+t.count(unrecorded) < t.needed
 }
 
 // granting returns the voters that granted their vote, in the order of the set.
 func (t *tally) granting() []NodeID {
 	ids := []NodeID{}
 	for _, v := range t.voters {
-		if t.answers[v.Key.NodeID] == granted {
+		if t.states[v.Key.NodeID] == granted {
 			ids = append(ids, v.Key.NodeID)
 		}
 	}

@@ -41,13 +41,13 @@ func TestTally(t *testing.T) {
 		}
 		own := NodeID(rapid.IntRange(1, n+1).Draw(t, "own")) // n+1 is not a voter
 		round := newTally(voters, own)
-		first := map[NodeID]answer{}
+		first := map[NodeID]voteState{}
 		if own <= NodeID(n) {
 			first[own] = granted
 		}
 		for range rapid.IntRange(0, 12).Draw(t, "answers") {
 			id := NodeID(rapid.IntRange(1, n+2).Draw(t, "id"))
-			a := rapid.SampledFrom([]answer{granted, rejected}).Draw(t, "answer")
+			a := rapid.SampledFrom([]voteState{granted, rejected}).Draw(t, "answer")
 			round.record(id, a)
 			if _, ok := first[id]; !ok && id <= NodeID(n) {
 				first[id] = a

@@ -44,9 +44,9 @@ func (c *Core) candidateID() *string {
 }
 
 const (
-	// firstAnswerMillis is how long a bootstrapping leader waits for a voter that may turn out not to know the level. A
+	// firstResponseMillis is how long a bootstrapping leader waits for a voter that may turn out not to know the level. A
 	// voter that runs answers in a few milliseconds, and nobody waits for one that is down.
-	firstAnswerMillis Millis = 500
+	firstResponseMillis Millis = 500
 
 	// A leader that may not bootstrap the cluster doesn't stand again for this time, which doubles from the first to the
 	// last value.
@@ -56,10 +56,10 @@ const (
 
 // bootstrap is a BootstrapRequest that waits for its answer.
 type bootstrap struct {
-	in      Received
-	request *BootstrapRequest
-	begun   Millis
-	awaits  []NodeID // for whom it waits, as the upper layer knows
+	in        Received
+	request   *BootstrapRequest
+	startedAt Millis
+	awaited   []NodeID // for whom it waits, as the upper layer knows
 }
 
 // pause keeps a node that could not bootstrap the cluster from standing again, so that others can win and epochs don't
@@ -82,13 +82,13 @@ func (c *Core) paused() bool { return c.pause.until > c.now && c.bootstraps() }
 
 // endPause ends the pause if the sender of a vote request is news.
 func (c *Core) endPause(r *VoteRequest) {
-	m := member{r.Replica.NodeID, text(r.ClusterID)}
+	m := member{r.Replica.NodeID, orEmpty(r.ClusterID)}
 	if c.paused() && voterByID(c.voters(), m.id) != nil && !slices.Contains(c.pause.known, m) {
 		c.pause.until = 0
 	}
 }
 
-func text(id *string) string {
+func orEmpty(id *string) string {
 	if id == nil {
 		return ""
 	}
@@ -102,20 +102,20 @@ func (c *Core) handleBootstrap(in Received, r *BootstrapRequest) {
 		c.reply(in, &BootstrapResponse{NotLeaderOrFollower})
 		return
 	}
-	l.bootstrap = &bootstrap{in: in, request: r, begun: c.now}
+	l.bootstrap = &bootstrap{in: in, request: r, startedAt: c.now}
 }
 
-// knows reports whether a node can read a log that begins at the level of r.
-func (r *BootstrapRequest) knows(v *ApiVersionsResponse) bool {
+// levelSupportedBy reports whether a node can read a log that begins at the level of r.
+func (r *BootstrapRequest) levelSupportedBy(v *ApiVersionsResponse) bool {
 	if r.CarriesID {
 		return v.KnowsClusterID
 	}
 	return v.MinMetadataVersion <= r.Level && r.Level <= v.MaxMetadataVersion
 }
 
-// joins reports whether a node with the cluster id theirs, or "", can stay in a cluster that a node with own
+// acceptsClusterID reports whether a node with the cluster id theirs, or "", can stay in a cluster that a node with own
 // bootstraps.
-func (r *BootstrapRequest) joins(own, theirs string) bool {
+func (r *BootstrapRequest) acceptsClusterID(own, theirs string) bool {
 	return theirs == own || theirs == "" && r.CarriesID
 }
 
@@ -155,10 +155,10 @@ func (l *leader) decideBootstrap(c *Core) {
 		}
 		switch {
 		case r.versions == nil:
-			open = open || !r.silent
+			open = open || !r.unreachable
 			missing = append(missing, id)
 			continue
-		case !f.request.knows(r.versions):
+		case !f.request.levelSupportedBy(r.versions):
 			veto = true
 			why = append(why, fmt.Sprintf("node %d does not know this metadata.version", id))
 		case r.lastFetch < 0:
@@ -167,7 +167,7 @@ func (l *leader) decideBootstrap(c *Core) {
 		case c.cfg.Unformatted && r.directory != notFormatted:
 			veto = true
 			why = append(why, fmt.Sprintf("node %d was formatted and may have the first users, this node was not", id))
-		case f.request.joins(c.cfg.ClusterID, r.clusterID):
+		case f.request.acceptsClusterID(c.cfg.ClusterID, r.clusterID):
 			follow++
 			continue
 		case r.clusterID == "":
@@ -176,7 +176,7 @@ func (l *leader) decideBootstrap(c *Core) {
 			why = append(why, fmt.Sprintf("node %d has the cluster id %.22q", id, r.clusterID))
 		}
 		blocked++
-		behind = behind || r.end < c.log.end
+		behind = behind || r.logEnd < c.log.end
 	}
 	n := len(c.voters())
 	needed := majority(n)
@@ -184,13 +184,13 @@ func (l *leader) decideBootstrap(c *Core) {
 		needed = n
 	}
 	impossible := veto || n-blocked < needed
-	late := f.begun+c.checkQuorumMillis() <= c.now
+	late := f.startedAt+c.checkQuorumMillis() <= c.now
 	switch {
-	case !veto && follow >= needed && (!open || f.begun+firstAnswerMillis <= c.now):
+	case !veto && follow >= needed && (!open || f.startedAt+firstResponseMillis <= c.now):
 		l.endBootstrap(c, NoError)
 	case late && !impossible && c.cfg.Unformatted:
-		if !slices.Equal(f.awaits, missing) {
-			f.awaits = missing
+		if !slices.Equal(f.awaited, missing) {
+			f.awaited = missing
 			c.emit(Awaits{missing})
 		}
 	case impossible && !behind, late:
@@ -201,7 +201,7 @@ func (l *leader) decideBootstrap(c *Core) {
 			why = []string{"too few voters have responded"}
 		}
 		c.notice("this node leads but cannot bootstrap the cluster at metadata.version %d: %s. %s",
-			f.request.Level, strings.Join(why, "; "), alike)
+			f.request.Level, strings.Join(why, "; "), formatAlikeAdvice)
 		c.toResigned(l)
 	}
 }
@@ -210,20 +210,20 @@ func (l *leader) decideBootstrap(c *Core) {
 func (l *leader) endBootstrap(c *Core, code Code) {
 	if f := l.bootstrap; f != nil {
 		l.bootstrap = nil
-		if f.awaits != nil {
+		if f.awaited != nil {
 			c.emit(Awaits{})
 		}
 		c.reply(f.in, &BootstrapResponse{code})
 	}
 }
 
-// alike is what to do about voters that cannot bootstrap a cluster together.
-const alike = "Format the first controllers alike: `kstorage format --cluster-id` gives one without a cluster id the " +
+// formatAlikeAdvice is what to do about voters that cannot bootstrap a cluster together.
+const formatAlikeAdvice = "Format the first controllers alike: `kstorage format --cluster-id` gives one without a cluster id the " +
 	"missing one, and --release-version sets a level that all know"
 
 // deadline returns when to look again.
 func (f *bootstrap) deadline(c *Core) Millis {
-	for _, at := range []Millis{f.begun + firstAnswerMillis, f.begun + c.checkQuorumMillis()} {
+	for _, at := range []Millis{f.startedAt + firstResponseMillis, f.startedAt + c.checkQuorumMillis()} {
 		if at > c.now {
 			return at
 		}
@@ -231,14 +231,14 @@ func (f *bootstrap) deadline(c *Core) Millis {
 	return never // a Fetch comes first
 }
 
-// answered notes the response of a voter, or nil if there was none. A voter that can't be reached is silent until it
+// recordVersions notes the response of a voter, or nil if there was none. A voter that can't be reached is silent until it
 // answers.
-func (l *leader) answered(c *Core, id NodeID, r *ApiVersionsResponse) {
+func (l *leader) recordVersions(c *Core, id NodeID, r *ApiVersionsResponse) {
 	if v := voterByID(c.voters(), id); v != nil && l.bootstrap != nil {
 		replica := l.replica(v.Key)
 		if r != nil && r.Code != NoError {
 			r = nil
 		}
-		replica.versions, replica.silent = r, r == nil
+		replica.versions, replica.unreachable = r, r == nil
 	}
 }

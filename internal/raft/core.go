@@ -48,40 +48,40 @@ type Core struct {
 	cfg Config
 	now Millis
 
-	state   quorumState
-	role    role
-	log     logState
-	history history
-	out     requests
+	state    quorumState
+	role     role
+	log      logState
+	history  voterHistory
+	requests requestManager
 
 	hw         Offset     // as reported to the upper layer: Unknown at first; never decreases
 	behind     bool       // as reported with hw
 	installing SnapshotID // the snapshot of an InstallSnapshot in progress; zero: none
 
-	recovered       *Recovered   // until the first Step
-	written         *QuorumState // the last one written by this process; nil: none
-	announced       LeaderChanged
-	announcedVoters VotersChanged
-	shutdownBy      Millis // deadline of a shutdown in progress; never: none
-	pause           pause
-	probeTarget     NodeID   // a node that may lead, or know a later epoch; None: there is none
-	leaderlessSince Millis   // since when this node looks for a leader in vain; may be in the future, or never
-	lineageKnown    []NodeID // the bootstrap servers that askLineage need not ask again
-	done            bool     // after Fatal and ShutdownDone
-	fatal           string
-	told            []told
-	effects         []Effect
+	recovered        *Recovered   // until the first Step
+	written          *QuorumState // the last one written by this process; nil: none
+	announced        LeaderChanged
+	announcedVoters  VotersChanged
+	shutdownDeadline Millis // deadline of a shutdown in progress; never: none
+	pause            pause
+	probeTarget      NodeID   // a node that may lead, or know a later epoch; None: there is none
+	leaderlessSince  Millis   // since when this node looks for a leader in vain; may be in the future, or never
+	lineageKnown     []NodeID // the bootstrap servers that requestLineage need not ask again
+	done             bool     // after Fatal and ShutdownDone
+	fatal            string
+	recentNotices    []recentNotice
+	effects          []Effect
 }
 
-// told is a notice that is not repeated for toldMillis. When there are maxTold of them, the core emits only those about
+// recentNotice is a notice that is not repeated for noticeRepeatMillis. When there are maxRecentNotices of them, the core emits only those about
 // responses: anybody can cause others, with ids and epochs that are made up.
-type told struct {
+type recentNotice struct {
 	notice Notice
 	until  Millis
 }
 
-const toldMillis Millis = 10_000
-const maxTold = 16
+const noticeRepeatMillis Millis = 10_000
+const maxRecentNotices = 16
 
 // never is the time of a timer that isn't running.
 const never Millis = 1<<63 - 1
@@ -90,14 +90,14 @@ const never Millis = 1<<63 - 1
 // a Fatal.
 func New(cfg Config, r Recovered) *Core {
 	return &Core{
-		cfg:         cfg,
-		state:       quorumState{leaderID: None, voted: noReplica},
-		role:        &unattached{electionAt: never},
-		hw:          Unknown,
-		probeTarget: None,
-		recovered:   &r,
-		announced:   LeaderChanged{LeaderID: None, StartOffset: Unknown},
-		shutdownBy:  never,
+		cfg:              cfg,
+		state:            quorumState{leaderID: None, voted: noReplica},
+		role:             &unattached{electionAt: never},
+		hw:               Unknown,
+		probeTarget:      None,
+		recovered:        &r,
+		announced:        LeaderChanged{LeaderID: None, StartOffset: Unknown},
+		shutdownDeadline: never,
 
 		leaderlessSince: never,
 	}
@@ -127,7 +127,7 @@ func (c *Core) Step(now Millis, in Input) []Effect {
 // poll lets the role act until there is nothing left to do at this time. It terminates: each new role has a timer that
 // ends later than now, or another reason to stay.
 func (c *Core) poll() {
-	for _, o := range c.out.expire(c.now) {
+	for _, o := range c.requests.expire(c.now) {
 		c.sendFailed(o, TimedOut)
 	}
 	for !c.done {
@@ -148,7 +148,7 @@ func (c *Core) Deadline() (at Millis, ok bool) {
 	if c.done {
 		return 0, false
 	}
-	at = min(c.role.deadline(c), c.out.deadline(), c.shutdownBy)
+	at = min(c.role.deadline(c), c.requests.deadline(), c.shutdownDeadline)
 	if c.paused() {
 		at = min(at, c.pause.until)
 	}
@@ -189,7 +189,7 @@ func (c *Core) handle(in Input) {
 
 // handleRequest answers a request exactly once, now or later.
 func (c *Core) handleRequest(in Received) {
-	if u, ok := c.role.(*unformatted); ok && u.answer(c, in) {
+	if u, ok := c.role.(*unformatted); ok && u.handleRequest(c, in) {
 		return
 	}
 	switch r := in.Request.(type) {
@@ -227,7 +227,7 @@ func (c *Core) start(r Recovered) {
 		err = c.cfg.check()
 	}
 	if err != nil {
-		c.die("%v", err)
+		c.fatalf("%v", err)
 		return
 	}
 	for i := range c.log.snapshots {
@@ -249,7 +249,7 @@ func (c *Core) start(r Recovered) {
 	}
 	if c.unformattedVoter(q) {
 		// Without enter, which writes the quorum-state file of a voter.
-		u := &unformatted{told: q.Epoch, voterAt: never}
+		u := &unformatted{highestEpoch: q.Epoch, voterAt: never}
 		c.role, c.state.epoch = u, q.Epoch
 		c.emit(Awaits{nodeIDs(u.missing(c))})
 		return
@@ -258,7 +258,7 @@ func (c *Core) start(r Recovered) {
 	switch {
 	case q.LeaderID == c.cfg.NodeID:
 		// It must not lead this epoch again: its unsynced appends are lost, but may be on followers.
-		c.enter(&resigned{electionAt: c.electionTimeout(), waiting: c.otherVoters()}, s)
+		c.enter(&resigned{electionAt: c.electionTimeout(), unacked: c.otherVoters()}, s)
 	case q.LeaderID != None && len(c.voterEndpoints(q.LeaderID)) > 0:
 		s.endpoints = c.voterEndpoints(q.LeaderID)
 		c.enter(c.newFollower(), s)
@@ -274,7 +274,7 @@ func (c *Core) start(r Recovered) {
 	} else if c.opensFirstElection() {
 		p := &prospective{electionAt: c.electionTimeout(), votes: c.newRound(), opening: true}
 		p.votes.needed = len(p.votes.voters)
-		c.become(p, c.state)
+		c.transitionTo(p, c.state)
 	}
 }
 
@@ -291,7 +291,7 @@ func (c *Core) isVoter() bool { return voterOf(c.voters(), c.ownKey()) != nil }
 
 func (c *Core) onlyVoter() bool { return c.isVoter() && len(c.voters()) == 1 }
 
-func (c *Core) otherVoters() []Voter { return without(c.voters(), c.cfg.NodeID) }
+func (c *Core) otherVoters() []Voter { return withoutVoter(c.voters(), c.cfg.NodeID) }
 
 // voterEndpoints returns the endpoints of a node according to the voter set.
 func (c *Core) voterEndpoints(id NodeID) []Endpoint {
@@ -309,7 +309,7 @@ func (c *Core) supports(version int16) bool {
 	if c.ownVoter().supports(version) {
 		return true
 	}
-	c.die("the cluster runs at kraft.version %d, but this node supports only 0 to %d", version, maxKRaftVersion)
+	c.fatalf("the cluster runs at kraft.version %d, but this node supports only 0 to %d", version, maxKRaftVersion)
 	return false
 }
 
@@ -336,7 +336,7 @@ func (c *Core) electable() bool {
 // and asks for votes. 2. Node 1 grants its vote. Node 3 crashes and loses the record, which nodes 1 and 2 have
 // committed. 3. It restarts as the same candidate, gets the same vote again, and leads without a committed record.
 func (c *Core) canCampaign() bool {
-	return c.electable() && c.log.synced == c.log.end && c.installing == SnapshotID{} && c.shutdownBy == never &&
+	return c.electable() && c.log.synced == c.log.end && c.installing == SnapshotID{} && c.shutdownDeadline == never &&
 		!c.paused()
 }
 
@@ -354,8 +354,8 @@ func (c *Core) clusterID() *string {
 	return new(c.cfg.ClusterID)
 }
 
-// ourCluster checks the cluster id of a request. It accepts a null id. A node without a cluster id accepts any.
-func (c *Core) ourCluster(id *string) bool {
+// hasValidClusterID checks the cluster id of a request. It accepts a null id. A node without a cluster id accepts any.
+func (c *Core) hasValidClusterID(id *string) bool {
 	if id == nil || c.cfg.ClusterID == "" || *id == c.cfg.ClusterID {
 		return true
 	}
@@ -363,12 +363,12 @@ func (c *Core) ourCluster(id *string) bool {
 	if *id != "" {
 		text = fmt.Sprintf("refused a request from another cluster, with id %.22q", *id)
 	}
-	c.tell(Notice{text, None, InconsistentClusterID})
+	c.emitNotice(Notice{text, None, InconsistentClusterID})
 	return false
 }
 
-// view returns the LeaderView for a response.
-func (c *Core) view(listener string) LeaderView {
+// leaderView returns the LeaderView for a response.
+func (c *Core) leaderView(listener string) LeaderView {
 	v := LeaderView{LeaderID: c.state.leaderID, Epoch: c.state.epoch}
 	if listener == "" {
 		listener = c.cfg.DefaultListener
@@ -394,24 +394,26 @@ func (c *Core) emit(e Effect) {
 func (c *Core) reply(in Received, r Response) { c.emit(Reply{in.ID, r}) }
 
 func (c *Core) notice(format string, args ...any) {
-	c.tell(Notice{fmt.Sprintf(format, args...), None, NoError})
+	c.emitNotice(Notice{fmt.Sprintf(format, args...), None, NoError})
 }
 
-// tell emits a notice, unless it did so recently: a peer that repeats a request every 20 ms would fill the disk.
-func (c *Core) tell(n Notice) {
-	c.told = slices.DeleteFunc(c.told, func(t told) bool { return t.until <= c.now })
-	if slices.ContainsFunc(c.told, func(t told) bool { return t.notice == n }) {
+// emitNotice emits a notice, unless it did so recently: a peer that repeats a request every 20 ms would fill the disk.
+func (c *Core) emitNotice(n Notice) {
+	c.recentNotices = slices.DeleteFunc(c.recentNotices, func(t recentNotice) bool { return t.until <= c.now })
+	if slices.ContainsFunc(c.recentNotices, func(t recentNotice) bool { return t.notice == n }) {
 		return
 	}
-	if len(c.told) >= maxTold && n.From == None {
+	if len(c.recentNotices) >= maxRecentNotices && n.From == None {
 		return
 	}
-	c.told = append(c.told, told{n, c.now + toldMillis})
+	c.recentNotices = append(c.recentNotices, recentNotice{n, c.now + noticeRepeatMillis})
 	c.emit(n)
 }
 
-// die stops the node. No effect follows it.
-func (c *Core) die(format string, args ...any) { c.stop(Fatal{Reason: fmt.Sprintf(format, args...)}) }
+// fatalf stops the node. No effect follows it.
+func (c *Core) fatalf(format string, args ...any) {
+	c.stop(Fatal{Reason: fmt.Sprintf(format, args...)})
+}
 
 func (c *Core) stop(f Fatal) {
 	if !c.done {
@@ -421,8 +423,8 @@ func (c *Core) stop(f Fatal) {
 	}
 }
 
-// broken panics because of a bug in this package.
-func (c *Core) broken(format string, args ...any) {
+// panicf panics because of a bug in this package.
+func (c *Core) panicf(format string, args ...any) {
 	panic(fmt.Sprintf("raft: node %d, epoch %d, log from %d to %d (synced %d), high watermark %d: %s",
 		c.cfg.NodeID, c.state.epoch, c.log.start, c.log.end, c.log.synced, c.hw, fmt.Sprintf(format, args...)))
 }

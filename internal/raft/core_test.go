@@ -298,7 +298,7 @@ func TestSparseConfig(t *testing.T) {
 	}
 }
 
-// A repeated notice is emitted once in ten seconds, and strangers cause no more than maxTold of them.
+// A repeated notice is emitted once in ten seconds, and strangers cause no more than maxRecentNotices of them.
 func TestNotices(t *testing.T) {
 	l := inRole(t, "leader")
 	said := func(id NodeID) bool {
@@ -322,11 +322,11 @@ func TestNotices(t *testing.T) {
 			lines++
 		}
 	}
-	if lines != maxTold {
+	if lines != maxRecentNotices {
 		t.Errorf("%d are told", lines)
 	}
 	said(2)
-	l.now += toldMillis - 1
+	l.now += noticeRepeatMillis - 1
 	if said(2) {
 		t.Error("too early")
 	}
@@ -381,7 +381,7 @@ func TestWritesComeFirst(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 	l = inRole(t, "candidate")
-	l.step(Answered{l.core.out.inFlight[0].id, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+	l.step(Answered{l.core.requests.inFlight[0].id, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 	got = nil
 	for _, e := range l.effects {
 		got = append(got, effectName(e))

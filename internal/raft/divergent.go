@@ -38,7 +38,7 @@ func (l *leader) hasOtherHistory(c *Core, f pendingFetch) bool {
 		return true
 	}
 	// Every leader has all that earlier leaders committed.
-	d := f.place(c).diverging
+	d := f.validate(c).diverging
 	return d != nil && r.HighWatermark != NoHighWatermark && r.HighWatermark > d.EndOffset
 }
 
@@ -46,7 +46,7 @@ func (c *Core) warnOfOtherHistory(r *FetchRequest, code Code) {
 	if r.Replica.NodeID < 0 { // a tool has no log
 		return
 	}
-	c.tell(Notice{fmt.Sprintf("refusing node %d, whose metadata log has another history: it ends at offset %d in epoch "+
+	c.emitNotice(Notice{fmt.Sprintf("refusing node %d, whose metadata log has another history: it ends at offset %d in epoch "+
 		"%d, and this leader lacks those records. If the controllers have lost their logs, stop them, and do not restart "+
 		"them: the next leader may make that node truncate its log. Recover from its copy: see docs/disaster-recovery.md",
 		r.Replica.NodeID, r.FetchOffset, r.LastFetchedEpoch), None, code})
@@ -60,7 +60,7 @@ func (l *leader) noteHigherEpoch(c *Core, r *FetchRequest) {
 	case r.LastFetchedEpoch > c.state.epoch:
 		c.warnOfOtherHistory(r, UnknownLeaderEpoch)
 	default:
-		c.tell(Notice{fmt.Sprintf("node %d gets no metadata, because it stays in epoch %d, which has no leader. "+
+		c.emitNotice(Notice{fmt.Sprintf("node %d gets no metadata, because it stays in epoch %d, which has no leader. "+
 			"Restart this leader to start an election", r.Replica.NodeID, r.Epoch), None, UnknownLeaderEpoch})
 	}
 }
@@ -78,8 +78,8 @@ func (l *leader) suspect(c *Core, key ReplicaKey) *suspect {
 	return s
 }
 
-// forgetSuspects makes room if the table is full. Otherwise a suspect stays, because its replica may be restarting.
-func (l *leader) forgetSuspects(c *Core) {
+// expireSuspects makes room if the table is full. Otherwise a suspect stays, because its replica may be restarting.
+func (l *leader) expireSuspects(c *Core) {
 	if len(l.suspects) >= maxObservers {
 		maps.DeleteFunc(l.suspects, func(_ ReplicaKey, s *suspect) bool { return c.now-s.lastFetch >= aheadMillis })
 	}

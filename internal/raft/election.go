@@ -18,12 +18,12 @@ func (p *prospective) deadline(*Core) Millis { return p.electionAt }
 
 func (p *prospective) poll(c *Core) {
 	switch {
-	case p.votes.won() && c.onlyVoter() && c.out.fetching() && p.electionAt > c.now: // askLineage is in progress
+	case p.votes.won() && c.onlyVoter() && c.requests.fetching() && p.electionAt > c.now: // requestLineage is in progress
 	case p.votes.won():
 		c.toCandidate()
 	case p.early != nil && (p.votes.count(rejected) > 0 || p.electionAt <= c.now):
 		// A voter that rejects follows the leader or has a newer log. The fetch timer goes on as if nothing had happened.
-		c.become(p.early, c.state)
+		c.transitionTo(p.early, c.state)
 	case p.votes.lost() || p.electionAt <= c.now:
 		if c.state.leaderID != None && len(c.state.endpoints) > 0 {
 			c.toFollower(c.state.epoch, c.state.leaderID, c.state.endpoints)
@@ -31,10 +31,10 @@ func (p *prospective) poll(c *Core) {
 			c.toUnattached(c.state.epoch, c.state.leaderID)
 		}
 	default:
-		c.askVoters(&p.votes, true)
+		c.sendVoteRequests(&p.votes, true)
 		if c.state.leaderID == None && c.mayFetch() {
 			// The voters may all have been replaced, or the cluster was bootstrapped without this node.
-			c.askBootstrap()
+			c.fetchFromBootstrapServer()
 		}
 	}
 }
@@ -66,14 +66,14 @@ func (cd *candidate) poll(c *Core) {
 		// Back to pre-votes in the same epoch: only a node that can win raises the epoch again.
 		c.toProspective(nil)
 	case !cd.votes.lost():
-		c.askVoters(&cd.votes, false)
+		c.sendVoteRequests(&cd.votes, false)
 	}
 }
 
-// askVoters sends requests to the voters that have not answered in this round.
-func (c *Core) askVoters(t *tally, preVote bool) {
+// sendVoteRequests sends requests to the voters that have not answered in this round.
+func (c *Core) sendVoteRequests(t *tally, preVote bool) {
 	for _, v := range t.voters {
-		if t.answers[v.Key.NodeID] != unanswered || !c.ready(v.Key.NodeID) {
+		if t.states[v.Key.NodeID] != unrecorded || !c.ready(v.Key.NodeID) {
 			continue
 		}
 		c.sendToVoter(v, &VoteRequest{
@@ -89,7 +89,7 @@ func (c *Core) askVoters(t *tally, preVote bool) {
 }
 
 func (c *Core) handleVoteResponse(o outgoing, r *VoteResponse) {
-	if !c.topLevel(o, r.Code) {
+	if !c.checkTopLevel(o, r.Code) {
 		if p, ok := c.role.(*prospective); ok && r.Code == InconsistentClusterID {
 			p.votes.record(o.to, rejected)
 			if c.cfg.ClusterID == "" {
@@ -100,10 +100,10 @@ func (c *Core) handleVoteResponse(o outgoing, r *VoteResponse) {
 		return
 	}
 	if u, ok := c.role.(*unformatted); ok {
-		u.heard(c, o, r)
+		u.handleVoteResponse(c, o, r)
 		return
 	}
-	valid := c.partition(o, r.Partition, r.LeaderView)
+	valid := c.checkPartition(o, r.Partition, r.LeaderView)
 	var votes *tally
 	switch r := c.role.(type) {
 	case *prospective:
@@ -114,7 +114,7 @@ func (c *Core) handleVoteResponse(o outgoing, r *VoteResponse) {
 		return // the response has ended the round
 	}
 	if valid && !r.VoteGranted && r.LeaderID != None {
-		c.heardOfLeader()
+		c.noteLeaderExists()
 	}
 	switch {
 	case valid && r.VoteGranted:

@@ -34,7 +34,7 @@ func (c *Core) checkLeaderOnly(epoch Epoch) Code {
 
 // handleFetch answers a Fetch, or holds it until there is news (KIP-595).
 func (c *Core) handleFetch(in Received, r *FetchRequest) {
-	if !c.ourCluster(r.ClusterID) {
+	if !c.hasValidClusterID(r.ClusterID) {
 		c.reply(in, &FetchResponse{Code: InconsistentClusterID, LeaderView: noView, HighWatermark: Unknown})
 		return
 	}
@@ -62,22 +62,22 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 		c.reply(in, &FetchResponse{Code: BrokerNotAvailable, LeaderView: noView, HighWatermark: Unknown})
 		return
 	}
-	if f.place(c).valid() && r.Replica.NodeID >= 0 {
-		l.heardFetch(c, r)
-		l.advance(c)
+	if f.validate(c).valid() && r.Replica.NodeID >= 0 {
+		l.updateProgress(c, r)
+		l.maybeCommit(c)
 		if c.role != l {
 			c.reply(in, c.fetchError(in, NotLeaderOrFollower))
 			return
 		}
 	}
 	if old, ok := l.fetches.take(r.Replica); ok {
-		c.reply(old.in, l.answer(c, old)) // the replica has given up on it
+		c.reply(old.in, l.fetchResponse(c, old)) // the replica has given up on it
 	}
-	if f.by > c.now && len(l.fetches.list) < maxObservers && !l.hasNews(c, f) {
+	if f.expiresAt > c.now && len(l.fetches.list) < maxObservers && !l.canCompleteFetch(c, f) {
 		l.fetches.add(f)
 		return
 	}
-	c.reply(in, l.answer(c, f))
+	c.reply(in, l.fetchResponse(c, f))
 }
 
 func (c *Core) checkFetch(r *FetchRequest) Code {
@@ -105,26 +105,26 @@ func (c *Core) hidesEpoch(from ReplicaKey, epoch Epoch) bool {
 }
 
 func (c *Core) fetchError(in Received, code Code) *FetchResponse {
-	r := &FetchResponse{Partition: code, LeaderView: c.view(in.Listener), HighWatermark: Unknown, LogStart: c.log.start}
+	r := &FetchResponse{Partition: code, LeaderView: c.leaderView(in.Listener), HighWatermark: Unknown, LogStart: c.log.start}
 	if in.Request.(*FetchRequest).WantsLineage {
 		r.Lineage = c.lineage()
 	}
 	return r
 }
 
-// hasNews reports whether a Fetch must be answered now. Every record is news to a voter, which must have it before it
+// canCompleteFetch reports whether a Fetch must be answered now. Every record is news to a voter, which must have it before it
 // can be committed.
 //
 // Unlike Kafka, where this holds for observers too: an observer can do nothing with a record until it knows that the
 // record is committed. It gets both in one response. Otherwise a thousand observers would each get two, the second only
 // after the first had reached all of them. Commits in quick succession are reported together: see roundMillis.
-func (l *leader) hasNews(c *Core, f pendingFetch) bool {
+func (l *leader) canCompleteFetch(c *Core, f pendingFetch) bool {
 	hw := l.reportedHW(c)
 	switch {
-	case !f.place(c).valid():
+	case !f.validate(c).valid():
 		return true
 	case voterOf(c.voters(), f.request.Replica) != nil:
-		return f.request.FetchOffset < c.log.end || l.commitIsNews(c, f.request.HighWatermark)
+		return f.request.FetchOffset < c.log.end || l.mustReportCommit(c, f.request.HighWatermark)
 	case f.request.FetchOffset >= hw && f.request.HighWatermark >= hw:
 		return false
 	}
@@ -132,24 +132,24 @@ func (l *leader) hasNews(c *Core, f pendingFetch) bool {
 	return l.roundAt <= c.now
 }
 
-// commitAloneMillis is how long voters wait to hear of a commit together with the next record.
-const commitAloneMillis Millis = 2
+// commitLingerMillis is how long voters wait to hear of a commit together with the next record.
+const commitLingerMillis Millis = 2
 
-// commitIsNews reports whether a voter that knows the high watermark known must hear of a newer one now, instead of
+// mustReportCommit reports whether a voter that knows the high watermark known must hear of a newer one now, instead of
 // with the next record.
 //
 // Unlike Kafka, which reports it at once (KIP-1166): the voter could get the next record only after that response and
 // the Fetch that follows it, and a client that writes one record after the other would wait for both. The first commit
 // of an epoch is reported at once, because starting nodes wait for it.
-func (l *leader) commitIsNews(c *Core, known Offset) bool {
+func (l *leader) mustReportCommit(c *Core, known Offset) bool {
 	switch {
 	case known >= l.reportedHW(c):
 		return false
 	case known <= l.epochStart:
 		return true
 	}
-	l.votersAt = min(l.votersAt, c.now+commitAloneMillis)
-	return l.votersAt <= c.now
+	l.reportCommitAt = min(l.reportCommitAt, c.now+commitLingerMillis)
+	return l.reportCommitAt <= c.now
 }
 
 // roundMillis returns how long a leader waits after reporting a commit to its observers before it reports the next one:
@@ -158,9 +158,9 @@ func (l *leader) commitIsNews(c *Core, known Offset) bool {
 // would wait longer.
 func (l *leader) roundMillis() Millis { return Millis(len(l.replicas) * 40 / 1000) }
 
-func (l *leader) answer(c *Core, f pendingFetch) *FetchResponse {
+func (l *leader) fetchResponse(c *Core, f pendingFetch) *FetchResponse {
 	delete(l.suspects, f.request.Replica)
-	place := f.place(c) // the log may have been cut since the Fetch came
+	place := f.validate(c) // the log may have been cut since the Fetch came
 	r := c.fetchError(f.in, NoError)
 	r.HighWatermark = l.reportedHW(c)
 	r.Diverging, r.SnapshotID = place.diverging, place.snapshot
@@ -177,20 +177,20 @@ func (l *leader) answer(c *Core, f pendingFetch) *FetchResponse {
 // committed part, or it waits for the next round. For the first two only a new end or a new high watermark is news.
 func (l *leader) completeFetches(c *Core) {
 	for f, ok := l.fetches.takeDue(c.now); ok; f, ok = l.fetches.takeDue(c.now) {
-		c.reply(f.in, l.answer(c, f))
+		c.reply(f.in, l.fetchResponse(c, f))
 	}
-	if l.toldEnd == c.log.end && l.toldHW == l.reportedHW(c) && !(l.roundDue && l.roundAt <= c.now) &&
-		l.votersAt > c.now {
+	if l.scannedEnd == c.log.end && l.scannedHW == l.reportedHW(c) && !(l.roundDue && l.roundAt <= c.now) &&
+		l.reportCommitAt > c.now {
 		return
 	}
-	voters := l.votersAt <= c.now || l.toldEnd != c.log.end // every waiting voter gets a response
-	l.toldEnd, l.toldHW, l.roundDue = c.log.end, l.reportedHW(c), false
+	voters := l.reportCommitAt <= c.now || l.scannedEnd != c.log.end // every waiting voter gets a response
+	l.scannedEnd, l.scannedHW, l.roundDue = c.log.end, l.reportedHW(c), false
 	round := false
 	l.fetches.keep(func(f pendingFetch) bool {
-		if !l.hasNews(c, f) {
+		if !l.canCompleteFetch(c, f) {
 			return true
 		}
-		c.reply(f.in, l.answer(c, f))
+		c.reply(f.in, l.fetchResponse(c, f))
 		round = round || voterOf(c.voters(), f.request.Replica) == nil
 		return false
 	})
@@ -198,12 +198,12 @@ func (l *leader) completeFetches(c *Core) {
 		l.roundAt = c.now + l.roundMillis()
 	}
 	if voters {
-		l.votersAt = never
+		l.reportCommitAt = never
 	}
 }
 
-func (f pendingFetch) place(c *Core) fetchPlace {
-	return c.log.place(f.request.FetchOffset, f.request.LastFetchedEpoch)
+func (f pendingFetch) validate(c *Core) fetchValidation {
+	return c.log.validateOffsetAndEpoch(f.request.FetchOffset, f.request.LastFetchedEpoch)
 }
 
 // handleDescribeQuorum describes all replicas (KIP-595).
@@ -215,7 +215,7 @@ func (c *Core) handleDescribeQuorum(in Received) {
 		})
 		return
 	}
-	l.forgetObservers(c)
+	l.expireObservers(c)
 	r := &DescribeQuorumResponse{
 		LeaderID: c.cfg.NodeID, Epoch: c.state.epoch, HighWatermark: l.reportedHW(c), Nodes: c.voters(),
 	}
@@ -240,6 +240,6 @@ func (c *Core) handleDescribeQuorum(in Received) {
 	c.reply(in, r)
 }
 
-func (r *replica) state(key ReplicaKey) ReplicaState {
-	return ReplicaState{key, r.end, r.lastFetch, r.lastCaughtUp}
+func (r *replicaProgress) state(key ReplicaKey) ReplicaState {
+	return ReplicaState{key, r.logEnd, r.lastFetch, r.lastCaughtUp}
 }

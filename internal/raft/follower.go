@@ -3,10 +3,10 @@ package raft
 import "fmt"
 
 // Delays that keep followers which lose their leader at the same moment from starting elections together: see
-// earlyTurn.
+// earlyPreVoteDelay.
 const (
-	firstTurnMillis = 5
-	turnMillis      = 25
+	earlyDelayMillis   = 5
+	earlyStaggerMillis = 25
 )
 
 // A busy voter rejects an early pre-vote until it has noticed the crash itself, so it is asked again.
@@ -24,12 +24,12 @@ func (c *Core) fetchWaitMillis() Millis {
 
 // follower fetches from the leader.
 type follower struct {
-	fetchBy Millis // a voter starts an election if no Fetch succeeds until then
-	hears   bool   // the leader's last answer was a success
-	turn    Millis // how long to wait with an election if the leader has resigned; never: it hasn't said so
+	fetchDeadline    Millis // a voter starts an election if no Fetch succeeds until then
+	leaderAlive      bool   // the leader's last answer was a success
+	successorBackoff Millis // how long to wait with an election if the leader has resigned; never: it hasn't said so
 
 	// Unlike Kafka, which waits for the fetch timer: when the leader's process is gone, its host refuses connections,
-	// which takes only a millisecond to find out. A pre-vote, after earlyTurn, finds out whether the others see it too.
+	// which takes only a millisecond to find out. A pre-vote, after earlyPreVoteDelay, finds out whether the others see it too.
 	// It raises no epoch, so a live leader keeps its own whatever the outcome.
 	reconnecting bool   // the connection broke, and was remade at once
 	earlyAt      Millis // when to start the early pre-vote; never: none is due
@@ -41,21 +41,21 @@ type follower struct {
 	removedOld bool
 	warned     bool // of an old entry that this node will not remove
 
-	download *download
-	had      SnapshotID // the last completed download
+	download     *download
+	lastDownload SnapshotID // the last completed download
 }
 
 func (c *Core) newFollower() *follower {
 	f := &follower{
-		fetchBy:  c.now + c.cfg.FetchTimeoutMillis,
-		turn:     never,
-		earlyAt:  never,
-		updateAt: c.now + c.updatePeriod(),
+		fetchDeadline:    c.now + c.cfg.FetchTimeoutMillis,
+		successorBackoff: never,
+		earlyAt:          never,
+		updateAt:         c.now + c.updatePeriod(),
 	}
 	if entry := voterOf(c.voters(), c.ownKey()); entry != nil && c.history.version() > 0 &&
 		c.defaultEndpoint(entry.Endpoints) != c.defaultEndpoint(c.cfg.Listeners) {
 		// The leader holds a new address (membership_update.go). It must not be stored later than Kafka stores it.
-		f.updateAt -= c.moveHoldMillis()
+		f.updateAt -= c.updateHoldMillis()
 	}
 	return f
 }
@@ -68,14 +68,14 @@ func (f *follower) deadline(c *Core) Millis {
 		at = never // it waits for the connection
 	}
 	if c.canCampaign() {
-		at = min(at, f.fetchBy, f.earlyAt)
+		at = min(at, f.fetchDeadline, f.earlyAt)
 	}
 	return at
 }
 
 func (f *follower) poll(c *Core) {
 	if c.canCampaign() {
-		if f.fetchBy <= c.now {
+		if f.fetchDeadline <= c.now {
 			c.toProspective(nil)
 			return
 		}
@@ -93,12 +93,12 @@ func (f *follower) poll(c *Core) {
 	}
 	switch {
 	case r != nil: // instead of a Fetch
-	case !c.mayFetch() || c.out.waitsFor(leader):
+	case !c.mayFetch() || c.requests.waitsFor(leader):
 		return
 	case !c.ready(leader):
 		// The leader may be gone for good, and a bootstrap server knows the next one. The bootstrap server may be gone too;
 		// that doesn't keep this node from the leader.
-		c.askBootstrap()
+		c.fetchFromBootstrapServer()
 		return
 	case f.download != nil:
 		r = c.fetchSnapshotRequest(f.download)
@@ -130,24 +130,24 @@ func (c *Core) fetchRequest() *FetchRequest {
 	}
 }
 
-// succeeded notes that the leader is alive and serves this node.
-func (f *follower) succeeded(c *Core) {
-	f.fetchBy = c.now + c.cfg.FetchTimeoutMillis
-	f.hears, f.turn = true, never
+// fetchSucceeded notes that the leader is alive and serves this node.
+func (f *follower) fetchSucceeded(c *Core) {
+	f.fetchDeadline = c.now + c.cfg.FetchTimeoutMillis
+	f.leaderAlive, f.successorBackoff = true, never
 	f.reconnecting, f.earlyTries, f.earlyAt = false, 0, never
 }
 
-// lost notes that the leader doesn't lead any more, or that its process is gone.
-func (f *follower) lost(c *Core) {
-	f.hears = false
-	f.takeTurn(c)
+// leaderLost notes that the leader doesn't lead any more, or that its process is gone.
+func (f *follower) leaderLost(c *Core) {
+	f.leaderAlive = false
+	f.applySuccessorBackoff(c)
 }
 
-// takeTurn lets the successors of a leader that has resigned stand one after the other. EndQuorumEpoch names them, but
+// applySuccessorBackoff lets the successors of a leader that has resigned stand one after the other. EndQuorumEpoch names them, but
 // anybody can send that. A leader that has resigned also refuses to answer the Fetch that waits there.
-func (f *follower) takeTurn(c *Core) {
-	if !f.hears && f.turn != never {
-		f.fetchBy, f.turn = c.now+f.turn, never
+func (f *follower) applySuccessorBackoff(c *Core) {
+	if !f.leaderAlive && f.successorBackoff != never {
+		f.fetchDeadline, f.successorBackoff = c.now+f.successorBackoff, never
 	}
 }
 
@@ -156,28 +156,28 @@ func (f *follower) connectionFailed(c *Core, reason SendFailure) {
 	switch reason {
 	case Disconnected:
 		if f.reconnecting {
-			f.lost(c)
+			f.leaderLost(c)
 			return
 		}
 		f.reconnecting = true
-		c.out.forgive(c.state.leaderID)
+		c.requests.clearBackoff(c.state.leaderID)
 	case Refused:
-		f.lost(c)
+		f.leaderLost(c)
 		if f.earlyTries < maxEarlyTries && f.earlyAt == never {
-			f.earlyAt = c.now + c.earlyTurn() + Millis(f.earlyTries)*earlyBackoffMillis
+			f.earlyAt = c.now + c.earlyPreVoteDelay() + Millis(f.earlyTries)*earlyBackoffMillis
 		}
 	}
 }
 
-// earlyTurn returns how long this voter waits before it treats a refused leader as dead. All voters notice at the same
+// earlyPreVoteDelay returns how long this voter waits before it treats a refused leader as dead. All voters notice at the same
 // moment, and two that become candidates in one epoch split the vote, which costs an election timeout. So they start in
 // the order of their ids, each after the one before it has had time to be elected. The first one waits until the others
 // have noticed too.
-func (c *Core) earlyTurn() Millis {
-	turn := Millis(firstTurnMillis)
+func (c *Core) earlyPreVoteDelay() Millis {
+	turn := Millis(earlyDelayMillis)
 	for _, v := range c.voters() {
 		if v.Key.NodeID < c.cfg.NodeID && v.Key.NodeID != c.state.leaderID {
-			turn += turnMillis
+			turn += earlyStaggerMillis
 		}
 	}
 	return turn
@@ -191,7 +191,7 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 	if !c.checkLineage(o, r) {
 		return
 	}
-	ok := c.topLevel(o, r.Code) && c.partition(o, r.Partition, r.LeaderView)
+	ok := c.checkTopLevel(o, r.Code) && c.checkPartition(o, r.Partition, r.LeaderView)
 	f, follows := c.role.(*follower)
 	if !follows {
 		if ok {
@@ -201,11 +201,11 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 	}
 	if !ok {
 		if o.to == c.state.leaderID {
-			f.lost(c)
+			f.leaderLost(c)
 		}
 		return
 	}
-	c.out.forgetFetches()
+	c.requests.forgetFetches()
 	var err error
 	switch {
 	case r.LeaderID != c.state.leaderID:
@@ -228,8 +228,8 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 		c.backOff(o.to)
 		return
 	}
-	if f.download == nil || f.download.id != f.had {
-		f.succeeded(c)
+	if f.download == nil || f.download.id != f.lastDownload {
+		f.fetchSucceeded(c)
 	}
 	if f.download != nil && o.to != c.state.leaderID {
 		// The leader answered as a bootstrap server. The bytes come over its own connection, which is not ready yet. Without
@@ -245,7 +245,7 @@ func (c *Core) truncate(theirs EpochEnd) error {
 	}
 	end := c.log.truncationPoint(theirs)
 	if theirs.EndOffset < c.hw || end < c.committed() {
-		c.die("leader %d of epoch %d says that epoch %d ends at offset %d, but this node has committed up to offset %d: "+
+		c.fatalf("leader %d of epoch %d says that epoch %d ends at offset %d, but this node has committed up to offset %d: "+
 			"one of the two nodes has lost records",
 			c.state.leaderID, c.state.epoch, theirs.Epoch, theirs.EndOffset, c.committed())
 		return nil
@@ -324,7 +324,7 @@ func (c *Core) followHighWatermark(theirs Offset) {
 	}
 	hw := min(theirs, c.log.end)
 	if hw < c.hw {
-		c.die("leader %d of epoch %d has the high watermark %d, but this node has committed up to offset %d",
+		c.fatalf("leader %d of epoch %d has the high watermark %d, but this node has committed up to offset %d",
 			c.state.leaderID, c.state.epoch, theirs, c.hw)
 		return
 	}

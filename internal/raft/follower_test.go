@@ -88,8 +88,8 @@ func TestFetched(t *testing.T) {
 		if s.LogEnd != test.end || s.HighWatermark != test.hw || (s.Fatal != "") != test.fatal {
 			t.Errorf("%s: log ends at %d, high watermark %d, fatal %q", test.reason, s.LogEnd, s.HighWatermark, s.Fatal)
 		}
-		if f := l.core.role.(*follower); (f.fetchBy == l.now+2000) != test.success {
-			t.Errorf("%s: the fetch timer ends in %d ms", test.reason, f.fetchBy-l.now)
+		if f := l.core.role.(*follower); (f.fetchDeadline == l.now+2000) != test.success {
+			t.Errorf("%s: the fetch timer ends in %d ms", test.reason, f.fetchDeadline-l.now)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func TestAcknowledgement(t *testing.T) {
 		}
 	}
 	l.step(Synced{11, 0})
-	if len(l.core.out.inFlight) != 0 {
+	if len(l.core.requests.inFlight) != 0 {
 		t.Fatal("a part of it is enough")
 	}
 	l.step(Synced{12, 0})
@@ -167,7 +167,7 @@ func TestSyncedOfBefore(t *testing.T) {
 		l.t.Fatalf("%+v", before)
 	}
 	l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(4, 2)}})
-	if slices.ContainsFunc(l.core.out.inFlight, outgoing.fetches) {
+	if slices.ContainsFunc(l.core.requests.inFlight, outgoing.fetches) {
 		t.Fatal("it fetches with an end that is not durable")
 	}
 	l.step(Synced{11, 0})
@@ -229,7 +229,7 @@ func TestRefused(t *testing.T) {
 		fail(l, Disconnected)
 		l.sent(2)
 		fail(l, Disconnected)
-		for _, o := range l.core.out.inFlight {
+		for _, o := range l.core.requests.inFlight {
 			if o.to == 2 {
 				t.Error("again at once")
 			}
@@ -258,7 +258,7 @@ func TestRefused(t *testing.T) {
 		l := early()
 		l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 		s := l.core.Status()
-		if f, ok := l.core.role.(*follower); !ok || f.fetchBy != 3000 || s.LeaderID != 2 {
+		if f, ok := l.core.role.(*follower); !ok || f.fetchDeadline != 3000 || s.LeaderID != 2 {
 			t.Errorf("%v, leader %d", s.Role, s.LeaderID)
 		}
 		// The voter may not have noticed yet, so it is asked twice more. Then only the fetch timer counts.
@@ -268,8 +268,8 @@ func TestRefused(t *testing.T) {
 				asked = append(asked, l.now)
 				l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 			}
-			if i := slices.IndexFunc(l.core.out.inFlight, func(o outgoing) bool { return o.to == 2 }); i >= 0 {
-				l.step(SendFailed{l.core.out.inFlight[i].id, Refused})
+			if i := slices.IndexFunc(l.core.requests.inFlight, func(o outgoing) bool { return o.to == 2 }); i >= 0 {
+				l.step(SendFailed{l.core.requests.inFlight[i].id, Refused})
 			}
 		}
 		if want := []Millis{1210, 1615, 3000}; !slices.Equal(asked, want) {
@@ -281,7 +281,7 @@ func TestRefused(t *testing.T) {
 		l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 		l.after(20)
 		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
-		if l.core.grantsPreVote() {
+		if l.core.canGrantPreVote() {
 			t.Error("it still grants pre-votes")
 		}
 		fail(l, Refused)

@@ -7,8 +7,8 @@ package raft
 type fsyncWait struct {
 	synced Offset // the durable end of the log during this wait
 	since  Millis // when the wait began; never: the whole log is durable
-	// outrunSince is when a majority of followers began to have more on disk than the leader; never: it does not.
-	outrunSince Millis
+	// behindSince is when a majority of followers began to have more on disk than the leader; never: it does not.
+	behindSince Millis
 }
 
 // checkFsync makes the leader resign if a majority of all voters has kept up without it for a check quorum period.
@@ -23,23 +23,23 @@ func (l *leader) checkFsync(c *Core) {
 		return
 	}
 	w.since = min(w.since, c.now)
-	if !l.outrun(c) {
-		w.outrunSince = never
+	if !l.majorityIsAhead(c) {
+		w.behindSince = never
 		return
 	}
-	w.outrunSince = min(w.outrunSince, c.now)
-	if c.now-w.outrunSince >= c.checkQuorumMillis() {
+	w.behindSince = min(w.behindSince, c.now)
+	if c.now-w.behindSince >= c.checkQuorumMillis() {
 		c.notice("resigning as leader of epoch %d: its fsync hangs, and the other voters are a majority", c.state.epoch)
 		c.toResigned(l)
 	}
 }
 
-// outrun reports whether the followers that keep up and have more on disk than the leader are a majority of all voters.
-func (l *leader) outrun(c *Core) bool {
+// majorityIsAhead reports whether the followers that keep up and have more on disk than the leader are a majority of all voters.
+func (l *leader) majorityIsAhead(c *Core) bool {
 	ahead := 0
 	for _, v := range c.voters() {
 		// Under steady writes, a follower is caught up as of its previous Fetch.
-		if r := l.replicas[v.Key]; r != nil && r.end > c.log.synced && r.lastCaughtUp >= 0 &&
+		if r := l.replicas[v.Key]; r != nil && r.logEnd > c.log.synced && r.lastCaughtUp >= 0 &&
 			max(c.now-r.lastFetch, r.lastFetch-r.lastCaughtUp) <= c.cfg.FetchTimeoutMillis {
 			ahead++
 		}

@@ -462,7 +462,7 @@ func (v *victim) checkEffect(e Effect, hw Offset) {
 	case InstallSnapshot:
 		v.install = &e.ID
 	case Send:
-		if q, ok := e.Request.(*FetchRequest); ok && q.Replica != noReplica && // that of askLineage acknowledges nothing
+		if q, ok := e.Request.(*FetchRequest); ok && q.Replica != noReplica && // that of requestLineage acknowledges nothing
 			(q.FetchOffset != v.disk.end || v.appended != nil) {
 			v.t.Fatalf("a Fetch from %d, and not all is durable", q.FetchOffset)
 		}

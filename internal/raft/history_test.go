@@ -15,7 +15,7 @@ func TestHistory(t *testing.T) {
 			version int16 // of a KRaftVersion
 			voters  []Voter
 		}
-		h := history{static: []Voter{testVoter(9)}}
+		h := voterHistory{static: []Voter{testVoter(9)}}
 		var list []entry
 		end := Offset(0)
 		floor := Offset(0) // no truncation and no query goes below it

@@ -28,7 +28,7 @@ func (c *Core) updateRequest(f *follower) Request {
 		f.warnOfOldEntry(c, old.Key)
 	}
 	// A node without a cluster id may be in the wrong cluster, and must not get a vote there.
-	if !c.cfg.AutoJoin || !c.cfg.CanBeVoter || version == 0 || c.cfg.ClusterID == "" || c.shutdownBy != never {
+	if !c.cfg.AutoJoin || !c.cfg.CanBeVoter || version == 0 || c.cfg.ClusterID == "" || c.shutdownDeadline != never {
 		return nil
 	}
 	if old != nil && !f.removedOld {
@@ -46,11 +46,11 @@ func (c *Core) updateRequest(f *follower) Request {
 // warnOfOldEntry warns once in an epoch that this controller's place in the voter set is taken by its lost disk. A node
 // that has not caught up may know only an outdated set.
 func (f *follower) warnOfOldEntry(c *Core, old ReplicaKey) {
-	if f.warned || !c.cfg.CanBeVoter || !f.hears || c.behind || c.hw == Unknown {
+	if f.warned || !c.cfg.CanBeVoter || !f.leaderAlive || c.behind || c.hw == Unknown {
 		return
 	}
 	f.warned = true
-	c.tell(Notice{fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: the voter set has "+
+	c.emitNotice(Notice{fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: the voter set has "+
 		"its old disk, %v. Run on this node: kstorage quorum --bootstrap-controller %s --command-config server.properties "+
 		"add-controller --replace", old, c.defaultEndpoint(c.state.endpoints).Address()), None, InvalidVoterKey})
 }
@@ -58,12 +58,12 @@ func (f *follower) warnOfOldEntry(c *Core, old ReplicaKey) {
 func (c *Core) handleUpdateVoterResponse(o outgoing, r *UpdateVoterResponse) {
 	switch r.Code {
 	case NoError, FencedLeaderEpoch, UnknownLeaderEpoch, NotLeaderOrFollower, BrokerNotAvailable:
-		if !c.partition(o, r.Code, r.LeaderView) {
+		if !c.checkPartition(o, r.Code, r.LeaderView) {
 			return
 		}
 		if f, ok := c.role.(*follower); ok {
 			f.updated = true
-			f.fetchBy = c.now + c.cfg.FetchTimeoutMillis
+			f.fetchDeadline = c.now + c.cfg.FetchTimeoutMillis
 		}
 	case UnsupportedVersion:
 		if f, ok := c.role.(*follower); ok {
@@ -71,7 +71,7 @@ func (c *Core) handleUpdateVoterResponse(o outgoing, r *UpdateVoterResponse) {
 		}
 	case RequestTimedOut: // another change is in progress; try again in the next period
 	default:
-		c.topLevel(o, r.Code)
+		c.checkTopLevel(o, r.Code)
 	}
 }
 
@@ -88,6 +88,6 @@ func (c *Core) handleJoinResponse(o outgoing, r *ChangeVoterResponse) {
 	case NoError, RequestTimedOut, DuplicateVoter, VoterNotFound:
 	default:
 		c.notice("leader %d refused %s with error %d: %s", o.to, requestName(o.request), r.Code, r.Message)
-		c.topLevel(o, r.Code)
+		c.checkTopLevel(o, r.Code)
 	}
 }

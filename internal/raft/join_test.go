@@ -197,7 +197,7 @@ func TestNewAddressIsReportedEarly(t *testing.T) {
 		cfg.Listeners, r.QuorumState.LeaderID = []Endpoint{{"CONTROLLER", "n1", 9999}}, 2
 	})
 	l.step(Tick{})
-	l.now += l.core.updatePeriod() - l.core.moveHoldMillis()
+	l.now += l.core.updatePeriod() - l.core.updateHoldMillis()
 	l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2)}})
 	if _, ok := l.sent(2).Request.(*UpdateVoterRequest); !ok {
 		t.Errorf("%v", l.effects)

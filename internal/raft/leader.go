@@ -9,49 +9,49 @@ import (
 	"github.com/google/uuid"
 )
 
-// observerMemoryMillis is how long a leader remembers an observer that doesn't fetch.
-const observerMemoryMillis Millis = 300_000
+// observerSessionMillis is how long a leader remembers an observer that doesn't fetch.
+const observerSessionMillis Millis = 300_000
 
 // leader appends to the log, and commits what a majority has on disk.
 type leader struct {
-	epochStart Offset                  // of its LeaderChange record
-	hwKnown    bool                    // a record of this epoch is committed
-	replicas   map[ReplicaKey]*replica // all other voters and the observers
-	suspects   map[ReplicaKey]*suspect // replicas that may have another history
+	epochStart Offset                          // of its LeaderChange record
+	hwKnown    bool                            // a record of this epoch is committed
+	replicas   map[ReplicaKey]*replicaProgress // all other voters and the observers
+	suspects   map[ReplicaKey]*suspect         // replicas that may have another history
 	fsync      fsyncWait
 
-	fetches  pendingFetches // waiting for news
-	toldEnd  Offset         // the log's end and the high watermark at the last look at the fetches
-	toldHW   Offset
-	roundAt  Millis // observers hear of no commit before this time
-	roundDue bool   // an observer waits for roundAt
-	votersAt Millis // when to report a commit to voters without a record; never: no voter waits for that
+	fetches        pendingFetches // waiting for news
+	scannedEnd     Offset         // the log's end and the high watermark at the last look at the fetches
+	scannedHW      Offset
+	roundAt        Millis // observers hear of no commit before this time
+	roundDue       bool   // an observer waits for roundAt
+	reportCommitAt Millis // when to report a commit to voters without a record; never: no voter waits for that
 
-	change    *voterChange // an AddRaftVoter or RemoveRaftVoter in progress (membership.go)
-	moves     []voterMove  // the UpdateRaftVoter requests that are held, oldest first
-	bootstrap *bootstrap   // a BootstrapRequest in progress
-	updates   []Voter      // what voters reported about themselves under kraft.version 0 (UpdateRaftVoter)
+	change      *voterChange // an AddRaftVoter or RemoveRaftVoter in progress (membership.go)
+	heldUpdates []heldUpdate // the UpdateRaftVoter requests that are held, oldest first
+	bootstrap   *bootstrap   // a BootstrapRequest in progress
+	updates     []Voter      // what voters reported about themselves under kraft.version 0 (UpdateRaftVoter)
 
-	checkBy  Millis   // check quorum: enough voters must fetch before this time
-	fetchers []NodeID // the voters that have fetched since the timer's start
-	beginAt  Millis   // when to look for voters that need a BeginQuorumEpoch
-	toBegin  []NodeID // the voters that need one
+	checkQuorumDeadline Millis   // check quorum: enough voters must fetch before this time
+	fetchedVoters       []NodeID // the voters that have fetched since the timer's start
+	beginEpochAt        Millis   // when to look for voters that need a BeginQuorumEpoch
+	needBeginEpoch      []NodeID // the voters that need one
 }
 
-// replica is what a leader knows about another node that fetches.
-type replica struct {
-	directory    uuid.UUID // of its last fetch; a key of kraft.version 0 has none
-	end          Offset    // of its log, durable if it is a voter; Unknown before its first fetch
-	lastFetch    Millis    // -1: none yet
-	leaderEnd    Offset    // this log's end at lastFetch
-	lastCaughtUp Millis    // when it last had the whole log; -1: never
-	clusterID    string    // of its last fetch; "": none
+// replicaProgress is what a leader knows about another node that fetches.
+type replicaProgress struct {
+	directory        uuid.UUID // of its last fetch; a key of kraft.version 0 has none
+	logEnd           Offset    // of its log, durable if it is a voter; Unknown before its first fetch
+	lastFetch        Millis    // -1: none yet
+	leaderEndAtFetch Offset    // this log's end at lastFetch
+	lastCaughtUp     Millis    // when it last had the whole log; -1: never
+	clusterID        string    // of its last fetch; "": none
 
 	probe *addressProbe // in flight, or failed
 
 	// What a bootstrapping leader has learned.
-	versions *ApiVersionsResponse // nil: none yet
-	silent   bool                 // it cannot be reached
+	versions    *ApiVersionsResponse // nil: none yet
+	unreachable bool                 // it cannot be reached
 }
 
 func (*leader) kind() Role { return Leader }
@@ -59,15 +59,15 @@ func (*leader) kind() Role { return Leader }
 // toLeader makes the winner of an election the leader.
 func (c *Core) toLeader(granting []NodeID) {
 	l := &leader{
-		epochStart: c.log.end,
-		replicas:   map[ReplicaKey]*replica{},
-		suspects:   map[ReplicaKey]*suspect{},
-		fsync:      fsyncWait{c.log.synced, never, never},
-		checkBy:    c.now + c.checkQuorumMillis(),
-		beginAt:    c.now,
-		votersAt:   never,
+		epochStart:          c.log.end,
+		replicas:            map[ReplicaKey]*replicaProgress{},
+		suspects:            map[ReplicaKey]*suspect{},
+		fsync:               fsyncWait{c.log.synced, never, never},
+		checkQuorumDeadline: c.now + c.checkQuorumMillis(),
+		beginEpochAt:        c.now,
+		reportCommitAt:      never,
 	}
-	c.become(l, quorumState{epoch: c.state.epoch, leaderID: c.cfg.NodeID, voted: noReplica})
+	c.transitionTo(l, quorumState{epoch: c.state.epoch, leaderID: c.cfg.NodeID, voted: noReplica})
 	// The epoch's start is on disk before its first append. 1. An operator deletes quorum-state. 2. After a crash only
 	// this entry, or a record that reached the disk, tells this node that its epoch had a leader.
 	c.setEpochs(append(startsBelow(c.log.epochs, c.log.end), EpochStart{c.state.epoch, c.log.end}))
@@ -78,7 +78,7 @@ func (c *Core) toLeader(granting []NodeID) {
 		entry := voterOf(voters, own.Key)
 		if entry != nil && (offset == Unknown || !sameVoter(*entry, own)) {
 			// Write the zero checkpoint's set, so that later followers find it in the log, or this node's new addresses.
-			records = append(records, KRaftVersion{version}, Voters{with(voters, own)})
+			records = append(records, KRaftVersion{version}, Voters{withVoter(voters, own)})
 		}
 	}
 	c.appendControl(records...)
@@ -112,14 +112,14 @@ func (c *Core) handleAppend(in Received, r *AppendRequest) {
 }
 
 func (l *leader) poll(c *Core) {
-	if l.checkBy <= c.now {
+	if l.checkQuorumDeadline <= c.now {
 		if l.fetchersNeeded(c) > 0 {
 			c.notice("resigning as leader of epoch %d: too few voters have fetched in the last %d ms",
 				c.state.epoch, c.checkQuorumMillis())
 			c.toResigned(l)
 			return
 		}
-		l.restartCheck(c)
+		l.resetCheckQuorum(c)
 	}
 	if l.appendChange(c); c.role != l {
 		return
@@ -127,7 +127,7 @@ func (l *leader) poll(c *Core) {
 	if l.checkFsync(c); c.role != l {
 		return
 	}
-	l.completeMoves(c)
+	l.completeHeldUpdates(c)
 	l.beginQuorumEpoch(c)
 	l.completeFetches(c)
 	l.expireChange(c)
@@ -135,15 +135,15 @@ func (l *leader) poll(c *Core) {
 }
 
 func (l *leader) deadline(c *Core) Millis {
-	at := min(l.checkBy, l.beginAt, l.votersAt, l.fetches.deadline())
+	at := min(l.checkQuorumDeadline, l.beginEpochAt, l.reportCommitAt, l.fetches.deadline())
 	if l.roundDue {
 		at = min(at, l.roundAt)
 	}
 	if l.change != nil {
-		at = min(at, l.change.by)
+		at = min(at, l.change.expiresAt)
 	}
-	if len(l.moves) > 0 {
-		at = min(at, l.moves[0].at)
+	if len(l.heldUpdates) > 0 {
+		at = min(at, l.heldUpdates[0].at)
 	}
 	if l.bootstrap != nil {
 		at = min(at, l.bootstrap.deadline(c))
@@ -151,23 +151,23 @@ func (l *leader) deadline(c *Core) Millis {
 	return at
 }
 
-// leave answers all waiting requests: this node is no longer the leader.
-func (l *leader) leave(c *Core) {
+// failPending answers all waiting requests: this node is no longer the leader.
+func (l *leader) failPending(c *Core) {
 	for _, f := range l.fetches.list {
 		c.reply(f.in, c.fetchError(f.in, NotLeaderOrFollower))
 	}
 	l.endChange(c, NotLeaderOrFollower, "this node is no longer the leader")
-	for _, m := range l.moves {
+	for _, m := range l.heldUpdates {
 		c.replyUpdate(m.in, NotLeaderOrFollower)
 	}
 	l.endBootstrap(c, NotLeaderOrFollower)
 }
 
 // replica returns the entry of a voter or observer, and creates it if needed.
-func (l *leader) replica(key ReplicaKey) *replica {
+func (l *leader) replica(key ReplicaKey) *replicaProgress {
 	r := l.replicas[key]
 	if r == nil {
-		r = &replica{end: Unknown, lastFetch: -1, lastCaughtUp: -1}
+		r = &replicaProgress{logEnd: Unknown, lastFetch: -1, lastCaughtUp: -1}
 		l.replicas[key] = r
 	}
 	return r
@@ -177,21 +177,21 @@ func (l *leader) replica(key ReplicaKey) *replica {
 // same key, so it is the same disk.
 func (l *leader) votersChanged(c *Core) {
 	for _, v := range c.otherVoters() {
-		l.rename(v.Key)
+		l.rekeyReplica(v.Key)
 		l.replica(v.Key)
 	}
-	maps.DeleteFunc(l.replicas, func(key ReplicaKey, r *replica) bool {
+	maps.DeleteFunc(l.replicas, func(key ReplicaKey, r *replicaProgress) bool {
 		return r.lastFetch == -1 && !slices.ContainsFunc(c.otherVoters(), func(v Voter) bool { return v.Key == key })
 	})
-	l.toBegin = slices.DeleteFunc(l.toBegin, func(id NodeID) bool { return voterByID(c.voters(), id) == nil })
+	l.needBeginEpoch = slices.DeleteFunc(l.needBeginEpoch, func(id NodeID) bool { return voterByID(c.voters(), id) == nil })
 	if l.fetchersNeeded(c) == 0 {
-		l.restartCheck(c)
+		l.resetCheckQuorum(c)
 	}
 }
 
-// rename moves a voter's entry to the key that the upgrade of kraft.version gave it, if the voter still has the same
+// rekeyReplica moves a voter's entry to the key that the upgrade of kraft.version gave it, if the voter still has the same
 // disk. Nothing is known about another disk.
-func (l *leader) rename(key ReplicaKey) {
+func (l *leader) rekeyReplica(key ReplicaKey) {
 	old := ReplicaKey{NodeID: key.NodeID}
 	r := l.replicas[old]
 	if r == nil || key == old {
@@ -203,8 +203,8 @@ func (l *leader) rename(key ReplicaKey) {
 	}
 }
 
-// heardFetch notes a Fetch from a valid position in the log. Everything before its offset is on that replica's disk.
-func (l *leader) heardFetch(c *Core, request *FetchRequest) {
+// updateProgress notes a Fetch from a valid position in the log. Everything before its offset is on that replica's disk.
+func (l *leader) updateProgress(c *Core, request *FetchRequest) {
 	key, offset := request.Replica, request.FetchOffset
 	directory := key.DirectoryID
 	if v := voterOf(c.voters(), key); v != nil {
@@ -213,41 +213,41 @@ func (l *leader) heardFetch(c *Core, request *FetchRequest) {
 		return
 	}
 	r := l.replica(key)
-	if offset < r.end {
+	if offset < r.logEnd {
 		c.notice("node %v fetches from offset %d after it had acknowledged %d: either this request was delayed, "+
-			"or the node's disk has lost records", key, offset, r.end)
+			"or the node's disk has lost records", key, offset, r.logEnd)
 	}
 	switch {
 	case offset >= c.log.end:
 		r.lastCaughtUp = c.now
-	case r.lastFetch >= 0 && offset >= r.leaderEnd:
+	case r.lastFetch >= 0 && offset >= r.leaderEndAtFetch:
 		r.lastCaughtUp = max(r.lastCaughtUp, r.lastFetch)
 	}
-	r.directory, r.end, r.lastFetch, r.leaderEnd = directory, offset, c.now, c.log.end
-	r.clusterID = text(request.ClusterID)
+	r.directory, r.logEnd, r.lastFetch, r.leaderEndAtFetch = directory, offset, c.now, c.log.end
+	r.clusterID = orEmpty(request.ClusterID)
 	l.markLive(key)
-	l.heardFrom(c, key)
+	l.updateCheckQuorum(c, key)
 }
 
-// forgetObservers removes observers that have not fetched for a long time.
-func (l *leader) forgetObservers(c *Core) {
-	maps.DeleteFunc(l.replicas, func(key ReplicaKey, r *replica) bool {
-		return r.lastFetch >= 0 && c.now-r.lastFetch >= observerMemoryMillis && voterOf(c.voters(), key) == nil
+// expireObservers removes observers that have not fetched for a long time.
+func (l *leader) expireObservers(c *Core) {
+	maps.DeleteFunc(l.replicas, func(key ReplicaKey, r *replicaProgress) bool {
+		return r.lastFetch >= 0 && c.now-r.lastFetch >= observerSessionMillis && voterOf(c.voters(), key) == nil
 	})
 }
 
-// heardFrom counts a replica for check quorum if it is a voter.
-func (l *leader) heardFrom(c *Core, key ReplicaKey) {
+// updateCheckQuorum counts a replica for check quorum if it is a voter.
+func (l *leader) updateCheckQuorum(c *Core, key ReplicaKey) {
 	if key.NodeID == c.cfg.NodeID || voterOf(c.voters(), key) == nil {
 		return
 	}
-	l.begun(key.NodeID)
-	l.refuseMove(c, key)
-	if !slices.Contains(l.fetchers, key.NodeID) {
-		l.fetchers = append(l.fetchers, key.NodeID)
+	l.beginEpochDone(key.NodeID)
+	l.refuseHeldUpdate(c, key)
+	if !slices.Contains(l.fetchedVoters, key.NodeID) {
+		l.fetchedVoters = append(l.fetchedVoters, key.NodeID)
 	}
 	if l.fetchersNeeded(c) == 0 {
-		l.restartCheck(c)
+		l.resetCheckQuorum(c)
 	}
 }
 
@@ -255,10 +255,10 @@ func (l *leader) heardFrom(c *Core, key ReplicaKey) {
 
 func (c *Core) checkQuorumMillis() Millis { return max(1, c.cfg.FetchTimeoutMillis*3/2) }
 
-// fetchersNeeded returns how many more voters must fetch before checkBy.
+// fetchersNeeded returns how many more voters must fetch before checkQuorumDeadline.
 func (l *leader) fetchersNeeded(c *Core) int {
 	heard := 0
-	for _, id := range l.fetchers {
+	for _, id := range l.fetchedVoters {
 		if voterByID(c.voters(), id) != nil {
 			heard++
 		}
@@ -266,38 +266,38 @@ func (l *leader) fetchersNeeded(c *Core) int {
 	return max(0, fetchersNeeded(len(c.voters()), c.isVoter())-heard)
 }
 
-func (l *leader) restartCheck(c *Core) {
-	l.fetchers = l.fetchers[:0]
-	l.checkBy = c.now + c.checkQuorumMillis()
+func (l *leader) resetCheckQuorum(c *Core) {
+	l.fetchedVoters = l.fetchedVoters[:0]
+	l.checkQuorumDeadline = c.now + c.checkQuorumMillis()
 }
 
 // beginQuorumEpoch tells voters that don't fetch who the leader is, at once and then once in each period. It also
 // forgets the observers that don't fetch.
 func (l *leader) beginQuorumEpoch(c *Core) {
-	period := c.beginPeriod()
-	if l.beginAt <= c.now {
-		l.beginAt = c.now + period
-		l.forgetObservers(c)
-		l.forgetSuspects(c)
-		c.askLineage()
-		l.toBegin = l.toBegin[:0]
+	period := c.beginEpochPeriod()
+	if l.beginEpochAt <= c.now {
+		l.beginEpochAt = c.now + period
+		l.expireObservers(c)
+		l.expireSuspects(c)
+		c.requestLineage()
+		l.needBeginEpoch = l.needBeginEpoch[:0]
 		for _, v := range c.otherVoters() {
 			if r := l.replica(v.Key); r.lastFetch < 0 || c.now-r.lastFetch >= period {
-				l.toBegin = append(l.toBegin, v.Key.NodeID)
+				l.needBeginEpoch = append(l.needBeginEpoch, v.Key.NodeID)
 			}
 		}
 	}
-	for _, id := range l.toBegin {
+	for _, id := range l.needBeginEpoch {
 		if v := voterByID(c.voters(), id); c.ready(id) {
-			c.begin(*v)
+			c.sendBeginQuorumEpoch(*v)
 		}
 	}
 }
 
-func (c *Core) beginPeriod() Millis { return max(1, c.cfg.FetchTimeoutMillis/2) }
+func (c *Core) beginEpochPeriod() Millis { return max(1, c.cfg.FetchTimeoutMillis/2) }
 
-// begin sends a BeginQuorumEpoch.
-func (c *Core) begin(v Voter) {
+// sendBeginQuorumEpoch sends a BeginQuorumEpoch.
+func (c *Core) sendBeginQuorumEpoch(v Voter) {
 	c.sendToVoter(v, &BeginQuorumEpochRequest{
 		ClusterID: c.clusterID(),
 		Voter:     v.Key,
@@ -311,32 +311,32 @@ func (c *Core) handleBeginQuorumEpochResponse(o outgoing, r *BeginQuorumEpochRes
 	if l, ok := c.role.(*leader); ok && l.endProbe(c, o, r.Code == NoError && r.Partition == NoError) {
 		return // a client chose that address, so the epoch in the response is not trusted
 	}
-	if c.topLevel(o, r.Code) {
-		c.partition(o, r.Partition, r.LeaderView)
+	if c.checkTopLevel(o, r.Code) {
+		c.checkPartition(o, r.Partition, r.LeaderView)
 	}
 	if l, ok := c.role.(*leader); ok {
-		l.begun(o.to)
+		l.beginEpochDone(o.to)
 	}
 }
 
-// begun ends a BeginQuorumEpoch until the next round, whatever its outcome. A voter acknowledges it with a Fetch.
-func (l *leader) begun(id NodeID) {
-	l.toBegin = slices.DeleteFunc(l.toBegin, func(have NodeID) bool { return have == id })
+// beginEpochDone ends a BeginQuorumEpoch until the next round, whatever its outcome. A voter acknowledges it with a Fetch.
+func (l *leader) beginEpochDone(id NodeID) {
+	l.needBeginEpoch = slices.DeleteFunc(l.needBeginEpoch, func(have NodeID) bool { return have == id })
 }
 
-// advance moves the high watermark to what a majority has on disk, and does what waits for that.
+// maybeCommit moves the high watermark to what a majority has on disk, and does what waits for that.
 //
 // Unlike Kafka, where the leader counts its whole log: this node counts itself only up to its own fsync. With one
 // voter, or with followers that are ahead of the leader's disk, Kafka's rule would acknowledge a record that a power
 // loss can remove.
-func (l *leader) advance(c *Core) {
+func (l *leader) maybeCommit(c *Core) {
 	voters := c.voters()
 	ends := make([]Offset, 0, len(voters))
 	for _, v := range voters {
 		if v.Key.matches(c.ownKey()) {
 			ends = append(ends, c.log.synced)
 		} else {
-			ends = append(ends, l.replica(v.Key).end)
+			ends = append(ends, l.replica(v.Key).logEnd)
 		}
 	}
 	hw := highWatermark(ends)
@@ -348,7 +348,7 @@ func (l *leader) advance(c *Core) {
 	l.hwKnown = true
 	c.setHighWatermark(hw, hw)
 	if !c.isVoter() {
-		l.votersAt = c.now // it may resign now, and the followers must hear of the commit first
+		l.reportCommitAt = c.now // it may resign now, and the followers must hear of the commit first
 	}
 	l.completeFetches(c)
 	l.commitChange(c)

@@ -121,7 +121,7 @@ func TestDelayedFetch(t *testing.T) {
 			t.Fatalf("%+v", r)
 		}
 		id := l.nextID
-		l.after(commitAloneMillis - 1)
+		l.after(commitLingerMillis - 1)
 		l.ask(&AppendRequest{Batch{BaseOffset: 12, LastOffset: 12, Epoch: 3, Bytes: []byte("x")}})
 		if r, ok := l.answerTo(id).(*FetchResponse); !ok || r.Read.End != 13 || r.HighWatermark != 12 {
 			t.Errorf("%v", l.effects)
@@ -135,7 +135,7 @@ func TestDelayedFetch(t *testing.T) {
 		q.HighWatermark = 11
 		l.ask(q)
 		id := l.nextID
-		if l.after(commitAloneMillis - 1); l.answerTo(id) != nil {
+		if l.after(commitLingerMillis - 1); l.answerTo(id) != nil {
 			t.Error("too early")
 		}
 		l.after(1)
@@ -251,7 +251,7 @@ func TestBeginQuorumEpochToNobody(t *testing.T) {
 		l := inRole(t, "leader")
 		sent := 0
 		for end := l.now + 2500; l.now < end; {
-			for _, o := range slices.Clone(l.core.out.inFlight) {
+			for _, o := range slices.Clone(l.core.requests.inFlight) {
 				if o.to == 3 {
 					sent++
 					l.step(SendFailed{o.id, reason})

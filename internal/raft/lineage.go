@@ -28,7 +28,7 @@ type Lineage struct {
 const lineageWaitMillis Millis = 500
 
 func (c *Core) lineage() *Lineage {
-	l := &Lineage{Initial: noReplica, HasLeader: !c.grantsPreVote()}
+	l := &Lineage{Initial: noReplica, HasLeader: !c.canGrantPreVote()}
 	if c.isInitialVoter() {
 		l.Initial = c.ownKey()
 	}
@@ -55,9 +55,9 @@ func (c *Core) mayBeReformatted() bool {
 	return zero != nil && !others(votersAt{voters: zero.Voters}) && !slices.ContainsFunc(c.history.voters, others)
 }
 
-// askLineage sends a Fetch to each other bootstrap server that is not known to agree, and reports whether there is one.
+// requestLineage sends a Fetch to each other bootstrap server that is not known to agree, and reports whether there is one.
 // The Fetch is that of a tool in epoch 0, so it changes nothing and brings no records.
-func (c *Core) askLineage() (asked bool) {
+func (c *Core) requestLineage() (asked bool) {
 	if c.cfg.ClusterID == "" || !c.mayBeReformatted() {
 		return false
 	}
@@ -74,12 +74,12 @@ func (c *Core) askLineage() (asked bool) {
 	return asked
 }
 
-// checkLineage reports whether a Fetch response may be used. That of askLineage has no other use.
+// checkLineage reports whether a Fetch response may be used. That of requestLineage has no other use.
 func (c *Core) checkLineage(o outgoing, r *FetchResponse) bool {
 	theirs, asked := r.Lineage, o.request.(*FetchRequest).Replica == noReplica
 	switch {
 	case theirs != nil && c.mayBeReformatted() && len(theirs.Voters) > 0 && !slices.Contains(theirs.Voters, c.ownKey()):
-		c.leaveOtherHistory(o.to, theirs)
+		c.handleOtherHistory(o.to, theirs)
 	case asked:
 		if r.Code != BrokerNotAvailable && (theirs == nil || len(theirs.Voters) > 0) {
 			c.lineageKnown = append(c.lineageKnown, o.to)
@@ -87,10 +87,10 @@ func (c *Core) checkLineage(o outgoing, r *FetchResponse) bool {
 	case theirs == nil || c.mayBeInitial(theirs.Initial):
 		return true
 	case r.LeaderID == theirs.Initial.NodeID: // a sender that does not lead may have missed its removal
-		c.tell(Notice{fmt.Sprintf("ignoring node %d, which leads another history under this cluster id: a controller was "+
+		c.emitNotice(Notice{fmt.Sprintf("ignoring node %d, which leads another history under this cluster id: a controller was "+
 			"formatted as an initial voter again. See docs/troubleshooting.md", r.LeaderID), None, InvalidVoterKey})
 		if f, ok := c.role.(*follower); ok && o.to == c.state.leaderID {
-			f.lost(c)
+			f.leaderLost(c)
 		}
 	}
 	c.backOff(o.to)
@@ -105,13 +105,13 @@ func (c *Core) mayBeInitial(key ReplicaKey) bool {
 		slices.ContainsFunc(c.history.voters, func(set votersAt) bool { return voterOf(set.voters, key) != nil })
 }
 
-// leaveOtherHistory handles voters of this cluster id that lack this node, which is the only voter of its own log.
-func (c *Core) leaveOtherHistory(from NodeID, theirs *Lineage) {
+// handleOtherHistory handles voters of this cluster id that lack this node, which is the only voter of its own log.
+func (c *Core) handleOtherHistory(from NodeID, theirs *Lineage) {
 	text := fmt.Sprintf("this node was formatted as the only voter (--standalone), but %s has a log of the same cluster "+
 		"id with the voters %v. This node is %v", c.nameOf(from), theirs.Voters, c.ownKey())
 	if c.log.end == 0 || theirs.HasLeader && len(theirs.Voters) > 1 {
 		c.stop(Fatal{Reason: text, Reformatted: true})
 		return
 	}
-	c.tell(Notice{text + ". These are two clusters: stop the one that was formatted by mistake", None, InvalidVoterKey})
+	c.emitNotice(Notice{text + ". These are two clusters: stop the one that was formatted by mistake", None, InvalidVoterKey})
 }

@@ -128,30 +128,30 @@ func (l *logState) epochEnd(epoch Epoch) EpochEnd {
 	}
 }
 
-// fetchPlace is the leader's answer to a follower's fetch position. At most one of its fields is set.
-type fetchPlace struct {
+// fetchValidation is the leader's answer to a follower's fetch position. At most one of its fields is set.
+type fetchValidation struct {
 	snapshot  *SnapshotID // fetch this first
 	diverging *EpochEnd   // the follower's epoch ends here: truncate
 }
 
 // valid reports whether the follower's log is a prefix of this one.
-func (p fetchPlace) valid() bool { return p.snapshot == nil && p.diverging == nil }
+func (p fetchValidation) valid() bool { return p.snapshot == nil && p.diverging == nil }
 
-// place compares this log with that of a follower, which ends at offset with a record of epoch (KIP-595).
-func (l *logState) place(offset Offset, epoch Epoch) fetchPlace {
+// validateOffsetAndEpoch compares this log with that of a follower, which ends at offset with a record of epoch (KIP-595).
+func (l *logState) validateOffsetAndEpoch(offset Offset, epoch Epoch) fetchValidation {
 	if latest := l.latestSnapshot().ID; latest != zeroSnapshot {
 		// A snapshot is shorter than the log that it replaces, so a new follower starts with one even if the log is complete.
 		earliest := l.snapshots[0].ID
 		if offset == 0 || offset < l.start || (offset == l.start && epoch != earliest.Epoch) || epoch < earliest.Epoch {
-			return fetchPlace{snapshot: new(latest)}
+			return fetchValidation{snapshot: new(latest)}
 		}
 	} else if offset == 0 {
-		return fetchPlace{}
+		return fetchValidation{}
 	}
 	if end := l.epochEnd(epoch); end.Epoch != epoch || end.EndOffset < offset {
-		return fetchPlace{diverging: new(end)}
+		return fetchValidation{diverging: new(end)}
 	}
-	return fetchPlace{}
+	return fetchValidation{}
 }
 
 // truncationPoint returns where a follower cuts its log when the leader says that the epoch of its last record ends at

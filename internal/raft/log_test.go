@@ -67,7 +67,7 @@ func TestDivergence(t *testing.T) {
 		l := append(slices.Clone(leader), newest).state(0)
 		for range 30 {
 			f := follower.state(0)
-			place := l.place(f.end, f.lastEpoch())
+			place := l.validateOffsetAndEpoch(f.end, f.lastEpoch())
 			if place.valid() {
 				if len(follower) > common {
 					t.Fatalf("a follower with %v is valid to a leader with %v", follower, leader)
@@ -142,7 +142,7 @@ func TestPlace(t *testing.T) {
 		{"after the start", &cut, 18, 3, nil, nil},
 		{"after the start, beyond the end of its epoch", &cut, 22, 3, nil, &EpochEnd{3, 20}},
 	} {
-		got := test.log.place(test.offset, test.epoch)
+		got := test.log.validateOffsetAndEpoch(test.offset, test.epoch)
 		if !equal(got.snapshot, test.snapshot) || !equal(got.diverging, test.diverging) {
 			t.Errorf("%s: snapshot %v, diverging %v", test.reason, got.snapshot, got.diverging)
 		}

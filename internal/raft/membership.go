@@ -12,14 +12,14 @@ const caughtUpMillis Millis = 3_600_000
 
 // voterChange is an AddRaftVoter or RemoveRaftVoter in progress. There is at most one.
 type voterChange struct {
-	in     Received
-	by     Millis // when the request times out, though its record may still be committed
-	add    *Voter // the voter to add, until it has responded to ApiVersions
-	offset Offset // of the voters record; Unknown before it is appended
-	early  bool   // answer when the record is appended, not when it is committed
+	in          Received
+	expiresAt   Millis // when the request times out, though its record may still be committed
+	add         *Voter // the voter to add, until it has responded to ApiVersions
+	offset      Offset // of the voters record; Unknown before it is appended
+	ackOnAppend bool   // answer when the record is appended, not when it is committed
 
-	proposed []Voter      // the new voter set, while it waits for a live majority
-	silent   []ReplicaKey // its voters that have not fetched since the request arrived
+	proposed   []Voter      // the new voter set, while it waits for a live majority
+	notFetched []ReplicaKey // its voters that have not fetched since the request arrived
 }
 
 // checkChange makes the checks common to all voter changes (KIP-853).
@@ -44,7 +44,7 @@ func (c *Core) checkChange(l *leader) (Code, string) {
 
 // checkAdmin makes the first checks of AddRaftVoter and RemoveRaftVoter.
 func (c *Core) checkAdmin(clusterID *string, voter ReplicaKey) (Code, string) {
-	if !c.ourCluster(clusterID) {
+	if !c.hasValidClusterID(clusterID) {
 		return InconsistentClusterID, fmt.Sprintf("cluster id %q is not this cluster's, %q", *clusterID, c.cfg.ClusterID)
 	}
 	switch {
@@ -89,24 +89,24 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	}
 	// A voter that the others cannot reach, or that doesn't support the current version, would count in majorities but
 	// never answer. So the leader contacts it first.
-	c.out.forget(r.Voter.NodeID) // a request to the entry that was just removed
+	c.requests.forget(r.Voter.NodeID) // a request to the entry that was just removed
 	c.send(r.Voter.NodeID, at, &ApiVersionsRequest{})
 	l.beginChange(c, in, c.otherVoters())
-	l.change.add, l.change.early = &Voter{Key: r.Voter, Endpoints: upperCase(r.Endpoints)}, !r.AckWhenCommitted
+	l.change.add, l.change.ackOnAppend = &Voter{Key: r.Voter, Endpoints: upperCase(r.Endpoints)}, !r.AckWhenCommitted
 	if r.AckWhenCommitted { // otherwise the node itself is the sender, and cannot fetch before the response
 		l.expectFetch(c, r.Voter)
 	}
 	return NoError, ""
 }
 
-// probed handles the response of a new voter, or that to a bootstrapping leader. r is nil if there was none. An earlier
+// handleApiVersionsResponse handles the response of a new voter, or that to a bootstrapping leader. r is nil if there was none. An earlier
 // change may have asked another node.
-func (c *Core) probed(id NodeID, r *ApiVersionsResponse) {
+func (c *Core) handleApiVersionsResponse(id NodeID, r *ApiVersionsResponse) {
 	l, ok := c.role.(*leader)
 	if !ok {
 		return
 	}
-	l.answered(c, id, r)
+	l.recordVersions(c, id, r)
 	if l.change == nil || l.change.add == nil || l.change.add.Key.NodeID != id {
 		return
 	}
@@ -129,7 +129,7 @@ func (c *Core) probed(id NodeID, r *ApiVersionsResponse) {
 }
 
 // caughtUp reports whether a replica can become a voter without delaying commits for long.
-func (r *replica) caughtUp(now Millis) bool {
+func (r *replicaProgress) caughtUp(now Millis) bool {
 	return r.lastFetch >= 0 && now-r.lastFetch <= caughtUpMillis && r.lastCaughtUp >= 0
 }
 
@@ -157,35 +157,35 @@ func (c *Core) removeVoter(in Received, r *RemoveVoterRequest) (Code, string) {
 	case len(c.voters()) == 1:
 		return VoterNotFound, fmt.Sprintf("%v is the only voter", r.Voter)
 	}
-	l.beginChange(c, in, without(c.otherVoters(), r.Voter.NodeID))
-	l.change.proposed = without(c.voters(), r.Voter.NodeID)
+	l.beginChange(c, in, withoutVoter(c.otherVoters(), r.Voter.NodeID))
+	l.change.proposed = withoutVoter(c.voters(), r.Voter.NodeID)
 	return NoError, ""
 }
 
 // beginChange starts a voter change, and finds out which of the followers that remain voters are live.
 func (l *leader) beginChange(c *Core, in Received, remaining []Voter) {
-	l.change = &voterChange{in: in, by: c.now + max(1, c.cfg.RequestTimeoutMillis), offset: Unknown}
+	l.change = &voterChange{in: in, expiresAt: c.now + max(1, c.cfg.RequestTimeoutMillis), offset: Unknown}
 	for _, v := range remaining {
 		l.expectFetch(c, v.Key)
 	}
 }
 
 func (l *leader) expectFetch(c *Core, key ReplicaKey) {
-	l.change.silent = append(l.change.silent, key)
+	l.change.notFetched = append(l.change.notFetched, key)
 	l.releaseFetch(c, key)
 }
 
 // releaseFetch responds to the waiting Fetch of a replica, so that a live one sends the next at once.
 func (l *leader) releaseFetch(c *Core, key ReplicaKey) {
 	if f, ok := l.fetches.take(key); ok {
-		c.reply(f.in, l.answer(c, f))
+		c.reply(f.in, l.fetchResponse(c, f))
 	}
 }
 
 // markLive records a Fetch for the change in progress.
 func (l *leader) markLive(key ReplicaKey) {
 	if l.change != nil {
-		l.change.silent = slices.DeleteFunc(l.change.silent, func(k ReplicaKey) bool { return k == key })
+		l.change.notFetched = slices.DeleteFunc(l.change.notFetched, func(k ReplicaKey) bool { return k == key })
 	}
 }
 
@@ -195,16 +195,16 @@ func (l *leader) markLive(key ReplicaKey) {
 // elected that could undo the change.
 func (l *leader) appendChange(c *Core) {
 	change := l.change
-	if change == nil || change.proposed == nil || 2*len(change.silent) >= len(change.proposed) {
+	if change == nil || change.proposed == nil || 2*len(change.notFetched) >= len(change.proposed) {
 		return
 	}
 	change.offset = c.log.end
 	c.appendControl(Voters{change.proposed})
 	change.proposed = nil
-	if change.early {
+	if change.ackOnAppend {
 		l.endChange(c, NoError, "")
 	}
-	l.advance(c) // a smaller set may have a majority already
+	l.maybeCommit(c) // a smaller set may have a majority already
 }
 
 // commitChange answers a change whose record is committed.
@@ -216,10 +216,10 @@ func (l *leader) commitChange(c *Core) {
 
 func (l *leader) expireChange(c *Core) {
 	switch change := l.change; {
-	case change == nil || change.by > c.now:
+	case change == nil || change.expiresAt > c.now:
 	case change.proposed != nil:
 		var silent []NodeID
-		for _, key := range change.silent {
+		for _, key := range change.notFetched {
 			silent = append(silent, key.NodeID)
 		}
 		l.endChange(c, InvalidRequest, fmt.Sprintf("the voters %v would have no live majority: no fetch from %v. "+

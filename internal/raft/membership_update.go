@@ -7,14 +7,14 @@ import (
 	"github.com/google/uuid"
 )
 
-// voterMove is an UpdateRaftVoter with a new address, which the leader holds to find out whether the voter sent it.
+// heldUpdate is an UpdateRaftVoter with a new address, which the leader holds to find out whether the voter sent it.
 // A follower has one request to its leader in flight, in Kafka too. So the sender is silent until the response, and a
 // voter that goes on fetching is not the sender. A client can forge requests, but cannot suppress those of the voter.
 // A voter that is down is silent too, so an addressProbe follows.
 //
 // Unlike Kafka, which stores the address at once: any client could give all voters false addresses, and no leader would
 // be elected any more.
-type voterMove struct {
+type heldUpdate struct {
 	in Received
 	to Voter
 	at Millis // when the hold ends
@@ -26,17 +26,17 @@ type voterMove struct {
 type addressProbe struct {
 	id   RequestID
 	to   Voter
-	held bool // it follows a voterMove
+	held bool // it follows a heldUpdate
 }
 
-// moveHoldMillis is how long a voterMove is held. The sender's timeouts must not expire meanwhile.
-func (c *Core) moveHoldMillis() Millis {
+// updateHoldMillis is how long a heldUpdate is held. The sender's timeouts must not expire meanwhile.
+func (c *Core) updateHoldMillis() Millis {
 	return max(1, min(1000, c.cfg.RequestTimeoutMillis/2, c.cfg.FetchTimeoutMillis/2))
 }
 
 // handleUpdateVoter updates the endpoints and the supported versions of a voter (KIP-853).
 func (c *Core) handleUpdateVoter(in Received, r *UpdateVoterRequest) {
-	if !c.ourCluster(r.ClusterID) {
+	if !c.hasValidClusterID(r.ClusterID) {
 		c.reply(in, &UpdateVoterResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}
@@ -46,27 +46,27 @@ func (c *Core) handleUpdateVoter(in Received, r *UpdateVoterRequest) {
 		return
 	}
 	l := c.role.(*leader)
-	l.heardFrom(c, v.Key)
+	l.updateCheckQuorum(c, v.Key)
 	entry, address := voterOf(c.voters(), v.Key), c.defaultEndpoint(v.Endpoints)
 	switch probe := l.replica(entry.Key).probe; {
 	case c.history.version() == 0:
 		// No record can hold it, so it is kept for the upgrade.
-		l.updates = with(l.updates, v)
+		l.updates = withVoter(l.updates, v)
 	case probe != nil && c.defaultEndpoint(probe.to.Endpoints) == address:
 		// While the address is unreachable, further holds would only keep the voter from fetching.
 		l.probeAddress(c, addressProbe{to: v})
 	case c.defaultEndpoint(entry.Endpoints) != address:
-		l.moves = append(l.moves, voterMove{in, v, c.now + c.moveHoldMillis()})
+		l.heldUpdates = append(l.heldUpdates, heldUpdate{in, v, c.now + c.updateHoldMillis()})
 		l.releaseFetch(c, v.Key)
 		return
 	case !sameVoter(*entry, v):
-		c.appendControl(Voters{with(c.voters(), v)})
+		c.appendControl(Voters{withVoter(c.voters(), v)})
 	}
 	c.replyUpdate(in, NoError)
 }
 
 func (c *Core) replyUpdate(in Received, code Code) {
-	c.reply(in, &UpdateVoterResponse{Code: code, LeaderView: c.view(in.Listener)})
+	c.reply(in, &UpdateVoterResponse{Code: code, LeaderView: c.leaderView(in.Listener)})
 }
 
 // checkUpdate returns why v cannot replace its entry in the voter set.
@@ -90,19 +90,19 @@ func (c *Core) checkUpdate(epoch Epoch, v Voter) Code {
 	return NoError
 }
 
-// refuseMove ends the move of a voter that has sent another request. So each voter has at most one.
-func (l *leader) refuseMove(c *Core, key ReplicaKey) {
-	if i := slices.IndexFunc(l.moves, func(m voterMove) bool { return m.to.Key == key }); i >= 0 {
-		c.replyUpdate(l.moves[i].in, InvalidRequest)
-		l.moves = slices.Delete(l.moves, i, i+1)
+// refuseHeldUpdate ends the move of a voter that has sent another request. So each voter has at most one.
+func (l *leader) refuseHeldUpdate(c *Core, key ReplicaKey) {
+	if i := slices.IndexFunc(l.heldUpdates, func(m heldUpdate) bool { return m.to.Key == key }); i >= 0 {
+		c.replyUpdate(l.heldUpdates[i].in, InvalidRequest)
+		l.heldUpdates = slices.Delete(l.heldUpdates, i, i+1)
 	}
 }
 
-// completeMoves probes the addresses of the voters that have stayed silent. A voter that is refused asks again.
-func (l *leader) completeMoves(c *Core) {
-	for len(l.moves) > 0 && l.moves[0].at <= c.now {
-		m := l.moves[0]
-		l.moves = l.moves[1:]
+// completeHeldUpdates probes the addresses of the voters that have stayed silent. A voter that is refused asks again.
+func (l *leader) completeHeldUpdates(c *Core) {
+	for len(l.heldUpdates) > 0 && l.heldUpdates[0].at <= c.now {
+		m := l.heldUpdates[0]
+		l.heldUpdates = l.heldUpdates[1:]
 		code := c.checkUpdate(c.state.epoch, m.to)
 		if code == NoError {
 			l.probeAddress(c, addressProbe{to: m.to, held: true})
@@ -114,12 +114,12 @@ func (l *leader) completeMoves(c *Core) {
 // probeAddress sends an addressProbe, unless one is in flight. It does not wait for a request to the old address.
 func (l *leader) probeAddress(c *Core, probe addressProbe) {
 	r := l.replica(probe.to.Key)
-	if r.probe != nil && slices.ContainsFunc(c.out.inFlight, func(o outgoing) bool { return o.id == r.probe.id }) {
+	if r.probe != nil && slices.ContainsFunc(c.requests.inFlight, func(o outgoing) bool { return o.id == r.probe.id }) {
 		return
 	}
-	c.out.forget(probe.to.Key.NodeID)
-	c.begin(probe.to)
-	probe.id, r.probe = c.out.last, &probe
+	c.requests.forget(probe.to.Key.NodeID)
+	c.sendBeginQuorumEpoch(probe.to)
+	probe.id, r.probe = c.requests.last, &probe
 }
 
 // endProbe reports whether a BeginQuorumEpoch was an addressProbe, and stores the address if the voter has accepted it.
@@ -130,13 +130,13 @@ func (l *leader) endProbe(c *Core, o outgoing, accepted bool) bool {
 	}
 	probe := r.probe
 	if !accepted {
-		c.tell(Notice{fmt.Sprintf("voter %d keeps its old address, because it was not found at %.300s: "+
+		c.emitNotice(Notice{fmt.Sprintf("voter %d keeps its old address, because it was not found at %.300s: "+
 			"check its advertised.listeners", o.to, c.defaultEndpoint(probe.to.Endpoints).Address()), None, VoterNotFound})
 		return true
 	}
 	r.probe = nil
 	if probe.held && c.checkUpdate(c.state.epoch, probe.to) == NoError {
-		c.appendControl(Voters{with(c.voters(), probe.to)})
+		c.appendControl(Voters{withVoter(c.voters(), probe.to)})
 	}
 	return true
 }

@@ -7,9 +7,9 @@ import (
 
 // pendingFetch is a Fetch that waits for news.
 type pendingFetch struct {
-	in      Received
-	request *FetchRequest
-	by      Millis // when its wait ends
+	in        Received
+	request   *FetchRequest
+	expiresAt Millis // when its wait ends
 }
 
 // pendingFetches holds all waiting Fetches. There may be thousands, so adding one, finding the next deadline and
@@ -20,8 +20,8 @@ type pendingFetches struct {
 }
 
 func (p *pendingFetches) add(f pendingFetch) {
-	i, _ := slices.BinarySearchFunc(p.list, f.by, func(f pendingFetch, by Millis) int {
-		return cmp.Or(cmp.Compare(f.by, by), -1)
+	i, _ := slices.BinarySearchFunc(p.list, f.expiresAt, func(f pendingFetch, by Millis) int {
+		return cmp.Or(cmp.Compare(f.expiresAt, by), -1)
 	})
 	p.list = slices.Insert(p.list, i, f)
 	if key := f.request.Replica; key.NodeID >= 0 { // a client that is no replica may have several
@@ -37,7 +37,7 @@ func (p *pendingFetches) deadline() Millis {
 	if len(p.list) == 0 {
 		return never
 	}
-	return p.list[0].by
+	return p.list[0].expiresAt
 }
 
 // takeDue removes and returns a Fetch whose wait is over.

@@ -31,11 +31,11 @@ func TestPendingFetches(t *testing.T) {
 				f := pendingFetch{Received{ID: id}, &FetchRequest{Replica: key}, now + Millis(rapid.IntRange(0, 3).Draw(t, "wait"))}
 				p.add(f)
 				twin = append(twin, f)
-				slices.SortStableFunc(twin, func(a, b pendingFetch) int { return int(a.by - b.by) })
+				slices.SortStableFunc(twin, func(a, b pendingFetch) int { return int(a.expiresAt - b.expiresAt) })
 			case 1:
 				now++
 				got, found := p.takeDue(now)
-				same(got, found, slices.IndexFunc(twin, func(f pendingFetch) bool { return f.by <= now }))
+				same(got, found, slices.IndexFunc(twin, func(f pendingFetch) bool { return f.expiresAt <= now }))
 			case 2:
 				goes := func(f pendingFetch) bool { return f.request.Replica.NodeID%2 == 0 }
 				p.keep(func(f pendingFetch) bool { return !goes(f) })
@@ -44,7 +44,7 @@ func TestPendingFetches(t *testing.T) {
 			if !slices.Equal(p.list, twin) {
 				t.Fatalf("%+v, not %+v", p.list, twin)
 			}
-			if at := p.deadline(); len(twin) == 0 && at != never || len(twin) > 0 && at != twin[0].by {
+			if at := p.deadline(); len(twin) == 0 && at != never || len(twin) > 0 && at != twin[0].expiresAt {
 				t.Fatalf("the deadline is %d, of %+v", at, twin)
 			}
 		}

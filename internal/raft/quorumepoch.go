@@ -15,7 +15,7 @@ import (
 
 // handleBeginQuorumEpoch handles a leader's announcement (KIP-595).
 func (c *Core) handleBeginQuorumEpoch(in Received, r *BeginQuorumEpochRequest) {
-	if !c.ourCluster(r.ClusterID) {
+	if !c.hasValidClusterID(r.ClusterID) {
 		c.reply(in, &BeginQuorumEpochResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}
@@ -29,12 +29,12 @@ func (c *Core) handleBeginQuorumEpoch(in Received, r *BeginQuorumEpochRequest) {
 	if code == NoError {
 		c.tryClaimedAddress(r)
 	}
-	c.reply(in, &BeginQuorumEpochResponse{Partition: code, LeaderView: c.viewOf(in.Listener, r.Epoch, r.LeaderID)})
+	c.reply(in, &BeginQuorumEpochResponse{Partition: code, LeaderView: c.leaderViewFor(in.Listener, r.Epoch, r.LeaderID)})
 }
 
 // handleEndQuorumEpoch handles a leader's resignation (KIP-595).
 func (c *Core) handleEndQuorumEpoch(in Received, r *EndQuorumEpochRequest) {
-	if !c.ourCluster(r.ClusterID) {
+	if !c.hasValidClusterID(r.ClusterID) {
 		c.reply(in, &EndQuorumEpochResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}
@@ -44,10 +44,10 @@ func (c *Core) handleEndQuorumEpoch(in Received, r *EndQuorumEpochRequest) {
 	}
 	if f, ok := c.role.(*follower); ok && r.Epoch == c.state.epoch && r.LeaderID == c.state.leaderID {
 		position := slices.IndexFunc(r.Successors, func(k ReplicaKey) bool { return k.matches(c.ownKey()) })
-		f.turn = successorDelay(position, len(r.Successors), c.cfg.ElectionBackoffMaxMillis)
-		f.takeTurn(c)
+		f.successorBackoff = successorDelay(position, len(r.Successors), c.cfg.ElectionBackoffMaxMillis)
+		f.applySuccessorBackoff(c)
 	}
-	c.reply(in, &EndQuorumEpochResponse{Partition: code, LeaderView: c.viewOf(in.Listener, r.Epoch, r.LeaderID)})
+	c.reply(in, &EndQuorumEpochResponse{Partition: code, LeaderView: c.leaderViewFor(in.Listener, r.Epoch, r.LeaderID)})
 }
 
 // checkLeader checks a request of the leader of an epoch. If its sender is news, this node will ask it.
@@ -77,7 +77,7 @@ func (c *Core) probeLeader() {
 	case v != nil:
 		c.sendToVoter(*v, c.fetchRequest())
 	default:
-		c.askBootstrap()
+		c.fetchFromBootstrapServer()
 	}
 	c.probeTarget = None
 }
@@ -100,7 +100,7 @@ func (c *Core) tryClaimedAddress(r *BeginQuorumEpochRequest) {
 // its records nor its errors count. The only voter of a history follows no other node.
 func (c *Core) handleClaimedResponse(o outgoing, r *FetchResponse) {
 	if r.Code == NoError && !c.mayBeReformatted() && (r.Lineage == nil || c.mayBeInitial(r.Lineage.Initial)) {
-		c.adopt(o, r.Partition, r.LeaderView)
+		c.adoptLeaderView(o, r.Partition, r.LeaderView)
 	}
 	c.backOff(o.to)
 }
@@ -111,27 +111,27 @@ func (c *Core) claimedID() NodeID { return bootstrapID(len(c.cfg.BootstrapServer
 // noteLeaderless counts only the time in which this node looks for a leader, not that in which it waits for its disk.
 func (c *Core) noteLeaderless() {
 	switch {
-	case !c.grantsPreVote() || !c.mayFetch():
+	case !c.canGrantPreVote() || !c.mayFetch():
 		c.leaderlessSince = never
 	case c.leaderlessSince == never:
 		c.leaderlessSince = c.now
 	}
 }
 
-// heardOfLeader notes that a voter has rejected a pre-vote and named a leader. The quorum then has one, as far as this
+// noteLeaderExists notes that a voter has rejected a pre-vote and named a leader. The quorum then has one, as far as this
 // node knows, until the next round of pre-votes is over. If the quorum has none and needs this node, it asks for its
 // vote, which ends that time.
-func (c *Core) heardOfLeader() {
+func (c *Core) noteLeaderExists() {
 	c.leaderlessSince = c.now + c.cfg.FetchTimeoutMillis + 2*c.cfg.ElectionTimeoutMillis
 }
 
 // staysLeaderless reports whether this node has looked for a leader in vain for as long as leaders take to repeat
 // BeginQuorumEpoch. If its voters or bootstrap servers knew one, it would follow it by now.
-func (c *Core) staysLeaderless() bool { return c.leaderlessSince <= c.now-c.beginPeriod() }
+func (c *Core) staysLeaderless() bool { return c.leaderlessSince <= c.now-c.beginEpochPeriod() }
 
-// viewOf returns the LeaderView for the response to a leader. Like Kafka's, it names the sender as the leader.
-func (c *Core) viewOf(listener string, epoch Epoch, id NodeID) LeaderView {
-	v := c.view(listener)
+// leaderViewFor returns the LeaderView for the response to a leader. Like Kafka's, it names the sender as the leader.
+func (c *Core) leaderViewFor(listener string, epoch Epoch, id NodeID) LeaderView {
+	v := c.leaderView(listener)
 	if epoch > v.Epoch || epoch == v.Epoch && v.LeaderID == None {
 		v = LeaderView{LeaderID: id, Epoch: epoch}
 		v.Endpoint, _ = endpoint(c.voterEndpoints(id), cmp.Or(listener, c.cfg.DefaultListener))

@@ -25,7 +25,7 @@ func (c *Core) appendEpoch(batches []Batch) {
 	control := false
 	for _, b := range batches {
 		if b.BaseOffset != c.log.end {
-			c.broken("append at offset %d", b.BaseOffset)
+			c.panicf("append at offset %d", b.BaseOffset)
 		}
 		c.log.end = b.LastOffset + 1
 		if b.Control != nil {
@@ -62,7 +62,7 @@ func (c *Core) setEpochs(starts []EpochStart) {
 // setHighWatermark raises the high watermark to hw. leaders is the leader's own high watermark.
 func (c *Core) setHighWatermark(hw, leaders Offset) {
 	if hw < c.hw || hw > c.log.end {
-		c.broken("high watermark %d", hw)
+		c.panicf("high watermark %d", hw)
 	}
 	behind := leaders > hw
 	if hw == c.hw && behind == c.behind {
@@ -80,11 +80,11 @@ func (c *Core) handleSynced(in Synced) {
 		return // for appends that were truncated
 	}
 	if in.EndOffset > c.log.end {
-		c.broken("synced up to %d", in.EndOffset)
+		c.panicf("synced up to %d", in.EndOffset)
 	}
 	c.log.synced = max(c.log.synced, in.EndOffset)
 	if l, ok := c.role.(*leader); ok {
-		l.advance(c)
+		l.maybeCommit(c)
 	}
 }
 

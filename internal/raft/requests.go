@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// requests holds the requests that the node has sent and that have no response yet. There is at most one for each
+// requestManager holds the requests that the node has sent and that have no response yet. There is at most one for each
 // destination, because a connection carries one at a time. After a failure a destination gets no requests for the retry
 // backoff.
-type requests struct {
+type requestManager struct {
 	last     RequestID
 	inFlight []outgoing
 	backoffs []backoff
 }
 
 type outgoing struct {
-	id      RequestID
-	to      NodeID
-	by      Millis // the end of its timeout
-	request Request
+	id        RequestID
+	to        NodeID
+	expiresAt Millis // the end of its timeout
+	request   Request
 }
 
 type backoff struct {
@@ -28,31 +28,33 @@ type backoff struct {
 }
 
 // reset forgets everything. Later responses match no request and are dropped.
-func (r *requests) reset() { r.inFlight, r.backoffs = nil, nil }
+func (r *requestManager) reset() { r.inFlight, r.backoffs = nil, nil }
 
 // forget gives up the request to a node.
-func (r *requests) forget(to NodeID) {
+func (r *requestManager) forget(to NodeID) {
 	r.inFlight = slices.DeleteFunc(r.inFlight, func(o outgoing) bool { return o.to == to })
 }
 
 // waitsFor reports whether a request to a node is in flight.
-func (r *requests) waitsFor(to NodeID) bool {
+func (r *requestManager) waitsFor(to NodeID) bool {
 	return slices.ContainsFunc(r.inFlight, func(o outgoing) bool { return o.to == to })
 }
 
 // ready reports whether a request can be sent to a node now.
-func (r *requests) ready(to NodeID, now Millis) bool {
+func (r *requestManager) ready(to NodeID, now Millis) bool {
 	return !r.waitsFor(to) &&
 		!slices.ContainsFunc(r.backoffs, func(b backoff) bool { return b.to == to && b.until > now })
 }
 
 // fetching reports whether a Fetch or FetchSnapshot is in flight. There is at most one to a bootstrap server and one to
 // the leader.
-func (r *requests) fetching() bool { return slices.ContainsFunc(r.inFlight, outgoing.fetches) }
+func (r *requestManager) fetching() bool { return slices.ContainsFunc(r.inFlight, outgoing.fetches) }
 
 // forgetFetches forgets all Fetches in flight. When one of two has been answered, the other's response would apply to
 // an old state of the log, or bring an old high watermark.
-func (r *requests) forgetFetches() { r.inFlight = slices.DeleteFunc(r.inFlight, outgoing.fetches) }
+func (r *requestManager) forgetFetches() {
+	r.inFlight = slices.DeleteFunc(r.inFlight, outgoing.fetches)
+}
 
 func (o outgoing) fetches() bool {
 	switch o.request.(type) {
@@ -63,7 +65,7 @@ func (o outgoing) fetches() bool {
 }
 
 // take removes and returns a request that has ended.
-func (r *requests) take(id RequestID) (outgoing, bool) {
+func (r *requestManager) take(id RequestID) (outgoing, bool) {
 	i := slices.IndexFunc(r.inFlight, func(o outgoing) bool { return o.id == id })
 	if i < 0 {
 		return outgoing{}, false
@@ -73,33 +75,33 @@ func (r *requests) take(id RequestID) (outgoing, bool) {
 	return o, true
 }
 
-func (r *requests) backOff(to NodeID, until Millis) {
-	r.forgive(to)
+func (r *requestManager) backOff(to NodeID, until Millis) {
+	r.clearBackoff(to)
 	r.backoffs = append(r.backoffs, backoff{to, until})
 }
 
-// forgive ends a backoff.
-func (r *requests) forgive(to NodeID) {
+// clearBackoff ends a backoff.
+func (r *requestManager) clearBackoff(to NodeID) {
 	r.backoffs = slices.DeleteFunc(r.backoffs, func(b backoff) bool { return b.to == to })
 }
 
 // expire removes and returns the requests that have timed out, and removes the backoffs that have ended.
-func (r *requests) expire(now Millis) []outgoing {
+func (r *requestManager) expire(now Millis) []outgoing {
 	r.backoffs = slices.DeleteFunc(r.backoffs, func(b backoff) bool { return b.until <= now })
 	var late []outgoing
 	r.inFlight = slices.DeleteFunc(r.inFlight, func(o outgoing) bool {
-		if o.by <= now {
+		if o.expiresAt <= now {
 			late = append(late, o)
 		}
-		return o.by <= now
+		return o.expiresAt <= now
 	})
 	return late
 }
 
-func (r *requests) deadline() Millis {
+func (r *requestManager) deadline() Millis {
 	at := never
 	for _, o := range r.inFlight {
-		at = min(at, o.by)
+		at = min(at, o.expiresAt)
 	}
 	for _, b := range r.backoffs {
 		at = min(at, b.until)
@@ -107,13 +109,13 @@ func (r *requests) deadline() Millis {
 	return at
 }
 
-func (c *Core) ready(to NodeID) bool { return c.out.ready(to, c.now) }
+func (c *Core) ready(to NodeID) bool { return c.requests.ready(to, c.now) }
 
 func (c *Core) send(to NodeID, at Endpoint, r Request) {
 	timeout := max(1, c.cfg.RequestTimeoutMillis)
-	c.out.last++
-	c.out.inFlight = append(c.out.inFlight, outgoing{c.out.last, to, c.now + timeout, r})
-	c.emit(Send{c.out.last, Destination{to, at}, timeout, r})
+	c.requests.last++
+	c.requests.inFlight = append(c.requests.inFlight, outgoing{c.requests.last, to, c.now + timeout, r})
+	c.emit(Send{c.requests.last, Destination{to, at}, timeout, r})
 }
 
 // sendToVoter sends a request to a voter's default listener.
@@ -127,10 +129,10 @@ func (c *Core) defaultEndpoint(endpoints []Endpoint) Endpoint {
 	return e
 }
 
-func (c *Core) backOff(to NodeID) { c.out.backOff(to, c.now+max(1, c.cfg.RetryBackoffMillis)) }
+func (c *Core) backOff(to NodeID) { c.requests.backOff(to, c.now+max(1, c.cfg.RetryBackoffMillis)) }
 
 func (c *Core) handleSendFailed(in SendFailed) {
-	if o, ok := c.out.take(in.ID); ok {
+	if o, ok := c.requests.take(in.ID); ok {
 		c.sendFailed(o, in.Reason)
 	}
 }
@@ -145,21 +147,21 @@ func (c *Core) sendFailed(o outgoing, reason SendFailure) {
 		c.voteFailed(o, reason)
 	case *BeginQuorumEpochRequest:
 		if l, ok := c.role.(*leader); ok && !l.endProbe(c, o, false) {
-			l.begun(o.to)
+			l.beginEpochDone(o.to)
 		}
 	case *UpdateVoterRequest:
 		if f, ok := c.role.(*follower); ok && reason == Unsupported {
 			f.updated = true
 		}
 	case *ApiVersionsRequest:
-		c.probed(o.to, nil)
+		c.handleApiVersionsResponse(o.to, nil)
 	}
 }
 
 // handleResponse passes a response to its handler. A response of another API than the request's is a bug in the driver,
 // and is treated like one that cannot be decoded.
 func (c *Core) handleResponse(in Answered) {
-	o, ok := c.out.take(in.ID)
+	o, ok := c.requests.take(in.ID)
 	if !ok {
 		return
 	}
@@ -201,22 +203,22 @@ func (c *Core) handleResponse(in Answered) {
 		}
 	case *ApiVersionsRequest:
 		if r, ok := in.Response.(*ApiVersionsResponse); ok {
-			c.probed(o.to, r)
+			c.handleApiVersionsResponse(o.to, r)
 			return
 		}
 	}
 	c.sendFailed(o, Corrupt)
 }
 
-// topLevel handles an error that concerns the whole request. It reports whether there was none.
-func (c *Core) topLevel(o outgoing, code Code) bool {
+// checkTopLevel handles an error that concerns the whole request. It reports whether there was none.
+func (c *Core) checkTopLevel(o outgoing, code Code) bool {
 	switch code {
 	case NoError:
 		return true
 	case BrokerNotAvailable:
 	default:
 		text := fmt.Sprintf("%s responded to %s with an error", c.nameOf(o.to), requestName(o.request))
-		c.tell(Notice{text, o.to, code})
+		c.emitNotice(Notice{text, o.to, code})
 	}
 	c.backOff(o.to)
 	return false
@@ -231,27 +233,27 @@ func (c *Core) nameOf(id NodeID) string {
 	return fmt.Sprintf("node %d", id)
 }
 
-// highestLearned is the highest epoch that a node takes from an answer, unless it is close to its own. Anybody can take
+// maxAdoptedEpoch is the highest epoch that a node takes from an answer, unless it is close to its own. Anybody can take
 // a node of Apache Kafka to the last epoch, and this node must not follow it there.
-const highestLearned Epoch = 1<<31 - 1<<24
+const maxAdoptedEpoch Epoch = 1<<31 - 1<<24
 
-// partition handles the partition error and the view of the leader that all raft responses have (KIP-595). It reports
+// checkPartition handles the partition error and the view of the leader that all raft responses have (KIP-595). It reports
 // whether the response is valid: it has no error and is of this epoch. If not, and if the role hasn't changed, the
 // destination gets no requests for a moment.
-func (c *Core) partition(o outgoing, code Code, view LeaderView) bool {
+func (c *Core) checkPartition(o outgoing, code Code, view LeaderView) bool {
 	before := c.role
-	ok := c.adopt(o, code, view)
+	ok := c.adoptLeaderView(o, code, view)
 	if !ok && c.role == before {
 		c.backOff(o.to)
 	}
 	return ok
 }
 
-func (c *Core) adopt(o outgoing, code Code, view LeaderView) bool {
+func (c *Core) adoptLeaderView(o outgoing, code Code, view LeaderView) bool {
 	if view.Epoch < c.state.epoch || code == UnknownLeaderEpoch {
 		return false // outdated
 	}
-	if view.Epoch > highestLearned && view.Epoch-1000 > c.state.epoch {
+	if view.Epoch > maxAdoptedEpoch && view.Epoch-1000 > c.state.epoch {
 		c.notice("node %d has epoch %d, almost the highest possible: it cannot be in this quorum", o.to, view.Epoch)
 		return false
 	}
@@ -261,7 +263,7 @@ func (c *Core) adopt(o outgoing, code Code, view LeaderView) bool {
 		endpoints = []Endpoint{{c.cfg.DefaultListener, view.Endpoint.Host, view.Endpoint.Port}}
 	}
 	higher := view.Epoch > c.state.epoch
-	if !c.learn(view.Epoch, view.LeaderID, endpoints) {
+	if !c.maybeTransition(view.Epoch, view.LeaderID, endpoints) {
 		c.notice("node %d says that node %d leads epoch %d, but its leader is node %d",
 			o.to, view.LeaderID, view.Epoch, c.state.leaderID)
 		return false

@@ -10,27 +10,27 @@ import (
 type resigned struct {
 	electionAt Millis
 	successors []ReplicaKey // best first; empty after a restart
-	waiting    []Voter      // the voters that have not acknowledged
+	unacked    []Voter      // the voters that have not acknowledged
 }
 
 func (*resigned) kind() Role { return Resigned }
 
 func (r *resigned) deadline(c *Core) Millis {
-	if c.shutdownBy != never {
+	if c.shutdownDeadline != never {
 		return never
 	}
 	return r.electionAt
 }
 
 func (r *resigned) poll(c *Core) {
-	if r.electionAt <= c.now && c.shutdownBy == never {
+	if r.electionAt <= c.now && c.shutdownDeadline == never {
 		// Nobody leads this epoch again, and it is too late to vote in it.
 		if epoch, ok := c.nextEpoch(); ok {
 			c.toUnattached(epoch, None)
 		}
 		return
 	}
-	for _, v := range r.waiting {
+	for _, v := range r.unacked {
 		if c.ready(v.Key.NodeID) {
 			c.sendToVoter(v, &EndQuorumEpochRequest{
 				ClusterID:  c.clusterID(),
@@ -43,11 +43,11 @@ func (r *resigned) poll(c *Core) {
 }
 
 func (c *Core) handleEndQuorumEpochResponse(o outgoing, r *EndQuorumEpochResponse) {
-	if !c.topLevel(o, r.Code) || !c.partition(o, r.Partition, r.LeaderView) {
+	if !c.checkTopLevel(o, r.Code) || !c.checkPartition(o, r.Partition, r.LeaderView) {
 		return
 	}
 	if role, ok := c.role.(*resigned); ok {
-		role.waiting = without(role.waiting, o.to)
+		role.unacked = withoutVoter(role.unacked, o.to)
 	}
 }
 
@@ -56,11 +56,11 @@ func (c *Core) toResigned(l *leader) {
 	others := c.otherVoters()
 	// The voter with the longest log is the most likely to win.
 	byEnd := slices.SortedStableFunc(slices.Values(others), func(a, b Voter) int {
-		return cmp.Compare(l.replica(b.Key).end, l.replica(a.Key).end)
+		return cmp.Compare(l.replica(b.Key).logEnd, l.replica(a.Key).logEnd)
 	})
-	r := &resigned{electionAt: c.electionTimeout(), waiting: others}
+	r := &resigned{electionAt: c.electionTimeout(), unacked: others}
 	for _, v := range byEnd {
 		r.successors = append(r.successors, v.Key)
 	}
-	c.become(r, c.state)
+	c.transitionTo(r, c.state)
 }

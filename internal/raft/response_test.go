@@ -48,7 +48,7 @@ func TestForgottenEpoch(t *testing.T) {
 	for _, name := range []string{"unattached", "prospective", "candidate"} {
 		for _, epoch := range []Epoch{3, 5} {
 			l := inRole(t, name)
-			if !l.core.learn(epoch, 1, nil) {
+			if !l.core.maybeTransition(epoch, 1, nil) {
 				t.Fatalf("%s: refused", name)
 			}
 			l.step(Tick{})
@@ -64,7 +64,7 @@ func TestForgottenEpoch(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"unattached, voted for 2", "follower"} {
-		if inRole(t, name).core.learn(3, 1, nil) {
+		if inRole(t, name).core.maybeTransition(3, 1, nil) {
 			t.Errorf("%s: believes that it led", name)
 		}
 	}
@@ -90,7 +90,7 @@ func TestTopLevelErrors(t *testing.T) {
 }
 
 func (l *lone) sentFetch() RequestID {
-	for _, o := range l.core.out.inFlight {
+	for _, o := range l.core.requests.inFlight {
 		switch o.request.(type) {
 		case *FetchRequest, *FetchSnapshotRequest:
 			return o.id
@@ -128,8 +128,8 @@ func TestStrayAnswers(t *testing.T) {
 
 // Each destination has at most one request, and a pause after a failure.
 func TestRequests(t *testing.T) {
-	var r requests
-	r.inFlight = []outgoing{{id: 1, to: 2, by: 100, request: &VoteRequest{}}}
+	var r requestManager
+	r.inFlight = []outgoing{{id: 1, to: 2, expiresAt: 100, request: &VoteRequest{}}}
 	r.backOff(3, 50)
 	for _, test := range []struct {
 		to   NodeID
@@ -189,9 +189,9 @@ func TestBeginAndEnd(t *testing.T) {
 	} {
 		l := inRole(t, test.role)
 		l.syncAll()
-		l.core.out.reset() // so that every node can be asked
+		l.core.requests.reset() // so that every node can be asked
 		if role, ok := l.core.role.(*leader); ok {
-			role.toBegin = nil
+			role.needBeginEpoch = nil
 		}
 		before := l.core.Status()
 		var code Code

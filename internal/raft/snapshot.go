@@ -14,14 +14,14 @@ func (f *follower) beginDownload(c *Core, id SnapshotID) error {
 	case id.EndOffset <= 0 || id.Epoch < 0 || id.Epoch > c.state.epoch:
 		return fmt.Errorf("it offers the invalid snapshot %v", id)
 	case id.EndOffset < c.committed():
-		c.die("leader %d of epoch %d offers snapshot %v in place of the log, but this node has committed up to offset %d: "+
+		c.fatalf("leader %d of epoch %d offers snapshot %v in place of the log, but this node has committed up to offset %d: "+
 			"one of the two nodes has lost records",
 			c.state.leaderID, c.state.epoch, id, c.committed())
 		return nil
 	case f.download != nil && f.download.id == id:
 		return nil
 	}
-	f.drop(c)
+	f.abortDownload(c)
 	if s := c.log.snapshot(id); s != nil {
 		if c.log.start == id.EndOffset && c.log.end == id.EndOffset && c.log.lastEpoch() == id.Epoch {
 			return fmt.Errorf("it offers snapshot %v, but this node's log already starts there", id)
@@ -36,7 +36,7 @@ func (f *follower) beginDownload(c *Core, id SnapshotID) error {
 	return nil
 }
 
-func (f *follower) drop(c *Core) {
+func (f *follower) abortDownload(c *Core) {
 	if f.download != nil {
 		c.emit(DropSnapshotChunks{f.download.id})
 		f.download = nil
@@ -56,16 +56,16 @@ func (c *Core) fetchSnapshotRequest(d *download) *FetchSnapshotRequest {
 
 func (c *Core) handleFetchSnapshotResponse(o outgoing, q *FetchSnapshotRequest, r *FetchSnapshotResponse) {
 	f, _ := c.role.(*follower)
-	if !c.topLevel(o, r.Code) {
+	if !c.checkTopLevel(o, r.Code) {
 		if f != nil && r.Code == UnknownServerError {
 			// Kafka 4.4.0 sends this instead of any partition error. Start again with a Fetch.
-			f.drop(c)
+			f.abortDownload(c)
 		}
 		return
 	}
-	if !c.partition(o, r.Partition, r.LeaderView) {
+	if !c.checkPartition(o, r.Partition, r.LeaderView) {
 		if f != nil && c.role == f && (r.Partition == SnapshotNotFound || r.Partition == PositionOutOfRange) {
-			f.drop(c)
+			f.abortDownload(c)
 		}
 		return
 	}
@@ -75,21 +75,21 @@ func (c *Core) handleFetchSnapshotResponse(o outgoing, q *FetchSnapshotRequest, 
 	if err := f.download.check(r); err != nil {
 		// Unlike Kafka, which stops the node: the download so far is useless, but the log is untouched.
 		c.notice("ignored the response of node %d to a FetchSnapshot of %v: %v", o.to, q.SnapshotID, err)
-		f.drop(c)
+		f.abortDownload(c)
 		c.backOff(o.to)
 		return
 	}
-	c.out.forgetFetches()
+	c.requests.forgetFetches()
 	d := f.download
 	c.emit(WriteSnapshotChunk{d.id, d.position, r.Bytes})
 	d.size = r.SizeBytes
 	d.position += int64(len(r.Bytes))
-	if d.id != f.had {
-		f.succeeded(c)
+	if d.id != f.lastDownload {
+		f.fetchSucceeded(c)
 	}
 	if d.position == d.size {
 		c.installing = d.id
-		f.download, f.had = nil, d.id
+		f.download, f.lastDownload = nil, d.id
 		c.emit(InstallSnapshot{d.id})
 	}
 }
@@ -119,7 +119,7 @@ func (c *Core) handleSnapshotInstalled(s Snapshot) {
 	}
 	c.resetLog(s)
 	if f, ok := c.role.(*follower); ok {
-		f.succeeded(c) // no timer ran while the disk was busy
+		f.fetchSucceeded(c) // no timer ran while the disk was busy
 	}
 }
 
@@ -131,7 +131,7 @@ func (c *Core) handleSnapshotRejected(id SnapshotID) {
 	}
 	c.installing = SnapshotID{}
 	c.notice("dropped the fetched snapshot %v", id)
-	if f, ok := c.role.(*follower); ok && f.had == id {
+	if f, ok := c.role.(*follower); ok && f.lastDownload == id {
 		c.backOff(c.state.leaderID)
 	}
 }
@@ -141,10 +141,10 @@ func (c *Core) resetLog(s Snapshot) {
 	switch c.role.(type) {
 	case *follower, *unattached, *resigned:
 	default:
-		c.broken("snapshot %v installed as %v", s.ID, c.role.kind())
+		c.panicf("snapshot %v installed as %v", s.ID, c.role.kind())
 	}
 	if s.ID.EndOffset < c.hw {
-		c.broken("snapshot %v is below the high watermark", s.ID)
+		c.panicf("snapshot %v is below the high watermark", s.ID)
 	}
 	// As in truncate, the epoch starts go first: an old entry must not count in the new log.
 	c.setEpochs(nil)
@@ -162,7 +162,7 @@ func (c *Core) resetLog(s Snapshot) {
 
 // handleFetchSnapshot serves bytes of a snapshot (KIP-630). Unlike Kafka 4.4.0, it sends partition errors unchanged.
 func (c *Core) handleFetchSnapshot(in Received, r *FetchSnapshotRequest) {
-	if !c.ourCluster(r.ClusterID) {
+	if !c.hasValidClusterID(r.ClusterID) {
 		c.reply(in, &FetchSnapshotResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}
@@ -171,7 +171,7 @@ func (c *Core) handleFetchSnapshot(in Received, r *FetchSnapshotRequest) {
 		return
 	}
 	out := &FetchSnapshotResponse{
-		Partition: c.checkLeaderOnly(r.Epoch), LeaderView: c.view(in.Listener), SnapshotID: r.SnapshotID,
+		Partition: c.checkLeaderOnly(r.Epoch), LeaderView: c.leaderView(in.Listener), SnapshotID: r.SnapshotID,
 	}
 	if out.Partition == NoError {
 		s := c.log.snapshot(r.SnapshotID)
@@ -185,7 +185,7 @@ func (c *Core) handleFetchSnapshot(in Received, r *FetchSnapshotRequest) {
 			out.SizeBytes = s.SizeBytes
 			out.Position = r.Position
 			out.Read = int32(min(int64(max(r.MaxBytes, 0)), int64(maxReadBytes), s.SizeBytes-r.Position))
-			c.role.(*leader).heardFrom(c, r.Replica)
+			c.role.(*leader).updateCheckQuorum(c, r.Replica)
 		}
 	}
 	c.reply(in, out)

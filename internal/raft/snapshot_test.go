@@ -65,7 +65,7 @@ func TestDownload(t *testing.T) {
 			t.Errorf("%s: the download goes on: %v", test.reason, !goesOn)
 		}
 		l.after(20)
-		if asks := len(l.core.out.inFlight) > 0; asks == test.install {
+		if asks := len(l.core.requests.inFlight) > 0; asks == test.install {
 			t.Errorf("%s: asks for more: %v", test.reason, asks)
 		}
 	}
@@ -163,7 +163,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		offered := SnapshotID{20, 3}
 		downloads := 0
 		for end := l.now + 2100; l.now < end && l.core.Status().Role == Follower; l.after(1) {
-			for _, o := range slices.Clone(l.core.out.inFlight) {
+			for _, o := range slices.Clone(l.core.requests.inFlight) {
 				switch q := o.request.(type) {
 				case *FetchRequest:
 					if o.to == 2 {

@@ -18,7 +18,7 @@ type role interface {
 	deadline(c *Core) Millis
 }
 
-// legal lists the transitions within an epoch. In a higher epoch any node can become Unattached or Follower, or
+// legalTransitions lists the transitions within an epoch. In a higher epoch any node can become Unattached or Follower, or
 // Resigned if it hears that it led that epoch, which its disk has forgotten. No node goes back to a lower epoch. Only a
 // new Candidate and a Resigned node whose timer ends raise the epoch themselves.
 //
@@ -36,7 +36,7 @@ type role interface {
 //	Follower      Prospective (fetch timer, leader refused)
 //	Leader        Resigned
 //	Resigned      Prospective (only voter, at its start)          Unattached (election timer: epoch + 1)
-var legal = map[Role][]Role{
+var legalTransitions = map[Role][]Role{
 	Unattached:  {Unattached, Follower, Prospective, Resigned},
 	Prospective: {Follower, Unattached, Resigned},
 	Candidate:   {Leader, Prospective, Follower, Unattached, Resigned},
@@ -45,38 +45,38 @@ var legal = map[Role][]Role{
 	Resigned:    {Prospective},
 }
 
-// become changes the role. Nothing else does.
-func (c *Core) become(next role, s quorumState) {
+// transitionTo changes the role. Nothing else does.
+func (c *Core) transitionTo(next role, s quorumState) {
 	from, to := c.role.kind(), next.kind()
-	allowed := slices.Contains(legal[from], to)
+	allowed := slices.Contains(legalTransitions[from], to)
 	if s.epoch > c.state.epoch {
 		allowed = to == Unattached || to == Follower || to == Resigned || from == Prospective && to == Candidate
 	}
 	if s.epoch < c.state.epoch || !allowed {
-		c.broken("illegal transition from %v to %v of epoch %d", from, to, s.epoch)
+		c.panicf("illegal transition from %v to %v of epoch %d", from, to, s.epoch)
 	}
 	if s.epoch == c.state.epoch {
 		if c.state.voted.NodeID != None && s.voted.NodeID != c.state.voted.NodeID && to != Leader {
-			c.broken("the vote changes from %v to %v", c.state.voted, s.voted)
+			c.panicf("the vote changes from %v to %v", c.state.voted, s.voted)
 		}
 		if c.state.leaderID != None && s.leaderID != c.state.leaderID {
-			c.broken("the leader changes from %d to %d", c.state.leaderID, s.leaderID)
+			c.panicf("the leader changes from %d to %d", c.state.leaderID, s.leaderID)
 		}
 	}
 	old := c.role
 	c.enter(next, s)
 	switch old := old.(type) {
 	case *leader:
-		old.leave(c)
+		old.failPending(c)
 	case *follower:
 		// Each node makes its own snapshots, so another leader's snapshot with the same id has different bytes: a download
 		// cannot continue there. An early pre-vote keeps it, because the same follower may resume.
 		if p, ok := next.(*prospective); !ok || p.early == nil {
-			old.drop(c)
+			old.abortDownload(c)
 		}
 	case *prospective:
 		if old.early != nil && next != role(old.early) {
-			old.early.drop(c)
+			old.early.abortDownload(c)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func (c *Core) become(next role, s quorumState) {
 // enter sets the role. Requests in flight are forgotten: their responses belong to the role that sent them.
 func (c *Core) enter(next role, s quorumState) {
 	c.role, c.state = next, s
-	c.out.reset()
+	c.requests.reset()
 	// Before all effects of the new role: a vote or an epoch must be on disk before a peer hears of it.
 	c.writeQuorumState()
 	c.announceLeader()
@@ -110,7 +110,7 @@ func (c *Core) writeQuorumState() {
 	// If the state changes twice before anybody else can see it (a higher epoch and the vote in it, for example), one
 	// write is enough.
 	last := len(c.effects) - 1
-	for last >= 0 && isTold(c.effects[last]) {
+	for last >= 0 && isNotification(c.effects[last]) {
 		last--
 	}
 	if last >= 0 {
@@ -122,8 +122,8 @@ func (c *Core) writeQuorumState() {
 	c.emit(WriteQuorumState{q})
 }
 
-// isTold reports whether an effect only informs the upper layer, and promises nothing to a peer.
-func isTold(e Effect) bool {
+// isNotification reports whether an effect only informs the upper layer, and promises nothing to a peer.
+func isNotification(e Effect) bool {
 	switch e.(type) {
 	case LeaderChanged, VotersChanged, Notice, Awaits:
 		return true
@@ -141,7 +141,7 @@ func (c *Core) announceLeader() {
 		now.LeaderID = None
 	}
 	if now.LeaderID != None {
-		now.Endpoint = c.view("").Endpoint
+		now.Endpoint = c.leaderView("").Endpoint
 	}
 	if now != c.announced {
 		c.announced = now
@@ -152,7 +152,7 @@ func (c *Core) announceLeader() {
 // nextEpoch returns the epoch after this one. Epochs have 31 bits, and a peer can send the last one.
 func (c *Core) nextEpoch() (Epoch, bool) {
 	if c.state.epoch == 1<<31-1 {
-		c.die("epoch %d is the highest possible: no leader can be elected any more", c.state.epoch)
+		c.fatalf("epoch %d is the highest possible: no leader can be elected any more", c.state.epoch)
 		return 0, false
 	}
 	return c.state.epoch + 1, true
@@ -169,7 +169,7 @@ func (c *Core) stateIn(epoch Epoch, leaderID NodeID, endpoints []Endpoint) quoru
 
 // toUnattached enters an epoch whose leader, or its address, is unknown.
 func (c *Core) toUnattached(epoch Epoch, leaderID NodeID) {
-	c.become(&unattached{electionAt: c.remainingElection()}, c.stateIn(epoch, leaderID, nil))
+	c.transitionTo(&unattached{electionAt: c.remainingElection()}, c.stateIn(epoch, leaderID, nil))
 }
 
 // remainingElection returns the end of the election timer for a node that becomes Unattached. A running timer
@@ -192,7 +192,7 @@ func (c *Core) remainingElection() Millis {
 
 // toFollower follows a leader whose endpoints are known.
 func (c *Core) toFollower(epoch Epoch, leaderID NodeID, endpoints []Endpoint) {
-	c.become(c.newFollower(), c.stateIn(epoch, leaderID, endpoints))
+	c.transitionTo(c.newFollower(), c.stateIn(epoch, leaderID, endpoints))
 }
 
 // toProspective starts a pre-vote in the same epoch. early is the follower that does so before its fetch timer ends, or
@@ -200,10 +200,10 @@ func (c *Core) toFollower(epoch Epoch, leaderID NodeID, endpoints []Endpoint) {
 func (c *Core) toProspective(early *follower) {
 	p := &prospective{electionAt: c.electionTimeout(), votes: c.newRound(), early: early}
 	if early != nil {
-		p.electionAt = min(p.electionAt, early.fetchBy)
+		p.electionAt = min(p.electionAt, early.fetchDeadline)
 	}
-	c.become(p, c.state)
-	if c.askLineage() {
+	c.transitionTo(p, c.state)
+	if c.requestLineage() {
 		p.electionAt = min(p.electionAt, c.now+lineageWaitMillis)
 	}
 }
@@ -211,22 +211,22 @@ func (c *Core) toProspective(early *follower) {
 // toCandidate starts an election in the next epoch and votes for this node.
 func (c *Core) toCandidate() {
 	if epoch, ok := c.nextEpoch(); ok {
-		c.become(&candidate{electionAt: c.electionTimeout(), votes: c.newRound()},
+		c.transitionTo(&candidate{electionAt: c.electionTimeout(), votes: c.newRound()},
 			quorumState{epoch: epoch, leaderID: None, voted: c.ownKey()})
 	}
 }
 
 func (c *Core) newRound() tally {
 	t := newTally(c.voters(), c.cfg.NodeID)
-	if c.isBlank() {
+	if c.isEmptyUnformatted() {
 		t.needed = len(t.voters)
 	}
 	return t
 }
 
-// learn adopts the leader of this epoch or a higher one, from a request or a response. endpoints may be empty. It
+// maybeTransition adopts the leader of this epoch or a higher one, from a request or a response. endpoints may be empty. It
 // returns false if that contradicts what this node knows: then an epoch has two leaders, or one of the nodes is wrong.
-func (c *Core) learn(epoch Epoch, leaderID NodeID, endpoints []Endpoint) bool {
+func (c *Core) maybeTransition(epoch Epoch, leaderID NodeID, endpoints []Endpoint) bool {
 	higher := epoch > c.state.epoch
 	switch {
 	case leaderID < 0:
@@ -235,7 +235,7 @@ func (c *Core) learn(epoch Epoch, leaderID NodeID, endpoints []Endpoint) bool {
 		}
 		return true
 	case leaderID == c.cfg.NodeID:
-		return c.learnOwn(epoch)
+		return c.adoptOwnLeadership(epoch)
 	case !higher && c.state.leaderID != None && c.state.leaderID != leaderID:
 		return false
 	}
@@ -260,11 +260,11 @@ func (c *Core) learn(epoch Epoch, leaderID NodeID, endpoints []Endpoint) bool {
 	return true
 }
 
-// learnOwn handles the news that this node itself leads an epoch. If this node doesn't know that, its disk has lost it.
+// adoptOwnLeadership handles the news that this node itself leads an epoch. If this node doesn't know that, its disk has lost it.
 // It must not lead that epoch again, nor vote for another node in it. So it becomes Resigned, and writes that to its
 // disk. A vote for itself would not be enough: 1. The vote is recorded, and the node crashes. 2. It comes back as a
 // candidate of that epoch, with another log than it led with. 3. The voters that voted for it grant their votes again.
-func (c *Core) learnOwn(epoch Epoch) bool {
+func (c *Core) adoptOwnLeadership(epoch Epoch) bool {
 	s := c.stateIn(epoch, c.cfg.NodeID, nil)
 	if epoch == c.state.epoch {
 		switch {
@@ -274,6 +274,6 @@ func (c *Core) learnOwn(epoch Epoch) bool {
 			return false // a node that follows or voted for another cannot have led
 		}
 	}
-	c.become(&resigned{electionAt: c.electionTimeout(), waiting: c.otherVoters()}, s)
+	c.transitionTo(&resigned{electionAt: c.electionTimeout(), unacked: c.otherVoters()}, s)
 	return true
 }

@@ -19,13 +19,13 @@ func (u *unattached) poll(c *Core) {
 		return
 	}
 	if c.mayFetch() {
-		c.askBootstrap()
+		c.fetchFromBootstrapServer()
 	}
 }
 
-// askBootstrap sends a Fetch to a random bootstrap server that is ready, unless another Fetch is in flight.
-func (c *Core) askBootstrap() {
-	if c.out.fetching() {
+// fetchFromBootstrapServer sends a Fetch to a random bootstrap server that is ready, unless another Fetch is in flight.
+func (c *Core) fetchFromBootstrapServer() {
+	if c.requests.fetching() {
 		return
 	}
 	var ready []NodeID

@@ -42,10 +42,10 @@ import (
 //     before, crashed, and came back with less of the log than the others. So that leaders know, an unformatted voter
 //     fetches with the directory id notFormatted until its log has a metadata.version.
 type unformatted struct {
-	granted []NodeID
-	again   bool   // it asks for the second time
-	told    Epoch  // the highest epoch that another voter has told; not on the disk
-	voterAt Millis // when it becomes a voter; never: it still asks
+	granted      []NodeID
+	secondRound  bool   // it asks for the second time
+	highestEpoch Epoch  // the highest epoch that another voter has told; not on the disk
+	voterAt      Millis // when it becomes a voter; never: it still asks
 }
 
 // notFormatted is the directory id of voters that nobody formatted. No directory has it.
@@ -57,12 +57,14 @@ func (u *unformatted) deadline(*Core) Millis { return u.voterAt }
 // unformattedVoter reports whether this node must ask before it is a voter. A node that has asked has a quorum-state
 // file in which it is a voter. If an operator deletes that file, it asks again.
 func (c *Core) unformattedVoter(q QuorumState) bool {
-	return c.isBlank() && !slices.Contains(q.Voters, c.cfg.NodeID)
+	return c.isEmptyUnformatted() && !slices.Contains(q.Voters, c.cfg.NodeID)
 }
 
-// isBlank reports whether nobody formatted this node, and its log is empty. A log that has lost its first record in a
+// isEmptyUnformatted reports whether nobody formatted this node, and its log is empty. A log that has lost its first record in a
 // crash still has the start of an epoch. It isn't empty: all voters voted in that epoch.
-func (c *Core) isBlank() bool { return c.cfg.Unformatted && c.log.end == 0 && c.log.lastEpoch() == 0 }
+func (c *Core) isEmptyUnformatted() bool {
+	return c.cfg.Unformatted && c.log.end == 0 && c.log.lastEpoch() == 0
+}
 
 // fetchKey returns the key with which this node fetches.
 func (c *Core) fetchKey() ReplicaKey {
@@ -74,7 +76,7 @@ func (c *Core) fetchKey() ReplicaKey {
 
 func (u *unformatted) poll(c *Core) {
 	if u.voterAt <= c.now {
-		c.state.epoch = u.told
+		c.state.epoch = u.highestEpoch
 		if epoch, ok := c.nextEpoch(); ok {
 			c.toUnattached(epoch, None)
 		}
@@ -82,7 +84,7 @@ func (u *unformatted) poll(c *Core) {
 	}
 	for _, v := range u.missing(c) {
 		if c.ready(v.Key.NodeID) {
-			c.sendToVoter(v, &VoteRequest{Voter: v.Key, ReplicaEpoch: u.told, Replica: c.ownKey(), PreVote: true})
+			c.sendToVoter(v, &VoteRequest{Voter: v.Key, ReplicaEpoch: u.highestEpoch, Replica: c.ownKey(), PreVote: true})
 		}
 	}
 }
@@ -92,16 +94,16 @@ func (u *unformatted) missing(c *Core) []Voter {
 	return slices.DeleteFunc(c.otherVoters(), func(v Voter) bool { return slices.Contains(u.granted, v.Key.NodeID) })
 }
 
-func (u *unformatted) heard(c *Core, o outgoing, r *VoteResponse) {
-	u.told = max(u.told, r.Epoch)
+func (u *unformatted) handleVoteResponse(c *Core, o outgoing, r *VoteResponse) {
+	u.highestEpoch = max(u.highestEpoch, r.Epoch)
 	switch {
 	case r.Partition == InvalidVoterKey:
 		c.notice("the node at the address of voter %d has another id", o.to)
 	case r.Partition != NoError: // it has a higher epoch; the next question has that too
 	case r.VoteGranted:
 		u.granted = append(u.granted, o.to)
-		if len(u.missing(c)) == 0 && !u.again {
-			u.granted, u.again = nil, true
+		if len(u.missing(c)) == 0 && !u.secondRound {
+			u.granted, u.secondRound = nil, true
 		} else if len(u.missing(c)) == 0 {
 			// The others may still ask. If a formatted voter was elected now, with the vote of this one, they would find a
 			// cluster that was bootstrapped without them.
@@ -117,9 +119,9 @@ func (u *unformatted) heard(c *Core, o outgoing, r *VoteResponse) {
 	c.backOff(o.to)
 }
 
-// answer answers the requests that only a voter may answer, and reports whether this is one. Others that ask the same
+// handleRequest answers the requests that only a voter may answer, and reports whether this is one. Others that ask the same
 // question get their grants, or all would wait for each other.
-func (u *unformatted) answer(c *Core, in Received) bool {
+func (u *unformatted) handleRequest(c *Core, in Received) bool {
 	switch r := in.Request.(type) {
 	case *VoteRequest:
 		out := &VoteResponse{LeaderView: LeaderView{LeaderID: None, Epoch: max(c.state.epoch, r.ReplicaEpoch)}}

@@ -153,7 +153,7 @@ func TestUnformattedLeaderFounds(t *testing.T) {
 		}
 		for _, from := range []ReplicaKey{{2, notFormatted}, test.three} {
 			if from != down {
-				l.core.role.(*leader).answered(l.core, from.NodeID, &ApiVersionsResponse{KnowsClusterID: true})
+				l.core.role.(*leader).recordVersions(l.core, from.NodeID, &ApiVersionsResponse{KnowsClusterID: true})
 				follow(from)
 			}
 		}
@@ -186,7 +186,7 @@ func TestUnformattedLeaderAwaits(t *testing.T) {
 	}
 	l.ask(&BootstrapRequest{Epoch: 3, Level: 1262, CarriesID: true})
 	follow := func(id NodeID) {
-		l.core.role.(*leader).answered(l.core, id, &ApiVersionsResponse{KnowsClusterID: true})
+		l.core.role.(*leader).recordVersions(l.core, id, &ApiVersionsResponse{KnowsClusterID: true})
 		l.ask(&FetchRequest{Replica: ReplicaKey{id, notFormatted}, Epoch: 3, FetchOffset: 10, LastFetchedEpoch: 2})
 	}
 	follow(2)

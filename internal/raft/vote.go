@@ -5,24 +5,24 @@ import "slices"
 // handleVote answers votes and pre-votes (KIP-595, KIP-996).
 func (c *Core) handleVote(in Received, r *VoteRequest) {
 	c.endPause(r)
-	if !c.ourCluster(r.ClusterID) {
+	if !c.hasValidClusterID(r.ClusterID) {
 		c.reply(in, &VoteResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}
-	code, granted := c.judge(r)
+	code, granted := c.decideVote(r)
 	if code == BrokerNotAvailable {
 		c.reply(in, &VoteResponse{Code: code, LeaderView: noView})
 		return
 	}
-	view := c.view(in.Listener)
+	view := c.leaderView(in.Listener)
 	if r.ReplicaEpoch > view.Epoch {
 		view = LeaderView{LeaderID: None, Epoch: r.ReplicaEpoch} // else the candidate would ask again and again
 	}
 	c.reply(in, &VoteResponse{Partition: code, LeaderView: view, VoteGranted: granted})
 }
 
-// judge decides on a request. BrokerNotAvailable: the candidate is to ask again soon.
-func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
+// decideVote decides on a request. BrokerNotAvailable: the candidate is to ask again soon.
+func (c *Core) decideVote(r *VoteRequest) (code Code, granted bool) {
 	if code := c.checkVoterOnly(r.ReplicaEpoch, r.Replica.NodeID); code != NoError {
 		return code, false
 	}
@@ -47,9 +47,9 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 	}
 	upToDate := c.log.upToDate(r.LastEpoch, r.LastOffset)
 	if r.PreVote {
-		return NoError, upToDate && c.grantsPreVote()
+		return NoError, upToDate && c.canGrantPreVote()
 	}
-	if !upToDate || !c.grants(r.Replica) {
+	if !upToDate || !c.canGrantVote(r.Replica) {
 		return NoError, false
 	}
 	if c.state.voted.NodeID == None {
@@ -81,7 +81,7 @@ func (c *Core) judge(r *VoteRequest) (code Code, granted bool) {
 //     missed its own addition, or the upgrade of kraft.version. After a forged request it waits for the next election.
 func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 	id := r.Replica.NodeID
-	if !c.grantsPreVote() || id == c.cfg.NodeID {
+	if !c.canGrantPreVote() || id == c.cfg.NodeID {
 		return NoError, false
 	}
 	known := voterByID(c.voters(), id) != nil
@@ -93,33 +93,33 @@ func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 		return NoError, true
 	case voter && mayBeNew:
 		// A Fetch to a bootstrap server goes on, because it may bring the epoch in one step.
-		kept := slices.DeleteFunc(c.out.inFlight, func(o outgoing) bool { return o.to > None })
+		kept := slices.DeleteFunc(c.requests.inFlight, func(o outgoing) bool { return o.to > None })
 		c.toUnattached(c.state.epoch+1, None)
-		c.out.inFlight = kept
+		c.requests.inFlight = kept
 	}
 	c.probeTarget = id
 	return BrokerNotAvailable, false
 }
 
-// grantsPreVote decides on a pre-vote for a candidate that is up to date. Only a leader, and a follower whose leader
+// canGrantPreVote decides on a pre-vote for a candidate that is up to date. Only a leader, and a follower whose leader
 // answers, have a reason to refuse it.
 //
 // Unlike Kafka: a follower grants it too if the leader has resigned, or if its host has refused a connection, because
 // its process is gone. It also does in the last quarter of its fetch timer. A live leader answers earlier, and the
 // timers of the others may have ended already.
-func (c *Core) grantsPreVote() bool {
+func (c *Core) canGrantPreVote() bool {
 	switch r := c.role.(type) {
 	case *leader:
 		return false
 	case *follower:
-		return !r.hears || r.fetchBy-c.cfg.FetchTimeoutMillis/4 <= c.now
+		return !r.leaderAlive || r.fetchDeadline-c.cfg.FetchTimeoutMillis/4 <= c.now
 	}
 	return true
 }
 
-// grants decides on a vote in this epoch for a candidate that is up to date. Unlike Kafka, it must be so each time that
+// canGrantVote decides on a vote in this epoch for a candidate that is up to date. Unlike Kafka, it must be so each time that
 // it asks: somebody else may have asked in its name before.
-func (c *Core) grants(key ReplicaKey) bool {
+func (c *Core) canGrantVote(key ReplicaKey) bool {
 	switch c.role.(type) {
 	case *unattached, *prospective:
 	default:

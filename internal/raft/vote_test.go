@@ -220,7 +220,7 @@ func TestSilentLeader(t *testing.T) {
 // No answer takes a node close to the last epoch.
 func TestHighestEpoch(t *testing.T) {
 	l := inRole(t, "prospective")
-	for _, step := range []struct{ told, want Epoch }{{1<<31 - 1, 3}, {highestLearned, highestLearned}} {
+	for _, step := range []struct{ told, want Epoch }{{1<<31 - 1, 3}, {maxAdoptedEpoch, maxAdoptedEpoch}} {
 		l.step(Answered{l.sentVote(2), &VoteResponse{LeaderView: view(step.told, None)}})
 		if got := l.core.Status().Epoch; got != step.want {
 			t.Errorf("told of epoch %d, it is in %d", step.told, got)
@@ -230,7 +230,7 @@ func TestHighestEpoch(t *testing.T) {
 }
 
 func (l *lone) sentVote(to NodeID) RequestID {
-	for _, o := range l.core.out.inFlight {
+	for _, o := range l.core.requests.inFlight {
 		if _, ok := o.request.(*VoteRequest); ok && o.to == to {
 			return o.id
 		}
@@ -291,7 +291,7 @@ func TestFollowerNamesLeaderOnSecondListener(t *testing.T) {
 		r.Snapshots[0].Voters[1].Endpoints = append(r.Snapshots[0].Voters[1].Endpoints, second)
 	})
 	l.step(Tick{})
-	l.step(Answered{l.core.out.inFlight[0].id,
+	l.step(Answered{l.core.requests.inFlight[0].id,
 		&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: LeaderView{2, 4, testEndpoint(2)}}})
 	l.step(Received{ID: 1, Listener: "SECOND", Request: &FetchRequest{Replica: ReplicaKey{NodeID: 9}}})
 	if r := l.answerTo(1).(*FetchResponse); r.LeaderID != 2 || r.Endpoint != second {

@@ -94,8 +94,8 @@ func sorted(endpoints []Endpoint) []Endpoint {
 	})
 }
 
-// with returns the set with v added, or with v in place of the entry with the same id.
-func with(voters []Voter, v Voter) []Voter {
+// withVoter returns the set with v added, or with v in place of the entry with the same id.
+func withVoter(voters []Voter, v Voter) []Voter {
 	voters = slices.Clone(voters)
 	if old := voterByID(voters, v.Key.NodeID); old != nil {
 		*old = v
@@ -104,15 +104,15 @@ func with(voters []Voter, v Voter) []Voter {
 	return append(voters, v)
 }
 
-// without returns the set without the entry of the given id.
-func without(voters []Voter, id NodeID) []Voter {
+// withoutVoter returns the set without the entry of the given id.
+func withoutVoter(voters []Voter, id NodeID) []Voter {
 	return slices.DeleteFunc(slices.Clone(voters), func(v Voter) bool { return v.Key.NodeID == id })
 }
 
-// history holds the voter sets and kraft.versions of the log by the offsets of their records, committed or not. The
+// voterHistory holds the voter sets and kraft.versions of the log by the offsets of their records, committed or not. The
 // latest of each is in force at once (KIP-853): a leader needs the majority of the new set to commit the very record
 // that contains it.
-type history struct {
+type voterHistory struct {
 	static   []Voter // controller.quorum.voters, until a voters record is known
 	voters   []votersAt
 	versions []versionAt
@@ -128,7 +128,7 @@ type versionAt struct {
 	version int16
 }
 
-func (r *Recovered) history() (h history) {
+func (r *Recovered) history() (h voterHistory) {
 	end := Offset(0)
 	if n := len(r.Snapshots); n > 0 {
 		end = r.Snapshots[n-1].ID.EndOffset
@@ -150,7 +150,7 @@ func (r *Recovered) Quorum() (version int16, voters []Voter) {
 }
 
 // latest returns the voter set and its offset: Unknown if it is from the zero checkpoint or the configuration.
-func (h *history) latest() ([]Voter, Offset) {
+func (h *voterHistory) latest() ([]Voter, Offset) {
 	if n := len(h.voters); n > 0 {
 		return h.voters[n-1].voters, h.voters[n-1].offset
 	}
@@ -158,7 +158,7 @@ func (h *history) latest() ([]Voter, Offset) {
 }
 
 // previous returns the set before the latest one.
-func (h *history) previous() []Voter {
+func (h *voterHistory) previous() []Voter {
 	if n := len(h.voters); n > 1 {
 		return h.voters[n-2].voters
 	}
@@ -166,7 +166,7 @@ func (h *history) previous() []Voter {
 }
 
 // version returns the latest kraft.version.
-func (h *history) version() int16 {
+func (h *voterHistory) version() int16 {
 	if n := len(h.versions); n > 0 {
 		return h.versions[n-1].version
 	}
@@ -174,7 +174,7 @@ func (h *history) version() int16 {
 }
 
 // at returns the kraft.version and the voters according to the records below end. The voters are nil without a record.
-func (h *history) at(end Offset) (version int16, voters []Voter) {
+func (h *voterHistory) at(end Offset) (version int16, voters []Voter) {
 	for _, v := range h.versions {
 		if v.offset < end {
 			version = v.version
@@ -189,7 +189,7 @@ func (h *history) at(end Offset) (version int16, voters []Voter) {
 }
 
 // add adds the control records of a batch.
-func (h *history) add(b Batch) {
+func (h *voterHistory) add(b Batch) {
 	for i, r := range b.Control {
 		switch r := r.(type) {
 		case KRaftVersion:
@@ -201,13 +201,13 @@ func (h *history) add(b Batch) {
 }
 
 // truncate forgets the records from end on.
-func (h *history) truncate(end Offset) {
+func (h *voterHistory) truncate(end Offset) {
 	h.voters = slices.DeleteFunc(h.voters, func(v votersAt) bool { return v.offset >= end })
 	h.versions = slices.DeleteFunc(h.versions, func(v versionAt) bool { return v.offset >= end })
 }
 
 // trim forgets what no snapshot at start or later can need: all records below start but the newest.
-func (h *history) trim(start Offset) {
+func (h *voterHistory) trim(start Offset) {
 	for len(h.voters) > 1 && h.voters[1].offset < start {
 		h.voters = h.voters[1:]
 	}
@@ -218,7 +218,7 @@ func (h *history) trim(start Offset) {
 
 // reset starts again with the contents of a snapshot. Its records count as being at its last offset, EndOffset-1. For
 // the zero checkpoint that is -1, below every offset of a log.
-func (h *history) reset(s Snapshot) {
+func (h *voterHistory) reset(s Snapshot) {
 	h.voters, h.versions = nil, nil
 	if s.KRaftVersion > 0 {
 		h.versions = []versionAt{{s.ID.EndOffset - 1, s.KRaftVersion}}

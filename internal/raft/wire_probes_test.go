@@ -361,9 +361,9 @@ func (p *replayer) probe(probe probe) string {
 			w.ErrorCode, a.ErrorCode, a.Size, len(a.Bytes),
 			a.CurrentLeader.LeaderID, a.CurrentLeader.LeaderEpoch, len(w.NodeEndpoints))
 	case *kmsg.AddRaftVoterResponse:
-		return fmt.Sprintf("error %d %q", w.ErrorCode, text(w.ErrorMessage))
+		return fmt.Sprintf("error %d %q", w.ErrorCode, orEmpty(w.ErrorMessage))
 	case *kmsg.RemoveRaftVoterResponse:
-		return fmt.Sprintf("error %d %q", w.ErrorCode, text(w.ErrorMessage))
+		return fmt.Sprintf("error %d %q", w.ErrorCode, orEmpty(w.ErrorMessage))
 	case *kmsg.UpdateRaftVoterResponse:
 		l := w.CurrentLeader
 		return fmt.Sprintf("error %d leader(%d,%d %s:%d)", w.ErrorCode, l.LeaderID, l.LeaderEpoch, l.Host, l.Port)
@@ -372,7 +372,7 @@ func (p *replayer) probe(probe probe) string {
 	return ""
 }
 
-func text(s *string) string {
+func orEmpty(s *string) string {
 	if s == nil {
 		return ""
 	}
