@@ -16,7 +16,7 @@ type Config struct {
 	StaticVoters     []Voter    // controller.quorum.voters: no directory ids, supported kraft.version 0 to 0
 	BootstrapServers []Endpoint // host and port; their node ids are -2, -3, ...
 	AutoJoin         bool       // controller.quorum.auto.join.enable
-	Unformatted      bool       // nobody formatted this node, one of several StaticVoters (unformatted.go)
+	Unformatted      bool       // this node is one of several StaticVoters, and was not formatted (unformatted.go)
 	OpensElection    bool       // the first election of a new quorum does not wait for a timer (election.go)
 
 	ElectionTimeoutMillis    Millis
@@ -28,7 +28,7 @@ type Config struct {
 	SnapshotMaxBytes         int32  // in one FetchSnapshot response
 	RetentionMillis          int64  // metadata.max.retention.ms; < 0: no limit
 	RetentionBytes           int64  // metadata.max.retention.bytes; < 0: no limit
-	MinRetentionMillis       Millis // committed records stay at least this long, whatever those two say (retention.go)
+	MinRetentionMillis       Millis // committed records stay this long, despite the two limits above (retention.go)
 
 	Random Random
 }
@@ -68,7 +68,7 @@ type Recovered struct {
 	EpochStarts []EpochStart // ascending in both fields
 	Snapshots   []Snapshot   // ascending
 	Control     []Batch      // the control batches of the log, ascending
-	Beginning   Beginning    // of the log's data batches
+	Beginning   Beginning    // whether the log's data batches have a metadata.version
 }
 
 // QuorumState is the content of the quorum-state file.
@@ -77,7 +77,7 @@ type QuorumState struct {
 	Epoch    Epoch
 	LeaderID NodeID
 	Voted    ReplicaKey // NodeID None: no vote
-	Voters   []NodeID   // version 0 only, for people to read; ignored
+	Voters   []NodeID   // version 0 only; it marks a voter that has passed the checks of unformatted.go
 }
 
 // NoQuorumState returns the state of a node without the file.
@@ -91,12 +91,12 @@ type Snapshot struct {
 	KRaftVersion         int16 // 0 if the snapshot has no such record
 	Voters               []Voter
 
-	since Millis // when the core learned of it
+	since Millis // when this process learned of the snapshot; retention measures its age from then
 }
 
-// Batch is one record batch. The core never looks into Bytes: the receiver of the bytes splits and decodes them
-// (DecodeBatches). A control batch made by the leader leaves the core without Bytes: the writer of the log, which knows
-// the time, encodes it (Batch.Encode).
+// Batch is one record batch. The core does not decode Bytes, except to find the first metadata.version: the receiver of
+// the bytes splits and decodes them (DecodeBatches). A control batch made by the leader leaves the core without Bytes:
+// the writer of the log, which knows the time, encodes it (Batch.Encode).
 type Batch struct {
 	BaseOffset Offset
 	LastOffset Offset // inclusive
@@ -133,7 +133,8 @@ type (
 	// Received is a request from a peer, a tool, or this node's upper layer (AppendRequest, UpgradeRequest). Listener is
 	// the one it came in on, "" for the default; responses give the leader's address on that listener. Each request gets
 	// exactly one Reply, at once or later, with two exceptions: after a Fatal there are no more replies, not even to
-	// earlier requests, and requests after ShutdownDone get none. All earlier requests are answered before ShutdownDone.
+	// earlier requests, and requests after ShutdownDone get none. All earlier requests get their Reply before
+	// ShutdownDone.
 	Received struct {
 		ID       RequestID
 		Listener string
@@ -155,7 +156,7 @@ type (
 	// Resign makes the leader of Epoch resign, after a fault in the upper layer. In any other epoch it does nothing.
 	Resign struct{ Epoch Epoch }
 
-	// Shutdown asks the node to stop. A leader hands over first. ShutdownDone follows within 5 s.
+	// Shutdown asks the node to stop. A leader resigns first, and waits for a successor. ShutdownDone follows within 5 s.
 	Shutdown struct{}
 
 	// ClusterIDLearned reports the cluster id that the node learned after its start.
@@ -170,7 +171,7 @@ type (
 	// SnapshotRejected is the result of an InstallSnapshot whose file was corrupt, or could not be written.
 	SnapshotRejected struct{ ID SnapshotID }
 
-	// Purge asks the core to drop all that is below the newest snapshot, whatever retention says. PurgePrefix follows.
+	// Purge asks the core to delete the log below the newest snapshot, regardless of retention. PurgePrefix follows.
 	Purge struct{}
 
 	// Clean asks the core to apply retention. Send it every 60 s, and again with the new size after each deletion.
@@ -247,8 +248,8 @@ type (
 	DropSnapshotChunks struct{ ID SnapshotID }
 
 	// Send sends a request. Answered or SendFailed follows; the core also measures TimeoutMillis itself. When a role ends,
-	// the core forgets its requests; when one of two Fetches is answered, it forgets the other. A Send therefore replaces
-	// an older one to the same destination, and the driver may pass in the older one's response or drop it.
+	// the core forgets its requests; when one of two Fetches gets its response, it forgets the other. A Send therefore
+	// replaces an older one to the same destination, and the driver may pass in the older one's response or drop it.
 	Send struct {
 		ID            RequestID
 		To            Destination
@@ -256,7 +257,7 @@ type (
 		Request       Request
 	}
 
-	// Reply answers a Received request. The driver adds the bytes that Read names in a FetchResponse or a
+	// Reply is the response to a Received request. The driver adds the bytes that Read names in a FetchResponse or a
 	// FetchSnapshotResponse.
 	Reply struct {
 		ID       RequestID
@@ -280,7 +281,7 @@ type (
 		Behind        bool
 	}
 
-	// LoadSnapshot tells the upper layer to load a snapshot: the newest one when the high watermark first becomes known,
+	// LoadSnapshot asks the upper layer to load a snapshot: the newest one when the high watermark first becomes known,
 	// and each one that was fetched. The zero snapshot is the bootstrap: only the leader of an empty log uses its records.
 	// The records after the snapshot come from the log, from ID.EndOffset on.
 	LoadSnapshot struct{ ID SnapshotID }
@@ -300,14 +301,14 @@ type (
 		Code Code
 	}
 
-	// Awaits reports the voters whose answers a node that nobody formatted still needs before it is a voter.
+	// Awaits reports the voters that an unformatted node waits for, before it becomes a voter or bootstraps the cluster.
 	Awaits struct{ Voters []NodeID }
 
 	// ShutdownDone ends a graceful shutdown.
 	ShutdownDone struct{}
 
 	// Fatal stops the node: a peer or the disk has broken a guarantee. Later inputs have no effect. Unformatted is set if
-	// nobody formatted this voter, and its quorum already has a log or a leader. Reformatted is set if the node was
+	// this voter was not formatted, and its quorum already has a log or a leader. Reformatted is set if the node was
 	// formatted as the only voter of a cluster that exists already.
 	Fatal struct {
 		Reason      string

@@ -6,9 +6,9 @@ import (
 	"kstorage/internal/record"
 )
 
-// Beginning follows a log up to its first metadata.version. Without one its next leader bootstraps the cluster: it
-// writes the bootstrap records. That leader counts records of a transaction only if the transaction has ended, so a
-// bootstrap that was cut short is no beginning. The zero value is that of an empty log.
+// Beginning tracks a log up to its first metadata.version. Without one, the next leader bootstraps the cluster: it
+// writes the bootstrap records. That leader counts the records of a transaction only if the transaction has ended, so
+// an interrupted bootstrap does not count. The zero value is that of an empty log.
 type Beginning struct{ marks []mark }
 
 // mark is a record that matters here: a metadata.version or a step of a transaction.
@@ -42,7 +42,7 @@ func (b *Beginning) Bootstrapped() bool {
 }
 
 // Add continues with the encoded data batch that follows. It reads no batch after the first metadata.version. It leaves
-// out what cannot be decoded: the metadata loader will say what is wrong with it.
+// out what cannot be decoded: the metadata loader reports that.
 func (b *Beginning) Add(batch []byte) {
 	if b.Bootstrapped() {
 		return

@@ -8,25 +8,25 @@ import (
 
 // Bootstrapping a cluster. The leader of a log without a metadata.version writes the bootstrap records, and with them
 // the level and, at a level that carries it, the cluster id. A voter that has another id, or cannot read that level,
-// then stops for good. So one voter that was formatted in another way than the others could destroy their cluster. Two
+// then stops permanently. So one voter that was formatted differently from the others could destroy their cluster. Two
 // rules prevent that.
 //
 // 1. A candidate that would bootstrap, and has no cluster id, sends the empty string as its id. Every voter with an id
-// refuses that before it looks at anything else, and keeps its epoch; Apache Kafka does too. So such a candidate wins
-// only if a majority has no id, and then any id will do. Only the candidate can apply this rule: a voter doesn't know
-// whether the candidate's log has a metadata.version, nor whether its own is committed.
+// refuses that before it checks anything else, and keeps its epoch; Kafka does too. So such a candidate wins only if a
+// majority has no id, and then any id will do. Only the candidate can apply this rule: a voter doesn't know whether the
+// candidate's log has a metadata.version, nor whether its own is committed.
 //
-// Once its log has a metadata.version, the candidate sends null, which everybody accepts. It bootstraps nothing, and
+// Once its log has a metadata.version, the candidate sends null, which every voter accepts. It bootstraps nothing, and
 // must be able to win: 1. Nodes 1 and 2 have id X, node 3 has none. Node 1 bootstraps the cluster, and commits the
-// records with node 3; node 2 lacks them. 2. Node 1 dies for good. 3. Only node 3 can lead.
+// records with node 3; node 2 lacks them. 2. Node 1 dies permanently. 3. Only node 3 can lead.
 //
-// The empty string keeps nobody from committed metadata: if a metadata.version is committed, a log without one isn't up
-// to date, and cannot win anyway. But the newest log of those that run may have only control records, and belong to a
-// node without an id. Then there is no leader until another voter comes back, or until that node gets the id
-// (`kstorage format --cluster-id`).
+// The empty string never blocks a candidate with committed metadata: if a metadata.version is committed, a log without
+// one isn't up to date, and cannot win anyway. But the newest log of the running voters may have only control records,
+// and belong to a node without an id. Then there is no leader until another voter comes back, or until that node gets
+// the id (`kstorage format --cluster-id`).
 //
-// 2. The leader asks before it writes: see BootstrapRequest. Rule 1 says nothing about a candidate with an id, whom
-// voters without one may elect at a level that doesn't tell them the id, nor about levels.
+// 2. The leader checks the voters before it writes: see BootstrapRequest. Rule 1 covers neither levels nor a candidate
+// with an id, which voters without one may elect at a level whose metadata lacks the id.
 
 // bootstraps reports whether this node, as the leader, would write the bootstrap records. Snapshots are only made of
 // metadata with a metadata.version.
@@ -45,30 +45,29 @@ func (c *Core) candidateID() *string {
 
 const (
 	// firstResponseMillis is how long a bootstrapping leader waits for a voter that may turn out not to know the level. A
-	// voter that runs answers in a few milliseconds, and nobody waits for one that is down.
+	// running voter responds in a few milliseconds, and the leader does not wait for one that is down.
 	firstResponseMillis Millis = 500
 
-	// A leader that may not bootstrap the cluster doesn't stand again for this time, which doubles from the first to the
-	// last value.
+	// A leader that may not bootstrap the cluster doesn't campaign again for this time, which doubles from the first to
+	// the last value.
 	firstPauseMillis Millis = 2_000
 	lastPauseMillis  Millis = 16_000
 )
 
-// bootstrap is a BootstrapRequest that waits for its answer.
+// bootstrap is a BootstrapRequest that waits for its response.
 type bootstrap struct {
 	in        Received
 	request   *BootstrapRequest
-	startedAt Millis
-	awaited   []NodeID // for whom it waits, as the upper layer knows
+	startedAt Millis   // when the request arrived
+	awaited   []NodeID // the missing voters as last reported in Awaits; nil: none was emitted
 }
 
-// pause keeps a node that could not bootstrap the cluster from standing again, so that others can win and epochs don't
-// race. It ends when something changes: a voter asks for a vote that was not there before, or that has another cluster
-// id now.
+// pause keeps a node that could not bootstrap the cluster from campaigning again, so that others can win and epochs
+// don't race. It ends early on a vote request from a voter that was absent before, or that has another cluster id now.
 type pause struct {
-	until  Millis
-	length Millis
-	known  []member
+	until  Millis   // 0 if there was no pause, or if it ended early
+	length Millis   // of the last pause, without its random part; never decreases
+	known  []member // the voters that had responded or fetched when the pause began
 }
 
 // member is a voter with the cluster id that it sends, "" if it has none.
@@ -77,10 +76,10 @@ type member struct {
 	clusterID string
 }
 
-// paused reports whether the node must not stand.
+// paused reports whether the node must not campaign.
 func (c *Core) paused() bool { return c.pause.until > c.now && c.bootstraps() }
 
-// endPause ends the pause if the sender of a vote request is news.
+// endPause ends the pause if the sender of a vote request is not among the known voters.
 func (c *Core) endPause(r *VoteRequest) {
 	m := member{r.Replica.NodeID, orEmpty(r.ClusterID)}
 	if c.paused() && voterByID(c.voters(), m.id) != nil && !slices.Contains(c.pause.known, m) {
@@ -95,7 +94,7 @@ func orEmpty(id *string) string {
 	return *id
 }
 
-// handleBootstrap starts to ask the voters.
+// handleBootstrap starts the check of the voters, which decideBootstrap carries out.
 func (c *Core) handleBootstrap(in Received, r *BootstrapRequest) {
 	l, ok := c.role.(*leader)
 	if !ok || r.Epoch != c.state.epoch || l.bootstrap != nil {
@@ -113,24 +112,24 @@ func (r *BootstrapRequest) levelSupportedBy(v *ApiVersionsResponse) bool {
 	return v.MinMetadataVersion <= r.Level && r.Level <= v.MaxMetadataVersion
 }
 
-// acceptsClusterID reports whether a node with the cluster id theirs, or "", can stay in a cluster that a node with own
-// bootstraps.
+// acceptsClusterID reports whether a node with the cluster id theirs, or "", can stay in a cluster that a node with the
+// id own bootstraps.
 func (r *BootstrapRequest) acceptsClusterID(own, theirs string) bool {
 	return theirs == own || theirs == "" && r.CarriesID
 }
 
-// decideBootstrap answers the BootstrapRequest as soon as it can be decided.
+// decideBootstrap responds to the BootstrapRequest as soon as it can be decided.
 //
 //   - It is granted if a majority can follow: they know the level, and have fetched with the same cluster id, or with
 //     none where the level carries the id.
-//   - A voter that has answered and doesn't know the level is a veto: the records would make its directory useless.
+//   - A voter that has responded and doesn't know the level is a veto: the records would make its directory useless.
 //   - It is refused if no majority is possible any more, or none was found in the time in which a leader must hear from
 //     one anyway.
-//   - A leader that nobody formatted waits until all voters follow. It is refused if one of them was formatted.
+//   - An unformatted leader waits until all voters follow. It is refused if one of them was formatted.
 //
-// Before it is refused, those that are in the way get the time to fetch the whole log. Otherwise: 1. Nodes 1 and 2 know
-// the level, node 3 doesn't, and could bootstrap the cluster at its own. 2. Nodes 1 and 2 take turns as leaders, and
-// have a record of each epoch that node 3 lacks. 3. Node 3 never gets a vote.
+// Before the request is refused, the voters that block it get time to fetch the whole log. Otherwise: 1. Nodes 1 and 2
+// know the level, node 3 doesn't, and could bootstrap the cluster at its own. 2. Nodes 1 and 2 take turns as leaders,
+// and have a record of each epoch that node 3 lacks. 3. Node 3 never gets a vote.
 func (l *leader) decideBootstrap(c *Core) {
 	f := l.bootstrap
 	if f == nil {
@@ -206,7 +205,7 @@ func (l *leader) decideBootstrap(c *Core) {
 	}
 }
 
-// endBootstrap answers the BootstrapRequest, if there is one.
+// endBootstrap responds to the BootstrapRequest, if there is one.
 func (l *leader) endBootstrap(c *Core, code Code) {
 	if f := l.bootstrap; f != nil {
 		l.bootstrap = nil
@@ -218,10 +217,10 @@ func (l *leader) endBootstrap(c *Core, code Code) {
 }
 
 // formatAlikeAdvice is what to do about voters that cannot bootstrap a cluster together.
-const formatAlikeAdvice = "Format the first controllers alike: `kstorage format --cluster-id` gives one without a cluster id the " +
-	"missing one, and --release-version sets a level that all know"
+const formatAlikeAdvice = "Format the first controllers alike: `kstorage format --cluster-id` gives one without a " +
+	"cluster id the missing one, and --release-version sets a level that all know"
 
-// deadline returns when to look again.
+// deadline returns when to call decideBootstrap again.
 func (f *bootstrap) deadline(c *Core) Millis {
 	for _, at := range []Millis{f.startedAt + firstResponseMillis, f.startedAt + c.checkQuorumMillis()} {
 		if at > c.now {
@@ -231,8 +230,7 @@ func (f *bootstrap) deadline(c *Core) Millis {
 	return never // a Fetch comes first
 }
 
-// recordVersions notes the response of a voter, or nil if there was none. A voter that can't be reached is silent until it
-// answers.
+// recordVersions stores the response of a voter for a bootstrap in progress. r is nil if the request failed.
 func (l *leader) recordVersions(c *Core, id NodeID, r *ApiVersionsResponse) {
 	if v := voterByID(c.voters(), id); v != nil && l.bootstrap != nil {
 		replica := l.replica(v.Key)

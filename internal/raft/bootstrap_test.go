@@ -69,7 +69,7 @@ func TestBeginning(t *testing.T) {
 	}
 }
 
-// TestCandidateWithoutClusterID: the id in a pre-vote tells whether the node would bootstrap the cluster.
+// TestCandidateWithoutClusterID: the id in a pre-vote shows whether the node would bootstrap the cluster.
 func TestCandidateWithoutClusterID(t *testing.T) {
 	var bootstrapped Beginning
 	bootstrapped.Add(dataBatch(t, 0, "version").Bytes)
@@ -101,8 +101,8 @@ func snapshotAt5(_ *Config, r *Recovered) {
 	r.Snapshots = []Snapshot{{ID: SnapshotID{5, 1}, SizeBytes: 100}}
 }
 
-// TestFound: node 1 leads and asks whether it may bootstrap the cluster. Nodes 2 and 3 answer.
-func TestFound(t *testing.T) {
+// TestBootstrap: node 1 leads and asks whether it may bootstrap the cluster. Nodes 2 and 3 respond.
+func TestBootstrap(t *testing.T) {
 	c, other := "C", "other"
 	kafka := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33}
 	ours := &ApiVersionsResponse{MinMetadataVersion: 7, MaxMetadataVersion: 33, KnowsClusterID: true}
@@ -118,16 +118,16 @@ func TestFound(t *testing.T) {
 		three     peer
 		want      string
 	}{
-		"all alike":                             {false, peer{kafka, &c}, peer{kafka, &c}, granted},
-		"one is down":                           {false, peer{ours, &c}, peer{}, granted},
-		"two are down":                          {false, peer{}, peer{}, waits},
-		"one without an id":                     {false, peer{ours, &c}, peer{ours, nil}, granted},
-		"two without an id":                     {false, peer{ours, nil}, peer{ours, nil}, refused},
-		"two without an id, which they get":     {true, peer{ours, nil}, peer{ours, nil}, granted},
-		"one without an id, one down":           {false, peer{ours, nil}, peer{}, waits},
-		"two with another id, who cannot fetch": {true, peer{ours, &other}, peer{ours, &other}, waits},
-		"one does not know the cluster id":      {true, peer{ours, &c}, peer{kafka, &c}, refused},
-		"one does not know the level":           {false, peer{ours, &c}, peer{old, &c}, refused},
+		"all alike":                               {false, peer{kafka, &c}, peer{kafka, &c}, granted},
+		"one is down":                             {false, peer{ours, &c}, peer{}, granted},
+		"two are down":                            {false, peer{}, peer{}, waits},
+		"one without an id":                       {false, peer{ours, &c}, peer{ours, nil}, granted},
+		"two without an id":                       {false, peer{ours, nil}, peer{ours, nil}, refused},
+		"two without an id, which they get":       {true, peer{ours, nil}, peer{ours, nil}, granted},
+		"one without an id, one down":             {false, peer{ours, nil}, peer{}, waits},
+		"two with another id, which cannot fetch": {true, peer{ours, &other}, peer{ours, &other}, waits},
+		"one does not know the cluster id":        {true, peer{ours, &c}, peer{kafka, &c}, refused},
+		"one does not know the level":             {false, peer{ours, &c}, peer{old, &c}, refused},
 	} {
 		l := roles["leader"](t)
 		l.nextID = 100

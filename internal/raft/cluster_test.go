@@ -25,7 +25,7 @@ type cluster struct {
 
 	snapshots map[SnapshotID]Snapshot // the contents of snapshots, which have no bytes here
 	history   *committedLog
-	told      Millis // the last time written to the trace
+	tracedAt  Millis // the last time written to the trace
 }
 
 type testNode struct {
@@ -65,11 +65,11 @@ type packet struct {
 	failure  *SendFailure
 }
 
-// tool stands for a client that is not a node, nobody for a sender that no longer exists.
-const tool, nobody NodeID = 0, -100
+// tool stands for a client that is not a node, deadSender for a sender that no longer exists.
+const tool, deadSender NodeID = 0, -100
 
 func newCluster(failed func(string, ...any)) *cluster {
-	return &cluster{failed: failed, snapshots: map[SnapshotID]Snapshot{}, history: &committedLog{}, told: -1}
+	return &cluster{failed: failed, snapshots: map[SnapshotID]Snapshot{}, history: &committedLog{}, tracedAt: -1}
 }
 
 func dirID(id NodeID, generation byte) uuid.UUID { return uuid.UUID{0: byte(id), 15: generation} }
@@ -183,7 +183,7 @@ func lastEpochOf(d *testDisk) Epoch {
 func (cl *cluster) orphan(n *testNode, from NodeID) (orphans []*packet) {
 	for id, p := range n.served {
 		if p.from == from {
-			n.served[id] = &packet{from: nobody, to: n.id, request: p.request}
+			n.served[id] = &packet{from: deadSender, to: n.id, request: p.request}
 			orphans = append(orphans, p)
 		}
 	}
@@ -195,11 +195,11 @@ func (cl *cluster) disconnect(from, to NodeID) {
 	var broken []*packet
 	cl.queue = slices.DeleteFunc(cl.queue, func(p *packet) bool {
 		request := p.from == from && p.to == to && p.response == nil && p.failure == nil
-		answer := p.from == to && p.to == from && p.response != nil
-		if request || answer {
+		response := p.from == to && p.to == from && p.response != nil
+		if request || response {
 			broken = append(broken, &packet{from: from, to: to, id: p.id, request: p.request})
 		}
-		return request || answer
+		return request || response
 	})
 	broken = append(broken, cl.orphan(cl.node(to), from)...)
 	slices.SortFunc(broken, func(a, b *packet) int { return int(a.id) - int(b.id) })
@@ -209,7 +209,7 @@ func (cl *cluster) disconnect(from, to NodeID) {
 }
 
 func (cl *cluster) fail(p *packet, reason SendFailure) {
-	if p.from == tool || p.from == nobody {
+	if p.from == tool || p.from == deadSender {
 		return
 	}
 	cl.queue = append(cl.queue, &packet{from: p.to, to: p.from, id: p.id, request: p.request, failure: &reason})
@@ -302,7 +302,7 @@ func (cl *cluster) sendPacket(n *testNode, e Send) {
 func (cl *cluster) reply(n *testNode, e Reply) {
 	p := n.served[e.ID]
 	if p == nil {
-		cl.failed("node %d answers request %d, which it hasn't or has answered", n.id, e.ID)
+		cl.failed("node %d replies to request %d, which is not open", n.id, e.ID)
 		return
 	}
 	delete(n.served, e.ID)
@@ -389,7 +389,7 @@ func (cl *cluster) request(to NodeID, r Request) {
 
 // deliver delivers a packet.
 func (cl *cluster) deliver(p *packet) {
-	if cl.isCut(p.from, p.to) || p.to == nobody {
+	if cl.isCut(p.from, p.to) || p.to == deadSender {
 		return
 	}
 	cl.sayPacket(p, "->")
@@ -406,7 +406,7 @@ func (cl *cluster) deliver(p *packet) {
 		cl.fail(p, Disconnected)
 	default:
 		if _, ok := p.request.(*ApiVersionsRequest); ok {
-			// In a real node the wire layer answers this request.
+			// In a real node the wire layer serves this request.
 			cl.queue = append(cl.queue, &packet{from: p.to, to: p.from, id: p.id, request: p.request,
 				response: &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: maxKRaftVersion}})
 			return

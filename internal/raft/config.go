@@ -6,7 +6,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// check reports identities with which a core would miscount votes, and nodes that nobody can reach.
+// check reports identities with which a core would miscount votes, and nodes without an endpoint.
 func (c *Config) check() error {
 	if c.DirectoryID == uuid.Nil {
 		return fmt.Errorf("node %d has no directory id", c.NodeID)

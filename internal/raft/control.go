@@ -15,7 +15,7 @@ type (
 	LeaderChange struct {
 		LeaderID NodeID
 		Voters   []NodeID
-		Granting []NodeID // who voted for it
+		Granting []NodeID // the voters that granted their vote
 	}
 	// KRaftVersion finalizes kraft.version.
 	KRaftVersion struct{ Version int16 }

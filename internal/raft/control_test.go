@@ -51,8 +51,8 @@ func TestDecodeBatches(t *testing.T) {
 	data := record.AppendBatch(nil,
 		record.BatchHeader{BaseOffset: 1, LeaderEpoch: 3}, record.Entry{Value: []byte("a")}, record.Entry{Value: []byte("b")})
 	both := append(bytes.Clone(control), data...)
-	damaged := bytes.Clone(both)
-	damaged[len(damaged)-3] ^= 1
+	corrupt := bytes.Clone(both)
+	corrupt[len(corrupt)-3] ^= 1
 	header, err := record.ControlEntry(record.New(record.SnapshotHeader, 0))
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func TestDecodeBatches(t *testing.T) {
 		{"two", both, 2, false},
 		{"the second is cut", both[:len(both)-1], 1, false},
 		{"the second is cut in its header", both[:len(control)+5], 1, false},
-		{"the second is damaged: none counts", damaged, 0, true},
+		{"the second is corrupt: none counts", corrupt, 0, true},
 		{"a snapshot's header is no record of a log", snapshot, 0, true},
 	} {
 		batches, err := DecodeBatches(test.data)

@@ -15,19 +15,19 @@
 // id.
 //
 // Safety rests on a few rules. The comments in the files named here prove them:
-//   - A vote is on disk before its answer is sent (vote.go), and an epoch never decreases (transition.go).
+//   - A vote is on disk before the response is sent (vote.go), and an epoch never decreases (transition.go).
 //   - A node asks for votes only if its whole log is on disk (core.go).
 //   - A follower fetches again only when everything it has is durable (follower.go). The leader counts itself only up
 //     to its own fsync (leader.go).
-//   - Only an entry of the leader's own epoch is committed by counting (arithmetic.go).
+//   - Only an entry of the leader's own epoch is committed by counting (majority.go).
 //   - Voters change one at a time, and only after the leader has committed a record in its epoch (membership.go).
 //   - Nothing below the high watermark is ever truncated (follower.go, snapshot.go).
-//   - A node that detects another history under its cluster id keeps apart from it (lineage.go, divergent.go).
+//   - A node that detects another history under its cluster id does not replicate with it (lineage.go, divergent.go).
 //   - A voter that may have lost its disk has no vote until all others have an empty log too (unformatted.go).
 //
-// Anybody can send a request, in the name of any node. So a request alone changes no leader, and the epoch only by one
-// (quorumepoch.go, vote.go). Responses are believed: they come from addresses of the configuration and of the voter
-// set, unless the node stays without a leader.
+// Any client can send a request with the id of any node. So a request alone changes no leader, and raises the epoch by
+// at most one (quorumepoch.go, vote.go). Responses are trusted: they come from addresses of the configuration and of
+// the voter set, unless the node stays without a leader.
 //
 // Each file has one role or concern. All role changes are in transition.go. The roles with their timers are in
 // unattached.go, election.go (Prospective, Candidate), follower.go, leader.go and resigned.go. The other files handle
@@ -45,36 +45,46 @@ import (
 
 // Core is the consensus state of one node. It is not safe for concurrent use.
 type Core struct {
-	cfg Config
-	now Millis
+	cfg Config // constant, except that ClusterIDLearned sets the cluster id
+	now Millis // the time of the current Step; never decreases
 
-	state    quorumState
-	role     role
-	log      logState
-	history  voterHistory
-	requests requestManager
+	state    quorumState    // the epoch, its leader and this node's vote in it
+	role     role           // never nil; only enter changes it, except that start sets unformatted
+	log      logState       // the bounds and epochs of the log, as they are after all effects so far
+	history  voterHistory   // the voter sets and kraft.versions in that log
+	requests requestManager // the current role's requests in flight, and its backoffs
 
-	hw         Offset     // as reported to the upper layer: Unknown at first; never decreases
-	behind     bool       // as reported with hw
-	installing SnapshotID // the snapshot of an InstallSnapshot in progress; zero: none
+	// hw is the high watermark as last reported in Committed. It is not persisted, so it is Unknown after each start. It
+	// never decreases and never exceeds log.end. On a follower it can exceed log.synced, and on a leader too if the
+	// followers are a majority.
+	hw Offset
+	// behind is set if the leader was last known to have committed more than hw. It is reported with hw.
+	behind bool
+	// installing is the snapshot of the InstallSnapshot in progress, or zero. While it is set, the node neither fetches
+	// nor campaigns, because the log is about to be replaced.
+	installing SnapshotID
 
-	recovered        *Recovered   // until the first Step
-	written          *QuorumState // the last one written by this process; nil: none
-	announced        LeaderChanged
-	announcedVoters  VotersChanged
-	shutdownDeadline Millis // deadline of a shutdown in progress; never: none
-	pause            pause
-	probeTarget      NodeID   // a node that may lead, or know a later epoch; None: there is none
-	leaderlessSince  Millis   // since when this node looks for a leader in vain; may be in the future, or never
-	lineageKnown     []NodeID // the bootstrap servers that requestLineage need not ask again
-	done             bool     // after Fatal and ShutdownDone
-	fatal            string
-	recentNotices    []recentNotice
-	effects          []Effect
+	recovered        *Recovered    // the state on disk; nil after the first Step
+	written          *QuorumState  // this process's last WriteQuorumState; nil before the first
+	announced        LeaderChanged // the last one emitted, so that only changes are reported
+	announcedVoters  VotersChanged // likewise
+	shutdownDeadline Millis        // never until a Shutdown; once it is set, the node starts no election
+	pause            pause         // the backoff after this node could not bootstrap the cluster
+	// probeTarget is a node that may lead or know a higher epoch, according to an unverified request. probeLeader sends it
+	// a Fetch and resets it to None.
+	probeTarget NodeID
+	// leaderlessSince is when this node began to look for a leader. It is never while the node leads, has a live leader,
+	// or waits for its disk. It is in the future after a voter has named a leader (noteLeaderExists).
+	leaderlessSince Millis
+	lineageKnown    []NodeID       // the bootstrap servers that requestLineage need not ask again
+	done            bool           // set by Fatal and ShutdownDone, and final: no effect follows
+	fatal           string         // the reason of the Fatal; "" if there was none
+	recentNotices   []recentNotice // the notices of the last noticeRepeatMillis
+	effects         []Effect       // the effects of the current Step, in order
 }
 
-// recentNotice is a notice that is not repeated for noticeRepeatMillis. When there are maxRecentNotices of them, the core emits only those about
-// responses: anybody can cause others, with ids and epochs that are made up.
+// recentNotice is a notice that is not repeated for noticeRepeatMillis. When there are maxRecentNotices of them, the
+// core emits only notices about responses: any client can cause the others, with forged ids and epochs.
 type recentNotice struct {
 	notice Notice
 	until  Millis
@@ -187,7 +197,7 @@ func (c *Core) handle(in Input) {
 	}
 }
 
-// handleRequest answers a request exactly once, now or later.
+// handleRequest replies to a request exactly once, now or later.
 func (c *Core) handleRequest(in Received) {
 	if u, ok := c.role.(*unformatted); ok && u.handleRequest(c, in) {
 		return
@@ -278,8 +288,6 @@ func (c *Core) start(r Recovered) {
 	}
 }
 
-// Small helpers that all files share.
-
 func (c *Core) voters() []Voter {
 	voters, _ := c.history.latest()
 	return voters
@@ -331,10 +339,10 @@ func (c *Core) electable() bool {
 }
 
 // canCampaign reports whether the node may ask for votes now. It may not while a snapshot is being installed, because
-// that replaces the log for which it would get the votes. It may not with a log that isn't durable, because Apache
-// Kafka's voters repeat their votes without another look at the log: 1. Node 3 appends a record but doesn't sync it,
-// and asks for votes. 2. Node 1 grants its vote. Node 3 crashes and loses the record, which nodes 1 and 2 have
-// committed. 3. It restarts as the same candidate, gets the same vote again, and leads without a committed record.
+// that replaces the log for which it would get the votes. It may not with a log that isn't durable, because Kafka's
+// voters repeat their votes without comparing the logs again: 1. Node 3 appends a record but doesn't sync it, and asks
+// for votes. 2. Node 1 grants its vote. Node 3 crashes and loses the record, which nodes 1 and 2 have committed. 3. It
+// restarts as the same candidate, gets the same vote again, and leads without a committed record.
 func (c *Core) canCampaign() bool {
 	return c.electable() && c.log.synced == c.log.end && c.installing == SnapshotID{} && c.shutdownDeadline == never &&
 		!c.paused()
@@ -423,7 +431,7 @@ func (c *Core) stop(f Fatal) {
 	}
 }
 
-// panicf panics because of a bug in this package.
+// panicf panics because an invariant of this package is broken.
 func (c *Core) panicf(format string, args ...any) {
 	panic(fmt.Sprintf("raft: node %d, epoch %d, log from %d to %d (synced %d), high watermark %d: %s",
 		c.cfg.NodeID, c.state.epoch, c.log.start, c.log.end, c.log.synced, c.hw, fmt.Sprintf(format, args...)))

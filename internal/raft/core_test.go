@@ -62,10 +62,10 @@ func (l *lone) after(millis Millis) {
 func (l *lone) ask(r Request) Response {
 	l.nextID++
 	l.step(Received{ID: l.nextID, Request: r})
-	return l.answerTo(l.nextID)
+	return l.responseTo(l.nextID)
 }
 
-func (l *lone) answerTo(id RequestID) Response {
+func (l *lone) responseTo(id RequestID) Response {
 	for _, e := range l.effects {
 		if reply, ok := e.(Reply); ok && reply.ID == id {
 			return reply.Response
@@ -239,7 +239,7 @@ func TestOnlyVoter(t *testing.T) {
 		}
 		for _, e := range l.effects {
 			if e, ok := e.(LeaderChanged); ok && e.LeaderID == 1 && e.StartOffset == Unknown {
-				t.Errorf("told as the leader of epoch %d, which it leads no more", e.Epoch)
+				t.Errorf("reported as the leader of epoch %d, which it leads no more", e.Epoch)
 			}
 		}
 		if l.core.Status().HighWatermark != Unknown {
@@ -298,7 +298,8 @@ func TestSparseConfig(t *testing.T) {
 	}
 }
 
-// A repeated notice is emitted once in ten seconds, and strangers cause no more than maxRecentNotices of them.
+// A repeated notice is emitted once in ten seconds, and unauthenticated clients cause no more than maxRecentNotices of
+// them.
 func TestNotices(t *testing.T) {
 	l := inRole(t, "leader")
 	said := func(id NodeID) bool {
@@ -314,7 +315,7 @@ func TestNotices(t *testing.T) {
 		}
 	}
 	if !said(3) {
-		t.Error("another one is not told")
+		t.Error("another one is not emitted")
 	}
 	lines := 2
 	for id := range NodeID(100) {
@@ -323,7 +324,7 @@ func TestNotices(t *testing.T) {
 		}
 	}
 	if lines != maxRecentNotices {
-		t.Errorf("%d are told", lines)
+		t.Errorf("%d are emitted", lines)
 	}
 	said(2)
 	l.now += noticeRepeatMillis - 1

@@ -8,14 +8,14 @@ import (
 // If the voters have lost their logs and start again under the old cluster id, the brokers hold the last copies of the
 // metadata. A broker that truncates its copy gives up all of its partitions.
 //
-// Unlike Kafka, which tells every replica to truncate: the leader refuses a replica whose position proves that it has
+// Unlike Kafka, which makes every replica truncate: the leader refuses a replica whose position proves that it has
 // another history. The response is BROKER_NOT_AVAILABLE, so the replica keeps its log and asks again.
 
 // suspect is what a leader remembers about a replica whose Fetch does not fit its log. Serving the replica erases it.
 type suspect struct {
 	refused    Offset // an offset in the leader's epoch that the replica had before the leader; Unknown: none
 	aheadSince Millis // when the replica first fetched in a higher epoch; never: it has not
-	lastFetch  Millis
+	lastFetch  Millis // when the replica's last refused Fetch arrived; only for expireSuspects
 }
 
 // aheadMillis is how long a replica may be in a higher epoch before the leader warns. A leader that has been replaced
@@ -46,9 +46,11 @@ func (c *Core) warnOfOtherHistory(r *FetchRequest, code Code) {
 	if r.Replica.NodeID < 0 { // a tool has no log
 		return
 	}
-	c.emitNotice(Notice{fmt.Sprintf("refusing node %d, whose metadata log has another history: it ends at offset %d in epoch "+
-		"%d, and this leader lacks those records. If the controllers have lost their logs, stop them, and do not restart "+
-		"them: the next leader may make that node truncate its log. Recover from its copy: see docs/disaster-recovery.md",
+	c.emitNotice(Notice{fmt.Sprintf(
+		"refusing node %d, whose metadata log has another history: it ends at offset %d in epoch "+
+			"%d, and this leader lacks those records. If the controllers have lost their logs, stop them, and do not "+
+			"restart them: the next leader may make that node truncate its log. "+
+			"Recover from its copy: see docs/disaster-recovery.md",
 		r.Replica.NodeID, r.FetchOffset, r.LastFetchedEpoch), None, code})
 }
 
@@ -65,7 +67,7 @@ func (l *leader) noteHigherEpoch(c *Core, r *FetchRequest) {
 	}
 }
 
-// suspect returns the entry of a replica. It is not kept for a tool, or if clients have made up too many keys.
+// suspect returns the entry of a replica. It is not kept for a tool, or if clients have forged too many keys.
 func (l *leader) suspect(c *Core, key ReplicaKey) *suspect {
 	s := l.suspects[key]
 	if s == nil {

@@ -43,7 +43,7 @@ func TestReplicaBeyondLeadersEndIsRefused(t *testing.T) {
 	}
 }
 
-func TestReplicaIsNotToldToTruncateWhatItSawCommitted(t *testing.T) {
+func TestReplicaKeepsWhatItSawCommitted(t *testing.T) {
 	l := onlyLeader(t)
 	for hw, truncates := range map[Offset]bool{NoHighWatermark: true, Unknown: true, 10: true, 11: false} {
 		q := brokerFetch(50, 2) // epoch 2 ends at 10

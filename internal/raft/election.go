@@ -4,12 +4,12 @@ import "slices"
 
 // prospective asks for pre-votes: would this node win? None of its requests disturbs a live leader.
 type prospective struct {
-	electionAt Millis
-	votes      tally
-	// early is the follower whose leader's host refused a connection. It resumes if the leader turns out to be alive. It
-	// is nil if a timer started the pre-vote.
+	electionAt Millis // when the round times out
+	votes      tally  // the pre-votes of this round; unlike votes, no node persists them
+	// early is the follower whose leader's host refused a connection. That role resumes if a voter rejects the pre-vote or
+	// the round times out. early is nil if a timer started the pre-vote.
 	early *follower
-	// opening is set in the round of opensFirstElection.
+	// opening is set in the round of opensFirstElection, which needs the pre-votes of all voters.
 	opening bool
 }
 
@@ -49,10 +49,10 @@ func (c *Core) opensFirstElection() bool {
 		c.canCampaign() && slices.Min(nodeIDs(c.voters())) == c.cfg.NodeID
 }
 
-// candidate asks for votes in a new epoch.
+// candidate asks for votes in a new epoch. It has voted for itself, and knows no leader.
 type candidate struct {
-	electionAt Millis
-	votes      tally
+	electionAt Millis // when it becomes Prospective again; a lost round waits for this too
+	votes      tally  // the votes of this epoch since the node entered the role
 }
 
 func (*candidate) kind() Role               { return Candidate }
@@ -70,7 +70,7 @@ func (cd *candidate) poll(c *Core) {
 	}
 }
 
-// sendVoteRequests sends requests to the voters that have not answered in this round.
+// sendVoteRequests sends requests to the voters that have not responded in this round.
 func (c *Core) sendVoteRequests(t *tally, preVote bool) {
 	for _, v := range t.voters {
 		if t.states[v.Key.NodeID] != unrecorded || !c.ready(v.Key.NodeID) {
@@ -133,9 +133,9 @@ func (c *Core) voteFailed(o outgoing, reason SendFailure) {
 		return
 	}
 	if p.early != nil || !c.isVoter() || p.opening {
-		// Without this peer's answer the leader may still be alive; the fetch timer will tell. And a removed node that
-		// doesn't know of its removal would raise the epoch of the remaining voters again and again. (So nobody is elected if
-		// only a node whose removal isn't committed can win, and only through peers without pre-votes. Kafka has the same
+		// Without this peer's response the leader may still be alive, so the fetch timer decides. And a removed node that
+		// doesn't know of its removal would raise the epoch of the remaining voters again and again. (So no leader is elected
+		// if only a node whose removal isn't committed can win, and only through peers without pre-votes. Kafka has the same
 		// limit.)
 		p.votes.record(o.to, rejected)
 		return

@@ -7,18 +7,18 @@ const (
 	// batch. A value in a request must not determine how much memory this node uses.
 	maxReadBytes int32 = 8 << 20
 
-	// maxFetchWaitMillis is the longest time that a Fetch without news may wait. It is ten times what nodes ask for, and
-	// longer than they wait for any response.
+	// maxFetchWaitMillis is the longest time that a Fetch may wait. It is ten times what nodes ask for, and longer than
+	// they wait for any response.
 	maxFetchWaitMillis Millis = 5000
 
 	// maxObservers is the number of replicas that a leader remembers before it ignores new observers, and the number of
-	// Fetches that may wait. Fetches above the limit are answered at once and not remembered: no cluster has that many
-	// brokers, so somebody is making up keys.
+	// Fetches that may wait. Fetches above the limit get their response at once and not remembered: no cluster has that
+	// many brokers, so a client is forging keys.
 	maxObservers = 10_000
 )
 
 // checkLeaderOnly makes the checks common to Fetch, FetchSnapshot and UpdateRaftVoter (KIP-595). A higher epoch in the
-// request changes nothing here. Kafka's leader answers BROKER_NOT_AVAILABLE while it shuts down; this one has resigned
+// request changes nothing here. Kafka's leader returns BROKER_NOT_AVAILABLE while it shuts down; this one has resigned
 // by then.
 func (c *Core) checkLeaderOnly(epoch Epoch) Code {
 	switch {
@@ -32,7 +32,7 @@ func (c *Core) checkLeaderOnly(epoch Epoch) Code {
 	return NoError
 }
 
-// handleFetch answers a Fetch, or holds it until there is news (KIP-595).
+// handleFetch responds to a Fetch, or holds it until there is something to return (KIP-595).
 func (c *Core) handleFetch(in Received, r *FetchRequest) {
 	if !c.hasValidClusterID(r.ClusterID) {
 		c.reply(in, &FetchResponse{Code: InconsistentClusterID, LeaderView: noView, HighWatermark: Unknown})
@@ -94,8 +94,8 @@ func (c *Core) checkFetch(r *FetchRequest) Code {
 }
 
 // hidesEpoch reports whether a replica that fetches in an older epoch must not learn this node's: it is an observer,
-// and this node has begun the epoch as a candidate, perhaps alone. The response is BROKER_NOT_AVAILABLE, as if this
-// node were down. Other nodes do not hide the epoch: they may take a voter that the candidate needs for an observer.
+// and this node has started the epoch as a candidate, perhaps alone. The response is BROKER_NOT_AVAILABLE, as if this
+// node were down. Other nodes do not hide the epoch: they may mistake a voter that the candidate needs for an observer.
 //
 // Unlike Kafka: 1. A candidate raises its epoch, responds to a broker, and dies. 2. The other voters keep their leader.
 // 3. The broker can neither go back to that epoch nor start an election, so it gets no metadata until the next one.
@@ -105,15 +105,17 @@ func (c *Core) hidesEpoch(from ReplicaKey, epoch Epoch) bool {
 }
 
 func (c *Core) fetchError(in Received, code Code) *FetchResponse {
-	r := &FetchResponse{Partition: code, LeaderView: c.leaderView(in.Listener), HighWatermark: Unknown, LogStart: c.log.start}
+	r := &FetchResponse{
+		Partition: code, LeaderView: c.leaderView(in.Listener), HighWatermark: Unknown, LogStart: c.log.start,
+	}
 	if in.Request.(*FetchRequest).WantsLineage {
 		r.Lineage = c.lineage()
 	}
 	return r
 }
 
-// canCompleteFetch reports whether a Fetch must be answered now. Every record is news to a voter, which must have it before it
-// can be committed.
+// canCompleteFetch reports whether a Fetch gets its response now. A voter gets every record at once, because it must
+// have the record before it can be committed.
 //
 // Unlike Kafka, where this holds for observers too: an observer can do nothing with a record until it knows that the
 // record is committed. It gets both in one response. Otherwise a thousand observers would each get two, the second only
@@ -132,11 +134,11 @@ func (l *leader) canCompleteFetch(c *Core, f pendingFetch) bool {
 	return l.roundAt <= c.now
 }
 
-// commitLingerMillis is how long voters wait to hear of a commit together with the next record.
+// commitLingerMillis is how long voters wait to learn of a commit together with the next record.
 const commitLingerMillis Millis = 2
 
-// mustReportCommit reports whether a voter that knows the high watermark known must hear of a newer one now, instead of
-// with the next record.
+// mustReportCommit reports whether a voter that knows the high watermark known must learn of a newer one now, instead
+// of with the next record.
 //
 // Unlike Kafka, which reports it at once (KIP-1166): the voter could get the next record only after that response and
 // the Fetch that follows it, and a client that writes one record after the other would wait for both. The first commit
@@ -160,7 +162,7 @@ func (l *leader) roundMillis() Millis { return Millis(len(l.replicas) * 40 / 100
 
 func (l *leader) fetchResponse(c *Core, f pendingFetch) *FetchResponse {
 	delete(l.suspects, f.request.Replica)
-	place := f.validate(c) // the log may have been cut since the Fetch came
+	place := f.validate(c) // the log start may have moved since the Fetch arrived
 	r := c.fetchError(f.in, NoError)
 	r.HighWatermark = l.reportedHW(c)
 	r.Diverging, r.SnapshotID = place.diverging, place.snapshot
@@ -172,9 +174,9 @@ func (l *leader) fetchResponse(c *Core, f pendingFetch) *FetchResponse {
 	return r
 }
 
-// completeFetches answers the Fetches that have waited long enough and those with news. It is called whenever there may
-// be any, and looks at all Fetches only if there can be news: a waiting Fetch is at the log's end, or at the end of its
-// committed part, or it waits for the next round. For the first two only a new end or a new high watermark is news.
+// completeFetches responds to the Fetches that have expired, and to those for which canCompleteFetch holds. A pending
+// Fetch is at the log's end, or at the end of its committed part, or it waits for roundAt or reportCommitAt. So the
+// list is scanned only after a new log end, a new high watermark, or one of those times.
 func (l *leader) completeFetches(c *Core) {
 	for f, ok := l.fetches.takeDue(c.now); ok; f, ok = l.fetches.takeDue(c.now) {
 		c.reply(f.in, l.fetchResponse(c, f))

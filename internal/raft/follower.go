@@ -2,7 +2,7 @@ package raft
 
 import "fmt"
 
-// Delays that keep followers which lose their leader at the same moment from starting elections together: see
+// These delays keep followers that lose their leader at the same moment from campaigning together: see
 // earlyPreVoteDelay.
 const (
 	earlyDelayMillis   = 5
@@ -15,34 +15,43 @@ const (
 	earlyBackoffMillis = 200
 )
 
-// fetchWaitMillis is how long a leader may hold a Fetch without news.
+// fetchWaitMillis is how long a leader may hold a Fetch that has nothing to return.
 //
 // Unlike Kafka, which always uses 500 ms: with short timeouts the leader would seem dead.
 func (c *Core) fetchWaitMillis() Millis {
 	return max(1, min(500, c.cfg.RequestTimeoutMillis/2, c.cfg.FetchTimeoutMillis/2))
 }
 
-// follower fetches from the leader.
+// follower fetches from the leader. The leader's id and at least one of its endpoints are known.
 type follower struct {
-	fetchDeadline    Millis // a voter starts an election if no Fetch succeeds until then
-	leaderAlive      bool   // the leader's last answer was a success
-	successorBackoff Millis // how long to wait with an election if the leader has resigned; never: it hasn't said so
+	// fetchDeadline is when a voter becomes Prospective. Each successful response of the leader moves it one fetch timeout
+	// ahead, and applySuccessorBackoff replaces it. An observer ignores it.
+	fetchDeadline Millis
+	// leaderAlive is false at first, and true after a successful Fetch or FetchSnapshot, until the leader returns an error
+	// or the connection to it is lost. While it is true, this node rejects pre-votes until shortly before fetchDeadline.
+	leaderAlive bool
+	// successorBackoff is this node's election delay according to an EndQuorumEpoch, or never. The request may be forged,
+	// so the delay applies only once leaderAlive is false, and a successful Fetch cancels it.
+	successorBackoff Millis
 
 	// Unlike Kafka, which waits for the fetch timer: when the leader's process is gone, its host refuses connections,
-	// which takes only a millisecond to find out. A pre-vote, after earlyPreVoteDelay, finds out whether the others see it too.
-	// It raises no epoch, so a live leader keeps its own whatever the outcome.
-	reconnecting bool   // the connection broke, and was remade at once
+	// which takes only a millisecond to find out. A pre-vote, after earlyPreVoteDelay, finds out whether the others see it
+	// too. It raises no epoch, so a live leader keeps its own whatever the outcome.
+	reconnecting bool   // the connection broke since the last success, and was retried without a backoff
 	earlyAt      Millis // when to start the early pre-vote; never: none is due
-	earlyTries   int    // early pre-votes since the last success
+	earlyTries   int    // early pre-votes since the last success; at most maxEarlyTries
 
 	updateAt Millis // when to send this node's endpoints to the leader, or to join (join.go)
-	updated  bool   // the leader has them, in this epoch (kraft.version 0)
+	updated  bool   // the leader has the endpoints or cannot take them; matters under kraft.version 0
 	// removedOld is set between the removal of this node's old entry and the request to add it.
 	removedOld bool
-	warned     bool // of an old entry that this node will not remove
+	warned     bool // this node has warned of an old entry that it will not remove
 
-	download     *download
-	lastDownload SnapshotID // the last completed download
+	// download is the snapshot that is being fetched, or nil. While it is set, FetchSnapshot replaces Fetch.
+	download *download
+	// lastDownload is the last snapshot that was fetched completely, or zero. Fetching it again means that it was
+	// rejected, so that does not reset the fetch timer.
+	lastDownload SnapshotID
 }
 
 func (c *Core) newFollower() *follower {
@@ -130,7 +139,7 @@ func (c *Core) fetchRequest() *FetchRequest {
 	}
 }
 
-// fetchSucceeded notes that the leader is alive and serves this node.
+// fetchSucceeded resets the fetch timer and the signs of a failure: the leader is alive and serves this node.
 func (f *follower) fetchSucceeded(c *Core) {
 	f.fetchDeadline = c.now + c.cfg.FetchTimeoutMillis
 	f.leaderAlive, f.successorBackoff = true, never
@@ -143,8 +152,9 @@ func (f *follower) leaderLost(c *Core) {
 	f.applySuccessorBackoff(c)
 }
 
-// applySuccessorBackoff lets the successors of a leader that has resigned stand one after the other. EndQuorumEpoch names them, but
-// anybody can send that. A leader that has resigned also refuses to answer the Fetch that waits there.
+// applySuccessorBackoff lets the successors of a resigned leader campaign one after the other. EndQuorumEpoch names
+// them, but any client can send that. So the follower waits for a confirmation: a leader that resigns also fails the
+// pending Fetch.
 func (f *follower) applySuccessorBackoff(c *Core) {
 	if !f.leaderAlive && f.successorBackoff != never {
 		f.fetchDeadline, f.successorBackoff = c.now+f.successorBackoff, never
@@ -169,10 +179,10 @@ func (f *follower) connectionFailed(c *Core, reason SendFailure) {
 	}
 }
 
-// earlyPreVoteDelay returns how long this voter waits before it treats a refused leader as dead. All voters notice at the same
-// moment, and two that become candidates in one epoch split the vote, which costs an election timeout. So they start in
-// the order of their ids, each after the one before it has had time to be elected. The first one waits until the others
-// have noticed too.
+// earlyPreVoteDelay returns how long this voter waits before it treats a refused leader as dead. All voters notice at
+// the same moment, and two that become candidates in one epoch split the vote, which costs an election timeout. So they
+// start in the order of their ids, each after the one before it has had time to be elected. The first one waits until
+// the others have noticed too.
 func (c *Core) earlyPreVoteDelay() Millis {
 	turn := Millis(earlyDelayMillis)
 	for _, v := range c.voters() {
@@ -223,7 +233,7 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 		return
 	}
 	if err != nil {
-		// The fetch timer keeps running, so a leader that sends nonsense is replaced.
+		// The fetch timer keeps running, so a leader that sends invalid responses is replaced.
 		c.notice("ignored the response of node %d to a Fetch from offset %d: %v", o.to, c.log.end, err)
 		c.backOff(o.to)
 		return
@@ -232,7 +242,7 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 		f.fetchSucceeded(c)
 	}
 	if f.download != nil && o.to != c.state.leaderID {
-		// The leader answered as a bootstrap server. The bytes come over its own connection, which is not ready yet. Without
+		// The leader responded as a bootstrap server. The bytes come over its own connection, which is not ready yet. Without
 		// a pause the same request would get the same response until it is.
 		c.backOff(o.to)
 	}
@@ -317,7 +327,7 @@ func (c *Core) appendFetched(batches []Batch) error {
 	return nil
 }
 
-// followHighWatermark adopts the leader's high watermark, which the leader doesn't know at the start of its epoch.
+// followHighWatermark adopts the leader's high watermark, unless that is unknown, as at the start of an epoch.
 func (c *Core) followHighWatermark(theirs Offset) {
 	if theirs < 0 {
 		return

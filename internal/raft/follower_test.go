@@ -21,12 +21,12 @@ func records(control ...ControlRecord) FetchResponse {
 func TestFetched(t *testing.T) {
 	four := Batch{BaseOffset: 10, LastOffset: 13, Epoch: 3, Control: make([]ControlRecord, 2), Bytes: []byte("x")}
 	for _, test := range []struct {
-		reason  string
-		answer  FetchResponse
-		end     Offset // of the log afterwards
-		hw      Offset
-		fatal   bool
-		success bool // the fetch timer restarts
+		reason   string
+		response FetchResponse
+		end      Offset // of the log afterwards
+		hw       Offset
+		fatal    bool
+		success  bool // the fetch timer restarts
 	}{
 		{"nothing", FetchResponse{HighWatermark: 5}, 10, 5, false, true},
 		{"records", FetchResponse{HighWatermark: 5, Batches: []Batch{data(10, 11, 2), data(12, 12, 3)}}, 13, 5, false, true},
@@ -76,13 +76,13 @@ func TestFetched(t *testing.T) {
 	} {
 		l := inRole(t, "follower, fetched")
 		l.after(1)
-		r := test.answer
+		r := test.response
 		if r.LeaderView == (LeaderView{}) {
 			r.LeaderView = view(3, 2)
 		}
 		l.step(Answered{l.sentFetch(), &r})
-		if told, ok := effect[Committed](l); ok && told.Behind != (r.HighWatermark > test.end || r.SnapshotID != nil) {
-			t.Errorf("%s: %+v", test.reason, told)
+		if got, ok := effect[Committed](l); ok && got.Behind != (r.HighWatermark > test.end || r.SnapshotID != nil) {
+			t.Errorf("%s: %+v", test.reason, got)
 		}
 		s := l.core.Status()
 		if s.LogEnd != test.end || s.HighWatermark != test.hw || (s.Fatal != "") != test.fatal {
@@ -146,7 +146,7 @@ func TestAcknowledgement(t *testing.T) {
 }
 
 // So does an election: the votes are for the log that the request describes.
-func TestStandsWithDurableLog(t *testing.T) {
+func TestCampaignsWithDurableLog(t *testing.T) {
 	l := inRole(t, "follower, fetched")
 	l.step(Answered{l.sentFetch(),
 		&FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, Batches: []Batch{data(10, 11, 3)}}})
@@ -160,7 +160,7 @@ func TestStandsWithDurableLog(t *testing.T) {
 }
 
 // A truncation invalidates earlier fsyncs: they were for other records.
-func TestSyncedOfBefore(t *testing.T) {
+func TestStaleSynced(t *testing.T) {
 	l := inRole(t, "leader") // appends 10-11, which is not synced
 	before, _ := effect[AppendLog](l)
 	if before.EndOffset != 11 {
@@ -289,7 +289,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%v", l.core.Status().Role)
 		}
 	})
-	t.Run("nobody answers: the fetch timer", func(t *testing.T) {
+	t.Run("no node responds: the fetch timer", func(t *testing.T) {
 		l := early()
 		l.after(3000 - l.now)
 		if p, ok := l.core.role.(*prospective); !ok || p.early != nil {
@@ -349,13 +349,13 @@ func TestRefusedRequests(t *testing.T) {
 				r.QuorumState.LeaderID = 2
 			})
 			l.step(Tick{})
-			answer := func() {
+			respond := func() {
 				l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown}})
 			}
 			l.now += 1999
-			answer()
+			respond()
 			l.now++
-			answer()
+			respond()
 			if got := requestName(l.sent(2).Request); got != test.request {
 				t.Fatalf("%s is sent, not %s", got, test.request)
 			}
@@ -374,7 +374,7 @@ func TestRefusedRequests(t *testing.T) {
 	}
 }
 
-// A bootstrap server that doesn't answer doesn't delay the leader's response. If both answer, the first response
+// A bootstrap server that doesn't respond doesn't delay the leader's response. If both respond, the first response
 // counts.
 func TestTwoFetches(t *testing.T) {
 	both := func() (l *lone, leader, bootstrap RequestID) {
@@ -471,7 +471,7 @@ func TestElection(t *testing.T) {
 			"candidate", func(l *lone) { l.reject(2); l.reject(3); l.after(1004) }, Candidate, 3, None},
 		{"until its timer, in the same epoch",
 			"candidate", func(l *lone) { l.reject(2); l.reject(3); l.after(1005) }, Prospective, 3, None},
-		{"a pre-vote's answer that comes to a candidate", "prospective", func(l *lone) {
+		{"a pre-vote's response that comes to a candidate", "prospective", func(l *lone) {
 			late := l.sentVote(2)
 			l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 			l.step(Answered{late, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})

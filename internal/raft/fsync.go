@@ -3,9 +3,9 @@ package raft
 // fsyncWait is a leader's wait for its own fsync.
 //
 // Unlike Kafka, whose leader stops responding during an fsync and is replaced after the fetch timeout: this leader goes
-// on, and its followers commit without it. It would lead for ever, and the next failure would stop all commits.
+// on, and its followers commit without it. It would lead forever, and the next failure would stop all commits.
 type fsyncWait struct {
-	synced Offset // the durable end of the log during this wait
+	synced Offset // log.synced when this wait began; any progress starts a new wait
 	since  Millis // when the wait began; never: the whole log is durable
 	// behindSince is when a majority of followers began to have more on disk than the leader; never: it does not.
 	behindSince Millis
@@ -34,7 +34,8 @@ func (l *leader) checkFsync(c *Core) {
 	}
 }
 
-// majorityIsAhead reports whether the followers that keep up and have more on disk than the leader are a majority of all voters.
+// majorityIsAhead reports whether the followers that keep up and have more on disk than the leader are a majority of
+// all voters.
 func (l *leader) majorityIsAhead(c *Core) bool {
 	ahead := 0
 	for _, v := range c.voters() {

@@ -12,9 +12,9 @@ import (
 //   - There is at most one vote in each epoch, even across a crash, and one leader, according to this node.
 //   - Nothing committed is truncated, and everything committed is in the log.
 //   - A Fetch acknowledges only what is durable, and votes are asked for only with a durable log.
-//   - A vote is on disk before its answer is sent, and the node's own vote before it asks others.
+//   - A vote is on disk before the response is sent, and the node's own vote before it asks others.
 //   - Epoch starts ascend, none is after the log's end, and each append has the epoch of the last one.
-//   - Each request is answered at most once.
+//   - Each request gets at most one reply.
 //   - The deadline is in the future, and no effect follows the end.
 func FuzzCore(f *testing.F) {
 	for seed := range uint64(20) {
@@ -28,8 +28,8 @@ func FuzzCore(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { newVictim(t, data).run() })
 }
 
-// TestCoreByChance runs the fuzz target on more random inputs than its corpus has.
-func TestCoreByChance(t *testing.T) {
+// TestCoreWithRandomInputs runs the fuzz target on more random inputs than its corpus has.
+func TestCoreWithRandomInputs(t *testing.T) {
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		data := make([]byte, 100+r.IntN(1500))
@@ -477,7 +477,7 @@ func (v *victim) checkEffect(e Effect, hw Offset) {
 	case Reply:
 		q, ok := v.inbound[e.ID]
 		if !ok {
-			v.t.Fatalf("answers request %d, which is not open", e.ID)
+			v.t.Fatalf("replies to request %d, which is not open", e.ID)
 		}
 		delete(v.inbound, e.ID)
 		if r, ok := e.Response.(*VoteResponse); ok && r.VoteGranted && !q.(*VoteRequest).PreVote &&

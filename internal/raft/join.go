@@ -50,9 +50,10 @@ func (f *follower) warnOfOldEntry(c *Core, old ReplicaKey) {
 		return
 	}
 	f.warned = true
-	c.emitNotice(Notice{fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: the voter set has "+
-		"its old disk, %v. Run on this node: kstorage quorum --bootstrap-controller %s --command-config server.properties "+
-		"add-controller --replace", old, c.defaultEndpoint(c.state.endpoints).Address()), None, InvalidVoterKey})
+	c.emitNotice(Notice{fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: "+
+		"the voter set has its old disk, %v. Run on this node: "+
+		"kstorage quorum --bootstrap-controller %s --command-config server.properties add-controller --replace",
+		old, c.defaultEndpoint(c.state.endpoints).Address()), None, InvalidVoterKey})
 }
 
 func (c *Core) handleUpdateVoterResponse(o outgoing, r *UpdateVoterResponse) {

@@ -2,7 +2,7 @@ package raft
 
 import "testing"
 
-// TestUpdateRequest checks what a follower tells the leader about itself, and when (KIP-853).
+// TestUpdateRequest checks what a follower reports to the leader about itself, and when (KIP-853).
 func TestUpdateRequest(t *testing.T) {
 	joins := func(cfg *Config, r *Recovered) {
 		dynamic(3)(cfg, r)
@@ -37,15 +37,15 @@ func TestUpdateRequest(t *testing.T) {
 			r.QuorumState.LeaderID = 2
 		})
 		l.step(Tick{})
-		answer := func() {
+		respond := func() {
 			s := l.core.Status()
 			l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(s.Epoch, 2), HighWatermark: Unknown}})
 		}
 		l.now = l.core.role.(*follower).updateAt - 1
-		answer()
+		respond()
 		l.sentFetch()
 		l.now++
-		answer()
+		respond()
 		switch r := l.sent(2).Request.(type) {
 		case *FetchRequest:
 			if test.want != nil {
@@ -56,10 +56,10 @@ func TestUpdateRequest(t *testing.T) {
 				r.MaxKRaftVersion != 1 || len(r.Endpoints) != 1 {
 				t.Errorf("%s: %+v", test.reason, r)
 			}
-			// Once answered, it isn't repeated under kraft.version 0.
+			// Once acknowledged, it isn't repeated under kraft.version 0.
 			l.step(Answered{l.sent(2).ID, &UpdateVoterResponse{LeaderView: view(3, 2)}})
 			l.now += 2000
-			answer()
+			respond()
 			if _, again := l.sent(2).Request.(*UpdateVoterRequest); again != (test.change != nil) {
 				t.Errorf("%s: again %v", test.reason, again)
 			}
@@ -149,8 +149,8 @@ func TestShutdown(t *testing.T) {
 	l.ask(fetch(2, 11)) // waits
 	waits := l.nextID
 	l.step(Shutdown{})
-	if l.answerTo(waits) == nil {
-		t.Errorf("a request is not answered: %v", l.effects)
+	if l.responseTo(waits) == nil {
+		t.Errorf("a request has no reply: %v", l.effects)
 	}
 	l.step(Answered{l.sent(2).ID, &EndQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(4, 2)}})
 	if _, done := effect[ShutdownDone](l); !done {

@@ -14,44 +14,61 @@ const observerSessionMillis Millis = 300_000
 
 // leader appends to the log, and commits what a majority has on disk.
 type leader struct {
-	epochStart Offset                          // of its LeaderChange record
-	hwKnown    bool                            // a record of this epoch is committed
-	replicas   map[ReplicaKey]*replicaProgress // all other voters and the observers
-	suspects   map[ReplicaKey]*suspect         // replicas that may have another history
-	fsync      fsyncWait
+	// epochStart is the offset of this epoch's LeaderChange record. It is constant. The leader commits only once a
+	// majority has that record (Raft 5.4.2).
+	epochStart Offset
+	// hwKnown is set once a record of this epoch is committed. Until then Core.hw is left from an earlier role: responses
+	// do not report it, and the voter set cannot change.
+	hwKnown bool
+	// replicas has the progress of every other voter, by its key in the voter set, and of the observers that have fetched
+	// within observerSessionMillis. New observers are ignored once it has maxObservers entries.
+	replicas map[ReplicaKey]*replicaProgress
+	suspects map[ReplicaKey]*suspect // replicas that may have another history (divergent.go)
+	fsync    fsyncWait               // detects a hanging fsync (fsync.go)
 
-	fetches        pendingFetches // waiting for news
-	scannedEnd     Offset         // the log's end and the high watermark at the last look at the fetches
-	scannedHW      Offset
-	roundAt        Millis // observers hear of no commit before this time
-	roundDue       bool   // an observer waits for roundAt
-	reportCommitAt Millis // when to report a commit to voters without a record; never: no voter waits for that
+	fetches        pendingFetches // the Fetches that wait for records or a commit; at most one for each replica
+	scannedEnd     Offset         // the log end when completeFetches last checked all of them
+	scannedHW      Offset         // the reported high watermark at that time
+	roundAt        Millis         // no commit completes an observer's Fetch before this time (roundMillis)
+	roundDue       bool           // an observer's Fetch waits for roundAt
+	reportCommitAt Millis         // when voters get a commit without a record; never: no voter waits for one
 
-	change      *voterChange // an AddRaftVoter or RemoveRaftVoter in progress (membership.go)
-	heldUpdates []heldUpdate // the UpdateRaftVoter requests that are held, oldest first
-	bootstrap   *bootstrap   // a BootstrapRequest in progress
-	updates     []Voter      // what voters reported about themselves under kraft.version 0 (UpdateRaftVoter)
+	change      *voterChange // the AddRaftVoter or RemoveRaftVoter in progress, or nil (membership.go)
+	heldUpdates []heldUpdate // oldest first; at most one for each voter (membership_update.go)
+	bootstrap   *bootstrap   // the BootstrapRequest in progress, or nil
+	updates     []Voter      // under kraft.version 0: each voter's last UpdateRaftVoter, kept for the upgrade
 
-	checkQuorumDeadline Millis   // check quorum: enough voters must fetch before this time
-	fetchedVoters       []NodeID // the voters that have fetched since the timer's start
-	beginEpochAt        Millis   // when to look for voters that need a BeginQuorumEpoch
-	needBeginEpoch      []NodeID // the voters that need one
+	// checkQuorumDeadline is when the leader resigns, unless a majority has fetched. Each majority resets it.
+	checkQuorumDeadline Millis
+	fetchedVoters       []NodeID // the other voters that have fetched since that reset; may include removed ones
+	beginEpochAt        Millis   // when to fill needBeginEpoch again
+	needBeginEpoch      []NodeID // current voters that don't fetch, and still get a BeginQuorumEpoch in this period
 }
 
-// replicaProgress is what a leader knows about another node that fetches.
+// replicaProgress is the leader's view of a follower or an observer in this epoch. Only a Fetch from a valid position
+// in the log updates the offsets and times (updateProgress).
 type replicaProgress struct {
-	directory        uuid.UUID // of its last fetch; a key of kraft.version 0 has none
-	logEnd           Offset    // of its log, durable if it is a voter; Unknown before its first fetch
-	lastFetch        Millis    // -1: none yet
-	leaderEndAtFetch Offset    // this log's end at lastFetch
-	lastCaughtUp     Millis    // when it last had the whole log; -1: never
-	clusterID        string    // of its last fetch; "": none
+	// directory is the directory id in the last Fetch. Under kraft.version 0 the voter's key has none.
+	directory uuid.UUID
+	// logEnd is the offset of the last Fetch, or Unknown before the first. The replica has the leader's log up to there,
+	// and a voter has it on disk, so the leader commits by it. It decreases only if a Fetch was delayed or the replica has
+	// lost records, and the high watermark then stays.
+	logEnd Offset
+	// lastFetch is the time of the last Fetch, or -1 before the first.
+	lastFetch Millis
+	// leaderEndAtFetch is the leader's log end at lastFetch. If the next Fetch reaches it, the replica was caught up then.
+	leaderEndAtFetch Offset
+	// lastCaughtUp is the latest time at which the leader had no more than the replica has acknowledged, or -1. It never
+	// decreases, and is at most lastFetch.
+	lastCaughtUp Millis
+	// clusterID is the cluster id in the last Fetch, or "".
+	clusterID string
 
-	probe *addressProbe // in flight, or failed
+	probe *addressProbe // the check of a new address, in flight or failed; nil: none
 
-	// What a bootstrapping leader has learned.
-	versions    *ApiVersionsResponse // nil: none yet
-	unreachable bool                 // it cannot be reached
+	// Only a bootstrapping leader sets these fields.
+	versions    *ApiVersionsResponse // nil before a response, and after a failed request
+	unreachable bool                 // the last ApiVersions request failed
 }
 
 func (*leader) kind() Role { return Leader }
@@ -69,7 +86,7 @@ func (c *Core) toLeader(granting []NodeID) {
 	}
 	c.transitionTo(l, quorumState{epoch: c.state.epoch, leaderID: c.cfg.NodeID, voted: noReplica})
 	// The epoch's start is on disk before its first append. 1. An operator deletes quorum-state. 2. After a crash only
-	// this entry, or a record that reached the disk, tells this node that its epoch had a leader.
+	// this entry, or a record that reached the disk, shows that its epoch had a leader.
 	c.setEpochs(append(startsBelow(c.log.epochs, c.log.end), EpochStart{c.state.epoch, c.log.end}))
 	records := []ControlRecord{LeaderChange{c.cfg.NodeID, nodeIDs(c.voters()), granting}}
 	if version := c.history.version(); version > 0 {
@@ -151,7 +168,7 @@ func (l *leader) deadline(c *Core) Millis {
 	return at
 }
 
-// failPending answers all waiting requests: this node is no longer the leader.
+// failPending fails all waiting requests: this node is no longer the leader.
 func (l *leader) failPending(c *Core) {
 	for _, f := range l.fetches.list {
 		c.reply(f.in, c.fetchError(f.in, NotLeaderOrFollower))
@@ -183,14 +200,16 @@ func (l *leader) votersChanged(c *Core) {
 	maps.DeleteFunc(l.replicas, func(key ReplicaKey, r *replicaProgress) bool {
 		return r.lastFetch == -1 && !slices.ContainsFunc(c.otherVoters(), func(v Voter) bool { return v.Key == key })
 	})
-	l.needBeginEpoch = slices.DeleteFunc(l.needBeginEpoch, func(id NodeID) bool { return voterByID(c.voters(), id) == nil })
+	l.needBeginEpoch = slices.DeleteFunc(l.needBeginEpoch, func(id NodeID) bool {
+		return voterByID(c.voters(), id) == nil
+	})
 	if l.fetchersNeeded(c) == 0 {
 		l.resetCheckQuorum(c)
 	}
 }
 
-// rekeyReplica moves a voter's entry to the key that the upgrade of kraft.version gave it, if the voter still has the same
-// disk. Nothing is known about another disk.
+// rekeyReplica moves a voter's entry to the key that the upgrade of kraft.version gave it, if the voter still has the
+// same disk. Nothing is known about another disk.
 func (l *leader) rekeyReplica(key ReplicaKey) {
 	old := ReplicaKey{NodeID: key.NodeID}
 	r := l.replicas[old]
@@ -203,7 +222,8 @@ func (l *leader) rekeyReplica(key ReplicaKey) {
 	}
 }
 
-// updateProgress notes a Fetch from a valid position in the log. Everything before its offset is on that replica's disk.
+// updateProgress records a Fetch from a valid position in the log. Everything before its offset is on that replica's
+// disk.
 func (l *leader) updateProgress(c *Core, request *FetchRequest) {
 	key, offset := request.Replica, request.FetchOffset
 	directory := key.DirectoryID
@@ -251,7 +271,7 @@ func (l *leader) updateCheckQuorum(c *Core, key ReplicaKey) {
 	}
 }
 
-// Check quorum: a leader that a majority doesn't fetch from cannot commit, and its clients would wait in vain.
+// Check quorum: a leader that a majority doesn't fetch from cannot commit, and its clients would time out.
 
 func (c *Core) checkQuorumMillis() Millis { return max(1, c.cfg.FetchTimeoutMillis*3/2) }
 
@@ -271,8 +291,8 @@ func (l *leader) resetCheckQuorum(c *Core) {
 	l.checkQuorumDeadline = c.now + c.checkQuorumMillis()
 }
 
-// beginQuorumEpoch tells voters that don't fetch who the leader is, at once and then once in each period. It also
-// forgets the observers that don't fetch.
+// beginQuorumEpoch announces this leader to the voters that don't fetch, at once and then once in each period. It also
+// expires the observers that don't fetch.
 func (l *leader) beginQuorumEpoch(c *Core) {
 	period := c.beginEpochPeriod()
 	if l.beginEpochAt <= c.now {
@@ -319,12 +339,13 @@ func (c *Core) handleBeginQuorumEpochResponse(o outgoing, r *BeginQuorumEpochRes
 	}
 }
 
-// beginEpochDone ends a BeginQuorumEpoch until the next round, whatever its outcome. A voter acknowledges it with a Fetch.
+// beginEpochDone ends a BeginQuorumEpoch until the next round, whatever its outcome. A voter acknowledges it with a
+// Fetch.
 func (l *leader) beginEpochDone(id NodeID) {
 	l.needBeginEpoch = slices.DeleteFunc(l.needBeginEpoch, func(have NodeID) bool { return have == id })
 }
 
-// maybeCommit moves the high watermark to what a majority has on disk, and does what waits for that.
+// maybeCommit moves the high watermark to what a majority has on disk, and completes the requests that wait for it.
 //
 // Unlike Kafka, where the leader counts its whole log: this node counts itself only up to its own fsync. With one
 // voter, or with followers that are ahead of the leader's disk, Kafka's rule would acknowledge a record that a power
@@ -348,7 +369,7 @@ func (l *leader) maybeCommit(c *Core) {
 	l.hwKnown = true
 	c.setHighWatermark(hw, hw)
 	if !c.isVoter() {
-		l.reportCommitAt = c.now // it may resign now, and the followers must hear of the commit first
+		l.reportCommitAt = c.now // it may resign now, and the followers must learn of the commit first
 	}
 	l.completeFetches(c)
 	l.commitChange(c)

@@ -56,7 +56,7 @@ func TestFetchChecks(t *testing.T) {
 		test.change(q)
 		r, ok := l.ask(q).(*FetchResponse)
 		if !ok {
-			t.Errorf("%s: no answer", test.reason)
+			t.Errorf("%s: no response", test.reason)
 			continue
 		}
 		if r.Code != test.top || r.Partition != test.partition || !equal(r.Diverging, test.diverging) ||
@@ -83,18 +83,18 @@ func TestDelayedFetch(t *testing.T) {
 		l := waiting()
 		id := l.nextID
 		l.ask(&AppendRequest{Batch{BaseOffset: 11, LastOffset: 12, Epoch: 3, Bytes: []byte("x")}})
-		if r, ok := l.answerTo(id).(*FetchResponse); !ok || r.Read != (LogRange{11, 13, 1000}) {
+		if r, ok := l.responseTo(id).(*FetchResponse); !ok || r.Read != (LogRange{11, 13, 1000}) {
 			t.Errorf("%v", l.effects)
 		}
 	})
 	t.Run("time ends it", func(t *testing.T) {
 		l := waiting()
 		id := l.nextID
-		if l.after(499); l.answerTo(id) != nil {
+		if l.after(499); l.responseTo(id) != nil {
 			t.Error("too early")
 		}
 		l.after(1)
-		if r, ok := l.answerTo(id).(*FetchResponse); !ok || r.Read.From < r.Read.End || r.Partition != NoError {
+		if r, ok := l.responseTo(id).(*FetchResponse); !ok || r.Read.From < r.Read.End || r.Partition != NoError {
 			t.Errorf("%v", l.effects)
 		}
 	})
@@ -107,7 +107,7 @@ func TestDelayedFetch(t *testing.T) {
 		}
 		id := l.nextID
 		l.step(Synced{11, 0})
-		if r, ok := l.answerTo(id).(*FetchResponse); !ok || r.HighWatermark != 11 {
+		if r, ok := l.responseTo(id).(*FetchResponse); !ok || r.HighWatermark != 11 {
 			t.Errorf("%v", l.effects)
 		}
 	})
@@ -123,7 +123,7 @@ func TestDelayedFetch(t *testing.T) {
 		id := l.nextID
 		l.after(commitLingerMillis - 1)
 		l.ask(&AppendRequest{Batch{BaseOffset: 12, LastOffset: 12, Epoch: 3, Bytes: []byte("x")}})
-		if r, ok := l.answerTo(id).(*FetchResponse); !ok || r.Read.End != 13 || r.HighWatermark != 12 {
+		if r, ok := l.responseTo(id).(*FetchResponse); !ok || r.Read.End != 13 || r.HighWatermark != 12 {
 			t.Errorf("%v", l.effects)
 		}
 	})
@@ -135,11 +135,11 @@ func TestDelayedFetch(t *testing.T) {
 		q.HighWatermark = 11
 		l.ask(q)
 		id := l.nextID
-		if l.after(commitLingerMillis - 1); l.answerTo(id) != nil {
+		if l.after(commitLingerMillis - 1); l.responseTo(id) != nil {
 			t.Error("too early")
 		}
 		l.after(1)
-		if r, ok := l.answerTo(id).(*FetchResponse); !ok || r.Read.From < r.Read.End || r.HighWatermark != 12 {
+		if r, ok := l.responseTo(id).(*FetchResponse); !ok || r.Read.From < r.Read.End || r.HighWatermark != 12 {
 			t.Errorf("%v", l.effects)
 		}
 	})
@@ -148,7 +148,7 @@ func TestDelayedFetch(t *testing.T) {
 		l.ask(fetch(2, 11))
 		id := l.nextID
 		l.step(Synced{11, 0})
-		if l.core.Status().HighWatermark != 11 || l.answerTo(id) != nil {
+		if l.core.Status().HighWatermark != 11 || l.responseTo(id) != nil {
 			t.Errorf("%v", l.effects)
 		}
 	})
@@ -156,7 +156,7 @@ func TestDelayedFetch(t *testing.T) {
 		l := waiting()
 		id := l.nextID
 		l.step(Resign{3})
-		if r, ok := l.answerTo(id).(*FetchResponse); !ok || r.Partition != NotLeaderOrFollower || r.LeaderID != 1 {
+		if r, ok := l.responseTo(id).(*FetchResponse); !ok || r.Partition != NotLeaderOrFollower || r.LeaderID != 1 {
 			t.Errorf("%v", l.effects)
 		}
 	})
@@ -246,7 +246,7 @@ func TestBeginQuorumEpochIsRepeated(t *testing.T) {
 }
 
 // A voter whose process is gone gets one request in each period, not one after each backoff.
-func TestBeginQuorumEpochToNobody(t *testing.T) {
+func TestBeginQuorumEpochToUnreachableVoter(t *testing.T) {
 	for _, reason := range []SendFailure{Disconnected, Refused, TimedOut, Unsupported, Corrupt} {
 		l := inRole(t, "leader")
 		sent := 0
@@ -302,7 +302,7 @@ func TestFetchIsReplaced(t *testing.T) {
 	l.ask(fetch(3, 11))
 	first := l.nextID
 	l.ask(fetch(3, 11))
-	r, ok := l.answerTo(first).(*FetchResponse)
+	r, ok := l.responseTo(first).(*FetchResponse)
 	if !ok || r.Partition != NoError || r.Read.From < r.Read.End {
 		t.Errorf("%v", l.effects)
 	}
@@ -313,10 +313,10 @@ func TestFetchIsReplaced(t *testing.T) {
 	other := fetch(3, 11)
 	other.Replica.DirectoryID[15]++
 	l.ask(other)
-	nobody := fetch(3, 11)
-	nobody.Replica = noReplica
-	l.ask(nobody)
-	l.ask(nobody)
+	tool := fetch(3, 11)
+	tool.Replica = noReplica
+	l.ask(tool)
+	l.ask(tool)
 	if waits() != 5 {
 		t.Errorf("%d wait", waits())
 	}
@@ -341,7 +341,7 @@ func TestReplacedFetchOfDeletedRecords(t *testing.T) {
 		t.Fatalf("the log starts at %d", start)
 	}
 	l.ask(fetch(9, 11))
-	if r, ok := l.answerTo(first).(*FetchResponse); !ok || r.SnapshotID == nil || r.Read.From < r.Read.End {
+	if r, ok := l.responseTo(first).(*FetchResponse); !ok || r.SnapshotID == nil || r.Read.From < r.Read.End {
 		t.Errorf("%+v", r)
 	}
 }
@@ -358,8 +358,8 @@ func TestObserverWaitsForCommit(t *testing.T) {
 		return l.nextID
 	}
 	got := func(id RequestID) (r FetchResponse) {
-		if answer := l.answerTo(id); answer != nil {
-			r = *answer.(*FetchResponse)
+		if response := l.responseTo(id); response != nil {
+			r = *response.(*FetchResponse)
 		}
 		return r
 	}
@@ -368,7 +368,7 @@ func TestObserverWaitsForCommit(t *testing.T) {
 	if r := got(voter); r.Read.From != 11 || r.Read.End != 12 || r.HighWatermark != 11 {
 		t.Errorf("the voter gets %+v", r)
 	}
-	if l.answerTo(observer) != nil {
+	if l.responseTo(observer) != nil {
 		t.Errorf("the observer gets %+v", got(observer))
 	}
 	l.syncAll()
@@ -378,7 +378,7 @@ func TestObserverWaitsForCommit(t *testing.T) {
 	}
 	observer = ask(9)
 	l.ask(&AppendRequest{Batch{BaseOffset: 12, LastOffset: 12, Epoch: 3, Bytes: []byte("x")}})
-	if l.after(499); l.answerTo(observer) != nil {
+	if l.after(499); l.responseTo(observer) != nil {
 		t.Errorf("the observer gets %+v", got(observer))
 	}
 	if l.after(1); got(observer).Read.End != 13 || got(observer).HighWatermark != 12 {
@@ -409,48 +409,48 @@ func TestObserversInRounds(t *testing.T) {
 			t.Fatalf("the high watermark is %d", l.core.hw)
 		}
 	}
-	told := func(when string, count int) {
+	expectResponses := func(when string, count int) {
 		t.Helper()
-		answers := 0
+		responses := 0
 		for id := range waiting {
-			if r, ok := l.answerTo(id).(*FetchResponse); ok {
-				answers++
+			if r, ok := l.responseTo(id).(*FetchResponse); ok {
+				responses++
 				delete(waiting, id)
 				if r.HighWatermark != l.core.hw || r.Read.End != l.core.hw {
 					t.Errorf("%s an observer gets %+v", when, r)
 				}
 			}
 		}
-		if answers != count || len(waiting) != observers-count {
-			t.Errorf("%s %d observers are told, %d wait", when, answers, len(waiting))
+		if responses != count || len(waiting) != observers-count {
+			t.Errorf("%s %d observers got a response, %d wait", when, responses, len(waiting))
 		}
 	}
 	ask(11)
 	commit()
-	told("after the first commit", observers)
+	expectResponses("after the first commit", observers)
 	ask(12)
 	l.after(1)
 	commit()
-	told("after the second", 0)
+	expectResponses("after the second", 0)
 	l.after(roundMillis - 2)
 	commit()
-	told("after the third", 0)
+	expectResponses("after the third", 0)
 	if at, ok := l.core.Deadline(); !ok || at != l.now+1 {
 		t.Errorf("it wants to be woken at %d, it is %d", at, l.now)
 	}
 	l.after(1)
-	told("in the second round", observers)
+	expectResponses("in the second round", observers)
 	ask(13) // an observer that is behind doesn't start a round
-	told("between two rounds", 0)
+	expectResponses("between two rounds", 0)
 	l.after(roundMillis)
-	told("in the third round", observers)
+	expectResponses("in the third round", observers)
 	l.after(roundMillis)
 	if at, _ := l.core.Deadline(); at <= l.now {
 		t.Errorf("it wants to be woken at %d, it is %d", at, l.now)
 	}
 }
 
-// Fetches with made-up keys are answered, but the number of remembered and of waiting ones is limited. Voters are
+// Fetches with forged keys get a response, but the number of remembered and of waiting ones is limited. Voters are
 // always remembered.
 func TestManyObservers(t *testing.T) {
 	l := inRole(t, "leader")
@@ -532,14 +532,14 @@ func TestDescribeQuorum(t *testing.T) {
 	if len(r.Observers) != 1 || r.Observers[0] != (ReplicaState{ReplicaKey{9, dirID(9, 1)}, 11, l.now, -1}) {
 		t.Errorf("observers %+v", r.Observers)
 	}
-	l.after(3000) // nobody has fetched: it resigns
+	l.after(3000) // no voter has fetched: it resigns
 	if r := l.ask(&DescribeQuorumRequest{}).(*DescribeQuorumResponse); r.Partition != NotLeaderOrFollower {
 		t.Errorf("%+v", r)
 	}
 }
 
 // A leader forgets an observer after five minutes.
-func TestForgetObservers(t *testing.T) {
+func TestExpireObservers(t *testing.T) {
 	l := newLone(t, func(cfg *Config, r *Recovered) { cfg.StaticVoters = cfg.StaticVoters[:1] })
 	l.step(Tick{})
 	q := fetch(9, 10)

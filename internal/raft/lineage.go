@@ -6,7 +6,7 @@ import (
 )
 
 // A controller that has lost its disk may be formatted with --standalone again, under the old cluster id. It then
-// begins a second history. Both logs start in epoch 1, so offsets and epochs cannot tell them apart. The voter sets
+// begins a second history. Both logs start in epoch 1, so offsets and epochs cannot distinguish them. The voter sets
 // can: an initial voter is in the first voter set of its history, and its new directory id is in no set of the other.
 //
 // Unlike Kafka, where the two logs merge:
@@ -17,11 +17,12 @@ import (
 //
 // Only responses from known addresses count, so no request can stop a node this way. Kafka nodes send no Lineage.
 
-// Lineage tells which history a node's log belongs to. It is a tagged field of a Fetch response that Kafka ignores.
+// Lineage identifies the history that a node's log belongs to. It is a tagged field of a Fetch response that Kafka
+// ignores.
 type Lineage struct {
 	Initial   ReplicaKey   // the sender, if it has been a voter since its history began; otherwise its NodeID is None
 	Voters    []ReplicaKey // the latest voter set in the sender's log; empty if the log has none
-	HasLeader bool         // the sender leads, or hears its leader
+	HasLeader bool         // the sender leads, or has a live leader
 }
 
 // lineageWaitMillis is how long the only voter waits for the other bootstrap servers before it leads.
@@ -55,8 +56,8 @@ func (c *Core) mayBeReformatted() bool {
 	return zero != nil && !others(votersAt{voters: zero.Voters}) && !slices.ContainsFunc(c.history.voters, others)
 }
 
-// requestLineage sends a Fetch to each other bootstrap server that is not known to agree, and reports whether there is one.
-// The Fetch is that of a tool in epoch 0, so it changes nothing and brings no records.
+// requestLineage sends a Fetch to each other bootstrap server that is not known to agree, and reports whether there is
+// one. The Fetch is that of a tool in epoch 0, so it changes nothing and brings no records.
 func (c *Core) requestLineage() (asked bool) {
 	if c.cfg.ClusterID == "" || !c.mayBeReformatted() {
 		return false
@@ -87,8 +88,9 @@ func (c *Core) checkLineage(o outgoing, r *FetchResponse) bool {
 	case theirs == nil || c.mayBeInitial(theirs.Initial):
 		return true
 	case r.LeaderID == theirs.Initial.NodeID: // a sender that does not lead may have missed its removal
-		c.emitNotice(Notice{fmt.Sprintf("ignoring node %d, which leads another history under this cluster id: a controller was "+
-			"formatted as an initial voter again. See docs/troubleshooting.md", r.LeaderID), None, InvalidVoterKey})
+		c.emitNotice(Notice{fmt.Sprintf("ignoring node %d, which leads another history under this cluster id: "+
+			"a controller was formatted as an initial voter again. See docs/troubleshooting.md",
+			r.LeaderID), None, InvalidVoterKey})
 		if f, ok := c.role.(*follower); ok && o.to == c.state.leaderID {
 			f.leaderLost(c)
 		}
@@ -113,5 +115,6 @@ func (c *Core) handleOtherHistory(from NodeID, theirs *Lineage) {
 		c.stop(Fatal{Reason: text, Reformatted: true})
 		return
 	}
-	c.emitNotice(Notice{text + ". These are two clusters: stop the one that was formatted by mistake", None, InvalidVoterKey})
+	c.emitNotice(Notice{text + ". These are two clusters: stop the one that was formatted by mistake",
+		None, InvalidVoterKey})
 }

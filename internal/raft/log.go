@@ -9,15 +9,25 @@ import (
 // logState is what the core knows about the log: its start and end, how much is durable, where each leader epoch
 // starts, and the snapshots. It has none of the data.
 type logState struct {
+	// start and end bound the log: it has the offsets in [start, end). start never decreases. If it is above 0, a snapshot
+	// covers everything below it. end includes the appends that are not durable yet. It decreases only in a follower's
+	// truncation or when a fetched snapshot replaces the log, and never below the committed offset.
 	start, end Offset
-	synced     Offset // everything below it is on disk; start <= synced <= end
-	epochs     []EpochStart
-	snapshots  []Snapshot // ascending
-	beginning  Beginning
-	generation uint64 // counts the truncations: see Synced
+	// synced is the end of the durable part: start <= synced <= end, except that retention may move start past synced
+	// once a majority has committed those records.
+	synced Offset
+	// epochs mirrors leader-epoch-checkpoint. The epochs ascend, and the offsets are in [start, end]. The last epoch has
+	// no record if its leader crashed before the first append was durable.
+	epochs []EpochStart
+	// snapshots ascend by id, and all end in [start, end]. The zero checkpoint counts as one.
+	snapshots []Snapshot
+	// beginning records whether the log has a metadata.version. It does not cover the snapshots.
+	beginning Beginning
+	// generation counts the truncations and resets, so that a Synced for removed appends is ignored.
+	generation uint64
 }
 
-// newLogState checks what recovery found. An error means a damaged disk or a bug in recovery.
+// newLogState checks what recovery found. An error means a corrupt disk or a bug in recovery.
 func newLogState(r Recovered) (logState, error) {
 	l := logState{start: r.LogStart, end: r.LogEnd, synced: r.LogEnd, beginning: r.Beginning}
 	if l.start < 0 || l.end < l.start {
@@ -128,7 +138,8 @@ func (l *logState) epochEnd(epoch Epoch) EpochEnd {
 	}
 }
 
-// fetchValidation is the leader's answer to a follower's fetch position. At most one of its fields is set.
+// fetchValidation is the result of comparing a follower's fetch position with the leader's log. At most one of its
+// fields is set.
 type fetchValidation struct {
 	snapshot  *SnapshotID // fetch this first
 	diverging *EpochEnd   // the follower's epoch ends here: truncate
@@ -137,7 +148,8 @@ type fetchValidation struct {
 // valid reports whether the follower's log is a prefix of this one.
 func (p fetchValidation) valid() bool { return p.snapshot == nil && p.diverging == nil }
 
-// validateOffsetAndEpoch compares this log with that of a follower, which ends at offset with a record of epoch (KIP-595).
+// validateOffsetAndEpoch compares this log with that of a follower, which ends at offset with a record of epoch
+// (KIP-595).
 func (l *logState) validateOffsetAndEpoch(offset Offset, epoch Epoch) fetchValidation {
 	if latest := l.latestSnapshot().ID; latest != zeroSnapshot {
 		// A snapshot is shorter than the log that it replaces, so a new follower starts with one even if the log is complete.

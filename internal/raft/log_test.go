@@ -107,7 +107,7 @@ func TestEpochEnd(t *testing.T) {
 	})
 }
 
-func TestPlace(t *testing.T) {
+func TestValidateOffsetAndEpoch(t *testing.T) {
 	// Epoch 1 from 0, epoch 3 from 10, epoch 4 from 20; the log ends at 30.
 	epochs := []EpochStart{{1, 0}, {3, 10}, {4, 20}}
 	zero := Snapshot{}

@@ -10,9 +10,9 @@ func majority(n int) int { return n/2 + 1 }
 
 // tally counts the votes of one election round. The voters are those at the start of the round.
 type tally struct {
-	voters []Voter
-	states map[NodeID]voteState // those of others than the voters don't count
-	needed int                  // votes to win
+	voters []Voter              // constant during the round
+	states map[NodeID]voteState // each entry is final; entries of nodes outside voters don't count
+	needed int                  // votes to win: a majority, or all voters in a first election
 }
 
 type voteState uint8
@@ -28,7 +28,7 @@ func newTally(voters []Voter, own NodeID) tally {
 	return tally{voters, map[NodeID]voteState{own: granted}, majority(len(voters))}
 }
 
-// record notes an answer. Only a voter's first answer counts, so duplicates from the network change nothing.
+// record stores a voter's response. Only the first one counts, so duplicates from the network change nothing.
 func (t *tally) record(id NodeID, a voteState) {
 	if t.states[id] == unrecorded {
 		t.states[id] = a
@@ -63,7 +63,7 @@ func (t *tally) granting() []NodeID {
 }
 
 // highWatermark returns the end of the log that a majority has on disk. ends are the log ends of the n voters. In
-// descending order the one at index n/2 is the answer, because n/2+1 voters have at least that much. highWatermark
+// descending order the one at index n/2 is the result, because n/2+1 voters have at least that much. highWatermark
 // sorts ends. It returns Unknown if there are no voters or too many ends are Unknown.
 //
 // A leader may use the result only if it is above the start of its epoch: an entry of an older epoch that is on a

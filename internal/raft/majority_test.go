@@ -31,7 +31,7 @@ func TestHighWatermark(t *testing.T) {
 }
 
 // A round of votes by definition: won when more than half of the voters have granted, lost when that has become
-// impossible whatever the others answer.
+// impossible however the others vote.
 func TestTally(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 7).Draw(t, "voters")
@@ -45,9 +45,9 @@ func TestTally(t *testing.T) {
 		if own <= NodeID(n) {
 			first[own] = granted
 		}
-		for range rapid.IntRange(0, 12).Draw(t, "answers") {
+		for range rapid.IntRange(0, 12).Draw(t, "responses") {
 			id := NodeID(rapid.IntRange(1, n+2).Draw(t, "id"))
-			a := rapid.SampledFrom([]voteState{granted, rejected}).Draw(t, "answer")
+			a := rapid.SampledFrom([]voteState{granted, rejected}).Draw(t, "response")
 			round.record(id, a)
 			if _, ok := first[id]; !ok && id <= NodeID(n) {
 				first[id] = a
@@ -80,7 +80,7 @@ func TestFetchersNeeded(t *testing.T) {
 		leaderIsVoter bool
 		want          int
 	}{
-		{"the only voter needs nobody", 1, true, 0},
+		{"the only voter needs no other", 1, true, 0},
 		{"one of the other two", 3, true, 1},
 		{"two of the other four", 5, true, 2},
 		{"the other of two", 2, true, 1},
@@ -103,8 +103,8 @@ func TestSuccessorDelay(t *testing.T) {
 		{"then a part", 1, 3, 250},
 		{"twice as long", 2, 3, 500},
 		{"the second of two waits half of the longest", 1, 2, 500},
-		{"who isn't named waits longest", -1, 3, 1000},
-		{"nobody is named", -1, 0, 1000},
+		{"a voter that isn't named waits longest", -1, 3, 1000},
+		{"no successor is named", -1, 0, 1000},
 		{"a list longer than the number has bits", 69, 70, 0},
 	} {
 		if got := successorDelay(test.position, test.n, 1000); got != test.want {

@@ -10,15 +10,16 @@ import (
 // caughtUpMillis is the maximum time since the last fetch of a new voter.
 const caughtUpMillis Millis = 3_600_000
 
-// voterChange is an AddRaftVoter or RemoveRaftVoter in progress. There is at most one.
+// voterChange is an AddRaftVoter or RemoveRaftVoter in progress. There is at most one. It has up to three phases: add
+// is set, then proposed, then offset.
 type voterChange struct {
 	in          Received
 	expiresAt   Millis // when the request times out, though its record may still be committed
-	add         *Voter // the voter to add, until it has responded to ApiVersions
+	add         *Voter // the voter to add, until it has responded to ApiVersions; nil for a removal
 	offset      Offset // of the voters record; Unknown before it is appended
-	ackOnAppend bool   // answer when the record is appended, not when it is committed
+	ackOnAppend bool   // respond when the record is appended, not when it is committed
 
-	proposed   []Voter      // the new voter set, while it waits for a live majority
+	proposed   []Voter      // the new voter set while it waits for a live majority; nil before and after
 	notFetched []ReplicaKey // its voters that have not fetched since the request arrived
 }
 
@@ -84,11 +85,11 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	case voterByID(c.voters(), r.Voter.NodeID) != nil:
 		return DuplicateVoter, fmt.Sprintf("node %d is a voter already", r.Voter.NodeID)
 	case l.replicas[r.Voter] == nil || !l.replicas[r.Voter].caughtUp(c.now):
-		// Unlike Kafka, which connects first: anybody could make the leader connect anywhere.
+		// Unlike Kafka, which connects first: any client could make the leader connect anywhere.
 		return RequestTimedOut, fmt.Sprintf("node %v has not caught up with the leader", r.Voter)
 	}
 	// A voter that the others cannot reach, or that doesn't support the current version, would count in majorities but
-	// never answer. So the leader contacts it first.
+	// never respond. So the leader contacts it first.
 	c.requests.forget(r.Voter.NodeID) // a request to the entry that was just removed
 	c.send(r.Voter.NodeID, at, &ApiVersionsRequest{})
 	l.beginChange(c, in, c.otherVoters())
@@ -99,8 +100,8 @@ func (c *Core) addVoter(in Received, r *AddVoterRequest) (Code, string) {
 	return NoError, ""
 }
 
-// handleApiVersionsResponse handles the response of a new voter, or that to a bootstrapping leader. r is nil if there was none. An earlier
-// change may have asked another node.
+// handleApiVersionsResponse handles the response of a new voter, or of a voter that a bootstrapping leader has probed.
+// r is nil if the request failed. The request may belong to an earlier change, and so to another node.
 func (c *Core) handleApiVersionsResponse(id NodeID, r *ApiVersionsResponse) {
 	l, ok := c.role.(*leader)
 	if !ok {
@@ -207,7 +208,7 @@ func (l *leader) appendChange(c *Core) {
 	l.maybeCommit(c) // a smaller set may have a majority already
 }
 
-// commitChange answers a change whose record is committed.
+// commitChange responds to a change whose record is committed.
 func (l *leader) commitChange(c *Core) {
 	if l.change != nil && l.change.offset != Unknown && l.change.offset < c.hw {
 		l.endChange(c, NoError, "")

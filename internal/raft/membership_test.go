@@ -148,7 +148,7 @@ func TestAddVoter(t *testing.T) {
 		l.ask(addRequest(test.voter))
 		id := l.nextID
 		test.do(l)
-		if r, ok := l.answerTo(id).(*ChangeVoterResponse); ok != (test.code != -2) || ok && r.Code != test.code {
+		if r, ok := l.responseTo(id).(*ChangeVoterResponse); ok != (test.code != -2) || ok && r.Code != test.code {
 			t.Errorf("%s: %+v", test.reason, r)
 		}
 		if added := voterByID(l.core.voters(), test.voter) != nil; added != test.added {
@@ -158,7 +158,7 @@ func TestAddVoter(t *testing.T) {
 }
 
 // Without AckWhenCommitted the response comes with the append, but the next change still waits for the commit.
-func TestAddVoterEarlyAnswer(t *testing.T) {
+func TestAddVoterAcksOnAppend(t *testing.T) {
 	l := dynamicLeader(t)
 	q := addRequest(4)
 	q.AckWhenCommitted = false
@@ -166,7 +166,7 @@ func TestAddVoterEarlyAnswer(t *testing.T) {
 	id := l.nextID
 	l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
 	l.fetchAll(2) // not 4, which waits for the response
-	if r, ok := l.answerTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError || r.Message != "" {
+	if r, ok := l.responseTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError || r.Message != "" {
 		t.Fatalf("%+v", r)
 	}
 	remove := &RemoveVoterRequest{Voter: ReplicaKey{4, dirID(4, 1)}}
@@ -199,7 +199,7 @@ func TestRemoveVoter(t *testing.T) {
 	l.fetchAll(2)
 	l.syncAll()
 	l.fetchAll(2)
-	if r, ok := l.answerTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError {
+	if r, ok := l.responseTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError {
 		t.Errorf("%+v", r)
 	}
 
@@ -217,7 +217,7 @@ func TestRemoveVoter(t *testing.T) {
 	if s := l.core.Status(); s.Role != Resigned || s.HighWatermark != 4 {
 		t.Errorf("%v, high watermark %d", s.Role, s.HighWatermark)
 	}
-	if r, ok := l.answerTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError {
+	if r, ok := l.responseTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError {
 		t.Errorf("%+v", r)
 	}
 
@@ -291,10 +291,10 @@ func TestMovedVoter(t *testing.T) {
 		q.Endpoints[0].Host = "renamed"
 		l.ask(q)
 		id := l.nextID
-		if test.meanwhile(l); l.answerTo(id) == nil {
+		if test.meanwhile(l); l.responseTo(id) == nil {
 			l.after(1000)
 		}
-		if r, ok := l.answerTo(id).(*UpdateVoterResponse); !ok || r.Code != test.code {
+		if r, ok := l.responseTo(id).(*UpdateVoterResponse); !ok || r.Code != test.code {
 			t.Errorf("%s: %+v", test.reason, r)
 		}
 		if test.code == NoError {
@@ -381,7 +381,7 @@ func TestVoterChangeNeedsLiveMajority(t *testing.T) {
 		if changed := len(l.core.voters()) != 3; changed != (test.silent == "") {
 			t.Errorf("%s: voters %v", test.reason, nodeIDs(l.core.voters()))
 		}
-		r, ok := l.answerTo(id).(*ChangeVoterResponse)
+		r, ok := l.responseTo(id).(*ChangeVoterResponse)
 		if test.silent != "" && (!ok || r.Code != InvalidRequest || !strings.Contains(r.Message, test.silent)) {
 			t.Errorf("%s: %+v", test.reason, r)
 		}
@@ -417,7 +417,7 @@ func TestUpgrade(t *testing.T) {
 		t.Errorf("the same level: %d", code)
 	}
 	if code := upgrade(1, false); code != InvalidUpdateVersion {
-		t.Errorf("nobody has said anything: %d", code)
+		t.Errorf("no voter has reported its versions: %d", code)
 	}
 	update(2, 1)
 	update(3, 0)
@@ -426,7 +426,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	update(3, 1)
 	if code := upgrade(2, false); code != InvalidUpdateVersion {
-		t.Errorf("a level that nobody knows: %d", code)
+		t.Errorf("a level that no voter knows: %d", code)
 	}
 	if code := upgrade(1, true); code != NoError || l.core.history.version() != 0 {
 		t.Errorf("validate only: %d, kraft.version %d", code, l.core.history.version())

@@ -15,18 +15,18 @@ import (
 // Unlike Kafka, which stores the address at once: any client could give all voters false addresses, and no leader would
 // be elected any more.
 type heldUpdate struct {
-	in Received
-	to Voter
-	at Millis // when the hold ends
+	in Received // the request, which has no Reply yet
+	to Voter    // the voter's new entry
+	at Millis   // when the hold ends
 }
 
 // addressProbe is a BeginQuorumEpoch to the new address of a voter. The request names the voter's key, so any other
 // node refuses it. The UpdateRaftVoter is acknowledged first: its sender must fetch again, and repeats the request
 // until the voter set has the address.
 type addressProbe struct {
-	id   RequestID
-	to   Voter
-	held bool // it follows a heldUpdate
+	id   RequestID // of the BeginQuorumEpoch
+	to   Voter     // the voter's new entry
+	held bool      // it follows a heldUpdate; only then does its success change the voter set
 }
 
 // updateHoldMillis is how long a heldUpdate is held. The sender's timeouts must not expire meanwhile.
@@ -90,7 +90,7 @@ func (c *Core) checkUpdate(epoch Epoch, v Voter) Code {
 	return NoError
 }
 
-// refuseHeldUpdate ends the move of a voter that has sent another request. So each voter has at most one.
+// refuseHeldUpdate fails the held update of a voter that has sent another request. So each voter has at most one.
 func (l *leader) refuseHeldUpdate(c *Core, key ReplicaKey) {
 	if i := slices.IndexFunc(l.heldUpdates, func(m heldUpdate) bool { return m.to.Key == key }); i >= 0 {
 		c.replyUpdate(l.heldUpdates[i].in, InvalidRequest)
@@ -98,7 +98,7 @@ func (l *leader) refuseHeldUpdate(c *Core, key ReplicaKey) {
 	}
 }
 
-// completeHeldUpdates probes the addresses of the voters that have stayed silent. A voter that is refused asks again.
+// completeHeldUpdates probes the addresses of the voters that have stayed silent. A voter that is refused retries.
 func (l *leader) completeHeldUpdates(c *Core) {
 	for len(l.heldUpdates) > 0 && l.heldUpdates[0].at <= c.now {
 		m := l.heldUpdates[0]

@@ -29,7 +29,7 @@ const (
 // that the sender's version lacks has its zero value, unless its comment says otherwise.
 type Request interface{ request() }
 
-// Response is the answer to a request: one of the types below.
+// Response is the response to a Request: one of the types below.
 type Response interface{ response() }
 
 // LeaderView is the sender's view of the leader. Every raft response has one.
@@ -103,8 +103,8 @@ type (
 		HighWatermark    Offset // below v18: NoHighWatermark
 		WantsLineage     bool   // only kstorage asks for it
 	}
-	// FetchResponse has records, or reports a divergence or a snapshot to fetch. In a Reply, Read tells the driver what to
-	// read from the log. In an Answered, Batches has the records: whole batches, without a partial one at the end.
+	// FetchResponse has records, or reports a divergence or a snapshot to fetch. In a Reply, Read is the range that the
+	// driver reads from the log. In an Answered, Batches has the records: whole batches, without a partial one at the end.
 	FetchResponse struct {
 		Code      Code
 		Partition Code
@@ -153,7 +153,7 @@ type (
 		ClusterID *string
 		Voter     ReplicaKey
 	}
-	// ChangeVoterResponse answers AddRaftVoter and RemoveRaftVoter. Message is "" if Code is NoError.
+	// ChangeVoterResponse is the response to AddRaftVoter and RemoveRaftVoter. Message is "" if Code is NoError.
 	ChangeVoterResponse struct {
 		Code    Code
 		Message string
@@ -173,8 +173,8 @@ type (
 		LeaderView
 	}
 
-	// ApiVersionsRequest probes a node that is to become a voter, or that is to follow the first leader of a cluster. The
-	// core sends it but doesn't answer it.
+	// ApiVersionsRequest probes a node before it becomes a voter, or before the first leader bootstraps the cluster. The
+	// core sends it but doesn't serve it.
 	ApiVersionsRequest  struct{}
 	ApiVersionsResponse struct {
 		Code            Code
@@ -215,7 +215,7 @@ type (
 	BootstrapRequest struct {
 		Epoch     Epoch
 		Level     int16 // the first metadata.version
-		CarriesID bool  // at this level the metadata has the cluster id; a node without one asks at no other
+		CarriesID bool  // at this level the metadata has the cluster id; always set if the node has no id
 	}
 	BootstrapResponse struct{ Code Code }
 
@@ -232,7 +232,7 @@ type (
 	}
 )
 
-// NoHighWatermark in a Fetch asks the leader not to answer only because the high watermark has moved.
+// NoHighWatermark in a Fetch asks the leader not to respond only because the high watermark has moved.
 const NoHighWatermark Offset = 1<<63 - 1
 
 // EpochEnd is where an epoch ends in a log.

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// pendingFetch is a Fetch that waits for news.
+// pendingFetch is a Fetch that the leader holds until there is something to return.
 type pendingFetch struct {
 	in        Received
 	request   *FetchRequest
@@ -16,7 +16,7 @@ type pendingFetch struct {
 // checking whether a replica has one take no scan of the list.
 type pendingFetches struct {
 	list     []pendingFetch      // ordered by the end of the wait, then by arrival
-	replicas map[ReplicaKey]bool // the replicas with a Fetch in the list
+	replicas map[ReplicaKey]bool // the replicas with a Fetch in the list; each has exactly one
 }
 
 func (p *pendingFetches) add(f pendingFetch) {

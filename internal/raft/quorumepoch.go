@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// Any client of the port can send a request in the name of any node. So BeginQuorumEpoch and EndQuorumEpoch only say
-// where to look: this node asks the named leader for records, at the address that it knows, and believes the response.
-// It tries the address in the request only if it trusts the sender, or if it stays without a leader: the leader may
-// have joined or moved while this node was away, and may need it for a majority.
+// Any client of the port can send a request with the id of any node. So BeginQuorumEpoch and EndQuorumEpoch are only
+// hints: this node fetches from the named leader, at the address that it knows, and trusts the response. It tries the
+// address in the request only if it trusts the sender, or if it stays without a leader: the leader may have joined or
+// moved while this node was away, and may need it for a majority.
 //
-// Unlike Kafka, which believes the request: a client could take a node away from a working leader, by naming a false
+// Unlike Kafka, which trusts the request: a client could take a node away from a working leader, by naming a false
 // leader, its own address, or the last possible epoch.
 
 // handleBeginQuorumEpoch handles a leader's announcement (KIP-595).
@@ -50,7 +50,8 @@ func (c *Core) handleEndQuorumEpoch(in Received, r *EndQuorumEpochRequest) {
 	c.reply(in, &EndQuorumEpochResponse{Partition: code, LeaderView: c.leaderViewFor(in.Listener, r.Epoch, r.LeaderID)})
 }
 
-// checkLeader checks a request of the leader of an epoch. If its sender is news, this node will ask it.
+// checkLeader checks a request of the leader of an epoch. If this node knows no leader in that epoch, it will probe the
+// sender.
 func (c *Core) checkLeader(epoch Epoch, id NodeID) Code {
 	code := c.checkVoterOnly(epoch, id)
 	known := epoch == c.state.epoch && c.state.leaderID != None
@@ -66,9 +67,9 @@ func (c *Core) checkLeader(epoch Epoch, id NodeID) Code {
 	return NoError
 }
 
-// probeLeader asks the node that may lead, in any role. If it does, its answer makes this node its follower. If this
-// node doesn't know it, it may be a new voter, and a bootstrap server knows more. The requests of the role go first, so
-// that rumours don't keep it from them.
+// probeLeader sends a Fetch to probeTarget, in any role. If the target leads, its response makes this node its
+// follower. A target outside the voter set may be a new voter, so the Fetch then goes to a bootstrap server. The
+// requests of the role go first, so that forged requests cannot starve them.
 func (c *Core) probeLeader() {
 	v := voterByID(c.voters(), c.probeTarget)
 	switch {
@@ -118,15 +119,15 @@ func (c *Core) noteLeaderless() {
 	}
 }
 
-// noteLeaderExists notes that a voter has rejected a pre-vote and named a leader. The quorum then has one, as far as this
-// node knows, until the next round of pre-votes is over. If the quorum has none and needs this node, it asks for its
-// vote, which ends that time.
+// noteLeaderExists notes that a voter has rejected a pre-vote and named a leader. The quorum then has one, as far as
+// this node knows, until the next round of pre-votes is over. If the quorum has none and needs this node, a candidate
+// asks for this node's vote, which ends that time.
 func (c *Core) noteLeaderExists() {
 	c.leaderlessSince = c.now + c.cfg.FetchTimeoutMillis + 2*c.cfg.ElectionTimeoutMillis
 }
 
-// staysLeaderless reports whether this node has looked for a leader in vain for as long as leaders take to repeat
-// BeginQuorumEpoch. If its voters or bootstrap servers knew one, it would follow it by now.
+// staysLeaderless reports whether this node has found no leader for as long as leaders take to repeat BeginQuorumEpoch.
+// If its voters or bootstrap servers knew one, it would follow it by now.
 func (c *Core) staysLeaderless() bool { return c.leaderlessSince <= c.now-c.beginEpochPeriod() }
 
 // leaderViewFor returns the LeaderView for the response to a leader. Like Kafka's, it names the sender as the leader.

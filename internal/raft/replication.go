@@ -2,12 +2,12 @@ package raft
 
 import "slices"
 
-// The log's end, its durable part and its committed part change only in this file.
+// Appends, syncs and commits are in this file. Only truncate and resetLog also change the log's end.
 
 // append adds batches at the end of the log. Each AppendLog has batches of one epoch and comes before the
 // WriteEpochStarts of the next epoch, which makes it durable. Otherwise: 1. A follower appends records of epochs 1 and
 // 2 in one write, and loses power. 2. Those of epoch 1 are torn. 3. If the start of epoch 2, after them, was already on
-// disk, they would look like damaged records that had once been durable.
+// disk, they would look like corrupt records that had once been durable.
 func (c *Core) append(batches ...Batch) {
 	for len(batches) > 0 {
 		n := 1

@@ -10,11 +10,12 @@ import (
 // destination, because a connection carries one at a time. After a failure a destination gets no requests for the retry
 // backoff.
 type requestManager struct {
-	last     RequestID
-	inFlight []outgoing
-	backoffs []backoff
+	last     RequestID  // the id of the last request; ids are not reused, even after reset
+	inFlight []outgoing // at most one for each destination
+	backoffs []backoff  // at most one for each destination
 }
 
+// outgoing is a request in flight.
 type outgoing struct {
 	id        RequestID
 	to        NodeID
@@ -50,8 +51,8 @@ func (r *requestManager) ready(to NodeID, now Millis) bool {
 // the leader.
 func (r *requestManager) fetching() bool { return slices.ContainsFunc(r.inFlight, outgoing.fetches) }
 
-// forgetFetches forgets all Fetches in flight. When one of two has been answered, the other's response would apply to
-// an old state of the log, or bring an old high watermark.
+// forgetFetches forgets all Fetches in flight. When one of two has its response, the other's response would apply to an
+// old state of the log, or bring an old high watermark.
 func (r *requestManager) forgetFetches() {
 	r.inFlight = slices.DeleteFunc(r.inFlight, outgoing.fetches)
 }
@@ -233,13 +234,13 @@ func (c *Core) nameOf(id NodeID) string {
 	return fmt.Sprintf("node %d", id)
 }
 
-// maxAdoptedEpoch is the highest epoch that a node takes from an answer, unless it is close to its own. Anybody can take
-// a node of Apache Kafka to the last epoch, and this node must not follow it there.
+// maxAdoptedEpoch is the highest epoch that a node takes from a response, unless it is close to its own. Any client can
+// move a Kafka node to the last epoch, and this node must not follow it there.
 const maxAdoptedEpoch Epoch = 1<<31 - 1<<24
 
-// checkPartition handles the partition error and the view of the leader that all raft responses have (KIP-595). It reports
-// whether the response is valid: it has no error and is of this epoch. If not, and if the role hasn't changed, the
-// destination gets no requests for a moment.
+// checkPartition handles the partition error and the view of the leader that all raft responses have (KIP-595). It
+// reports whether the response is valid: it has no error and is of this epoch. If not, and if the role hasn't changed,
+// the destination gets no requests for a moment.
 func (c *Core) checkPartition(o outgoing, code Code, view LeaderView) bool {
 	before := c.role
 	ok := c.adoptLeaderView(o, code, view)

@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// resigned led this epoch but no longer does. It tells the other voters, so that they don't have to wait for their
-// timers. A node that finds on its disk that it was the leader starts in this role.
+// resigned led this epoch but no longer does. It sends EndQuorumEpoch to the other voters, so that they don't have to
+// wait for their timers. A node that finds on its disk that it was the leader starts in this role.
 type resigned struct {
-	electionAt Millis
-	successors []ReplicaKey // best first; empty after a restart
-	unacked    []Voter      // the voters that have not acknowledged
+	electionAt Millis       // when it becomes Unattached in the next epoch; ignored during a shutdown
+	successors []ReplicaKey // the other voters, longest log first; empty unless this process led the epoch
+	unacked    []Voter      // the voters that have not acknowledged EndQuorumEpoch; only shrinks
 }
 
 func (*resigned) kind() Role { return Resigned }
@@ -24,7 +24,7 @@ func (r *resigned) deadline(c *Core) Millis {
 
 func (r *resigned) poll(c *Core) {
 	if r.electionAt <= c.now && c.shutdownDeadline == never {
-		// Nobody leads this epoch again, and it is too late to vote in it.
+		// No node leads this epoch again, and it is too late to vote in it.
 		if epoch, ok := c.nextEpoch(); ok {
 			c.toUnattached(epoch, None)
 		}
@@ -51,7 +51,7 @@ func (c *Core) handleEndQuorumEpochResponse(o outgoing, r *EndQuorumEpochRespons
 	}
 }
 
-// toResigned ends the leader's term, in the same epoch.
+// toResigned ends this node's leadership. The epoch stays.
 func (c *Core) toResigned(l *leader) {
 	others := c.otherVoters()
 	// The voter with the longest log is the most likely to win.

@@ -101,7 +101,7 @@ func (l *lone) sentFetch() RequestID {
 }
 
 // Responses that are late, come twice or belong to another API have no effect.
-func TestStrayAnswers(t *testing.T) {
+func TestStrayResponses(t *testing.T) {
 	l := inRole(t, "candidate")
 	id := l.sentVote(2)
 	grant := &VoteResponse{LeaderView: view(3, None), VoteGranted: true}
@@ -156,7 +156,7 @@ func TestBeginAndEnd(t *testing.T) {
 	other := "other"
 	begin := func(id NodeID, epoch Epoch) *BeginQuorumEpochRequest {
 		return &BeginQuorumEpochRequest{Voter: noReplica, LeaderID: id, Epoch: epoch,
-			Endpoints: []Endpoint{{"CONTROLLER", "stranger", 9}}}
+			Endpoints: []Endpoint{{"CONTROLLER", "unknown", 9}}}
 	}
 	for _, test := range []struct {
 		reason  string
@@ -167,7 +167,7 @@ func TestBeginAndEnd(t *testing.T) {
 	}{
 		{"the leader of this epoch", "unattached", begin(3, 3), 0, 3},
 		{"a newer epoch", "follower", begin(3, 5), 0, 3},
-		{"a newer epoch, told to the leader", "leader", begin(3, 5), 0, 3},
+		{"a newer epoch, sent to the leader", "leader", begin(3, 5), 0, 3},
 		{"not a voter", "candidate", begin(9, 3), 0, None},
 		{"the known leader", "follower", begin(2, 3), 0, None},
 		{"an older epoch", "follower", begin(3, 2), FencedLeaderEpoch, None},
@@ -223,7 +223,7 @@ func TestBeginAndEnd(t *testing.T) {
 }
 
 // Rumours about a voter don't keep a candidate from asking for its vote.
-func TestRumoursWait(t *testing.T) {
+func TestProbeWaitsForRoleRequests(t *testing.T) {
 	l := inRole(t, "candidate")
 	l.step(Answered{l.sentVote(3), &VoteResponse{Code: BrokerNotAvailable, LeaderView: noView}})
 	l.ask(&BeginQuorumEpochRequest{Voter: noReplica, LeaderID: 3, Epoch: 5})
@@ -259,7 +259,7 @@ func TestSuccessors(t *testing.T) {
 		{"second", []ReplicaKey{{NodeID: 3}, own}, 500},
 		{"second, without directory ids", []ReplicaKey{{NodeID: 3}, {NodeID: 1}}, 500},
 		{"with another disk: not named", []ReplicaKey{{1, dirID(1, 9)}}, 1000},
-		{"nobody named", nil, 1000},
+		{"no successor named", nil, 1000},
 	} {
 		l := inRole(t, "follower, fetched")
 		l.ask(&EndQuorumEpochRequest{LeaderID: 2, Epoch: 3, Successors: test.successors})

@@ -8,14 +8,16 @@ import "slices"
 // snapshot, and a running Kafka broker that loads a snapshot does not notice which partitions it has lost: it goes on
 // acknowledging writes to them. Followers keep the log too, because any of them may lead next.
 //
-// That time yields on a disk that is low on space, because a full disk stops the node, and Kafka would go on.
+// That minimum does not apply on a disk that is low on space, because a full disk stops the node, and Kafka would go
+// on.
 //
 // The age is measured on the monotonic clock, from the time of the snapshot or from the node's start. So no jump of a
 // wall clock shortens it.
 
 const (
-	// maxRetainedLogBytes is the size of the log above which MinRetentionMillis yields, so that a flood of requests cannot
-	// fill the disk. Creating 2,000,000 partitions writes about 250 MB, and changing all of them about 100 MB.
+	// maxRetainedLogBytes is the size of the log above which MinRetentionMillis does not apply, so that a flood of
+	// requests cannot fill the disk. Creating 2,000,000 partitions writes about 250 MB, and changing all of them about 100
+	// MB.
 	maxRetainedLogBytes = 4 << 30
 
 	// maxRetainedSnapshots counts the snapshot at the log start, the one at the next log start, the newest one, and its

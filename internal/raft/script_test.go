@@ -172,7 +172,7 @@ var commands = map[string]func(*testscript.TestScript, bool, []string){
 	"flow": command(func(cl *cluster, s script) {
 		fmt.Fprint(s.ts.Stdout(), cl.trace.String())
 		cl.trace.Reset()
-		cl.told = -1
+		cl.tracedAt = -1
 	}),
 }
 

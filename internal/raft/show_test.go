@@ -9,8 +9,8 @@ import (
 // The trace has a line for each message and for each effect that matters.
 
 func (cl *cluster) say(format string, args ...any) {
-	if cl.told != cl.now {
-		cl.told = cl.now
+	if cl.tracedAt != cl.now {
+		cl.tracedAt = cl.now
 		fmt.Fprintf(&cl.trace, "%d ms\n", cl.now)
 	}
 	fmt.Fprintf(&cl.trace, "  "+format+"\n", args...)

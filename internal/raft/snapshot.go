@@ -5,8 +5,8 @@ import "fmt"
 // download is a snapshot that a follower is fetching.
 type download struct {
 	id       SnapshotID
-	size     int64 // according to the first response; 0: none yet
-	position int64 // number of bytes received
+	size     int64 // according to the first response, and constant from then on; 0 before it
+	position int64 // the number of bytes received; the download ends when it reaches size
 }
 
 func (f *follower) beginDownload(c *Core, id SnapshotID) error {
@@ -14,8 +14,8 @@ func (f *follower) beginDownload(c *Core, id SnapshotID) error {
 	case id.EndOffset <= 0 || id.Epoch < 0 || id.Epoch > c.state.epoch:
 		return fmt.Errorf("it offers the invalid snapshot %v", id)
 	case id.EndOffset < c.committed():
-		c.fatalf("leader %d of epoch %d offers snapshot %v in place of the log, but this node has committed up to offset %d: "+
-			"one of the two nodes has lost records",
+		c.fatalf("leader %d of epoch %d offers snapshot %v in place of the log, "+
+			"but this node has committed up to offset %d: one of the two nodes has lost records",
 			c.state.leaderID, c.state.epoch, id, c.committed())
 		return nil
 	case f.download != nil && f.download.id == id:
@@ -123,8 +123,8 @@ func (c *Core) handleSnapshotInstalled(s Snapshot) {
 	}
 }
 
-// handleSnapshotRejected goes back to the log. The leader's next attempt is likely to be as bad. The node tries again
-// after a pause, and the fetch timer keeps running, so that a voter gets another leader.
+// handleSnapshotRejected keeps the old log. The next download is likely to fail too. The node retries after a backoff,
+// and the fetch timer keeps running, so that a voter gets another leader.
 func (c *Core) handleSnapshotRejected(id SnapshotID) {
 	if id != c.installing {
 		return

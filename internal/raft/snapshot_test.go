@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// downloading returns a follower that was told to fetch snapshot 20-3, and has the first 1000 of its 1500 bytes.
+// downloading returns a follower that was offered snapshot 20-3, and has the first 1000 of its 1500 bytes.
 func downloading(t *testing.T) *lone {
 	l := inRole(t, "follower, fetched")
 	l.step(Answered{l.sentFetch(),
@@ -33,7 +33,7 @@ func chunk(position int64, bytes int) *FetchSnapshotResponse {
 func TestDownload(t *testing.T) {
 	for _, test := range []struct {
 		reason  string
-		answer  func(*FetchSnapshotResponse)
+		modify  func(*FetchSnapshotResponse)
 		dropped bool
 		install bool
 	}{
@@ -53,7 +53,7 @@ func TestDownload(t *testing.T) {
 	} {
 		l := downloading(t)
 		r := chunk(1000, 500)
-		test.answer(r)
+		test.modify(r)
 		l.step(Answered{l.sentFetch(), r})
 		_, dropped := effect[DropSnapshotChunks](l)
 		_, install := effect[InstallSnapshot](l)
@@ -104,7 +104,7 @@ func TestInstall(t *testing.T) {
 		if newLeader {
 			l.ask(&VoteRequest{Voter: noReplica, Replica: ReplicaKey{NodeID: 3}, ReplicaEpoch: 4, LastEpoch: 3, LastOffset: 50})
 		}
-		l.step(SnapshotInstalled{Snapshot{ID: SnapshotID{19, 3}}}) // nobody asked for it
+		l.step(SnapshotInstalled{Snapshot{ID: SnapshotID{19, 3}}}) // the core did not ask for it
 		if l.core.Status().LogEnd != 10 {
 			t.Fatal("another snapshot counts")
 		}
@@ -137,7 +137,7 @@ func TestInstall(t *testing.T) {
 	l.step(SnapshotRejected{s.ID})
 	l.after(20) // not at once
 	if q, ok := l.sent(2).Request.(*FetchRequest); !ok || q.FetchOffset != 10 {
-		t.Errorf("damaged: %v", l.effects)
+		t.Errorf("corrupt: %v", l.effects)
 	}
 	l = newLone(t, func(cfg *Config, r *Recovered) { r.QuorumState.LeaderID = 2 })
 	l.step(Tick{})
@@ -148,9 +148,9 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// A leader that has only damaged snapshots is replaced: their downloads don't count as successes. A different snapshot
+// A leader that has only corrupt snapshots is replaced: their downloads don't count as successes. A different snapshot
 // does.
-func TestDamagedSnapshot(t *testing.T) {
+func TestCorruptSnapshot(t *testing.T) {
 	for _, test := range []struct {
 		reason string
 		next   Offset // how much higher the end of each next snapshot is
@@ -299,7 +299,7 @@ func TestSnapshotHeader(t *testing.T) {
 		}
 	}
 	l.step(SnapshotCreated{s})                               // twice
-	l.step(SnapshotCreated{Snapshot{ID: SnapshotID{99, 1}}}) // nobody asked for it
+	l.step(SnapshotCreated{Snapshot{ID: SnapshotID{99, 1}}}) // the core did not ask for it
 	if got := l.core.Status().Snapshots; len(got) != 2 {
 		t.Errorf("%v", got)
 	}

@@ -2,12 +2,13 @@ package raft
 
 import "slices"
 
-// quorumState is what all roles share: the contents of quorum-state, and the leader's endpoints.
+// quorumState is what all roles share: the contents of quorum-state, and the leader's endpoints. Each change of the
+// epoch, the leader or the vote is on disk before any message that depends on it.
 type quorumState struct {
-	epoch     Epoch
-	leaderID  NodeID     // None if unknown
-	endpoints []Endpoint // of the leader, if it is another node; empty if unknown
-	voted     ReplicaKey // NodeID None: no vote in this epoch
+	epoch     Epoch      // never decreases
+	leaderID  NodeID     // None if unknown; once known, it is constant within the epoch, even after a resignation
+	endpoints []Endpoint // of the leader if it is another node; empty if unknown, but never for a follower
+	voted     ReplicaKey // NodeID None: no vote in this epoch; a vote is final, except that the winner clears its own
 }
 
 // role is a node's role in the quorum, with its own timers. poll does what is due, and may change the role. deadline
@@ -18,8 +19,8 @@ type role interface {
 	deadline(c *Core) Millis
 }
 
-// legalTransitions lists the transitions within an epoch. In a higher epoch any node can become Unattached or Follower, or
-// Resigned if it hears that it led that epoch, which its disk has forgotten. No node goes back to a lower epoch. Only a
+// legalTransitions lists the transitions within an epoch. In a higher epoch any node can become Unattached or Follower,
+// or Resigned if it learns that it led that epoch, which its disk has lost. No node goes back to a lower epoch. Only a
 // new Candidate and a Resigned node whose timer ends raise the epoch themselves.
 //
 //	from          in the same epoch                               also in a higher one
@@ -85,7 +86,7 @@ func (c *Core) transitionTo(next role, s quorumState) {
 func (c *Core) enter(next role, s quorumState) {
 	c.role, c.state = next, s
 	c.requests.reset()
-	// Before all effects of the new role: a vote or an epoch must be on disk before a peer hears of it.
+	// Before all effects of the new role: a vote or an epoch must be on disk before a peer learns of it.
 	c.writeQuorumState()
 	c.announceLeader()
 }
@@ -107,8 +108,8 @@ func (c *Core) writeQuorumState() {
 		return // a pre-vote, for example, changes nothing
 	}
 	c.written = &q
-	// If the state changes twice before anybody else can see it (a higher epoch and the vote in it, for example), one
-	// write is enough.
+	// If the state changes twice before a peer can see it (a higher epoch and the vote in it, for example), one write is
+	// enough.
 	last := len(c.effects) - 1
 	for last >= 0 && isNotification(c.effects[last]) {
 		last--
@@ -137,7 +138,7 @@ func (c *Core) announceLeader() {
 	if l, ok := c.role.(*leader); ok {
 		now.StartOffset = l.epochStart
 	} else if now.LeaderID == c.cfg.NodeID {
-		// Unlike Kafka: the upper layer hears at once that this node no longer leads, not only when the epoch changes.
+		// Unlike Kafka: the upper layer learns at once that this node no longer leads, not only when the epoch changes.
 		now.LeaderID = None
 	}
 	if now.LeaderID != None {
@@ -224,8 +225,9 @@ func (c *Core) newRound() tally {
 	return t
 }
 
-// maybeTransition adopts the leader of this epoch or a higher one, from a request or a response. endpoints may be empty. It
-// returns false if that contradicts what this node knows: then an epoch has two leaders, or one of the nodes is wrong.
+// maybeTransition adopts the leader of this epoch or a higher one, from a request or a response. endpoints may be
+// empty. It returns false if that contradicts what this node knows: then an epoch has two leaders, or one of the nodes
+// is wrong.
 func (c *Core) maybeTransition(epoch Epoch, leaderID NodeID, endpoints []Endpoint) bool {
 	higher := epoch > c.state.epoch
 	switch {
@@ -260,10 +262,11 @@ func (c *Core) maybeTransition(epoch Epoch, leaderID NodeID, endpoints []Endpoin
 	return true
 }
 
-// adoptOwnLeadership handles the news that this node itself leads an epoch. If this node doesn't know that, its disk has lost it.
-// It must not lead that epoch again, nor vote for another node in it. So it becomes Resigned, and writes that to its
-// disk. A vote for itself would not be enough: 1. The vote is recorded, and the node crashes. 2. It comes back as a
-// candidate of that epoch, with another log than it led with. 3. The voters that voted for it grant their votes again.
+// adoptOwnLeadership handles a response that names this node as the leader of an epoch. If this node doesn't know that,
+// its disk has lost that state. The node must not lead that epoch again, nor vote for another node in it. So it becomes
+// Resigned, and writes that to its disk. A vote for itself would not be enough: 1. The vote is recorded, and the node
+// crashes. 2. It comes back as a candidate of that epoch, with another log than it led with. 3. The voters that voted
+// for it grant their votes again.
 func (c *Core) adoptOwnLeadership(epoch Epoch) bool {
 	s := c.stateIn(epoch, c.cfg.NodeID, nil)
 	if epoch == c.state.epoch {

@@ -1,7 +1,7 @@
 package raft
 
-// unattached knows no leader to fetch from. It asks the bootstrap servers, and a voter starts an election when its
-// timer ends.
+// unattached knows no leader to fetch from. It fetches from the bootstrap servers to find one, and a voter becomes
+// Prospective at electionAt.
 type unattached struct{ electionAt Millis }
 
 func (*unattached) kind() Role { return Unattached }

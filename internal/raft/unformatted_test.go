@@ -18,8 +18,8 @@ func unformattedLone(t *testing.T, q QuorumState) *lone {
 	return l
 }
 
-// told answers the question that is in flight to a voter, and sends the next one if there is any.
-func (l *lone) told(from NodeID, code Code, epoch Epoch, granted bool) {
+// respondToPreVote responds to the pre-vote that is in flight to a voter, and sends the next one if there is any.
+func (l *lone) respondToPreVote(from NodeID, code Code, epoch Epoch, granted bool) {
 	l.t.Helper()
 	r := &VoteResponse{Partition: code, LeaderView: view(epoch, None), VoteGranted: granted}
 	l.step(Answered{l.sentVote(from), r})
@@ -28,24 +28,24 @@ func (l *lone) told(from NodeID, code Code, epoch Epoch, granted bool) {
 	}
 }
 
-// An unformatted voter asks all others twice. FENCED_LEADER_EPOCH is no answer.
+// An unformatted voter asks all others twice. FENCED_LEADER_EPOCH is neither a grant nor a rejection.
 func TestUnformattedVoterAsksAllTwice(t *testing.T) {
 	l := unformattedLone(t, NoQuorumState())
 	if q := l.sent(2).Request.(*VoteRequest); !q.PreVote || q.ClusterID != nil || q.ReplicaEpoch+q.LastEpoch != 0 {
 		t.Errorf("%+v", q)
 	}
-	l.told(2, FencedLeaderEpoch, 7, false)
+	l.respondToPreVote(2, FencedLeaderEpoch, 7, false)
 	if q := l.sent(2).Request.(*VoteRequest); q.ReplicaEpoch != 7 {
 		t.Errorf("it asks again in epoch %d", q.ReplicaEpoch)
 	}
-	l.step(SendFailed{l.sentVote(3), Unsupported}) // a voter without pre-votes gives no answer
+	l.step(SendFailed{l.sentVote(3), Unsupported}) // a voter without pre-votes cannot grant
 	l.after(l.core.cfg.RetryBackoffMillis)
 	for range 2 {
-		l.told(2, NoError, 7, true)
+		l.respondToPreVote(2, NoError, 7, true)
 		if a, _ := effect[Awaits](l); !slices.Equal(a.Voters, []NodeID{3}) {
 			t.Errorf("it awaits %v", a.Voters)
 		}
-		l.told(3, NoError, 9, true)
+		l.respondToPreVote(3, NoError, 9, true)
 	}
 	if _, ok := effect[WriteQuorumState](l); ok {
 		t.Error("it is a voter before the others can be")
@@ -66,9 +66,9 @@ func TestUnformattedVoterAsksAllTwice(t *testing.T) {
 // Two of five voters lose their disks: see unformatted.go. The second question finds the log that the first one missed.
 func TestUnformattedVoterIsRefused(t *testing.T) {
 	l := unformattedLone(t, NoQuorumState())
-	l.told(2, NoError, 1, true)
-	l.told(3, NoError, 0, true)
-	l.told(2, NoError, 1, false)
+	l.respondToPreVote(2, NoError, 1, true)
+	l.respondToPreVote(3, NoError, 0, true)
+	l.respondToPreVote(2, NoError, 1, false)
 	if f, ok := effect[Fatal](l); !ok || !f.Unformatted {
 		t.Errorf("it continues: %+v", l.effects)
 	}
@@ -77,12 +77,12 @@ func TestUnformattedVoterIsRefused(t *testing.T) {
 // If a leader is elected while a voter is down, the unformatted one doesn't wait for that voter for ever.
 func TestUnformattedVoterHearsOfALeader(t *testing.T) {
 	l := unformattedLone(t, NoQuorumState())
-	l.told(2, NoError, 1, true)
+	l.respondToPreVote(2, NoError, 1, true)
 	r := l.ask(&BeginQuorumEpochRequest{Voter: ReplicaKey{NodeID: 1}, LeaderID: 2, Epoch: 2}).(*BeginQuorumEpochResponse)
 	if r.Code != BrokerNotAvailable {
 		t.Errorf("it follows: %+v", r)
 	}
-	l.told(2, NoError, 2, false)
+	l.respondToPreVote(2, NoError, 2, false)
 	if _, ok := effect[Fatal](l); !ok {
 		t.Errorf("it continues: %+v", l.effects)
 	}
@@ -132,7 +132,7 @@ func TestUnformattedCandidateNeedsAllVotes(t *testing.T) {
 }
 
 // An unformatted leader bootstraps the cluster only with all other voters, and only if none of them was formatted.
-func TestUnformattedLeaderFounds(t *testing.T) {
+func TestUnformattedLeaderBootstraps(t *testing.T) {
 	down, unformatted := ReplicaKey{}, ReplicaKey{3, notFormatted}
 	for _, test := range []struct {
 		three              ReplicaKey
@@ -157,7 +157,7 @@ func TestUnformattedLeaderFounds(t *testing.T) {
 				follow(from)
 			}
 		}
-		r, _ := l.answerTo(request).(*BootstrapResponse)
+		r, _ := l.responseTo(request).(*BootstrapResponse)
 		if bootstraps := r != nil && r.Code == NoError; bootstraps != test.bootstraps || l.core.Role() != test.role {
 			t.Errorf("%v: bootstraps: %t, then it is %v", test.three, bootstraps, l.core.Role())
 		}

@@ -2,7 +2,7 @@ package raft
 
 import "slices"
 
-// handleVote answers votes and pre-votes (KIP-595, KIP-996).
+// handleVote responds to votes and pre-votes (KIP-595, KIP-996).
 func (c *Core) handleVote(in Received, r *VoteRequest) {
 	c.endPause(r)
 	if !c.hasValidClusterID(r.ClusterID) {
@@ -21,7 +21,7 @@ func (c *Core) handleVote(in Received, r *VoteRequest) {
 	c.reply(in, &VoteResponse{Partition: code, LeaderView: view, VoteGranted: granted})
 }
 
-// decideVote decides on a request. BrokerNotAvailable: the candidate is to ask again soon.
+// decideVote returns the error and the decision for a request. After BrokerNotAvailable the candidate retries.
 func (c *Core) decideVote(r *VoteRequest) (code Code, granted bool) {
 	if code := c.checkVoterOnly(r.ReplicaEpoch, r.Replica.NodeID); code != NoError {
 		return code, false
@@ -32,8 +32,8 @@ func (c *Core) decideVote(r *VoteRequest) (code Code, granted bool) {
 		return InvalidRequest, false
 	}
 	if r.ReplicaEpoch > c.state.epoch && c.role.kind() == Leader {
-		// If the epoch is real, the sender can't follow this leader. A leader hears of it from voters anyway, but the sender
-		// may have been removed, and not know that.
+		// If the epoch is real, the sender can't follow this leader. A leader learns of that epoch from voters anyway, but
+		// the sender may have been removed, and not know that.
 		c.probeTarget = r.Replica.NodeID
 	}
 	if r.ReplicaEpoch > c.state.epoch && !r.PreVote {
@@ -67,16 +67,16 @@ func (c *Core) decideVote(r *VoteRequest) (code Code, granted bool) {
 	return NoError, true
 }
 
-// acceptsEpoch reports whether a candidate takes this node to a higher epoch. Anybody who reaches the port can send a
-// Vote, in the name of any node.
+// acceptsEpoch reports whether this node adopts the higher epoch of a candidate. Any client of the port can send a Vote
+// with the id of any node.
 //
-// Unlike Kafka, where every Vote can, and every pre-vote:
-//   - A node that hears its leader keeps its epoch (Ongaro's thesis, 4.2.3). If the candidate has a majority, the
-//     leader will notice.
-//   - Among voters, the next epoch is believed. It costs nothing to be wrong about it.
+// Unlike Kafka, where every vote and pre-vote request raises the epoch:
+//   - A node with a live leader keeps its epoch (Ongaro's thesis, 4.2.3). If the candidate has a majority, the leader
+//     will notice.
+//   - A voter accepts the next epoch from another voter. A forged request does no harm there.
 //   - A voter cannot ask a candidate that was added while it was away. It advances by one epoch with each request.
-//   - For all others, this node looks for itself (see probeLeader), and the candidate asks again. An observer does so
-//     even for the next epoch, because no leader would follow it to one that doesn't exist.
+//   - Otherwise this node verifies the epoch (see probeLeader), and the candidate retries. An observer does so even for
+//     the next epoch, because no leader would follow it to one that doesn't exist.
 //   - But a controller that stays without a leader counts as a voter if the request names its directory. It may have
 //     missed its own addition, or the upgrade of kraft.version. After a forged request it waits for the next election.
 func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
@@ -101,11 +101,11 @@ func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 	return BrokerNotAvailable, false
 }
 
-// canGrantPreVote decides on a pre-vote for a candidate that is up to date. Only a leader, and a follower whose leader
-// answers, have a reason to refuse it.
+// canGrantPreVote decides on a pre-vote for a candidate that is up to date. Only a leader, and a follower with a live
+// leader, have a reason to refuse it.
 //
 // Unlike Kafka: a follower grants it too if the leader has resigned, or if its host has refused a connection, because
-// its process is gone. It also does in the last quarter of its fetch timer. A live leader answers earlier, and the
+// its process is gone. It also does in the last quarter of its fetch timer. A live leader responds earlier, and the
 // timers of the others may have ended already.
 func (c *Core) canGrantPreVote() bool {
 	switch r := c.role.(type) {
@@ -117,8 +117,8 @@ func (c *Core) canGrantPreVote() bool {
 	return true
 }
 
-// canGrantVote decides on a vote in this epoch for a candidate that is up to date. Unlike Kafka, it must be so each time that
-// it asks: somebody else may have asked in its name before.
+// canGrantVote decides on a vote in this epoch for a candidate that is up to date. Unlike Kafka, the caller compares
+// the logs for a repeated request too: another client may have used the candidate's id before.
 func (c *Core) canGrantVote(key ReplicaKey) bool {
 	switch c.role.(type) {
 	case *unattached, *prospective:
@@ -126,7 +126,7 @@ func (c *Core) canGrantVote(key ReplicaKey) bool {
 		return false
 	}
 	if v := c.state.voted; v.NodeID != None {
-		// Repeat the earlier answer, which may have been lost. Under kraft.version 0 a stored vote has no directory id.
+		// Repeat the earlier response, which may have been lost. Under kraft.version 0 a stored vote has no directory id.
 		return v.matches(key)
 	}
 	return c.state.leaderID == None

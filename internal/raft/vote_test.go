@@ -8,8 +8,8 @@ import (
 
 func effectName(e Effect) string { return strings.TrimPrefix(fmt.Sprintf("%T", e), "raft.") }
 
-// TestVote checks how each role answers a request that passes all checks (KIP-595, KIP-996). A repeated request gets
-// the same answer.
+// TestVote checks how each role responds to a request that passes all checks (KIP-595, KIP-996). A repeated request
+// gets the same response.
 func TestVote(t *testing.T) {
 	for _, test := range []struct {
 		role                   string
@@ -127,7 +127,7 @@ func TestVoteChecks(t *testing.T) {
 }
 
 // A voter that doesn't hear a leader adopts the next epoch from a Vote, before it checks the rest. The others keep
-// theirs, and nobody adopts one from a pre-vote.
+// theirs, and no node adopts one from a pre-vote.
 func TestHigherEpoch(t *testing.T) {
 	for name := range roles {
 		for _, preVote := range []bool{true, false} {
@@ -151,8 +151,8 @@ func TestHigherEpoch(t *testing.T) {
 	}
 }
 
-// In the last possible epoch nobody can be elected in the next one, and no counter overflows.
-func TestLastEpochOfAll(t *testing.T) {
+// In the last possible epoch no leader can be elected in the next one, and no counter overflows.
+func TestLastPossibleEpoch(t *testing.T) {
 	l := newLone(t, func(_ *Config, r *Recovered) { r.QuorumState.Epoch = 1<<31 - 1 })
 	l.step(Tick{})
 	l.after(1005)
@@ -179,7 +179,7 @@ func TestLaterEpoch(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 
-	// Somebody else may have got this vote. The candidate itself must have the log for it, too.
+	// Another client may have got this vote. The candidate itself must have the log for it, too.
 	empty := &VoteRequest{Voter: noReplica, ReplicaEpoch: 5, Replica: ReplicaKey{2, dirID(2, 1)}}
 	if r := l.ask(empty).(*VoteResponse); r.VoteGranted {
 		t.Errorf("%+v", r)
@@ -217,13 +217,13 @@ func TestSilentLeader(t *testing.T) {
 	}
 }
 
-// No answer takes a node close to the last epoch.
+// No response takes a node close to the last epoch.
 func TestHighestEpoch(t *testing.T) {
 	l := inRole(t, "prospective")
-	for _, step := range []struct{ told, want Epoch }{{1<<31 - 1, 3}, {maxAdoptedEpoch, maxAdoptedEpoch}} {
-		l.step(Answered{l.sentVote(2), &VoteResponse{LeaderView: view(step.told, None)}})
+	for _, step := range []struct{ sent, want Epoch }{{1<<31 - 1, 3}, {maxAdoptedEpoch, maxAdoptedEpoch}} {
+		l.step(Answered{l.sentVote(2), &VoteResponse{LeaderView: view(step.sent, None)}})
 		if got := l.core.Status().Epoch; got != step.want {
-			t.Errorf("told of epoch %d, it is in %d", step.told, got)
+			t.Errorf("after a response with epoch %d, it is in %d", step.sent, got)
 		}
 		l.after(l.core.cfg.RetryBackoffMillis)
 	}
@@ -249,7 +249,7 @@ func TestListener(t *testing.T) {
 		l.nextID++
 		l.step(Received{ID: l.nextID, Listener: listener,
 			Request: &VoteRequest{Voter: noReplica, ReplicaEpoch: 1, Replica: ReplicaKey{NodeID: 2}}})
-		if r := l.answerTo(l.nextID).(*VoteResponse); r.Endpoint.Port != port {
+		if r := l.responseTo(l.nextID).(*VoteResponse); r.Endpoint.Port != port {
 			t.Errorf("%q: %+v", listener, r.Endpoint)
 		}
 	}
@@ -294,7 +294,7 @@ func TestFollowerNamesLeaderOnSecondListener(t *testing.T) {
 	l.step(Answered{l.core.requests.inFlight[0].id,
 		&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: LeaderView{2, 4, testEndpoint(2)}}})
 	l.step(Received{ID: 1, Listener: "SECOND", Request: &FetchRequest{Replica: ReplicaKey{NodeID: 9}}})
-	if r := l.answerTo(1).(*FetchResponse); r.LeaderID != 2 || r.Endpoint != second {
+	if r := l.responseTo(1).(*FetchResponse); r.LeaderID != 2 || r.Endpoint != second {
 		t.Errorf("%+v", r.LeaderView)
 	}
 }

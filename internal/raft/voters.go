@@ -109,13 +109,13 @@ func withoutVoter(voters []Voter, id NodeID) []Voter {
 	return slices.DeleteFunc(slices.Clone(voters), func(v Voter) bool { return v.Key.NodeID == id })
 }
 
-// voterHistory holds the voter sets and kraft.versions of the log by the offsets of their records, committed or not. The
-// latest of each is in force at once (KIP-853): a leader needs the majority of the new set to commit the very record
-// that contains it.
+// voterHistory holds the voter sets and kraft.versions of the log by the offsets of their records, committed or not.
+// The latest of each is in force at once (KIP-853): a leader needs the majority of the new set to commit the very
+// record that contains it.
 type voterHistory struct {
-	static   []Voter // controller.quorum.voters, until a voters record is known
-	voters   []votersAt
-	versions []versionAt
+	static   []Voter     // controller.quorum.voters; in force while voters is empty
+	voters   []votersAt  // ascending by offset; the last is in force, and a truncation restores the one before
+	versions []versionAt // ascending by offset; empty means kraft.version 0
 }
 
 type votersAt struct {

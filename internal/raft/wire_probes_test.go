@@ -27,7 +27,7 @@ var probeDifferences = map[string]struct{ ours, reason string }{
 	},
 	"Fetch v18 beyond the end": {"top 8", "the replica has another history, and must not truncate it"},
 	"Vote v2 pre-vote with a HIGHER epoch": {"top 0 part 0 leader -1 epoch 6 granted false nodes 0",
-		"a stranger cannot end the term of a leader"},
+		"an unauthenticated client cannot end the epoch of a leader"},
 	"DescribeQuorum v2 four seconds later": {"top 0 part 0 leader 1 epoch 1 hw 37", "the same"},
 }
 
@@ -225,7 +225,7 @@ var probes = []probe{
 	{"AddRaftVoter v1 zero dir id", 1, probeAdd(func(q addVoter) { q.VoterDirectoryID = uuid.Nil })},
 	{"AddRaftVoter v1 negative id", 1, probeAdd(func(q addVoter) { q.VoterID = -1 })},
 	{"AddRaftVoter v1 wrong listener", 1, probeAdd(func(q addVoter) { q.Listeners[0].Name = "FOO" })},
-	{"AddRaftVoter v1 listener in lower case, nobody listens there",
+	{"AddRaftVoter v1 listener in lower case, nothing listens there",
 		1, probeAdd(func(q addVoter) { q.Listeners[0].Name = "controller" })},
 	{"AddRaftVoter v1 existing voter id", 1, probeAdd(func(q addVoter) { q.VoterID = 1 })},
 
@@ -250,8 +250,8 @@ func TestWireProbes(t *testing.T) {
 	}
 	var lines [][2]string
 	for line := range strings.Lines(string(data)) {
-		if name, answer, ok := strings.Cut(strings.TrimSpace(line), "->"); ok && line[0] != '#' {
-			lines = append(lines, [2]string{strings.TrimSpace(name), strings.TrimSpace(answer)})
+		if name, response, ok := strings.Cut(strings.TrimSpace(line), "->"); ok && line[0] != '#' {
+			lines = append(lines, [2]string{strings.TrimSpace(name), strings.TrimSpace(response)})
 		}
 	}
 	p := newReplayer(t, nil, replay{trace: "probes", node: "1", bootstrap: []string{"1"}, zero: []string{"1"}})
@@ -311,7 +311,7 @@ func (p *replayer) probe(probe probe) string {
 		var payload []byte
 		switch r := s.response.(type) {
 		case nil:
-			p.fail("no answer")
+			p.fail("no response")
 		case *raft.FetchResponse:
 			payload = p.read(r.Read)
 		}

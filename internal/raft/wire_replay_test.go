@@ -31,18 +31,18 @@ import (
 //
 //	tick MS                        time passes
 //	waited                         500 ms pass: an observer then gets what Kafka's leader sends before it is committed
-//	idle MS                        time passes; the leader answers a Fetch without news every 500 ms
+//	idle MS                        time passes; the leader responds to an idle Fetch every 500 ms
 //	pick I                         the node's random choice is the I-th of the bootstrap servers that are ready
 //	hidden API ID                  a request to ID that the recording leaves out, and its response
 //	like FRAME ; ID                the response of FRAME comes from ID too
 //	granted ID                     ID grants the Vote
-//	fetched BATCHES [hw=H]         the leader answers a Fetch
-//	fenced ID LEADER EPOCH         ID answers a Fetch with error 74 and the leader
-//	offered OFFSET EPOCH           the leader answers a Fetch with a snapshot's id
+//	fetched BATCHES [hw=H]         the leader responds to a Fetch
+//	fenced ID LEADER EPOCH         ID responds to a Fetch with error 74 and the leader
+//	offered OFFSET EPOCH           the leader responds to a Fetch with a snapshot's id
 //	failed ID                      the connection to ID breaks, and a request with it
 //	fetches ID OFFSET LAST HW      a Fetch of ID arrives, in this epoch; LAST is its last epoch
 //	votes ID EPOCH LAST OFFSET     a Vote of ID arrives, and is granted
-//	probed ID                      ID answers the probe of a new voter
+//	probed ID                      ID responds to the probe of a new voter
 //	append OFFSET [BYTES]          the upper layer appends a batch that ends there; 72 bytes are a NoOpRecord
 //	upgrade                        the upper layer raises kraft.version to 1
 //	snapshot OFFSET EPOCH BYTES    it makes a snapshot
@@ -127,11 +127,11 @@ type replayer struct {
 }
 
 type sentRequest struct {
-	send     raft.Send
-	to       string
-	api      kmsg.Key
-	shown    bool // it was in a step
-	answered bool
+	send      raft.Send
+	to        string
+	api       kmsg.Key
+	shown     bool // it was in a step
+	responded bool
 }
 
 type servedRequest struct {
@@ -323,8 +323,8 @@ func (p *replayer) nodeAt(at raft.Endpoint) string {
 
 // notMade lists the node frames that no core produces in a replay.
 var notMade = map[string]string{
-	"12.521 ApiVersions 2>1": "the layer of the wire answers it",
-	"23.881 ApiVersions 3>1": "the layer of the wire answers it",
+	"12.521 ApiVersions 2>1": "the wire layer serves it",
+	"23.881 ApiVersions 3>1": "the wire layer serves it",
 	"95.072 Vote 3>2":        "the leader has resigned, so this core grants the pre-vote",
 }
 
@@ -345,7 +345,7 @@ func TestWireReplays(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(traces)) {
 		tr := traces[name]
-		requests, answers := 0, 0
+		requests, responses := 0, 0
 		for _, f := range tr.frames {
 			switch _, known := notMade[f.name]; {
 			case !tr.shown[f.name]:
@@ -353,12 +353,12 @@ func TestWireReplays(t *testing.T) {
 			case f.from != "tool" && !tr.made[f.name] && !known:
 				t.Errorf("%s: %s is made in no replay", name, f.name)
 			case tr.made[f.name] && f.response:
-				answers++
+				responses++
 			case tr.made[f.name]:
 				requests++
 			}
 		}
-		t.Logf("%s: %d frames, of which the core has made %d requests and %d answers",
-			name, len(tr.frames), requests, answers)
+		t.Logf("%s: %d frames, of which the core has made %d requests and %d responses",
+			name, len(tr.frames), requests, responses)
 	}
 }

@@ -26,19 +26,19 @@ func (p *replayer) take(api kmsg.Key, to string) *sentRequest {
 	return nil
 }
 
-// waiting returns the last unanswered request to a node, and marks it as shown.
+// waiting returns the last open request to a node, and marks it as shown.
 func (p *replayer) waiting(api kmsg.Key, to string) *sentRequest {
 	for _, s := range slices.Backward(p.sent) {
-		if !s.answered && s.api == api && (to == "" || s.to == to) {
-			s.shown, s.answered = true, true
+		if !s.responded && s.api == api && (to == "" || s.to == to) {
+			s.shown, s.responded = true, true
 			return s
 		}
 	}
-	p.fail("no %s to %s waits for an answer", kmsg.NameForKey(int16(api)), to)
+	p.fail("no %s to %s waits for a response", kmsg.NameForKey(int16(api)), to)
 	return nil
 }
 
-func (p *replayer) answer(s *sentRequest, r raft.Response) {
+func (p *replayer) respond(s *sentRequest, r raft.Response) {
 	p.do(raft.Answered{ID: s.send.ID, Response: r})
 }
 
@@ -64,10 +64,10 @@ func (p *replayer) frame(f *traceFrame, words []string) {
 		return
 	}
 	if f.from == node {
-		p.checkAnswer(f)
+		p.checkResponse(f)
 	}
 	if f.to == node {
-		p.receiveAnswer(f, f.from, words)
+		p.receiveResponse(f, f.from, words)
 	}
 }
 
@@ -97,8 +97,8 @@ func (p *replayer) checkSent(f *traceFrame) {
 	p.trace.made[f.name] = true
 }
 
-// checkAnswer compares a response that the core has given with the recording.
-func (p *replayer) checkAnswer(f *traceFrame) {
+// checkResponse compares a response that the core has given with the recording.
+func (p *replayer) checkResponse(f *traceFrame) {
 	var s *servedRequest
 	for _, o := range p.served {
 		if o.request != nil && !o.shown && o.from == f.to &&
@@ -110,7 +110,7 @@ func (p *replayer) checkAnswer(f *traceFrame) {
 		p.fail("there was no such request")
 	}
 	if s.response == nil {
-		p.fail("the core has not answered")
+		p.fail("the core has not responded")
 	}
 	s.shown = true
 	want, correlationID := f.decodedResponse(p.t)
@@ -145,9 +145,9 @@ func (p *replayer) read(r raft.LogRange) (data []byte) {
 	return data
 }
 
-// receiveAnswer passes in the response in a frame, from a node.
-func (p *replayer) receiveAnswer(f *traceFrame, from string, words []string) {
-	s := p.answeredBy(f, from)
+// receiveResponse passes in the response in a frame, from a node.
+func (p *replayer) receiveResponse(f *traceFrame, from string, words []string) {
+	s := p.requestOf(f, from)
 	w, _ := f.decodedResponse(p.t)
 	r, payload, err := raftrpc.DecodeResponse(w)
 	if err != nil {
@@ -162,17 +162,17 @@ func (p *replayer) receiveAnswer(f *traceFrame, from string, words []string) {
 	case *raft.FetchSnapshotResponse:
 		r.Bytes = payload
 	}
-	p.answer(s, r)
+	p.respond(s, r)
 }
 
-// answeredBy returns the request that a frame answers: the last one. Only a pre-vote can be won before its last
-// response arrives, and by then the Vote to the same node is in flight. So Vote frames answer only requests that frames
-// have shown.
-func (p *replayer) answeredBy(f *traceFrame, from string) *sentRequest {
+// requestOf returns the request that a frame responds to: the last one. Only a pre-vote can be won before its last
+// response arrives, and by then the Vote to the same node is in flight. So Vote frames respond only to requests that
+// frames have shown.
+func (p *replayer) requestOf(f *traceFrame, from string) *sentRequest {
 	if f.api == kmsg.Vote {
 		for _, s := range p.sent {
-			if s.shown && !s.answered && s.api == f.api && s.to == from {
-				s.answered = true
+			if s.shown && !s.responded && s.api == f.api && s.to == from {
+				s.responded = true
 				return s
 			}
 		}
@@ -228,23 +228,23 @@ var replaySteps = map[string]func(*replayer, []string){
 			p.now += 500
 			p.do(raft.Tick{})
 			s := p.waiting(kmsg.Fetch, "")
-			p.answer(s, p.news(s))
+			p.respond(s, p.news(s))
 		}
 	},
 	"pick":   func(p *replayer, args []string) { p.pick = int64(p.int(args[0])) },
-	"hidden": func(p *replayer, args []string) { p.take(keyOf(args[0]), args[1]).answered = true },
+	"hidden": func(p *replayer, args []string) { p.take(keyOf(args[0]), args[1]).responded = true },
 	"like": func(p *replayer, args []string) {
 		f := p.trace.byName[strings.Join(args[:3], " ")]
 		if f == nil {
 			p.fail("no such frame")
 		}
-		p.receiveAnswer(f, args[4], nil)
+		p.receiveResponse(f, args[4], nil)
 	},
 	"granted": func(p *replayer, args []string) {
 		s := p.waiting(kmsg.Vote, args[0])
 		r := &raft.VoteResponse{LeaderView: raft.LeaderView{LeaderID: raft.None, Epoch: p.core.Status().Epoch},
 			VoteGranted: true}
-		p.answer(s, r)
+		p.respond(s, r)
 	},
 	"fetched": func(p *replayer, args []string) {
 		s := p.waiting(kmsg.Fetch, "")
@@ -255,12 +255,12 @@ var replaySteps = map[string]func(*replayer, []string){
 			}
 		}
 		r.Batches = p.batches(args, p.core.Status().LogEnd, r.Epoch, r.LeaderID)
-		p.answer(s, r)
+		p.respond(s, r)
 	},
 	"fenced": func(p *replayer, args []string) {
 		s := p.waiting(kmsg.Fetch, args[0])
 		leader := p.nodes[args[1]]
-		p.answer(s, &raft.FetchResponse{
+		p.respond(s, &raft.FetchResponse{
 			Partition: raft.FencedLeaderEpoch,
 			LeaderView: raft.LeaderView{LeaderID: leader.Key.NodeID,
 				Epoch: raft.Epoch(p.int(args[2])), Endpoint: leader.Endpoints[0]},
@@ -271,12 +271,12 @@ var replaySteps = map[string]func(*replayer, []string){
 		s := p.waiting(kmsg.Fetch, "")
 		r := p.news(s)
 		r.SnapshotID = &raft.SnapshotID{EndOffset: raft.Offset(p.int(args[0])), Epoch: raft.Epoch(p.int(args[1]))}
-		p.answer(s, r)
+		p.respond(s, r)
 	},
 	"failed": func(p *replayer, args []string) {
 		for _, s := range slices.Backward(p.sent) {
-			if !s.answered && s.to == args[0] {
-				s.shown, s.answered = true, true
+			if !s.responded && s.to == args[0] {
+				s.shown, s.responded = true, true
 				p.do(raft.SendFailed{ID: s.send.ID, Reason: raft.Disconnected})
 				return
 			}
@@ -298,7 +298,7 @@ var replaySteps = map[string]func(*replayer, []string){
 		s := p.served[len(p.served)-1]
 		if r, ok := s.response.(*raft.FetchResponse); ok {
 			if r.Partition != raft.NoError {
-				p.fail("answered with %+v", r)
+				p.fail("responded with %+v", r)
 			}
 		}
 	},
@@ -312,11 +312,11 @@ var replaySteps = map[string]func(*replayer, []string){
 			LastOffset:   raft.Offset(p.int(args[3])),
 		})
 		if r, ok := s.response.(*raft.VoteResponse); !ok || !r.VoteGranted {
-			p.fail("answered with %+v", s.response)
+			p.fail("responded with %+v", s.response)
 		}
 	},
 	"probed": func(p *replayer, args []string) {
-		p.answer(p.waiting(kmsg.ApiVersions, args[0]), &raft.ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1})
+		p.respond(p.waiting(kmsg.ApiVersions, args[0]), &raft.ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1})
 	},
 	"append": func(p *replayer, args []string) {
 		s := p.core.Status()
@@ -328,13 +328,13 @@ var replaySteps = map[string]func(*replayer, []string){
 			BaseOffset: s.LogEnd, LastOffset: raft.Offset(p.int(args[0])) - 1, Epoch: s.Epoch, Bytes: make([]byte, size),
 		}})
 		if a, ok := r.response.(*raft.AppendResponse); !ok || a.Code != raft.NoError {
-			p.fail("answered with %+v", r.response)
+			p.fail("responded with %+v", r.response)
 		}
 	},
 	"upgrade": func(p *replayer, _ []string) {
 		s := p.receive("", nil, &raft.UpgradeRequest{Epoch: p.core.Status().Epoch, Version: 1})
 		if r, ok := s.response.(*raft.UpgradeResponse); !ok || r.Code != raft.NoError {
-			p.fail("answered with %+v", s.response)
+			p.fail("responded with %+v", s.response)
 		}
 	},
 	"snapshot": func(p *replayer, args []string) {

@@ -85,7 +85,7 @@ func readTrace(t *testing.T, name string) *trace {
 	return tr
 }
 
-// request returns the decoded request. For a response, that is a request that it could answer.
+// request returns the decoded request. For a response, that is a request that it could respond to.
 func (f *traceFrame) request(t *testing.T) (q kmsg.Request, clientID string, correlationID int32) {
 	t.Helper()
 	if f.response {
