@@ -39,7 +39,7 @@ type FS interface {
 	// read-only mount, and writes nothing.
 	Access(name string) error
 	// FreeBytes returns the space that is left for unprivileged users on the file system of name. It is math.MaxInt64 if
-	// the file system does not say.
+	// the file system does not report it.
 	FreeBytes(name string) int64
 	// Lock locks the file name, as a running node does, until release is called. It does not create the file: if there is
 	// none, no node is running, and there is nothing to lock. Lock fails with ErrLocked if another process has the lock.

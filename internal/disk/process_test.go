@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 	case "access":
 		// Root ignores modes, so switch the effective user, which is the one that Access checks.
 		if os.Geteuid() == 0 {
-			if err := syscall.Setreuid(-1, nobody); err != nil {
+			if err := syscall.Setreuid(-1, unprivilegedUID); err != nil {
 				fmt.Println(err)
 				return
 			}
@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-const nobody = 65534
+const unprivilegedUID = 65534
 
 // start starts another process. It returns the line that the process prints and a function that ends it.
 func start(t *testing.T, task string) (line string, pid int, end func()) {
@@ -153,7 +153,7 @@ func TestAccess(t *testing.T) {
 func TestAccessByMode(t *testing.T) {
 	uid := os.Geteuid()
 	if uid == 0 {
-		uid = nobody
+		uid = unprivilegedUID
 	}
 	// Not t.TempDir: other users cannot search its parent.
 	parent, err := os.MkdirTemp("", "access")

@@ -27,7 +27,7 @@ func (l *Log) Append(e raft.AppendLog, timestamp int64) error {
 		if err != nil {
 			return err
 		}
-		l.recent = append(l.recent, recent{b.BaseOffset, b.LastOffset, bytes})
+		l.recent = append(l.recent, recentBatch{b.BaseOffset, b.LastOffset, bytes})
 	}
 	l.appended = raft.Synced{EndOffset: e.EndOffset, Generation: e.Generation}
 	return nil
@@ -71,9 +71,9 @@ func (l *Log) flush() error {
 }
 
 // writeGroup writes and syncs the first batches of list. It returns their number.
-func (l *Log) writeGroup(list []recent) (int, error) {
+func (l *Log) writeGroup(list []recentBatch) (int, error) {
 	s := l.active()
-	if l.full(s, s.size, &list[0]) {
+	if l.needsRoll(s, s.size, &list[0]) {
 		var err error
 		if s, err = l.roll(list[0].base); err != nil {
 			return 0, err
@@ -87,7 +87,7 @@ func (l *Log) writeGroup(list []recent) (int, error) {
 	n, size := 1, len(list[0].bytes)
 	for ; n < len(list); n++ {
 		b := &list[n]
-		if size+len(b.bytes) > maxGroupBytes || l.full(s, s.size+int64(size), b) {
+		if size+len(b.bytes) > maxGroupBytes || l.needsRoll(s, s.size+int64(size), b) {
 			break
 		}
 		size += len(b.bytes)
@@ -113,15 +113,15 @@ func (l *Log) writeGroup(list []recent) (int, error) {
 		s.add(group[i].base, group[i].last, len(group[i].bytes))
 	}
 	l.unsynced += n
-	l.forget()
+	l.trimRecent()
 	return n, nil
 }
 
-// forget removes synced batches from memory, except for the last ones. The caller holds mu.
-func (l *Log) forget() {
+// trimRecent removes synced batches from memory, except for the last ones. The caller holds mu.
+func (l *Log) trimRecent() {
 	n, size := l.unsynced, 0
 	for ; n > 0; n-- {
-		if size += len(l.recent[n-1].bytes); size > l.keep {
+		if size += len(l.recent[n-1].bytes); size > l.maxCachedBytes {
 			break
 		}
 	}
@@ -130,8 +130,8 @@ func (l *Log) forget() {
 	l.unsynced -= n
 }
 
-// full reports whether b must go into a new segment when s has size bytes.
-func (l *Log) full(s *segment, size int64, b *recent) bool {
+// needsRoll reports whether b must go into a new segment when s has size bytes.
+func (l *Log) needsRoll(s *segment, size int64, b *recentBatch) bool {
 	return size > 0 && (size+int64(len(b.bytes)) > l.config.SegmentBytes ||
 		record.PeekBatch(b.bytes).Timestamp-s.firstTime > l.config.SegmentMillis ||
 		b.last-s.base > math.MaxInt32)
@@ -158,14 +158,14 @@ func (l *Log) roll(base raft.Offset) (*segment, error) {
 // *RangeError, *CorruptError, those of the disk.
 func (l *Log) Read(r raft.LogRange) ([]byte, error) {
 	for {
-		data, s, drops, err := l.find(r)
+		data, s, removals, err := l.find(r)
 		if s == nil {
 			return data, err
 		}
 		// Read without holding mu, because an Append must not wait for the disk. If batches were removed meanwhile, the data
 		// may be a mixture, so read again.
 		data, err = s.read(r)
-		if l.dropped() == drops {
+		if l.removalCount() == removals {
 			return data, err
 		}
 	}
@@ -173,7 +173,7 @@ func (l *Log) Read(r raft.LogRange) ([]byte, error) {
 
 // find returns the data for Read if it is in memory. Otherwise it returns a copy of the segment that has the data, and
 // the current count of removals.
-func (l *Log) find(r raft.LogRange) (data []byte, s *segment, drops uint64, err error) {
+func (l *Log) find(r raft.LogRange) (data []byte, s *segment, removals uint64, err error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.err != nil {
@@ -194,19 +194,19 @@ func (l *Log) find(r raft.LogRange) (data []byte, s *segment, drops uint64, err 
 		i--
 	}
 	view := *l.segments[i]
-	return nil, &view, l.drops, nil
+	return nil, &view, l.removals, nil
 }
 
-func (l *Log) dropped() uint64 {
+func (l *Log) removalCount() uint64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.drops
+	return l.removals
 }
 
 // readRecent reads batches that are in memory.
 func (l *Log) readRecent(r raft.LogRange) []byte {
 	i, _ := slices.BinarySearchFunc(l.recent, r.From,
-		func(b recent, o raft.Offset) int { return cmp.Compare(b.last, o) })
+		func(b recentBatch, o raft.Offset) int { return cmp.Compare(b.last, o) })
 	list := l.recent[i:]
 	n, size := 1, len(list[0].bytes)
 	for ; n < len(list); n++ {

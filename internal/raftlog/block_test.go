@@ -139,7 +139,7 @@ func openSlow(t *testing.T) (*Log, *slowDisk, []raft.Batch) {
 	d := &slowDisk{FS: disk.OS}
 	l, _, err := Open(d, filepath.Join(t.TempDir(), testDir), small)
 	must(t, err)
-	l.keep = 0
+	l.maxCachedBytes = 0
 	var all []raft.Batch
 	for i := range raft.Offset(10) {
 		all = append(all, batch(i, 1, 1, 250))
@@ -336,7 +336,7 @@ func TestConcurrentDrops(t *testing.T) {
 	config := Config{SegmentBytes: 30000, SegmentMillis: 1000} // several index entries in each segment
 	l, _, err := Open(disk.OS, filepath.Join(t.TempDir(), testDir), config)
 	must(t, err)
-	l.keep = 3000
+	l.maxCachedBytes = 3000
 	stop := make(chan struct{})
 	var readers sync.WaitGroup
 	for range 2 {

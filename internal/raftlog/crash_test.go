@@ -265,7 +265,7 @@ func (l *life) recover(d *crashdisk.Disk, faults func(*crashdisk.Disk)) (crashed
 	if err != nil {
 		l.t.Fatalf("recovery: %v", err)
 	}
-	log.keep = []int{0, 500, maxRecentBytes}[l.random.IntN(3)]
+	log.maxCachedBytes = []int{0, 500, maxRecentBytes}[l.random.IntN(3)]
 	l.check(log, found)
 	// Everything recovered must already be durable.
 	_, again, err := Open(d.Restart(crashdisk.Lost), testDir, l.config)

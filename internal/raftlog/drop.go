@@ -20,7 +20,8 @@ func (l *Log) truncate(end raft.Offset) error {
 	if have := l.end(); end < l.start || end > have {
 		panic(fmt.Sprintf("raftlog: truncate to offset %d: the log starts at %d and ends at %d", end, l.start, have))
 	}
-	i, _ := slices.BinarySearchFunc(l.recent, end, func(b recent, o raft.Offset) int { return cmp.Compare(b.base, o) })
+	i, _ := slices.BinarySearchFunc(l.recent, end,
+		func(b recentBatch, o raft.Offset) int { return cmp.Compare(b.base, o) })
 	l.recent = slices.Delete(l.recent, i, len(l.recent))
 	l.unsynced = min(l.unsynced, i)
 	l.appended = raft.Synced{}
@@ -45,7 +46,7 @@ func (l *Log) truncate(end raft.Offset) error {
 	gone := l.segments[keep:]
 	l.segments = slices.Clip(l.segments[:keep])
 	last.shorten(position, end)
-	l.drops++
+	l.removals++
 	l.mu.Unlock()
 	if len(gone) > 0 {
 		// Remove the last segment first, so that a crash never leaves a gap in the log.
@@ -59,7 +60,7 @@ func (l *Log) truncate(end raft.Offset) error {
 	if !cut {
 		return nil
 	}
-	return last.cut()
+	return last.truncateFile()
 }
 
 // Reset carries out a ResetLog: the log becomes empty, and starts at the snapshot's end offset. The snapshot must
@@ -82,7 +83,7 @@ func (l *Log) reset(id raft.SnapshotID) error {
 	l.segments, l.start = []*segment{s}, id.EndOffset
 	l.recent, l.unsynced = nil, 0
 	l.appended, l.synced = raft.Synced{}, raft.Synced{}
-	l.drops++
+	l.removals++
 	l.mu.Unlock()
 	if len(gone) > 0 {
 		// Remove the last segment first: a crash then leaves the front of the log, which ends before the snapshot or agrees
@@ -116,7 +117,7 @@ func (l *Log) deletePrefix(start raft.Offset) error {
 		panic(fmt.Sprintf("raftlog: delete up to offset %d from a log that ends at %d", start, end))
 	}
 	l.start = max(l.start, start)
-	l.drops++
+	l.removals++
 	l.mu.Unlock()
 	// The first failure ends the work. A gap between segments would stop the next start, and so would the overlap that a
 	// purge leaves, once its snapshot is gone.
@@ -138,8 +139,8 @@ func (l *Log) deletePrefix(start raft.Offset) error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// DeleteSnapshot carries out a DeleteSnapshot. It is no barrier: a snapshot that is back after a crash does no harm.
-// One that cannot be removed goes with the log that it covers.
+// DeleteSnapshot carries out a DeleteSnapshot. It is not a barrier: a snapshot that is back after a crash does no harm.
+// A snapshot that cannot be removed is deleted later, with the log that it covers.
 func (l *Log) DeleteSnapshot(id raft.SnapshotID) error {
 	return l.attempt(func() error { return l.removeSnapshot(id) })
 }

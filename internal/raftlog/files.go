@@ -127,7 +127,7 @@ func DecodeEpochStarts(data []byte) ([]raft.EpochStart, error) {
 		return nil, nil
 	}
 	text, offset := string(data), 0
-	wrong := func(format string, args ...any) error {
+	corrupt := func(format string, args ...any) error {
 		return &CorruptError{Offset: int64(offset), Reason: fmt.Sprintf(format, args...)}
 	}
 	// next returns the next line and sets offset to its position.
@@ -142,12 +142,12 @@ func DecodeEpochStarts(data []byte) ([]raft.EpochStart, error) {
 		return line, true
 	}
 	if line, ok := next(); !ok || line != "0" {
-		return nil, wrong("the first line must be the version, 0, not %.20q", line)
+		return nil, corrupt("the first line must be the version, 0, not %.20q", line)
 	}
 	line, _ := next()
 	count, err := strconv.Atoi(line)
 	if err != nil || count < 0 {
-		return nil, wrong("the second line must be the number of entries, not %.20q", line)
+		return nil, corrupt("the second line must be the number of entries, not %.20q", line)
 	}
 	var entries []raft.EpochStart
 	for line, ok := next(); ok; line, ok = next() {
@@ -155,17 +155,17 @@ func DecodeEpochStarts(data []byte) ([]raft.EpochStart, error) {
 		epoch, err1 := strconv.ParseInt(left, 10, 32)
 		start, err2 := strconv.ParseInt(right, 10, 64)
 		if err1 != nil || err2 != nil || epoch < 0 || start < 0 || start == math.MaxInt64 {
-			return nil, wrong("the line must be an epoch and its first offset, not %.50q", line)
+			return nil, corrupt("the line must be an epoch and its first offset, not %.50q", line)
 		}
 		e := raft.EpochStart{Epoch: raft.Epoch(epoch), Start: raft.Offset(start)}
 		if n := len(entries); n > 0 && (e.Epoch <= entries[n-1].Epoch || e.Start < entries[n-1].Start) {
-			return nil, wrong("epoch %d at offset %d cannot follow epoch %d at offset %d",
+			return nil, corrupt("epoch %d at offset %d cannot follow epoch %d at offset %d",
 				e.Epoch, e.Start, entries[n-1].Epoch, entries[n-1].Start)
 		}
 		entries = append(entries, e)
 	}
 	if len(entries) != count {
-		return nil, wrong("the file has %d entries, but its second line says %d", len(entries), count)
+		return nil, corrupt("the file has %d entries, but its second line says %d", len(entries), count)
 	}
 	return entries, nil
 }

@@ -181,8 +181,8 @@ func TestEpochStartsErrors(t *testing.T) {
 	}
 }
 
-// TestDamagedFiles: the error names the damaged file and the position.
-func TestDamagedFiles(t *testing.T) {
+// TestCorruptFiles: the error names the corrupt file and the position.
+func TestCorruptFiles(t *testing.T) {
 	tests := []struct {
 		name, text string
 		offset     int64

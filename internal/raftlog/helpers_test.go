@@ -92,7 +92,7 @@ func open(t tester, fsys disk.FS) (*Log, raft.Recovered) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.keep = 0 // so that Read reads from the disk
+	l.maxCachedBytes = 0 // so that Read reads from the disk
 	return l, found
 }
 

@@ -129,8 +129,8 @@ func TestReadLimits(t *testing.T) {
 	}
 }
 
-// TestReadDamage reads a file that was damaged after recovery.
-func TestReadDamage(t *testing.T) {
+// TestReadCorruption reads a file that was corrupted after recovery.
+func TestReadCorruption(t *testing.T) {
 	tests := []struct {
 		why   string
 		harm  string // replaces the second batch
@@ -147,7 +147,7 @@ func TestReadDamage(t *testing.T) {
 		d := crashdisk.New()
 		l, _, err := Open(d, testDir, oneSegment)
 		must(t, err)
-		l.keep = 0
+		l.maxCachedBytes = 0
 		appendSync(t, l, batch(0, 1, 1, 1000), batch(1, 1, 1, 7000))
 		f, err := d.OpenAppend(firstSegment)
 		must(t, err, f.Truncate(1070))
@@ -389,7 +389,7 @@ func TestGroups(t *testing.T) {
 func TestConcurrentSync(t *testing.T) {
 	l, _, err := Open(disk.OS, filepath.Join(t.TempDir(), testDir), Config{SegmentBytes: 10000, SegmentMillis: 1 << 40})
 	must(t, err)
-	l.keep = 3000
+	l.maxCachedBytes = 3000
 	const count = 2000
 	appended := make(chan struct{}, 1)
 	done := make(chan error)
@@ -430,7 +430,7 @@ func TestConcurrentSync(t *testing.T) {
 	}
 }
 
-// A recovered log says whether it has a metadata.version, on which the founding of a cluster depends.
+// A recovered log says whether it has a metadata.version, on which the bootstrap of a cluster depends.
 func TestRecoveredBeginning(t *testing.T) {
 	d := crashdisk.New()
 	l, _ := open(t, d)

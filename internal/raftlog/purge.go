@@ -13,7 +13,7 @@ import (
 // DeletePrefix is not enough: it keeps the segment that holds the log start, and Kafka reads from that segment's base.
 
 // purgeMarkerName is an empty file that says that a purge is due. Once the snapshot is written, a restarted node
-// replays nothing that could tell it so.
+// replays nothing that shows the downgrade.
 const purgeMarkerName = "downgrade-in-progress"
 
 // PurgeDue reports whether the marker is on the disk.

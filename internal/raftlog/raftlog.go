@@ -1,6 +1,6 @@
 // Package raftlog stores the metadata log on disk. It carries out what internal/raft asks to persist, and reports after
-// a start what the disk has. The files are those of Apache Kafka's metadata log (KIP-500, KIP-595, KIP-630, KIP-853),
-// in the directory __cluster_metadata-0:
+// a start what the disk has. The files are those of Kafka's metadata log (KIP-500, KIP-595, KIP-630, KIP-853), in the
+// directory __cluster_metadata-0:
 //
 //	00000000000000000000.log                     segment: record batches, named by the offset of the first
 //	00000000000000000175-0000000002.checkpoint   snapshot: end offset, epoch
@@ -30,9 +30,9 @@
 //
 // # Recovery
 //
-// Open reads every batch. The log ends at the first damaged batch, and is cut there, if all of the damage can belong to
-// the last group (see tail.go). Any other damage is a *CorruptError. What remains is fsynced, because the previous
-// process may have been killed before its own fsync. Then:
+// Open reads every batch. The log ends at the first corrupt batch, and is truncated there, if all of the corruption can
+// belong to the last group (see tail.go). Any other corruption is a *CorruptError. What remains is fsynced, because the
+// previous process may have been killed before its own fsync. Then:
 //
 //   - A log that ends before its newest snapshot is restarted at the snapshot. Either a crash came between the download
 //     of the snapshot and the Reset that follows, or it lost unsynced batches that the snapshot covers. If
@@ -77,7 +77,7 @@ const maxGroupBytes = 1 << 20
 // committed, or a follower that fetches, need not read the end of the log from the disk.
 const maxRecentBytes = 128 << 10
 
-// CorruptError reports a damaged file.
+// CorruptError reports a corrupt file.
 type CorruptError = snapshot.CorruptError
 
 // RangeError reports that the log does not have offset From. LogEnd is exclusive.
@@ -98,32 +98,48 @@ type Log struct {
 	// Repaired describes what Open changed, one line for each change.
 	Repaired []string
 
-	parts    atomic.Uint64 // number of temporary snapshot files created
-	purgeDue atomic.Bool
+	parts    atomic.Uint64 // the number of temporary snapshot files created; makes their names unique
+	purgeDue atomic.Bool   // mirrors the purge marker on disk; changes only under writing
 
 	downloading sync.Mutex // guards download; taken before writing
-	download    *download
+	download    *download  // the snapshot that is being fetched, or nil
 
 	writing sync.Mutex // held while files other than temporary snapshots change; taken before mu
-	buf     []byte     // for writing a group of several batches
+	buf     []byte     // scratch space for a group of several batches; guarded by writing
 
-	mu        sync.RWMutex // guards the fields below; never held during disk operations
-	err       error        // the error that made the log unusable
-	start     raft.Offset
-	segments  []*segment        // at least one; the last is the active one
-	recent    []recent          // the end of the log: synced batches, then those that are not synced yet
-	unsynced  int               // the index of the first one in recent that is not synced
-	keep      int               // the bytes of synced batches that stay in recent
-	appended  raft.Synced       // the last AppendLog
-	synced    raft.Synced       // the last durable AppendLog
-	snapshots []raft.SnapshotID // ascending
-	leftovers []string          // files of failed snapshots that could not be removed
-	drops     uint64            // how often batches were removed
+	// mu guards the fields below, and is never held during disk operations. Changing start, segments or snapshots takes
+	// writing too, so either lock is enough to read those.
+	mu sync.RWMutex
+	// err is the first error that made the log unusable, or fs.ErrClosed after Close. It is never cleared.
+	err error
+	// start is the log start offset. It never decreases while the log is open. It may lie inside the first segment, and is
+	// not persisted: Open starts the log at that segment's base.
+	start raft.Offset
+	// segments are ascending and contiguous, and hold only synced batches. There is at least one until Close, and the last
+	// is the active one. During a purge, the split one overlaps its copy.
+	segments []*segment
+	// recent is the tail of the log in memory, without gaps: synced batches, and then all batches that are not synced.
+	recent []recentBatch
+	// unsynced splits recent: the batches before this index are in segments too, and the others are only in memory.
+	unsynced int
+	// maxCachedBytes limits the synced part of recent. It is maxRecentBytes, except in tests.
+	maxCachedBytes int
+	// appended identifies the last AppendLog. Truncate and Reset clear it.
+	appended raft.Synced
+	// synced is the value of appended at the start of the last completed flush.
+	synced raft.Synced
+	// snapshots lists the complete snapshot files in ascending order. One that ends below start stays listed until its
+	// removal succeeds.
+	snapshots []raft.SnapshotID
+	// leftovers are temporary snapshot files that could not be removed. The next snapshot tries again.
+	leftovers []string
+	// removals counts the operations that removed batches. Read compares it before and after it reads a file without mu.
+	removals uint64
 }
 
-// recent is a batch that is in memory.
-type recent struct {
-	base, last raft.Offset
+// recentBatch is a batch that is in memory.
+type recentBatch struct {
+	base, last raft.Offset // the offsets of its first and last record
 	bytes      []byte
 }
 
@@ -197,7 +213,7 @@ func (l *Log) change(do func() error) error {
 	return l.attempt(func() error { return l.fail(do()) })
 }
 
-// attempt is change for work that the log can do without: if do fails, the log stays usable.
+// attempt is like change, for optional work: if do fails, the log stays usable.
 func (l *Log) attempt(do func() error) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -267,7 +283,7 @@ func (l *Log) closeFiles() error {
 		}
 	}
 	l.segments = nil
-	l.drops++
+	l.removals++
 	if l.err == nil {
 		l.err = &fs.PathError{Op: "use", Path: l.dir, Err: fs.ErrClosed}
 	}

@@ -15,7 +15,7 @@ import (
 func TestRecent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l, _ := open(t, crashdisk.New())
-		l.keep = rapid.IntRange(0, 3000).Draw(t, "limit")
+		l.maxCachedBytes = rapid.IntRange(0, 3000).Draw(t, "limit")
 		end := raft.Offset(0)
 		group := 0 // bytes of the last append
 		for range rapid.IntRange(1, 20).Draw(t, "groups") {
@@ -33,8 +33,8 @@ func TestRecent(t *testing.T) {
 		for _, b := range l.recent {
 			size += len(b.bytes)
 		}
-		if size > l.keep || group <= l.keep && size < group {
-			t.Fatalf("%d bytes in memory, the limit is %d, the last append had %d", size, l.keep, group)
+		if size > l.maxCachedBytes || group <= l.maxCachedBytes && size < group {
+			t.Fatalf("%d bytes in memory, the limit is %d, the last append had %d", size, l.maxCachedBytes, group)
 		}
 		for range 20 {
 			from := raft.Offset(rapid.IntRange(0, int(end)-1).Draw(t, "from"))

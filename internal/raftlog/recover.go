@@ -18,7 +18,7 @@ import (
 
 // Open opens the log in dir and recovers it. It creates dir if needed. Errors: *CorruptError, those of the disk.
 func Open(fsys disk.FS, dir string, c Config) (*Log, raft.Recovered, error) {
-	l := &Log{fs: fsys, dir: dir, config: c, keep: maxRecentBytes}
+	l := &Log{fs: fsys, dir: dir, config: c, maxCachedBytes: maxRecentBytes}
 	found, err := l.recover()
 	if err != nil {
 		l.closeFiles()
@@ -30,10 +30,10 @@ func Open(fsys disk.FS, dir string, c Config) (*Log, raft.Recovered, error) {
 // recovery is what the steps of a recovery have found so far.
 type recovery struct {
 	raft.Recovered
-	segments   []raft.Offset     // base offsets, ascending
-	epochsFile []raft.EpochStart // in leader-epoch-checkpoint
+	segments   []raft.Offset     // the base offsets of the segment files, ascending
+	epochsFile []raft.EpochStart // as read from leader-epoch-checkpoint; EpochStarts follows the batches
 	lastEpoch  raft.Epoch        // of the last batch; 0 if there is none
-	torn       *tail             // at the end of the last segment
+	torn       *tail             // the torn tail of the last segment; nil if there is none
 }
 
 func (l *Log) recover() (raft.Recovered, error) {
@@ -122,12 +122,12 @@ func (l *Log) decodeFile(name string, decode func([]byte) error) error {
 }
 
 // recoverSnapshots reads the headers of all snapshots. It also checks the newest snapshot and the zero checkpoint,
-// because a start uses them. It decodes no records: who loads them does that.
+// because a start uses them. It decodes no records: the metadata loader does that.
 func (l *Log) recoverSnapshots(r *recovery) error {
 	for i, id := range l.snapshots {
 		check := func(*snapshot.Reader) error { return nil }
 		if i == len(l.snapshots)-1 || id.EndOffset == 0 {
-			check = intact
+			check = checkIntact
 		}
 		s, err := l.checkSnapshot(l.SnapshotPath(id), id, check)
 		if err != nil {
@@ -181,7 +181,7 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 		if err != nil {
 			return l.scanEnd(r, s, last, in.ZeroBytes(), err)
 		}
-		wrong := func(format string, args ...any) error {
+		corrupt := func(format string, args ...any) error {
 			return &CorruptError{File: s.name, Offset: b.Position, Reason: fmt.Sprintf(format, args...)}
 		}
 		if raft.Offset(b.BaseOffset) != s.end {
@@ -193,7 +193,7 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 		}
 		epoch := raft.Epoch(b.LeaderEpoch)
 		if epoch < r.lastEpoch {
-			return wrong("a batch of epoch %d follows one of epoch %d", epoch, r.lastEpoch)
+			return corrupt("a batch of epoch %d follows one of epoch %d", epoch, r.lastEpoch)
 		}
 		if n := len(r.EpochStarts); n == 0 || r.EpochStarts[n-1].Epoch != epoch {
 			r.EpochStarts = append(r.EpochStarts, raft.EpochStart{Epoch: epoch, Start: s.end})
@@ -206,7 +206,7 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 			}
 			control, err := raft.DecodeBatch(data)
 			if err != nil {
-				return wrong("%s", err)
+				return corrupt("%s", err)
 			}
 			control.Bytes = nil
 			r.Control = append(r.Control, control)
@@ -225,22 +225,23 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 	}
 }
 
-// scanEnd ends a scan. After the last whole batch there are either zeroes zero bytes or the damage that err describes.
+// scanEnd ends a scan. After the last whole batch there are either zeroes zero bytes or the corruption that err
+// describes.
 func (l *Log) scanEnd(r *recovery, s *segment, last bool, zeroes int64, err error) error {
-	damage, ok := errors.AsType[*record.CorruptError](err)
+	corruption, ok := errors.AsType[*record.CorruptError](err)
 	switch {
 	case err == io.EOF && zeroes == 0:
 		return nil
 	case err == io.EOF:
-		damage = &record.CorruptError{Offset: s.size, Reason: fmt.Sprintf("%d zero bytes", zeroes)}
+		corruption = &record.CorruptError{Offset: s.size, Reason: fmt.Sprintf("%d zero bytes", zeroes)}
 	case !ok:
 		return err
 	}
 	if !last {
-		return &CorruptError{File: s.name, Offset: damage.Offset,
-			Reason: damage.Reason + ", and this is not the last segment"}
+		return &CorruptError{File: s.name, Offset: corruption.Offset,
+			Reason: corruption.Reason + ", and this is not the last segment"}
 	}
-	r.torn, err = l.classify(r, s, damage)
+	r.torn, err = l.classifyTail(r, s, corruption)
 	return err
 }
 
@@ -256,10 +257,10 @@ func (l *Log) repair(r *recovery) error {
 			"the log starts at offset %d, and no snapshot covers the offsets before it: the newest one ends at %d",
 			r.LogStart, newest.EndOffset)}
 	}
-	if why := r.lost(newest); why != "" {
+	if why := r.lostLog(newest); why != "" {
 		return &CorruptError{File: l.path(epochStartsName), Reason: why}
 	}
-	reason := r.behind(newest)
+	reason := r.restartReason(newest)
 	highest := r.lastEpoch
 	for _, e := range r.epochsFile {
 		highest = max(highest, e.Epoch)
@@ -290,7 +291,7 @@ func (l *Log) repair(r *recovery) error {
 	case r.torn != nil:
 		l.repaired("%s: truncated at byte %d: removed %d bytes of an unfinished write",
 			l.active().name, r.torn.position, r.torn.end-r.torn.position)
-		if err := l.active().cut(); err != nil {
+		if err := l.active().truncateFile(); err != nil {
 			return err
 		}
 	}
@@ -302,14 +303,13 @@ func (l *Log) repair(r *recovery) error {
 	return nil
 }
 
-// lost describes the lost part of the log that leader-epoch-checkpoint proves. It returns "" if there is none. No crash
-// leaves these states:
+// lostLog describes the lost part of the log that leader-epoch-checkpoint proves. It returns "" if there is none. No
+// crash leaves these states:
 //
-//  1. No segment, but an entry. Whoever removes all segments (Reset, and a recovery that restarts the log) empties the
-//     file first.
-//  2. A log that ends before the newest snapshot, but an entry at the snapshot's end or later. When that entry was
-//     written, the log was durable up to its offset.
-func (r *recovery) lost(newest raft.SnapshotID) string {
+// 1. No segment, but an entry. The code that removes all segments (Reset, and a recovery that restarts the log) empties
+// the file first. 2. A log that ends before the newest snapshot, but an entry at the snapshot's end or later. When that
+// entry was written, the log was durable up to its offset.
+func (r *recovery) lostLog(newest raft.SnapshotID) string {
 	if len(r.epochsFile) == 0 {
 		return ""
 	}
@@ -324,8 +324,8 @@ func (r *recovery) lost(newest raft.SnapshotID) string {
 	return ""
 }
 
-// behind returns why the log must be restarted at its newest snapshot, or "" if it need not.
-func (r *recovery) behind(newest raft.SnapshotID) string {
+// restartReason returns why the log must be restarted at its newest snapshot, or "" if it need not.
+func (r *recovery) restartReason(newest raft.SnapshotID) string {
 	switch {
 	case len(r.segments) == 0:
 		return "there was no segment"

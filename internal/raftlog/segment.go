@@ -15,15 +15,14 @@ import (
 // indexInterval is the minimum distance in bytes between the batches in a segment's index. Kafka's index has the same.
 const indexInterval = 4096
 
-// segment is a file of the log. A copy can be read while the log changes: the part of the index that the copy has stays
-// the same.
+// segment is a file of the log. A copy can be read while the log changes: index entries are never changed in place.
 type segment struct {
-	base      raft.Offset // the offset in its name
-	end       raft.Offset // end offset of its batches
-	size      int64       // of its batches, in bytes
-	firstTime int64       // timestamp of the first batch
-	file      disk.File
-	name      string
+	base      raft.Offset  // the offset in its name, and of its first batch; constant
+	end       raft.Offset  // the end offset of its synced batches; base if there are none
+	size      int64        // their size in bytes; the file is longer during a write, or with a torn tail
+	firstTime int64        // the timestamp of the first batch; meaningless while size is 0
+	file      disk.File    // open for appending; nil between a reset and the creation of the file
+	name      string       // the path of the file
 	index     []indexEntry // the first batch, then each at least indexInterval bytes after the last entry
 }
 
@@ -82,7 +81,7 @@ type batchHead struct {
 }
 
 // head reads the batch header at the beginning of data, which is at position in the file. Recovery has checked the
-// file, so an error means that the file was damaged since.
+// file, so an error means that the file was corrupted since.
 func (s *segment) head(data []byte, position int64) (batchHead, error) {
 	if len(data) >= record.HeaderBytes {
 		b := record.PeekBatch(data)
@@ -189,8 +188,8 @@ func (s *segment) shorten(position int64, end raft.Offset) {
 	s.index = slices.Clip(s.index[:n])
 }
 
-// cut truncates the file to the segment's size and makes that durable.
-func (s *segment) cut() error {
+// truncateFile truncates the file to the segment's size and makes that durable.
+func (s *segment) truncateFile() error {
 	if err := s.file.Truncate(s.size); err != nil {
 		return err
 	}

@@ -18,9 +18,9 @@ const partSuffix = snapshot.Suffix + ".part"
 type SnapshotWriter struct {
 	log  *Log
 	id   raft.SnapshotID
-	temp string
-	file disk.File // nil after the end
-	size int64
+	temp string    // the path of the temporary file
+	file disk.File // nil after Commit or Abort
+	size int64     // the bytes written so far
 
 	unsynced int64 // bytes written by Write since the last sync
 }
@@ -75,7 +75,7 @@ func (w *SnapshotWriter) write(b []byte) (int, error) {
 
 // Commit checks the snapshot, renames it to its final name and makes that durable. If it fails, it removes the
 // temporary file. An invalid snapshot is a *CorruptError. Commit decodes no records: snapshot.Writer has done that.
-func (w *SnapshotWriter) Commit() (raft.Snapshot, error) { return w.commit(intact) }
+func (w *SnapshotWriter) Commit() (raft.Snapshot, error) { return w.commit(checkIntact) }
 
 func (w *SnapshotWriter) commit(check func(*snapshot.Reader) error) (s raft.Snapshot, err error) {
 	l := w.log
@@ -133,9 +133,9 @@ func (w *SnapshotWriter) Abort() error { return errors.Join(w.close(), w.log.dis
 // download is a snapshot that is being fetched.
 type download struct {
 	id       raft.SnapshotID
-	position int64
-	writer   *SnapshotWriter // nil after a failure
-	err      error
+	position int64           // the bytes received so far, including the chunks ignored after a failure
+	writer   *SnapshotWriter // nil exactly if err is set
+	err      error           // the first failure; the temporary file has been discarded
 }
 
 // WriteSnapshotChunk carries out a WriteSnapshotChunk. If the chunk cannot be written, the file is removed, the further
@@ -166,8 +166,8 @@ func (l *Log) WriteSnapshotChunk(c raft.WriteSnapshotChunk) error {
 	return nil
 }
 
-// InstallSnapshot carries out an InstallSnapshot. After an error the caller tells the core SnapshotRejected, unless the
-// log is unusable.
+// InstallSnapshot carries out an InstallSnapshot. After an error the caller passes SnapshotRejected to the core, unless
+// the log is unusable.
 func (l *Log) InstallSnapshot(id raft.SnapshotID) (raft.Snapshot, error) {
 	l.downloading.Lock()
 	d := l.download
@@ -179,7 +179,7 @@ func (l *Log) InstallSnapshot(id raft.SnapshotID) (raft.Snapshot, error) {
 	if d.err != nil {
 		return raft.Snapshot{}, d.err
 	}
-	return d.writer.commit(readable)
+	return d.writer.commit(checkDecodable)
 }
 
 // DropSnapshotChunks carries out a DropSnapshotChunks. It also returns the error of a chunk.
@@ -226,8 +226,8 @@ func (l *Log) OpenSnapshot(id raft.SnapshotID) (disk.Reader, error) {
 	return l.fs.Open(l.SnapshotPath(id))
 }
 
-// intact checks that a snapshot is complete and undamaged.
-func intact(in *snapshot.Reader) error {
+// checkIntact checks that a snapshot is complete and that its checksums are valid.
+func checkIntact(in *snapshot.Reader) error {
 	for _, err := range in.Entries() {
 		if err != nil {
 			return err
@@ -236,8 +236,8 @@ func intact(in *snapshot.Reader) error {
 	return nil
 }
 
-// readable checks also that all records can be decoded. Whoever loads the snapshot reports an unknown record.
-func readable(in *snapshot.Reader) error {
+// checkDecodable also checks that all records can be decoded. The metadata loader reports an unknown record.
+func checkDecodable(in *snapshot.Reader) error {
 	for _, err := range in.Records() {
 		if err != nil && in.Unknown == nil {
 			return err

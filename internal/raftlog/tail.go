@@ -15,33 +15,32 @@ type tail struct{ position, end int64 }
 // sectorBytes is the unit that a disk writes completely or not at all.
 const sectorBytes = 512
 
-// classify decides what the damage after the end of s, the last segment, is. If all of it can belong to the last write
-// group, the bytes from the end of s to the end of the file are a torn tail: a group is one write at the end of a file,
-// and it is synced before the next one is written. Any other damage is a *CorruptError.
+// classifyTail examines the corrupt bytes after the end of s, the last segment. If all of them can belong to the last
+// write group, the bytes from the end of s to the end of the file are a torn tail: a group is one write at the end of a
+// file, and it is synced before the next one is written. Any other corruption is a *CorruptError.
 //
 // A crash leaves a prefix of the group, or some of its sectors with zeros between them. So:
 //
-//  1. If the first batch is intact, with a valid checksum, and still wrong, it was written that way. The exception is
-//     its offset: the checksum does not cover it, and it may be in a lost sector of its own.
-//  2. If no intact batch follows the damage, the damaged batch may be the last one written. That is a torn tail,
-//     unless it is longer than any batch can be.
-//  3. If an intact batch follows, both must belong to one group. A group of several batches has at most maxGroupBytes,
-//     its batches have the same epoch (see WriteEpochStarts), and its damage is a hole: a sector of zeros.
-func (l *Log) classify(r *recovery, s *segment, damage *record.CorruptError) (*tail, error) {
+// 1. If the first batch is intact, with a valid checksum, and still wrong, it was written that way. The exception is
+// its offset: the checksum does not cover it, and it may be in a lost sector of its own. 2. If no intact batch follows,
+// the corrupt batch may be the last one written. That is a torn tail, unless it is longer than any batch can be. 3. If
+// an intact batch follows, both must belong to one group. A group of several batches has at most maxGroupBytes, its
+// batches have the same epoch (see WriteEpochStarts), and a crash corrupts it only with a hole: a sector of zeros.
+func (l *Log) classifyTail(r *recovery, s *segment, corruption *record.CorruptError) (*tail, error) {
 	info, err := l.fs.Stat(s.name)
 	if err != nil {
 		return nil, err
 	}
 	t := &tail{position: s.size, end: info.Size()}
-	wrong := &CorruptError{File: s.name, Offset: damage.Offset, Reason: damage.Reason}
+	corrupt := &CorruptError{File: s.name, Offset: corruption.Offset, Reason: corruption.Reason}
 	size := t.end - t.position
 	if size < 0 { // check reads the log of a running node, which may truncate it meanwhile
-		wrong.Reason = fmt.Sprintf("the file had %d bytes, and has %d now", t.position, t.end)
-		return nil, wrong
+		corrupt.Reason = fmt.Sprintf("the file had %d bytes, and has %d now", t.position, t.end)
+		return nil, corrupt
 	}
 	if size > record.MaxReadBytes {
-		wrong.Reason += fmt.Sprintf("; the %d bytes after byte %d are more than one write", size, t.position)
-		return nil, wrong
+		corrupt.Reason += fmt.Sprintf("; the %d bytes after byte %d are more than one write", size, t.position)
+		return nil, corrupt
 	}
 	data := make([]byte, size)
 	if _, err := s.file.ReadAt(data, t.position); err != nil {
@@ -49,7 +48,7 @@ func (l *Log) classify(r *recovery, s *segment, damage *record.CorruptError) (*t
 	}
 	headLost := lostHead(data, t.position, s.end)
 	if record.Intact(data) && !headLost {
-		return nil, wrong
+		return nil, corrupt
 	}
 	next := nextBatch(data, s.end)
 	if next < 0 {
@@ -57,13 +56,13 @@ func (l *Log) classify(r *recovery, s *segment, damage *record.CorruptError) (*t
 	}
 	for _, e := range r.epochsFile {
 		if e.Start > s.end {
-			wrong.Reason += fmt.Sprintf("; offset %d, where epoch %d begins, was written later", e.Start, e.Epoch)
-			return nil, wrong
+			corrupt.Reason += fmt.Sprintf("; offset %d, where epoch %d begins, was written later", e.Start, e.Epoch)
+			return nil, corrupt
 		}
 	}
 	if size > maxGroupBytes || !headLost && !hasZeroSector(data, t.position, next) {
-		wrong.Reason += fmt.Sprintf("; the intact batch at byte %d was written later", t.position+int64(next))
-		return nil, wrong
+		corrupt.Reason += fmt.Sprintf("; the intact batch at byte %d was written later", t.position+int64(next))
+		return nil, corrupt
 	}
 	return t, nil
 }

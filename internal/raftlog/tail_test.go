@@ -128,7 +128,7 @@ func nextOffset(batches []raft.Batch) raft.Offset {
 	return batches[len(batches)-1].LastOffset + 1
 }
 
-func TestDamage(t *testing.T) {
+func TestCorruption(t *testing.T) {
 	a, b, c := batch(0, 1, 1, 1000), batch(1, 1, 1, 2000), batch(2, 1, 1, 1500)
 	atB, atC := len(a.Bytes), len(a.Bytes)+len(b.Bytes)
 	large := batch(1, 1, 1, maxGroupBytes+1)
@@ -225,8 +225,8 @@ func withProducer(data []byte) []byte {
 	return data
 }
 
-// TestDamagedSegments: only the last segment can have a torn tail, and each must continue the one before.
-func TestDamagedSegments(t *testing.T) {
+// TestCorruptSegments: only the last segment can have a torn tail, and each must continue the one before.
+func TestCorruptSegments(t *testing.T) {
 	a, b, c := bytesOf(batch(0, 1, 2, 300), batch(2, 1, 2, 300)), bytesOf(batch(4, 1, 2, 300)),
 		bytesOf(batch(6, 1, 2, 300))
 	tests := []struct {
@@ -270,9 +270,9 @@ func FuzzSegment(f *testing.F) {
 	f.Add(append(slices.Clone(whole), make([]byte, 600)...))
 	f.Add(golden(f, "log.dynamic"))
 	f.Add(golden(f, "log.static"))
-	damaged := slices.Clone(whole)
-	clear(damaged[:512])
-	f.Add(damaged)
+	corrupt := slices.Clone(whole)
+	clear(corrupt[:512])
+	f.Add(corrupt)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		d := withSegment(t, data)
 		l, found, err := Open(d, testDir, small)

@@ -10,8 +10,8 @@ import (
 	"kstorage/internal/snapshot"
 )
 
-// HasRecords tells whether the log in dir has records, or a snapshot of them. The zero checkpoint is none. It reads no
-// file, so it is cheap, also while a node runs. Errors are those of the disk.
+// HasRecords reports whether the log in dir has records, or a snapshot of them. The zero checkpoint does not count. It
+// reads no file, so it is cheap, also while a node runs. Errors are those of the disk.
 func HasRecords(fsys disk.FS, dir string) (bool, error) {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -24,7 +24,7 @@ func HasRecords(fsys disk.FS, dir string) (bool, error) {
 		if _, ok := parseSegmentName(e.Name()); !ok {
 			continue
 		}
-		// In doubt it has. A segment that a running node has just removed had records.
+		// An error counts as records: a segment that a running node has just removed had records.
 		if info, err := e.Info(); err != nil || info.Size() > 0 {
 			return true, nil
 		}
@@ -32,7 +32,7 @@ func HasRecords(fsys disk.FS, dir string) (bool, error) {
 	return false, nil
 }
 
-// Unused tells whether the log in dir is one that the node id has opened, and nothing more: it has no records, no
+// Unused reports whether the log in dir is one that the node id has opened, and nothing more: it has no records, no
 // snapshot, no vote, and no file that this package does not know. Errors are those of the disk.
 func Unused(fsys disk.FS, dir string, id raft.NodeID) (bool, error) {
 	if has, err := HasRecords(fsys, dir); has || err != nil {
@@ -70,7 +70,7 @@ func Unused(fsys disk.FS, dir string, id raft.NodeID) (bool, error) {
 	return true, nil
 }
 
-// isTemporary tells whether a file is a left-over, which Open removes.
+// isTemporary reports whether a file is a leftover, which Open removes.
 func isTemporary(name string) bool {
 	return strings.HasSuffix(name, partSuffix) || strings.HasSuffix(name, ".deleted") || strings.HasSuffix(name, ".tmp")
 }

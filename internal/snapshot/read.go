@@ -20,7 +20,7 @@ type Reader struct {
 
 	file       string
 	batches    *record.BatchReader
-	next       int64 // offset of the next record
+	next       int64 // the offset at which the next batch must begin
 	appendTime int64 // of the current batch
 	decoder    record.Decoder
 }
@@ -42,7 +42,7 @@ func NewReader(r io.Reader, file string) (*Reader, error) {
 		return nil, in.corrupt(0, "the file is empty or contains only zero bytes")
 	}
 	if err != nil {
-		return nil, in.located(err)
+		return nil, in.withFile(err)
 	}
 	if !b.Control {
 		return nil, in.corrupt(0, "not a snapshot: the file begins with metadata records, not with a SnapshotHeader")
@@ -64,11 +64,11 @@ func (r *Reader) header(b *record.Batch) error {
 	h := &r.Header
 	for e, err := range b.Entries() {
 		if err != nil {
-			return r.located(err)
+			return r.withFile(err)
 		}
 		c, err := r.decoder.DecodeControl(e.Key, e.Value)
 		if err != nil {
-			return r.damaged(e, err)
+			return r.corruptRecord(e, err)
 		}
 		if (e.Offset == 0) != (c.Message == record.SnapshotHeader) {
 			return r.corrupt(b.Position, "%s at offset %d: a snapshot begins with one SnapshotHeader", c.Message.Type, e.Offset)
@@ -108,7 +108,7 @@ func (r *Reader) Entries() iter.Seq2[record.Entry, error] {
 			}
 			for e, err := range b.Entries() {
 				if err != nil {
-					yield(record.Entry{}, r.located(err))
+					yield(record.Entry{}, r.withFile(err))
 					return
 				}
 				if !yield(e, nil) {
@@ -135,7 +135,7 @@ func (r *Reader) Records() iter.Seq2[Record, error] {
 				if c, ok := errors.AsType[*record.CorruptError](err); ok && c.Unknown {
 					r.Unknown = c
 				}
-				yield(Record{Offset: e.Offset}, r.damaged(e, err))
+				yield(Record{Offset: e.Offset}, r.corruptRecord(e, err))
 				return
 			}
 			if !yield(Record{decoded, e.Offset, r.appendTime, e.Value}, nil) {
@@ -152,7 +152,7 @@ func (r *Reader) batch() (*record.Batch, error) {
 		return nil, r.corrupt(r.batches.Position(), "the file is incomplete: it ends without a SnapshotFooter")
 	}
 	if err != nil {
-		return nil, r.located(err)
+		return nil, r.withFile(err)
 	}
 	if b.BaseOffset != r.next {
 		return nil, r.corrupt(b.Position, "a batch with offset %d follows offset %d", b.BaseOffset, r.next-1)
@@ -170,11 +170,11 @@ func (r *Reader) batch() (*record.Batch, error) {
 func (r *Reader) footer(b *record.Batch) error {
 	for e, err := range b.Entries() {
 		if err != nil {
-			return r.located(err)
+			return r.withFile(err)
 		}
 		c, err := r.decoder.DecodeControl(e.Key, e.Value)
 		if err != nil {
-			return r.damaged(e, err)
+			return r.corruptRecord(e, err)
 		}
 		if c.Message != record.SnapshotFooter || b.Count > 1 {
 			return r.corrupt(b.Position, "%s at offset %d: the only control record after the header is one SnapshotFooter",
@@ -196,15 +196,15 @@ func (r *Reader) corrupt(offset int64, format string, args ...any) error {
 	return &CorruptError{File: r.file, Offset: offset, Reason: fmt.Sprintf(format, args...)}
 }
 
-// located adds the file to an error of a batch.
-func (r *Reader) located(err error) error {
+// withFile adds the file to an error of a batch.
+func (r *Reader) withFile(err error) error {
 	if c, ok := errors.AsType[*record.CorruptError](err); ok {
 		return r.corrupt(c.Offset, "%s", c.Reason)
 	}
 	return err
 }
 
-// damaged reports a record that cannot be decoded.
-func (r *Reader) damaged(e record.Entry, err error) error {
+// corruptRecord reports a record that cannot be decoded.
+func (r *Reader) corruptRecord(e record.Entry, err error) error {
 	return r.corrupt(e.Position, "the record at offset %d is corrupt: %v", e.Offset, err)
 }

@@ -93,8 +93,8 @@ func TestCorrupt(t *testing.T) {
 	batches := func(b ...[]byte) []byte { return bytes.Join(b, nil) }
 	first := control(t, 0, 2, header) // 83 bytes
 	level := FeatureLevel("a", 1)
-	damaged := data(1, 2, level)
-	damaged[70]++
+	flipped := data(1, 2, level)
+	flipped[70]++
 	tests := []struct {
 		why    string
 		file   []byte
@@ -116,7 +116,7 @@ func TestCorrupt(t *testing.T) {
 		{"batch missing", batches(first, data(2, 2, level)), 83, "offset 2 follows offset 0"},
 		{"batch twice", batches(first, data(1, 2, level), data(1, 2, level)), 83 + 76, "offset 1 follows offset 1"},
 		{"batch of another snapshot", batches(first, data(1, 3, level)), 83, "leader epoch 3 in a snapshot with epoch 2"},
-		{"batch damaged", batches(first, damaged, control(t, 2, 2, footer)), 83, "checksum"},
+		{"corrupt batch", batches(first, flipped, control(t, 2, 2, footer)), 83, "checksum"},
 		{"unknown record", batches(first, data(1, 2, level, []byte{1, 99, 0, 0}), control(t, 3, 2, footer)),
 			83 + 61 + 15 + 6, "offset 2 is corrupt: byte 1: unknown apiKey 99"},
 		{"record cut", batches(first, data(1, 2, level[:4])), 83 + 61 + 6, "offset 1 is corrupt: byte 3: Name has length 1"},
@@ -145,8 +145,8 @@ func TestCorrupt(t *testing.T) {
 	}
 }
 
-// TestAnyDamage cuts a snapshot of Kafka at every byte, and changes every byte: no such file is taken for whole.
-func TestAnyDamage(t *testing.T) {
+// TestAnyCorruption cuts a snapshot of Kafka at every byte, and changes every byte: no such file passes as intact.
+func TestAnyCorruption(t *testing.T) {
 	for _, g := range goldens(t) {
 		if g.name != "format-everything" {
 			continue
@@ -156,9 +156,9 @@ func TestAnyDamage(t *testing.T) {
 			if _, err := values(g.data[:n]); !errors.As(err, &corrupt) || corrupt.Offset > int64(n) {
 				t.Errorf("cut at %d: %v", n, err)
 			}
-			damaged := bytes.Clone(g.data)
-			damaged[n] ^= 0x41
-			_, err := values(damaged)
+			flipped := bytes.Clone(g.data)
+			flipped[n] ^= 0x41
+			_, err := values(flipped)
 			// The leader epoch, bytes 12 to 15 of each batch, is in no checksum, but must be the same in all.
 			if !errors.As(err, &corrupt) {
 				t.Errorf("byte %d changed: %v", n, err)

@@ -73,7 +73,7 @@ type Header struct {
 // Unlike Kafka, which has no such field and skips it. It could not read a ClusterIdRecord.
 const clusterIDTag = 10_000
 
-// CorruptError reports a file that is damaged, incomplete or not a snapshot.
+// CorruptError reports a file that is corrupt, incomplete or not a snapshot.
 type CorruptError struct {
 	File   string // as passed to NewReader
 	Offset int64  // in bytes

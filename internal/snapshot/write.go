@@ -20,10 +20,10 @@ type Writer struct {
 	AppendTime int64
 
 	w       io.Writer
-	header  record.BatchHeader // of the next batch
-	open    record.Builder     // the batch that records are added to
+	header  record.BatchHeader // of the next batch; BaseOffset is the number of records written
+	open    record.Builder     // the records that are not written yet; at most record.MaxBatchBytes
 	decoder record.Decoder
-	entries []record.Entry // of the last Append, to use their memory again
+	entries []record.Entry // scratch space of Append
 }
 
 // RecordError reports a value that Writer.Append refuses.
