@@ -45,7 +45,7 @@ func encodeFetchRequest(r *raft.FetchRequest, version int16) (kmsg.Request, erro
 func decodeFetchRequest(q *kmsg.FetchRequest, clusterID string) (raft.Request, raft.Response) {
 	ok := q.Version >= 13 && len(q.Topics) == 1 && q.Topics[0].TopicID == metadataTopicID &&
 		len(q.Topics[0].Partitions) == 1 && q.Topics[0].Partitions[0].Partition == 0
-	if code := refusal(q.ClusterID, clusterID, ok); code != raft.NoError {
+	if code := validatePartition(q.ClusterID, clusterID, ok); code != raft.NoError {
 		return nil, &raft.FetchResponse{Code: code}
 	}
 	p := q.Topics[0].Partitions[0]
@@ -57,7 +57,7 @@ func decodeFetchRequest(q *kmsg.FetchRequest, clusterID string) (raft.Request, r
 		ClusterID:        q.ClusterID,
 		Replica:          raft.ReplicaKey{NodeID: raft.NodeID(id), DirectoryID: p.ReplicaDirectoryID},
 		MaxWaitMillis:    raft.Millis(q.MaxWaitMillis),
-		MaxBytes:         min(q.MaxBytes, maxCarriedBytes),
+		MaxBytes:         min(q.MaxBytes, maxPayloadBytes),
 		Epoch:            raft.Epoch(p.CurrentLeaderEpoch),
 		FetchOffset:      raft.Offset(p.FetchOffset),
 		LastFetchedEpoch: raft.Epoch(p.LastFetchedEpoch),

@@ -10,7 +10,7 @@ import (
 // ApiVersions (KIP-511, KIP-584) as the client sends it: first on each connection, and when the core probes a node that
 // wants to become a voter.
 
-// Software is what nodes and clients of this program call themselves.
+// Software is the client software name that kstorage's nodes and tools send.
 const Software = "kstorage"
 
 // NewApiVersionsRequest returns the request without a cluster id and a node id, as Kafka's nodes send it.

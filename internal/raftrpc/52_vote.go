@@ -32,7 +32,7 @@ func encodeVoteRequest(r *raft.VoteRequest, version int16) (kmsg.Request, error)
 func decodeVoteRequest(q *kmsg.VoteRequest, clusterID string) (raft.Request, raft.Response) {
 	ok := len(q.Topics) == 1 && q.Topics[0].Topic == metadataTopic &&
 		len(q.Topics[0].Partitions) == 1 && q.Topics[0].Partitions[0].Partition == 0
-	if code := refusal(q.ClusterID, clusterID, ok); code != raft.NoError {
+	if code := validatePartition(q.ClusterID, clusterID, ok); code != raft.NoError {
 		return nil, &raft.VoteResponse{Code: code}
 	}
 	p := q.Topics[0].Partitions[0]

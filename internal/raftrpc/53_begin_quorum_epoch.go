@@ -27,7 +27,7 @@ func encodeBeginQuorumEpochRequest(r *raft.BeginQuorumEpochRequest) kmsg.Request
 func decodeBeginQuorumEpochRequest(q *kmsg.BeginQuorumEpochRequest, clusterID string) (raft.Request, raft.Response) {
 	ok := len(q.Topics) == 1 && q.Topics[0].Topic == metadataTopic &&
 		len(q.Topics[0].Partitions) == 1 && q.Topics[0].Partitions[0].Partition == 0
-	if code := refusal(q.ClusterID, clusterID, ok); code != raft.NoError {
+	if code := validatePartition(q.ClusterID, clusterID, ok); code != raft.NoError {
 		return nil, &raft.BeginQuorumEpochResponse{Code: code}
 	}
 	p := q.Topics[0].Partitions[0]

@@ -7,7 +7,7 @@ import (
 )
 
 // DescribeQuorum (KIP-595, KIP-836): times from 1 on, directory ids and the voters' endpoints from 2 on (KIP-853). The
-// core is only asked.
+// core serves it, but never sends it.
 
 func decodeDescribeQuorumRequest(q *kmsg.DescribeQuorumRequest) (raft.Request, raft.Response) {
 	if len(q.Topics) != 1 || q.Topics[0].Topic != metadataTopic ||

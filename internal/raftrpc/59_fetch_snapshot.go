@@ -29,7 +29,7 @@ func encodeFetchSnapshotRequest(r *raft.FetchSnapshotRequest, version int16) kms
 
 func decodeFetchSnapshotRequest(q *kmsg.FetchSnapshotRequest, clusterID string) (raft.Request, raft.Response) {
 	one := len(q.Topics) == 1 && len(q.Topics[0].Partitions) == 1
-	if code := refusal(q.ClusterID, clusterID, one); code != raft.NoError {
+	if code := validatePartition(q.ClusterID, clusterID, one); code != raft.NoError {
 		return nil, &raft.FetchSnapshotResponse{Code: code}
 	}
 	p := q.Topics[0].Partitions[0]
@@ -44,7 +44,7 @@ func decodeFetchSnapshotRequest(q *kmsg.FetchSnapshotRequest, clusterID string) 
 	return &raft.FetchSnapshotRequest{
 		ClusterID:  q.ClusterID,
 		Replica:    raft.ReplicaKey{NodeID: raft.NodeID(q.ReplicaID), DirectoryID: p.ReplicaDirectoryID},
-		MaxBytes:   min(q.MaxBytes, maxCarriedBytes),
+		MaxBytes:   min(q.MaxBytes, maxPayloadBytes),
 		Epoch:      raft.Epoch(p.CurrentLeaderEpoch),
 		SnapshotID: id,
 		Position:   p.Position,
@@ -52,7 +52,7 @@ func decodeFetchSnapshotRequest(q *kmsg.FetchSnapshotRequest, clusterID string) 
 }
 
 func encodeFetchSnapshotResponse(
-	out *kmsg.FetchSnapshotResponse, r *raft.FetchSnapshotResponse, q *kmsg.FetchSnapshotRequest, piece []byte,
+	out *kmsg.FetchSnapshotResponse, r *raft.FetchSnapshotResponse, q *kmsg.FetchSnapshotRequest, chunk []byte,
 ) {
 	out.ErrorCode = int16(r.Code)
 	if r.Code != raft.NoError {
@@ -68,8 +68,8 @@ func encodeFetchSnapshotResponse(
 	p.CurrentLeader.LeaderEpoch = int32(r.Epoch)
 	p.Size = r.SizeBytes
 	p.Position = r.Position
-	// Unlike Kafka 4.4.0, which leaves it null with an error of the partition, and then cannot write the answer.
-	p.Bytes = notNil(piece)
+	// Unlike Kafka 4.4.0, which leaves it null after a partition error, and then cannot encode the response.
+	p.Bytes = notNil(chunk)
 	out.Topics = []kmsg.FetchSnapshotResponseTopic{{
 		Topic: topic.Topic, Partitions: []kmsg.FetchSnapshotResponseTopicPartition{p},
 	}}
@@ -78,8 +78,8 @@ func encodeFetchSnapshotResponse(
 	}
 }
 
-// decodeFetchSnapshotResponse leaves a top-level UnknownServerError, by which Kafka 4.4.0 answers all errors of the
-// partition, to the core.
+// decodeFetchSnapshotResponse passes a top-level UnknownServerError on to the core. Kafka 4.4.0 sends that for every
+// partition error.
 func decodeFetchSnapshotResponse(r *kmsg.FetchSnapshotResponse) (raft.Response, []byte, error) {
 	out := &raft.FetchSnapshotResponse{Code: raft.Code(r.ErrorCode)}
 	if out.Code != raft.NoError {

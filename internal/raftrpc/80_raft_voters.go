@@ -13,7 +13,7 @@ import (
 
 func encodeAddRaftVoterRequest(r *raft.AddVoterRequest, version int16) (kmsg.Request, error) {
 	if version == 0 && !r.AckWhenCommitted {
-		// The answer could wait for a Fetch of this node, which waits for the answer.
+		// The response could wait for a Fetch of this node, which waits for the response.
 		return nil, fmt.Errorf("AddRaftVoter without AckWhenCommitted in version %d: %w", version, ErrUnsupported)
 	}
 	q := kmsg.NewPtrAddRaftVoterRequest()
@@ -51,7 +51,8 @@ func decodeRemoveRaftVoterRequest(q *kmsg.RemoveRaftVoterRequest) raft.Request {
 	}
 }
 
-// encodeChangeVoterResponse fills the answer to AddRaftVoter or RemoveRaftVoter. Without an error its message is null.
+// encodeChangeVoterResponse fills the response to AddRaftVoter or RemoveRaftVoter. Without an error its message is
+// null.
 func encodeChangeVoterResponse(out kmsg.Response, r *raft.ChangeVoterResponse) {
 	switch out := out.(type) {
 	case *kmsg.AddRaftVoterResponse:

@@ -16,11 +16,11 @@ import (
 
 const metadataTopic = "__cluster_metadata"
 
-// maxCarriedBytes is the most that a Fetch or a FetchSnapshot gets, except for a single larger batch, whatever it asks
-// for. It is what nodes ask for by default. What a stranger asks for is read while others wait, and he may not take it.
-const maxCarriedBytes = 1 << 20
+// maxPayloadBytes limits the payload of a Fetch or FetchSnapshot response, except for a single larger batch. It is what
+// nodes ask for by default. Other requests wait during the read, and an unauthenticated client may discard the result.
+const maxPayloadBytes = 1 << 20
 
-// metadataTopicID is the id of that topic. Fetch goes by it.
+// metadataTopicID is the id of metadataTopic. Fetch names the topic by its id.
 var metadataTopicID = [16]byte{15: 1}
 
 // ErrUnsupported means that the version of the API cannot express the request.
@@ -86,7 +86,7 @@ func EncodeRequest(r raft.Request, version int16) (kmsg.Request, error) {
 }
 
 // DecodeRequest converts a request of one of the RaftAPIs to the core's. A request must name partition 0 of the
-// metadata topic, and nothing else. Otherwise r is nil, and refusal is the answer to send.
+// metadata topic, and nothing else. Otherwise r is nil, and refusal is the response to send.
 //
 // clusterID is the node's own, "" for none. As in Kafka, a refused request with another cluster id is refused for that.
 // The core checks the cluster id of all other requests.
@@ -120,10 +120,11 @@ func DecodeRequest(q kmsg.Request, clusterID string) (r raft.Request, refusal km
 	return r, nil
 }
 
-// refusal is why a request that names the topic or not cannot go on to the core.
-func refusal(theirs *string, ours string, topic bool) raft.Code {
+// validatePartition returns the error for a request that does not name exactly the metadata partition. valid reports
+// whether it does. theirs and ours are the cluster ids of the request and of this node.
+func validatePartition(theirs *string, ours string, valid bool) raft.Code {
 	switch {
-	case topic:
+	case valid:
 		return raft.NoError
 	case theirs != nil && ours != "" && *theirs != ours:
 		return raft.InconsistentClusterID
@@ -131,11 +132,11 @@ func refusal(theirs *string, ours string, topic bool) raft.Code {
 	return raft.InvalidRequest
 }
 
-// EncodeResponse converts an answer of the core to Kafka's answer to q. payload is what the driver has read for it:
+// EncodeResponse converts a response of the core to Kafka's response to q. payload is what the driver has read for it:
 // batches, or a part of a snapshot. wall converts the core's time to milliseconds since the Unix epoch. Only
 // DescribeQuorum needs it.
 //
-// An answer with a top-level error has no topic, which would say who leads.
+// A response with a top-level error has no topic, and so does not name the leader.
 func EncodeResponse(q kmsg.Request, r raft.Response, payload []byte, wall func(raft.Millis) int64) kmsg.Response {
 	out := q.ResponseKind()
 	switch r := r.(type) {
@@ -161,8 +162,8 @@ func EncodeResponse(q kmsg.Request, r raft.Response, payload []byte, wall func(r
 	return out
 }
 
-// DecodeResponse converts an answer to a request of the core. payload has its batches, or its part of a snapshot,
-// and shares the memory of r. It returns an error if the answer does not have exactly one partition.
+// DecodeResponse converts a response to a request of the core. payload has its batches, or its part of a snapshot, and
+// shares the memory of r. It returns an error if the response does not have exactly one partition.
 func DecodeResponse(r kmsg.Response) (out raft.Response, payload []byte, err error) {
 	switch r := r.(type) {
 	case *kmsg.VoteResponse:
@@ -215,7 +216,7 @@ func endpointsOf[L ~listener](list []L) []raft.Endpoint {
 	return endpoints
 }
 
-// nodeEndpoint has the fields of a node's address in an answer. kmsg has a type for it in each API.
+// nodeEndpoint has the fields of a node's address in a response. kmsg has a type for it in each API.
 type nodeEndpoint = struct {
 	NodeID      int32
 	Host        string
@@ -223,14 +224,14 @@ type nodeEndpoint = struct {
 	UnknownTags kmsg.Tags
 }
 
-// setLeaderEndpoint adds the leader's address to an answer, if it is known.
+// setLeaderEndpoint adds the leader's address to a response, if it is known.
 func setLeaderEndpoint[N ~nodeEndpoint](list *[]N, v raft.LeaderView) {
 	if v.Endpoint.Host != "" {
 		*list = []N{N(nodeEndpoint{NodeID: int32(v.LeaderID), Host: v.Endpoint.Host, Port: v.Endpoint.Port})}
 	}
 }
 
-// leaderView returns what an answer says of the leader. nodes has its address.
+// leaderView returns the leader that a response names. nodes has the leader's address.
 func leaderView[N ~nodeEndpoint](id, epoch int32, nodes []N) raft.LeaderView {
 	v := raft.LeaderView{LeaderID: raft.NodeID(id), Epoch: raft.Epoch(epoch)}
 	for _, n := range nodes {
@@ -240,7 +241,7 @@ func leaderView[N ~nodeEndpoint](id, epoch int32, nodes []N) raft.LeaderView {
 	return v
 }
 
-// addEndpoint adds a node's address to the view if the node is the leader. A port that is none counts as no address.
+// addEndpoint adds a node's address to the view if the node is the leader. An invalid port counts as no address.
 func addEndpoint(v *raft.LeaderView, id int32, host string, port int32) {
 	if raft.NodeID(id) == v.LeaderID && id >= 0 && port > 0 && port < 1<<16 {
 		v.Endpoint = raft.Endpoint{Host: host, Port: uint16(port)}
@@ -261,7 +262,7 @@ func emptyIfNull(s *string) string {
 	return *s
 }
 
-// notNil lets empty bytes be empty on the wire, not null.
+// notNil makes empty bytes encode as empty, not as null.
 func notNil(b []byte) []byte {
 	if b == nil {
 		return []byte{}

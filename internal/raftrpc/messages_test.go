@@ -325,7 +325,7 @@ func TestRaftResponses(t *testing.T) {
 		oldest, newest := versionsOf(c.api)
 		for version := oldest; version <= newest; version++ {
 			if r, ok := c.response.(*raft.FetchResponse); ok && (r.Code == raft.NoError && version < 13 || version < 7) {
-				continue // answered by a refusal alone, which the oldest have no field for
+				continue // the only response is a refusal, for which the oldest versions have no field
 			}
 			want := c.response
 			if version < leaderAddressSince[c.api] {
@@ -347,7 +347,7 @@ func TestRaftResponses(t *testing.T) {
 	}
 }
 
-// requestFor returns a request that answers are encoded for.
+// requestFor returns a request for which responses can be encoded.
 func requestFor(api kmsg.Key, version int16) kmsg.Request {
 	q := api.Request()
 	q.SetVersion(version)
@@ -361,7 +361,7 @@ func requestFor(api kmsg.Key, version int16) kmsg.Request {
 
 func TestLeaderAddressByVersion(t *testing.T) {
 	for api, first := range leaderAddressSince {
-		answer := map[kmsg.Key]raft.Response{
+		response := map[kmsg.Key]raft.Response{
 			kmsg.Vote:             &raft.VoteResponse{LeaderView: testView},
 			kmsg.BeginQuorumEpoch: &raft.BeginQuorumEpochResponse{LeaderView: testView},
 			kmsg.EndQuorumEpoch:   &raft.EndQuorumEpochResponse{LeaderView: testView},
@@ -370,7 +370,7 @@ func TestLeaderAddressByVersion(t *testing.T) {
 		}[api]
 		oldest, newest := versionsOf(api)
 		for version := oldest; version <= newest; version++ {
-			r := reflect.ValueOf(raftrpc.EncodeResponse(requestFor(api, version), answer, nil, nil)).Elem()
+			r := reflect.ValueOf(raftrpc.EncodeResponse(requestFor(api, version), response, nil, nil)).Elem()
 			nodes := r.FieldByName("NodeEndpoints")
 			if api == kmsg.Fetch {
 				nodes = r.FieldByName("Brokers")
@@ -382,8 +382,8 @@ func TestLeaderAddressByVersion(t *testing.T) {
 	}
 }
 
-// TestForeignAddresses: what an answer says of other nodes than the leader, or with an impossible port, is no address.
-func TestForeignAddresses(t *testing.T) {
+// TestOtherAddressesAreIgnored: a response's address counts only if it is the leader's and has a valid port.
+func TestOtherAddressesAreIgnored(t *testing.T) {
 	r := kmsg.NewPtrFetchResponse()
 	r.Version = 18
 	p := kmsg.NewFetchResponseTopicPartition()
@@ -410,8 +410,8 @@ func TestForeignAddresses(t *testing.T) {
 	}
 }
 
-// TestAnswersWithoutPartition: a peer that answers without an error and without the partition is no peer to believe.
-func TestAnswersWithoutPartition(t *testing.T) {
+// TestResponsesWithoutPartition: a response with neither an error nor the partition is invalid.
+func TestResponsesWithoutPartition(t *testing.T) {
 	for _, api := range []kmsg.Key{kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.Fetch, kmsg.FetchSnapshot} {
 		_, _, err := raftrpc.DecodeResponse(api.Response())
 		if err == nil || !strings.Contains(err.Error(), "exactly one partition") {
@@ -422,7 +422,7 @@ func TestAnswersWithoutPartition(t *testing.T) {
 
 func TestDescribeQuorumByVersion(t *testing.T) {
 	wall := func(m raft.Millis) int64 { return int64(m) + 1_000_000 }
-	answer := &raft.DescribeQuorumResponse{
+	response := &raft.DescribeQuorumResponse{
 		LeaderID: 7, Epoch: 6, HighWatermark: 9,
 		Voters:    []raft.ReplicaState{{Key: testKey, LogEnd: 9, LastFetch: 100, LastCaughtUp: 90}},
 		Observers: []raft.ReplicaState{{Key: otherKey, LogEnd: -1, LastFetch: -1, LastCaughtUp: -1}},
@@ -432,7 +432,7 @@ func TestDescribeQuorumByVersion(t *testing.T) {
 	for version := oldest; version <= newest; version++ {
 		q := kmsg.NewPtrDescribeQuorumRequest()
 		q.Version = version
-		r, _, err := wire.DecodeResponse(q, wire.AppendResponse(nil, raftrpc.EncodeResponse(q, answer, nil, wall), 1)[4:])
+		r, _, err := wire.DecodeResponse(q, wire.AppendResponse(nil, raftrpc.EncodeResponse(q, response, nil, wall), 1)[4:])
 		if err != nil {
 			t.Fatal(err)
 		}
