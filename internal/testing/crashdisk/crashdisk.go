@@ -73,12 +73,12 @@ const (
 // Disk is the disk of one machine.
 type Disk struct {
 	root     *node
-	steps    int
-	last     string
-	faultAt  int
-	faultErr error // ErrCrashed: a crash
-	faulted  bool
-	crashed  bool
+	steps    int    // the number of the last step; 0 before the first
+	last     string // the operation and path of that step
+	faultAt  int    // the step that fails; 0: none
+	faultErr error  // its error; ErrCrashed: a crash
+	faulted  bool   // that step has been reached
+	crashed  bool   // that step was a crash, so every call fails; final
 }
 
 var _ disk.FS = (*Disk)(nil)
@@ -365,7 +365,7 @@ func (d *Disk) Access(name string) error {
 	return err
 }
 
-// FreeBytes reports no limit. FailAt can play a full disk.
+// FreeBytes reports no limit. FailAt can simulate a full disk.
 func (d *Disk) FreeBytes(string) int64 { return math.MaxInt64 }
 
 // directory returns the node of the directory name.

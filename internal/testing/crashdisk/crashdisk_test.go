@@ -112,13 +112,14 @@ func TestRestart(t *testing.T) {
 			"a", []string{"x", "xy", "x0"}, "x", "xy"},
 		{"removed", "create a; sync a; syncdir .; remove a", "a", []string{"", "none"}, "", "none"},
 		{"removed, synced", "create a; sync a; syncdir .; remove a; syncdir .", "a", []string{"none"}, "none", "none"},
-		{"the folder is not synced in its parent", "mkdir d; create d/a; write d/a x; sync d/a; syncdir d", "d/a",
+		{"the directory is not synced in its parent", "mkdir d; create d/a; write d/a x; sync d/a; syncdir d", "d/a",
 			[]string{"none", "x"}, "none", "x"},
 		{"nor is its parent", "mkdir d/e; create d/e/a; write d/e/a x; sync d/e/a; syncdir d/e; syncdir d", "d/e/a",
 			[]string{"none", "x"}, "none", "x"},
-		{"all folders are synced", "mkdir d/e; create d/e/a; write d/e/a x; sync d/e/a; syncdir d/e; syncdir d; syncdir .",
+		{"all directories are synced",
+			"mkdir d/e; create d/e/a; write d/e/a x; sync d/e/a; syncdir d/e; syncdir d; syncdir .",
 			"d/e/a", []string{"x"}, "x", "x"},
-		{"a folder's sync makes no content durable", "mkdir d; create d/a; write d/a x; syncdir d; syncdir .", "d/a",
+		{"a directory's sync makes no content durable", "mkdir d; create d/a; write d/a x; syncdir d; syncdir .", "d/a",
 			[]string{"", "x", "0"}, "", "x"},
 	}
 	for _, tt := range tests {
@@ -237,7 +238,7 @@ func TestKill(t *testing.T) {
 
 // TestTempReplaceNeverShowsATornFile crashes disk.Temp and disk.Replace at each step. The final name must have the old
 // file or the whole new one, and the directory no other file but the temporary one. A file written without a sync must
-// be torn sometimes, which proves that the disk can tell the difference.
+// be torn sometimes, which proves that the disk distinguishes the two.
 func TestTempReplaceNeverShowsATornFile(t *testing.T) {
 	const text = "the new text"
 	write := func(w io.Writer) error {

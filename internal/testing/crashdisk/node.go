@@ -13,12 +13,12 @@ type node struct {
 	mode fs.FileMode
 
 	// For files. Content is only appended to, never changed in place, so nodes can share it.
-	data  []byte
-	kept  int     // the length of data when it was last synced or cut
+	data  []byte  // the content that reads see
+	kept  int     // the length of data when it was last synced or cut; at most len(data)
 	stale []stage // data before each cut since the last sync; kept of the first one is synced
 
 	// For directories.
-	entries map[string]*node
+	entries map[string]*node // the entries that reads see
 	durable map[string]*node // entries at the last sync
 	pending []change         // changes since then, which turn durable into entries
 }

@@ -25,11 +25,11 @@ type broker struct {
 	p           *process
 	id          int32
 	incarnation uuid.UUID
-	epoch       int64 // -1: not registered
-	offline     [][16]byte
-	waiting     bool // for the response to a registration or a heartbeat
-	wantFence   bool
-	stopping    bool
+	epoch       int64      // -1: not registered
+	offline     [][16]byte // its failed log directories
+	waiting     bool       // for the response to a registration or a heartbeat
+	wantFence   bool       // the next heartbeat asks to be fenced
+	stopping    bool       // heartbeats ask for a controlled shutdown; final
 }
 
 func startBroker(p *process) *broker {
@@ -90,11 +90,11 @@ func (b *broker) heartbeat() {
 		switch r, ok := response.(*kmsg.BrokerHeartbeatResponse); {
 		case !ok:
 		case r.ErrorCode == kerr.StaleBrokerEpoch.Code: // a late registration of the last process has replaced its own
-			p.end(0, false)
+			p.crashAfter(0, false)
 		case r.ShouldShutdown:
-			p.w.did.shutdowns++
+			p.w.counts.shutdowns++
 			p.machine.cleanEpoch = b.epoch
-			p.end(0, false)
+			p.crashAfter(0, false)
 		}
 	})
 }

@@ -16,14 +16,14 @@ import (
 // each directory has, and how much of that is durable, whatever happens to the process.
 type checker struct {
 	w           *world
-	directories map[uuid.UUID]*directory
-	batches     map[batchKey]trace         // of all logs, to check log matching
-	leaders     map[raft.Epoch]raft.NodeID // the leader of each epoch, according to any node
-	votes       map[voteKey]raft.ReplicaKey
-	candidates  map[voteKey]*directory     // that got votes from others
-	committed   []batch                    // everything that a leader has ever committed, without gaps
-	voters      []raft.Voter               // the latest committed set; nil: none in the log
-	withoutID   map[*raft.VoteRequest]bool // from candidates without a cluster id that would bootstrap the cluster
+	directories map[uuid.UUID]*directory    // by directory id, including those of lost disks
+	batches     map[batchKey]trace          // of all logs, to check log matching
+	leaders     map[raft.Epoch]raft.NodeID  // the leader of each epoch, according to any node
+	votes       map[voteKey]raft.ReplicaKey // the one vote of each directory in each epoch
+	candidates  map[voteKey]*directory      // the directory of the candidate that got that vote
+	committed   []batch                     // everything that a leader has ever committed, without gaps
+	voters      []raft.Voter                // the latest committed set; nil: none in the log
+	withoutID   map[*raft.VoteRequest]bool  // from candidates without a cluster id that would bootstrap the cluster
 }
 
 type batchKey struct {
@@ -88,7 +88,7 @@ func (c *checker) ledAppend(p *process, in raft.Batch, b batch) {
 	}
 	for _, r := range in.Control {
 		if _, ok := r.(raft.LeaderChange); ok {
-			c.w.did.leaders++
+			c.w.counts.leaders++
 			c.leads(p, in.Epoch, p.machine.id)
 			// A node that wins late doesn't know what the leaders of later epochs have committed.
 			before := sort.Search(len(c.committed), func(i int) bool { return c.committed[i].by >= in.Epoch })
@@ -263,9 +263,9 @@ func (c *checker) highWatermark(p *process, end raft.Offset, leads bool, epoch r
 				c.w.fail("%d voters change at once, from %v to %v", n, keys(c.voters), keys(b.voters))
 			}
 			if c.voters == nil && c.w.static {
-				c.w.did.upgrades++
+				c.w.counts.upgrades++
 			} else if changed(c.voters, b.voters) > 0 {
-				c.w.did.voterChanges++
+				c.w.counts.voterChanges++
 			}
 			c.voters = b.voters
 		}
@@ -339,7 +339,7 @@ func (c *checker) replies(p *process, call *call, response raft.Response) {
 			}
 		}
 	}
-	// The answer to a forged request may repeat what that claims.
+	// The response to a forged request may repeat what that claims.
 	view := reflect.ValueOf(response).Elem().FieldByName("LeaderView")
 	if call.from != nil && view.IsValid() {
 		view := view.Interface().(raft.LeaderView)

@@ -31,7 +31,7 @@ func (w *world) admin(build func(*metadata.Image) kmsg.Request) {
 	p.run(func() { p.serve(&call{controllerRequest: q, server: p, ended: true}) })
 }
 
-// write sets quotas to the next numbers, again and again. So each write can be found in the log, and the image does not
+// write sets quotas to the next numbers, repeatedly. So each write can be found in the log, and the image does not
 // grow.
 func (w *world) write() {
 	every := w.scenario.appendEvery

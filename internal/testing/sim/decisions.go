@@ -51,10 +51,10 @@ func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r recor
 
 // checkPartition returns what is wrong with the change of a partition, or "".
 func (h *history) checkPartition(image *metadata.Image, old, next *metadata.Partition, mayBeUnclean bool) string {
-	did, leader := &h.w.did, next.Leader
+	counts, leader := &h.w.counts, next.Leader
 	reassigned := old.Reassigning() && !next.Reassigning()
 	if reassigned {
-		did.reassigned++
+		counts.reassigned++
 	}
 	switch {
 	case next.Epoch <= old.Epoch:
@@ -67,19 +67,19 @@ func (h *history) checkPartition(image *metadata.Image, old, next *metadata.Part
 	case !canServe(image, next, leader):
 		return "the new leader is offline"
 	case old.ISR.Contains(leader):
-		did.elections++
+		counts.elections++
 	case old.ELR.Contains(leader):
-		did.eligibleElections++
+		counts.eligibleElections++
 	case reassigned && old.Leader != metadata.NoLeader && !next.Recovering && next.ISR.Contains(leader):
 		// The old leader has reported it in sync with this very change.
 	case reassigned && mayBeUnclean:
 		// As in Kafka, a cancellation that leaves no ISR takes the first replica, and does not mark it as recovering.
-		did.uncleanElections++
+		counts.uncleanElections++
 	case !next.Recovering:
 		return "the new leader was neither in sync nor eligible, and is not marked as recovering"
 	case mayBeUnclean,
 		old.ISR.Len() == 0 && old.ELR.Len() <= 1 && old.LastKnownELR.Contains(leader): // KIP-966: no replica is left
-		did.uncleanElections++
+		counts.uncleanElections++
 	default:
 		return "the new leader was neither in sync nor eligible"
 	}
@@ -112,7 +112,7 @@ func (h *history) checkFencing(p *process, batch []byte) {
 		if ok && s == (session{q.BrokerID, q.BrokerEpoch}) && (q.WantFence || h.stopping[s]) {
 			continue
 		}
-		h.w.did.expiries++
+		h.w.counts.expiries++
 		if silence := p.Now() - max(p.metadata.contacts[s], p.metadata.Stats().LeaderSince); silence < sessionTimeoutMillis {
 			h.w.fail("%s fences broker %d after a silence of only %d ms", p, s.broker, silence)
 		}
@@ -120,14 +120,14 @@ func (h *history) checkFencing(p *process, batch []byte) {
 }
 
 func (h *history) checkEarlyFencing(p *process, broker int32) {
-	h.w.did.earlyFencings++
+	h.w.counts.earlyFencings++
 	if p.Now()-max(p.metadata.fencedEarly, p.metadata.Stats().LeaderSince) < sessionTimeoutMillis {
 		h.w.fail("%s fences broker %d early, within a session timeout of its election or of another broker", p, broker)
 	}
 	p.metadata.fencedEarly = p.Now()
 }
 
-// unavailable returns what keeps the brokers and partitions of a healed cluster from being well, or "".
+// unavailable returns what keeps the brokers and partitions of a healed cluster from being healthy, or "".
 func (w *world) unavailable(image *metadata.Image) string {
 	for _, m := range w.brokers {
 		if b := image.Broker(int32(m.id)); b == nil || b.Fenced || b.InControlledShutdown {

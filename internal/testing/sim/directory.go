@@ -25,19 +25,19 @@ func (b batch) end() raft.Offset { return b.last + 1 }
 
 // directory is the expected state of a node's metadata log directory.
 type directory struct {
-	key        raft.ReplicaKey
-	machine    *machine
-	dead       bool       // the disk is gone
-	before     *directory // that of a static voter on its lost disk
-	start      raft.Offset
-	startChain trace
-	startEpoch raft.Epoch
-	batches    []batch
-	durable    raft.Offset // everything below it has been synced
-	epoch      raft.Epoch  // the highest that other nodes have seen
-	quorum     raft.QuorumState
-	noQuorum   bool        // the quorum-state file was deleted
-	unsure     raft.Effect // a barrier that has started and not ended
+	key            raft.ReplicaKey
+	machine        *machine
+	dead           bool             // the disk is gone
+	before         *directory       // the previous directory of a static voter that has lost its disk; else nil
+	start          raft.Offset      // the end of the snapshot at which the log was last reset; retention does not move it
+	startChain     trace            // the chain up to start
+	startEpoch     raft.Epoch       // the epoch of that snapshot
+	batches        []batch          // the batches from start on, without gaps, durable or not
+	durable        raft.Offset      // everything below it has been synced
+	epoch          raft.Epoch       // the highest that other nodes have seen
+	quorum         raft.QuorumState // the last completed write of quorum-state
+	noQuorum       bool             // the quorum-state file was deleted
+	pendingBarrier raft.Effect      // a barrier that has started and not ended; a crash may leave either state
 }
 
 func (d *directory) end() raft.Offset {
@@ -147,7 +147,7 @@ func (d *directory) has(committed []batch) bool {
 	return ok && chain == last.chain
 }
 
-func (d *directory) cut(end raft.Offset) {
+func (d *directory) truncate(end raft.Offset) {
 	i := sort.Search(len(d.batches), func(i int) bool { return d.batches[i].end() > end })
 	d.batches = d.batches[:i]
 	d.durable = min(d.durable, end)
@@ -167,7 +167,7 @@ func (c *checker) beginAt(d *directory, id raft.SnapshotID) {
 // recovered checks that a directory has everything that was durable, and nothing that was never written.
 func (c *checker) recovered(d *directory, r raft.Recovered, log []raft.Batch) {
 	sure := d.durable
-	switch e := d.unsure.(type) {
+	switch e := d.pendingBarrier.(type) {
 	case raft.TruncateLog:
 		sure = min(sure, e.EndOffset)
 	case raft.ResetLog:
@@ -177,7 +177,7 @@ func (c *checker) recovered(d *directory, r raft.Recovered, log []raft.Batch) {
 		sure = d.start
 	}
 	state := d.quorum
-	if e, ok := d.unsure.(raft.WriteQuorumState); ok && sameQuorumState(e.State, r.QuorumState) {
+	if e, ok := d.pendingBarrier.(raft.WriteQuorumState); ok && sameQuorumState(e.State, r.QuorumState) {
 		state = e.State
 	}
 	if d.noQuorum {
@@ -201,7 +201,7 @@ func (c *checker) recovered(d *directory, r raft.Recovered, log []raft.Batch) {
 		c.w.fail("%v ends at offset %d, but everything below %d was durable and only what is below %d was written",
 			d.key, r.LogEnd, sure, d.end())
 	}
-	d.cut(r.LogEnd)
+	d.truncate(r.LogEnd)
 	at := r.LogStart
 	for i, in := range log {
 		if i > 0 && in.BaseOffset != at {
@@ -226,7 +226,7 @@ func (c *checker) recovered(d *directory, r raft.Recovered, log []raft.Batch) {
 	if at != r.LogEnd {
 		c.w.fail("%v has batches up to offset %d, but reports the end %d", d.key, at, r.LogEnd)
 	}
-	d.durable, d.quorum, d.unsure = d.end(), r.QuorumState, nil
+	d.durable, d.quorum, d.pendingBarrier = d.end(), r.QuorumState, nil
 }
 
 // allIn reports whether a log has everything that is committed. It starts at start, where a snapshot ends, and has the
@@ -250,7 +250,7 @@ func (c *checker) allIn(start raft.Offset, log []raft.Batch) bool {
 	return false
 }
 
-// sameQuorumState ignores the fields that are only for people.
+// sameQuorumState compares the epoch, the leader and the vote.
 func sameQuorumState(a, b raft.QuorumState) bool {
 	return a.Epoch == b.Epoch && a.LeaderID == b.LeaderID && a.Voted == b.Voted
 }

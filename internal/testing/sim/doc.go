@@ -38,12 +38,13 @@
 //   - All nodes apply the same records and reach the same image. The image has a cluster id exactly if its level has
 //     cluster ids, and the id never changes (docs/design.md, section 11).
 //   - A voter with a cluster id never votes for a node that would bootstrap the cluster without one. The voters that
-//     must stop because they were formatted in another way than the cluster are a minority.
+//     must stop because they were formatted differently from the cluster are a minority.
 //   - A log that is opened has everything that was synced, and nothing that was not written.
 //   - Each request gets one response. What a response acknowledges is committed.
 //   - A partition's leader comes from the ISR or the eligible replicas, unless an unclean election was allowed.
 //   - Epochs of brokers and partitions never go back. No producer id is handed out twice.
-//   - A broker whose heartbeats arrive is not fenced, but for one in a session timeout on false evidence of a crash.
+//   - A broker whose heartbeats arrive is not fenced, except for one broker in each session timeout, on false evidence
+//     of a crash.
 //   - An early fencing leaves each replicated partition two ISR members that have outlived the evidence.
 //   - A node is ready only when it has caught up.
 //   - Recent records are retained. A node that has finished a downgrade has no file that Kafka cannot read.

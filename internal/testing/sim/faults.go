@@ -248,7 +248,7 @@ func changeVoters(w *world) {
 		if w.chance(0.1) {
 			key = pick(w, w.machines).directory.key
 		}
-		if !w.safe(key) {
+		if !w.mayRemove(key) {
 			return
 		}
 		request = &raft.RemoveVoterRequest{Voter: key}
@@ -260,7 +260,7 @@ func changeVoters(w *world) {
 	if w.chance(0.1) {
 		to = pick(w, w.machines)
 	}
-	w.network.send(&call{request: request, timeout: 10 * second, done: func(answer) {}}, to.endpoint)
+	w.network.send(&call{request: request, timeout: 10 * second, done: func(outcome) {}}, to.endpoint)
 }
 
 // dead reports whether a voter's disk is gone.
@@ -269,8 +269,8 @@ func (w *world) dead(v raft.Voter) bool {
 	return d == nil || d.dead
 }
 
-// safe reports whether a voter may be removed: it is dead, or no voter is.
-func (w *world) safe(key raft.ReplicaKey) bool {
+// mayRemove reports whether a voter may be removed: it is dead, or no voter is.
+func (w *world) mayRemove(key raft.ReplicaKey) bool {
 	if w.dead(raft.Voter{Key: key}) {
 		return true
 	}
@@ -314,8 +314,8 @@ func replaceDisk(w *world) {
 	m.replaceDisk()
 }
 
-// foreignRequest sends a request from another cluster to a node that knows its own cluster.
-func foreignRequest(w *world) {
+// otherClusterRequest sends a request from another cluster to a node that knows its own cluster.
+func otherClusterRequest(w *world) {
 	m := w.victim()
 	if m == nil || m.clusterID == "" {
 		return
@@ -337,18 +337,18 @@ func foreignRequest(w *world) {
 			Endpoints: []raft.Endpoint{{Listener: "CONTROLLER", Host: "another", Port: 1}}},
 	})
 	before := m.process.status
-	w.network.send(&call{request: request, timeout: 10 * second, done: func(a answer) {
+	w.network.send(&call{request: request, timeout: 10 * second, done: func(a outcome) {
 		if a.failed {
 			return
 		}
 		code := reflect.ValueOf(a.response).Elem().FieldByName("Code").Interface()
 		if code != raft.InconsistentClusterID {
-			w.fail("%s in epoch %d answers %T of another cluster with error %d", m, before.Epoch, request, code)
+			w.fail("%s in epoch %d responds to %T of another cluster with error %d", m, before.Epoch, request, code)
 		}
 	}}, m.endpoint)
 }
 
-// forge sends a request about votes, leaders or voters in the name of any node, as anybody who reaches the port can.
+// forge sends a request about votes, leaders or voters with the id of any node, as any client of the port can.
 func forge(w *world) {
 	m := w.victim()
 	if m == nil || m.clusterID == "" {
@@ -372,7 +372,7 @@ func forge(w *world) {
 		&raft.AddVoterRequest{Voter: raft.ReplicaKey{NodeID: key.NodeID + 20, DirectoryID: w.newID()},
 			Endpoints: []raft.Endpoint{pick(w, w.machines).endpoint}},
 	})
-	w.network.send(&call{request: request, timeout: 10 * second, done: func(answer) {}}, m.endpoint)
+	w.network.send(&call{request: request, timeout: 10 * second, done: func(outcome) {}}, m.endpoint)
 }
 
 // loseDisk destroys the disk of a static voter, which starts again on an empty one. A majority keeps its disks, or has
@@ -394,7 +394,7 @@ func (w *world) loseDisk(m *machine) {
 	m.lost, m.formatted, m.clusterID = true, false, ""
 	m.replaceDisk()
 	m.directory.before = before
-	w.did.lostDisks++
+	w.counts.lostDisks++
 }
 
 // replaceObserver gives an observer a new empty disk, unless it is becoming a voter.

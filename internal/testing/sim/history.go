@@ -22,8 +22,8 @@ type history struct {
 	loader       *metadata.Loader
 	images       map[raft.Offset]*metadata.Image // after each batch, by its last offset
 	hashes       map[raft.Offset]uint32          // of those that were compared
-	clusterID    string
-	kraftVersion int16
+	clusterID    string                          // the first one committed; never changes
+	kraftVersion int16                           // the latest one committed
 
 	writes      map[int64]raft.Offset // where each numbered write is
 	producerIDs []producerIDBlock     // that were handed out

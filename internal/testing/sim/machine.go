@@ -41,18 +41,18 @@ type machine struct {
 	propertiesV2 bool                     // it has learned the id, and not been downgraded since
 	cleanEpoch   int64                    // the broker epoch of its last controlled shutdown
 	level        features.MetadataVersion // of its bootstrap records
-	kafka        bool                     // it doesn't know 4.4-KIP1262, and bootstraps a cluster without asking
-	misfit       bool                     // it has stopped for good: its cluster was bootstrapped without it
-	formatted    bool
-	lost         bool // it had another disk, and the cluster has static voters
-	refused      bool // it had to stop because nobody formatted it; it starts again and again
+	kafka        bool                     // it doesn't know 4.4-KIP1262, and bootstraps without checking the voters
+	excluded     bool                     // it has stopped permanently: its cluster was bootstrapped without it
+	formatted    bool                     // its current disk was formatted
+	lost         bool                     // it had another disk, and the cluster has static voters
+	refused      bool                     // it had to stop because it is unformatted; it keeps restarting
 	disk         *crashdisk.Disk
-	directory    *directory
-	process      *process
-	powerOff     bool   // while no process runs: packets vanish, otherwise connections are refused
-	hangs        micros // how long the next fsync takes
-	clock        micros // how far its clock, which starts with the process, is ahead of the world's
-	wallAhead    micros
+	directory    *directory // the checker's model of the log on the current disk
+	process      *process   // nil while the node is down
+	powerOff     bool       // while no process runs: packets vanish, otherwise connections are refused
+	hangs        micros     // how long the next fsync takes
+	clock        micros     // how far its clock, which starts with the process, is ahead of the world's
+	wallAhead    micros     // how far its wall clock is ahead of the world's; may be negative
 }
 
 const logDir = "/data/" + checkpoint.MetadataDir
@@ -85,21 +85,21 @@ func (m *machine) replaceDisk() {
 	m.format(nil)
 }
 
-// formatAnew does what the operator has to do for a voter that lost its disk before the cluster was bootstrapped. The
+// reformat does what the operator has to do for a voter that lost its disk before the cluster was bootstrapped. The
 // others wait for it.
-func (m *machine) formatAnew() {
+func (m *machine) reformat() {
 	m.w.logf("%s is formatted", m)
 	m.formatted, m.lost, m.refused = true, false, false
 	m.replaceDisk()
 }
 
-// bootstrapped reports whether a node knows the cluster id, where nobody does at first.
+// bootstrapped reports whether a node knows the cluster id, in a scenario in which none does at first.
 func (w *world) bootstrapped() bool {
 	return slices.ContainsFunc(w.machines, func(m *machine) bool { return m.clusterID != "" })
 }
 
 // away reports whether the voter may be missing from the quorum: it has lost its disk and is no voter again yet, or the
-// formatted voters may bootstrap the cluster while it still asks.
+// formatted voters may bootstrap the cluster while it is still in its pre-vote rounds.
 func (m *machine) away() bool {
 	mayMiss := m.lost || m.refused || !m.formatted && m.w.scenario.unformatted < 1
 	return mayMiss && !slices.Contains(m.directory.quorum.Voters, m.id)
@@ -151,12 +151,12 @@ func (m *machine) config() raft.Config {
 // start starts a process. If the disk fails, it tries again a little later.
 func (m *machine) start() {
 	w := m.w
-	if m.process != nil || m.misfit {
+	if m.process != nil || m.excluded {
 		return
 	}
 	m.powerOff = false
 	if m.refused && !w.faulting && w.now > w.healed+5*second && !w.bootstrapped() {
-		m.formatAnew()
+		m.reformat()
 	}
 	m.disk.FailAt(0, nil)
 	if w.faulty(w.scenario.startFaults) {
@@ -169,8 +169,9 @@ func (m *machine) start() {
 		// docs/design.md, section 10: the log may belong to another cluster.
 		err = m.dropLog()
 	}
-	if d := m.directory; w.faulty(w.scenario.deleteState) && d.unsure == nil && d.durableEpoch() >= d.quorum.Epoch {
-		// Operators do that. It is safe if the log knows the epoch: a vote in that epoch can no longer help anybody.
+	if d := m.directory; w.faulty(w.scenario.deleteState) && d.pendingBarrier == nil &&
+		d.durableEpoch() >= d.quorum.Epoch {
+		// Operators do that. It is safe if the log knows the epoch: a vote in that epoch can no longer help any candidate.
 		if m.disk.Remove(filepath.Join(logDir, "quorum-state")) == nil {
 			d.noQuorum = true
 		}
@@ -205,7 +206,7 @@ func (m *machine) launch(log *raftlog.Log, recovered raft.Recovered) {
 		machine: m, w: w, directory: m.directory, log: log, serving: map[raft.RequestID]*call{}, highWatermark: raft.Unknown,
 	}
 	m.process = p
-	w.did.restarts++
+	w.counts.restarts++
 	w.logf("%s starts: %v", p, m.directory)
 	core, above := m.config(), m.metadataConfig(log)
 	core.Unformatted = w.static && m.voter && m.clusterID == "" && len(recovered.Snapshots) == 0
@@ -259,7 +260,7 @@ func (m *machine) PropertiesFile() string { return "meta.properties" }
 
 func (m *machine) PersistClusterID(id string) error {
 	m.clusterID, m.propertiesV2 = id, true
-	m.w.did.idsLearned++
+	m.w.counts.idsLearned++
 	return nil
 }
 
@@ -317,7 +318,7 @@ func (m *machine) crash(power bool) {
 	m.w.logf("%s ends, power lost: %t", p, power)
 	p.dead = true
 	if m.powerOff = power && m.w.intN(2) == 0; !m.powerOff {
-		m.w.network.gone(p)
+		m.w.network.failCalls(p)
 	}
 }
 

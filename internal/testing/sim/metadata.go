@@ -18,11 +18,11 @@ type metadataHost struct {
 	*replica.Metadata
 	p *process
 
-	queue     []replica.Task
-	scheduled bool
-	stalledTo micros // the queue stands still until then
-	alarm     alarm
-	view      replica.View
+	queue     []replica.Task          // the tasks that have not run, in order
+	scheduled bool                    // a turn is pending
+	stalledTo micros                  // the queue stands still until then
+	alarm     alarm                   // for the metadata side's deadline
+	view      replica.View            // the last one published
 	contacts  map[session]raft.Millis // when the last heartbeat arrived
 
 	deciding    kmsg.Request // the request that the controller is deciding on, as it was sent
@@ -105,7 +105,7 @@ func (h *metadataHost) Inspect(read func(*raft.Core)) error {
 // Call may end the leadership after a full batch, which is in the middle of a large decision.
 func (h *metadataHost) Call(q raft.Request) (response raft.Response, err error) {
 	p, w := h.p, h.p.w
-	p.receive(&call{request: q, done: func(a answer) { response = a.response }})
+	p.receive(&call{request: q, done: func(a outcome) { response = a.response }})
 	a, ok := q.(*raft.AppendRequest)
 	if !ok {
 		return response, h.ended()
@@ -114,7 +114,7 @@ func (h *metadataHost) Call(q raft.Request) (response raft.Response, err error) 
 		h.written = position{a.Batch.Epoch, a.Batch.LastOffset}
 	}
 	if int(a.Batch.LastOffset-a.Batch.BaseOffset)+1 == w.maxBatchRecords && w.faulty(w.scenario.splits) {
-		w.did.splits++
+		w.counts.splits++
 		p.input(raft.Resign{Epoch: a.Batch.Epoch})
 	}
 	return response, h.ended()
@@ -123,15 +123,15 @@ func (h *metadataHost) Call(q raft.Request) (response raft.Response, err error) 
 // CallAsync gets the request to bootstrap the cluster. Kafka bootstraps without one.
 func (h *metadataHost) CallAsync(q raft.Request, done func(raft.Response) error) {
 	p, w := h.p, h.p.w
-	respond := func(a answer) {
+	respond := func(a outcome) {
 		granted := a.response.(*raft.BootstrapResponse).Code == raft.NoError
 		if granted && !p.machine.formatted && slices.ContainsFunc(w.machines, (*machine).hasProposal) {
 			w.fail("%s bootstraps the cluster, but another voter was formatted, perhaps with users", p)
 		}
 		h.Post(func() error { return done(a.response) })
 	}
-	if p.machine.kafka || w.tamper.hasty {
-		respond(answer{response: &raft.BootstrapResponse{}})
+	if p.machine.kafka || w.tamper.skipBootstrapCheck {
+		respond(outcome{response: &raft.BootstrapResponse{}})
 		return
 	}
 	p.receive(&call{request: q, done: respond})
@@ -167,7 +167,7 @@ func (h *metadataHost) serve(c *call) {
 				w.logf("%s responds to %+v with %+v", h.p, q, r)
 			}
 			w.history.acknowledged(h.p, cmp.Or(decided, h.position()), q, r)
-			w.network.answer(c, answer{controllerResponse: r})
+			w.network.respond(c, outcome{controllerResponse: r})
 		})
 	})
 }
@@ -183,7 +183,7 @@ func (h *metadataHost) position() position {
 func (p *process) askLeader(q kmsg.Request, done func(kmsg.Response)) {
 	q.SetVersion(q.MaxVersion())
 	p.w.network.send(&call{
-		from: p, controllerRequest: q, timeout: second, done: func(a answer) { done(a.controllerResponse) },
+		from: p, controllerRequest: q, timeout: second, done: func(a outcome) { done(a.controllerResponse) },
 	}, p.metadata.view.Leader.Endpoint)
 }
 

@@ -14,11 +14,11 @@ import (
 type network struct {
 	w *world
 
-	delay      micros  // packets usually take between 0.1 and 1.1 times this
-	spikes     float64 // the share of packets that take up to 4 s instead
-	loss       float64
-	duplicates float64
-	damage     float64
+	delay      micros   // packets usually take between 0.1 and 1.1 times this
+	spikes     float64  // the share of packets that take up to 4 s instead
+	loss       float64  // the share of packets that are lost
+	duplicates float64  // the share of requests that arrive twice
+	corruption float64  // the share of responses with a wrong byte
 	cut        [][]bool // by sender and receiver: no packet gets through
 	refusing   []bool   // by machine: connections are refused although a process runs
 }
@@ -30,14 +30,14 @@ type call struct {
 	request           raft.Request
 	controllerRequest kmsg.Request // instead of request
 	timeout           micros
-	done              func(answer)
-	ended             bool
-	server            *process // the process that got it
-	came              micros   // when it got it
+	done              func(outcome)
+	ended             bool     // done has been called, or must not be; final
+	server            *process // the process that received it; nil before that, and for a request of the upper layer
+	receivedAt        micros   // when the consensus side received it
 }
 
-// answer ends a call, with a response or with the reason why there is none.
-type answer struct {
+// outcome is the end of a call: a response or with the reason why there is none.
+type outcome struct {
 	response           raft.Response
 	controllerResponse kmsg.Response // instead of response
 	records            []byte        // of a FetchResponse, as sent over the network
@@ -55,7 +55,7 @@ func newNetwork(w *world, machines int) *network {
 
 // send delivers a request to the machine that listens at the endpoint.
 func (n *network) send(c *call, to raft.Endpoint) {
-	n.w.after(c.timeout, func() { n.end(c, answer{failed: true, reason: raft.TimedOut}) })
+	n.w.after(c.timeout, func() { n.end(c, outcome{failed: true, reason: raft.TimedOut}) })
 	if c.from != nil {
 		if len(c.from.calls) > 100 {
 			c.from.calls = slices.DeleteFunc(c.from.calls, func(c *call) bool { return c.ended })
@@ -96,18 +96,18 @@ func (n *network) arrive(c *call, m *machine) {
 	}
 }
 
-// answer returns the response to the sender.
-func (n *network) answer(c *call, a answer) {
+// respond returns the response to the sender.
+func (n *network) respond(c *call, a outcome) {
 	m := c.server.machine
 	if c.ended || c.from != nil && n.lost(m.process, c.from.machine) {
 		return
 	}
-	damage := n.damage
+	corruption := n.corruption
 	if _, ok := a.response.(*raft.FetchSnapshotResponse); ok {
-		damage *= 4 // there are few of them
+		corruption *= 4 // there are few of them
 	}
-	if n.w.chance(damage) {
-		a = n.damaged(a)
+	if n.w.chance(corruption) {
+		a = n.corrupt(a)
 	}
 	n.w.after(n.packet(), func() {
 		if c.from == nil || !n.isCut(m.process, c.from.machine) {
@@ -116,9 +116,9 @@ func (n *network) answer(c *call, a answer) {
 	})
 }
 
-// damaged changes a byte of the records or of the snapshot in a response. In records it is a byte that is covered by a
-// checksum: TCP data is hardly ever damaged, and nobody could detect it in the rest.
-func (n *network) damaged(a answer) answer {
+// corrupt changes a byte of the records or of the snapshot in a response. In records it is a byte that is covered by a
+// checksum: TCP data is hardly ever corrupt, and no node could detect a change elsewhere.
+func (n *network) corrupt(a outcome) outcome {
 	const checksummed = 21 // from this byte on
 	if len(a.records) > 0 {
 		a.records = slices.Clone(a.records)
@@ -126,10 +126,10 @@ func (n *network) damaged(a answer) answer {
 		a.records[checksummed+n.w.intN(size-checksummed)] ^= byte(1 + n.w.intN(255))
 	}
 	if r, ok := a.response.(*raft.FetchSnapshotResponse); ok && len(r.Bytes) > 0 {
-		damaged := *r
-		damaged.Bytes = slices.Clone(r.Bytes)
-		damaged.Bytes[n.w.intN(len(damaged.Bytes))] ^= byte(1 + n.w.intN(255))
-		a.response = &damaged
+		corrupted := *r
+		corrupted.Bytes = slices.Clone(r.Bytes)
+		corrupted.Bytes[n.w.intN(len(corrupted.Bytes))] ^= byte(1 + n.w.intN(255))
+		a.response = &corrupted
 	}
 	return a
 }
@@ -138,12 +138,12 @@ func (n *network) damaged(a answer) answer {
 func (n *network) fail(c *call, from *machine, reason raft.SendFailure) {
 	n.w.after(n.packet()+n.packet(), func() {
 		if c.from == nil || from == nil || !n.cut[from.index][c.from.machine.index] {
-			n.end(c, answer{failed: true, reason: reason})
+			n.end(c, outcome{failed: true, reason: reason})
 		}
 	})
 }
 
-func (n *network) end(c *call, a answer) {
+func (n *network) end(c *call, a outcome) {
 	if c.ended {
 		return
 	}
@@ -160,8 +160,8 @@ func (n *network) end(c *call, a answer) {
 	})
 }
 
-// gone fails the calls that a process has not answered, because the process is gone.
-func (n *network) gone(p *process) {
+// failCalls fails the open calls to a process, because the process is gone.
+func (n *network) failCalls(p *process) {
 	for _, other := range n.w.machines {
 		if other.process != nil {
 			n.disconnect(other.process, func(c *call) bool { return c.server == p })
@@ -196,7 +196,7 @@ func (n *network) isCut(from *process, to *machine) bool {
 
 // heal ends all faults except delays.
 func (n *network) heal() {
-	n.spikes, n.loss, n.duplicates, n.damage = 0, 0, 0, 0
+	n.spikes, n.loss, n.duplicates, n.corruption = 0, 0, 0, 0
 	clear(n.refusing)
 	for _, row := range n.cut {
 		clear(row)
@@ -204,7 +204,7 @@ func (n *network) heal() {
 }
 
 // decode converts a response from the network to an input.
-func decode(id raft.RequestID, a answer) raft.Input {
+func decode(id raft.RequestID, a outcome) raft.Input {
 	if a.failed {
 		return raft.SendFailed{ID: id, Reason: a.reason}
 	}

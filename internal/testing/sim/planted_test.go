@@ -33,10 +33,10 @@ func TestPlantedBugs(t *testing.T) {
 		{"a snapshot newer than the high watermark", "snapshot", 30, "has a snapshot up to", earlySnapshot},
 		{"a bootstrapping candidate without an id that sends null", "bootstrap", 30, "has a cluster id, and votes for",
 			nullClusterID},
-		{"a cluster bootstrapped without asking", "bootstrap", 100, "have stopped for good|cannot read its log|is not well",
-			func() tamper { return tamper{hasty: true} }},
+		{"a cluster bootstrapped without asking", "bootstrap", 100, "stopped permanently|cannot read its log|not healthy",
+			func() tamper { return tamper{skipBootstrapCheck: true} }},
 		{"an unformatted voter asks only some of the others", "mixed", 1000, "leader completeness|lost disk", asksSome},
-		{"an unformatted voter may vote in an epoch that it was told of", "lost", 200, "lost disk", votesInTold},
+		{"an unformatted voter may vote in the epoch of a response", "lost", 200, "lost disk", votesInReportedEpoch},
 		{"a first election by a majority", "unformatted", 100, "as if it had lost its disk", firstByMajority},
 		{"an unformatted leader doesn't see that a voter was formatted", "mixed", 100, "perhaps with users", takesAll},
 		{"an acknowledged topic is not in the log", "split", 5, "acknowledges CreateTopics", phantomTopic},
@@ -314,7 +314,7 @@ func asking(p *process, e raft.Effect) *raft.VoteRequest {
 	return nil
 }
 
-// grant answers a request for a vote in place of the voter.
+// grant responds to a request for a vote in place of the voter.
 func grant(p *process, s raft.Send) raft.Effect {
 	view := raft.LeaderView{LeaderID: raft.None, Epoch: s.Request.(*raft.VoteRequest).ReplicaEpoch}
 	p.inbox = append(p.inbox,
@@ -343,8 +343,8 @@ func asksSome() tamper {
 	}}
 }
 
-// An unformatted voter starts in the highest epoch that it was told, not after it.
-func votesInTold() tamper {
+// An unformatted voter starts in the highest epoch of the responses, not after it.
+func votesInReportedEpoch() tamper {
 	return tamper{
 		effect: func(p *process, e raft.Effect) raft.Effect {
 			if r := asking(p, e); r != nil {
@@ -368,7 +368,7 @@ func votesInTold() tamper {
 	}
 }
 
-// A candidate that nobody formatted needs a majority for an empty log.
+// An unformatted candidate needs a majority for an empty log.
 func firstByMajority() tamper {
 	return tamper{effect: func(p *process, e raft.Effect) raft.Effect {
 		s, _ := e.(raft.Send)

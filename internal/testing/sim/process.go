@@ -26,20 +26,20 @@ type process struct {
 	consensus *replica.Consensus
 	metadata  metadataHost
 	broker    *broker      // nil unless the machine is a Kafka broker
-	inbox     []raft.Input // that planted bugs add during a step
-	syncing   bool
-	dead      bool
-	pausedTo  micros // nothing happens in the process before this time
-	alarm     alarm
-	jumped    micros // how far its clock has jumped ahead
+	inbox     []raft.Input // inputs that planted bugs add during a step
+	syncing   bool         // an fsync of the log is in progress
+	dead      bool         // the process has crashed or stopped; final
+	pausedTo  micros       // nothing happens in the process before this time
+	alarm     alarm        // for the consensus side's deadline
+	jumped    micros       // how far its clock has jumped ahead
 
-	calls         []*call // sent
-	serving       map[raft.RequestID]*call
-	served        raft.RequestID
-	highWatermark raft.Offset
-	voters        []raft.Voter // as of the current effect: one step may commit with one set, and then append the next
-	readyFrom     raft.Offset  // the lowest high watermark that it was sent, or can have as leader; 0: none
-	status        raft.Status  // after the last step
+	calls         []*call                  // the calls that it sent; ended ones are removed lazily
+	serving       map[raft.RequestID]*call // the received requests without a reply
+	served        raft.RequestID           // the id of the last received request
+	highWatermark raft.Offset              // the last one reported; never decreases
+	voters        []raft.Voter             // as of the current effect: a step may commit, and then append a new set
+	readyFrom     raft.Offset              // the lowest high watermark that it was sent, or can have as leader; 0: none
+	status        raft.Status              // after the last step
 }
 
 func (p *process) String() string { return fmt.Sprintf("node %d", p.machine.id) }
@@ -75,8 +75,8 @@ func (p *process) WallMillis() int64 { return p.machine.wallMillis() }
 
 // alarm is a timer of a process.
 type alarm struct {
-	at  micros
-	set bool
+	at  micros // in world time
+	set bool   // the timer is pending
 }
 
 // wake calls ring at a time of the process's clock. An alarm that is set for earlier stays.
@@ -164,7 +164,7 @@ func (p *process) StartInstall(id raft.SnapshotID) {
 	var err error
 	install := func() {
 		if s, err = p.log.InstallSnapshot(id); err != nil {
-			p.w.did.rejected++
+			p.w.counts.rejected++
 			return
 		}
 		p.w.check.snapshot(p, id)
@@ -188,7 +188,7 @@ func (p *process) Send(s raft.Send) {
 	}
 	if vote, ok := s.Request.(*raft.VoteRequest); ok && vote.PreVote {
 		// Only under kraft.version 0: releases before 4.0 cannot be in a dynamic quorum, and whatever a removed node did
-		// there without pre-votes, somebody could be left without a leader (voteFailed in package raft).
+		// there without pre-votes, the quorum could be left without a leader (voteFailed in package raft).
 		if m := p.w.listenerAt(s.To.Endpoint); m != nil && m.old && p.consensus.Core.Status().KRaftVersion == 0 {
 			p.after(0, func() { p.input(raft.SendFailed{ID: s.ID, Reason: raft.Unsupported}) })
 			return
@@ -199,7 +199,7 @@ func (p *process) Send(s raft.Send) {
 		from:    p,
 		request: s.Request,
 		timeout: micros(s.TimeoutMillis) * millisecond,
-		done:    func(a answer) { p.input(decode(s.ID, a)) },
+		done:    func(a outcome) { p.input(decode(s.ID, a)) },
 	}, s.To.Endpoint)
 }
 
@@ -212,7 +212,7 @@ func (p *process) serve(c *call) {
 	if _, ok := c.request.(*raft.ApiVersionsRequest); ok {
 		// docs/design.md, section 10: a node without a cluster id must not become a voter.
 		known := p.machine.clusterID != "" || p.status.IsVoter
-		p.w.network.answer(c, answer{response: &raft.ApiVersionsResponse{
+		p.w.network.respond(c, outcome{response: &raft.ApiVersionsResponse{
 			HasKRaftVersion: known, MaxKRaftVersion: 1,
 			MinMetadataVersion: 7, MaxMetadataVersion: int16(features.LatestKafka), KnowsClusterID: !p.machine.kafka,
 		}})
@@ -224,20 +224,20 @@ func (p *process) serve(c *call) {
 func (p *process) receive(c *call) {
 	p.served++
 	p.serving[p.served] = c
-	c.came = p.w.now
+	c.receivedAt = p.w.now
 	p.input(raft.Received{ID: p.served, Request: c.request})
 }
 
 func (p *process) Reply(id raft.RequestID, r replica.Response) {
-	a := answer{response: r.Message, records: r.Bytes}
+	a := outcome{response: r.Message, records: r.Bytes}
 	if chunk, ok := r.Message.(*raft.FetchSnapshotResponse); ok {
 		filled := *chunk
 		filled.Bytes = r.Bytes
-		a = answer{response: &filled}
+		a = outcome{response: &filled}
 	}
 	c := p.serving[id]
 	if c == nil {
-		p.w.fail("%s answers request %d a second time", p, id)
+		p.w.fail("%s replies to request %d a second time", p, id)
 	}
 	delete(p.serving, id)
 	p.w.check.replies(p, c, a.response)
@@ -251,16 +251,16 @@ func (p *process) Reply(id raft.RequestID, r replica.Response) {
 			LeaderView: raft.LeaderView{LeaderID: raft.None}}
 	}
 	if p.votesLate(a.response) {
-		p.w.after(second+p.w.micros(second), func() { p.w.network.answer(c, a) })
+		p.w.after(second+p.w.micros(second), func() { p.w.network.respond(c, a) })
 		p.after(0, func() { p.w.loseDisk(p.machine) })
 		return
 	}
 	if c.from != nil && c.from.machine.kafka && record.Contains(a.records, record.ClusterID) {
 		// docs/design.md, section 10: it could not read them.
 		r := &raft.FetchResponse{Code: raft.UnsupportedVersion, LeaderView: raft.LeaderView{LeaderID: raft.None}}
-		a = answer{response: r}
+		a = outcome{response: r}
 	}
-	p.w.network.answer(c, a)
+	p.w.network.respond(c, a)
 }
 
 func (p *process) Notify(e raft.Effect) {
@@ -283,10 +283,10 @@ func (p *process) stopped(err error) {
 	fatal, _ := errors.AsType[*replica.FatalError](err)
 	switch {
 	case refusal != nil && refusal.Where == p.machine.PropertiesFile() && p.w.scenario.mixed:
-		p.machine.misfit = true
+		p.machine.excluded = true
 		p.machine.crash(false)
-		p.w.did.misfits++
-		p.w.checkMisfits()
+		p.w.counts.excluded++
+		p.w.checkExcluded()
 	case errors.Is(err, replica.ErrShutdown):
 		if err := p.log.Close(); err != nil {
 			p.stopped(err)
@@ -298,14 +298,14 @@ func (p *process) stopped(err error) {
 		p.machine.crash(p.w.intN(4) > 0)
 		p.w.after(p.w.micros(5*second), p.machine.start)
 	case errors.Is(err, syscall.EIO):
-		p.w.did.diskErrors++
+		p.w.counts.diskErrors++
 		p.machine.crash(p.w.intN(2) == 0)
 		p.w.after(p.w.micros(5*second), p.machine.start)
 	case fatal != nil && fatal.Unformatted:
 		if !p.machine.lost && p.w.scenario.unformatted == 1 {
 			p.w.fail("%s stops as if it had lost its disk", p)
 		}
-		p.w.did.refused++
+		p.w.counts.refused++
 		p.machine.crash(false)
 		p.machine.refused = true
 		p.w.after(second+p.w.micros(5*second), p.machine.start)
@@ -321,13 +321,13 @@ func (p *process) OnInput(in raft.Input) raft.Input {
 	}
 	p.w.trace.number(uint64(p.machine.id))
 	p.w.trace.add(in)
-	p.w.did.steps++
+	p.w.counts.steps++
 	if p.w.verbose {
 		p.w.logf("%s <- %s", p, show(in))
 	}
 	switch in := in.(type) {
 	case raft.SnapshotCreated:
-		p.w.did.snapshots++
+		p.w.counts.snapshots++
 		p.w.check.snapshot(p, in.Snapshot.ID)
 	case raft.Answered:
 		if r, ok := in.Response.(*raft.FetchResponse); ok && r.HighWatermark > 0 {
@@ -365,9 +365,9 @@ func (p *process) OnEffect(e raft.Effect) raft.Effect {
 		return e
 	case raft.TruncateLog:
 		p.w.check.truncated(p, e.EndOffset, p.highWatermark)
-		p.directory.unsure = e
+		p.directory.pendingBarrier = e
 	case raft.ResetLog, raft.WriteQuorumState:
-		p.directory.unsure = e
+		p.directory.pendingBarrier = e
 	case raft.WriteEpochStarts:
 		p.w.check.epochStarts(p, e.Entries)
 	}
@@ -378,32 +378,32 @@ func (p *process) AfterEffect(e raft.Effect) {
 	d := p.directory
 	switch e := e.(type) {
 	case raft.WriteQuorumState, raft.WriteEpochStarts, raft.TruncateLog, raft.ResetLog:
-		p.mayEnd()
+		p.maybeCrash()
 	case raft.Reply:
 		if r, ok := e.Response.(*raft.VoteResponse); ok && r.VoteGranted {
-			p.mayEnd()
+			p.maybeCrash()
 			if d.quorum.Voted.NodeID != raft.None {
-				p.mayLoseDisk()
+				p.maybeLoseDisk()
 			}
 		}
 	case raft.Send:
 		if r, ok := e.Request.(*raft.VoteRequest); ok && !r.PreVote && p.syncing {
 			if p.w.faulty(4 * p.w.scenario.barrierFaults) {
-				p.end(0, true) // the log for which it wants votes is not on its disk yet
+				p.crashAfter(0, true) // the log for which it wants votes is not on its disk yet
 			}
 		} else if ok && !r.PreVote {
-			p.mayEnd()
-			p.mayLoseDisk()
+			p.maybeCrash()
+			p.maybeLoseDisk()
 		} else if r, ok := e.Request.(*raft.FetchRequest); ok && 0 < r.FetchOffset && r.FetchOffset < 4 {
-			p.mayLoseDisk()
+			p.maybeLoseDisk()
 		}
 	}
 	switch e := e.(type) {
 	case raft.TruncateLog:
-		p.w.did.truncations++
-		d.cut(e.EndOffset)
+		p.w.counts.truncations++
+		d.truncate(e.EndOffset)
 	case raft.ResetLog:
-		p.w.did.resets++
+		p.w.counts.resets++
 		p.w.check.beginAt(d, e.ID)
 	case raft.WriteQuorumState:
 		d.quorum = e.State
@@ -411,38 +411,38 @@ func (p *process) AfterEffect(e raft.Effect) {
 		d.durable = d.end() // the log is synced before its epochs are written
 		return
 	case raft.DeletePrefix:
-		p.w.did.prefixes++
+		p.w.counts.prefixes++
 		p.w.check.retained(p, e.LogStart)
 		return
 	case raft.DeleteSnapshot:
-		p.w.did.thinned++
+		p.w.counts.snapshotsDeleted++
 		return
 	case raft.PurgePrefix:
-		p.w.did.purges++
+		p.w.counts.purges++
 		d.durable = d.end()
 		return
 	default:
 		return
 	}
-	d.unsure = nil
+	d.pendingBarrier = nil
 }
 
-// mayEnd may crash the process at a critical point, soon after the step has been carried out.
-func (p *process) mayEnd() {
+// maybeCrash may crash the process at a critical point, soon after the step has been carried out.
+func (p *process) maybeCrash() {
 	if p.w.faulty(p.w.scenario.barrierFaults) {
-		p.end(pick(p.w, []micros{0, 3 * p.w.network.delay}), p.w.chance(0.5))
+		p.crashAfter(pick(p.w, []micros{0, 3 * p.w.network.delay}), p.w.chance(0.5))
 	}
 }
 
-// mayLoseDisk may destroy the disk while a vote, a request for votes or an acknowledgement is still on its way.
-func (p *process) mayLoseDisk() {
+// maybeLoseDisk may destroy the disk while a vote, a request for votes or an acknowledgement is still in flight.
+func (p *process) maybeLoseDisk() {
 	if p.w.faulty(p.w.scenario.lostDisks) {
 		p.after(0, func() { p.w.loseDisk(p.machine) })
 	}
 }
 
 // votesLate reports whether the worst moment for a vote has come: two voters are candidates in this epoch. The disk may
-// then go while the vote is on its way, and the other candidate asks the new one.
+// then be lost while the vote is in flight, and the other candidate asks the new one.
 func (p *process) votesLate(response raft.Response) bool {
 	r, ok := response.(*raft.VoteResponse)
 	if !ok || !r.VoteGranted || p.consensus.Core.Status().Role == raft.Candidate {
@@ -457,8 +457,8 @@ func (p *process) votesLate(response raft.Response) bool {
 	return candidates > 1 && p.w.faulty(5*p.w.scenario.lostDisks)
 }
 
-// end crashes the process. It restarts while the others still react to the crash.
-func (p *process) end(after micros, power bool) {
+// crashAfter crashes the process. It restarts while the others still react to the crash.
+func (p *process) crashAfter(after micros, power bool) {
 	p.after(after, func() {
 		p.machine.crash(power)
 		p.w.after(p.w.micros(pick(p.w, []micros{20 * millisecond, 300 * millisecond})), p.machine.start)

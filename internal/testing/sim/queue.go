@@ -23,7 +23,7 @@ func (e event) before(f event) bool {
 // queue holds the future events in a binary heap.
 type queue struct {
 	heap []event
-	seq  uint64
+	seq  uint64 // the number of events added so far; it orders those at the same time
 }
 
 func (q *queue) add(at micros, run func()) {

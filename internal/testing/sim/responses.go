@@ -31,33 +31,33 @@ func (h *history) acknowledged(p *process, decided position, request kmsg.Reques
 				p, kmsg.NameForKey(request.Key()), decided.offset, request)
 		}
 	}
-	switch did := &h.w.did; r := response.(type) {
+	switch counts := &h.w.counts; r := response.(type) {
 	case *kmsg.AlterClientQuotasResponse:
 		for i, e := range request.(*kmsg.AlterClientQuotasRequest).Entries {
 			number := int64(e.Ops[0].Value)
-			require(r.Entries[i].ErrorCode, &did.acked, func() bool { return h.writes[number] > 0 })
+			require(r.Entries[i].ErrorCode, &counts.acked, func() bool { return h.writes[number] > 0 })
 			if r.Entries[i].ErrorCode == 0 && !h.w.faulting && number > h.w.writesBefore {
 				h.progress = cmp.Or(h.progress, h.writes[number])
 			}
 		}
 	case *kmsg.CreateTopicsResponse:
-		require(r.Topics[0].ErrorCode, &did.created, func() bool {
+		require(r.Topics[0].ErrorCode, &counts.created, func() bool {
 			want := request.(*kmsg.CreateTopicsRequest).Topics[0]
 			t, _ := image.TopicByID(r.Topics[0].TopicID)
 			return t.Name == want.Topic && t.Partitions == int(want.NumPartitions)
 		})
 	case *kmsg.DeleteTopicsResponse:
-		require(r.Topics[0].ErrorCode, &did.deleted, func() bool {
+		require(r.Topics[0].ErrorCode, &counts.deleted, func() bool {
 			id := request.(*kmsg.DeleteTopicsRequest).Topics[0].TopicID
 			_, exists := image.TopicByID(id)
 			return !exists && r.Topics[0].TopicID == id
 		})
 	case *kmsg.AlterPartitionAssignmentsResponse:
-		require(errorcode.Of(r), &did.reassignments, func() bool {
+		require(errorcode.Of(r), &counts.reassignments, func() bool {
 			return isReassigned(image, request.(*kmsg.AlterPartitionAssignmentsRequest))
 		})
 	case *kmsg.ElectLeadersResponse:
-		require(errorcode.Of(r), &did.requestedElections, func() bool {
+		require(errorcode.Of(r), &counts.requestedElections, func() bool {
 			return isElected(image, request.(*kmsg.ElectLeadersRequest))
 		})
 	case *kmsg.AlterPartitionResponse:
@@ -66,7 +66,7 @@ func (h *history) acknowledged(p *process, decided position, request kmsg.Reques
 		}
 		for i, t := range request.(*kmsg.AlterPartitionRequest).Topics {
 			result := r.Topics[i].Partitions[0]
-			require(result.ErrorCode, &did.isrChanges, func() bool {
+			require(result.ErrorCode, &counts.isrChanges, func() bool {
 				got, _ := image.Partition(t.TopicID, t.Partitions[0].Partition)
 				return hasISR(&got, &t.Partitions[0]) && slices.Equal(got.ISR.IDs(), result.ISR) &&
 					got.Epoch == result.PartitionEpoch && got.Leader == result.LeaderID && got.LeaderEpoch == result.LeaderEpoch
@@ -78,14 +78,14 @@ func (h *history) acknowledged(p *process, decided position, request kmsg.Reques
 		}
 		q := request.(*kmsg.AssignReplicasToDirsRequest)
 		for i, t := range q.Directories[0].Topics {
-			require(r.Directories[0].Topics[i].Partitions[0].ErrorCode, &did.directoryAssignments, func() bool {
+			require(r.Directories[0].Topics[i].Partitions[0].ErrorCode, &counts.directoryAssignments, func() bool {
 				got, exists := image.Partition(t.TopicID, t.Partitions[0].Partition)
 				// Any change of a partition can complete a reassignment that removes this replica.
 				return exists && (got.Directory(q.BrokerID) == q.Directories[0].ID || !got.Replicas.Contains(q.BrokerID))
 			})
 		}
 	case *kmsg.BrokerRegistrationResponse:
-		require(r.ErrorCode, &did.registrations, func() bool {
+		require(r.ErrorCode, &counts.registrations, func() bool {
 			q := request.(*kmsg.BrokerRegistrationRequest)
 			b := image.Broker(q.BrokerID)
 			return b != nil && b.Epoch == r.BrokerEpoch && b.IncarnationID == q.IncarnationID
@@ -94,17 +94,17 @@ func (h *history) acknowledged(p *process, decided position, request kmsg.Reques
 		switch q := request.(*kmsg.UpdateFeaturesRequest); {
 		case q.ValidateOnly:
 		case q.FeatureUpdates[0].Feature == features.KRaftVersionName:
-			require(r.ErrorCode, &did.kraftUpgrades, func() bool { return h.kraftVersion == 1 })
+			require(r.ErrorCode, &counts.kraftUpgrades, func() bool { return h.kraftVersion == 1 })
 		default:
 			u := q.FeatureUpdates[0]
-			require(r.ErrorCode, &did.levelChanges, func() bool { return image.FeatureLevel(u.Feature) == u.MaxVersionLevel })
+			require(r.ErrorCode, &counts.levelChanges, func() bool { return image.FeatureLevel(u.Feature) == u.MaxVersionLevel })
 		}
 	case *kmsg.AllocateProducerIDsResponse:
 		block := producerIDBlock{r.ProducerIDStart, r.ProducerIDStart + int64(r.ProducerIDLen)}
 		if r.ErrorCode == 0 {
 			h.checkAllocation(p, block)
 		}
-		require(r.ErrorCode, &did.producerIDs, func() bool { return image.NextProducerID() == block.end })
+		require(r.ErrorCode, &counts.producerIDs, func() bool { return image.NextProducerID() == block.end })
 	}
 }
 

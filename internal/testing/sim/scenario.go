@@ -4,7 +4,7 @@ package sim
 type scenario struct {
 	name          string
 	voters        []int   // one of these numbers
-	observers     int     // at most
+	observers     int     // the most observers of a cluster
 	mixed         bool    // the voters are formatted in different ways
 	static        float64 // share of clusters that start with kraft.version 0
 	quick         float64 // share with short timeouts: more elections, and more split votes
@@ -14,13 +14,13 @@ type scenario struct {
 	brokers       int
 	splits        float64 // share of full batches after which the leader resigns
 	slowDisks     float64 // share of clusters with fsyncs that take seconds
-	startFaults   float64
+	startFaults   float64 // share of starts during which the disk fails
 	deleteState   float64 // share of starts before which quorum-state is deleted
 	barrierFaults float64 // share of barriers after which the process crashes
-	unformatted   float64 // share of static voters that nobody formats
+	unformatted   float64 // share of static voters that start unformatted
 	lostDisks     float64 // share of votes and first acknowledgements after which their sender loses its disk
 	faultsUntil   micros
-	loss          float64 // share of packets; also for duplicates, delays and damage
+	loss          float64 // share of packets; also for duplicates, delays and corruption
 	faults        []fault
 }
 
@@ -67,7 +67,7 @@ var scenarios = []*scenario{
 		s.mixed = true
 		s.faultsUntil = 10 * second
 	}),
-	base("foreign", fault{500 * millisecond, foreignRequest}, fault{5 * second, losePower}),
+	base("other-cluster", fault{500 * millisecond, otherClusterRequest}, fault{5 * second, losePower}),
 	base("forgers",
 		fault{50 * millisecond, forge}, fault{3 * second, kill}, fault{3 * second, partition}, fault{5 * second, losePower},
 	),

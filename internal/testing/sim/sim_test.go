@@ -132,16 +132,16 @@ func TestQueueIsInOrderOfTimeAndArrival(t *testing.T) {
 
 func TestScenariosDoWhatTheyAreFor(t *testing.T) {
 	t.Parallel()
-	did := map[string]int64{}
+	counts := map[string]int64{}
 	for _, s := range scenarios {
 		for seed := range uint64(40*second/s.faultsUntil) * 2 {
-			for field, count := range reflect.ValueOf(run(s, seed, tamper{}, nil).did).Fields() {
-				did[field.Name] += count.Int()
+			for field, count := range reflect.ValueOf(run(s, seed, tamper{}, nil).counts).Fields() {
+				counts[field.Name] += count.Int()
 			}
 		}
 	}
-	t.Log(did)
-	for name, count := range did {
+	t.Log(counts)
+	for name, count := range counts {
 		if count == 0 {
 			t.Errorf("no %s", name)
 		}

@@ -22,18 +22,19 @@ import (
 // world is one run.
 type world struct {
 	scenario *scenario
-	random   *rand.Rand
-	now      micros
+	random   *rand.Rand // the only source of randomness; the order of its draws defines a seed's run
+	now      micros     // the time of the current event; never decreases
 	queue    queue
 	machines []*machine
 	brokers  []*machine // those that are Kafka brokers
 	network  *network
 	history  *history
 	check    *checker
-	evidence map[*process]evidence
+	evidence map[*process]evidence // the last reported crash, for each leader
 	tamper   tamper
 	trace    trace
 
+	// The settings of the cluster. build draws them, and only slowDisks changes later: heal clears it.
 	static           bool // kraft.version 0 at first
 	initialVoters    []raft.Voter
 	bootstrapServers []raft.Endpoint
@@ -46,16 +47,16 @@ type world struct {
 	slowDisks        bool
 	quick            bool // short timeouts
 
-	faulting     bool // the fault phase is on
-	writes       int64
-	healed       micros // when the faults ended
+	faulting     bool   // true from the start until heal
+	writes       int64  // the number of the last write; each has its own
+	healed       micros // when the faults ended; 0 before
 	writesBefore int64  // the last write before that
-	wellSince    micros // 0: something is missing
-	wellEpoch    raft.Epoch
-	events       int
-	did          counts
-	lastChange   micros // of the voters, by a tool
-	finished     bool
+	healthySince micros // since when the cluster is healthy in healthyEpoch; 0: it is not
+	healthyEpoch raft.Epoch
+	events       int // the number of events so far
+	counts       counts
+	lastChange   micros // when a tool or a node last asked to add or remove a voter
+	finished     bool   // the cluster has been healthy for stablePeriod
 
 	verbose bool
 	log     io.Writer
@@ -65,26 +66,26 @@ type world struct {
 type result struct {
 	events    int
 	trace     trace
-	did       counts
+	counts    counts
 	violation string // "": none
 }
 
 // counts counts what happened in a run, so that a test can check that the scenarios reach what they are for.
 type counts struct {
-	steps, acked, leaders                        int
-	restarts, diskErrors                         int
-	truncations, resets, snapshots, prefixes     int
-	voterChanges, upgrades, idsLearned, rejected int
-	misfits                                      int
-	lostDisks, refused                           int
-	thinned, purges, levelChanges, splits        int
-	registrations, expiries, shutdowns           int
-	earlyFencings                                int
-	created, deleted, reassigned                 int
-	isrChanges, producerIDs, elections           int
-	reassignments, requestedElections            int
-	directoryAssignments, kraftUpgrades          int
-	eligibleElections, uncleanElections          int
+	steps, acked, leaders                          int
+	restarts, diskErrors                           int
+	truncations, resets, snapshots, prefixes       int
+	voterChanges, upgrades, idsLearned, rejected   int
+	excluded                                       int
+	lostDisks, refused                             int
+	snapshotsDeleted, purges, levelChanges, splits int
+	registrations, expiries, shutdowns             int
+	earlyFencings                                  int
+	created, deleted, reassigned                   int
+	isrChanges, producerIDs, elections             int
+	reassignments, requestedElections              int
+	directoryAssignments, kraftUpgrades            int
+	eligibleElections, uncleanElections            int
 }
 
 // violation is the panic value that ends a run.
@@ -104,7 +105,7 @@ func run(s *scenario, seed uint64, t tamper, log io.Writer) (r result) {
 		default:
 			r.violation = fmt.Sprintf("panic: %v\n%s", v, debug.Stack())
 		}
-		r.events, r.trace, r.did = w.events, w.trace, w.did
+		r.events, r.trace, r.counts = w.events, w.trace, w.counts
 		if r.violation != "" {
 			w.logf("VIOLATION: %s", r.violation)
 		}
@@ -258,7 +259,7 @@ func (w *world) build() {
 	}
 	if s.loss > 0 {
 		w.network.loss, w.network.duplicates = s.loss, s.loss
-		w.network.spikes, w.network.damage = s.loss/3, s.loss
+		w.network.spikes, w.network.corruption = s.loss/3, s.loss
 	}
 	w.write()
 	w.faulting = true
@@ -269,22 +270,22 @@ func (w *world) build() {
 }
 
 // mix formats the voters in different ways. A majority of them can bootstrap a cluster together: they have the same
-// cluster id, or none. Apache Kafka's nodes are among those only where the majority has an id, because they bootstrap a
-// cluster without asking the others.
+// cluster id, or none. Kafka nodes are among those only where the majority has an id, because they bootstrap a cluster
+// without asking the others.
 func (w *world) mix(voters []*machine) {
-	most := len(voters)/2 + 1
+	majority := len(voters)/2 + 1
 	id, kafka := "", 0
 	if w.chance(0.5) {
-		id, kafka = w.newClusterID(), w.intN(most+1)
+		id, kafka = w.newClusterID(), w.intN(majority+1)
 	}
 	w.random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	for i, m := range voters {
 		m.clusterID, m.level = id, features.KIP1262
-		m.old = m.old && kafka == 0 // without pre-votes, a voter that cannot read the log starts elections for ever
+		m.old = m.old && kafka == 0 // without pre-votes, a voter that cannot read the log starts elections forever
 		switch {
 		case i < kafka:
 			m.kafka, m.level = true, features.LatestKafka
-		case i >= most:
+		case i >= majority:
 			m.clusterID = pick(w, []string{"", id, w.newClusterID()})
 		}
 		if m.clusterID != "" && w.chance(0.7) {
@@ -293,23 +294,23 @@ func (w *world) mix(voters []*machine) {
 	}
 }
 
-// outside reports whether the leader refuses a machine for good: it has another cluster id, or can't read the log.
-func (m *machine) outside(leader *process) bool {
+// refusedBy reports whether the leader refuses a machine permanently: it has another cluster id, or can't read the log.
+func (m *machine) refusedBy(leader *process) bool {
 	id := leader.machine.clusterID
 	return m.clusterID != "" && id != "" && m.clusterID != id ||
 		m.kafka && !leader.metadata.view.KafkaCanRead()
 }
 
-// checkMisfits checks that the voters which have stopped for good are a minority.
-func (w *world) checkMisfits() {
+// checkExcluded checks that the voters which have stopped permanently are a minority.
+func (w *world) checkExcluded() {
 	n := 0
 	for _, m := range w.machines {
-		if m.misfit && m.voter {
+		if m.excluded && m.voter {
 			n++
 		}
 	}
 	if n > (len(w.initialVoters)-1)/2 {
-		w.fail("%d of %d voters have stopped for good", n, len(w.initialVoters))
+		w.fail("%d of %d voters have stopped permanently", n, len(w.initialVoters))
 	}
 }
 
@@ -345,31 +346,32 @@ func (w *world) heal() {
 // healTimeout is how long a healed cluster may take: a few elections, each with its fetch timeout.
 const healTimeout = 60 * second
 
-// calm is how long the cluster must be well in one epoch: longer than the timers that could still disturb it.
-const calm = 2500 * millisecond
+// stablePeriod is how long the cluster must be healthy in one epoch: longer than the timers that could still disturb
+// it.
+const stablePeriod = 2500 * millisecond
 
-// watch checks whether the cluster is well again.
+// watch checks whether the cluster is healthy again.
 func (w *world) watch() {
 	leader, missing := w.missing()
 	switch {
 	case missing != "":
-		w.wellSince = 0
-	case w.wellSince == 0 || w.wellEpoch != leader.status.Epoch:
-		w.wellSince, w.wellEpoch = w.now, leader.status.Epoch
-	case w.now > w.wellSince+calm:
+		w.healthySince = 0
+	case w.healthySince == 0 || w.healthyEpoch != leader.status.Epoch:
+		w.healthySince, w.healthyEpoch = w.now, leader.status.Epoch
+	case w.now > w.healthySince+stablePeriod:
 		w.finished = true
 		return
 	}
 	if w.now > w.healed+healTimeout {
-		w.fail("the cluster is not well %d s after the faults: %s %s", healTimeout/second, missing, w.overview())
+		w.fail("the cluster is not healthy %d s after the faults: %s %s", healTimeout/second, missing, w.overview())
 	}
 	w.after(100*millisecond, w.watch)
 }
 
-// missing returns the leader, and what keeps the cluster from being well, or "".
+// missing returns the leader, and what keeps the cluster from being healthy, or "".
 func (w *world) missing() (leader *process, missing string) {
 	for _, m := range w.machines {
-		if m.misfit {
+		if m.excluded {
 			continue
 		}
 		if m.process == nil && !(m.refused && m.away()) {
@@ -387,7 +389,7 @@ func (w *world) missing() (leader *process, missing string) {
 	for _, m := range w.machines {
 		p := m.process
 		switch {
-		case m.misfit || m.outside(leader), m.refused && m.away():
+		case m.excluded || m.refusedBy(leader), m.refused && m.away():
 		case p.status.Epoch != leader.status.Epoch || p.status.LeaderID != leader.machine.id:
 			return nil, fmt.Sprintf("%s does not follow %s", p, leader)
 		case p.metadata.view.Image.Offset < offset:
@@ -428,7 +430,7 @@ func (w *world) checkEnd() {
 	c := w.check
 	for _, m := range w.machines {
 		p := m.process
-		if p == nil || m.refused && m.away() { // a misfit, or one that has lost its disk
+		if p == nil || m.refused && m.away() { // it is excluded, or has lost its disk
 			continue
 		}
 		w.history.compare(p, p.metadata.view.Image)
@@ -436,11 +438,11 @@ func (w *world) checkEnd() {
 			w.history.checkFiles(p, v)
 		}
 		for _, c := range p.serving {
-			if w.now > c.came+10*second {
-				w.fail("%s has not answered a %T in %d s", p, c.request, (w.now-c.came)/second)
+			if w.now > c.receivedAt+10*second {
+				w.fail("%s has not responded to a %T in %d s", p, c.request, (w.now-c.receivedAt)/second)
 			}
 		}
-		refused := m.outside(w.leader()) // so it never learns that its uncommitted batches have diverged
+		refused := m.refusedBy(w.leader()) // so it never learns that its uncommitted batches have diverged
 		for _, b := range p.directory.batches {
 			if have, ok := chainAt(c.committed, b.end()); ok && have != b.chain && !refused {
 				w.fail("%s has another batch at offset %d than is committed", p, b.base)
