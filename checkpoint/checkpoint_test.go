@@ -61,7 +61,7 @@ func must(t *testing.T, err error) {
 
 func TestCopyHasTheSameBytes(t *testing.T) {
 	const name = "00000000000000000056-0000000001.checkpoint"
-	want, err := os.ReadFile(filepath.Join("../testdata/released/2690f53/kafka-level/d1", MetadataDir, name))
+	want, err := os.ReadFile(filepath.Join("../testdata/released/0.2.0/kafka-level/d1", MetadataDir, name))
 	must(t, err)
 	r, err := NewReader(bytes.NewReader(want), name)
 	must(t, err)
@@ -108,7 +108,7 @@ func TestAppend(t *testing.T) {
 }
 
 func TestReadFormat1(t *testing.T) {
-	f, err := os.Open(filepath.Join("../testdata/released/7c558a7/formatted/d1", MetadataDir, ZeroName))
+	f, err := os.Open(filepath.Join("../testdata/released/0.1.0/formatted/d1", MetadataDir, ZeroName))
 	must(t, err)
 	defer f.Close()
 	b, err := ReadBootstrap(f, f.Name())

@@ -24,7 +24,7 @@ const (
 	released = root + "/testdata/released"
 )
 
-var record = flag.String("record", "", "record the API of this `checkout`, whose directory is named after its commit")
+var record = flag.String("record", "", "record the API of this `checkout`, which is named after its version")
 
 // public are the public packages. Each imports only earlier ones.
 var public = []string{"features", "metaprops", "checkpoint", "format"}
@@ -32,10 +32,10 @@ var public = []string{"features", "metaprops", "checkpoint", "format"}
 // superseded are the names to which a later release gave another form, which its own recording guards.
 // docs/library.md has the upgrade steps.
 var superseded = map[string][]string{
-	"7c558a7/features":   {"LatestProduction"},
-	"7c558a7/metaprops":  {"DirectoryIDError.ID", "Properties.DirectoryID"},
-	"7c558a7/checkpoint": {"Voter.DirectoryID", "Bootstrap.Features", "Feature"},
-	"7c558a7/format": {
+	"0.1.0/features":   {"LatestProduction"},
+	"0.1.0/metaprops":  {"DirectoryIDError.ID", "Properties.DirectoryID"},
+	"0.1.0/checkpoint": {"Voter.DirectoryID", "Bootstrap.Features", "Feature"},
+	"0.1.0/format": {
 		"(*Plan).Apply", "(*UnusableError).Unwrap", "Directory.DirectoryID", "DirError.Err", "DirError.Op", "DirError.Path",
 		"ScramUnsupported", "BadCredential", "ClusterIDRequired", "EmptyClusterID", "BadClusterID", "ClusterIDNotStored",
 		"EmptyProperties", "OneDirectory", "LostProperties", "LostMetadata", "DirectoryIDTaken", "ReplacedMeanwhile",

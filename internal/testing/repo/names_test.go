@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-var record = flag.String("record", "", "record the names of this built `checkout`, which is named after its commit")
+var record = flag.String("record", "", "record the names of this built `checkout`, which is named after its version")
 
 // TestReleasedNames checks that the programs still have the commands, flags, variables, routes, metrics and JSON keys
 // of each release.
