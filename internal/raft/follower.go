@@ -105,7 +105,7 @@ func (f *follower) poll(c *Core) {
 	case !c.mayFetch() || c.requests.waitsFor(leader):
 		return
 	case !c.ready(leader):
-		// The leader may be gone for good, and a bootstrap server knows the next one. The bootstrap server may be gone too;
+		// The leader may have been replaced, and a bootstrap server knows the next one. That server may be down too, but
 		// that doesn't keep this node from the leader.
 		c.fetchFromBootstrapServer()
 		return

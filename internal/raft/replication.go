@@ -59,12 +59,12 @@ func (c *Core) setEpochs(starts []EpochStart) {
 	c.emit(WriteEpochStarts{starts})
 }
 
-// setHighWatermark raises the high watermark to hw. leaders is the leader's own high watermark.
-func (c *Core) setHighWatermark(hw, leaders Offset) {
+// setHighWatermark raises the high watermark to hw. leaderHW is the leader's own high watermark.
+func (c *Core) setHighWatermark(hw, leaderHW Offset) {
 	if hw < c.hw || hw > c.log.end {
 		c.panicf("high watermark %d", hw)
 	}
-	behind := leaders > hw
+	behind := leaderHW > hw
 	if hw == c.hw && behind == c.behind {
 		return
 	}

@@ -438,7 +438,7 @@ func TestRecoveredBeginning(t *testing.T) {
 	must(t, l.Close())
 	l, found := open(t, d)
 	if found.Beginning.Bootstrapped() {
-		t.Error("a log without metadata.version is founded")
+		t.Error("a log without metadata.version is bootstrapped")
 	}
 	b := batch(1, 1, 1, 0)
 	h := record.BatchHeader{BaseOffset: 1, LeaderEpoch: 1}
@@ -446,6 +446,6 @@ func TestRecoveredBeginning(t *testing.T) {
 	appendSync(t, l, b)
 	must(t, l.Close())
 	if _, found = open(t, d); !found.Beginning.Bootstrapped() {
-		t.Error("a log with metadata.version is not founded")
+		t.Error("a log with metadata.version is not bootstrapped")
 	}
 }
