@@ -352,13 +352,13 @@ func send(ctx context.Context, client *wire.Client, r raft.Request) (raft.Respon
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	key := raftrpc.Key(r).Int16()
-	response, err := client.Call(ctx, key, kmsg.RequestForKey(key).MaxVersion(), func(version int16) (kmsg.Request, error) {
+	resp, err := client.Call(ctx, key, kmsg.RequestForKey(key).MaxVersion(), func(version int16) (kmsg.Request, error) {
 		return raftrpc.EncodeRequest(r, version)
 	})
 	if err != nil {
 		return nil, err
 	}
-	out, _, err := raftrpc.DecodeResponse(response)
+	out, _, err := raftrpc.DecodeResponse(resp)
 	return out, err
 }
 
@@ -425,8 +425,8 @@ func guessedPasswords(ctx context.Context, _ *testbed, n *node) {
 	})
 }
 
-// longRequests authenticates as a user without ACLs, and sends requests that take 70 times their bytes in memory. If they
-// were decoded, each would have 800,000 quotas.
+// longRequests authenticates as a user without ACLs, and sends requests that take 70 times their bytes in memory. If
+// they were decoded, each would have 800,000 quotas.
 func longRequests(ctx context.Context, _ *testbed, n *node) {
 	const length = 4<<20 - 100
 	quotas := binary.BigEndian.AppendUint32(nil, length)

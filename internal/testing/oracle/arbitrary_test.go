@@ -58,7 +58,9 @@ func newArbitraryCluster(t *testing.T, seed uint64) *arbitraryCluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &arbitraryCluster{random: rand.New(rand.NewPCG(seed, 1)), traffic: NewTraffic(), now: Start, log: metadata.NewImage()}
+	n := &arbitraryCluster{
+		random: rand.New(rand.NewPCG(seed, 1)), traffic: NewTraffic(), now: Start, log: metadata.NewImage(),
+	}
 	cfg := controller.NewConfig(file)
 	cfg.ClusterID, cfg.Random, cfg.RandomIndex = ClusterID, rand.NewChaCha8([32]byte{byte(seed)}), n.random.IntN
 	n.c = controller.New(cfg, metadata.NewImage(), n.now, false)
