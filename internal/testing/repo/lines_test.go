@@ -3,11 +3,8 @@ package repo
 import (
 	"go/scanner"
 	"go/token"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -18,33 +15,16 @@ const maxLine = 120 // characters; a tab counts as one
 // TestLineLength refuses long lines. They may remain where a line break would change what is written: in recorded
 // texts, and for a string or a link that is too long by itself.
 func TestLineLength(t *testing.T) {
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if d.IsDir() {
-			if slices.Contains([]string{".git", ".cache", "bin", "data", "dist"}, path) { // what git ignores
-				return fs.SkipDir
-			}
-			return nil
-		}
+	for _, path := range allFiles(t) {
 		breakable := breakableIn(path)
 		if breakable == nil {
-			return nil
+			continue
 		}
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		for i, line := range breakable(string(text)) {
+		for i, line := range breakable(readFile(t, path)) {
 			if n := utf8.RuneCountInString(line); n > maxLine {
 				t.Errorf("%s:%d: the line has %d characters; at most %d are allowed", path, i+1, n, maxLine)
 			}
 		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
