@@ -81,9 +81,9 @@ type Client struct {
 
 // Rules are the settings of an authorizer. nil stands for none: everybody may do everything.
 type Rules struct {
-	superUsers map[security.Principal]bool
-	everyone   bool // may do what no ACL is about
-	warnings   []error
+	superUsers   map[security.Principal]bool
+	allowIfNoACL bool // may do what no ACL is about
+	warnings     []error
 }
 
 // authorizer is the only authorizer.class.name that this program has.
@@ -125,7 +125,7 @@ func ReadRules(get security.Lookup) (*Rules, error) {
 		r.superUsers[security.Principal{Type: kind, Name: name}] = true
 	}
 	everyone, _, _ := get("allow.everyone.if.no.acl.found")
-	r.everyone = strings.EqualFold(everyone, "true")
+	r.allowIfNoACL = strings.EqualFold(everyone, "true")
 	return r, errors.Join(problems...)
 }
 
@@ -146,10 +146,10 @@ func (r *Rules) Allowed(image *metadata.Image, c Client, op Operation, on Resour
 		return true
 	}
 	allowed := false
-	for _, principal := range []string{c.Principal.String(), anybody} {
+	for _, principal := range []string{c.Principal.String(), anyUser} {
 		for a := range image.ACLsFor(principal, int8(on.Type), on.Name) {
 			switch {
-			case !c.comesFrom(a) || !covers(a, op):
+			case !c.matchesHost(a) || !covers(a, op):
 			case a.Permission == deny:
 				return false
 			default:
@@ -157,7 +157,7 @@ func (r *Rules) Allowed(image *metadata.Image, c Client, op Operation, on Resour
 			}
 		}
 	}
-	return allowed || r.everyone && !image.HasACLFor(int8(on.Type), on.Name)
+	return allowed || r.allowIfNoACL && !image.HasACLFor(int8(on.Type), on.Name)
 }
 
 // AllowedSomewhere reports whether there can be a resource of a type with which a client may do something. It looks at
@@ -167,9 +167,9 @@ func (r *Rules) AllowedSomewhere(image *metadata.Image, c Client, op Operation, 
 		return true
 	}
 	own := func(a *metadata.ACL) bool {
-		return (Operation(a.Operation) == op || Operation(a.Operation) == all) && c.comesFrom(a)
+		return (Operation(a.Operation) == op || Operation(a.Operation) == all) && c.matchesHost(a)
 	}
-	principals := []string{c.Principal.String(), anybody}
+	principals := []string{c.Principal.String(), anyUser}
 	// denied reports whether nothing is left of what a allows.
 	denied := func(a *metadata.ACL) bool {
 		for _, name := range principals {
@@ -196,15 +196,15 @@ func (r *Rules) AllowedSomewhere(image *metadata.Image, c Client, op Operation, 
 
 // AllowedAnything reports whether there can be anything that a client may do. It looks at all ACLs.
 func (r *Rules) AllowedAnything(image *metadata.Image, c Client) bool {
-	if r.SuperUser(c.Principal) || r.everyone {
+	if r.SuperUser(c.Principal) || r.allowIfNoACL {
 		return true
 	}
-	for _, name := range []string{c.Principal.String(), anybody} {
+	for _, name := range []string{c.Principal.String(), anyUser} {
 		for a := range image.ACLs(metadata.ACLFilter{
 			ResourceType: metadata.AnyACL, Pattern: metadata.AnyACL, Operation: metadata.AnyACL,
 			Permission: int8(kmsg.ACLPermissionTypeAllow), Principal: &name,
 		}) {
-			if c.comesFrom(a) {
+			if c.matchesHost(a) {
 				return true
 			}
 		}
@@ -212,8 +212,8 @@ func (r *Rules) AllowedAnything(image *metadata.Image, c Client) bool {
 	return false
 }
 
-// anybody is the principal of ACLs that count for all.
-const anybody = "User:*"
+// anyUser is the principal of ACLs that count for all.
+const anyUser = "User:*"
 
 // covers reports whether an ACL is about an operation.
 func covers(a *metadata.ACL, op Operation) bool {
@@ -233,8 +233,8 @@ func covers(a *metadata.ACL, op Operation) bool {
 	return false
 }
 
-// comesFrom reports whether an ACL counts for the client's address.
-func (c *Client) comesFrom(a *metadata.ACL) bool {
+// matchesHost reports whether an ACL counts for the client's address.
+func (c *Client) matchesHost(a *metadata.ACL) bool {
 	switch {
 	case a.Host == "*":
 		return true

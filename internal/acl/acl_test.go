@@ -52,10 +52,10 @@ func lookup(settings map[string]string) security.Lookup {
 
 func TestReadRules(t *testing.T) {
 	const class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-	anybody := security.Anonymous
+	anyUser := security.Anonymous
 	if r, err := acl.ReadRules(lookup(map[string]string{"super.users": "User:a"})); r != nil || err != nil {
 		t.Errorf("without an authorizer: %v, %v", r, err)
-	} else if !r.SuperUser(anybody) {
+	} else if !r.SuperUser(anyUser) {
 		t.Error("without an authorizer, somebody may not do everything")
 	}
 	r, err := acl.ReadRules(lookup(map[string]string{

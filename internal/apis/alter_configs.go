@@ -34,14 +34,14 @@ type problem struct {
 
 // configChange is an AlterConfigs or IncrementalAlterConfigs, as a listener sees it.
 type configChange struct {
-	from    client
-	nodeID  int32
-	request *wire.Request
-	root    RootLogger
-	levels  acl.Operation                                        // what changes of log levels need, on the cluster
-	check   func(of resource) problem                            // what the client may change here
-	sets    func(of resource, name string, value string) problem // whether a setting may get a value
-	decide  func(kmsg.Request) kmsg.Response
+	from       client
+	nodeID     int32
+	request    *wire.Request
+	root       RootLogger
+	loggerOp   acl.Operation                                        // what changes of log levels need, on the cluster
+	check      func(of resource) problem                            // what the client may change here
+	checkValue func(of resource, name string, value string) problem // whether a setting may get a value
+	decide     func(kmsg.Request) kmsg.Response
 }
 
 func (c *configChange) legacy(q *kmsg.AlterConfigsRequest) kmsg.Response {
@@ -56,7 +56,7 @@ func (c *configChange) legacy(q *kmsg.AlterConfigsRequest) kmsg.Response {
 		refused := c.check(of)
 		for _, s := range r.Configs {
 			if refused.code == 0 && s.Value != nil {
-				refused = c.sets(of, s.Name, *s.Value)
+				refused = c.checkValue(of, s.Name, *s.Value)
 			}
 		}
 		return of, refused
@@ -80,7 +80,7 @@ func (c *configChange) incremental(q *kmsg.IncrementalAlterConfigsRequest) kmsg.
 		for _, s := range r.Configs {
 			adds := s.Op == kmsg.IncrementalAlterConfigOpSet || s.Op == kmsg.IncrementalAlterConfigOpAppend
 			if refused.code == 0 && adds && s.Value != nil {
-				refused = c.sets(of, s.Name, *s.Value)
+				refused = c.checkValue(of, s.Name, *s.Value)
 			}
 		}
 		return of, refused
@@ -101,13 +101,13 @@ func alterable[R any](given []R, check func(*R) (resource, problem)) (
 	left []R, refused []kmsg.AlterConfigsResponseResource,
 ) {
 	refuse := func(of resource, p problem) {
-		answer := kmsg.AlterConfigsResponseResource{
+		response := kmsg.AlterConfigsResponseResource{
 			ErrorCode: p.code, ResourceType: kmsg.ConfigResourceType(of.kind), ResourceName: of.name,
 		}
 		if p.code != 0 {
-			answer.ErrorMessage = errorcode.Text(p.message)
+			response.ErrorMessage = errorcode.Text(p.message)
 		}
-		refused = append(refused, answer)
+		refused = append(refused, response)
 	}
 	type checked struct {
 		item   R
@@ -126,8 +126,8 @@ func alterable[R any](given []R, check func(*R) (resource, problem)) (
 			known = append(known, checked{r, of, denied})
 		}
 	}
-	known, twice := distinct(known, func(c *checked) resource { return c.of })
-	for _, of := range twice {
+	known, duplicates := distinct(known, func(c *checked) resource { return c.of })
+	for _, of := range duplicates {
 		refuse(of, problem{kerr.InvalidRequest.Code, "Duplicate resource."})
 	}
 	for _, c := range known {
@@ -154,44 +154,44 @@ func lastOfEach[S any](settings []S, name func(*S) string) []S {
 	return last
 }
 
-// changesConfigs is a change of configurations that reaches a controller. A broker that forwards one has checked which
+// newConfigChange is a change of configurations that reaches a controller. A broker that forwards one has checked which
 // of its directories it cordons.
-func (c *Controller) changesConfigs(ctx context.Context, from client, forwarded bool) *configChange {
+func (c *Controller) newConfigChange(ctx context.Context, from client, forwarded bool) *configChange {
 	return &configChange{
-		from: from, nodeID: c.Config.NodeID, levels: acl.ClusterAction, request: RequestOf(ctx), root: c.Root,
-		check: func(of resource) problem { return from.configure(acl.AlterConfigs, of) },
-		sets: func(of resource, name, value string) problem {
+		from: from, nodeID: c.Config.NodeID, loggerOp: acl.ClusterAction, request: RequestOf(ctx), root: c.Root,
+		check: func(of resource) problem { return from.authorizeConfigs(acl.AlterConfigs, of) },
+		checkValue: func(of resource, name, value string) problem {
 			if forwarded || of.kind != config.OfServer || name != cordonedDirectories ||
 				!from.Image.MetadataVersion().Includes(metadata.CordonedDirectories) {
 				return problem{}
 			}
 			current, _ := from.Image.Config(config.OfServer, of.name, name)
-			return cordons(value, directories(current), "When updating cordoned.log.dirs via controllers,  "+
+			return checkCordoned(value, directories(current), "When updating cordoned.log.dirs via controllers,  "+
 				"the new value must be a subset of the current configuration value.")
 		},
 		decide: c.decider(ctx),
 	}
 }
 
-// changesConfigs is a change of configurations that reaches a broker. Only its own ones are checked here.
-func (b *Broker) changesConfigs(ctx context.Context, from client, r *wire.Request) *configChange {
+// newConfigChange is a change of configurations that reaches a broker. Only its own ones are checked here.
+func (b *Broker) newConfigChange(ctx context.Context, from client, r *wire.Request) *configChange {
 	return &configChange{
-		from: from, nodeID: b.Config.NodeID, levels: acl.AlterConfigs, request: r, root: b.Root,
+		from: from, nodeID: b.Config.NodeID, loggerOp: acl.AlterConfigs, request: r, root: b.Root,
 		check: func(of resource) problem {
 			if of.kind != config.OfServer {
 				return problem{}
 			}
-			refused := from.configure(acl.AlterConfigs, of)
+			refused := from.authorizeConfigs(acl.AlterConfigs, of)
 			if refused.code == 0 && of.name != "" {
-				refused = anotherNode(b.Config.NodeID, of.name, "Unexpected broker id, expected %d, but received %s")
+				refused = checkNodeID(b.Config.NodeID, of.name, "Unexpected broker id, expected %d, but received %s")
 			}
 			return refused
 		},
-		sets: func(of resource, name, value string) problem {
+		checkValue: func(of resource, name, value string) problem {
 			if of.kind != config.OfServer || name != cordonedDirectories {
 				return problem{}
 			}
-			return cordons(value, slices.Concat(b.Config.LogDirs, []string{"*"}), "Only entries of log.dirs can be cordoned.")
+			return checkCordoned(value, slices.Concat(b.Config.LogDirs, []string{"*"}), "Only entries of log.dirs can be cordoned.")
 		},
 		decide: func(q kmsg.Request) kmsg.Response {
 			left := *r
@@ -203,8 +203,8 @@ func (b *Broker) changesConfigs(ctx context.Context, from client, r *wire.Reques
 
 const cordonedDirectories = "cordoned.log.dirs"
 
-// cordons refuses to cordon other directories than those that may be. Only a broker knows its own. (KIP-1066)
-func cordons(value string, may []string, why string) problem {
+// checkCordoned refuses to cordon other directories than those that may be. Only a broker knows its own. (KIP-1066)
+func checkCordoned(value string, may []string, why string) problem {
 	if strings.TrimSpace(value) != "" &&
 		slices.ContainsFunc(directories(value), func(d string) bool { return !slices.Contains(may, d) }) {
 		return problem{kerr.InvalidConfig.Code, why}
@@ -220,8 +220,8 @@ func directories(list string) []string {
 	return all
 }
 
-// anotherNode refuses the name of a node, unless it is that of this one. wrong gets both.
-func anotherNode(node int32, name, wrong string) problem {
+// checkNodeID refuses the name of a node, unless it is that of this one. wrong gets both.
+func checkNodeID(node int32, name, wrong string) problem {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
 	case err != nil:

@@ -6,7 +6,7 @@
 //	                 └─ a broker: Forward, to the active controller ────────────┘
 //	                              Ask, a broker that stores topics
 //
-// The first check is whether the client may do that: controllerRights and brokerRights have the rules. The others need
+// The first check is whether the client may do that: controllerPermissions and brokerPermissions have the rules. The others need
 // no decision either: an item that a request has twice, a topic's name beside its id, what nobody may create. What is
 // wrong is held back from the controller, and its errors are added to the controller's answer. So the active controller
 // gets requests in the form in which Kafka's QuorumController gets them.

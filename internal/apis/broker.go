@@ -31,9 +31,9 @@ type Broker struct {
 
 // MaxBody is for wire.ServerConfig.
 func (b *Broker) MaxBody(r *wire.Request) int {
-	needs := brokerRights
+	needs := brokerPermissions
 	if slices.Contains(forwardable, kmsg.Key(r.Header.Key)) {
-		needs = controllerRights
+		needs = controllerPermissions
 	}
 	from := clientOf(r, b.Rules, b.Cluster())
 	return from.maxBody(needs, r.Header.Key)
@@ -43,7 +43,7 @@ func (b *Broker) MaxBody(r *wire.Request) int {
 func (b *Broker) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
 	from := clientOf(r, b.Rules, b.Cluster())
 	if !slices.Contains(forwardable, kmsg.Key(r.Body.Key())) {
-		if refusal := from.refuse(brokerRights, r.Body); refusal != nil {
+		if refusal := from.refuse(brokerPermissions, r.Body); refusal != nil {
 			return refusal
 		}
 	}
@@ -69,15 +69,15 @@ func (b *Broker) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
 	case *kmsg.PushTelemetryRequest:
 		return pushTelemetry(q)
 	case *kmsg.SASLHandshakeRequest, *kmsg.SASLAuthenticateRequest:
-		return refuseLogin(q)
+		return refuseSASL(q)
 	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
-		if from.who.Principal == security.Anonymous {
+		if from.identity.Principal == security.Anonymous {
 			return refuseToken(from, q, false)
 		}
 	case *kmsg.AlterConfigsRequest:
-		return b.changesConfigs(ctx, from, r).legacy(q)
+		return b.newConfigChange(ctx, from, r).legacy(q)
 	case *kmsg.IncrementalAlterConfigsRequest:
-		return b.changesConfigs(ctx, from, r).incremental(q)
+		return b.newConfigChange(ctx, from, r).incremental(q)
 	}
 	return b.Forward(ctx, r)
 }

@@ -34,19 +34,19 @@ type Controller struct {
 
 // Handle implements wire.Handler.
 func (c *Controller) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
-	return c.answer(ctx, r, false)
+	return c.dispatch(ctx, r, false)
 }
 
 // MaxBody is for wire.ServerConfig.
 func (c *Controller) MaxBody(r *wire.Request) int {
 	from := clientOf(r, c.Rules, c.Cluster())
-	return from.maxBody(controllerRights, r.Header.Key)
+	return from.maxBody(controllerPermissions, r.Header.Key)
 }
 
-// answer answers a request that this node got from the client, or that a broker has forwarded.
-func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool) kmsg.Response {
+// dispatch answers a request that this node got from the client, or that a broker has forwarded.
+func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bool) kmsg.Response {
 	from := clientOf(r, c.Rules, c.Cluster())
-	if refusal := from.refuse(controllerRights, r.Body); refusal != nil {
+	if refusal := from.refuse(controllerPermissions, r.Body); refusal != nil {
 		return refusal
 	}
 	if slices.ContainsFunc(wire.RaftAPIs, func(a wire.API) bool { return a.Key == r.Body.Key() }) {
@@ -87,11 +87,11 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 	case *kmsg.DescribeConfigsRequest:
 		return describeConfigs(from, c.Config, c.Root, q)
 	case *kmsg.AlterConfigsRequest:
-		return c.changesConfigs(ctx, from, forwarded).legacy(q)
+		return c.newConfigChange(ctx, from, forwarded).legacy(q)
 	case *kmsg.IncrementalAlterConfigsRequest:
-		return c.changesConfigs(ctx, from, forwarded).incremental(q)
+		return c.newConfigChange(ctx, from, forwarded).incremental(q)
 	case *kmsg.SASLHandshakeRequest, *kmsg.SASLAuthenticateRequest:
-		return refuseLogin(q)
+		return refuseSASL(q)
 	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
 		return refuseToken(from, q, forwarded)
 	case *kmsg.DescribeDelegationTokenRequest, *kmsg.DescribeUserSCRAMCredentialsRequest:
@@ -100,8 +100,8 @@ func (c *Controller) answer(ctx context.Context, r *wire.Request, forwarded bool
 	return c.decide(ctx, r.Body)
 }
 
-// refuseLogin answers what belongs to a login when none is under way: there is none on this listener, or it is over.
-func refuseLogin(q kmsg.Request) kmsg.Response {
+// refuseSASL answers what belongs to a login when none is under way: there is none on this listener, or it is over.
+func refuseSASL(q kmsg.Request) kmsg.Response {
 	return errorcode.Answer(q, kerr.IllegalSaslState.Code,
 		"SaslAuthenticate request received after successful authentication")
 }
@@ -187,27 +187,27 @@ func empty(q kmsg.Request) bool {
 // decideOn asks the active controller about what is left of q when the wrong items are held back, which may be nothing,
 // and lets complete add the errors of those to its answer.
 func decideOn[R kmsg.Response](decide decideFunc, q, left kmsg.Request, complete func(R)) kmsg.Response {
-	answer := decide(left)
-	if answer == nil {
+	response := decide(left)
+	if response == nil {
 		return nil
 	}
-	if errorcode.IsNotController(answer) { // about all of q
+	if errorcode.IsNotController(response) { // about all of q
 		return errorcode.Refuse(q, kerr.NotController.Code)
 	}
-	complete(answer.(R))
-	return answer
+	complete(response.(R))
+	return response
 }
 
 // distinct returns the items whose key is that of no other one, and the keys that stand there more than once.
-func distinct[T any, K comparable](items []T, key func(*T) K) (single []T, twice []K) {
+func distinct[T any, K comparable](items []T, key func(*T) K) (single []T, duplicates []K) {
 	times := make(map[K]int, len(items))
 	for i := range items {
 		k := key(&items[i])
 		if times[k]++; times[k] == 2 {
-			twice = append(twice, k)
+			duplicates = append(duplicates, k)
 		}
 	}
-	if len(twice) == 0 {
+	if len(duplicates) == 0 {
 		return items, nil
 	}
 	for i := range items {
@@ -215,17 +215,17 @@ func distinct[T any, K comparable](items []T, key func(*T) K) (single []T, twice
 			single = append(single, items[i])
 		}
 	}
-	return single, twice
+	return single, duplicates
 }
 
 // refuseToken answers a request about delegation tokens. There are none here, and only who has logged in may know.
 func refuseToken(from client, q kmsg.Request, forwarded bool) kmsg.Response {
 	code := kerr.DelegationTokenAuthDisabled.Code
-	if from.who.Principal == security.Anonymous && !forwarded {
+	if from.identity.Principal == security.Anonymous && !forwarded {
 		code = kerr.DelegationTokenRequestNotAllowed.Code
 	}
 	create, ok := q.(*kmsg.CreateDelegationTokenRequest)
-	requester, owner := from.who.Principal, from.who.Principal
+	requester, owner := from.identity.Principal, from.identity.Principal
 	if ok && create.OwnerPrincipalName != nil && *create.OwnerPrincipalName != "" {
 		owner = security.Principal{Name: *create.OwnerPrincipalName}
 		if create.OwnerPrincipalType != nil {

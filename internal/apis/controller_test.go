@@ -56,9 +56,9 @@ func TestNotDecided(t *testing.T) {
 				return errorcode.Refuse(q, kerr.NotController.Code)
 			},
 		}
-		answer := c.Handle(t.Context(), &wire.Request{Listener: "CONTROLLER", Body: test.q})
+		response := c.Handle(t.Context(), &wire.Request{Listener: "CONTROLLER", Body: test.q})
 		var codes []int16
-		switch r := answer.(type) {
+		switch r := response.(type) {
 		case *kmsg.CreateTopicsResponse:
 			for _, topic := range r.Topics {
 				codes = append(codes, topic.ErrorCode)

@@ -22,7 +22,7 @@ func (c *Controller) deleteTopics(decide decideFunc, from client, q *kmsg.Delete
 		}
 		return errorcode.Answer(q, kerr.TopicDeletionDisabled.Code, "")
 	}
-	d := sortDeletion(from, q)
+	d := planDeletion(from, q)
 	left := *q
 	left.TopicNames, left.Topics = nil, nil
 	for _, t := range d.topics {
@@ -52,9 +52,9 @@ func (d *deletion) refuseFor(p problem, name *string, id uuid.UUID) {
 	})
 }
 
-// sortDeletion refuses what the request names twice, what it names in no way or in two, and what the client may not
+// planDeletion refuses what the request names twice, what it names in no way or in two, and what the client may not
 // delete. It tells nobody the name of a topic that he may not describe, nor whether there is one of a name.
-func sortDeletion(from client, q *kmsg.DeleteTopicsRequest) (d deletion) {
+func planDeletion(from client, q *kmsg.DeleteTopicsRequest) (d deletion) {
 	all := from.may(acl.Delete, acl.Cluster)
 	may := func(op acl.Operation, name string) bool { return all || from.may(op, acl.Topic(name)) }
 	names, ids := slices.Clone(q.TopicNames), []uuid.UUID(nil) // TopicNames: below version 6

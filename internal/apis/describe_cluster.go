@@ -23,13 +23,13 @@ func describeControllers(c client, listener string, waits func() string, q *kmsg
 	if version := c.Image.MetadataVersion(); !version.Includes(metadata.ControllerRegistration) {
 		why := "Direct-to-controller communication is not supported with the current MetadataVersion."
 		// Unlike Kafka: an administrator learns why the node knows no version yet.
-		if version == 0 && c.rules.SuperUser(c.who.Principal) {
+		if version == 0 && c.rules.SuperUser(c.identity.Principal) {
 			why = "The node has no metadata yet. It waits for " + waits()
 		}
 		return errorcode.Answer(q, kerr.UnsupportedVersion.Code, why)
 	}
 	if !c.may(acl.Alter, acl.Cluster) {
-		return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, lacks(acl.Alter))
+		return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, missingPermission(acl.Alter))
 	}
 	resp, ok := describeCluster(c, q, ControllerEndpoints)
 	if !ok {

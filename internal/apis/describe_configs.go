@@ -32,17 +32,17 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 	described := 0
 	for _, r := range q.Resources {
 		of := resource{int8(r.ResourceType), r.ResourceName}
-		answer := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
-		refused := c.configure(acl.DescribeConfigs, of)
+		response := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
+		refused := c.authorizeConfigs(acl.DescribeConfigs, of)
 		if refused.code == 0 {
-			refused = describable(c.Image, file.NodeID, of)
+			refused = checkDescribable(c.Image, file.NodeID, of)
 		}
-		answer.ErrorCode, answer.ErrorMessage = refused.code, errorcode.Text(refused.message)
+		response.ErrorCode, response.ErrorMessage = refused.code, errorcode.Text(refused.message)
 		var entries []config.Entry
 		switch {
 		case refused.code != 0:
 		case of.kind == ofLogger:
-			answer.Configs = root.describe(r.ConfigNames)
+			response.Configs = root.describe(r.ConfigNames)
 		case of.kind != config.OfServer:
 			entries = node.Entries(of.kind, maps.Collect(c.Image.Configs(of.kind, of.name)))
 		case of.name == "":
@@ -55,16 +55,16 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 		}
 		for _, e := range entries {
 			if len(r.ConfigNames) == 0 || slices.Contains(r.ConfigNames, e.Name) {
-				answer.Configs = append(answer.Configs, describe(node, e, q.IncludeSynonyms))
+				response.Configs = append(response.Configs, describe(node, e, q.IncludeSynonyms))
 			}
 		}
-		resp.Resources = append(resp.Resources, answer)
+		resp.Resources = append(resp.Resources, response)
 	}
 	return resp
 }
 
-// describable returns why this node does not describe a resource.
-func describable(image *metadata.Image, node int32, of resource) problem {
+// checkDescribable returns why this node does not describe a resource.
+func checkDescribable(image *metadata.Image, node int32, of resource) problem {
 	invalid := func(format string, args ...any) problem {
 		return problem{kerr.InvalidRequest.Code, fmt.Sprintf(format, args...)}
 	}

@@ -22,7 +22,7 @@ func Envelope(r *wire.Request) *kmsg.EnvelopeRequest {
 	if r.Header.ClientID != nil {
 		self.ClientID = *r.Header.ClientID
 	}
-	from := clientOf(r, nil, Cluster{}).who
+	from := clientOf(r, nil, Cluster{}).identity
 	principal := kmsg.DefaultPrincipalData{Type: from.Principal.Type, Name: from.Principal.Name}
 	q := kmsg.NewPtrEnvelopeRequest()
 	q.RequestData = wire.AppendRequest(nil, r.Body, self, r.Header.CorrelationID)[lengthBytes:]
@@ -44,15 +44,15 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 	}
 	forwarded.Listener = r.Listener
 	r.Forwarded = &wire.Handled{Remote: forwarded.Remote, Header: forwarded.Header, Principal: forwarded.Principal}
-	answer := c.answer(ctx, forwarded, true)
-	if answer != nil && errorcode.Of(answer) != 0 {
-		r.Forwarded.Error = errorcode.Name(errorcode.Of(answer))
+	response := c.dispatch(ctx, forwarded, true)
+	if response != nil && errorcode.Of(response) != 0 {
+		r.Forwarded.Error = errorcode.Name(errorcode.Of(response))
 	}
-	if answer == nil || errorcode.IsNotController(answer) { // the broker is to look for another one
+	if response == nil || errorcode.IsNotController(response) { // the broker is to look for another one
 		resp.ErrorCode = kerr.NotController.Code
 		return resp
 	}
-	resp.ResponseData = wire.AppendResponse(nil, answer, forwarded.Header.CorrelationID)[lengthBytes:]
+	resp.ResponseData = wire.AppendResponse(nil, response, forwarded.Header.CorrelationID)[lengthBytes:]
 	return resp
 }
 
@@ -80,7 +80,7 @@ func (c *Controller) openEnvelope(q *kmsg.EnvelopeRequest) (r *wire.Request, cod
 		Remote: &net.TCPAddr{IP: q.ClientHostAddress}, Header: h,
 		Principal: security.Principal{Type: principal.Type, Name: principal.Name},
 	}
-	if size := len(q.RequestData); size > maxWithoutRights && size > c.MaxBody(r) {
+	if size := len(q.RequestData); size > maxUnauthorizedBytes && size > c.MaxBody(r) {
 		return nil, kerr.PolicyViolation.Code
 	}
 	if _, r.Body, err = wire.DecodeRequest(q.RequestData); err != nil {

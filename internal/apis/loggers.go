@@ -71,10 +71,10 @@ func (l RootLogger) set(name string, r *wire.Request) {
 
 // loggers changes the log level of this node.
 func (c *configChange) loggers(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) problem {
-	if !c.from.may(c.levels, acl.Cluster) {
+	if !c.from.may(c.loggerOp, acl.Cluster) {
 		return deniedCluster
 	}
-	refused := anotherNode(c.nodeID, r.ResourceName, "Unexpected node id. Expected %d, but received %s")
+	refused := checkNodeID(c.nodeID, r.ResourceName, "Unexpected node id. Expected %d, but received %s")
 	for _, s := range r.Configs {
 		if refused.code == 0 {
 			refused = c.root.check(s)

@@ -52,17 +52,17 @@ func TestInService(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		var told, described []int32
+		var listed, described []int32
 		for _, b := range brokerMetadata(anybody(image), "PLAINTEXT", 1,
 			kmsg.NewPtrMetadataRequest()).(*kmsg.MetadataResponse).Brokers {
-			told = append(told, b.NodeID)
+			listed = append(listed, b.NodeID)
 		}
 		for _, b := range describeBrokers(anybody(image), "PLAINTEXT", 1,
 			kmsg.NewPtrDescribeClusterRequest()).(*kmsg.DescribeClusterResponse).Brokers {
 			described = append(described, b.NodeID)
 		}
-		if !slices.Equal(told, test.want) || !slices.Equal(described, test.want) {
-			t.Errorf("%v fenced: told of %v and %v, want %v", test.fenced, told, described, test.want)
+		if !slices.Equal(listed, test.want) || !slices.Equal(described, test.want) {
+			t.Errorf("%v fenced: told of %v and %v, want %v", test.fenced, listed, described, test.want)
 		}
 	}
 }

@@ -51,11 +51,11 @@ var itemACLs = map[kmsg.Key]string{
 // TestDocs checks that docs/apis.md matches the tables of APIs and permissions.
 func TestDocs(t *testing.T) {
 	page := fmt.Sprintf(referencePage,
-		referenceTable(t, ControllerAPIs, controllerRights), referenceTable(t, BrokerAPIs, brokerRights))
+		referenceTable(t, ControllerAPIs, controllerPermissions), referenceTable(t, BrokerAPIs, brokerPermissions))
 	nodetest.CheckDocs(t, *update, map[string]string{"apis.md": page})
 }
 
-func referenceTable(t *testing.T, served []wire.API, needs rights) string {
+func referenceTable(t *testing.T, served []wire.API, needs permissions) string {
 	var table strings.Builder
 	table.WriteString("| key | API | versions | ACL |\n| --- | --- | --- | --- |\n")
 	byKey := func(a, b wire.API) int { return cmp.Compare(a.Key, b.Key) }
@@ -73,11 +73,11 @@ func referenceTable(t *testing.T, served []wire.API, needs rights) string {
 	return table.String()
 }
 
-func aclCell(needs rights, key kmsg.Key) string {
+func aclCell(needs permissions, key kmsg.Key) string {
 	switch operation, own := needs[key]; {
 	case !own:
 		return "checked by the active controller"
-	case operation == nothing:
+	case operation == noACL:
 		return "none"
 	case operation == byItem:
 		return itemACLs[key]

@@ -36,7 +36,7 @@ func (b *Broker) initProducerID(ctx context.Context, from client, q *kmsg.InitPr
 	switch {
 	case q.TransactionalID != nil && !from.may(acl.Write, acl.TransactionalID(*q.TransactionalID)):
 		return errorcode.Answer(q, kerr.TransactionalIDAuthorizationFailed.Code, "")
-	case q.TransactionalID == nil && !from.may(acl.IdempotentWrite, acl.Cluster) && !from.writes():
+	case q.TransactionalID == nil && !from.may(acl.IdempotentWrite, acl.Cluster) && !from.mayWriteAnyTopic():
 		return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, "")
 	}
 	return b.relay(ctx, from, q, kerr.CoordinatorLoadInProgress.Code)
@@ -48,7 +48,7 @@ func (b *Broker) findCoordinator(
 	ctx context.Context, from client, r *wire.Request, q *kmsg.FindCoordinatorRequest,
 ) kmsg.Response {
 	if q.Version < 4 {
-		if denied := from.coordinated(q.CoordinatorType, q.CoordinatorKey); denied != 0 {
+		if denied := from.authorizeCoordinator(q.CoordinatorType, q.CoordinatorKey); denied != 0 {
 			return errorcode.Answer(q, denied, "")
 		}
 	}
@@ -56,7 +56,7 @@ func (b *Broker) findCoordinator(
 	left.CoordinatorKeys = nil
 	var refused []kmsg.FindCoordinatorResponseCoordinator
 	for _, key := range q.CoordinatorKeys {
-		if denied := from.coordinated(q.CoordinatorType, key); denied != 0 {
+		if denied := from.authorizeCoordinator(q.CoordinatorType, key); denied != 0 {
 			refused = append(refused, kmsg.FindCoordinatorResponseCoordinator{
 				Key: key, NodeID: -1, Port: -1, ErrorCode: denied,
 			})
@@ -92,9 +92,9 @@ func (b *Broker) findCoordinator(
 	return resp
 }
 
-// coordinated returns the error if the client may not describe what a coordinator is asked for, else 0. Other
+// authorizeCoordinator returns the error if the client may not describe what a coordinator is asked for, else 0. Other
 // coordinators have no versions that are served here.
-func (c *client) coordinated(kind int8, key string) int16 {
+func (c *client) authorizeCoordinator(kind int8, key string) int16 {
 	const (
 		group       = 0
 		transaction = 1

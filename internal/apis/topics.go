@@ -22,8 +22,8 @@ func (c *Controller) createTopics(decide decideFunc, from client, q *kmsg.Create
 		t.Configs = []kmsg.CreateTopicsResponseTopicConfig{} // not null
 		refused = append(refused, t)
 	}
-	single, twice := distinct(q.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
-	for _, name := range twice {
+	single, duplicates := distinct(q.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
+	for _, name := range duplicates {
 		refuse(name, kerr.InvalidRequest.Code, duplicateName)
 	}
 	all := from.may(acl.Create, acl.Cluster)
@@ -52,9 +52,9 @@ func (c *Controller) createTopics(decide decideFunc, from client, q *kmsg.Create
 
 // createPartitions refuses names that the request has twice, and topics that the client may not alter.
 func (c *Controller) createPartitions(decide decideFunc, from client, q *kmsg.CreatePartitionsRequest) kmsg.Response {
-	single, twice := distinct(q.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
+	single, duplicates := distinct(q.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	var refused []kmsg.CreatePartitionsResponseTopic
-	for _, name := range twice {
+	for _, name := range duplicates {
 		why := duplicateName
 		refused = append(refused, kmsg.CreatePartitionsResponseTopic{
 			Topic: name, ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: &why,

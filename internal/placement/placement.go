@@ -35,7 +35,7 @@ func (e refusal) Error() string { return string(e) }
 
 // Place returns the brokers of each new partition, the preferred leader first.
 func Place(partitions, replicas int, brokers []Broker, random RandomIndex) ([][]int32, error) {
-	c := newCircle(brokers, random)
+	c := newRackList(brokers, random)
 	switch {
 	case replicas <= 0:
 		return nil, refusal(fmt.Sprintf("Invalid replication factor %d: the replication factor must be positive.", replicas))
@@ -54,38 +54,38 @@ func Place(partitions, replicas int, brokers []Broker, random RandomIndex) ([][]
 	return lists, nil
 }
 
-// circle has the order in which racks take turns.
-type circle struct {
+// rackList has the order in which racks take turns.
+type rackList struct {
 	racks  []rack
 	first  int // whose turn it is to lead
 	live   int // brokers in all racks
 	round  int // one for each partition since the order was drawn
-	all    []*turns
+	all    []*brokerList
 	random RandomIndex
 }
 
 type rack struct {
-	fenced, live *turns
+	fenced, live *brokerList
 }
 
-// turns has the order in which brokers take turns.
-type turns struct {
+// brokerList has the order in which brokers take turns.
+type brokerList struct {
 	brokers []int32
 	first   int // whose turn it is first; one further each round
 	taken   int
 	round   int // the last one in which a turn was taken
 }
 
-// newCircle draws for the racks in the order of their names. Unlike Kafka: there it is the order of a hash map.
-func newCircle(brokers []Broker, random RandomIndex) *circle {
-	c := &circle{random: random}
+// newRackList draws for the racks in the order of their names. Unlike Kafka: there it is the order of a hash map.
+func newRackList(brokers []Broker, random RandomIndex) *rackList {
+	c := &rackList{random: random}
 	brokers = slices.Clone(brokers)
 	slices.SortFunc(brokers, func(a, b Broker) int {
 		return cmp.Or(cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
 	})
 	for i, b := range brokers {
 		if i == 0 || b.Rack != brokers[i-1].Rack {
-			r := rack{fenced: &turns{}, live: &turns{}}
+			r := rack{fenced: &brokerList{}, live: &brokerList{}}
 			c.racks = append(c.racks, r)
 			c.all = append(c.all, r.fenced, r.live)
 		}
@@ -108,9 +108,9 @@ func newCircle(brokers []Broker, random RandomIndex) *circle {
 }
 
 // place appends the brokers of one more partition to list. There must be enough, and one of them live.
-func (c *circle) place(list []int32, replicas int) []int32 {
+func (c *rackList) place(list []int32, replicas int) []int32 {
 	if c.round == c.live && c.live > 1 {
-		c.draw()
+		c.reshuffle()
 	}
 	leading := c.first
 	leader, ok := c.racks[leading].live.next(c.round)
@@ -139,11 +139,11 @@ func (c *circle) place(list []int32, replicas int) []int32 {
 	return list
 }
 
-func (c *circle) after(rack int) int { return (rack + 1) % len(c.racks) }
+func (c *rackList) after(rack int) int { return (rack + 1) % len(c.racks) }
 
-// draw draws a new order of the racks, and of the brokers in each. Like Kafka, it counts turns of round 0 that no later
+// reshuffle draws a new order of the racks, and of the brokers in each. Like Kafka, it counts turns of round 0 that no later
 // round has reset. So a fenced broker may get a replica although a live one of its rack is free.
-func (c *circle) draw() {
+func (c *rackList) reshuffle() {
 	shuffle(c.racks, c.random)
 	for _, t := range c.all {
 		shuffle(t.brokers, c.random)
@@ -152,7 +152,7 @@ func (c *circle) draw() {
 }
 
 // next returns the next broker, unless all had their turn in this round.
-func (t *turns) next(round int) (broker int32, ok bool) {
+func (t *brokerList) next(round int) (broker int32, ok bool) {
 	n := len(t.brokers)
 	if n == 0 {
 		return 0, false

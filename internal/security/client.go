@@ -20,12 +20,12 @@ import (
 
 // Client is how this program connects to others. nil is PLAINTEXT. It is for concurrent use.
 type Client struct {
-	tls      *settings // nil: not encrypted
-	anyName  bool      // accept a server's certificate for any name
-	login    sasl.Mechanism
-	user     string
-	password func() string // a function never gets into a log
-	warnings warnings
+	tls       *settings // nil: not encrypted
+	anyName   bool      // accept a server's certificate for any name
+	mechanism sasl.Mechanism
+	user      string
+	password  func() string // a function never gets into a log
+	warnings  warnings
 }
 
 // ReadClient reads how to connect to a listener with one of Kafka's security protocols, nil for PLAINTEXT.
@@ -34,8 +34,8 @@ type Client struct {
 // sasl.jaas.config has the login. In that of a server it is another, and the login is in the line of the mechanism,
 // such as scram-sha-512.sasl.jaas.config.
 func ReadClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
-	encrypted, login := parts(protocol)
-	if !encrypted && !login {
+	encrypted, hasSASL := protocolParts(protocol)
+	if !encrypted && !hasSASL {
 		return nil, nil
 	}
 	c := &Client{}
@@ -43,9 +43,9 @@ func ReadClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
 	if encrypted {
 		errs = append(errs, c.readTLS(get))
 	}
-	if login {
+	if hasSASL {
 		var err error
-		c.login, err = c.readMechanism(mechanismKey, get)
+		c.mechanism, err = c.readMechanism(mechanismKey, get)
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -54,8 +54,8 @@ func ReadClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
 	return c, nil
 }
 
-// parts tells what a security protocol consists of.
-func parts(protocol string) (encrypted, login bool) {
+// protocolParts tells what a security protocol consists of.
+func protocolParts(protocol string) (encrypted, hasSASL bool) {
 	return strings.HasSuffix(protocol, "SSL"), strings.HasPrefix(protocol, "SASL_")
 }
 
@@ -64,7 +64,7 @@ func (c *Client) readTLS(get Lookup) error {
 	var limit uint16
 	c.tls, errs[0] = readSettings(get, &c.warnings)
 	c.anyName, errs[1] = anyName(get)
-	limit, errs[2] = highest(get)
+	limit, errs[2] = maxVersion(get)
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (c *Client) Mechanism() sasl.Mechanism {
 	if c == nil {
 		return nil
 	}
-	return c.login
+	return c.mechanism
 }
 
 // ExplainRejection adds the likely cause to a server's rejection of the credentials, if there is one.
@@ -211,13 +211,13 @@ func (c *Client) readMechanism(key string, get Lookup) (sasl.Mechanism, error) {
 		return nil, &problem.Problem{What: "the login module has no username", Where: where, Fix: line.form("")}
 	}
 	c.user, c.password = user, func() string { return password }
-	login := scram.Auth{User: user, Pass: password}
-	login.IsToken = strings.EqualFold(firstOption(modules, "tokenauth"), "true")
+	hasSASL := scram.Auth{User: user, Pass: password}
+	hasSASL.IsToken = strings.EqualFold(firstOption(modules, "tokenauth"), "true")
 	switch name {
 	case "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 	case "SCRAM-SHA-256":
-		return login.AsSha256Mechanism(), nil
+		return hasSASL.AsSha256Mechanism(), nil
 	}
-	return login.AsSha512Mechanism(), nil
+	return hasSASL.AsSha512Mechanism(), nil
 }

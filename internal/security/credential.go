@@ -29,7 +29,7 @@ func (s *Server) HasSCRAM() bool {
 
 // Confirm checks a finished authentication whose credential was provisional. valid is false if the credential is gone.
 // Otherwise provisional is that of Credential. It is for concurrent use.
-func (l *Login) Confirm() (provisional <-chan struct{}, valid bool) {
+func (l *Authenticator) Confirm() (provisional <-chan struct{}, valid bool) {
 	if l.credential.Provisional == nil {
 		return nil, true
 	}
@@ -39,7 +39,7 @@ func (l *Login) Confirm() (provisional <-chan struct{}, valid bool) {
 
 // AuthenticatesWith reports whether a SCRAM credential is that of the client's own user and password.
 func (c *Client) AuthenticatesWith(mechanism, user string, credential Credential) bool {
-	if c.Mechanism() == nil || c.login.Name() != mechanism || c.user != user {
+	if c.Mechanism() == nil || c.mechanism.Name() != mechanism || c.user != user {
 		return false
 	}
 	own, err := scramHashes[mechanism].NewClientUnprepped(user, c.password(), "")

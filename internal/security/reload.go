@@ -18,7 +18,7 @@ import (
 type Stores struct {
 	get Lookup
 	// A new certificate may have another name, or lack a host.
-	otherName, otherHosts bool
+	allowDNChanges, allowSANChanges bool
 
 	mu          sync.Mutex
 	newest      certificates
@@ -35,7 +35,7 @@ type certificates struct {
 
 func openStores(get Lookup, w *warnings) (*Stores, error) {
 	s := &Stores{get: get}
-	s.otherName, s.otherHosts = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
+	s.allowDNChanges, s.allowSANChanges = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
 	s.keys.path, _, _ = get("ssl.keystore.location")
 	s.trust.path, _, _ = get("ssl.truststore.location")
 	if inline, _, _ := get("ssl.truststore.certificates"); s.trust.path == "" && inline == "" {
@@ -132,10 +132,10 @@ func (s *Stores) keyStore() string {
 	return fmt.Sprintf("%s (%s)", store, where)
 }
 
-// sameNode refuses a new certificate that does not name whom the one before names, as Kafka does: others would shut
+// checkReplacement refuses a new certificate that does not name whom the one before names, as Kafka does: others would shut
 // this node out, or take it for another one. For the same reason, the own trust store must accept it, unless that does
 // not accept the one before either. At the start, any certificate will do.
-func (s *Stores) sameNode(changed certificates) error {
+func (s *Stores) checkReplacement(changed certificates) error {
 	before, after := s.newest.certificate, changed.certificate
 	if before == nil || after == nil {
 		return nil
@@ -153,9 +153,9 @@ func (s *Stores) sameNode(changed certificates) error {
 	old, _ := certificateName(before.Leaf.RawSubject)
 	name, _ := certificateName(after.Leaf.RawSubject)
 	what, key := "", "ssl.allow.dn.changes"
-	if !strings.EqualFold(old, name) && !s.otherName {
+	if !strings.EqualFold(old, name) && !s.allowDNChanges {
 		what = fmt.Sprintf("the new certificate is for %s, the previous one for %s", name, old)
-	} else if !s.otherHosts {
+	} else if !s.allowSANChanges {
 		key = "ssl.allow.san.changes"
 		hosts := hostsOf(after)
 		for _, host := range hostsOf(before) {
@@ -234,7 +234,7 @@ func (s *Stores) reloadKeys() error {
 		return err
 	}
 	changed := s.newest.withKeys(keys)
-	if err := s.sameNode(changed); err != nil {
+	if err := s.checkReplacement(changed); err != nil {
 		return err
 	}
 	s.newest = changed

@@ -11,10 +11,10 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// Login is the server's side of a client's login with SASL.
-type Login struct {
-	// Again is set for a client that had logged in before on its connection. Only the texts of errors differ.
-	Again bool
+// Authenticator is the server's side of a client's login with SASL.
+type Authenticator struct {
+	// Reauthenticating is set for a client that had logged in before on its connection. Only the texts of errors differ.
+	Reauthenticating bool
 
 	mechanism string
 	exchange  exchange
@@ -27,33 +27,33 @@ type Login struct {
 // exchange is a login with one mechanism.
 type exchange interface {
 	// next takes a message of the client. user is "" until the client has proved who it is.
-	next(token []byte) (answer []byte, user string, err error)
+	next(token []byte) (challenge []byte, user string, err error)
 }
 
-// refused is an error with a text for the client. All others are about invalid credentials, and the client does not
+// clientError is an error with a text for the client. All others are about invalid credentials, and the client does not
 // learn more.
-type refused string
+type clientError string
 
-func (r refused) Error() string { return string(r) }
+func (r clientError) Error() string { return string(r) }
 
 // Next takes a message of the client and returns the answer. After an error the login is over. The text of the error is
 // Kafka's, for the client.
-func (l *Login) Next(token []byte) (answer []byte, err error) {
-	answer, l.user, err = l.exchange.next(token)
-	var text refused
+func (l *Authenticator) Next(token []byte) (challenge []byte, err error) {
+	challenge, l.user, err = l.exchange.next(token)
+	var text clientError
 	if err != nil && !errors.As(err, &text) {
 		during := "authentication"
-		if l.Again {
+		if l.Reauthenticating {
 			during = "re-authentication"
 		}
-		err = refused(fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s",
+		err = clientError(fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s",
 			during, l.mechanism))
 	}
-	return answer, err
+	return challenge, err
 }
 
 // Principal returns who has logged in. done is false until then.
-func (l *Login) Principal() (p Principal, done bool) {
+func (l *Authenticator) Principal() (p Principal, done bool) {
 	return Principal{"User", l.user}, l.user != ""
 }
 
@@ -76,10 +76,10 @@ func readPasswords(modules []loginModule) passwords {
 // next takes the only message of PLAIN (RFC 4616):
 //
 //	[authorization id] NUL user NUL password
-func (all passwords) next(token []byte) (answer []byte, user string, err error) {
+func (all passwords) next(token []byte) (challenge []byte, user string, err error) {
 	parts := strings.SplitN(string(token), "\x00", 4)
 	if len(parts) != 3 {
-		return nil, "", refused(fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(parts)))
+		return nil, "", clientError(fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(parts)))
 	}
 	authorized, user, password := parts[0], parts[1], parts[2]
 	want, known := all[user]
@@ -87,24 +87,24 @@ func (all passwords) next(token []byte) (answer []byte, user string, err error) 
 	equal := subtle.ConstantTimeCompare(given[:], want[:]) == 1
 	switch {
 	case user == "":
-		return nil, "", refused("Authentication failed: username not specified")
+		return nil, "", clientError("Authentication failed: username not specified")
 	case password == "":
-		return nil, "", refused("Authentication failed: password not specified")
+		return nil, "", clientError("Authentication failed: password not specified")
 	case !equal || !known:
-		return nil, "", refused("Authentication failed: Invalid username or password")
+		return nil, "", clientError("Authentication failed: Invalid username or password")
 	case authorized != "" && authorized != user:
 		return nil, "", errOtherUser
 	}
 	return []byte{}, user, nil
 }
 
-const errOtherUser = refused(
+const errOtherUser = clientError(
 	"Authentication failed: Client requested an authorization id that is different from username")
 
 // conversation is a login with SCRAM (RFC 5802).
 type conversation struct{ *scram.ServerConversation }
 
-func (l *Login) newConversation(hash scram.HashGeneratorFcn) conversation {
+func (l *Authenticator) newConversation(hash scram.HashGeneratorFcn) conversation {
 	server, err := hash.NewServer(func(user string) (scram.StoredCredentials, error) {
 		c, ok := l.users(l.mechanism, user)
 		if !ok {
@@ -123,9 +123,9 @@ func (l *Login) newConversation(hash scram.HashGeneratorFcn) conversation {
 	return conversation{server.NewConversation()}
 }
 
-func (c conversation) next(token []byte) (answer []byte, user string, err error) {
+func (c conversation) next(token []byte) (challenge []byte, user string, err error) {
 	// The password is then that of a delegation token, and the user is its id. There are no such tokens here.
-	if byToken(string(token)) {
+	if usesDelegationToken(string(token)) {
 		return nil, "", errors.New("delegation tokens are not supported")
 	}
 	text, err := c.Step(string(token))
@@ -140,8 +140,8 @@ func (c conversation) next(token []byte) (answer []byte, user string, err error)
 	return []byte(text), user, nil
 }
 
-// byToken reports whether a message has Kafka's extension tokenauth=true.
-func byToken(message string) bool {
+// usesDelegationToken reports whether a message has Kafka's extension tokenauth=true.
+func usesDelegationToken(message string) bool {
 	for part := range strings.SplitSeq(message, ",") {
 		if name, value, _ := strings.Cut(part, "="); name == "tokenauth" && strings.EqualFold(value, "true") {
 			return true

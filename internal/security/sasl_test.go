@@ -58,14 +58,14 @@ func TestSASLSettings(t *testing.T) {
 	}
 }
 
-// login lets a client talk with the server until one of them is done.
-func login(t testing.TB, l *Login, mechanism sasl.Mechanism) (user string, err error) {
+// authenticate lets a client talk with the server until one of them is done.
+func authenticate(t testing.TB, l *Authenticator, mechanism sasl.Mechanism) (user string, err error) {
 	t.Helper()
 	session, message, err := mechanism.Authenticate(context.Background(), "host")
 	for done := false; err == nil && !done; {
-		var answer []byte
-		if answer, err = l.Next(message); err == nil {
-			done, message, err = session.Challenge(answer)
+		var challenge []byte
+		if challenge, err = l.Next(message); err == nil {
+			done, message, err = session.Challenge(challenge)
 		}
 	}
 	if p, done := l.Principal(); done {
@@ -75,7 +75,7 @@ func login(t testing.TB, l *Login, mechanism sasl.Mechanism) (user string, err e
 }
 
 // Clients of franz-go log in. The texts are what Apache Kafka 4.4.0 answers.
-func TestLogin(t *testing.T) {
+func TestAuthenticator(t *testing.T) {
 	const invalid = "Authentication failed during authentication due to invalid credentials with SASL mechanism "
 	s := saslServer(t)
 	for reason, test := range map[string]struct {
@@ -105,13 +105,13 @@ func TestLogin(t *testing.T) {
 		"a delegation token": {franz.Auth{User: "alice", Pass: "geheim", IsToken: true}.AsSha256Mechanism(), "",
 			invalid + "SCRAM-SHA-256"},
 	} {
-		user, err := login(t, s.Login(test.mechanism.Name()), test.mechanism)
+		user, err := authenticate(t, s.NewAuthenticator(test.mechanism.Name()), test.mechanism)
 		if user != test.want || (err != nil) != (test.err != "") || err != nil && err.Error() != test.err {
 			t.Errorf("%s: %q, %v", reason, user, err)
 		}
 	}
-	again := s.Login("SCRAM-SHA-256")
-	again.Again = true
+	again := s.NewAuthenticator("SCRAM-SHA-256")
+	again.Reauthenticating = true
 	if _, err := again.Next([]byte("x")); err == nil || !strings.Contains(err.Error(), "during re-authentication") {
 		t.Error(err)
 	}
@@ -127,7 +127,7 @@ func TestPlainMessages(t *testing.T) {
 		"\x00\x00x":                       "Authentication failed: username not specified",
 		"\x00nobody\x00":                  "Authentication failed: password not specified",
 	} {
-		l := s.Login("PLAIN")
+		l := s.NewAuthenticator("PLAIN")
 		_, err := l.Next([]byte(message))
 		if _, done := l.Principal(); err == nil || err.Error() != want || done {
 			t.Errorf("%q: %v", message, err)
@@ -135,8 +135,8 @@ func TestPlainMessages(t *testing.T) {
 	}
 }
 
-// FuzzLogin sends two messages with each mechanism. Nobody who does not know a password gets in.
-func FuzzLogin(f *testing.F) {
+// FuzzAuthenticator sends two messages with each mechanism. Nobody who does not know a password gets in.
+func FuzzAuthenticator(f *testing.F) {
 	f.Add([]byte("\x00alice\x00x"), []byte(""))
 	f.Add([]byte("n,,n=alice,r=abc"), []byte("c=biws,r=abc,p=AAAA"))
 	f.Add([]byte("n,a=alice,n=al=3Dice,r=abc,tokenauth=true"), []byte("c=biws,r=,p="))
@@ -144,11 +144,11 @@ func FuzzLogin(f *testing.F) {
 	s := saslServer(f)
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		for _, mechanism := range s.Mechanisms() {
-			l := s.Login(mechanism)
+			l := s.NewAuthenticator(mechanism)
 			for _, message := range [][]byte{first, second} {
-				answer, err := l.Next(message)
-				if len(answer) > 2*len(message)+200 {
-					t.Errorf("%s: %d bytes for %d", mechanism, len(answer), len(message))
+				challenge, err := l.Next(message)
+				if len(challenge) > 2*len(message)+200 {
+					t.Errorf("%s: %d bytes for %d", mechanism, len(challenge), len(message))
 				}
 				knows := strings.Contains(string(message), "geheim") || strings.Contains(string(message), " = ,")
 				if p, done := l.Principal(); done && !knows {
@@ -169,12 +169,12 @@ func BenchmarkSCRAM(b *testing.B) {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		l, c := s.Login("SCRAM-SHA-512"), client.NewConversation()
-		var answer []byte
+		l, c := s.NewAuthenticator("SCRAM-SHA-512"), client.NewConversation()
+		var challenge []byte
 		for !c.Done() {
-			message, err := c.Step(string(answer))
+			message, err := c.Step(string(challenge))
 			if err == nil && !c.Done() {
-				answer, err = l.Next([]byte(message))
+				challenge, err = l.Next([]byte(message))
 			}
 			if err != nil {
 				b.Fatal(err)

@@ -32,8 +32,8 @@ type Server struct {
 // ReadServer reads the settings of a listener with one of Kafka's security protocols, nil for PLAINTEXT. users finds
 // the users of SCRAM. Errors are *problem.Problem, joined if there are several.
 func ReadServer(protocol string, get Lookup, users Users) (*Server, error) {
-	encrypted, login := parts(protocol)
-	if !encrypted && !login {
+	encrypted, hasSASL := protocolParts(protocol)
+	if !encrypted && !hasSASL {
 		return nil, nil
 	}
 	s := &Server{}
@@ -41,10 +41,10 @@ func ReadServer(protocol string, get Lookup, users Users) (*Server, error) {
 	s.failureDelay = Duration(delay)
 	errs := []error{err}
 	if encrypted {
-		errs = append(errs, s.readTLS(get, login))
+		errs = append(errs, s.readTLS(get, hasSASL))
 	}
-	if login {
-		errs = append(errs, s.readLogins(get, users))
+	if hasSASL {
+		errs = append(errs, s.readMechanisms(get, users))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	if s.rules, errs[2] = readRules(get); hasSASL || s.clientAuth == tls.NoClientCert && errs[1] == nil {
 		s.warnings, errs[2] = append(s.warnings, errs[2]), nil // no certificate names a principal here
 	}
-	_, errs[3] = highest(get)
+	_, errs[3] = maxVersion(get)
 	if errs[0] != nil {
 		return errors.Join(errs[:]...)
 	}
@@ -109,7 +109,7 @@ func clientAuth(get Lookup) (tls.ClientAuthType, error) {
 	}
 }
 
-func (s *Server) readLogins(get Lookup, users Users) error {
+func (s *Server) readMechanisms(get Lookup, users Users) error {
 	const key = "sasl.enabled.mechanisms"
 	list, where, ok := get(key)
 	if !ok {
@@ -133,7 +133,7 @@ func (s *Server) readLogins(get Lookup, users Users) error {
 			continue
 		}
 		s.mechanisms = append(s.mechanisms, name)
-		errs = append(errs, s.readLogin(name, get))
+		errs = append(errs, s.readMechanism(name, get))
 	}
 	if needed || s.mechanisms == nil {
 		errs = append(unsupported, errs...)
@@ -152,8 +152,8 @@ func lacksModule(get Lookup, mechanism string) bool {
 	return err == nil && !slices.ContainsFunc(modules, func(m loginModule) bool { return !m.isSupported() })
 }
 
-// readLogin reads what a mechanism needs. As in Kafka, each has a line with a login module, though SCRAM's is empty.
-func (s *Server) readLogin(name string, get Lookup) error {
+// readMechanism reads what a mechanism needs. As in Kafka, each has a line with a login module, though SCRAM's is empty.
+func (s *Server) readMechanism(name string, get Lookup) error {
 	options := ""
 	if name == "PLAIN" {
 		options = ` user_NAME="PASSWORD"`
@@ -227,9 +227,9 @@ func (s *Server) Stores() *Stores {
 // maxNameBytes is far more than any name of a certificate has. Rules take longer than in proportion to it.
 const maxNameBytes = 4096
 
-// Certified returns whom the certificate of a client names, Anonymous if it has none. The client is refused if there is
+// CertificatePrincipal returns whom the certificate of a client names, Anonymous if it has none. The client is refused if there is
 // no rule for the name.
-func (s *Server) Certified(state tls.ConnectionState) (Principal, error) {
+func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, error) {
 	if len(state.PeerCertificates) == 0 {
 		return Anonymous, nil
 	}
@@ -260,9 +260,9 @@ func (s *Server) Mechanisms() []string {
 	return s.mechanisms
 }
 
-// Login begins a login with one of Mechanisms.
-func (s *Server) Login(mechanism string) *Login {
-	l := &Login{mechanism: mechanism, exchange: s.passwords, users: s.users}
+// NewAuthenticator begins a login with one of Mechanisms.
+func (s *Server) NewAuthenticator(mechanism string) *Authenticator {
+	l := &Authenticator{mechanism: mechanism, exchange: s.passwords, users: s.users}
 	if hash, ok := scramHashes[mechanism]; ok {
 		l.exchange = l.newConversation(hash)
 	}

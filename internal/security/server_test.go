@@ -102,7 +102,7 @@ func TestClientAuth(t *testing.T) {
 			state, _, err := connect(t, s.TLS(), c.TLS("localhost"))
 			var p Principal
 			if err == nil {
-				p, err = s.Certified(state)
+				p, err = s.CertificatePrincipal(state)
 			}
 			if refused := err != nil; refused != (test.want == "") || !refused && p.String() != test.want {
 				t.Errorf("%v, %v", p, err)
@@ -247,8 +247,8 @@ func TestReloadKeepsTheName(t *testing.T) {
 
 // A new certificate that the others will not trust is not taken either, as far as the own trust store tells.
 func TestReloadKeepsTrust(t *testing.T) {
-	folder := t.TempDir()
-	keys, trust, other := filepath.Join(folder, "keys"), filepath.Join(folder, "trust"), filepath.Join(folder, "other")
+	dir := t.TempDir()
+	keys, trust, other := filepath.Join(dir, "keys"), filepath.Join(dir, "trust"), filepath.Join(dir, "other")
 	copyFile := func(from, to string) {
 		t.Helper()
 		text, err := os.ReadFile(from)

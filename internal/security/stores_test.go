@@ -195,15 +195,15 @@ func TestPEMInOneLine(t *testing.T) {
 }
 
 // A store that is cut off or has a wrong byte is an error, and causes no panic.
-func TestDamagedJKS(t *testing.T) {
+func TestCorruptJKS(t *testing.T) {
 	whole := read(t, "keystore.jks")
 	for i := range whole {
 		if _, err := readJKS(whole[:i], "changeit"); err == nil {
 			t.Errorf("cut at %d: no error", i)
 		}
-		damaged := bytes.Clone(whole)
-		damaged[i] ^= 0x80
-		if _, err := readJKS(damaged, "changeit"); err == nil {
+		corrupt := bytes.Clone(whole)
+		corrupt[i] ^= 0x80
+		if _, err := readJKS(corrupt, "changeit"); err == nil {
 			t.Errorf("damaged at %d: no error", i)
 		}
 	}

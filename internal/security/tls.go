@@ -144,8 +144,8 @@ func (s *settings) canUseTLS12(isNode bool) bool {
 	return !isNode || len(s.newest.keys) == 0
 }
 
-// highest returns the version that ssl.protocol names. It is a limit for clients; for servers it has no effect.
-func highest(get Lookup) (uint16, error) {
+// maxVersion returns the version that ssl.protocol names. It is a limit for clients; for servers it has no effect.
+func maxVersion(get Lookup) (uint16, error) {
 	value, where, _ := get("ssl.protocol")
 	if slices.Contains([]string{"", "TLS", "SSL"}, strings.ToUpper(value)) {
 		return tls.VersionTLS13, nil

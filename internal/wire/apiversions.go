@@ -36,8 +36,8 @@ func unknownApiVersions() *kmsg.ApiVersionsResponse {
 	return r
 }
 
-// answerApiVersions answers q, whose version is known, with apis and info.
-func answerApiVersions(
+// apiVersionsResponse answers q, whose version is known, with apis and info.
+func apiVersionsResponse(
 	q *kmsg.ApiVersionsRequest, apis []kmsg.ApiVersionsResponseApiKey, info VersionInfo,
 ) *kmsg.ApiVersionsResponse {
 	r := kmsg.NewPtrApiVersionsResponse()

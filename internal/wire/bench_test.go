@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// serveTCP serves answerBroker on a port of its own.
+// serveTCP serves handleBroker on a port of its own.
 func serveTCP(b *testing.B, protocol string) (*Server, string) {
 	config := ServerConfig{
-		Listener: "CONTROLLER", APIs: testAPIs, Handler: handlerFunc(answerBroker), Logger: slog.New(slog.DiscardHandler),
+		Listener: "CONTROLLER", APIs: testAPIs, Handler: handlerFunc(handleBroker), Logger: slog.New(slog.DiscardHandler),
 		IdleTimeout: 600e9, Versions: func() VersionInfo { return testVersions },
 	}
-	withLogin(b, &config, protocol, "ssl.client.auth=required")
+	withSASL(b, &config, protocol, "ssl.client.auth=required")
 	s := NewServer(config)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -101,7 +101,7 @@ func BenchmarkIdleConnection(b *testing.B) {
 		b.Run(protocol, func(b *testing.B) {
 			_, address := serveTCP(b, protocol)
 			request := brokerRequest(1, 1)
-			answer := make([]byte, len(brokerAnswer(1, 1)))
+			response := make([]byte, len(brokerResponse(1, 1)))
 			const connections = 200
 			for b.Loop() {
 				var before, after runtime.MemStats
@@ -113,7 +113,7 @@ func BenchmarkIdleConnection(b *testing.B) {
 					if _, err := open[i].Write(request); err != nil {
 						b.Fatal(err)
 					}
-					if _, err := io.ReadFull(open[i], answer); err != nil {
+					if _, err := io.ReadFull(open[i], response); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -22,7 +22,7 @@ func DecodeRequest(payload []byte) (h RequestHeader, q kmsg.Request, err error) 
 }
 
 // maxBodyBytes is enough to reassign 200,000 partitions, or to create 10,000 topics. It does not protect the network,
-// but the memory: a decoded body takes twice its bytes, but one that is made for it 70 times. So those above longBytes
+// but the memory: a decoded body takes twice its bytes, but one that is made for it 70 times. So those above maxDecodingBytes
 // are decoded one at a time.
 const maxBodyBytes = 4 << 20
 
@@ -35,7 +35,7 @@ func maxBody(key int16) int {
 	case key == int16(kmsg.Envelope): // the broker has accepted the request
 		return math.MaxInt
 	case slices.ContainsFunc(RaftAPIs, func(a API) bool { return a.Key == key }):
-		return firstRead
+		return firstReadBytes
 	}
 	return maxBodyBytes
 }
@@ -50,7 +50,7 @@ func decodeBody(key, version int16, body []byte) (kmsg.Request, error) {
 	if err := q.ReadFrom(body); err != nil {
 		return nil, fmt.Errorf("decode the body: %w", err)
 	}
-	if field := strayTag(q); field != "" {
+	if field := undefinedTag(q); field != "" {
 		return nil, fmt.Errorf("version %d has no tagged field %s", version, field)
 	}
 	if len(body) > maxStringBytes && hasLongString(reflect.ValueOf(q).Elem()) {
@@ -125,13 +125,13 @@ func unknownACL(q kmsg.Request) bool {
 	return false
 }
 
-// strayTag returns the name of a tagged field that q has although its version doesn't define it, or "". The decoder
+// undefinedTag returns the name of a tagged field that q has although its version doesn't define it, or "". The decoder
 // takes a tagged field in each flexible version, where Kafka closes the connection. These are the ones of the APIs
 // that nodes serve each other which came later than the first flexible version.
-func strayTag(q kmsg.Request) string {
+func undefinedTag(q kmsg.Request) string {
 	switch q := q.(type) {
 	case *kmsg.FetchRequest:
-		return strayFetchTag(q)
+		return undefinedFetchTag(q)
 	case *kmsg.FetchSnapshotRequest:
 		for _, t := range q.Topics {
 			for _, p := range t.Partitions {
@@ -151,7 +151,7 @@ func strayTag(q kmsg.Request) string {
 	return ""
 }
 
-func strayFetchTag(q *kmsg.FetchRequest) string {
+func undefinedFetchTag(q *kmsg.FetchRequest) string {
 	state := kmsg.NewFetchRequestReplicaState()
 	if q.Version < 15 && (q.ReplicaState.ID != state.ID || q.ReplicaState.Epoch != state.Epoch) {
 		return "ReplicaState"

@@ -176,24 +176,24 @@ func TestLongBodies(t *testing.T) {
 	ids := func(size int) kmsg.Request { return &kmsg.AllocateProducerIDsRequest{UnknownTags: padding(size)} }
 	fetch := func(size int) kmsg.Request { return &kmsg.FetchRequest{Version: 18, Rack: strings.Repeat("x", size)} }
 	for _, tt := range []struct {
-		reason string
-		q      kmsg.Request
-		rights int // so many bytes
-		want   error
+		reason   string
+		q        kmsg.Request
+		maxBytes int // so many bytes
+		want     error
 	}{
 		{"a long request", ids(maxBodyBytes), math.MaxInt, errBodyTooLong},
 		{"one that is not", ids(maxBodyBytes / 2), math.MaxInt, nil},
 		{"the same without rights", ids(maxBodyBytes / 2), maxBodyBytes / 2, errBodyTooLongForClient},
-		{"what everybody may send", ids(freeBytes / 2), 0, nil},
-		{"a Fetch that others wait for", fetch(firstRead), math.MaxInt, errBodyTooLong},
-		{"a Fetch", fetch(firstRead / 2), math.MaxInt, nil},
+		{"what everybody may send", ids(smallBytes / 2), 0, nil},
+		{"a Fetch that others wait for", fetch(firstReadBytes), math.MaxInt, errBodyTooLong},
+		{"a Fetch", fetch(firstReadBytes / 2), math.MaxInt, nil},
 		{"all partitions of a broker", all, math.MaxInt, nil},
 	} {
 		t.Run(tt.reason, func(t *testing.T) {
 			handler := handlerFunc(func(context.Context, *Request) kmsg.Response { return kmsg.NewPtrFetchResponse() })
 			c := &connection{server: &Server{config: ServerConfig{Handler: handler}}, ctx: t.Context()}
 			c.session.open = true
-			c.server.config.MaxBody = func(*Request) int { return tt.rights }
+			c.server.config.MaxBody = func(*Request) int { return tt.maxBytes }
 			c.server.served = map[int16]API{tt.q.Key(): {Key: tt.q.Key(), Max: tt.q.MaxVersion()}}
 			c.server.ctx = t.Context()
 			client, end := net.Pipe()

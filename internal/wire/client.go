@@ -110,11 +110,11 @@ func (c *Client) start(
 	default:
 		return false
 	}
-	if c.link != nil && !c.link.old() {
+	if c.link != nil && !c.link.expiresSoon() {
 		q, err := c.link.build(key, newest, build)
 		if err == nil && c.link.send(watchTimeout(timeout), q, func(r kmsg.Response, err error) {
 			<-c.turn
-			done(r, c.named(err))
+			done(r, c.withAddress(err))
 		}) == nil {
 			return true
 		}
@@ -123,8 +123,8 @@ func (c *Client) start(
 	return false
 }
 
-// named is err with the address.
-func (c *Client) named(err error) error {
+// withAddress is err with the address.
+func (c *Client) withAddress(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -141,16 +141,16 @@ func (c *Client) connected(ctx context.Context, use func(*link) error) error {
 	}
 	switch {
 	case c.closing.Err() != nil: // no connection is left behind
-		return c.named(net.ErrClosed)
+		return c.withAddress(net.ErrClosed)
 	case ctx.Err() != nil:
-		return c.named(context.Cause(ctx))
+		return c.withAddress(context.Cause(ctx))
 	}
-	if c.link == nil || c.link.failure() != nil || c.link.old() {
+	if c.link == nil || c.link.failure() != nil || c.link.expiresSoon() {
 		if err := c.connect(ctx); err != nil {
-			return c.named(err)
+			return c.withAddress(err)
 		}
 	}
-	return c.named(use(c.link))
+	return c.withAddress(use(c.link))
 }
 
 // connect makes a connection, in place of the last one, and asks for the peer's versions.

@@ -28,8 +28,8 @@ type network struct {
 
 // node is a peer that answers as a test wants.
 type node struct {
-	apis   []API                                             // that it tells; nil: the RaftAPIs and ApiVersions
-	answer func(q kmsg.Request, conn net.Conn) kmsg.Response // nil: the connection is closed
+	apis    []API                                             // that it tells; nil: the RaftAPIs and ApiVersions
+	handler func(q kmsg.Request, conn net.Conn) kmsg.Response // nil: the connection is closed
 
 	mu    sync.Mutex
 	seen  []string // requests: "Vote v2"
@@ -88,9 +88,9 @@ func (n *node) respond(q kmsg.Request, conn net.Conn) kmsg.Response {
 	v, ok := q.(*kmsg.ApiVersionsRequest)
 	if !ok {
 		n.mu.Lock()
-		answer := n.answer
+		handler := n.handler
 		n.mu.Unlock()
-		return answer(q, conn)
+		return handler(q, conn)
 	}
 	r := v.ResponseKind().(*kmsg.ApiVersionsResponse)
 	apis := n.apis
@@ -168,7 +168,7 @@ func TestClientVersions(t *testing.T) {
 		"the peer has a negative version": {[]API{{handshake, 0, 5}, {fetch, -4, -1}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := &node{apis: c.apis, answer: echo}
+			n := &node{apis: c.apis, handler: echo}
 			withClient(t, n, func(t *testing.T, client *Client, _ *network) {
 				q := kmsg.NewPtrFetchRequest()
 				r, err := client.Do(t.Context(), q)
@@ -210,8 +210,8 @@ func TestClientErrors(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		answer func(kmsg.Request, net.Conn) kmsg.Response
-		want   error
+		handler func(kmsg.Request, net.Conn) kmsg.Response
+		want    error
 	}{
 		"the connection breaks": {func(kmsg.Request, net.Conn) kmsg.Response { return nil }, ErrDisconnected},
 		"it breaks in an answer": {
@@ -227,7 +227,7 @@ func TestClientErrors(t *testing.T) {
 		"an answer that ends in its header": {raw(0, 0, 0, 5, 0, 0, 0, 2, 9), ErrCorrupt},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := &node{answer: c.answer}
+			n := &node{handler: c.handler}
 			withClient(t, n, func(t *testing.T, client *Client, net *network) {
 				start := time.Now()
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -244,7 +244,7 @@ func TestClientErrors(t *testing.T) {
 					t.Errorf("it took %v, not %v", time.Since(start), took)
 				}
 				n.mu.Lock()
-				n.answer = echo
+				n.handler = echo
 				n.mu.Unlock()
 				if _, err := client.Do(t.Context(), describe()); err != nil || len(net.dials) != 2 {
 					t.Errorf("the next one: %v, after %d dials", err, len(net.dials))
@@ -293,7 +293,7 @@ func TestClientNoticesBetweenRequests(t *testing.T) {
 		"it talks by itself": func(n *node) { n.conns[0].Write([]byte{0, 0, 0, 4, 0, 0, 0, 3}) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := &node{answer: echo}
+			n := &node{handler: echo}
 			withClient(t, n, func(t *testing.T, client *Client, net *network) {
 				for range 2 {
 					if _, err := client.Do(t.Context(), describe()); err != nil {
@@ -315,7 +315,7 @@ func TestClientNoticesBetweenRequests(t *testing.T) {
 }
 
 func TestClientCloseInterrupts(t *testing.T) {
-	n := &node{answer: never}
+	n := &node{handler: never}
 	withClient(t, n, func(t *testing.T, client *Client, _ *network) {
 		failed := make(chan error, 2)
 		for range 2 { // one is under way, the other waits for its turn
@@ -339,7 +339,7 @@ func TestClientCloseInterrupts(t *testing.T) {
 
 // TestClientTakesTurns: requests of several callers go one after the other on one connection, and each gets its answer.
 func TestClientTakesTurns(t *testing.T) {
-	n := &node{answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
+	n := &node{handler: func(q kmsg.Request, _ net.Conn) kmsg.Response {
 		r := q.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 		r.ThrottleMillis = q.(*kmsg.UnregisterBrokerRequest).BrokerID
 		time.Sleep(time.Millisecond)
@@ -393,7 +393,7 @@ func TestClientOverTCP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{answer: echo}
+	n := &node{handler: echo}
 	served := make(chan struct{})
 	go func() {
 		defer close(served)

@@ -31,30 +31,30 @@ const (
 	keptBytes = 4 << 10
 	// writeBytes is how much of an answer is written at once: a client that takes this much in stallTime reads.
 	writeBytes = 64 << 10
-	// longBytes is the total length of the requests above firstRead that a server decodes and handles at the same time: a
+	// maxDecodingBytes is the total length of the requests above firstReadBytes that a server decodes and handles at the same time: a
 	// decoded request may need a hundred times its bytes. Requests of a quorum's nodes are shorter, so that they never
 	// wait for a stranger's. One that is longer than the total goes alone.
-	longBytes = 512 << 10
+	maxDecodingBytes = 512 << 10
 )
 
 // connection is the server's side of one connection. Its goroutine is in serve.
 type connection struct {
-	server   *Server
-	net      net.Conn        // with TLS, if the listener has it
-	raw      net.Conn        // beneath net
-	ctx      context.Context // ends with the server, or when others need the place of this connection
-	cancel   context.CancelFunc
-	share    share // of server.limits
-	session  session
-	due      time.Time // when session must be open
-	client   clientInstance
-	software string    // see Request
-	warned   bool      // of a request with a wrong client instance id
-	request  []byte    // buffer of the last request
-	answer   []byte    // buffer of the last answer
-	arrived  time.Time // when the last request did, which may then wait for its turn
-	long     int64     // what this connection has of longBytes
-	holds    bool      // it has called hold
+	server        *Server
+	net           net.Conn        // with TLS, if the listener has it
+	raw           net.Conn        // beneath net
+	ctx           context.Context // ends with the server, or when others need the place of this connection
+	cancel        context.CancelFunc
+	usage         usage // of server.limits
+	session       session
+	authDeadline  time.Time // when session must be open
+	client        clientInstance
+	software      string    // see Request
+	warned        bool      // of a request with a wrong client instance id
+	requestBuf    []byte    // buffer of the last request
+	responseBuf   []byte    // buffer of the last answer
+	arrived       time.Time // when the last request did, which may then wait for its turn
+	decodingBytes int64     // what this connection has of maxDecodingBytes
+	holds         bool      // it has called hold
 
 	forwarded *Handled    // of the current request
 	hungUp    atomic.Bool // a read or write has failed because of the client
@@ -66,16 +66,16 @@ type connection struct {
 
 // serve answers requests one by one until the connection or the server is closed.
 func (c *connection) serve() {
-	c.due = time.Now().Add(loginTime)
-	if !c.encrypt() {
+	c.authDeadline = time.Now().Add(authTimeout)
+	if !c.handshakeTLS() {
 		return
 	}
 	c.session.open = len(c.server.config.Security.Mechanisms()) == 0
-	c.mark(false)
+	c.updatePriority(false)
 	reader := bufio.NewReaderSize(deadlineReader{c}, readAhead)
 	for c.server.ctx.Err() == nil && c.serveOne(reader) {
-		if cap(c.answer) > keptBytes {
-			c.answer = nil
+		if cap(c.responseBuf) > keptBytes {
+			c.responseBuf = nil
 		}
 	}
 	c.closeNotify()
@@ -87,13 +87,13 @@ func (c *connection) serve() {
 // queued.max.request.bytes, but only when it has arrived: a slow sender keeps nobody waiting. Its handler may wait for
 // a commit, but a commit needs only short requests.
 func (c *connection) serveOne(r *bufio.Reader) bool {
-	if c.request == nil {
-		c.request = make([]byte, 0, readAhead)
+	if c.requestBuf == nil {
+		c.requestBuf = make([]byte, 0, readAhead)
 	}
 	var frame []byte
-	length, err := readLength(r, c.maxFrame(), c.request[:4])
+	length, err := readLength(r, c.maxFrame(), c.requestBuf[:4])
 	if err == nil {
-		frame, err = readPayload(r, length, c.request, c.reserve)
+		frame, err = readPayload(r, length, c.requestBuf, c.reserve)
 	}
 	if err != nil {
 		if c.skipEnvelope(r, frame, length, err) {
@@ -103,20 +103,20 @@ func (c *connection) serveOne(r *bufio.Reader) bool {
 		c.logReadError(err)
 		return false
 	}
-	c.request, c.arrived = frame, time.Now()
+	c.requestBuf, c.arrived = frame, time.Now()
 	if !c.session.open {
 		c.completeStep()
 	}
-	c.mark(true)
-	if length > firstRead {
-		share := int64(min(length, longBytes))
-		if c.server.long.Acquire(c.ctx, share) != nil {
+	c.updatePriority(true)
+	if length > firstReadBytes {
+		weight := int64(min(length, maxDecodingBytes))
+		if c.server.decoding.Acquire(c.ctx, weight) != nil {
 			return false
 		}
-		c.long = share // until it is handled
+		c.decodingBytes = weight // until it is handled
 	}
-	if c.session.login != nil && c.session.bare {
-		return c.exchange(frame)
+	if c.session.sasl != nil && c.session.bare {
+		return c.handleBareToken(frame)
 	}
 	return c.handle(frame)
 }
@@ -126,7 +126,7 @@ func (c *connection) maxFrame() int {
 	if c.session.open {
 		return c.server.config.MaxFrameBytes
 	}
-	return min(c.server.config.MaxFrameBytes, c.server.config.Security.MaxReceiveBytes(), loginBytes)
+	return min(c.server.config.MaxFrameBytes, c.server.config.Security.MaxReceiveBytes(), maxAuthRequestBytes)
 }
 
 // errNoRoom is why a long request is not read on.
@@ -134,7 +134,7 @@ var errNoRoom = errors.New("too many large requests and responses are in flight"
 
 // reserve is called before a buffer for a request is made.
 func (c *connection) reserve(sizeBytes int) error {
-	if sizeBytes > freeBytes && !c.holdMessage(sizeBytes, true) {
+	if sizeBytes > smallBytes && !c.holdMessage(sizeBytes, true) {
 		return errNoRoom
 	}
 	return nil
@@ -155,23 +155,23 @@ func (c *connection) holdMessage(sizeBytes int, request bool) bool {
 	return fits
 }
 
-// mark tells Limits how the connection stands now. waits: the client waits for an answer.
-func (c *connection) mark(waits bool) {
-	as := known
+// updatePriority tells Limits how the connection stands now. waits: the client waits for an answer.
+func (c *connection) updatePriority(waits bool) {
+	prio := idleAuthenticated
 	switch {
 	case !c.session.open:
-		c.server.limits.markPending(c)
+		c.server.limits.setPending(c)
 		return
 	case waits:
-		as = busy
+		prio = busy
 	case c.session.principal == security.Anonymous:
-		as = unknown
+		prio = idleAnonymous
 	}
-	c.server.limits.mark(c, as)
+	c.server.limits.setPriority(c, prio)
 }
 
-// end closes the connection, without waiting. Its goroutine ends soon.
-func (c *connection) end() {
+// close closes the connection, without waiting. Its goroutine ends soon.
+func (c *connection) close() {
 	c.cancel()
 	c.raw.Close()
 }
@@ -179,7 +179,7 @@ func (c *connection) end() {
 // closeNotify sends the TLS alert that announces the end of the connection. Some clients log an error without it.
 func (c *connection) closeNotify() {
 	if encrypted, ok := c.net.(*tls.Conn); ok {
-		defer time.AfterFunc(closeGrace, c.end).Stop()
+		defer time.AfterFunc(closeGrace, c.close).Stop()
 		encrypted.CloseWrite()
 	}
 }
@@ -189,15 +189,15 @@ func (c *connection) evict() {
 	if tcp, ok := c.raw.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
 	}
-	c.end()
+	c.close()
 }
 
 // release gives back what a long request or answer has taken.
 func (c *connection) release() {
-	if c.long > 0 {
-		c.request = nil
-		c.server.long.Release(c.long)
-		c.long = 0
+	if c.decodingBytes > 0 {
+		c.requestBuf = nil
+		c.server.decoding.Release(c.decodingBytes)
+		c.decodingBytes = 0
 	}
 	if c.holds {
 		c.hold(0)
@@ -213,33 +213,33 @@ func (c *connection) handle(frame []byte) bool {
 	if err == nil {
 		response, err = c.dispatch(h, body)
 	}
-	c.mark(false)
+	c.updatePriority(false)
 	c.release()
-	tell, outcome := c.server.config.Handled, ""
+	report, outcome := c.server.config.Handled, ""
 	switch {
 	case err != nil && response != nil:
 		outcome = errorcode.Name(errorcode.Of(response))
-		c.refuse(err)
+		c.failAuthentication(err)
 	case err != nil:
 		outcome = err.Error()
-		c.server.limitedLog.print(slog.LevelWarn, "request refused, connection closed", c.about(h, outcome)...)
-	case tell != nil && response != nil && errorcode.Of(response) != 0:
+		c.server.limitedLog.print(slog.LevelWarn, "request refused, connection closed", c.logAttrs(h, outcome)...)
+	case report != nil && response != nil && errorcode.Of(response) != 0:
 		outcome = errorcode.Name(errorcode.Of(response))
 	}
-	answered := response != nil && c.send(h, response)
-	if !answered && err == nil {
+	responded := response != nil && c.send(h, response)
+	if !responded && err == nil {
 		outcome = "not answered"
 	}
-	if tell != nil {
-		tell(&Handled{
+	if report != nil {
+		report(&Handled{
 			Listener: c.server.config.Listener, Remote: c.net.RemoteAddr(), Header: h,
 			Principal: c.session.principal, Began: begin, Took: time.Since(begin), Error: outcome, Forwarded: c.forwarded,
 		})
 	}
-	if answered {
+	if responded {
 		c.throttle(response)
 	}
-	return answered && err == nil
+	return responded && err == nil
 }
 
 // throttle mutes the connection for the throttle time of a response, which a client may ignore (KIP-219).
@@ -257,13 +257,13 @@ func (c *connection) throttle(response kmsg.Response) {
 // send writes the answer to a request. false: the connection is to be closed. The client may take its time, so nothing
 // but the bytes that it gets stays in memory for it.
 func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
-	if data := carried(response); data != nil && len(*data) > freeBytes && !c.hold(len(*data)) {
-		*data = shorten(response, *data, freeBytes)
+	if data := payloadOf(response); data != nil && len(*data) > smallBytes && !c.hold(len(*data)) {
+		*data = truncatePayload(response, *data, smallBytes)
 		c.release()
 	}
-	c.answer = AppendResponse(c.answer[:0], response, h.CorrelationID)
+	c.responseBuf = AppendResponse(c.responseBuf[:0], response, h.CorrelationID)
 	if err := c.write(); err != nil {
-		c.server.log.Debug("response not sent", c.about(h, err.Error())...)
+		c.server.log.Debug("response not sent", c.logAttrs(h, err.Error())...)
 		return false
 	}
 	return true
@@ -272,14 +272,14 @@ func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
 // write sends answer. After an error, the connection is closed.
 func (c *connection) write() error {
 	defer c.release()
-	c.extend(c.net.SetWriteDeadline, closeGrace)
-	for part := range slices.Chunk(c.answer, writeBytes) {
-		if len(c.answer) > freeBytes {
-			c.hold(len(c.answer))
+	c.extendDeadline(c.net.SetWriteDeadline, closeGrace)
+	for part := range slices.Chunk(c.responseBuf, writeBytes) {
+		if len(c.responseBuf) > smallBytes {
+			c.hold(len(c.responseBuf))
 		}
 		if _, err := c.net.Write(part); err != nil {
 			c.noteError(err)
-			c.end()
+			c.close()
 			return err
 		}
 	}
@@ -311,7 +311,7 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 	if len(body) > maxBody(h.Key) {
 		return nil, errBodyTooLong
 	}
-	if len(body) > freeBytes && s.config.MaxBody != nil && len(body) > s.config.MaxBody(r) {
+	if len(body) > smallBytes && s.config.MaxBody != nil && len(body) > s.config.MaxBody(r) {
 		if h.Key == int16(kmsg.Envelope) {
 			return c.refuseEnvelope(h, kerr.ClusterAuthorizationFailed, errBodyTooLongForClient), nil
 		}
@@ -328,14 +328,14 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 			return errorcode.Answer(request, int16(raft.InvalidRequest), reason), nil
 		}
 	}
-	if answer, err := c.logIn(request); answer != nil {
-		return answer, err
+	if response, err := c.dispatchSASL(request); response != nil {
+		return response, err
 	}
 	if q, ok := request.(*kmsg.ApiVersionsRequest); ok {
 		c.software = q.ClientSoftwareName
-		answer := answerApiVersions(q, s.apis, s.config.Versions())
-		c.session.asked = c.session.asked || answer.ErrorCode == 0
-		return answer, nil
+		response := apiVersionsResponse(q, s.apis, s.config.Versions())
+		c.session.versionsServed = c.session.versionsServed || response.ErrorCode == 0
+		return response, nil
 	}
 	response := s.config.Handler.Handle(c.ctx, r)
 	c.forwarded = r.Forwarded
@@ -394,35 +394,35 @@ func (c *connection) logWrongInstance(h RequestHeader, reason string) {
 		message = "request served despite a mismatched client instance id"
 	}
 	if c.warned {
-		c.server.log.Debug(message, c.about(h, reason)...)
+		c.server.log.Debug(message, c.logAttrs(h, reason)...)
 		return
 	}
 	c.warned = true
-	c.server.limitedLog.print(slog.LevelWarn, message, c.about(h, reason)...)
+	c.server.limitedLog.print(slog.LevelWarn, message, c.logAttrs(h, reason)...)
 }
 
 // deadlineReader reads from a connection and gives up after the idle timeout.
 type deadlineReader struct{ *connection }
 
 func (r deadlineReader) Read(p []byte) (int, error) {
-	if !r.extend(r.net.SetReadDeadline, 0) {
+	if !r.extendDeadline(r.net.SetReadDeadline, 0) {
 		return 0, net.ErrClosed
 	}
 	return r.net.Read(p)
 }
 
-// extend sets a deadline of the connection to the idle timeout from now on, but not past the end of the time for a
+// extendDeadline sets a deadline of the connection to the idle timeout from now on, but not past the end of the time for a
 // login; to grace once the server is closed. It reports whether the server is still open.
 //
 // Close and a connection don't wait for each other: (1) the deadline is set, (2) the server is found open, (3) the
 // server is closed, (4) drain sets the deadline anew. If (3) comes before (2), this function does what drain does.
-func (c *connection) extend(set func(time.Time) error, grace time.Duration) bool {
+func (c *connection) extendDeadline(set func(time.Time) error, grace time.Duration) bool {
 	var deadline time.Time
 	if idle := c.server.config.IdleTimeout; idle > 0 {
 		deadline = time.Now().Add(idle)
 	}
-	if !c.session.open && (deadline.IsZero() || c.due.Before(deadline)) {
-		deadline = c.due
+	if !c.session.open && (deadline.IsZero() || c.authDeadline.Before(deadline)) {
+		deadline = c.authDeadline
 	}
 	set(deadline)
 	if c.server.ctx.Err() != nil {
@@ -439,16 +439,16 @@ func (c *connection) drain() {
 	c.net.SetWriteDeadline(now.Add(closeGrace))
 }
 
-// about returns the attributes of a log line about a request.
-func (c *connection) about(h RequestHeader, reason string) []any {
+// logAttrs returns the attributes of a log line about a request.
+func (c *connection) logAttrs(h RequestHeader, reason string) []any {
 	return []any{
-		"remote", c.net.RemoteAddr(), "client", cut(h.client()), "instance", h.instance(),
+		"remote", c.net.RemoteAddr(), "client", truncate(h.client()), "instance", h.instance(),
 		"api", kmsg.NameForKey(h.Key), "key", h.Key, "version", h.Version, "reason", reason,
 	}
 }
 
-// cut shortens what a client says of itself, for a log.
-func cut(text string) string {
+// truncate shortens what a client says of itself, for a log.
+func truncate(text string) string {
 	const enough = 256
 	if len(text) <= enough {
 		return text

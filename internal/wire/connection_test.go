@@ -37,20 +37,20 @@ const (
 	unknownVersion                // ApiVersions v99: header version 2
 )
 
-// answerTo sends the request and says what came back: "" for an answer without an error, else the error, or closed.
-func (a ask) answerTo(c net.Conn) string {
+// sendOver sends the request and says what came back: "" for an answer without an error, else the error, or closed.
+func (a ask) sendOver(c net.Conn) string {
 	var q kmsg.Request
 	unregister := kmsg.NewPtrUnregisterBrokerRequest()
 	unregister.BrokerID = 1
 	apiVersions := kmsg.NewPtrApiVersionsRequest()
 	apiVersions.ClientSoftwareName, apiVersions.ClientSoftwareVersion = "test", "1"
 	q = apiVersions
-	answered := int16(0)
+	responded := int16(0)
 	switch a.kind {
 	case served:
 		q = unregister
 	case versions:
-		apiVersions.Version, answered = 3, 3
+		apiVersions.Version, responded = 3, 3
 	case unknownVersion:
 		apiVersions.Version = 99
 	}
@@ -60,7 +60,7 @@ func (a ask) answerTo(c net.Conn) string {
 	if err != nil {
 		return "closed"
 	}
-	q.SetVersion(answered)
+	q.SetVersion(responded)
 	r, _, err := DecodeResponse(q, payload)
 	if err != nil {
 		return err.Error()
@@ -118,12 +118,12 @@ func TestConnectionRule(t *testing.T) {
 				s := startServer(nil)
 				c := s.dial()
 				for i, a := range test.asks {
-					if got := a.answerTo(c); got != test.want[i] {
+					if got := a.sendOver(c); got != test.want[i] {
 						t.Errorf("answer %d: %q, want %q", i, got, test.want[i])
 					}
 				}
 				fresh := s.dial() // the rule is one of the connection
-				if got := (ask{served, instanceB}).answerTo(fresh); got != "" {
+				if got := (ask{served, instanceB}).sendOver(fresh); got != "" {
 					t.Errorf("on another connection: %q", got)
 				}
 				s.stop(t)
@@ -157,7 +157,7 @@ func TestMixedInstanceIDs(t *testing.T) {
 		} {
 			c := s.dial()
 			for _, a := range asks {
-				if got := a.answerTo(c); got != "" {
+				if got := a.sendOver(c); got != "" {
 					t.Errorf("%v: %q", a, got)
 				}
 			}
@@ -193,7 +193,7 @@ func TestConnectionRuleIsThatOfTheModel(t *testing.T) {
 			} else if a.kind != old && a.id != *first {
 				want = "INVALID_REQUEST"
 			}
-			if got := a.answerTo(c); got != want {
+			if got := a.sendOver(c); got != want {
 				t.Fatalf("answer %d is %q, want %q", i, got, want)
 			}
 		}

@@ -43,7 +43,7 @@ func askBootstrap(dialer *Dialer, d time.Duration) (found bool, silent []Silent,
 }
 
 func fetchNode(code raft.Code) *node {
-	return &node{answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
+	return &node{handler: func(q kmsg.Request, _ net.Conn) kmsg.Response {
 		return raftrpc.EncodeResponse(q, &raft.FetchResponse{Partition: code}, nil, nil)
 	}}
 }
@@ -51,7 +51,7 @@ func fetchNode(code raft.Code) *node {
 func TestBootstrapNameWithUselessFirstAddress(t *testing.T) {
 	for reason, first := range map[string]*node{
 		"it knows no leader":    fetchNode(raft.NotLeaderOrFollower),
-		"it is frozen":          {answer: never},
+		"it is frozen":          {handler: never},
 		"it refuses to connect": nil,
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -43,6 +43,6 @@ func (c *connection) skipEnvelope(r *bufio.Reader, read []byte, length int, caus
 
 // refuseEnvelope logs the cause, which the response has no field for.
 func (c *connection) refuseEnvelope(h RequestHeader, code *kerr.Error, cause error) kmsg.Response {
-	c.server.limitedLog.print(slog.LevelWarn, "forwarded request refused", c.about(h, cause.Error())...)
+	c.server.limitedLog.print(slog.LevelWarn, "forwarded request refused", c.logAttrs(h, cause.Error())...)
 	return &kmsg.EnvelopeResponse{ErrorCode: code.Code}
 }

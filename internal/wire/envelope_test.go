@@ -24,13 +24,13 @@ func TestEveryEnvelopeGetsAResponse(t *testing.T) {
 	}{
 		{"longer than other requests may be", 0, math.MaxInt, nil, 0},
 		{"longer than a frame may be", size, math.MaxInt, nil, kerr.MessageTooLarge.Code},
-		{"from a broker without permission", 0, freeBytes, nil, kerr.ClusterAuthorizationFailed.Code},
+		{"from a broker without permission", 0, smallBytes, nil, kerr.ClusterAuthorizationFailed.Code},
 		{"while brokers download the log", 0, math.MaxInt, AppendRequest(nil, &kmsg.FetchRequest{Version: 18}, Self{}, 1), 0},
 		{"while requests fill the memory", 0, math.MaxInt, longRequest(1, 1<<20)[:1<<20], kerr.NotController.Code},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := startServer(func(c *ServerConfig) {
-				answerFetch(c)
+				serveFetch(c)
 				fetches := c.Handler
 				c.APIs, c.MaxFrameBytes = append([]API{{Key: int16(kmsg.Envelope)}}, RaftAPIs...), test.maxFrame
 				c.MaxBody = func(*Request) int { return test.permitted }

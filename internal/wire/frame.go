@@ -10,8 +10,8 @@ import (
 // socket.request.max.bytes.
 const MaxFrame = 100 << 20
 
-// firstRead is how much memory the length of a frame alone is worth, in bytes.
-const firstRead = 4096
+// firstReadBytes is how much memory the length of a frame alone is worth, in bytes.
+const firstReadBytes = 4096
 
 // FrameError reports a frame whose length is negative or above the limit. The rest of the connection cannot be read.
 type FrameError struct {
@@ -32,7 +32,7 @@ func (e *FrameError) Error() string {
 // It returns io.EOF before the first byte and io.ErrUnexpectedEOF after it, a *FrameError, or the error of r.
 func ReadFrame(r io.Reader, limit int, buf []byte) ([]byte, error) {
 	if cap(buf) < 4 {
-		buf = make([]byte, 0, firstRead)
+		buf = make([]byte, 0, firstReadBytes)
 	}
 	length, err := readLength(r, limit, buf[:4])
 	if err != nil {
@@ -63,7 +63,7 @@ func readPayload(r io.Reader, length int, buf []byte, reserve func(sizeBytes int
 			return buf, nil
 		}
 		if have == cap(buf) {
-			size := min(length, max(firstRead, 2*have))
+			size := min(length, max(firstReadBytes, 2*have))
 			if err := reserve(size); err != nil {
 				return buf, err
 			}

@@ -81,8 +81,8 @@ func TestReadFrameMemoryGrowsWithWhatArrives(t *testing.T) {
 	if _, err := ReadFrame(g, MaxFrame, nil); err != io.ErrUnexpectedEOF {
 		t.Fatal(err)
 	}
-	if g.worst > firstRead {
-		t.Errorf("room for %d bytes more than had arrived, at most %d are fine", g.worst, firstRead)
+	if g.worst > firstReadBytes {
+		t.Errorf("room for %d bytes more than had arrived, at most %d are fine", g.worst, firstReadBytes)
 	}
 }
 
@@ -106,7 +106,7 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if !bytes.Equal(frame, in[4:4+len(frame)]) || cap(frame) > 2*len(in)+firstRead {
+		if !bytes.Equal(frame, in[4:4+len(frame)]) || cap(frame) > 2*len(in)+firstReadBytes {
 			t.Fatalf("frame of %d bytes in %d", len(frame), cap(frame))
 		}
 		h, body, err := DecodeRequestHeader(frame)
@@ -207,7 +207,7 @@ func FuzzFrames(f *testing.F) {
 			if err != nil {
 				return
 			}
-			if len(frame) > limit || cap(frame) > 2*len(in)+firstRead || !bytes.Equal(frameOf(frame), rest[:4+len(frame)]) {
+			if len(frame) > limit || cap(frame) > 2*len(in)+firstReadBytes || !bytes.Equal(frameOf(frame), rest[:4+len(frame)]) {
 				t.Fatalf("frame of %d bytes in %d", len(frame), cap(frame))
 			}
 			rest, buf = rest[4+len(frame):], frame

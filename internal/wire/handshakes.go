@@ -18,7 +18,7 @@ const (
 	fairHandshakes = 8
 )
 
-func (s standing) inHandshake() bool { return s >= pending && s <= advancing }
+func (s priority) inHandshake() bool { return s >= pending && s <= advancing }
 
 // excess returns how many handshakes of an address are beyond fairHandshakes.
 func (h *host) excess() int {
@@ -26,68 +26,68 @@ func (h *host) excess() int {
 }
 
 // Write counts each flight of the TLS handshake as a step.
-func (u *underTLS) Write(p []byte) (int, error) {
+func (u *tlsTransport) Write(p []byte) (int, error) {
 	if !u.finished {
-		u.of.completeStep()
+		u.owner.completeStep()
 	}
 	return u.Conn.Write(p)
 }
 
-// completeStep starts the grace of a handshake. The next markPending applies it.
+// completeStep starts the grace of a handshake. The next setPending applies it.
 func (c *connection) completeStep() {
 	if c.steps++; c.steps <= maxSteps {
 		c.graceEnds = time.Now().Add(stepGrace)
 	}
 }
 
-// markPending records that a handshake waits for its client. It is advancing until its grace ends.
-func (l *Limits) markPending(c *connection) {
+// setPending records that a handshake waits for its client. It is advancing until its grace ends.
+func (l *Limits) setPending(c *connection) {
 	grace := time.Until(c.graceEnds)
 	if grace <= 0 {
-		l.mark(c, pending)
+		l.setPriority(c, pending)
 		return
 	}
-	event := l.mark(c, advancing)
+	event := l.setPriority(c, advancing)
 	if c.graceTimer != nil {
 		c.graceTimer.Stop()
 	}
 	c.graceTimer = time.AfterFunc(grace, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if c.share.host != nil && c.share.since == event {
-			l.arrange(&c.share, pending)
+		if c.usage.host != nil && c.usage.since == event {
+			l.requeue(&c.usage, pending)
 		}
 	})
 }
 
-// compute waits until it is the turn of c's TLS handshake. done ends the turn. An error means that c is closed.
-func (l *Limits) compute(c *connection) (done func(), err error) {
-	as, grace := queued, time.Until(c.graceEnds)
+// acquireCPU waits until it is the turn of c's TLS handshake. done ends the turn. An error means that c is closed.
+func (l *Limits) acquireCPU(c *connection) (done func(), err error) {
+	prio, grace := queued, time.Until(c.graceEnds)
 	if grace > 0 {
-		as = advancing
+		prio = advancing
 	}
-	l.mark(c, as)
+	l.setPriority(c, prio)
 	l.mu.Lock()
-	h := c.share.host
+	h := c.usage.host
 	l.mu.Unlock()
 	if h == nil {
 		return nil, net.ErrClosed
 	}
 	select {
-	case h.handshakes <- struct{}{}:
+	case h.cpuSlot <- struct{}{}:
 	case <-c.ctx.Done():
 		return nil, net.ErrClosed
 	}
 	select {
-	case l.handshakes <- struct{}{}:
+	case l.cpuSlots <- struct{}{}:
 	case <-c.ctx.Done():
-		<-h.handshakes
+		<-h.cpuSlot
 		return nil, net.ErrClosed
 	}
 	c.graceEnds = time.Now().Add(max(0, grace)) // the wait was the server's delay
 	return func() {
-		<-l.handshakes
-		<-h.handshakes
-		l.markPending(c)
+		<-l.cpuSlots
+		<-h.cpuSlot
+		l.setPending(c)
 	}, nil
 }

@@ -45,7 +45,7 @@ func TestReconnectingBrokersGetThrough(t *testing.T) {
 	} {
 		run := func(t *testing.T) {
 			s := startServer(func(c *ServerConfig) {
-				withLogin(t, c, test.protocol, "ssl.client.auth=required")
+				withSASL(t, c, test.protocol, "ssl.client.auth=required")
 				c.Limits = NewLimits(test.maxConnections, 0)
 			})
 			defer time.Sleep(time.Second) // for the last writes
@@ -65,7 +65,7 @@ func TestReconnectingBrokersGetThrough(t *testing.T) {
 				brokers.Go(func() {
 					time.Sleep(time.Duration(i) * 100 * time.Microsecond)
 					for ; session.Err() == nil; time.Sleep(50 * time.Millisecond) {
-						if c, err := dial(session, "127.0.0.1:1"); err == nil && answers(c) {
+						if c, err := dial(session, "127.0.0.1:1"); err == nil && responds(c) {
 							connected.Add(1)
 							c.Close()
 							return
@@ -90,10 +90,10 @@ func TestAdvancingHandshakesGiveWay(t *testing.T) {
 		l := NewLimits(40, 0)
 		evicts := func(ip string) bool {
 			c := &connection{net: from{ip: ip}}
-			loser, _ := l.enter(c, pending)
+			victim, _ := l.add(c, pending)
 			c.completeStep()
-			l.markPending(c)
-			return loser != nil && loser != c
+			l.setPending(c)
+			return victim != nil && victim != c
 		}
 		for range l.maxPending + 1 {
 			if evicts("10.0.0.2") {

@@ -24,14 +24,14 @@ type limitedLog struct {
 
 // print logs a line that a client has caused, unless there were too many with this message. How many were left out is
 // logged at the end of the interval.
-func (l *limitedLog) print(level slog.Level, message string, about ...any) {
+func (l *limitedLog) print(level slog.Level, message string, attrs ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.timer == nil {
 		l.lines, l.timer = map[string]int{}, time.AfterFunc(logInterval, l.end)
 	}
 	if l.lines[message]++; l.lines[message] <= logLines {
-		l.log.Log(context.Background(), level, message, about...)
+		l.log.Log(context.Background(), level, message, attrs...)
 	}
 }
 

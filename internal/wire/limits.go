@@ -15,23 +15,23 @@ const (
 	// requestReserveBytes is what long requests may take even if responses have used up maxHeldBytes, as they do while
 	// many brokers download a snapshot.
 	requestReserveBytes = 32 << 20
-	// freeBytes is the length up to which a message is not long. It is more than nodes need to elect a leader, register
+	// smallBytes is the length up to which a message is not long. It is more than nodes need to elect a leader, register
 	// and send heartbeats.
-	freeBytes = 16 << 10
+	smallBytes = 16 << 10
 	// stallTime is how long a long message may stand still while others need its memory.
 	stallTime = time.Second
 )
 
-// standing is what a connection is worth when one has to go. The lowest goes first.
-type standing int
+// priority is what a connection is worth when one has to go. The lowest goes first.
+type priority int
 
 const (
-	unknown   standing = iota // idle, and nobody knows whose it is
-	pending                   // the client has yet to log in, or to finish the TLS handshake
-	queued                    // the same, but the client waits for the turn of its handshake
-	advancing                 // the same, but the handshake has just completed a step
-	known                     // idle, and the client has proved who it is
-	busy                      // the client waits for an answer
+	idleAnonymous     priority = iota // idle, and nobody knows whose it is
+	pending                           // the client has yet to log in, or to finish the TLS handshake
+	queued                            // the same, but the client waits for the turn of its handshake
+	advancing                         // the same, but the handshake has just completed a step
+	idleAuthenticated                 // idle, and the client has proved who it is
+	busy                              // the client waits for an answer
 )
 
 // Limits are what the clients of all listeners of a node may take together. They are safe for concurrent use.
@@ -52,18 +52,18 @@ const (
 type Limits struct {
 	maxConnections, maxPerIP, maxPending int
 
-	mu     sync.Mutex
-	open   int
-	logins int // how many of them are in their handshake
-	perIP  map[string]int
-	hosts  map[string]*host // by networkOf
-	events uint64           // counts what happens to connections, which is enough of a clock here
+	mu          sync.Mutex
+	open        int
+	handshaking int // how many of them are in their handshake
+	perIP       map[string]int
+	hosts       map[string]*host // by networkOf
+	events      uint64           // counts what happens to connections, which is enough of a clock here
 
 	held           int       // bytes of long messages
 	heldByRequests int       // their part of held
-	slow           ring.Ring // connections that transfer them; the first has stood still for longest
+	transfers      ring.Ring // connections that transfer them; the first has stood still for longest
 
-	handshakes chan struct{} // has a token for each that computes
+	cpuSlots chan struct{} // has a token for each that computes
 }
 
 // NewLimits returns limits for max.connections and max.connections.per.ip. 0 means no limit.
@@ -71,7 +71,7 @@ func NewLimits(maxConnections, maxPerIP int) *Limits {
 	l := &Limits{
 		maxConnections: maxConnections, maxPerIP: maxPerIP, maxPending: maxPending,
 		perIP: map[string]int{}, hosts: map[string]*host{},
-		handshakes: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		cpuSlots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 	}
 	if maxConnections > 0 {
 		l.maxPending = min(maxPending, max(1, maxConnections/2))
@@ -86,44 +86,44 @@ type host struct {
 	count   [busy + 1]int // by standing
 	rings   [busy + 1]ring.Ring
 
-	handshakes chan struct{} // has a token while one of them computes
+	cpuSlot chan struct{} // has a token while one of them computes
 }
 
 // first is the connection that the address would lose of those with a standing of at least from, nil for none.
-func (h *host) first(from standing) *connection {
-	for as := from; as <= busy; as++ {
-		if c, ok := h.rings[as].Next().Value.(*connection); ok { // !ok: the ring has only itself
+func (h *host) first(from priority) *connection {
+	for prio := from; prio <= busy; prio++ {
+		if c, ok := h.rings[prio].Next().Value.(*connection); ok { // !ok: the ring has only itself
 			return c
 		}
 	}
 	return nil
 }
 
-// share is what a connection has of Limits.
-type share struct {
+// usage is what a connection has of Limits.
+type usage struct {
 	ip       string
 	host     *host // nil: the connection has no place any more
-	place    ring.Ring
-	standing standing
+	entry    ring.Ring
+	priority priority
 	since    uint64 // the event that gave it its standing
 
-	held    int  // bytes of a long message
-	request bool // the message is one
-	slow    ring.Ring
-	moved   time.Time // when something of that message was last sent or received
+	held       int  // bytes of a long message
+	isRequest  bool // the message is one
+	transfer   ring.Ring
+	progressAt time.Time // when something of that message was last sent or received
 }
 
 // toBack puts e behind all others of list, wherever it was before.
 func toBack(list, e *ring.Ring) {
-	remove(e)
+	unlink(e)
 	list.Prev().Link(e)
 }
 
-func remove(e *ring.Ring) { e.Prev().Unlink(1) }
+func unlink(e *ring.Ring) { e.Prev().Unlink(1) }
 
-// enter gives c a place, unless its address has too many. It returns the connection that has lost its own for it, which
+// add gives c a place, unless its address has too many. It returns the connection that has lost its own for it, which
 // the caller must close, or nil. That is c itself if it would evict a handshake that is advancing.
-func (l *Limits) enter(c *connection, as standing) (loser *connection, ok bool) {
+func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool) {
 	ip := hostOf(c.net.RemoteAddr())
 	network := networkOf(ip)
 	l.mu.Lock()
@@ -133,39 +133,39 @@ func (l *Limits) enter(c *connection, as standing) (loser *connection, ok bool) 
 	}
 	h := l.hosts[network]
 	if h == nil {
-		h = &host{network: network, handshakes: make(chan struct{}, 1)}
+		h = &host{network: network, cpuSlot: make(chan struct{}, 1)}
 		l.hosts[network] = h
 	}
 	h.open++ // it counts when the losing address is chosen
 	l.open++
 	l.perIP[ip]++
-	c.share.ip, c.share.host, c.share.place.Value, c.share.slow.Value = ip, h, c, c
-	c.share.standing = as
-	l.number(&c.share, 1)
+	c.usage.ip, c.usage.host, c.usage.entry.Value, c.usage.transfer.Value = ip, h, c, c
+	c.usage.priority = prio
+	l.addCount(&c.usage, 1)
 	switch {
-	case l.logins > l.maxPending:
-		loser = l.weakest(pending)
+	case l.handshaking > l.maxPending:
+		victim = l.nextToEvict(pending)
 	case l.maxConnections > 0 && l.open > l.maxConnections:
-		loser = l.weakest(unknown)
+		victim = l.nextToEvict(idleAnonymous)
 	}
-	l.arrange(&c.share, as)
-	if loser != nil {
-		if loser.share.standing == advancing && loser.share.host.excess() <= h.excess() {
-			loser = c
+	l.requeue(&c.usage, prio)
+	if victim != nil {
+		if victim.usage.priority == advancing && victim.usage.host.excess() <= h.excess() {
+			victim = c
 		}
-		l.drop(loser)
+		l.drop(victim)
 	}
-	return loser, true
+	return victim, true
 }
 
-// weakest returns the connection that has to go of those with a standing of at least from.
-func (l *Limits) weakest(from standing) (loser *connection) {
+// nextToEvict returns the connection that has to go of those with a standing of at least from.
+func (l *Limits) nextToEvict(from priority) (victim *connection) {
 	for _, h := range l.hosts {
-		if c := h.first(from); c != nil && (loser == nil || c.share.goesBefore(&loser.share)) {
-			loser = c
+		if c := h.first(from); c != nil && (victim == nil || c.usage.evictedBefore(&victim.usage)) {
+			victim = c
 		}
 	}
-	return loser
+	return victim
 }
 
 // networkOf returns the address that an IP address counts for when connections are closed: itself, but for IPv6 its /64
@@ -179,71 +179,71 @@ func networkOf(ip string) string {
 	return network.String()
 }
 
-// goesBefore compares the first connections of two addresses.
-func (s *share) goesBefore(other *share) bool {
+// evictedBefore compares the first connections of two addresses.
+func (s *usage) evictedBefore(other *usage) bool {
 	switch {
-	case s.standing.inHandshake() && other.standing.inHandshake() && s.host.excess() != other.host.excess():
+	case s.priority.inHandshake() && other.priority.inHandshake() && s.host.excess() != other.host.excess():
 		return s.host.excess() > other.host.excess()
-	case s.standing != other.standing:
-		return s.standing < other.standing
-	case s.standing == busy && s.host.open != other.host.open:
+	case s.priority != other.priority:
+		return s.priority < other.priority
+	case s.priority == busy && s.host.open != other.host.open:
 		return s.host.open > other.host.open
-	case s.standing != busy && s.host.count[s.standing] != other.host.count[s.standing]:
-		return s.host.count[s.standing] > other.host.count[s.standing]
+	case s.priority != busy && s.host.count[s.priority] != other.host.count[s.priority]:
+		return s.host.count[s.priority] > other.host.count[s.priority]
 	}
 	return s.since < other.since
 }
 
-// arrange puts a connection behind all others of its address with the same standing.
-func (l *Limits) arrange(s *share, as standing) {
+// requeue puts a connection behind all others of its address with the same standing.
+func (l *Limits) requeue(s *usage, prio priority) {
 	l.events++
-	l.number(s, -1)
-	s.standing, s.since = as, l.events
-	l.number(s, 1)
-	toBack(&s.host.rings[as], &s.place)
+	l.addCount(s, -1)
+	s.priority, s.since = prio, l.events
+	l.addCount(s, 1)
+	toBack(&s.host.rings[prio], &s.entry)
 }
 
-// number counts a connection, or no longer.
-func (l *Limits) number(s *share, n int) {
-	s.host.count[s.standing] += n
-	if s.standing.inHandshake() {
-		l.logins += n
+// addCount counts a connection, or no longer.
+func (l *Limits) addCount(s *usage, n int) {
+	s.host.count[s.priority] += n
+	if s.priority.inHandshake() {
+		l.handshaking += n
 	}
 }
 
-// mark gives c another standing. While the client waits for an answer, it is not its fault if its request stands still.
-func (l *Limits) mark(c *connection, as standing) (event uint64) {
+// setPriority gives c another standing. While the client waits for an answer, it is not its fault if its request stands still.
+func (l *Limits) setPriority(c *connection, prio priority) (event uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	remove(&c.share.slow)
-	if c.share.host != nil {
-		l.arrange(&c.share, as)
+	unlink(&c.usage.transfer)
+	if c.usage.host != nil {
+		l.requeue(&c.usage, prio)
 	}
-	return c.share.since
+	return c.usage.since
 }
 
-// leave takes from c all that it has.
-func (l *Limits) leave(c *connection) {
+// remove takes from c all that it has.
+func (l *Limits) remove(c *connection) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.drop(c)
 }
 
 func (l *Limits) drop(c *connection) {
-	l.setHeld(&c.share, 0, false)
-	h := c.share.host
+	l.setHeld(&c.usage, 0, false)
+	h := c.usage.host
 	if h == nil {
 		return
 	}
-	remove(&c.share.place)
-	l.number(&c.share, -1)
-	c.share.host = nil
+	unlink(&c.usage.entry)
+	l.addCount(&c.usage, -1)
+	c.usage.host = nil
 	l.open--
 	if h.open--; h.open == 0 {
 		delete(l.hosts, h.network)
 	}
-	if l.perIP[c.share.ip]--; l.perIP[c.share.ip] == 0 {
-		delete(l.perIP, c.share.ip)
+	if l.perIP[c.usage.ip]--; l.perIP[c.usage.ip] == 0 {
+		delete(l.perIP, c.usage.ip)
 	}
 }
 
@@ -254,11 +254,11 @@ func (l *Limits) hold(c *connection, sizeBytes int, request bool) (stalled []*co
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c.share.moved = now
-	l.setHeld(&c.share, sizeBytes, request)
+	c.usage.progressAt = now
+	l.setHeld(&c.usage, sizeBytes, request)
 	for l.held > maxHeldBytes {
-		first, ok := l.slow.Next().Value.(*connection)
-		if !ok || now.Sub(first.share.moved) < stallTime { // !ok: it is l.slow itself
+		first, ok := l.transfers.Next().Value.(*connection)
+		if !ok || now.Sub(first.usage.progressAt) < stallTime { // !ok: it is l.slow itself
 			return stalled, request && l.heldByRequests <= requestReserveBytes
 		}
 		l.drop(first)
@@ -267,18 +267,18 @@ func (l *Limits) hold(c *connection, sizeBytes int, request bool) (stalled []*co
 	return stalled, true
 }
 
-func (l *Limits) setHeld(s *share, sizeBytes int, request bool) {
-	if s.request {
+func (l *Limits) setHeld(s *usage, sizeBytes int, request bool) {
+	if s.isRequest {
 		l.heldByRequests -= s.held
 	}
-	if s.request = request; request {
+	if s.isRequest = request; request {
 		l.heldByRequests += sizeBytes
 	}
 	l.held += sizeBytes - s.held
 	s.held = sizeBytes
 	if sizeBytes > 0 {
-		toBack(&l.slow, &s.slow)
+		toBack(&l.transfers, &s.transfer)
 	} else {
-		remove(&s.slow)
+		unlink(&s.transfer)
 	}
 }

@@ -44,11 +44,11 @@ func listenTCP(t *testing.T, s *testServer) string {
 	return l.Addr().String()
 }
 
-// answers sends a request and reports whether the answer came.
-func answers(c net.Conn) bool {
+// responds sends a request and reports whether the answer came.
+func responds(c net.Conn) bool {
 	c.Write(brokerRequest(1, 1))
 	frame, err := ReadFrame(c, MaxFrame, nil)
-	return err == nil && string(frameOf(frame)) == brokerAnswer(1, 1)
+	return err == nil && string(frameOf(frame)) == brokerResponse(1, 1)
 }
 
 // gone reports whether the server closes c.
@@ -59,8 +59,8 @@ func gone(c net.Conn) bool {
 	return netErr == nil || !netErr.Timeout()
 }
 
-// TestWhoLosesTheConnection goes through the rule of Limits: at the limit, each new connection costs another one.
-func TestWhoLosesTheConnection(t *testing.T) {
+// TestEvictionOrder goes through the rule of Limits: at the limit, each new connection costs another one.
+func TestEvictionOrder(t *testing.T) {
 	begun := make(chan bool)
 	s := startServer(func(c *ServerConfig) {
 		c.Limits = NewLimits(4, 0)
@@ -70,24 +70,24 @@ func TestWhoLosesTheConnection(t *testing.T) {
 				<-ctx.Done()
 				return nil
 			}
-			return answerBroker(ctx, r)
+			return handleBroker(ctx, r)
 		})
 	})
 	address := listenTCP(t, s)
-	const peer, stranger, third, fourth = "127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"
+	const peer, attacker, third, fourth = "127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"
 	open := func(source string) net.Conn {
 		c := dialFrom(t, source, address)
-		if !answers(c) {
+		if !responds(c) {
 			t.Error("no answer on a new connection")
 		}
 		return c
 	}
 
 	old := open(peer)
-	waits := open(stranger)
+	waits := open(attacker)
 	waits.Write(brokerRequest(2, 1))
 	<-begun
-	first, second := open(stranger), open(stranger)
+	first, second := open(attacker), open(attacker)
 	first.Write(brokerRequest(1, 1)[:10])
 	for _, step := range []struct {
 		from  string
@@ -95,7 +95,7 @@ func TestWhoLosesTheConnection(t *testing.T) {
 		why   string
 	}{
 		{third, first, "the stranger has the most idle ones, and half a request counts for nothing"},
-		{stranger, second, "the stranger would have the most idle ones"},
+		{attacker, second, "the stranger would have the most idle ones"},
 		{fourth, old, "all addresses have as many idle ones, and this one is idle for longest"},
 	} {
 		open(step.from)
@@ -104,7 +104,7 @@ func TestWhoLosesTheConnection(t *testing.T) {
 		}
 	}
 	for range 3 {
-		open(stranger)
+		open(attacker)
 	}
 	waits.SetReadDeadline(time.Now().Add(10 * time.Millisecond)) // a read after the deadline would not look
 	if _, err := waits.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -128,22 +128,22 @@ func (f from) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(f.ip),
 func TestNetworkCountsAsOneAddress(t *testing.T) {
 	l := NewLimits(4, 1)
 	enter := func(ip string) *connection {
-		loser, ok := l.enter(&connection{net: from{ip: ip}}, unknown)
+		victim, ok := l.add(&connection{net: from{ip: ip}}, idleAnonymous)
 		if !ok {
 			t.Errorf("%s has too many connections", ip)
 		}
-		return loser
+		return victim
 	}
 	for _, ip := range []string{"10.0.0.1", "10.0.0.2", "2001:db8::1", "2001:db8::2"} {
 		enter(ip)
 	}
 	for i, ip := range []string{"2001:db8::3", "10.0.0.3", "2001:db8::4"} {
 		want := fmt.Sprintf("2001:db8::%d", i+1)
-		if loser := enter(ip); loser == nil || loser.share.ip != want {
+		if victim := enter(ip); victim == nil || victim.usage.ip != want {
 			t.Errorf("%s does not take the place of %s", ip, want)
 		}
 	}
-	if _, ok := l.enter(&connection{net: from{ip: "10.0.0.2"}}, unknown); ok {
+	if _, ok := l.add(&connection{net: from{ip: "10.0.0.2"}}, idleAnonymous); ok {
 		t.Error("max.connections.per.ip has no effect")
 	}
 }
@@ -170,9 +170,9 @@ func TestWaitingConnectionGivesWay(t *testing.T) {
 	})
 }
 
-// TestStrangersPushOutStrangers: whatever strangers do with many connections, a peer behind another address keeps its
+// TestAttackersEvictEachOther: whatever strangers do with many connections, a peer behind another address keeps its
 // own, and gets new ones.
-func TestStrangersPushOutStrangers(t *testing.T) {
+func TestAttackersEvictEachOther(t *testing.T) {
 	const limit = 20
 	s := startServer(func(c *ServerConfig) { c.Limits = NewLimits(limit, 0) })
 	defer s.stop(t)
@@ -183,7 +183,7 @@ func TestStrangersPushOutStrangers(t *testing.T) {
 		for range 2 * limit {
 			dialFrom(t, "127.0.0.2", address).Write(says)
 		}
-		if c := dialFrom(t, "127.0.0.1", address); !answers(peer) || !answers(c) {
+		if c := dialFrom(t, "127.0.0.1", address); !responds(peer) || !responds(c) {
 			t.Errorf("strangers who send %d bytes leave the peer no connection", len(says))
 		}
 	}
@@ -194,8 +194,8 @@ func TestStrangersPushOutStrangers(t *testing.T) {
 	}
 }
 
-// answerFetch lets a server answer Fetch with 1 MiB.
-func answerFetch(c *ServerConfig) {
+// serveFetch lets a server answer Fetch with 1 MiB.
+func serveFetch(c *ServerConfig) {
 	var batches []byte
 	for len(batches) < 1<<20 {
 		batches = record.AppendBatch(batches, record.BatchHeader{}, record.Entry{Value: make([]byte, 8000)})
@@ -206,10 +206,10 @@ func answerFetch(c *ServerConfig) {
 	})
 }
 
-// TestAnswerHoldsMemory until it is sent. If others hold all, it is shortened, and holds none.
-func TestAnswerHoldsMemory(t *testing.T) {
+// TestResponseHoldsMemory until it is sent. If others hold all, it is shortened, and holds none.
+func TestResponseHoldsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := startServer(answerFetch)
+		s := startServer(serveFetch)
 		c := s.dial()
 		for _, others := range []int{0, maxHeldBytes} {
 			s.limits.held = others
@@ -229,10 +229,10 @@ func TestAnswerHoldsMemory(t *testing.T) {
 	})
 }
 
-// TestUnreadAnswersAreBounded has clients that ask for much and read nothing. What waits for them is bounded, and a
+// TestUnreadResponsesAreBounded has clients that ask for much and read nothing. What waits for them is bounded, and a
 // peer that reads gets its batches all the time, if not as many at once.
-func TestUnreadAnswersAreBounded(t *testing.T) {
-	s := startServer(answerFetch)
+func TestUnreadResponsesAreBounded(t *testing.T) {
+	s := startServer(serveFetch)
 	defer s.stop(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -256,7 +256,7 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r, _, err := DecodeResponse(q, frame); err != nil || len(*carried(r)) < freeBytes/2 {
+		if r, _, err := DecodeResponse(q, frame); err != nil || len(*payloadOf(r)) < smallBytes/2 {
 			t.Fatalf("an answer of %d bytes, %v", len(frame), err)
 		}
 	}
@@ -264,7 +264,7 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	t.Logf("%d MiB in use", m.HeapInuse>>20)
-	if most := uint64(maxHeldBytes + clients*2*freeBytes + 20<<20); m.HeapInuse > most {
+	if most := uint64(maxHeldBytes + clients*2*smallBytes + 20<<20); m.HeapInuse > most {
 		t.Errorf("%d MiB are in use, at most %d should be", m.HeapInuse>>20, most>>20)
 	}
 }
@@ -313,36 +313,36 @@ func TestRefusedRequestsAreLoggedInPart(t *testing.T) {
 func TestPendingConnectionsAreLimited(t *testing.T) {
 	for limit, most := range map[int]int{0: maxPending, 10_000: maxPending, 20: 10, 1: 1} {
 		l := NewLimits(limit, 0)
-		enter := func(ip string, as standing) (c, loser *connection) {
+		enter := func(ip string, prio priority) (c, victim *connection) {
 			c = &connection{net: from{ip: ip}}
-			loser, _ = l.enter(c, as)
-			return c, loser
+			victim, _ = l.add(c, prio)
+			return c, victim
 		}
 		first, _ := enter("10.0.0.2", pending)
 		for range most - 1 {
-			if _, loser := enter("10.0.0.2", pending); loser != nil {
+			if _, victim := enter("10.0.0.2", pending); victim != nil {
 				t.Fatal("a connection is closed before the limit")
 			}
 		}
-		if _, loser := enter("10.0.0.1", pending); loser != first {
+		if _, victim := enter("10.0.0.1", pending); victim != first {
 			t.Errorf("limit %d: the oldest connection of the address with most does not go", limit)
 		}
 	}
 }
 
-// TestStandings: at the limit, a new connection costs the one with the lowest standing, whatever its address has.
-func TestStandings(t *testing.T) {
+// TestPriorities: at the limit, a new connection costs the one with the lowest standing, whatever its address has.
+func TestPriorities(t *testing.T) {
 	l := NewLimits(5, 0)
-	all := map[*connection]standing{}
-	for _, as := range []standing{busy, known, queued, pending, unknown} {
-		c := &connection{net: from{ip: "10.0.0." + strconv.Itoa(int(as))}}
-		l.enter(c, as)
-		all[c] = as
+	all := map[*connection]priority{}
+	for _, prio := range []priority{busy, idleAuthenticated, queued, pending, idleAnonymous} {
+		c := &connection{net: from{ip: "10.0.0." + strconv.Itoa(int(prio))}}
+		l.add(c, prio)
+		all[c] = prio
 	}
-	for _, want := range []standing{unknown, pending, queued, known} {
-		loser, _ := l.enter(&connection{net: from{ip: "10.0.1.1"}}, busy)
-		if all[loser] != want || loser == nil {
-			t.Errorf("%d goes before %d", all[loser], want)
+	for _, want := range []priority{idleAnonymous, pending, queued, idleAuthenticated} {
+		victim, _ := l.add(&connection{net: from{ip: "10.0.1.1"}}, busy)
+		if all[victim] != want || victim == nil {
+			t.Errorf("%d goes before %d", all[victim], want)
 		}
 	}
 }

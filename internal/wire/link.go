@@ -21,14 +21,14 @@ import (
 // link is a connection of a Client. One goroutine reads it all the time. So a peer that goes away is noticed between
 // requests too, and the next request does not fail. The same goroutine finishes each request.
 type link struct {
-	conn     net.Conn
-	self     Self
-	last     int32                                    // correlation id
-	versions map[int16]kmsg.ApiVersionsResponseApiKey // of the peer
+	conn          net.Conn
+	self          Self
+	correlationID int32                                    // correlation id
+	versions      map[int16]kmsg.ApiVersionsResponseApiKey // of the peer
 
-	mu      sync.Mutex
-	waiting *exchange // nil: no request is under way
-	err     error     // why the connection is of no use any more; nil: it is
+	mu       sync.Mutex
+	inFlight *exchange // nil: no request is under way
+	err      error     // why the connection is of no use any more; nil: it is
 }
 
 // exchange is a request that is under way.
@@ -62,19 +62,19 @@ const requestBytes = 256
 // later calls done with the answer, or with the reason why there is none. After either error the connection is useless.
 // send waits until the peer takes the request. It does not block if the request fits into the buffers of the socket.
 func (l *link) send(watch watch, q kmsg.Request, done func(kmsg.Response, error)) error {
-	l.last++
-	e := &exchange{request: q, id: l.last, done: done}
+	l.correlationID++
+	e := &exchange{request: q, id: l.correlationID, done: done}
 	l.mu.Lock()
 	if l.err != nil {
 		l.mu.Unlock()
 		return l.err
 	}
-	l.waiting = e
+	l.inFlight = e
 	e.stop = watch(func(reason error) { l.fail(e, reason) }) // nothing else ends a Write
 	l.mu.Unlock()
 	// Memory of its own: the answer may be here, and the next request on its way, before this Write returns.
 	if _, err := l.conn.Write(AppendRequest(make([]byte, 0, requestBytes), q, l.self, e.id)); err != nil {
-		l.fail(nil, fmt.Errorf("%w: %w", ErrDisconnected, broke(err)))
+		l.fail(nil, fmt.Errorf("%w: %w", ErrDisconnected, withoutAddresses(err)))
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func (l *link) roundTrip(ctx context.Context, q kmsg.Request) (r kmsg.Response, 
 // fail closes the connection, if it is not yet; the first reason counts. Where e is not nil, e must be under way.
 func (l *link) fail(e *exchange, reason error) {
 	l.mu.Lock()
-	first := l.err == nil && (e == nil || e == l.waiting)
+	first := l.err == nil && (e == nil || e == l.inFlight)
 	if first {
 		l.err = reason
 	}
@@ -112,8 +112,8 @@ func (l *link) failure() error {
 	return l.err
 }
 
-// old reports whether the login of the connection ends soon. Then no further request is sent over it.
-func (l *link) old() bool {
+// expiresSoon reports whether the login of the connection ends soon. Then no further request is sent over it.
+func (l *link) expiresSoon() bool {
 	e, ok := l.conn.(*expiring)
 	return ok && time.Now().After(e.renew)
 }
@@ -122,8 +122,8 @@ func (l *link) old() bool {
 func (l *link) take() *exchange {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e := l.waiting
-	l.waiting = nil
+	e := l.inFlight
+	l.inFlight = nil
 	if e != nil {
 		e.stop()
 	}
@@ -134,14 +134,14 @@ func (l *link) take() *exchange {
 func (l *link) read() {
 	in := bufio.NewReader(l.conn)
 	for {
-		frame, err := readAnswer(in)
+		frame, err := readResponse(in)
 		if err != nil {
 			l.fail(nil, readError(err))
 			break
 		}
 		e := l.take()
 		if e == nil {
-			l.fail(nil, errUnasked)
+			l.fail(nil, errUnsolicited)
 			break
 		}
 		r, err := e.decode(frame)
@@ -155,17 +155,17 @@ func (l *link) read() {
 	}
 }
 
-// errUnasked is an answer to nothing. It ends the connection between requests, so nobody hears of it.
-var errUnasked = fmt.Errorf("%w: no request is waiting for it", ErrCorrupt)
+// errUnsolicited is an answer to nothing. It ends the connection between requests, so nobody hears of it.
+var errUnsolicited = fmt.Errorf("%w: no request is waiting for it", ErrCorrupt)
 
-// readAnswer reads a frame. Batches keep using an answer's bytes, so each answer gets its own memory, and no more than
+// readResponse reads a frame. Batches keep using an answer's bytes, so each answer gets its own memory, and no more than
 // it needs.
-func readAnswer(in *bufio.Reader) ([]byte, error) {
+func readResponse(in *bufio.Reader) ([]byte, error) {
 	length, err := in.Peek(4)
 	if err != nil {
 		return nil, err
 	}
-	return ReadFrame(in, MaxFrame, make([]byte, 0, max(4, min(firstRead, binary.BigEndian.Uint32(length)))))
+	return ReadFrame(in, MaxFrame, make([]byte, 0, max(4, min(firstReadBytes, binary.BigEndian.Uint32(length)))))
 }
 
 // decode reads the answer in a frame.
@@ -192,12 +192,12 @@ func readError(err error) error {
 	if err == io.EOF {
 		return fmt.Errorf("%w: the peer closed the connection", ErrDisconnected)
 	}
-	return fmt.Errorf("%w: %w", ErrDisconnected, broke(err))
+	return fmt.Errorf("%w: %w", ErrDisconnected, withoutAddresses(err))
 }
 
-// broke is why a connection broke, without its addresses: the peer's stands in front, and the own one is another
+// withoutAddresses is why a connection broke, without its addresses: the peer's stands in front, and the own one is another
 // each time, which would make a new reason of the same one for those who log each reason once.
-func broke(err error) error {
+func withoutAddresses(err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err
 	}
@@ -214,19 +214,19 @@ func (l *link) handshake(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		answer := r.(*kmsg.ApiVersionsResponse)
+		response := r.(*kmsg.ApiVersionsResponse)
 		l.versions = map[int16]kmsg.ApiVersionsResponseApiKey{}
-		for _, k := range answer.ApiKeys {
+		for _, k := range response.ApiKeys {
 			l.versions[k.ApiKey] = k
 		}
 		switch {
-		case answer.ErrorCode == 0:
+		case response.ErrorCode == 0:
 			return nil
-		case raft.Code(answer.ErrorCode) == raft.UnsupportedVersion && q.Version > 0:
+		case raft.Code(response.ErrorCode) == raft.UnsupportedVersion && q.Version > 0:
 			q.Version = max(0, min(q.Version-1, l.versions[q.Key()].MaxVersion))
 		default:
 			return fmt.Errorf("%w: the peer responded to ApiVersions with %s",
-				ErrDisconnected, errorcode.Name(answer.ErrorCode))
+				ErrDisconnected, errorcode.Name(response.ErrorCode))
 		}
 	}
 }

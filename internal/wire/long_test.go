@@ -18,20 +18,20 @@ func longRequest(id int32, sizeBytes int) []byte {
 	return frameOf(append(payload, make([]byte, sizeBytes-len(payload))...))
 }
 
-// TestSlowLongRequestsDelayNobody: whoever sends all but the last byte of a long request, others get their answers at
+// TestSlowLongRequestsDelayNoOthers: whoever sends all but the last byte of a long request, others get their answers at
 // once, since time stands still under synctest until all goroutines wait.
-func TestSlowLongRequestsDelayNobody(t *testing.T) {
+func TestSlowLongRequestsDelayNoOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(nil)
 		for range 10 {
-			go s.dial().Write(longRequest(1, longBytes/2)[:longBytes/2])
+			go s.dial().Write(longRequest(1, maxDecodingBytes/2)[:maxDecodingBytes/2])
 		}
 		synctest.Wait()
 		begin := time.Now()
 		c := s.dial()
-		for _, request := range [][]byte{longRequest(1, 5<<10), longRequest(1, longBytes/2), brokerRequest(1, 1)} {
+		for _, request := range [][]byte{longRequest(1, 5<<10), longRequest(1, maxDecodingBytes/2), brokerRequest(1, 1)} {
 			go c.Write(request)
-			if got := read(t, c); got != brokerAnswer(1, 1) {
+			if got := read(t, c); got != brokerResponse(1, 1) {
 				t.Errorf("answer %q", got)
 			}
 		}
@@ -64,14 +64,14 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 		}
 		wantClosed(t, send())
 		short := s.dial()
-		go short.Write(longRequest(1, freeBytes))
-		if got := read(t, short); got != brokerAnswer(1, 1) {
+		go short.Write(longRequest(1, smallBytes))
+		if got := read(t, short); got != brokerResponse(1, 1) {
 			t.Errorf("answer %q", got)
 		}
 		time.Sleep(stallTime)
 		c := s.dial()
-		go c.Write(longRequest(1, longBytes/2))
-		if got := read(t, c); got != brokerAnswer(1, 1) {
+		go c.Write(longRequest(1, maxDecodingBytes/2))
+		if got := read(t, c); got != brokerResponse(1, 1) {
 			t.Errorf("answer %q", got)
 		}
 		wantClosed(t, open[0])
@@ -85,16 +85,16 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 	})
 }
 
-// longHeld is what long requests hold of longBytes.
+// longHeld is what long requests hold of maxDecodingBytes.
 func longHeld(s *testServer) (held int64) {
 	free := int64(0)
-	for step := int64(longBytes); step > 0; step /= 2 {
-		if s.long.TryAcquire(step) {
+	for step := int64(maxDecodingBytes); step > 0; step /= 2 {
+		if s.decoding.TryAcquire(step) {
 			free += step
 		}
 	}
-	s.long.Release(free)
-	return longBytes - free
+	s.decoding.Release(free)
+	return maxDecodingBytes - free
 }
 
 // TestLongRequestHoldsItsShareUntilItIsHandled: decoded, it may be far larger than it was. A client that does not take
@@ -106,19 +106,19 @@ func TestLongRequestHoldsItsShareUntilItIsHandled(t *testing.T) {
 			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 				handling <- true
 				time.Sleep(time.Hour)
-				return answerBroker(ctx, r)
+				return handleBroker(ctx, r)
 			})
 		})
 		var clients []net.Conn
 		for id := range int32(3) {
 			c := s.dial()
 			clients = append(clients, c)
-			go c.Write(longRequest(id+1, longBytes/2)) // two fit
+			go c.Write(longRequest(id+1, maxDecodingBytes/2)) // two fit
 		}
 		<-handling
 		<-handling
 		synctest.Wait()
-		if held := longHeld(s); held != longBytes {
+		if held := longHeld(s); held != maxDecodingBytes {
 			t.Errorf("%d bytes are held", held)
 		}
 		begin := time.Now()
@@ -127,7 +127,7 @@ func TestLongRequestHoldsItsShareUntilItIsHandled(t *testing.T) {
 			t.Errorf("the third was handled after %v", waited)
 		}
 		for id, c := range clients {
-			if got := read(t, c); got != brokerAnswer(int32(id)+1, int32(id)+1) {
+			if got := read(t, c); got != brokerResponse(int32(id)+1, int32(id)+1) {
 				t.Errorf("answer %q", got)
 			}
 		}
@@ -146,7 +146,7 @@ func TestCloseEndsTheWaitForAShare(t *testing.T) {
 		})
 		first, second, third := s.dial(), s.dial(), s.dial()
 		for _, c := range []net.Conn{first, second, third} {
-			go c.Write(longRequest(1, longBytes))
+			go c.Write(longRequest(1, maxDecodingBytes))
 		}
 		synctest.Wait()
 		third.Close()

@@ -23,9 +23,9 @@ import (
 // idleMax is how long a connection is kept that nothing goes over. Servers close theirs after 10 minutes.
 const idleMax = 9 * time.Minute
 
-// loginPause is how long a request waits for its end after a refused login. The core asks again at once, and each
+// authFailurePause is how long a request waits for its end after a refused login. The core asks again at once, and each
 // handshake costs both sides a millisecond.
-const loginPause = time.Second
+const authFailurePause = time.Second
 
 // Peers carries out the Send effects of a core. It keeps a connection for each destination id. A bootstrap server has
 // its own id, and so its own connection, even if the node behind it has another one.
@@ -38,14 +38,14 @@ type Peers struct {
 	log     *slog.Logger
 	deliver func(raft.Input)
 
-	mu       sync.Mutex
-	peers    map[raft.NodeID]*peer
-	refused  map[raft.NodeID]string // why there is no login, as the log says
-	silent   map[raft.NodeID]Silent // those that did not answer the last request
-	broken   reconnects
-	rotation time.Duration // the backoff of rotate
-	closed   bool
-	running  sync.WaitGroup // requests, and clients that are being closed
+	mu           sync.Mutex
+	peers        map[raft.NodeID]*peer
+	authFailures map[raft.NodeID]string // why there is no login, as the log says
+	silent       map[raft.NodeID]Silent // those that did not answer the last request
+	broken       reconnects
+	rotation     time.Duration // the backoff of rotate
+	closed       bool
+	running      sync.WaitGroup // requests, and clients that are being closed
 }
 
 // peer is a destination at one address.
@@ -65,7 +65,7 @@ type peer struct {
 func NewPeers(self Self, dial DialFunc, log *slog.Logger, deliver func(raft.Input)) *Peers {
 	return &Peers{
 		self: self, dial: dial, log: log, deliver: deliver,
-		peers: map[raft.NodeID]*peer{}, refused: map[raft.NodeID]string{}, silent: map[raft.NodeID]Silent{},
+		peers: map[raft.NodeID]*peer{}, authFailures: map[raft.NodeID]string{}, silent: map[raft.NodeID]Silent{},
 		broken: reconnects{},
 	}
 }
@@ -115,9 +115,9 @@ func (p *Peers) Send(s raft.Send) {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		r, err := to.client.Call(ctx, key, newest, build)
-		if login, ok := errors.AsType[*LoginError](err); ok && login.lasting() {
+		if auth, ok := errors.AsType[*LoginError](err); ok && auth.permanent() {
 			select {
-			case <-time.After(loginPause):
+			case <-time.After(authFailurePause):
 			case <-to.client.closing.Done():
 			}
 		}
@@ -126,19 +126,19 @@ func (p *Peers) Send(s raft.Send) {
 }
 
 // finish delivers what has become of a request. tried is false if the request has failed without using the network.
-func (p *Peers) finish(to *peer, s raft.Send, tried bool, answer kmsg.Response, err error) {
+func (p *Peers) finish(to *peer, s raft.Send, tried bool, response kmsg.Response, err error) {
 	var r raft.Response
 	if err == nil {
-		r, err = decodeAnswer(answer)
+		r, err = toRaftResponse(response)
 	}
 	var in raft.Input = raft.Answered{ID: s.ID, Response: r}
 	if err != nil {
 		in = raft.SendFailed{ID: s.ID, Reason: sendFailure(err)}
 	}
 	p.mu.Lock()
-	p.note(s.To.NodeID, to.addr, err)
+	p.recordOutcome(s.To.NodeID, to.addr, err)
 	if tried {
-		p.broken.note(to.addr, err, time.Now())
+		p.broken.recordOutcome(to.addr, err, time.Now())
 	}
 	if fetched, ok := r.(*raft.FetchResponse); ok {
 		p.rotate(s.To.NodeID, to, fetched)
@@ -163,24 +163,24 @@ func (p *Peers) rotate(id raft.NodeID, to *peer, r *raft.FetchResponse) {
 	}
 }
 
-// note remembers whether a node has responded. It logs a failure of DNS or of authentication, once for each reason: for
+// recordOutcome remembers whether a node has responded. It logs a failure of DNS or of authentication, once for each reason: for
 // the core, that node is just out of reach.
-func (p *Peers) note(id raft.NodeID, addr string, err error) {
-	login, refused := errors.AsType[*LoginError](err)
+func (p *Peers) recordOutcome(id raft.NodeID, addr string, err error) {
+	auth, refused := errors.AsType[*LoginError](err)
 	dns, unresolved := errors.AsType[*net.DNSError](err)
 	known := p.silent[id].DNS != nil
-	p.silent[id] = Silent{id, addr, login, dns}
+	p.silent[id] = Silent{id, addr, auth, dns}
 	switch {
 	case err == nil:
-		delete(p.refused, id)
+		delete(p.authFailures, id)
 		delete(p.silent, id)
 		// The bootstrap servers are asked only until one responds. A name that does not resolve stays worth reporting.
 		maps.DeleteFunc(p.silent, func(other raft.NodeID, s Silent) bool { return other < raft.None && s.DNS == nil })
 	case unresolved && !known && !p.closed:
 		p.log.Warn("DNS lookup of a controller failed", "address", addr, "reason", dns)
-	case refused && !p.closed && p.refused[id] != login.Error():
-		p.refused[id] = login.Error()
-		p.log.Warn("Authentication with another node failed", "node", id, "address", addr, "reason", login)
+	case refused && !p.closed && p.authFailures[id] != auth.Error():
+		p.authFailures[id] = auth.Error()
+		p.log.Warn("Authentication with another node failed", "node", id, "address", addr, "reason", auth)
 	}
 }
 
@@ -213,9 +213,9 @@ func (p *Peers) Close() {
 // errNoAddress is a destination of which the core doesn't know where it is. To dial it would end at this host.
 var errNoAddress = errors.New("the destination has no address")
 
-// decodeAnswer turns an answer into the core's, with the bytes where it wants them.
-func decodeAnswer(answer kmsg.Response) (raft.Response, error) {
-	r, payload, err := raftrpc.DecodeResponse(answer)
+// toRaftResponse turns an answer into the core's, with the bytes where it wants them.
+func toRaftResponse(response kmsg.Response) (raft.Response, error) {
+	r, payload, err := raftrpc.DecodeResponse(response)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}

@@ -105,48 +105,48 @@ func records(t testing.TB, base raft.Offset, epochs ...raft.Epoch) (all []byte, 
 	return all, batches
 }
 
-// TestPeersAnswer: each answer comes back as the core's, with the bytes where it wants them.
-func TestPeersAnswer(t *testing.T) {
+// TestPeersResponses: each answer comes back as the core's, with the bytes where it wants them.
+func TestPeersResponses(t *testing.T) {
 	data, batches := records(t, 5, 1, 2)
 	for _, c := range []struct {
-		request raft.Request
-		answer  raft.Response
-		payload []byte
-		want    raft.Response // nil: answer
+		request  raft.Request
+		response raft.Response
+		payload  []byte
+		want     raft.Response // nil: answer
 	}{
-		{request: vote(), answer: &raft.VoteResponse{LeaderView: testView, VoteGranted: true}},
+		{request: vote(), response: &raft.VoteResponse{LeaderView: testView, VoteGranted: true}},
 		{
-			request: &raft.BeginQuorumEpochRequest{Voter: testKey, LeaderID: 1},
-			answer:  &raft.BeginQuorumEpochResponse{LeaderView: testView},
+			request:  &raft.BeginQuorumEpochRequest{Voter: testKey, LeaderID: 1},
+			response: &raft.BeginQuorumEpochResponse{LeaderView: testView},
 		},
-		{request: &raft.EndQuorumEpochRequest{LeaderID: 1}, answer: &raft.EndQuorumEpochResponse{LeaderView: testView}},
+		{request: &raft.EndQuorumEpochRequest{LeaderID: 1}, response: &raft.EndQuorumEpochResponse{LeaderView: testView}},
 		{
-			request: &raft.AddVoterRequest{Voter: testKey},
-			answer:  &raft.ChangeVoterResponse{Code: raft.DuplicateVoter, Message: "m"},
+			request:  &raft.AddVoterRequest{Voter: testKey},
+			response: &raft.ChangeVoterResponse{Code: raft.DuplicateVoter, Message: "m"},
 		},
-		{request: &raft.RemoveVoterRequest{Voter: testKey}, answer: &raft.ChangeVoterResponse{}},
-		{request: &raft.UpdateVoterRequest{Voter: testKey}, answer: &raft.UpdateVoterResponse{LeaderView: testView}},
+		{request: &raft.RemoveVoterRequest{Voter: testKey}, response: &raft.ChangeVoterResponse{}},
+		{request: &raft.UpdateVoterRequest{Voter: testKey}, response: &raft.UpdateVoterResponse{LeaderView: testView}},
 		{
-			request: fetch(), answer: &raft.FetchResponse{LeaderView: testView, HighWatermark: 7},
+			request: fetch(), response: &raft.FetchResponse{LeaderView: testView, HighWatermark: 7},
 			payload: append(data, data[:70]...),
 			want:    &raft.FetchResponse{LeaderView: testView, HighWatermark: 7, Batches: batches},
 		},
-		{request: fetch(), answer: &raft.FetchResponse{Code: raft.InconsistentClusterID}},
+		{request: fetch(), response: &raft.FetchResponse{Code: raft.InconsistentClusterID}},
 		{
-			request: &raft.FetchSnapshotRequest{Replica: testKey},
-			answer:  &raft.FetchSnapshotResponse{LeaderView: testView, SizeBytes: 3}, payload: []byte("abc"),
+			request:  &raft.FetchSnapshotRequest{Replica: testKey},
+			response: &raft.FetchSnapshotResponse{LeaderView: testView, SizeBytes: 3}, payload: []byte("abc"),
 			want: &raft.FetchSnapshotResponse{LeaderView: testView, SizeBytes: 3, Bytes: []byte("abc")},
 		},
 		{ // Kafka 4.4.0
-			request: &raft.FetchSnapshotRequest{Replica: testKey},
-			answer:  &raft.FetchSnapshotResponse{Code: raft.UnknownServerError},
+			request:  &raft.FetchSnapshotRequest{Replica: testKey},
+			response: &raft.FetchSnapshotResponse{Code: raft.UnknownServerError},
 		},
 	} {
 		if c.want == nil {
-			c.want = c.answer
+			c.want = c.response
 		}
-		n := &node{answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
-			return raftrpc.EncodeResponse(q, c.answer, c.payload, nil)
+		n := &node{handler: func(q kmsg.Request, _ net.Conn) kmsg.Response {
+			return raftrpc.EncodeResponse(q, c.response, c.payload, nil)
 		}}
 		withPeers(t, map[string]*node{"a:1": n}, func(t *testing.T, p *Peers, in *inputs, _ *network) {
 			p.Send(to(2, "a", 9, c.request))
@@ -191,7 +191,7 @@ func TestPeersProbe(t *testing.T) {
 func TestPeersFailures(t *testing.T) {
 	broken, _ := records(t, 0, 1)
 	broken[len(broken)-1]++
-	answer := func(r raft.Response, payload []byte) func(kmsg.Request, net.Conn) kmsg.Response {
+	response := func(r raft.Response, payload []byte) func(kmsg.Request, net.Conn) kmsg.Response {
 		return func(q kmsg.Request, _ net.Conn) kmsg.Response { return raftrpc.EncodeResponse(q, r, payload, nil) }
 	}
 	oldVote := []API{{int16(kmsg.ApiVersions), 0, 5}, {int16(kmsg.Vote), 0, 1}}
@@ -203,14 +203,14 @@ func TestPeersFailures(t *testing.T) {
 	}{
 		"nobody listens": {nil, vote(), "a", raft.Refused},
 		"it hangs up": {
-			&node{answer: func(kmsg.Request, net.Conn) kmsg.Response { return nil }}, vote(), "a", raft.Disconnected,
+			&node{handler: func(kmsg.Request, net.Conn) kmsg.Response { return nil }}, vote(), "a", raft.Disconnected,
 		},
-		"its address is not known":       {&node{answer: echo}, vote(), "", raft.Disconnected},
-		"it doesn't answer":              {&node{answer: never}, vote(), "a", raft.TimedOut},
+		"its address is not known":       {&node{handler: echo}, vote(), "", raft.Disconnected},
+		"it doesn't answer":              {&node{handler: never}, vote(), "a", raft.TimedOut},
 		"it has no pre-votes":            {&node{apis: oldVote}, vote(), "a", raft.Unsupported},
 		"it has no Fetch":                {&node{apis: oldVote}, fetch(), "a", raft.Unsupported},
-		"it answers without a partition": {&node{answer: echo}, vote(), "a", raft.Corrupt},
-		"a batch is damaged":             {&node{answer: answer(&raft.FetchResponse{}, broken)}, fetch(), "a", raft.Corrupt},
+		"it answers without a partition": {&node{handler: echo}, vote(), "a", raft.Corrupt},
+		"a batch is damaged":             {&node{handler: response(&raft.FetchResponse{}, broken)}, fetch(), "a", raft.Corrupt},
 	} {
 		test := func(before bool) func(*testing.T) {
 			return func(t *testing.T) {
@@ -250,7 +250,7 @@ func TestPeersFailures(t *testing.T) {
 // TestPeersLeaderGone is a leader whose process dies under a Fetch that waits: the follower hears of it at once, and
 // the next attempt is refused at once.
 func TestPeersLeaderGone(t *testing.T) {
-	n := &node{answer: never}
+	n := &node{handler: never}
 	withPeers(t, map[string]*node{"a:1": n}, func(t *testing.T, p *Peers, in *inputs, net *network) {
 		start := time.Now()
 		p.Send(to(2, "a", 1, fetch()))
@@ -269,7 +269,7 @@ func TestPeersLeaderGone(t *testing.T) {
 
 // TestPeersNewerTakesOver: a Vote doesn't wait behind a Fetch, and nobody hears of the Fetch any more.
 func TestPeersNewerTakesOver(t *testing.T) {
-	n := &node{answer: func(q kmsg.Request, conn net.Conn) kmsg.Response {
+	n := &node{handler: func(q kmsg.Request, conn net.Conn) kmsg.Response {
 		if _, ok := q.(*kmsg.FetchRequest); ok {
 			return never(q, conn)
 		}
@@ -296,10 +296,10 @@ func TestPeersNewerTakesOver(t *testing.T) {
 // TestPeersConnections: one for each destination, a bootstrap server's apart from the node's; a new one if the address
 // is another, and after a long silence.
 func TestPeersConnections(t *testing.T) {
-	answer := func(q kmsg.Request, _ net.Conn) kmsg.Response {
+	response := func(q kmsg.Request, _ net.Conn) kmsg.Response {
 		return raftrpc.EncodeResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
 	}
-	nodes := map[string]*node{"a:1": {answer: answer}, "b:1": {answer: answer}}
+	nodes := map[string]*node{"a:1": {handler: response}, "b:1": {handler: response}}
 	withPeers(t, nodes, func(t *testing.T, p *Peers, in *inputs, net *network) {
 		send := func(id raft.NodeID, host string) {
 			t.Helper()
@@ -334,7 +334,7 @@ func TestPeersConnections(t *testing.T) {
 
 // TestPeersApart: a node that hangs doesn't keep the others waiting.
 func TestPeersApart(t *testing.T) {
-	nodes := map[string]*node{"a:1": {answer: never}, "b:1": {answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
+	nodes := map[string]*node{"a:1": {handler: never}, "b:1": {handler: func(q kmsg.Request, _ net.Conn) kmsg.Response {
 		return raftrpc.EncodeResponse(q, &raft.VoteResponse{LeaderView: testView}, nil, nil)
 	}}}
 	withPeers(t, nodes, func(t *testing.T, p *Peers, in *inputs, _ *network) {
@@ -350,7 +350,7 @@ func TestPeersApart(t *testing.T) {
 
 // TestPeersWithoutClusterID: a node that has no id yet sends null, which all take; "" would be refused.
 func TestPeersWithoutClusterID(t *testing.T) {
-	n := &node{answer: func(q kmsg.Request, _ net.Conn) kmsg.Response {
+	n := &node{handler: func(q kmsg.Request, _ net.Conn) kmsg.Response {
 		if id := q.(*kmsg.FetchRequest).ClusterID; id != nil {
 			t.Errorf("the request has the cluster id %q", *id)
 		}
@@ -367,7 +367,7 @@ func TestPeersWithoutClusterID(t *testing.T) {
 
 func TestPeersClose(t *testing.T) {
 	for _, before := range []bool{false, true} {
-		withPeers(t, map[string]*node{"a:1": {answer: never}}, func(t *testing.T, p *Peers, in *inputs, _ *network) {
+		withPeers(t, map[string]*node{"a:1": {handler: never}}, func(t *testing.T, p *Peers, in *inputs, _ *network) {
 			if before {
 				connected(t, p, in)
 			}

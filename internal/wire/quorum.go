@@ -30,8 +30,8 @@ func newestOf(key int16) int16 {
 	return maxApiVersions
 }
 
-// carried returns the batches or the part of a snapshot in an answer, nil for other answers.
-func carried(r kmsg.Response) *[]byte {
+// payloadOf returns the batches or the part of a snapshot in an answer, nil for other answers.
+func payloadOf(r kmsg.Response) *[]byte {
 	switch r := r.(type) {
 	case *kmsg.FetchResponse:
 		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
@@ -45,9 +45,9 @@ func carried(r kmsg.Response) *[]byte {
 	return nil
 }
 
-// shorten returns as much of what an answer carries as fits into limit: whole batches, at least one, or a part of a
+// truncatePayload returns as much of what an answer carries as fits into limit: whole batches, at least one, or a part of a
 // snapshot. The replica asks for the rest.
-func shorten(r kmsg.Response, data []byte, limit int) []byte {
+func truncatePayload(r kmsg.Response, data []byte, limit int) []byte {
 	if _, ok := r.(*kmsg.FetchSnapshotResponse); ok {
 		return data[:min(len(data), limit)]
 	}

@@ -48,8 +48,8 @@ func (r reconnects) admit(addr string, now time.Time) error {
 	return nil
 }
 
-// note takes the outcome of a request that was sent.
-func (r reconnects) note(addr string, err error, now time.Time) {
+// recordOutcome takes the outcome of a request that was sent.
+func (r reconnects) recordOutcome(addr string, err error, now time.Time) {
 	switch reason := sendFailure(err); {
 	case err == nil, reason == raft.Refused:
 		delete(r, addr)

@@ -47,8 +47,8 @@ func (e *LoginError) Error() string {
 
 func (e *LoginError) Unwrap() error { return e.Err }
 
-// lasting reports whether the next attempt will probably fail, too: a side has said no, and did not just break off.
-func (e *LoginError) lasting() bool {
+// permanent reports whether the next attempt will probably fail, too: a side has said no, and did not just break off.
+func (e *LoginError) permanent() bool {
 	why := e.Err.Error()
 	return !e.TLS || strings.HasPrefix(why, "tls: ") || strings.HasPrefix(why, "x509: ")
 }
@@ -95,7 +95,7 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 		defer cancel()
 		encrypted := tls.Client(conn, config)
 		if err := encrypted.HandshakeContext(limited); err != nil {
-			return nil, &LoginError{TLS: true, Err: broke(err)}
+			return nil, &LoginError{TLS: true, Err: withoutAddresses(err)}
 		}
 		conn = encrypted
 	}
@@ -105,7 +105,7 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 	}
 	// A deadline in the past interrupts a read or write.
 	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
-	lifetime, err := logIn(ctx, conn, mechanism, self, addr)
+	lifetime, err := authenticate(ctx, conn, mechanism, self, addr)
 	if rejected, ok := errors.AsType[*LoginError](err); ok && rejected.Code == kerr.SaslAuthenticationFailed.Code {
 		rejected.Err = c.ExplainRejection(rejected.Err)
 	}
@@ -115,16 +115,16 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 	return &expiring{conn, time.Now().Add(lifetime / 100 * renewPercent)}, nil
 }
 
-// logIn logs in on a new connection (KIP-152): SaslHandshake names the mechanism, then each SaslAuthenticate and its
+// authenticate logs in on a new connection (KIP-152): SaslHandshake names the mechanism, then each SaslAuthenticate and its
 // answer carry one token of each side. It returns how long the session lasts, 0 for ever.
-func logIn(
+func authenticate(
 	ctx context.Context, conn net.Conn, mechanism sasl.Mechanism, self Self, addr string,
 ) (lifetime time.Duration, err error) {
-	answer, err := loginStep(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()}, self)
+	response, err := authStep(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()}, self)
 	if err != nil {
 		return 0, err
 	}
-	if r := answer.(*kmsg.SASLHandshakeResponse); r.ErrorCode != 0 {
+	if r := response.(*kmsg.SASLHandshakeResponse); r.ErrorCode != 0 {
 		has := errors.New("the listener supports " + strings.Join(r.SupportedMechanisms, ", "))
 		return 0, &LoginError{Code: r.ErrorCode, Err: has}
 	}
@@ -133,11 +133,11 @@ func logIn(
 		return 0, &LoginError{Err: err}
 	}
 	for done := false; !done; {
-		answer, err := loginStep(conn, &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: token}, self)
+		response, err := authStep(conn, &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: token}, self)
 		if err != nil {
 			return 0, err
 		}
-		r := answer.(*kmsg.SASLAuthenticateResponse)
+		r := response.(*kmsg.SASLAuthenticateResponse)
 		if r.ErrorCode != 0 {
 			why := kerr.TypedErrorForCode(r.ErrorCode).Description
 			if r.ErrorMessage != nil {
@@ -153,8 +153,8 @@ func logIn(
 	return lifetime, nil
 }
 
-// loginStep sends a request of a login and returns the answer.
-func loginStep(conn net.Conn, q kmsg.Request, self Self) (kmsg.Response, error) {
+// authStep sends a request of a login and returns the answer.
+func authStep(conn net.Conn, q kmsg.Request, self Self) (kmsg.Response, error) {
 	_, err := conn.Write(AppendRequest(nil, q, self, 0))
 	var frame []byte
 	if err == nil {

@@ -127,18 +127,18 @@ func (l listening) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// TestLongAnswerOverTLS has more than is written at once. Records of TLS have 16 KiB, so that short answers go in one.
-func TestLongAnswerOverTLS(t *testing.T) {
+// TestLargeResponseOverTLS has more than is written at once. Records of TLS have 16 KiB, so that short answers go in one.
+func TestLargeResponseOverTLS(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
-			answerFetch(c)
+			serveFetch(c)
 			c.Security = secured(t, "SSL")
 		})
 		var read bytes.Buffer
 		dial := func(context.Context, string) (net.Conn, error) { return listening{s.dial(), &read}, nil }
 		c := NewClient("127.0.0.1:1", Self{}, Secure(credentials(t, "SSL", identity(t, "client")...), Self{}, dial))
 		r, err := c.Do(t.Context(), &kmsg.FetchRequest{})
-		if err != nil || len(*carried(r)) < 1<<20 {
+		if err != nil || len(*payloadOf(r)) < 1<<20 {
 			t.Errorf("%v", err)
 		}
 		c.Close()
@@ -192,11 +192,11 @@ func TestMismatch(t *testing.T) {
 			}
 			c := NewClient(listenTCP(t, s), Self{}, Secure(how, Self{}, dial))
 			_, err := unregister(t, c, 1)
-			login, isLogin := errors.AsType[*LoginError](err)
-			if err == nil || !strings.Contains(err.Error(), tt.err) || isLogin != (tt.client != nil) || isLogin && !login.TLS {
+			auth, isAuth := errors.AsType[*LoginError](err)
+			if err == nil || !strings.Contains(err.Error(), tt.err) || isAuth != (tt.client != nil) || isAuth && !auth.TLS {
 				t.Errorf("%v", err)
 			}
-			if refused := strings.Contains(tt.err, "certificate required"); isLogin && login.OwnCertificate() != refused {
+			if refused := strings.Contains(tt.err, "certificate required"); isAuth && auth.OwnCertificate() != refused {
 				t.Errorf("the own certificate is refused: %t", !refused)
 			}
 			if !gone(conn.Conn) {
@@ -222,7 +222,7 @@ func TestRefusedCertificate(t *testing.T) {
 	s := startServer(func(c *ServerConfig) { c.Security = listener })
 	c := NewClient(listenTCP(t, s), Self{}, Secure(credentials(t, "SSL", identity(t, "client")...), Self{}, nil))
 	_, err = unregister(t, c, 1)
-	if login, ok := errors.AsType[*LoginError](err); !ok || !login.OwnCertificate() || !login.lasting() {
+	if auth, ok := errors.AsType[*LoginError](err); !ok || !auth.OwnCertificate() || !auth.permanent() {
 		t.Errorf("%v", err)
 	}
 	c.Close()
@@ -252,8 +252,8 @@ func TestBrokenHandshake(t *testing.T) {
 	}()
 	dial := Secure(credentials(t, "SSL", identity(t, "client")...), Self{}, nil)
 	_, err = dial(t.Context(), l.Addr().String())
-	login, ok := errors.AsType[*LoginError](err)
-	if want := "TLS: read: connection reset by peer"; !ok || login.Error() != want || login.lasting() {
+	auth, ok := errors.AsType[*LoginError](err)
+	if want := "TLS: read: connection reset by peer"; !ok || auth.Error() != want || auth.permanent() {
 		t.Errorf("%v, want %s", err, want)
 	}
 }
@@ -274,12 +274,12 @@ func TestSlowHandshake(t *testing.T) {
 				if _, err := slow.Write([]byte{b}); err != nil {
 					return
 				}
-				time.Sleep(loginTime / 10)
+				time.Sleep(authTimeout / 10)
 			}
 		})
 		for _, c := range []net.Conn{silent, slow} {
 			io.Copy(io.Discard, c)
-			if took := time.Since(begin); took != loginTime {
+			if took := time.Since(begin); took != authTimeout {
 				t.Errorf("closed after %v", took)
 			}
 		}
@@ -315,17 +315,17 @@ func TestPrincipal(t *testing.T) {
 		{"PLAINTEXT", "User:ANONYMOUS", nil, nil},
 		{"SSL", "User:ANONYMOUS", nil, certificate},
 		{"SSL", "User:CN=client", []string{"ssl.client.auth=required"}, certificate},
-		{"SASL_PLAINTEXT", "User:alice", loginSettings, asAlice("PLAIN", "secret")},
-		{"SASL_PLAINTEXT", "User:alice", loginSettings, asAlice("SCRAM-SHA-256", "secret")},
-		{"SASL_SSL", "User:alice", loginSettings, append(asAlice("SCRAM-SHA-256", "secret"), certificate...)},
-		{"SASL_SSL", "User:alice", append([]string{"ssl.client.auth=required"}, loginSettings...),
+		{"SASL_PLAINTEXT", "User:alice", saslSettings, asAlice("PLAIN", "secret")},
+		{"SASL_PLAINTEXT", "User:alice", saslSettings, asAlice("SCRAM-SHA-256", "secret")},
+		{"SASL_SSL", "User:alice", saslSettings, append(asAlice("SCRAM-SHA-256", "secret"), certificate...)},
+		{"SASL_SSL", "User:alice", append([]string{"ssl.client.auth=required"}, saslSettings...),
 			append(asAlice("PLAIN", "secret"), certificate...)},
 	} {
 		t.Run(tt.protocol+" "+tt.principal, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				var handled []string
 				s := startServer(func(c *ServerConfig) {
-					withLogin(t, c, "PLAINTEXT")
+					withSASL(t, c, "PLAINTEXT")
 					c.Security = secured(t, tt.protocol, tt.server...)
 					c.Handled = func(h *Handled) { handled = append(handled, h.Principal.String()) }
 					c.Handler = handlerFunc(func(_ context.Context, r *Request) kmsg.Response {
@@ -347,8 +347,8 @@ func TestPrincipal(t *testing.T) {
 	}
 }
 
-// TestRefusedLogin: both sides learn why, and nobody learns a password.
-func TestRefusedLogin(t *testing.T) {
+// TestFailedAuthentication: both sides learn why, and nobody learns a password.
+func TestFailedAuthentication(t *testing.T) {
 	for _, tt := range []struct {
 		mechanism, password, err string
 	}{
@@ -359,12 +359,12 @@ func TestRefusedLogin(t *testing.T) {
 	} {
 		t.Run(tt.mechanism, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				s := startServer(func(c *ServerConfig) { withLogin(t, c, "SASL_PLAINTEXT") })
+				s := startServer(func(c *ServerConfig) { withSASL(t, c, "SASL_PLAINTEXT") })
 				c := s.client(credentials(t, "SASL_PLAINTEXT", asAlice(tt.mechanism, tt.password)...))
 				begin := time.Now()
 				_, err := unregister(t, c, 1)
-				login, ok := errors.AsType[*LoginError](err)
-				if !ok || login.Error() != tt.err || time.Since(begin) != 100*time.Millisecond {
+				auth, ok := errors.AsType[*LoginError](err)
+				if !ok || auth.Error() != tt.err || time.Since(begin) != 100*time.Millisecond {
 					t.Errorf("%v after %v", err, time.Since(begin))
 				}
 				c.Close()
@@ -384,7 +384,7 @@ func TestRefusedLogin(t *testing.T) {
 func TestSessionsAreRenewed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
-			withLogin(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=10000")
+			withSASL(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=10000")
 		})
 		dials := 0
 		client := credentials(t, "SASL_PLAINTEXT", asAlice("PLAIN", "secret")...)
@@ -410,7 +410,7 @@ func TestSessionsAreRenewed(t *testing.T) {
 func TestSessionEndsWhileARequestWaits(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
-			withLogin(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=10000")
+			withSASL(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=10000")
 			quick := c.Handler
 			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 				time.Sleep(11 * time.Second)
@@ -422,7 +422,7 @@ func TestSessionEndsWhileARequestWaits(t *testing.T) {
 			clients.Go(func() {
 				c := s.client(credentials(t, "SASL_PLAINTEXT", asAlice("PLAIN", "secret")...))
 				defer c.Close()
-				q := &kmsg.UnregisterBrokerRequest{BrokerID: 1, UnknownTags: padding(longBytes)}
+				q := &kmsg.UnregisterBrokerRequest{BrokerID: 1, UnknownTags: padding(maxDecodingBytes)}
 				if _, err := c.Do(t.Context(), q); err != nil {
 					t.Error(err)
 				}
@@ -433,22 +433,22 @@ func TestSessionEndsWhileARequestWaits(t *testing.T) {
 	})
 }
 
-// TestPeersTellWhyTheyAreRefused once for each reason. They take their time, since the core asks again at once.
-func TestPeersTellWhyTheyAreRefused(t *testing.T) {
+// TestPeersLogWhyTheyAreRefused once for each reason. They take their time, since the core asks again at once.
+func TestPeersLogWhyTheyAreRefused(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var log bytes.Buffer
-		s := startServer(func(c *ServerConfig) { withLogin(t, c, "SASL_PLAINTEXT") })
+		s := startServer(func(c *ServerConfig) { withSASL(t, c, "SASL_PLAINTEXT") })
 		dial := func(context.Context, string) (net.Conn, error) { return s.dial(), nil }
 		in := &inputs{}
 		p := NewPeers(Self{}, Secure(credentials(t, "SASL_PLAINTEXT", asAlice("PLAIN", "guess")...), Self{}, dial),
 			slog.New(slog.NewTextHandler(&log, nil)), in.deliver)
 		for request := range raft.RequestID(3) {
 			p.Send(to(2, "a", request, vote()))
-			time.Sleep(loginPause)
+			time.Sleep(authFailurePause)
 			if got := in.take(); len(got) != 0 {
 				t.Errorf("too early: %v", got)
 			}
-			time.Sleep(loginPause)
+			time.Sleep(authFailurePause)
 			if got := in.take(); len(got) != 1 || got[0] != (raft.SendFailed{ID: request, Reason: raft.Disconnected}) {
 				t.Errorf("%v", got)
 			}
@@ -463,13 +463,13 @@ func TestPeersTellWhyTheyAreRefused(t *testing.T) {
 	})
 }
 
-// TestStrangersCostNoLogin: whatever strangers send, and even from the same address, a client that has logged in keeps
+// TestAuthenticatedClientIsNotEvicted: whatever strangers send, and even from the same address, a client that has logged in keeps
 // its connections.
-func TestStrangersCostNoLogin(t *testing.T) {
+func TestAuthenticatedClientIsNotEvicted(t *testing.T) {
 	for _, protocol := range []string{"SASL_PLAINTEXT", "SASL_SSL"} {
 		t.Run(protocol, func(t *testing.T) {
 			s := startServer(func(c *ServerConfig) {
-				withLogin(t, c, protocol)
+				withSASL(t, c, protocol)
 				c.Limits = NewLimits(3, 0)
 			})
 			defer s.stop(t)
@@ -490,7 +490,7 @@ func TestStrangersCostNoLogin(t *testing.T) {
 				c.Write(says)
 			}
 			for _, c := range peers {
-				if !answers(c) {
+				if !responds(c) {
 					t.Error("a stranger has taken the place of a client that has logged in")
 				}
 			}
@@ -504,7 +504,7 @@ func TestHandshakesTakeTurns(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			c.Security = secured(t, "SSL")
 			c.Limits = NewLimits(0, 0)
-			c.Limits.handshakes = make(chan struct{}, 1)
+			c.Limits.cpuSlots = make(chan struct{}, 1)
 		})
 		begun, goOn := make(chan string), make(chan bool)
 		getConfig := s.tls.GetConfigForClient
@@ -526,18 +526,18 @@ func TestHandshakesTakeTurns(t *testing.T) {
 			})
 			synctest.Wait()
 		}
-		const stranger, peer = "10.0.0.2", "10.0.0.1"
-		dial(stranger)
-		dial(stranger)
-		dial(stranger)
+		const attacker, peer = "10.0.0.2", "10.0.0.1"
+		dial(attacker)
+		dial(attacker)
+		dial(attacker)
 		dial(peer)
 		var turns []string
 		for range 4 {
 			turns = append(turns, <-begun)
 			synctest.Wait()
 			select {
-			case who := <-begun:
-				t.Errorf("%s does not wait", who)
+			case address := <-begun:
+				t.Errorf("%s does not wait", address)
 			default:
 			}
 			goOn <- true

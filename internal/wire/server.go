@@ -81,20 +81,20 @@ type ServerConfig struct {
 	Versions         func() VersionInfo // called for each ApiVersions request
 	Handled          func(*Handled)     // called after each request, answered or not; may be nil
 	// MaxBody returns how many bytes the body of a request may have, as far as that depends on the rights of the client.
-	// It is asked about those above freeBytes, before they are decoded, which takes much memory. nil: the rights don't
+	// It is asked about those above smallBytes, before they are decoded, which takes much memory. nil: the rights don't
 	// matter.
 	MaxBody func(*Request) int
 }
 
 // Server serves the connections of one listener. Its methods are safe for concurrent use.
 type Server struct {
-	config ServerConfig
-	apis   []kmsg.ApiVersionsResponseApiKey // sorted by key
-	served map[int16]API                    // by key
-	tls    *tls.Config                      // nil: connections are not encrypted
-	log    *slog.Logger
-	limits *Limits
-	long   *semaphore.Weighted // of longBytes
+	config   ServerConfig
+	apis     []kmsg.ApiVersionsResponseApiKey // sorted by key
+	served   map[int16]API                    // by key
+	tls      *tls.Config                      // nil: connections are not encrypted
+	log      *slog.Logger
+	limits   *Limits
+	decoding *semaphore.Weighted // of maxDecodingBytes
 
 	limitedLog limitedLog // for the lines that clients cause
 
@@ -117,7 +117,7 @@ func NewServer(config ServerConfig) *Server {
 	}
 	s := &Server{
 		config: config, log: config.Logger.With("listener", config.Listener),
-		limits: config.Limits, long: semaphore.NewWeighted(longBytes),
+		limits: config.Limits, decoding: semaphore.NewWeighted(maxDecodingBytes),
 		tls: config.Security.TLS(), served: map[int16]API{}, connections: map[*connection]bool{},
 	}
 	s.limitedLog.log = s.log
@@ -169,34 +169,34 @@ func (s *Server) Serve(l net.Listener) error {
 func (s *Server) admit(c net.Conn) {
 	own := &connection{server: s, net: c, raw: c}
 	if s.tls != nil {
-		own.net = tls.Server(&underTLS{Conn: c, of: own}, s.tls) // the handshake is made in the connection's goroutine
+		own.net = tls.Server(&tlsTransport{Conn: c, owner: own}, s.tls) // the handshake is made in the connection's goroutine
 	}
 	own.ctx, own.cancel = context.WithCancel(s.ctx)
-	as := unknown
+	prio := idleAnonymous
 	if s.config.Security != nil {
-		as = pending
+		prio = pending
 	}
-	loser, ok := s.limits.enter(own, as)
+	victim, ok := s.limits.add(own, prio)
 	if !ok {
 		s.limitedLog.print(slog.LevelInfo, "too many connections from one address",
 			"remote", c.RemoteAddr(), "max.connections.per.ip", s.limits.maxPerIP)
-		own.end()
+		own.close()
 		return
 	}
-	if loser == own {
+	if victim == own {
 		s.limitedLog.print(slog.LevelWarn, "too many connections in their handshake: refused a new one",
 			"remote", c.RemoteAddr(), "max.connections", s.limits.maxConnections)
-		own.end()
+		own.close()
 		return
 	}
-	if loser != nil {
+	if victim != nil {
 		message := "too many connections: closed one for a new one"
-		if loser.share.standing.inHandshake() {
+		if victim.usage.priority.inHandshake() {
 			message = "too many unauthenticated connections: closed one for a new one"
 		}
 		s.limitedLog.print(slog.LevelWarn, message,
-			"remote", loser.net.RemoteAddr(), "new", c.RemoteAddr(), "max.connections", s.limits.maxConnections)
-		loser.evict()
+			"remote", victim.net.RemoteAddr(), "new", c.RemoteAddr(), "max.connections", s.limits.maxConnections)
+		victim.evict()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -223,8 +223,8 @@ func (s *Server) Suspend(on bool) {
 
 // remove forgets a connection.
 func (s *Server) remove(c *connection) {
-	c.end()
-	s.limits.leave(c)
+	c.close()
+	s.limits.remove(c)
 	if c.graceTimer != nil {
 		c.graceTimer.Stop() // it keeps the buffers in memory
 	}

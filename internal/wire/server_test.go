@@ -64,8 +64,8 @@ type handlerFunc func(ctx context.Context, r *Request) kmsg.Response
 
 func (f handlerFunc) Handle(ctx context.Context, r *Request) kmsg.Response { return f(ctx, r) }
 
-// answerBroker answers UnregisterBroker with the broker's id as the message; id 0 has no answer.
-func answerBroker(_ context.Context, r *Request) kmsg.Response {
+// handleBroker answers UnregisterBroker with the broker's id as the message; id 0 has no answer.
+func handleBroker(_ context.Context, r *Request) kmsg.Response {
 	q := r.Body.(*kmsg.UnregisterBrokerRequest)
 	if q.BrokerID == 0 {
 		return nil
@@ -82,11 +82,11 @@ func brokerRequest(id, correlationID int32) []byte {
 	return AppendRequest(nil, q, Self{ClientID: "test"}, correlationID)
 }
 
-// brokerAnswer is the frame of the answer to brokerRequest.
-func brokerAnswer(id, correlationID int32) string {
+// brokerResponse is the frame of the answer to brokerRequest.
+func brokerResponse(id, correlationID int32) string {
 	q := kmsg.NewPtrUnregisterBrokerRequest()
 	q.BrokerID = id
-	return string(AppendResponse(nil, answerBroker(context.Background(), &Request{Body: q}), correlationID))
+	return string(AppendResponse(nil, handleBroker(context.Background(), &Request{Body: q}), correlationID))
 }
 
 var testAPIs = []API{
@@ -102,11 +102,11 @@ type testServer struct {
 	served chan error // what Serve returned
 }
 
-// startServer starts a server that answers with answerBroker; change may change that.
+// startServer starts a server that answers with handleBroker; change may change that.
 func startServer(change func(*ServerConfig)) *testServer {
 	t := &testServer{memoryListener: newMemoryListener(), served: make(chan error, 1)}
 	config := ServerConfig{
-		Listener: "CONTROLLER", APIs: testAPIs, Handler: handlerFunc(answerBroker),
+		Listener: "CONTROLLER", APIs: testAPIs, Handler: handlerFunc(handleBroker),
 		Logger:   slog.New(slog.NewTextHandler(&t.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Versions: func() VersionInfo { return VersionInfo{FinalizedEpoch: -1} },
 	}
@@ -145,7 +145,7 @@ func wantClosed(t *testing.T, c net.Conn) {
 	}
 }
 
-func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
+func TestPipelinedResponsesAreInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
@@ -154,7 +154,7 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 				if r.Listener != "CONTROLLER" || r.Remote == nil || r.Header.client() != "test" {
 					t.Errorf("request %+v", r)
 				}
-				return answerBroker(ctx, r)
+				return handleBroker(ctx, r)
 			})
 		})
 		c := s.dial()
@@ -164,7 +164,7 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 		}
 		go c.Write(requests)
 		for id := range int32(5) {
-			if got := read(t, c); got != brokerAnswer(id+1, id) {
+			if got := read(t, c); got != brokerResponse(id+1, id) {
 				t.Errorf("answer %q to request %d", got, id)
 			}
 		}
@@ -173,7 +173,7 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 	})
 }
 
-func TestNoAnswerClosesTheConnection(t *testing.T) {
+func TestNilResponseClosesTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(nil)
 		c := s.dial()
@@ -205,7 +205,7 @@ func TestOddRequests(t *testing.T) {
 					go c.Write(frameOf(odd.request))
 					want := odd.did[i]
 					if strings.Contains(odd.name, "which has its default") && listener == "controller" {
-						want = "served" // Unlike Kafka, see strayTag.
+						want = "served" // Unlike Kafka, see undefinedTag.
 					}
 					if odd.name == "av3 header tags dup/unordered" {
 						want = "closed" // one of them is tag 0, which Kafka 4.4.0 doesn't know, with a wrong size
@@ -300,7 +300,7 @@ func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 		fourth := s.dial()
 		for _, c := range []net.Conn{second, fourth} {
 			c.Write(brokerRequest(1, 1))
-			if got := read(t, c); got != brokerAnswer(1, 1) {
+			if got := read(t, c); got != brokerResponse(1, 1) {
 				t.Errorf("answer %q", got)
 			}
 		}
@@ -314,7 +314,7 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 			c.IdleTimeout = 10 * time.Second
 			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 				time.Sleep(time.Minute)
-				return answerBroker(ctx, r)
+				return handleBroker(ctx, r)
 			})
 		})
 		c := s.dial()
@@ -326,12 +326,12 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 		}
 		sent := time.Now()
 		// While a request is under way the connection isn't idle.
-		if got := read(t, c); got != brokerAnswer(1, 1) || time.Since(sent) != time.Minute {
+		if got := read(t, c); got != brokerResponse(1, 1) || time.Since(sent) != time.Minute {
 			t.Errorf("answer %q after %v", got, time.Since(sent))
 		}
-		answered := time.Now()
+		responded := time.Now()
 		wantClosed(t, c)
-		if idle := time.Since(answered); idle != 10*time.Second {
+		if idle := time.Since(responded); idle != 10*time.Second {
 			t.Errorf("closed after %v", idle)
 		}
 		if time.Since(start) < 3*time.Minute {
@@ -347,7 +347,7 @@ func TestClose(t *testing.T) {
 			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 				<-ctx.Done()
 				time.Sleep(3 * time.Second) // longer than closeGrace: the answer is sent all the same
-				return answerBroker(ctx, r)
+				return handleBroker(ctx, r)
 			})
 		})
 		idle, waiting, half := s.dial(), s.dial(), s.dial()
@@ -361,7 +361,7 @@ func TestClose(t *testing.T) {
 		if since := time.Since(begin); since != 0 {
 			t.Errorf("idle connections closed after %v", since)
 		}
-		if got := read(t, waiting); got != brokerAnswer(1, 1) || time.Since(begin) != 3*time.Second {
+		if got := read(t, waiting); got != brokerResponse(1, 1) || time.Since(begin) != 3*time.Second {
 			t.Errorf("answer %q after %v", got, time.Since(begin))
 		}
 		wantClosed(t, waiting) // the second request is not begun
@@ -376,7 +376,7 @@ func TestClose(t *testing.T) {
 	})
 }
 
-func TestCloseDoesNotWaitForAClientThatTakesNoAnswer(t *testing.T) {
+func TestCloseDoesNotWaitForAClientThatDoesNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) { c.IdleTimeout = time.Hour })
 		c := s.dial()
@@ -440,8 +440,8 @@ func TestBuffersShrinkAfterBigFrames(t *testing.T) {
 	read(t, other)
 	other.Close()
 	<-done
-	if cap(c.request) > keptBytes || cap(c.answer) > keptBytes {
-		t.Errorf("kept %d and %d bytes", cap(c.request), cap(c.answer))
+	if cap(c.requestBuf) > keptBytes || cap(c.responseBuf) > keptBytes {
+		t.Errorf("kept %d and %d bytes", cap(c.requestBuf), cap(c.responseBuf))
 	}
 }
 
@@ -509,7 +509,7 @@ func TestTCP(t *testing.T) {
 			for i := range int32(100) {
 				c.Write(brokerRequest(id+1, i))
 				frame, err := ReadFrame(r, MaxFrame, nil)
-				if err != nil || string(frameOf(frame)) != brokerAnswer(id+1, i) {
+				if err != nil || string(frameOf(frame)) != brokerResponse(id+1, i) {
 					t.Errorf("answer %q, %v", frame, err)
 					return
 				}

@@ -35,17 +35,17 @@ func (s *session) confirm(key kmsg.Key) error {
 }
 
 // watchCredential is called at the end of an authentication. The first unconfirmed one of a connection decides.
-func (c *connection) watchCredential(login *security.Login) {
-	if provisional, valid := login.Confirm(); c.session.unconfirmed == nil && (provisional != nil || !valid) {
-		c.session.unconfirmed = login
-		c.server.done.Go(func() { c.closeIfRevoked(login) })
+func (c *connection) watchCredential(auth *security.Authenticator) {
+	if provisional, valid := auth.Confirm(); c.session.unconfirmed == nil && (provisional != nil || !valid) {
+		c.session.unconfirmed = auth
+		c.server.done.Go(func() { c.closeIfRevoked(auth) })
 	}
 }
 
 // closeIfRevoked waits until the node has caught up. It also reaches a connection that is idle or waits in a Fetch.
-func (c *connection) closeIfRevoked(login *security.Login) {
-	provisional, valid := login.Confirm()
-	for ; valid && provisional != nil; provisional, valid = login.Confirm() {
+func (c *connection) closeIfRevoked(auth *security.Authenticator) {
+	provisional, valid := auth.Confirm()
+	for ; valid && provisional != nil; provisional, valid = auth.Confirm() {
 		select {
 		case <-provisional:
 		case <-c.ctx.Done():
@@ -53,9 +53,9 @@ func (c *connection) closeIfRevoked(login *security.Login) {
 		}
 	}
 	if !valid {
-		user, _ := login.Principal()
+		user, _ := auth.Principal()
 		c.server.limitedLog.print(slog.LevelInfo, "connection closed: "+errRevoked.Error(),
 			"remote", c.raw.RemoteAddr(), "user", user)
-		c.end()
+		c.close()
 	}
 }

@@ -14,16 +14,16 @@ import (
 	"kstorage/internal/wire"
 )
 
-// rights has what a client must be allowed to do with the cluster, for each API that a listener serves.
-type rights map[kmsg.Key]acl.Operation
+// permissions has what a client must be allowed to do with the cluster, for each API that a listener serves.
+type permissions map[kmsg.Key]acl.Operation
 
 // Some APIs need something else.
 const (
-	nothing acl.Operation = -1 // everybody may ask
-	byItem  acl.Operation = -2 // the handler looks at each topic, group or configuration that the request names
+	noACL  acl.Operation = -1 // everybody may ask
+	byItem acl.Operation = -2 // the handler looks at each topic, group or configuration that the request names
 )
 
-var controllerRights = rights{
+var controllerPermissions = permissions{
 	kmsg.Vote:                   acl.ClusterAction,
 	kmsg.BeginQuorumEpoch:       acl.ClusterAction,
 	kmsg.EndQuorumEpoch:         acl.ClusterAction,
@@ -63,17 +63,17 @@ var controllerRights = rights{
 	kmsg.DescribeConfigs:         byItem, // DescribeConfigs, likewise
 
 	// These are always refused.
-	kmsg.SASLHandshake:                nothing,
-	kmsg.SASLAuthenticate:             nothing,
-	kmsg.CreateDelegationToken:        nothing,
-	kmsg.RenewDelegationToken:         nothing,
-	kmsg.ExpireDelegationToken:        nothing,
-	kmsg.DescribeDelegationToken:      nothing,
-	kmsg.DescribeUserSCRAMCredentials: nothing,
+	kmsg.SASLHandshake:                noACL,
+	kmsg.SASLAuthenticate:             noACL,
+	kmsg.CreateDelegationToken:        noACL,
+	kmsg.RenewDelegationToken:         noACL,
+	kmsg.ExpireDelegationToken:        noACL,
+	kmsg.DescribeDelegationToken:      noACL,
+	kmsg.DescribeUserSCRAMCredentials: noACL,
 }
 
-// brokerRights has the APIs that a broker answers itself. What it forwards is for the controller to judge.
-var brokerRights = rights{
+// brokerPermissions has the APIs that a broker answers itself. What it forwards is for the controller to judge.
+var brokerPermissions = permissions{
 	kmsg.DescribeACLs:                 acl.Describe,
 	kmsg.DescribeUserSCRAMCredentials: acl.Describe,
 	kmsg.DescribeClientQuotas:         acl.DescribeConfigs,
@@ -85,75 +85,75 @@ var brokerRights = rights{
 	kmsg.FindCoordinator:         byItem, // Describe the group or transactional id
 	kmsg.InitProducerID:          byItem, // Write with the transactional id; else IdempotentWrite, or Write to any topic
 
-	kmsg.DescribeCluster:           nothing,
-	kmsg.GetTelemetrySubscriptions: nothing,
-	kmsg.PushTelemetry:             nothing,
-	kmsg.SASLHandshake:             nothing,
-	kmsg.SASLAuthenticate:          nothing,
+	kmsg.DescribeCluster:           noACL,
+	kmsg.GetTelemetrySubscriptions: noACL,
+	kmsg.PushTelemetry:             noACL,
+	kmsg.SASLHandshake:             noACL,
+	kmsg.SASLAuthenticate:          noACL,
 }
 
 // client is who sends a request, and the cluster as it is then.
 type client struct {
 	Cluster
-	rules *acl.Rules
-	who   acl.Client
+	rules    *acl.Rules
+	identity acl.Client
 }
 
 func clientOf(r *wire.Request, rules *acl.Rules, c Cluster) client {
-	who := acl.Client{Principal: r.Principal}
+	identity := acl.Client{Principal: r.Principal}
 	if a, ok := r.Remote.(*net.TCPAddr); ok {
-		who.Address = a.AddrPort().Addr().Unmap()
+		identity.Address = a.AddrPort().Addr().Unmap()
 	}
-	return client{c, rules, who}
+	return client{c, rules, identity}
 }
 
 // may reports whether the client is allowed to do something.
 func (c *client) may(op acl.Operation, on acl.Resource) bool {
-	return c.rules.Allowed(c.Image, c.who, op, on)
+	return c.rules.Allowed(c.Image, c.identity, op, on)
 }
 
-// writes reports whether there is a topic to which the client may write.
-func (c *client) writes() bool {
-	return c.rules.AllowedSomewhere(c.Image, c.who, acl.Write, kmsg.ACLResourceTypeTopic)
+// mayWriteAnyTopic reports whether there is a topic to which the client may write.
+func (c *client) mayWriteAnyTopic() bool {
+	return c.rules.AllowedSomewhere(c.Image, c.identity, acl.Write, kmsg.ACLResourceTypeTopic)
 }
 
 // refuse returns the answer to a request that the client may not send to this listener, or nil.
-func (c *client) refuse(needs rights, q kmsg.Request) kmsg.Response {
+func (c *client) refuse(needs permissions, q kmsg.Request) kmsg.Response {
 	needed, served := needs[kmsg.Key(q.Key())]
 	switch {
 	case !served:
 		return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, "")
-	case needed == nothing:
+	case needed == noACL:
 		return nil
-	case !c.Loaded && !c.rules.SuperUser(c.who.Principal): // the ACLs are not known yet
+	case !c.Loaded && !c.rules.SuperUser(c.identity.Principal): // the ACLs are not known yet
 		return errorcode.Answer(q, kerr.UnknownServerError.Code, "")
 	case needed == byItem || c.may(needed, acl.Cluster):
 		return nil
 	}
-	return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, lacks(needed))
+	return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, missingPermission(needed))
 }
 
 // Decoded, a request may take 70 times its bytes. So its length has limits for those who can do little with it.
 const (
-	maxWithoutRights        = 16 << 10  // 300 topics: enough to learn why a request is refused
-	maxWithoutClusterRights = 512 << 10 // 10,000 topics: for those with rights on topics or groups alone
+	maxUnauthorizedBytes = 16 << 10  // 300 topics: enough to learn why a request is refused
+	maxNonClusterBytes   = 512 << 10 // 10,000 topics: for those with rights on topics or groups alone
 )
 
 // maxBody returns how many bytes the client may send in a request of an API.
-func (c *client) maxBody(needs rights, key int16) int {
+func (c *client) maxBody(needs permissions, key int16) int {
 	switch {
 	case c.refuse(needs, kmsg.RequestForKey(key)) != nil:
-		return maxWithoutRights
+		return maxUnauthorizedBytes
 	case c.operations(onCluster, acl.Cluster) != 0: // as those of brokers, who are not to wait for a look at all ACLs
 		return math.MaxInt
-	case c.rules.AllowedAnything(c.Image, c.who):
-		return maxWithoutClusterRights
+	case c.rules.AllowedAnything(c.Image, c.identity):
+		return maxNonClusterBytes
 	}
-	return maxWithoutRights
+	return maxUnauthorizedBytes
 }
 
-// lacks returns why a request is refused that needs an operation on the cluster.
-func lacks(op acl.Operation) string {
+// missingPermission returns why a request is refused that needs an operation on the cluster.
+func missingPermission(op acl.Operation) string {
 	return fmt.Sprintf("Request needs %s permission.", op)
 }
 
@@ -189,8 +189,8 @@ var (
 	deniedCluster = problem{kerr.ClusterAuthorizationFailed.Code, "Cluster authorization failed."}
 )
 
-// configure returns why the client may not alter or describe the configurations of a resource.
-func (c *client) configure(op acl.Operation, of resource) problem {
+// authorizeConfigs returns why the client may not alter or describe the configurations of a resource.
+func (c *client) authorizeConfigs(op acl.Operation, of resource) problem {
 	on, denied := acl.Cluster, deniedCluster
 	switch of.kind {
 	case config.OfTopic:

@@ -21,13 +21,13 @@ import (
 // TestEachAPIHasARule: what a listener serves without one is refused to all, super users too.
 func TestEachAPIHasARule(t *testing.T) {
 	for _, api := range ControllerAPIs {
-		if _, ok := controllerRights[kmsg.Key(api.Key)]; !ok {
+		if _, ok := controllerPermissions[kmsg.Key(api.Key)]; !ok {
 			t.Errorf("controllers serve %s, and controllerRights does not have it", kmsg.NameForKey(api.Key))
 		}
 	}
 	for _, api := range BrokerAPIs {
 		key := kmsg.Key(api.Key)
-		if _, ok := brokerRights[key]; ok == slices.Contains(forwardable, key) {
+		if _, ok := brokerPermissions[key]; ok == slices.Contains(forwardable, key) {
 			t.Errorf("brokers serve %s: is it forwarded, or in brokerRights?", kmsg.NameForKey(api.Key))
 		}
 	}
@@ -81,8 +81,8 @@ func TestNoAuthorizer(t *testing.T) {
 	}
 }
 
-// TestWhoMaySendLongRequests: they are refused before they are decoded, also when a broker forwards them.
-func TestWhoMaySendLongRequests(t *testing.T) {
+// TestMaxBodyDependsOnPermissions: they are refused before they are decoded, also when a broker forwards them.
+func TestMaxBodyDependsOnPermissions(t *testing.T) {
 	image := metadata.NewImage()
 	for user, a := range map[string]metadata.ACL{
 		"topics": {ResourceType: int8(kmsg.ACLResourceTypeTopic), Operation: int8(acl.Create), Resource: "*"},
@@ -95,8 +95,8 @@ func TestWhoMaySendLongRequests(t *testing.T) {
 		}
 	}
 	cluster := func() Cluster { return Cluster{Image: image, Loaded: true} }
-	answer := func(_ context.Context, q kmsg.Request) kmsg.Response { return q.ResponseKind() }
-	c := &Controller{Config: &config.Config{}, Rules: rulesFor(t, "false"), Cluster: cluster, Decide: answer}
+	response := func(_ context.Context, q kmsg.Request) kmsg.Response { return q.ResponseKind() }
+	c := &Controller{Config: &config.Config{}, Rules: rulesFor(t, "false"), Cluster: cluster, Decide: response}
 	b := &Broker{Config: &config.Config{}, Rules: c.Rules, Cluster: cluster}
 	const reassign, configs = kmsg.AlterPartitionAssignments, kmsg.DescribeConfigs
 	for _, tt := range []struct {
@@ -106,8 +106,8 @@ func TestWhoMaySendLongRequests(t *testing.T) {
 	}{
 		{"root", reassign, math.MaxInt}, {"root", configs, math.MaxInt},
 		{"admin", reassign, math.MaxInt}, {"admin", configs, math.MaxInt},
-		{"topics", reassign, maxWithoutRights}, {"topics", configs, maxWithoutClusterRights},
-		{"nobody", reassign, maxWithoutRights}, {"nobody", configs, maxWithoutRights},
+		{"topics", reassign, maxUnauthorizedBytes}, {"topics", configs, maxNonClusterBytes},
+		{"nobody", reassign, maxUnauthorizedBytes}, {"nobody", configs, maxUnauthorizedBytes},
 	} {
 		r := sentBy(tt.user, nil)
 		r.Header.Key = tt.key.Int16()
@@ -115,14 +115,14 @@ func TestWhoMaySendLongRequests(t *testing.T) {
 			t.Errorf("%s, %s: %d to a controller, %d to a broker", tt.user, tt.key.Name(), onController, onBroker)
 		}
 	}
-	for size, want := range map[int]int16{maxWithoutRights / 2: 0, maxWithoutRights: kerr.PolicyViolation.Code} {
+	for size, want := range map[int]int16{maxUnauthorizedBytes / 2: 0, maxUnauthorizedBytes: kerr.PolicyViolation.Code} {
 		q := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 1}
 		q.UnknownTags.Set(99, make([]byte, size))
 		r := sentBy("nobody", q)
 		r.Header.Key = q.Key()
-		answer := c.Handle(t.Context(), sentBy("root", Envelope(r))).(*kmsg.EnvelopeResponse)
-		if answer.ErrorCode != want {
-			t.Errorf("%d bytes in an envelope: %s", size, errorcode.Name(answer.ErrorCode))
+		response := c.Handle(t.Context(), sentBy("root", Envelope(r))).(*kmsg.EnvelopeResponse)
+		if response.ErrorCode != want {
+			t.Errorf("%d bytes in an envelope: %s", size, errorcode.Name(response.ErrorCode))
 		}
 	}
 }

@@ -22,14 +22,14 @@ import (
 	"kstorage/internal/errorcode"
 )
 
-// kafka records testdata/login.txt anew. The head of that file tells how.
+// kafka records testdata/sasl.txt anew. The head of that file tells how.
 var kafka = flag.String("kafka", "", "two addresses of Apache Kafka that record what it does with logins")
 
-// talk is what a client says on a connection of its own. It waits for an answer after each frame.
-type talk struct {
+// script is what a client says on a connection of its own. It waits for an answer after each frame.
+type script struct {
 	name   string
 	renews bool  // the listener has connections.max.reauth.ms=4000
-	says   []any // a frame without its length, or a time.Duration to wait before the next
+	frames []any // a frame without its length, or a time.Duration to wait before the next
 }
 
 func payload(q kmsg.Request, version int16) []byte {
@@ -58,12 +58,12 @@ func inVersion(version byte, request []byte) []byte {
 	return request
 }
 
-// talks are the logins that are compared with Kafka's.
-func talks() []talk {
+// scripts are the logins that are compared with Kafka's.
+func scripts() []script {
 	const alice, bob, wrong = "\x00alice\x00secret", "\x00bob\x00secret", "\x00alice\x00guess"
 	plain, bare, in, versions := offer(1, "PLAIN"), offer(0, "PLAIN"), token(2, alice), askVersions("x")
 	unknown := []byte{3, 3, 0, 0, 0, 0, 0, 7, 0, 1, 'x'}
-	all := []talk{
+	all := []script{
 		{"versions, then login", false, []any{versions, plain, in, versions}},
 		{"login alone", false, []any{plain, in, versions}},
 		{"SaslAuthenticate 0", false, []any{plain, token(0, alice), versions}},
@@ -129,31 +129,31 @@ func talks() []talk {
 		}
 		name, request := kmsg.NameForKey(key), payload(q, q.MaxVersion())
 		all = append(all,
-			talk{name + " first", false, []any{request}}, talk{name + " after the handshake", false, []any{plain, request}})
+			script{name + " first", false, []any{request}}, script{name + " after the handshake", false, []any{plain, request}})
 	}
 	return all
 }
 
-// hold says all that the client has to say, and returns what came back. That is the answer to each frame, and then
+// run says all that the client has to say, and returns what came back. That is the answer to each frame, and then
 // whether the connection is open or closed. Of most answers that do not belong to a login, it only says that they came.
-func (l talk) hold(c net.Conn) (string, error) {
+func (l script) run(c net.Conn) (string, error) {
 	defer c.Close()
 	var got []string
-	for _, says := range append(l.says, time.Duration(0)) {
+	for _, says := range append(l.frames, time.Duration(0)) {
 		wait, ok := says.(time.Duration)
 		if ok && wait > 0 {
 			time.Sleep(wait)
 			continue
 		}
 		request, _ := says.([]byte)
-		patience := 10 * time.Second
+		timeout := 10 * time.Second
 		if ok {
-			patience = 500 * time.Millisecond
+			timeout = 500 * time.Millisecond
 		} else {
 			go c.Write(frameOf(request))
 		}
-		c.SetReadDeadline(time.Now().Add(patience))
-		answer, err := ReadFrame(c, MaxFrame, nil)
+		c.SetReadDeadline(time.Now().Add(timeout))
+		response, err := ReadFrame(c, MaxFrame, nil)
 		switch {
 		case ok && errors.Is(err, os.ErrDeadlineExceeded):
 			got = append(got, "open")
@@ -161,21 +161,21 @@ func (l talk) hold(c net.Conn) (string, error) {
 			return "", fmt.Errorf("%s: no answer to %x", l.name, request)
 		case err != nil:
 			return strings.Join(append(got, "closed"), " "), nil
-		case len(request) > 2 && request[1] == byte(kmsg.ApiVersions) && bytes.Equal(answer[4:6], []byte{0, 0}):
+		case len(request) > 2 && request[1] == byte(kmsg.ApiVersions) && bytes.Equal(response[4:6], []byte{0, 0}):
 			got = append(got, "versions")
 		case len(request) > 2 && request[0] == 0 && !slices.Contains([]byte{17, 18, 36}, request[1]):
 			got = append(got, "answered")
 		default:
-			got = append(got, "0x"+hex.EncodeToString(answer))
+			got = append(got, "0x"+hex.EncodeToString(response))
 		}
 	}
 	return strings.Join(got, " "), nil
 }
 
-// recordedLogins is what Apache Kafka did, by the name of the talk.
-func recordedLogins(t testing.TB) (head string, did map[string]string) {
+// recordedExchanges is what Apache Kafka did, by the name of the talk.
+func recordedExchanges(t testing.TB) (head string, did map[string]string) {
 	t.Helper()
-	text, err := os.ReadFile("testdata/login.txt")
+	text, err := os.ReadFile("testdata/sasl.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,9 +191,9 @@ func recordedLogins(t testing.TB) (head string, did map[string]string) {
 	return head, did
 }
 
-// recordLogins writes testdata/login.txt anew.
-func recordLogins(t *testing.T, text, address, renews string) {
-	for _, l := range talks() {
+// recordExchanges writes testdata/sasl.txt anew.
+func recordExchanges(t *testing.T, text, address, renews string) {
+	for _, l := range scripts() {
 		at := address
 		if l.renews {
 			at = renews
@@ -202,47 +202,47 @@ func recordLogins(t *testing.T, text, address, renews string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		did, err := l.hold(c)
+		did, err := l.run(c)
 		if err != nil {
 			t.Error(err)
 		}
 		text += l.name + ": " + did + "\n"
 	}
-	if err := os.WriteFile("testdata/login.txt", []byte(text), 0o644); err != nil {
+	if err := os.WriteFile("testdata/sasl.txt", []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// loginSettings are those of the recorded listeners.
-var loginSettings = []string{
+// saslSettings are those of the recorded listeners.
+var saslSettings = []string{
 	"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
 	"plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
 		`user_alice="secret" user_bob="secret";`,
 	"scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
 }
 
-// withLogin lets clients of a server log in. Its handler answers SASL's requests as those of nodes do.
-func withLogin(t testing.TB, c *ServerConfig, protocol string, lines ...string) {
-	c.Security = secured(t, protocol, append(lines, loginSettings...)...)
+// withSASL lets clients of a server log in. Its handler answers SASL's requests as those of nodes do.
+func withSASL(t testing.TB, c *ServerConfig, protocol string, lines ...string) {
+	c.Security = secured(t, protocol, append(lines, saslSettings...)...)
 	c.APIs = append(slices.Clone(testAPIs),
 		API{Key: int16(kmsg.SASLHandshake), Max: 1}, API{Key: int16(kmsg.SASLAuthenticate), Max: 2})
 	c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 		if _, ok := r.Body.(*kmsg.UnregisterBrokerRequest); ok {
-			return answerBroker(ctx, r)
+			return handleBroker(ctx, r)
 		}
 		return errorcode.Answer(r.Body, kerr.IllegalSaslState.Code,
 			"SaslAuthenticate request received after successful authentication")
 	})
 }
 
-// TestLoginsAreThoseOfKafka compares all that a client gets with what Apache Kafka sent.
-func TestLoginsAreThoseOfKafka(t *testing.T) {
-	head, did := recordedLogins(t)
+// TestSASLMatchesKafka compares all that a client gets with what Apache Kafka sent.
+func TestSASLMatchesKafka(t *testing.T) {
+	head, did := recordedExchanges(t)
 	if address, renews, ok := strings.Cut(*kafka, ","); ok {
-		recordLogins(t, head, address, renews)
+		recordExchanges(t, head, address, renews)
 		return
 	}
-	for _, l := range talks() {
+	for _, l := range scripts() {
 		want := did[l.name]
 		if strings.HasPrefix(l.name, "login anew with") && strings.HasSuffix(l.name, "mechanism") {
 			// Unlike Kafka, see begin: UNSUPPORTED_SASL_MECHANISM, and PLAIN, that of the first login.
@@ -255,12 +255,12 @@ func TestLoginsAreThoseOfKafka(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				s := startServer(func(c *ServerConfig) {
 					if l.renews {
-						withLogin(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=4000")
+						withSASL(t, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=4000")
 					} else {
-						withLogin(t, c, "SASL_PLAINTEXT")
+						withSASL(t, c, "SASL_PLAINTEXT")
 					}
 				})
-				got, err := l.hold(s.dial())
+				got, err := l.run(s.dial())
 				if err != nil || got != want {
 					t.Errorf("%v\ngot  %s\nwant %s", err, got, want)
 				}
@@ -274,11 +274,11 @@ func TestLoginsAreThoseOfKafka(t *testing.T) {
 	}
 }
 
-// FuzzLogin sends anything to a listener with SASL. Nobody gets through to the handler who does not know a password.
-func FuzzLogin(f *testing.F) {
-	for _, l := range talks() {
+// FuzzSASL sends anything to a listener with SASL. Nobody gets through to the handler who does not know a password.
+func FuzzSASL(f *testing.F) {
+	for _, l := range scripts() {
 		var all []byte
-		for _, says := range l.says {
+		for _, says := range l.frames {
 			if frame, ok := says.([]byte); ok {
 				all = append(all, frameOf(frame)...)
 			}
@@ -286,7 +286,7 @@ func FuzzLogin(f *testing.F) {
 		f.Add(append(all, brokerRequest(1, 1)...))
 	}
 	s := startServer(func(c *ServerConfig) {
-		withLogin(f, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=1000", "connection.failed.authentication.delay.ms=0")
+		withSASL(f, c, "SASL_PLAINTEXT", "connections.max.reauth.ms=1000", "connection.failed.authentication.delay.ms=0")
 		c.Logger = slog.New(slog.DiscardHandler)
 	})
 	f.Cleanup(s.Server.Close)
@@ -299,7 +299,7 @@ func FuzzLogin(f *testing.F) {
 		}()
 		c := &connection{server: s.Server, net: server, raw: server}
 		c.ctx, c.cancel = context.WithCancel(t.Context())
-		defer c.end()
+		defer c.close()
 		c.serve()
 		if c.session.open && !bytes.Contains(in, []byte("\x00secret")) {
 			t.Errorf("%s has logged in", c.session.principal)
