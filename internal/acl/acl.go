@@ -1,19 +1,19 @@
-// Package acl decides who may do what, as Apache Kafka's StandardAuthorizer does:
+// Package acl authorizes operations, as Kafka's StandardAuthorizer does:
 //
-//	a super user                                   may do everything
-//	an ACL denies it                               no
-//	an ACL allows it                               yes
-//	no ACL counts for the resource, of anybody     allow.everyone.if.no.acl.found
-//	otherwise                                      no
+//	a super user                                   allowed
+//	an ACL denies it                               denied
+//	an ACL allows it                               allowed
+//	the resource has no ACL, for any principal     allow.everyone.if.no.acl.found
+//	otherwise                                      denied
 //
-// An ACL counts if it has the resource, by its name, the beginning of its name or *, the principal or User:*, the
-// client's address, a range with it or *, and the operation or ALL. Who may read, write, delete or alter something may
-// describe it, and who may alter configurations may describe them. An ACL that denies one of these denies no other.
+// An ACL applies if it matches the resource (by name, prefix or *), the principal (or User:*), the client's address (by
+// itself, a range or *), and the operation (or ALL). Allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, and
+// allowing ALTER_CONFIGS implies DESCRIBE_CONFIGS. An ACL that denies an operation implies nothing.
 //
-// Unlike Kafka: an ACL for * counts for each name. There, it does not count for names that begin with it, and an ACL
-// whose name begins with a character before it, such as !, can make the authorizer fail or loop for ever.
+// Unlike Kafka: an ACL for * applies to every name. In Kafka, it does not apply to names that begin with *, and an ACL
+// whose name sorts before *, such as !, can make the authorizer fail or loop forever.
 //
-// The ACLs are those of the metadata image, which keeps them in the order in which they are looked for.
+// The ACLs come from the metadata image, which keeps them in lookup order.
 package acl
 
 import (
@@ -29,7 +29,7 @@ import (
 	"kstorage/internal/security"
 )
 
-// Operation is what somebody wants to do with a resource.
+// Operation is an action on a resource.
 type Operation = kmsg.ACLOperation
 
 // The operations have shorter names here than in kmsg.
@@ -50,7 +50,7 @@ const (
 
 const deny = int8(kmsg.ACLPermissionTypeDeny)
 
-// Resource is what rights are about.
+// Resource is what an ACL protects.
 type Resource struct {
 	Type kmsg.ACLResourceType
 	Name string
@@ -73,20 +73,20 @@ func TransactionalID(name string) Resource {
 // User returns the resource of a user, such as User:alice.
 func User(name string) Resource { return Resource{kmsg.ACLResourceTypeUser, name} }
 
-// Client is who asks, and from where.
+// Client is the principal and the address that a request comes from.
 type Client struct {
 	Principal security.Principal
 	Address   netip.Addr
 }
 
-// Rules are the settings of an authorizer. nil stands for none: everybody may do everything.
+// Rules are the settings of an authorizer. nil means that there is none, so everything is allowed.
 type Rules struct {
 	superUsers   map[security.Principal]bool
-	allowIfNoACL bool // may do what no ACL is about
+	allowIfNoACL bool // allow.everyone.if.no.acl.found
 	warnings     []error
 }
 
-// authorizer is the only authorizer.class.name that this program has.
+// authorizer is the only supported authorizer.class.name.
 const authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 // ReadRules reads authorizer.class.name, super.users and allow.everyone.if.no.acl.found. Without the first it returns
@@ -129,7 +129,7 @@ func ReadRules(get security.Lookup) (*Rules, error) {
 	return r, errors.Join(problems...)
 }
 
-// Warnings returns what is probably not meant as Kafka reads it: *problem.Problem, joined.
+// Warnings returns the settings that are valid but probably mistaken: *problem.Problem, joined.
 func (r *Rules) Warnings() error {
 	if r == nil {
 		return nil
@@ -137,10 +137,10 @@ func (r *Rules) Warnings() error {
 	return errors.Join(r.warnings...)
 }
 
-// SuperUser reports whether somebody may do everything, whatever the ACLs are.
+// SuperUser reports whether a principal is allowed everything, whatever the ACLs are.
 func (r *Rules) SuperUser(p security.Principal) bool { return r == nil || r.superUsers[p] }
 
-// Allowed reports whether a client may do something with a resource.
+// Allowed reports whether a client is allowed an operation on a resource.
 func (r *Rules) Allowed(image *metadata.Image, c Client, op Operation, on Resource) bool {
 	if r.SuperUser(c.Principal) {
 		return true
@@ -160,8 +160,8 @@ func (r *Rules) Allowed(image *metadata.Image, c Client, op Operation, on Resour
 	return allowed || r.allowIfNoACL && !image.HasACLFor(int8(on.Type), on.Name)
 }
 
-// AllowedSomewhere reports whether there can be a resource of a type with which a client may do something. It looks at
-// all ACLs.
+// AllowedSomewhere reports whether a client is allowed an operation on any possible resource of a type. It scans all
+// ACLs.
 func (r *Rules) AllowedSomewhere(image *metadata.Image, c Client, op Operation, on kmsg.ACLResourceType) bool {
 	if r.Allowed(image, c, op, Resource{on, "hardcode"}) { // Kafka asks for this name first
 		return true
@@ -170,7 +170,7 @@ func (r *Rules) AllowedSomewhere(image *metadata.Image, c Client, op Operation, 
 		return (Operation(a.Operation) == op || Operation(a.Operation) == all) && c.matchesHost(a)
 	}
 	principals := []string{c.Principal.String(), anyUser}
-	// denied reports whether nothing is left of what a allows.
+	// denied reports whether a DENY ACL covers everything that a allows.
 	denied := func(a *metadata.ACL) bool {
 		for _, name := range principals {
 			for d := range image.ACLsFor(name, a.ResourceType, a.Resource) {
@@ -194,7 +194,7 @@ func (r *Rules) AllowedSomewhere(image *metadata.Image, c Client, op Operation, 
 	return false
 }
 
-// AllowedAnything reports whether there can be anything that a client may do. It looks at all ACLs.
+// AllowedAnything reports whether a client may have any permission. It scans all ACLs, but ignores those that deny.
 func (r *Rules) AllowedAnything(image *metadata.Image, c Client) bool {
 	if r.SuperUser(c.Principal) || r.allowIfNoACL {
 		return true
@@ -212,10 +212,10 @@ func (r *Rules) AllowedAnything(image *metadata.Image, c Client) bool {
 	return false
 }
 
-// anyUser is the principal of ACLs that count for all.
+// anyUser is the wildcard principal.
 const anyUser = "User:*"
 
-// covers reports whether an ACL is about an operation.
+// covers reports whether an ACL applies to an operation.
 func covers(a *metadata.ACL, op Operation) bool {
 	given := Operation(a.Operation)
 	if given == op || given == all {
@@ -233,7 +233,7 @@ func covers(a *metadata.ACL, op Operation) bool {
 	return false
 }
 
-// matchesHost reports whether an ACL counts for the client's address.
+// matchesHost reports whether an ACL applies to the client's address.
 func (c *Client) matchesHost(a *metadata.ACL) bool {
 	switch {
 	case a.Host == "*":
@@ -243,13 +243,13 @@ func (c *Client) matchesHost(a *metadata.ACL) bool {
 	}
 	addresses, err := netip.ParsePrefix(a.Host)
 	if err != nil {
-		// Unlike Kafka: a range that can't be read counts where it denies something. There, it never counts.
+		// Unlike Kafka: a DENY ACL with a malformed range matches every address. In Kafka, it matches none.
 		return a.Permission == deny
 	}
 	return addresses.Contains(c.Address.WithZone(""))
 }
 
-// javaAddress writes an address as Java does, and so ACLs: 0:0:0:0:0:0:0:1.
+// javaAddress formats an address as Java does, which is the form in ACLs: 0:0:0:0:0:0:0:1.
 func javaAddress(a netip.Addr) string {
 	if !a.Is6() {
 		return a.String()

@@ -17,7 +17,7 @@ import (
 	"kstorage/internal/testing/oracle"
 )
 
-// TestStandardAuthorizer compares answers with those of StandardAuthorizer 4.4.0. TestAuthorizer in
+// TestStandardAuthorizer compares decisions with those of StandardAuthorizer 4.4.0. TestAuthorizer in
 // interop/kafkacontroller makes the recording, with -record.
 func TestStandardAuthorizer(t *testing.T) {
 	recording, err := os.ReadFile("testdata/answers.tsv")
@@ -56,7 +56,7 @@ func TestReadRules(t *testing.T) {
 	if r, err := acl.ReadRules(lookup(map[string]string{"super.users": "User:a"})); r != nil || err != nil {
 		t.Errorf("without an authorizer: %v, %v", r, err)
 	} else if !r.SuperUser(anyUser) {
-		t.Error("without an authorizer, somebody may not do everything")
+		t.Error("without an authorizer, an operation is denied")
 	}
 	r, err := acl.ReadRules(lookup(map[string]string{
 		"authorizer.class.name": class, "super.users": "User:CN=node 1,O=x ;; User:admin",
@@ -113,7 +113,7 @@ func TestAllNames(t *testing.T) {
 	}
 }
 
-// BenchmarkAllowed asks for the rights of 100 users, who have 10,000 ACLs: on topics of their own, on those of a team,
+// BenchmarkAllowed authorizes 100 users with 10,000 ACLs: on topics of their own, on those of a team,
 // by the beginning of the name, and on all.
 func BenchmarkAllowed(b *testing.B) {
 	var list []metadata.ACL

@@ -6,7 +6,7 @@ import (
 	"kstorage/internal/testing/oracle"
 )
 
-// TestAccessToControllers: users with different rights get the answers that a controller of Apache Kafka 4.4.0 gave.
+// TestAccessToControllers: users with different ACLs get the responses that a Kafka 4.4.0 controller gave.
 // TestAccess in interop/kafkacontroller makes the recording, with -record.
 func TestAccessToControllers(t *testing.T) {
 	m, err := oracle.ReadMatrix("testdata/access-controller.txt")
@@ -18,7 +18,7 @@ func TestAccessToControllers(t *testing.T) {
 	}
 }
 
-// TestAccessToBrokers is the same for brokers. TestRightsAtBrokers in interop makes the recording, with -record-rights.
+// TestAccessToBrokers is the same for brokers. The first line of the recording names the interop test that makes it.
 func TestAccessToBrokers(t *testing.T) {
 	m, err := oracle.ReadMatrix("testdata/access-broker.txt")
 	if err != nil {

@@ -17,13 +17,13 @@ import (
 	"kstorage/internal/wire"
 )
 
-// resource is what has configurations.
+// resource is an entity that has configurations.
 type resource struct {
 	kind int8 // such as config.OfTopic, or ofLogger
 	name string
 }
 
-// ofLogger is the kind of the loggers of a node. They are not in the metadata.
+// ofLogger is the resource type BROKER_LOGGER. Log levels are not in the metadata.
 const ofLogger int8 = 8
 
 // problem is the reason why an item of a request is refused. The zero value is none.
@@ -32,16 +32,16 @@ type problem struct {
 	message string
 }
 
-// configChange is an AlterConfigs or IncrementalAlterConfigs, as a listener sees it.
+// configChange handles one AlterConfigs or IncrementalAlterConfigs request, on a controller or a broker.
 type configChange struct {
 	from       client
 	nodeID     int32
 	request    *wire.Request
 	root       RootLogger
-	loggerOp   acl.Operation                                        // what changes of log levels need, on the cluster
-	check      func(of resource) problem                            // what the client may change here
+	loggerOp   acl.Operation                                        // needed on the cluster to change log levels
+	check      func(of resource) problem                            // whether the client may alter a resource
 	checkValue func(of resource, name string, value string) problem // whether a setting may get a value
-	decide     func(kmsg.Request) kmsg.Response
+	decide     func(kmsg.Request) kmsg.Response                     // asks the active controller
 }
 
 func (c *configChange) legacy(q *kmsg.AlterConfigsRequest) kmsg.Response {
@@ -95,19 +95,19 @@ func (c *configChange) incremental(q *kmsg.IncrementalAlterConfigsRequest) kmsg.
 	})
 }
 
-// alterable returns the resources that the controller is to decide on, and the errors of the others: those that the
-// request has twice, those of an unknown kind, and those that check refuses.
+// alterable returns the resources that go to the active controller, and the results of the others: duplicates, unknown
+// types, loggers, and those that check refuses.
 func alterable[R any](given []R, check func(*R) (resource, problem)) (
 	left []R, refused []kmsg.AlterConfigsResponseResource,
 ) {
 	refuse := func(of resource, p problem) {
-		response := kmsg.AlterConfigsResponseResource{
+		result := kmsg.AlterConfigsResponseResource{
 			ErrorCode: p.code, ResourceType: kmsg.ConfigResourceType(of.kind), ResourceName: of.name,
 		}
 		if p.code != 0 {
-			response.ErrorMessage = errorcode.Text(p.message)
+			result.ErrorMessage = errorcode.Text(p.message)
 		}
-		refused = append(refused, response)
+		refused = append(refused, result)
 	}
 	type checked struct {
 		item   R
@@ -140,7 +140,7 @@ func alterable[R any](given []R, check func(*R) (resource, problem)) (
 	return left, refused
 }
 
-// lastOfEach returns the last one of the settings with the same name, as Kafka's maps have it.
+// lastOfEach keeps only the last setting of each name, as Kafka's maps do.
 func lastOfEach[S any](settings []S, name func(*S) string) []S {
 	seen := map[string]bool{}
 	var last []S
@@ -154,8 +154,8 @@ func lastOfEach[S any](settings []S, name func(*S) string) []S {
 	return last
 }
 
-// newConfigChange is a change of configurations that reaches a controller. A broker that forwards one has checked which
-// of its directories it cordons.
+// newConfigChange returns the controller's checks. For a forwarded request, the broker has already checked the
+// directories to cordon.
 func (c *Controller) newConfigChange(ctx context.Context, from client, forwarded bool) *configChange {
 	return &configChange{
 		from: from, nodeID: c.Config.NodeID, loggerOp: acl.ClusterAction, request: RequestOf(ctx), root: c.Root,
@@ -173,7 +173,7 @@ func (c *Controller) newConfigChange(ctx context.Context, from client, forwarded
 	}
 }
 
-// newConfigChange is a change of configurations that reaches a broker. Only its own ones are checked here.
+// newConfigChange returns the broker's checks. They cover only broker configurations.
 func (b *Broker) newConfigChange(ctx context.Context, from client, r *wire.Request) *configChange {
 	return &configChange{
 		from: from, nodeID: b.Config.NodeID, loggerOp: acl.AlterConfigs, request: r, root: b.Root,
@@ -191,7 +191,8 @@ func (b *Broker) newConfigChange(ctx context.Context, from client, r *wire.Reque
 			if of.kind != config.OfServer || name != cordonedDirectories {
 				return problem{}
 			}
-			return checkCordoned(value, slices.Concat(b.Config.LogDirs, []string{"*"}), "Only entries of log.dirs can be cordoned.")
+			allowed := slices.Concat(b.Config.LogDirs, []string{"*"})
+			return checkCordoned(value, allowed, "Only entries of log.dirs can be cordoned.")
 		},
 		decide: func(q kmsg.Request) kmsg.Response {
 			left := *r
@@ -203,7 +204,7 @@ func (b *Broker) newConfigChange(ctx context.Context, from client, r *wire.Reque
 
 const cordonedDirectories = "cordoned.log.dirs"
 
-// checkCordoned refuses to cordon other directories than those that may be. Only a broker knows its own. (KIP-1066)
+// checkCordoned refuses to cordon directories that are not in may. Only a broker knows its directories (KIP-1066).
 func checkCordoned(value string, may []string, why string) problem {
 	if strings.TrimSpace(value) != "" &&
 		slices.ContainsFunc(directories(value), func(d string) bool { return !slices.Contains(may, d) }) {
@@ -220,7 +221,7 @@ func directories(list string) []string {
 	return all
 }
 
-// checkNodeID refuses the name of a node, unless it is that of this one. wrong gets both.
+// checkNodeID refuses a resource name that is not this node's id. wrong is a format for the id and the name.
 func checkNodeID(node int32, name, wrong string) problem {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {

@@ -1,17 +1,17 @@
-// Package apis answers what listeners are asked, except for the requests of the consensus core. Apache Kafka's
-// ControllerApis is the model of the controller's side, and KafkaApis of the broker's.
+// Package apis handles the requests of all listeners, and passes those of the consensus core on. Kafka's ControllerApis
+// is the model for controllers, and KafkaApis for brokers.
 //
 //	                 ┌─ reads: the published image ─────────────────────────────┐
-//	wire.Request ────┼─ checks ─── Decide: the active controller ─── completed ─┼─── answer
+//	wire.Request ────┼─ checks ─── Decide: the active controller ─── completed ─┼─── response
 //	                 └─ a broker: Forward, to the active controller ────────────┘
 //	                              Ask, a broker that stores topics
 //
-// The first check is whether the client may do that: controllerPermissions and brokerPermissions have the rules. The others need
-// no decision either: an item that a request has twice, a topic's name beside its id, what nobody may create. What is
-// wrong is held back from the controller, and its errors are added to the controller's answer. So the active controller
-// gets requests in the form in which Kafka's QuorumController gets them.
+// The first check is authorization: controllerPermissions and brokerPermissions have the rules. The other checks need
+// no decision either: duplicate items, a topic with both name and id, a reserved topic name. Invalid items do not reach
+// the active controller, and their errors are added to its response. So the active controller gets requests in the same
+// form as Kafka's QuorumController.
 //
-// A request that a broker forwards for its client comes in an Envelope, with who sent it (KIP-590).
+// A broker forwards a client's request in an Envelope, together with the client's principal and address (KIP-590).
 package apis
 
 import (
@@ -26,13 +26,13 @@ import (
 // Cluster is what a node knows of its cluster at a moment.
 type Cluster struct {
 	ID         string          // "" as long as the node does not know it
-	Controller int32           // whom clients are to ask: the latest active controller; -1: none was known yet
-	Image      *metadata.Image // published: it does not change
-	Loaded     bool            // the image has once had all that was committed; until then, ACLs may be missing
+	Controller int32           // the latest known active controller; -1: none yet
+	Image      *metadata.Image // published, and so immutable
+	Loaded     bool            // the image has caught up once; until then, ACLs may be missing
 }
 
-// ControllerAPIs are what a controller listener announces beside ApiVersions, in the versions of Kafka 4.4.0. A real
-// controller announces a few that it does not serve, and so does this one.
+// ControllerAPIs are what a controller listener announces beside ApiVersions, in the versions of Kafka 4.4.0. Like
+// Kafka, it announces a few that it does not serve.
 var ControllerAPIs = slices.Concat([]wire.API{
 	{Key: int16(kmsg.SASLHandshake), Max: 1},
 	{Key: int16(kmsg.CreateTopics), Min: 2, Max: 7},
@@ -98,7 +98,7 @@ var forwardable = []kmsg.Key{
 	kmsg.UpdateFeatures, kmsg.UnregisterBroker, kmsg.UnregisterController,
 }
 
-// forwarded are those APIs in the versions of the controllers.
+// forwarded returns the forwardable APIs, in the versions that controllers support.
 func forwarded() (list []wire.API) {
 	for _, api := range ControllerAPIs {
 		if slices.Contains(forwardable, kmsg.Key(api.Key)) {

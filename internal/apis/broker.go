@@ -14,17 +14,16 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Broker answers on the listeners of a kstorage broker. It has no topics, but knows where they are: clients that begin
-// here get on to the brokers that have them.
+// Broker handles the listeners of a kstorage broker. It stores no topics, and directs bootstrapping clients to the
+// brokers that do.
 type Broker struct {
 	Config  *config.Config // server.properties
 	Cluster func() Cluster
 	Root    RootLogger
-	Rules   *acl.Rules // nil: everybody may do everything
-	// Forward lets the active controller answer a request of a client.
+	Rules   *acl.Rules // nil: no authorizer
+	// Forward sends a client's request to the active controller, and returns the response.
 	Forward func(context.Context, *wire.Request) kmsg.Response
-	// Ask lets the broker at an address answer a request, in the version of the client. The address is on the listener
-	// over which brokers talk to each other.
+	// Ask sends a request, in the client's version, to the inter-broker listener of another broker.
 	Ask    func(ctx context.Context, address string, q kmsg.Request) (kmsg.Response, error)
 	Random io.Reader // for client instance ids
 }

@@ -16,17 +16,17 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Controller answers on the listeners of a controller.
+// Controller handles the listeners of a controller.
 type Controller struct {
 	Config  *config.Config // server.properties
 	Cluster func() Cluster
 	Root    RootLogger
-	Rules   *acl.Rules    // nil: everybody may do everything
+	Rules   *acl.Rules    // nil: no authorizer
 	Waits   func() string // what the node waits for, for administrators
-	// Quorum answers the requests of wire.RaftAPIs.
+	// Quorum handles the requests of wire.RaftAPIs.
 	Quorum func(context.Context, *wire.Request) kmsg.Response
-	// Decide lets the active controller answer a request. On another node the answer is NOT_CONTROLLER. nil: the node
-	// stops.
+	// Decide passes a request to this node's controller, which responds with NOT_CONTROLLER unless it is active. Decide
+	// returns nil if the node is stopping.
 	Decide func(context.Context, kmsg.Request) kmsg.Response
 	// LookupHost resolves the host name of a quota. nil: no name resolves.
 	LookupHost func(ctx context.Context, host string) ([]string, error)
@@ -43,7 +43,7 @@ func (c *Controller) MaxBody(r *wire.Request) int {
 	return from.maxBody(controllerPermissions, r.Header.Key)
 }
 
-// dispatch answers a request that this node got from the client, or that a broker has forwarded.
+// dispatch handles a request that comes directly from a client, or that a broker has forwarded.
 func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bool) kmsg.Response {
 	from := clientOf(r, c.Rules, c.Cluster())
 	if refusal := from.refuse(controllerPermissions, r.Body); refusal != nil {
@@ -55,7 +55,7 @@ func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bo
 		}
 		return c.Quorum(ctx, r)
 	}
-	if empty(r.Body) { // nobody need lead for that, as in Kafka
+	if empty(r.Body) { // as in Kafka, this needs no active controller
 		resp := r.Body.ResponseKind()
 		if a, ok := resp.(*kmsg.AlterPartitionAssignmentsResponse); ok {
 			a.ErrorMessage = new(string) // not null
@@ -100,7 +100,7 @@ func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bo
 	return c.decide(ctx, r.Body)
 }
 
-// refuseSASL answers what belongs to a login when none is under way: there is none on this listener, or it is over.
+// refuseSASL responds to a SASL request outside an exchange: the listener has no SASL, or the client is authenticated.
 func refuseSASL(q kmsg.Request) kmsg.Response {
 	return errorcode.Answer(q, kerr.IllegalSaslState.Code,
 		"SaslAuthenticate request received after successful authentication")
@@ -130,7 +130,7 @@ func (c *Controller) decider(ctx context.Context) decideFunc {
 	return func(q kmsg.Request) kmsg.Response { return c.decide(ctx, q) }
 }
 
-// decide asks the active controller, unless the time of the request is up before it gets there.
+// decide calls Decide, unless the request's timeout has already expired.
 func (c *Controller) decide(ctx context.Context, q kmsg.Request) kmsg.Response {
 	if expired(q) {
 		return errorcode.Answer(q, kerr.RequestTimedOut.Code, "")
@@ -184,21 +184,21 @@ func empty(q kmsg.Request) bool {
 	return false
 }
 
-// decideOn asks the active controller about what is left of q when the wrong items are held back, which may be nothing,
-// and lets complete add the errors of those to its answer.
+// decideOn sends left, the valid part of q, to the active controller, even if it is empty. complete then adds the
+// errors of the invalid items to the response.
 func decideOn[R kmsg.Response](decide decideFunc, q, left kmsg.Request, complete func(R)) kmsg.Response {
 	response := decide(left)
 	if response == nil {
 		return nil
 	}
-	if errorcode.IsNotController(response) { // about all of q
+	if errorcode.IsNotController(response) { // applies to all of q
 		return errorcode.Refuse(q, kerr.NotController.Code)
 	}
 	complete(response.(R))
 	return response
 }
 
-// distinct returns the items whose key is that of no other one, and the keys that stand there more than once.
+// distinct returns the items whose key is unique, and the keys that occur more than once.
 func distinct[T any, K comparable](items []T, key func(*T) K) (single []T, duplicates []K) {
 	times := make(map[K]int, len(items))
 	for i := range items {
@@ -218,7 +218,8 @@ func distinct[T any, K comparable](items []T, key func(*T) K) (single []T, dupli
 	return single, duplicates
 }
 
-// refuseToken answers a request about delegation tokens. There are none here, and only who has logged in may know.
+// refuseToken responds to a request about delegation tokens, which are not supported. Only an authenticated client
+// learns that.
 func refuseToken(from client, q kmsg.Request, forwarded bool) kmsg.Response {
 	code := kerr.DelegationTokenAuthDisabled.Code
 	if from.identity.Principal == security.Anonymous && !forwarded {
@@ -237,7 +238,7 @@ func refuseToken(from client, q kmsg.Request, forwarded bool) kmsg.Response {
 		}
 	}
 	never := int64(-1)
-	if code == kerr.DelegationTokenAuthDisabled.Code { // in Kafka, another class answers
+	if code == kerr.DelegationTokenAuthDisabled.Code { // Kafka builds this response in another class
 		never = 0
 	}
 	r := errorcode.Answer(q, code, "")

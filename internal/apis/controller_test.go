@@ -15,7 +15,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// TestNotDecided: some requests are refused whoever leads. A node that does not lead refuses all topics of a request.
+// TestNotDecided: some requests are refused by every node. A node that does not lead refuses all topics of a request.
 func TestNotDecided(t *testing.T) {
 	create := func(timeout int32, names ...string) kmsg.Request {
 		q := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: timeout}

@@ -12,9 +12,9 @@ import (
 	"kstorage/internal/metadata"
 )
 
-// deleteTopics lets the controller decide on ids alone. A name without a topic goes as the zero id, since only the
-// active controller knows for sure that there is none. Unlike Kafka: another one answers NOT_CONTROLLER, where Kafka's
-// says that there is no such topic, though it may only not know it yet.
+// deleteTopics passes only topic ids to the active controller. An unknown name goes as the zero id, because only the
+// active controller knows that the topic does not exist. Unlike Kafka: a standby responds with NOT_CONTROLLER. Kafka's
+// standby reports an unknown topic, although it may only be lagging.
 func (c *Controller) deleteTopics(decide decideFunc, from client, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 	if !c.Config.Bool("delete.topic.enable") {
 		if q.Version < 3 {
@@ -36,7 +36,7 @@ func (c *Controller) deleteTopics(decide decideFunc, from client, q *kmsg.Delete
 	})
 }
 
-// deletion is the items of a DeleteTopics: those that the controller decides on, and the errors of the others.
+// deletion has the topics of a DeleteTopics request that go to the active controller, and the errors of the others.
 type deletion struct {
 	topics  []metadata.Topic // a zero id: no topic has the name; no name: no topic has the id
 	refused []kmsg.DeleteTopicsResponseTopic
@@ -52,8 +52,8 @@ func (d *deletion) refuseFor(p problem, name *string, id uuid.UUID) {
 	})
 }
 
-// planDeletion refuses what the request names twice, what it names in no way or in two, and what the client may not
-// delete. It tells nobody the name of a topic that he may not describe, nor whether there is one of a name.
+// planDeletion refuses duplicates, items with both or neither of name and id, and topics that the client may not
+// delete. A client that may not describe a topic learns neither its name nor whether that name exists.
 func planDeletion(from client, q *kmsg.DeleteTopicsRequest) (d deletion) {
 	all := from.may(acl.Delete, acl.Cluster)
 	may := func(op acl.Operation, name string) bool { return all || from.may(op, acl.Topic(name)) }
@@ -105,7 +105,7 @@ func planDeletion(from client, q *kmsg.DeleteTopicsRequest) (d deletion) {
 	return d
 }
 
-// complete adds to the controller's answer about a topic what the request said of it.
+// complete adds the topic's name and Kafka's error message to the controller's result for a topic.
 func (d *deletion) complete(r *kmsg.DeleteTopicsResponseTopic, t metadata.Topic) {
 	if t.Name != "" || t.ID == uuid.Nil {
 		r.Topic = &t.Name

@@ -35,8 +35,8 @@ func describeControllers(c client, listener string, waits func() string, q *kmsg
 	if !ok {
 		return resp
 	}
-	// Unlike Kafka: while there is no leader, the one of before is named. Kafka's admin client, once told that there is
-	// none, doesn't ask again before its call times out; sent to one that is none, it does.
+	// Unlike Kafka: while there is no leader, the response names the previous one. If it names none, Kafka's admin client
+	// does not ask again before its call times out. If it names a former leader, the client retries.
 	for _, n := range c.Image.Controllers() {
 		if e, ok := n.Endpoint(listener); ok {
 			addNode(resp, n.ID, e, nil, false)
@@ -63,13 +63,14 @@ func describeBrokers(c client, listener string, self int32, q *kmsg.DescribeClus
 		}
 		addNode(resp, b.ID, e, b.Rack, b.Fenced)
 		if serves {
-			resp.ControllerID = b.ID // any one: it forwards
+			resp.ControllerID = b.ID // any broker will do, because each forwards
 		}
 	}
 	return resp
 }
 
-// describeCluster makes the answer without nodes, unless the request is for the other kind of them.
+// describeCluster returns the response without its nodes. If the request is for another endpoint type, it returns an
+// error response, and ok is false.
 func describeCluster(c client, q *kmsg.DescribeClusterRequest, kind int8) (r *kmsg.DescribeClusterResponse, ok bool) {
 	asked := q.EndpointType
 	if q.Version == 0 {

@@ -15,12 +15,12 @@ import (
 	"kstorage/internal/metadata"
 )
 
-// maxDescribed is how many configurations are looked at for an answer: those of 14,000 topics. A request can name the
+// maxDescribed limits the configurations that one request reads. It is enough for 14,000 topics. A request can name the
 // same resource a million times.
 const maxDescribed = 500_000
 
-// describeConfigs shows configurations as they are for this node, whose server.properties is file. Unlike Kafka, it has
-// no descriptions of the settings.
+// describeConfigs returns the configurations as they apply on this node. file is its server.properties. Unlike Kafka:
+// the response has no documentation of the settings.
 func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 	for _, r := range q.Resources {
 		if !configurable(int8(r.ResourceType)) {
@@ -32,17 +32,17 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 	described := 0
 	for _, r := range q.Resources {
 		of := resource{int8(r.ResourceType), r.ResourceName}
-		response := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
+		result := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
 		refused := c.authorizeConfigs(acl.DescribeConfigs, of)
 		if refused.code == 0 {
 			refused = checkDescribable(c.Image, file.NodeID, of)
 		}
-		response.ErrorCode, response.ErrorMessage = refused.code, errorcode.Text(refused.message)
+		result.ErrorCode, result.ErrorMessage = refused.code, errorcode.Text(refused.message)
 		var entries []config.Entry
 		switch {
 		case refused.code != 0:
 		case of.kind == ofLogger:
-			response.Configs = root.describe(r.ConfigNames)
+			result.Configs = root.describe(r.ConfigNames)
 		case of.kind != config.OfServer:
 			entries = node.Entries(of.kind, maps.Collect(c.Image.Configs(of.kind, of.name)))
 		case of.name == "":
@@ -55,15 +55,15 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 		}
 		for _, e := range entries {
 			if len(r.ConfigNames) == 0 || slices.Contains(r.ConfigNames, e.Name) {
-				response.Configs = append(response.Configs, describe(node, e, q.IncludeSynonyms))
+				result.Configs = append(result.Configs, describe(node, e, q.IncludeSynonyms))
 			}
 		}
-		resp.Resources = append(resp.Resources, response)
+		resp.Resources = append(resp.Resources, result)
 	}
 	return resp
 }
 
-// checkDescribable returns why this node does not describe a resource.
+// checkDescribable returns why this node cannot describe a resource, if it cannot.
 func checkDescribable(image *metadata.Image, node int32, of resource) problem {
 	invalid := func(format string, args ...any) problem {
 		return problem{kerr.InvalidRequest.Code, fmt.Sprintf(format, args...)}

@@ -62,7 +62,7 @@ func TestDescribeConfigs(t *testing.T) {
 		q.Resources = []kmsg.DescribeConfigsRequestResource{
 			{ResourceType: kmsg.ConfigResourceType(c.Type), ResourceName: c.Name},
 		}
-		response := describeConfigs(anybody(image), load(t, c.File), RootLogger{}, q)
+		response := describeConfigs(unrestricted(image), load(t, c.File), RootLogger{}, q)
 		got := response.(*kmsg.DescribeConfigsResponse).Resources[0]
 		if got.ErrorCode != c.Code || *got.ErrorMessage != c.Message {
 			t.Errorf("%d %q: %d %s, want %d %s", c.Type, c.Name, got.ErrorCode, *got.ErrorMessage, c.Code, c.Message)
@@ -84,7 +84,7 @@ func TestDescribeConfigs(t *testing.T) {
 	}
 }
 
-// TestDescribeTooMuch: the answer to a short request could fill the memory.
+// TestDescribeTooMuch: the response to a short request could fill the memory.
 func TestDescribeTooMuch(t *testing.T) {
 	file := load(t, map[string]string{"process.roles": "controller", "node.id": "1", "log.dirs": "/d",
 		"controller.listener.names": "C", "listeners": "C://:1", "controller.quorum.voters": "1@h:1"})
@@ -92,7 +92,7 @@ func TestDescribeTooMuch(t *testing.T) {
 	for range 100_000 {
 		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: 32, ResourceName: "g"})
 	}
-	from := anybody(metadata.NewImage())
+	from := unrestricted(metadata.NewImage())
 	if got := errorcode.Of(describeConfigs(from, file, RootLogger{}, q)); got != kerr.PolicyViolation.Code {
 		t.Error(errorcode.Name(got))
 	}
@@ -102,8 +102,8 @@ func TestDescribeTooMuch(t *testing.T) {
 	}
 }
 
-// anybody is a client of a node without an authorizer.
-func anybody(image *metadata.Image) client { return client{Cluster: Cluster{Image: image}} }
+// unrestricted is a client of a node without an authorizer.
+func unrestricted(image *metadata.Image) client { return client{Cluster: Cluster{Image: image}} }
 
 func load(t *testing.T, settings map[string]string) *config.Config {
 	var text []byte

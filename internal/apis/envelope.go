@@ -16,7 +16,7 @@ import (
 // inEnvelopes are the APIs whose requests a controller accepts in an Envelope.
 var inEnvelopes = append(forwarded(), wire.API{Key: int16(kmsg.AllocateProducerIDs)})
 
-// Envelope packs a request of a client for the active controller, with who sent it (KIP-590).
+// Envelope wraps a client's request for the active controller, with the client's principal and address (KIP-590).
 func Envelope(r *wire.Request) *kmsg.EnvelopeRequest {
 	self := wire.Self{InstanceID: r.Header.ClientInstanceID}
 	if r.Header.ClientID != nil {
@@ -31,11 +31,11 @@ func Envelope(r *wire.Request) *kmsg.EnvelopeRequest {
 	return q
 }
 
-// lengthBytes is how long the length in front of a frame is. Envelopes do not have it.
+// lengthBytes is the size of a frame's length field, which the data in an Envelope does not have.
 const lengthBytes = 4
 
-// envelope answers the request that a broker forwards for its client. What is wrong with it is said in the envelope, as
-// Kafka's controllers do.
+// envelope handles the request that a broker forwards for its client. As in Kafka, a malformed request causes an error
+// in the Envelope response.
 func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.EnvelopeRequest) kmsg.Response {
 	resp := q.ResponseKind().(*kmsg.EnvelopeResponse)
 	forwarded, code := c.openEnvelope(q)
@@ -48,7 +48,7 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 	if response != nil && errorcode.Of(response) != 0 {
 		r.Forwarded.Error = errorcode.Name(errorcode.Of(response))
 	}
-	if response == nil || errorcode.IsNotController(response) { // the broker is to look for another one
+	if response == nil || errorcode.IsNotController(response) { // the broker must find the active controller
 		resp.ErrorCode = kerr.NotController.Code
 		return resp
 	}
@@ -56,7 +56,7 @@ func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.Enve
 	return resp
 }
 
-// openEnvelope returns the request in an envelope, as if its client had sent it. Error: the code of what is wrong.
+// openEnvelope returns the request in an Envelope, as if its client had sent it, or an error code.
 func (c *Controller) openEnvelope(q *kmsg.EnvelopeRequest) (r *wire.Request, code int16) {
 	var principal kmsg.DefaultPrincipalData
 	if err := principal.ReadFrom(q.RequestPrincipal); err != nil || principal.Version != 0 || principal.Type == "" {

@@ -12,8 +12,8 @@ import (
 	"kstorage/internal/metadata"
 )
 
-// brokerMetadata tells a client where the brokers are, and who leads which partition. A topic that is not there is not
-// created: the client asks for it again at a broker that has topics.
+// brokerMetadata returns the brokers and the leaders of the partitions. It does not create a missing topic: the client
+// asks for that topic again at a Kafka broker.
 func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataRequest) kmsg.Response {
 	byID := slices.ContainsFunc(q.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != uuid.Nil })
 	unnamed := slices.ContainsFunc(q.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.Topic == nil })
@@ -30,7 +30,7 @@ func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataReque
 		n := kmsg.NewMetadataResponseBroker()
 		n.NodeID, n.Host, n.Port, n.Rack = b.ID, e.Host, int32(e.Port), b.Rack
 		resp.Brokers = append(resp.Brokers, n)
-		resp.ControllerID = b.ID // any one: it forwards
+		resp.ControllerID = b.ID // any broker will do, because each forwards
 	}
 	if q.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = c.clusterOperations()
@@ -58,8 +58,8 @@ func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataReque
 	return resp
 }
 
-// inService returns the brokers that clients of a listener are to ask. If there is none, it is the one that answers,
-// though it has stepped aside for others: without any, clients could not even describe the cluster.
+// inService returns the unfenced brokers that have the listener. If there is none, it returns this broker, although it
+// is fenced. Without any broker, clients could not even describe the cluster.
 func inService(image *metadata.Image, listener string, self int32) (found []*metadata.Broker) {
 	for _, b := range image.Brokers() {
 		if !b.Fenced && hasListener(b, listener) {
@@ -72,7 +72,7 @@ func inService(image *metadata.Image, listener string, self int32) (found []*met
 	return found
 }
 
-// topicView is topics as the clients of a listener see them, in a version of Metadata.
+// topicView describes topics for the clients of a listener, in a version of Metadata.
 type topicView struct {
 	client
 	listener string
@@ -80,7 +80,7 @@ type topicView struct {
 }
 
 func (v *topicView) byID(asked []kmsg.MetadataRequestTopic) (topics []kmsg.MetadataResponseTopic) {
-	seen := map[uuid.UUID]bool{uuid.Nil: true} // names beside ids don't count
+	seen := map[uuid.UUID]bool{uuid.Nil: true} // items without an id are ignored
 	for _, a := range asked {
 		if seen[a.TopicID] {
 			continue
@@ -123,7 +123,7 @@ func (v *topicView) byName(asked []kmsg.MetadataRequestTopic) (topics []kmsg.Met
 	return topics
 }
 
-// unknownTopic returns the error of a topic that is not there.
+// unknownTopic returns the error code for a topic that does not exist.
 func unknownTopic(name string) int16 {
 	if metadata.CheckTopicName(name) != "" {
 		return kerr.InvalidTopicException.Code
@@ -145,7 +145,7 @@ func (v *topicView) partition(p *metadata.Partition) kmsg.MetadataResponseTopicP
 	out := kmsg.NewMetadataResponseTopicPartition()
 	out.Partition, out.LeaderEpoch = p.ID, p.LeaderEpoch
 	out.Replicas, out.ISR, out.OfflineReplicas = p.Replicas.IDs(), p.ISR.IDs(), offline(v.Image, v.listener, p)
-	if v.version == 0 { // its clients can't cope with replicas that are gone
+	if v.version == 0 { // these clients cannot handle unavailable replicas
 		out.Replicas, out.ISR = v.alive(out.Replicas), v.alive(out.ISR)
 	}
 	leader := v.Image.Broker(p.Leader)

@@ -28,16 +28,16 @@ func TestMetadataOfWhat(t *testing.T) {
 		{12, kmsg.MetadataRequestTopic{Topic: &name}, kerr.UnknownTopicOrPartition.Code},
 	} {
 		q := &kmsg.MetadataRequest{Version: test.version, Topics: []kmsg.MetadataRequestTopic{test.topic}}
-		if got := errorcode.Of(brokerMetadata(anybody(metadata.NewImage()), "PLAINTEXT", 1, q)); got != test.want {
+		if got := errorcode.Of(brokerMetadata(unrestricted(metadata.NewImage()), "PLAINTEXT", 1, q)); got != test.want {
 			t.Errorf("version %d, %+v: %s", test.version, test.topic, errorcode.Name(got))
 		}
 	}
 }
 
-// TestInService: a client is told of the brokers that serve it, and of the one that answers if there is no other.
+// TestInService: responses list the unfenced brokers, or the responding broker if there is no other.
 func TestInService(t *testing.T) {
 	for _, test := range []struct {
-		fenced []int32 // of 1, which answers, and 2
+		fenced []int32 // of 1, which responds, and 2
 		want   []int32
 	}{
 		{nil, []int32{1, 2}},
@@ -53,16 +53,16 @@ func TestInService(t *testing.T) {
 			}
 		}
 		var listed, described []int32
-		for _, b := range brokerMetadata(anybody(image), "PLAINTEXT", 1,
+		for _, b := range brokerMetadata(unrestricted(image), "PLAINTEXT", 1,
 			kmsg.NewPtrMetadataRequest()).(*kmsg.MetadataResponse).Brokers {
 			listed = append(listed, b.NodeID)
 		}
-		for _, b := range describeBrokers(anybody(image), "PLAINTEXT", 1,
+		for _, b := range describeBrokers(unrestricted(image), "PLAINTEXT", 1,
 			kmsg.NewPtrDescribeClusterRequest()).(*kmsg.DescribeClusterResponse).Brokers {
 			described = append(described, b.NodeID)
 		}
 		if !slices.Equal(listed, test.want) || !slices.Equal(described, test.want) {
-			t.Errorf("%v fenced: told of %v and %v, want %v", test.fenced, listed, described, test.want)
+			t.Errorf("%v fenced: listed %v and %v, want %v", test.fenced, listed, described, test.want)
 		}
 	}
 }

@@ -14,13 +14,13 @@ import (
 	"kstorage/internal/wire"
 )
 
-// permissions has what a client must be allowed to do with the cluster, for each API that a listener serves.
+// permissions has, for each API of a listener, the operation on the cluster that a client must be allowed.
 type permissions map[kmsg.Key]acl.Operation
 
 // Some APIs need something else.
 const (
-	noACL  acl.Operation = -1 // everybody may ask
-	byItem acl.Operation = -2 // the handler looks at each topic, group or configuration that the request names
+	noACL  acl.Operation = -1 // every client may send the request
+	byItem acl.Operation = -2 // the handler authorizes each topic, group or configuration in the request
 )
 
 var controllerPermissions = permissions{
@@ -72,7 +72,7 @@ var controllerPermissions = permissions{
 	kmsg.DescribeUserSCRAMCredentials: noACL,
 }
 
-// brokerPermissions has the APIs that a broker answers itself. What it forwards is for the controller to judge.
+// brokerPermissions has the APIs that a broker handles itself. The active controller authorizes the forwarded ones.
 var brokerPermissions = permissions{
 	kmsg.DescribeACLs:                 acl.Describe,
 	kmsg.DescribeUserSCRAMCredentials: acl.Describe,
@@ -92,7 +92,7 @@ var brokerPermissions = permissions{
 	kmsg.SASLAuthenticate:          noACL,
 }
 
-// client is who sends a request, and the cluster as it is then.
+// client is the sender of a request, with the cluster's state at that time.
 type client struct {
 	Cluster
 	rules    *acl.Rules
@@ -107,7 +107,7 @@ func clientOf(r *wire.Request, rules *acl.Rules, c Cluster) client {
 	return client{c, rules, identity}
 }
 
-// may reports whether the client is allowed to do something.
+// may reports whether the client is allowed an operation on a resource.
 func (c *client) may(op acl.Operation, on acl.Resource) bool {
 	return c.rules.Allowed(c.Image, c.identity, op, on)
 }
@@ -117,7 +117,7 @@ func (c *client) mayWriteAnyTopic() bool {
 	return c.rules.AllowedSomewhere(c.Image, c.identity, acl.Write, kmsg.ACLResourceTypeTopic)
 }
 
-// refuse returns the answer to a request that the client may not send to this listener, or nil.
+// refuse returns an error response if the client may not send the request to this listener, and otherwise nil.
 func (c *client) refuse(needs permissions, q kmsg.Request) kmsg.Response {
 	needed, served := needs[kmsg.Key(q.Key())]
 	switch {
@@ -133,10 +133,10 @@ func (c *client) refuse(needs permissions, q kmsg.Request) kmsg.Response {
 	return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, missingPermission(needed))
 }
 
-// Decoded, a request may take 70 times its bytes. So its length has limits for those who can do little with it.
+// A decoded request may take 70 times its size. So clients with few permissions may send only small ones.
 const (
 	maxUnauthorizedBytes = 16 << 10  // 300 topics: enough to learn why a request is refused
-	maxNonClusterBytes   = 512 << 10 // 10,000 topics: for those with rights on topics or groups alone
+	maxNonClusterBytes   = 512 << 10 // 10,000 topics: for clients with ACLs only on topics or groups
 )
 
 // maxBody returns how many bytes the client may send in a request of an API.
@@ -144,7 +144,7 @@ func (c *client) maxBody(needs permissions, key int16) int {
 	switch {
 	case c.refuse(needs, kmsg.RequestForKey(key)) != nil:
 		return maxUnauthorizedBytes
-	case c.operations(onCluster, acl.Cluster) != 0: // as those of brokers, who are not to wait for a look at all ACLs
+	case c.operations(onCluster, acl.Cluster) != 0: // such as brokers, which must not wait for a scan of all ACLs
 		return math.MaxInt
 	case c.rules.AllowedAnything(c.Image, c.identity):
 		return maxNonClusterBytes
@@ -152,19 +152,19 @@ func (c *client) maxBody(needs permissions, key int16) int {
 	return maxUnauthorizedBytes
 }
 
-// missingPermission returns why a request is refused that needs an operation on the cluster.
+// missingPermission returns Kafka's message for a client that lacks an operation on the cluster.
 func missingPermission(op acl.Operation) string {
 	return fmt.Sprintf("Request needs %s permission.", op)
 }
 
-// What there is to be allowed: a bit for each operation.
+// These are the operations that apply to each resource type, as bit sets.
 const (
 	onAnything = 1<<acl.Create | 1<<acl.Alter | 1<<acl.Describe | 1<<acl.AlterConfigs | 1<<acl.DescribeConfigs
 	onTopics   = onAnything | 1<<acl.Read | 1<<acl.Write | 1<<acl.Delete
 	onCluster  = onAnything | 1<<acl.ClusterAction | 1<<acl.IdempotentWrite
 )
 
-// operations returns those of some operations that the client may do.
+// operations returns the subset of the bit set some that the client is allowed on a resource.
 func (c *client) operations(some int32, on acl.Resource) (allowed int32) {
 	for op := acl.Operation(0); some>>op != 0; op++ {
 		if some&(1<<op) != 0 && c.may(op, on) {
@@ -174,7 +174,7 @@ func (c *client) operations(some int32, on acl.Resource) (allowed int32) {
 	return allowed
 }
 
-// clusterOperations returns what the client may do with the cluster. That is nothing for who may not describe it.
+// clusterOperations returns the client's authorized operations on the cluster, or none if it may not describe it.
 func (c *client) clusterOperations() int32 {
 	if !c.may(acl.Describe, acl.Cluster) {
 		return 0
@@ -189,7 +189,7 @@ var (
 	deniedCluster = problem{kerr.ClusterAuthorizationFailed.Code, "Cluster authorization failed."}
 )
 
-// authorizeConfigs returns why the client may not alter or describe the configurations of a resource.
+// authorizeConfigs returns a problem unless the client may alter or describe the configurations of a resource.
 func (c *client) authorizeConfigs(op acl.Operation, of resource) problem {
 	on, denied := acl.Cluster, deniedCluster
 	switch of.kind {

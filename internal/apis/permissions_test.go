@@ -22,13 +22,13 @@ import (
 func TestEachAPIHasARule(t *testing.T) {
 	for _, api := range ControllerAPIs {
 		if _, ok := controllerPermissions[kmsg.Key(api.Key)]; !ok {
-			t.Errorf("controllers serve %s, and controllerRights does not have it", kmsg.NameForKey(api.Key))
+			t.Errorf("controllers serve %s, and controllerPermissions does not have it", kmsg.NameForKey(api.Key))
 		}
 	}
 	for _, api := range BrokerAPIs {
 		key := kmsg.Key(api.Key)
 		if _, ok := brokerPermissions[key]; ok == slices.Contains(forwardable, key) {
-			t.Errorf("brokers serve %s: is it forwarded, or in brokerRights?", kmsg.NameForKey(api.Key))
+			t.Errorf("brokers serve %s: is it forwarded, or in brokerPermissions?", kmsg.NameForKey(api.Key))
 		}
 	}
 	c := &Controller{Config: &config.Config{}, Cluster: func() Cluster { return Cluster{Image: metadata.NewImage()} }}
@@ -69,7 +69,7 @@ func TestNoMetadata(t *testing.T) {
 	}
 }
 
-// TestNoAuthorizer: without one, nobody can store or see ACLs, which would protect nothing.
+// TestNoAuthorizer: without one, no client can store or see ACLs, which would protect nothing.
 func TestNoAuthorizer(t *testing.T) {
 	c := &Controller{Config: &config.Config{}, Cluster: func() Cluster { return Cluster{Image: metadata.NewImage()} }}
 	create, remove := kmsg.NewPtrCreateACLsRequest(), kmsg.NewPtrDeleteACLsRequest()
@@ -107,7 +107,7 @@ func TestMaxBodyDependsOnPermissions(t *testing.T) {
 		{"root", reassign, math.MaxInt}, {"root", configs, math.MaxInt},
 		{"admin", reassign, math.MaxInt}, {"admin", configs, math.MaxInt},
 		{"topics", reassign, maxUnauthorizedBytes}, {"topics", configs, maxNonClusterBytes},
-		{"nobody", reassign, maxUnauthorizedBytes}, {"nobody", configs, maxUnauthorizedBytes},
+		{"no-acls", reassign, maxUnauthorizedBytes}, {"no-acls", configs, maxUnauthorizedBytes},
 	} {
 		r := sentBy(tt.user, nil)
 		r.Header.Key = tt.key.Int16()
@@ -118,7 +118,7 @@ func TestMaxBodyDependsOnPermissions(t *testing.T) {
 	for size, want := range map[int]int16{maxUnauthorizedBytes / 2: 0, maxUnauthorizedBytes: kerr.PolicyViolation.Code} {
 		q := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 1}
 		q.UnknownTags.Set(99, make([]byte, size))
-		r := sentBy("nobody", q)
+		r := sentBy("no-acls", q)
 		r.Header.Key = q.Key()
 		response := c.Handle(t.Context(), sentBy("root", Envelope(r))).(*kmsg.EnvelopeResponse)
 		if response.ErrorCode != want {

@@ -8,7 +8,7 @@ import (
 	"kstorage/internal/metadata"
 )
 
-// listReassignments answers which reassignments are under way: of all partitions, or of those that q names.
+// listReassignments lists the ongoing reassignments of all partitions, or of those that q names.
 func listReassignments(image *metadata.Image, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
 	resp := q.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
 	list := func(t metadata.Topic, wanted func(partition int32) bool) {

@@ -16,7 +16,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// TestBrokerMetadata: a broker without topics describes those of its cluster as a broker of Apache Kafka 4.4.0 did.
+// TestBrokerMetadata: a broker without topics describes those of its cluster as a Kafka 4.4.0 broker did.
 // TestMetadataOfBrokers in interop makes the recording, with -record-broker.
 func TestBrokerMetadata(t *testing.T) {
 	steps, err := oracle.ReadSteps("testdata/broker.gz")

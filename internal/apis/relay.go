@@ -13,11 +13,11 @@ import (
 	"kstorage/internal/wire"
 )
 
-// relay lets a broker that stores topics answer. Clients ask the first broker that they reach for a coordinator or a
-// producer id, often before they ask who the others are. franz-go does so with all that any broker knows. without is
-// the error if no such broker answers; clients ask again.
+// relay passes a request to a broker that stores topics. Clients ask the first broker that they reach for a coordinator
+// or a producer id, often before they fetch metadata. franz-go does so with every request that any broker can serve.
+// without is the error code if no such broker responds; clients then retry.
 //
-// The other broker believes that this node asks, not its client. So the client's rights are checked before.
+// The other broker sees this node's principal, not the client's. So the caller must authorize the client first.
 func (b *Broker) relay(ctx context.Context, from client, q kmsg.Request, without int16) kmsg.Response {
 	for _, other := range from.Image.Brokers() {
 		e, ok := other.Endpoint(b.Config.BrokerListener)
@@ -31,7 +31,7 @@ func (b *Broker) relay(ctx context.Context, from client, q kmsg.Request, without
 	return errorcode.Refuse(q, without)
 }
 
-// initProducerID gets a producer id for who may write.
+// initProducerID gets a producer id for a client that may write.
 func (b *Broker) initProducerID(ctx context.Context, from client, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	switch {
 	case q.TransactionalID != nil && !from.may(acl.Write, acl.TransactionalID(*q.TransactionalID)):
@@ -42,8 +42,8 @@ func (b *Broker) initProducerID(ctx context.Context, from client, q *kmsg.InitPr
 	return b.relay(ctx, from, q, kerr.CoordinatorLoadInProgress.Code)
 }
 
-// findCoordinator finds the coordinators of groups and transactions that the client may describe. They have another
-// address on the listener of the client than where this node asks.
+// findCoordinator finds the coordinators of the groups and transactions that the client may describe. The other broker
+// responds with inter-broker addresses, so they are replaced with those of the client's listener.
 func (b *Broker) findCoordinator(
 	ctx context.Context, from client, r *wire.Request, q *kmsg.FindCoordinatorRequest,
 ) kmsg.Response {
@@ -68,7 +68,7 @@ func (b *Broker) findCoordinator(
 	if q.Version < 4 || len(left.CoordinatorKeys) > 0 {
 		resp = b.relay(ctx, from, &left, kerr.CoordinatorNotAvailable.Code).(*kmsg.FindCoordinatorResponse)
 	}
-	// reachable puts the address into an answer that the client can use.
+	// reachable sets the coordinator's address on the client's listener, or an error if it has none.
 	reachable := func(node *int32, host *string, port *int32, code *int16) {
 		if *code != 0 {
 			return
@@ -92,8 +92,8 @@ func (b *Broker) findCoordinator(
 	return resp
 }
 
-// authorizeCoordinator returns the error if the client may not describe what a coordinator is asked for, else 0. Other
-// coordinators have no versions that are served here.
+// authorizeCoordinator returns an error code unless the client may describe the group or transactional id. Other
+// coordinator types need versions that are not served here.
 func (c *client) authorizeCoordinator(kind int8, key string) int16 {
 	const (
 		group       = 0

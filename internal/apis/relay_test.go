@@ -16,7 +16,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// TestRelay: who stores topics, is in service and has the listener is asked, one after the other until one answers.
+// TestRelay: the unfenced brokers that store topics and have the listener are asked in turn, until one responds.
 func TestRelay(t *testing.T) {
 	image := metadata.NewImage()
 	for _, b := range []metadata.Broker{
@@ -39,7 +39,7 @@ func TestRelay(t *testing.T) {
 	coordinator, producer := kmsg.NewPtrFindCoordinatorRequest(), kmsg.NewPtrInitProducerIDRequest()
 	coordinator.Version, coordinator.CoordinatorKeys = 4, []string{"readers"}
 	for _, test := range []struct {
-		alive string // the address that answers
+		alive string // the address that responds
 		q     kmsg.Request
 		want  string
 	}{
@@ -56,7 +56,7 @@ func TestRelay(t *testing.T) {
 			Ask: func(_ context.Context, address string, q kmsg.Request) (kmsg.Response, error) {
 				asked = append(asked, address)
 				if address != test.alive {
-					return nil, errors.New("it does not answer")
+					return nil, errors.New("it does not respond")
 				}
 				resp := q.ResponseKind()
 				if r, ok := resp.(*kmsg.FindCoordinatorResponse); ok { // has the address for brokers

@@ -14,8 +14,8 @@ import (
 
 type requestKey struct{}
 
-// RequestOf returns the request for which Controller.Decide was called with ctx. Of an Envelope, that is the one
-// inside.
+// RequestOf returns the request for which Controller.Decide was called with ctx. For an Envelope, it returns the
+// forwarded request.
 func RequestOf(ctx context.Context) *wire.Request { return ctx.Value(requestKey{}).(*wire.Request) }
 
 // Sender identifies the client of a request for the log.

@@ -16,8 +16,9 @@ import (
 // telemetryIntervalMillis is how long a client without a subscription waits before it asks again, as in Kafka.
 const telemetryIntervalMillis = 5 * 60 * 1000
 
-// telemetrySubscriptions tells a client which metrics to push (KIP-714): none, since this broker has no topics. The
-// answer has the client instance id that counts (KIP-1313). Package wire refuses an id that differs from the header's:
+// telemetrySubscriptions returns the metrics that a client should push (KIP-714): none, because this broker has no
+// topics. The response has the effective client instance id (KIP-1313). Package wire refuses an id that differs from
+// the header's:
 //
 //	header  body            GetTelemetrySubscriptions  PushTelemetry
 //	none    zero            a new id                   INVALID_REQUEST
@@ -42,8 +43,8 @@ func telemetrySubscriptions(q *kmsg.GetTelemetrySubscriptionsRequest, random io.
 	return resp
 }
 
-// pushTelemetry answers a client that pushes metrics all the same. A subscription of another broker is unknown here, so
-// that the client asks anew.
+// pushTelemetry handles a client that pushes metrics anyway. Another broker's subscription is unknown here, so the
+// client requests a new one.
 //
 // Unlike Kafka: nothing is throttled, and the metrics are dropped unread.
 func pushTelemetry(q *kmsg.PushTelemetryRequest) kmsg.Response {
@@ -57,8 +58,8 @@ func pushTelemetry(q *kmsg.PushTelemetryRequest) kmsg.Response {
 	return q.ResponseKind()
 }
 
-// emptySubscription is the id that Kafka gives the subscription to no metrics: a checksum of them and of the interval,
-// mixed with the client's id. So a client may change between brokers.
+// emptySubscription returns Kafka's id for a subscription without metrics: a checksum of the metrics and the interval,
+// mixed with the client instance id. So a client can switch between brokers.
 func emptySubscription(client uuid.UUID) int32 {
 	id := crc32.Checksum([]byte("[]300000"), crc32.MakeTable(crc32.Castagnoli))
 	for part := client[:]; len(part) > 0; part = part[4:] {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestNoMetricsAreAskedFor compares with what Apache Kafka 4.4.0 answered without a subscription.
+// TestNoMetricsAreAskedFor compares with the response of Kafka 4.4.0 without a subscription.
 func TestNoMetricsAreAskedFor(t *testing.T) {
 	id := uuid.MustParse("7c4b4e61-f5ba-432a-8034-c97235389c3d")
 	want := &kmsg.GetTelemetrySubscriptionsResponse{

@@ -11,11 +11,11 @@ import (
 	"kstorage/internal/metadata"
 )
 
-// maxPartitions is how many partitions an answer to DescribeTopicPartitions has: max.request.partition.size.limit.
+// maxPartitions limits the partitions in a DescribeTopicPartitions response: max.request.partition.size.limit.
 const maxPartitions = 2000
 
-// describeTopicPartitions describes the topics of the request, or all, from the cursor on, in the order of their names
-// (KIP-966). The answer has the cursor for the rest.
+// describeTopicPartitions describes the requested topics, or all, from the cursor on, in the order of their names
+// (KIP-966). The response has the cursor for the rest.
 func describeTopicPartitions(c client, listener string, q *kmsg.DescribeTopicPartitionsRequest) kmsg.Response {
 	resp := q.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 	var names []string

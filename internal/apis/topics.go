@@ -12,8 +12,8 @@ const (
 	duplicateName = "Duplicate topic name."
 )
 
-// createTopics refuses names that the request has twice, that of the metadata log, and what the client may not create.
-// Who may not describe the configurations of a new topic is not told them, nor how many partitions it has.
+// createTopics refuses duplicate names, the name of the metadata log, and topics that the client may not create. A
+// client without DESCRIBE_CONFIGS on a new topic gets neither its configurations nor its number of partitions.
 func (c *Controller) createTopics(decide decideFunc, from client, q *kmsg.CreateTopicsRequest) kmsg.Response {
 	var refused []kmsg.CreateTopicsResponseTopic
 	refuse := func(name string, code int16, why string) {
@@ -50,7 +50,7 @@ func (c *Controller) createTopics(decide decideFunc, from client, q *kmsg.Create
 	})
 }
 
-// createPartitions refuses names that the request has twice, and topics that the client may not alter.
+// createPartitions refuses duplicate names, and topics that the client may not alter.
 func (c *Controller) createPartitions(decide decideFunc, from client, q *kmsg.CreatePartitionsRequest) kmsg.Response {
 	single, duplicates := distinct(q.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	var refused []kmsg.CreatePartitionsResponseTopic

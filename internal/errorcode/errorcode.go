@@ -1,5 +1,5 @@
-// Package errorcode knows Kafka's error codes: their names, and where the answers of each API have them. Some have one
-// code at the top, others one for each topic, partition or resource of the request.
+// Package errorcode knows Kafka's error codes: their names, and where the response of each API has them. Some responses
+// have one code at the top, and others one for each topic, partition or resource of the request.
 package errorcode
 
 import (
@@ -27,7 +27,7 @@ func Name(code int16) string {
 	}
 }
 
-// Text returns a message as an answer can have it. It is cut where it quotes so much that clients could not read it.
+// Text returns a message for a response. It truncates one that quotes so much input that clients could not decode it.
 func Text(message string) *string {
 	text := strings.ToValidUTF8(message[:min(len(message), math.MaxInt16)], "")
 	return &text
@@ -35,7 +35,7 @@ func Text(message string) *string {
 
 // All responses of kmsg call an error code ErrorCode and its text ErrorMessage.
 
-// Answer returns an answer to q that has nothing but an error. The error is at the top, or in an item for each item of
+// Answer returns a response to q that has nothing but an error. The error is at the top, or in an item for each item of
 // q if the API has no error code at the top. message is sent if the API has a field for it. "" becomes null.
 func Answer(q kmsg.Request, code int16, message string) kmsg.Response {
 	if wrapper, ok := q.(interface{ Unwrap() kmsg.Request }); ok { // such as a request with its sender
@@ -57,7 +57,7 @@ func Answer(q kmsg.Request, code int16, message string) kmsg.Response {
 	return r
 }
 
-// Refuse is Answer with the name of the code as the message.
+// Refuse returns an error response to q whose message is the name of the code.
 func Refuse(q kmsg.Request, code int16) kmsg.Response { return Answer(q, code, Name(code)) }
 
 // refuseItems adds the error for each item of q to r. The APIs that are not here have an error code at the top in all

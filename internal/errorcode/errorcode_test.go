@@ -13,8 +13,8 @@ import (
 	"kstorage/internal/wire"
 )
 
-// TestNotController compares answers that refuse with those of a follower of Apache Kafka, in all APIs that only the
-// active controller answers.
+// TestNotController compares error responses with those of a Kafka follower, in all APIs that only the active
+// controller serves.
 func TestNotController(t *testing.T) {
 	const notController = 41
 	messages := []string{
@@ -42,11 +42,11 @@ func TestNotController(t *testing.T) {
 			if bytes.Contains(response, []byte(messages[1])) {
 				message = messages[1]
 			}
-			answer := errorcode.Answer(q, notController, message)
-			if got := wire.AppendResponse(nil, answer, h.CorrelationID)[4:]; !bytes.Equal(got, response) {
+			refusal := errorcode.Answer(q, notController, message)
+			if got := wire.AppendResponse(nil, refusal, h.CorrelationID)[4:]; !bytes.Equal(got, response) {
 				t.Errorf("%q\nwant %q", got, response)
 			}
-			if code := errorcode.Of(answer); code != notController {
+			if code := errorcode.Of(refusal); code != notController {
 				t.Errorf("error code %d", code)
 			}
 		})

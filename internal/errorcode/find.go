@@ -20,10 +20,10 @@ func IsNotController(r kmsg.Response) bool {
 	return code == kerr.NotController.Code || code == kerr.NotLeaderForPartition.Code
 }
 
-// layouts has the layout of each type of response. Most responses are searched, and to find a field by name is slow.
+// layouts caches the layout of each response type. Most responses are searched, and finding a field by name is slow.
 var layouts sync.Map
 
-// find looks at the first items of each list.
+// find returns the first error code of r. It searches at most the given number of items of each list.
 func find(r kmsg.Response, items int) int16 {
 	v := reflect.ValueOf(r).Elem()
 	l, ok := layouts.Load(v.Type())

@@ -1,5 +1,5 @@
-// Package placement chooses the brokers that get the replicas of new partitions, as Apache Kafka's StripedReplicaPlacer
-// does. With equal dice the lists are equal.
+// Package placement chooses the brokers that get the replicas of new partitions, as Kafka's StripedReplicaPlacer does.
+// With equal random numbers, the results are equal.
 //
 // Racks take turns, and so do the brokers of a rack. So leaders and replicas are spread evenly, and a partition has
 // replicas in as many racks as possible. A fenced broker gets one only when its rack has no live broker left for it:
@@ -8,8 +8,8 @@
 //	rack b: 3 4    partition 1: 5 1 4    partition 4: 6 2 3
 //	rack c: 5 6    partition 2: 2 3 6    partition 5: 1 4 5
 //
-// After as many partitions as there are live brokers, the order is drawn anew, so that not one neighbour takes over all
-// that a failed broker leads.
+// After as many partitions as there are live brokers, the order is shuffled, so that the leaderships of a failed broker
+// do not all move to the same neighbour.
 package placement
 
 import (
@@ -28,7 +28,7 @@ type Broker struct {
 // RandomIndex returns a random number from 0 to n-1.
 type RandomIndex func(n int) int
 
-// refusal is why Place fails, in Kafka's words: people and tools search for them.
+// refusal is an error of Place. Its text is Kafka's, because operators and tools search for it.
 type refusal string
 
 func (e refusal) Error() string { return string(e) }
@@ -57,10 +57,10 @@ func Place(partitions, replicas int, brokers []Broker, random RandomIndex) ([][]
 // rackList has the order in which racks take turns.
 type rackList struct {
 	racks  []rack
-	first  int // whose turn it is to lead
-	live   int // brokers in all racks
-	round  int // one for each partition since the order was drawn
-	all    []*brokerList
+	first  int           // index of the rack that is tried first for the next leader
+	live   int           // the number of unfenced brokers in all racks
+	round  int           // the number of partitions since the last shuffle
+	all    []*brokerList // the lists of all racks, in an order that never changes
 	random RandomIndex
 }
 
@@ -68,15 +68,15 @@ type rack struct {
 	fenced, live *brokerList
 }
 
-// brokerList has the order in which brokers take turns.
+// brokerList has the order in which the fenced or the live brokers of a rack take turns.
 type brokerList struct {
 	brokers []int32
-	first   int // whose turn it is first; one further each round
-	taken   int
-	round   int // the last one in which a turn was taken
+	first   int // index of the broker that begins the round; advances with each round
+	taken   int // brokers returned in this round, at most len(brokers)
+	round   int // the last round in which next was called
 }
 
-// newRackList draws for the racks in the order of their names. Unlike Kafka: there it is the order of a hash map.
+// newRackList draws random numbers for the racks in the order of their names. Unlike Kafka: it uses a hash map's order.
 func newRackList(brokers []Broker, random RandomIndex) *rackList {
 	c := &rackList{random: random}
 	brokers = slices.Clone(brokers)
@@ -107,7 +107,7 @@ func newRackList(brokers []Broker, random RandomIndex) *rackList {
 	return c
 }
 
-// place appends the brokers of one more partition to list. There must be enough, and one of them live.
+// place appends the brokers of one more partition to list. There must be enough brokers, and at least one live one.
 func (c *rackList) place(list []int32, replicas int) []int32 {
 	if c.round == c.live && c.live > 1 {
 		c.reshuffle()
@@ -141,7 +141,7 @@ func (c *rackList) place(list []int32, replicas int) []int32 {
 
 func (c *rackList) after(rack int) int { return (rack + 1) % len(c.racks) }
 
-// reshuffle draws a new order of the racks, and of the brokers in each. Like Kafka, it counts turns of round 0 that no later
+// reshuffle shuffles the racks, and the brokers of each. Like Kafka, it keeps the turns taken in round 0 that no later
 // round has reset. So a fenced broker may get a replica although a live one of its rack is free.
 func (c *rackList) reshuffle() {
 	shuffle(c.racks, c.random)
@@ -167,7 +167,7 @@ func (t *brokerList) next(round int) (broker int32, ok bool) {
 	return t.brokers[(t.first+t.taken-1)%n], true
 }
 
-// shuffle throws the dice in the order of Java's Collections.shuffle.
+// shuffle draws random numbers in the same order as Java's Collections.shuffle.
 func shuffle[T any](list []T, random RandomIndex) {
 	for i := len(list) - 1; i > 0; i-- {
 		j := random(i + 1)

@@ -61,7 +61,7 @@ func text(lists [][]int32) string {
 	return strings.NewReplacer("[[", "", "]]", "", "] [", " ", " ", ",").Replace(fmt.Sprint(lists))
 }
 
-// TestSpread checks what operators count on, whatever the dice and the names of the racks.
+// TestSpread checks what operators count on, whatever the random numbers and the names of the racks.
 func TestSpread(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		racks := rapid.SampledFrom([][]string{{""}, {"", "north", "south", "east"}}).Draw(t, "racks")

@@ -18,21 +18,21 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Client is how this program connects to others. nil is PLAINTEXT. It is for concurrent use.
+// Client is the TLS and SASL configuration of outgoing connections. nil is PLAINTEXT. It is safe for concurrent use.
 type Client struct {
-	tls       *settings // nil: not encrypted
-	anyName   bool      // accept a server's certificate for any name
-	mechanism sasl.Mechanism
+	tls       *settings      // nil: not encrypted
+	anyName   bool           // accept a server's certificate for any name
+	mechanism sasl.Mechanism // nil: no SASL
 	user      string
-	password  func() string // a function never gets into a log
+	password  func() string // a function, so that printing the struct cannot reveal it
 	warnings  warnings
 }
 
-// ReadClient reads how to connect to a listener with one of Kafka's security protocols, nil for PLAINTEXT.
+// ReadClient reads the settings for connecting with one of Kafka's security protocols. It returns nil for PLAINTEXT.
 //
-// mechanismKey is the setting that names the mechanism of SASL. In the file of a client it is sasl.mechanism, and
-// sasl.jaas.config has the login. In that of a server it is another, and the login is in the line of the mechanism,
-// such as scram-sha-512.sasl.jaas.config.
+// mechanismKey is the setting that names the SASL mechanism. In a client's file it is sasl.mechanism, and
+// sasl.jaas.config has the credentials. In a server's file it is another key, and the credentials are in the
+// mechanism's own setting, such as scram-sha-512.sasl.jaas.config.
 func ReadClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
 	encrypted, hasSASL := protocolParts(protocol)
 	if !encrypted && !hasSASL {
@@ -54,7 +54,7 @@ func ReadClient(protocol, mechanismKey string, get Lookup) (*Client, error) {
 	return c, nil
 }
 
-// protocolParts tells what a security protocol consists of.
+// protocolParts reports whether a security protocol has TLS, and whether it has SASL.
 func protocolParts(protocol string) (encrypted, hasSASL bool) {
 	return strings.HasSuffix(protocol, "SSL"), strings.HasPrefix(protocol, "SASL_")
 }
@@ -106,7 +106,7 @@ func (c *Client) TLS(host string) *tls.Config {
 		MinVersion:         c.tls.min,
 		MaxVersion:         c.tls.max,
 		CipherSuites:       c.tls.ciphers,
-		// A request goes in one record.
+		// A request goes into one TLS record.
 		DynamicRecordSizingDisabled: true,
 	}
 	if current.certificate != nil {
@@ -115,7 +115,7 @@ func (c *Client) TLS(host string) *tls.Config {
 	return config
 }
 
-// Stores returns the key and trust store for connections to others, nil without TLS.
+// Stores returns the key and trust store for outgoing connections, nil without TLS.
 func (c *Client) Stores() *Stores {
 	if c == nil || c.tls == nil {
 		return nil
@@ -137,7 +137,7 @@ func (c *Client) verify(roots *x509.CertPool, host string, state tls.ConnectionS
 	return leaf.VerifyHostname(host)
 }
 
-// verifyChain checks the certificate of a server or client, which is the first one.
+// verifyChain verifies the first certificate of chain, with the others as intermediates.
 func verifyChain(roots *x509.CertPool, chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
 	options := x509.VerifyOptions{
 		Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage},
@@ -149,8 +149,8 @@ func verifyChain(roots *x509.CertPool, chain []*x509.Certificate, usage x509.Ext
 	return withoutTime(err)
 }
 
-// withoutTime takes the current time out of the error of a certificate that has expired. With it, each attempt would
-// have a new reason, and those who log each reason once would fill the log.
+// withoutTime removes the current time from the error about an expired certificate. With it, each attempt would have a
+// new reason, and callers that log each reason once would fill the log.
 func withoutTime(err error) error {
 	expired, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if !ok || expired.Reason != x509.Expired {
@@ -166,7 +166,7 @@ func matchesCommonName(name, host string) bool {
 	return (&x509.Certificate{DNSNames: []string{name}}).VerifyHostname(host) == nil
 }
 
-// Mechanism returns the login, nil if there is none.
+// Mechanism returns the SASL mechanism with its credentials, nil without SASL.
 func (c *Client) Mechanism() sasl.Mechanism {
 	if c == nil {
 		return nil
@@ -200,24 +200,24 @@ func (c *Client) readMechanism(key string, get Lookup) (sasl.Mechanism, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Unlike Kafka, which mixes the names and passwords of all modules: that of the mechanism comes first.
+	// Unlike Kafka, which mixes the names and passwords of all modules: the mechanism's own module takes precedence.
 	if i := slices.IndexFunc(modules, func(m loginModule) bool { return m.isPlain() == (name == "PLAIN") }); i > 0 {
 		modules[0], modules[i] = modules[i], modules[0]
 	}
 	user, password := firstOption(modules, "username"), firstOption(modules, "password")
 	if user == "" && isSet(get, ListenerKey) { // a single node need not connect to any other
-		c.warnings.add("the login module has no username, so this node cannot authenticate itself", where, line.form(""))
+		c.warnings.add("the LoginModule has no username, so this node cannot authenticate itself", where, line.form(""))
 	} else if user == "" {
-		return nil, &problem.Problem{What: "the login module has no username", Where: where, Fix: line.form("")}
+		return nil, &problem.Problem{What: "the LoginModule has no username", Where: where, Fix: line.form("")}
 	}
 	c.user, c.password = user, func() string { return password }
-	hasSASL := scram.Auth{User: user, Pass: password}
-	hasSASL.IsToken = strings.EqualFold(firstOption(modules, "tokenauth"), "true")
+	auth := scram.Auth{User: user, Pass: password}
+	auth.IsToken = strings.EqualFold(firstOption(modules, "tokenauth"), "true")
 	switch name {
 	case "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 	case "SCRAM-SHA-256":
-		return hasSASL.AsSha256Mechanism(), nil
+		return auth.AsSha256Mechanism(), nil
 	}
-	return hasSASL.AsSha512Mechanism(), nil
+	return auth.AsSha512Mechanism(), nil
 }

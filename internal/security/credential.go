@@ -8,15 +8,15 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// Users finds the credential of a user for a mechanism of SCRAM. It is for concurrent use.
+// Users looks up a user's credential for a SCRAM mechanism. It is safe for concurrent use.
 type Users func(mechanism, user string) (Credential, bool)
 
-// Credential is what a server knows of a password.
+// Credential is what a server stores of a SCRAM password.
 type Credential struct {
 	Salt, StoredKey, ServerKey []byte
 	Iterations                 int
 	// Provisional is set while the node does not know whether the credential is the committed one. It is closed when
-	// another lookup may tell more.
+	// another lookup may have a different result.
 	Provisional <-chan struct{}
 }
 
@@ -27,8 +27,8 @@ func (s *Server) HasSCRAM() bool {
 	return slices.ContainsFunc(s.Mechanisms(), func(name string) bool { return scramHashes[name] != nil })
 }
 
-// Confirm checks a finished authentication whose credential was provisional. valid is false if the credential is gone.
-// Otherwise provisional is that of Credential. It is for concurrent use.
+// Confirm looks up a provisional credential again, after a successful authentication. valid is false if the credential
+// was changed or deleted. provisional is the current Credential.Provisional. Confirm is safe for concurrent use.
 func (l *Authenticator) Confirm() (provisional <-chan struct{}, valid bool) {
 	if l.credential.Provisional == nil {
 		return nil, true

@@ -20,14 +20,14 @@ type loginModule struct {
 	Options map[string]string
 }
 
-// loginModules has the class that Kafka uses for each mechanism of SASL.
+// loginModules has the class that Kafka uses for each SASL mechanism.
 var loginModules = map[string]string{
 	"PLAIN":         "org.apache.kafka.common.security.plain.PlainLoginModule",
 	"SCRAM-SHA-256": "org.apache.kafka.common.security.scram.ScramLoginModule",
 	"SCRAM-SHA-512": "org.apache.kafka.common.security.scram.ScramLoginModule",
 }
 
-// jaasLine is a setting with a login module.
+// jaasLine is a setting whose value is a LoginModule.
 type jaasLine struct {
 	key, neededBy, mechanism string // neededBy is the setting that names the mechanism
 	options                  string // an example
@@ -42,7 +42,7 @@ func newJAASLine(neededBy, mechanism, options string) jaasLine {
 	return l
 }
 
-// form says how to write the line. key is "" if the name of the listener is not known.
+// form returns advice on how to write the line. key is "" if the name of the listener is not known.
 func (l jaasLine) form(key string) string {
 	if key == "" && l.neededBy != "sasl.mechanism" {
 		key = "listener.name.NAME." + l.key
@@ -70,13 +70,13 @@ func (l jaasLine) read(get Lookup) (modules []loginModule, where string, err err
 	}
 	if !slices.ContainsFunc(modules, loginModule.isSupported) {
 		return nil, where, &problem.Problem{
-			What: fmt.Sprintf("the login module does not match %s %s", l.neededBy, l.mechanism), Where: where, Fix: l.form(""),
+			What: fmt.Sprintf("the LoginModule does not match %s %s", l.neededBy, l.mechanism), Where: where, Fix: l.form(""),
 		}
 	}
 	return modules, where, nil
 }
 
-// jaasSections returns where Kafka looks in a JAAS file. A node uses its listener's section as a client too.
+// jaasSections returns the sections of a JAAS file that Kafka tries. A node also uses its listener's as a client.
 func jaasSections(get Lookup) []string {
 	if listener, _, ok := get(ListenerKey); ok {
 		return []string{strings.ToLower(listener) + ".KafkaServer", "KafkaServer"}
@@ -110,7 +110,7 @@ func parseJAAS(text string) (loginModule, error) {
 	t := jaasText{rest: text}
 	m, err := t.module()
 	if err == nil && t.peek() != 0 {
-		err = errors.New("there is more than one login module")
+		err = errors.New("there is more than one LoginModule")
 	}
 	return m, err
 }
@@ -119,7 +119,7 @@ func (t *jaasText) module() (loginModule, error) {
 	e := loginModule{Options: map[string]string{}}
 	var err error
 	if e.Name, err = t.word(); err != nil || e.Name == "" {
-		return e, errors.Join(err, errors.New("it must begin with a login module"))
+		return e, errors.Join(err, errors.New("it must begin with a LoginModule"))
 	}
 	flag, err := t.word()
 	if err != nil {
@@ -128,7 +128,7 @@ func (t *jaasText) module() (loginModule, error) {
 	switch strings.ToLower(flag) {
 	case "required", "requisite", "sufficient", "optional":
 	default:
-		return e, errors.New("\"required\" must follow the login module")
+		return e, errors.New("\"required\" must follow the LoginModule")
 	}
 	for {
 		switch t.peek() {

@@ -28,14 +28,14 @@ func TestJAAS(t *testing.T) {
 		"an empty text":     {m + ` sufficient p="";`, map[string]string{"p": ""}, ""},
 		"comments":          {"/* a */ " + m + " // b\n required /* ; */ p='1';// c", map[string]string{"p": "1"}, ""},
 		"no options":        {m + " required;", map[string]string{}, ""},
-		"nothing":           {"", nil, "begin with a login module"},
-		"no flag":           {m + ` username="geheim";`, nil, "must follow the login module"},
+		"nothing":           {"", nil, "begin with a LoginModule"},
+		"no flag":           {m + ` username="geheim";`, nil, "must follow the LoginModule"},
 		"no semicolon":      {m + ` required password="geheim"`, nil, "the semicolon at the end is missing"},
 		"no quotation mark": {m + ` required password="geheim;`, nil, "a quotation mark is missing"},
 		"no value":          {m + ` required password=;`, nil, "has no value"},
 		"no equals sign":    {m + ` required password "geheim";`, nil, "name=value"},
 		"no name":           {m + ` required ="geheim";`, nil, "name=value"},
-		"two":               {m + ` required;` + m + ` required p="geheim";`, nil, "more than one login module"},
+		"two":               {m + ` required;` + m + ` required p="geheim";`, nil, "more than one LoginModule"},
 		"a line that ends":  {m + " required p=\"geheim\n\";", nil, "must end on its line"},
 	} {
 		e, err := parseJAAS(test.text)

@@ -26,7 +26,7 @@ func systemProperties(get Lookup) map[string]string {
 	return properties
 }
 
-// checkTLSProperties names the options of KAFKA_OPTS that can restrict Java's TLS.
+// checkTLSProperties warns of the options in KAFKA_OPTS that can restrict Java's TLS, and have no effect here.
 func checkTLSProperties(get Lookup, w *warnings) {
 	for _, name := range slices.Sorted(maps.Keys(systemProperties(get))) {
 		if name == "java.security.properties" || name == "com.sun.net.ssl.checkRevocation" ||
@@ -42,7 +42,7 @@ const jaasProperty = "java.security.auth.login.config"
 // readJAASFile returns the modules in the first of these sections that the JAAS file has. nil: there is no file.
 func readJAASFile(get Lookup, sections ...string) (modules []loginModule, where string, err error) {
 	properties := systemProperties(get)
-	// A second = tells Java to read no other file.
+	// A second = means that Java reads no other file.
 	path := strings.TrimPrefix(strings.TrimPrefix(properties[jaasProperty], "="), "file:")
 	if path == "" {
 		return nil, "", nil

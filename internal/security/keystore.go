@@ -17,7 +17,7 @@ import (
 
 var errKeyPassword = errors.New("the password of its key is missing or wrong")
 
-// keyStore returns the own keys with their certificates, the preferred one first. nil: no key store is set.
+// keyStore returns the private keys with their certificates, the preferred one first. nil: no key store is set.
 func keyStore(get Lookup, w *warnings) ([]tls.Certificate, error) {
 	s, err := openStore(get, "ssl.keystore", "ssl.keystore.key")
 	chain, where, _ := get("ssl.keystore.certificate.chain")
@@ -70,7 +70,7 @@ func (s *store) keys(entries []entry, password string, w *warnings) ([]tls.Certi
 	return keys, nil
 }
 
-// hashBucket returns the place of an alias in a small HashMap of Java.
+// hashBucket returns the bucket of an alias in a Java HashMap of the default capacity.
 func hashBucket(alias string) uint32 {
 	var h uint32
 	for _, unit := range utf16.Encode([]rune(strings.ToLower(alias))) {
@@ -79,7 +79,7 @@ func hashBucket(alias string) uint32 {
 	return (h ^ h>>16) % 16
 }
 
-// checkSignatures names the certificates that Java verifies and Go does not. The signature of a root is never verified.
+// checkSignatures warns of certificates that Java verifies and Go does not. A root's signature is never verified.
 func (s *store) checkSignatures(chain [][]byte, w *warnings) {
 	weak := []x509.SignatureAlgorithm{x509.SHA1WithRSA, x509.ECDSAWithSHA1, x509.DSAWithSHA1, x509.DSAWithSHA256}
 	for _, der := range chain {
@@ -90,7 +90,7 @@ func (s *store) checkSignatures(chain [][]byte, w *warnings) {
 	}
 }
 
-// certificate returns the key of an entry with its chain. One of the passwords must fit.
+// certificate returns the key of an entry with its chain. It tries each password in turn.
 func (e entry) certificate(passwords ...string) (c tls.Certificate, err error) {
 	for _, password := range passwords {
 		if c.PrivateKey, err = e.privateKey(password); !errors.Is(err, errKeyPassword) {

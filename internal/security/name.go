@@ -19,14 +19,14 @@ var keywords = map[string]string{
 	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
 }
 
-// attributeSET is a part of a name, which usually has one attribute. Package asn1 knows a set by the end of its name.
+// attributeSET is a relative distinguished name. Package asn1 decodes a type whose name ends in SET as a set.
 type attributeSET []struct {
 	Type  asn1.ObjectIdentifier
 	Value asn1.RawValue
 }
 
-// certificateName writes the name of a certificate, which is DER, as Java's X500Principal.getName: in the form of
-// RFC 2253, with a taste of its own in what it escapes. pkix.Name.String is different.
+// certificateName formats a DER distinguished name as Java's X500Principal.getName does: in the form of RFC 2253, with
+// Java's own escaping. pkix.Name.String differs from it.
 func certificateName(der []byte) (string, error) {
 	var name []attributeSET
 	if rest, err := asn1.Unmarshal(der, &name); err != nil || len(rest) > 0 {
@@ -55,7 +55,7 @@ func attributeText(oid string, value asn1.RawValue) string {
 	return keyword + "=" + escapeName(text)
 }
 
-// stringOf decodes the types of strings that Java takes for such.
+// stringOf decodes the ASN.1 types that Java treats as strings.
 func stringOf(value asn1.RawValue) (text string, ok bool) {
 	if value.Class != asn1.ClassUniversal {
 		return "", false

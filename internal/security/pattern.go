@@ -23,12 +23,12 @@ var javaClasses = map[string]string{
 	`\h`: `\t\p{Zs}\x{180e}`,
 }
 
-// foldsToASCII has the Kelvin sign and the long s. With (?i), Go takes them for k and s, and Java does not.
+// foldsToASCII has the Kelvin sign and the long s. With (?i), Go matches them as k and s, and Java does not.
 const foldsToASCII = "\u212a\u017f"
 
 // translation turns a Java pattern into one that means the same in Go, for names without line breaks.
 type translation struct {
-	inSet       bool
+	inSet       bool // the position is inside [ ]
 	ignoresCase bool // a flag i has occurred
 }
 
@@ -45,7 +45,7 @@ func (t *translation) pattern(java string) (string, error) {
 }
 
 func (t *translation) token(token string) (string, error) {
-	// Java's (?i) is for ASCII alone. A bare \x is one beyond it.
+	// Java's (?i) covers only ASCII. A bare \x token begins a character beyond ASCII.
 	caseDiffers := t.ignoresCase && (token == `\x` || utf8.RuneCountInString(token) < len(token))
 	supported := true
 	switch class := javaClasses[token]; {

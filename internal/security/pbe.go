@@ -79,7 +79,7 @@ func unmarshal[T any](der []byte, target *T) error {
 	return nil
 }
 
-// decrypt returns errPassword if it can tell that the password is wrong.
+// decrypt returns errPassword if it detects a wrong password.
 func (a algorithm) decrypt(data []byte, password string) ([]byte, error) {
 	id := a.ID.String()
 	switch id {

@@ -1,9 +1,9 @@
 package security
 
-// Principal is who sends a request, as ACLs name it: User:alice.
+// Principal identifies a client, as ACLs name it: User:alice.
 type Principal struct{ Type, Name string }
 
-// Anonymous is whoever sends requests over a connection that does not tell.
+// Anonymous is the principal of an unauthenticated client.
 var Anonymous = Principal{"User", "ANONYMOUS"}
 
 func (p Principal) String() string { return p.Type + ":" + p.Name }

@@ -13,24 +13,24 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Stores are the key store and the trust store of a listener, or of connections to others. Each is read again when its
-// file has changed, whatever becomes of the other. nil has no certificate.
+// Stores are the key store and the trust store of a listener, or of outgoing connections. Each is reloaded when its
+// file has changed, even if the other one is unusable. A nil *Stores has no certificate.
 type Stores struct {
 	get Lookup
-	// A new certificate may have another name, or lack a host.
+	// These allow a new certificate to have another subject, or to lack a host name of the old one.
 	allowDNChanges, allowSANChanges bool
 
 	mu          sync.Mutex
-	newest      certificates
+	newest      certificates // the last usable contents of each store
 	trust, keys watchedFile
-	onReload    func(error)
+	onReload    func(error) // may be nil
 }
 
 // certificates are those of one side of a connection.
 type certificates struct {
-	roots       *x509.CertPool    // whom it trusts; nil: the authorities of the system
-	certificate *tls.Certificate  // its own, with its key; nil: none
-	keys        []tls.Certificate // certificate, then those for peers that do not accept it
+	roots       *x509.CertPool    // nil: the system's CAs
+	certificate *tls.Certificate  // the first of keys; nil: none
+	keys        []tls.Certificate // the preferred one, then those for peers that do not accept it
 }
 
 func openStores(get Lookup, w *warnings) (*Stores, error) {
@@ -41,7 +41,7 @@ func openStores(get Lookup, w *warnings) (*Stores, error) {
 	if inline, _, _ := get("ssl.truststore.certificates"); s.trust.path == "" && inline == "" {
 		s.trust.path = systemProperties(get)[trustStoreProperty]
 	}
-	// The files are looked at before they are read. So a change in between is noticed later.
+	// The files are checked before they are read, so a change in between causes a reload later.
 	s.trust.changed()
 	s.keys.changed()
 	roots, trustErr := trustStore(get, w)
@@ -67,8 +67,8 @@ func (c certificates) forServer(request *tls.CertificateRequestInfo) (*tls.Certi
 	return &c.keys[max(i, 0)], nil
 }
 
-// OnReload sets what is called when a store was read again: with nil if it is in use now, else with the reason why the
-// certificates before stay in use. It is called while somebody connects, so it must not wait.
+// OnReload sets the function that is called after a reload: with nil if the new store is in use, else with the reason
+// why the old one stays. report runs during a handshake, so it must not block.
 func (s *Stores) OnReload(report func(error)) {
 	if s == nil {
 		return
@@ -78,7 +78,7 @@ func (s *Stores) OnReload(report func(error)) {
 	s.onReload = report
 }
 
-// Expiry returns when the own certificate expires, if there is one.
+// Expiry returns when the preferred certificate expires, if there is one.
 func (s *Stores) Expiry() (at time.Time, ok bool) {
 	if s != nil {
 		if own := s.current().certificate; own != nil {
@@ -88,7 +88,7 @@ func (s *Stores) Expiry() (at time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// Expiring returns a warning if the own certificate has expired, or will within 30 days.
+// Expiring returns a warning if the preferred certificate has expired, or will within 30 days.
 func (s *Stores) Expiring(now time.Time) error {
 	expiry, ok := s.Expiry()
 	if !ok || now.AddDate(0, 0, 30).Before(expiry) {
@@ -105,8 +105,8 @@ func (s *Stores) Expiring(now time.Time) error {
 	}
 }
 
-// Refused says where the own certificate is, and why others refuse it from a client. It assumes that they have the same
-// trust store.
+// Refused returns the source of this node's certificate, and the likely reason why other nodes reject it as a client
+// certificate. It assumes that they have the same trust store.
 func (s *Stores) Refused() string {
 	if s == nil || s.current().certificate == nil {
 		return "this node has none: set ssl.keystore.location"
@@ -122,7 +122,7 @@ func (s *Stores) Refused() string {
 	return fmt.Sprintf("%s: %v", s.keyStore(), why)
 }
 
-// keyStore says where the own certificate is.
+// keyStore returns the source of the key store, for messages.
 func (s *Stores) keyStore() string {
 	store, where, _ := s.get("ssl.keystore.location")
 	if store == "" {
@@ -132,9 +132,9 @@ func (s *Stores) keyStore() string {
 	return fmt.Sprintf("%s (%s)", store, where)
 }
 
-// checkReplacement refuses a new certificate that does not name whom the one before names, as Kafka does: others would shut
-// this node out, or take it for another one. For the same reason, the own trust store must accept it, unless that does
-// not accept the one before either. At the start, any certificate will do.
+// checkReplacement refuses a new certificate that has another subject or lacks a host name of the old one, as Kafka
+// does. Other nodes would reject this node, or see another principal. For the same reason, this node's trust store must
+// accept the new certificate if it accepts the old one. These checks do not apply at the start.
 func (s *Stores) checkReplacement(changed certificates) error {
 	before, after := s.newest.certificate, changed.certificate
 	if before == nil || after == nil {
@@ -175,7 +175,7 @@ func (s *Stores) checkReplacement(changed certificates) error {
 	}
 }
 
-// accept checks a certificate as others with this trust store do. usage is what they need it for.
+// accept verifies a certificate for a usage, as a peer with the same trust store does.
 func (c certificates) accept(own *tls.Certificate, usage x509.ExtKeyUsage) error {
 	var chain []*x509.Certificate
 	for _, der := range own.Certificate {
@@ -202,10 +202,10 @@ func hostsOf(c *tls.Certificate) []string {
 	return hosts
 }
 
-// current returns the certificates as the files have them now. If a store cannot be used, the one before stays in use:
-// its file may be half written.
+// current reloads the stores whose files have changed, and returns the certificates. If a file is unusable, the old
+// store stays in use, because the file may be half written.
 //
-// It looks at the files each time. That takes some microseconds, and a handshake a hundred times as long.
+// Each call checks the files. That takes some microseconds, and a handshake takes a hundred times as long.
 func (s *Stores) current() certificates {
 	s.mu.Lock()
 	defer s.mu.Unlock()

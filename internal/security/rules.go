@@ -36,7 +36,7 @@ type rule struct {
 	ignoresCase bool
 }
 
-// piece is a text, or that of a group of first and next.
+// piece is a part of a replacement: a literal text, or a group of rule.first and rule.next.
 type piece struct {
 	text  string
 	group int // 0: text
@@ -97,7 +97,7 @@ func newRule(pattern, replacement, change string) (rule, error) {
 		return r, err
 	}
 	r.ignoresCase = t.ignoresCase
-	alone, err := regexp.Compile(pattern) // so that no bracket of it closes one of those below
+	alone, err := regexp.Compile(pattern) // so that no parenthesis in it can close one of those below
 	if err == nil {
 		var errs [3]error
 		r.whole, errs[0] = regexp.Compile(`\A(?:` + pattern + `)\z`)
@@ -109,7 +109,7 @@ func newRule(pattern, replacement, change string) (rule, error) {
 		reason := strings.TrimPrefix(err.Error(), "error parsing regexp: ")
 		return r, errors.New("the pattern is not supported: " + reason)
 	}
-	// Package strings knows only letters whose other case is one letter as well.
+	// Package strings maps only letters whose other case is a single letter.
 	switch change {
 	case "L":
 		r.change = func(s string) string { return cases.Lower(language.Und).String(s) }
@@ -120,7 +120,7 @@ func newRule(pattern, replacement, change string) (rule, error) {
 	return r, err
 }
 
-// parseReplacement reads what stands in place of a match. $1 is a group; a backslash makes the next character a text.
+// parseReplacement parses the replacement of a rule. $1 is a group, and a backslash makes the next character literal.
 func parseReplacement(text string, pattern *regexp.Regexp) ([]piece, error) {
 	groups := pattern.NumSubexp()
 	var pieces []piece
@@ -139,7 +139,7 @@ func parseReplacement(text string, pattern *regexp.Regexp) ([]piece, error) {
 		case text[i] == '$':
 			digits := len(text[i+1:]) - len(strings.TrimLeft(text[i+1:], "0123456789"))
 			group := 0
-			// As many digits count as there are groups for: $12 may be group 1 and a 2.
+			// Digits count only while they name an existing group: $12 may be group 1 and a literal 2.
 			for n := range digits {
 				next := group*10 + int(text[i+1]-'0')
 				if n > 0 && next > groups {
@@ -159,7 +159,7 @@ func parseReplacement(text string, pattern *regexp.Regexp) ([]piece, error) {
 	return pieces, nil
 }
 
-// principal returns the name of the principal. ok is false if no rule is for the name.
+// principal maps the name of a certificate to that of a principal. ok is false if no rule matches.
 func (rs rules) principal(name string) (principal string, ok bool) {
 	for _, r := range rs {
 		if r.whole == nil {
@@ -185,7 +185,7 @@ func (r *rule) replace(name string) string {
 	var out strings.Builder
 	done := 0
 	for at := 0; at <= len(name); {
-		// The character before says whether a word begins here.
+		// The previous character is included, because it decides whether a word begins here.
 		re, from := r.first, 0
 		if at > 0 {
 			_, size := utf8.DecodeLastRuneInString(name[:at])

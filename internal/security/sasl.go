@@ -11,33 +11,33 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// Authenticator is the server's side of a client's login with SASL.
+// Authenticator is the server's side of one SASL exchange.
 type Authenticator struct {
-	// Reauthenticating is set for a client that had logged in before on its connection. Only the texts of errors differ.
+	// Reauthenticating is set if the connection is already authenticated. It changes only the error messages.
 	Reauthenticating bool
 
 	mechanism string
 	exchange  exchange
-	user      string // "": not done
+	user      string // the authenticated user; "" until the exchange has succeeded
 
 	users      Users
-	credential Credential // what users returned
+	credential Credential // the SCRAM credential that users has returned
 }
 
-// exchange is a login with one mechanism.
+// exchange implements one SASL mechanism.
 type exchange interface {
-	// next takes a message of the client. user is "" until the client has proved who it is.
+	// next takes a token of the client. user is "" until the client is authenticated.
 	next(token []byte) (challenge []byte, user string, err error)
 }
 
-// clientError is an error with a text for the client. All others are about invalid credentials, and the client does not
-// learn more.
+// clientError is an error whose text is sent to the client. For any other error, the client only learns that its
+// credentials are invalid.
 type clientError string
 
 func (r clientError) Error() string { return string(r) }
 
-// Next takes a message of the client and returns the answer. After an error the login is over. The text of the error is
-// Kafka's, for the client.
+// Next takes the client's token and returns the server's. An error ends the exchange. Its text is Kafka's, and is meant
+// for the client.
 func (l *Authenticator) Next(token []byte) (challenge []byte, err error) {
 	challenge, l.user, err = l.exchange.next(token)
 	var text clientError
@@ -52,7 +52,7 @@ func (l *Authenticator) Next(token []byte) (challenge []byte, err error) {
 	return challenge, err
 }
 
-// Principal returns who has logged in. done is false until then.
+// Principal returns the authenticated user. done is false until the exchange has succeeded.
 func (l *Authenticator) Principal() (p Principal, done bool) {
 	return Principal{"User", l.user}, l.user != ""
 }
@@ -60,7 +60,7 @@ func (l *Authenticator) Principal() (p Principal, done bool) {
 // passwords are the hashes of the users' passwords for PLAIN.
 type passwords map[string][sha256.Size]byte
 
-// readPasswords returns the users of the modules for PLAIN: user_NAME="PASSWORD". The first module counts.
+// readPasswords returns the PLAIN users of the modules: user_NAME="PASSWORD". The first module takes precedence.
 func readPasswords(modules []loginModule) passwords {
 	all := passwords{}
 	for _, m := range slices.Backward(modules) {
@@ -101,7 +101,7 @@ func (all passwords) next(token []byte) (challenge []byte, user string, err erro
 const errOtherUser = clientError(
 	"Authentication failed: Client requested an authorization id that is different from username")
 
-// conversation is a login with SCRAM (RFC 5802).
+// conversation is a SCRAM exchange (RFC 5802).
 type conversation struct{ *scram.ServerConversation }
 
 func (l *Authenticator) newConversation(hash scram.HashGeneratorFcn) conversation {
@@ -118,13 +118,13 @@ func (l *Authenticator) newConversation(hash scram.HashGeneratorFcn) conversatio
 		}, nil
 	})
 	if err != nil {
-		panic("security: " + err.Error()) // it has no reason to fail
+		panic("security: " + err.Error()) // NewServer never fails
 	}
 	return conversation{server.NewConversation()}
 }
 
 func (c conversation) next(token []byte) (challenge []byte, user string, err error) {
-	// The password is then that of a delegation token, and the user is its id. There are no such tokens here.
+	// With this extension, the user and the password are those of a delegation token.
 	if usesDelegationToken(string(token)) {
 		return nil, "", errors.New("delegation tokens are not supported")
 	}

@@ -15,7 +15,7 @@ import (
 const (
 	scramLine = "=org.apache.kafka.common.security.scram.ScramLoginModule required;"
 	plainLine = "plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
-		`username="admin" password="x" user_alice="geheim" user_b=" = ," user_nobody="";`
+		`username="admin" password="x" user_alice="geheim" user_b=" = ," user_empty="";`
 )
 
 // aliceOnly has the user alice with the password geheim.
@@ -74,7 +74,7 @@ func authenticate(t testing.TB, l *Authenticator, mechanism sasl.Mechanism) (use
 	return "", err
 }
 
-// Clients of franz-go log in. The texts are what Apache Kafka 4.4.0 answers.
+// franz-go's clients authenticate. The error messages are those of Kafka 4.4.0.
 func TestAuthenticator(t *testing.T) {
 	const invalid = "Authentication failed during authentication due to invalid credentials with SASL mechanism "
 	s := saslServer(t)
@@ -90,7 +90,7 @@ func TestAuthenticator(t *testing.T) {
 		"PLAIN, blanks":    {plain.Auth{User: "b", Pass: " = ,"}.AsMechanism(), "User:b", ""},
 		"PLAIN, another password": {plain.Auth{User: "alice", Pass: "x"}.AsMechanism(), "",
 			"Authentication failed: Invalid username or password"},
-		"PLAIN, nobody knows the user": {plain.Auth{User: "c", Pass: "x"}.AsMechanism(), "",
+		"PLAIN, an unknown user": {plain.Auth{User: "c", Pass: "x"}.AsMechanism(), "",
 			"Authentication failed: Invalid username or password"},
 		"PLAIN, the node's own name": {plain.Auth{User: "admin", Pass: "x"}.AsMechanism(), "",
 			"Authentication failed: Invalid username or password"},
@@ -98,7 +98,7 @@ func TestAuthenticator(t *testing.T) {
 			"Authentication failed: Client requested an authorization id that is different from username"},
 		"SCRAM, another password": {franz.Auth{User: "alice", Pass: "x"}.AsSha256Mechanism(), "",
 			invalid + "SCRAM-SHA-256"},
-		"SCRAM, nobody knows the user": {franz.Auth{User: "b", Pass: "geheim"}.AsSha512Mechanism(), "",
+		"SCRAM, an unknown user": {franz.Auth{User: "b", Pass: "geheim"}.AsSha512Mechanism(), "",
 			invalid + "SCRAM-SHA-512"},
 		"SCRAM as another": {franz.Auth{Zid: "b", User: "alice", Pass: "geheim"}.AsSha256Mechanism(), "",
 			"Authentication failed: Client requested an authorization id that is different from username"},
@@ -125,7 +125,7 @@ func TestPlainMessages(t *testing.T) {
 		"\x00alice\x00geheim\x00":         "Invalid SASL/PLAIN response: expected 3 tokens, got 4",
 		"\x00alice\x00geheim\x00\x00\x00": "Invalid SASL/PLAIN response: expected 3 tokens, got 4",
 		"\x00\x00x":                       "Authentication failed: username not specified",
-		"\x00nobody\x00":                  "Authentication failed: password not specified",
+		"\x00empty\x00":                   "Authentication failed: password not specified",
 	} {
 		l := s.NewAuthenticator("PLAIN")
 		_, err := l.Next([]byte(message))
@@ -135,7 +135,7 @@ func TestPlainMessages(t *testing.T) {
 	}
 }
 
-// FuzzAuthenticator sends two messages with each mechanism. Nobody who does not know a password gets in.
+// FuzzAuthenticator sends two messages with each mechanism. Authentication never succeeds without a password.
 func FuzzAuthenticator(f *testing.F) {
 	f.Add([]byte("\x00alice\x00x"), []byte(""))
 	f.Add([]byte("n,,n=alice,r=abc"), []byte("c=biws,r=abc,p=AAAA"))

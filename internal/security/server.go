@@ -13,7 +13,8 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Server is how a listener lets clients in. nil is PLAINTEXT: everybody is Anonymous. It is for concurrent use.
+// Server is the TLS and SASL configuration of a listener. nil is PLAINTEXT, where every client is Anonymous. It is safe
+// for concurrent use.
 type Server struct {
 	tls        *settings // nil: not encrypted
 	clientAuth tls.ClientAuthType
@@ -57,7 +58,7 @@ func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	s.tls, errs[0] = readSettings(get, &s.warnings)
 	s.clientAuth, errs[1] = clientAuth(get)
 	if s.rules, errs[2] = readRules(get); hasSASL || s.clientAuth == tls.NoClientCert && errs[1] == nil {
-		s.warnings, errs[2] = append(s.warnings, errs[2]), nil // no certificate names a principal here
+		s.warnings, errs[2] = append(s.warnings, errs[2]), nil // the listener takes no principal from a certificate
 	}
 	_, errs[3] = maxVersion(get)
 	if errs[0] != nil {
@@ -117,7 +118,7 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 	}
 	s.users, s.lifetimes = users, map[string]time.Duration{}
 	var errs, unsupported []error
-	needed := false // an unsupported mechanism works in Kafka
+	needed := false // an unsupported mechanism would work in Kafka
 	for name := range strings.SplitSeq(list, ",") {
 		name = strings.TrimSpace(name)
 		if slices.Contains(s.mechanisms, name) {
@@ -152,7 +153,7 @@ func lacksModule(get Lookup, mechanism string) bool {
 	return err == nil && !slices.ContainsFunc(modules, func(m loginModule) bool { return !m.isSupported() })
 }
 
-// readMechanism reads what a mechanism needs. As in Kafka, each has a line with a login module, though SCRAM's is empty.
+// readMechanism reads the settings of a mechanism. As in Kafka, each needs a LoginModule, though SCRAM's is empty.
 func (s *Server) readMechanism(name string, get Lookup) error {
 	options := ""
 	if name == "PLAIN" {
@@ -176,7 +177,7 @@ func isSet(get Lookup, key string) bool {
 	return ok
 }
 
-// Duration converts milliseconds of Kafka's, which may be negative for none, or Java's greatest long for never.
+// Duration converts a Kafka value in milliseconds. A negative one becomes 0, and Long.MAX_VALUE becomes a century.
 func Duration(millis int64) time.Duration {
 	const century = 100 * 365 * 24 * time.Hour
 	return time.Duration(min(max(millis, 0), century.Milliseconds())) * time.Millisecond
@@ -195,7 +196,7 @@ func number(get Lookup, key string, fallback int64) (int64, error) {
 	return n, nil
 }
 
-// TLS returns the configuration of connections, nil if they are not encrypted. It takes up changed files by itself.
+// TLS returns the configuration of connections, nil without TLS. Each handshake uses the current stores.
 func (s *Server) TLS() *tls.Config {
 	if s == nil || s.tls == nil {
 		return nil
@@ -209,9 +210,9 @@ func (s *Server) TLS() *tls.Config {
 			MinVersion:   s.tls.min,
 			MaxVersion:   s.tls.max,
 			CipherSuites: s.tls.ciphers,
-			// With a ticket, a client would come back without a look at the newest trust store.
+			// With a ticket, a client could resume its session without a check against the newest trust store.
 			SessionTicketsDisabled:      true,
-			DynamicRecordSizingDisabled: true, // an answer goes in one record
+			DynamicRecordSizingDisabled: true, // a response goes into one TLS record
 		}, nil
 	}}
 }
@@ -224,11 +225,11 @@ func (s *Server) Stores() *Stores {
 	return s.tls.Stores
 }
 
-// maxNameBytes is far more than any name of a certificate has. Rules take longer than in proportion to it.
+// maxNameBytes is far more than a real distinguished name has. The mapping rules take more than linear time.
 const maxNameBytes = 4096
 
-// CertificatePrincipal returns whom the certificate of a client names, Anonymous if it has none. The client is refused if there is
-// no rule for the name.
+// CertificatePrincipal returns the principal of a client's certificate, or Anonymous if the client has none. It fails
+// if no mapping rule matches.
 func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, error) {
 	if len(state.PeerCertificates) == 0 {
 		return Anonymous, nil
@@ -247,12 +248,12 @@ func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, err
 	return Principal{"User", principal}, nil
 }
 
-// Anybody reports whether clients need neither a certificate nor a login.
+// Anybody reports whether clients need neither a certificate nor SASL.
 func (s *Server) Anybody() bool {
 	return s == nil || len(s.Mechanisms()) == 0 && s.clientAuth != tls.RequireAndVerifyClientCert
 }
 
-// Mechanisms are the mechanisms of SASL that clients can log in with. Without any, they need no login.
+// Mechanisms returns the enabled SASL mechanisms. It is empty if the listener has no SASL.
 func (s *Server) Mechanisms() []string {
 	if s == nil {
 		return nil
@@ -260,7 +261,7 @@ func (s *Server) Mechanisms() []string {
 	return s.mechanisms
 }
 
-// NewAuthenticator begins a login with one of Mechanisms.
+// NewAuthenticator begins a SASL exchange with one of Mechanisms.
 func (s *Server) NewAuthenticator(mechanism string) *Authenticator {
 	l := &Authenticator{mechanism: mechanism, exchange: s.passwords, users: s.users}
 	if hash, ok := scramHashes[mechanism]; ok {
@@ -269,11 +270,11 @@ func (s *Server) NewAuthenticator(mechanism string) *Authenticator {
 	return l
 }
 
-// SessionLifetime is how long a login with a mechanism lasts, connections.max.reauth.ms. 0: for ever.
+// SessionLifetime returns connections.max.reauth.ms for a mechanism. 0 means that sessions do not expire.
 func (s *Server) SessionLifetime(mechanism string) time.Duration { return s.lifetimes[mechanism] }
 
-// FailureDelay is how long a client that is refused waits for the answer, connection.failed.authentication.delay.ms.
+// FailureDelay returns connection.failed.authentication.delay.ms, the delay of the response to a failed authentication.
 func (s *Server) FailureDelay() time.Duration { return s.failureDelay }
 
-// MaxReceiveBytes is the size of the largest request before the login is done, sasl.server.max.receive.size.
+// MaxReceiveBytes returns sasl.server.max.receive.size, the size limit of a request before authentication.
 func (s *Server) MaxReceiveBytes() int { return s.maxReceiveBytes }

@@ -85,7 +85,7 @@ func TestClientAuth(t *testing.T) {
 		auth, client string
 		want         string // the principal; "": refused
 	}{
-		"nobody is asked":         {"", clientKeys, "User:ANONYMOUS"},
+		"no client is asked":      {"", clientKeys, "User:ANONYMOUS"},
 		"none":                    {"ssl.client.auth=none", clientKeys, "User:ANONYMOUS"},
 		"requested and there":     {"ssl.client.auth=requested", clientKeys, "User:CN=client"},
 		"requested and not there": {"ssl.client.auth=requested", "", "User:ANONYMOUS"},
@@ -177,17 +177,17 @@ func TestReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("no file", "localhost", true)
-	checkReports("damaged files", "cannot use ssl.keystore")
+	checkReports("corrupt files", "cannot use ssl.keystore")
 
 	write(t, keys, "server")
 	check("whole again", "server", true)
 	checkReports("whole again", "")
 
 	writeTrust(read(t, "client.pem"))
-	check("nobody trusts the authority any more", "", false)
-	checkReports("another authority", "")
+	check("the CA is no longer trusted", "", false)
+	checkReports("another CA", "")
 	writeTrust([]byte("x"))
-	check("a damaged trust store lets nobody in", "", false)
+	check("a corrupt trust store admits no client", "", false)
 	writeTrust(read(t, "ca.pem"))
 	check("trusted again", "server", true)
 	checkReports("trusted again", "cannot use ssl.truststore", "")
@@ -219,7 +219,7 @@ func certify(t *testing.T, path string, end time.Time, owner string, hosts ...st
 	}
 }
 
-// A file in the wrong place does not make a running node somebody else.
+// A file in the wrong place does not change the principal of a running node.
 func TestReloadKeepsTheName(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys.pem")
 	for _, test := range []struct{ owner, hosts, settings, refused string }{
@@ -238,14 +238,14 @@ func TestReloadKeepsTheName(t *testing.T) {
 		certify(t, keys, time.Now().Add(time.Hour), test.owner, strings.Fields(test.hosts)...)
 		after := s.Stores().current().certificate
 		if len(reports) != 1 || (after == before) != (test.refused != "") {
-			t.Errorf("%v: taken up: %t, told: %v", test, after != before, reports)
+			t.Errorf("%v: reloaded: %t, reported: %v", test, after != before, reports)
 		} else if test.refused != "" {
 			checkProblem(t, reports[0], test.refused)
 		}
 	}
 }
 
-// A new certificate that the others will not trust is not taken either, as far as the own trust store tells.
+// A new certificate is also refused if the node's own trust store does not accept it.
 func TestReloadKeepsTrust(t *testing.T) {
 	dir := t.TempDir()
 	keys, trust, other := filepath.Join(dir, "keys"), filepath.Join(dir, "trust"), filepath.Join(dir, "other")
@@ -269,17 +269,17 @@ func TestReloadKeepsTrust(t *testing.T) {
 	certify(t, other, time.Now().Add(time.Hour), "node1", "a")
 	copyFile(other, keys)
 	if s.Stores().current().certificate != before || len(reports) != 1 {
-		t.Fatalf("a certificate of another authority is in use: %v", reports)
+		t.Fatalf("a certificate of another CA is in use: %v", reports)
 	}
 	checkProblem(t, reports[0], "this node's trust store does not accept the new certificate")
 
-	copyFile(other, trust) // the authority has changed, too
+	copyFile(other, trust) // the CA has changed, too
 	if s.Stores().current().certificate == before || len(reports) != 3 || errors.Join(reports[1:]...) != nil {
-		t.Errorf("it is not in use with its authority: %v", reports)
+		t.Errorf("it is not in use with its CA: %v", reports)
 	}
 }
 
-// Those who connect again and again log each reason once. So it does not change with the time.
+// Callers that reconnect log each distinct reason once. So the reason must not change with the time.
 func TestExpiredServer(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys.pem")
 	certify(t, keys, time.Time{}, "node1", "localhost")
@@ -308,7 +308,7 @@ func TestExpiring(t *testing.T) {
 	}
 }
 
-// TestRefused: a node can tell why others do not accept its certificate.
+// TestRefused: a node reports why others do not accept its certificate.
 func TestRefused(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys.pem")
 	certify(t, keys, time.Time{}, "node1", "localhost")
@@ -320,8 +320,8 @@ func TestRefused(t *testing.T) {
 		{"expired", trust + keys + "\n" + serverKeys + keys,
 			keys + " (line 4): x509: certificate has expired or is not yet valid: CN=node1 is valid from"},
 		{"only for servers", trust + server + "\n" + serverKeys + server, "extended key usage lacks clientAuth"},
-		{"another authority", trust + keys + "\n" + clientKeys, "signed by unknown authority"},
-		{"an authority that others may lack", trustTestCA + clientKeys, "their trust stores may lack its CA, "},
+		{"another CA", trust + keys + "\n" + clientKeys, x509.UnknownAuthorityError{}.Error()},
+		{"a CA that others may lack", trustTestCA + clientKeys, "their trust stores may lack its CA, "},
 	} {
 		if got := newClient(t, tt.lines).Stores().Refused(); !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %s", tt.reason, got)
@@ -363,9 +363,9 @@ func TestRefusedServers(t *testing.T) {
 			`"TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"`},
 		"the default mechanism": {"SASL_PLAINTEXT", nil, "set sasl.enabled.mechanisms to one or several of SCRAM-SHA-512"},
 		"OAUTHBEARER":           {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=OAUTHBEARER,PLAIN"}, `"OAUTHBEARER"`},
-		"no login module": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN"},
+		"no LoginModule": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN"},
 			"write listener.name.NAME.plain.sasl.jaas.config=" + module + `user_NAME="PASSWORD";`},
-		"no login module for SCRAM": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256"},
+		"no LoginModule for SCRAM": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256"},
 			".scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;"},
 		"the module of another": {"SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256",
 			`scram-sha-256.sasl.jaas.config=a.B required password="geheim";`}, "does not match sasl.enabled.mechanisms"},

@@ -153,7 +153,7 @@ func pemBlocks(data []byte) []pem.Block {
 	var out []pem.Block
 	for _, parts := range pemBlock().FindAllSubmatch(data, -1) {
 		text := bytes.Join(bytes.Fields(parts[2]), nil)
-		der, _ := base64.StdEncoding.AppendDecode(nil, text) // what is left does not parse
+		der, _ := base64.StdEncoding.AppendDecode(nil, text) // truncated DER fails to parse later
 		out = append(out, pem.Block{Type: string(parts[1]), Bytes: der})
 	}
 	return out

@@ -204,7 +204,7 @@ func TestCorruptJKS(t *testing.T) {
 		corrupt := bytes.Clone(whole)
 		corrupt[i] ^= 0x80
 		if _, err := readJKS(corrupt, "changeit"); err == nil {
-			t.Errorf("damaged at %d: no error", i)
+			t.Errorf("corrupt at %d: no error", i)
 		}
 	}
 }

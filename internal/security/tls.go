@@ -11,7 +11,7 @@ import (
 	"kstorage/internal/problem"
 )
 
-// settings are those of encrypted connections.
+// settings are the TLS settings of a Server or a Client.
 type settings struct {
 	*Stores
 	min, max uint16   // versions of TLS
@@ -71,7 +71,7 @@ func (s *settings) readVersions(get Lookup, w *warnings) error {
 
 func quoted(names []string) string { return strings.Trim(fmt.Sprintf("%q", names), "[]") }
 
-// suiteList is ssl.cipher.suites, sorted by what Go can do with it.
+// suiteList is ssl.cipher.suites, grouped by Go's support.
 type suiteList struct {
 	tls12           []uint16
 	tls13, unlisted []string // the suites of TLS 1.3 that are in the list, and the others
@@ -129,7 +129,8 @@ func (s *settings) readCiphers(get Lookup, w *warnings) error {
 	return nil
 }
 
-// canUseTLS12 reports whether a suite of TLS 1.2 fits the server's key. Only a node knows that: its peers are like it.
+// canUseTLS12 reports whether a TLS 1.2 suite fits the server's key. Only a node can know that, because its peers have
+// the same kind of key. Other programs assume that one fits.
 func (s *settings) canUseTLS12(isNode bool) bool {
 	if s.min > tls.VersionTLS12 {
 		return false

@@ -6,7 +6,7 @@ import (
 	"kstorage/internal/problem"
 )
 
-// warnings are about settings that Kafka starts with, but that do not do all that they say.
+// warnings are about settings that Kafka accepts, but that do not have their full effect.
 type warnings []error
 
 func (w *warnings) add(what, where, fix string) {

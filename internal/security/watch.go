@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// retryInterval is how often a store that cannot be used is read again although its file looks the same. Its
-// permissions may have been corrected, or its certificate may have become valid. Decrypting it delays handshakes.
+// retryInterval is how often an unusable store is reloaded although its file is unchanged. Its permissions may have
+// been corrected, or its certificate may have become valid. Decrypting it delays handshakes.
 const retryInterval = 5 * time.Second
 
 // watchedFile decides when the file of a store is read again.
 type watchedFile struct {
 	path    string      // "": the store has no file
-	seen    os.FileInfo // when it was last read; nil: it was missing
+	seen    os.FileInfo // at the last check; nil: the file was missing
 	failure string      // the last one that was reported; "": the file is in use
-	retryAt time.Time
+	retryAt time.Time   // while failure is set, the file is read again from then on
 }
 
 // changed reports whether the file was written, replaced or removed since the last call.

@@ -10,16 +10,16 @@ import (
 	"kstorage/internal/raft"
 )
 
-// maxApiVersions is the newest version of ApiVersions that is answered here, from 0 on.
+// maxApiVersions is the newest version of ApiVersions that a Server supports. The oldest is 0.
 const maxApiVersions = 5
 
-// VersionInfo is what a node's answers to ApiVersions say, besides its APIs.
+// VersionInfo is the content of a node's ApiVersions responses, besides its APIs.
 type VersionInfo struct {
 	SupportedFeatures []features.Range
 	FinalizedFeatures []features.Level // of the cluster; level 0 is left out
 	FinalizedEpoch    int64            // of the finalized features; -1 while none are known
-	// ClusterID and NodeID are what a client must mean if it names a cluster and a node (KIP-1242). If ClusterID is "", as
-	// on the listeners of controllers, clients may name any.
+	// ClusterID and NodeID must match the ids in a request that has them (KIP-1242). If ClusterID is "", as on controller
+	// listeners, any ids are accepted.
 	ClusterID string
 	NodeID    int32
 }
@@ -27,8 +27,8 @@ type VersionInfo struct {
 // softwareName is what KIP-511 allows as the name and the version of a client's software.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
-// unknownApiVersions is the answer to a version of ApiVersions that isn't known here: in version 0, which every
-// client can read, and with the range to choose from (KIP-511).
+// unknownApiVersions returns the response to an unsupported version of ApiVersions. It has version 0, which every
+// client can read, and the supported range (KIP-511).
 func unknownApiVersions() *kmsg.ApiVersionsResponse {
 	r := kmsg.NewPtrApiVersionsResponse()
 	r.ErrorCode = int16(raft.UnsupportedVersion)
@@ -36,7 +36,7 @@ func unknownApiVersions() *kmsg.ApiVersionsResponse {
 	return r
 }
 
-// apiVersionsResponse answers q, whose version is known, with apis and info.
+// apiVersionsResponse returns the response to q, whose version is supported.
 func apiVersionsResponse(
 	q *kmsg.ApiVersionsRequest, apis []kmsg.ApiVersionsResponseApiKey, info VersionInfo,
 ) *kmsg.ApiVersionsResponse {
@@ -47,7 +47,7 @@ func apiVersionsResponse(
 	}
 	r.ApiKeys = apis
 	for _, f := range info.SupportedFeatures {
-		// Clients that speak version 3 and below take a minimum of 0 for an error (KAFKA-17011).
+		// Clients of version 3 and below treat a minimum of 0 as an error (KAFKA-17011).
 		if q.Version < 4 && f.Min == 0 {
 			continue
 		}
@@ -66,7 +66,7 @@ func apiVersionsResponse(
 	return r
 }
 
-// checkApiVersions returns the code of the error that q is answered with, or NoError.
+// checkApiVersions returns the error code of the response to q, or NoError.
 func checkApiVersions(q *kmsg.ApiVersionsRequest, info VersionInfo) raft.Code {
 	named := softwareName.MatchString(q.ClientSoftwareName) && softwareName.MatchString(q.ClientSoftwareVersion)
 	if q.Version >= 3 && !named {

@@ -20,42 +20,42 @@ import (
 )
 
 const (
-	// authTimeout is how long a client may take from the connection to the end of its login.
+	// authTimeout is how long a client may take from connecting until it is authenticated.
 	authTimeout = 30 * time.Second
-	// maxAuthRequestBytes is the length of the longest request before the login. Names, passwords and proofs are far shorter.
+	// maxAuthRequestBytes limits a request before authentication. Names, passwords and proofs are far smaller.
 	maxAuthRequestBytes = 16 << 10
-	// handshakeBytes is what a client may send for a TLS handshake. Most of it are its certificates; Java takes 32 KiB.
+	// handshakeBytes limits what a client sends in a TLS handshake. That is mostly certificates; Java accepts 32 KiB.
 	handshakeBytes = 40 << 10
-	// minReauthInterval is the shortest time from one login to the next over the same connection, as in Kafka.
+	// minReauthInterval is the shortest time between two re-authentications on a connection, as in Kafka.
 	minReauthInterval = time.Second
 )
 
-// session is who the client of a connection has proved to be, and for how long.
+// session is the authentication state of a connection.
 type session struct {
-	open      bool // requests are answered; before that, only those of a login are
-	principal security.Principal
-	expires   time.Time // when the client must have logged in anew; zero: never
+	open      bool               // all APIs are served, not only those of SASL; is never reset
+	principal security.Principal // never changes once open is set
+	expires   time.Time          // the client must re-authenticate by then; zero: never
 
-	versionsServed bool                    // ApiVersions was answered before the login
-	sasl           *security.Authenticator // is under way; nil: none
-	mechanism      string                  // of the last login
-	bare           bool                    // the tokens of login come without headers
-	reauthBegan    time.Time               // when the last login anew began
+	versionsServed bool                    // ApiVersions has succeeded, which it may once before SASL
+	sasl           *security.Authenticator // the SASL exchange in progress; nil: none
+	mechanism      string                  // of the latest exchange
+	bare           bool                    // its tokens have no headers (SaslHandshake 0)
+	reauthBegan    time.Time               // when the latest re-authentication began
 
-	unconfirmed *security.Authenticator // is finished, but its credential is provisional; nil: none
+	unconfirmed *security.Authenticator // has succeeded with a provisional credential; nil: none
 }
 
-// Why a request is not answered.
+// Errors of session.permits.
 var (
 	errUnauthenticated = errors.New("the client has not authenticated")
 	errSessionExpired  = errors.New("the client has not re-authenticated in time")
 )
 
-// permits returns an error if a request of an API that has arrived at that time must not be answered.
+// permits returns an error if the session does not allow a request of this API that arrived at the given time.
 func (s *session) permits(key kmsg.Key, at time.Time) error {
 	switch {
 	case s.sasl != nil:
-		// Unlike Kafka: other requests are not even decoded. It answers each with an error before it closes the connection.
+		// Unlike Kafka: other requests are not even decoded. Kafka sends an error response before it closes the connection.
 		if key != kmsg.SASLAuthenticate && key != kmsg.SASLHandshake && key != kmsg.ApiVersions {
 			return errUnauthenticated
 		}
@@ -70,12 +70,12 @@ func (s *session) permits(key kmsg.Key, at time.Time) error {
 	return s.confirm(key)
 }
 
-// canReauthenticate reports whether a client that is logged in can log in anew.
+// canReauthenticate reports whether an authenticated client may re-authenticate now.
 func (s *session) canReauthenticate() bool {
 	return !s.expires.IsZero() && time.Since(s.reauthBegan) >= minReauthInterval
 }
 
-// handshakeTLS does the TLS handshake, if the listener has TLS. false: the connection is to be closed.
+// handshakeTLS performs the TLS handshake, if the listener has TLS. It returns false if the connection must be closed.
 func (c *connection) handshakeTLS() bool {
 	c.session.principal = security.Anonymous
 	encrypted, ok := c.net.(*tls.Conn)
@@ -94,14 +94,14 @@ func (c *connection) handshakeTLS() bool {
 	return err == nil
 }
 
-// tlsTransport is a connection beneath TLS. During the handshake, it limits what the client sends, and whenever something
-// has come, it waits until it is the client's turn to be answered.
+// tlsTransport is the connection beneath TLS. During the handshake, it limits the bytes that the client sends, and
+// after each read it waits in Limits.acquireCPU.
 type tlsTransport struct {
 	net.Conn
 	owner      *connection
-	received   int    // bytes
-	releaseCPU func() // ends the turn; nil: it is not this client's
-	finished   bool
+	received   int    // bytes of the handshake
+	releaseCPU func() // nil: the handshake holds no CPU slot
+	finished   bool   // the handshake is over, so reads and writes just pass through
 }
 
 var errLongHandshake = errors.New("the client's handshake is too large")
@@ -134,11 +134,10 @@ func (u *tlsTransport) finish() {
 	u.finished = true
 }
 
-// tlsHello are the first bytes of a client with TLS. Without TLS, they are those of a length.
+// tlsHello is the first three bytes that a TLS client sends. A listener without TLS reads them as part of a length.
 const tlsHello = 0x160301
 
-// logHandshakeError tells why there is no encrypted connection. A client that only looks whether somebody listens is no
-// news.
+// logHandshakeError logs why the TLS handshake has failed. A client that only probes the port causes no warning.
 func (c *connection) logHandshakeError(err error) {
 	remote := c.net.RemoteAddr()
 	refused, _ := errors.AsType[*tls.CertificateVerificationError](err)
@@ -147,7 +146,7 @@ func (c *connection) logHandshakeError(err error) {
 		c.server.limitedLog.print(slog.LevelWarn, "connection closed: TLS handshake failed", "remote", remote, "reason", err,
 			"certificate", truncate(refused.UnverifiedCertificates[0].Subject.String()))
 	case errors.As(err, new(tls.RecordHeaderError)):
-		// Unlike Kafka: no alert is sent. Java's clients take it for a length, and run out of memory (KAFKA-4090).
+		// Unlike Kafka: no alert is sent. Java's clients read it as a length, and run out of memory (KAFKA-4090).
 		c.server.limitedLog.print(slog.LevelWarn, "connection closed: the listener uses TLS, but the client does not",
 			"remote", remote)
 	case errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded) || c.ctx.Err() != nil:
@@ -157,8 +156,8 @@ func (c *connection) logHandshakeError(err error) {
 	}
 }
 
-// authenticate answers a request of a login. It returns nil for all others, also for those of SASL that come when no login is
-// under way. With an error, the answer is the last one of the connection.
+// dispatchSASL handles the request that begins a SASL exchange, and all requests during one. It returns nil for all
+// other requests, even those of SASL. With an error, the response is the last one of the connection.
 func (c *connection) dispatchSASL(request kmsg.Request) (kmsg.Response, error) {
 	s := &c.session
 	switch q := request.(type) {
@@ -177,7 +176,7 @@ func (c *connection) dispatchSASL(request kmsg.Request) (kmsg.Response, error) {
 	return errorcode.Answer(request, kerr.IllegalSaslState.Code, ""), errUnauthenticated
 }
 
-// saslHandshake answers a SaslHandshake, which names the mechanism. Who logs in anew must use the same one.
+// saslHandshake begins a SASL exchange. A client that re-authenticates must keep its mechanism.
 func (c *connection) saslHandshake(q *kmsg.SASLHandshakeRequest) (kmsg.Response, error) {
 	s := &c.session
 	r := q.ResponseKind().(*kmsg.SASLHandshakeResponse)
@@ -188,7 +187,7 @@ func (c *connection) saslHandshake(q *kmsg.SASLHandshakeRequest) (kmsg.Response,
 		s.reauthBegan = time.Now()
 	}
 	if !slices.Contains(usable, q.Mechanism) {
-		// Unlike Kafka: who logs in anew learns the reason, too. There, the connection is closed without a word.
+		// Unlike Kafka: a client that re-authenticates gets this error too. Kafka just closes the connection.
 		r.ErrorCode, r.SupportedMechanisms = kerr.UnsupportedSaslMechanism.Code, usable
 		return r, fmt.Errorf("unsupported mechanism %.32q", q.Mechanism)
 	}
@@ -197,7 +196,7 @@ func (c *connection) saslHandshake(q *kmsg.SASLHandshakeRequest) (kmsg.Response,
 	return r, nil
 }
 
-// saslAuthenticate answers a SaslAuthenticate, which carries a token of the mechanism.
+// saslAuthenticate handles a SaslAuthenticate request, which carries one token.
 func (c *connection) saslAuthenticate(q *kmsg.SASLAuthenticateRequest) (kmsg.Response, error) {
 	r := q.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 	response, lifetime, err := c.nextToken(q.SASLAuthBytes)
@@ -209,8 +208,8 @@ func (c *connection) saslAuthenticate(q *kmsg.SASLAuthenticateRequest) (kmsg.Res
 	return r, nil
 }
 
-// nextToken takes a token of the client and returns the answer. At the end of the login, it also returns how long the
-// session lasts, 0 for ever.
+// nextToken takes the client's token and returns the server's. At the end of the exchange, it opens the session, and
+// also returns its lifetime; 0 means unlimited.
 func (c *connection) nextToken(token []byte) (response []byte, lifetime time.Duration, err error) {
 	s := &c.session
 	if response, err = s.sasl.Next(token); err != nil {
@@ -232,7 +231,8 @@ func (c *connection) nextToken(token []byte) (response []byte, lifetime time.Dur
 	return response, lifetime, nil
 }
 
-// handleBareToken answers a token without a header, which follows SaslHandshake 0. false: the connection is to be closed.
+// handleBareToken responds to a token without a header, which follows SaslHandshake 0. It returns false if the
+// connection must be closed.
 func (c *connection) handleBareToken(token []byte) bool {
 	response, _, err := c.nextToken(token)
 	c.updatePriority(false)
@@ -245,7 +245,7 @@ func (c *connection) handleBareToken(token []byte) bool {
 	return c.write() == nil
 }
 
-// failAuthentication tells that a login has failed, and waits: passwords cannot be guessed fast.
+// failAuthentication logs a failed authentication, and then waits, to slow down the guessing of passwords.
 func (c *connection) failAuthentication(err error) {
 	c.server.limitedLog.print(slog.LevelWarn, "authentication failed, connection closed",
 		"remote", c.net.RemoteAddr(), "mechanism", c.session.mechanism, "reason", err)

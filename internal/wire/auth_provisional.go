@@ -34,7 +34,7 @@ func (s *session) confirm(key kmsg.Key) error {
 	return errProvisional
 }
 
-// watchCredential is called at the end of an authentication. The first unconfirmed one of a connection decides.
+// watchCredential is called after a successful authentication. Only the first unconfirmed one of a connection counts.
 func (c *connection) watchCredential(auth *security.Authenticator) {
 	if provisional, valid := auth.Confirm(); c.session.unconfirmed == nil && (provisional != nil || !valid) {
 		c.session.unconfirmed = auth
@@ -42,7 +42,8 @@ func (c *connection) watchCredential(auth *security.Authenticator) {
 	}
 }
 
-// closeIfRevoked waits until the node has caught up. It also reaches a connection that is idle or waits in a Fetch.
+// closeIfRevoked waits until the node has caught up, and closes the connection if its credential is gone. Unlike
+// confirm, it also covers a connection that is idle or waits in a Fetch.
 func (c *connection) closeIfRevoked(auth *security.Authenticator) {
 	provisional, valid := auth.Confirm()
 	for ; valid && provisional != nil; provisional, valid = auth.Confirm() {

@@ -22,10 +22,10 @@ import (
 	"kstorage/internal/errorcode"
 )
 
-// kafka records testdata/sasl.txt anew. The head of that file tells how.
-var kafka = flag.String("kafka", "", "two addresses of Apache Kafka that record what it does with logins")
+// kafka records testdata/sasl.txt again. The head of that file has the command.
+var kafka = flag.String("kafka", "", "two addresses of Kafka listeners whose SASL exchanges are recorded")
 
-// script is what a client says on a connection of its own. It waits for an answer after each frame.
+// script is what a client sends on a connection of its own. The client waits for a response after each frame.
 type script struct {
 	name   string
 	renews bool  // the listener has connections.max.reauth.ms=4000
@@ -58,14 +58,14 @@ func inVersion(version byte, request []byte) []byte {
 	return request
 }
 
-// scripts are the logins that are compared with Kafka's.
+// scripts are the SASL exchanges that are compared with Kafka's.
 func scripts() []script {
 	const alice, bob, wrong = "\x00alice\x00secret", "\x00bob\x00secret", "\x00alice\x00guess"
 	plain, bare, in, versions := offer(1, "PLAIN"), offer(0, "PLAIN"), token(2, alice), askVersions("x")
 	unknown := []byte{3, 3, 0, 0, 0, 0, 0, 7, 0, 1, 'x'}
 	all := []script{
-		{"versions, then login", false, []any{versions, plain, in, versions}},
-		{"login alone", false, []any{plain, in, versions}},
+		{"versions, then SASL", false, []any{versions, plain, in, versions}},
+		{"SASL alone", false, []any{plain, in, versions}},
 		{"SaslAuthenticate 0", false, []any{plain, token(0, alice), versions}},
 		{"SaslAuthenticate 1", false, []any{plain, token(1, alice), versions}},
 		{"SaslAuthenticate 3", false, []any{plain, inVersion(3, in)}},
@@ -82,7 +82,7 @@ func scripts() []script {
 		{"in the own name", false, []any{plain, token(2, "alice\x00alice\x00secret")}},
 		{"an empty token", false, []any{plain, token(2, "")}},
 		{"an empty password", false, []any{plain, token(2, "\x00alice\x00")}},
-		{"SCRAM of nobody", false, []any{offer(1, "SCRAM-SHA-256"), token(2, "n,,n=carol,r=abc")}},
+		{"SCRAM of an unknown user", false, []any{offer(1, "SCRAM-SHA-256"), token(2, "n,,n=carol,r=abc")}},
 		{"SCRAM that is none", false, []any{offer(1, "SCRAM-SHA-256"), token(2, "hello")}},
 		{"an unknown mechanism", false, []any{offer(1, "GSSAPI")}},
 		{"an unknown mechanism, SaslHandshake 0", false, []any{offer(0, "GSSAPI")}},
@@ -98,28 +98,30 @@ func scripts() []script {
 		{"a byte behind the body", false, []any{append(offer(1, "PLAIN"), 0), append(token(2, alice), 0), versions}},
 		{"a handshake that is cut off", false, []any{plain[:14]}},
 		{"a token that is cut off", false, []any{plain, in[:20]}},
-		{"SASL after login", false, []any{plain, in, plain, in, versions}},
+		{"SASL after authentication", false, []any{plain, in, plain, in, versions}},
 
 		{"a session", true, []any{plain, in, versions, 5 * time.Second, versions}},
 		{"a session, SaslAuthenticate 0", true, []any{plain, token(0, alice), 5 * time.Second, versions}},
 		{"a session, tokens without headers", true, []any{bare, []byte(alice), 5 * time.Second, versions}},
-		{"login anew", true, []any{
+		{"re-authentication", true, []any{
 			plain, in, 3 * time.Second, plain, in, 3 * time.Second, versions, 2 * time.Second, versions,
 		}},
-		{"login anew after the end", true, []any{plain, in, 5 * time.Second, plain, in, versions}},
+		{"re-authentication after the end", true, []any{plain, in, 5 * time.Second, plain, in, versions}},
 		{"SaslAuthenticate after the end", true, []any{plain, in, 5 * time.Second, in}},
-		{"login anew at once", true, []any{plain, in, plain, in, versions}},
-		{"login anew twice at once", true, []any{
+		{"re-authentication at once", true, []any{plain, in, plain, in, versions}},
+		{"re-authentication twice at once", true, []any{
 			plain, in, plain, in, plain, in, versions, 1100 * time.Millisecond, plain, in,
 		}},
-		{"login anew as another", true, []any{plain, in, plain, token(2, bob)}},
-		{"login anew as another, without headers", true, []any{plain, in, bare, []byte(bob)}},
-		{"login anew without headers", true, []any{plain, in, bare, []byte(alice), versions}},
-		{"login anew with headers after none", true, []any{bare, []byte(alice), plain, in, versions}},
-		{"login anew with another mechanism", true, []any{plain, in, offer(1, "SCRAM-SHA-256"), token(2, "n,,n=x,r=y")}},
-		{"login anew with an unknown mechanism", true, []any{plain, in, offer(1, "GSSAPI")}},
-		{"login anew with a wrong password", true, []any{plain, in, plain, token(2, wrong)}},
-		{"a request while logging in anew", true, []any{plain, in, plain, versions}},
+		{"re-authentication as another", true, []any{plain, in, plain, token(2, bob)}},
+		{"re-authentication as another, without headers", true, []any{plain, in, bare, []byte(bob)}},
+		{"re-authentication without headers", true, []any{plain, in, bare, []byte(alice), versions}},
+		{"re-authentication with headers after none", true, []any{bare, []byte(alice), plain, in, versions}},
+		{"re-authentication with another mechanism", true, []any{
+			plain, in, offer(1, "SCRAM-SHA-256"), token(2, "n,,n=x,r=y"),
+		}},
+		{"re-authentication with an unknown mechanism", true, []any{plain, in, offer(1, "GSSAPI")}},
+		{"re-authentication with a wrong password", true, []any{plain, in, plain, token(2, wrong)}},
+		{"a request during re-authentication", true, []any{plain, in, plain, versions}},
 		{"SaslAuthenticate in a session", true, []any{plain, in, in, versions}},
 	}
 	for key := range int16(kmsg.MaxKey + 1) {
@@ -134,8 +136,8 @@ func scripts() []script {
 	return all
 }
 
-// run says all that the client has to say, and returns what came back. That is the answer to each frame, and then
-// whether the connection is open or closed. Of most answers that do not belong to a login, it only says that they came.
+// run sends the script's frames, and returns the response to each, and then whether the connection is open or closed.
+// For most responses outside of SASL, it only records that they came.
 func (l script) run(c net.Conn) (string, error) {
 	defer c.Close()
 	var got []string
@@ -158,13 +160,13 @@ func (l script) run(c net.Conn) (string, error) {
 		case ok && errors.Is(err, os.ErrDeadlineExceeded):
 			got = append(got, "open")
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			return "", fmt.Errorf("%s: no answer to %x", l.name, request)
+			return "", fmt.Errorf("%s: no response to %x", l.name, request)
 		case err != nil:
 			return strings.Join(append(got, "closed"), " "), nil
 		case len(request) > 2 && request[1] == byte(kmsg.ApiVersions) && bytes.Equal(response[4:6], []byte{0, 0}):
 			got = append(got, "versions")
 		case len(request) > 2 && request[0] == 0 && !slices.Contains([]byte{17, 18, 36}, request[1]):
-			got = append(got, "answered")
+			got = append(got, "responded")
 		default:
 			got = append(got, "0x"+hex.EncodeToString(response))
 		}
@@ -172,7 +174,7 @@ func (l script) run(c net.Conn) (string, error) {
 	return strings.Join(got, " "), nil
 }
 
-// recordedExchanges is what Apache Kafka did, by the name of the talk.
+// recordedExchanges is what Apache Kafka did, by the name of the script.
 func recordedExchanges(t testing.TB) (head string, did map[string]string) {
 	t.Helper()
 	text, err := os.ReadFile("testdata/sasl.txt")
@@ -191,7 +193,7 @@ func recordedExchanges(t testing.TB) (head string, did map[string]string) {
 	return head, did
 }
 
-// recordExchanges writes testdata/sasl.txt anew.
+// recordExchanges rewrites testdata/sasl.txt.
 func recordExchanges(t *testing.T, text, address, renews string) {
 	for _, l := range scripts() {
 		at := address
@@ -221,7 +223,7 @@ var saslSettings = []string{
 	"scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
 }
 
-// withSASL lets clients of a server log in. Its handler answers SASL's requests as those of nodes do.
+// withSASL enables SASL on a server. Its handler responds to misplaced SASL requests as a node does.
 func withSASL(t testing.TB, c *ServerConfig, protocol string, lines ...string) {
 	c.Security = secured(t, protocol, append(lines, saslSettings...)...)
 	c.APIs = append(slices.Clone(testAPIs),
@@ -244,12 +246,12 @@ func TestSASLMatchesKafka(t *testing.T) {
 	}
 	for _, l := range scripts() {
 		want := did[l.name]
-		if strings.HasPrefix(l.name, "login anew with") && strings.HasSuffix(l.name, "mechanism") {
-			// Unlike Kafka, see begin: UNSUPPORTED_SASL_MECHANISM, and PLAIN, that of the first login.
+		if strings.HasPrefix(l.name, "re-authentication with") && strings.HasSuffix(l.name, "mechanism") {
+			// Unlike Kafka, see saslHandshake: UNSUPPORTED_SASL_MECHANISM, and PLAIN, the first mechanism.
 			want = strings.Join(strings.Fields(want)[:2], " ") + " 0x000000070021000000010005504c41494e closed"
 		}
 		if strings.HasSuffix(l.name, " after the handshake") {
-			want = strings.Replace(want, " answered closed", " closed", 1) // Unlike Kafka, see permits.
+			want = strings.Replace(want, " responded closed", " closed", 1) // Unlike Kafka, see permits.
 		}
 		t.Run(l.name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -274,7 +276,7 @@ func TestSASLMatchesKafka(t *testing.T) {
 	}
 }
 
-// FuzzSASL sends anything to a listener with SASL. Nobody gets through to the handler who does not know a password.
+// FuzzSASL sends arbitrary bytes to a SASL listener. No client reaches the handler without a password.
 func FuzzSASL(f *testing.F) {
 	for _, l := range scripts() {
 		var all []byte
@@ -302,7 +304,7 @@ func FuzzSASL(f *testing.F) {
 		defer c.close()
 		c.serve()
 		if c.session.open && !bytes.Contains(in, []byte("\x00secret")) {
-			t.Errorf("%s has logged in", c.session.principal)
+			t.Errorf("%s is authenticated", c.session.principal)
 		}
 	})
 }

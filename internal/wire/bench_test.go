@@ -71,7 +71,7 @@ func BenchmarkRequests(b *testing.B) {
 
 var protocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
-// BenchmarkConnection makes a connection, with TLS of both sides and a login where the protocol has them, and sends one
+// BenchmarkConnection makes a connection, with mutual TLS and SASL where the protocol has them, and sends one
 // request.
 func BenchmarkConnection(b *testing.B) {
 	for _, protocol := range protocols {
@@ -95,7 +95,7 @@ func BenchmarkConnection(b *testing.B) {
 	}
 }
 
-// BenchmarkIdleConnection measures the memory of connections that have been answered once, the client's side included.
+// BenchmarkIdleConnection measures the memory of connections that have had one response, the client's side included.
 func BenchmarkIdleConnection(b *testing.B) {
 	for _, protocol := range protocols {
 		b.Run(protocol, func(b *testing.B) {

@@ -21,13 +21,13 @@ func DecodeRequest(payload []byte) (h RequestHeader, q kmsg.Request, err error) 
 	return h, q, err
 }
 
-// maxBodyBytes is enough to reassign 200,000 partitions, or to create 10,000 topics. It does not protect the network,
-// but the memory: a decoded body takes twice its bytes, but one that is made for it 70 times. So those above maxDecodingBytes
-// are decoded one at a time.
+// maxBodyBytes is enough to reassign 200,000 partitions, or to create 10,000 topics. It protects the memory: a typical
+// body takes twice its size when it is decoded, and a crafted one 70 times. So bodies above maxDecodingBytes are
+// decoded one at a time.
 const maxBodyBytes = 4 << 20
 
-// maxBody is the length of the longest body that a request may have. Those of the consensus core are short, and may
-// wait for long, as a Fetch or AddRaftVoter does. A long one would keep other long requests waiting.
+// maxBody returns the size limit for the request body of an API. The consensus core's requests are small, and may wait
+// for long, as Fetch and AddRaftVoter do. A large one would block other large requests while it waits.
 func maxBody(key int16) int {
 	switch {
 	case key == int16(kmsg.AlterPartition): // a broker reports all its partitions at once when a follower is slow
@@ -40,10 +40,10 @@ func maxBody(key int16) int {
 	return maxBodyBytes
 }
 
-// decodeBody reads the body of a request of a known API. What it allocates is bounded by the length of body: an
-// array is believed only as far as its elements, at their smallest, fit into what is left. The worst, structs that each
-// have a tagged field that nobody knows, cost 150 times their bytes. Byte fields of the request stand in body.
-// As in Kafka, bytes behind the body are passed over.
+// decodeBody decodes the request body of a known API. Its allocations are bounded by the length of body, because an
+// array length is accepted only if that many minimal elements fit into the remaining bytes. The worst case, structs
+// that each have an unknown tagged field, costs 150 times its size. Byte fields of the request share the memory of
+// body. As in Kafka, trailing bytes are ignored.
 func decodeBody(key, version int16, body []byte) (kmsg.Request, error) {
 	q := kmsg.RequestForKey(key)
 	q.SetVersion(version)
@@ -62,7 +62,7 @@ func decodeBody(key, version int16, body []byte) (kmsg.Request, error) {
 	return q, nil
 }
 
-// maxStringBytes is how long a string may be, also where the encoding allows more. A longer one fits into no record.
+// maxStringBytes limits a string, also where the encoding allows more. A longer one fits into no record.
 const maxStringBytes = 1<<15 - 1
 
 // hasLongString reports whether a string in a message is too long.
@@ -73,7 +73,7 @@ func hasLongString(v reflect.Value) bool {
 	case reflect.Pointer:
 		return !v.IsNil() && hasLongString(v.Elem())
 	case reflect.Slice:
-		if !hasStrings(v.Type().Elem()) { // most elements are there
+		if !hasStrings(v.Type().Elem()) { // such lists have most of the elements
 			return false
 		}
 		for i := range v.Len() {
@@ -91,7 +91,7 @@ func hasLongString(v reflect.Value) bool {
 	return false
 }
 
-// hasStrings reports whether values of a type can have strings in them.
+// hasStrings reports whether values of a type can contain strings.
 func hasStrings(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.String:
@@ -108,7 +108,7 @@ func hasStrings(t reflect.Type) bool {
 	return false
 }
 
-// unknownACL reports whether a request about ACLs has a type 0, UNKNOWN. Kafka does not read such a request.
+// unknownACL reports whether an ACL request has an element of type 0, UNKNOWN. Kafka refuses to parse such a request.
 func unknownACL(q kmsg.Request) bool {
 	switch q := q.(type) {
 	case *kmsg.DescribeACLsRequest:
@@ -125,9 +125,9 @@ func unknownACL(q kmsg.Request) bool {
 	return false
 }
 
-// undefinedTag returns the name of a tagged field that q has although its version doesn't define it, or "". The decoder
-// takes a tagged field in each flexible version, where Kafka closes the connection. These are the ones of the APIs
-// that nodes serve each other which came later than the first flexible version.
+// undefinedTag returns the name of a tagged field that q has although its version does not define it, or "". kmsg
+// accepts a tagged field in every flexible version, whereas Kafka closes the connection. The check covers the APIs
+// between nodes, and the fields that were added after the first flexible version.
 func undefinedTag(q kmsg.Request) string {
 	switch q := q.(type) {
 	case *kmsg.FetchRequest:

@@ -163,14 +163,14 @@ func TestDecodeBodyIsBoundedByTheFrame(t *testing.T) {
 	}
 }
 
-// padding is a tagged field that nobody knows.
+// padding is an unknown tagged field.
 func padding(sizeBytes int) (tags kmsg.Tags) {
 	tags.Set(99, make([]byte, sizeBytes))
 	return tags
 }
 
 // Bodies have a limit, because decoded they can take 70 times their bytes. A broker may report all its partitions.
-// Requests that may wait for long must be short, and so must those of clients without rights.
+// Requests that may wait for long must be short, and so must those of clients without permissions.
 func TestLongBodies(t *testing.T) {
 	all := &kmsg.AlterPartitionRequest{Version: 3, UnknownTags: padding(maxBodyBytes)}
 	ids := func(size int) kmsg.Request { return &kmsg.AllocateProducerIDsRequest{UnknownTags: padding(size)} }
@@ -183,8 +183,8 @@ func TestLongBodies(t *testing.T) {
 	}{
 		{"a long request", ids(maxBodyBytes), math.MaxInt, errBodyTooLong},
 		{"one that is not", ids(maxBodyBytes / 2), math.MaxInt, nil},
-		{"the same without rights", ids(maxBodyBytes / 2), maxBodyBytes / 2, errBodyTooLongForClient},
-		{"what everybody may send", ids(smallBytes / 2), 0, nil},
+		{"the same without permissions", ids(maxBodyBytes / 2), maxBodyBytes / 2, errBodyTooLongForClient},
+		{"what every client may send", ids(smallBytes / 2), 0, nil},
 		{"a Fetch that others wait for", fetch(firstReadBytes), math.MaxInt, errBodyTooLong},
 		{"a Fetch", fetch(firstReadBytes / 2), math.MaxInt, nil},
 		{"all partitions of a broker", all, math.MaxInt, nil},

@@ -22,10 +22,10 @@ var (
 	ErrRefused = errors.New("connection refused")
 	// ErrDisconnected means that the connection broke, or could not be made for another reason.
 	ErrDisconnected = errors.New("disconnected")
-	// ErrCorrupt means that an answer cannot be decoded.
+	// ErrCorrupt means that a response cannot be decoded.
 	ErrCorrupt = errors.New("corrupt response")
-	// ErrHandshake comes with one of the others. It means that a new connection failed before its first answer. The two
-	// sides may speak different protocols, for example if only one of them uses TLS.
+	// ErrHandshake accompanies one of the other errors. It means that a new connection failed before its first response.
+	// The two sides may speak different protocols, for example if only one of them uses TLS.
 	ErrHandshake = errors.New("no response to the first request")
 )
 
@@ -38,15 +38,15 @@ type Client struct {
 	self Self
 	dial DialFunc
 
-	closing context.Context // ends with Close
+	closing context.Context // is cancelled by Close
 	close   context.CancelFunc
-	turn    chan struct{} // has a token while somebody uses link
-	link    *link         // the last one; nil: none yet
-	readers sync.WaitGroup
+	turn    chan struct{}  // has a token while a request uses link
+	link    *link          // the latest connection, which may have failed; nil: none yet
+	readers sync.WaitGroup // the goroutines that read links
 }
 
-// NewClient returns a client of the peer at addr, which is host:port. self is how the client names itself. dial makes
-// its connections; nil means Dial. NewClient does not connect.
+// NewClient returns a client of the peer at addr, which is host:port. self identifies the client in request headers.
+// dial makes its connections; nil means Dial. NewClient does not connect.
 func NewClient(addr string, self Self, dial DialFunc) *Client {
 	if dial == nil {
 		dial = Dial
@@ -64,7 +64,7 @@ func (c *Client) Close() {
 	c.readers.Wait()
 }
 
-// Do sends q and returns its answer. It sets the version of q to the newest one that both the peer and kmsg support.
+// Do sends q and returns the response. It sets the version of q to the newest one that both the peer and kmsg support.
 // Use Call for requests with tagged fields that only some versions have.
 func (c *Client) Do(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
 	return c.Call(ctx, q.Key(), q.MaxVersion(), func(version int16) (kmsg.Request, error) {
@@ -82,8 +82,8 @@ func (c *Client) Version(ctx context.Context, key int16) (version int16, err err
 	return version, err
 }
 
-// Call sends the request that build returns, and returns its answer. It calls build with the newest version that the
-// peer supports, but at most newest. If build fails, Call sends nothing and returns the error. The answer owns its
+// Call sends the request that build returns, and returns the response. It calls build with the newest version that the
+// peer supports, but at most newest. If build fails, Call sends nothing and returns the error. The response owns its
 // memory.
 func (c *Client) Call(
 	ctx context.Context, key, newest int16, build func(version int16) (kmsg.Request, error),
@@ -99,8 +99,8 @@ func (c *Client) Call(
 	return r, err
 }
 
-// start is Call without waiting. It works only if there is a connection that no request uses, and reports whether it
-// did. Then done gets what Call returns, in another goroutine.
+// start is an asynchronous Call. It sends the request only if there is an idle connection, and reports whether it did.
+// If so, another goroutine calls done with the result.
 func (c *Client) start(
 	timeout time.Duration, key, newest int16, build func(version int16) (kmsg.Request, error),
 	done func(kmsg.Response, error),
@@ -123,7 +123,7 @@ func (c *Client) start(
 	return false
 }
 
-// withAddress is err with the address.
+// withAddress wraps err with the peer's address. nil stays nil.
 func (c *Client) withAddress(err error) error {
 	if err == nil {
 		return nil
@@ -131,7 +131,7 @@ func (c *Client) withAddress(err error) error {
 	return fmt.Errorf("%s: %w", c.addr, err)
 }
 
-// connected calls use with a connection, when it is this request's turn.
+// connected waits for the caller's turn, connects if necessary, and calls use with the connection.
 func (c *Client) connected(ctx context.Context, use func(*link) error) error {
 	select {
 	case c.turn <- struct{}{}:
@@ -140,7 +140,7 @@ func (c *Client) connected(ctx context.Context, use func(*link) error) error {
 	case <-c.closing.Done():
 	}
 	switch {
-	case c.closing.Err() != nil: // no connection is left behind
+	case c.closing.Err() != nil: // a new connection would leak
 		return c.withAddress(net.ErrClosed)
 	case ctx.Err() != nil:
 		return c.withAddress(context.Cause(ctx))
@@ -153,7 +153,7 @@ func (c *Client) connected(ctx context.Context, use func(*link) error) error {
 	return c.withAddress(use(c.link))
 }
 
-// connect makes a connection, in place of the last one, and asks for the peer's versions.
+// connect replaces the connection with a new one, and requests the peer's versions.
 func (c *Client) connect(ctx context.Context) error {
 	if c.link != nil {
 		c.link.fail(nil, net.ErrClosed)
@@ -184,8 +184,8 @@ func (c *Client) connect(ctx context.Context) error {
 	return nil
 }
 
-// DecodeResponse decodes the answer to q, and its correlation id, from a frame without its length. Byte fields of r
-// share the memory of frame. What else it allocates is bounded by the length of frame. An ApiVersions answer with error
+// DecodeResponse decodes the response to q, and its correlation id, from a frame without its length. Byte fields of r
+// share the memory of frame. Other allocations are bounded by the length of frame. An ApiVersions response with error
 // 35 (UNSUPPORTED_VERSION) has version 0, whatever the version of q. All errors are ErrCorrupt.
 func DecodeResponse(q kmsg.Request, frame []byte) (r kmsg.Response, correlationID int32, err error) {
 	if len(frame) < 4 {

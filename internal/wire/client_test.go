@@ -26,9 +26,9 @@ type network struct {
 	dials []string
 }
 
-// node is a peer that answers as a test wants.
+// node is a peer that responds as a test wants.
 type node struct {
-	apis    []API                                             // that it tells; nil: the RaftAPIs and ApiVersions
+	apis    []API                                             // that it announces; nil: the RaftAPIs and ApiVersions
 	handler func(q kmsg.Request, conn net.Conn) kmsg.Response // nil: the connection is closed
 
 	mu    sync.Mutex
@@ -125,7 +125,7 @@ func (n *node) requests() string {
 	return strings.Join(n.seen, ", ")
 }
 
-// echo answers all requests with their default answers.
+// echo returns the default response to each request.
 func echo(q kmsg.Request, _ net.Conn) kmsg.Response { return q.ResponseKind() }
 
 // never keeps a request until its connection is gone.
@@ -182,7 +182,7 @@ func TestClientVersions(t *testing.T) {
 					t.Fatalf("got %v, sent %s", err, n.requests())
 				}
 				if r.GetVersion() != q.Version {
-					t.Errorf("an answer of version %d to a request of version %d", r.GetVersion(), q.Version)
+					t.Errorf("a response of version %d to a request of version %d", r.GetVersion(), q.Version)
 				}
 				if v, err := client.Version(t.Context(), fetch); err != nil || v != q.Version {
 					t.Errorf("Version: %d, %v", v, err)
@@ -214,17 +214,17 @@ func TestClientErrors(t *testing.T) {
 		want    error
 	}{
 		"the connection breaks": {func(kmsg.Request, net.Conn) kmsg.Response { return nil }, ErrDisconnected},
-		"it breaks in an answer": {
+		"it breaks in a response": {
 			func(_ kmsg.Request, conn net.Conn) kmsg.Response { conn.Write([]byte{0, 0, 0, 99, 1}); return nil },
 			ErrDisconnected,
 		},
-		"no response in time":               {never, context.DeadlineExceeded},
-		"a negative length":                 {raw(255, 255, 255, 255), ErrCorrupt},
-		"a length above the limit":          {raw(0x7f, 0, 0, 0), ErrCorrupt},
-		"an empty frame":                    {raw(0, 0, 0, 0), ErrCorrupt},
-		"another correlation id":            {raw(0, 0, 0, 15, 0, 0, 0, 99, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), ErrCorrupt},
-		"an answer that ends in its body":   {raw(0, 0, 0, 6, 0, 0, 0, 2, 0, 0), ErrCorrupt},
-		"an answer that ends in its header": {raw(0, 0, 0, 5, 0, 0, 0, 2, 9), ErrCorrupt},
+		"no response in time":                {never, context.DeadlineExceeded},
+		"a negative length":                  {raw(255, 255, 255, 255), ErrCorrupt},
+		"a length above the limit":           {raw(0x7f, 0, 0, 0), ErrCorrupt},
+		"an empty frame":                     {raw(0, 0, 0, 0), ErrCorrupt},
+		"another correlation id":             {raw(0, 0, 0, 15, 0, 0, 0, 99, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), ErrCorrupt},
+		"a response that ends in its body":   {raw(0, 0, 0, 6, 0, 0, 0, 2, 0, 0), ErrCorrupt},
+		"a response that ends in its header": {raw(0, 0, 0, 5, 0, 0, 0, 2, 9), ErrCorrupt},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := &node{handler: c.handler}
@@ -254,7 +254,7 @@ func TestClientErrors(t *testing.T) {
 	}
 }
 
-// TestClientHandshakeErrors: what goes wrong before the first answer says so.
+// TestClientHandshakeErrors: a failure before the first response is an ErrHandshake.
 func TestClientHandshakeErrors(t *testing.T) {
 	for name, c := range map[string]struct {
 		says string
@@ -285,12 +285,12 @@ func TestClientHandshakeErrors(t *testing.T) {
 	}
 }
 
-// TestClientNoticesBetweenRequests: a connection that went away, or on which something came that nobody asked for, is
-// made anew without a request that fails for it.
+// TestClientNoticesBetweenRequests: a connection that was closed, or that got an unsolicited response, is
+// replaced, and no request fails for it.
 func TestClientNoticesBetweenRequests(t *testing.T) {
 	for name, breaks := range map[string]func(*node){
-		"the peer hangs up":  (*node).hangUp,
-		"it talks by itself": func(n *node) { n.conns[0].Write([]byte{0, 0, 0, 4, 0, 0, 0, 3}) },
+		"the peer hangs up":       (*node).hangUp,
+		"an unsolicited response": func(n *node) { n.conns[0].Write([]byte{0, 0, 0, 4, 0, 0, 0, 3}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := &node{handler: echo}
@@ -337,7 +337,8 @@ func TestClientCloseInterrupts(t *testing.T) {
 	})
 }
 
-// TestClientTakesTurns: requests of several callers go one after the other on one connection, and each gets its answer.
+// TestClientTakesTurns: requests of several callers go one after the other on one connection, and each gets its
+// response.
 func TestClientTakesTurns(t *testing.T) {
 	n := &node{handler: func(q kmsg.Request, _ net.Conn) kmsg.Response {
 		r := q.ResponseKind().(*kmsg.UnregisterBrokerResponse)
@@ -387,7 +388,7 @@ func TestClientWriteInterrupted(t *testing.T) {
 	})
 }
 
-// TestClientOverTCP: the real thing, and a port where nobody listens any more.
+// TestClientOverTCP: a real socket, and then a closed port.
 func TestClientOverTCP(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -416,8 +417,8 @@ func TestClientOverTCP(t *testing.T) {
 	}
 }
 
-// TestClientErrorText: two connections that break for the same reason break with the same words, so that who logs a
-// reason once does so.
+// TestClientErrorText: two connections that break for the same reason have the same error text, so that a caller that
+// logs a reason once does so.
 func TestClientErrorText(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -429,8 +430,8 @@ func TestClientErrorText(t *testing.T) {
 			if err != nil {
 				return
 			}
-			ReadFrame(bufio.NewReader(conn), MaxFrame, nil) //nolint:errcheck // it is reset anyway
-			conn.(*net.TCPConn).SetLinger(0)                //nolint:errcheck // it is open
+			ReadFrame(bufio.NewReader(conn), MaxFrame, nil) // it is reset anyway
+			conn.(*net.TCPConn).SetLinger(0)
 			conn.Close()
 		}
 	}()

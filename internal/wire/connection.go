@@ -24,47 +24,48 @@ import (
 )
 
 const (
-	// readAhead is the size of the buffer in front of a connection: more than most requests, so that length and
-	// payload come with one read.
+	// readAhead is the size of a connection's read buffer. Most requests are smaller, so one read gets the length and the
+	// payload.
 	readAhead = 512
-	// keptBytes is how large a buffer for an answer may be to be kept for the next one.
+	// keptBytes is the largest response buffer that is reused for the next response.
 	keptBytes = 4 << 10
-	// writeBytes is how much of an answer is written at once: a client that takes this much in stallTime reads.
+	// writeBytes is the size of one write. A client that reads this much in each stallTime is not stalled.
 	writeBytes = 64 << 10
-	// maxDecodingBytes is the total length of the requests above firstReadBytes that a server decodes and handles at the same time: a
-	// decoded request may need a hundred times its bytes. Requests of a quorum's nodes are shorter, so that they never
-	// wait for a stranger's. One that is longer than the total goes alone.
+	// maxDecodingBytes is the total size of the requests above firstReadBytes that a server decodes and handles at the
+	// same time, because a decoded request may need a hundred times its size. The quorum's requests are smaller, so they
+	// never wait for another client's. A request that exceeds the total is handled alone.
 	maxDecodingBytes = 512 << 10
 )
 
-// connection is the server's side of one connection. Its goroutine is in serve.
+// connection is the server's side of one connection. Its own goroutine runs serve and owns the fields that change,
+// except usage and hungUp.
 type connection struct {
 	server        *Server
 	net           net.Conn        // with TLS, if the listener has it
-	raw           net.Conn        // beneath net
-	ctx           context.Context // ends with the server, or when others need the place of this connection
+	raw           net.Conn        // the socket beneath net
+	ctx           context.Context // is cancelled when the connection or the server is closed
 	cancel        context.CancelFunc
-	usage         usage // of server.limits
+	usage         usage // guarded by server.limits.mu
 	session       session
-	authDeadline  time.Time // when session must be open
+	authDeadline  time.Time // the session must be open by then
 	client        clientInstance
 	software      string    // see Request
-	warned        bool      // of a request with a wrong client instance id
-	requestBuf    []byte    // buffer of the last request
-	responseBuf   []byte    // buffer of the last answer
-	arrived       time.Time // when the last request did, which may then wait for its turn
-	decodingBytes int64     // what this connection has of maxDecodingBytes
-	holds         bool      // it has called hold
+	warned        bool      // a wrong client instance id was logged as a warning
+	requestBuf    []byte    // has the last request; nil after a large one
+	responseBuf   []byte    // has the last response
+	arrived       time.Time // when the last request was read completely
+	decodingBytes int64     // the part of server.decoding that the request holds
+	holds         bool      // a large message counts against maxHeldBytes
 
-	forwarded *Handled    // of the current request
+	forwarded *Handled    // the request inside the current Envelope; nil: none
 	hungUp    atomic.Bool // a read or write has failed because of the client
 
-	steps      int // of its handshake: see stepGrace
-	graceEnds  time.Time
-	graceTimer *time.Timer
+	steps      int         // completed steps of the handshake
+	graceEnds  time.Time   // the handshake is advancing until then: see stepGrace
+	graceTimer *time.Timer // lowers the priority to pending at graceEnds
 }
 
-// serve answers requests one by one until the connection or the server is closed.
+// serve handles requests one by one until the connection or the server is closed.
 func (c *connection) serve() {
 	c.authDeadline = time.Now().Add(authTimeout)
 	if !c.handshakeTLS() {
@@ -81,11 +82,11 @@ func (c *connection) serve() {
 	c.closeNotify()
 }
 
-// serveOne reads a request and answers it. false: the connection is to be closed.
+// serveOne reads a request and responds to it. It returns false if the connection must be closed.
 //
-// A long request waits until those of other connections leave it room, as Kafka's connections do under
-// queued.max.request.bytes, but only when it has arrived: a slow sender keeps nobody waiting. Its handler may wait for
-// a commit, but a commit needs only short requests.
+// A large request waits for its part of maxDecodingBytes, as Kafka's connections do under queued.max.request.bytes. It
+// does so only after it has arrived completely, so a slow sender delays no other client. Its handler may wait for a
+// commit, but a commit needs only small requests.
 func (c *connection) serveOne(r *bufio.Reader) bool {
 	if c.requestBuf == nil {
 		c.requestBuf = make([]byte, 0, readAhead)
@@ -113,7 +114,7 @@ func (c *connection) serveOne(r *bufio.Reader) bool {
 		if c.server.decoding.Acquire(c.ctx, weight) != nil {
 			return false
 		}
-		c.decodingBytes = weight // until it is handled
+		c.decodingBytes = weight // until the request is handled
 	}
 	if c.session.sasl != nil && c.session.bare {
 		return c.handleBareToken(frame)
@@ -121,7 +122,7 @@ func (c *connection) serveOne(r *bufio.Reader) bool {
 	return c.handle(frame)
 }
 
-// maxFrame is the length of the longest request that is read now.
+// maxFrame returns the size limit for the next request.
 func (c *connection) maxFrame() int {
 	if c.session.open {
 		return c.server.config.MaxFrameBytes
@@ -129,10 +130,10 @@ func (c *connection) maxFrame() int {
 	return min(c.server.config.MaxFrameBytes, c.server.config.Security.MaxReceiveBytes(), maxAuthRequestBytes)
 }
 
-// errNoRoom is why a long request is not read on.
+// errNoRoom means that Limits has no memory for the rest of a large request.
 var errNoRoom = errors.New("too many large requests and responses are in flight")
 
-// reserve is called before a buffer for a request is made.
+// reserve accounts for a request buffer before it is allocated.
 func (c *connection) reserve(sizeBytes int) error {
 	if sizeBytes > smallBytes && !c.holdMessage(sizeBytes, true) {
 		return errNoRoom
@@ -143,7 +144,7 @@ func (c *connection) reserve(sizeBytes int) error {
 // hold is holdMessage for a response.
 func (c *connection) hold(sizeBytes int) bool { return c.holdMessage(sizeBytes, false) }
 
-// holdMessage is Limits.hold for this connection.
+// holdMessage calls Limits.hold, and evicts the stalled connections that it returns.
 func (c *connection) holdMessage(sizeBytes int, request bool) bool {
 	c.holds = sizeBytes > 0
 	stalled, fits := c.server.limits.hold(c, sizeBytes, request)
@@ -155,7 +156,7 @@ func (c *connection) holdMessage(sizeBytes int, request bool) bool {
 	return fits
 }
 
-// updatePriority tells Limits how the connection stands now. waits: the client waits for an answer.
+// updatePriority reports the connection's eviction priority to Limits. waits is whether a request is being handled.
 func (c *connection) updatePriority(waits bool) {
 	prio := idleAuthenticated
 	switch {
@@ -170,7 +171,7 @@ func (c *connection) updatePriority(waits bool) {
 	c.server.limits.setPriority(c, prio)
 }
 
-// close closes the connection, without waiting. Its goroutine ends soon.
+// close closes the connection, and does not wait for its goroutine.
 func (c *connection) close() {
 	c.cancel()
 	c.raw.Close()
@@ -184,7 +185,7 @@ func (c *connection) closeNotify() {
 	}
 }
 
-// evict is end for the sake of others: the system also forgets what the client has not read.
+// evict closes the connection with a reset, so that the kernel also frees the data that the client has not read.
 func (c *connection) evict() {
 	if tcp, ok := c.raw.(*net.TCPConn); ok {
 		tcp.SetLinger(0)
@@ -192,7 +193,7 @@ func (c *connection) evict() {
 	c.close()
 }
 
-// release gives back what a long request or answer has taken.
+// release returns what a large request or response holds of maxDecodingBytes and maxHeldBytes.
 func (c *connection) release() {
 	if c.decodingBytes > 0 {
 		c.requestBuf = nil
@@ -204,7 +205,7 @@ func (c *connection) release() {
 	}
 }
 
-// handle answers the request in frame. false: the connection is to be closed.
+// handle responds to the request in frame. It returns false if the connection must be closed.
 func (c *connection) handle(frame []byte) bool {
 	begin := time.Now()
 	c.forwarded = nil
@@ -228,7 +229,7 @@ func (c *connection) handle(frame []byte) bool {
 	}
 	responded := response != nil && c.send(h, response)
 	if !responded && err == nil {
-		outcome = "not answered"
+		outcome = "no response"
 	}
 	if report != nil {
 		report(&Handled{
@@ -254,8 +255,8 @@ func (c *connection) throttle(response kmsg.Response) {
 	}
 }
 
-// send writes the answer to a request. false: the connection is to be closed. The client may take its time, so nothing
-// but the bytes that it gets stays in memory for it.
+// send writes a response. It returns false if the connection must be closed. The client may read slowly, so only the
+// encoded bytes stay in memory meanwhile.
 func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
 	if data := payloadOf(response); data != nil && len(*data) > smallBytes && !c.hold(len(*data)) {
 		*data = truncatePayload(response, *data, smallBytes)
@@ -269,7 +270,7 @@ func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
 	return true
 }
 
-// write sends answer. After an error, the connection is closed.
+// write sends responseBuf. It closes the connection if that fails.
 func (c *connection) write() error {
 	defer c.release()
 	c.extendDeadline(c.net.SetWriteDeadline, closeGrace)
@@ -286,9 +287,9 @@ func (c *connection) write() error {
 	return nil
 }
 
-// dispatch returns the answer to a request, or nil to close the connection, with an error where the request is why. An
-// answer with an error is the last one: a login is refused. A request that is not admitted is refused in the shape of
-// its API, so its body is decoded first.
+// dispatch returns the response to a request, or nil to close the connection. The error is set if the request is the
+// cause. A response together with an error is the last one: authentication has failed. A request with a wrong client
+// instance id gets an error response of its API, so its body is decoded first.
 func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, error) {
 	s := c.server
 	if api, ok := s.served[h.Key]; !ok || h.Version < api.Min || h.Version > api.Max {
@@ -347,16 +348,15 @@ var (
 	errBodyTooLongForClient = errors.New("request too large for this client's permissions")
 )
 
-// clientInstance is the client instance that a connection belongs to (KIP-1313), as its first request with header
-// version 2 says: an id, or none, which the zero id means too. A request counts whatever becomes of it, unless its
-// version is not served: a newer client may send ApiVersions in a version whose header has the id, and then use older
-// versions without it.
+// clientInstance is the client instance that a connection belongs to (KIP-1313). The first request with header version
+// 2 sets it, even if that request fails. A request in an unsupported version does not set it: a newer client may send
+// ApiVersions with an id, and then fall back to older versions without one.
 type clientInstance struct {
-	known bool
-	id    uuid.UUID
+	known bool      // id is set, and never changes
+	id    uuid.UUID // zero: the client has none
 }
 
-// admits reports whether a request may come over the connection: those with header version 2 must all say the same.
+// admits reports whether a request has the connection's client instance id. Only header version 2 is checked.
 func (c *clientInstance) admits(h *RequestHeader) bool {
 	if flexible, _ := h.flexible(); !flexible {
 		return true
@@ -367,9 +367,9 @@ func (c *clientInstance) admits(h *RequestHeader) bool {
 	return c.id == h.ClientInstanceID
 }
 
-// wrongInstance says why a request breaks the rules about client instance ids; "": it does not. admitted is what
-// clientInstance.admits returned. Requests about telemetry have an id in their body too (KIP-714): it must be that of
-// the header, if there is one.
+// wrongInstance returns why a request breaks the rules about client instance ids, or "". admitted is the result of
+// clientInstance.admits. Telemetry requests also have an id in their body (KIP-714), which must match the header's id
+// if there is one.
 func wrongInstance(admitted bool, header uuid.UUID, request kmsg.Request) string {
 	body := header
 	switch q := request.(type) {
@@ -401,7 +401,7 @@ func (c *connection) logWrongInstance(h RequestHeader, reason string) {
 	c.server.limitedLog.print(slog.LevelWarn, message, c.logAttrs(h, reason)...)
 }
 
-// deadlineReader reads from a connection and gives up after the idle timeout.
+// deadlineReader reads from a connection, and fails after the idle timeout.
 type deadlineReader struct{ *connection }
 
 func (r deadlineReader) Read(p []byte) (int, error) {
@@ -411,11 +411,11 @@ func (r deadlineReader) Read(p []byte) (int, error) {
 	return r.net.Read(p)
 }
 
-// extendDeadline sets a deadline of the connection to the idle timeout from now on, but not past the end of the time for a
-// login; to grace once the server is closed. It reports whether the server is still open.
+// extendDeadline sets a deadline to the idle timeout from now, but not past authDeadline while the session is not open.
+// If the server is closed, it sets the deadline to grace from now, and returns false.
 //
-// Close and a connection don't wait for each other: (1) the deadline is set, (2) the server is found open, (3) the
-// server is closed, (4) drain sets the deadline anew. If (3) comes before (2), this function does what drain does.
+// It needs no lock against Server.Close: (1) the deadline is set, (2) the check finds the server open, (3) the server
+// is closed, (4) drain overwrites the deadline. If (3) comes before (2), this function does what drain does.
 func (c *connection) extendDeadline(set func(time.Time) error, grace time.Duration) bool {
 	var deadline time.Time
 	if idle := c.server.config.IdleTimeout; idle > 0 {
@@ -432,7 +432,7 @@ func (c *connection) extendDeadline(set func(time.Time) error, grace time.Durati
 	return true
 }
 
-// drain makes the connection end soon, for the server is closed: reads fail at once, writes after closeGrace.
+// drain ends the connection of a closed server: reads fail at once, and writes after closeGrace.
 func (c *connection) drain() {
 	now := time.Now()
 	c.net.SetReadDeadline(now)
@@ -447,7 +447,7 @@ func (c *connection) logAttrs(h RequestHeader, reason string) []any {
 	}
 }
 
-// truncate shortens what a client says of itself, for a log.
+// truncate shortens a text that a client has supplied, for the log.
 func truncate(text string) string {
 	const enough = 256
 	if len(text) <= enough {
@@ -456,7 +456,7 @@ func truncate(text string) string {
 	return strings.ToValidUTF8(text[:enough], "") + "..."
 }
 
-// logReadError tells why no further request could be read. A client that goes is no news.
+// logReadError logs why no further request could be read. A normal disconnect is not logged.
 func (c *connection) logReadError(err error) {
 	remote := c.net.RemoteAddr()
 	var tooLong *FrameError

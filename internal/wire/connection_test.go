@@ -37,7 +37,7 @@ const (
 	unknownVersion                // ApiVersions v99: header version 2
 )
 
-// sendOver sends the request and says what came back: "" for an answer without an error, else the error, or closed.
+// sendOver sends the request and says what came back: "" for a response without an error, else the error, or closed.
 func (a ask) sendOver(c net.Conn) string {
 	var q kmsg.Request
 	unregister := kmsg.NewPtrUnregisterBrokerRequest()
@@ -119,7 +119,7 @@ func TestConnectionRule(t *testing.T) {
 				c := s.dial()
 				for i, a := range test.asks {
 					if got := a.sendOver(c); got != test.want[i] {
-						t.Errorf("answer %d: %q, want %q", i, got, test.want[i])
+						t.Errorf("response %d: %q, want %q", i, got, test.want[i])
 					}
 				}
 				fresh := s.dial() // the rule is one of the connection
@@ -194,14 +194,14 @@ func TestConnectionRuleIsThatOfTheModel(t *testing.T) {
 				want = "INVALID_REQUEST"
 			}
 			if got := a.sendOver(c); got != want {
-				t.Fatalf("answer %d is %q, want %q", i, got, want)
+				t.Fatalf("response %d is %q, want %q", i, got, want)
 			}
 		}
 	})
 }
 
-// TestRefusedRequestHasTheShapeOfItsAPI looks at each API and version that could be served: the answer to a request of
-// another instance says INVALID_REQUEST, and nobody handles the request.
+// TestRefusedRequestHasTheShapeOfItsAPI looks at each API and version that could be served: the response to a request
+// of another instance says INVALID_REQUEST, and no handler sees the request.
 func TestRefusedRequestHasTheShapeOfItsAPI(t *testing.T) {
 	for key := range int16(kmsg.MaxKey + 1) {
 		q := kmsg.RequestForKey(key)

@@ -19,7 +19,7 @@ const (
 // Conn is the connection on which a request has arrived. A handler may keep it, and use it from any goroutine.
 type Conn interface{ State() ConnState }
 
-// State looks at the socket, because the connection's goroutine does not read while a request waits for its response.
+// State checks the socket, because the connection's goroutine does not read while a request waits for its response.
 func (c *connection) State() ConnState {
 	switch hungUp := hasHungUp(c.raw); {
 	case hungUp, c.hungUp.Load():

@@ -48,10 +48,10 @@ type Dialer struct {
 
 // hostName is the last lookup of a name.
 type hostName struct {
-	ips     []netip.Addr // in the order in which to try them
-	err     error
-	expires time.Time
-	backoff time.Duration
+	ips     []netip.Addr  // in the order in which to try them
+	err     error         // of the last lookup
+	expires time.Time     // the next use after this time starts a lookup
+	backoff time.Duration // grows with each lookup; a successful connection resets it
 	running chan struct{} // closed when the lookup in progress ends; nil: there is none
 }
 
@@ -142,8 +142,8 @@ type attempt struct {
 	err  error
 }
 
-// connectAny returns the first attempt that succeeds. If all fail it prefers a refusal, which says more than a missing
-// route for IPv6.
+// connectAny returns the first attempt that succeeds. If all fail, it prefers a refused connection, which is more
+// informative than a missing IPv6 route.
 func (d *Dialer) connectAny(ctx context.Context, ips []netip.Addr, port string) (failed attempt) {
 	ended, returned := make(chan attempt), make(chan struct{})
 	defer close(returned)

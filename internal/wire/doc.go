@@ -23,14 +23,14 @@
 // # Server
 //
 // A Server serves one listener. Each connection has a goroutine, which reads a request, writes its response, and then
-// reads the next one. So a client may send several requests at once, and gets the responses in the same order. The
-// Server answers ApiVersions itself (KIP-511, KIP-584, KIP-1242). A Handler answers all other APIs.
+// reads the next one. So a client may pipeline requests, and gets the responses in the same order. The Server handles
+// ApiVersions itself (KIP-511, KIP-584, KIP-1242). A Handler handles all other APIs.
 //
 // All requests with header 2 on a connection must have the same client instance id, or all must have none (KIP-1313).
-// The zero id counts as none. The first request whose header can be read sets the id, whatever becomes of that request.
-// A request with another id gets INVALID_REQUEST, in the form of its API, and the connection stays open. So does a
-// request about telemetry whose body has another id than its header. ServerConfig.MixedInstanceIDs turns these refusals
-// into lines of the log. The header inside an Envelope is not checked.
+// The zero id counts as none. The first such request in a supported version sets the id, even if that request fails. A
+// request with another id gets INVALID_REQUEST, in the response of its API, and the connection stays open. So does a
+// telemetry request whose body has another id than its header. With ServerConfig.MixedInstanceIDs, such requests are
+// served and logged. The header inside an Envelope is not checked.
 //
 // Like Kafka, the Server closes the connection without a response, and logs why, if a request has
 //
@@ -43,28 +43,28 @@
 //
 // Unknown tagged fields are skipped. Unlike Kafka: an Envelope above the limit gets an error response.
 //
-// Anybody may connect, so Limits bound what clients take, in a way that peers do not feel.
+// Any client may connect, so Limits bounds the connections and the memory of clients, and protects those of peers.
 //
-// # Logins
+// # Authentication
 //
-// A listener can have TLS, SASL, or both. Package security decides who is let in; this package carries its bytes. The
-// client's principal is the user of SASL, else that of its certificate, else security.Anonymous. KIP-152, KIP-368.
+// A listener can have TLS, SASL, or both. Package security authenticates the client, and this package carries the
+// messages. The principal is the SASL user, else the certificate's name, else security.Anonymous. KIP-152, KIP-368.
 //
 //	client                                        server
 //	TLS handshake                         <---->
-//	ApiVersions                            ---->  as without a login; once
+//	ApiVersions                            ---->  as without SASL, but only once
 //	SaslHandshake: mechanism               ---->  the listener's mechanisms
-//	SaslAuthenticate: token                ---->  token, in the end with the length of the session
-//	requests                               ---->  answers
+//	SaslAuthenticate: token                ---->  token; the last one comes with the session lifetime
+//	requests                               ---->  responses
 //
-// After SaslHandshake 0, each token is a frame without a header, and so is its answer. Until the login is done, the
-// server answers nothing else, reads short frames only, and gives up after half a minute. Who is refused gets the
-// answer late, and then the connection is closed.
+// After SaslHandshake 0, each token is a frame without a header, in both directions. Until the client is authenticated,
+// the server serves no other API, reads only small frames, and waits at most 30 s. After a failure, it delays the
+// response and then closes the connection.
 //
-// A session may end (connections.max.reauth.ms). The client can log in anew at any time, with the same mechanism and as
-// the same user. The first request after the end closes the connection.
+// A session may expire (connections.max.reauth.ms). The client can re-authenticate before or after that, with the same
+// mechanism and as the same user. Any other request after the expiry closes the connection.
 //
-// Secure is the client's side of this. A Client whose session ends soon makes a new connection between two requests.
+// Secure is the client's side of this. A Client whose session expires soon reconnects between two requests.
 //
 // # Client
 //

@@ -16,8 +16,9 @@ import (
 // headerPrefixBytes is the length of the API key, the version and the correlation id.
 const headerPrefixBytes = 8
 
-// skipEnvelope handles a frame that could not be read because of cause. read is what has been read of its length bytes.
-// If it is an Envelope that has reached a limit, skipEnvelope discards the rest and responds. Else it returns false.
+// skipEnvelope handles a frame of length bytes that could not be read because of cause. read is the part that was read.
+// If the frame is an Envelope that has reached a limit, skipEnvelope discards the rest and responds. It reports whether
+// the connection can be used further.
 func (c *connection) skipEnvelope(r *bufio.Reader, read []byte, length int, cause error) bool {
 	code := kerr.NotController // the only error after which a broker retries
 	if tooLong, ok := errors.AsType[*FrameError](cause); ok {

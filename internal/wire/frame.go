@@ -10,7 +10,7 @@ import (
 // socket.request.max.bytes.
 const MaxFrame = 100 << 20
 
-// firstReadBytes is how much memory the length of a frame alone is worth, in bytes.
+// firstReadBytes is the most that is allocated for a frame before its payload arrives.
 const firstReadBytes = 4096
 
 // FrameError reports a frame whose length is negative or above the limit. The rest of the connection cannot be read.
@@ -53,8 +53,8 @@ func readLength(r io.Reader, limit int, buf []byte) (int, error) {
 	return int(claimed), nil
 }
 
-// readPayload reads what follows a length, as ReadFrame does. It asks reserve before it allocates memory. With
-// an error of reserve it returns what it has read.
+// readPayload reads the payload of a frame, as ReadFrame does. It calls reserve before each allocation. If reserve
+// fails, readPayload returns the error together with the bytes that it has read.
 func readPayload(r io.Reader, length int, buf []byte, reserve func(sizeBytes int) error) ([]byte, error) {
 	buf = buf[:0]
 	for {

@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	// maxPending is how many connections may be in their handshake (TLS and SASL), if half of all is not less. After a
-	// failover, each of 2,000 brokers opens two or three at once. Each may need 100 KiB.
+	// maxPending limits the connections that are in their handshake (TLS and SASL). So does half of max.connections. After
+	// a failover, each of 2,000 brokers opens two or three at once. Each may need 100 KiB.
 	maxPending = 5000
 	// stepGrace is how long a handshake is not evicted after the server has sent a step of it. Otherwise clients that
 	// reconnect at once would evict each other's work, and none would finish.
 	stepGrace = time.Second
 	// maxSteps is how many steps of a connection get stepGrace. TLS and SCRAM together have fewer.
 	maxSteps = 8
-	// fairHandshakes is more than a node opens at once. An address with more loses its handshakes first.
+	// fairHandshakes is more than a node opens at once. The handshakes of an address with more are evicted first.
 	fairHandshakes = 8
 )
 
@@ -33,14 +33,14 @@ func (u *tlsTransport) Write(p []byte) (int, error) {
 	return u.Conn.Write(p)
 }
 
-// completeStep starts the grace of a handshake. The next setPending applies it.
+// completeStep starts the grace period of a handshake. The next setPending applies it.
 func (c *connection) completeStep() {
 	if c.steps++; c.steps <= maxSteps {
 		c.graceEnds = time.Now().Add(stepGrace)
 	}
 }
 
-// setPending records that a handshake waits for its client. It is advancing until its grace ends.
+// setPending records that a handshake waits for its client. Its priority is advancing until its grace period ends.
 func (l *Limits) setPending(c *connection) {
 	grace := time.Until(c.graceEnds)
 	if grace <= 0 {
@@ -60,7 +60,8 @@ func (l *Limits) setPending(c *connection) {
 	})
 }
 
-// acquireCPU waits until it is the turn of c's TLS handshake. done ends the turn. An error means that c is closed.
+// acquireCPU waits until c may compute a step of its TLS handshake. done ends the turn. An error means that c is
+// closed.
 func (l *Limits) acquireCPU(c *connection) (done func(), err error) {
 	prio, grace := queued, time.Until(c.graceEnds)
 	if grace > 0 {

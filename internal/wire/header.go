@@ -46,7 +46,7 @@ func (h *RequestHeader) flexible() (flexible, known bool) {
 	return known && int(h.Version) >= first, known
 }
 
-// firstFlexibleVersions has the first flexible version of each API. kmsg only says so for an allocated request.
+// firstFlexibleVersions has the first flexible version of each API. kmsg reports that only for an allocated request.
 var firstFlexibleVersions = sync.OnceValue(func() map[int16]int {
 	versions := map[int16]int{}
 	for key := range int16(kmsg.MaxKey + 1) {
@@ -121,9 +121,9 @@ func skipTags(b []byte) ([]byte, error) {
 	return eachTag(b, func(uint32, []byte) error { return nil })
 }
 
-// eachTag calls read for each field of a section of tagged fields and returns what follows it: their number, then for
-// each its tag, its length and as many bytes. All numbers are unsigned varints. Errors: a section that is cut off, and
-// those of read.
+// eachTag calls read for each field of a section of tagged fields, and returns the bytes after the section. A section
+// is the number of fields, and then the tag, length and value of each. All numbers are unsigned varints. eachTag
+// returns errShort if the section is truncated, or the error of read.
 func eachTag(b []byte, read func(tag uint32, value []byte) error) ([]byte, error) {
 	number, b, ok := uvarint(b)
 	for ; ok && number > 0; number-- {
@@ -158,7 +158,7 @@ func uvarint(b []byte) (v uint32, rest []byte, ok bool) {
 	return uint32(wide), b[n:], true
 }
 
-// Self is how a client names itself in its requests.
+// Self identifies a client in its request headers.
 type Self struct {
 	ClientID string
 	// InstanceID is the same for all connections of a process (KIP-1313). The zero id means none.

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// recordedFrame is a request and its answer, without their lengths.
+// recordedFrame is a request and its response, without their lengths.
 type recordedFrame struct {
 	key, version      int16
 	request, response []byte

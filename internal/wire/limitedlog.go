@@ -8,34 +8,33 @@ import (
 )
 
 const (
-	// logLines is how many lines the log of a listener gets of each kind in logInterval, since anybody can cause them.
-	logLines    = 10
-	logInterval = time.Minute
+	// logLines limits the lines with the same message in one limitedLogPeriod, because any client can cause them.
+	logLines         = 10
+	limitedLogPeriod = time.Minute
 )
 
-// limitedLog counts the lines that clients have caused since the interval began.
+// limitedLog rate-limits the log lines that clients cause.
 type limitedLog struct {
 	log *slog.Logger
 
 	mu    sync.Mutex
-	lines map[string]int // by message
+	lines map[string]int // of this interval, by message, including the suppressed ones
 	timer *time.Timer    // ends the interval; nil: none has begun
 }
 
-// print logs a line that a client has caused, unless there were too many with this message. How many were left out is
-// logged at the end of the interval.
+// print logs a line, unless this interval has had too many with this message.
 func (l *limitedLog) print(level slog.Level, message string, attrs ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.timer == nil {
-		l.lines, l.timer = map[string]int{}, time.AfterFunc(logInterval, l.end)
+		l.lines, l.timer = map[string]int{}, time.AfterFunc(limitedLogPeriod, l.end)
 	}
 	if l.lines[message]++; l.lines[message] <= logLines {
 		l.log.Log(context.Background(), level, message, attrs...)
 	}
 }
 
-// end ends the interval.
+// end ends the interval, and logs the numbers of suppressed lines.
 func (l *limitedLog) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,61 +9,62 @@ import (
 )
 
 const (
-	// maxHeldBytes is the memory of all long messages that are on their way to or from clients, as far as they can be
-	// cut, refused or given up.
+	// maxHeldBytes is the memory budget of the large messages that are being read or written. Beyond it, responses are
+	// truncated, requests are refused, and stalled connections are closed.
 	maxHeldBytes = 64 << 20
-	// requestReserveBytes is what long requests may take even if responses have used up maxHeldBytes, as they do while
+	// requestReserveBytes is what large requests may take even if responses have used up maxHeldBytes, as they do while
 	// many brokers download a snapshot.
 	requestReserveBytes = 32 << 20
-	// smallBytes is the length up to which a message is not long. It is more than nodes need to elect a leader, register
-	// and send heartbeats.
+	// smallBytes is the size above which a message counts against maxHeldBytes. It is more than nodes need to elect a
+	// leader, register and send heartbeats.
 	smallBytes = 16 << 10
-	// stallTime is how long a long message may stand still while others need its memory.
+	// stallTime is how long a large message may make no progress while other connections need its memory.
 	stallTime = time.Second
 )
 
-// priority is what a connection is worth when one has to go. The lowest goes first.
+// priority orders connections for eviction. The lowest is evicted first.
 type priority int
 
 const (
-	idleAnonymous     priority = iota // idle, and nobody knows whose it is
-	pending                           // the client has yet to log in, or to finish the TLS handshake
-	queued                            // the same, but the client waits for the turn of its handshake
-	advancing                         // the same, but the handshake has just completed a step
-	idleAuthenticated                 // idle, and the client has proved who it is
-	busy                              // the client waits for an answer
+	idleAnonymous     priority = iota // idle, with the principal security.Anonymous
+	pending                           // the TLS or SASL handshake waits for the client
+	queued                            // the TLS handshake waits in acquireCPU
+	advancing                         // the handshake has just completed a step
+	idleAuthenticated                 // idle, with another principal
+	busy                              // the client waits for a response
 )
 
-// Limits are what the clients of all listeners of a node may take together. They are safe for concurrent use.
+// Limits bounds the connections and the memory of the clients of all listeners of a node. It is safe for concurrent
+// use.
 //
-// A new connection does not wait until others end. If there are too many, the address with the most idle connections
-// loses one: the one whose client has left it idle for the longest time since its last whole request. Only if no
-// connection is idle, the address with the most connections loses the one that has waited longest for an answer. So
-// strangers push out each other, whether they send nothing, or half a request, or open connections as fast as they can.
-// Peers keep theirs, even behind the same address, or if each stranger has an address of its own: those that matter are
-// waiting for an answer nearly always.
+// A new connection does not wait until others end. At the limit, the address with the most idle connections loses the
+// one that has been idle for longest since its last complete request. Only if no connection is idle does the address
+// with the most connections lose the one that has waited longest for a response. So an attacker's connections evict
+// each other, whether they send nothing, send half a request, or are opened as fast as possible. Peers keep theirs,
+// even behind the same address, or if the attacker has many addresses: the connections that matter are nearly always
+// waiting for a response.
 //
-// Where clients log in, those who have yet to do so have a limit of their own, and push out nobody who has. TLS
+// Connections in their TLS or SASL handshake have a limit of their own, and evict no authenticated connection. TLS
 // handshakes take turns: half of the processors compute them, one at a time for each address. So neither the node nor
 // the clients of other addresses wait for long.
 //
-// Long messages share maxHeldBytes. When that is used up, connections whose message has stood still for stallTime are
-// closed, long requests are refused, and answers to Fetch and FetchSnapshot carry less.
+// Large messages share maxHeldBytes. When that is used up, connections whose message has made no progress for stallTime
+// are closed, large requests are refused, and Fetch and FetchSnapshot responses are truncated.
 type Limits struct {
-	maxConnections, maxPerIP, maxPending int
+	maxConnections, maxPerIP, maxPending int // never change; 0: no limit
 
 	mu          sync.Mutex
-	open        int
-	handshaking int // how many of them are in their handshake
-	perIP       map[string]int
-	hosts       map[string]*host // by networkOf
-	events      uint64           // counts what happens to connections, which is enough of a clock here
+	open        int              // the sum of host.open, and of perIP
+	handshaking int              // how many of the open connections are in their handshake
+	perIP       map[string]int   // has no zeros
+	hosts       map[string]*host // by networkOf; each has an open connection
+	events      uint64           // a logical clock that counts the changes of priority
 
-	held           int       // bytes of long messages
-	heldByRequests int       // their part of held
-	transfers      ring.Ring // connections that transfer them; the first has stood still for longest
+	held           int       // the sum of usage.held
+	heldByRequests int       // the part of held that requests have
+	transfers      ring.Ring // connections that transfer large messages, the longest stalled first
 
-	cpuSlots chan struct{} // has a token for each that computes
+	cpuSlots chan struct{} // has a token for each TLS handshake that is being computed
 }
 
 // NewLimits returns limits for max.connections and max.connections.per.ip. 0 means no limit.
@@ -79,17 +80,17 @@ func NewLimits(maxConnections, maxPerIP int) *Limits {
 	return l
 }
 
-// host has the connections of a client's address. In each ring, the first has been there for longest.
+// host has the connections of one client address, as networkOf defines it.
 type host struct {
-	network string
-	open    int
-	count   [busy + 1]int // by standing
-	rings   [busy + 1]ring.Ring
+	network string              // its key in Limits.hosts
+	open    int                 // the sum of count
+	count   [busy + 1]int       // by priority
+	rings   [busy + 1]ring.Ring // by priority, in the order of usage.since
 
-	cpuSlot chan struct{} // has a token while one of them computes
+	cpuSlot chan struct{} // has a token while one of its TLS handshakes has or awaits a slot of Limits
 }
 
-// first is the connection that the address would lose of those with a standing of at least from, nil for none.
+// first returns the host's next connection to evict among those with a priority of at least from, or nil.
 func (h *host) first(from priority) *connection {
 	for prio := from; prio <= busy; prio++ {
 		if c, ok := h.rings[prio].Next().Value.(*connection); ok { // !ok: the ring has only itself
@@ -99,21 +100,21 @@ func (h *host) first(from priority) *connection {
 	return nil
 }
 
-// usage is what a connection has of Limits.
+// usage is what one connection uses of Limits.
 type usage struct {
-	ip       string
-	host     *host // nil: the connection has no place any more
-	entry    ring.Ring
+	ip       string    // its key in Limits.perIP
+	host     *host     // nil: the connection was evicted or removed, and does not count
+	entry    ring.Ring // in host.rings[priority]
 	priority priority
-	since    uint64 // the event that gave it its standing
+	since    uint64 // Limits.events when priority was last set
 
-	held       int  // bytes of a long message
-	isRequest  bool // the message is one
-	transfer   ring.Ring
-	progressAt time.Time // when something of that message was last sent or received
+	held       int       // the size of its large message; 0: none
+	isRequest  bool      // that message is a request
+	transfer   ring.Ring // in Limits.transfers, unless held is 0 or the request is being handled
+	progressAt time.Time // when a part of that message was last sent or received
 }
 
-// toBack puts e behind all others of list, wherever it was before.
+// toBack moves e to the end of list, wherever it was before.
 func toBack(list, e *ring.Ring) {
 	unlink(e)
 	list.Prev().Link(e)
@@ -121,8 +122,8 @@ func toBack(list, e *ring.Ring) {
 
 func unlink(e *ring.Ring) { e.Prev().Unlink(1) }
 
-// add gives c a place, unless its address has too many. It returns the connection that has lost its own for it, which
-// the caller must close, or nil. That is c itself if it would evict a handshake that is advancing.
+// add counts c, unless its IP address has too many connections. It returns the connection that was evicted for c, or
+// nil. The caller must close it. The victim is c itself if c would evict a handshake that is advancing.
 func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool) {
 	ip := hostOf(c.net.RemoteAddr())
 	network := networkOf(ip)
@@ -136,7 +137,7 @@ func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool)
 		h = &host{network: network, cpuSlot: make(chan struct{}, 1)}
 		l.hosts[network] = h
 	}
-	h.open++ // it counts when the losing address is chosen
+	h.open++ // c counts when the victim is chosen
 	l.open++
 	l.perIP[ip]++
 	c.usage.ip, c.usage.host, c.usage.entry.Value, c.usage.transfer.Value = ip, h, c, c
@@ -158,7 +159,7 @@ func (l *Limits) add(c *connection, prio priority) (victim *connection, ok bool)
 	return victim, true
 }
 
-// nextToEvict returns the connection that has to go of those with a standing of at least from.
+// nextToEvict returns the connection to evict among those with a priority of at least from.
 func (l *Limits) nextToEvict(from priority) (victim *connection) {
 	for _, h := range l.hosts {
 		if c := h.first(from); c != nil && (victim == nil || c.usage.evictedBefore(&victim.usage)) {
@@ -168,18 +169,18 @@ func (l *Limits) nextToEvict(from priority) (victim *connection) {
 	return victim
 }
 
-// networkOf returns the address that an IP address counts for when connections are closed: itself, but for IPv6 its /64
-// network, since one machine can use all addresses in there.
+// networkOf returns the address that an IP address counts as for eviction. That is the address itself, but for IPv6 its
+// /64 network, because one machine can use all addresses in there.
 func networkOf(ip string) string {
 	a, err := netip.ParseAddr(ip)
 	if err != nil || a.Is4() {
 		return ip
 	}
-	network, _ := a.Prefix(64) // an IPv6 address has so many bits
+	network, _ := a.Prefix(64) // cannot fail for IPv6
 	return network.String()
 }
 
-// evictedBefore compares the first connections of two addresses.
+// evictedBefore compares the first connections of two hosts.
 func (s *usage) evictedBefore(other *usage) bool {
 	switch {
 	case s.priority.inHandshake() && other.priority.inHandshake() && s.host.excess() != other.host.excess():
@@ -194,7 +195,7 @@ func (s *usage) evictedBefore(other *usage) bool {
 	return s.since < other.since
 }
 
-// requeue puts a connection behind all others of its address with the same standing.
+// requeue sets a connection's priority, and puts it behind the host's other connections with that priority.
 func (l *Limits) requeue(s *usage, prio priority) {
 	l.events++
 	l.addCount(s, -1)
@@ -203,7 +204,7 @@ func (l *Limits) requeue(s *usage, prio priority) {
 	toBack(&s.host.rings[prio], &s.entry)
 }
 
-// addCount counts a connection, or no longer.
+// addCount adds n, which is 1 or -1, to the counts for the connection's priority.
 func (l *Limits) addCount(s *usage, n int) {
 	s.host.count[s.priority] += n
 	if s.priority.inHandshake() {
@@ -211,7 +212,8 @@ func (l *Limits) addCount(s *usage, n int) {
 	}
 }
 
-// setPriority gives c another standing. While the client waits for an answer, it is not its fault if its request stands still.
+// setPriority sets the priority of c, and returns usage.since. It also takes c out of transfers, because a request that
+// is being handled is not stalled.
 func (l *Limits) setPriority(c *connection, prio priority) (event uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -222,7 +224,7 @@ func (l *Limits) setPriority(c *connection, prio priority) (event uint64) {
 	return c.usage.since
 }
 
-// remove takes from c all that it has.
+// remove frees everything that c uses. It may be called for an evicted connection.
 func (l *Limits) remove(c *connection) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -247,9 +249,9 @@ func (l *Limits) drop(c *connection) {
 	}
 }
 
-// hold says that the long message of c takes so many bytes now, and that something of it has just been sent or
-// received. It reports whether there is room for the message. If not, the caller must take less, or give up.
-// stalled are the connections that have lost their place for it. The caller must close them.
+// hold records that the large message of c now takes sizeBytes, and has just made progress. It reports whether the
+// message fits. If not, the caller must shrink or refuse it. stalled are the connections that were evicted to make
+// room. The caller must close them.
 func (l *Limits) hold(c *connection, sizeBytes int, request bool) (stalled []*connection, fits bool) {
 	now := time.Now()
 	l.mu.Lock()
@@ -258,7 +260,7 @@ func (l *Limits) hold(c *connection, sizeBytes int, request bool) (stalled []*co
 	l.setHeld(&c.usage, sizeBytes, request)
 	for l.held > maxHeldBytes {
 		first, ok := l.transfers.Next().Value.(*connection)
-		if !ok || now.Sub(first.usage.progressAt) < stallTime { // !ok: it is l.slow itself
+		if !ok || now.Sub(first.usage.progressAt) < stallTime { // !ok: the ring is empty
 			return stalled, request && l.heldByRequests <= requestReserveBytes
 		}
 		l.drop(first)

@@ -44,7 +44,7 @@ func listenTCP(t *testing.T, s *testServer) string {
 	return l.Addr().String()
 }
 
-// responds sends a request and reports whether the answer came.
+// responds sends a request and reports whether the response came.
 func responds(c net.Conn) bool {
 	c.Write(brokerRequest(1, 1))
 	frame, err := ReadFrame(c, MaxFrame, nil)
@@ -78,7 +78,7 @@ func TestEvictionOrder(t *testing.T) {
 	open := func(source string) net.Conn {
 		c := dialFrom(t, source, address)
 		if !responds(c) {
-			t.Error("no answer on a new connection")
+			t.Error("no response on a new connection")
 		}
 		return c
 	}
@@ -94,8 +94,8 @@ func TestEvictionOrder(t *testing.T) {
 		loses net.Conn
 		why   string
 	}{
-		{third, first, "the stranger has the most idle ones, and half a request counts for nothing"},
-		{attacker, second, "the stranger would have the most idle ones"},
+		{third, first, "the attacker has the most idle ones, and half a request counts for nothing"},
+		{attacker, second, "the attacker would have the most idle ones"},
 		{fourth, old, "all addresses have as many idle ones, and this one is idle for longest"},
 	} {
 		open(step.from)
@@ -108,7 +108,7 @@ func TestEvictionOrder(t *testing.T) {
 	}
 	waits.SetReadDeadline(time.Now().Add(10 * time.Millisecond)) // a read after the deadline would not look
 	if _, err := waits.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("a connection that waits for an answer is closed before idle ones")
+		t.Error("a connection that waits for a response is closed before idle ones")
 	}
 	s.stop(t)
 	if log := s.log.String(); !strings.Contains(log, "closed one for a new one") {
@@ -170,7 +170,7 @@ func TestWaitingConnectionGivesWay(t *testing.T) {
 	})
 }
 
-// TestAttackersEvictEachOther: whatever strangers do with many connections, a peer behind another address keeps its
+// TestAttackersEvictEachOther: whatever attackers do with many connections, a peer behind another address keeps its
 // own, and gets new ones.
 func TestAttackersEvictEachOther(t *testing.T) {
 	const limit = 20
@@ -184,7 +184,7 @@ func TestAttackersEvictEachOther(t *testing.T) {
 			dialFrom(t, "127.0.0.2", address).Write(says)
 		}
 		if c := dialFrom(t, "127.0.0.1", address); !responds(peer) || !responds(c) {
-			t.Errorf("strangers who send %d bytes leave the peer no connection", len(says))
+			t.Errorf("attackers that send %d bytes leave the peer no connection", len(says))
 		}
 	}
 	s.limits.mu.Lock()
@@ -194,7 +194,7 @@ func TestAttackersEvictEachOther(t *testing.T) {
 	}
 }
 
-// serveFetch lets a server answer Fetch with 1 MiB.
+// serveFetch lets a server respond to Fetch with 1 MiB.
 func serveFetch(c *ServerConfig) {
 	var batches []byte
 	for len(batches) < 1<<20 {
@@ -216,12 +216,12 @@ func TestResponseHoldsMemory(t *testing.T) {
 			c.Write(AppendRequest(nil, &kmsg.FetchRequest{Version: 18}, Self{}, 1))
 			synctest.Wait()
 			if own := s.limits.held - others; (own == 0) != (others > 0) {
-				t.Errorf("an answer holds %d bytes while others hold %d", own, others)
+				t.Errorf("a response holds %d bytes while others hold %d", own, others)
 			}
 			read(t, c)
 			synctest.Wait()
 			if s.limits.held != others {
-				t.Errorf("%d bytes are held by nobody", s.limits.held-others)
+				t.Errorf("%d bytes are still held", s.limits.held-others)
 			}
 		}
 		c.Close()
@@ -257,7 +257,7 @@ func TestUnreadResponsesAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 		if r, _, err := DecodeResponse(q, frame); err != nil || len(*payloadOf(r)) < smallBytes/2 {
-			t.Fatalf("an answer of %d bytes, %v", len(frame), err)
+			t.Fatalf("a response of %d bytes, %v", len(frame), err)
 		}
 	}
 	var m runtime.MemStats
@@ -269,7 +269,7 @@ func TestUnreadResponsesAreBounded(t *testing.T) {
 	}
 }
 
-// smallBuffers lets the kernel take little of an answer that nobody reads.
+// smallBuffers lets the kernel take little of an unread response.
 type smallBuffers struct{ net.Listener }
 
 func (l smallBuffers) Accept() (net.Conn, error) {
@@ -296,7 +296,7 @@ func TestRefusedRequestsAreLoggedInPart(t *testing.T) {
 		}
 		count := func(text string) int { return strings.Count(s.log.String(), text) }
 		refused(1000)
-		time.Sleep(logInterval)
+		time.Sleep(limitedLogPeriod)
 		synctest.Wait()
 		if lines, left := count("level=WARN"), count("lines=990"); lines != 2*logLines+2 || left != 2 {
 			t.Errorf("%d lines, %d of them say how many were left out", lines, left)
@@ -309,7 +309,7 @@ func TestRefusedRequestsAreLoggedInPart(t *testing.T) {
 	})
 }
 
-// TestPendingConnectionsAreLimited: they push out each other, and no others.
+// TestPendingConnectionsAreLimited: they evict each other, and no others.
 func TestPendingConnectionsAreLimited(t *testing.T) {
 	for limit, most := range map[int]int{0: maxPending, 10_000: maxPending, 20: 10, 1: 1} {
 		l := NewLimits(limit, 0)
@@ -330,7 +330,7 @@ func TestPendingConnectionsAreLimited(t *testing.T) {
 	}
 }
 
-// TestPriorities: at the limit, a new connection costs the one with the lowest standing, whatever its address has.
+// TestPriorities: at the limit, a new connection evicts the one with the lowest priority, whatever its address has.
 func TestPriorities(t *testing.T) {
 	l := NewLimits(5, 0)
 	all := map[*connection]priority{}

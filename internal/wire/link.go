@@ -18,28 +18,28 @@ import (
 	"kstorage/internal/raftrpc"
 )
 
-// link is a connection of a Client. One goroutine reads it all the time. So a peer that goes away is noticed between
-// requests too, and the next request does not fail. The same goroutine finishes each request.
+// link is a connection of a Client. One goroutine reads it all the time, and completes each request. So a disconnect is
+// also noticed between requests, and the next request does not fail.
 type link struct {
 	conn          net.Conn
 	self          Self
-	correlationID int32                                    // correlation id
-	versions      map[int16]kmsg.ApiVersionsResponseApiKey // of the peer
+	correlationID int32                                    // of the last request
+	versions      map[int16]kmsg.ApiVersionsResponseApiKey // of the peer, by API key; set by handshake
 
 	mu       sync.Mutex
-	inFlight *exchange // nil: no request is under way
-	err      error     // why the connection is of no use any more; nil: it is
+	inFlight *exchange // nil: no request is in flight
+	err      error     // the first failure, which closes conn; nil: conn is usable
 }
 
-// exchange is a request that is under way.
+// exchange is a request in flight.
 type exchange struct {
 	request kmsg.Request
-	id      int32
-	stop    func() bool // ends its watch
+	id      int32       // its correlation id
+	stop    func() bool // cancels its watch
 	done    func(kmsg.Response, error)
 }
 
-// watch arranges that abort is called when a request is to be given up. stop cancels that.
+// watch arranges for abort to be called when a request times out or is cancelled. stop undoes that.
 type watch func(abort func(reason error)) (stop func() bool)
 
 func watchContext(ctx context.Context) watch {
@@ -55,12 +55,12 @@ func watchTimeout(timeout time.Duration) watch {
 	}
 }
 
-// requestBytes is room for most requests.
+// requestBytes is enough for most requests.
 const requestBytes = 256
 
-// send sends q, in its version. No other request may be under way. If send returns no error, the reading goroutine
-// later calls done with the answer, or with the reason why there is none. After either error the connection is useless.
-// send waits until the peer takes the request. It does not block if the request fits into the buffers of the socket.
+// send sends q, in its version. No other request may be in flight. If send returns no error, the reading goroutine
+// later calls done with the response or an error. After either error the connection is unusable. send blocks only if
+// the request does not fit into the socket's buffers.
 func (l *link) send(watch watch, q kmsg.Request, done func(kmsg.Response, error)) error {
 	l.correlationID++
 	e := &exchange{request: q, id: l.correlationID, done: done}
@@ -70,16 +70,16 @@ func (l *link) send(watch watch, q kmsg.Request, done func(kmsg.Response, error)
 		return l.err
 	}
 	l.inFlight = e
-	e.stop = watch(func(reason error) { l.fail(e, reason) }) // nothing else ends a Write
+	e.stop = watch(func(reason error) { l.fail(e, reason) }) // nothing else interrupts a Write
 	l.mu.Unlock()
-	// Memory of its own: the answer may be here, and the next request on its way, before this Write returns.
+	// The buffer is not reused: the response may arrive, and the next request begin, before this Write returns.
 	if _, err := l.conn.Write(AppendRequest(make([]byte, 0, requestBytes), q, l.self, e.id)); err != nil {
 		l.fail(nil, fmt.Errorf("%w: %w", ErrDisconnected, withoutAddresses(err)))
 	}
 	return nil
 }
 
-// roundTrip sends q and waits for its end.
+// roundTrip sends q and waits for the response.
 func (l *link) roundTrip(ctx context.Context, q kmsg.Request) (r kmsg.Response, err error) {
 	ended := make(chan struct{})
 	if err := l.send(watchContext(ctx), q, func(response kmsg.Response, failure error) {
@@ -92,7 +92,7 @@ func (l *link) roundTrip(ctx context.Context, q kmsg.Request) (r kmsg.Response, 
 	return r, err
 }
 
-// fail closes the connection, if it is not yet; the first reason counts. Where e is not nil, e must be under way.
+// fail closes the connection, and keeps the first reason. If e is not nil, fail does so only while e is in flight.
 func (l *link) fail(e *exchange, reason error) {
 	l.mu.Lock()
 	first := l.err == nil && (e == nil || e == l.inFlight)
@@ -105,20 +105,20 @@ func (l *link) fail(e *exchange, reason error) {
 	}
 }
 
-// failure is why the connection is of no use any more, nil while it is.
+// failure returns why the connection is unusable, or nil.
 func (l *link) failure() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.err
 }
 
-// expiresSoon reports whether the login of the connection ends soon. Then no further request is sent over it.
+// expiresSoon reports whether the SASL session expires soon. The Client then sends no further request on this link.
 func (l *link) expiresSoon() bool {
 	e, ok := l.conn.(*expiring)
 	return ok && time.Now().After(e.renew)
 }
 
-// take returns the request that was under way, nil for none. It is the reader's to end now.
+// take removes and returns the request in flight, or nil. The caller must complete it.
 func (l *link) take() *exchange {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,7 +130,7 @@ func (l *link) take() *exchange {
 	return e
 }
 
-// read brings the answers, until the connection is closed.
+// read delivers responses until the connection is closed.
 func (l *link) read() {
 	in := bufio.NewReader(l.conn)
 	for {
@@ -155,11 +155,11 @@ func (l *link) read() {
 	}
 }
 
-// errUnsolicited is an answer to nothing. It ends the connection between requests, so nobody hears of it.
+// errUnsolicited is a response without a request. It closes the connection between requests, so no caller sees it.
 var errUnsolicited = fmt.Errorf("%w: no request is waiting for it", ErrCorrupt)
 
-// readResponse reads a frame. Batches keep using an answer's bytes, so each answer gets its own memory, and no more than
-// it needs.
+// readResponse reads a frame. Record batches keep referring to a response's bytes, so each response gets a buffer of
+// its own, and no larger one than it needs.
 func readResponse(in *bufio.Reader) ([]byte, error) {
 	length, err := in.Peek(4)
 	if err != nil {
@@ -168,7 +168,7 @@ func readResponse(in *bufio.Reader) ([]byte, error) {
 	return ReadFrame(in, MaxFrame, make([]byte, 0, max(4, min(firstReadBytes, binary.BigEndian.Uint32(length)))))
 }
 
-// decode reads the answer in a frame.
+// decode decodes the response in a frame, and checks its correlation id.
 func (e *exchange) decode(frame []byte) (kmsg.Response, error) {
 	r, id, err := DecodeResponse(e.request, frame)
 	if err == nil && id != e.id {
@@ -180,13 +180,13 @@ func (e *exchange) decode(frame []byte) (kmsg.Response, error) {
 	return r, nil
 }
 
-// readError is why nothing could be read.
+// readError classifies a failed read as ErrCorrupt or ErrDisconnected.
 func readError(err error) error {
 	if _, ok := errors.AsType[*FrameError](err); ok {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
-		// An alert of TLS: with TLS 1.3, a client learns only now that the server does not accept its certificate.
+		// This is a TLS alert. With TLS 1.3, a client learns only now that the server rejects its certificate.
 		err = &LoginError{TLS: true, Err: op.Err}
 	}
 	if err == io.EOF {
@@ -195,8 +195,8 @@ func readError(err error) error {
 	return fmt.Errorf("%w: %w", ErrDisconnected, withoutAddresses(err))
 }
 
-// withoutAddresses is why a connection broke, without its addresses: the peer's stands in front, and the own one is another
-// each time, which would make a new reason of the same one for those who log each reason once.
+// withoutAddresses removes the addresses from a network error. The Client adds the peer's address itself. The local
+// port differs each time, which would defeat callers that log each distinct reason once.
 func withoutAddresses(err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err
@@ -204,8 +204,8 @@ func withoutAddresses(err error) error {
 	return err
 }
 
-// handshake asks which versions the peer speaks. One that doesn't know this version of the question answers in version
-// 0, with the versions of it that it knows (KIP-511).
+// handshake requests the peer's API versions. A peer that does not support this version of ApiVersions responds in
+// version 0, with the range that it supports (KIP-511).
 func (l *link) handshake(ctx context.Context) error {
 	q := raftrpc.NewApiVersionsRequest()
 	q.Version = maxApiVersions
@@ -231,7 +231,7 @@ func (l *link) handshake(ctx context.Context) error {
 	}
 }
 
-// build makes a request in the newest version up to newest that the peer speaks.
+// build builds a request in the newest version, up to newest, that the peer supports.
 func (l *link) build(key, newest int16, build func(version int16) (kmsg.Request, error)) (kmsg.Request, error) {
 	version, err := l.version(key, newest)
 	if err != nil {
@@ -240,7 +240,7 @@ func (l *link) build(key, newest int16, build func(version int16) (kmsg.Request,
 	return build(version)
 }
 
-// version returns the newest version of an API, up to newest, that the peer speaks.
+// version returns the newest version of an API, up to newest, that the peer supports.
 func (l *link) version(key, newest int16) (int16, error) {
 	theirs, ok := l.versions[key]
 	if !ok {

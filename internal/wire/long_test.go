@@ -18,8 +18,8 @@ func longRequest(id int32, sizeBytes int) []byte {
 	return frameOf(append(payload, make([]byte, sizeBytes-len(payload))...))
 }
 
-// TestSlowLongRequestsDelayNoOthers: whoever sends all but the last byte of a long request, others get their answers at
-// once, since time stands still under synctest until all goroutines wait.
+// TestSlowLongRequestsDelayNoOthers: while clients send all but the last byte of a long request, others get responses
+// at once, since time stands still under synctest until all goroutines wait.
 func TestSlowLongRequestsDelayNoOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(nil)
@@ -32,17 +32,17 @@ func TestSlowLongRequestsDelayNoOthers(t *testing.T) {
 		for _, request := range [][]byte{longRequest(1, 5<<10), longRequest(1, maxDecodingBytes/2), brokerRequest(1, 1)} {
 			go c.Write(request)
 			if got := read(t, c); got != brokerResponse(1, 1) {
-				t.Errorf("answer %q", got)
+				t.Errorf("response %q", got)
 			}
 		}
 		if took := time.Since(begin); took != 0 {
-			t.Errorf("the answers took %v", took)
+			t.Errorf("the responses took %v", took)
 		}
 		s.stop(t)
 	})
 }
 
-// TestUnfinishedRequestsAreBounded: they share maxHeldBytes. While they make progress, nobody else can send a long
+// TestUnfinishedRequestsAreBounded: they share maxHeldBytes. While they make progress, no other client can send a long
 // request; when they stand still, they give way to it.
 func TestUnfinishedRequestsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -66,18 +66,18 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 		short := s.dial()
 		go short.Write(longRequest(1, smallBytes))
 		if got := read(t, short); got != brokerResponse(1, 1) {
-			t.Errorf("answer %q", got)
+			t.Errorf("response %q", got)
 		}
 		time.Sleep(stallTime)
 		c := s.dial()
 		go c.Write(longRequest(1, maxDecodingBytes/2))
 		if got := read(t, c); got != brokerResponse(1, 1) {
-			t.Errorf("answer %q", got)
+			t.Errorf("response %q", got)
 		}
 		wantClosed(t, open[0])
 		s.stop(t)
 		if s.limits.held != 0 {
-			t.Errorf("%d bytes are held by nobody", s.limits.held)
+			t.Errorf("%d bytes are still held", s.limits.held)
 		}
 		if log := s.log.String(); !strings.Contains(log, "has stalled") || !strings.Contains(log, "no memory") {
 			t.Errorf("log: %s", log)
@@ -98,7 +98,7 @@ func longHeld(s *testServer) (held int64) {
 }
 
 // TestLongRequestHoldsItsShareUntilItIsHandled: decoded, it may be far larger than it was. A client that does not take
-// the answer holds nothing.
+// the response holds nothing.
 func TestLongRequestHoldsItsShareUntilItIsHandled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		handling := make(chan bool)
@@ -128,7 +128,7 @@ func TestLongRequestHoldsItsShareUntilItIsHandled(t *testing.T) {
 		}
 		for id, c := range clients {
 			if got := read(t, c); got != brokerResponse(int32(id)+1, int32(id)+1) {
-				t.Errorf("answer %q", got)
+				t.Errorf("response %q", got)
 			}
 		}
 		s.stop(t)

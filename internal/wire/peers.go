@@ -20,18 +20,18 @@ import (
 	"kstorage/internal/raftrpc"
 )
 
-// idleMax is how long a connection is kept that nothing goes over. Servers close theirs after 10 minutes.
+// idleMax is how long an idle connection is kept. Servers close theirs after 10 minutes.
 const idleMax = 9 * time.Minute
 
-// authFailurePause is how long a request waits for its end after a refused login. The core asks again at once, and each
-// handshake costs both sides a millisecond.
+// authFailurePause delays the report of a failed authentication. The core retries at once, and each handshake costs
+// both sides a millisecond.
 const authFailurePause = time.Second
 
 // Peers carries out the Send effects of a core. It keeps a connection for each destination id. A bootstrap server has
 // its own id, and so its own connection, even if the node behind it has another one.
 //
-// A connection carries one request at a time. The core sends the next request to the same destination only when it has
-// given up the first, which may wait at the peer for long. Peers then closes the connection and makes a new one.
+// A connection carries one request at a time. The core sends a second request to a destination only after it has
+// abandoned the first, which may wait at the peer for long. Peers then closes the connection and makes a new one.
 type Peers struct {
 	self    Self
 	dial    DialFunc
@@ -39,29 +39,29 @@ type Peers struct {
 	deliver func(raft.Input)
 
 	mu           sync.Mutex
-	peers        map[raft.NodeID]*peer
-	authFailures map[raft.NodeID]string // why there is no login, as the log says
-	silent       map[raft.NodeID]Silent // those that did not answer the last request
-	broken       reconnects
-	rotation     time.Duration // the backoff of rotate
-	closed       bool
-	running      sync.WaitGroup // requests, and clients that are being closed
+	peers        map[raft.NodeID]*peer  // by destination; only these deliver results
+	authFailures map[raft.NodeID]string // the last logged failure; a response deletes it
+	silent       map[raft.NodeID]Silent // destinations whose last request has failed
+	broken       reconnects             // addresses whose connections keep breaking
+	rotation     time.Duration          // the backoff of rotate
+	closed       bool                   // Close was called, so nothing is sent or delivered
+	running      sync.WaitGroup         // requests, and clients that are being closed
 }
 
 // peer is a destination at one address.
 type peer struct {
 	addr   string
 	client *Client
-	busy   bool      // a request is under way
-	used   time.Time // when the last one began
+	busy   bool      // a request is in flight
+	used   time.Time // when the last request began
 
-	created time.Time
-	spent   bool // the next request needs a new connection: see rotate
+	created time.Time // for the backoff of rotate
+	spent   bool      // the next request needs a new connection: see rotate
 }
 
-// NewPeers returns Peers that name themselves self; Kafka's nodes have the client id raft-client-N. dial makes the
-// connections; nil means Dial. log gets the reason when a node and this one do not let each other in. deliver gets
-// Answered and SendFailed inputs from several goroutines. It must not block, and may call Send.
+// NewPeers returns Peers that identify themselves as self; Kafka's nodes have the client id raft-client-N. dial makes
+// the connections; nil means Dial. log gets failures of DNS and of authentication. deliver gets the result of each
+// request, from several goroutines. It must not block, and may call Send.
 func NewPeers(self Self, dial DialFunc, log *slog.Logger, deliver func(raft.Input)) *Peers {
 	return &Peers{
 		self: self, dial: dial, log: log, deliver: deliver,
@@ -70,11 +70,11 @@ func NewPeers(self Self, dial DialFunc, log *slog.Logger, deliver func(raft.Inpu
 	}
 }
 
-// Send sends a request without waiting. deliver then gets one Answered or SendFailed, or nothing if another Send to the
-// same destination comes first.
+// Send sends a request without waiting. deliver then gets one input with the response or the failure, or nothing if
+// another Send to the same destination comes first.
 //
-// If there is a connection, Send writes to it in the caller's goroutine. That does not block: the last request has been
-// answered, so the buffers are empty, and they have room for any request of the core.
+// If there is a connection, Send writes to it in the caller's goroutine. That does not block: the last response has
+// arrived, so the socket's buffers are empty, and they have room for any request of the core.
 func (p *Peers) Send(s raft.Send) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,7 +125,7 @@ func (p *Peers) Send(s raft.Send) {
 	})
 }
 
-// finish delivers what has become of a request. tried is false if the request has failed without using the network.
+// finish delivers the result of a request. tried is false if the request has failed without using the network.
 func (p *Peers) finish(to *peer, s raft.Send, tried bool, response kmsg.Response, err error) {
 	var r raft.Response
 	if err == nil {
@@ -151,8 +151,8 @@ func (p *Peers) finish(to *peer, s raft.Send, tried bool, response kmsg.Response
 	}
 }
 
-// rotate gives up the connection to a bootstrap server that is not the leader. Its name may have other addresses, and
-// this one may never learn the leader: it can be this node itself.
+// rotate abandons the connection to a bootstrap server that is not the leader. Its name may have other addresses, and
+// the server at this one may never learn the leader: it can be this node itself.
 func (p *Peers) rotate(id raft.NodeID, to *peer, r *raft.FetchResponse) {
 	switch {
 	case r.Code == raft.NoError && r.Partition == raft.NoError:
@@ -163,8 +163,8 @@ func (p *Peers) rotate(id raft.NodeID, to *peer, r *raft.FetchResponse) {
 	}
 }
 
-// recordOutcome remembers whether a node has responded. It logs a failure of DNS or of authentication, once for each reason: for
-// the core, that node is just out of reach.
+// recordOutcome records whether a node has responded. It logs a failure of DNS or of authentication, once for each
+// reason, because the core only learns that the node is unreachable.
 func (p *Peers) recordOutcome(id raft.NodeID, addr string, err error) {
 	auth, refused := errors.AsType[*LoginError](err)
 	dns, unresolved := errors.AsType[*net.DNSError](err)
@@ -184,15 +184,15 @@ func (p *Peers) recordOutcome(id raft.NodeID, addr string, err error) {
 	}
 }
 
-// Silent is a node that did not answer the last request.
+// Silent is a node that did not respond to the last request.
 type Silent struct {
 	ID      raft.NodeID // below raft.None: a bootstrap server, which may be one of the others
 	Address string
-	Login   *LoginError   // why the node and this one do not let each other in; nil: it is out of reach, or slow
+	Login   *LoginError   // why TLS or SASL has failed; nil: the node is unreachable or slow
 	DNS     *net.DNSError // why its name does not resolve; nil: it does
 }
 
-// Silent returns the nodes that did not answer the last request, sorted by id.
+// Silent returns the nodes that did not respond to the last request, sorted by id.
 func (p *Peers) Silent() []Silent {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -210,10 +210,10 @@ func (p *Peers) Close() {
 	p.running.Wait()
 }
 
-// errNoAddress is a destination of which the core doesn't know where it is. To dial it would end at this host.
+// errNoAddress means that the core knows no endpoint of the destination. An empty host would dial the local machine.
 var errNoAddress = errors.New("the destination has no address")
 
-// toRaftResponse turns an answer into the core's, with the bytes where it wants them.
+// toRaftResponse converts a response to the core's type, including its batches or snapshot bytes.
 func toRaftResponse(response kmsg.Response) (raft.Response, error) {
 	r, payload, err := raftrpc.DecodeResponse(response)
 	if err != nil {
@@ -230,7 +230,7 @@ func toRaftResponse(response kmsg.Response) (raft.Response, error) {
 	return r, nil
 }
 
-// sendFailure tells the core why a request has no response.
+// sendFailure classifies a failed request for the core.
 func sendFailure(err error) raft.SendFailure {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):

@@ -105,14 +105,14 @@ func records(t testing.TB, base raft.Offset, epochs ...raft.Epoch) (all []byte, 
 	return all, batches
 }
 
-// TestPeersResponses: each answer comes back as the core's, with the bytes where it wants them.
+// TestPeersResponses: each response is converted to the core's type, with its payload.
 func TestPeersResponses(t *testing.T) {
 	data, batches := records(t, 5, 1, 2)
 	for _, c := range []struct {
 		request  raft.Request
 		response raft.Response
 		payload  []byte
-		want     raft.Response // nil: answer
+		want     raft.Response // nil: response
 	}{
 		{request: vote(), response: &raft.VoteResponse{LeaderView: testView, VoteGranted: true}},
 		{
@@ -191,7 +191,7 @@ func TestPeersProbe(t *testing.T) {
 func TestPeersFailures(t *testing.T) {
 	broken, _ := records(t, 0, 1)
 	broken[len(broken)-1]++
-	response := func(r raft.Response, payload []byte) func(kmsg.Request, net.Conn) kmsg.Response {
+	respondWith := func(r raft.Response, payload []byte) func(kmsg.Request, net.Conn) kmsg.Response {
 		return func(q kmsg.Request, _ net.Conn) kmsg.Response { return raftrpc.EncodeResponse(q, r, payload, nil) }
 	}
 	oldVote := []API{{int16(kmsg.ApiVersions), 0, 5}, {int16(kmsg.Vote), 0, 1}}
@@ -201,16 +201,18 @@ func TestPeersFailures(t *testing.T) {
 		host    string
 		want    raft.SendFailure
 	}{
-		"nobody listens": {nil, vote(), "a", raft.Refused},
+		"the port is closed": {nil, vote(), "a", raft.Refused},
 		"it hangs up": {
 			&node{handler: func(kmsg.Request, net.Conn) kmsg.Response { return nil }}, vote(), "a", raft.Disconnected,
 		},
-		"its address is not known":       {&node{handler: echo}, vote(), "", raft.Disconnected},
-		"it doesn't answer":              {&node{handler: never}, vote(), "a", raft.TimedOut},
-		"it has no pre-votes":            {&node{apis: oldVote}, vote(), "a", raft.Unsupported},
-		"it has no Fetch":                {&node{apis: oldVote}, fetch(), "a", raft.Unsupported},
-		"it answers without a partition": {&node{handler: echo}, vote(), "a", raft.Corrupt},
-		"a batch is damaged":             {&node{handler: response(&raft.FetchResponse{}, broken)}, fetch(), "a", raft.Corrupt},
+		"its address is not known":        {&node{handler: echo}, vote(), "", raft.Disconnected},
+		"it doesn't respond":              {&node{handler: never}, vote(), "a", raft.TimedOut},
+		"it has no pre-votes":             {&node{apis: oldVote}, vote(), "a", raft.Unsupported},
+		"it has no Fetch":                 {&node{apis: oldVote}, fetch(), "a", raft.Unsupported},
+		"it responds without a partition": {&node{handler: echo}, vote(), "a", raft.Corrupt},
+		"a batch is corrupt": {
+			&node{handler: respondWith(&raft.FetchResponse{}, broken)}, fetch(), "a", raft.Corrupt,
+		},
 	} {
 		test := func(before bool) func(*testing.T) {
 			return func(t *testing.T) {
@@ -267,7 +269,7 @@ func TestPeersLeaderGone(t *testing.T) {
 	})
 }
 
-// TestPeersNewerTakesOver: a Vote doesn't wait behind a Fetch, and nobody hears of the Fetch any more.
+// TestPeersNewerTakesOver: a Vote doesn't wait behind a Fetch, and the result of the Fetch is not delivered.
 func TestPeersNewerTakesOver(t *testing.T) {
 	n := &node{handler: func(q kmsg.Request, conn net.Conn) kmsg.Response {
 		if _, ok := q.(*kmsg.FetchRequest); ok {
@@ -306,7 +308,7 @@ func TestPeersConnections(t *testing.T) {
 			p.Send(to(id, host, 1, vote()))
 			synctest.Wait()
 			if _, ok := in.take()[0].(raft.Answered); !ok {
-				t.Errorf("no answer")
+				t.Errorf("no response")
 			}
 		}
 		for _, id := range []raft.NodeID{2, -2, 2, -2} {
@@ -383,7 +385,7 @@ func TestPeersClose(t *testing.T) {
 	}
 }
 
-// BenchmarkFetch is a Fetch of one small batch, from the Send effect to the Answered input, over TCP.
+// BenchmarkFetch is a Fetch of one small batch, from the Send effect to the delivery of the response, over TCP.
 func BenchmarkFetch(b *testing.B) {
 	data, _ := records(b, 0, 1)
 	benchmarkFetch(b, data)
@@ -430,7 +432,7 @@ func benchmarkFetch(b *testing.B, data []byte) {
 	}
 }
 
-// fetchHandler answers each Fetch with the same records.
+// fetchHandler responds to each Fetch with the same records.
 type fetchHandler []byte
 
 func (data fetchHandler) Handle(_ context.Context, r *Request) kmsg.Response {

@@ -30,7 +30,7 @@ func newestOf(key int16) int16 {
 	return maxApiVersions
 }
 
-// payloadOf returns the batches or the part of a snapshot in an answer, nil for other answers.
+// payloadOf returns the batches of a Fetch response or the bytes of a FetchSnapshot response, and otherwise nil.
 func payloadOf(r kmsg.Response) *[]byte {
 	switch r := r.(type) {
 	case *kmsg.FetchResponse:
@@ -45,8 +45,8 @@ func payloadOf(r kmsg.Response) *[]byte {
 	return nil
 }
 
-// truncatePayload returns as much of what an answer carries as fits into limit: whole batches, at least one, or a part of a
-// snapshot. The replica asks for the rest.
+// truncatePayload returns as much of a response's payload as fits into limit: whole batches, at least one, or a part of
+// a snapshot. The replica then fetches the rest.
 func truncatePayload(r kmsg.Response, data []byte, limit int) []byte {
 	if _, ok := r.(*kmsg.FetchSnapshotResponse); ok {
 		return data[:min(len(data), limit)]

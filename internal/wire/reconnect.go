@@ -22,9 +22,9 @@ const (
 type reconnects map[string]*brokenAddress
 
 type brokenAddress struct {
-	failures int
-	err      error // of the last one
-	next     time.Time
+	failures int       // since the last response or refused connection
+	err      error     // the last failure
+	next     time.Time // no connection is made before this time
 }
 
 func (b *brokenAddress) pause() time.Duration {
@@ -48,13 +48,13 @@ func (r reconnects) admit(addr string, now time.Time) error {
 	return nil
 }
 
-// recordOutcome takes the outcome of a request that was sent.
+// recordOutcome records the result of a request that was sent.
 func (r reconnects) recordOutcome(addr string, err error, now time.Time) {
 	switch reason := sendFailure(err); {
 	case err == nil, reason == raft.Refused:
 		delete(r, addr)
 	case reason != raft.Disconnected && reason != raft.Corrupt:
-	case errors.Is(err, net.ErrClosed), errors.As(err, new(*net.DNSError)): // given up here; lookups back off themselves
+	case errors.Is(err, net.ErrClosed), errors.As(err, new(*net.DNSError)): // closed by us; lookups back off themselves
 	default:
 		if r[addr] == nil {
 			maps.DeleteFunc(r, func(_ string, b *brokenAddress) bool { return now.Sub(b.next) > idleMax })

@@ -17,20 +17,20 @@ import (
 	"kstorage/internal/security"
 )
 
-// renewPercent is how much of a session a Client uses. Kafka's clients log in anew then.
+// renewPercent is how much of a session's lifetime a Client uses. Kafka's clients re-authenticate at that point.
 const renewPercent = 85
 
-// expiring is a connection whose login ends.
+// expiring is a connection whose SASL session expires.
 type expiring struct {
 	net.Conn
-	renew time.Time // from then on, a Client makes a new one
+	renew time.Time // from then on, a Client reconnects
 }
 
-// LoginError says why one side of a new connection does not let the other one in.
+// LoginError is a failure of the TLS handshake or of SASL on a new connection.
 type LoginError struct {
-	// TLS: there is no encrypted connection. Else the login with SASL failed.
+	// TLS is true if the TLS handshake has failed, and false if SASL has.
 	TLS bool
-	// Code is the error code that the peer answered the login with, 0 for none.
+	// Code is the error code in the peer's SASL response, or 0.
 	Code int16
 	Err  error
 }
@@ -47,23 +47,24 @@ func (e *LoginError) Error() string {
 
 func (e *LoginError) Unwrap() error { return e.Err }
 
-// permanent reports whether the next attempt will probably fail, too: a side has said no, and did not just break off.
+// permanent reports whether the next attempt will probably fail too: one side has rejected the other, and did not just
+// disconnect.
 func (e *LoginError) permanent() bool {
 	why := e.Err.Error()
 	return !e.TLS || strings.HasPrefix(why, "tls: ") || strings.HasPrefix(why, "x509: ")
 }
 
-// OwnCertificate reports whether the peer does not accept the certificate of this side, or misses one. crypto/tls has
-// no type for its alerts.
+// OwnCertificate reports whether the peer has rejected the client's certificate, or requires one. It checks the text,
+// because crypto/tls has no type for the alerts that it receives.
 func (e *LoginError) OwnCertificate() bool {
 	_, alert, ok := strings.Cut(e.Err.Error(), "tls: ")
 	return e.TLS && ok && strings.Contains(alert, "certificate")
 }
 
-// Secure returns a function that makes connections with dial, and adds TLS and a login as c says. nil for dial means
-// Dial. self is how the client names itself. Its errors are those of dial, *LoginError, and those of a connection.
+// Secure returns a function that makes connections with dial, and adds the TLS and SASL that c configures. nil for dial
+// means Dial. self identifies the client. The function returns the errors of dial, *LoginError, and IO errors.
 //
-// Connections whose login ends can be used by a Client, which then makes a new one in time.
+// A Client replaces such a connection before its session expires.
 func Secure(c *security.Client, self Self, dial DialFunc) DialFunc {
 	if dial == nil {
 		dial = Dial
@@ -115,8 +116,8 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 	return &expiring{conn, time.Now().Add(lifetime / 100 * renewPercent)}, nil
 }
 
-// authenticate logs in on a new connection (KIP-152): SaslHandshake names the mechanism, then each SaslAuthenticate and its
-// answer carry one token of each side. It returns how long the session lasts, 0 for ever.
+// authenticate performs SASL on a new connection (KIP-152): SaslHandshake names the mechanism, and then each
+// SaslAuthenticate request and response carries one token. It returns the session's lifetime; 0 means unlimited.
 func authenticate(
 	ctx context.Context, conn net.Conn, mechanism sasl.Mechanism, self Self, addr string,
 ) (lifetime time.Duration, err error) {
@@ -153,7 +154,7 @@ func authenticate(
 	return lifetime, nil
 }
 
-// authStep sends a request of a login and returns the answer.
+// authStep sends a SASL request and returns the response.
 func authStep(conn net.Conn, q kmsg.Request, self Self) (kmsg.Response, error) {
 	_, err := conn.Write(AppendRequest(nil, q, self, 0))
 	var frame []byte

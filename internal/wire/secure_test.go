@@ -6,6 +6,7 @@ import (
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -52,7 +53,7 @@ func pem(t testing.TB, names ...string) string {
 	return string(all)
 }
 
-// identity are the settings of a node with one of the certificates there, who trusts their authority.
+// identity are the settings of a node with one of the certificates there, which trusts their CA.
 func identity(t testing.TB, name string) []string {
 	return []string{
 		"ssl.keystore.type=PEM", "ssl.keystore.key=" + pem(t, name+"-key"), "ssl.keystore.certificate.chain=" + pem(t, name),
@@ -98,14 +99,14 @@ func inBubble(t *testing.T, test func(t *testing.T)) {
 	})
 }
 
-// client returns a Client of s, who is at 127.0.0.1.
+// client returns a Client of s, which is at 127.0.0.1.
 func (s *testServer) client(c *security.Client) *Client {
 	self := Self{ClientID: "test", InstanceID: instanceA}
 	dial := func(context.Context, string) (net.Conn, error) { return s.dial(), nil }
 	return NewClient("127.0.0.1:1", self, Secure(c, self, dial))
 }
 
-// unregister sends a request and returns the message of the answer.
+// unregister sends a request and returns the message of the response.
 func unregister(t *testing.T, c *Client, broker int32) (string, error) {
 	t.Helper()
 	r, err := c.Do(t.Context(), &kmsg.UnregisterBrokerRequest{BrokerID: broker})
@@ -127,7 +128,8 @@ func (l listening) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// TestLargeResponseOverTLS has more than is written at once. Records of TLS have 16 KiB, so that short answers go in one.
+// TestLargeResponseOverTLS has more than is written at once. Records of TLS have 16 KiB, so that short responses go in
+// one.
 func TestLargeResponseOverTLS(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
@@ -160,7 +162,7 @@ type kept struct{ net.Conn }
 
 func (kept) Close() error { return nil }
 
-// TestMismatch: who mixes up protocols or certificates finds the reason in the log of the listener.
+// TestMismatch: if a client has the wrong protocol or certificate, the listener logs the reason.
 func TestMismatch(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
@@ -173,8 +175,8 @@ func TestMismatch(t *testing.T) {
 			"the listener uses TLS, but the client does not", "no response to the first request: disconnected"},
 		{"no TLS on the listener's side", "PLAINTEXT", identity(t, "client"),
 			"the client uses TLS, but the listener does not", "TLS: "},
-		{"another authority", "SSL", []string{}, "TLS handshake failed", "certificate signed by unknown authority"},
-		// With TLS 1.3, the client learns it when it waits for its first answer.
+		{"another CA", "SSL", []string{}, "TLS handshake failed", x509.UnknownAuthorityError{}.Error()},
+		// With TLS 1.3, the client learns it when it waits for its first response.
 		{"no certificate of the client", "SSL", identity(t, "client")[3:],
 			"client didn't provide a certificate", "TLS: certificate required"},
 	} {
@@ -232,7 +234,7 @@ func TestRefusedCertificate(t *testing.T) {
 	}
 }
 
-// TestBrokenHandshake: the reason is the same each time, since those who connect again and again log each reason once.
+// TestBrokenHandshake: the reason is the same each time, because callers that reconnect log each reason once.
 func TestBrokenHandshake(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -258,7 +260,7 @@ func TestBrokenHandshake(t *testing.T) {
 	}
 }
 
-// TestSlowHandshake: neither who sends nothing nor who sends a byte now and then keeps a connection without a login.
+// TestSlowHandshake: an unauthenticated client loses its connection, whether it sends nothing or a byte now and then.
 func TestSlowHandshake(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
@@ -287,7 +289,7 @@ func TestSlowHandshake(t *testing.T) {
 	})
 }
 
-// asAlice are the settings of a client that logs in.
+// asAlice are the settings of a SASL client.
 func asAlice(mechanism, password string) []string {
 	module := "org.apache.kafka.common.security.scram.ScramLoginModule"
 	if mechanism == "PLAIN" {
@@ -305,7 +307,7 @@ func asClient(t testing.TB, protocol string) *security.Client {
 	return credentials(t, protocol, append(identity(t, "server"), asAlice("PLAIN", "secret")...)...)
 }
 
-// TestPrincipal has each way to prove who one is. The requests of a login count for the rule about instance ids.
+// TestPrincipal covers each way to authenticate. SASL requests count for the rule about client instance ids.
 func TestPrincipal(t *testing.T) {
 	certificate := identity(t, "client")
 	for _, tt := range []struct {
@@ -347,7 +349,7 @@ func TestPrincipal(t *testing.T) {
 	}
 }
 
-// TestFailedAuthentication: both sides learn why, and nobody learns a password.
+// TestFailedAuthentication: both sides learn why, and no password is revealed.
 func TestFailedAuthentication(t *testing.T) {
 	for _, tt := range []struct {
 		mechanism, password, err string
@@ -406,7 +408,7 @@ func TestSessionsAreRenewed(t *testing.T) {
 	})
 }
 
-// TestSessionEndsWhileARequestWaits for its turn: it came in time, so it is answered.
+// TestSessionEndsWhileARequestWaits for its turn: it came in time, so it is served.
 func TestSessionEndsWhileARequestWaits(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
@@ -463,7 +465,7 @@ func TestPeersLogWhyTheyAreRefused(t *testing.T) {
 	})
 }
 
-// TestAuthenticatedClientIsNotEvicted: whatever strangers send, and even from the same address, a client that has logged in keeps
+// TestAuthenticatedClientIsNotEvicted: whatever attackers send, even from its address, an authenticated client keeps
 // its connections.
 func TestAuthenticatedClientIsNotEvicted(t *testing.T) {
 	for _, protocol := range []string{"SASL_PLAINTEXT", "SASL_SSL"} {
@@ -491,14 +493,14 @@ func TestAuthenticatedClientIsNotEvicted(t *testing.T) {
 			}
 			for _, c := range peers {
 				if !responds(c) {
-					t.Error("a stranger has taken the place of a client that has logged in")
+					t.Error("an attacker has evicted an authenticated client")
 				}
 			}
 		})
 	}
 }
 
-// TestHandshakesTakeTurns: the clients of another address don't wait for all of a stranger's handshakes.
+// TestHandshakesTakeTurns: the clients of another address don't wait for all of an attacker's handshakes.
 func TestHandshakesTakeTurns(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
@@ -542,9 +544,9 @@ func TestHandshakesTakeTurns(t *testing.T) {
 			}
 			goOn <- true
 		}
-		// It takes two turns to read what a client says first, and between them a stranger has one.
+		// It takes two turns to read what a client says first, and between them the attacker has one.
 		if turns[3] == peer {
-			t.Errorf("the peer waits for all strangers: %q", turns)
+			t.Errorf("the peer waits for all of the attacker's handshakes: %q", turns)
 		}
 		clients.Wait()
 		s.stop(t)

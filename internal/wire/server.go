@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// closeGrace is how long Close lets a client take its last answer.
+	// closeGrace is how long Close lets a client read its last response.
 	closeGrace = time.Second
 	// acceptPause is how long a server waits when there are no file descriptors left for a connection.
 	acceptPause = 100 * time.Millisecond
@@ -34,31 +34,31 @@ type Request struct {
 	Header   RequestHeader
 	Body     kmsg.Request
 	Conn     Conn
-	Software string // what the client calls itself in ApiVersions on this connection; "" if it has not sent that
-	// Principal is who the client has proved to be.
+	Software string // the software name from ApiVersions on this connection; "" without that request
+	// Principal is the authenticated client, or security.Anonymous.
 	Principal security.Principal
 	// Forwarded is set by the handler of an Envelope, for Handled.
 	Forwarded *Handled
 }
 
-// Handled says what became of a request.
+// Handled is the outcome of a request.
 type Handled struct {
 	Listener string
 	Remote   net.Addr
 	Header   RequestHeader // as far as it could be read
-	// Principal is who the client had proved to be when it was answered.
+	// Principal is that of the connection after the request.
 	Principal security.Principal
 	Began     time.Time     // after the request was read
-	Took      time.Duration // from Began until the answer was written
-	Error     string        // Kafka's name for the answer's error code, or why there was no answer; "" for none
+	Took      time.Duration // from Began until the response was written
+	Error     string        // Kafka's name for the error code, or why there was no response; "" for success
 	Forwarded *Handled      // the request inside an Envelope, without times; nil for other requests
 }
 
-// Handler answers the requests of a listener, except ApiVersions.
+// Handler handles the requests of a listener, except ApiVersions.
 type Handler interface {
-	// Handle returns the answer to r in the version of r, or nil to close the connection without an answer. It runs in
-	// the goroutine of the connection and may block, as a long poll does. ctx ends when the server is closed, or this
-	// connection for the sake of others. Handle must then return soon. A server that is closed still sends the answer.
+	// Handle returns the response to r in the version of r, or nil to close the connection without a response. It runs in
+	// the goroutine of the connection and may block, as a long poll does. ctx is cancelled when the server is closed or
+	// the connection is evicted. Handle must then return soon. A closed server still sends the response.
 	Handle(ctx context.Context, r *Request) kmsg.Response
 }
 
@@ -71,18 +71,17 @@ type ServerConfig struct {
 	Listener string // its name, for handlers and the log
 	APIs     []API  // without ApiVersions, which is always served
 	Handler  Handler
-	Limits   *Limits          // shared with the other servers of the node; nil: its own, without a limit of connections
-	Security *security.Server // nil: everybody may send requests
+	Limits   *Limits          // shared by the node's servers; nil: a private one, without a connection limit
+	Security *security.Server // nil: PLAINTEXT
 
 	MaxFrameBytes    int           // socket.request.max.bytes; 0 means MaxFrame
 	IdleTimeout      time.Duration // connections.max.idle.ms: time without a byte read or written
-	MixedInstanceIDs bool          // answer and log what is refused for its instance id
+	MixedInstanceIDs bool          // serve and log requests with a wrong client instance id
 	Logger           *slog.Logger
 	Versions         func() VersionInfo // called for each ApiVersions request
-	Handled          func(*Handled)     // called after each request, answered or not; may be nil
-	// MaxBody returns how many bytes the body of a request may have, as far as that depends on the rights of the client.
-	// It is asked about those above smallBytes, before they are decoded, which takes much memory. nil: the rights don't
-	// matter.
+	Handled          func(*Handled)     // called after each request, also without a response; may be nil
+	// MaxBody returns the size limit of a request body for the client's permissions. The server calls it for bodies above
+	// smallBytes before it decodes them, which takes much memory. nil means no such limit.
 	MaxBody func(*Request) int
 }
 
@@ -98,13 +97,13 @@ type Server struct {
 
 	limitedLog limitedLog // for the lines that clients cause
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // is cancelled by Close
 	cancel context.CancelFunc
 	done   sync.WaitGroup // of Serve and the connections
 
 	mu          sync.Mutex
-	connections map[*connection]bool
-	suspended   bool
+	connections map[*connection]bool // those whose goroutine runs
+	suspended   bool                 // new connections are evicted at once: see Suspend
 }
 
 // NewServer returns a server. It accepts no connections until Serve is called.
@@ -241,9 +240,9 @@ func hostOf(a net.Addr) string {
 	return a.String()
 }
 
-// Close stops the server. It closes the listeners and the idle connections, and ends the context of the running
-// handlers. It returns when these have returned and their answers are sent, or could not be sent within a second. Later
-// calls wait too.
+// Close stops the server. It closes the listeners and the idle connections, and cancels the context of the running
+// handlers. It returns when these have returned and their responses are sent, or could not be sent within a second.
+// Later calls wait too.
 func (s *Server) Close() {
 	s.mu.Lock()
 	s.cancel()

@@ -64,7 +64,7 @@ type handlerFunc func(ctx context.Context, r *Request) kmsg.Response
 
 func (f handlerFunc) Handle(ctx context.Context, r *Request) kmsg.Response { return f(ctx, r) }
 
-// handleBroker answers UnregisterBroker with the broker's id as the message; id 0 has no answer.
+// handleBroker responds to UnregisterBroker with the broker's id as the message; id 0 has no response.
 func handleBroker(_ context.Context, r *Request) kmsg.Response {
 	q := r.Body.(*kmsg.UnregisterBrokerRequest)
 	if q.BrokerID == 0 {
@@ -82,7 +82,7 @@ func brokerRequest(id, correlationID int32) []byte {
 	return AppendRequest(nil, q, Self{ClientID: "test"}, correlationID)
 }
 
-// brokerResponse is the frame of the answer to brokerRequest.
+// brokerResponse is the frame of the response to brokerRequest.
 func brokerResponse(id, correlationID int32) string {
 	q := kmsg.NewPtrUnregisterBrokerRequest()
 	q.BrokerID = id
@@ -102,7 +102,7 @@ type testServer struct {
 	served chan error // what Serve returned
 }
 
-// startServer starts a server that answers with handleBroker; change may change that.
+// startServer starts a server that responds with handleBroker; change may change that.
 func startServer(change func(*ServerConfig)) *testServer {
 	t := &testServer{memoryListener: newMemoryListener(), served: make(chan error, 1)}
 	config := ServerConfig{
@@ -127,12 +127,12 @@ func (s *testServer) stop(t *testing.T) {
 	}
 }
 
-// read reads one answer.
+// read reads one response.
 func read(t *testing.T, c net.Conn) string {
 	t.Helper()
 	frame, err := ReadFrame(c, MaxFrame, nil)
 	if err != nil {
-		t.Fatalf("read an answer: %v", err)
+		t.Fatalf("read a response: %v", err)
 	}
 	return string(frameOf(frame))
 }
@@ -165,7 +165,7 @@ func TestPipelinedResponsesAreInOrder(t *testing.T) {
 		go c.Write(requests)
 		for id := range int32(5) {
 			if got := read(t, c); got != brokerResponse(id+1, id) {
-				t.Errorf("answer %q to request %d", got, id)
+				t.Errorf("response %q to request %d", got, id)
 			}
 		}
 		s.stop(t)
@@ -301,7 +301,7 @@ func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 		for _, c := range []net.Conn{second, fourth} {
 			c.Write(brokerRequest(1, 1))
 			if got := read(t, c); got != brokerResponse(1, 1) {
-				t.Errorf("answer %q", got)
+				t.Errorf("response %q", got)
 			}
 		}
 		s.stop(t)
@@ -327,7 +327,7 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 		sent := time.Now()
 		// While a request is under way the connection isn't idle.
 		if got := read(t, c); got != brokerResponse(1, 1) || time.Since(sent) != time.Minute {
-			t.Errorf("answer %q after %v", got, time.Since(sent))
+			t.Errorf("response %q after %v", got, time.Since(sent))
 		}
 		responded := time.Now()
 		wantClosed(t, c)
@@ -346,7 +346,7 @@ func TestClose(t *testing.T) {
 		s := startServer(func(c *ServerConfig) {
 			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 				<-ctx.Done()
-				time.Sleep(3 * time.Second) // longer than closeGrace: the answer is sent all the same
+				time.Sleep(3 * time.Second) // longer than closeGrace: the response is sent all the same
 				return handleBroker(ctx, r)
 			})
 		})
@@ -362,7 +362,7 @@ func TestClose(t *testing.T) {
 			t.Errorf("idle connections closed after %v", since)
 		}
 		if got := read(t, waiting); got != brokerResponse(1, 1) || time.Since(begin) != 3*time.Second {
-			t.Errorf("answer %q after %v", got, time.Since(begin))
+			t.Errorf("response %q after %v", got, time.Since(begin))
 		}
 		wantClosed(t, waiting) // the second request is not begun
 		s.stop(t)
@@ -510,7 +510,7 @@ func TestTCP(t *testing.T) {
 				c.Write(brokerRequest(id+1, i))
 				frame, err := ReadFrame(r, MaxFrame, nil)
 				if err != nil || string(frameOf(frame)) != brokerResponse(id+1, i) {
-					t.Errorf("answer %q, %v", frame, err)
+					t.Errorf("response %q, %v", frame, err)
 					return
 				}
 			}

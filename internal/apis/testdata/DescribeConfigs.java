@@ -23,7 +23,7 @@ import scala.jdk.javaapi.CollectionConverters;
 /**
  * Records how a controller of Kafka describes configurations: "code", "message" and "configs" of each line in
  * describe_configs.jsonl are replaced. "file" is its server.properties, "metadata" the dynamic configurations: type and
- * name of the resource, name, value. The only topic is t. Run it in this folder with the jars of the wanted Kafka:
+ * name of the resource, name, value. The only topic is t. Run it in this directory with the jars of the wanted Kafka:
  *
  *   javac -cp 'KAFKA/*' -d /tmp/record DescribeConfigs.java
  *   java -cp 'KAFKA/*:/tmp/record' DescribeConfigs

@@ -13,7 +13,7 @@ import org.apache.kafka.metadata.placement.StripedReplicaPlacer;
 import org.apache.kafka.metadata.placement.UsableBroker;
 
 /**
- * Prints where Kafka's StripedReplicaPlacer puts replicas: seed of the dice, brokers (id, rack, "!" if fenced),
+ * Prints where Kafka's StripedReplicaPlacer puts replicas: random seed, brokers (id, rack, "!" if fenced),
  * partitions, replicas, and the brokers of each partition or the error. Each line has two topics for one seed.
  * Racks have one letter, so that their order in Kafka's hash map is that of their names.
  *

@@ -11,7 +11,7 @@ import org.apache.kafka.common.security.ssl.SslPrincipalMapper;
 
 /**
  * Asks Java how it writes the names of certificates, and Kafka what ssl.principal.mapping.rules make of them and how it
- * reads sasl.jaas.config. Run it in this folder with the jars of Kafka:
+ * reads sasl.jaas.config. Run it in this directory with the jars of Kafka:
  *
  *   java -cp "$KAFKA/libs/*" Record.java names > names.txt
  *   java -cp "$KAFKA/libs/*" Record.java rules > rules.txt
@@ -22,7 +22,7 @@ import org.apache.kafka.common.security.ssl.SslPrincipalMapper;
  *
  *   names.txt   DER of the name, in hex    the name
  *   rules.txt   rules    name    the name of the principal, or - if Kafka refuses the rules or the client
- *   jaas.txt    setting    the login module, then each option and its value, or - if Kafka refuses the setting
+ *   jaas.txt    setting    the LoginModule, then each option and its value, or - if Kafka refuses the setting
  */
 public class Record {
     static final int UTF8 = 0x0c, NUMERIC = 0x12, PRINTABLE = 0x13, T61 = 0x14, IA5 = 0x16, GENERAL = 0x1b, UNIVERSAL = 0x1c, BMP = 0x1e;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes the stores of this folder anew, with openssl and Java's keytool. They are good for a hundred years and for nothing
+# Makes the stores of this directory again, with openssl and Java's keytool. They are good for a hundred years and for nothing
 # but tests; the password of each is changeit, that of the key in keystore.jks is other-secret.
 set -e
 cd "$(dirname "$0")"
