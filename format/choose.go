@@ -7,6 +7,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -105,7 +106,8 @@ func (p *planner) refuseEmpty(d *directory, formatted []*directory) error {
 func (p *planner) lostProperties(d *directory) error {
 	folder := disk.Join(d.Path, checkpoint.MetadataDir)
 	r := refuse(LostProperties, "%s has a metadata log, but %s has no meta.properties", folder, d.Path)
-	if id, ok := storedVoter(p.disk, folder, d.metadata, p.NodeID); ok {
+	files, _ := storedlog.List(p.disk, folder) // only for the hint
+	if id, ok := storedVoter(p.disk, files, p.NodeID); ok {
 		r.Hint = fmt.Sprintf("%s needs version=1, node.id=%d, the cluster.id of the cluster, and directory.id=%s, "+
 			"which the stored voters have", d.File(), p.NodeID, kafkaid.String(id))
 	}

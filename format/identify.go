@@ -2,10 +2,8 @@ package format
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"github.com/google/uuid"
 
@@ -13,7 +11,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -40,16 +38,12 @@ func (p *Plan) keepsLog(e metaprops.Ensemble) (obstacle string) {
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !has {
 		return ""
 	}
-	entries, readErr := p.disk.ReadDir(folder)
-	if err := errors.Join(err, readErr); err != nil {
+	files, listErr := storedlog.List(p.disk, folder)
+	if err := errors.Join(err, listErr); err != nil {
 		return "its metadata log cannot be read: " + err.Error()
 	}
-	var names []string
-	for _, entry := range entries {
-		names = append(names, entry.Name())
-	}
-	id, err := loggedClusterID(p.disk, folder, names)
-	voter, known := storedVoter(p.disk, folder, names, p.NodeID)
+	id, err := loggedClusterID(p.disk, files)
+	voter, known := storedVoter(p.disk, files, p.NodeID)
 	switch {
 	case err != nil:
 		return "its metadata log cannot be read: " + err.Error()
@@ -61,37 +55,35 @@ func (p *Plan) keepsLog(e metaprops.Ensemble) (obstacle string) {
 	return ""
 }
 
-// loggedClusterID returns the cluster id in a metadata log, committed or not, or "". The zero checkpoint has only a
-// proposal. A torn end of the log is ignored, as the node will cut it off.
-func loggedClusterID(fsys disk.FS, folder string, names []string) (string, error) {
-	for _, name := range names {
-		if name == checkpoint.ZeroName || !strings.HasSuffix(name, ".log") && !strings.HasSuffix(name, snapshot.Suffix) {
-			continue
+// loggedClusterID returns the cluster id in a metadata log, committed or not, or "". It ignores a torn tail, which the
+// node will truncate. A record that cannot be decoded is an error, because it may be the id.
+func loggedClusterID(fsys disk.FS, files storedlog.Files) (string, error) {
+	scan := storedlog.Scan{Skip: storedlog.SkipCorruptTail, Types: []*record.Message{record.ClusterID}}
+	for r, err := range scan.Files(fsys, slices.Concat(files.Snapshots, files.Segments)...) {
+		if err != nil {
+			return "", err
 		}
-		id, err := clusterIDIn(fsys, disk.Join(folder, name))
-		if id != "" || err != nil {
-			return id, err
-		}
+		return r.Text("ClusterId"), nil
 	}
 	return "", nil
 }
 
-func clusterIDIn(fsys disk.FS, path string) (string, error) {
-	f, err := fsys.Open(path)
-	if err != nil {
-		return "", err
+// storedVoter returns the directory id that the newest voter set in a metadata log has for a node. It skips what it
+// cannot read: without a result, its callers refuse to format.
+func storedVoter(fsys disk.FS, files storedlog.Files, nodeID int32) (id uuid.UUID, ok bool) {
+	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.KRaftVoters}}
+	for _, path := range slices.Backward(slices.Concat(files.Zero, files.Snapshots, files.Segments)) {
+		var ids map[int32]uuid.UUID
+		for r := range scan.Files(fsys, path) {
+			ids = map[int32]uuid.UUID{}
+			for _, v := range r.Structs("Voters") {
+				ids[int32(v.Int("VoterId"))] = v.UUID("VoterDirectoryId")
+			}
+		}
+		if ids != nil {
+			id, ok = ids[nodeID]
+			break
+		}
 	}
-	defer f.Close()
-	for batches := record.NewBatchReader(f); ; {
-		b, err := batches.Next()
-		if _, torn := errors.AsType[*record.CorruptError](err); torn || err == io.EOF {
-			return "", nil
-		}
-		if err != nil {
-			return "", err
-		}
-		if r, ok, err := b.Find(record.ClusterID); ok || err != nil {
-			return r.Text("ClusterId"), err
-		}
-	}
+	return id, ok
 }

@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
 	"kstorage/internal/scram"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -246,7 +247,7 @@ func (p *planner) resolveLevels() error {
 	}
 	levels := o.Features
 	if p.snapshot != nil {
-		levels = p.restoredLevels()
+		levels = storedlog.Snapshot{Image: p.snapshot}.Levels()
 	}
 	resolved, err := features.Resolve(features.Choice{
 		Release:      o.Release,

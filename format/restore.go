@@ -4,17 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
+	"slices"
 	"strconv"
 
 	"kstorage/features"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -28,28 +28,6 @@ type Restored struct {
 	Quotas     int `json:"quotas"` // single limits
 	Tokens     int `json:"delegationTokens"`
 }
-
-func (r *Restored) count(m *record.Message) {
-	switch m {
-	case record.Topic:
-		r.Topics++
-	case record.Partition:
-		r.Partitions++
-	case record.Config:
-		r.Configs++
-	case record.AccessControlEntry:
-		r.ACLs++
-	case record.UserScramCredential:
-		r.Users++
-	case record.ClientQuota:
-		r.Quotas++
-	case record.DelegationToken:
-		r.Tokens++
-	}
-}
-
-// maxAtomicRecords is how many records Kafka's leader writes at once, if the metadata.version has no transactions.
-const maxAtomicRecords = 10_000
 
 const levelsOfSnapshot = "the feature levels and users are those of the snapshot"
 
@@ -70,14 +48,47 @@ func (p *planner) readSnapshot() error {
 		return refuse(RestoreFormatted, "%s belongs to node %d of a cluster: only new directories can be restored to",
 			formatted[0].Path, formatted[0].Properties.NodeID)
 	}
-	old, err := p.loadSnapshot(o.Restore)
-	if err != nil {
-		return &Refusal{Rule: BadSnapshot, Reason: fmt.Sprintf("cannot restore %s: %v", o.Restore, err)}
+	b, err := storedlog.ReadBackup(p.disk, o.Restore)
+	// resolveLevels reports bad levels, in the terms of the options.
+	if _, badLevels := errors.AsType[*storedlog.LevelsError](err); err != nil && !badLevels {
+		return refuse(BadSnapshot, "cannot restore %s: %s", o.Restore, restoreReason(b, err))
+	}
+	p.snapshot, p.Restored = b.Image, &Restored{
+		Topics: b.Counts[record.Topic], Partitions: b.Counts[record.Partition], Configs: b.Counts[record.Config],
+		ACLs: b.Counts[record.AccessControlEntry], Users: b.Counts[record.UserScramCredential],
+		Quotas: b.Counts[record.ClientQuota], Tokens: b.Counts[record.DelegationToken],
+	}
+	if err := p.jumpAhead(restoreJump(o.Now().UnixMilli(), b.Header.LastContainedLogTime)); err != nil {
+		return err
 	}
 	if err := p.downgradeSnapshot(); err != nil {
 		return err
 	}
-	return p.checkSnapshot(old)
+	return p.checkSnapshot(b.Header.ClusterID)
+}
+
+// restoreReason words an error of storedlog.ReadBackup, without the name of the file.
+func restoreReason(b storedlog.Backup, err error) string {
+	file, isFile := errors.AsType[*snapshot.CorruptError](err)
+	replay, isReplay := errors.AsType[*metadata.ReplayError](err)
+	value, isValue := errors.AsType[*record.CorruptError](err)
+	switch {
+	case isFile:
+		return fmt.Sprintf("the file is corrupt: byte %d: %s", file.Offset, file.Reason)
+	case isReplay && isValue && value.Unknown:
+		return fmt.Sprintf("this release does not know the record at offset %d: %s", replay.Offset, value.Reason)
+	case isReplay && isValue:
+		return fmt.Sprintf("the file is corrupt: the record at offset %d is corrupt: %v", replay.Offset, value)
+	case isReplay:
+		return replay.Err.Error()
+	case err == storedlog.ErrMigration:
+		return b.Image.CheckMigration().Error()
+	case err == storedlog.ErrNoMetadata && b.Image != nil:
+		return "it has no metadata.version"
+	case err == storedlog.ErrNoMetadata:
+		return "it contains only bootstrap metadata; use a later snapshot"
+	}
+	return disk.Reason(err)
 }
 
 // downgradeSnapshot applies Options.Release. Only the way from 4.4-KIP1262 to 4.4-IV2 is allowed: it drops nothing but
@@ -97,54 +108,24 @@ func (p *planner) downgradeSnapshot() error {
 	return p.snapshot.Replay(level, p.snapshot.Offset+1)
 }
 
-// loadSnapshot reads a backup, or the snapshot of a running node. It returns the cluster id in it, or "".
-func (p *planner) loadSnapshot(file string) (clusterID string, err error) {
-	f, err := p.disk.Open(file)
-	if err != nil {
-		return "", errors.New(disk.Reason(err))
-	}
-	defer f.Close()
-	in, err := snapshot.NewReader(io.NewSectionReader(f, 0, math.MaxInt64), file)
-	if err != nil {
-		return "", withoutFile(err)
-	}
-	if in.Header.LeaderEpoch == 0 {
-		return "", errors.New("it contains only bootstrap metadata; use a later snapshot")
-	}
-	image, restored := metadata.NewImage(), &Restored{}
-	jump := restoreJump(p.options.Now().UnixMilli(), in.Header.LastContainedLogTime)
-	for r, err := range in.Records() {
-		if in.Unknown != nil {
-			return "", fmt.Errorf("this release does not know the record at offset %d: %s", r.Offset, in.Unknown.Reason)
+// jumpAhead raises the leader epochs and the next producer id of the snapshot. See restoreJump.
+func (p *planner) jumpAhead(jump int64) error {
+	var partitions []metadata.Partition // of one topic, because the image must not change under an iterator
+	for _, topic := range slices.Collect(p.snapshot.AllTopics()) {
+		partitions = partitions[:0]
+		for part := range p.snapshot.Partitions(topic.ID) {
+			partitions = append(partitions, *part)
 		}
-		if err != nil {
-			return "", withoutFile(err)
+		for _, part := range partitions {
+			part.LeaderEpoch = max(part.LeaderEpoch, int32(min(int64(part.LeaderEpoch)+jump, maxRestoredEpoch)))
+			if err := p.snapshot.SetPartition(topic.ID, part); err != nil {
+				return err
+			}
 		}
-		if r.Version > r.Message.Latest {
-			return "", fmt.Errorf("this release does not know version %d of %s", r.Version, r.Message.Name)
-		}
-		if r.Message == record.Partition {
-			epoch := r.Int("LeaderEpoch")
-			r.SetInt("LeaderEpoch", max(epoch, min(epoch+jump, maxRestoredEpoch)))
-		}
-		if err := image.Replay(r.Record, raft.Offset(r.Offset)); err != nil {
-			return "", errors.Unwrap(err) // without offset and epoch
-		}
-		restored.count(r.Message)
-	}
-	if image.MetadataVersion() == 0 {
-		return "", errors.New("it has no metadata.version")
-	}
-	if err := image.CheckMigration(); err != nil {
-		return "", err
 	}
 	ids := record.New(record.ProducerIds, 0)
-	ids.SetInt("NextProducerId", image.NextProducerID()+jump*producerIDBlock)
-	if err := image.Replay(ids, image.Offset+1); err != nil {
-		return "", errors.Unwrap(err)
-	}
-	p.snapshot, p.Restored = image, restored
-	return cmp.Or(in.Header.ClusterID, image.ClusterID()), errors.Unwrap(image.Check())
+	ids.SetInt("NextProducerId", p.snapshot.NextProducerID()+jump*producerIDBlock)
+	return p.snapshot.Replay(ids, p.snapshot.Offset+1)
 }
 
 const (
@@ -162,14 +143,6 @@ func restoreJump(nowMillis, backupMillis int64) int64 {
 	return least + min(max(nowMillis/1000-backupMillis/1000, 0), maxAgeSeconds)
 }
 
-// withoutFile removes the name of the file from an error.
-func withoutFile(err error) error {
-	if c, ok := errors.AsType[*snapshot.CorruptError](err); ok {
-		return fmt.Errorf("the file is corrupt: byte %d: %s", c.Offset, c.Reason)
-	}
-	return errors.New(disk.Reason(err))
-}
-
 // checkSnapshot checks that the snapshot can become a cluster of its own. old is the cluster id that it had, or "".
 func (p *planner) checkSnapshot(old string) error {
 	o, level := &p.options, p.snapshot.MetadataVersion()
@@ -184,13 +157,6 @@ func (p *planner) checkSnapshot(old string) error {
 		// The brokers of that cluster would find their topics empty here, and delete what they have.
 		return refuse(RestoreClusterID, "%s is the id of the cluster that the snapshot is from", old)
 	}
-	r := p.Restored
-	records := len(p.snapshot.FinalizedFeatures()) + r.Topics + r.Partitions + r.Configs + r.ACLs + r.Users + r.Quotas +
-		r.Tokens + 1 // the next producer id
-	if !level.Includes(metadata.Transactions) && records > maxAtomicRecords {
-		return refuse(BadSnapshot, "cannot restore %s: it has %d records, but without transactions, which metadata.version "+
-			"%s does not have, a cluster begins with at most %d", o.Restore, records, level, maxAtomicRecords)
-	}
 	// With eligible leader replicas, the first leader sets this for the whole cluster, from its own file.
 	const minInSync = "min.insync.replicas"
 	own := strconv.Itoa(cmp.Or(o.MinInSyncReplicas, 1))
@@ -201,14 +167,4 @@ func (p *planner) checkSnapshot(old string) error {
 			Hint:   fmt.Sprintf("set %s=%s in the configuration of the first controllers", minInSync, want)}
 	}
 	return nil
-}
-
-// restoredLevels returns the level that each feature has in the snapshot.
-func (p *planner) restoredLevels() (levels []features.Level) {
-	for _, f := range features.All() {
-		if f.Name() != features.KRaftVersionName { // it is not in the metadata
-			levels = append(levels, features.Level{Name: f.Name()})
-		}
-	}
-	return append(levels, p.snapshot.FinalizedFeatures()...)
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"encoding/binary"
 	"os"
 
@@ -9,6 +8,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
+	"kstorage/internal/storedlog"
 )
 
 // isBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It leaves pipes unread.
@@ -30,30 +30,15 @@ func isBackup(path string) bool {
 
 // checkBackup loads a backup, and adds its summary or its problem to the result.
 func (r *checkResult) checkBackup(path string) {
-	b, err := readBackup(path)
-	if err != nil {
-		p := &problem.Problem{
-			What: path + " cannot be restored", Where: disk.Reason(err), Err: err,
-			Fix: "take a new backup with kstorage backup",
-		}
-		if b != nil && b.Image.CheckVersion() != nil {
-			p.Fix = metadata.FixOldVersion + "\nthen " + p.Fix
-		}
-		r.Problems = append(r.Problems, p)
+	b, err := storedlog.ReadBackup(disk.OS, path)
+	if err == nil {
+		r.Backups = append(r.Backups, summarizeBackup(path, (*backup.Backup)(&b.Snapshot)))
 		return
 	}
-	r.Backups = append(r.Backups, summarizeBackup(path, b))
-}
-
-func readBackup(path string) (*backup.Backup, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+	fix := "take a new backup with kstorage backup"
+	if b.Image != nil && b.Image.CheckVersion() != nil {
+		err, fix = b.Image.CheckVersion(), metadata.FixOldVersion+"\nthen "+fix
 	}
-	defer f.Close()
-	b, err := backup.Read(f, path)
-	if err != nil {
-		return nil, err
-	}
-	return b, cmp.Or(b.Image.CheckVersion(), b.Check())
+	r.Problems = append(r.Problems,
+		&problem.Problem{What: path + " cannot be restored", Where: disk.Reason(err), Err: err, Fix: fix})
 }

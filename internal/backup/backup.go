@@ -1,48 +1,28 @@
-// Package backup builds, writes and reads backups of the metadata. A backup is a snapshot (KIP-630) under any name,
-// with the cluster id in its header: see snapshot.Header.
+// Package backup builds and writes backups of the metadata. A backup is a snapshot (KIP-630) under any name,
+// with the cluster id in its header: see snapshot.Header. Package storedlog reads it.
 package backup
 
 import (
-	"cmp"
 	"crypto/rand"
-	"errors"
 	"io"
 	"time"
 
 	"kstorage/internal/disk"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 )
 
 // Backup is the metadata of a cluster at one offset.
-type Backup struct {
-	Header snapshot.Header
-	Image  *metadata.Image
-}
+type Backup storedlog.Snapshot
 
-// Read loads a backup, or the snapshot of a node, which may lack the cluster id. file is its name for errors.
+// Read is storedlog.ReadSnapshot.
 func Read(in io.Reader, file string) (*Backup, error) {
-	// Only the name of a snapshot has its offset. Any offset will do but 0, with which the loader ignores the file.
-	b := NewBuilder("")
-	if err := b.LoadSnapshot(in, file, raft.SnapshotID{EndOffset: 1}); err != nil {
-		return nil, err
-	}
-	image := b.loader.Image()
-	b.header.ClusterID = cmp.Or(b.header.ClusterID, image.ClusterID())
-	return &Backup{b.header, image}, nil
+	s, err := storedlog.ReadSnapshot(in, file)
+	return (*Backup)(&s), err
 }
 
-// Check returns why no cluster can be restored from the backup, or nil.
-func (b *Backup) Check() error {
-	switch {
-	case b.Header.LeaderEpoch == 0 || b.Image.MetadataVersion() == 0:
-		return errors.New("it has no metadata of a running cluster")
-	case b.Image.CheckMigration() != nil:
-		return errors.New("the cluster has not finished its migration from ZooKeeper")
-	}
-	return nil
-}
+// Check returns an error if the state of the cluster does not allow a restore.
+func (b *Backup) Check() error { return storedlog.Snapshot(*b).Check() }
 
 // Write writes the backup with mode 0600. It replaces the file at path only when the new one is durable and has been
 // read back.

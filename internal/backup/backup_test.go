@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/testing/crashdisk"
 )
 
@@ -71,7 +72,7 @@ func TestWriteIsAtomic(t *testing.T) {
 			for seed := range uint64(8) {
 				content, err := d.Restart(seed).ReadFile("/backup")
 				must(t, err)
-				b, err := Read(bytes.NewReader(content), "backup")
+				b, err := storedlog.ReadSnapshot(bytes.NewReader(content), "backup")
 				must(t, err)
 				if topics, _ := b.Image.Topics(); written && topics != 2 || b.Header.ClusterID != "old" {
 					t.Fatalf("step %d, seed %d: %d topics, %+v", step, seed, topics, b.Header)

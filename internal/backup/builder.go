@@ -1,13 +1,12 @@
 package backup
 
 import (
-	"bytes"
 	"io"
 
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
-	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 )
 
 // Builder adds up a snapshot and the log after it. It must not be used after an error.
@@ -27,15 +26,10 @@ func NewBuilder(clusterID string) *Builder {
 func (b *Builder) End() raft.EpochEnd { return b.end }
 
 // LoadSnapshot replaces the content with a snapshot. file is its name for errors.
-func (b *Builder) LoadSnapshot(in io.Reader, file string, id raft.SnapshotID) error {
-	var first bytes.Buffer
-	// The reader scans zero bytes to their end, and first would keep them all.
-	reader, err := snapshot.NewReader(io.TeeReader(io.LimitReader(in, 2*record.MaxReadBytes), &first), file)
-	if err != nil {
-		return err
-	}
-	b.header, b.end = reader.Header, raft.EpochEnd{Epoch: id.Epoch, EndOffset: id.EndOffset}
-	return b.loader.LoadSnapshot(io.MultiReader(&first, in), file, id, 0)
+func (b *Builder) LoadSnapshot(in io.Reader, file string, id raft.SnapshotID) (err error) {
+	b.end = raft.EpochEnd{Epoch: id.Epoch, EndOffset: id.EndOffset}
+	b.header, err = storedlog.LoadSnapshot(b.loader, in, file, id)
+	return err
 }
 
 // Replay applies the batches of a Fetch response that are below the high watermark.

@@ -7,7 +7,6 @@ import (
 	"os"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/backup"
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
@@ -64,7 +63,7 @@ func loadSnapshot(in io.Reader, path string) (*state, error) {
 	buffered := bufio.NewReader(in)
 	first, _ := buffered.Peek(buffered.Size())
 	h, _ := identifyContent(path, first)
-	b, err := backup.Read(buffered, path)
+	b, err := storedlog.ReadSnapshot(buffered, path)
 	if err != nil && len(first) > 0 && h.kind != kindCheckpoint {
 		return nil, &problem.Problem{
 			What: path + " is not a snapshot", Fix: "pass a snapshot, a backup, or the metadata directory of a node",

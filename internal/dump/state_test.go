@@ -107,6 +107,8 @@ func TestTopicThatWasCreatedAgain(t *testing.T) {
 	first, second, other := uuid.UUID{1}, uuid.UUID{2}, uuid.UUID{3}
 	dir := filepath.Dir(backupOf(t, topicValue(t, "orders", first), topicValue(t, "other", other)))
 	must(t, os.Rename(filepath.Join(dir, "backup"), filepath.Join(dir, snapshot.ID{EndOffset: 5, Epoch: 1}.String())))
+	// A corrupt file that was not asked for does not end the search for the topic's ids.
+	must(t, os.WriteFile(filepath.Join(dir, snapshot.ID{EndOffset: 2, Epoch: 1}.String()), []byte("corrupt"), 0o600))
 	var log []byte
 	values := [][]byte{partition(first), partition(other), topicValue(t, "orders", second), partition(second)}
 	for i, value := range values {

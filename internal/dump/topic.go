@@ -1,12 +1,12 @@
 package dump
 
 import (
-	"os"
-
 	"github.com/google/uuid"
 
 	"kstorage/internal/config"
+	"kstorage/internal/disk"
 	"kstorage/internal/record"
+	"kstorage/internal/storedlog"
 )
 
 // Topic selects the records of a topic. Most of them have only its id, which it learns from TopicRecords. A topic that
@@ -57,21 +57,8 @@ func (t *Topic) learnIDs(dir string) {
 	}
 	t.scanned[dir] = true
 	paths, _ := filesIn(dir)
-	for _, path := range paths {
-		if f, err := os.Open(path); err == nil {
-			t.learnFrom(record.NewBatchReader(f))
-			f.Close()
-		}
-	}
-}
-
-func (t *Topic) learnFrom(batches *record.BatchReader) {
-	var decoder record.Decoder
-	for b, err := batches.Next(); err == nil; b, err = batches.Next() {
-		for e := range b.Entries() {
-			if r, err := decoder.Decode(e.Value); err == nil && !b.Control {
-				t.selects(&r)
-			}
-		}
+	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.Topic, record.Config, record.ClearElr}}
+	for r := range scan.Files(disk.OS, paths...) {
+		t.selects(&r)
 	}
 }

@@ -22,6 +22,7 @@ func TestCheckMigration(t *testing.T) {
 	}
 	const first, second = "00000000000000000000.log", "00000000000000000002.log"
 	at2 := snapshot.ID{EndOffset: 2}.String()
+	unknown := record.AppendBatch(nil, record.BatchHeader{}, record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}})
 	type files = map[string][]byte
 	for _, test := range []struct {
 		reason  string
@@ -32,6 +33,8 @@ func TestCheckMigration(t *testing.T) {
 		{"never migrated", files{first: states(0, 0)}, false},
 		{"pre-migration", files{first: states(0, 2)}, true},
 		{"dual write, and a torn tail", files{first: append(states(0, 2, 1), 1, 2, 3)}, true},
+		{"dual write after an unknown record", files{first: append(unknown, states(1, 1)...)}, true},
+		{"dual write after a corrupt segment", files{first: states(0, 0)[1:], second: states(2, 1)}, true},
 		{"finished in the next segment", files{first: states(0, 2, 1), second: states(2, 3)}, false},
 		{"dual write in the snapshot", files{at2: states(0, 1)}, true},
 		{"finished after the snapshot", files{at2: states(0, 1), first: states(0, 2, 1, 3)}, false},

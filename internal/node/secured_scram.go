@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"kstorage/internal/raft"
-	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
 	"kstorage/internal/scram"
 	"kstorage/internal/security"
+	"kstorage/internal/storedlog"
 )
 
 // scramUsers finds SCRAM credentials. They are in the committed metadata, but controllers must authenticate each other
@@ -54,18 +54,24 @@ func (u *scramUsers) load(n *node, bootstrap []record.Record, found raft.Recover
 	if !slices.ContainsFunc(n.settings.Listeners, func(l listen) bool { return l.IsController && l.Security.HasSCRAM() }) {
 		return nil
 	}
-	apply := func(r record.Record) { u.apply(r, n.settings.ToControllers) }
-	var from raft.Offset
-	if len(found.Snapshots) > 0 {
-		from = found.Snapshots[len(found.Snapshots)-1].ID.EndOffset
+	// A record that cannot be decoded may be uncommitted. Otherwise the loader reports it.
+	scan := storedlog.Scan{
+		Skip:  storedlog.SkipUndecodable,
+		Types: []*record.Message{record.UserScramCredential, record.RemoveUserScramCredential},
 	}
-	if from == 0 {
+	if len(found.Snapshots) > 0 {
+		scan.From = int64(found.Snapshots[len(found.Snapshots)-1].ID.EndOffset)
+	}
+	if scan.From == 0 {
 		for _, r := range bootstrap {
-			apply(r)
+			u.apply(r, n.settings.ToControllers)
 		}
 	}
-	if err := scanLog(n.raftLog, from, found.LogEnd, apply); err != nil {
-		return fmt.Errorf("read the SCRAM credentials of the metadata log: %w", err)
+	for r, err := range scan.Log(n.raftLog, found.LogEnd) {
+		if err != nil {
+			return fmt.Errorf("read the SCRAM credentials of the metadata log: %w", err)
+		}
+		u.apply(r, n.settings.ToControllers)
 	}
 	return nil
 }
@@ -85,33 +91,4 @@ func (u *scramUsers) apply(r record.Record, own *security.Client) {
 	default:
 		u.onDisk[user] = new(credentialOf(r))
 	}
-}
-
-// scanLog visits the metadata records of a part of the log. It skips those that it cannot decode: they may be
-// uncommitted, and otherwise the loader reports them.
-func scanLog(log *raftlog.Log, from, end raft.Offset, visit func(record.Record)) error {
-	var batches []byte
-	for from < end {
-		var err error
-		if len(batches) == 0 {
-			if batches, err = log.Read(raft.LogRange{From: from, End: end, MaxBytes: 1 << 20}); err != nil {
-				return err
-			}
-		}
-		b, err := record.DecodeBatch(batches)
-		if err != nil {
-			return err
-		}
-		for e, err := range b.Entries() {
-			if err != nil {
-				return err
-			}
-			if r, err := record.Decode(e.Value); err == nil && !b.Control {
-				visit(r)
-			}
-			from = raft.Offset(e.Offset) + 1
-		}
-		batches = batches[b.Size:]
-	}
-	return nil
 }

@@ -16,12 +16,15 @@ import (
 
 	"kstorage/format"
 	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+	"kstorage/internal/raftlog"
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
 	"kstorage/internal/scram"
 	"kstorage/internal/security"
 	"kstorage/internal/snapshot"
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/crashdisk"
 	"kstorage/internal/wire"
 )
 
@@ -186,6 +189,29 @@ func TestOwnCredentialOnDisk(t *testing.T) {
 				t.Errorf("configured with %s: %s does not have the %s password", configured, user, want)
 			}
 		}
+	}
+}
+
+// An unknown record may be uncommitted, so it does not stop the start. A log that cannot be read does.
+func TestCredentialsAfterUnknownRecord(t *testing.T) {
+	_, s, err := scramCase("node", "secret").settings(t)
+	log, _, openErr := raftlog.Open(crashdisk.New(), "/log", raftlog.Config{SegmentBytes: 1 << 20})
+	key := make([]byte, 32)
+	b, decodeErr := raft.DecodeBatch(record.AppendBatch(nil, record.BatchHeader{LeaderEpoch: 1},
+		record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}},
+		record.Entry{Value: snapshot.ScramCredential("alice", 1, key, key, key, 4096)}))
+	if err := errors.Join(err, openErr, decodeErr); err != nil {
+		t.Fatal(err)
+	}
+	n := &node{settings: s, raftLog: log, views: replica.NewViews(replica.View{Image: metadata.NewImage()})}
+	var users scramUsers
+	err = errors.Join(log.Append(raft.AppendLog{Batches: []raft.Batch{b}, EndOffset: 2, Generation: 1}, 1),
+		users.load(n, nil, raft.Recovered{LogEnd: 2}), log.Close())
+	if _, found := users.find(scram256, "alice"); err != nil || !found {
+		t.Errorf("found: %t, %v", found, err)
+	}
+	if users.load(n, nil, raft.Recovered{LogEnd: 2}) == nil {
+		t.Error("a closed log is no error")
 	}
 }
 

@@ -1,0 +1,46 @@
+package format
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/record"
+	"kstorage/internal/snapshot"
+)
+
+// A static voter gets the given cluster id only if its log is known to have no other one.
+func TestIdentifyReadsTheLog(t *testing.T) {
+	batch := func(value []byte) string {
+		return string(record.AppendBatch(nil, record.BatchHeader{}, record.Entry{Value: value}))
+	}
+	id, other := batch(snapshot.ClusterID(otherID)), batch(level(33))
+	const first, second = "00000000000000000000.log", "00000000000000000009.log"
+	type files = map[string]string
+	for _, test := range []struct {
+		reason string
+		files  files
+		want   string // in the refusal; "" for none
+	}{
+		{"an id in a segment", files{first: other + id}, "has the cluster id"},
+		{"an id in a snapshot", files{"00000000000000000007-0000000001.checkpoint": id}, "has the cluster id"},
+		{"a proposal", files{checkpoint.ZeroName: id, first: other}, ""},
+		{"a torn id", files{first: other + id[:len(id)-1]}, ""},
+		{"an id after a corrupt segment", files{first: other[1:], second: id}, "has the cluster id"},
+		{"an unknown record", files{first: batch([]byte{record.FrameVersion, 99, 0, 0})}, "cannot be read"},
+		{"an unreadable segment", files{first: other, second + "/": ""}, "cannot be read"},
+	} {
+		d := diskWith(t, files{"/d1/meta.properties": v2WithoutID})
+		for name, content := range test.files {
+			put(t, d, metadataLog+name, content)
+		}
+		o := standaloneOptions("/d1")
+		o.Standalone, o.StaticVoters, o.ClusterID = false, true, ptr(storedID)
+		_, err := newPlan(o, d)
+		refusal, refused := errors.AsType[*Refusal](err)
+		if test.want == "" && err != nil || test.want != "" && !(refused && strings.Contains(refusal.Reason, test.want)) {
+			t.Errorf("%s: %v, want %q", test.reason, err, test.want)
+		}
+	}
+}

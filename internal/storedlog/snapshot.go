@@ -1,0 +1,146 @@
+package storedlog
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"kstorage/features"
+	"kstorage/internal/disk"
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
+	"kstorage/internal/snapshot"
+)
+
+// Snapshot is the metadata of a cluster at one offset.
+type Snapshot struct {
+	Header snapshot.Header
+	Image  *metadata.Image
+}
+
+// ReadSnapshot loads a backup, or the snapshot of a node, which may lack the cluster id. It does not seek, so in may be
+// a pipe. file is its name for errors, which are those of metadata.Loader.LoadSnapshot.
+func ReadSnapshot(in io.Reader, file string) (Snapshot, error) {
+	// Only the name of a snapshot has its offset. Any offset will do but 0, with which the loader ignores the file.
+	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
+	header, err := LoadSnapshot(loader, in, file, raft.SnapshotID{EndOffset: 1})
+	if err != nil {
+		return Snapshot{}, err
+	}
+	header.ClusterID = cmp.Or(header.ClusterID, loader.Image().ClusterID())
+	return Snapshot{header, loader.Image()}, nil
+}
+
+// LoadSnapshot is loader.LoadSnapshot, and also returns the header.
+func LoadSnapshot(loader *metadata.Loader, in io.Reader, file string, id raft.SnapshotID) (snapshot.Header, error) {
+	var first bytes.Buffer
+	// Without the limit, the reader would scan zero bytes to their end, and first would keep them all.
+	reader, err := snapshot.NewReader(io.TeeReader(io.LimitReader(in, 2*record.MaxReadBytes), &first), file)
+	if err != nil {
+		return snapshot.Header{}, err
+	}
+	return reader.Header, loader.LoadSnapshot(io.MultiReader(&first, in), file, id, 0)
+}
+
+// Errors of Snapshot.Check.
+var (
+	ErrNoMetadata = errors.New("it has no metadata of a running cluster")
+	ErrMigration  = errors.New("the cluster has not finished its migration from ZooKeeper")
+)
+
+// Check returns an error if the state of the cluster does not allow a restore.
+func (s Snapshot) Check() error {
+	switch {
+	case s.Header.LeaderEpoch == 0 || s.Image.MetadataVersion() == 0:
+		return ErrNoMetadata
+	case s.Image.CheckMigration() != nil:
+		return ErrMigration
+	}
+	return nil
+}
+
+// Backup is a file from which a new cluster can be restored.
+type Backup struct {
+	Snapshot
+	Counts map[*record.Message]int // of the records in the file
+}
+
+// maxAtomicRecords is how many records Kafka's leader writes at once, if the metadata.version has no transactions.
+const maxAtomicRecords = 10_000
+
+// ReadBackup loads a file for format --restore and for check. It refuses the file if no options could restore it. Beside
+// an error, Image is set if the file could be loaded.
+func ReadBackup(fsys disk.FS, path string) (b Backup, err error) {
+	f, err := fsys.Open(path)
+	if err != nil {
+		return b, err
+	}
+	defer f.Close()
+	if b.Counts, err = countRecords(io.NewSectionReader(f, 0, math.MaxInt64), path); err != nil {
+		return b, err
+	}
+	if b.Snapshot, err = ReadSnapshot(f, path); err != nil {
+		return b, err
+	}
+	if err := b.Check(); err != nil {
+		return b, err
+	}
+	records := len(b.Image.FinalizedFeatures()) + 1 // and the next producer id
+	for _, m := range []*record.Message{
+		record.Topic, record.Partition, record.Config, record.AccessControlEntry, record.UserScramCredential,
+		record.ClientQuota, record.DelegationToken,
+	} {
+		records += b.Counts[m]
+	}
+	if level := b.Image.MetadataVersion(); !level.Includes(metadata.Transactions) && records > maxAtomicRecords {
+		return b, fmt.Errorf("it has %d records, but without transactions, which metadata.version %s does not have, "+
+			"a cluster begins with at most %d", records, level, maxAtomicRecords)
+	}
+	if _, err := features.Resolve(features.Choice{Features: b.Levels(), Unstable: true}); err != nil {
+		return b, &LevelsError{err}
+	}
+	return b, nil
+}
+
+// LevelsError has the errors of features.Resolve for the levels in a backup.
+type LevelsError struct{ Err error }
+
+func (e *LevelsError) Error() string { return e.Err.Error() }
+
+// Levels returns the level of each feature, including those at 0. kraft.version is not in the metadata.
+func (s Snapshot) Levels() (levels []features.Level) {
+	for _, f := range features.All() {
+		if f.Name() != features.KRaftVersionName {
+			levels = append(levels, features.Level{Name: f.Name()})
+		}
+	}
+	return append(levels, s.Image.FinalizedFeatures()...)
+}
+
+// countRecords counts the records of a snapshot without decoding them. It refuses a version that is newer than this
+// release: the loader accepts that, but a restore would write the record in an older version.
+func countRecords(r io.Reader, file string) (map[*record.Message]int, error) {
+	in, err := snapshot.NewReader(r, file)
+	if err != nil {
+		return nil, err
+	}
+	if in.Header.LeaderEpoch == 0 {
+		return nil, ErrNoMetadata
+	}
+	counts := map[*record.Message]int{}
+	for e, err := range in.Entries() {
+		if err != nil {
+			return nil, err
+		}
+		m, version := peek(e.Value)
+		if m != nil && version > uint64(m.Latest) {
+			return nil, fmt.Errorf("this release does not know version %d of %s", version, m.Name)
+		}
+		counts[m]++
+	}
+	return counts, nil
+}
