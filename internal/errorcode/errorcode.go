@@ -35,8 +35,8 @@ func Text(message string) *string {
 
 // All responses of kmsg call an error code ErrorCode and its text ErrorMessage.
 
-// Answer returns a response to q that has nothing but an error. The error is at the top, or in an item for each item of
-// q if the API has no error code at the top. message is sent if the API has a field for it. "" becomes null.
+// Answer returns a response to q that has nothing but an error. The error is at the top, or in an item for each item
+// of q if the API has no error code at the top. message is sent if the API has a field for it. "" becomes null.
 func Answer(q kmsg.Request, code int16, message string) kmsg.Response {
 	if wrapper, ok := q.(interface{ Unwrap() kmsg.Request }); ok { // such as a request with its sender
 		q = wrapper.Unwrap()

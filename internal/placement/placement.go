@@ -76,7 +76,7 @@ type brokerList struct {
 	round   int // the last round in which next was called
 }
 
-// newRackList draws random numbers for the racks in the order of their names. Unlike Kafka: it uses a hash map's order.
+// newRackList draws the random start of each list. Unlike Kafka: racks go in name order, not in that of a hash map.
 func newRackList(brokers []Broker, random RandomIndex) *rackList {
 	c := &rackList{random: random}
 	brokers = slices.Clone(brokers)
