@@ -200,7 +200,7 @@ func DecodeResponse(q kmsg.Request, frame []byte) (r kmsg.Response, correlationI
 			r.SetVersion(0)
 		}
 	case r.IsFlexible():
-		if body, err = skipTags(body); err != nil {
+		if body, err = eachTag(body, func(uint32, []byte) error { return nil }); err != nil {
 			return nil, 0, fmt.Errorf("%w to %s: the header ends too early", ErrCorrupt, kmsg.NameForKey(r.Key()))
 		}
 	}

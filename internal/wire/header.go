@@ -116,11 +116,6 @@ func DecodeRequestHeader(frame []byte) (h RequestHeader, body []byte, err error)
 	return h, body, err
 }
 
-// skipTags returns what follows a section of tagged fields (KIP-482).
-func skipTags(b []byte) ([]byte, error) {
-	return eachTag(b, func(uint32, []byte) error { return nil })
-}
-
 // eachTag calls read for each field of a section of tagged fields, and returns the bytes after the section. A section
 // is the number of fields, and then the tag, length and value of each. All numbers are unsigned varints. eachTag
 // returns errShort if the section is truncated, or the error of read.
