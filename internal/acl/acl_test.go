@@ -20,7 +20,7 @@ import (
 // TestStandardAuthorizer compares decisions with those of StandardAuthorizer 4.4.0. TestAuthorizer in
 // interop/kafkacontroller makes the recording, with -record.
 func TestStandardAuthorizer(t *testing.T) {
-	recording, err := os.ReadFile("testdata/answers.tsv")
+	recording, err := os.ReadFile("testdata/decisions.tsv")
 	if err != nil {
 		t.Fatal(err)
 	}

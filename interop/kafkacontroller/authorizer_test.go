@@ -47,7 +47,7 @@ func TestAuthorizer(t *testing.T) {
 		results = results[1:]
 	}
 	if *recordFlag {
-		const file = "../../internal/acl/testdata/answers.tsv"
+		const file = "../../internal/acl/testdata/decisions.tsv"
 		if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o666); err != nil {
 			t.Fatal(err)
 		}
