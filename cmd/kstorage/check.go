@@ -63,7 +63,6 @@ func (s *session) check(ctx *urfave.Context) error {
 	r, text := checkResult{s.Document(), []*storedlog.Copy{}, survey.Problems, []backupSummary{}}, ""
 	if len(copies) > 0 {
 		r.Copies, text = survey.Copies, surveyText(survey)
-		r.checkEmpty(survey.Copies[0])
 	}
 	for _, path := range paths {
 		if isBackup(path) {
@@ -80,16 +79,6 @@ func (s *session) check(ctx *urfave.Context) error {
 		return cli.ErrReported
 	}
 	return problem.Join(r.Problems)
-}
-
-// checkEmpty adds a problem if even the furthest copy has no record.
-func (r *checkResult) checkEmpty(furthest *storedlog.Copy) {
-	if furthest.EndOffset == 0 && !furthest.Corrupt {
-		r.Problems = append(r.Problems, &problem.Problem{
-			What: furthest.Path + " has no metadata",
-			Fix:  "if the node is new, start it; if this is meant as a backup, take one with kstorage backup",
-		})
-	}
 }
 
 // readCopies reads directories, and the results of other machines. A directory that is given twice is read once.

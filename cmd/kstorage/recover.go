@@ -1,32 +1,21 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"net"
-	"os"
-	"path/filepath"
 	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"unicode"
 
 	urfave "github.com/urfave/cli/v2"
 
-	"kstorage/checkpoint"
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/logdir"
-	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
-	"kstorage/metaprops"
 )
 
 func (s *session) recoverCommand() *urfave.Command {
@@ -75,7 +64,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := requireFormatted(conf); err != nil {
+	if err := recovery.RequireFormatted(conf); err != nil {
 		return err
 	}
 	controller, err := client.ReadController(conf, s.LocalHostName)
@@ -86,46 +75,26 @@ func (s *session) recover(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	dir := filepath.Clean(conf.MetadataLogDir)
-	paths, own := ctx.StringSlice("from"), filepath.Join(dir, checkpoint.MetadataDir)
-	if _, err := os.Stat(own); errors.Is(err, fs.ErrNotExist) { // it has no log yet
-		own = filepath.Join(dir, metaprops.FileName)
-	} else {
-		paths = append([]string{dir}, paths...)
-	}
-	user, err := ownerOf(own)
+	id, paths := ctx.String("cluster-id"), ctx.StringSlice("from")
+	o := recovery.NewOptions(conf, voterOf(controller))
+	o.ClusterIDs, o.Lost = []string{id, controller.ClusterID}, lost
+	dir, err := recovery.Lock(o.Directory)
 	if err != nil {
 		return err
 	}
-	release, err := lockOwn(dir)
-	if err != nil {
-		return err
+	defer dir.Unlock()
+	if dir.HasLog {
+		paths = append([]string{o.Directory}, paths...)
 	}
-	defer release()
 	copies, err := readCopies(paths)
 	if err != nil {
 		return err
 	}
 	survey := recovery.Compare(copies, nil)
-	o := recovery.Options{Controller: voterOf(controller), Directory: dir, Lost: lost, NowMillis: s.Now().UnixMilli()}
-	address := func(a config.Address) string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
-	for _, v := range conf.QuorumVoters {
-		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{address(v.Address)}})
-	}
-	for _, a := range conf.BootstrapServers {
-		o.BootstrapServers = append(o.BootstrapServers, address(a))
-	}
-	o.Responds = probe(survey.Addresses(o))
+	o.Responds, o.NowMillis = probe(survey.Addresses(o)), s.Now().UnixMilli()
 	plan, err := survey.Plan(o)
 	if err != nil {
 		return err
-	}
-	id := ctx.String("cluster-id")
-	for _, expected := range []string{id, controller.ClusterID} {
-		if known := plan.From.ClusterID; expected != "" && expected != known {
-			return &problem.Problem{What: fmt.Sprintf("the cluster id is %s, not %s", known, expected), Where: plan.From.Path,
-				Fix: "check that this is the right machine"}
-		}
 	}
 	text := planText(plan, survey, controller.NodeID)
 	switch {
@@ -133,13 +102,8 @@ func (s *session) recover(ctx *urfave.Context) error {
 	case id == "":
 		text += "Nothing was written. To recover the cluster:\n  " + again(ctx, conf, plan.From.ClusterID) + "\n"
 	default:
-		err := user.become()
-		if err == nil {
-			err = plan.Write(disk.OS)
-		}
-		if err != nil {
-			return &problem.Problem{What: "cannot write the recovery", Where: err.Error(), Err: err,
-				Fix: "the node's files are unchanged: fix the cause and run the command again"}
+		if err := dir.Write(plan); err != nil {
+			return err
 		}
 		text += fmt.Sprintf("Recovered. To undo it before the start: rm %s\n", quoted(plan.File))
 	}
@@ -147,19 +111,6 @@ func (s *session) recover(ctx *urfave.Context) error {
 		s.Document(), plan.From, plan.File, false, plan.Recovered || id != "", plan.Topics, plan.Partitions,
 		append([]int32{}, plan.Unchecked...),
 	}, text)
-}
-
-// requireFormatted refuses a controller on an empty disk.
-func requireFormatted(conf *config.Config) error {
-	dir := metaprops.Load(nil, conf.MetadataLogDir, nil).Dirs[0]
-	if !conf.IsController || dir.State != metaprops.Empty {
-		return nil
-	}
-	return &problem.Problem{
-		What: "the metadata directory of the controller is not formatted", Where: dir.File(),
-		Fix: "format it with the cluster id of the brokers, and do not start it before it is recovered:\n" +
-			"kstorage format " + conf.Arguments + " --cluster-id ID --no-initial-controllers --ignore-formatted",
-	}
 }
 
 // voterOf returns the voter that a controller will be.
@@ -211,49 +162,6 @@ func quoted(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
-
-// owner is the user of a node.
-type owner struct{ id, group int }
-
-// ownerOf returns the owner of one of the node's files. It is an error to be neither that user nor root: another one
-// cannot write the node's files, or writes some that the node cannot read.
-func ownerOf(file string) (owner, error) {
-	info, err := os.Stat(file)
-	if err != nil {
-		return owner{}, err
-	}
-	stat := info.Sys().(*syscall.Stat_t)
-	o := owner{int(stat.Uid), int(stat.Gid)}
-	if id := os.Geteuid(); id != 0 && id != o.id {
-		return o, &problem.Problem{
-			What: fmt.Sprintf("%s belongs to user id %d, and this is user id %d", file, o.id, id),
-			Fix:  "run the command as root, or as the user of the node",
-		}
-	}
-	return o, nil
-}
-
-// become lets root go on as that user.
-func (o owner) become() error {
-	if os.Geteuid() == o.id {
-		return nil
-	}
-	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(o.group), syscall.Setuid(o.id))
-}
-
-// lockOwn keeps the node from starting until release is called.
-func lockOwn(dir string) (release func(), err error) {
-	release, failed := logdir.Lock(disk.OS, dir)
-	if failed == nil {
-		return release, nil
-	}
-	p := &problem.Problem{What: "the node is running, or still stopping", Where: failed.Error(), Err: failed,
-		Fix: "stop it, and wait until it has exited. If it has a leader, the cluster needs no recovery"}
-	if !errors.Is(failed, disk.ErrLocked) {
-		p.What, p.Fix = "cannot lock the node's directory", "make the directory writable: a recovery adds a file to it"
-	}
-	return nil, p
 }
 
 // probe reports for each address whether it accepts a connection. It tries all at once: a dead host takes seconds.

@@ -130,6 +130,29 @@ func TestUntriedAddresses(t *testing.T) {
 	}
 }
 
+func TestClusterIDMustMatch(t *testing.T) {
+	for _, test := range []struct {
+		stored string
+		given  []string
+		passes bool
+	}{
+		{clusterID, []string{clusterID, clusterID}, true},
+		{clusterID, []string{"", clusterID}, true},
+		{clusterID, []string{"other", clusterID}, false},
+		{clusterID, []string{clusterID, "other"}, false},
+		{"", []string{clusterID, ""}, false}, // no information
+	} {
+		d, o := crashdisk.New(), optionsOf(1)
+		c := readCopy(t, d, founded(t).store(d, 1))
+		lostBoth(&o)
+		c.ClusterID, o.ClusterIDs, o.Responds = test.stored, test.given, map[string]bool{"c2:9093": false, "c3:9093": false}
+		_, err := Compare([]*storedlog.Copy{c}, nil).Plan(o)
+		if (err == nil) != test.passes || err != nil && !strings.HasPrefix(err.Error(), "the cluster id is") {
+			t.Errorf("%+v: %v", test, err)
+		}
+	}
+}
+
 // A voter in Lost is no lost broker.
 func TestUncheckedVotersAreNamed(t *testing.T) {
 	d, o := crashdisk.New(), optionsOf(1)

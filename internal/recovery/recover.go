@@ -2,17 +2,21 @@ package recovery
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"math"
+	"net"
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"kstorage/checkpoint"
+	"kstorage/internal/config"
 	"kstorage/internal/controller"
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
@@ -28,9 +32,23 @@ type Options struct {
 	Directory        string            // the log directory with its metadata log
 	StaticVoters     []storedlog.Voter // controller.quorum.voters; none: the voters are in the metadata
 	BootstrapServers []string          // controller.quorum.bootstrap.servers
+	ClusterIDs       []string          // the furthest copy must have each one that is not ""
 	Lost             []int32           // brokers, and voters that cannot be checked, that will not come back
 	Responds         map[string]bool   // for each of Survey.Addresses, whether it has accepted a connection
 	NowMillis        int64             // since the Unix epoch
+}
+
+// NewOptions returns the options that follow from the configuration of a controller.
+func NewOptions(conf *config.Config, controller raft.Voter) Options {
+	o := Options{Controller: controller, Directory: filepath.Clean(conf.MetadataLogDir)}
+	address := func(a config.Address) string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
+	for _, v := range conf.QuorumVoters {
+		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{address(v.Address)}})
+	}
+	for _, a := range conf.BootstrapServers {
+		o.BootstrapServers = append(o.BootstrapServers, address(a))
+	}
+	return o
 }
 
 // Plan is a recovery that has not happened yet.
@@ -69,7 +87,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	notStarted := from.Epoch-int32(from.Recovered.QuorumState.Epoch) > epochJump/2 // since a recovery
 	if from.Path == o.Directory && !from.Backup && (alone || notStarted && !from.Dynamic) {
 		p.Recovered = true
-		return p, problem.Join(s.leftOut())
+		return p, cmp.Or(problem.Join(s.leftOut()), requireClusterID(from, o))
 	}
 	unchecked, live := s.refuseLive(o)
 	if err := problem.Join(append(live, s.refuse(o)...)); err != nil {
@@ -89,6 +107,9 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		return nil, newProblem(fmt.Sprintf("the epoch %d is too high for another recovery", epoch), from.Path,
 			"keep these disks, and bootstrap a new cluster on other ones: see docs/backup.md")
 	}
+	if err := requireClusterID(from, o); err != nil {
+		return nil, err
+	}
 	// The time makes two recoveries of one cluster differ, on two survivors or after an undo: leaders of the same epoch
 	// would be taken for one.
 	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch + epochJump + int32(o.NowMillis%epochJump)}
@@ -101,6 +122,17 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	p.image = controller.Without(from.Image, p.Lost)
 	p.Topics, p.Partitions = p.image.Topics()
 	return p, nil
+}
+
+// requireClusterID refuses a copy of another cluster. A copy without an id matches no id.
+func requireClusterID(from *storedlog.Copy, o Options) error {
+	for _, id := range o.ClusterIDs {
+		if id != "" && id != from.ClusterID {
+			return newProblem(fmt.Sprintf("the cluster id is %s, not %s", from.ClusterID, id), from.Path,
+				"check that this is the right machine")
+		}
+	}
+	return nil
 }
 
 // requireMetadata refuses copies of which even the furthest has no metadata.version.
@@ -185,9 +217,9 @@ func (s *Survey) unseenBrokers(o Options) (unseen []int32) {
 	return unseen
 }
 
-// Write carries out the plan. If it is interrupted, the directory is as before, or recovered. If it fails, it is as
+// write carries out the plan. If it is interrupted, the directory is as before, or recovered. If it fails, it is as
 // before. The caller holds the lock of the directory.
-func (p *Plan) Write(fsys disk.FS) (err error) {
+func (p *Plan) write(fsys disk.FS) (err error) {
 	kept := filepath.Join(p.folder, storedlog.KeptPrefix+fmt.Sprint(p.header.LeaderEpoch))
 	temp := p.File + ".part"
 	defer func() {

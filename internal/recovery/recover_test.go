@@ -68,7 +68,7 @@ func TestRecovery(t *testing.T) {
 	if p.From.Path != from || p.Topics != 3 {
 		t.Errorf("plan %+v", p)
 	}
-	must(t, p.Write(d))
+	must(t, p.write(d))
 	found, image := openAsNode(t, d, own)
 	// One offset behind the copy: a broker that has all of it loads only what is later.
 	if found.LogStart != broker.next+1 || found.LogEnd != broker.next+1 || len(found.Snapshots) != 1 ||
@@ -96,7 +96,7 @@ func TestStaticVoters(t *testing.T) {
 	own := newHistory(t, 1).level().topic(3).store(d, 1)
 	o := optionsOf(1)
 	o.StaticVoters, o.Lost = configured(1), []int32{1}
-	must(t, mustPlan(t, d, o, own).Write(d))
+	must(t, mustPlan(t, d, o, own).write(d))
 	if found, image := openAsNode(t, d, own); found.Snapshots[0].KRaftVersion != 0 || image == nil {
 		t.Errorf("the node starts with %+v", found)
 	}
@@ -130,7 +130,7 @@ func TestLeftOut(t *testing.T) {
 	own := h.store(d, 1)
 	o := optionsOf(1)
 	lostBoth(&o)
-	must(t, mustPlan(t, d, o, own).Write(d))
+	must(t, mustPlan(t, d, o, own).write(d))
 	same, more := founded(t).store(d, 4), founded(t).topic(8).store(d, 5)
 	check := func() {
 		t.Helper()
@@ -162,7 +162,7 @@ func TestLostBrokersLeadNothing(t *testing.T) {
 	own, left := founded(t).store(d, 1), founded(t).store(d, 5)
 	o := optionsOf(1)
 	o.Lost = []int32{4}
-	must(t, mustPlan(t, d, o, own, left).Write(d))
+	must(t, mustPlan(t, d, o, own, left).write(d))
 	_, image := openAsNode(t, d, own)
 	part, _ := image.Partition(topicID(7), 0)
 	if part.Leader != 5 || part.ISR != metadata.BrokersOf(5) || !image.Broker(4).Fenced || image.Broker(5).Fenced {
@@ -197,7 +197,7 @@ func TestUndo(t *testing.T) {
 	o := optionsOf(1)
 	o.Lost = []int32{4, 5}
 	p := mustPlan(t, d, o, dir)
-	must(t, p.Write(d), d.Remove(p.File))
+	must(t, p.write(d), d.Remove(p.File))
 	after := tree(t, d, dir)
 	for line := range strings.Lines(after) {
 		if !strings.Contains(line, storedlog.KeptPrefix) && !strings.Contains(before, line) {
@@ -219,7 +219,7 @@ func TestInterruptedRecovery(t *testing.T) {
 		dir := h.store(d, 1)
 		p := mustPlan(t, d, o, dir)
 		d.CrashAt(d.Steps() + step)
-		err := p.Write(d)
+		err := p.write(d)
 		if err != nil && !errors.Is(err, crashdisk.ErrCrashed) {
 			t.Fatal(err)
 		}
@@ -235,7 +235,7 @@ func TestInterruptedRecovery(t *testing.T) {
 				t.Errorf("crash at step %d (%s), seed %d: %+v", step, d.LastStep(), seed, found)
 			}
 			if !recovered { // it can be done again
-				must(t, mustPlan(t, after, o, dir).Write(after))
+				must(t, mustPlan(t, after, o, dir).write(after))
 			}
 		}
 		if err == nil {
@@ -254,7 +254,7 @@ func TestFailedRecovery(t *testing.T) {
 		before := tree(t, d, dir)
 		p := mustPlan(t, d, o, dir)
 		d.FailAt(d.Steps()+step, syscall.ENOSPC)
-		err := p.Write(d)
+		err := p.write(d)
 		if err == nil {
 			return
 		}
@@ -393,6 +393,6 @@ func BenchmarkMillion(b *testing.B) {
 	for b.Loop() {
 		p := mustPlan(b, disk.OS, o, dir)
 		kept := path.Join(dir, checkpoint.MetadataDir, fmt.Sprint(storedlog.KeptPrefix, p.header.LeaderEpoch))
-		must(b, p.Write(disk.OS), os.Remove(p.File), os.RemoveAll(kept))
+		must(b, p.write(disk.OS), os.Remove(p.File), os.RemoveAll(kept))
 	}
 }

@@ -63,6 +63,10 @@ func Compare(copies []*storedlog.Copy, answers func(address string) error) *Surv
 	if answers != nil {
 		s.Problems = append(s.Problems, s.silent(answers)...)
 	}
+	if c := s.Copies[0]; c.EndOffset == 0 && !c.Corrupt {
+		s.Problems = append(s.Problems, newProblem(c.Path+" has no metadata", "",
+			"if the node is new, start it; if this is meant as a backup, take one with kstorage backup"))
+	}
 	return s
 }
 

@@ -81,7 +81,7 @@ func TestFindings(t *testing.T) {
 			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 2)}
 			o := optionsOf(1)
 			lostBoth(&o)
-			must(t, mustPlan(t, d, o, dirs...).Write(d))
+			must(t, mustPlan(t, d, o, dirs...).write(d))
 			return dirs
 		}, []string{"node 2 is from before a recovery"}},
 	}
