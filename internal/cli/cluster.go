@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -46,16 +45,12 @@ func TimeoutFlag() cli.Flag {
 func Connection(ctx *cli.Context) string {
 	var words []string
 	for _, option := range []string{BootstrapServer, BootstrapController, CommandConfig} {
-		if value := ctx.String(option); unquoted.MatchString(value) {
-			words = append(words, "--"+option, value)
-		} else if value != "" {
-			words = append(words, "--"+option, shellQuote(value))
+		if value := ctx.String(option); value != "" {
+			words = append(words, "--"+option, problem.ShellWord(value))
 		}
 	}
 	return strings.Join(words, " ")
 }
-
-var unquoted = regexp.MustCompile(`^[\w.,:/-]+$`)
 
 // NodeID parses a node id. from names its option.
 func NodeID(text, from string) (int32, error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"kstorage/features"
+	"kstorage/internal/problem"
 )
 
 var shells = []string{"bash", "zsh", "fish"}
@@ -161,7 +162,8 @@ func fish(app *cli.App, choices Choices) string {
 	var b strings.Builder
 	for _, c := range app.Commands {
 		when := "'__fish_seen_subcommand_from " + c.Name + "'"
-		fmt.Fprintf(&b, "complete -c %s -f -n __fish_use_subcommand -a %s -d %s\n", app.Name, c.Name, shellQuote(c.Usage))
+		fmt.Fprintf(&b, "complete -c %s -f -n __fish_use_subcommand -a %s -d %s\n", app.Name, c.Name,
+			problem.ShellWord(c.Usage))
 		if actions := choices.ofCommand(c.Name); actions != nil {
 			fmt.Fprintf(&b, "complete -c %s -f -n %s -a '%s'\n", app.Name, when, strings.Join(actions, " "))
 		}
@@ -185,8 +187,4 @@ func fishOptions(b *strings.Builder, app *cli.App, choices Choices, when string,
 		}
 		b.WriteByte('\n')
 	}
-}
-
-func shellQuote(s string) string {
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
