@@ -46,7 +46,7 @@ func quorumOf(leader int32, code int16) *kmsg.DescribeQuorumResponse {
 	r := kmsg.NewPtrDescribeQuorumResponse()
 	voter := kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: leader, LogEndOffset: 5,
 		LastFetchTimestamp: 1, LastCaughtUpTimestamp: 1}
-	r.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: metadataTopic,
+	r.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: "__cluster_metadata",
 		Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{
 			ErrorCode: code, LeaderID: leader, CurrentVoters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{voter},
 		}}}}

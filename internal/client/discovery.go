@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
 )
@@ -160,22 +161,18 @@ func (c *Cluster) whileActive(ctx context.Context, n Node) (_ context.Context, s
 	return ctx, func() { cancel(nil); watchers.Wait() }
 }
 
-// awaitActive waits until a controller leads. It returns false if ctx ends first.
+// awaitActive waits until a controller leads. It returns false if ctx ends first. DescribeCluster would not do: in that
+// response, a leader that has resigned still names itself.
 func (c *Cluster) awaitActive(ctx context.Context, n Node) bool {
 	client := wire.NewClient(n.Address, c.self(), c.connect)
 	defer client.Close()
 	for wait := slowAfter; sleep(ctx, wait); wait = slowAfter / 4 {
-		response, err := client.Do(ctx, describeQuorumRequest())
-		if r, ok := response.(*kmsg.DescribeQuorumResponse); err == nil && ok && fromLeader(r) {
+		response, err := client.Do(ctx, health.QuorumRequest())
+		if r, ok := response.(*kmsg.DescribeQuorumResponse); err == nil && ok && health.DecodeQuorum(r) != nil {
 			return true
 		}
 	}
 	return false
-}
-
-// fromLeader reports whether the node that responded leads. In DescribeCluster, one that has resigned names itself too.
-func fromLeader(r *kmsg.DescribeQuorumResponse) bool {
-	return len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 && r.Topics[0].Partitions[0].ErrorCode == 0
 }
 
 // sleep waits for d. It returns false if ctx ends first.

@@ -21,9 +21,6 @@ type (
 	Endpoint = health.Endpoint
 )
 
-// metadataTopic is the topic whose partition 0 is the metadata log.
-const metadataTopic = "__cluster_metadata"
-
 // DescribeQuorum returns the state of the quorum. Who looks at it is to hear soon that it has no leader.
 func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *Quorum, err error) {
 	leaderless := false
@@ -82,22 +79,23 @@ func (c *Cluster) askLeader(ctx context.Context) (*Quorum, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, err := c.ask(ctx, n, describeQuorumRequest(), true)
+	answer, err := c.ask(ctx, n, health.QuorumRequest(), true)
 	if err != nil {
 		return nil, err
 	}
 	r := answer.(*kmsg.DescribeQuorumResponse)
-	if err := refused(r.ErrorCode, r.ErrorMessage); err != nil {
+	if q := health.DecodeQuorum(r); q != nil {
+		q.ClusterID = n.cluster.ClusterID
+		return q, nil
+	}
+	code, message := r.ErrorCode, r.ErrorMessage
+	if code == 0 && len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+		code, message = r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage
+	}
+	if err := refused(code, message); err != nil {
 		return nil, c.undecided(n, err)
 	}
-	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("%v sent no response for the metadata partition", n)
-	}
-	p := r.Topics[0].Partitions[0]
-	if err := refused(p.ErrorCode, p.ErrorMessage); err != nil {
-		return nil, c.undecided(n, err)
-	}
-	return newQuorum(n.cluster.ClusterID, r), nil
+	return nil, fmt.Errorf("%v sent no response for the metadata partition", n)
 }
 
 // askCommitted is askLeader for a leader that knows its high watermark.
@@ -130,36 +128,4 @@ func (c *Cluster) watch(ctx context.Context, w *health.Watch, done func() bool) 
 		}
 	}
 	return nil
-}
-
-func describeQuorumRequest() kmsg.Request {
-	q := kmsg.NewPtrDescribeQuorumRequest()
-	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
-		Topic: metadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}},
-	}}
-	return q
-}
-
-func newQuorum(clusterID string, r *kmsg.DescribeQuorumResponse) *Quorum {
-	p := r.Topics[0].Partitions[0]
-	endpoints := map[int32][]Endpoint{}
-	for _, n := range r.Nodes {
-		for _, l := range n.Listeners {
-			endpoints[n.NodeID] = append(endpoints[n.NodeID], Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
-		}
-	}
-	replicas := func(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) []Replica {
-		out := []Replica{}
-		for _, s := range states {
-			out = append(out, Replica{
-				NodeID: s.ReplicaID, DirectoryID: s.ReplicaDirectoryID, LogEndOffset: s.LogEndOffset,
-				LastFetch: s.LastFetchTimestamp, LastCaughtUp: s.LastCaughtUpTimestamp, Endpoints: endpoints[s.ReplicaID],
-			})
-		}
-		return out
-	}
-	return &Quorum{
-		ClusterID: clusterID, LeaderID: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark,
-		Voters: replicas(p.CurrentVoters), Observers: replicas(p.Observers),
-	}
 }

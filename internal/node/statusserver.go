@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/health"
 	"kstorage/internal/metadata"
 	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/raft"
@@ -137,57 +138,44 @@ const leaderTimeout = time.Second
 
 // askLeader returns the replicas as the leader knows them, or nil if it does not tell.
 func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Replica) {
-	q := kmsg.NewPtrDescribeQuorumRequest()
-	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
-		Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
-	}}
-	response, err := n.statusServer.leader.Do(ctx, q)
+	response, err := n.statusServer.leader.Do(ctx, health.QuorumRequest())
 	if err != nil {
 		return nil
 	}
-	r := response.(*kmsg.DescribeQuorumResponse)
-	if r.ErrorCode != 0 || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+	q := health.DecodeQuorum(response.(*kmsg.DescribeQuorumResponse))
+	if q == nil || q.LeaderID != int32(s.Quorum.LeaderID) {
 		return nil
 	}
-	p := r.Topics[0].Partitions[0]
-	if p.ErrorCode != 0 || p.LeaderID != int32(s.Quorum.LeaderID) {
+	// All times are by the leader's clock. The leader reports its current time as its own last fetch.
+	leader, listed := q.Leader()
+	if !listed || leader.LastFetch < 0 {
 		return nil
 	}
-	// The times are of the leader's clock, and so is that of its own fetch: now.
-	states := slices.Concat(p.CurrentVoters, p.Observers)
-	own := slices.IndexFunc(states, func(r replicaState) bool { return r.ReplicaID == p.LeaderID })
-	if own < 0 || states[own].LastFetchTimestamp < 0 {
-		return nil
-	}
-	at := func(t int64) (zero time.Time) {
-		if t < 0 {
-			return zero
-		}
-		return s.Now.Add(-time.Duration(states[own].LastFetchTimestamp-t) * time.Millisecond)
-	}
-	for i, r := range states {
+	for i, r := range slices.Concat(q.Voters, q.Observers) {
 		out = append(out, status.Replica{
-			Key:   raft.ReplicaKey{NodeID: raft.NodeID(r.ReplicaID), DirectoryID: r.ReplicaDirectoryID},
-			Voter: i < len(p.CurrentVoters), LogEnd: raft.Offset(r.LogEndOffset),
-			LastFetch: at(r.LastFetchTimestamp), LastCaughtUp: at(r.LastCaughtUpTimestamp),
+			Key:   raft.ReplicaKey{NodeID: raft.NodeID(r.NodeID), DirectoryID: r.DirectoryID},
+			Voter: i < len(q.Voters), LogEnd: raft.Offset(r.LogEndOffset),
+			LastFetch:    wallTime(s.Now, leader.LastFetch, r.LastFetch),
+			LastCaughtUp: wallTime(s.Now, leader.LastFetch, r.LastCaughtUp),
 		})
 	}
 	return out
 }
 
-type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
+// wallTime converts the time t of another clock, which reads clockNow at now. A negative t means never.
+func wallTime[Millis ~int64](now time.Time, clockNow, t Millis) time.Time {
+	if t < 0 {
+		return time.Time{}
+	}
+	return now.Add(-time.Duration(clockNow-t) * time.Millisecond)
+}
 
 func (n *node) replicas(s *status.State, states []raft.ReplicaState, voters bool) (out []status.Replica) {
-	since := n.clock.Now()
-	at := func(t raft.Millis) (zero time.Time) {
-		if t < 0 {
-			return zero
-		}
-		return s.Now.Add(-time.Duration(since-t) * time.Millisecond)
-	}
+	now := n.clock.Now()
 	for _, r := range states {
 		out = append(out, status.Replica{
-			Key: r.Key, Voter: voters, LogEnd: r.LogEnd, LastFetch: at(r.LastFetch), LastCaughtUp: at(r.LastCaughtUp),
+			Key: r.Key, Voter: voters, LogEnd: r.LogEnd,
+			LastFetch: wallTime(s.Now, now, r.LastFetch), LastCaughtUp: wallTime(s.Now, now, r.LastCaughtUp),
 		})
 	}
 	return out

@@ -88,6 +88,7 @@ func TestDisplayOfFailedStart(t *testing.T) {
 // TestAskLeader: ages do not depend on the leader's clock, and an answer that does not come from the leader, or has no
 // times, counts as none.
 func TestAskLeader(t *testing.T) {
+	type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	const ahead = 1 << 40 // what the leader's clock shows
 	row := func(id int32, fetched int64) replicaState {
 		r := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
