@@ -37,7 +37,7 @@ func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 	wait := s.Pending != nil
 	s.Registrations = s.Registrations || s.Partitions
 	c.options.FullTimeout = c.options.FullTimeout || wait
-	f := &surveyor{Survey: s, start: time.Now(), fetcher: fetcher{Cluster: c, progress: func(string, int64, int64) {}}}
+	f := &surveyor{Survey: s, Cluster: c, start: time.Now()}
 	reached := false
 	err = c.retry(ctx, s.Doing, func(ctx context.Context) error {
 		first, err := c.askCommitted(ctx)
@@ -79,12 +79,13 @@ func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 // surveyor is one run of a Survey.
 type surveyor struct {
 	Survey
-	fetcher
+	*Cluster
 
 	start     time.Time
-	view      *health.View
-	addresses map[int32][]string // at which the client may reach each node
-	logErr    error              // why the metadata log cannot be read
+	view      *health.View       // of the current attempt
+	addresses map[int32][]string // at which the client may reach each node of view
+	log       LogReader          // outlives an attempt
+	logErr    error              // why the metadata log cannot be read; once it is set, no attempt reads the log
 }
 
 func (s *surveyor) unseen(format string, args ...any) {

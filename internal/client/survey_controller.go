@@ -21,12 +21,12 @@ func (s *surveyor) readLog(ctx context.Context, q *Quorum) error {
 	if !s.options.Controllers || !s.Registrations || s.logErr != nil {
 		return nil
 	}
-	if s.clusterID != q.ClusterID { // the addresses are of several clusters
-		s.builder = nil
+	if s.log.ClusterID != q.ClusterID { // also if the addresses are of several clusters
+		s.log = LogReader{ClusterID: q.ClusterID}
 	}
-	err := retryDisconnect(s.catchUp(ctx, q))
-	if err != nil && !errors.As(err, new(*notReady)) && !expired(ctx) {
-		s.logErr, s.builder, err = err, nil, nil
+	_, err := s.catchUp(ctx, &s.log, q, nil)
+	if err = retryDisconnect(err); err != nil && !errors.As(err, new(*notReady)) && !expired(ctx) {
+		s.logErr, s.log, err = err, LogReader{}, nil
 	}
 	return err
 }
@@ -48,7 +48,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	case s.logErr != nil:
 		s.unseen("cannot read the metadata, which has the brokers and partitions: %s", s.reasons(s.logErr))
 	case s.Registrations:
-		s.addImage(s.builder.Backup().Image)
+		s.addImage(s.log.Backup().Image)
 		return nil
 	}
 	for _, r := range v.Watch.Last.Observers { // a controller does not list the brokers
