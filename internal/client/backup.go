@@ -64,7 +64,7 @@ func (c *Cluster) fetchCommitted(ctx context.Context, log *LogReader, progress P
 	if err := c.watch(ctx, w, followed); err != nil || followed() {
 		return err
 	}
-	return &notReady{err: fmt.Errorf("no majority of the voters follows %v", leader)}
+	return retriablef("no majority of the voters follows %v", leader)
 }
 
 // catchUp fetches what log lacks, up to the high watermark of q. It returns the node from which it has fetched.
@@ -80,7 +80,7 @@ func (c *Cluster) catchUp(ctx context.Context, log *LogReader, q *Quorum, progre
 	}, raft.Offset(q.HighWatermark))
 	switch err.(type) {
 	case StallError:
-		err = &notReady{err: err}
+		err = &retriable{err: err}
 	case unreadableError:
 		err = &problem.Problem{
 			What: fmt.Sprintf("cannot read the metadata of %v", leader), Where: err.Error(), Err: err,
@@ -94,11 +94,11 @@ func (c *Cluster) catchUp(ctx context.Context, log *LogReader, q *Quorum, progre
 func (c *Cluster) sendRaft(ctx context.Context, n Node, r raft.Request) (kmsg.Response, error) {
 	version, err := c.version(ctx, n.Address, raftrpc.Key(r))
 	if err != nil {
-		return nil, &notReady{err: c.unanswered(n, err)}
+		return nil, &retriable{err: c.explain(n, err)}
 	}
 	request, err := raftrpc.EncodeRequest(r, version)
 	if err != nil {
-		return nil, c.unanswered(n, err)
+		return nil, c.explain(n, err)
 	}
 	return c.ask(ctx, n, request, true)
 }
@@ -108,7 +108,7 @@ func (c *Cluster) sendRaft(ctx context.Context, n Node, r raft.Request) (kmsg.Re
 func (c *Cluster) fetchRefused(n Node, top, partition raft.Code) error {
 	err := refused(int16(cmp.Or(top, partition)), nil)
 	if top == raft.NoError || top == raft.UnknownServerError {
-		return &notReady{err: c.unanswered(n, err)}
+		return &retriable{err: c.explain(n, err)}
 	}
-	return c.undecided(n, err)
+	return c.failed(n, err)
 }

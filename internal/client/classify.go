@@ -8,11 +8,15 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"kstorage/features"
+	"kstorage/internal/controller"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
 )
@@ -31,31 +35,26 @@ func refused(code int16, message *string) error {
 	if code == 0 {
 		return nil
 	}
-	r := &refusal{code: kerr.TypedErrorForCode(code)}
-	if message != nil {
-		r.message = *message
-	}
-	return r
+	return &refusal{kerr.TypedErrorForCode(code), *cmp.Or(message, new(""))}
 }
 
 // Error returns the server's message, or else the meaning of the code.
 func (r *refusal) Error() string { return cmp.Or(r.message, r.code.Description) }
 func (r *refusal) Unwrap() error { return r.code }
 
-// noAnswer is the error of a request without an answer.
-type noAnswer struct {
+// failure is the classified error of a request.
+type failure struct {
 	why, fix string
-	unsent   bool // the request was not sent
-	later    bool // a node may listen there soon
-	final    bool // another try would fail, too
-	insecure bool // TLS failed
+	unsent   bool // the request has had no effect
+	final    bool // another attempt would fail too
+	down     bool // nothing accepts connections at the address, but a node may be about to start there
+	tls      bool // TLS failed
 	err      error
 }
 
-func (e *noAnswer) Error() string { return e.why }
-func (e *noAnswer) Unwrap() error { return e.err }
+func (f *failure) Error() string { return f.why }
+func (f *failure) Unwrap() error { return f.err }
 
-// What to do if there is no answer.
 const (
 	fixProtocol = "check the log of the node\n" +
 		"if the listener uses TLS or SASL, set security.protocol in the file of --command-config"
@@ -63,69 +62,133 @@ const (
 	fixCertificate = "the listener requires a client certificate that it trusts: check ssl.keystore.location"
 )
 
-// explain returns the description of an error that ended a request.
-func explain(err error) *noAnswer {
-	if s, ok := errors.AsType[*noAnswer](err); ok {
-		return s
+// codeFixes has the advice for the error codes whose meaning does not depend on the request.
+var codeFixes = map[*kerr.Error]string{
+	kerr.ClusterAuthorizationFailed: "give the user of this client an ACL for the cluster: " +
+		"DESCRIBE to read, ALTER to make changes",
+	kerr.UnsupportedSaslMechanism: "set sasl.mechanism to one that the listener supports",
+	kerr.SaslAuthenticationFailed: "check sasl.mechanism and sasl.jaas.config in the client's configuration",
+	kerr.IllegalSaslState:         "the listener does not use SASL: set security.protocol to the listener's protocol",
+}
+
+// classify returns what the error of a request means. The errors of a new connection are classified as they occur, by
+// classifyDial and classifyAuth, because the same cause means something else on an open connection.
+func classify(err error) *failure {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f
 	}
-	s := &noAnswer{why: "the connection was closed without a response", fix: fixProtocol, err: err}
-	s.unsent = errors.Is(err, wire.ErrHandshake)
+	f := &failure{why: "the connection was closed without a response", fix: fixProtocol, err: err}
+	f.unsent = errors.Is(err, wire.ErrHandshake)
 	frame, isFrame := errors.AsType[*wire.FrameError](err)
-	login, isLogin := errors.AsType[*wire.LoginError](err)
+	auth, isAuth := errors.AsType[*wire.LoginError](err)
 	switch {
-	case errors.As(err, new(*refusal)): // the server refused the login
-		s.unsent, s.final = true, true
+	case errors.As(err, new(*refusal)):
+		f.why, f.final = err.Error(), !kerr.IsRetriable(err)
 	case errors.Is(err, wire.ErrUnsupported):
-		_, s.why, _ = strings.Cut(err.Error(), wire.ErrUnsupported.Error()+": ")
-		s.fix = "Apache Kafka's controllers support this from 3.7 on, and changes of the voters from 3.9 on"
-		s.unsent, s.final = true, true
+		_, f.why, _ = strings.Cut(err.Error(), wire.ErrUnsupported.Error()+": ")
+		f.fix = "Apache Kafka's controllers support this from 3.7 on, and changes of the voters from 3.9 on"
+		f.unsent, f.final = true, true
 	case errors.Is(err, context.DeadlineExceeded):
-		s.why = "no response in time"
-		if !s.unsent {
-			s.fix = ""
+		f.why = "no response in time"
+		if !f.unsent {
+			f.fix = ""
 		}
 	case isFrame && frame.Length>>16 == 0x1503: // the alert of a listener with TLS: a record of type 21, version 3
-		s.why, s.final = "the listener uses TLS", true
-		s.fix = "set security.protocol=SSL, or SASL_SSL, in the file of --command-config"
-	case isLogin && login.OwnCertificate():
-		s.why, s.fix, s.final, s.insecure = login.Err.Error(), fixCertificate, true, true
+		f.why, f.final = "the listener uses TLS", true
+		f.fix = "set security.protocol=SSL, or SASL_SSL, in the file of --command-config"
+	case isAuth && auth.OwnCertificate(): // TLS 1.3 reports this only after the handshake
+		f.why, f.fix, f.final, f.tls = auth.Err.Error(), fixCertificate, true, true
 	case errors.Is(err, wire.ErrCorrupt):
 		_, what, _ := strings.Cut(err.Error(), wire.ErrCorrupt.Error())
-		s.why, s.final = wire.ErrCorrupt.Error()+what, true
-		if !s.unsent {
-			s.fix = ""
+		f.why, f.final = wire.ErrCorrupt.Error()+what, true
+		if !f.unsent {
+			f.fix = ""
 		}
 	}
-	return s
+	return f
 }
 
-// unreachable describes why there is no TCP connection.
-func unreachable(err error) error {
-	s := &noAnswer{why: err.Error(), unsent: true, later: true, err: err}
+// classifyDial classifies the failure to make a TCP connection.
+func classifyDial(err error) *failure {
+	f := &failure{why: err.Error(), unsent: true, down: true, err: err}
 	if op, ok := errors.AsType[*net.OpError](err); ok {
-		s.why = op.Err.Error()
+		f.why = op.Err.Error()
 	}
-	dns, unnamed := errors.AsType[*net.DNSError](err)
-	switch {
-	case unnamed:
-		s.fix, s.later = fixDNS, false
+	switch dns, isDNS := errors.AsType[*net.DNSError](err); {
+	case isDNS:
+		f.fix, f.down = fixDNS, false
 		if dns.IsNotFound {
-			s.why = "no such host"
+			f.why = "no such host"
 		}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		s.why, s.fix = "connection refused", "check that the node is running and listens on this address"
+		f.why, f.fix = "connection refused", "check that the node is running and listens on this address"
 	case errors.Is(err, context.DeadlineExceeded):
-		s.why = "no connection in time"
+		f.why = "no connection in time"
 	}
-	return s
+	return f
 }
 
-// retryDisconnect makes a *notReady of a lost connection. That may mean a wrong security.protocol, but also a node that
-// is stopping, or a proxy in front of one that is down.
+// classifyAuth classifies a failed TLS handshake or SASL authentication.
+func classifyAuth(e *wire.LoginError) *failure {
+	f := &failure{why: e.Error(), unsent: true, final: true, tls: e.TLS, err: e}
+	switch invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](e); {
+	case !e.TLS:
+		if e.Code != 0 {
+			f.why = e.Err.Error()
+			f.err = refused(e.Code, &f.why)
+		}
+	case isInvalid && invalid.Reason == x509.Expired:
+		f.fix = "give the server a valid certificate, and check the clocks of both machines"
+	case isInvalid, errors.As(e, new(x509.UnknownAuthorityError)):
+		f.fix = "add the CA that signed the server's certificate to ssl.truststore.location"
+	case errors.As(e, new(x509.HostnameError)):
+		f.fix = "use a host name that is in the certificate, " +
+			"or set ssl.endpoint.identification.algorithm to an empty value to accept any name"
+	case e.OwnCertificate():
+		f.fix = fixCertificate
+	default:
+		if errors.Is(e, context.DeadlineExceeded) {
+			f.why, f.final = "TLS: no response in time", false // the node may be frozen
+		}
+		f.fix = "check that the listener uses TLS: " +
+			"security.protocol in the client's configuration must match the listener's"
+	}
+	return f
+}
+
+// explain returns the problem to report for a request that a node has refused, or has not responded to.
+func (c *Cluster) explain(n Node, err error) *problem.Problem {
+	p := &problem.Problem{What: "cannot " + c.doing, Err: err}
+	if r, ok := errors.AsType[*refusal](err); ok {
+		p.Where, p.Fix = fmt.Sprintf("%v responded with %s: %v", n, r.code.Message, r), codeFixes[r.code]
+		return p
+	}
+	f := classify(err)
+	p.Where, p.Fix, p.Err = fmt.Sprintf("%v: %s", n, f.why), f.fix, f
+	if errors.Is(err, wire.ErrUnsupported) && !c.options.Controllers {
+		p.Fix = "this broker does not forward the request: ask a controller with --bootstrap-controller"
+	}
+	return p
+}
+
+// failed is explain for a request that may be repeated: the result is *retriable unless the failure is final. It
+// returns nil for nil.
+func (c *Cluster) failed(n Node, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case classify(err).final:
+		return c.explain(n, err)
+	}
+	return &retriable{err: c.explain(n, err)}
+}
+
+// retryDisconnect makes a lost connection *retriable. It may mean a wrong security.protocol, but also a node that is
+// stopping, or a proxy in front of a node that is down.
 func retryDisconnect(err error) error {
 	lost := errors.Is(err, ErrNoNode) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
-	if lost && !errors.As(err, new(*notReady)) {
-		return &notReady{err: err, until: comingUp}
+	if lost && !isRetriable(err) {
+		return &retriable{err: err, limit: startupTime}
 	}
 	return err
 }
@@ -136,71 +199,31 @@ func unresolvedOrSlow(err error) bool {
 	return errors.As(err, new(*net.DNSError)) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// notLetIn describes why one side does not let the other one in.
-func notLetIn(e *wire.LoginError) error {
-	switch why := e.Err.Error(); {
-	case e.TLS:
-		return unencrypted(e)
-	case e.Code != 0:
-		return refused(e.Code, &why)
-	}
-	return &noAnswer{why: e.Error(), unsent: true, final: true, err: e}
+// Only the two functions below read the text of a message. UpdateFeatures has one error code for all its refusals,
+// and no field for the reason. Kafka and released versions of kstorage will never send more than these sentences.
+
+// awaitsRegistration reports whether a refusal of UpdateFeatures ends when a voter has registered.
+func (r *refusal) awaitsRegistration() bool {
+	return strings.Contains(r.message, controller.NotRegistered)
 }
 
-// unencrypted describes why the TLS handshake failed.
-func unencrypted(e *wire.LoginError) error {
-	err := e.Err
-	s := &noAnswer{why: e.Error(), unsent: true, final: true, insecure: true, err: err}
-	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
-	switch {
-	case isInvalid && invalid.Reason == x509.Expired:
-		s.fix = "give the server a valid certificate, and check the clocks of both machines"
-	case isInvalid, errors.As(err, new(x509.UnknownAuthorityError)):
-		s.fix = "add the CA that signed the server's certificate to ssl.truststore.location"
-	case errors.As(err, new(x509.HostnameError)):
-		s.fix = "use a host name that is in the certificate, " +
-			"or set ssl.endpoint.identification.algorithm to an empty value to accept any name"
-	case e.OwnCertificate():
-		s.fix = fixCertificate
-	default:
-		if errors.Is(err, context.DeadlineExceeded) {
-			s.why, s.final = "TLS: no response in time", false // the node may be frozen
-		}
-		s.fix = "check that the listener uses TLS: " +
-			"security.protocol in the client's configuration must match the listener's"
-	}
-	return s
+var refusedRange = regexp.MustCompile(
+	`feature metadata\.version\. (Broker|Controller|Local controller) (\d+) only supports versions (?:\d+-)?(\d+)`)
+
+// blocker is a node that does not support a metadata.version.
+type blocker struct {
+	id     int32
+	broker bool                     // else it is a controller
+	newest features.MetadataVersion // that it supports
 }
 
-// unanswered returns the error to report for a request that a node refused or did not answer.
-func (c *Cluster) unanswered(n Node, err error) *problem.Problem {
-	p := &problem.Problem{What: "cannot " + c.doing, Err: err}
-	if refused, ok := errors.AsType[*refusal](err); ok {
-		p.Where, p.Fix = fmt.Sprintf("%v responded with %s: %v", n, refused.code.Message, refused), fixes[refused.code]
-		return p
+// blocker returns the node that a refusal of UpdateFeatures names, in the words of Kafka 3.3 to 4.4 and of kstorage.
+func (r *refusal) blocker() (_ blocker, ok bool) {
+	m := refusedRange.FindStringSubmatch(r.message)
+	if m == nil {
+		return blocker{}, false
 	}
-	s := explain(err)
-	p.Where, p.Fix, p.Err = fmt.Sprintf("%v: %s", n, s.why), s.fix, s
-	if errors.Is(err, wire.ErrUnsupported) && !c.options.Controllers {
-		p.Fix = "this broker does not forward the request: ask a controller with --bootstrap-controller"
-	}
-	return p
-}
-
-// undecided is unanswered for a refusal, as a *notReady if the reason for the refusal is temporary.
-func (c *Cluster) undecided(n Node, refused error) error {
-	failed := c.unanswered(n, refused)
-	if kerr.IsRetriable(refused) {
-		return &notReady{err: failed}
-	}
-	return failed
-}
-
-// fixes says what to do about codes whose meaning does not depend on the request.
-var fixes = map[*kerr.Error]string{
-	kerr.ClusterAuthorizationFailed: "give the user of this client an ACL for the cluster: " +
-		"DESCRIBE to read, ALTER to make changes",
-	kerr.UnsupportedSaslMechanism: "set sasl.mechanism to one that the listener supports",
-	kerr.SaslAuthenticationFailed: "check sasl.mechanism and sasl.jaas.config in the client's configuration",
-	kerr.IllegalSaslState:         "the listener does not use SASL: set security.protocol to the listener's protocol",
+	id, _ := strconv.ParseInt(m[2], 10, 32)
+	level, _ := strconv.ParseInt(m[3], 10, 16)
+	return blocker{int32(id), m[1] == "Broker", features.MetadataVersion(level)}, true
 }

@@ -8,7 +8,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +19,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Options say which cluster to use and how to reach it.
+// Options name a cluster and how to reach it.
 type Options struct {
 	Bootstrap        []string // host:port, as ParseBootstrap returns them
 	Controllers      bool     // they are controllers, else brokers
@@ -32,17 +31,17 @@ type Options struct {
 	OnWait           func(text string) // is called, from several goroutines, with what the client waits for
 }
 
-// Cluster is a client of a cluster. It is for one goroutine.
+// Cluster is a client of a cluster. Only one goroutine may call its exported methods.
 type Cluster struct {
 	options  Options
-	deadline time.Time
-	doing    string // what the current call does; errors begin with "cannot" and this
+	deadline time.Time // of all calls together
+	doing    string    // what the current call does; errors begin with "cannot" and this
 
 	dialer    *wire.Dialer // behind options.Dial; nil: the caller has passed its own
 	bootstrap []string     // in the order in which find tries them
-	found     bool         // the first of them has responded
+	found     bool         // bootstrap[0] is the address that find has returned last
 
-	mu    sync.Mutex
+	mu    sync.Mutex              // guards nodes
 	nodes map[string]*wire.Client // by address
 }
 
@@ -70,96 +69,6 @@ func (c *Cluster) Close() {
 
 // Remaining returns what is left of Settings.Timeout.
 func (c *Cluster) Remaining() time.Duration { return time.Until(c.deadline) }
-
-// tellAfter is the time after which the user is told what the client waits for.
-const tellAfter = 2 * time.Second
-
-// comingUp is the time that a cluster may need to start. So long the client retries addresses where no node listens,
-// and nodes that do not know the metadata.version yet.
-const comingUp = 5 * time.Second
-
-// notReady is an error after which the client tries again.
-type notReady struct {
-	err   error
-	until time.Duration // how long to retry, from the first try; 0: until the timeout
-}
-
-func (e *notReady) Error() string { return e.err.Error() }
-func (e *notReady) Unwrap() error { return e.err }
-
-// retry calls try until it returns something else than a *notReady. doing completes "cannot ..." in errors.
-func (c *Cluster) retry(ctx context.Context, doing string, try func(context.Context) error) error {
-	settings := c.options.Settings
-	ctx, cancel := context.WithDeadline(ctx, c.deadline)
-	defer cancel()
-	c.doing = doing
-	start := time.Now()
-	reported := map[string]bool{}
-	var last error // the last error of a try that the timeout did not cut short: it says more
-	for backoff := settings.RetryBackoff; ; backoff = min(2*backoff, settings.RetryBackoffMax) {
-		err := try(ctx)
-		waiting, again := errors.AsType[*notReady](err)
-		switch {
-		case err == nil:
-			return nil
-		case last != nil && expired(ctx) && errors.Is(err, context.DeadlineExceeded):
-			return c.timedOut(last)
-		case !again:
-			return err
-		}
-		last = waiting.err
-		left := time.Until(c.deadline)
-		if waiting.until > 0 && !c.options.FullTimeout {
-			left = min(left, waiting.until-time.Since(start))
-		}
-		if left <= backoff {
-			if waiting.until > 0 {
-				return last
-			}
-			return c.timedOut(last)
-		}
-		if text := c.reasons(last); !reported[text] && time.Since(start) >= min(tellAfter, settings.Timeout/2) {
-			reported[text] = true
-			c.options.OnWait(fmt.Sprintf("waiting up to %v more: %s", left.Round(time.Second), text))
-		}
-		if !sleep(ctx, backoff) {
-			return c.timedOut(last)
-		}
-		c.skipFound()
-	}
-}
-
-// expired reports whether ctx has ended, or is about to: a timer with the same deadline may fire first.
-func expired(ctx context.Context) bool {
-	deadline, ok := ctx.Deadline()
-	return ctx.Err() != nil || ok && time.Until(deadline) <= 0
-}
-
-// reasons returns err on one line, without the "cannot ..." that it repeats for each address.
-func (c *Cluster) reasons(err error) string {
-	return strings.ReplaceAll(strings.ReplaceAll(err.Error(), "\n", "; "), "cannot "+c.doing+": ", "")
-}
-
-func (c *Cluster) timedOut(last error) error {
-	fix := "if the quorum has no leader, check the logs of the controllers"
-	if errors.As(last, new(*net.DNSError)) {
-		fix = fixDNS
-	}
-	return &problem.Problem{
-		What:  fmt.Sprintf("cannot %s within %v", c.doing, c.options.Settings.Timeout),
-		Where: "last error: " + c.reasons(last),
-		Fix:   fix + "; to wait longer, pass --timeout",
-		Err:   errors.Join(context.DeadlineExceeded, last),
-	}
-}
-
-// maybeDone adds to err, the error of a change that was sent, that it may have been made. look says how to check.
-func maybeDone(err error, look string) error {
-	if p, ok := errors.AsType[*problem.Problem](err); ok {
-		p.Fix = strings.TrimPrefix(p.Fix+"\nthe change may have been made anyway: "+look, "\n")
-	}
-	return err
-}
 
 // Node is a node of the cluster.
 type Node struct {
@@ -192,11 +101,11 @@ func (c *Cluster) describeCluster(ctx context.Context, n *Node) error {
 	if err := c.checkKind(ctx, n.Address); err != nil {
 		return err
 	}
-	answer, err := c.request(ctx, n.Address, c.describeClusterRequest())
+	response, err := c.request(ctx, n.Address, c.describeClusterRequest())
 	if err != nil {
 		return err
 	}
-	n.cluster = answer.(*kmsg.DescribeClusterResponse)
+	n.cluster = response.(*kmsg.DescribeClusterResponse)
 	return refused(n.cluster.ErrorCode, n.cluster.ErrorMessage)
 }
 
@@ -236,29 +145,25 @@ func (c *Cluster) checkKind(ctx context.Context, address string) error {
 	return nil
 }
 
-// ask sends a request and returns the answer. It does not check the error code of the answer. If the answer is lost,
-// only an idempotent request is sent again.
+// ask sends a request and returns the response, whose error code it does not check. A lost response is *retriable only
+// if the request is idempotent.
 func (c *Cluster) ask(ctx context.Context, n Node, q kmsg.Request, idempotent bool) (kmsg.Response, error) {
 	ctx, stop := c.whileActive(ctx, n)
 	defer stop()
-	answer, err := c.request(ctx, n.Address, q)
-	if err == nil {
-		return answer, nil
+	response, err := c.request(ctx, n.Address, q)
+	if err != nil && !idempotent && !classify(err).unsent {
+		return nil, c.explain(n, err)
 	}
-	failed := c.unanswered(n, err)
-	if why := explain(err); why.final || !why.unsent && !idempotent {
-		return nil, failed
-	}
-	return nil, &notReady{err: failed}
+	return response, c.failed(n, err)
 }
 
-// request sends q to the node at an address and returns the answer.
-func (c *Cluster) request(ctx context.Context, address string, q kmsg.Request) (answer kmsg.Response, err error) {
+// request sends q to the node at an address and returns the response.
+func (c *Cluster) request(ctx context.Context, address string, q kmsg.Request) (response kmsg.Response, err error) {
 	err = c.call(ctx, address, func(ctx context.Context, n *wire.Client) error {
-		answer, err = n.Do(ctx, q)
+		response, err = n.Do(ctx, q)
 		return err
 	})
-	return answer, err
+	return response, err
 }
 
 // version returns the newest version of an API that both the node at an address and this program support.
@@ -270,23 +175,23 @@ func (c *Cluster) version(ctx context.Context, address string, key kmsg.Key) (ve
 	return version, err
 }
 
-// call calls use with the connection to an address, within the request timeout. It tells the user if that takes long.
+// call calls use with the connection to an address, within the request timeout. It reports a long wait to OnWait.
 func (c *Cluster) call(ctx context.Context, address string, use func(context.Context, *wire.Client) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.options.Settings.RequestTimeout)
 	defer cancel()
-	answered := make(chan struct{})
+	done := make(chan struct{})
 	var watch sync.WaitGroup
 	watch.Go(func() {
 		select {
-		case <-answered:
-		case <-time.After(tellAfter):
+		case <-done:
+		case <-time.After(reportAfter):
 			limit, _ := ctx.Deadline()
 			left := time.Until(limit).Round(time.Second)
 			c.options.OnWait(fmt.Sprintf("waiting for %s to respond, up to %v more", address, left))
 		}
 	})
-	defer watch.Wait() // no message after the answer
-	defer close(answered)
+	defer watch.Wait() // no message after the response
+	defer close(done)
 	return use(ctx, c.client(address))
 }
 

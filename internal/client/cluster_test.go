@@ -167,7 +167,7 @@ func TestBootstrapAddresses(t *testing.T) {
 				t.Errorf("error %q should name %s", e, want)
 			}
 		}
-		if took := time.Since(start); took < comingUp/2 || took > comingUp {
+		if took := time.Since(start); took < startupTime/2 || took > startupTime {
 			t.Errorf("it took %v", took)
 		}
 		if !slices.Equal(k.told, []string{"waiting up to 3s more: a:1: connection refused; b:2: connection refused"}) {
@@ -247,7 +247,7 @@ func TestClusterComesUp(t *testing.T) {
 				if !errors.As(err, &e) || !strings.HasPrefix(e.Where, test.where) || !strings.Contains(e.Fix, test.fix) {
 					t.Errorf("%#v", err)
 				}
-				if took := time.Since(start); took > comingUp {
+				if took := time.Since(start); took > startupTime {
 					t.Errorf("it took %v", took)
 				}
 				for _, told := range k.told {
@@ -296,7 +296,7 @@ func TestNoLeader(t *testing.T) {
 			e.Where != "node 2 at c2:1: connection refused" || !strings.Contains(e.Fix, "kstorage check") {
 			t.Errorf("%#v", err)
 		}
-		if took := time.Since(start); took > comingUp {
+		if took := time.Since(start); took > startupTime {
 			t.Errorf("it took %v", took)
 		}
 	})

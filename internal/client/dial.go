@@ -12,7 +12,7 @@ import (
 func (c *Cluster) connect(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := wire.Secure(c.options.Settings.Security, c.self(), c.dial)(ctx, address)
 	if e, ok := errors.AsType[*wire.LoginError](err); ok {
-		return nil, notLetIn(e)
+		return nil, classifyAuth(e)
 	}
 	return conn, err
 }
@@ -23,7 +23,7 @@ func (c *Cluster) dial(ctx context.Context, address string) (net.Conn, error) {
 	defer cancel()
 	conn, err := c.options.Dial(ctx, address)
 	if err != nil {
-		return nil, unreachable(err)
+		return nil, classifyDial(err)
 	}
 	return conn, nil
 }

@@ -33,7 +33,7 @@ func (c *Cluster) find(ctx context.Context) (Node, error) {
 // findWithin asks the bootstrap addresses in turn, each for at most limit.
 func (c *Cluster) findWithin(ctx context.Context, limit time.Duration) (Node, error) {
 	var errs []error
-	comesUp := false
+	starting := false
 	for i, address := range c.bootstrap {
 		// A node that hangs must leave time for the others.
 		share := time.Until(c.deadline) / time.Duration(len(c.bootstrap)-i)
@@ -42,29 +42,29 @@ func (c *Cluster) findWithin(ctx context.Context, limit time.Duration) (Node, er
 			c.bootstrap, c.found = rotate(c.bootstrap, i), true
 			return n, nil
 		}
-		failed := c.unanswered(n, err)
-		refused, answered := errors.AsType[*refusal](err)
+		failed := c.explain(n, err)
+		r, responded := errors.AsType[*refusal](err)
 		switch {
 		case errors.As(err, new(*problem.Problem)): // the node is of the wrong kind
 			return Node{}, err
-		case answered && refused.code == kerr.UnsupportedVersion && c.options.Controllers:
-			// A node that does not know its metadata.version yet answers this, too.
+		case responded && r.code == kerr.UnsupportedVersion && c.options.Controllers:
+			// A node that does not know its metadata.version yet sends this code too.
 			failed.Fix = "if the quorum has no leader yet, start its controllers and check their logs\n" +
 				"if metadata.version is below 3.7-IV0, ask a broker with --bootstrap-server"
-			comesUp = true
-		case answered && refused.code == kerr.UnknownServerError: // it has not loaded the ACLs yet
-			comesUp = true
-		case answered: // the others would answer the same
+			starting = true
+		case responded && r.code == kerr.UnknownServerError: // it has not loaded the ACLs yet
+			starting = true
+		case responded: // the other nodes would refuse too
 			return Node{}, failed
-		case !explain(err).final:
+		case !classify(err).final:
 			failed.Err = errors.Join(ErrNoNode, failed.Err)
-			comesUp = comesUp || explain(err).later || c.options.FullTimeout && unresolvedOrSlow(err)
+			starting = starting || classify(err).down || c.options.FullTimeout && unresolvedOrSlow(err)
 		}
 		errs = append(errs, failed)
 	}
 	err := errors.Join(errs...)
-	if comesUp {
-		err = &notReady{err: err, until: comingUp}
+	if starting {
+		err = &retriable{err: err, limit: startupTime}
 	}
 	return Node{}, err
 }
@@ -96,7 +96,7 @@ func (c *Cluster) countIPs(ctx context.Context, address string) int {
 	return max(1, len(ips))
 }
 
-// skipFound makes find begin with another node than it returned last, which may be cut off from the leader.
+// skipFound makes find begin with the next address. The node that it returned last may be cut off from the leader.
 func (c *Cluster) skipFound() {
 	if c.found {
 		c.disconnect(c.bootstrap[0])
@@ -124,21 +124,15 @@ func (c *Cluster) responsible(ctx context.Context) (Node, error) {
 	default:
 		err = fmt.Errorf("%v knows no active controller", n)
 	}
-	return Node{}, &notReady{err: err}
+	return Node{}, &retriable{err: err}
 }
 
-// reach connects to the active controller. No change has been sent if that fails, so each can be retried.
+// reach connects to the active controller. If that fails, no change has been sent, so the caller may retry.
 func (c *Cluster) reach(ctx context.Context, n Node) error {
 	ctx, stop := c.whileActive(ctx, n)
 	defer stop()
-	switch _, err := c.version(ctx, n.Address, kmsg.DescribeCluster); {
-	case err == nil:
-		return nil
-	case explain(err).final:
-		return c.unanswered(n, err)
-	default:
-		return &notReady{err: c.unanswered(n, err)}
-	}
+	_, err := c.version(ctx, n.Address, kmsg.DescribeCluster)
+	return c.failed(n, err)
 }
 
 // whileActive returns a context that ends when another controller has replaced n, if n is the active one. A frozen
@@ -153,7 +147,7 @@ func (c *Cluster) whileActive(ctx context.Context, n Node) (_ context.Context, s
 		if m.ID != n.ID {
 			watchers.Go(func() {
 				if c.awaitActive(ctx, m) {
-					cancel(&noAnswer{why: fmt.Sprintf("no response, and %v has become the active controller", m)})
+					cancel(&failure{why: fmt.Sprintf("no response, and %v has become the active controller", m)})
 				}
 			})
 		}
@@ -173,14 +167,4 @@ func (c *Cluster) awaitActive(ctx context.Context, n Node) bool {
 		}
 	}
 	return false
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

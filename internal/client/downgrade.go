@@ -15,16 +15,16 @@ import (
 
 var errDowngradePending = errors.New("not finished")
 
-// WaitRegistered waits while the cluster would refuse a downgrade because a voter has not registered. Those of a new
-// cluster do so a moment after they are ready. Other refusals are left for Update to report.
+// WaitRegistered waits while the cluster would refuse a downgrade because a voter has not registered. The voters of a
+// new cluster register a moment after they are ready. Other refusals are left for Update to report.
 func (c *Cluster) WaitRegistered(ctx context.Context, levels []features.Level) error {
 	return c.retry(ctx, "update the features", func(ctx context.Context) error {
 		_, err := c.validateDowngrade(ctx, levels)
 		switch r, ok := errors.AsType[*refusal](err); {
-		case !ok || errors.As(err, new(*notReady)):
+		case !ok || isRetriable(err):
 			return err
-		case strings.Contains(r.message, controller.NotRegistered):
-			return &notReady{err: r}
+		case r.awaitsRegistration():
+			return &retriable{err: r}
 		}
 		return nil
 	})
@@ -51,7 +51,7 @@ func (c *Cluster) checkDowngraded(ctx context.Context) error {
 		nodes = append(nodes, fmt.Sprint("node ", id))
 	}
 	if nodes != nil {
-		return &notReady{err: fmt.Errorf("%w: %s", errDowngradePending, strings.Join(nodes, ", "))}
+		return retriablef("%w: %s", errDowngradePending, strings.Join(nodes, ", "))
 	}
 	return nil
 }
@@ -67,8 +67,5 @@ func (c *Cluster) validateDowngrade(ctx context.Context, to []features.Level) (*
 		return nil, err
 	}
 	r := response.(*kmsg.UpdateFeaturesResponse)
-	if err := refused(r.ErrorCode, r.ErrorMessage); err != nil {
-		return nil, c.undecided(n, err)
-	}
-	return r, nil
+	return r, c.failed(n, refused(r.ErrorCode, r.ErrorMessage))
 }

@@ -14,7 +14,7 @@ func ExceptionName(err error) string {
 	if errors.Is(err, ErrNoNode) || errors.Is(err, context.DeadlineExceeded) {
 		return "TimeoutException"
 	}
-	if s, ok := errors.AsType[*noAnswer](err); ok && s.insecure {
+	if f, ok := errors.AsType[*failure](err); ok && f.tls {
 		return "SslAuthenticationException"
 	}
 	code, ok := errors.AsType[*kerr.Error](err)

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
@@ -64,13 +63,13 @@ func (c *Cluster) features(ctx context.Context, n Node) (Description, error) {
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName = c.options.Program
 	q.ClientSoftwareVersion = notInVersion.ReplaceAllString(c.options.Version, "-")
-	answer, err := c.ask(ctx, n, q, true)
+	response, err := c.ask(ctx, n, q, true)
 	if err != nil {
 		return Description{}, err
 	}
-	r := answer.(*kmsg.ApiVersionsResponse)
-	if err := refused(r.ErrorCode, nil); err != nil {
-		return Description{}, c.undecided(n, err)
+	r := response.(*kmsg.ApiVersionsResponse)
+	if err := c.failed(n, refused(r.ErrorCode, nil)); err != nil {
+		return Description{}, err
 	}
 	d := Description{Epoch: r.FinalizedFeaturesEpoch}
 	for _, s := range r.SupportedFeatures {
@@ -160,12 +159,12 @@ func (c *Cluster) Update(
 				Fix:  "upgrade the cluster to Apache Kafka 3.3 or newer",
 			}
 		}
-		answer, err := c.ask(ctx, n, updateRequest(levels, t, validateOnly, c.options.Settings.RequestTimeout), true)
-		sent = sent || !validateOnly && (err == nil || !explain(err).unsent)
+		response, err := c.ask(ctx, n, updateRequest(levels, t, validateOnly, c.options.Settings.RequestTimeout), true)
+		sent = sent || !validateOnly && (err == nil || !classify(err).unsent)
 		if err != nil {
 			return err
 		}
-		refused, err = c.refusals(n, levels, answer.(*kmsg.UpdateFeaturesResponse))
+		refused, err = c.refusals(n, levels, response.(*kmsg.UpdateFeaturesResponse))
 		return err
 	})
 	if sent {
@@ -186,11 +185,9 @@ func updateRequest(levels []features.Level, t UpgradeType, validateOnly bool, ti
 	return q
 }
 
-// refusals returns the result for each level. An error code of the whole answer applies to all levels. Versions below 2
-// also have one for each feature.
-func (c *Cluster) refusals(
-	n Node, levels []features.Level, r *kmsg.UpdateFeaturesResponse,
-) ([]error, error) {
+// refusals returns the result for each level. The top-level error code applies to all levels. Versions below 2 also
+// have a code for each feature.
+func (c *Cluster) refusals(n Node, levels []features.Level, r *kmsg.UpdateFeaturesResponse) ([]error, error) {
 	out := make([]error, len(levels))
 	for i, l := range levels {
 		out[i] = refused(r.ErrorCode, r.ErrorMessage)
@@ -199,8 +196,8 @@ func (c *Cluster) refusals(
 				out[i] = refused(result.ErrorCode, result.ErrorMessage)
 			}
 		}
-		if kerr.IsRetriable(out[i]) {
-			return nil, c.undecided(n, out[i])
+		if err := c.failed(n, out[i]); isRetriable(err) {
+			return nil, err
 		}
 	}
 	return out, nil
@@ -208,9 +205,9 @@ func (c *Cluster) refusals(
 
 // Wait waits until every broker, or with Options.Controllers every controller, reports these levels, and returns these
 // nodes. It does not wait for fenced brokers, nor for the controllers in gone: they are registered, but are down and
-// no voters.
+// not voters.
 func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes, gone []Node, err error) {
-	behindOnly := false // the last try failed only for nodes that do not report the levels
+	behindOnly := false // the last attempt failed only for nodes that do not report the levels
 	err = c.retry(ctx, "confirm the levels on every node", func(ctx context.Context) error {
 		n, err := c.find(ctx)
 		if err != nil {
@@ -218,7 +215,7 @@ func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 			return err
 		}
 		if nodes = n.members(); len(nodes) == 0 {
-			return &notReady{err: fmt.Errorf("%v knows no nodes", n)}
+			return retriablef("%v knows no nodes", n)
 		}
 		if c.options.Controllers && !behindOnly {
 			gone = goneControllers(ctx, c, nodes)
@@ -226,7 +223,7 @@ func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 		nodes = slices.DeleteFunc(nodes, func(m Node) bool {
 			return slices.ContainsFunc(gone, func(g Node) bool { return g.ID == m.ID })
 		})
-		// All at once, so that one that hangs does not use up the time of the others.
+		// All at once, so that a node that hangs does not use up the time of the others.
 		behind := make([]error, len(nodes))
 		var asked sync.WaitGroup
 		for i, m := range nodes {
@@ -235,7 +232,7 @@ func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 		asked.Wait()
 		if err := errors.Join(behind...); err != nil {
 			behindOnly = true
-			return &notReady{err: err}
+			return &retriable{err: err}
 		}
 		return nil
 	})
@@ -245,7 +242,7 @@ func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 	return nodes, gone, err
 }
 
-// goneControllers returns those of the registered controllers that are down and no voters, if the leader can tell.
+// goneControllers returns the registered controllers that are down and not voters. Without a leader, it returns none.
 func goneControllers(ctx context.Context, c *Cluster, controllers []Node) []Node {
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
 	defer cancel()

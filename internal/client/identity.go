@@ -68,11 +68,11 @@ func (c *Cluster) Identify(ctx context.Context) (Identity, error) {
 			return nil
 		}
 		for _, err := range errs {
-			if !errors.As(err, new(*notReady)) {
+			if !isRetriable(err) {
 				return err
 			}
 		}
-		return &notReady{err: errors.Join(errs...)}
+		return &retriable{err: errors.Join(errs...)}
 	})
 	if p, ok := errors.AsType[*problem.Problem](err); ok && errors.Is(err, context.DeadlineExceeded) {
 		p.Fix = "check that the controllers run and have a leader, and this node's TLS and SASL settings for the " +
@@ -118,7 +118,7 @@ func (c *Cluster) identify(ctx context.Context, address string) (Identity, error
 	described := c.describeCluster(ctx, &n)
 	unsupported := errors.Is(described, kerr.UnsupportedVersion) // also from a controller without metadata
 	if described != nil && !unsupported {
-		return Identity{}, c.unidentified(n, described)
+		return Identity{}, c.identifyFailed(n, described)
 	}
 	d, err := c.features(ctx, n)
 	if err != nil {
@@ -128,19 +128,19 @@ func (c *Cluster) identify(ctx context.Context, address string) (Identity, error
 	switch {
 	case unsupported && version.Known() && !version.Includes(metadata.ControllerRegistration):
 		// Kafka 3.9 reports 3.0-IV1, which is not known here, until it has loaded the metadata.
-		failed := c.unanswered(n, described)
+		failed := c.explain(n, described)
 		failed.Fix = "below metadata.version 3.7-IV0, controllers do not report the id: pass --cluster-id"
 		return Identity{}, failed
 	case unsupported || n.cluster.ClusterID == "":
-		return Identity{}, &notReady{err: fmt.Errorf("%v has no cluster metadata yet", n)}
+		return Identity{}, retriablef("%v has no cluster metadata yet", n)
 	}
 	return Identity{address, n.cluster.ClusterID, version}, nil
 }
 
-// unidentified explains a failed request in terms of the node's configuration. It returns a *notReady if waiting may
-// help: while a cluster starts, its names may not resolve yet, and its SCRAM users may not be loaded.
-func (c *Cluster) unidentified(n Node, err error) error {
-	failed, cause := c.unanswered(n, err), explain(err)
+// identifyFailed explains a failed request in terms of the node's configuration. The result is *retriable if waiting
+// may help: while a cluster starts, its names may not resolve yet, and its SCRAM users may not be loaded.
+func (c *Cluster) identifyFailed(n Node, err error) error {
+	failed, cause := c.explain(n, err), classify(err)
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		failed.Fix = "this node's user needs the ALTER permission on the cluster: " +
@@ -149,8 +149,8 @@ func (c *Cluster) unidentified(n Node, err error) error {
 		failed.Where = n.Address + " is a broker, not a controller"
 		failed.Fix = "correct controller.quorum.bootstrap.servers or controller.quorum.voters"
 	case !cause.final, errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.SaslAuthenticationFailed):
-		return &notReady{err: failed}
-	case !cause.insecure && !errors.Is(err, wire.ErrUnsupported):
+		return &retriable{err: failed}
+	case !cause.tls && !errors.Is(err, wire.ErrUnsupported):
 		failed.Fix = "set listener.security.protocol.map and sasl.mechanism.controller.protocol as on the controllers"
 	}
 	return failed

@@ -18,13 +18,13 @@ import (
 // Membership changes the voters and the registrations of a cluster.
 type Membership struct{ *Cluster }
 
-// finding completes a problem of package health, which may be nil.
+// finding completes a problem of package health, which may be nil. The result is *retriable for ErrTooEarly.
 func (m Membership) finding(p *problem.Problem) error {
 	if p == nil {
 		return nil
 	}
 	if p.What = "cannot " + m.doing; errors.Is(p, health.ErrTooEarly) {
-		return &notReady{err: p}
+		return &retriable{err: p}
 	}
 	return p
 }
@@ -101,7 +101,7 @@ func (m Membership) CheckReplacement(ctx context.Context, v Controller) (old *Re
 			return err
 		}
 		if now, _ := w.Last.Voter(v.NodeID); now.DirectoryID != voter.DirectoryID {
-			return &notReady{err: errors.New("the voter set has changed")}
+			return retriablef("the voter set has changed")
 		}
 		return m.finding(w.CheckReplacement(voter, v.DirectoryID))
 	})
@@ -134,16 +134,20 @@ func (m Membership) Replace(ctx context.Context, v Controller, old *Replica) err
 		}
 	}
 	joined := func(q *Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) }
-	for err := error(nil); !m.committed(ctx, joined); {
+	var err error // of the last addition; unlike a timeout of retry, it says whether the change may have been made
+	m.retry(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(ctx context.Context) error {
+		if m.committed(ctx, joined) {
+			err = nil
+		} else if err = m.addVoter(ctx, v); err != nil && m.committed(ctx, joined) {
+			err = nil
+		}
 		// The leader responds with REQUEST_TIMED_OUT while another change is pending, or the controller is a little behind.
-		if err != nil && (!errors.Is(err, kerr.RequestTimedOut) || m.Remaining() < 2*slowAfter || !sleep(ctx, slowAfter)) {
-			return err
+		if errors.Is(err, kerr.RequestTimedOut) && m.Remaining() >= 2*slowAfter {
+			return &retriable{err: err}
 		}
-		if err = m.addVoter(ctx, v); err == nil {
-			break
-		}
-	}
-	return nil
+		return nil
+	})
+	return err
 }
 
 func votes(q *Quorum, id int32, directoryID uuid.UUID) bool {
@@ -195,7 +199,7 @@ func (m Membership) committed(ctx context.Context, has func(*Quorum) bool) (ok b
 		}
 		uncommitted := func(r Replica) bool { return r.LogEndOffset > q.HighWatermark }
 		if ok = !slices.ContainsFunc(slices.Collect(first.Replicas()), uncommitted); !ok {
-			return &notReady{err: errors.New("the voter set is not committed yet")}
+			return retriablef("the voter set is not committed yet")
 		}
 		return nil
 	})
@@ -236,16 +240,16 @@ func (m Membership) change(ctx context.Context, doing string, q kmsg.Request, fi
 		}
 		response, err := m.ask(ctx, n, q, false)
 		if err != nil {
-			uncertain = uncertain || !explain(err).unsent
+			uncertain = uncertain || !classify(err).unsent
 			return err
 		}
 		if err = changeRefusal(response); err == nil || uncertain && notRegistered(err) {
 			return nil
 		}
-		failed := m.unanswered(n, err)
+		failed := m.explain(n, err)
 		if errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
 			uncertain = true
-			return &notReady{err: failed}
+			return &retriable{err: failed}
 		}
 		code, _ := errors.AsType[*kerr.Error](err)
 		failed.Fix = cmp.Or(fixes[code], failed.Fix)

@@ -22,7 +22,7 @@ import (
 type properties struct {
 	file  config.ClientFile
 	lines []javaprops.Property
-	taken map[string]bool
+	taken map[string]bool // the keys that have been read, whether or not the file has them
 }
 
 // take returns the value of a key, and its place. ok is false if the file does not have the key. Like Kafka, it removes
@@ -121,6 +121,6 @@ var known = []string{
 	"ssl.truststore.type",
 }
 
-// knownPrefixes are the prefixes of further such settings: for unsupported mechanisms, login classes and config
+// knownPrefixes are the prefixes of further such settings: for unsupported mechanisms, JAAS classes and config
 // providers.
 var knownPrefixes = []string{"sasl.kerberos.", "sasl.login.", "sasl.oauthbearer.", "config.providers."}

@@ -21,15 +21,16 @@ type (
 	Endpoint = health.Endpoint
 )
 
-// DescribeQuorum returns the state of the quorum. Who looks at it is to hear soon that it has no leader.
+// DescribeQuorum returns the state of the quorum. Without a leader it fails after startupTime, unless
+// Options.FullTimeout is set.
 func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *Quorum, err error) {
 	leaderless := false
 	err = c.retry(ctx, "describe the quorum", func(ctx context.Context) (err error) {
 		quorum, err = c.askLeader(ctx)
-		waiting, ok := errors.AsType[*notReady](err)
-		silence, silent := errors.AsType[*noAnswer](err) // a leader that is slow is one
-		if leaderless = ok && waiting.until == 0 && (!silent || silence.later); leaderless {
-			waiting.until = comingUp
+		waiting, ok := errors.AsType[*retriable](err)
+		f, noResponse := errors.AsType[*failure](err) // a slow leader is still a leader, but one that is down is not
+		if leaderless = ok && waiting.limit == 0 && (!noResponse || f.down); leaderless {
+			waiting.limit = startupTime
 		}
 		return err
 	})
@@ -39,7 +40,7 @@ func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *Quorum, err error
 	return quorum, err
 }
 
-// withoutLeader says which controllers are missing, if a node can tell.
+// withoutLeader adds to err which of the registered controllers are down, if any node responds.
 func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 	ctx, cancel := context.WithDeadline(ctx, c.deadline)
 	defer cancel()
@@ -56,7 +57,7 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 		conn, err := c.options.Dial(limited, m.Address)
 		cancel()
 		if err != nil {
-			silent = append(silent, fmt.Sprintf("%v: %s", m, explain(unreachable(err)).why))
+			silent = append(silent, fmt.Sprintf("%v: %s", m, classifyDial(err).why))
 			unresolved = unresolved || errors.As(err, new(*net.DNSError))
 			continue
 		}
@@ -73,17 +74,17 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 	return p
 }
 
-// askLeader asks once.
+// askLeader sends one DescribeQuorum to the leader, or to a broker that forwards it.
 func (c *Cluster) askLeader(ctx context.Context) (*Quorum, error) {
 	n, err := c.responsible(ctx)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := c.ask(ctx, n, health.QuorumRequest(), true)
+	response, err := c.ask(ctx, n, health.QuorumRequest(), true)
 	if err != nil {
 		return nil, err
 	}
-	r := answer.(*kmsg.DescribeQuorumResponse)
+	r := response.(*kmsg.DescribeQuorumResponse)
 	if q := health.DecodeQuorum(r); q != nil {
 		q.ClusterID = n.cluster.ClusterID
 		return q, nil
@@ -92,8 +93,8 @@ func (c *Cluster) askLeader(ctx context.Context) (*Quorum, error) {
 	if code == 0 && len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
 		code, message = r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage
 	}
-	if err := refused(code, message); err != nil {
-		return nil, c.undecided(n, err)
+	if err := c.failed(n, refused(code, message)); err != nil {
+		return nil, err
 	}
 	return nil, fmt.Errorf("%v sent no response for the metadata partition", n)
 }
@@ -105,7 +106,7 @@ func (c *Cluster) askCommitted(ctx context.Context) (*Quorum, error) {
 		return nil, err
 	}
 	if _, listed := q.Leader(); !listed || q.HighWatermark < 0 {
-		return nil, &notReady{err: fmt.Errorf("node %d has not committed a record as the leader", q.LeaderID)}
+		return nil, retriablef("node %d has not committed a record as the leader", q.LeaderID)
 	}
 	return q, nil
 }
@@ -117,14 +118,14 @@ const pollTime = 100 * time.Millisecond
 func (c *Cluster) watch(ctx context.Context, w *health.Watch, done func() bool) error {
 	for start := time.Now(); !done() && time.Since(start) < health.WatchTime; {
 		if !sleep(ctx, pollTime) {
-			return &notReady{err: fmt.Errorf("not all nodes have fetched yet: %w", ctx.Err())}
+			return retriablef("not all nodes have fetched yet: %w", ctx.Err())
 		}
 		q, err := c.askCommitted(ctx)
 		if err != nil {
 			return err
 		}
 		if !w.Add(q) {
-			return &notReady{err: errors.New("the leader has changed")}
+			return retriablef("the leader has changed")
 		}
 	}
 	return nil

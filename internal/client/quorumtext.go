@@ -51,8 +51,8 @@ func endpointsText(endpoints []Endpoint, separator string) string {
 	return strings.Join(out, separator)
 }
 
-// done returns what has happened, or what a dry run stands for.
-func done(did, doing string, dryRun bool) string {
+// verb returns the beginning of a result: what has happened, or what a dry run would do.
+func verb(did, doing string, dryRun bool) string {
 	if dryRun {
 		return "DRY RUN of " + doing
 	}
@@ -62,18 +62,18 @@ func done(did, doing string, dryRun bool) string {
 // AddedText returns what Kafka's tool prints after it has added a controller, or for a dry run.
 func (v Controller) AddedText(dryRun bool) string {
 	return fmt.Sprintf("%s controller %d with directory id %s and endpoints: %s\n",
-		done("Added", "adding", dryRun), v.NodeID, kafkaid.String(v.DirectoryID), endpointsText(v.Endpoints, ", "))
+		verb("Added", "adding", dryRun), v.NodeID, kafkaid.String(v.DirectoryID), endpointsText(v.Endpoints, ", "))
 }
 
 // RemovedText returns what Kafka's tool prints after it has removed a controller, or for a dry run.
 func RemovedText(nodeID int32, directoryID uuid.UUID, dryRun bool) string {
 	return fmt.Sprintf("%s KRaft controller %d with directory id %s\n",
-		done("Removed", "removing", dryRun), nodeID, kafkaid.String(directoryID))
+		verb("Removed", "removing", dryRun), nodeID, kafkaid.String(directoryID))
 }
 
 // UnregisteredText returns what Kafka's tool prints after it has unregistered a controller, or for a dry run.
 func UnregisteredText(nodeID int32, dryRun bool) string {
-	return fmt.Sprintf("%s KRaft controller %d\n", done("Unregistered", "unregistering", dryRun), nodeID)
+	return fmt.Sprintf("%s KRaft controller %d\n", verb("Unregistered", "unregistering", dryRun), nodeID)
 }
 
 // ReplicationText returns the table that Kafka's tool prints for --replication. If human is set, times are relative to

@@ -11,8 +11,8 @@ import (
 	"kstorage/internal/health"
 )
 
-// Survey says what a view of the cluster needs. Every view has the quorum, the nodes that fetch from its leader, the
-// feature levels, and what each bootstrap address says.
+// Survey selects what a view of the cluster has. Every view has the quorum, the nodes that fetch from its leader, the
+// feature levels, and the cluster of each bootstrap address.
 type Survey struct {
 	Doing string // completes "cannot ..." in errors
 
@@ -41,13 +41,13 @@ func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 	reached := false
 	err = c.retry(ctx, s.Doing, func(ctx context.Context) error {
 		first, err := c.askCommitted(ctx)
-		waiting, temporary := errors.AsType[*notReady](retryDisconnect(err))
-		if c.Remaining() > 0 || !reached { // a try that the timeout cut short leaves the last verdict
+		waiting, temporary := errors.AsType[*retriable](retryDisconnect(err))
+		if c.Remaining() > 0 || !reached { // an attempt that the timeout cut short leaves the last verdict
 			leaderless = temporary
 		}
 		switch {
 		case temporary && !wait:
-			return &notReady{err: waiting.err, until: comingUp}
+			return &retriable{err: waiting.err, limit: startupTime}
 		case temporary:
 			return waiting
 		case err != nil:
@@ -59,7 +59,7 @@ func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 		}
 		if v = f.view; wait {
 			if why := s.Pending(v); why != "" {
-				return &notReady{err: errors.New(why)}
+				return &retriable{err: errors.New(why)}
 			}
 		}
 		return nil
@@ -156,7 +156,7 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 		if outdated := s.askNodes(ctx); s.Upgrade && outdated != nil {
 			err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
 			if time.Since(s.start) < min(registrationTime, s.Remaining()/2) {
-				return &notReady{err: err}
+				return &retriable{err: err}
 			}
 			s.unseen("%v", err)
 		}

@@ -23,8 +23,8 @@ func (s *surveyor) throughBroker(ctx context.Context, broker Node) error {
 		return err
 	}
 	r := response.(*kmsg.DescribeClusterResponse)
-	if err := refused(r.ErrorCode, r.ErrorMessage); err != nil {
-		return s.undecided(broker, err)
+	if err := s.failed(broker, refused(r.ErrorCode, r.ErrorMessage)); err != nil {
+		return err
 	}
 	for _, b := range r.Brokers {
 		n := s.view.Node(b.NodeID)
@@ -58,7 +58,7 @@ func (s *surveyor) addPartitions(ctx context.Context, broker Node) error {
 	minimums := map[string]int{} // of the topics on the node that stops
 	for _, t := range topics {
 		if t.ErrorCode != 0 || t.Topic == nil {
-			return &notReady{err: fmt.Errorf("%v does not describe every topic: error %d", broker, t.ErrorCode)}
+			return retriablef("%v does not describe every topic: error %d", broker, t.ErrorCode)
 		}
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {

@@ -25,7 +25,7 @@ func (s *surveyor) readLog(ctx context.Context, q *Quorum) error {
 		s.log = LogReader{ClusterID: q.ClusterID}
 	}
 	_, err := s.catchUp(ctx, &s.log, q, nil)
-	if err = retryDisconnect(err); err != nil && !errors.As(err, new(*notReady)) && !expired(ctx) {
+	if err = retryDisconnect(err); err != nil && !isRetriable(err) && !expired(ctx) {
 		s.logErr, s.log, err = err, LogReader{}, nil
 	}
 	return err

@@ -26,7 +26,7 @@ const (
 	autoJoinKey     = "controller.quorum.auto.join.enable"
 )
 
-// nodeReport is what a node says about itself.
+// nodeReport is what a node reports about itself.
 type nodeReport struct {
 	ranges  []features.Range // nil: it does not respond
 	configs []kmsg.DescribeConfigsResponseResourceConfig
@@ -47,7 +47,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		requests.Go(func() { reports[i] = s.askNode(ctx, id) })
 	}
 	requests.Wait()
-	// A client of the controllers may be shut out from all brokers. Then their silence says nothing.
+	// A firewall may keep a client of the controllers from all brokers. Then a missing response proves nothing.
 	reachesBrokers := !s.options.Controllers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.serves })
 	unconfirmed := false
 	for i, r := range reports {
@@ -75,7 +75,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	return outdated
 }
 
-// needs reports whether a verdict can depend on what a node says about itself.
+// needs reports whether a verdict can depend on the report of a node.
 func (s *surveyor) needs(n *health.Node) bool {
 	_, votes := s.view.Watch.Last.Voter(n.ID)
 	mayJoin, mayBeKstorage := s.Pending != nil && !votes, s.Partitions && n.Fenced && n.Ranges == nil
@@ -126,7 +126,7 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node) nodeReport {
 	return r
 }
 
-// addSettings takes the synonyms of min.insync.replicas apart: enabling eligible leader replicas changes which applies.
+// addSettings keeps each source of min.insync.replicas apart: eligible leader replicas change which one applies.
 func (s *surveyor) addSettings(n *health.Node, configs []kmsg.DescribeConfigsResponseResourceConfig) {
 	values, minimums := map[string]string{}, map[kmsg.ConfigSource]int{}
 	for _, c := range configs {

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,7 +50,7 @@ func ViewBeforeUpgrade(ctx context.Context, c *Cluster, levels []features.Level)
 }
 
 // Raise is Cluster.Update for an upgrade. v is from ViewBeforeUpgrade. It judges kraft.version by the voter set, and
-// does not send it to a leader that would only pretend.
+// does not send it to a leader that would accept it without effect.
 func Raise(
 	ctx context.Context, c *Cluster, v *health.View, levels []features.Level, validateOnly bool,
 ) (refused []error, err error) {
@@ -95,7 +93,7 @@ func Validate(ctx context.Context, c *Cluster, v *health.View, targets ...*healt
 		if v.Complete && !v.Supports(t) {
 			continue
 		}
-		// Kafka names only one feature. The range of metadata.version tells the most, so that goes first.
+		// Kafka names only one feature. The range of metadata.version identifies a release, so it goes first.
 		refusal, err := validate(ctx, c, v, t.Levels[:1])
 		if err == nil && refusal == nil && len(t.Levels) > 1 {
 			refusal, err = validate(ctx, c, v, t.Levels)
@@ -115,35 +113,30 @@ func Validate(ctx context.Context, c *Cluster, v *health.View, targets ...*healt
 // askLeaderRelease asks for a level that no node supports. The leader checks itself first, and refuses with its range.
 // If the request fails, the release stays unknown.
 func askLeaderRelease(ctx context.Context, c *Cluster, v *health.View) {
-	defer func(doing string) { c.doing = doing }(c.doing)
 	validate(ctx, c, v, []features.Level{{Name: features.MetadataVersionName, Level: math.MaxInt16}})
 }
 
-// refusedRange matches a refusal of Kafka 3.3 to 4.4 and of kstorage. Only its text has the node and its range.
-var refusedRange = regexp.MustCompile(
-	`feature metadata\.version\. (Broker|Controller|Local controller) (\d+) only supports versions (?:\d+-)?(\d+)`)
-
-func validate(ctx context.Context, c *Cluster, v *health.View, levels []features.Level) (refusal, err error) {
+// validate sends one validate-only upgrade. It adds the node that a refusal names to the view.
+func validate(ctx context.Context, c *Cluster, v *health.View, levels []features.Level) (*refusal, error) {
 	refusals, err := c.Update(ctx, levels, Upgrade, true)
-	if refusal = cmp.Or(refusals...); err != nil || refusal == nil {
+	r, isRefused := errors.AsType[*refusal](cmp.Or(refusals...))
+	if err != nil || !isRefused {
 		return nil, err
 	}
 	// Another error, such as a missing permission, says nothing about the levels.
-	if !errors.Is(refusal, kerr.InvalidUpdateVersion) && !errors.Is(refusal, kerr.InvalidRequest) {
-		return nil, c.unanswered(Node{ID: -1, Address: c.bootstrap[0]}, refusal)
+	if r.code != kerr.InvalidUpdateVersion && r.code != kerr.InvalidRequest {
+		return nil, c.explain(Node{ID: -1, Address: c.bootstrap[0]}, r)
 	}
-	if m := refusedRange.FindStringSubmatch(refusal.Error()); m != nil {
-		id, _ := strconv.ParseInt(m[2], 10, 32)
-		level, _ := strconv.ParseInt(m[3], 10, 16)
-		n, newest := v.Node(int32(id)), features.MetadataVersion(level)
-		if n.Newest == 0 || newest < n.Newest {
-			n.Newest, n.Ranges = newest, nil // the leader's word counts, also against what the node says itself
+	if b, ok := r.blocker(); ok {
+		n := v.Node(b.id)
+		if n.Newest == 0 || b.newest < n.Newest {
+			n.Newest, n.Ranges = b.newest, nil // the leader decides by this range, whatever the node itself reports
 		}
-		if m[1] != "Broker" {
+		if !b.broker {
 			n.Controller = true
 		} else if !n.Broker {
 			n.Broker, n.Fenced = true, true // or it would have been listed
 		}
 	}
-	return refusal, nil
+	return r, nil
 }
