@@ -14,8 +14,10 @@ import (
 
 const program = "kfeatures"
 
-// version is set by the linker, see Makefile.
-var version = "devel"
+// version is set by the linker, see Makefile, or else from the build information.
+var version string
+
+func init() { version = cli.BuildVersion(version) }
 
 // own is the category of the commands and options that kafka-features does not have.
 const own = cli.Own

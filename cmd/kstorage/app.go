@@ -8,8 +8,10 @@ import (
 
 const program = "kstorage"
 
-// version is set by the linker, see Makefile.
-var version = "devel"
+// version is set by the linker, see Makefile, or else from the build information.
+var version string
+
+func init() { version = cli.BuildVersion(version) }
 
 // own is the category of the commands and options that kafka-storage does not have.
 const own = cli.Own

@@ -446,9 +446,14 @@ func TestVersionOfBuild(t *testing.T) {
 			}
 			return answer(frame)
 		}}, "b:1", false)
-		k.options.Version = "1.2.0+5"
-		if _, err := k.Describe(t.Context(), AnyNode); err != nil || sent != "1.2.0-5" {
-			t.Errorf("sent %q, %v", sent, err)
+		for version, want := range map[string]string{
+			"1.2.0+5": "1.2.0-5", "v0.0.0-20260102030405-0123456789ab+dirty": "v0.0.0-20260102030405-0123456789ab-dirty",
+			"(1.2)": "1.2", "": "unknown",
+		} {
+			k.options.Version = version
+			if _, err := k.Describe(t.Context(), AnyNode); err != nil || sent != want {
+				t.Errorf("sent %q for %q: %v", sent, version, err)
+			}
 		}
 	})
 }

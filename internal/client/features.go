@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,14 +56,16 @@ func (c *Cluster) describe(ctx context.Context, doing string, nodeID int32) (d D
 	return d, err
 }
 
-// notInVersion is what a node refuses in the version of a client (KIP-511).
+// notInVersion matches what a node refuses in the version of a client (KIP-511). It also refuses an empty version, and
+// one with a dot or a dash at either end.
 var notInVersion = regexp.MustCompile(`[^a-zA-Z0-9.-]`)
 
 // features asks a node for its view of the features.
 func (c *Cluster) features(ctx context.Context, n Node) (Description, error) {
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName = c.options.Program
-	q.ClientSoftwareVersion = notInVersion.ReplaceAllString(c.options.Version, "-")
+	q.ClientSoftwareVersion = strings.Trim(notInVersion.ReplaceAllString(c.options.Version, "-"), ".-")
+	q.ClientSoftwareVersion = cmp.Or(q.ClientSoftwareVersion, "unknown")
 	response, err := c.ask(ctx, n, q, true)
 	if err != nil {
 		return Description{}, err
