@@ -155,24 +155,21 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 			fmt.Sprintf("%s has settings that kstorage ignores: %s", r.File, strings.Join(ignored, ", ")))
 	}
 	s.Warnings = append(s.Warnings, securityWarnings(c, &s)...)
-	return s, c.Conceal(once(r.errs))
+	// A value from an unsupported config provider makes its readers fail too, and their errors would only mislead.
+	return s, c.Conceal(once(errors.Join(r.errs, cmp.Or(c.CheckSecurity(), r.securityErrs))))
 }
 
-// once leaves out errors that follow from an earlier one. Listeners may share a wrong setting. If a value cannot be
-// read, what needs it fails too, and names the same place at the end of its own.
+// once leaves out repeated problems: several listeners may share a wrong setting.
 func once(errs error) error {
-	var told []*problem.Problem
+	seen := map[[2]string]bool{}
 	return problem.Explain(errs, func(err error) error {
-		p, ok := errors.AsType[*problem.Problem](err)
-		if !ok {
-			return err
+		if p, ok := errors.AsType[*problem.Problem](err); ok {
+			key := [2]string{p.What, p.Where}
+			if seen[key] {
+				return nil
+			}
+			seen[key] = true
 		}
-		if slices.ContainsFunc(told, func(other *problem.Problem) bool {
-			return p.Error() == other.Error() || strings.HasSuffix(p.Where, ", "+other.Where)
-		}) {
-			return nil
-		}
-		told = append(told, p)
 		return err
 	})
 }
@@ -192,8 +189,9 @@ func (s *settings) bound(listener string, port uint16) {
 type settingsReader struct {
 	*config.Config
 	localHostName func() string
-	badPort       map[string]bool
-	errs          error
+	badPort       map[string]bool // the listeners whose port has been reported
+	securityErrs  error           // of the TLS and SASL settings, joined
+	errs          error           // of all other settings, joined
 }
 
 func (r *settingsReader) fail(key, reason, fix string) {
@@ -207,13 +205,12 @@ func (r *settingsReader) refuse() {
 		r.fail(key, "this protection is not supported yet",
 			"run Apache Kafka on this node, or protect it in another way and remove the setting")
 	}
-	r.errs = errors.Join(r.errs, r.CheckSecurity())
 }
 
 // client is how this node connects to a listener of others.
 func (r *settingsReader) client(listener, mechanismKey string) *security.Client {
 	c, err := security.ReadClient(r.Protocols[listener], mechanismKey, r.Security(listener))
-	r.errs = errors.Join(r.errs, err)
+	r.securityErrs = errors.Join(r.securityErrs, err)
 	return c
 }
 
@@ -245,7 +242,7 @@ func (r *settingsReader) listeners(users security.Users) []listen {
 	var out []listen
 	for _, l := range r.Listeners {
 		protection, err := security.ReadServer(r.Protocols[l.Name], r.Security(l.Name), users)
-		r.errs = errors.Join(r.errs, err)
+		r.securityErrs = errors.Join(r.securityErrs, err)
 		isController := slices.Contains(r.ControllerListenerNames, l.Name)
 		out = append(out, listen{l.Name, l.Host, r.port("listeners", l), isController, protection})
 	}
