@@ -23,7 +23,7 @@ type quorum struct {
 	leader  atomic.Int32
 	level   [4]atomic.Int32 // of group.version, by node
 	refuse  atomic.Int32    // how many updates get NOT_CONTROLLER
-	unnamed atomic.Bool     // nobody knows the leader
+	unnamed atomic.Bool     // no node knows the leader
 	brokers bool
 	lag     map[int32]*atomic.Int32 // nodes that see an update only after so many questions, and their level then
 	late    atomic.Int32
@@ -38,7 +38,7 @@ func startQuorum(t *testing.T) *quorum {
 	for id := int32(1); id <= 3; id++ {
 		q.level[id].Store(1)
 		q.nodes[id] = nodetest.StartFake(t,
-			&nodetest.Fake{Answer: func(r kmsg.Request) kmsg.Response { return q.answer(id, r) }})
+			&nodetest.Fake{Answer: func(r kmsg.Request) kmsg.Response { return q.respond(id, r) }})
 	}
 	return q
 }
@@ -51,7 +51,7 @@ func (q *quorum) addresses(ids ...int32) string {
 	return strings.Join(out, ",")
 }
 
-func (q *quorum) answer(id int32, r kmsg.Request) kmsg.Response {
+func (q *quorum) respond(id int32, r kmsg.Request) kmsg.Response {
 	switch r := r.(type) {
 	case *kmsg.ApiVersionsRequest:
 		if left := q.silent[id]; left != nil && left.Add(-1) < 0 {
@@ -256,7 +256,7 @@ func TestAddresses(t *testing.T) {
 	}{
 		{"a dead port", nodetest.DeadAddress(t), "connection refused"},
 		{"no such host", "no-such-host.invalid:9092", "no-such-host.invalid:9092: "},
-		{"nobody answers", silent.Addr().String(), "no response in time"},
+		{"no node responds", silent.Addr().String(), "no response in time"},
 		{"a connection that is closed", closing.Address(), "the connection was closed without a response"},
 		{"a controller for a broker", q.addresses(1), "pass its address with --bootstrap-controller"},
 		{"no port", "localhost", "host:port"},
@@ -300,14 +300,14 @@ func TestNodeThatHangs(t *testing.T) {
 	}
 }
 
-// If an answer is lost, the request is repeated, because an update is idempotent.
-func TestLostAnswer(t *testing.T) {
+// If a response is lost, the request is repeated, because an update is idempotent.
+func TestLostResponse(t *testing.T) {
 	t.Parallel()
 	q := startQuorum(t)
 	var lost atomic.Bool
-	answer := q.nodes[2].Answer
+	respond := q.nodes[2].Answer
 	q.nodes[2].Answer = func(r kmsg.Request) kmsg.Response {
-		a := answer(r)
+		a := respond(r)
 		if r.Key() == kmsg.UpdateFeatures.Int16() && !lost.Swap(true) {
 			return nil
 		}
@@ -318,10 +318,10 @@ func TestLostAnswer(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	q.refuse.Store(1000) // its record may be there, and win over the loss of the leadership
-	for option, told := range map[string]bool{"": true, " --dry-run": false} {
+	for option, warns := range map[string]bool{"": true, " --dry-run": false} {
 		got = line("--bootstrap-controller %s upgrade --feature group.version=3%s --timeout %v",
 			q.addresses(2), option, enough)
-		if got.exit != 1 || strings.Contains(got.stderr, "may have been made anyway") != told {
+		if got.exit != 1 || strings.Contains(got.stderr, "may have been made anyway") != warns {
 			t.Errorf("%+v", got)
 		}
 	}

@@ -21,12 +21,13 @@ var (
 const kafkaCannotJoin = "Apache Kafka cannot join a cluster at metadata.version 4.4-KIP1262; " +
 	"to go back, run kfeatures downgrade --release-version 4.4 --wait"
 
-// prepareWayBack returns the levels to send in a downgrade from 4.4-KIP1262, with --wait once the voters are there.
+// prepareDowngrade returns the levels to send in a downgrade from 4.4-KIP1262. With --wait, it first waits until the
+// voters have registered.
 //
 // It leaves out the levels of the release that the cluster has not reached, such as kraft.version=1 with a static
 // quorum. The cluster would refuse the whole request for them. With --wait this also holds after the downgrade, so that
 // the command can be repeated.
-func (s *session) prepareWayBack(
+func (s *session) prepareDowngrade(
 	ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level,
 ) ([]features.Level, error) {
 	if s.Command != downgrade || !slices.Contains(wanted, withoutClusterID) {

@@ -33,7 +33,7 @@ const (
 )
 
 // TestGolden repeats what was recorded with kafka-features of Apache Kafka 4.4.0, and compares. If the recording
-// includes the frames of a server, a fake server plays them. Otherwise the fake server builds its answer from the
+// includes the frames of a server, a fake server plays them. Otherwise the fake server builds its response from the
 // recorded output, and the test compares the request with that. DIFFERENCES.md lists the intended differences: a case
 // must differ in exactly these parts.
 func TestGolden(t *testing.T) {
@@ -234,43 +234,43 @@ func (f frame) response(t testing.TB) kmsg.Response {
 	return r
 }
 
-// player is a broker and a controller that answer as recorded.
+// player is a broker and a controller that respond as recorded.
 type player struct {
 	c                  goldenCase
 	broker, controller *nodetest.Fake
 	updates            []*kmsg.UpdateFeaturesRequest // recorded
-	answers            map[int]map[int16]kmsg.Response
+	responses          map[int]map[int16]kmsg.Response
 }
 
 func newPlayer(t *testing.T, c goldenCase) *player {
-	p := &player{c: c, answers: map[int]map[int16]kmsg.Response{brokerPort: {}, controllerPort: {}}}
+	p := &player{c: c, responses: map[int]map[int16]kmsg.Response{brokerPort: {}, controllerPort: {}}}
 	// These recordings fill in what the case itself does not have.
 	for _, name := range []string{"live-44-describe", "live-44-describe-controller",
 		"live-44-disable-controller", c.name} {
 		for _, f := range readFrames(t, name) {
 			switch {
 			case f.Kind == "response":
-				p.answers[f.Port][f.Key] = f.response(t)
+				p.responses[f.Port][f.Key] = f.response(t)
 			case f.Key == kmsg.UpdateFeatures.Int16() && name == c.name:
 				p.updates = append(p.updates, f.request(t).(*kmsg.UpdateFeaturesRequest))
 			}
 		}
 	}
 	p.broker = nodetest.StartFake(t,
-		&nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response { return p.answer(brokerPort, q) }})
+		&nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response { return p.respond(brokerPort, q) }})
 	p.controller = nodetest.StartFake(t,
-		&nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response { return p.answer(controllerPort, q) }})
+		&nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response { return p.respond(controllerPort, q) }})
 	// The Java client asks brokers for Metadata, kfeatures for DescribeCluster.
-	p.answers[brokerPort][kmsg.DescribeCluster.Int16()] = nodetest.ClusterAnswer(1, map[int32]int32{1: p.broker.Port()})
-	cluster := p.answers[controllerPort][kmsg.DescribeCluster.Int16()].(*kmsg.DescribeClusterResponse)
+	p.responses[brokerPort][kmsg.DescribeCluster.Int16()] = nodetest.ClusterAnswer(1, map[int32]int32{1: p.broker.Port()})
+	cluster := p.responses[controllerPort][kmsg.DescribeCluster.Int16()].(*kmsg.DescribeClusterResponse)
 	for i := range cluster.Brokers {
 		cluster.Brokers[i].Port = p.controller.Port()
 	}
 	// It also asks for the voters, to see whether the quorum is static, and for min.insync.replicas.
-	for port := range p.answers {
-		p.answers[port][kmsg.DescribeQuorum.Int16()] = onlyVoter(uuid.UUID{1})
-		p.answers[port][kmsg.DescribeConfigs.Int16()] = kmsg.NewPtrDescribeConfigsResponse()
-		p.answers[port][kmsg.Fetch.Int16()] = &kmsg.FetchResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}
+	for port := range p.responses {
+		p.responses[port][kmsg.DescribeQuorum.Int16()] = onlyVoter(uuid.UUID{1})
+		p.responses[port][kmsg.DescribeConfigs.Int16()] = kmsg.NewPtrDescribeConfigsResponse()
+		p.responses[port][kmsg.Fetch.Int16()] = &kmsg.FetchResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}
 	}
 	if len(readFrames(t, c.name)) == 0 {
 		p.compose(t)
@@ -288,8 +288,8 @@ func onlyVoter(directory uuid.UUID) *kmsg.DescribeQuorumResponse {
 	return r
 }
 
-func (p *player) answer(port int, q kmsg.Request) kmsg.Response {
-	r := p.answers[port][q.Key()]
+func (p *player) respond(port int, q kmsg.Request) kmsg.Response {
+	r := p.responses[port][q.Key()]
 	if r == nil {
 		return nil
 	}
@@ -303,7 +303,7 @@ var (
 		`(?: (?:was|can be) (?:upgraded|downgraded|disabled))?(?: to (-?\d+))?\.(?: (.*))?$`)
 )
 
-// compose builds the answer for a case without recorded frames from its output.
+// compose builds the response for a case without recorded frames from its output.
 func (p *player) compose(t testing.TB) {
 	update := kmsg.NewPtrUpdateFeaturesResponse()
 	update.ErrorMessage = kmsg.StringPtr("")
@@ -312,9 +312,9 @@ func (p *player) compose(t testing.TB) {
 			update.ErrorCode, update.ErrorMessage = kerr.InvalidUpdateVersion.Code, &m[3]
 		}
 	}
-	for port := range p.answers {
-		p.answers[port][kmsg.UpdateFeatures.Int16()] = update
-		versions := p.answers[port][kmsg.ApiVersions.Int16()].(*kmsg.ApiVersionsResponse)
+	for port := range p.responses {
+		p.responses[port][kmsg.UpdateFeatures.Int16()] = update
+		versions := p.responses[port][kmsg.ApiVersions.Int16()].(*kmsg.ApiVersionsResponse)
 		versions.SupportedFeatures, versions.FinalizedFeatures = nil, nil
 		for _, line := range slices.Concat(p.c.lines("stdout"), p.c.lines("describe")) {
 			m := featureLine.FindStringSubmatch(line)

@@ -26,9 +26,9 @@ import (
 )
 
 // TestKill upgrades fifty quorums of three to the metadata.version that commits the cluster id (KIP-1262). It kills the
-// leader with SIGKILL before the request, after the answer, and in between. FeatureLevelRecord and ClusterIdRecord must
-// be committed together or not at all, on each node. An acknowledged upgrade must not be lost, and a lost one can be
-// repeated.
+// leader with SIGKILL before the request, after the response, and in between. FeatureLevelRecord and ClusterIdRecord
+// must be committed together or not at all, on each node. An acknowledged upgrade must not be lost, and a lost one can
+// be repeated.
 func TestKill(t *testing.T) {
 	const rounds, quorums = 50, 3 // quorums at a time
 	var counts killCounts
@@ -114,36 +114,36 @@ func (q *killQuorum) round(round int, random *rand.Rand) {
 	case 0: // before the request
 		must(q.t, q.nodes[victim].Crash())
 		q.upgrade()
-	case 1: // behind the answer
+	case 1: // after the response
 		q.upgrade()
 		must(q.t, q.nodes[victim].Crash())
 	case 2: // at some moment in between
-		answered := q.ask(victim)
+		accepted := q.ask(victim)
 		time.Sleep(time.Duration(random.IntN(2000)) * time.Microsecond)
 		must(q.t, q.nodes[victim].Crash())
-		acknowledged = <-answered
+		acknowledged = <-accepted
 	case 3: // when it has written and sent the pair, which the others may find later on
 		for _, i := range others {
 			must(q.t, q.nodes[i].Signal(syscall.SIGSTOP))
 		}
-		answered := q.ask(victim)
-		q.awaitPair(victim, answered)
+		accepted := q.ask(victim)
+		q.awaitPair(victim, accepted)
 		must(q.t, q.nodes[victim].Crash())
 		for _, i := range others {
 			must(q.t, q.nodes[i].Signal(syscall.SIGCONT))
 		}
-		acknowledged = <-answered
+		acknowledged = <-accepted
 	case 4: // when it alone has the pair, which is never committed
 		for _, i := range others {
 			must(q.t, q.nodes[i].Crash())
 		}
-		answered := q.ask(victim)
-		q.awaitPair(victim, answered)
+		accepted := q.ask(victim)
+		q.awaitPair(victim, accepted)
 		must(q.t, q.nodes[victim].Crash())
 		for _, i := range others {
 			q.start(i)
 		}
-		acknowledged = <-answered
+		acknowledged = <-accepted
 	}
 	q.pairs(victim, true)
 
@@ -203,9 +203,9 @@ func (q *killQuorum) upgrade(more ...string) {
 
 // awaitPair waits until a node has both records in its log. On a busy machine, the node may have lost its leadership
 // before the request: then it says so, and this round has no records.
-func (q *killQuorum) awaitPair(i int, answered chan bool) {
+func (q *killQuorum) awaitPair(i int, accepted chan bool) {
 	q.t.Helper()
-	must(q.t, cluster.Until("both records", func() bool { return len(answered) > 0 || q.pairs(i, true) > 0 }))
+	must(q.t, cluster.Until("both records", func() bool { return len(accepted) > 0 || q.pairs(i, true) > 0 }))
 	if q.pairs(i, true) == 0 {
 		return
 	}
@@ -220,14 +220,14 @@ func (q *killQuorum) ask(i int) chan bool {
 	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	u.Feature, u.MaxVersionLevel, u.UpgradeType = features.MetadataVersionName, int16(features.KIP1262), 1
 	r.FeatureUpdates = append(r.FeatureUpdates, u)
-	answered := make(chan bool, 1)
+	accepted := make(chan bool, 1)
 	go func() {
 		c := wire.NewClient(q.nodes[i].Address, wire.Self{ClientID: "test"}, nil)
 		defer c.Close()
-		answer, err := c.Do(context.Background(), r)
-		answered <- err == nil && answer.(*kmsg.UpdateFeaturesResponse).ErrorCode == 0
+		response, err := c.Do(context.Background(), r)
+		accepted <- err == nil && response.(*kmsg.UpdateFeaturesResponse).ErrorCode == 0
 	}()
-	return answered
+	return accepted
 }
 
 // pairs counts the cluster ids in the log of a node. Each must be in one batch with the level, and no such level may

@@ -33,7 +33,7 @@ func (p programs) Run() int {
 	return p.tests.Run()
 }
 
-// built is the folder of the kstorage program, once it has been built.
+// built is the directory of the kstorage program, once it has been built.
 var built string
 
 // kstorage builds that program and returns its path.

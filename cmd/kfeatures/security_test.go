@@ -59,7 +59,7 @@ func TestSecurity(t *testing.T) {
 	tests := []struct {
 		name   string
 		tls    *tls.Config
-		login  *nodetest.Login
+		user   *nodetest.Login
 		host   string // "": 127.0.0.1
 		config string
 		err    string // "": it works
@@ -73,9 +73,9 @@ func TestSecurity(t *testing.T) {
 		{"a certificate with nothing but a common name", named, nil, "localhost", ssl + trust, ""},
 		{"a certificate for another name", named, nil, "", ssl + trust, "use a host name that is in the certificate"},
 		{"a certificate for any name", named, nil, "", ssl + trust + any, ""},
-		{"an authority that is not trusted", server, nil, "", ssl,
+		{"a CA that is not trusted", server, nil, "", ssl,
 			"add the CA that signed the server's certificate to ssl.truststore.location"},
-		{"an authority that is not trusted, for any name", server, nil, "", ssl + any,
+		{"a CA that is not trusted, for any name", server, nil, "", ssl + any,
 			"add the CA that signed the server's certificate to ssl.truststore.location"},
 		{"no certificate of the client", mutual, nil, "", ssl + trust,
 			"the listener requires a client certificate that it trusts: check ssl.keystore.location"},
@@ -93,7 +93,7 @@ func TestSecurity(t *testing.T) {
 			"check sasl.mechanism and sasl.jaas.config"},
 		{"another mechanism", nil, alice("SCRAM-SHA-512"), "", "security.protocol=SASL_PLAINTEXT\n" + plain,
 			"set sasl.mechanism to one that the listener supports"},
-		{"nobody logs in", nil, alice("PLAIN"), "", "", "if the listener uses TLS or SASL, set security.protocol"},
+		{"no SASL settings", nil, alice("PLAIN"), "", "", "if the listener uses TLS or SASL, set security.protocol"},
 		{"TLS where none is", nil, nil, "", ssl + trust,
 			"security.protocol in the client's configuration must match the listener's"},
 		{"no TLS where some is", server, nil, "", "", "if the listener uses TLS or SASL, set security.protocol"},
@@ -105,9 +105,9 @@ func TestSecurity(t *testing.T) {
 			t.Parallel()
 			versions := nodetest.VersionsAnswer(false, map[string][3]int16{"group.version": {0, 1, 1}})
 			var asked atomic.Int32
-			n := nodetest.StartFake(t, &nodetest.Fake{TLS: tt.tls, Login: tt.login, Answer: func(q kmsg.Request) kmsg.Response {
-				// Kafka's listeners with SASL answer one ApiVersions before the login.
-				if n := asked.Add(1); tt.login != nil && tt.config == "" && n > 1 {
+			n := nodetest.StartFake(t, &nodetest.Fake{TLS: tt.tls, Login: tt.user, Answer: func(q kmsg.Request) kmsg.Response {
+				// Kafka's listeners with SASL serve one ApiVersions before the authentication.
+				if n := asked.Add(1); tt.user != nil && tt.config == "" && n > 1 {
 					return nil
 				}
 				if q.Key() == kmsg.DescribeCluster.Int16() {

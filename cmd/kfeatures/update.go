@@ -31,7 +31,7 @@ func result(command string, l features.Level, dry bool, refused error) string {
 	return fmt.Sprintf("%s %s %sd%s.\n", l.Name, did, command, to)
 }
 
-// errNoNode is what Kafka's tool prints in these lines if no node answers.
+// errNoNode is what Kafka's tool prints in these lines if no node responds.
 //
 //lint:ignore ST1005 it is Kafka's sentence
 var errNoNode = errors.New("Timed out waiting for a node assignment. Call: updateFeatures")
@@ -54,7 +54,7 @@ func (s *session) update(ctx *urfave.Context) error {
 	var refused []error
 	if s.Command == upgrade {
 		refused, err = s.raise(ctx, cluster, wanted)
-	} else if wanted, err = s.prepareWayBack(ctx, cluster, wanted); err == nil {
+	} else if wanted, err = s.prepareDowngrade(ctx, cluster, wanted); err == nil {
 		t := client.SafeDowngrade
 		if ctx.Bool(unsafe) {
 			t = client.UnsafeDowngrade

@@ -61,15 +61,15 @@ func voters(from []checkpoint.Voter) []voter {
 // readZeroCheckpoint reads the whole zero checkpoint of a formatted metadata directory. Both results are nil if there
 // is none, as on brokers. Errors: *checkpoint.CorruptError, *problem.Problem.
 func readZeroCheckpoint(e metaprops.Ensemble) (*zeroCheckpoint, error) {
-	folder := disk.Join(e.MetadataDir, checkpoint.MetadataDir)
-	path := disk.Join(folder, checkpoint.ZeroName)
+	dir := disk.Join(e.MetadataDir, checkpoint.MetadataDir)
+	path := disk.Join(dir, checkpoint.ZeroName)
 	b, err := readBootstrap(e, path)
 	if b == nil {
 		return nil, err
 	}
-	begun, err := raftlog.HasRecords(disk.OS, folder)
+	begun, err := raftlog.HasRecords(disk.OS, dir)
 	if err != nil {
-		return nil, &problem.Problem{What: fmt.Sprintf("cannot read %s: %s", folder, disk.Reason(err))}
+		return nil, &problem.Problem{What: fmt.Sprintf("cannot read %s: %s", dir, disk.Reason(err))}
 	}
 	return &zeroCheckpoint{
 		Path: path, KRaftVersion: b.KRaftVersion, Voters: voters(b.Voters),

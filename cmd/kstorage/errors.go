@@ -19,9 +19,9 @@ import (
 
 // advice is what a person reads about a broken rule of format, besides the reason.
 type advice struct {
-	known   bool     // the reason is one of Kafka's sentences, which scripts look for
-	options []string // the options that may have caused it
-	fix     string
+	verbatim bool     // the reason is one of Kafka's sentences, which scripts look for
+	options  []string // the options that may have caused it
+	fix      string
 }
 
 const passClusterID = "pass --cluster-id with the id of the cluster; for a new cluster, kstorage random-uuid prints one"
@@ -96,7 +96,7 @@ func (s *session) explainOne(err error) error {
 		if e.Rule == format.LostMetadata && e.Hint != "" {
 			a.fix = "" // the log is not lost: the hint says where it is
 		}
-		p.Verbatim, p.Where, p.Fix = a.known, s.given(a.options...), join("\n", e.Hint, a.fix)
+		p.Verbatim, p.Where, p.Fix = a.verbatim, s.given(a.options...), join("\n", e.Hint, a.fix)
 	case *format.AlreadyFormattedError:
 		p.Verbatim = true
 		if len(e.Unformatted) > 0 {

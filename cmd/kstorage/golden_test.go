@@ -40,14 +40,14 @@ func TestGolden(t *testing.T) {
 	tools := map[string]string{"storage": distribution(t, "")}
 	for _, file := range slices.Concat(latest, older) {
 		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
-		folder := filepath.Base(filepath.Dir(file))
-		tool, ok := tools[folder]
+		suite := filepath.Base(filepath.Dir(file))
+		tool, ok := tools[suite]
 		if !ok {
-			tool = distribution(t, strings.TrimPrefix(folder, "storage-"))
-			tools[folder] = tool
+			tool = distribution(t, strings.TrimPrefix(suite, "storage-"))
+			tools[suite] = tool
 		}
-		if folder != "storage" {
-			name = folder + "/" + name
+		if suite != "storage" {
+			name = suite + "/" + name
 		}
 		on := differences[name]
 		delete(differences, name)
@@ -93,7 +93,7 @@ func distribution(t *testing.T, version string) string {
 }
 
 // readDifferences reads the rows of the table: the case, the parts that differ, the reason. A case of an older release
-// begins with its folder, and `storage-{3.9,4.0}/` stands for several. Rows with other folders are about other tools.
+// begins with its directory, and `storage-{3.9,4.0}/` stands for several. Other rows are about other tools.
 func readDifferences(t *testing.T) map[string][]string {
 	b, err := os.ReadFile(differencesFile)
 	if err != nil {
@@ -121,7 +121,7 @@ type goldenCase struct {
 	files   map[string][]byte
 }
 
-// outcome is the result of a run. $WORK stands for the scratch folder.
+// outcome is the result of a run. $WORK stands for the scratch directory.
 type outcome struct {
 	exit           int
 	stdout, stderr string
@@ -150,7 +150,7 @@ func (c goldenCase) lines(section string) []string {
 	return strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 }
 
-// outputs are the sections that are not files of the scratch folder.
+// outputs are the sections that are not files of the scratch directory.
 var outputs = []string{"cmd", "env", "modes", "exit", "stdout", "stderr", "log", "noeol", "tree"}
 
 func (c goldenCase) run(t *testing.T, tool string) outcome {
@@ -182,7 +182,7 @@ func (c goldenCase) run(t *testing.T, tool string) outcome {
 		must(t, err)
 		must(t, os.Chmod(filepath.Join(work, path), os.FileMode(bits)))
 	}
-	// Longest paths last, so that a folder is readable again before its contents are removed.
+	// Longest paths last, so that a directory is readable again before its contents are removed.
 	t.Cleanup(func() {
 		filepath.WalkDir(work, func(path string, d fs.DirEntry, _ error) error {
 			if d != nil && d.IsDir() {
@@ -230,7 +230,7 @@ func unhex(t *testing.T, text []byte) []byte {
 	return b
 }
 
-// walk records the contents of the scratch folder after the run. It makes unreadable folders readable.
+// walk records the contents of the scratch directory after the run. It makes unreadable directories readable.
 func (o *outcome) walk(t *testing.T, work string, put map[string][]byte) {
 	var entries func(dir, rel string)
 	entries = func(dir, rel string) {

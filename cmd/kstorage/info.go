@@ -67,30 +67,30 @@ func (s *session) info(ctx *urfave.Context) error {
 		s.Warn(w)
 	}
 	var zero *zeroCheckpoint
-	var damage error
+	var unreadable error
 	if conf.IsController { // a broker does not read it
-		zero, damage = readZeroCheckpoint(ensemble)
+		zero, unreadable = readZeroCheckpoint(ensemble)
 	}
 	var old *oldBootstrap
-	if conf.IsController && damage == nil && (zero == nil || zero.Records == 0) {
-		old, damage = readOldBootstrap(ensemble)
+	if conf.IsController && unreadable == nil && (zero == nil || zero.Records == 0) {
+		old, unreadable = readOldBootstrap(ensemble)
 	}
 	result := infoResult{
 		Document: s.Document(), NodeID: conf.NodeID, Directories: infoDirectories(ensemble),
 		Problems: append([]string{}, report.Problems...), ZeroCheckpoint: zero, OldBootstrap: old,
 	}
-	if damage != nil && s.JSON {
-		result.Problems = append(result.Problems, damage.Error())
+	if unreadable != nil && s.JSON {
+		result.Problems = append(result.Problems, unreadable.Error())
 	}
 	report.Metadata = s.Field(report.Metadata)
 	if err := s.Result(result, infoText(report, ensemble, zero)); err != nil {
 		return err
 	}
 	switch {
-	case damage != nil && !s.JSON:
+	case unreadable != nil && !s.JSON:
 		// On stderr: stdout has Kafka's report, which does not read the file.
-		return s.explain(damage)
-	case damage != nil || len(report.Problems) > 0:
+		return s.explain(unreadable)
+	case unreadable != nil || len(report.Problems) > 0:
 		return cli.ErrReported
 	}
 	return nil

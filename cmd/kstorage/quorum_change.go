@@ -167,7 +167,7 @@ func (s *session) removeVoter(ctx *urfave.Context, m client.Membership, r *remov
 	return client.RemovedText(r.nodeID, r.directoryID, ctx.Bool("dry-run")), err
 }
 
-// leaderRefuses reports whether a finding can be left to the leader, whose error scripts know from Kafka's tool.
+// leaderRefuses reports whether the leader would refuse the change too. Scripts expect its error, as from Kafka's tool.
 func leaderRefuses(err error) bool {
 	return errors.Is(err, health.ErrInvalidChange) || errors.Is(err, health.ErrNotVoter)
 }

@@ -26,7 +26,7 @@ var update = flag.Bool("update", false, "rewrite the texts that scripts compare 
 //
 //	exits N kstorage ARG...      run it, and demand the exit code N, no stack trace, and no words that entrypoints would
 //	                             misunderstand; stdout and stderr are compared as after exec
-//	unchanged N kstorage ARG...  the same, and no file or folder has changed
+//	unchanged N kstorage ARG...  the same, and no file or directory has changed
 //	refuses kstorage ARG...      the same with the exit code 1; stdout is empty, and stderr has a reason that does not
 //	                             read as if the directories were formatted
 //	lock FILE...                 hold the locks of a running node until the end of the script
@@ -88,7 +88,7 @@ func unchanged(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// tree returns mode, time and contents of everything in the working folder. It skips what it may not read.
+// tree returns mode, time and contents of everything in the working directory. It skips what it may not read.
 func tree(ts *testscript.TestScript) map[string]string {
 	out := map[string]string{}
 	filepath.WalkDir(ts.MkAbs("."), func(path string, entry fs.DirEntry, _ error) error {

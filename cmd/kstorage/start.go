@@ -156,7 +156,7 @@ func (s *session) runNode(
 	})
 }
 
-// statusPage returns where the node shows itself over HTTP, and who may see it. Both are nil without --metrics-listen.
+// statusPage returns the listener of the status server and its access rules. Both are nil without --metrics-listen.
 func (s *session) statusPage(ctx *urfave.Context) (net.Listener, *status.Access, error) {
 	address := ctx.String("metrics-listen")
 	access, err := s.statusAccess(ctx)

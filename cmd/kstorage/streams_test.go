@@ -56,7 +56,7 @@ func shell(t *testing.T, script string) (stdout, stderr string, rc int) {
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// formattedNode creates a working folder with the node F, formatted with the cluster id C, and the node G, not
+// formattedNode creates a working directory with the node F, formatted with the cluster id C, and the node G, not
 // formatted.
 func formattedNode(t *testing.T) {
 	t.Helper()

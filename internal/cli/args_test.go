@@ -182,7 +182,7 @@ func TestCanonicalOwn(t *testing.T) {
 	}
 }
 
-func TestCanonicalTellsTheVariable(t *testing.T) {
+func TestCanonicalNamesTheVariable(t *testing.T) {
 	a, err := storageGrammar().Canonical([]string{"format", "-t", "X"}, func(name string) (string, bool) {
 		return "v", name == "KSTORAGE_CONFIG" || name == "KSTORAGE_CLUSTER_ID"
 	})

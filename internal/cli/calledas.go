@@ -57,28 +57,27 @@ func (s *Session) renamed(text string) string {
 	})
 }
 
-// kafkaJar matches the file that tells the version of a Kafka distribution. Confluent Platform counts its own releases:
+// kafkaJar matches the jar whose name has the version of a Kafka distribution. Confluent Platform has its own numbers:
 // 8.0 has Apache Kafka 4.0, and 7.9 has 3.9.
 var kafkaJar = regexp.MustCompile(`^kafka-clients-(\d+)\.(\d+)\..*?(-ccs|-ce)?\.jar$`)
 
-// jarFolders are the folders of this file, seen from the folder with Kafka's tools: in the distribution of Apache
-// Kafka, and in that of Confluent.
-var jarFolders = []string{"../libs", "../share/java/kafka"}
+// jarDirs are the directories of that jar, relative to Kafka's tools, in the distributions of Apache and of Confluent.
+var jarDirs = []string{"../libs", "../share/java/kafka"}
 
-// KafkaBeside returns the release of the Kafka distribution in which the program lies, and the file that tells it. The
+// KafkaBeside returns the release of the Kafka distribution that contains the program, and the jar that names it. The
 // program can be a link in the distribution to somewhere else, or the target of a link from elsewhere, so each step of
 // a chain of links counts. Without a distribution, release is nil.
 func (w World) KafkaBeside() (release *features.Release, jar string, err error) {
 	path, missing := exec.LookPath(w.CalledAs)
 	for links := 0; missing == nil && links < 10; links++ {
 		dir, _ := filepath.EvalSymlinks(filepath.Dir(path))
-		for _, folder := range jarFolders {
-			folder = filepath.Join(dir, folder)
-			files, _ := os.ReadDir(folder)
+		for _, jarDir := range jarDirs {
+			jarDir = filepath.Join(dir, jarDir)
+			files, _ := os.ReadDir(jarDir)
 			for _, f := range files {
 				if m := kafkaJar.FindStringSubmatch(f.Name()); m != nil {
 					release, err = kafkaRelease(m[1:3], m[3] != "")
-					return release, filepath.Join(folder, f.Name()), err
+					return release, filepath.Join(jarDir, f.Name()), err
 				}
 			}
 		}

@@ -56,8 +56,8 @@ type Session struct {
 	Program   string // in messages: the name of the program, or that of Kafka's tool if it was called by that
 	JSONLines bool   // a JSON document is one line, because it is part of a log
 
-	noting   sync.Mutex // notes come from several goroutines
-	warnings []string
+	noting   sync.Mutex // orders the notes, which come from several goroutines
+	warnings []string   // so far, for the JSON document; only the command's goroutine adds to them
 }
 
 // NewSession returns a session whose arguments are not known yet.

@@ -20,7 +20,7 @@ func (s *Session) Warn(text string) {
 	}
 }
 
-// Note tells a person what is going on. It prints to stderr, but nothing if the result is JSON.
+// Note prints a progress message to stderr, unless the result is JSON.
 func (s *Session) Note(text string) {
 	if !s.JSON {
 		s.note(text)
@@ -52,7 +52,7 @@ func (s *Session) Result(document any, text string) error {
 	return Written(io.WriteString(s.Stdout, text))
 }
 
-// Written returns the error of a write to stdout, except for a reader that is gone: it has seen enough.
+// Written returns the error of a write to stdout, except EPIPE: a reader such as head may exit early.
 func Written(_ int, err error) error {
 	if errors.Is(err, syscall.EPIPE) {
 		return nil

@@ -44,7 +44,7 @@ type parser struct {
 	moved  []string // options from before the command that belong to it
 	secret bool     // a credential is among the arguments
 	lines  int      // read from argument files
-	out    Args
+	out    Args     // the result so far
 }
 
 // Canonical rewrites argv, the arguments without the program's name. Errors are of Usage. The result

@@ -50,7 +50,7 @@ func (w *escapingWriter) Write(p []byte) (int, error) {
 }
 
 // Field returns a value for one line of a result. On a terminal it also escapes newlines and tabs, which the stream
-// cannot tell from those of the layout.
+// cannot distinguish from those of the layout.
 func (w World) Field(text string) string {
 	if _, terminal := w.Stdout.(*escapingWriter); terminal {
 		return oneLine(text)

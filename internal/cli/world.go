@@ -13,7 +13,7 @@ import (
 
 // Main is the main function of a program: it ends the process with the exit code of run.
 func Main(run func(args []string, world World) int) {
-	// A reader that goes away must not stop a format midway: a write to it fails instead.
+	// A closed pipe must not stop a format midway: the write fails instead.
 	signal.Ignore(syscall.SIGPIPE)
 	os.Exit(run(os.Args[1:], Machine()))
 }

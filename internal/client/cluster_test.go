@@ -30,8 +30,8 @@ var quorumAPIs = []int16{int16(kmsg.ApiVersions), int16(kmsg.DescribeQuorum), in
 // brokerAPIs are those of a broker. It differs from a controller by Metadata.
 var brokerAPIs = append(slices.Clone(quorumAPIs), int16(kmsg.Metadata))
 
-// clusterOf returns the answer of a controller for which leader, at address c<leader>:1, is the active controller; -1:
-// none.
+// clusterOf returns the response of a controller for which leader, at address c<leader>:1, is the active controller;
+// -1: none.
 func clusterOf(leader int32) *kmsg.DescribeClusterResponse {
 	r := kmsg.NewPtrDescribeClusterResponse()
 	r.ClusterID, r.ControllerID = "Wq9rPWnzQ4uv0sRyMKXc1w", leader
@@ -56,7 +56,7 @@ func quorumOf(leader int32, code int16) *kmsg.DescribeQuorumResponse {
 // talk is a client of a cluster in memory, with the messages for the user.
 type talk struct {
 	*Cluster
-	told []string
+	waits []string
 }
 
 func newTalk(t *testing.T, n network, bootstrap string, controllers bool) *talk {
@@ -66,7 +66,7 @@ func newTalk(t *testing.T, n network, bootstrap string, controllers bool) *talk 
 	}
 	k := &talk{}
 	k.Cluster = NewCluster(Options{Bootstrap: list, Controllers: controllers, Settings: DefaultSettings(), Dial: n.dial,
-		OnWait: func(text string) { k.told = append(k.told, text) }})
+		OnWait: func(text string) { k.waits = append(k.waits, text) }})
 	t.Cleanup(k.Close)
 	return k
 }
@@ -81,8 +81,8 @@ func (k *talk) within(d time.Duration) {
 // The client waits until the cluster is ready.
 func TestNotReady(t *testing.T) {
 	for reason, test := range map[string]struct {
-		first func(q kmsg.Request) (kmsg.Response, error) // how c1 answers the first time; nil: as later
-		told  string
+		first func(q kmsg.Request) (kmsg.Response, error) // how c1 responds the first time; nil: as later
+		wait  string
 	}{
 		"no leader at first": {func(kmsg.Request) (kmsg.Response, error) { return clusterOf(-1), nil },
 			"c1:1 knows no active controller"},
@@ -102,7 +102,7 @@ func TestNotReady(t *testing.T) {
 			}
 			return clusterOf(1), nil
 		}, "node 1 at c1:1: the connection was closed without a response"},
-		"an answer that does not come": {func(q kmsg.Request) (kmsg.Response, error) {
+		"a response that does not come": {func(q kmsg.Request) (kmsg.Response, error) {
 			if _, ok := q.(*kmsg.DescribeQuorumRequest); ok {
 				return nil, errSilent
 			}
@@ -126,8 +126,8 @@ func TestNotReady(t *testing.T) {
 				if err != nil || q.LeaderID != 1 || q.ClusterID != "Wq9rPWnzQ4uv0sRyMKXc1w" {
 					t.Fatal(q, err)
 				}
-				if !slices.ContainsFunc(k.told, func(s string) bool { return strings.Contains(s, test.told) }) {
-					t.Errorf("told %q, expected %q", k.told, test.told)
+				if !slices.ContainsFunc(k.waits, func(s string) bool { return strings.Contains(s, test.wait) }) {
+					t.Errorf("reported %q, expected %q", k.waits, test.wait)
 				}
 			})
 		})
@@ -170,8 +170,8 @@ func TestBootstrapAddresses(t *testing.T) {
 		if took := time.Since(start); took < startupTime/2 || took > startupTime {
 			t.Errorf("it took %v", took)
 		}
-		if !slices.Equal(k.told, []string{"waiting up to 3s more: a:1: connection refused; b:2: connection refused"}) {
-			t.Errorf("told %q", k.told)
+		if !slices.Equal(k.waits, []string{"waiting up to 3s more: a:1: connection refused; b:2: connection refused"}) {
+			t.Errorf("reported %q", k.waits)
 		}
 		k = newTalk(t, network{"b:2": speaks(t, brokerAPIs, func(q kmsg.Request) (kmsg.Response, error) {
 			if q.Key() == int16(kmsg.DescribeCluster) {
@@ -195,15 +195,15 @@ func TestClusterComesUp(t *testing.T) {
 		bootstrap string
 		timeout   time.Duration
 		dial      error         // at c1 in the beginning; nil: it listens
-		answer    kmsg.Response // of c1 to DescribeCluster in the beginning
-		comesUp   time.Duration // when c1 answers as it should
+		response  kmsg.Response // of c1 to DescribeCluster in the beginning
+		comesUp   time.Duration // when c1 responds as it should
 		where     string        // "": it works out
 		fix       string
 	}{
-		"nobody listens yet": {"c1:1", time.Minute, refused, nil, 2 * time.Second, "", ""},
-		"nobody listens": {"c1:1", time.Minute, refused, nil, time.Hour, "c1:1: connection refused",
+		"nothing listens yet": {"c1:1", time.Minute, refused, nil, 2 * time.Second, "", ""},
+		"nothing listens": {"c1:1", time.Minute, refused, nil, time.Hour, "c1:1: connection refused",
 			"check that the node is running"},
-		"nobody listens, and time is up": {"c1:1", 300 * time.Millisecond, refused, nil, 2 * time.Second,
+		"nothing listens, and time is up": {"c1:1", 300 * time.Millisecond, refused, nil, 2 * time.Second,
 			"c1:1: connection refused", "check that the node is running"},
 		"no metadata.version known yet": {"c1:1", time.Minute, nil, unsupported, 2 * time.Second, "", ""},
 		"no metadata.version known": {"c1:1", time.Minute, nil, unsupported, time.Hour,
@@ -223,7 +223,7 @@ func TestClusterComesUp(t *testing.T) {
 						case q.Key() != int16(kmsg.DescribeCluster):
 							return quorumOf(2, 0), nil
 						case address == "c1:1" && time.Since(start) < test.comesUp:
-							return test.answer, nil
+							return test.response, nil
 						}
 						return clusterOf(2), nil
 					})
@@ -250,9 +250,9 @@ func TestClusterComesUp(t *testing.T) {
 				if took := time.Since(start); took > startupTime {
 					t.Errorf("it took %v", took)
 				}
-				for _, told := range k.told {
-					if strings.Count(told, "refused") > 1 {
-						t.Errorf("told %q", told)
+				for _, wait := range k.waits {
+					if strings.Count(wait, "refused") > 1 {
+						t.Errorf("reported %q", wait)
 					}
 				}
 			})
@@ -271,20 +271,20 @@ func TestTimeIsUp(t *testing.T) {
 			!strings.Contains(e.Where, "c1:1 knows no active controller") {
 			t.Errorf("%#v", err)
 		}
-		if took := time.Since(start); took < 59*time.Second || took > time.Minute || len(k.told) != 1 {
-			t.Errorf("after %v, told %q", time.Since(start), k.told)
+		if took := time.Since(start); took < 59*time.Second || took > time.Minute || len(k.waits) != 1 {
+			t.Errorf("after %v, reported %q", time.Since(start), k.waits)
 		}
-		// A node that accepts the connection but does not answer.
+		// A node that accepts the connection but does not respond.
 		k = newTalk(t, network{"c1:1": func([]byte) []byte { return silence }}, "c1:1", true)
 		_, err = k.DescribeQuorum(t.Context())
-		if !errors.As(err, &e) || !errors.Is(err, context.DeadlineExceeded) || len(k.told) != 1 ||
+		if !errors.As(err, &e) || !errors.Is(err, context.DeadlineExceeded) || len(k.waits) != 1 ||
 			!strings.Contains(e.Fix, "TLS") {
-			t.Errorf("%#v, told %q", err, k.told)
+			t.Errorf("%#v, reported %q", err, k.waits)
 		}
 	})
 }
 
-// Who looks at the quorum hears soon that it has no leader, and which controllers are missing.
+// Without a leader, DescribeQuorum fails after startupTime, and names the controllers that are down.
 func TestNoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -314,7 +314,7 @@ func TestCanceled(t *testing.T) {
 	})
 }
 
-// A change whose answer is lost is not repeated, because it may have been made, and the user is told. A change that was
+// A change whose response is lost is not repeated: it may have been made, and the error says so. A change that was
 // not sent, or that reached the wrong leader, is repeated.
 func TestChangesAreMadeOnce(t *testing.T) {
 	id, err := kafkaid.Parse("0uxowEDmQBWimN46s2tlBA")
@@ -322,16 +322,16 @@ func TestChangesAreMadeOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	for reason, test := range map[string]struct {
-		answer func() (kmsg.Response, error)
-		sent   int
-		fix    string // "": it works out
+		respond func() (kmsg.Response, error)
+		sent    int
+		fix     string // "": it works out
 	}{
 		"done": {func() (kmsg.Response,
 			error) {
 			return kmsg.NewPtrRemoveRaftVoterResponse(), nil
 		}, 1, ""},
 		"the connection breaks": {func() (kmsg.Response, error) { return nil, errClosed }, 1, "may have been made"},
-		"no answer":             {func() (kmsg.Response, error) { return nil, errSilent }, 1, "may have been made"},
+		"no response":           {func() (kmsg.Response, error) { return nil, errSilent }, 1, "may have been made"},
 		"the server has no time": {func() (kmsg.Response, error) { return removed(kerr.RequestTimedOut), nil }, 1,
 			"run the command again"},
 		"no such voter": {func() (kmsg.Response, error) { return removed(kerr.VoterNotFound), nil }, 1,
@@ -355,7 +355,7 @@ func TestChangesAreMadeOnce(t *testing.T) {
 						return clusterOf(1), nil
 					}
 					sent.Add(1)
-					return test.answer()
+					return test.respond()
 				})}, "c1:1", true)
 				err := k.membership().removeVoter(t.Context(), 2, id)
 				if times := int(sent.Load()); test.sent >= 0 && times != test.sent || test.sent < 0 && times < 50 {
@@ -373,7 +373,7 @@ func TestChangesAreMadeOnce(t *testing.T) {
 	}
 }
 
-// The user is not told that an update may have been made if no node ever got it.
+// The error does not say that an update may have been made if no node ever got it.
 func TestUpdateThatWasNotSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newTalk(t, network{"c1:1": speaks(t, quorumAPIs,
@@ -431,7 +431,7 @@ func TestAddControllerNamesCluster(t *testing.T) {
 // The version of a build can have characters that a node refuses in requests, such as the + of 1.2.0+5.
 func TestVersionOfBuild(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		answer := speaks(t, brokerAPIs, func(kmsg.Request) (kmsg.Response, error) { return clusterOf(1), nil })
+		serve := speaks(t, brokerAPIs, func(kmsg.Request) (kmsg.Response, error) { return clusterOf(1), nil })
 		sent := ""
 		k := newTalk(t, network{"b:1": func(frame []byte) []byte {
 			header, body, err := wire.DecodeRequestHeader(frame)
@@ -444,7 +444,7 @@ func TestVersionOfBuild(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			return answer(frame)
+			return serve(frame)
 		}}, "b:1", false)
 		for version, want := range map[string]string{
 			"1.2.0+5": "1.2.0-5", "v0.0.0-20260102030405-0123456789ab+dirty": "v0.0.0-20260102030405-0123456789ab-dirty",

@@ -41,7 +41,7 @@ func TestReadController(t *testing.T) {
 		"a broker": {"process.roles=broker\nlisteners=PLAINTEXT://a:1\n", formatted, "", nil,
 			"node 2 is not a controller"},
 		"not formatted":  {listeners, "", "", nil, "is not formatted"},
-		"a damaged file": {listeners, "version=1\n", "", nil, "cannot read the directory id"},
+		"a corrupt file": {listeners, "version=1\n", "", nil, "cannot read the directory id"},
 		"no directory id": {listeners, "version=1\nnode.id=2\ncluster.id=cid\n", "", nil,
 			"has no directory id"},
 		"the directory of another": {listeners, strings.Replace(formatted, "node.id=2", "node.id=3", 1), "", nil,

@@ -16,8 +16,8 @@ import (
 // network has the nodes by address. Nothing listens at other addresses.
 type network map[string]server
 
-// server answers requests, both as frames without their length. It returns nil to close the connection, and silence to
-// not answer.
+// server returns the response to a request, both as frames without their length. It returns nil to close the
+// connection, and silence to send nothing.
 type server func(frame []byte) []byte
 
 var silence = []byte{}
@@ -53,14 +53,14 @@ func (n network) dial(_ context.Context, addr string) (net.Conn, error) {
 }
 
 var (
-	errSilent = errors.New("no answer")
+	errSilent = errors.New("no response")
 	errClosed = errors.New("closed")
 )
 
-// speaks returns a node that serves some APIs with a function, which returns errSilent or errClosed instead of an
-// answer. changes alter its ApiVersions response.
+// speaks returns a node that serves some APIs with a function, which returns errSilent or errClosed instead of a
+// response. changes alter its ApiVersions response.
 func speaks(
-	t *testing.T, keys []int16, answer func(kmsg.Request) (kmsg.Response, error),
+	t *testing.T, keys []int16, respond func(kmsg.Request) (kmsg.Response, error),
 	changes ...func(*kmsg.ApiVersionsResponse),
 ) server {
 	return func(frame []byte) []byte {
@@ -86,7 +86,7 @@ func speaks(
 				change(versions)
 			}
 			r = versions
-		} else if r, err = answer(q); err == errSilent {
+		} else if r, err = respond(q); err == errSilent {
 			return silence
 		} else if err == errClosed {
 			return nil

@@ -125,11 +125,11 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 // tape has the recorded frames of a command.
 type tape struct {
 	t        *testing.T
-	versions map[string][]byte // answers to ApiVersions
+	versions map[string][]byte // responses to ApiVersions
 	takes    []*take
 }
 
-// take is a request and its answer, at a node.
+// take is a request and its response, at a node.
 type take struct {
 	address           string
 	key               int16
@@ -172,22 +172,22 @@ func (p *tape) network() network {
 		if strings.HasSuffix(w.address, "2") {
 			kind = "broker"
 		}
-		nodes[w.address] = func(frame []byte) []byte { return p.answer(w.address, kind, frame) }
+		nodes[w.address] = func(frame []byte) []byte { return p.respond(w.address, kind, frame) }
 	}
 	return nodes
 }
 
-func (p *tape) answer(address, kind string, frame []byte) []byte {
+func (p *tape) respond(address, kind string, frame []byte) []byte {
 	header, body, err := wire.DecodeRequestHeader(frame)
 	if err != nil {
 		p.t.Error(err)
 		return nil
 	}
-	answer := func(response []byte) []byte {
+	correlated := func(response []byte) []byte {
 		return append(binary.BigEndian.AppendUint32(nil, uint32(header.CorrelationID)), response[4:]...)
 	}
 	if header.Key == int16(kmsg.ApiVersions) {
-		return answer(p.versions[kind])
+		return correlated(p.versions[kind])
 	}
 	for _, w := range p.takes {
 		if w.address != address || w.key != header.Key {
@@ -200,7 +200,7 @@ func (p *tape) answer(address, kind string, frame []byte) []byte {
 				recorded.Version, theirs, err)
 		}
 		w.sent = true
-		return answer(w.response)
+		return correlated(w.response)
 	}
 	p.t.Errorf("%s was not asked for %s", address, kmsg.NameForKey(header.Key))
 	return nil

@@ -33,7 +33,7 @@ func TestSettings(t *testing.T) {
 			func(*Settings) {}, nil, "",
 		},
 		"a server's file": {"process.roles=broker\nlog.dirs=d\na.b=1\n", func(s *Settings) { s.OfServer = true }, nil, ""},
-		"settings that nobody knows": {"security.protcol=SSL\na.b=1\n", func(*Settings) {},
+		"unknown settings": {"security.protcol=SSL\na.b=1\n", func(*Settings) {},
 			[]string{"security.protcol", "a.b"}, ""},
 		"PLAINTEXT in any case": {"security.protocol=plaintext\n", func(*Settings) {}, nil, ""},
 		"PLAINTEXT needs no security": {"config.providers=file\nssl.provider=x\nssl.truststore.location=none\n",
@@ -91,13 +91,13 @@ func TestSecuritySettings(t *testing.T) {
 			true, "SCRAM-SHA-256", nil, ""},
 		"SCRAM-SHA-512": {[]string{"security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", scram},
 			true, "SCRAM-SHA-512", nil, ""},
-		"keys that nobody knows": {[]string{"ssl.trustore.location=x", "sasl.username=x", "ssl.protocol=TLS"}, false,
+		"unknown keys": {[]string{"ssl.trustore.location=x", "sasl.username=x", "ssl.protocol=TLS"}, false,
 			"", []string{"ssl.trustore.location", "sasl.username"}, ""},
 		"the default mechanism": {[]string{"security.protocol=SASL_PLAINTEXT"}, false, "", nil,
 			"sasl.mechanism GSSAPI is not supported"},
 		"OAUTHBEARER": {[]string{"security.protocol=SASL_SSL", "sasl.mechanism=OAUTHBEARER"}, false, "",
 			nil, "sasl.mechanism OAUTHBEARER is not supported"},
-		"no login": {[]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN"}, false, "",
+		"no JAAS configuration": {[]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN"}, false, "",
 			nil, "sasl.jaas.config is not set"},
 		"the module of another": {[]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
 			"sasl.jaas.config=a.B required;"}, false, "", nil, "does not match sasl.mechanism PLAIN"},
@@ -112,9 +112,9 @@ func TestSecuritySettings(t *testing.T) {
 			nil, "ssl.engine.factory.class is not supported"},
 		"another way to check names": {[]string{"security.protocol=SSL", "ssl.endpoint.identification.algorithm=other"},
 			false, "", nil, "ssl.endpoint.identification.algorithm"},
-		"a protocol that nobody has": {[]string{"security.protocol=SSL", "ssl.enabled.protocols=TLSv1.2,SSLv4"},
+		"an unknown protocol": {[]string{"security.protocol=SSL", "ssl.enabled.protocols=TLSv1.2,SSLv4"},
 			false, "", nil, `"SSLv4"`},
-		"a cipher suite that nobody has": {[]string{"security.protocol=SSL", "ssl.cipher.suites=TLS_NO"}, false,
+		"an unknown cipher suite": {[]string{"security.protocol=SSL", "ssl.cipher.suites=TLS_NO"}, false,
 			"", nil, `"TLS_NO"`},
 	} {
 		t.Run(reason, func(t *testing.T) {
@@ -128,8 +128,8 @@ func TestSecuritySettings(t *testing.T) {
 				return
 			}
 			mechanism := ""
-			if login := s.Security.Mechanism(); login != nil {
-				mechanism = login.Name()
+			if m := s.Security.Mechanism(); m != nil {
+				mechanism = m.Name()
 			}
 			encrypted := s.Security.TLS("h") != nil
 			if err != nil || encrypted != test.tls || mechanism != test.mechanism || !slices.Equal(unknown, test.unknown) {
@@ -167,8 +167,8 @@ func TestFilesOfClients(t *testing.T) {
 			t.Errorf("%s: %v, unknown %q, client.id %q", file, err, unknown, s.ClientID)
 		}
 		mechanism := ""
-		if login := s.Security.Mechanism(); login != nil {
-			mechanism = login.Name()
+		if m := s.Security.Mechanism(); m != nil {
+			mechanism = m.Name()
 		}
 		encrypted := s.Security.TLS("h")
 		if encrypted := encrypted != nil; encrypted != want.encrypted || mechanism != want.mechanism {

@@ -13,11 +13,11 @@ const (
 	mayJoinFactor = 2                // the latter takes at most this part of the timeout: it may be a mere observer
 )
 
-// VoterChanges tells from successive views whether the voter set is still changing.
+// VoterChanges decides from successive views whether the voter set is still changing.
 type VoterChanges struct {
 	Timeout time.Duration // of the command
 
-	last  *Quorum
+	last  *Quorum   // of the previous view; nil before the first
 	since time.Time // of the last sign of a change
 }
 

@@ -89,7 +89,7 @@ func (w *Watch) CheckReplacement(old Replica, directoryID uuid.UUID) *problem.Pr
 // Registrations are those that a node has, or may have.
 type Registrations struct{ Broker, Controller bool }
 
-// UnregisterWayOut is for a controller that a Kafka leader cannot unregister.
+// UnregisterWayOut is the advice for a controller that a Kafka leader cannot unregister.
 const UnregisterWayOut = "start a controller of the new release with this node.id, formatted with " +
 	"--no-initial-controllers and without auto-join: it renews the registration\n" +
 	"then stop it; once metadata.version is 4.4-IV2, it can be unregistered"

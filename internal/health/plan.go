@@ -56,7 +56,7 @@ func (v *View) newDefaults(version features.MetadataVersion) (levels []features.
 	return levels
 }
 
-// Plan is an upgrade, and what is in its way.
+// Plan is an upgrade with its blockers.
 type Plan struct {
 	Release  string             `json:"release"` // "": there is nothing to raise
 	Nodes    []PlanNode         `json:"nodes"`
@@ -231,13 +231,13 @@ func releaseName(v features.MetadataVersion) string {
 	return v.String()
 }
 
-// Supports reports whether the view has no node that is in the way of a target.
+// Supports reports whether the view has no node that blocks a target.
 func (v *View) Supports(t *Target) bool { return Planner{View: v}.blockers(t) == nil }
 
 // oldestRelease is the metadata.version of Kafka 3.9, the oldest release that the commands are for.
 const oldestRelease features.MetadataVersion = 21
 
-// blockers returns a problem for each node that does not support a target, or of which no request can tell.
+// blockers returns a problem for each node that does not support a target, or whose release no request can check.
 func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 	for _, n := range p.members() {
 		unsupported := slices.IndexFunc(t.Levels, func(l features.Level) bool { return !n.maySupport(l) })

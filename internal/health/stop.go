@@ -96,7 +96,7 @@ func (s *Stop) checkPartitions(v *View, assumedMinISR int) (obstacles []string) 
 			single.add(p)
 		case inSync == 0:
 			leaderless.add(p)
-		case minimum == 0 && (assumedMinISR == 0 || inSync < others): // all other replicas satisfy any minimum that can be
+		case minimum == 0 && (assumedMinISR == 0 || inSync < others): // all other replicas in sync meet any minimum
 			unknown.add(p)
 		case inSync < min(minimum, others):
 			short.add(p)

@@ -27,7 +27,7 @@ import (
 // View is what a client has seen of a cluster with a leader.
 type View struct {
 	Watch     *Watch
-	Addresses []Address        // what each bootstrap address says, if there are several
+	Addresses []Address        // what each bootstrap address reports, if there are several
 	Levels    []features.Level // the finalized levels above 0, by name
 	Nodes     map[int32]*Node
 
@@ -77,7 +77,7 @@ type Partition struct {
 // UnknownMinISR stands for the configuration of a topic that the client could not read.
 const UnknownMinISR = -1
 
-// Address is what the node at a bootstrap address says about its cluster.
+// Address is what the node at a bootstrap address reports about its cluster.
 type Address struct {
 	Address   string
 	ClusterID string  // "": it does not respond
@@ -190,7 +190,7 @@ func (v *View) Split() *problem.Problem {
 	}
 }
 
-// doubt returns why the leader's word that a node is down cannot be trusted, or nil.
+// doubt returns why the leader's report that a node is down cannot be trusted, or nil.
 func (v *View) doubt() *problem.Problem {
 	if split := v.Split(); split != nil || v.Watch.HasMajority(v.Watch.Last.Voters) {
 		return split

@@ -17,7 +17,7 @@ const provingFetches = 2
 
 // Watch decides which nodes are up, from a series of descriptions by one leader. It uses only that leader's clock.
 type Watch struct {
-	First, Last *Quorum
+	First, Last *Quorum // never nil; both are from the same leader and epoch
 
 	fetches map[replicaKey]int // how many intervals between two descriptions had a fetch
 }
@@ -34,7 +34,7 @@ func NewWatch(first *Quorum) *Watch {
 	return &Watch{First: first, Last: first, fetches: map[replicaKey]int{}}
 }
 
-// Add continues the series. It reports false if q is from another leader, whose clock is another.
+// Add continues the series. It reports false if q is from another leader or epoch, whose clock may differ.
 func (w *Watch) Add(q *Quorum) bool {
 	if q.LeaderEpoch != w.First.LeaderEpoch || q.LeaderID != w.First.LeaderID {
 		return false

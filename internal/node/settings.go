@@ -37,10 +37,10 @@ type settings struct {
 	MetadataDir string   // metadata.log.dir, or the first of LogDirs
 
 	Listeners  []listen        // to bind, in the order of the file
-	Advertised []raft.Endpoint // what a broker tells clients and brokers
+	Advertised []raft.Endpoint // the endpoints that a broker registers
 	// How this node connects to the listeners of controllers and of other brokers; nil: PLAINTEXT.
 	ToControllers, ToBrokers *security.Client
-	Rules                    *acl.Rules // nil: everybody may do everything
+	Rules                    *acl.Rules // nil: no authorizer, all requests are allowed
 	Rack                     *string    // broker.rack
 
 	Raft       raft.Config // complete but for DirectoryID, ClusterID and Random
@@ -74,19 +74,19 @@ type listen struct {
 	Security     *security.Server // nil: PLAINTEXT
 }
 
-// Address is what to give to net.Listen.
+// Address returns the argument for net.Listen.
 func (l listen) Address() string { return net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))) }
 
 // defaultConnections replaces Kafka's default for max.connections, which is no limit. A thousand brokers have a few
-// connections each to a controller. Ten thousand that do nothing take 100 MB.
+// connections each to a controller. Ten thousand idle connections take 100 MB.
 const defaultConnections = 10_000
 
 // newSettings reads a configuration. localHostName returns the name of this host, for listeners that advertise none.
-// users finds those who log in with SCRAM. Errors are *problem.Problem, joined: settings that ask for a protection that
-// a node does not offer yet, what is wrong with those that it offers, and ports out of range.
+// users looks up SCRAM credentials. Errors are *problem.Problem, joined: security settings that are not supported or
+// invalid, and ports out of range.
 func newSettings(c *config.Config, localHostName func() string, users security.Users) (settings, error) {
 	r := settingsReader{Config: c, localHostName: localHostName, badPort: map[string]bool{}}
-	r.refuse()
+	r.refuseUnsupported()
 	rules, err := acl.ReadRules(c.Plugin)
 	r.errs = errors.Join(r.errs, err)
 	s := settings{
@@ -137,7 +137,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		}
 	}
 	if idle := c.Long("connections.max.idle.ms"); idle >= 0 {
-		idle = min(max(idle, 1), math.MaxInt64/int64(time.Millisecond)) // people write Java's greatest long for "never"
+		idle = min(max(idle, 1), math.MaxInt64/int64(time.Millisecond)) // operators write Long.MAX_VALUE for "never"
 		s.Server.IdleTimeout = time.Duration(idle) * time.Millisecond
 	}
 	if rules == nil && c.Has("super.users") {
@@ -174,7 +174,7 @@ func once(errs error) error {
 	})
 }
 
-// bound puts the port that a listener was bound to where the configuration leaves the port open.
+// bound replaces port 0 in the advertised endpoints of a listener by the port to which it was bound.
 func (s *settings) bound(listener string, port uint16) {
 	for _, endpoints := range [][]raft.Endpoint{s.Raft.Listeners, s.Advertised} {
 		for i := range endpoints {
@@ -185,7 +185,7 @@ func (s *settings) bound(listener string, port uint16) {
 	}
 }
 
-// settingsReader collects what is wrong.
+// settingsReader converts settings, and collects their errors.
 type settingsReader struct {
 	*config.Config
 	localHostName func() string
@@ -198,8 +198,8 @@ func (r *settingsReader) fail(key, reason, fix string) {
 	r.errs = errors.Join(r.errs, &problem.Problem{What: key + ": " + reason, Where: r.Source(key), Fix: fix})
 }
 
-// refuse reports what asks for a protection that a node does not offer yet: it must not start without.
-func (r *settingsReader) refuse() {
+// refuseUnsupported reports the settings that ask for an unsupported protection: the node must not start without it.
+func (r *settingsReader) refuseUnsupported() {
 	keys, _ := r.Unsupported()
 	for _, key := range keys {
 		r.fail(key, "this protection is not supported yet",
@@ -207,7 +207,7 @@ func (r *settingsReader) refuse() {
 	}
 }
 
-// client is how this node connects to a listener of others.
+// client returns the TLS and SASL settings with which this node connects to a listener of other nodes.
 func (r *settingsReader) client(listener, mechanismKey string) *security.Client {
 	c, err := security.ReadClient(r.Protocols[listener], mechanismKey, r.Security(listener))
 	r.securityErrs = errors.Join(r.securityErrs, err)
@@ -224,8 +224,8 @@ func (r *settingsReader) nodeIDFrom() string {
 
 func (r *settingsReader) millis(key string) raft.Millis { return raft.Millis(r.Int(key)) }
 
-// port is the number of a listener as a port; Kafka's configuration takes more than that. What is wrong with a listener
-// is told once, though it is advertised as it is bound.
+// port returns the port of a listener. Kafka's configuration also accepts numbers out of range. Such a port is reported
+// once, although the listener is both bound and advertised.
 func (r *settingsReader) port(key string, l config.Listener) uint16 {
 	if 0 <= l.Port && l.Port <= math.MaxUint16 {
 		return uint16(l.Port)
@@ -249,7 +249,7 @@ func (r *settingsReader) listeners(users security.Users) []listen {
 	return out
 }
 
-// endpoints are advertised listeners with a host each.
+// endpoints converts advertised listeners. One without a host gets the name of this host.
 func (r *settingsReader) endpoints(listeners []config.Listener) []raft.Endpoint {
 	var out []raft.Endpoint
 	for _, l := range listeners {

@@ -21,19 +21,19 @@ import (
 	"kstorage/internal/status"
 )
 
-// statusServer shows the node over HTTP. It asks the loops when it is asked itself; between two looks it costs nothing but
-// the meter of the raft loop.
+// statusServer serves the state of the node over HTTP. It queries the loops for each request. Between requests it costs
+// only the meter of the raft loop.
 type statusServer struct {
 	events   status.Events
 	server   *status.Server
-	leader   *lifecycle.Channel // clients' requests do not wait for those of the page
+	leader   *lifecycle.Channel // its own, so that clients' requests do not wait for the page's; nil until opened
 	serving  sync.WaitGroup
-	opened   atomic.Bool // the node has all of its parts
-	stopping atomic.Bool // it hands over
+	opened   atomic.Bool // the node has all its parts; until then, state must not use the loops
+	stopping atomic.Bool // the node is shutting down
 }
 
-// newStatusServer returns the display of a node, and lets it keep what the node logs from here on. Lines about connections
-// are not in it: they could drive the events out.
+// newStatusServer returns the status server, which records what the node logs from now on. It leaves out the lines
+// about connections, which could displace all other events.
 func (n *node) newStatusServer() *statusServer {
 	d := &statusServer{}
 	n.Log = slog.New(d.events.Handler(n.Log.Handler()))
@@ -41,7 +41,7 @@ func (n *node) newStatusServer() *statusServer {
 	return d
 }
 
-// serve begins to answer.
+// serve serves in the background until close.
 func (d *statusServer) serve(n *node) {
 	n.Log.Info("Status page", "url", n.StatusAccess.URL(n.Status.Addr()))
 	d.serving.Go(func() {
@@ -59,7 +59,7 @@ func (d *statusServer) close() {
 	}
 }
 
-// state is what the node tells of itself, and, if asksLeader is set, what the leader tells about the replicas.
+// state returns the state of the node. With asksLeader, a follower adds the replicas as the leader reports them.
 func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	now := n.clock.wall()
 	s := &status.State{
@@ -93,7 +93,7 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	return s
 }
 
-// clusterIDFrom says how the node came to know the id of its cluster. source sent it; "" if it was known at the start.
+// clusterIDFrom describes how the node got its cluster id. source is the sender, or "" if it was known at the start.
 func (n *node) clusterIDFrom(source string) string {
 	file := n.storage.PropertiesFile()
 	switch {
@@ -136,7 +136,7 @@ func (n *node) readQuorum(ctx context.Context, s *status.State) error {
 // leaderTimeout is how long the status page waits for the leader.
 const leaderTimeout = time.Second
 
-// askLeader returns the replicas as the leader knows them, or nil if it does not tell.
+// askLeader returns the replicas as the leader knows them, or nil if it does not report them.
 func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Replica) {
 	response, err := n.statusServer.leader.Do(ctx, health.QuorumRequest())
 	if err != nil {

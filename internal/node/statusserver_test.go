@@ -25,8 +25,8 @@ import (
 	"kstorage/metaprops"
 )
 
-// TestNoDisplay: a node that shows itself nowhere keeps nothing for it: no lines of the log, no meter, no server.
-func TestNoDisplay(t *testing.T) {
+// TestNoStatusServer: a node without a status listener keeps no events, no meter and no server.
+func TestNoStatusServer(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	n := newNode(Options{Log: log})
 	if n.statusServer != nil || n.Log != log || n.trafficLog != log {
@@ -34,9 +34,8 @@ func TestNoDisplay(t *testing.T) {
 	}
 }
 
-// TestDisplay: what clients do is no event, and a node that is still being opened, or whose loops stand still, says so
-// in time.
-func TestDisplay(t *testing.T) {
+// TestStatusServer: client traffic is no event. A node that is opening, or whose loops hang, reports that in time.
+func TestStatusServer(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -66,8 +65,8 @@ func TestDisplay(t *testing.T) {
 	}
 }
 
-// TestDisplayOfFailedStart: the listener is closed also if the node fails before it shows itself.
-func TestDisplayOfFailedStart(t *testing.T) {
+// TestStatusServerOfFailedStart: the listener is closed also if the node fails before it serves.
+func TestStatusServerOfFailedStart(t *testing.T) {
 	dir := t.TempDir()
 	options := aloneIn(t, dir)
 	if err := os.WriteFile(filepath.Join(dir, "d", metaprops.FileName), []byte("version=x"), 0o600); err != nil {
@@ -85,8 +84,8 @@ func TestDisplayOfFailedStart(t *testing.T) {
 	}
 }
 
-// TestAskLeader: ages do not depend on the leader's clock, and an answer that does not come from the leader, or has no
-// times, counts as none.
+// TestAskLeader: ages do not depend on the leader's clock, and a response that is not from the leader, or has no
+// times, is ignored.
 func TestAskLeader(t *testing.T) {
 	type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	const ahead = 1 << 40 // what the leader's clock shows
@@ -98,7 +97,7 @@ func TestAskLeader(t *testing.T) {
 	type partition = kmsg.DescribeQuorumResponseTopicPartition
 	for name, c := range map[string]struct {
 		change func(*partition)
-		told   bool
+		used   bool
 	}{
 		"the leader":         {func(*partition) {}, true},
 		"a former leader":    {func(p *partition) { p.ErrorCode = kerr.NotLeaderForPartition.Code }, false},
@@ -121,7 +120,7 @@ func TestAskLeader(t *testing.T) {
 			defer n.statusServer.leader.Close()
 			s := &status.State{Now: time.Now(), Quorum: &status.Quorum{Status: raft.Status{LeaderID: 9}}}
 			got := n.askLeader(t.Context(), s)
-			if !c.told {
+			if !c.used {
 				if got != nil {
 					t.Errorf("%+v", got)
 				}

@@ -18,18 +18,18 @@ import (
 	"kstorage/internal/security"
 )
 
-// Access says how clients connect, and who may see the metrics and the status page. nil: everybody, over HTTP. Health
-// and readiness are for everybody in any case: what probes them, such as Kubernetes, has no password.
+// Access has the TLS settings of the server, and the credentials that the metrics and the status page require. nil:
+// HTTP without credentials. Health and readiness never require any, because probes such as Kubernetes' have none.
 type Access struct {
 	security     *security.Server   // nil: HTTP
-	certificates bool               // clients need one
-	login        *[sha256.Size]byte // of NAME:PASSWORD; nil: clients need none
-	guesses      chan struct{}
+	certificates bool               // clients need a certificate
+	credentials  *[sha256.Size]byte // the hash of NAME:PASSWORD; nil: clients need no password
+	guesses      chan struct{}      // holds a token while a password is checked, so checks run one at a time
 }
 
-// guessTime is how long a wrong password keeps all others waiting, so that nobody can try more than 40 a second, from
-// however many addresses. If all connections guess, a scraper waits for less than a second. Then it is not yet the
-// client that has waited for longest, whose connection would be closed.
+// guessTime is how long a wrong password delays all other checks. That allows 40 guesses a second, from any number of
+// addresses. If all connections guess, a scraper waits less than a second, which is too short for its connection to
+// be evicted.
 const guessTime = 25 * time.Millisecond
 
 // accessKeys are the settings of an Access: those of a Kafka listener with TLS, and a user.
@@ -71,15 +71,15 @@ func ParseAccess(file, text string, address net.Addr) (*Access, error) {
 	a.security, err = security.ReadServer(protocol, func(key string) (value, where string, ok bool) {
 		value, where, ok = get(key)
 		if key == "ssl.client.auth" && value == "required" {
-			// Probes have no certificate either. So TLS lets them in, and admits tells what they may see.
+			// Probes have no certificate either. So TLS accepts every client, and admits checks the certificate.
 			a.certificates, value = true, "requested"
 		}
-		if strings.HasPrefix(key, "ssl.allow.") { // nobody knows the node by this certificate
+		if strings.HasPrefix(key, "ssl.allow.") { // this certificate is not the node's identity
 			return "true", file, true
 		}
 		return value, where, ok
 	}, nil)
-	errs = append(errs, err, a.readLogin(get))
+	errs = append(errs, err, a.readCredentials(get))
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func ParseAccess(file, text string, address net.Addr) (*Access, error) {
 func (a *Access) check(file string, address net.Addr) error {
 	switch tcp, _ := address.(*net.TCPAddr); {
 	case a.security != nil:
-	case a.login == nil:
+	case a.credentials == nil:
 		return &problem.Problem{
 			What:  "nothing protects the metrics: the file has neither a password nor a key store",
 			Where: file,
@@ -119,7 +119,7 @@ func unknownKey(file string, line javaprops.Property) error {
 	}
 }
 
-func (a *Access) readLogin(get security.Lookup) error {
+func (a *Access) readCredentials(get security.Lookup) error {
 	name, nameAt, named := get("username")
 	password, passwordAt, ok := get("password")
 	switch {
@@ -132,12 +132,11 @@ func (a *Access) readLogin(get security.Lookup) error {
 	case password == "":
 		return &problem.Problem{What: "password is missing or empty", Where: passwordAt}
 	}
-	login := sha256.Sum256([]byte(name + ":" + password))
-	a.login = &login
+	a.credentials = new(sha256.Sum256([]byte(name + ":" + password)))
 	return nil
 }
 
-// URL returns where a browser finds the status page.
+// URL returns the URL of the status page.
 func (a *Access) URL(address net.Addr) string {
 	if a.tls() != nil {
 		return fmt.Sprintf("https://%s/", address)
@@ -160,17 +159,25 @@ func (a *Access) Stores() *security.Stores {
 	return a.security.Stores()
 }
 
-// protects reports whether clients need a password or a certificate to see the metrics and the status page.
-func (a *Access) protects() bool { return a != nil && (a.certificates || a.login != nil) }
+// Warnings returns the warnings about the TLS settings: *problem.Problem, joined.
+func (a *Access) Warnings() error {
+	if a == nil {
+		return nil
+	}
+	return a.security.Warnings()
+}
 
-// admits reports whether a client may see the metrics and the status page. If not, it has answered.
+// protects reports whether clients need a password or a certificate to see the metrics and the status page.
+func (a *Access) protects() bool { return a != nil && (a.certificates || a.credentials != nil) }
+
+// admits reports whether a client may see the metrics and the status page. If not, it has written the response.
 func (a *Access) admits(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case a == nil:
 	case a.certificates && len(r.TLS.VerifiedChains) == 0:
 		write(w, http.StatusForbidden, plainText, []byte("a client certificate is needed\n"))
 		return false
-	case a.login != nil && !a.knows(r):
+	case a.credentials != nil && !a.authenticates(r):
 		w.Header().Set("WWW-Authenticate", `Basic realm="kstorage", charset="UTF-8"`)
 		write(w, http.StatusUnauthorized, plainText, []byte("a user name and a password are needed\n"))
 		return false
@@ -178,8 +185,8 @@ func (a *Access) admits(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// knows reports whether a request has the right name and password.
-func (a *Access) knows(r *http.Request) bool {
+// authenticates reports whether a request has the right name and password.
+func (a *Access) authenticates(r *http.Request) bool {
 	name, password, ok := r.BasicAuth()
 	if !ok {
 		return false
@@ -191,7 +198,7 @@ func (a *Access) knows(r *http.Request) bool {
 	}
 	defer func() { <-a.guesses }()
 	given := sha256.Sum256([]byte(name + ":" + password))
-	if subtle.ConstantTimeCompare(given[:], a.login[:]) == 1 {
+	if subtle.ConstantTimeCompare(given[:], a.credentials[:]) == 1 {
 		return true
 	}
 	time.Sleep(guessTime)

@@ -23,10 +23,10 @@ import (
 const (
 	pemFiles = "../security/testdata/"
 	keyStore = "ssl.keystore.type=PEM\nssl.keystore.location=server.pem\n"
-	login    = "username=monitor\npassword=open sesame\n"
+	user     = "username=monitor\npassword=open sesame\n"
 )
 
-// parse parses settings for a server on an address. The files that they name are the server's store and the authority's
+// parse parses settings for a server on an address. The files that they name are the server's store and the CA's
 // certificate.
 func parse(t *testing.T, text string, address net.Addr) (*Access, error) {
 	t.Helper()
@@ -39,8 +39,8 @@ func parse(t *testing.T, text string, address net.Addr) (*Access, error) {
 		return path
 	}
 	server := write("server.pem", append(readFile(t, pemFiles+"server-key.pem"), readFile(t, pemFiles+"server.pem")...))
-	authority := write("ca.pem", readFile(t, pemFiles+"ca.pem"))
-	text = strings.NewReplacer("server.pem", server, "ca.pem", authority).Replace(text)
+	ca := write("ca.pem", readFile(t, pemFiles+"ca.pem"))
+	text = strings.NewReplacer("server.pem", server, "ca.pem", ca).Replace(text)
 	return ParseAccess("metrics.properties", text, address)
 }
 
@@ -76,7 +76,7 @@ func serveStatus(t *testing.T, text string, log io.Writer) string {
 	return access.URL(l.Addr())
 }
 
-// browser returns a client that trusts the test authority, with the certificate of its client if certified is set.
+// browser returns a client that trusts the test CA, with the certificate of its client if certified is set.
 func browser(t *testing.T, certified bool) *http.Client {
 	t.Helper()
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
@@ -87,7 +87,7 @@ func browser(t *testing.T, certified bool) *http.Client {
 			t.Fatal(err)
 		}
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return &own, nil // even if the server does not trust its authority
+			return &own, nil // even if the server does not trust its CA
 		}
 	}
 	transport := &http.Transport{TLSClientConfig: config}
@@ -100,21 +100,21 @@ func TestAccess(t *testing.T) {
 	for _, c := range []struct {
 		name, config string
 		certified    bool
-		login        string
+		basicAuth    string
 		code         int // of /metrics and /
 	}{
 		{"TLS alone", keyStore, false, none, 200},
-		{"no password", keyStore + login, false, none, 401},
-		{"a wrong password", keyStore + login, false, wrong, 401},
-		{"a wrong name", keyStore + login, false, wrongName, 401},
-		{"the password", keyStore + login, false, right, 200},
-		{"a password over HTTP on loopback", login, false, wrong, 401},
-		{"the password over HTTP on loopback", login, false, right, 200},
+		{"no password", keyStore + user, false, none, 401},
+		{"a wrong password", keyStore + user, false, wrong, 401},
+		{"a wrong name", keyStore + user, false, wrongName, 401},
+		{"the password", keyStore + user, false, right, 200},
+		{"a password over HTTP on loopback", user, false, wrong, 401},
+		{"the password over HTTP on loopback", user, false, right, 200},
 		{"no certificate", keyStore + clientAuth, false, none, 403},
 		{"a certificate", keyStore + clientAuth, true, none, 200},
-		{"a certificate, but no password", keyStore + clientAuth + login, true, none, 401},
-		{"a password, but no certificate", keyStore + clientAuth + login, false, right, 403},
-		{"both", keyStore + clientAuth + login, true, right, 200},
+		{"a certificate, but no password", keyStore + clientAuth + user, true, none, 401},
+		{"a password, but no certificate", keyStore + clientAuth + user, false, right, 403},
+		{"both", keyStore + clientAuth + user, true, right, 200},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var log bytes.Buffer
@@ -124,22 +124,22 @@ func TestAccess(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if name, password, ok := strings.Cut(c.login, ":"); ok {
+				if name, password, ok := strings.Cut(c.basicAuth, ":"); ok {
 					r.SetBasicAuth(name, password)
 				}
-				answer, err := client.Do(r)
+				response, err := client.Do(r)
 				if err != nil {
 					t.Fatal(err)
 				}
-				body, err := io.ReadAll(answer.Body)
-				answer.Body.Close()
-				if err != nil || answer.StatusCode != want {
-					t.Errorf("/%s: %s, %v", path, answer.Status, err)
+				body, err := io.ReadAll(response.Body)
+				response.Body.Close()
+				if err != nil || response.StatusCode != want {
+					t.Errorf("/%s: %s, %v", path, response.Status, err)
 				}
-				if want != 200 && (len(body) > 100 || answer.Header.Get("Cache-Control") != "no-store") {
-					t.Errorf("/%s tells a stranger: %v %s", path, answer.Header, body)
+				if want != 200 && (len(body) > 100 || response.Header.Get("Cache-Control") != "no-store") {
+					t.Errorf("/%s reveals to an unauthenticated client: %v %s", path, response.Header, body)
 				}
-				if asks := answer.Header.Get("WWW-Authenticate") != ""; asks != (want == 401) {
+				if asks := response.Header.Get("WWW-Authenticate") != ""; asks != (want == 401) {
 					t.Errorf("/%s: %d, asks for a password: %v", path, want, asks)
 				}
 			}
@@ -150,16 +150,16 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// TestStrangersAndWaits: only who may see the page learns what a node waits for, which may name files.
-func TestStrangersAndWaits(t *testing.T) {
+// TestReadinessHidesWaits: only a client that may see the page learns what a node waits for, which may name files.
+func TestReadinessHidesWaits(t *testing.T) {
 	loopback := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}
-	for config, want := range map[string]bool{keyStore: true, login: false, keyStore + clientAuth: false} {
+	for config, want := range map[string]bool{keyStore: true, user: false, keyStore + clientAuth: false} {
 		a, err := parse(t, config, loopback)
 		if err != nil {
 			t.Fatal(err)
 		}
 		code, _, body := a.readiness(&State{Waits: "/etc/kafka/key.p12"}, nil)
-		if told := strings.Contains(string(body), "key.p12"); code != 503 || told != want {
+		if shown := strings.Contains(string(body), "key.p12"); code != 503 || shown != want {
 			t.Errorf("%s: %d %s", config, code, body)
 		}
 	}
@@ -167,17 +167,17 @@ func TestStrangersAndWaits(t *testing.T) {
 
 const clientAuth = "ssl.client.auth=required\nssl.truststore.type=PEM\nssl.truststore.location=ca.pem\n"
 
-// TestStrangeCertificate: a client with a certificate of another authority is refused.
-func TestStrangeCertificate(t *testing.T) {
+// TestUntrustedCertificate: a client with a certificate of another CA is refused.
+func TestUntrustedCertificate(t *testing.T) {
 	url := serveStatus(t, keyStore+strings.Replace(clientAuth, "ca.pem", "server.pem", 1), io.Discard)
-	if answer, err := browser(t, true).Get(url); err == nil {
-		t.Error(answer.Status)
+	if response, err := browser(t, true).Get(url); err == nil {
+		t.Error(response.Status)
 	}
 }
 
 // TestGuesses: many clients that guess at once learn no more than one.
 func TestGuesses(t *testing.T) {
-	url := serveStatus(t, login, io.Discard)
+	url := serveStatus(t, user, io.Discard)
 	const guesses = 20
 	start := time.Now()
 	var clients sync.WaitGroup
@@ -185,12 +185,12 @@ func TestGuesses(t *testing.T) {
 		clients.Go(func() {
 			r, _ := http.NewRequest("GET", url, nil)
 			r.SetBasicAuth("monitor", "guess")
-			answer, err := browser(t, false).Do(r)
-			if err != nil || answer.StatusCode != 401 {
-				t.Error(answer, err)
+			response, err := browser(t, false).Do(r)
+			if err != nil || response.StatusCode != 401 {
+				t.Error(response, err)
 				return
 			}
-			answer.Body.Close()
+			response.Body.Close()
 		})
 	}
 	clients.Wait()
@@ -203,14 +203,14 @@ func TestParseAccessErrors(t *testing.T) {
 	anywhere := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 9404}
 	for _, c := range []struct{ name, config, want string }{
 		{"empty", "# nothing\n", "nothing protects the metrics"},
-		{"no TLS", login, "without TLS, anyone on the network could read the password of the metrics"},
+		{"no TLS", user, "without TLS, anyone on the network could read the password of the metrics"},
 		{"an unknown key", keyStore + "user=monitor\npasword=secret\n", "the setting is unknown"},
 		{"an unknown setting", keyStore + "ssl.engine.factory.class=secret\n", "ssl.engine.factory.class is unknown"},
 		{"no password", keyStore + "username=secret\n", "password is missing or empty"},
 		{"an empty password", keyStore + "username=secret\npassword=\n", "password is missing or empty"},
 		{"no name", keyStore + "password=secret\n", "username is missing or empty"},
 		{"a colon", keyStore + "username=secret:\npassword=secret\n", "username has a colon"},
-		{"no key store", "ssl.keystore.password=secret\n" + login, "it has no key store"},
+		{"no key store", "ssl.keystore.password=secret\n" + user, "it has no key store"},
 		{"no trust store", keyStore + "ssl.client.auth=required\n", "it has no trust store"},
 		{"half an escape", `password=secret\u1`, "not a properties file"},
 	} {

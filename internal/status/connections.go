@@ -15,24 +15,25 @@ import (
 // scrapers, probes and people need, and saves memory and file descriptors for the quorum.
 const maxConnections = 32
 
-// connections closes connections above the limits, so that nobody waits for a client that is idle or slow. The one that
-// has waited for most seconds goes. In a faster flood, it is one of the address with the most connections.
+// connections evicts connections above the limits, so that an idle or slow client blocks no other. It evicts the one
+// that has been in its state for the most whole seconds. In a faster flood, that is one of the host with the most
+// connections.
 type connections struct {
 	mu   sync.Mutex
-	open map[net.Conn]connection
+	open map[net.Conn]connection // at most maxConnections active ones, and as many others
 }
 
 type connection struct {
 	net.Conn
-	host  string
-	asks  bool // it has sent a whole request and not taken the answer yet
-	since time.Time
+	host   string
+	active bool      // it has sent a whole request, and has not read the response yet
+	since  time.Time // of its last change of state
 }
 
 // changed is called when the state of a connection changes.
 func (c *connections) changed(own net.Conn, state http.ConnState) {
 	if state == http.StateNew {
-		runtime.Gosched() // in a flood, those who were accepted before get to read their requests first
+		runtime.Gosched() // in a flood, connections that were accepted earlier read their requests first
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,13 +42,13 @@ func (c *connections) changed(own net.Conn, state http.ConnState) {
 		return
 	}
 	host, _, _ := net.SplitHostPort(own.RemoteAddr().String())
-	asks, now := state == http.StateActive, time.Now()
-	c.open[own] = connection{own, host, asks, now}
+	active, now := state == http.StateActive, time.Now()
+	c.open[own] = connection{own, host, active, now}
 
 	var alike []connection
 	perHost := map[string]int{}
 	for _, other := range c.open {
-		if other.asks == asks {
+		if other.active == active {
 			alike = append(alike, other)
 			perHost[other.host]++
 		}
@@ -61,10 +62,10 @@ func (c *connections) changed(own net.Conn, state http.ConnState) {
 	})
 	raw := last.Conn
 	if encrypted, ok := raw.(*tls.Conn); ok {
-		raw = encrypted.NetConn() // without a farewell, which the client may not read
+		raw = encrypted.NetConn() // without close_notify, whose write could block
 	}
 	if tcp, ok := raw.(*net.TCPConn); ok {
-		tcp.SetLinger(0) // the system forgets what the client has not read
+		tcp.SetLinger(0) // the kernel discards what the client has not read
 	}
 	raw.Close()
 	delete(c.open, last.Conn)

@@ -1,10 +1,10 @@
 // Package status serves the state of a running node over HTTP, for Prometheus, for health checks and for people. It is
-// read-only and shows no secrets. An Access adds TLS, and keeps the metrics and the page for those who have a password
-// or a certificate.
+// read-only and shows no secrets. An Access adds TLS, and can require a password or a certificate for the metrics and
+// the page.
 //
 //	/metrics  metrics in the text format of Prometheus, version 0.0.4
 //	/healthz  200 while the loops of the node respond, else 503 with the reason
-//	/readyz   200 when the node is ready, else 503; with what it waits for, if everybody may see the page
+//	/readyz   200 when the node is ready, else 503; with what it waits for, unless the page is protected
 //	/         a status page that reloads itself; /?reload=off does not
 //
 // Metrics have the names of Apache Kafka 4.4, as converted by the example rules for KRaft of Prometheus' JMX exporter,
@@ -28,7 +28,7 @@
 //	kstorage_quorum_voters_up                            on the leader
 //	kstorage_quorum_replica_lag{replica_id,directory_id,voter}, on the leader
 //
-// Everybody can connect, so no client can keep others out: above a few connections, a new one closes an old one.
+// Any client can connect, so none may keep others out: above a few connections, a new one evicts an old one.
 //
 // Between requests, a node with a Server only measures latencies and rates of the quorum (Meter) and keeps the last
 // lines of its log (Events). A node without a Server does neither.

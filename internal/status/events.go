@@ -25,8 +25,8 @@ type Event struct {
 // Events keeps the last lines of a log with level Info or higher. It is safe for concurrent use.
 type Events struct {
 	mu   sync.Mutex
-	ring [maxEvents]Event
-	n    int // events so far
+	ring [maxEvents]Event // event i is at i % maxEvents
+	n    int              // events so far
 }
 
 // Recent returns the events, the newest first.

@@ -12,8 +12,8 @@ var bucketSeconds = [...]float64{.0001, .00025, .0005, .001, .0025, .005, .01, .
 
 // Histogram counts durations. It is safe for concurrent use, and the zero value is empty.
 type Histogram struct {
-	buckets [len(bucketSeconds) + 1]atomic.Int64
-	sum     atomic.Int64 // a time.Duration
+	buckets [len(bucketSeconds) + 1]atomic.Int64 // not cumulative; the last one is +Inf
+	sum     atomic.Int64                         // a time.Duration
 }
 
 // Observe adds a duration.

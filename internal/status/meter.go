@@ -17,7 +17,7 @@ type Meter struct {
 
 	elections, commits, appends, fetches series
 
-	role     raft.Role
+	role     raft.Role     // after the last step
 	election time.Duration // when the election began; 0: there is none
 	pending  raft.Offset   // the end of the measured append until it is committed; 0: none
 	appended time.Duration // when it was appended
@@ -98,7 +98,7 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 // series has the current window and the previous one.
 type series struct {
 	began   time.Duration // of windows[0]
-	windows [2]window
+	windows [2]window     // the current one first
 }
 
 type window struct{ n, sum, max float64 }

@@ -150,7 +150,7 @@ func replicas(s *State) table {
 	return t.withoutEmpty()
 }
 
-// replicaState says how a replica does. Without word from the leader, a node knows only about the leader and itself.
+// replicaState describes a replica. Without the leader's report, a node knows only about the leader and itself.
 func replicaState(s *State, r Replica) cell {
 	q := s.Quorum
 	how, silence := q.following(s.Now, r)
@@ -193,7 +193,7 @@ func lagText(end raft.Offset, r Replica) string {
 	return ""
 }
 
-// brokers returns the registered brokers, with the lag of those that the leader told about.
+// brokers returns the registered brokers, with their lag if the leader has reported it.
 func brokers(s *State) table {
 	t := table{Caption: "Brokers", Columns: []column{
 		{"Node", ""}, {"State", ""}, {"Lag", "num named"}, {"Rack", "named"}, {"Listeners", "address"},

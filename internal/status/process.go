@@ -38,11 +38,11 @@ func readProcess() Process {
 			p.VirtualBytes, p.ResidentBytes = pageBytes(pages[0]), pageBytes(pages[1])
 		}
 	}
-	if folder, err := os.Open("/proc/self/fd"); err == nil {
-		if names, err := folder.Readdirnames(-1); err == nil {
-			p.OpenFiles = float64(len(names) - 1) // without folder itself
+	if dir, err := os.Open("/proc/self/fd"); err == nil {
+		if names, err := dir.Readdirnames(-1); err == nil {
+			p.OpenFiles = float64(len(names) - 1) // without dir itself
 		}
-		folder.Close()
+		dir.Close()
 	}
 	// This stops all goroutines for microseconds. Package runtime/metrics does not, but slows the start of each command.
 	var memory runtime.MemStats

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	readTimeout   = 5 * time.Second
-	writeTimeout  = 15 * time.Second
-	idleTimeout   = 2 * time.Minute // longer than the usual interval between scrapes
-	maxHeaders    = 16 << 10
-	answerTimeout = 3 * time.Second // for the loops of the node; if it expires, the node is unhealthy
-	closeTimeout  = time.Second     // for active requests when the server closes
+	readTimeout  = 5 * time.Second
+	writeTimeout = 15 * time.Second
+	idleTimeout  = 2 * time.Minute // longer than the usual interval between scrapes
+	maxHeaders   = 16 << 10
+	stateTimeout = 3 * time.Second // for the loops of the node; if it expires, the node is unhealthy
+	closeTimeout = time.Second     // for active requests when the server closes
 )
 
-// Server answers HTTP requests with the state of a node.
+// Server serves the state of a node over HTTP.
 type Server struct {
 	http   *http.Server
 	access *Access
@@ -33,8 +33,8 @@ func NewServer(
 ) *Server {
 	mux := http.NewServeMux()
 	for path, route := range map[string]struct {
-		answer answerFunc
-		atOnce int // answers in the making; greedy clients wait, so that the node has time for its quorum
+		render renderFunc
+		atOnce int // concurrent responses; further clients wait, so that the node has time for its quorum
 		asks   bool
 		access *Access
 	}{
@@ -55,9 +55,9 @@ func NewServer(
 			}
 			code, contentType, body := func() (int, string, []byte) {
 				defer func() { <-turns }()
-				ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+				ctx, cancel := context.WithTimeout(r.Context(), stateTimeout)
 				defer cancel()
-				return route.answer(state(ctx, route.asks), r)
+				return route.render(state(ctx, route.asks), r)
 			}()
 			write(w, code, contentType, body)
 		})
@@ -78,7 +78,7 @@ func NewServer(
 // Serve serves connections from l until Close is called. It then returns nil, otherwise the error that stopped it.
 func (s *Server) Serve(l net.Listener) error {
 	if config := s.access.tls(); config != nil {
-		l = tls.NewListener(l, config) // without HTTP/2, which the limits of connections don't know
+		l = tls.NewListener(l, config) // without HTTP/2, whose streams would bypass the connection limits
 	}
 	if err := s.http.Serve(l); err != http.ErrServerClosed {
 		return err
@@ -95,8 +95,8 @@ func (s *Server) Close() {
 	}
 }
 
-// answerFunc returns the response to a request.
-type answerFunc func(*State, *http.Request) (code int, contentType string, body []byte)
+// renderFunc returns the response to a request.
+type renderFunc func(*State, *http.Request) (code int, contentType string, body []byte)
 
 func write(w http.ResponseWriter, code int, contentType string, body []byte) {
 	h := w.Header()
@@ -108,7 +108,7 @@ func write(w http.ResponseWriter, code int, contentType string, body []byte) {
 		"default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; form-action 'none'; base-uri 'none'")
 	h.Set("Referrer-Policy", "no-referrer")
 	w.WriteHeader(code)
-	w.Write(body) //nolint:errcheck // it fails only if the client is gone
+	w.Write(body) // it fails only if the client is gone
 }
 
 const plainText = "text/plain; charset=utf-8"
@@ -126,8 +126,8 @@ func health(s *State, _ *http.Request) (int, string, []byte) {
 	return http.StatusOK, plainText, []byte("ok\n")
 }
 
-// readiness says what the node waits for. That may name addresses, files and certificates, so strangers only learn it
-// if they may see the page, too.
+// readiness says what the node waits for. That may name addresses, files and certificates, so unauthenticated clients
+// learn it only if the page is open to them too.
 func (a *Access) readiness(s *State, _ *http.Request) (int, string, []byte) {
 	switch {
 	case s.ready():

@@ -55,8 +55,8 @@ func dialFrom(t *testing.T, host, address, text string) net.Conn {
 
 const ask = " HTTP/1.1\r\nHost: x\r\n\r\n"
 
-// answered reads the answer to a request, up to its headers.
-func answered(t *testing.T, c net.Conn) {
+// readResponse reads the response to a request, up to its headers.
+func readResponse(t *testing.T, c net.Conn) {
 	t.Helper()
 	c.SetReadDeadline(time.Now().Add(time.Minute))
 	r, err := http.ReadResponse(bufio.NewReader(c), nil)
@@ -65,8 +65,8 @@ func answered(t *testing.T, c net.Conn) {
 	}
 }
 
-// TestStrangers: health checks are answered, whatever others do with many connections.
-func TestStrangers(t *testing.T) {
+// TestConnectionFlood: health checks succeed, whatever other clients do with many connections.
+func TestConnectionFlood(t *testing.T) {
 	for name, text := range map[string]string{
 		"silent":               "",
 		"half a request":       "GET /metrics HTTP/1.1\r\nHost",
@@ -79,19 +79,19 @@ func TestStrangers(t *testing.T) {
 				dialFrom(t, "127.0.0.2", address, text)
 			}
 			for _, host := range []string{"127.0.0.1", "127.0.0.2"} {
-				answered(t, dialFrom(t, host, address, "GET /healthz"+ask))
+				readResponse(t, dialFrom(t, host, address, "GET /healthz"+ask))
 			}
 		})
 	}
 }
 
-// TestWaitForTurn: a client that waits for the answers of others does not see a fault of the node.
+// TestWaitForTurn: a client that waits for the responses to other clients does not see a fault of the node.
 func TestWaitForTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := NewServer(func(ctx context.Context, _ bool) *State {
 			time.Sleep(time.Second)
 			if ctx.Err() != nil {
-				t.Error("the loops of the node have no time to answer")
+				t.Error("the loops of the node have no time to respond")
 			}
 			return leading()
 		}, nil, slog.New(slog.DiscardHandler))
@@ -105,11 +105,11 @@ func TestWaitForTurn(t *testing.T) {
 	})
 }
 
-// TestWhoIsClosed: a client has half a second for its request, whatever strangers do.
-func TestWhoIsClosed(t *testing.T) {
+// TestEviction: a client has half a second for its request, whatever other clients do.
+func TestEviction(t *testing.T) {
 	for _, test := range []struct {
 		reason   string
-		hosts    int           // of the strangers
+		hosts    int           // of the other clients
 		interval time.Duration // between their connections
 	}{
 		{"a flood from one address", 1, 5 * time.Millisecond},

@@ -18,7 +18,7 @@ type State struct {
 	NodeID        raft.NodeID
 	Roles         string // as process.roles
 	ClusterID     string // "" while the node does not know it
-	ClusterIDFrom string // where the node has it from
+	ClusterIDFrom string // how the node got it
 	Waits         string // what the node waits for; "": it is ready
 	Fault         string // why the node does not respond; "": it does
 
@@ -61,10 +61,10 @@ func (s *State) lostLeader() bool {
 type Quorum struct {
 	raft.Status
 	LeaderAddress string
-	LeaderSince   time.Time     // when this node last learned who leads; zero: never
-	LeaderSilent  time.Duration // for how long the leader has not answered this node, if that is long
-	Replicas      []Replica     // as the leader knows them; nil: it has not told
-	Silent        []raft.NodeID // without a leader: those that do not answer this node
+	LeaderSince   time.Time     // when this node last learned of a new leader; zero: never
+	LeaderSilent  time.Duration // for how long the leader has not responded to this node, if that is long
+	Replicas      []Replica     // as the leader knows them; nil: it has not reported them
+	Silent        []raft.NodeID // without a leader: the peers that do not respond to this node
 	Rates         Rates
 }
 
@@ -78,7 +78,7 @@ func (q *Quorum) Observers() (n int) {
 	return n
 }
 
-// Leaderless reports whether no leader answers this node.
+// Leaderless reports whether no leader responds to this node.
 func (q *Quorum) Leaderless() bool { return q.LeaderID == raft.None || q.LeaderSilent > 0 }
 
 // leaderEnd returns the end of the leader's log, or raft.Unknown.

@@ -301,12 +301,12 @@ func BenchmarkScrape(b *testing.B) {
 			s.Metadata.Brokers = append(s.Metadata.Brokers, &metadata.Broker{ID: int32(100 + i)})
 			s.Quorum.Replicas = append(s.Quorum.Replicas, Replica{Key: raft.ReplicaKey{NodeID: raft.NodeID(100 + i)}})
 		}
-		for path, answer := range map[string]answerFunc{"metrics": metricsText, "page": page} {
+		for path, render := range map[string]renderFunc{"metrics": metricsText, "page": page} {
 			b.Run(c.name+"/"+path, func(b *testing.B) {
 				r := httptest.NewRequest("GET", "/", nil)
 				b.ReportAllocs()
 				for b.Loop() {
-					_, _, body := answer(s, r)
+					_, _, body := render(s, r)
 					b.SetBytes(int64(len(body)))
 				}
 			})

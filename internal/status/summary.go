@@ -11,7 +11,7 @@ import (
 // misses a majority for as long resigns, with Kafka's default settings.
 const upFor = 3 * time.Second
 
-// tone says how a text is meant. It is also a class in the style sheet.
+// tone is the severity of a text. It is also a class in the style sheet.
 type tone string
 
 const (

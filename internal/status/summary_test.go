@@ -72,7 +72,7 @@ func replicaOf(s *State, id raft.NodeID) *Replica {
 	panic(fmt.Sprintf("no replica %d", id))
 }
 
-// silentLeader is what a node has when its leader does not answer.
+// silentLeader is what a node has when its leader does not respond.
 func silentLeader(s *State) {
 	s.Quorum.Replicas, s.Quorum.LeaderSilent, s.Metadata.Stale = nil, 12*time.Second, true
 	s.Waits = "a response from the leader, node 1 at c1:9093, silent for 12s. Check that it is running"
@@ -118,7 +118,7 @@ func TestStates(t *testing.T) {
 			s.Quorum.LeaderSince, s.Metadata = time.Time{}, &Metadata{Offset: raft.Unknown, Stale: true}
 			s.Waits = "a leader of the quorum: none found through c2:9093. Check that a majority is running"
 		}},
-		{"the leader does not tell", 3, func(s *State) { on(s, 10, "broker"); s.Quorum.Replicas = nil }},
+		{"the leader does not report", 3, func(s *State) { on(s, 10, "broker"); s.Quorum.Replicas = nil }},
 		{"waiting for the cluster id", 3, func(s *State) {
 			on(s, 11, "broker")
 			s.Quorum.Replicas = append(s.Quorum.Replicas, Replica{Key: raft.ReplicaKey{NodeID: 11}, LogEnd: 500, LastFetch: now})
