@@ -92,6 +92,13 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err := n.dirs.checkEmpty(n.required != ""); err != nil {
 		return Result{}, err
 	}
+	if n.store.interrupted(state, o.Format.StaticVoters) {
+		if state.Formatted = false; !o.DryRun {
+			if err := n.store.unmark(); err != nil {
+				return Result{}, err
+			}
+		}
+	}
 	oldClusterFile := n.dirs.oldClusterFile(state.Proposal != nil && !state.Formatted)
 	if state.Formatted || oldClusterFile != "" || n.required != "" && n.required != state.ClusterID() {
 		state = rendezvous.State{} // its directory id may have voted, or its proposal is another cluster
@@ -216,9 +223,6 @@ func (n *node) complete(ctx context.Context, state rendezvous.State) (Result, er
 		return result, n.store.clear()
 	}
 	state.Formatted, result.Outcome = true, Bootstrapped
-	if err := n.store.markFormatted(); err != nil {
-		return Result{}, err
-	}
 	return n.runRendezvous(ctx, nil, state, result)
 }
 

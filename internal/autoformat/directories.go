@@ -129,8 +129,11 @@ func (d directories) checkLog(alone bool) error {
 	return p
 }
 
-// hasRun reports whether a server has been started on the directories.
+// hasRun reports whether a server has been started on the directories. Kafka removes its lock file when it stops.
 func (d directories) hasRun() bool {
-	_, err := os.Stat(disk.Join(d.MetadataDir, logdir.LockFile))
-	return err == nil
+	names := []string{logdir.LockFile, disk.Join(checkpoint.MetadataDir, "quorum-state")}
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, err := os.Stat(disk.Join(d.MetadataDir, name))
+		return err == nil
+	})
 }

@@ -231,9 +231,6 @@ func (m *host) save(state rendezvous.State) error {
 
 func (m *host) format(state rendezvous.State) (err error) {
 	if m.result, err = m.bootstrap(state); err == nil {
-		err = m.store.markFormatted()
-	}
-	if err == nil {
 		m.stored(state)
 	}
 	return err

@@ -5,19 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+
+	"github.com/google/uuid"
 
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/disk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
+	"kstorage/metaprops"
 )
 
-// The names of the state in the metadata directory, before and after the node is formatted. Neither exists once the
-// bootstrap is finished.
+// The names of the state in the metadata directory. logdir.Write changes the first to the second, so that no later run
+// reuses the directory id if meta.properties and the log are removed. Neither exists once the bootstrap is finished.
 const (
-	pendingName   = "auto-format.pending"
-	formattedName = "auto-format.formatted"
+	pendingName   = logdir.AutoPendingName
+	formattedName = logdir.AutoFormattedName
 	tempName      = pendingName + ".tmp"
 )
 
@@ -52,12 +54,18 @@ func (s store) save(state rendezvous.State) error {
 	return s.failed("write", err)
 }
 
-// markFormatted keeps a later run from reusing the directory id if meta.properties and the log are then removed.
-func (s store) markFormatted() error {
-	if err := disk.OS.Rename(s.path(pendingName), s.path(formattedName)); !errors.Is(err, fs.ErrNotExist) {
-		return s.failed("rename", err)
-	}
-	return nil
+// interrupted reports whether a run has marked this state as formatted, and has ended before meta.properties got its
+// name. No server can have used the directory then. The proposal does not have the directory id of a static voter.
+func (s store) interrupted(state rendezvous.State, static bool) bool {
+	text, _ := disk.OS.ReadFile(s.path(metaprops.TempName))
+	p, err := metaprops.Decode(text)
+	return state.Formatted && err == nil && p.ClusterID == state.ClusterID() &&
+		(static || uuid.UUID(p.DirectoryID) == state.DirectoryID)
+}
+
+// unmark makes an interrupted state pending again, because formatting replaces the temporary meta.properties.
+func (s store) unmark() error {
+	return s.failed("write", disk.Replace(disk.OS, s.path(formattedName), s.path(pendingName)))
 }
 
 // clear removes the state. It writes nothing if there is none.

@@ -146,6 +146,11 @@ func (f File) name(fsys disk.FS, temp string) *metaprops.DirError {
 			return err
 		}
 	}
+	if f.Properties.ClusterID != "" { // an unformatted start leaves the node unformatted
+		if err := markAutoFormatted(fsys, f.Dir); err != nil {
+			return err
+		}
+	}
 	name := disk.Join(f.Dir, metaprops.FileName)
 	if err := disk.Replace(fsys, temp, name); err != nil {
 		return &metaprops.DirError{Op: "write", Path: name, Err: err}

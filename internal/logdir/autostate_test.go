@@ -1,0 +1,48 @@
+package logdir
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"kstorage/internal/disk"
+	"kstorage/internal/testing/crashdisk"
+	"kstorage/metaprops"
+)
+
+// After a crash at any step, a directory on which a server can start has no pending bootstrap. Any other directory can
+// resume its bootstrap: the state is pending, or the complete temporary meta.properties shows that no server has run.
+func TestAutoStateIsMarkedBeforeTheDirectoryIsFormatted(t *testing.T) {
+	properties := metaprops.Properties{Version: metaprops.V1, ClusterID: "id", DirectoryID: metaprops.DirectoryID{1}}
+	for step, crashed := 1, true; crashed; step++ {
+		d := crashdisk.New()
+		if err := Make(d, "/d"); err != nil {
+			t.Fatal(err)
+		}
+		if err := disk.Temp(d, "/d/"+AutoPendingName, FilePerm, func(io.Writer) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		d = d.Restart(crashdisk.Kept)
+		d.CrashAt(d.Steps() + step)
+		_, err := Write(d, "/d", []File{{Dir: "/d", Properties: properties}}, time.Time{},
+			func(_ string, err *metaprops.DirError) error { return err })
+		if crashed = d.Crashed(); !crashed && err != nil {
+			t.Fatal(err)
+		}
+		for seed := range uint64(8) {
+			after := d.Restart(seed)
+			has := func(name string) bool {
+				_, err := after.Stat("/d/" + name)
+				return err == nil
+			}
+			text, _ := after.ReadFile("/d/" + TempName)
+			temp, _ := metaprops.Decode(text)
+			switch formatted, pending := has(metaprops.FileName), has(AutoPendingName); {
+			case formatted && pending:
+				t.Errorf("%s, seed %d: a formatted directory has a pending bootstrap", d.LastStep(), seed)
+			case !formatted && !pending && (!has(AutoFormattedName) || temp != properties):
+				t.Errorf("%s, seed %d: the bootstrap cannot be resumed", d.LastStep(), seed)
+			}
+		}
+	}
+}
