@@ -79,13 +79,15 @@ func classify(err error) *failure {
 	}
 	f := &failure{why: "the connection was closed without a response", fix: fixProtocol, err: err}
 	f.unsent = errors.Is(err, wire.ErrHandshake)
+	corrupt, isCorrupt := errors.AsType[wire.CorruptError](err)
 	frame, isFrame := errors.AsType[*wire.FrameError](err)
 	auth, isAuth := errors.AsType[*wire.LoginError](err)
 	switch {
 	case errors.As(err, new(*refusal)):
 		f.why, f.final = err.Error(), !kerr.IsRetriable(err)
 	case errors.Is(err, wire.ErrUnsupported):
-		_, f.why, _ = strings.Cut(err.Error(), wire.ErrUnsupported.Error()+": ")
+		unsupported, _ := errors.AsType[wire.UnsupportedError](err) // none if the peer's version cannot express the request
+		f.why = cmp.Or(unsupported.Reason, err.Error())
 		f.fix = "Apache Kafka's controllers support this from 3.7 on, and changes of the voters from 3.9 on"
 		f.unsent, f.final = true, true
 	case errors.Is(err, context.DeadlineExceeded):
@@ -98,9 +100,8 @@ func classify(err error) *failure {
 		f.fix = "set security.protocol=SSL, or SASL_SSL, in the file of --command-config"
 	case isAuth && auth.OwnCertificate(): // TLS 1.3 reports this only after the handshake
 		f.why, f.fix, f.final, f.tls = auth.Err.Error(), fixCertificate, true, true
-	case errors.Is(err, wire.ErrCorrupt):
-		_, what, _ := strings.Cut(err.Error(), wire.ErrCorrupt.Error())
-		f.why, f.final = wire.ErrCorrupt.Error()+what, true
+	case isCorrupt:
+		f.why, f.final = corrupt.Error(), true
 		if !f.unsent {
 			f.fix = ""
 		}

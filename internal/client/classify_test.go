@@ -9,7 +9,10 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/wire"
 )
 
@@ -31,6 +34,20 @@ func TestClassify(t *testing.T) {
 	} {
 		if f := classify(fmt.Errorf("c1:1: %w", test.err)); f.unsent != test.unsent || f.final != test.final {
 			t.Errorf("%s: %+v", name, *f)
+		}
+	}
+}
+
+func TestReasonOfProtocolErrors(t *testing.T) {
+	_, _, corrupt := wire.DecodeResponse(kmsg.NewPtrMetadataRequest(), []byte{1})
+	_, tooOld := raftrpc.EncodeRequest(&raft.FetchRequest{}, 12)
+	for want, err := range map[string]error{
+		"corrupt response: 1 bytes": fmt.Errorf("c1:1: %w: %w", wire.ErrHandshake, corrupt),
+		"no Fetch":                  fmt.Errorf("c1:1: %w", wire.UnsupportedError{Reason: "no Fetch"}),
+		tooOld.Error():              tooOld,
+	} {
+		if f := classify(err); f.why != want || !f.final {
+			t.Errorf("%v: %+v", err, *f)
 		}
 	}
 }

@@ -189,7 +189,7 @@ func (c *Client) connect(ctx context.Context) error {
 // 35 (UNSUPPORTED_VERSION) has version 0, whatever the version of q. All errors are ErrCorrupt.
 func DecodeResponse(q kmsg.Request, frame []byte) (r kmsg.Response, correlationID int32, err error) {
 	if len(frame) < 4 {
-		return nil, 0, fmt.Errorf("%w: %d bytes", ErrCorrupt, len(frame))
+		return nil, 0, corruptf(": %d bytes", len(frame))
 	}
 	correlationID = int32(binary.BigEndian.Uint32(frame))
 	body := frame[4:]
@@ -201,14 +201,29 @@ func DecodeResponse(q kmsg.Request, frame []byte) (r kmsg.Response, correlationI
 		}
 	case r.IsFlexible():
 		if body, err = eachTag(body, func(uint32, []byte) error { return nil }); err != nil {
-			return nil, 0, fmt.Errorf("%w to %s: the header ends too early", ErrCorrupt, kmsg.NameForKey(r.Key()))
+			return nil, 0, corruptf(" to %s: the header ends too early", kmsg.NameForKey(r.Key()))
 		}
 	}
 	if err := r.ReadFrom(body); err != nil {
-		return nil, 0, fmt.Errorf("%w to %s: %w", ErrCorrupt, kmsg.NameForKey(r.Key()), err)
+		return nil, 0, corruptf(" to %s: %w", kmsg.NameForKey(r.Key()), err)
 	}
 	return r, correlationID, nil
 }
 
 // ErrUnsupported means that no version of the API is supported by both sides and can express the request.
 var ErrUnsupported = raftrpc.ErrUnsupported
+
+// UnsupportedError is ErrUnsupported with the versions that the peer supports.
+type UnsupportedError struct{ Reason string }
+
+func (e UnsupportedError) Error() string { return ErrUnsupported.Error() + ": " + e.Reason }
+func (e UnsupportedError) Unwrap() error { return ErrUnsupported }
+
+// CorruptError is ErrCorrupt with what is wrong, but without the address.
+type CorruptError struct{ detail error }
+
+func corruptf(format string, args ...any) error { return CorruptError{fmt.Errorf(format, args...)} }
+
+func (e CorruptError) Error() string        { return ErrCorrupt.Error() + e.detail.Error() }
+func (e CorruptError) Is(target error) bool { return target == ErrCorrupt }
+func (e CorruptError) Unwrap() error        { return e.detail }

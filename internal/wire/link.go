@@ -156,7 +156,7 @@ func (l *link) read() {
 }
 
 // errUnsolicited is a response without a request. It closes the connection between requests, so no caller sees it.
-var errUnsolicited = fmt.Errorf("%w: no request is waiting for it", ErrCorrupt)
+var errUnsolicited = corruptf(": no request is waiting for it")
 
 // readResponse reads a frame. Record batches keep referring to a response's bytes, so each response gets a buffer of
 // its own, and no larger one than it needs.
@@ -172,7 +172,7 @@ func readResponse(in *bufio.Reader) ([]byte, error) {
 func (e *exchange) decode(frame []byte) (kmsg.Response, error) {
 	r, id, err := DecodeResponse(e.request, frame)
 	if err == nil && id != e.id {
-		err = fmt.Errorf("%w: correlation id %d, but the request had %d", ErrCorrupt, id, e.id)
+		err = corruptf(": correlation id %d, but the request had %d", id, e.id)
 	}
 	if err != nil {
 		return nil, err
@@ -183,7 +183,7 @@ func (e *exchange) decode(frame []byte) (kmsg.Response, error) {
 // readError classifies a failed read as ErrCorrupt or ErrDisconnected.
 func readError(err error) error {
 	if _, ok := errors.AsType[*FrameError](err); ok {
-		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+		return corruptf(": %w", err)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
 		// This is a TLS alert. With TLS 1.3, a client learns only now that the server rejects its certificate.
@@ -244,11 +244,11 @@ func (l *link) build(key, newest int16, build func(version int16) (kmsg.Request,
 func (l *link) version(key, newest int16) (int16, error) {
 	theirs, ok := l.versions[key]
 	if !ok {
-		return 0, fmt.Errorf("%w: the peer does not support %s", ErrUnsupported, kmsg.NameForKey(key))
+		return 0, UnsupportedError{"the peer does not support " + kmsg.NameForKey(key)}
 	}
 	if theirs.MinVersion > newest || theirs.MaxVersion < theirs.MinVersion || theirs.MaxVersion < 0 {
-		return 0, fmt.Errorf("%w: the peer supports versions %d to %d of %s, this program up to %d",
-			ErrUnsupported, theirs.MinVersion, theirs.MaxVersion, kmsg.NameForKey(key), newest)
+		return 0, UnsupportedError{fmt.Sprintf("the peer supports versions %d to %d of %s, this program up to %d",
+			theirs.MinVersion, theirs.MaxVersion, kmsg.NameForKey(key), newest)}
 	}
 	return min(theirs.MaxVersion, newest), nil
 }

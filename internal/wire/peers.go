@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -217,12 +216,12 @@ var errNoAddress = errors.New("the destination has no address")
 func toRaftResponse(response kmsg.Response) (raft.Response, error) {
 	r, payload, err := raftrpc.DecodeResponse(response)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+		return nil, corruptf(": %w", err)
 	}
 	switch r := r.(type) {
 	case *raft.FetchResponse:
 		if r.Batches, err = raft.DecodeBatches(payload); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+			return nil, corruptf(": %w", err)
 		}
 	case *raft.FetchSnapshotResponse:
 		r.Bytes = payload
