@@ -31,9 +31,9 @@ func (n *node) cluster() apis.Cluster {
 
 // handled counts a request, and writes it to the request log.
 func (n *node) handled(h *wire.Handled) {
-	n.operations.CountRequest(kmsg.NameForKey(h.Header.Key), h.Error)
+	n.operations.CountRequest(kmsg.NameForKey(h.Header.Key), h.Error, h.NoResponse)
 	if f := h.Forwarded; f != nil {
-		n.operations.CountRequest(kmsg.NameForKey(f.Header.Key), f.Error)
+		n.operations.CountRequest(kmsg.NameForKey(f.Header.Key), f.Error, f.NoResponse)
 	}
 	if n.requests != nil {
 		n.requests.write(h)

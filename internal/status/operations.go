@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -22,10 +21,10 @@ type Operations struct {
 
 type outcome struct{ api, failure string }
 
-// CountRequest counts a request. failure is Kafka's name of its error, "" for none, or a sentence that says why there
-// was no response. Sentences share one label, since clients can vary them.
-func (o *Operations) CountRequest(api, failure string) {
-	if failure != strings.ToUpper(failure) {
+// CountRequest counts a request. failure is Kafka's name of its error, or "" for none. With noResponse it is ignored,
+// so that clients cannot create labels.
+func (o *Operations) CountRequest(api, failure string, noResponse bool) {
+	if noResponse {
 		failure = "NO_RESPONSE"
 	}
 	o.mu.Lock()

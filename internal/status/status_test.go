@@ -85,8 +85,11 @@ func leading() *State {
 	}
 	s.Controller.Counts = controller.Counts{Elections: 20, UncleanElections: 2, ExpiredSessions: 1}
 	s.Operations, s.Certificates = &Operations{}, map[string]time.Time{"listener CONTROLLER": now.AddDate(1, 0, 0)}
-	for _, failure := range []string{"", "", "NOT_CONTROLLER", "not answered", "request too long"} {
-		s.Operations.CountRequest("CreateTopics", failure)
+	for _, failure := range []string{"", "", "NOT_CONTROLLER"} {
+		s.Operations.CountRequest("CreateTopics", failure, false)
+	}
+	for _, reason := range []string{"EOF", "request too long"} {
+		s.Operations.CountRequest("CreateTopics", reason, true)
 	}
 	for _, d := range []time.Duration{time.Millisecond, 3 * time.Millisecond, time.Minute} {
 		s.Operations.Fsync.Observe(d)

@@ -235,6 +235,7 @@ func (c *connection) handle(frame []byte) bool {
 		report(&Handled{
 			Listener: c.server.config.Listener, Remote: c.net.RemoteAddr(), Header: h,
 			Principal: c.session.principal, Began: begin, Took: time.Since(begin), Error: outcome, Forwarded: c.forwarded,
+			NoResponse: response == nil || !responded && err == nil,
 		})
 	}
 	if responded {

@@ -47,11 +47,12 @@ type Handled struct {
 	Remote   net.Addr
 	Header   RequestHeader // as far as it could be read
 	// Principal is that of the connection after the request.
-	Principal security.Principal
-	Began     time.Time     // after the request was read
-	Took      time.Duration // from Began until the response was written
-	Error     string        // Kafka's name for the error code, or why there was no response; "" for success
-	Forwarded *Handled      // the request inside an Envelope, without times; nil for other requests
+	Principal  security.Principal
+	Began      time.Time     // after the request was read
+	Took       time.Duration // from Began until the response was written
+	Error      string        // Kafka's name for the error code, or why there was no response; "" for success
+	NoResponse bool          // Error is a sentence, which a client may be able to vary
+	Forwarded  *Handled      // the request inside an Envelope, without times; nil for other requests
 }
 
 // Handler handles the requests of a listener, except ApiVersions.
