@@ -145,10 +145,11 @@ var permissions = map[kmsg.Key]string{
 	kmsg.DescribeCluster: "ALTER",
 }
 
-// explain describes a failed request to an address. The text does not change from one attempt to the next.
-func explain(address string, err error) *problem.Problem {
+// explain describes a failed request. Where completes a sentence that begins with the address, and does not change from
+// one attempt to the next.
+func explain(err error) *problem.Problem {
 	const fixSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener"
-	p := &problem.Problem{What: address, Err: err}
+	p := &problem.Problem{Err: err}
 	refused, isRefusal := errors.AsType[refusal](err)
 	auth, isAuth := errors.AsType[*wire.LoginError](err)
 	switch {
@@ -181,6 +182,5 @@ func explain(address string, err error) *problem.Problem {
 	default:
 		p.Where = "fails with " + err.Error()
 	}
-	p.Where = address + " " + p.Where
 	return p
 }

@@ -32,7 +32,8 @@ func (m *host) inspect(ctx context.Context, r report) (*backup.Backup, *problem.
 	}
 	switch {
 	case err != nil:
-		obstacle = explain(r.leader, err)
+		obstacle = explain(err)
+		obstacle.Where = r.leader + " " + obstacle.Where
 		// Without a majority, the remaining controllers keep naming their last leader.
 		obstacle.What, obstacle.Fix = "a response of the leader", cmp.Or(obstacle.Fix, m.fixNoLeader())
 	case obstacle != nil:

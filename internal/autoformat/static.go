@@ -55,9 +55,7 @@ func awaitOtherVoters(ctx context.Context, leader *wire.Client, self int32) (*pr
 func describeQuorum(ctx context.Context, leader *wire.Client) (*health.Quorum, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	response, err := leader.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
-		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
-	}})
+	response, err := leader.Do(ctx, health.QuorumRequest())
 	if err != nil {
 		return nil, err
 	}
@@ -65,16 +63,10 @@ func describeQuorum(ctx context.Context, leader *wire.Client) (*health.Quorum, e
 	if code := errorcode.Of(r); code != 0 {
 		return nil, refusal{kmsg.DescribeQuorum, code}
 	}
-	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+	q := health.DecodeQuorum(r)
+	if q == nil {
 		return nil, wire.ErrCorrupt
 	}
-	p := r.Topics[0].Partitions[0]
-	q := &health.Quorum{LeaderID: p.LeaderID, LeaderEpoch: p.LeaderEpoch}
-	for _, v := range p.CurrentVoters {
-		q.Voters = append(q.Voters, health.Replica{
-			NodeID: v.ReplicaID, LogEndOffset: v.LogEndOffset,
-			LastFetch: v.LastFetchTimestamp, LastCaughtUp: v.LastCaughtUpTimestamp,
-		})
-	}
+	q.Observers = nil // an observer with the id of a voter must not stand in for that voter
 	return q, nil
 }

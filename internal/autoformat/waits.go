@@ -36,8 +36,8 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 		state := "is empty"
 		switch {
 		case r.err != nil:
-			p := explain(address, r.err)
-			state, fixes = strings.TrimPrefix(p.Where, address+" "), append(fixes, p.Fix)
+			p := explain(r.err)
+			state, fixes = p.Where, append(fixes, p.Fix)
 		case r.HasLeader:
 			state, clusters[r.ClusterID] = "is in the cluster "+r.ClusterID, true
 		case r.Kind == rendezvous.Running:
