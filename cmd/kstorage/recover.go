@@ -6,13 +6,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"unicode"
 
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
 	"kstorage/internal/config"
+	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
@@ -105,7 +105,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 		if err := dir.Write(plan); err != nil {
 			return err
 		}
-		text += fmt.Sprintf("Recovered. To undo it before the start: rm %s\n", quoted(plan.File))
+		text += fmt.Sprintf("Recovered. To undo it before the start: rm %s\n", problem.ShellWord(plan.File))
 	}
 	return s.Result(recoverResult{
 		s.Document(), plan.From, plan.File, false, plan.Recovered || id != "", plan.Topics, plan.Partitions,
@@ -149,19 +149,9 @@ func again(ctx *urfave.Context, conf *config.Config, clusterID string) string {
 	}
 	words = append(words, "--cluster-id", clusterID)
 	for i, word := range words {
-		words[i] = quoted(word)
+		words[i] = problem.ShellWord(word)
 	}
 	return program + " recover " + conf.Arguments + " " + strings.Join(words, " ")
-}
-
-// quoted protects a word from a shell, if it needs that.
-func quoted(word string) string {
-	if !strings.ContainsFunc(word, func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_=+,.:@%/", r)
-	}) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // probe reports for each address whether it accepts a connection. It tries all at once: a dead host takes seconds.

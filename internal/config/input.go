@@ -63,24 +63,17 @@ func (in Input) name() string {
 func (in Input) arguments() string {
 	var words []string
 	if in.name() != environmentName {
-		words = append(words, "--config", shellWord(cmp.Or(in.File, "FILE")))
+		words = append(words, "--config", problem.ShellWord(cmp.Or(in.File, "FILE")))
 	}
 	if in.Variables != nil {
 		words = append(words, "--config-from-env")
 	}
 	for _, o := range in.Overrides {
 		if key, _, _ := strings.Cut(o, "="); !isSecret(strings.TrimSpace(key)) {
-			words = append(words, fromOverride, shellWord(o))
+			words = append(words, fromOverride, problem.ShellWord(o))
 		}
 	}
 	return strings.Join(words, " ")
-}
-
-func shellWord(text string) string {
-	if !strings.ContainsAny(text, " \t\n\"'`$\\;&|<>()[]{}*?!#~") {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // addOverrides adds settings of the form key=value.
