@@ -42,7 +42,7 @@ install: ## After make build: install all below PREFIX (/usr/local), with DESTDI
 	install -m 644 docs/man/kstorage.1 docs/man/kfeatures.1 $(DESTDIR)$(PREFIX)/share/man/man1/
 	install -m 644 *.md LICENSE $(DOC)/
 	install -m 644 docs/*.md docs/*.png docs/*.svg $(DOC)/docs/
-	install -m 644 examples/*.* examples/Dockerfile $(DOC)/examples/
+	install -m 644 examples/*.* $(DOC)/examples/
 	install -m 755 examples/roll.sh $(DOC)/examples/
 	install -m 644 examples/secured/*.properties $(DOC)/examples/secured/
 	install -m 755 examples/secured/*.sh $(DOC)/examples/secured/
