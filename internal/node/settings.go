@@ -155,21 +155,24 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 			fmt.Sprintf("%s has settings that kstorage ignores: %s", r.File, strings.Join(ignored, ", ")))
 	}
 	s.Warnings = append(s.Warnings, securityWarnings(c, &s)...)
-	// A value from an unsupported config provider makes its readers fail too, and their errors would only mislead.
-	return s, c.Conceal(once(errors.Join(r.errs, cmp.Or(c.CheckSecurity(), r.securityErrs))))
+	return s, c.Conceal(once(r.errs))
 }
 
-// once leaves out repeated problems: several listeners may share a wrong setting.
+// once leaves out problems that follow from an earlier one. Several listeners may share a wrong setting. And if the
+// value of a store cannot be resolved, reading the store fails too.
 func once(errs error) error {
-	seen := map[[2]string]bool{}
+	var reported []*problem.Problem
 	return problem.Explain(errs, func(err error) error {
-		if p, ok := errors.AsType[*problem.Problem](err); ok {
-			key := [2]string{p.What, p.Where}
-			if seen[key] {
-				return nil
-			}
-			seen[key] = true
+		p, ok := errors.AsType[*problem.Problem](err)
+		if !ok {
+			return err
 		}
+		if slices.ContainsFunc(reported, func(other *problem.Problem) bool {
+			return p.What == other.What && p.Where == other.Where || strings.HasSuffix(p.Where, ", "+other.Where)
+		}) {
+			return nil
+		}
+		reported = append(reported, p)
 		return err
 	})
 }
@@ -190,8 +193,7 @@ type settingsReader struct {
 	*config.Config
 	localHostName func() string
 	badPort       map[string]bool // the listeners whose port has been reported
-	securityErrs  error           // of the TLS and SASL settings, joined
-	errs          error           // of all other settings, joined
+	errs          error           // joined
 }
 
 func (r *settingsReader) fail(key, reason, fix string) {
@@ -205,12 +207,13 @@ func (r *settingsReader) refuseUnsupported() {
 		r.fail(key, "this protection is not supported yet",
 			"run Apache Kafka on this node, or protect it in another way and remove the setting")
 	}
+	r.errs = errors.Join(r.errs, r.CheckSecurity())
 }
 
 // client returns the TLS and SASL settings with which this node connects to a listener of other nodes.
 func (r *settingsReader) client(listener, mechanismKey string) *security.Client {
 	c, err := security.ReadClient(r.Protocols[listener], mechanismKey, r.Security(listener))
-	r.securityErrs = errors.Join(r.securityErrs, err)
+	r.errs = errors.Join(r.errs, err)
 	return c
 }
 
@@ -242,7 +245,7 @@ func (r *settingsReader) listeners(users security.Users) []listen {
 	var out []listen
 	for _, l := range r.Listeners {
 		protection, err := security.ReadServer(r.Protocols[l.Name], r.Security(l.Name), users)
-		r.securityErrs = errors.Join(r.securityErrs, err)
+		r.errs = errors.Join(r.errs, err)
 		isController := slices.Contains(r.ControllerListenerNames, l.Name)
 		out = append(out, listen{l.Name, l.Host, r.port("listeners", l), isController, protection})
 	}
