@@ -114,3 +114,12 @@ func isSecret(key string) bool {
 	s, ok := settingOf(key)
 	return !ok || s.kind == passwordKind
 }
+
+// Sensitive reports whether the value of a dynamic configuration must be hidden: it is a password, or its name is
+// unknown, as that of a plugin's setting is.
+func Sensitive(resource int8, name string) bool {
+	if resource == OfServer {
+		return isSecret(name)
+	}
+	return findKey(resource, name) == nil
+}

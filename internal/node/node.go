@@ -390,7 +390,6 @@ func (n *node) run(ctx context.Context) error {
 
 	// The broker's listeners serve only once the broker is RUNNING, as in Kafka.
 	var err error
-	stopping := false
 	select {
 	case <-running:
 		for _, s := range n.servers {
@@ -399,10 +398,9 @@ func (n *node) run(ctx context.Context) error {
 			}
 		}
 	case err = <-failed:
-		stopping = true
 	case <-ctx.Done():
 	}
-	if !stopping {
+	if err == nil {
 		select {
 		case err = <-failed:
 		case <-ctx.Done():

@@ -17,7 +17,7 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Fake is a listener that sends what Answer returns, in the request's version. A nil response closes the connection.
+// Fake is a listener with a test's responses, which it sends in the request's version. nil closes the connection.
 type Fake struct {
 	TLS    *tls.Config // nil: connections are not encrypted
 	Login  *Login      // nil: no authentication
