@@ -168,7 +168,7 @@ func once(errs error) error {
 			return err
 		}
 		if slices.ContainsFunc(reported, func(other *problem.Problem) bool {
-			return p.What == other.What && p.Where == other.Where || strings.HasSuffix(p.Where, ", "+other.Where)
+			return p.What == other.What && p.Where == other.Where || p.Source != "" && p.Source == other.Where
 		}) {
 			return nil
 		}

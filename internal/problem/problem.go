@@ -16,6 +16,9 @@ type Problem struct {
 	Where string `json:"where,omitempty"` // the file, setting, option or address; "" if What names it
 	Fix   string `json:"fix,omitempty"`   // what to do, one line for each possibility
 
+	// Source is the place of the setting whose value is at fault, if Where says more than that; else "".
+	Source string `json:"-"`
+
 	// Verbatim is set if What begins with one of Kafka's sentences, which scripts look for. It is then printed without
 	// the name of the program before it.
 	Verbatim bool  `json:"-"`

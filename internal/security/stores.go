@@ -27,6 +27,7 @@ type store struct {
 	password    string // "": none
 	passwordKey string // where to set it
 	where       string
+	source      string // the place of the setting that has the PEM text itself; "" for a file
 }
 
 // entry is a key with its chain, or a trusted certificate.
@@ -60,8 +61,8 @@ func openStore(get Lookup, prefix, inline string) (*store, error) {
 	case location != "" && text != "":
 		return nil, &problem.Problem{
 			What:  fmt.Sprintf("%s.location and %s are both set", prefix, inline),
-			Where: where + ", " + textWhere,
-			Fix:   "remove one of them",
+			Where: where + ", " + textWhere, Source: textWhere,
+			Fix: "remove one of them",
 		}
 	case text != "" && !s.pem:
 		return nil, &problem.Problem{
@@ -70,7 +71,7 @@ func openStore(get Lookup, prefix, inline string) (*store, error) {
 			Fix:   "set " + prefix + ".type=PEM",
 		}
 	case text != "":
-		s.data, s.where = []byte(text), fmt.Sprintf("%s, %s", inline, textWhere)
+		s.data, s.where, s.source = []byte(text), fmt.Sprintf("%s, %s", inline, textWhere), textWhere
 		return s, nil
 	case location == "" && (located || inlined): // perhaps from an unset variable; ignoring it could weaken security
 		emptyWhere := where
@@ -112,7 +113,7 @@ func readStore(path string) ([]byte, error) {
 
 // failed returns an error about the contents of the store.
 func (s *store) failed(err error) error {
-	e := &problem.Problem{What: fmt.Sprintf("cannot use %s: %v", s.prefix, err), Where: s.where}
+	e := &problem.Problem{What: fmt.Sprintf("cannot use %s: %v", s.prefix, err), Where: s.where, Source: s.source}
 	switch {
 	case errors.Is(err, errPassword) && s.password == "":
 		e.Fix = "set " + s.passwordKey
