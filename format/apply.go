@@ -36,14 +36,14 @@ func (p *Plan) Apply() error {
 	}
 	p.applied = true
 	if len(p.Format) == 0 && len(p.Identified) == 0 {
-		p.settle() // a failure is not ours: this run has written nothing
+		p.syncFormatted() // a failure is not ours: this run has written nothing
 		return nil
 	}
 	records, err := p.records()
 	if err != nil {
 		return err
 	}
-	if err := p.settle(); err != nil {
+	if err := p.syncFormatted(); err != nil {
 		return err
 	}
 	// The directories come first, because they are locked, and because a full or read-only disk stops the run here.
@@ -57,7 +57,7 @@ func (p *Plan) Apply() error {
 		return err
 	}
 	defer release()
-	now, err := p.stillEmpty()
+	now, err := p.checkStillEmpty()
 	if err != nil {
 		return err
 	}
@@ -101,8 +101,8 @@ func (p *Plan) records() ([][]byte, error) {
 	return records, nil
 }
 
-// settle makes durable what earlier runs have written.
-func (p *Plan) settle() error {
+// syncFormatted makes durable what earlier runs have written.
+func (p *Plan) syncFormatted() error {
 	for _, dir := range p.Formatted {
 		if err := logdir.Settle(p.disk, dir); err != nil {
 			return &DirError{DirError: err, Dir: dir}
@@ -136,16 +136,16 @@ func (p *Plan) lock() (release func(), err error) {
 	return release, nil
 }
 
-// stillEmpty checks that no other process has formatted a directory since New. Holding the locks, it returns the
+// checkStillEmpty checks that no other process has formatted a directory since New. Holding the locks, it returns the
 // current state of the directories.
-func (p *Plan) stillEmpty() (metaprops.Ensemble, error) {
+func (p *Plan) checkStillEmpty() (metaprops.Ensemble, error) {
 	e := logdir.Load(p.options.LogDirs, p.options.MetadataLogDir, p.disk)
-	for _, now := range look(p.disk, e) {
+	for _, now := range inspectAll(p.disk, e) {
 		planned := p.formats(now.Path)
 		switch {
 		case planned && now.unusable != nil:
 			return e, now.unusable
-		case planned && (now.State != metaprops.Empty || now.live()),
+		case planned && (now.State != metaprops.Empty || now.hasLiveLog()),
 			!planned && logdir.OnlyStarted(now.Dir): // a starting node has removed its log
 			return e, refuse(ReplacedMeanwhile, "another process has formatted %s", now.Path)
 		}
@@ -159,11 +159,11 @@ func (p *Plan) stillEmpty() (metaprops.Ensemble, error) {
 // writeCheckpoint writes the zero checkpoint. It replaces that of an interrupted run.
 func (p *Plan) writeCheckpoint(records [][]byte) error {
 	dir := p.options.MetadataLogDir
-	folder := disk.Join(dir, checkpoint.MetadataDir)
-	if err := logdir.Make(p.disk, folder); err != nil {
-		return dirError(dir, "create", folder, err)
+	logDir := disk.Join(dir, checkpoint.MetadataDir)
+	if err := logdir.Make(p.disk, logDir); err != nil {
+		return dirError(dir, "create", logDir, err)
 	}
-	name := disk.Join(folder, checkpoint.ZeroName)
+	name := disk.Join(logDir, checkpoint.ZeroName)
 	temp := strings.TrimSuffix(name, snapshot.Suffix) + "-format" + snapshot.Suffix + ".part"
 	if p.bootstrap {
 		records = nil // they go into bootstrap.checkpoint
@@ -192,9 +192,9 @@ func (p *Plan) removeCheckpoint() error {
 	if !p.formats(dir) {
 		return nil
 	}
-	folder := disk.Join(dir, checkpoint.MetadataDir)
-	name := disk.Join(folder, checkpoint.ZeroName)
-	if _, err := p.disk.Stat(folder); errors.Is(err, fs.ErrNotExist) {
+	logDir := disk.Join(dir, checkpoint.MetadataDir)
+	name := disk.Join(logDir, checkpoint.ZeroName)
+	if _, err := p.disk.Stat(logDir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err := p.disk.Remove(name); err == nil {
@@ -203,8 +203,8 @@ func (p *Plan) removeCheckpoint() error {
 		return dirError(dir, "remove", name, err)
 	}
 	// Even if the file did not exist: an earlier run may have removed it, and been killed before it synced the directory.
-	if err := p.disk.SyncDir(folder); err != nil {
-		return dirError(dir, "sync", folder, err)
+	if err := p.disk.SyncDir(logDir); err != nil {
+		return dirError(dir, "sync", logDir, err)
 	}
 	return nil
 }

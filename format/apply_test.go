@@ -201,7 +201,7 @@ func TestRemovedAndDone(t *testing.T) {
 }
 
 // As in Kafka, an empty folder in the place of the zero checkpoint is replaced. One that is not empty stays.
-func TestFolderNamedLikeTheZeroCheckpoint(t *testing.T) {
+func TestDirectoryNamedLikeTheZeroCheckpoint(t *testing.T) {
 	d := diskWith(t, map[string]string{metadataLog + checkpoint.ZeroName + "/": ""})
 	if err := mustPlan(t, standaloneOptions("/d1", "/d2"), d).Apply(); err != nil {
 		t.Fatal(err)

@@ -43,7 +43,7 @@ func (p *planner) assignIDs() error {
 	if !p.zeroCheckpoint {
 		return nil
 	}
-	if p.foundsQuorum() && p.options.ControllerListener.Name == "" {
+	if p.bootstrapsQuorum() && p.options.ControllerListener.Name == "" {
 		return refuse(NoControllerListener, "the controller listener has no name")
 	}
 	p.Voters = p.initial

@@ -52,7 +52,7 @@ func (p *planner) chooseDirectories() error {
 	if p.formats(p.options.MetadataLogDir) {
 		p.zeroCheckpoint = p.options.Controller
 		if p.bootstrap { // on a broker too, as in the tools of those releases
-			p.zeroCheckpoint = p.foundsQuorum()
+			p.zeroCheckpoint = p.bootstrapsQuorum()
 		}
 	}
 	if !p.zeroCheckpoint && !(p.bootstrap && len(p.Format) > 0) {
@@ -61,8 +61,8 @@ func (p *planner) chooseDirectories() error {
 	return nil
 }
 
-// foundsQuorum reports whether the options name the first voters.
-func (p *planner) foundsQuorum() bool {
+// bootstrapsQuorum reports whether the options name the first voters.
+func (p *planner) bootstrapsQuorum() bool {
 	return p.options.Standalone || p.options.InitialControllers != nil
 }
 
@@ -84,7 +84,7 @@ func (p *planner) refuseUnusable(nodeFormatted bool) error {
 
 // refuseEmpty refuses a directory without meta.properties if formatting it would do harm.
 func (p *planner) refuseEmpty(d *directory, formatted []*directory) error {
-	if d.live() {
+	if d.hasLiveLog() {
 		return p.lostProperties(d)
 	}
 	if !p.options.Standalone || d.Path != p.options.MetadataLogDir || len(formatted) == 0 {
@@ -104,9 +104,9 @@ func (p *planner) refuseEmpty(d *directory, formatted []*directory) error {
 // lostProperties refuses a directory with a metadata log that is in use. With a new directory id, the node would no
 // longer be a voter, and a new zero checkpoint would not belong to the log.
 func (p *planner) lostProperties(d *directory) error {
-	folder := disk.Join(d.Path, checkpoint.MetadataDir)
-	r := refuse(LostProperties, "%s has a metadata log, but %s has no meta.properties", folder, d.Path)
-	files, _ := storedlog.List(p.disk, folder) // only for the hint
+	logDir := disk.Join(d.Path, checkpoint.MetadataDir)
+	r := refuse(LostProperties, "%s has a metadata log, but %s has no meta.properties", logDir, d.Path)
+	files, _ := storedlog.List(p.disk, logDir) // only for the hint
 	if id, ok := storedVoter(p.disk, files, p.NodeID); ok {
 		r.Hint = fmt.Sprintf("%s needs version=1, node.id=%d, the cluster.id of the cluster, and directory.id=%s, "+
 			"which the stored voters have", d.File(), p.NodeID, kafkaid.String(id))

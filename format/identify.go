@@ -25,20 +25,20 @@ func unidentified(e metaprops.Ensemble) (dirs []metaprops.Dir) {
 	return dirs
 }
 
-// keepsLog returns why a controller that was formatted without a cluster id cannot be given one, or "". With the id,
+// checkLogCanTakeID returns why a controller that was formatted without a cluster id cannot be given one, or "". With the id,
 // the node takes its metadata log for one of that cluster, so the log must not have another id. And the node must be a
 // voter: what another controller without an id has fetched may be of any cluster, and its next start removes it.
-func (p *Plan) keepsLog(e metaprops.Ensemble) (obstacle string) {
+func (p *Plan) checkLogCanTakeID(e metaprops.Ensemble) (obstacle string) {
 	i := slices.IndexFunc(e.Dirs, func(d metaprops.Dir) bool { return d.Path == p.options.MetadataLogDir })
 	if i < 0 || e.Dirs[i].State != metaprops.Formatted {
 		return "its metadata directory is empty"
 	}
-	folder := disk.Join(e.Dirs[i].Path, checkpoint.MetadataDir)
-	has, err := raftlog.HasRecords(p.disk, folder)
+	logDir := disk.Join(e.Dirs[i].Path, checkpoint.MetadataDir)
+	has, err := raftlog.HasRecords(p.disk, logDir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !has {
 		return ""
 	}
-	files, listErr := storedlog.List(p.disk, folder)
+	files, listErr := storedlog.List(p.disk, logDir)
 	if err := errors.Join(err, listErr); err != nil {
 		return "its metadata log cannot be read: " + err.Error()
 	}

@@ -106,7 +106,7 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	p := &planner{Plan: &Plan{NodeID: o.NodeID, Warnings: slices.Clone(o.Warnings), options: o, disk: fsys}}
 	// In the order in which Kafka's tool checks, so that the first error is the same.
 	steps := []func() error{
-		p.checkQuorum, p.checkClusterID, p.look, p.readSnapshot, p.resolveLevels, p.checkCredentials,
+		p.checkQuorum, p.checkClusterID, p.readDirectories, p.readSnapshot, p.resolveLevels, p.checkCredentials,
 		p.checkFiles, p.chooseDirectories, p.requireClusterID, p.assignIDs, p.checkLocks,
 	}
 	for _, step := range steps {
@@ -180,13 +180,13 @@ func (p *planner) checkClusterID() error {
 
 func blankOrControl(r rune) bool { return r <= ' ' || r >= 0x7f && r <= 0xa0 }
 
-// look reads the directories and chooses the cluster id for new ones.
-func (p *planner) look() error {
+// readDirectories reads the directories and chooses the cluster id for new ones.
+func (p *planner) readDirectories() error {
 	p.ensemble = logdir.Load(p.options.LogDirs, p.options.MetadataLogDir, p.disk)
-	if err := p.settled(); err != nil {
+	if err := p.checkNoOtherRun(); err != nil {
 		return err
 	}
-	p.dirs = look(p.disk, p.ensemble)
+	p.dirs = inspectAll(p.disk, p.ensemble)
 	p.known, _ = p.ensemble.ClusterID()
 	p.ClusterID = p.known
 	if p.options.ClusterID != nil {
@@ -203,9 +203,9 @@ func (p *planner) look() error {
 	return errors.Join(errs...)
 }
 
-// settled checks that a partly formatted node is not being formatted by another process at this moment. That process
+// checkNoOtherRun checks that a partly formatted node is not being formatted by another process at this moment. That process
 // formats the metadata directory first, so a second reading finds more than the first.
-func (p *planner) settled() error {
+func (p *planner) checkNoOtherRun() error {
 	if formatted := len(p.ensemble.In(metaprops.Formatted)); formatted == 0 || formatted == len(p.ensemble.Dirs) {
 		return nil
 	}
@@ -226,7 +226,7 @@ func (p *planner) identify() {
 		if !p.options.Controller {
 			return
 		}
-		if p.obstacle = p.keepsLog(p.ensemble); p.known == "" && p.obstacle != "" {
+		if p.obstacle = p.checkLogCanTakeID(p.ensemble); p.known == "" && p.obstacle != "" {
 			return
 		}
 	}

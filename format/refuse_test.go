@@ -281,7 +281,7 @@ func zeroCheckpointOf(t *testing.T, o Options) string {
 	return string(b)
 }
 
-func TestAlreadyFormattedTellsWhatIsNot(t *testing.T) {
+func TestAlreadyFormattedListsTheOthers(t *testing.T) {
 	d := diskWith(t, map[string]string{"/d2/meta.properties": v1})
 	_, err := newPlan(nodeOptions("/d1", "/d2", "/d3"), d)
 	already, ok := errors.AsType[*AlreadyFormattedError](err)

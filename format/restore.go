@@ -38,7 +38,7 @@ func (p *planner) readSnapshot() error {
 		return nil
 	}
 	switch formatted := p.ensemble.In(metaprops.Formatted); {
-	case !o.Controller || !p.foundsQuorum():
+	case !o.Controller || !p.bootstrapsQuorum():
 		return refuse(RestoreJoins, "only the first controllers of a new cluster can restore a snapshot")
 	case len(o.Features) > 0 || len(o.Scram) > 0:
 		return refuse(RestoreChanged, levelsOfSnapshot)

@@ -86,8 +86,8 @@ func restoreRefusals() []refusalCase {
 	with := func(name, content string) map[string]string {
 		return map[string]string{oldSnapshot: kafkas[oldSnapshot], name: content}
 	}
-	damaged := []byte(kafkas[oldSnapshot])
-	damaged[len(damaged)/2] ^= 1
+	corrupt := []byte(kafkas[oldSnapshot])
+	corrupt[len(corrupt)/2] ^= 1
 	newer := level(features.LatestKafka)
 	newer[2] = 1 // the version
 	withID := old(snapshotWith(1, level(features.KIP1262), snapshot.ClusterID(storedID)))
@@ -130,8 +130,8 @@ func restoreRefusals() []refusalCase {
 			hint:   "set min.insync.replicas=1 in the configuration of the first controllers",
 			change: restoring(func(o *Options) { o.MinInSyncReplicas = 2 })},
 		{name: "restore what is not there", rule: BadSnapshot, change: restoring()},
-		{name: "restore a damaged snapshot", rule: BadSnapshot, files: old(string(damaged)), change: restoring()},
-		{name: "restore a snapshot that was cut", rule: BadSnapshot, files: old(string(damaged[:100])),
+		{name: "restore a damaged snapshot", rule: BadSnapshot, files: old(string(corrupt)), change: restoring()},
+		{name: "restore a snapshot that was cut", rule: BadSnapshot, files: old(string(corrupt[:100])),
 			change: restoring()},
 		{name: "restore a zero checkpoint", rule: BadSnapshot, files: old(snapshotWith(0, level(features.LatestKafka))),
 			change: restoring()},

@@ -15,8 +15,8 @@ import (
 // The password of the tests.
 const marker = "geheimmarker"
 
-// givesAway reports whether a printed text has the password, in whatever form.
-func givesAway(text string) bool {
+// revealsSecret reports whether a printed text has the password, in whatever form.
+func revealsSecret(text string) bool {
 	text = strings.ToLower(text)
 	for _, form := range []string{
 		marker, fmt.Sprintf("%x", marker), fmt.Sprintf("% x", marker), fmt.Sprintf("%#x", marker),
@@ -58,7 +58,7 @@ func TestPasswordsAreNotPrinted(t *testing.T) {
 		fmt.Sprintf("%x", marker), fmt.Sprintf("% X", marker), fmt.Sprintf("%#x", marker),
 		fmt.Sprint([]byte(marker)), fmt.Sprintf("%#v", []byte(marker)), fmt.Sprintf("%v", struct{ any }{[]byte(marker)}),
 	} {
-		if !givesAway(printed) {
+		if !revealsSecret(printed) {
 			t.Fatalf("this test does not find the password in %q", printed)
 		}
 	}
@@ -90,7 +90,7 @@ func TestPasswordsAreNotPrinted(t *testing.T) {
 			struct{ P *Plan }{p}, struct{ error }{fmt.Errorf("%v %+v", a, p)}}
 		for _, v := range values {
 			for printer, got := range printers(v) {
-				if givesAway(got) {
+				if revealsSecret(got) {
 					t.Errorf("%s of %T: %s", printer, v, got)
 				}
 			}
@@ -125,7 +125,7 @@ func TestPasswordsAreNotInErrors(t *testing.T) {
 			continue
 		}
 		for printer, got := range printers(err) {
-			if givesAway(got) {
+			if revealsSecret(got) {
 				t.Errorf("%s of the error about %q: %s", printer, text, got)
 			}
 		}

@@ -28,15 +28,15 @@ func started(nodeID int32, dirs ...string) func(*testing.T, disk.FS) {
 			}
 			put(t, fsys, dir+"/meta.properties", string(p.Encode(standaloneOptions("/d1").Now())))
 		}
-		folder := disk.Join(dirs[0], checkpoint.MetadataDir)
-		log, _, err := raftlog.Open(fsys, folder, raftlog.Config{SegmentBytes: 1 << 30, SegmentMillis: 1 << 40})
+		logDir := disk.Join(dirs[0], checkpoint.MetadataDir)
+		log, _, err := raftlog.Open(fsys, logDir, raftlog.Config{SegmentBytes: 1 << 30, SegmentMillis: 1 << 40})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := log.Close(); err != nil {
 			t.Fatal(err)
 		}
-		put(t, fsys, folder+"/quorum-state", string(raftlog.AppendQuorumState(nil, raft.NoQuorumState())))
+		put(t, fsys, logDir+"/quorum-state", string(raftlog.AppendQuorumState(nil, raft.NoQuorumState())))
 	}
 }
 

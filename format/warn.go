@@ -73,18 +73,18 @@ func (p *planner) warnOwner() {
 		return
 	}
 	for _, d := range p.Format {
-		folder := d.Path
-		info, err := p.disk.Stat(folder)
-		for err != nil && folder != disk.Parent(folder) {
-			folder = disk.Parent(folder)
-			info, err = p.disk.Stat(folder)
+		existing := d.Path
+		info, err := p.disk.Stat(existing)
+		for err != nil && existing != disk.Parent(existing) {
+			existing = disk.Parent(existing)
+			info, err = p.disk.Stat(existing)
 		}
 		if err != nil {
 			continue
 		}
 		if s, ok := info.Sys().(*syscall.Stat_t); ok && s.Uid != 0 {
 			p.warning("the new files belong to root, but %s belongs to user id %d; if the node runs as that user, run "+
-				"chown -R %d %s", folder, s.Uid, s.Uid, d.Path)
+				"chown -R %d %s", existing, s.Uid, s.Uid, d.Path)
 		}
 	}
 }

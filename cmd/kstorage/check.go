@@ -59,7 +59,7 @@ func (s *session) check(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	survey := recovery.Compare(copies, answers)
+	survey := recovery.Compare(copies, tryConnect)
 	r, text := checkResult{s.Document(), []*storedlog.Copy{}, survey.Problems, []backupSummary{}}, ""
 	if len(copies) > 0 {
 		r.Copies, text = survey.Copies, surveyText(survey)
@@ -127,8 +127,8 @@ func readCheck(path string) ([]*storedlog.Copy, error) {
 	return document.Copies, nil
 }
 
-// answers connects to the address of a voter. It waits longer than the second after which a lost packet is sent again.
-func answers(address string) error {
+// tryConnect connects to the address of a voter. It waits longer than the second after which a lost packet is sent again.
+func tryConnect(address string) error {
 	conn, err := net.DialTimeout("tcp", address, 3*time.Second)
 	if code, ok := errors.AsType[syscall.Errno](err); ok {
 		return code

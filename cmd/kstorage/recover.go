@@ -100,7 +100,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 	switch {
 	case plan.Recovered:
 	case id == "":
-		text += "Nothing was written. To recover the cluster:\n  " + again(ctx, conf, plan.From.ClusterID) + "\n"
+		text += "Nothing was written. To recover the cluster:\n  " + confirmCommand(ctx, conf, plan.From.ClusterID) + "\n"
 	default:
 		if err := dir.Write(plan); err != nil {
 			return err
@@ -138,8 +138,8 @@ func nodeIDs(list string) ([]int32, error) {
 	return ids, nil
 }
 
-// again is the command that carries out the plan, for a shell.
-func again(ctx *urfave.Context, conf *config.Config, clusterID string) string {
+// confirmCommand returns the shell command that carries out the plan.
+func confirmCommand(ctx *urfave.Context, conf *config.Config, clusterID string) string {
 	var words []string
 	for _, path := range ctx.StringSlice("from") {
 		words = append(words, "--from", path)
@@ -159,7 +159,7 @@ func probe(addresses []string) map[string]bool {
 	errs := make([]error, len(addresses))
 	var probes sync.WaitGroup
 	for i, address := range addresses {
-		probes.Go(func() { errs[i] = answers(address) })
+		probes.Go(func() { errs[i] = tryConnect(address) })
 	}
 	probes.Wait()
 	responds := map[string]bool{}

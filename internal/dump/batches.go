@@ -16,14 +16,14 @@ type scan struct {
 	head  head
 	topic *Topic // nil selects all records
 
-	sum        summary
-	first      *snapshot.CorruptError // the first error
-	undecoded  int64                  // number of records that could not be decoded
-	lastOffset int64                  // of the last batch; -1 before the first one
-	lastEpoch  int32
-	footer     bool
-	announced  bool // the line of the current batch is printed
-	decoder    record.Decoder
+	sum          summary
+	first        *snapshot.CorruptError // the first error
+	undecoded    int64                  // number of records that could not be decoded
+	lastOffset   int64                  // of the last batch; -1 before the first one
+	lastEpoch    int32
+	footer       bool
+	batchPrinted bool // the line of the current batch is printed
+	decoder      record.Decoder
 }
 
 // errOtherTopic ends the scan of a segment of another topic.
@@ -36,7 +36,7 @@ func batches(p *printer, in io.Reader, path string, h head, topic *Topic) (summa
 	}
 	err := s.run(in)
 	if corrupt, ok := errors.AsType[*record.CorruptError](err); ok {
-		s.wrong(corrupt.Offset, "%s", corrupt.Reason)
+		s.fail(corrupt.Offset, "%s", corrupt.Reason)
 	} else if err != nil && err != errOtherTopic {
 		return s.sum, err
 	}
@@ -56,7 +56,7 @@ func (s *scan) run(in io.Reader) error {
 		s.sum.bytes = r.Position()
 		if err == io.EOF {
 			s.sum.zeroBytes = r.ZeroBytes()
-			s.ended()
+			s.checkEnd()
 			return nil
 		}
 		if err != nil {
@@ -64,9 +64,9 @@ func (s *scan) run(in io.Reader) error {
 		}
 		s.sum.batches++
 		s.checkBatch(b)
-		s.announced = false
+		s.batchPrinted = false
 		if s.topic == nil {
-			s.announce(b)
+			s.printBatch(b)
 		}
 		for e, err := range b.Entries() {
 			if err != nil {
@@ -82,53 +82,53 @@ func (s *scan) run(in io.Reader) error {
 	}
 }
 
-// announce prints the line of a batch, once.
-func (s *scan) announce(b *record.Batch) {
-	if !s.announced {
+// printBatch prints the line of a batch, once.
+func (s *scan) printBatch(b *record.Batch) {
+	if !s.batchPrinted {
 		s.p.batch(b)
-		s.announced = true
+		s.batchPrinted = true
 	}
 }
 
-func (s *scan) wrong(offset int64, format string, args ...any) {
+func (s *scan) fail(offset int64, format string, args ...any) {
 	if s.first == nil {
 		s.first = &snapshot.CorruptError{File: s.path, Offset: offset, Reason: fmt.Sprintf(format, args...)}
 	}
 }
 
-func (s *scan) snapshot() bool { return s.head.kind != kindSegment }
+func (s *scan) isSnapshot() bool { return s.head.kind != kindSegment }
 
 // checkBatch checks a batch against the ones before it.
 func (s *scan) checkBatch(b *record.Batch) {
-	known := s.sum.batches > 1 || s.snapshot() || s.head.baseOffset != nil
+	known := s.sum.batches > 1 || s.isSnapshot() || s.head.baseOffset != nil
 	if known && b.BaseOffset != s.lastOffset+1 {
-		s.wrong(b.Position, "the batch has offset %d, but %d is next", b.BaseOffset, s.lastOffset+1)
+		s.fail(b.Position, "the batch has offset %d, but %d is next", b.BaseOffset, s.lastOffset+1)
 	}
 	s.lastOffset = b.LastOffset()
-	if s.sum.batches > 1 && (b.LeaderEpoch < s.lastEpoch || s.snapshot() && b.LeaderEpoch != s.lastEpoch) {
-		s.wrong(b.Position, "a batch with leader epoch %d follows one with epoch %d", b.LeaderEpoch, s.lastEpoch)
+	if s.sum.batches > 1 && (b.LeaderEpoch < s.lastEpoch || s.isSnapshot() && b.LeaderEpoch != s.lastEpoch) {
+		s.fail(b.Position, "a batch with leader epoch %d follows one with epoch %d", b.LeaderEpoch, s.lastEpoch)
 	}
 	s.lastEpoch = b.LeaderEpoch
 	if s.footer {
-		s.wrong(b.Position, "a batch follows the SnapshotFooter")
+		s.fail(b.Position, "a batch follows the SnapshotFooter")
 	}
-	if s.snapshot() && s.sum.batches == 1 && !b.Control {
-		s.wrong(b.Position, "the snapshot does not begin with a SnapshotHeader")
+	if s.isSnapshot() && s.sum.batches == 1 && !b.Control {
+		s.fail(b.Position, "the snapshot does not begin with a SnapshotHeader")
 	}
 }
 
-// ended checks the end of the file.
-func (s *scan) ended() {
-	if !s.snapshot() {
+// checkEnd checks the end of the file.
+func (s *scan) checkEnd() {
+	if !s.isSnapshot() {
 		return
 	}
 	switch end := s.sum.bytes; {
 	case end == 0 && s.sum.zeroBytes == 0:
-		s.wrong(end, "the file is empty")
+		s.fail(end, "the file is empty")
 	case !s.footer:
-		s.wrong(end, "the snapshot is incomplete: it has no SnapshotFooter")
+		s.fail(end, "the snapshot is incomplete: it has no SnapshotFooter")
 	case s.sum.zeroBytes > 0:
-		s.wrong(end, "%d zero bytes follow the SnapshotFooter", s.sum.zeroBytes)
+		s.fail(end, "%d zero bytes follow the SnapshotFooter", s.sum.zeroBytes)
 	}
 }
 
@@ -142,33 +142,33 @@ func (s *scan) entry(b *record.Batch, e record.Entry) error {
 		r, err = s.decoder.Decode(e.Value)
 	}
 	if err != nil {
-		return s.notDecoded(b, e, err)
+		return s.undecodable(b, e, err)
 	}
-	if s.snapshot() && b.Control {
+	if s.isSnapshot() && b.Control {
 		first := s.sum.records == 1
 		if first != (r.Message == record.SnapshotHeader) {
-			s.wrong(b.Position, "%s at offset %d: a snapshot must have one SnapshotHeader, at its beginning",
+			s.fail(b.Position, "%s at offset %d: a snapshot must have one SnapshotHeader, at its beginning",
 				r.Message.Type, e.Offset)
 		}
 		s.footer = s.footer || r.Message == record.SnapshotFooter
 	}
 	if s.topic == nil || s.topic.selects(&r) {
-		s.announce(b)
+		s.printBatch(b)
 		s.p.record(e, &r)
 	}
 	return nil
 }
 
-// notDecoded prints the bytes of a record. The scan can go on, because the batch is intact.
-func (s *scan) notDecoded(b *record.Batch, e record.Entry, err error) error {
+// undecodable prints the bytes of a record. The scan can go on, because the batch is intact.
+func (s *scan) undecodable(b *record.Batch, e record.Entry, err error) error {
 	if !b.Control && e.Value[0] != record.FrameVersion {
-		s.wrong(e.Position, "the record with offset %d is not a metadata record; "+
+		s.fail(e.Position, "the record with offset %d is not a metadata record; "+
 			"use kafka-dump-log for segments of other topics", e.Offset)
 		return errOtherTopic
 	}
 	s.undecoded++
-	s.wrong(e.Position, "the record with offset %d cannot be decoded: in its value, %v", e.Offset, err)
-	s.announce(b)
-	s.p.notDecoded(e, err.Error())
+	s.fail(e.Position, "the record with offset %d cannot be decoded: in its value, %v", e.Offset, err)
+	s.printBatch(b)
+	s.p.undecodable(e, err.Error())
 	return nil
 }

@@ -226,9 +226,9 @@ func TestKinds(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.why, func(t *testing.T) {
 			out, err := dumped(test.data, test.path, Options{})
-			var wrong *FileError
+			var fail *FileError
 			if test.head == "" {
-				if !errors.As(err, &wrong) || wrong.File != test.path || out != "" {
+				if !errors.As(err, &fail) || fail.File != test.path || out != "" {
 					t.Errorf("got %v, output %q", err, out)
 				}
 				return
@@ -265,7 +265,7 @@ func batch(offset int64, epoch int32, values ...[]byte) []byte {
 	return record.AppendBatch(nil, record.BatchHeader{BaseOffset: offset, LeaderEpoch: epoch}, entries...)
 }
 
-func TestDamage(t *testing.T) {
+func TestCorruption(t *testing.T) {
 	files := kafkaFiles(t)
 	whole, log := files["snapshot"].data, files["log"].data
 	const footer = 1528 // of the snapshot
@@ -416,8 +416,8 @@ func TestState(t *testing.T) {
 				}
 				out, err := dumped([]byte(test.data), test.path, o)
 				if test.fails != "" {
-					var wrong *FileError
-					if !errors.As(err, &wrong) || !strings.Contains(wrong.Reason, test.fails) || strings.Count(out, "\n") != 2 {
+					var fail *FileError
+					if !errors.As(err, &fail) || !strings.Contains(fail.Reason, test.fails) || strings.Count(out, "\n") != 2 {
 						t.Errorf("got %v, want …%s…; output\n%s", err, test.fails, out)
 					}
 					continue

@@ -35,8 +35,8 @@ func FuzzDump(f *testing.F) {
 
 func fuzzDump(t *testing.T, path string, data []byte) {
 	out, err := dumped(data, path, Options{JSON: true})
-	var wrong *FileError
-	if errors.As(err, &wrong) && out == "" {
+	var fail *FileError
+	if errors.As(err, &fail) && out == "" {
 		return // unknown kind of file
 	}
 	docs := parse(t, out)
@@ -47,7 +47,7 @@ func fuzzDump(t *testing.T, path string, data []byte) {
 		t.Fatalf("error %v, end %+v", err, end)
 	case errors.As(err, &corrupt) && (corrupt.Offset < 0 || corrupt.Offset > int64(len(data))):
 		t.Fatalf("error %v of %d bytes", err, len(data))
-	case err != nil && corrupt == nil && wrong == nil:
+	case err != nil && corrupt == nil && fail == nil:
 		t.Fatalf("error %#v", err)
 	}
 	text, textErr := dumped(data, path, Options{})

@@ -169,7 +169,7 @@ func (p *printer) remark(r *record.Record) {
 	}
 }
 
-func (p *printer) notDecoded(e record.Entry, reason string) {
+func (p *printer) undecodable(e record.Entry, reason string) {
 	if p.json {
 		p.number(`{"offset":`, e.Offset)
 		p.number(`,"timestamp":`, p.timestamp)

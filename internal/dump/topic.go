@@ -30,21 +30,21 @@ func (t *Topic) Found() bool { return t.found }
 func (t *Topic) selects(r *record.Record) bool {
 	switch r.Message {
 	case record.Topic:
-		if t.is(r.Text("Name")) {
+		if t.matches(r.Text("Name")) {
 			t.ids[r.UUID("TopicId")] = true
 			return true
 		}
 	case record.Partition, record.PartitionChange, record.RemoveTopic:
 		return t.ids[r.UUID("TopicId")]
 	case record.Config:
-		return int8(r.Int("ResourceType")) == config.OfTopic && t.is(r.Text("ResourceName"))
+		return int8(r.Int("ResourceType")) == config.OfTopic && t.matches(r.Text("ResourceName"))
 	case record.ClearElr: // without a name, it concerns all topics
-		return r.Text("TopicName") == "" || t.is(r.Text("TopicName"))
+		return r.Text("TopicName") == "" || t.matches(r.Text("TopicName"))
 	}
 	return false
 }
 
-func (t *Topic) is(name string) bool {
+func (t *Topic) matches(name string) bool {
 	t.found = t.found || name == t.name
 	return name == t.name
 }

@@ -78,10 +78,10 @@ func Lock(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError)
 //     durable.
 //  3. The power fails. Without Settle, the file would be lost.
 func Settle(fsys disk.FS, dir string) *metaprops.DirError {
-	for _, folder := range []string{dir, disk.Parent(dir)} {
+	for _, parent := range []string{dir, disk.Parent(dir)} {
 		// An earlier process did not create a directory that we must not open.
-		if err := fsys.SyncDir(folder); err != nil && !errors.Is(err, fs.ErrPermission) {
-			return &metaprops.DirError{Op: "sync", Path: folder, Err: err}
+		if err := fsys.SyncDir(parent); err != nil && !errors.Is(err, fs.ErrPermission) {
+			return &metaprops.DirError{Op: "sync", Path: parent, Err: err}
 		}
 	}
 	return nil
@@ -128,7 +128,7 @@ func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
 		}
 	}
 	for _, f := range written {
-		if dirErr := f.name(fsys, temp(f)); dirErr != nil {
+		if dirErr := f.rename(fsys, temp(f)); dirErr != nil {
 			fsys.Remove(temp(f))
 			if err := failed(f.Dir, dirErr); err != nil {
 				return done, err
@@ -140,7 +140,7 @@ func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
 	return done, nil
 }
 
-func (f File) name(fsys disk.FS, temp string) *metaprops.DirError {
+func (f File) rename(fsys disk.FS, temp string) *metaprops.DirError {
 	if f.Before != nil {
 		if err := f.Before(); err != nil {
 			return err

@@ -36,7 +36,7 @@ func onlyStarted(fsys disk.FS, e metaprops.Ensemble) bool {
 		if d.Properties.Version != metaprops.V2 || d.Properties.ClusterID != "" {
 			return false
 		}
-		unused, err := raftlog.Unused(fsys, logFolder(d), raft.NodeID(d.Properties.NodeID))
+		unused, err := raftlog.Unused(fsys, metadataLogDir(d), raft.NodeID(d.Properties.NodeID))
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil || !unused:
@@ -48,7 +48,7 @@ func onlyStarted(fsys disk.FS, e metaprops.Ensemble) bool {
 	return hasLog
 }
 
-func logFolder(d metaprops.Dir) string { return disk.Join(d.Path, checkpoint.MetadataDir) }
+func metadataLogDir(d metaprops.Dir) string { return disk.Join(d.Path, checkpoint.MetadataDir) }
 
 // OnlyStarted reports whether Load has returned d as Empty although it has a meta.properties.
 func OnlyStarted(d metaprops.Dir) bool {
@@ -64,17 +64,17 @@ func Clear(fsys disk.FS, e metaprops.Ensemble) (dir string, failed *metaprops.Di
 		if !OnlyStarted(d) {
 			continue
 		}
-		entries, err := fsys.ReadDir(logFolder(d))
+		entries, err := fsys.ReadDir(metadataLogDir(d))
 		if errors.Is(err, fs.ErrNotExist) {
 			others = append(others, d)
 			continue
 		}
 		if err != nil {
-			return d.Path, &metaprops.DirError{Op: "read", Path: logFolder(d), Err: err}
+			return d.Path, &metaprops.DirError{Op: "read", Path: metadataLogDir(d), Err: err}
 		}
 		logs = append(logs, d)
 		for _, entry := range entries {
-			if err := remove(fsys, logFolder(d), entry.Name()); err != nil {
+			if err := remove(fsys, metadataLogDir(d), entry.Name()); err != nil {
 				return d.Path, err
 			}
 		}
@@ -86,7 +86,7 @@ func Clear(fsys disk.FS, e metaprops.Ensemble) (dir string, failed *metaprops.Di
 	}
 	for _, d := range logs {
 		// A link or a mount point stays: without it, the new log would be on another disk.
-		if info, err := fsys.Lstat(logFolder(d)); err == nil && !info.IsDir() {
+		if info, err := fsys.Lstat(metadataLogDir(d)); err == nil && !info.IsDir() {
 			continue
 		}
 		if err := remove(fsys, d.Path, checkpoint.MetadataDir); err != nil && !errors.Is(err, syscall.EBUSY) {
@@ -96,13 +96,13 @@ func Clear(fsys disk.FS, e metaprops.Ensemble) (dir string, failed *metaprops.Di
 	return "", nil
 }
 
-func remove(fsys disk.FS, folder, name string) *metaprops.DirError {
-	path := disk.Join(folder, name)
+func remove(fsys disk.FS, parent, name string) *metaprops.DirError {
+	path := disk.Join(parent, name)
 	if err := fsys.Remove(path); err != nil {
 		return &metaprops.DirError{Op: "remove", Path: path, Err: err}
 	}
-	if err := fsys.SyncDir(folder); err != nil {
-		return &metaprops.DirError{Op: "sync", Path: folder, Err: err}
+	if err := fsys.SyncDir(parent); err != nil {
+		return &metaprops.DirError{Op: "sync", Path: parent, Err: err}
 	}
 	return nil
 }

@@ -84,8 +84,8 @@ func (h *history) lead(epoch raft.Epoch) *history {
 	return h.add(true, entry)
 }
 
-// founded begins with a leader of epoch 1, three voters, and two brokers with a topic.
-func founded(t testing.TB) *history {
+// bootstrapped begins with a leader of epoch 1, three voters, and two brokers with a topic.
+func bootstrapped(t testing.TB) *history {
 	h := newHistory(t, 1).lead(1)
 	var control []record.Entry
 	for _, r := range []record.Record{

@@ -61,7 +61,7 @@ type Plan struct {
 	Unchecked  []int32 // voters without a known address, which only Options.Lost has declared stopped
 	Lost       []int32 // the brokers that the recovery gives up
 
-	folder string
+	logDir string
 	header snapshot.Header
 	image  *metadata.Image
 }
@@ -71,10 +71,10 @@ type Plan struct {
 func (s *Survey) Plan(o Options) (*Plan, error) {
 	for _, c := range s.Copies {
 		if c.Path == o.Directory && c.Corrupt {
-			folder := filepath.Join(c.Path, checkpoint.MetadataDir)
+			logDir := filepath.Join(c.Path, checkpoint.MetadataDir)
 			return nil, newProblem("the metadata log of this node is corrupt, so the node cannot start",
 				c.Problems[0].Where,
-				"move "+folder+" to a new directory outside log.dirs, copy meta.properties there, and pass it with --from\n"+
+				"move "+logDir+" to a new directory outside log.dirs, copy meta.properties there, and pass it with --from\n"+
 					"do not start the node before it is recovered")
 		}
 	}
@@ -82,12 +82,12 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		return nil, err
 	}
 	from := s.Copies[0]
-	p := &Plan{From: from, folder: filepath.Join(o.Directory, checkpoint.MetadataDir)}
+	p := &Plan{From: from, logDir: filepath.Join(o.Directory, checkpoint.MetadataDir)}
 	alone := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
 	notStarted := from.Epoch-int32(from.Recovered.QuorumState.Epoch) > epochJump/2 // since a recovery
 	if from.Path == o.Directory && !from.Backup && (alone || notStarted && !from.Dynamic) {
 		p.Recovered = true
-		return p, cmp.Or(problem.Join(s.leftOut()), requireClusterID(from, o))
+		return p, cmp.Or(problem.Join(s.lostRecords()), requireClusterID(from, o))
 	}
 	unchecked, live := s.refuseLive(o)
 	if err := problem.Join(append(live, s.refuse(o)...)); err != nil {
@@ -113,7 +113,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	// The time makes two recoveries of one cluster differ, on two survivors or after an undo: leaders of the same epoch
 	// would be taken for one.
 	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch + epochJump + int32(o.NowMillis%epochJump)}
-	p.File = filepath.Join(p.folder, id.String())
+	p.File = filepath.Join(p.logDir, id.String())
 	p.header = snapshot.Header{LeaderEpoch: id.Epoch, AppendTime: o.NowMillis, LastContainedLogTime: from.Image.Timestamp}
 	if from.Dynamic {
 		p.header.KRaftVersion, p.header.Voters = 1, []raft.Voter{o.Controller}
@@ -154,29 +154,29 @@ func (s *Survey) requireMetadata(o Options) error {
 // refuse returns what stands against a recovery.
 func (s *Survey) refuse(o Options) []*problem.Problem {
 	from := s.Copies[0]
-	against := slices.Concat(s.otherClusters(), s.otherHistories())
+	problems := slices.Concat(s.otherClusters(), s.otherHistories())
 	for _, c := range s.Copies {
 		if c.NodeID < 0 || c == from && c.ReplayErr != nil {
-			against = append(against, c.Problems...)
+			problems = append(problems, c.Problems...)
 		}
 	}
 	switch {
 	case from.ReplayErr != nil: // nobody knows what it says
 	case from.Image == nil:
-		against = append(against, newProblem("the newest copy is not on this machine", from.Path, fmt.Sprintf(
+		problems = append(problems, newProblem("the newest copy is not on this machine", from.Path, fmt.Sprintf(
 			"copy meta.properties and the directory %s of node %d to a local directory, and pass that with --from",
 			checkpoint.MetadataDir, from.NodeID)))
 	default:
-		against = append(against, s.refuseState(o)...)
+		problems = append(problems, s.refuseState(o)...)
 	}
-	return against
+	return problems
 }
 
 // refuseState returns what the state in the furthest copy has against a recovery.
-func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
+func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 	from := s.Copies[0]
 	if p, ok := errors.AsType[*problem.Problem](from.Image.CheckMigration()); ok {
-		against = append(against, newProblem(p.What, from.Path,
+		problems = append(problems, newProblem(p.What, from.Path,
 			"ZooKeeper still has the metadata: revert the brokers to ZooKeeper mode, as Kafka 3.9 documents it"))
 	}
 	var voters []int32
@@ -184,19 +184,19 @@ func (s *Survey) refuseState(o Options) (against []*problem.Problem) {
 		voters = append(voters, v.NodeID)
 	}
 	if !from.Dynamic && !slices.Equal(voters, []int32{int32(o.Controller.Key.NodeID)}) {
-		against = append(against, newProblem(
+		problems = append(problems, newProblem(
 			"controller.quorum.voters defines this static quorum, and this node is not its only voter",
 			"controller.quorum.voters: "+idList(voters),
 			"list only this node in its own controller.quorum.voters; other nodes need no change"))
 	}
 	if unseen := s.unseenBrokers(o); len(unseen) > 0 {
 		list := idList(unseen)
-		against = append(against, newProblem("brokers "+list+" may have newer metadata than the copies here", from.Path,
+		problems = append(problems, newProblem("brokers "+list+" may have newer metadata than the copies here", from.Path,
 			"pass their metadata with --from: a fresh copy of the directory, "+
 				"or the output of kstorage check --json on it\nif their disks are lost: --lost "+
 				idList(append(unseen, o.Lost...))))
 	}
-	return against
+	return problems
 }
 
 // freshMillis is how much older the copy of a broker in service can be than the newest: it is milliseconds behind it.
@@ -220,7 +220,7 @@ func (s *Survey) unseenBrokers(o Options) (unseen []int32) {
 // write carries out the plan. If it is interrupted, the directory is as before, or recovered. If it fails, it is as
 // before. The caller holds the lock of the directory.
 func (p *Plan) write(fsys disk.FS) (err error) {
-	kept := filepath.Join(p.folder, storedlog.KeptPrefix+fmt.Sprint(p.header.LeaderEpoch))
+	kept := filepath.Join(p.logDir, storedlog.KeptPrefix+fmt.Sprint(p.header.LeaderEpoch))
 	temp := p.File + ".part"
 	defer func() {
 		if err != nil { // what cannot be removed either is in nobody's way
@@ -258,7 +258,7 @@ func (p *Plan) write(fsys disk.FS) (err error) {
 
 // keepOld links the files of the log into a folder: the first start removes them.
 func (p *Plan) keepOld(fsys disk.FS, kept string) error {
-	entries, err := fsys.ReadDir(p.folder)
+	entries, err := fsys.ReadDir(p.logDir)
 	if err != nil {
 		return err
 	}
@@ -266,11 +266,11 @@ func (p *Plan) keepOld(fsys disk.FS, kept string) error {
 		if e.IsDir() || strings.HasSuffix(e.Name(), ".part") {
 			continue
 		}
-		err := fsys.Link(filepath.Join(p.folder, e.Name()), filepath.Join(kept, e.Name()))
+		err := fsys.Link(filepath.Join(p.logDir, e.Name()), filepath.Join(kept, e.Name()))
 		if err != nil && !errors.Is(err, fs.ErrExist) { // an interrupted recovery has done it
 			return err
 		}
 	}
 	// The folder of the log may be new.
-	return errors.Join(fsys.SyncDir(kept), fsys.SyncDir(p.folder), fsys.SyncDir(filepath.Dir(p.folder)))
+	return errors.Join(fsys.SyncDir(kept), fsys.SyncDir(p.logDir), fsys.SyncDir(filepath.Dir(p.logDir)))
 }

@@ -59,8 +59,8 @@ func openAsNode(t testing.TB, fsys disk.FS, dir string) (raft.Recovered, *metada
 // TestRecovery: the node becomes the only voter of the same cluster, in a much later epoch, at the same offset.
 func TestRecovery(t *testing.T) {
 	d := crashdisk.New()
-	own := founded(t).store(d, 1)
-	broker := founded(t).topic(8).lead(2).topic(9)
+	own := bootstrapped(t).store(d, 1)
+	broker := bootstrapped(t).topic(8).lead(2).topic(9)
 	from := broker.store(d, 4)
 	o := optionsOf(1)
 	o.Lost = []int32{5}
@@ -122,23 +122,23 @@ func TestNewDisks(t *testing.T) {
 	}
 }
 
-// TestLeftOut: a copy that turns up after the recovery may have more than the copies before. Then there is something to
+// TestLostRecords: a copy that turns up after the recovery may have more than the copies before. Then there is something to
 // recover.
-func TestLeftOut(t *testing.T) {
+func TestLostRecords(t *testing.T) {
 	d := crashdisk.New()
-	h := founded(t)
+	h := bootstrapped(t)
 	own := h.store(d, 1)
 	o := optionsOf(1)
 	lostBoth(&o)
 	must(t, mustPlan(t, d, o, own).write(d))
-	same, more := founded(t).store(d, 4), founded(t).topic(8).store(d, 5)
+	same, more := bootstrapped(t).store(d, 4), bootstrapped(t).topic(8).store(d, 5)
 	check := func() {
 		t.Helper()
 		if p := mustPlan(t, d, o, own, same); !p.Recovered {
 			t.Errorf("a copy with the same records: %+v", p)
 		}
 		want := fmt.Sprintf("node 5 has 2 records that are missing from the recovered cluster: /n5, from offset %d on",
-			founded(t).next)
+			bootstrapped(t).next)
 		if _, err := plan(t, d, o, own, same, more); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("a copy with more records: %v, want %s", err, want)
 		}
@@ -159,7 +159,7 @@ func TestLeftOut(t *testing.T) {
 // TestLostBrokersLeadNothing: a broker that is left leads at once, as if the others had failed before it.
 func TestLostBrokersLeadNothing(t *testing.T) {
 	d := crashdisk.New()
-	own, left := founded(t).store(d, 1), founded(t).store(d, 5)
+	own, left := bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 5)
 	o := optionsOf(1)
 	o.Lost = []int32{4}
 	must(t, mustPlan(t, d, o, own, left).write(d))
@@ -175,7 +175,7 @@ func backup(t testing.TB, fsys disk.FS, node int, voters ...raft.Voter) string {
 	if voters == nil {
 		voters = []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}
 	}
-	dir := founded(t).store(fsys, node)
+	dir := bootstrapped(t).store(fsys, node)
 	c, log := readCopy(t, fsys, dir), path.Join(dir, checkpoint.MetadataDir)
 	var file bytes.Buffer
 	w, err := snapshot.NewWriter(&file, snapshot.Header{LeaderEpoch: c.Epoch, KRaftVersion: 1, Voters: voters})
@@ -192,7 +192,7 @@ func backup(t testing.TB, fsys disk.FS, node int, voters ...raft.Voter) string {
 // TestUndo: without the added file, the log is what it was.
 func TestUndo(t *testing.T) {
 	d := crashdisk.New()
-	dir := founded(t).store(d, 1)
+	dir := bootstrapped(t).store(d, 1)
 	before := tree(t, d, dir)
 	o := optionsOf(1)
 	o.Lost = []int32{4, 5}
@@ -215,7 +215,7 @@ func TestInterruptedRecovery(t *testing.T) {
 	o.Lost = []int32{4, 5}
 	for step := 1; ; step++ {
 		d := crashdisk.New()
-		h := founded(t)
+		h := bootstrapped(t)
 		dir := h.store(d, 1)
 		p := mustPlan(t, d, o, dir)
 		d.CrashAt(d.Steps() + step)
@@ -250,7 +250,7 @@ func TestFailedRecovery(t *testing.T) {
 	lostBoth(&o)
 	for step := 1; ; step++ {
 		d := crashdisk.New()
-		dir := founded(t).store(d, 1)
+		dir := bootstrapped(t).store(d, 1)
 		before := tree(t, d, dir)
 		p := mustPlan(t, d, o, dir)
 		d.FailAt(d.Steps()+step, syscall.ENOSPC)
@@ -273,65 +273,65 @@ func TestRefusals(t *testing.T) {
 		want    string
 	}{
 		{"brokers that nobody has looked at",
-			func(d disk.FS) []string { return []string{founded(t).store(d, 1)} }, nil,
+			func(d disk.FS) []string { return []string{bootstrapped(t).store(d, 1)} }, nil,
 			"brokers 4,5 may have newer metadata"},
-		{"one of them", func(d disk.FS) []string { return []string{founded(t).store(d, 1), founded(t).store(d, 5)} }, nil,
+		{"one of them", func(d disk.FS) []string { return []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 5)} }, nil,
 			"brokers 4 may have newer metadata"},
 		{"copies of a majority of the voters", func(d disk.FS) []string {
-			return []string{founded(t).store(d, 1), founded(t).store(d, 2)}
+			return []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2)}
 		}, nil, "brokers 4,5 may have newer metadata"},
 		{"a backup of a voter", func(d disk.FS) []string {
-			return []string{founded(t).store(d, 1), backup(t, d, 2)}
+			return []string{bootstrapped(t).store(d, 1), backup(t, d, 2)}
 		}, nil, "brokers 4,5 may have newer metadata"},
 		{"a backup of a broker", func(d disk.FS) []string {
-			return []string{founded(t).store(d, 1), backup(t, d, 4), founded(t).store(d, 5)}
+			return []string{bootstrapped(t).store(d, 1), backup(t, d, 4), bootstrapped(t).store(d, 5)}
 		}, nil, "brokers 4 may have newer metadata"},
 		{"a broker that may have been unfenced since", func(d disk.FS) []string {
 			b := record.New(record.RegisterBroker, 3)
 			b.SetInt("BrokerId", 6)
 			b.SetBool("Fenced", true)
-			return []string{founded(t).records(b).store(d, 1)}
+			return []string{bootstrapped(t).records(b).store(d, 1)}
 		}, lostBoth, "brokers 6 may have newer metadata"},
 		{"the only voter, restored from a backup", func(d disk.FS) []string {
 			return []string{backup(t, d, 1, voterWith(1))}
 		}, nil, "brokers 4,5 may have newer metadata"},
 		{"an old copy of a broker", func(d disk.FS) []string {
-			old := founded(t)
+			old := bootstrapped(t)
 			dirs := []string{old.store(d, 4), old.store(d, 5)}
-			later := founded(t)
+			later := bootstrapped(t)
 			later.time = freshMillis + 1
 			return append(dirs, later.topic(8).store(d, 1))
 		}, nil, "brokers 4,5 may have newer metadata"},
 		{"a damaged copy of a broker", func(d disk.FS) []string {
-			dirs := []string{founded(t).store(d, 1), founded(t).topic(8).topic(9).store(d, 4), founded(t).store(d, 5)}
-			damage(t, d, dirs[1], len(encoded(founded(t)))+70)
+			dirs := []string{bootstrapped(t).store(d, 1), bootstrapped(t).topic(8).topic(9).store(d, 4), bootstrapped(t).store(d, 5)}
+			corrupt(t, d, dirs[1], len(encoded(bootstrapped(t)))+70)
 			return dirs
 		}, nil, "brokers 4 may have newer metadata"},
 		{"an unfinished migration", func(d disk.FS) []string {
 			state := record.New(record.ZkMigrationState, 0)
 			state.SetInt("ZkMigrationState", 1)
-			return []string{founded(t).records(state).store(d, 1)}
+			return []string{bootstrapped(t).records(state).store(d, 1)}
 		}, lostBoth, "migration from ZooKeeper"},
 		{"another cluster", func(d disk.FS) []string {
-			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 4)}
+			dirs := []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 4)}
 			put(t, d, "/n4/meta.properties", []byte("version=1\nnode.id=4\ncluster.id=AAAAAAAAAAAAAAAAAAAAAA\n"))
 			return dirs
 		}, lostBoth, "the copies belong to different clusters"},
 		{"two histories", func(d disk.FS) []string {
 			other := newHistory(t, 1).level().topic(1)
-			return []string{founded(t).store(d, 1), other.store(d, 4)}
+			return []string{bootstrapped(t).store(d, 1), other.store(d, 4)}
 		}, lostBoth, "different histories"},
 		{"voters that only the configuration knows", func(d disk.FS) []string {
 			return []string{newHistory(t, 1).level().topic(3).store(d, 1)}
 		}, func(o *Options) { o.StaticVoters, o.Lost = configured(1, 2, 3), []int32{1} },
 			"voters defines this static quorum"},
 		{"a damaged log of its own", func(d disk.FS) []string {
-			dir := founded(t).topic(8).topic(9).store(d, 1)
-			damage(t, d, dir, 300)
+			dir := bootstrapped(t).topic(8).topic(9).store(d, 1)
+			corrupt(t, d, dir, 300)
 			return []string{dir}
 		}, lostBoth, "the metadata log of this node is corrupt"},
 		{"a copy that may be of any cluster", func(d disk.FS) []string {
-			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 4)}
+			dirs := []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 4)}
 			must(t, d.Remove("/n4/meta.properties"))
 			return dirs
 		}, lostBoth, "there is no usable meta.properties"},
@@ -339,7 +339,7 @@ func TestRefusals(t *testing.T) {
 			"there is no metadata to recover the cluster from"},
 		{"a record that this release does not know", func(d disk.FS) []string {
 			unknown := record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}}
-			return []string{founded(t).add(false, unknown).store(d, 1)}
+			return []string{bootstrapped(t).add(false, unknown).store(d, 1)}
 		}, lostBoth, "cannot be read to its end"},
 	}
 	for _, test := range tests {
@@ -370,8 +370,8 @@ func TestRefusals(t *testing.T) {
 
 func lostBoth(o *Options) { o.Lost = []int32{4, 5} }
 
-// damage changes a byte of the log, far from its end.
-func damage(t testing.TB, fsys disk.FS, dir string, at int) {
+// corrupt changes a byte of the log, far from its end.
+func corrupt(t testing.TB, fsys disk.FS, dir string, at int) {
 	name := path.Join(dir, checkpoint.MetadataDir, "00000000000000000000.log")
 	data, err := fsys.ReadFile(name)
 	must(t, err)
@@ -381,7 +381,7 @@ func damage(t testing.TB, fsys disk.FS, dir string, at int) {
 
 // BenchmarkMillion recovers a log of a million records.
 func BenchmarkMillion(b *testing.B) {
-	h := founded(b)
+	h := bootstrapped(b)
 	h.root = b.TempDir()
 	for number := range 500_000 {
 		h.topic(1000 + number)

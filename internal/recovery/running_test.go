@@ -74,7 +74,7 @@ type node struct {
 }
 
 func newNode(t testing.TB, d disk.FS, segmentBytes int64) *node {
-	n := &node{history: founded(t)}
+	n := &node{history: bootstrapped(t)}
 	n.dir = n.store(d, 1)
 	log, _, err := raftlog.Open(d, path.Join(n.dir, checkpoint.MetadataDir), raftlog.Config{SegmentBytes: segmentBytes})
 	must(t, err)
@@ -125,7 +125,7 @@ func TestRunningNode(t *testing.T) {
 			must(n.t, n.log.DeletePrefix(n.next-4))
 		}},
 		{"it gives up a branch", 1 << 20, func(_ disk.FS, n *node) {
-			common := founded(n.t)
+			common := bootstrapped(n.t)
 			must(n.t, n.log.Truncate(common.next))
 			n.next, n.batches = common.next, common.batches
 			n.lead(n.epoch + 1)

@@ -48,7 +48,7 @@ func Forget(copies []*storedlog.Copy) {
 }
 
 // Compare compares copies. answers reports whether somebody answers at the address of a voter; nil: nobody is asked.
-func Compare(copies []*storedlog.Copy, answers func(address string) error) *Survey {
+func Compare(copies []*storedlog.Copy, connect func(address string) error) *Survey {
 	s := &Survey{Copies: slices.Clone(copies), Problems: []*problem.Problem{}}
 	slices.SortStableFunc(s.Copies, furthestFirst)
 	if len(s.Copies) == 0 {
@@ -59,9 +59,9 @@ func Compare(copies []*storedlog.Copy, answers func(address string) error) *Surv
 		s.Problems = append(s.Problems, c.Problems...)
 	}
 	s.Problems = slices.Concat(
-		s.Problems, s.otherClusters(), s.otherHistories(), s.twins(), s.leftOut(), s.leftOver())
-	if answers != nil {
-		s.Problems = append(s.Problems, s.silent(answers)...)
+		s.Problems, s.otherClusters(), s.otherHistories(), s.duplicateIDs(), s.lostRecords(), s.staleData())
+	if connect != nil {
+		s.Problems = append(s.Problems, s.unreachableVoters(connect)...)
 	}
 	if c := s.Copies[0]; c.EndOffset == 0 && !c.Corrupt {
 		s.Problems = append(s.Problems, newProblem(c.Path+" has no metadata", "",
@@ -116,8 +116,8 @@ func divergence(a, b *storedlog.Copy) (offset int64, ok bool) {
 	return 0, false
 }
 
-// twins looks for nodes that must not run at the same time.
-func (s *Survey) twins() (found []*problem.Problem) {
+// duplicateIDs looks for nodes that must not run at the same time.
+func (s *Survey) duplicateIDs() (found []*problem.Problem) {
 	for i, c := range s.Copies {
 		for _, other := range s.Copies[:i] {
 			what := ""
@@ -136,8 +136,8 @@ func (s *Survey) twins() (found []*problem.Problem) {
 	return found
 }
 
-// leftOut finds copies with records that a recovery of the cluster did not know.
-func (s *Survey) leftOut() (found []*problem.Problem) {
+// lostRecords finds copies with records that a recovery of the cluster did not know.
+func (s *Survey) lostRecords() (found []*problem.Problem) {
 	first := s.Copies[0]
 	end := first.Snapshot // of the recovery, or a newer one
 	if len(first.Marks) > 0 {
@@ -156,8 +156,8 @@ func (s *Survey) leftOut() (found []*problem.Problem) {
 	return found
 }
 
-// leftOver looks for what the cluster has given up.
-func (s *Survey) leftOver() (found []*problem.Problem) {
+// staleData looks for what the cluster has given up.
+func (s *Survey) staleData() (found []*problem.Problem) {
 	epoch := s.Copies[0].Epoch
 	for _, c := range s.Copies {
 		if c.Strays > 0 {
@@ -184,13 +184,13 @@ func (s *Survey) Seen(v storedlog.Voter) bool {
 	})
 }
 
-// silent looks for voters that do not answer. Whether the cluster has a majority comes first.
-func (s *Survey) silent(answers func(address string) error) (found []*problem.Problem) {
+// unreachableVoters looks for voters that do not answer. Whether the cluster has a majority comes first.
+func (s *Survey) unreachableVoters(connect func(address string) error) (found []*problem.Problem) {
 	var silent []*problem.Problem
 	for _, v := range s.Voters {
 		var failures []string
 		for _, address := range v.Addresses {
-			if err := answers(address); err != nil {
+			if err := connect(address); err != nil {
 				failures = append(failures, address+": "+err.Error())
 			}
 		}
@@ -203,14 +203,14 @@ func (s *Survey) silent(answers func(address string) error) (found []*problem.Pr
 		fix := "start them. If their disks are permanently lost, see docs/disaster-recovery.md"
 		found = append(found, newProblem(fmt.Sprintf("the cluster has no majority: %d of %d voters do not respond",
 			len(silent), len(s.Voters)), s.Copies[0].Path, fix))
-		found = append(found, s.ahead()...)
+		found = append(found, s.brokerAhead()...)
 	}
 	return append(found, silent...)
 }
 
-// ahead finds a broker that knows more than the controllers that may be left. While the cluster works, its copy was
+// brokerAhead finds a broker that knows more than the controllers that may be left. While the cluster works, its copy was
 // only read later.
-func (s *Survey) ahead() []*problem.Problem {
+func (s *Survey) brokerAhead() []*problem.Problem {
 	first := s.Copies[0]
 	best := slices.IndexFunc(s.Copies, func(c *storedlog.Copy) bool { return c.Role == "controller" })
 	if first.Role != "broker" || best < 0 || first.EndOffset <= s.Copies[best].EndOffset {

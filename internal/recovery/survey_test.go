@@ -25,12 +25,12 @@ func TestFindings(t *testing.T) {
 		want    []string // parts of the problems, in their order
 	}{
 		{"a healthy cluster", func(d disk.FS) []string {
-			h := founded(t)
+			h := bootstrapped(t)
 			dirs := []string{h.store(d, 1), h.store(d, 4)}
 			return append(dirs, h.topic(8).store(d, 2))
 		}, nil},
 		{"an unfinished write at the end", func(d disk.FS) []string {
-			h := founded(t).topic(8)
+			h := bootstrapped(t).topic(8)
 			dir := h.store(d, 1)
 			name := path.Join(dir, checkpoint.MetadataDir, "00000000000000000000.log")
 			data, err := d.ReadFile(name)
@@ -39,46 +39,46 @@ func TestFindings(t *testing.T) {
 			return []string{dir}
 		}, nil},
 		{"a branch that the cluster has given up", func(d disk.FS) []string {
-			return []string{founded(t).topic(8).topic(9).store(d, 1), founded(t).lead(2).store(d, 2)}
+			return []string{bootstrapped(t).topic(8).topic(9).store(d, 1), bootstrapped(t).lead(2).store(d, 2)}
 		}, nil},
 		{"damage in the middle", func(d disk.FS) []string {
-			dir := founded(t).topic(8).topic(9).store(d, 1)
-			damage(t, d, dir, 300)
+			dir := bootstrapped(t).topic(8).topic(9).store(d, 1)
+			corrupt(t, d, dir, 300)
 			return []string{dir}
 		}, []string{"the metadata log is corrupt"}},
 		{"no meta.properties", func(d disk.FS) []string {
-			dir := founded(t).store(d, 1)
+			dir := bootstrapped(t).store(d, 1)
 			must(t, d.Remove(path.Join(dir, "meta.properties")))
 			return []string{dir}
 		}, []string{"there is no usable meta.properties"}},
 		{"a record of a later release", func(d disk.FS) []string {
-			return []string{founded(t).add(false, record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}}).store(d, 1)}
+			return []string{bootstrapped(t).add(false, record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}}).store(d, 1)}
 		}, []string{"the metadata cannot be read to its end"}},
 		{"another directory id than the voter's", func(d disk.FS) []string {
-			dir := founded(t).store(d, 1)
+			dir := bootstrapped(t).store(d, 1)
 			put(t, d, path.Join(dir, "meta.properties"), []byte("version=1\nnode.id=1\ncluster.id="+clusterID+
 				"\ndirectory.id=AAAAAAAAAAAAAAAAAAAAEA\n"))
 			return []string{dir}
 		}, []string{"node 1 votes with directory id"}},
 		{"a disk that was copied", func(d disk.FS) []string {
-			h := founded(t)
+			h := bootstrapped(t)
 			dirs := []string{h.store(d, 1)}
 			h.root = "/copy"
 			return append(dirs, h.store(d, 1))
 		}, []string{"two directories have the id"}},
 		{"two clusters of one id", func(d disk.FS) []string {
-			return []string{founded(t).store(d, 1), newHistory(t, 1).level().topic(1).store(d, 4)}
+			return []string{bootstrapped(t).store(d, 1), newHistory(t, 1).level().topic(1).store(d, 4)}
 		}, []string{"different histories: they diverge at offset 0"}},
 		{"a broker whose copy was read later", func(d disk.FS) []string {
-			return []string{founded(t).store(d, 1), founded(t).topic(8).store(d, 4)}
+			return []string{bootstrapped(t).store(d, 1), bootstrapped(t).topic(8).store(d, 4)}
 		}, nil},
 		{"topics that the cluster does not know", func(d disk.FS) []string {
-			dir := founded(t).store(d, 4)
+			dir := bootstrapped(t).store(d, 4)
 			must(t, d.MkdirAll(path.Join(dir, "late-0.8a1a70b1ce2c4bf3b2a6ab8fb9f9cd55-stray"), 0o755))
 			return []string{dir}
 		}, []string{"node 4 has data of partitions that the cluster does not know"}},
 		{"an old controller beside a recovered one", func(d disk.FS) []string {
-			dirs := []string{founded(t).store(d, 1), founded(t).store(d, 2)}
+			dirs := []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2)}
 			o := optionsOf(1)
 			lostBoth(&o)
 			must(t, mustPlan(t, d, o, dirs...).write(d))
@@ -115,21 +115,21 @@ func TestFindings(t *testing.T) {
 // TestFurthest: the highest epoch counts first. A longer log of an older epoch is a branch that was given up.
 func TestFurthest(t *testing.T) {
 	d := crashdisk.New()
-	long, short := founded(t).topic(8).topic(9).store(d, 1), founded(t).lead(2).store(d, 2)
+	long, short := bootstrapped(t).topic(8).topic(9).store(d, 1), bootstrapped(t).lead(2).store(d, 2)
 	s := Compare([]*storedlog.Copy{readCopy(t, d, long), readCopy(t, d, short)}, nil)
 	if s.Copies[0].Path != short {
 		t.Errorf("the furthest is %+v", s.Copies[0])
 	}
 }
 
-// TestDamagedCopyEndsBeforeTheDamage: what comes before can still be the best that is left.
-func TestDamagedCopyEndsBeforeTheDamage(t *testing.T) {
+// TestCorruptCopyEndsBeforeTheCorruption: what comes before can still be the best that is left.
+func TestCorruptCopyEndsBeforeTheCorruption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := crashdisk.New()
-		own, h := newHistory(t, 0).store(d, 1), founded(t)
+		own, h := newHistory(t, 0).store(d, 1), bootstrapped(t)
 		end := h.next
 		dir := h.topic(8).topic(9).store(d, 2)
-		damage(t, d, dir, len(encoded(founded(t)))+70)
+		corrupt(t, d, dir, len(encoded(bootstrapped(t)))+70)
 		if c := readCopy(t, d, dir); c.EndOffset != int64(end) || len(c.Problems) != 1 {
 			t.Errorf("the copy ends at %d, want %d; problems %v", c.EndOffset, end, c.Problems)
 		}
@@ -141,8 +141,8 @@ func TestDamagedCopyEndsBeforeTheDamage(t *testing.T) {
 	})
 }
 
-// TestDamageBeforeSnapshot: a snapshot has what is damaged, so that all that follows still counts.
-func TestDamageBeforeSnapshot(t *testing.T) {
+// TestCorruptionBeforeSnapshot: a snapshot has what is damaged, so that all that follows still counts.
+func TestCorruptionBeforeSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := crashdisk.New()
 		n := newNode(t, d, 300)
@@ -150,7 +150,7 @@ func TestDamageBeforeSnapshot(t *testing.T) {
 		n.snapshot(d, raft.SnapshotID{EndOffset: n.next, Epoch: n.epoch})
 		n.topics(2)
 		must(t, n.log.Close())
-		damage(t, d, n.dir, 300)
+		corrupt(t, d, n.dir, 300)
 		c := readCopy(t, d, n.dir)
 		if c.EndOffset != int64(n.next) || !c.Corrupt || len(c.Problems) != 1 {
 			t.Errorf("the copy ends at %d, want %d; problems %v", c.EndOffset, n.next, c.Problems)
@@ -168,10 +168,10 @@ func encoded(h *history) (data []byte) {
 	return data
 }
 
-// TestSilentVoters: a quorum without a majority is said to be so, with what can be done.
-func TestSilentVoters(t *testing.T) {
+// TestUnreachableVoters: a quorum without a majority is said to be so, with what can be done.
+func TestUnreachableVoters(t *testing.T) {
 	d := crashdisk.New()
-	one, two, ahead := founded(t).store(d, 1), founded(t).store(d, 2), founded(t).topic(8).store(d, 4)
+	one, two, ahead := bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2), bootstrapped(t).topic(8).store(d, 4)
 	silent := func(addresses ...string) func(string) error {
 		return func(address string) error {
 			if strings.Contains(strings.Join(addresses, " "), address) {
@@ -210,7 +210,7 @@ func TestSilentVoters(t *testing.T) {
 // TestCopyOfAnotherMachine: what check --json says is enough to compare, but not to recover from.
 func TestCopyOfAnotherMachine(t *testing.T) {
 	d := crashdisk.New()
-	own, there := founded(t).store(d, 1), founded(t).topic(8).store(d, 4)
+	own, there := bootstrapped(t).store(d, 1), bootstrapped(t).topic(8).store(d, 4)
 	here, copied := readCopy(t, d, own), readCopy(t, d, there)
 	text, err := json.Marshal(copied)
 	must(t, err)

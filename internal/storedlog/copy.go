@@ -122,14 +122,14 @@ func readStable(fsys disk.FS, path string) (c *Copy, err error) {
 	before := ""
 	for range attempts {
 		c, err = read(fsys, path)
-		wrong := err
+		failure := err
 		if err == nil {
-			wrong = problem.Join(c.Problems)
+			failure = problem.Join(c.Problems)
 		}
-		if wrong == nil || wrong.Error() == before {
+		if failure == nil || failure.Error() == before {
 			break
 		}
-		before = wrong.Error()
+		before = failure.Error()
 		time.Sleep(time.Second)
 	}
 	return c, err
@@ -163,49 +163,49 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, found, err := c.open(fsys)
+	log, recovered, err := c.open(fsys)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	c.Recovered, c.EndOffset = found, int64(found.LogEnd)
-	c.HighestEpoch = int32(found.QuorumState.Epoch)
-	for _, e := range found.EpochStarts {
+	c.Recovered, c.EndOffset = recovered, int64(recovered.LogEnd)
+	c.HighestEpoch = int32(recovered.QuorumState.Epoch)
+	for _, e := range recovered.EpochStarts {
 		c.HighestEpoch = max(c.HighestEpoch, int32(e.Epoch))
 	}
-	if err := c.replay(log, found); err != nil {
+	if err := c.replay(log, recovered); err != nil {
 		return nil, err
 	}
 	// A node that has run has a segment. One that was just recovered may have none.
 	c.Backup = c.Snapshot > 0 && !slices.ContainsFunc(files, func(e fs.DirEntry) bool {
 		return strings.HasSuffix(e.Name(), ".log") || strings.HasPrefix(e.Name(), KeptPrefix)
 	})
-	c.setVoters(found)
+	c.setVoters(recovered)
 	c.setRole()
 	return c, nil
 }
 
 // open opens the log. What is damaged becomes a problem, and is left out.
 func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
-	folder := filepath.Join(c.Path, checkpoint.MetadataDir)
+	dir := filepath.Join(c.Path, checkpoint.MetadataDir)
 	view := readOnlyFS{FS: fsys, ends: map[string]int64{}}
 	reason := ""
 	for {
-		log, found, err := raftlog.Open(view, folder, raftlog.Config{})
-		damage, ok := errors.AsType[*raftlog.CorruptError](err)
+		log, recovered, err := raftlog.Open(view, dir, raftlog.Config{})
+		corruption, ok := errors.AsType[*raftlog.CorruptError](err)
 		if !ok {
-			return log, found, err
+			return log, recovered, err
 		}
-		if view.hides(damage.File) {
-			return nil, found, err
+		if view.hides(corruption.File) {
+			return nil, recovered, err
 		}
-		if damage.Reason != reason { // each segment may lack the same snapshot
-			c.problem("the metadata log is corrupt: "+damage.Reason, fmt.Sprintf("%s, byte %d", damage.File, damage.Offset),
+		if corruption.Reason != reason { // each segment may lack the same snapshot
+			c.problem("the metadata log is corrupt: "+corruption.Reason, fmt.Sprintf("%s, byte %d", corruption.File, corruption.Offset),
 				logdir.FixLostLog)
 		}
-		c.Corrupt, reason = true, damage.Reason
-		if err := view.leaveOut(damage); err != nil {
-			return nil, found, err
+		c.Corrupt, reason = true, corruption.Reason
+		if err := view.hide(corruption); err != nil {
+			return nil, recovered, err
 		}
 	}
 }
@@ -214,21 +214,21 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 const readBytes = 1 << 20
 
 // replay adds up the records, and sets the marks.
-func (c *Copy) replay(log *raftlog.Log, found raft.Recovered) error {
+func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
-	if n := len(found.Snapshots); n > 0 && found.Snapshots[n-1].ID.EndOffset > 0 {
-		id := found.Snapshots[n-1].ID
+	if n := len(recovered.Snapshots); n > 0 && recovered.Snapshots[n-1].ID.EndOffset > 0 {
+		id := recovered.Snapshots[n-1].ID
 		c.Snapshot, c.Epoch = int64(id.EndOffset), int32(id.Epoch)
-		c.LastMillis = found.Snapshots[n-1].LastContainedLogTime
+		c.LastMillis = recovered.Snapshots[n-1].LastContainedLogTime
 		in, err := log.OpenSnapshot(id)
 		if err != nil {
 			return err
 		}
 		defer in.Close()
-		c.unreadable(loader.LoadSnapshot(in, log.SnapshotPath(id), id, 0))
+		c.setReplayErr(loader.LoadSnapshot(in, log.SnapshotPath(id), id, 0))
 	}
-	for next := max(found.LogStart, 0); next < found.LogEnd; {
-		batches, err := log.Read(raft.LogRange{From: next, End: found.LogEnd, MaxBytes: readBytes})
+	for next := max(recovered.LogStart, 0); next < recovered.LogEnd; {
+		batches, err := log.Read(raft.LogRange{From: next, End: recovered.LogEnd, MaxBytes: readBytes})
 		if err != nil {
 			return err
 		}
@@ -241,7 +241,7 @@ func (c *Copy) replay(log *raftlog.Log, found raft.Recovered) error {
 			rest = rest[b.Size:]
 		}
 		if c.ReplayErr == nil && len(batches) > 0 {
-			c.unreadable(loader.Replay(batches))
+			c.setReplayErr(loader.Replay(batches))
 		}
 	}
 	c.HighestEpoch = max(c.HighestEpoch, c.Epoch)
@@ -252,8 +252,8 @@ func (c *Copy) replay(log *raftlog.Log, found raft.Recovered) error {
 	return nil
 }
 
-// unreadable takes note of records that this release does not know, or that contradict each other.
-func (c *Copy) unreadable(err error) {
+// setReplayErr takes note of records that this release does not know, or that contradict each other.
+func (c *Copy) setReplayErr(err error) {
 	if err == nil {
 		return
 	}
@@ -271,15 +271,15 @@ func (c *Copy) mark(b *record.Batch) {
 }
 
 // setVoters finds the newest voters in the metadata.
-func (c *Copy) setVoters(found raft.Recovered) {
-	version, newest := found.Quorum()
+func (c *Copy) setVoters(recovered raft.Recovered) {
+	version, newest := recovered.Quorum()
 	c.Dynamic = version > 0
 	if c.Dynamic && newest == nil && c.EndOffset > 0 {
 		c.problem("the metadata log has no voter set, although kraft.version is "+fmt.Sprint(version), c.Path,
 			"use the copy of another node")
 	}
 	if !c.Dynamic { // the configuration has them, and the files their ids; those that have registered have addresses
-		for _, id := range staticVoters(found) {
+		for _, id := range staticVoters(recovered) {
 			v := raft.Voter{Key: raft.ReplicaKey{NodeID: id}}
 			if r := c.registration(int32(id)); r != nil {
 				for _, e := range r.Endpoints {
@@ -302,11 +302,11 @@ func (c *Copy) setVoters(found raft.Recovered) {
 
 // staticVoters returns the voters in quorum-state, or else those of the last election in the log. A node that has only
 // controller.quorum.bootstrap.servers writes none to quorum-state.
-func staticVoters(found raft.Recovered) (ids []raft.NodeID) {
-	if len(found.QuorumState.Voters) > 0 {
-		return found.QuorumState.Voters
+func staticVoters(recovered raft.Recovered) (ids []raft.NodeID) {
+	if len(recovered.QuorumState.Voters) > 0 {
+		return recovered.QuorumState.Voters
 	}
-	for _, b := range found.Control {
+	for _, b := range recovered.Control {
 		for _, r := range b.Control {
 			if election, ok := r.(raft.LeaderChange); ok {
 				ids = election.Voters

@@ -20,15 +20,15 @@ type readOnlyFS struct {
 	ends map[string]int64 // by path; 0: the file is not there
 }
 
-// leaveOut leaves out what is damaged. If it is in the log, the log begins after it if a snapshot has all that comes
+// hide leaves out what is damaged. If it is in the log, the log begins after it if a snapshot has all that comes
 // before, else it ends there.
-func (s readOnlyFS) leaveOut(damage *raftlog.CorruptError) error {
-	folder, name := filepath.Split(damage.File)
-	if _, again := s.ends[damage.File]; again || !strings.HasSuffix(name, ".log") {
-		s.ends[damage.File] = 0
+func (s readOnlyFS) hide(corruption *raftlog.CorruptError) error {
+	dir, name := filepath.Split(corruption.File)
+	if _, again := s.ends[corruption.File]; again || !strings.HasSuffix(name, ".log") {
+		s.ends[corruption.File] = 0
 		return nil
 	}
-	entries, err := s.ReadDir(folder)
+	entries, err := s.ReadDir(dir)
 	if err != nil {
 		return err
 	}
@@ -45,23 +45,25 @@ func (s readOnlyFS) leaveOut(damage *raftlog.CorruptError) error {
 			after = append(after, e.Name())
 		}
 	}
-	s.ends[damage.File] = damage.Offset
+	s.ends[corruption.File] = corruption.Offset
 	gone := after
 	if len(after) > 0 && strings.TrimSuffix(after[0], ".log") <= newest { // names begin with offsets
 		gone = append(before, name)
 	}
 	for _, name := range gone {
-		s.ends[filepath.Join(folder, name)] = 0
+		s.ends[filepath.Join(dir, name)] = 0
 	}
 	return nil
 }
 
-func (readOnlyFS) MkdirAll(string, fs.FileMode) error            { return nil }
-func (readOnlyFS) Create(string, fs.FileMode) (disk.File, error) { return discardFile{new(empty)}, nil }
-func (readOnlyFS) Rename(string, string) error                   { return nil }
-func (readOnlyFS) Link(string, string) error                     { return nil }
-func (readOnlyFS) Remove(string) error                           { return nil }
-func (readOnlyFS) SyncDir(string) error                          { return nil }
+func (readOnlyFS) MkdirAll(string, fs.FileMode) error { return nil }
+func (readOnlyFS) Create(string, fs.FileMode) (disk.File, error) {
+	return discardFile{new(emptyFile)}, nil
+}
+func (readOnlyFS) Rename(string, string) error { return nil }
+func (readOnlyFS) Link(string, string) error   { return nil }
+func (readOnlyFS) Remove(string) error         { return nil }
+func (readOnlyFS) SyncDir(string) error        { return nil }
 func (s readOnlyFS) OpenAppend(name string) (disk.File, error) {
 	f, err := s.FS.Open(name)
 	return discardFile{f}, err
@@ -100,10 +102,10 @@ type truncatedFile struct {
 
 func (f truncatedFile) Read(p []byte) (int, error) { return f.begin.Read(p) }
 
-// empty is a new file.
-type empty struct{ bytes.Reader }
+// emptyFile is a new file.
+type emptyFile struct{ bytes.Reader }
 
-func (*empty) Close() error { return nil }
+func (*emptyFile) Close() error { return nil }
 
 // discardFile is a file that forgets what is written.
 type discardFile struct{ disk.Reader }

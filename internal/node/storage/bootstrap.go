@@ -19,7 +19,7 @@ import (
 // features or users than were formatted.
 func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 	zeroName := disk.Join(st.PartitionDir(), snapshot.ID{}.String())
-	oldName := disk.Join(st.s.MetadataDir, checkpoint.BootstrapName)
+	oldName := disk.Join(st.config.MetadataDir, checkpoint.BootstrapName)
 	zero, zeroErr := st.readBootstrapFile(zeroName, true)
 	old, oldErr := st.readBootstrapFile(oldName, false)
 	if err := errors.Join(zeroErr, oldErr); err != nil {
@@ -52,7 +52,7 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 		return nil, st.fail(st.metadata(), "open", path, err)
 	}
 	defer f.Close()
-	damaged := func(err error) error {
+	readError := func(err error) error {
 		if corrupt, ok := errors.AsType[*snapshot.CorruptError](err); ok {
 			return &problem.Problem{
 				What:  "a checkpoint is corrupt: " + corrupt.Reason,
@@ -65,12 +65,12 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 	}
 	in, err := snapshot.NewReader(f, path)
 	if err != nil {
-		return nil, damaged(err)
+		return nil, readError(err)
 	}
 	hasVersion := false
 	for raw, err := range in.Records() {
 		if err != nil {
-			return nil, damaged(err)
+			return nil, readError(err)
 		}
 		value := bytes.Clone(raw.Value)
 		if raw.Message == record.Partition { // a snapshot that was restored may have very many
@@ -79,7 +79,7 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 		}
 		r, err := record.Decode(value)
 		if err != nil {
-			return nil, damaged(err) // not after Records has decoded it
+			return nil, readError(err) // not after Records has decoded it
 		}
 		hasVersion = hasVersion || r.Message == record.FeatureLevel && r.Text("Name") == features.MetadataVersionName
 		list = append(list, r)

@@ -15,7 +15,7 @@ import (
 // Check returns the errors of Open and ReadBootstrap that can be found without writing, and that of OpenLog for a lost
 // log. stored is what the caller has read of the metadata log, or nil. Check takes no lock, so the node may be running.
 func Check(fsys disk.FS, s Config, stored *raft.Recovered, log *slog.Logger) error {
-	st := &Storage{fs: fsys, s: &s, log: log}
+	st := &Storage{fs: fsys, config: &s, log: log}
 	steps := []func() error{st.list, st.checkAccess, st.read, st.verify, st.checkContents, st.checkDeletedLog}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -52,11 +52,11 @@ func (st *Storage) checkAccess() error {
 
 // checkUsable refuses a broker whose log directories are all offline.
 func (st *Storage) checkUsable() error {
-	usable := func(d *logDir) bool { return d.offline == nil && slices.Contains(st.s.LogDirs, d.Path) }
-	if st.s.IsBroker && !slices.ContainsFunc(st.dirs, usable) {
+	usable := func(d *logDir) bool { return d.offline == nil && slices.Contains(st.config.LogDirs, d.Path) }
+	if st.config.IsBroker && !slices.ContainsFunc(st.dirs, usable) {
 		return &problem.Problem{
 			What:  "none of the log directories can be used",
-			Where: strings.Join(st.s.LogDirs, ", "),
+			Where: strings.Join(st.config.LogDirs, ", "),
 			Fix:   "repair or replace one of them; a broker needs at least one",
 		}
 	}

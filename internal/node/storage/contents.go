@@ -18,11 +18,11 @@ import (
 
 // contents is what a log directory holds beside its meta.properties.
 type contents struct {
-	data     string // the path of something that a node had there, or that does not belong there; "" for none
-	topics   string // the path of a partition of a topic, "" for none
-	metadata string // its directory of the metadata log, "" for none
-	hasLog   bool   // there is something in that
-	lost     bool   // it has lost+found
+	data         string // the path of something that a node had there, or that does not belong there; "" for none
+	topics       string // the path of a partition of a topic, "" for none
+	metadata     string // its directory of the metadata log, "" for none
+	hasLog       bool   // there is something in that
+	hasLostFound bool   // it has lost+found
 }
 
 // checkDistinct refuses two paths that lead to one directory. Unlike Kafka: there the second
@@ -38,7 +38,7 @@ func (st *Storage) checkDistinct() error {
 			if info != nil && other != nil && os.SameFile(info, other) {
 				return &problem.Problem{
 					What:  fmt.Sprintf("%s and %s are the same directory", st.dirs[j].Path, st.dirs[i].Path),
-					Where: st.s.File,
+					Where: st.config.File,
 					Fix:   "remove one of them from the log directories",
 				}
 			}
@@ -60,15 +60,15 @@ func (st *Storage) checkContents() error {
 			errs = append(errs, st.fail(d, "read", d.Path, err))
 			continue
 		}
-		if d.contents.lost {
+		if d.contents.hasLostFound {
 			lost = append(lost, d.Path)
 		}
 		c := &d.contents
 		switch {
 		case c.metadata != "" && !d.isMetadata:
 			errs = append(errs, &problem.Problem{
-				What:  fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", c.metadata, st.s.MetadataDir),
-				Where: st.s.File,
+				What:  fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", c.metadata, st.config.MetadataDir),
+				Where: st.config.File,
 				Fix:   st.fixMisplacedLog(d),
 			})
 		case d.State != metaprops.Formatted: // chooseMissing tells of it
@@ -110,7 +110,7 @@ func (st *Storage) fixMisplacedLog(d *logDir) string {
 		return "remove " + d.contents.metadata + ", which has no records"
 	}
 	return "set metadata.log.dir to the directory with the newer log, and move the other log elsewhere:\n" +
-		"kstorage check " + st.s.MetadataDir + " " + d.Path
+		"kstorage check " + st.config.MetadataDir + " " + d.Path
 }
 
 // dataFile is the name of a file that a node leaves in a log directory or in a partition, and nobody else.
@@ -138,7 +138,7 @@ func (st *Storage) readContents(d *logDir) error {
 			}
 			c.hasLog = len(log) > 0
 		case name == "lost+found" && isDir:
-			c.lost = true
+			c.hasLostFound = true
 		case logdir.IsTopicPartition(name) && isDir:
 			c.topics = path
 		case isDir:
@@ -154,11 +154,11 @@ func (st *Storage) readContents(d *logDir) error {
 func (st *Storage) chooseMissing() ([]*logDir, error) {
 	empty := st.online(metaprops.Empty)
 	if len(st.online(metaprops.Formatted)) == 0 {
-		return empty, st.refuseFirst(empty)
+		return empty, st.checkFirstStart(empty)
 	}
 	var errs []error
 	for _, d := range empty {
-		if d.isMetadata && st.s.IsController {
+		if d.isMetadata && st.config.IsController {
 			errs = append(errs, st.lostMetadata(d))
 			continue
 		}
@@ -170,8 +170,8 @@ func (st *Storage) chooseMissing() ([]*logDir, error) {
 const fixVoterProperties = logdir.FixLostProperties +
 	"\nkstorage format --dry-run reports which directory.id the voters have for this node"
 
-// refuseFirst says why a node of which nothing is formatted must not start, if so.
-func (st *Storage) refuseFirst(empty []*logDir) error {
+// checkFirstStart says why a node of which nothing is formatted must not start, if so.
+func (st *Storage) checkFirstStart(empty []*logDir) error {
 	var failed, paths []string
 	causes := []error{metaprops.ErrNotFormatted}
 	for _, d := range st.dirs {
@@ -190,7 +190,7 @@ func (st *Storage) refuseFirst(empty []*logDir) error {
 			Err:      errors.Join(causes...),
 		}
 	}
-	if metadata := st.metadata(); st.s.IsController && metadata.contents.hasLog {
+	if metadata := st.metadata(); st.config.IsController && metadata.contents.hasLog {
 		return &problem.Problem{
 			Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", "),
 			What: fmt.Sprintf("%s But %s exists: this controller was formatted before, or its format was interrupted.",

@@ -238,13 +238,13 @@ func TestStorageFailsAnywhere(t *testing.T) {
 
 // A killed start that wipes is repeated: what is left of the log is no log that a node would go on with.
 func TestWipeIsKilledAnywhere(t *testing.T) {
-	folder := "/d1/__cluster_metadata-0/"
+	logPath := "/d1/__cluster_metadata-0/"
 	f := files{
 		"/d1/meta.properties": metaProperties(2, "", dirA),
-		folder + "00000000000000000000-0000000000.checkpoint": "zero",
-		folder + "00000000000000000000.log":                   "x",
-		folder + "leader-epoch-checkpoint":                    "x",
-		folder + "quorum-state":                               "x",
+		logPath + "00000000000000000000-0000000000.checkpoint": "zero",
+		logPath + "00000000000000000000.log":                   "x",
+		logPath + "leader-epoch-checkpoint":                    "x",
+		logPath + "quorum-state":                               "x",
 	}
 	run := func(d *crashdisk.Disk) error {
 		st, _, err := openOn(d, controllerOn("/d1"))
@@ -265,15 +265,15 @@ func TestWipeIsKilledAnywhere(t *testing.T) {
 		}
 		for seed := range uint64(16) {
 			left := d.Restart(seed)
-			_, segment := left.Stat(folder + "00000000000000000000.log")
-			_, epochs := left.Stat(folder + "leader-epoch-checkpoint")
+			_, segment := left.Stat(logPath + "00000000000000000000.log")
+			_, epochs := left.Stat(logPath + "leader-epoch-checkpoint")
 			if segment != nil && epochs == nil {
 				t.Fatalf("killed at step %d, %s, seed %d: epochs without a segment look like a lost log", step, d.LastStep(), seed)
 			}
 			if err := run(left); err != nil {
 				t.Fatal(err)
 			}
-			if entries, err := left.ReadDir(folder); err != nil || len(entries) != 1 {
+			if entries, err := left.ReadDir(logPath); err != nil || len(entries) != 1 {
 				t.Fatalf("killed at step %d, %s, seed %d: left is %v, %v", step, d.LastStep(), seed, entries, err)
 			}
 		}

@@ -28,15 +28,15 @@ func (st *Storage) OpenLog() (MetadataLog, error) {
 		return MetadataLog{}, err
 	}
 	// Before a wipe: both are about a voter.
-	if err := cmp.Or(st.checkLostLog(m.Recovered), CheckVoters(st.s, m.Recovered)); err != nil {
+	if err := cmp.Or(st.checkLostLog(m.Recovered), CheckVoters(st.config, m.Recovered)); err != nil {
 		m.Log.Close()
 		return MetadataLog{}, err
 	}
 	// A removal that is not committed leaves a voter one.
-	wasVoter := slices.ContainsFunc(st.s.voterSets(m.Recovered), func(set []raft.Voter) bool {
-		return st.s.isVoter(set, st.DirectoryID())
+	wasVoter := slices.ContainsFunc(st.config.voterSets(m.Recovered), func(set []raft.Voter) bool {
+		return st.config.isVoter(set, st.DirectoryID())
 	})
-	if st.ClusterID() != "" || wasVoter || blank(m.Recovered) {
+	if st.ClusterID() != "" || wasVoter || isBlank(m.Recovered) {
 		return m, nil
 	}
 	if err := m.Log.Close(); err != nil {
@@ -49,7 +49,7 @@ func (st *Storage) OpenLog() (MetadataLog, error) {
 }
 
 func (st *Storage) openLog() (MetadataLog, error) {
-	log, r, err := raftlog.Open(st.fs, st.PartitionDir(), st.s.Log)
+	log, r, err := raftlog.Open(st.fs, st.PartitionDir(), st.config.Log)
 	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok {
 		err = &problem.Problem{
 			What:  "the metadata log is corrupt: " + corrupt.Reason,
@@ -61,23 +61,23 @@ func (st *Storage) openLog() (MetadataLog, error) {
 	if err != nil {
 		return MetadataLog{}, err
 	}
-	sets := st.s.voterSets(r)
+	sets := st.config.voterSets(r)
 	voters := sets[len(sets)-1]
 	return MetadataLog{
 		Log: log, Recovered: r,
-		IsVoter: st.s.isVoter(voters, st.DirectoryID()), Unformatted: st.isUnformattedVoter(r),
+		IsVoter: st.config.isVoter(voters, st.DirectoryID()), Unformatted: st.isUnformattedVoter(r),
 	}, nil
 }
 
-// blank tells whether nothing but a zero checkpoint was found.
-func blank(r raft.Recovered) bool {
+// isBlank tells whether nothing but a zero checkpoint was found.
+func isBlank(r raft.Recovered) bool {
 	return r.LogEnd == 0 && r.QuorumState.Epoch == 0 &&
 		!slices.ContainsFunc(r.Snapshots, func(s raft.Snapshot) bool { return s.ID != raft.SnapshotID{} })
 }
 
 // fixLog is the way out if the metadata log cannot be used.
 func (st *Storage) fixLog() string {
-	if st.s.IsController {
+	if st.config.IsController {
 		return logdir.FixLostLog
 	}
 	return logdir.FixBrokerLog(st.PartitionDir())

@@ -19,7 +19,7 @@ import (
 func (st *Storage) MarkLog() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if !st.s.IsController {
+	if !st.config.IsController {
 		return
 	}
 	for _, d := range st.formatted().Dirs {
@@ -41,16 +41,16 @@ func (st *Storage) checkDeletedLog() error {
 // checkLostLog refuses a voter whose log is empty, but was not always. Alone, or with other such voters, it would
 // bootstrap an empty cluster under the old id, and the brokers would delete their partitions. Unlike Kafka.
 func (st *Storage) checkLostLog(r raft.Recovered) error {
-	if r.LogEnd > 0 || !st.s.IsController || st.clusterID == "" || st.metadata().State != metaprops.Formatted {
+	if r.LogEnd > 0 || !st.config.IsController || st.clusterID == "" || st.metadata().State != metaprops.Formatted {
 		return nil
 	}
-	sets := st.s.voterSets(r)
+	sets := st.config.voterSets(r)
 	voters := sets[len(sets)-1]
-	what, fix := "this voter has lost its log, and its vote could undo commits", logdir.FixLostVoterLog(st.s.MetadataDir)
+	what, fix := "this voter has lost its log, and its vote could undo commits", logdir.FixLostVoterLog(st.config.MetadataDir)
 	switch {
 	case len(voters) == 0: // a dynamic quorum has its voters in the log, and would know this one by its directory id
 		what = "this controller has lost its log. If it is a voter, its vote could undo commits"
-	case !st.s.isVoter(voters, st.DirectoryID()):
+	case !st.config.isVoter(voters, st.DirectoryID()):
 		return nil
 	case len(voters) == 1:
 		what, fix = "the only voter has lost its log", logdir.FixLostOnlyLog
@@ -58,14 +58,14 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 	newCluster := "only for a new cluster, empty the log directories and format them with a new cluster id"
 	evidence := logdir.MarkerEvidence(st.fs, st.formatted(), len(voters) == 1)
 	// The cases without a marker are for directories that only Kafka or an older release has run.
-	switch neverStarted := len(r.Snapshots) > 0 && blank(r); {
+	switch neverStarted := len(r.Snapshots) > 0 && isBlank(r); {
 	case evidence != "":
 	case len(voters) == 1 && st.LearnedID() && !neverStarted: // format can add the id before the first start
 		evidence = "the node has learned its cluster id from it"
 	case len(voters) > 0 && len(r.Snapshots) == 0 && st.lacksBootstrapFile():
 		evidence = "a formatted controller has a zero checkpoint there, or " + checkpoint.BootstrapName + " beside it"
 		newCluster = "only if the cluster has never run, and a script wrote meta.properties: delete that file in each " +
-			"log directory, and let the script run\nkstorage format --config " + st.s.File + " --cluster-id " + st.clusterID
+			"log directory, and let the script run\nkstorage format --config " + st.config.File + " --cluster-id " + st.clusterID
 	default:
 		return nil
 	}
@@ -78,6 +78,6 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 
 // lacksBootstrapFile reports whether the metadata directory was formatted with an id, and has no bootstrap.checkpoint.
 func (st *Storage) lacksBootstrapFile() bool {
-	_, err := st.fs.Stat(disk.Join(st.s.MetadataDir, checkpoint.BootstrapName))
+	_, err := st.fs.Stat(disk.Join(st.config.MetadataDir, checkpoint.BootstrapName))
 	return st.metadata().Properties.Version == metaprops.V1 && errors.Is(err, fs.ErrNotExist)
 }

@@ -50,13 +50,13 @@ type Config struct {
 //     used.
 type Storage struct {
 	fs     disk.FS
-	s      *Config
+	config *Config
 	random io.Reader
 	now    func() time.Time
 	log    *slog.Logger
 
-	release []func() // the locks
-	first   bool     // this is the first start of the node: all directories must be usable
+	release    []func() // the locks
+	firstStart bool     // this is the first start of the node: all directories must be usable
 
 	mu        sync.Mutex
 	dirs      []*logDir // the metadata directory last if it is none of log.dirs
@@ -92,9 +92,9 @@ func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *s
 	if random == nil {
 		random = rand.Reader
 	}
-	st := &Storage{fs: fsys, s: &s, random: random, now: now, log: log}
+	st := &Storage{fs: fsys, config: &s, random: random, now: now, log: log}
 	steps := []func() error{
-		st.list, st.lockAll, st.read, st.verify, st.settle, st.checkContents, st.checkDeletedLog, st.complete,
+		st.list, st.lockAll, st.read, st.verify, st.syncFormatted, st.checkContents, st.checkDeletedLog, st.complete,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -142,7 +142,7 @@ func (st *Storage) LogDirIDs() [][16]byte {
 	defer st.mu.Unlock()
 	var ids [][16]byte
 	for _, d := range st.online(metaprops.Formatted) {
-		if slices.Contains(st.s.LogDirs, d.Path) {
+		if slices.Contains(st.config.LogDirs, d.Path) {
 			ids = append(ids, d.Properties.DirectoryID)
 		}
 	}
@@ -151,11 +151,13 @@ func (st *Storage) LogDirIDs() [][16]byte {
 
 // PartitionDir is the directory of the metadata log.
 func (st *Storage) PartitionDir() string {
-	return disk.Join(st.s.MetadataDir, checkpoint.MetadataDir)
+	return disk.Join(st.config.MetadataDir, checkpoint.MetadataDir)
 }
 
 // PropertiesFile is the meta.properties of the metadata directory.
-func (st *Storage) PropertiesFile() string { return disk.Join(st.s.MetadataDir, metaprops.FileName) }
+func (st *Storage) PropertiesFile() string {
+	return disk.Join(st.config.MetadataDir, metaprops.FileName)
+}
 
 func (st *Storage) metadata() *logDir {
 	return st.dirs[slices.IndexFunc(st.dirs, func(d *logDir) bool { return d.isMetadata })]
@@ -174,7 +176,7 @@ func (st *Storage) online(state metaprops.State) []*logDir {
 
 // formatted returns the directories that can be used and have a meta.properties.
 func (st *Storage) formatted() metaprops.Ensemble {
-	e := metaprops.Ensemble{MetadataDir: st.s.MetadataDir}
+	e := metaprops.Ensemble{MetadataDir: st.config.MetadataDir}
 	for _, d := range st.online(metaprops.Formatted) {
 		e.Dirs = append(e.Dirs, d.Dir)
 	}
@@ -189,7 +191,7 @@ func (st *Storage) fail(d *logDir, op, path string, err error) error {
 	}
 	e := &problem.Problem{
 		What: fmt.Sprintf("cannot %s %s: %s", op, path, disk.Reason(err)), Err: err,
-		Fix: "check the disk, its free space and this user's permissions, or use another directory in " + st.s.File,
+		Fix: "check the disk, its free space and this user's permissions, or use another directory in " + st.config.File,
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		e.Fix = disk.ChownFix(d.Path)
@@ -202,7 +204,7 @@ func (st *Storage) fail(d *logDir, op, path string, err error) error {
 		e.What = "the metadata directory cannot be used: " + e.What
 		return e
 	}
-	if st.first {
+	if st.firstStart {
 		return e
 	}
 	if d.offline == nil {
@@ -214,12 +216,12 @@ func (st *Storage) fail(d *logDir, op, path string, err error) error {
 
 // list collects the configured directories.
 func (st *Storage) list() error {
-	paths := slices.Clone(st.s.LogDirs)
-	if !slices.Contains(paths, st.s.MetadataDir) {
-		paths = append(paths, st.s.MetadataDir)
+	paths := slices.Clone(st.config.LogDirs)
+	if !slices.Contains(paths, st.config.MetadataDir) {
+		paths = append(paths, st.config.MetadataDir)
 	}
 	for _, path := range paths {
-		st.dirs = append(st.dirs, &logDir{Dir: metaprops.Dir{Path: path}, isMetadata: path == st.s.MetadataDir})
+		st.dirs = append(st.dirs, &logDir{Dir: metaprops.Dir{Path: path}, isMetadata: path == st.config.MetadataDir})
 	}
 	return st.checkDistinct()
 }
@@ -267,7 +269,7 @@ func (st *Storage) lock(d *logDir) error {
 // read reads all meta.properties.
 func (st *Storage) read() error {
 	var errs []error
-	for i, found := range metaprops.Load(st.s.LogDirs, st.s.MetadataDir, st.fs).Dirs {
+	for i, found := range metaprops.Load(st.config.LogDirs, st.config.MetadataDir, st.fs).Dirs {
 		d := st.dirs[i]
 		d.Dir = found
 		if d.State == metaprops.Failed {
@@ -307,11 +309,11 @@ func (st *Storage) verify() error {
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	for _, err := range problem.All(e.Verify(metaprops.Expect{NodeID: st.s.NodeID, NodeIDFrom: st.s.NodeIDFrom})) {
+	for _, err := range problem.All(e.Verify(metaprops.Expect{NodeID: st.config.NodeID, NodeIDFrom: st.config.NodeIDFrom})) {
 		out := &problem.Problem{What: err.Error(), Err: err}
 		switch err := err.(type) {
 		case *metaprops.ClusterIDError:
-			out.Verbatim, out.Fix = true, "the directories belong to two clusters: list only those of one cluster in "+st.s.File
+			out.Verbatim, out.Fix = true, "the directories belong to two clusters: list only those of one cluster in "+st.config.File
 		case *metaprops.NodeIDError:
 			out.Verbatim, out.Fix = true, "set node.id to the id on disk; for a new node, use empty directories"
 		case *metaprops.DirectoryIDError:
@@ -326,8 +328,8 @@ func (st *Storage) verify() error {
 	return errors.Join(errs...)
 }
 
-// settle makes durable what earlier processes have done.
-func (st *Storage) settle() error {
+// syncFormatted makes durable what earlier processes have done.
+func (st *Storage) syncFormatted() error {
 	var errs []error
 	for _, d := range st.online(metaprops.Formatted) {
 		if failed := logdir.Settle(st.fs, d.Path); failed != nil {

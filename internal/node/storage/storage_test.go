@@ -479,16 +479,16 @@ func TestPersistClusterIDWithoutMetadataDirectory(t *testing.T) {
 }
 
 func TestWipeMetadataLog(t *testing.T) {
-	folder := "/d1/__cluster_metadata-0/"
-	zero := folder + "00000000000000000000-0000000000.checkpoint"
+	logPath := "/d1/__cluster_metadata-0/"
+	zero := logPath + "00000000000000000000-0000000000.checkpoint"
 	gone := []string{
 		"00000000000000000000.log", "00000000000000000000.index", "00000000000000000000.timeindex",
 		"00000000000000000024.snapshot", "00000000000000000175-0000000002.checkpoint", "x.checkpoint.part",
 		"leader-epoch-checkpoint", "partition.metadata", "quorum-state", "quorum-state.tmp",
 	}
-	f := files{"/d1/meta.properties": metaProperties(2, "", dirA), zero: "zero", folder + "notes": "mine"}
+	f := files{"/d1/meta.properties": metaProperties(2, "", dirA), zero: "zero", logPath + "notes": "mine"}
 	for _, name := range gone {
-		f[folder+name] = "x"
+		f[logPath+name] = "x"
 	}
 	d := f.disk(t)
 	st, _, err := openOn(d, controllerOn("/d1"))
@@ -499,7 +499,7 @@ func TestWipeMetadataLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	left := d.Restart(crashdisk.Lost)
-	entries, err := left.ReadDir(folder)
+	entries, err := left.ReadDir(logPath)
 	if err != nil {
 		t.Fatal(err)
 	}

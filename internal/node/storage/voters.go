@@ -44,8 +44,8 @@ func (s *Config) isVoter(voters []raft.Voter, directory uuid.UUID) bool {
 // isUnformattedVoter tells whether this node is one of several static voters, and was started without being formatted:
 // format writes a zero checkpoint or a cluster id.
 func (st *Storage) isUnformattedVoter(r raft.Recovered) bool {
-	return st.ClusterID() == "" && len(r.Snapshots) == 0 && len(st.s.StaticVoters) > 1 &&
-		st.s.isVoter(st.s.StaticVoters, st.DirectoryID())
+	return st.ClusterID() == "" && len(r.Snapshots) == 0 && len(st.config.StaticVoters) > 1 &&
+		st.config.isVoter(st.config.StaticVoters, st.DirectoryID())
 }
 
 // voterSets are those that this node knows of, oldest first: the configured one, those of its snapshots, and those in
@@ -70,10 +70,10 @@ func (s *Config) voterSets(r raft.Recovered) [][]raft.Voter {
 // warnOfNewCluster warns if the only static voter starts unformatted. It cannot ask other voters whether it has lost
 // its disk. The new cluster draws a new id, so the brokers of an old one keep their data.
 func (st *Storage) warnOfNewCluster() {
-	voters := st.s.StaticVoters
-	if len(voters) == 1 && st.s.isVoter(voters, uuid.Nil) && st.clusterID == "" && !st.metadata().contents.hasLog {
+	voters := st.config.StaticVoters
+	if len(voters) == 1 && st.config.isVoter(voters, uuid.Nil) && st.clusterID == "" && !st.metadata().contents.hasLog {
 		st.log.Warn("Creating a new cluster with a new cluster id: the only voter is not formatted. "+
 			"If it had a cluster before, check that its disk is mounted, or see docs/disaster-recovery.md",
-			"dir", st.s.MetadataDir)
+			"dir", st.config.MetadataDir)
 	}
 }

@@ -77,9 +77,9 @@ func TestLogOfRemovedVoterStays(t *testing.T) {
 	}
 }
 
-// TestKilledWipeGoesOn: what a killed wipe has left of a log of several segments is none, but it is no damaged one
+// TestInterruptedWipeResumes: what a killed wipe has left of a log of several segments is none, but it is no damaged one
 // either.
-func TestKilledWipeGoesOn(t *testing.T) {
+func TestInterruptedWipeResumes(t *testing.T) {
 	const dir = "/d1/__cluster_metadata-0"
 	s := controllerOn("/d1")
 	s.Log = raftlog.Config{SegmentBytes: 100, SegmentMillis: 1 << 40}
@@ -119,7 +119,7 @@ func TestKilledWipeGoesOn(t *testing.T) {
 	}
 	whole := prepared()
 	before := whole.Steps()
-	if r, err := start(whole); err != nil || !blank(r) {
+	if r, err := start(whole); err != nil || !isBlank(r) {
 		t.Fatal(r, err)
 	}
 	for step := before + 1; step <= whole.Steps(); step++ {
@@ -129,7 +129,7 @@ func TestKilledWipeGoesOn(t *testing.T) {
 			continue // in close
 		}
 		for seed := range uint64(16) {
-			if r, err := start(d.Restart(seed)); err != nil || !blank(r) {
+			if r, err := start(d.Restart(seed)); err != nil || !isBlank(r) {
 				t.Fatalf("killed at step %d, %s, seed %d: %+v, %v", step, d.LastStep(), seed, r, err)
 			}
 		}

@@ -21,10 +21,10 @@ func (st *Storage) complete() error {
 		return err
 	}
 	st.warnOfNewCluster()
-	st.first = len(st.online(metaprops.Formatted)) == 0
-	defer func() { st.first = false }()
+	st.firstStart = len(st.online(metaprops.Formatted)) == 0
+	defer func() { st.firstStart = false }()
 	for _, d := range missing {
-		if !st.first {
+		if !st.firstStart {
 			st.log.Warn("Adding an empty log directory to this node; check that its disk is mounted", "dir", d.Path)
 		}
 	}
@@ -35,7 +35,7 @@ func (st *Storage) complete() error {
 			continue
 		}
 		if isNew {
-			p = metaprops.Properties{Version: metaprops.V2, NodeID: st.s.NodeID}
+			p = metaprops.Properties{Version: metaprops.V2, NodeID: st.config.NodeID}
 			if st.clusterID != "" {
 				p.Version = metaprops.V1 // which Apache Kafka reads too
 			}
@@ -93,7 +93,7 @@ func (st *Storage) write(dirs []*logDir) error {
 		files = append(files, logdir.File{Dir: d.Path, Properties: d.next})
 		byPath[d.Path] = d
 	}
-	done, err := logdir.Write(st.fs, st.s.MetadataDir, files, st.now(), func(dir string, err *metaprops.DirError) error {
+	done, err := logdir.Write(st.fs, st.config.MetadataDir, files, st.now(), func(dir string, err *metaprops.DirError) error {
 		return st.fail(byPath[dir], "", "", err)
 	})
 	for _, path := range done {

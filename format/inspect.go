@@ -27,12 +27,12 @@ type directory struct {
 	unusable  *DirError // why it cannot be formatted
 }
 
-// look examines all log directories, without changing anything.
-func look(fsys disk.FS, e metaprops.Ensemble) []directory {
+// inspectAll examines all log directories, without changing anything.
+func inspectAll(fsys disk.FS, e metaprops.Ensemble) []directory {
 	dirs := make([]directory, len(e.Dirs))
 	for i, d := range e.Dirs {
 		dirs[i] = directory{Dir: d}
-		dirs[i].unusable = dirs[i].look(fsys, d.Path == e.MetadataDir)
+		dirs[i].unusable = dirs[i].inspect(fsys, d.Path == e.MetadataDir)
 	}
 	return dirs
 }
@@ -41,12 +41,12 @@ func (d *directory) fail(op, name string, err error) *DirError {
 	return dirError(d.Path, op, name, err)
 }
 
-func (d *directory) look(fsys disk.FS, isMetadata bool) *DirError {
+func (d *directory) inspect(fsys disk.FS, isMetadata bool) *DirError {
 	if d.State == metaprops.Failed {
 		return &DirError{DirError: d.Err, Dir: d.Path}
 	}
 	if d.Missing {
-		return d.lookAbove(fsys)
+		return d.inspectParent(fsys)
 	}
 	var err error
 	if d.anchor, err = fsys.Stat(d.Path); err != nil {
@@ -59,7 +59,7 @@ func (d *directory) look(fsys disk.FS, isMetadata bool) *DirError {
 	for _, entry := range entries {
 		switch name := entry.Name(); {
 		case name == checkpoint.MetadataDir && (entry.IsDir() || isMetadata):
-			if err := d.lookAtMetadata(fsys); err != nil {
+			if err := d.inspectMetadata(fsys); err != nil {
 				return err
 			}
 		case d.State != metaprops.Empty,
@@ -78,9 +78,9 @@ func (d *directory) look(fsys disk.FS, isMetadata bool) *DirError {
 	return nil
 }
 
-// lookAbove finds the directory in which a missing one will be created. It must be writable, and also readable because
+// inspectParent finds the directory in which a missing one will be created. It must be writable, and also readable because
 // it is synced.
-func (d *directory) lookAbove(fsys disk.FS) *DirError {
+func (d *directory) inspectParent(fsys disk.FS) *DirError {
 	for at := d.Path; ; {
 		// Stat did not find it. If Lstat does, it is a broken link, or was created in between.
 		if info, err := fsys.Lstat(at); err == nil && info.Mode()&fs.ModeSymlink != 0 {
@@ -108,26 +108,26 @@ func (d *directory) lookAbove(fsys disk.FS) *DirError {
 	}
 }
 
-func (d *directory) lookAtMetadata(fsys disk.FS) *DirError {
-	folder := disk.Join(d.Path, checkpoint.MetadataDir)
-	entries, err := fsys.ReadDir(folder)
+func (d *directory) inspectMetadata(fsys disk.FS) *DirError {
+	logDir := disk.Join(d.Path, checkpoint.MetadataDir)
+	entries, err := fsys.ReadDir(logDir)
 	if err != nil {
-		return d.fail("read", folder, err)
+		return d.fail("read", logDir, err)
 	}
 	for _, entry := range entries {
 		d.metadata = append(d.metadata, entry.Name())
 	}
 	if d.State == metaprops.Empty {
-		if err := fsys.Access(folder); err != nil {
-			return d.fail("write to", folder, err)
+		if err := fsys.Access(logDir); err != nil {
+			return d.fail("write to", logDir, err)
 		}
 	}
 	return nil
 }
 
-// live reports whether the metadata log is in use. It is not if an interrupted run has left the zero checkpoint and
+// hasLiveLog reports whether the metadata log is in use. It is not if an interrupted run has left the zero checkpoint and
 // temporary files, or if a node was only started.
-func (d *directory) live() bool {
+func (d *directory) hasLiveLog() bool {
 	if logdir.OnlyStarted(d.Dir) {
 		return false
 	}

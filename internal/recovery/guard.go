@@ -82,7 +82,7 @@ func (s *Survey) Addresses(o Options) []string {
 
 // refuseLive refuses a recovery beside another controller that runs or may run: there would be two clusters. A voter
 // that cannot be checked counts as running unless it is in o.Lost. unchecked has the voters that pass for this reason.
-func (s *Survey) refuseLive(o Options) (unchecked []int32, against []*problem.Problem) {
+func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.Problem) {
 	const stop = "stop it. If a majority of the controllers can run on their own disks, start them instead"
 	peers, known := s.peers(o)
 	responds := func(address string) bool { return o.Responds[address] }
@@ -98,7 +98,7 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, against []*problem.Pr
 				fix += "\nif another program has this address now, add the controller to --lost: --lost " +
 					idList(append([]int32{p.nodeID}, o.Lost...))
 			}
-			against = append(against, newProblem(
+			problems = append(problems, newProblem(
 				fmt.Sprintf("controller %d is still responding: a recovery would create two clusters", p.nodeID),
 				p.addresses[i], fix))
 		case !p.votes || slices.ContainsFunc(p.addresses, tried):
@@ -110,7 +110,7 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, against []*problem.Pr
 	}
 	for _, address := range o.BootstrapServers {
 		if responds(address) && !slices.Contains(named, address) {
-			against = append(against, newProblem("a controller is still responding: a recovery would create two clusters",
+			problems = append(problems, newProblem("a controller is still responding: a recovery would create two clusters",
 				"controller.quorum.bootstrap.servers: "+address,
 				stop+"\nif only a proxy responds there, take the address out of the setting until the recovery is done"))
 		}
@@ -118,17 +118,17 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, against []*problem.Pr
 	const confirm = "make sure that they are stopped. If a majority of the controllers can run, start them instead\n"
 	self := int32(o.Controller.Key.NodeID)
 	switch {
-	case len(against) > 0: // the advice to pass --lost would be wrong
+	case len(problems) > 0: // the advice to pass --lost would be wrong
 	case len(unconfirmed) > 0:
-		against = append(against, newProblem("voters "+idList(unconfirmed)+" were not checked, and may still be running",
+		problems = append(problems, newProblem("voters "+idList(unconfirmed)+" were not checked, and may still be running",
 			"neither the copies nor the configuration have their addresses",
 			confirm+"then add them to --lost: --lost "+idList(append(unconfirmed, o.Lost...))))
 	case !known && !slices.Contains(o.Lost, self):
-		against = append(against, newProblem("the other voters were not checked, and may still be running",
+		problems = append(problems, newProblem("the other voters were not checked, and may still be running",
 			"no copy names the voters of this static quorum",
 			confirm+"then add this node to --lost: --lost "+idList(append([]int32{self}, o.Lost...))))
 	}
-	return unchecked, against
+	return unchecked, problems
 }
 
 // idList writes node ids as --lost takes them.

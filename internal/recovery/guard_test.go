@@ -83,10 +83,10 @@ func TestLiveControllers(t *testing.T) {
 		responds string
 		want     string
 	}{
-		{"a dynamic voter", own(founded(t)), Options{Lost: []int32{2, 4, 5}}, "c2:9093", "controller 2 is still"},
-		{"an observer, which may have become a voter", own(founded(t).register(record.RegisterController, 6)),
+		{"a dynamic voter", own(bootstrapped(t)), Options{Lost: []int32{2, 4, 5}}, "c2:9093", "controller 2 is still"},
+		{"an observer, which may have become a voter", own(bootstrapped(t).register(record.RegisterController, 6)),
 			Options{Lost: []int32{4, 5}}, "c6:9093", "controller 6 is still"},
-		{"another program at the address of a former controller", own(founded(t).register(record.RegisterController, 6)),
+		{"another program at the address of a former controller", own(bootstrapped(t).register(record.RegisterController, 6)),
 			Options{Lost: []int32{4, 5, 6}}, "c6:9093", passes},
 		{"a registration, and voters in another copy", behindBroker(registered(static(t))), Options{}, "c3:9093",
 			"controller 3 is still"},
@@ -124,7 +124,7 @@ func TestLiveControllers(t *testing.T) {
 func TestUntriedAddresses(t *testing.T) {
 	d, o := crashdisk.New(), optionsOf(1)
 	lostBoth(&o)
-	_, err := Compare([]*storedlog.Copy{readCopy(t, d, founded(t).store(d, 1))}, nil).Plan(o)
+	_, err := Compare([]*storedlog.Copy{readCopy(t, d, bootstrapped(t).store(d, 1))}, nil).Plan(o)
 	if err == nil || !strings.Contains(err.Error(), "voters 2,3 were not checked") {
 		t.Error(err)
 	}
@@ -143,7 +143,7 @@ func TestClusterIDMustMatch(t *testing.T) {
 		{"", []string{clusterID, ""}, false}, // no information
 	} {
 		d, o := crashdisk.New(), optionsOf(1)
-		c := readCopy(t, d, founded(t).store(d, 1))
+		c := readCopy(t, d, bootstrapped(t).store(d, 1))
 		lostBoth(&o)
 		c.ClusterID, o.ClusterIDs, o.Responds = test.stored, test.given, map[string]bool{"c2:9093": false, "c3:9093": false}
 		_, err := Compare([]*storedlog.Copy{c}, nil).Plan(o)
@@ -167,7 +167,7 @@ func TestUncheckedVotersAreNamed(t *testing.T) {
 func TestAddressOfFormerController(t *testing.T) {
 	d, o := crashdisk.New(), optionsOf(1)
 	o.Lost, o.Responds = []int32{4, 5}, map[string]bool{"c6:9093": true}
-	_, err := plan(t, d, o, founded(t).register(record.RegisterController, 6).store(d, 1))
+	_, err := plan(t, d, o, bootstrapped(t).register(record.RegisterController, 6).store(d, 1))
 	if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasSuffix(p.Fix, "--lost 4,5,6") {
 		t.Errorf("%#v", err)
 	}
