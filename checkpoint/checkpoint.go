@@ -1,4 +1,4 @@
-// Package checkpoint reads and writes the file that says how a Kafka cluster begins: its first voters, the levels of
+// Package checkpoint reads and writes the file that bootstraps a Kafka cluster: its first voters, the levels of
 // its features, and a proposal for its id. Formatting a controller writes the file. The first leader of a new cluster
 // copies its content to the metadata log.
 //
@@ -85,7 +85,7 @@ type Endpoint struct {
 	Port uint16
 }
 
-// CorruptError reports a file that is damaged, incomplete or not a checkpoint.
+// CorruptError reports a file that is corrupt, incomplete or not a checkpoint.
 type CorruptError struct {
 	File   string // as passed to Read or NewReader
 	Offset int64  // in bytes

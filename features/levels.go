@@ -32,7 +32,7 @@ func ParseLevel(arg string) (Level, error) {
 	return Level{}, &SyntaxError{arg, "the level is not a 16-bit integer; version-mapping lists the levels of a release"}
 }
 
-// Choice has the levels that somebody chose for a new node.
+// Choice has the levels that the operator chose for a new node.
 type Choice struct {
 	Release      MetadataVersion // 0 if not chosen
 	Default      MetadataVersion // used if neither Release nor Features has a metadata.version; see DefaultVersion

@@ -2,13 +2,13 @@ package features
 
 import "slices"
 
-// ClusterIDName is the feature by which a node says that it knows KIP1262. The node supports its levels 0 to 1, and no
-// cluster finalizes it. A range of metadata.version cannot say so: a controller of Apache Kafka would take 7 to 1262 as
-// a promise to know all levels in between.
+// ClusterIDName is the feature by which a node announces that it knows KIP1262. The node supports its levels 0 to 1,
+// and no cluster finalizes it. A range of metadata.version cannot express that: a Kafka controller would take 7 to 1262
+// as a promise to know all levels in between.
 const ClusterIDName = "kstorage.cluster.id"
 
-// Range is the range of levels of a feature that a node supports. Nodes claim ranges when they register and in answers
-// to ApiVersions.
+// Range is the range of levels of a feature that a node supports. Nodes claim ranges when they register and in
+// ApiVersions responses.
 type Range struct {
 	Name     string
 	Min, Max int16

@@ -81,8 +81,8 @@ func (r *Release) DefaultVersion(unstable bool) MetadataVersion {
 // checkpoint (KIP-1170). Older servers read them from bootstrap.checkpoint.
 func (r *Release) ReadsZeroCheckpoint() bool { return r.name == zeroCheckpointRelease }
 
-// check returns an error for each level that servers of the release do not support. given has the levels that somebody
-// chose, final has all.
+// check returns an error for each level that servers of the release do not support. given has the chosen levels, and
+// final has all.
 func (r *Release) check(unstable bool, given, final map[string]int16) (errs []error) {
 	limit := func(name string, n newest) {
 		newest, l := Level{name, n.level(unstable)}, Level{name, final[name]}

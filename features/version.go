@@ -27,8 +27,8 @@ const (
 type version struct {
 	level          MetadataVersion
 	name           string
-	production     bool // else it needs unstable.feature.versions.enable
-	metadataChange bool // the level changed the metadata, so that there is no way back over it
+	production     bool // otherwise it needs unstable.feature.versions.enable
+	metadataChange bool // the level changed the metadata, so a downgrade below it loses metadata
 }
 
 // versions are the levels of Apache Kafka from Minimum up, and ours.
@@ -83,8 +83,8 @@ func (v MetadataVersion) Known() bool {
 	return v >= Minimum && v <= latestKafkaUnstable || v == KIP1262
 }
 
-// Includes reports whether a cluster at level v has all that came with the level other. Numbers don't tell: 4.4-KIP1262
-// includes 4.4-IV2 and what is below it, but nothing that came after it, such as 4.5-IV0.
+// Includes reports whether a cluster at level v has all that came with the level other. The numbers do not show that:
+// 4.4-KIP1262 includes 4.4-IV2 and lower levels, but no later one, such as 4.5-IV0.
 func (v MetadataVersion) Includes(other MetadataVersion) bool {
 	switch {
 	case !v.Known():
@@ -150,7 +150,7 @@ func (v MetadataVersion) SupportsClusterID() bool { return v.Includes(KIP1262) }
 func ParseVersion(release string, unstable bool) (MetadataVersion, error) {
 	name := release
 	// Only the first two parts count, so that 4.0.1 is 4.0, and as in Kafka 4.0-IV3.1 is 4.0-IV3. As in Java, empty
-	// parts at the end are none: "4.0." has two and is taken whole, which no level matches.
+	// trailing parts are dropped: "4.0." has two and is taken whole, which no level matches.
 	if parts := strings.Split(strings.TrimRight(release, "."), "."); len(parts) > 2 {
 		name = parts[0] + "." + parts[1]
 	}

@@ -36,7 +36,7 @@ func (p *Plan) Apply() error {
 	}
 	p.applied = true
 	if len(p.Format) == 0 && len(p.Identified) == 0 {
-		p.syncFormatted() // a failure is not ours: this run has written nothing
+		p.syncFormatted() // a failure is ignored, because this run has written nothing
 		return nil
 	}
 	records, err := p.records()
@@ -136,8 +136,8 @@ func (p *Plan) lock() (release func(), err error) {
 	return release, nil
 }
 
-// checkStillEmpty checks that no other process has formatted a directory since New. Holding the locks, it returns the
-// current state of the directories.
+// checkStillEmpty checks that no other process has formatted a directory since New, and returns the current state of
+// the directories. The caller holds the locks.
 func (p *Plan) checkStillEmpty() (metaprops.Ensemble, error) {
 	e := logdir.Load(p.options.LogDirs, p.options.MetadataLogDir, p.disk)
 	for _, now := range inspectAll(p.disk, e) {

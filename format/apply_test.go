@@ -16,7 +16,7 @@ import (
 	"kstorage/metaprops"
 )
 
-// tree has the content of all files below dir; folders have names that end with a slash.
+// tree has the content of all files below dir. The names of directories end with a slash.
 func tree(t testing.TB, d disk.FS, dir string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -115,7 +115,7 @@ func TestReplacedMeanwhile(t *testing.T) {
 			}
 		})
 	}
-	// A disk that has failed since is told as such.
+	// A disk that has failed since is reported as such.
 	d := crashdisk.New()
 	p := mustPlan(t, standaloneOptions("/d1"), d)
 	p.disk = brokenDisk{d, map[string]error{"ReadDir /d1": syscall.EIO}}
@@ -200,14 +200,14 @@ func TestRemovedAndDone(t *testing.T) {
 	}
 }
 
-// As in Kafka, an empty folder in the place of the zero checkpoint is replaced. One that is not empty stays.
+// As in Kafka, an empty directory in the place of the zero checkpoint is replaced. One that is not empty stays.
 func TestDirectoryNamedLikeTheZeroCheckpoint(t *testing.T) {
 	d := diskWith(t, map[string]string{metadataLog + checkpoint.ZeroName + "/": ""})
 	if err := mustPlan(t, standaloneOptions("/d1", "/d2"), d).Apply(); err != nil {
 		t.Fatal(err)
 	}
 	if info, err := d.Stat(metadataLog + checkpoint.ZeroName); err != nil || info.IsDir() {
-		t.Errorf("it is still a folder, %v", err)
+		t.Errorf("it is still a directory, %v", err)
 	}
 
 	d = diskWith(t, map[string]string{metadataLog + checkpoint.ZeroName + "/notes": "mine", "/d2/": ""})
@@ -241,7 +241,7 @@ func TestNothingToDo(t *testing.T) {
 	}
 }
 
-// chdir makes a working folder, in which it puts folders, files and links ("name -> target").
+// chdir makes a working directory with directories, files and links ("name -> target").
 func chdir(t *testing.T, entries ...string) {
 	t.Helper()
 	t.Chdir(t.TempDir())
@@ -260,7 +260,7 @@ func chdir(t *testing.T, entries ...string) {
 	}
 }
 
-// names has all that is in the working folder.
+// names has all that is in the working directory.
 func names(t *testing.T) (names []string) {
 	t.Helper()
 	err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {

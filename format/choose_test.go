@@ -75,7 +75,7 @@ func TestWarnings(t *testing.T) {
 		change func(*Options) // of a standalone controller with /d1 and /d2 and a cluster id
 		want   []string
 	}{
-		{"nothing to tell", nil, func(*Options) {}, nil},
+		{"no warning", nil, func(*Options) {}, nil},
 		{"cluster id that is no UUID", nil, func(o *Options) { o.ClusterID = ptr("my cluster") }, []string{"is not a UUID"}},
 		{"cluster id with spare bits", nil, func(o *Options) { o.ClusterID = ptr(otherID[:21] + "B") },
 			[]string{"is not canonical base64"}},

@@ -192,7 +192,7 @@ func TestFailingAnywhere(t *testing.T) {
 					at := fmt.Sprintf("%v at step %d of %d", cause, step, whole.Steps())
 					var dirErr *DirError
 					if err == nil && cause == syscall.EACCES {
-						c.check(t, d, at) // a folder above that cannot be read is not ours to sync
+						c.check(t, d, at) // format does not sync a parent that it cannot read
 						continue
 					}
 					if !errors.As(err, &dirErr) || !errors.Is(err, cause) || dirErr.Path == "" {

@@ -25,9 +25,9 @@ func unidentified(e metaprops.Ensemble) (dirs []metaprops.Dir) {
 	return dirs
 }
 
-// checkLogCanTakeID returns why a controller that was formatted without a cluster id cannot be given one, or "". With the id,
-// the node takes its metadata log for one of that cluster, so the log must not have another id. And the node must be a
-// voter: what another controller without an id has fetched may be of any cluster, and its next start removes it.
+// checkLogCanTakeID returns why a controller that was formatted without a cluster id cannot be given one, or "". With
+// the id, the node treats its metadata log as that cluster's, so the log must not have another id. And the node must be
+// a voter: an observer without an id may have fetched its log from any cluster, and its next start removes that log.
 func (p *Plan) checkLogCanTakeID(e metaprops.Ensemble) (obstacle string) {
 	i := slices.IndexFunc(e.Dirs, func(d metaprops.Dir) bool { return d.Path == p.options.MetadataLogDir })
 	if i < 0 || e.Dirs[i].State != metaprops.Formatted {

@@ -78,8 +78,8 @@ func (d *directory) inspect(fsys disk.FS, isMetadata bool) *DirError {
 	return nil
 }
 
-// inspectParent finds the directory in which a missing one will be created. It must be writable, and also readable because
-// it is synced.
+// inspectParent finds the directory in which a missing one will be created. That parent must be writable, and also
+// readable because it is synced.
 func (d *directory) inspectParent(fsys disk.FS) *DirError {
 	for at := d.Path; ; {
 		// Stat did not find it. If Lstat does, it is a broken link, or was created in between.
@@ -125,8 +125,8 @@ func (d *directory) inspectMetadata(fsys disk.FS) *DirError {
 	return nil
 }
 
-// hasLiveLog reports whether the metadata log is in use. It is not if an interrupted run has left the zero checkpoint and
-// temporary files, or if a node was only started.
+// hasLiveLog reports whether the metadata log is in use. The zero checkpoint and temporary files of an interrupted run
+// do not count, nor does the log of a node that was only started.
 func (d *directory) hasLiveLog() bool {
 	if logdir.OnlyStarted(d.Dir) {
 		return false

@@ -22,7 +22,7 @@ import (
 	"kstorage/metaprops"
 )
 
-// Plan says what Apply writes. Changing its fields has no defined effect.
+// Plan describes what Apply writes. Changing its fields has no defined effect.
 type Plan struct {
 	Format     []Directory // the directories to format
 	Formatted  []string    // the directories that are formatted already
@@ -51,7 +51,7 @@ type Plan struct {
 	snapshot       *metadata.Image // to be restored, or nil
 	options        Options
 	disk           disk.FS
-	applied        bool
+	applied        bool // Apply has been called
 }
 
 // formats reports whether Apply formats the directory.
@@ -121,7 +121,7 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 // planner makes a plan.
 type planner struct {
 	*Plan
-	dirs     []directory
+	dirs     []directory // in the order of ensemble.Dirs
 	ensemble metaprops.Ensemble
 	initial  []checkpoint.Voter // Options.InitialControllers
 	known    string             // the cluster id in the files
@@ -203,8 +203,8 @@ func (p *planner) readDirectories() error {
 	return errors.Join(errs...)
 }
 
-// checkNoOtherRun checks that a partly formatted node is not being formatted by another process at this moment. That process
-// formats the metadata directory first, so a second reading finds more than the first.
+// checkNoOtherRun checks that no other process is formatting a partly formatted node at this moment. That process
+// formats the metadata directory first, so a second read finds more than the first.
 func (p *planner) checkNoOtherRun() error {
 	if formatted := len(p.ensemble.In(metaprops.Formatted)); formatted == 0 || formatted == len(p.ensemble.Dirs) {
 		return nil
@@ -218,7 +218,7 @@ func (p *planner) checkNoOtherRun() error {
 	return nil
 }
 
-// identify decides who gets the given cluster id. A broker that was formatted without one learns it from the quorum. If
+// identify decides which directories get the given cluster id. A broker without one learns it from the quorum. If
 // only some of a controller's directories lack the id, an earlier run was interrupted.
 func (p *planner) identify() {
 	lacking := unidentified(p.ensemble)

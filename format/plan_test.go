@@ -310,7 +310,7 @@ func standaloneOptions(dirs ...string) Options {
 	return o
 }
 
-// put makes a file durable, with the folders above it. A name that ends with a slash is that of a folder.
+// put makes a file durable, with its parents. A name that ends with a slash is a directory.
 func put(t testing.TB, d disk.FS, name, content string) {
 	t.Helper()
 	dir := name[:strings.LastIndexByte(name, '/')]

@@ -21,7 +21,7 @@ func diskWith(t testing.TB, files map[string]string) *crashdisk.Disk {
 	return d
 }
 
-// metadataLog is the folder of the metadata log in /d1.
+// metadataLog is the directory of the metadata log in /d1.
 const metadataLog = "/d1/" + checkpoint.MetadataDir + "/"
 
 type refusalCase struct {
@@ -42,7 +42,7 @@ var refusals = []refusalCase{
 		}},
 	{name: "standalone broker", rule: StandaloneBroker,
 		change: func(o *Options) { o.Controller = false }},
-	{name: "nobody says what the quorum begins with", rule: NoFirstVoters,
+	{name: "no option names the first voters", rule: NoFirstVoters,
 		change: func(o *Options) { o.Standalone = false }},
 	{name: "an initial controller without an address", rule: BadVoter,
 		change: func(o *Options) { o.Standalone, o.InitialControllers = false, ptr("1") }},
@@ -201,7 +201,7 @@ func TestErrorsOfOtherPackages(t *testing.T) {
 	}
 }
 
-// What an interrupted format leaves in the folder of the metadata log is no live log.
+// What an interrupted format leaves in the directory of the metadata log is no live log.
 func TestNotLive(t *testing.T) {
 	d := diskWith(t, map[string]string{
 		metadataLog + checkpoint.ZeroName: "torn", metadataLog + "quorum-state.tmp": "torn",
@@ -238,7 +238,7 @@ func TestStoredVoter(t *testing.T) {
 		{"the newest segment counts", map[string]string{segment: older, later: newer}, idB},
 		{"the last voters of a file count", map[string]string{segment: older + newer}, idB},
 		{"a segment without voters is passed over", map[string]string{segment: newer, later: none}, idB},
-		{"a damaged segment counts up to the damage", map[string]string{segment: older + newer[:len(newer)/4]}, idA},
+		{"a corrupt segment counts up to the corruption", map[string]string{segment: older + newer[:len(newer)/4]}, idA},
 		{"a file that is no log is passed over", map[string]string{segment: "no log at all", snapshot: newer}, idB},
 		{"other files are no log",
 			map[string]string{snapshot: newer, metadataLog + "00000000000000000000.index": older}, idB},

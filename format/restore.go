@@ -91,8 +91,8 @@ func restoreReason(b storedlog.Backup, err error) string {
 	return disk.Reason(err)
 }
 
-// downgradeSnapshot applies Options.Release. Only the way from 4.4-KIP1262 to 4.4-IV2 is allowed: it drops nothing but
-// the cluster id.
+// downgradeSnapshot applies Options.Release. Only the downgrade from 4.4-KIP1262 to 4.4-IV2 is allowed: it drops
+// nothing but the cluster id.
 func (p *planner) downgradeSnapshot() error {
 	release := p.options.Release
 	if release == 0 {
@@ -146,7 +146,7 @@ func restoreJump(nowMillis, backupMillis int64) int64 {
 // checkSnapshot checks that the snapshot can become a cluster of its own. old is the cluster id that it had, or "".
 func (p *planner) checkSnapshot(old string) error {
 	o, level := &p.options, p.snapshot.MetadataVersion()
-	if old == "" { // the file may still be where the node wrote it, in a folder of the log directory
+	if old == "" { // the file may still be where the node wrote it, in a subdirectory of the log directory
 		dir := disk.Join(disk.Parent(o.Restore), "..")
 		old, _ = metaprops.Load([]string{dir}, dir, p.disk).ClusterID()
 	}

@@ -130,7 +130,7 @@ func restoreRefusals() []refusalCase {
 			hint:   "set min.insync.replicas=1 in the configuration of the first controllers",
 			change: restoring(func(o *Options) { o.MinInSyncReplicas = 2 })},
 		{name: "restore what is not there", rule: BadSnapshot, change: restoring()},
-		{name: "restore a damaged snapshot", rule: BadSnapshot, files: old(string(corrupt)), change: restoring()},
+		{name: "restore a corrupt snapshot", rule: BadSnapshot, files: old(string(corrupt)), change: restoring()},
 		{name: "restore a snapshot that was cut", rule: BadSnapshot, files: old(string(corrupt[:100])),
 			change: restoring()},
 		{name: "restore a zero checkpoint", rule: BadSnapshot, files: old(snapshotWith(0, level(features.LatestKafka))),

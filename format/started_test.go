@@ -119,10 +119,10 @@ func TestNotOnlyStarted(t *testing.T) {
 		{"a snapshot", metadataLog + "00000000000000000007-0000000001.checkpoint", "x", true},
 		{"a zero checkpoint", metadataLog + checkpoint.ZeroName, "x", true},
 		{"epochs", metadataLog + "leader-epoch-checkpoint", "0\n1\n3 0\n", true},
-		{"damaged epochs", metadataLog + "leader-epoch-checkpoint", "x", true},
+		{"corrupt epochs", metadataLog + "leader-epoch-checkpoint", "x", true},
 		{"a vote", metadataLog + "quorum-state", state(voted), true},
 		{"it is a voter", metadataLog + "quorum-state", state(voter), true},
-		{"a damaged quorum-state", metadataLog + "quorum-state", "x", true},
+		{"a corrupt quorum-state", metadataLog + "quorum-state", "x", true},
 		{"another file in the log", metadataLog + "notes", "mine", true},
 		{"a learned cluster id", "/d2/meta.properties", v2Learned, true},
 		{"version 1", "/d2/meta.properties", v1, true},
@@ -143,19 +143,19 @@ func TestNotOnlyStarted(t *testing.T) {
 	}
 }
 
-// A start that ended before it opened its log leaves the folder, which tells it from a broker that was formatted.
+// A start that ended before it opened its log leaves the log's directory, unlike the format of a broker.
 func TestStartedButNoLog(t *testing.T) {
 	d := diskWith(t, map[string]string{"/d1/meta.properties": v2WithoutID})
 	if _, err := newPlan(standaloneOptions("/d1"), d); !isA[*AlreadyFormattedError](err) {
-		t.Errorf("without the folder: %v", err)
+		t.Errorf("without the directory: %v", err)
 	}
 	put(t, d, metadataLog, "")
 	if err := formatOn(d, standaloneOptions("/d1")); err != nil {
-		t.Errorf("with the folder: %v", err)
+		t.Errorf("with the directory: %v", err)
 	}
 }
 
-// mounted is a disk on which the folder of the metadata log is a mount point.
+// mounted is a disk on which the directory of the metadata log is a mount point.
 type mounted struct{ disk.FS }
 
 func (m mounted) Remove(name string) error {

@@ -73,31 +73,31 @@ func TestUnusableDirectories(t *testing.T) {
 		{"it cannot be searched", map[string]string{"X/": ""},
 			map[string]error{"ReadFile X/meta.properties": syscall.EACCES, "Stat X/meta.properties": syscall.EACCES},
 			"X", syscall.EACCES},
-		{"meta.properties is damaged", map[string]string{"X/meta.properties": "version=7\n"}, nil, "X/meta.properties", nil},
+		{"meta.properties is corrupt", map[string]string{"X/meta.properties": "version=7\n"}, nil, "X/meta.properties", nil},
 		{"it is gone between two looks", map[string]string{"X/": ""}, map[string]error{"Stat X": syscall.ESTALE},
 			"X", syscall.ESTALE},
 		{"it cannot be listed", map[string]string{"X/": ""}, map[string]error{"ReadDir X": syscall.EACCES},
 			"X", syscall.EACCES},
 		{"it is read-only", map[string]string{"X/": ""}, map[string]error{"Access X": syscall.EROFS}, "X", syscall.EROFS},
-		{"its folder of the metadata log cannot be listed", map[string]string{"X/__cluster_metadata-0/": ""},
+		{"its metadata log directory cannot be listed", map[string]string{"X/__cluster_metadata-0/": ""},
 			map[string]error{"ReadDir X/__cluster_metadata-0": syscall.EACCES}, "X/__cluster_metadata-0", syscall.EACCES},
-		{"its folder of the metadata log is read-only", map[string]string{"X/__cluster_metadata-0/": ""},
+		{"its metadata log directory is read-only", map[string]string{"X/__cluster_metadata-0/": ""},
 			map[string]error{"Access X/__cluster_metadata-0": syscall.EACCES}, "X/__cluster_metadata-0", syscall.EACCES},
-		{"its folder of the metadata log is a file", map[string]string{"X/__cluster_metadata-0": ""}, nil,
+		{"its metadata log directory is a file", map[string]string{"X/__cluster_metadata-0": ""}, nil,
 			"X/__cluster_metadata-0", syscall.ENOTDIR},
-		{"its meta.properties.tmp is a folder", map[string]string{"X/meta.properties.tmp/": ""}, nil,
+		{"its meta.properties.tmp is a directory", map[string]string{"X/meta.properties.tmp/": ""}, nil,
 			"X/meta.properties.tmp", syscall.EISDIR},
-		{"its bootstrap.checkpoint is a folder", map[string]string{"X/bootstrap.checkpoint/": ""}, nil,
+		{"its bootstrap.checkpoint is a directory", map[string]string{"X/bootstrap.checkpoint/": ""}, nil,
 			"X/bootstrap.checkpoint", syscall.EISDIR},
-		{"it does not exist, and the folder above is read-only", nil, map[string]error{"Access /mnt": syscall.EROFS},
+		{"it does not exist, and its parent is read-only", nil, map[string]error{"Access /mnt": syscall.EROFS},
 			"X", syscall.EROFS},
-		{"it does not exist, and nothing is known about the folder above", nil, map[string]error{"Stat /mnt": syscall.EIO},
+		{"it does not exist, and nothing is known about its parent", nil, map[string]error{"Stat /mnt": syscall.EIO},
 			"X", syscall.EIO},
 		{"it does not exist, and a file is above it", map[string]string{"/mnt/dN": ""}, nil, "X", syscall.ENOTDIR},
 	}
 	for _, f := range faults {
 		for _, isMetadata := range []bool{false, true} {
-			if !isMetadata && strings.Contains(f.name, "folder of the metadata log is a file") {
+			if !isMetadata && strings.Contains(f.name, "metadata log directory is a file") {
 				continue // a data directory has no use for it: a file of any name is as good
 			}
 			for _, formatted := range []bool{false, true} {

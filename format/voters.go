@@ -89,7 +89,7 @@ func newVoter(nodeID int32, directoryID metaprops.DirectoryID, listener, host st
 	}
 }
 
-// parseVoter parses an entry. If it is invalid, reason says why.
+// parseVoter parses an entry. reason is "" if the entry is valid.
 func parseVoter(entry, listenerName string) (v checkpoint.Voter, reason string) {
 	if !utf8.ValidString(entry) {
 		// Unlike Kafka: Java replaces the invalid bytes by U+FFFD, and no node has such a host.
@@ -133,7 +133,7 @@ func parseVoter(entry, listenerName string) (v checkpoint.Voter, reason string) 
 	return newVoter(int32(nodeID), metaprops.DirectoryID(directoryID), listenerName, host, uint16(port)), ""
 }
 
-// conflict says why v cannot be a voter in addition to the others, or returns "".
+// conflict returns why v cannot be a voter in addition to the others, or "".
 func conflict(voters []checkpoint.Voter, v checkpoint.Voter) string {
 	for _, other := range voters {
 		if other.NodeID == v.NodeID {

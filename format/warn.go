@@ -38,7 +38,7 @@ func (p *planner) warn() {
 }
 
 func (p *planner) warnClusterID() {
-	id := *p.options.ClusterID // as passed to us: p.ClusterID is different if it is not ASCII
+	id := *p.options.ClusterID // as given: p.ClusterID is different if it is not ASCII
 	if _, err := kafkaid.Parse(id); err != nil || len(id) != kafkaid.TextLen {
 		p.warning("the cluster id %q is not a UUID of %d characters, such as random-uuid prints", id, kafkaid.TextLen)
 	} else if !kafkaid.Canonical(id) {
@@ -67,7 +67,7 @@ func (p *planner) warnDirectories() {
 	}
 }
 
-// warnOwner reports new files of root in a folder of another user, who probably runs the node.
+// warnOwner reports new files of root in a directory of another user. The node probably runs as that user.
 func (p *planner) warnOwner() {
 	if os.Geteuid() != 0 {
 		return

@@ -13,7 +13,7 @@ import (
 )
 
 // testDisk has log directories in memory, and errors for some paths. A real file system does not return these errors to
-// root, who may run the tests.
+// root, and the tests may run as root.
 type testDisk struct {
 	fstest.MapFS
 	errs map[string]error

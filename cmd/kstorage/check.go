@@ -81,7 +81,7 @@ func (s *session) check(ctx *urfave.Context) error {
 	return problem.Join(r.Problems)
 }
 
-// readCopies reads directories, and the results of other machines. A directory that is given twice is read once.
+// readCopies reads directories, and the output of check --json. A directory that is given twice is read once.
 func readCopies(paths []string) ([]*storedlog.Copy, error) {
 	var copies []*storedlog.Copy
 	var errs []error
@@ -101,7 +101,7 @@ func readCopies(paths []string) ([]*storedlog.Copy, error) {
 			c, err := storedlog.Read(disk.OS, path)
 			if errs = append(errs, err); err == nil {
 				copies = append(copies, c)
-				recovery.Forget(copies)
+				recovery.DropImages(copies)
 			}
 		}
 		seen = append(seen, info)
@@ -127,7 +127,7 @@ func readCheck(path string) ([]*storedlog.Copy, error) {
 	return document.Copies, nil
 }
 
-// tryConnect connects to the address of a voter. It waits longer than the second after which a lost packet is sent again.
+// tryConnect connects to the address of a voter. Its timeout allows for a lost packet, which TCP resends after 1 s.
 func tryConnect(address string) error {
 	conn, err := net.DialTimeout("tcp", address, 3*time.Second)
 	if code, ok := errors.AsType[syscall.Errno](err); ok {

@@ -11,7 +11,7 @@ import (
 	"kstorage/internal/storedlog"
 )
 
-// isBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It leaves pipes unread.
+// isBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It does not read pipes.
 func isBackup(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return false

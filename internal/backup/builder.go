@@ -9,12 +9,12 @@ import (
 	"kstorage/internal/storedlog"
 )
 
-// Builder adds up a snapshot and the log after it. It must not be used after an error.
+// Builder replays a snapshot and the log after it. It must not be used after an error.
 type Builder struct {
 	clusterID string
 	loader    *metadata.Loader
 	header    snapshot.Header // of the snapshot, with the newest voters
-	end       raft.EpochEnd
+	end       raft.EpochEnd   // of the last replayed batch, or of the snapshot
 }
 
 // NewBuilder returns a Builder at offset 0.

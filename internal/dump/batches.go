@@ -20,9 +20,9 @@ type scan struct {
 	first        *snapshot.CorruptError // the first error
 	undecoded    int64                  // number of records that could not be decoded
 	lastOffset   int64                  // of the last batch; -1 before the first one
-	lastEpoch    int32
-	footer       bool
-	batchPrinted bool // the line of the current batch is printed
+	lastEpoch    int32                  // of the last batch
+	footer       bool                   // the SnapshotFooter has been read
+	batchPrinted bool                   // the line of the current batch has been printed
 	decoder      record.Decoder
 }
 
@@ -159,7 +159,7 @@ func (s *scan) entry(b *record.Batch, e record.Entry) error {
 	return nil
 }
 
-// undecodable prints the bytes of a record. The scan can go on, because the batch is intact.
+// undecodable prints the bytes of a record. The scan continues, because the batch is intact.
 func (s *scan) undecodable(b *record.Batch, e record.Entry, err error) error {
 	if !b.Control && e.Value[0] != record.FrameVersion {
 		s.fail(e.Position, "the record with offset %d is not a metadata record; "+

@@ -1,7 +1,7 @@
 // Package dump prints the binary and state files of a node: snapshots (including the zero checkpoint, and the
 // bootstrap.checkpoint of older releases), segments of the metadata log, quorum-state and meta.properties.
 //
-// The name of a file determines its kind. If the name says nothing, as for a copy, the first bytes do. Files of batches
+// The name of a file determines its kind. If the name is unknown, as for a copy, the first bytes do. Files of batches
 // are streamed, with one batch in memory. Everything intact is printed; then the error names the file, the byte and the
 // reason. Like Kafka's dump tool, it prints the salts and keys of SCRAM credentials.
 //
@@ -13,7 +13,7 @@
 //	  3 FEATURE_LEVEL_RECORD v0 {"name":"metadata.version","featureLevel":33}  # 4.4-IV2
 //	end: 3 batches, 10 records, 494 bytes
 //
-// In the JSON form each line is a document. Its first key tells its type. New keys may be added:
+// In the JSON form each line is a document. Its first key gives its type. New keys may be added:
 //
 //	{"version":1,"file":"…","kind":"checkpoint","endOffset":0,"epoch":0}         version 1 of this form
 //	{"batch":{"baseOffset":3,"lastOffset":8,"count":6,"partitionLeaderEpoch":0,"isControl":false,"position":166,
@@ -55,7 +55,7 @@ type Options struct {
 	Topic *Topic // nil selects everything
 }
 
-// File prints the file at path to w. Errors: *snapshot.CorruptError for a damaged file, after everything intact was
+// File prints the file at path to w. Errors: *snapshot.CorruptError for a corrupt file, after everything intact was
 // printed; *FileError; those of the file and of w.
 func File(w io.Writer, path string, o Options) error {
 	f, err := os.Open(path)

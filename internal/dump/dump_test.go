@@ -292,7 +292,7 @@ func TestCorruption(t *testing.T) {
 		{"zero bytes after a segment", logName, join(log, make([]byte, 1<<20)), -1, "", 76},
 		{"zero bytes alone", logName, make([]byte, 1<<20), -1, "", 0},
 		{"segment cut", logName, log[:1300], 1221, "cut", 15},
-		{"segment damaged", logName, flipped, 1221, "checksum", 15},
+		{"segment corrupt", logName, flipped, 1221, "checksum", 15},
 		{"zero bytes in a segment", logName, join(log[:1221], make([]byte, 500), log[1721:]), 1221,
 			"zero bytes instead of a batch", 15},
 		{"text instead of a segment", logName, []byte("hello, world: this is no batch"), 8, "batch length", 0},

@@ -13,8 +13,8 @@ import (
 // was deleted and created again has several ids.
 type Topic struct {
 	name    string
-	ids     map[uuid.UUID]bool
-	scanned map[string]bool // directories
+	ids     map[uuid.UUID]bool // of the TopicRecords with the name so far
+	scanned map[string]bool    // the directories that learnIDs has read
 	found   bool
 }
 

@@ -2,7 +2,7 @@ package logdir
 
 import "kstorage/checkpoint"
 
-// Fixes that start, format and check share. A quorum that goes on with older metadata, or with none, under the same
+// Fixes that start, format and check share. A quorum that continues with older metadata, or with none, under the same
 // cluster id makes brokers delete topics. So no fix restores or empties a log unless a newer one takes its place.
 const (
 	noRestore = "do not restore a backup of the metadata log: brokers would delete newer topics\n"

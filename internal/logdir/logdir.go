@@ -79,7 +79,7 @@ func Lock(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError)
 //  3. The power fails. Without Settle, the file would be lost.
 func Settle(fsys disk.FS, dir string) *metaprops.DirError {
 	for _, parent := range []string{dir, disk.Parent(dir)} {
-		// An earlier process did not create a directory that we must not open.
+		// A directory that this user cannot open was not created by an earlier run.
 		if err := fsys.SyncDir(parent); err != nil && !errors.Is(err, fs.ErrPermission) {
 			return &metaprops.DirError{Op: "sync", Path: parent, Err: err}
 		}
@@ -170,7 +170,7 @@ func Hazards(fsys disk.FS, dirs []string) []string {
 	return warnings
 }
 
-// partition is the name of a folder with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
+// partition is the name of a directory with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
 var partition = regexp.MustCompile(`^.+-\d+$|^.+-\d+\.[0-9a-f]+-(delete|future|stray)$`)
 
 // IsTopicPartition reports whether a directory of this name, in a log directory, has the data of a topic.

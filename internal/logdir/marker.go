@@ -44,8 +44,8 @@ func readMarker(fsys disk.FS, name string) (metaprops.Properties, error) {
 // MarkerEvidence names the marker which shows that a controller has had a log in its cluster, or returns "". The text
 // continues "the log has no records, but". The versions of the files do not count: a downgrade changes them.
 //
-// One of several voters gets a new log by a format with a new directory id. For the only voter, that is no way out, so
-// the markers of all its directories count, whatever their directory ids.
+// One of several voters gets a new log by a format with a new directory id. The only voter cannot do that, so the
+// markers of all its directories count, whatever their directory ids.
 func MarkerEvidence(fsys disk.FS, e metaprops.Ensemble, onlyVoter bool) string {
 	clusterID, _ := e.ClusterID()
 	if clusterID == "" {

@@ -17,7 +17,7 @@ import (
 //
 // Such a node has files of version 2 without a cluster id, and an empty metadata log. A starting node creates the
 // directory of the log before any meta.properties. Format does not create it on a broker, and on a controller it also
-// writes a zero checkpoint. So the directory tells the two apart, even if the start was interrupted or failed.
+// writes a zero checkpoint. So the directory distinguishes the two, even if the start was interrupted or failed.
 func Load(dirs []string, metadataDir string, fsys disk.FS) metaprops.Ensemble {
 	e := metaprops.Load(dirs, metadataDir, fsys)
 	if onlyStarted(fsys, e) {

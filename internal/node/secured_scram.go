@@ -76,7 +76,7 @@ func (u *scramUsers) load(n *node, bootstrap []record.Record, found raft.Recover
 	return nil
 }
 
-// apply takes the next record. The newest one of a user counts, but the credential with which this node authenticates
+// apply applies the next record. A user's newest record counts, but the credential with which this node authenticates
 // itself stays. The change may be uncommitted and unknown to the other voters. Then no password would be valid on both
 // sides, and no leader could ever commit the change.
 func (u *scramUsers) apply(r record.Record, own *security.Client) {

@@ -31,7 +31,7 @@ func (s *Survey) peers(o Options) (peers []peer, known bool) {
 		p := byID[id]
 		byID[id] = peer{id, p.votes || votes, append(p.addresses, addresses...)}
 	}
-	// No copy of a static quorum has the final word on its voters: they are in the configuration of each node.
+	// No copy of a static quorum is sure to have all voters, because they are in the configuration of each node.
 	for _, c := range s.Copies {
 		for _, v := range c.Voters {
 			add(v.NodeID, c == from || !from.Dynamic, v.Addresses)
@@ -49,7 +49,7 @@ func (s *Survey) peers(o Options) (peers []peer, known bool) {
 	delete(byID, int32(o.Controller.Key.NodeID))
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		p := byID[id]
-		// Controllers register from 3.7-IV0 on. Before, a combined node shows by its broker, which is the same process.
+		// Controllers register from 3.7-IV0 on. Before that, the broker of a combined node shows the same process.
 		if p.votes && len(p.addresses) == 0 && from.Image != nil && from.Image.Broker(id) != nil {
 			p.addresses = addressesOf(from.Image.Broker(id).Endpoints)
 		}

@@ -26,7 +26,7 @@ import (
 	"kstorage/internal/storedlog"
 )
 
-// Options say for which controller a plan is made.
+// Options describe the controller to recover, and what the operator has confirmed.
 type Options struct {
 	Controller       raft.Voter        // the node, its directory id, and the addresses of its listeners
 	Directory        string            // the log directory with its metadata log
@@ -59,15 +59,15 @@ type Plan struct {
 	Topics     int
 	Partitions int
 	Unchecked  []int32 // voters without a known address, which only Options.Lost has declared stopped
-	Lost       []int32 // the brokers that the recovery gives up
+	Lost       []int32 // the brokers that the recovery removes from all partitions
 
 	logDir string
 	header snapshot.Header
 	image  *metadata.Image
 }
 
-// Plan plans a recovery from the furthest copy, which the controller of o then has alone. Errors are *problem.Problem,
-// joined: reasons why the cluster could lose more than it has lost already.
+// Plan plans a recovery from the furthest copy, with the controller of o as the only voter. Errors are joined
+// *problem.Problem values: reasons why the cluster could lose more than it has lost already.
 func (s *Survey) Plan(o Options) (*Plan, error) {
 	for _, c := range s.Copies {
 		if c.Path == o.Directory && c.Corrupt {
@@ -110,15 +110,15 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	if err := requireClusterID(from, o); err != nil {
 		return nil, err
 	}
-	// The time makes two recoveries of one cluster differ, on two survivors or after an undo: leaders of the same epoch
-	// would be taken for one.
+	// The time makes two recoveries of one cluster differ, on two survivors or after an undo: replicas could not
+	// distinguish two leaders of the same epoch.
 	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch + epochJump + int32(o.NowMillis%epochJump)}
 	p.File = filepath.Join(p.logDir, id.String())
 	p.header = snapshot.Header{LeaderEpoch: id.Epoch, AppendTime: o.NowMillis, LastContainedLogTime: from.Image.Timestamp}
 	if from.Dynamic {
 		p.header.KRaftVersion, p.header.Voters = 1, []raft.Voter{o.Controller}
 	}
-	// Otherwise the lost brokers would lead until the first leader gives them up.
+	// Otherwise the lost brokers would lead until the first controller fences them.
 	p.image = controller.Without(from.Image, p.Lost)
 	p.Topics, p.Partitions = p.image.Topics()
 	return p, nil
@@ -151,7 +151,7 @@ func (s *Survey) requireMetadata(o Options) error {
 		"pass the metadata directory of another node with --from: every broker has one")
 }
 
-// refuse returns what stands against a recovery.
+// refuse returns the problems of the copies that forbid a recovery.
 func (s *Survey) refuse(o Options) []*problem.Problem {
 	from := s.Copies[0]
 	problems := slices.Concat(s.otherClusters(), s.otherHistories())
@@ -161,7 +161,7 @@ func (s *Survey) refuse(o Options) []*problem.Problem {
 		}
 	}
 	switch {
-	case from.ReplayErr != nil: // nobody knows what it says
+	case from.ReplayErr != nil: // its state is unknown, and the loop has added that problem
 	case from.Image == nil:
 		problems = append(problems, newProblem("the newest copy is not on this machine", from.Path, fmt.Sprintf(
 			"copy meta.properties and the directory %s of node %d to a local directory, and pass that with --from",
@@ -172,7 +172,7 @@ func (s *Survey) refuse(o Options) []*problem.Problem {
 	return problems
 }
 
-// refuseState returns what the state in the furthest copy has against a recovery.
+// refuseState returns the problems in the image of the furthest copy that forbid a recovery.
 func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 	from := s.Copies[0]
 	if p, ok := errors.AsType[*problem.Problem](from.Image.CheckMigration()); ok {
@@ -223,7 +223,7 @@ func (p *Plan) write(fsys disk.FS) (err error) {
 	kept := filepath.Join(p.logDir, storedlog.KeptPrefix+fmt.Sprint(p.header.LeaderEpoch))
 	temp := p.File + ".part"
 	defer func() {
-		if err != nil { // what cannot be removed either is in nobody's way
+		if err != nil { // files that cannot be removed do no harm
 			fsys.Remove(p.File)
 			fsys.Remove(temp)
 			entries, _ := fsys.ReadDir(kept)
@@ -256,7 +256,7 @@ func (p *Plan) write(fsys disk.FS) (err error) {
 	return disk.Replace(fsys, temp, p.File)
 }
 
-// keepOld links the files of the log into a folder: the first start removes them.
+// keepOld links the files of the log into the directory kept, because the first start removes them.
 func (p *Plan) keepOld(fsys disk.FS, kept string) error {
 	entries, err := fsys.ReadDir(p.logDir)
 	if err != nil {
@@ -271,6 +271,6 @@ func (p *Plan) keepOld(fsys disk.FS, kept string) error {
 			return err
 		}
 	}
-	// The folder of the log may be new.
+	// The directory of the log may be new.
 	return errors.Join(fsys.SyncDir(kept), fsys.SyncDir(p.logDir), fsys.SyncDir(filepath.Dir(p.logDir)))
 }

@@ -90,7 +90,7 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// TestStaticVoters: the configuration says who votes, so that the recovered log does not.
+// TestStaticVoters: the configuration has the voters, so the recovered log has none.
 func TestStaticVoters(t *testing.T) {
 	d := crashdisk.New()
 	own := newHistory(t, 1).level().topic(3).store(d, 1)
@@ -117,13 +117,13 @@ func TestNewDisks(t *testing.T) {
 	if s := Compare([]*storedlog.Copy{old, empty}, nil); len(s.Voters) != 3 || s.Seen(s.Voters[1]) {
 		t.Errorf("voters %+v", s.Voters)
 	}
-	if s := Compare([]*storedlog.Copy{old, readCopy(t, d, newHistory(t, 1).level().store(d, 3))}, nil); !s.Seen(s.Voters[2]) {
+	third := readCopy(t, d, newHistory(t, 1).level().store(d, 3))
+	if s := Compare([]*storedlog.Copy{old, third}, nil); !s.Seen(s.Voters[2]) {
 		t.Error("two of three voters are here")
 	}
 }
 
-// TestLostRecords: a copy that turns up after the recovery may have more than the copies before. Then there is something to
-// recover.
+// A copy that turns up after the recovery may have more records than the earlier copies. They are reported.
 func TestLostRecords(t *testing.T) {
 	d := crashdisk.New()
 	h := bootstrapped(t)
@@ -272,10 +272,12 @@ func TestRefusals(t *testing.T) {
 		change  func(*Options)
 		want    string
 	}{
-		{"brokers that nobody has looked at",
+		{"brokers without a copy",
 			func(d disk.FS) []string { return []string{bootstrapped(t).store(d, 1)} }, nil,
 			"brokers 4,5 may have newer metadata"},
-		{"one of them", func(d disk.FS) []string { return []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 5)} }, nil,
+		{"one of them", func(d disk.FS) []string {
+			return []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 5)}
+		}, nil,
 			"brokers 4 may have newer metadata"},
 		{"copies of a majority of the voters", func(d disk.FS) []string {
 			return []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2)}
@@ -302,8 +304,10 @@ func TestRefusals(t *testing.T) {
 			later.time = freshMillis + 1
 			return append(dirs, later.topic(8).store(d, 1))
 		}, nil, "brokers 4,5 may have newer metadata"},
-		{"a damaged copy of a broker", func(d disk.FS) []string {
-			dirs := []string{bootstrapped(t).store(d, 1), bootstrapped(t).topic(8).topic(9).store(d, 4), bootstrapped(t).store(d, 5)}
+		{"a corrupt copy of a broker", func(d disk.FS) []string {
+			dirs := []string{
+				bootstrapped(t).store(d, 1), bootstrapped(t).topic(8).topic(9).store(d, 4), bootstrapped(t).store(d, 5),
+			}
 			corrupt(t, d, dirs[1], len(encoded(bootstrapped(t)))+70)
 			return dirs
 		}, nil, "brokers 4 may have newer metadata"},
@@ -325,7 +329,7 @@ func TestRefusals(t *testing.T) {
 			return []string{newHistory(t, 1).level().topic(3).store(d, 1)}
 		}, func(o *Options) { o.StaticVoters, o.Lost = configured(1, 2, 3), []int32{1} },
 			"voters defines this static quorum"},
-		{"a damaged log of its own", func(d disk.FS) []string {
+		{"a corrupt log of its own", func(d disk.FS) []string {
 			dir := bootstrapped(t).topic(8).topic(9).store(d, 1)
 			corrupt(t, d, dir, 300)
 			return []string{dir}
@@ -344,7 +348,7 @@ func TestRefusals(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { // damage is looked at twice
+			synctest.Test(t, func(t *testing.T) { // a corrupt copy is read twice
 				d := crashdisk.New()
 				dirs := test.prepare(d)
 				before := tree(t, d, "/")

@@ -111,7 +111,7 @@ func (n *node) snapshot(d disk.FS, id raft.SnapshotID) {
 	must(n.t, err)
 }
 
-// TestRunningNode: what a running node does to its files while they are read is no damage, whenever it does it.
+// TestRunningNode: a running node may change its files at any step of a read, and that is not corruption.
 func TestRunningNode(t *testing.T) {
 	for _, test := range []struct {
 		what         string

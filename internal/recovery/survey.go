@@ -14,7 +14,7 @@ import (
 // quorum would need a million elections to get there.
 const epochJump = 1_000_000
 
-// Survey is what copies of the metadata say together.
+// Survey is the comparison of copies of the metadata log.
 type Survey struct {
 	Copies   []*storedlog.Copy  // the furthest first
 	Voters   []storedlog.Voter  // as the furthest one names them; none: they are in controller.quorum.voters
@@ -25,7 +25,7 @@ func newProblem(what, where, fix string) *problem.Problem {
 	return &problem.Problem{What: what, Where: where, Fix: fix}
 }
 
-// furthestFirst also prefers a copy that is here to its description.
+// furthestFirst orders copies. Among equal ones, a copy with an image precedes one that was decoded from JSON.
 func furthestFirst(a, b *storedlog.Copy) int {
 	described := func(c *storedlog.Copy) int {
 		if c.Image == nil {
@@ -36,9 +36,9 @@ func furthestFirst(a, b *storedlog.Copy) int {
 	return cmp.Or(-cmp.Compare(a.Epoch, b.Epoch), -cmp.Compare(a.EndOffset, b.EndOffset), described(a)-described(b))
 }
 
-// Forget lets go of the metadata of all copies but the furthest, which is all that a recovery needs. It takes as much
-// memory as in a running node.
-func Forget(copies []*storedlog.Copy) {
+// DropImages frees the images of all copies but the furthest, which is all that a recovery needs. Each image takes as
+// much memory as in a running node.
+func DropImages(copies []*storedlog.Copy) {
 	furthest := slices.MinFunc(copies, furthestFirst)
 	for _, c := range copies {
 		if c != furthest {
@@ -47,7 +47,7 @@ func Forget(copies []*storedlog.Copy) {
 	}
 }
 
-// Compare compares copies. answers reports whether somebody answers at the address of a voter; nil: nobody is asked.
+// Compare compares copies. connect tries the address of a voter. If it is nil, the voters are not checked.
 func Compare(copies []*storedlog.Copy, connect func(address string) error) *Survey {
 	s := &Survey{Copies: slices.Clone(copies), Problems: []*problem.Problem{}}
 	slices.SortStableFunc(s.Copies, furthestFirst)
@@ -88,8 +88,8 @@ func (s *Survey) otherClusters() []*problem.Problem {
 	return nil
 }
 
-// otherHistories looks for copies with different records in the same place and epoch: two leaders have written them,
-// each for a cluster of its own.
+// otherHistories looks for copies with different records at the same offset and epoch: the leaders of two separate
+// quorums have written them.
 func (s *Survey) otherHistories() (found []*problem.Problem) {
 	first := s.Copies[0]
 	for _, c := range s.Copies[1:] {
@@ -143,7 +143,7 @@ func (s *Survey) lostRecords() (found []*problem.Problem) {
 	if len(first.Marks) > 0 {
 		end = min(end, first.Marks[0].Offset)
 	}
-	end-- // it is one offset behind the copy
+	end-- // the snapshot of a recovery ends one offset after its copy
 	for _, c := range s.Copies[1:] {
 		if first.Epoch-c.Epoch > epochJump/2 && c.EndOffset > end {
 			found = append(found, newProblem(
@@ -156,7 +156,7 @@ func (s *Survey) lostRecords() (found []*problem.Problem) {
 	return found
 }
 
-// staleData looks for what the cluster has given up.
+// staleData looks for stray partitions, and for controllers from before a recovery.
 func (s *Survey) staleData() (found []*problem.Problem) {
 	epoch := s.Copies[0].Epoch
 	for _, c := range s.Copies {
@@ -184,7 +184,7 @@ func (s *Survey) Seen(v storedlog.Voter) bool {
 	})
 }
 
-// unreachableVoters looks for voters that do not answer. Whether the cluster has a majority comes first.
+// unreachableVoters looks for voters that do not respond. A lost majority is the first problem.
 func (s *Survey) unreachableVoters(connect func(address string) error) (found []*problem.Problem) {
 	var silent []*problem.Problem
 	for _, v := range s.Voters {
@@ -208,8 +208,8 @@ func (s *Survey) unreachableVoters(connect func(address string) error) (found []
 	return append(found, silent...)
 }
 
-// brokerAhead finds a broker that knows more than the controllers that may be left. While the cluster works, its copy was
-// only read later.
+// brokerAhead finds a broker with more records than any controller here. That matters only without a majority: in a
+// working cluster, the broker's copy was just read later.
 func (s *Survey) brokerAhead() []*problem.Problem {
 	first := s.Copies[0]
 	best := slices.IndexFunc(s.Copies, func(c *storedlog.Copy) bool { return c.Role == "controller" })

@@ -41,7 +41,7 @@ func TestFindings(t *testing.T) {
 		{"a branch that the cluster has given up", func(d disk.FS) []string {
 			return []string{bootstrapped(t).topic(8).topic(9).store(d, 1), bootstrapped(t).lead(2).store(d, 2)}
 		}, nil},
-		{"damage in the middle", func(d disk.FS) []string {
+		{"corruption in the middle", func(d disk.FS) []string {
 			dir := bootstrapped(t).topic(8).topic(9).store(d, 1)
 			corrupt(t, d, dir, 300)
 			return []string{dir}
@@ -87,7 +87,7 @@ func TestFindings(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { // damage is looked at twice
+			synctest.Test(t, func(t *testing.T) { // a corrupt copy is read twice
 				d := crashdisk.New()
 				dirs := test.prepare(d)
 				before := tree(t, d, "/")
@@ -122,7 +122,7 @@ func TestFurthest(t *testing.T) {
 	}
 }
 
-// TestCorruptCopyEndsBeforeTheCorruption: what comes before can still be the best that is left.
+// The records before a corruption can still be the best copy.
 func TestCorruptCopyEndsBeforeTheCorruption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := crashdisk.New()
@@ -141,7 +141,7 @@ func TestCorruptCopyEndsBeforeTheCorruption(t *testing.T) {
 	})
 }
 
-// TestCorruptionBeforeSnapshot: a snapshot has what is damaged, so that all that follows still counts.
+// A snapshot covers the corrupt segment, so the later segments still count.
 func TestCorruptionBeforeSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := crashdisk.New()
@@ -168,7 +168,7 @@ func encoded(h *history) (data []byte) {
 	return data
 }
 
-// TestUnreachableVoters: a quorum without a majority is said to be so, with what can be done.
+// A quorum without a majority is reported, with a fix.
 func TestUnreachableVoters(t *testing.T) {
 	d := crashdisk.New()
 	one, two, ahead := bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2), bootstrapped(t).topic(8).store(d, 4)
@@ -229,7 +229,7 @@ func TestCopyOfAnotherMachine(t *testing.T) {
 
 	// The copy itself does, whatever else is said about the same node.
 	for _, copies := range [][]*storedlog.Copy{{here, &sent, copied}, {copied, &sent, here}} {
-		Forget(copies)
+		DropImages(copies)
 		if p, err := Compare(copies, nil).Plan(o); err != nil || p.From != copied {
 			t.Errorf("with the copy: %+v, %v", p, err)
 		}

@@ -26,7 +26,7 @@ import (
 	"kstorage/metaprops"
 )
 
-// Copy says what a node knows of its cluster's metadata.
+// Copy is one node's copy of the metadata log.
 type Copy struct {
 	Path        string `json:"path"` // of the log directory
 	NodeID      int32  `json:"nodeId"`
@@ -37,13 +37,13 @@ type Copy struct {
 	Epoch        int32   `json:"epoch"` // of the last record
 	EndOffset    int64   `json:"endOffset"`
 	Snapshot     int64   `json:"snapshotEndOffset"` // of the newest one; 0: there is none
-	HighestEpoch int32   `json:"highestEpoch"`      // that any file of the node has
+	HighestEpoch int32   `json:"highestEpoch"`      // in any file of the node
 	Voters       []Voter `json:"voters"`
 	Marks        []Mark  `json:"marks"`
 	LastMillis   int64   `json:"lastMillis"` // when the last record was written, since the Unix epoch
-	Unfinished   bool    `json:"unfinished"` // it ends in an unfinished transaction, which does not count
-	Corrupt      bool    `json:"damaged"`    // the node cannot start with it, and may know more
-	Strays       int     `json:"strays"`     // folders of partitions that the cluster does not know
+	Unfinished   bool    `json:"unfinished"` // the log ends in an open transaction, which Image leaves out
+	Corrupt      bool    `json:"damaged"`    // the node cannot start, and the log may have had more records
+	Strays       int     `json:"strays"`     // directories of partitions that the cluster does not know
 	Backup       bool    `json:"backup"`     // it has snapshots only, so it is not the directory of a node
 	// Problems are those of this copy alone.
 	Problems []*problem.Problem `json:"problems"`
@@ -78,19 +78,18 @@ func VoterOf(v raft.Voter) Voter {
 	return out
 }
 
-// Mark is what another copy must have in the same place, unless one of them is of a branch that was given up: then its
-// epoch is another one.
+// Mark is the checksum of a batch. Two copies of one log have the same checksum at the same offset and epoch.
 type Mark struct {
 	Offset int64  `json:"offset"` // the last one of a batch
 	Epoch  int32  `json:"epoch"`
 	CRC    uint32 `json:"crc"`
 }
 
-// markEvery is how many offsets are between two marks, besides those at the beginning of each epoch.
+// markEvery is the distance between marks, in offsets. The first batch of each epoch also has a mark.
 const markEvery = 4096
 
-// Read reads the copy in a log directory, or in the folder of its metadata log. An error means that there is none.
-// What is wrong with the copy is in its Problems.
+// Read reads the copy in a log directory, or in the directory of its metadata log. An error means that there is no
+// readable copy. Corruption is no error: see Copy.Problems.
 func Read(fsys disk.FS, path string) (*Copy, error) {
 	path = filepath.Clean(path)
 	if filepath.Base(path) == checkpoint.MetadataDir {
@@ -115,8 +114,8 @@ func Read(fsys disk.FS, path string) (*Copy, error) {
 	return c, nil
 }
 
-// readStable reads a copy. If something is wrong with it, it reads it again until that stays the same: a running node
-// changes files while they are read, so that they may not fit together.
+// readStable repeats a failed read until it fails twice in the same way. A running node changes its files during a
+// read, which can look like corruption.
 func readStable(fsys disk.FS, path string) (c *Copy, err error) {
 	const attempts = 10
 	before := ""
@@ -185,7 +184,7 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	return c, nil
 }
 
-// open opens the log. What is damaged becomes a problem, and is left out.
+// open opens the log. It adds a problem for each corruption, and retries without the corrupt part.
 func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 	dir := filepath.Join(c.Path, checkpoint.MetadataDir)
 	view := readOnlyFS{FS: fsys, ends: map[string]int64{}}
@@ -200,8 +199,8 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 			return nil, recovered, err
 		}
 		if corruption.Reason != reason { // each segment may lack the same snapshot
-			c.problem("the metadata log is corrupt: "+corruption.Reason, fmt.Sprintf("%s, byte %d", corruption.File, corruption.Offset),
-				logdir.FixLostLog)
+			c.problem("the metadata log is corrupt: "+corruption.Reason,
+				fmt.Sprintf("%s, byte %d", corruption.File, corruption.Offset), logdir.FixLostLog)
 		}
 		c.Corrupt, reason = true, corruption.Reason
 		if err := view.hide(corruption); err != nil {
@@ -213,7 +212,7 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 // readBytes is how much of the log is read at once.
 const readBytes = 1 << 20
 
-// replay adds up the records, and sets the marks.
+// replay builds the image, and sets the marks.
 func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
 	if n := len(recovered.Snapshots); n > 0 && recovered.Snapshots[n-1].ID.EndOffset > 0 {
@@ -252,7 +251,6 @@ func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 	return nil
 }
 
-// setReplayErr takes note of records that this release does not know, or that contradict each other.
 func (c *Copy) setReplayErr(err error) {
 	if err == nil {
 		return
@@ -270,7 +268,7 @@ func (c *Copy) mark(b *record.Batch) {
 	c.Epoch, c.LastMillis = b.LeaderEpoch, b.Timestamp
 }
 
-// setVoters finds the newest voters in the metadata.
+// setVoters finds the newest voter set.
 func (c *Copy) setVoters(recovered raft.Recovered) {
 	version, newest := recovered.Quorum()
 	c.Dynamic = version > 0
@@ -278,7 +276,7 @@ func (c *Copy) setVoters(recovered raft.Recovered) {
 		c.problem("the metadata log has no voter set, although kraft.version is "+fmt.Sprint(version), c.Path,
 			"use the copy of another node")
 	}
-	if !c.Dynamic { // the configuration has them, and the files their ids; those that have registered have addresses
+	if !c.Dynamic { // the files have only the ids of static voters, and their registrations have the addresses
 		for _, id := range staticVoters(recovered) {
 			v := raft.Voter{Key: raft.ReplicaKey{NodeID: id}}
 			if r := c.registration(int32(id)); r != nil {
@@ -316,7 +314,7 @@ func staticVoters(recovered raft.Recovered) (ids []raft.NodeID) {
 	return ids
 }
 
-// registration returns that of a controller, or nil.
+// registration returns the registration of a controller, or nil.
 func (c *Copy) registration(id int32) *metadata.Controller {
 	if c.Image == nil {
 		return nil

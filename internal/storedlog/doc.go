@@ -1,12 +1,12 @@
-// Package storedlog reads the metadata on disk: a log directory, a snapshot or a backup. It writes and locks nothing, so
-// a node may run on the files meanwhile.
+// Package storedlog reads the metadata on disk: a log directory, a snapshot or a backup. It writes and locks nothing,
+// so a node may run on the files meanwhile.
 //
 //	reader        returns                       memory     a corrupt file
 //	Scan          records of some types         one batch  is skipped or is an error, as the caller chooses with Skip
 //	Read          a node's image and positions  the image  is left out, and reported in Copy.Problems
 //	ReadSnapshot  the image in one file         the image  is an error
-//	ReadBackup    the same, if it is restorable the image  is an error
+//	ReadBackup    a restorable image            the image  is an error
 //
-// Read opens the log as a starting node would, but on a file system that discards writes. So it has the node's rules for
-// torn tails, epochs and snapshots. Scan has no such rules, and returns records whether they are committed or not.
+// Read opens the log as a starting node would, but on a file system that discards writes. So it has the node's rules
+// for torn tails, epochs and snapshots. Scan has no such rules. Neither knows which records are committed.
 package storedlog

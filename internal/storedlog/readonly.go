@@ -13,15 +13,14 @@ import (
 	"kstorage/internal/snapshot"
 )
 
-// readOnlyFS is a file system on which nothing changes: it reads the files of another one, and forgets what is written.
-// It can pretend that damaged files end earlier.
+// readOnlyFS reads the files of another file system, and discards all writes. It can hide a corrupt file, or its end.
 type readOnlyFS struct {
 	disk.FS
-	ends map[string]int64 // by path; 0: the file is not there
+	ends map[string]int64 // the visible size, by path; 0 hides the file
 }
 
-// hide leaves out what is damaged. If it is in the log, the log begins after it if a snapshot has all that comes
-// before, else it ends there.
+// hide hides a corrupt file. If a snapshot covers a corrupt segment, the log begins after that segment. Otherwise the
+// log ends at the corruption.
 func (s readOnlyFS) hide(corruption *raftlog.CorruptError) error {
 	dir, name := filepath.Split(corruption.File)
 	if _, again := s.ends[corruption.File]; again || !strings.HasSuffix(name, ".log") {
@@ -107,7 +106,7 @@ type emptyFile struct{ bytes.Reader }
 
 func (*emptyFile) Close() error { return nil }
 
-// discardFile is a file that forgets what is written.
+// discardFile is a file that discards writes.
 type discardFile struct{ disk.Reader }
 
 func (discardFile) Write(p []byte) (int, error) { return len(p), nil }

@@ -72,8 +72,8 @@ type Backup struct {
 // maxAtomicRecords is how many records Kafka's leader writes at once, if the metadata.version has no transactions.
 const maxAtomicRecords = 10_000
 
-// ReadBackup loads a file for format --restore and for check. It refuses the file if no options could restore it. Beside
-// an error, Image is set if the file could be loaded.
+// ReadBackup loads a file for format --restore and for check. It refuses the file if no options could restore it.
+// Beside an error, Image is set if the file could be loaded.
 func ReadBackup(fsys disk.FS, path string) (b Backup, err error) {
 	f, err := fsys.Open(path)
 	if err != nil {

@@ -6,7 +6,7 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.metadata.properties.*;
 
 // Reads, writes and checks meta.properties files with the classes of Apache Kafka, and prints the results. The *.jsonl
-// files in this folder were recorded with Kafka 4.4.0 on Java 17. Run it with Kafka's jars and one case on each line of
+// files in this directory were recorded with Kafka 4.4.0 on Java 17. Run it with Kafka's jars and one case on each line of
 // standard input. Output lines that don't begin with { are Kafka's log:
 //
 //   java -cp 'kafka/libs/*' Record.java decode < cases    base64 of a file

@@ -14,8 +14,8 @@ import (
 	"kstorage/internal/snapshot"
 )
 
-// ReadBootstrap reads the zero checkpoint and bootstrap.checkpoint in the metadata directory. Which of them counts is
-// the controller's to say (KIP-1170). A damaged file is an *problem.Problem on every node: nobody starts with fewer
+// ReadBootstrap reads the zero checkpoint and bootstrap.checkpoint in the metadata directory. The controller chooses
+// between them (KIP-1170). A corrupt file is a *problem.Problem on every node, so that no node starts with fewer
 // features or users than were formatted.
 func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 	zeroName := disk.Join(st.PartitionDir(), snapshot.ID{}.String())
@@ -32,7 +32,7 @@ func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 	return zero, old, nil
 }
 
-// fixBootstrap is the way out if a bootstrap file cannot be used.
+// fixBootstrap returns the fix for a bootstrap file that cannot be used.
 func (st *Storage) fixBootstrap(isZero bool) string {
 	const neverRun = "\nonly if no node of the cluster has ever run, empty the directories and format them again"
 	if isZero {
@@ -41,8 +41,8 @@ func (st *Storage) fixBootstrap(isZero bool) string {
 	return "if the cluster has run, delete this file: the metadata log has its records" + neverRun
 }
 
-// readBootstrapFile returns the records of a file, none if it does not exist. Only a zero checkpoint may have none:
-// Kafka before 4.4 wrote it so.
+// readBootstrapFile returns the records of a file, none if it does not exist. Only a zero checkpoint may have none,
+// as in Kafka before 4.4.
 func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Record, err error) {
 	f, err := st.fs.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {

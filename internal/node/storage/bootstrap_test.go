@@ -52,12 +52,12 @@ func TestReadBootstrap(t *testing.T) {
 		{reason: "an empty zero checkpoint", emptyZero: true, err: []string{"corrupt", zeroPath}},
 		{reason: "a zero checkpoint that was cut", zero: whole[:len(whole)-10], err: []string{"corrupt", zeroPath}},
 		{reason: "a zero checkpoint with a wrong checksum", zero: string(flipped), err: []string{"corrupt", zeroPath}},
-		{reason: "a damaged bootstrap.checkpoint, even behind a zero checkpoint", zero: whole, old: "x",
+		{reason: "a corrupt bootstrap.checkpoint, even behind a zero checkpoint", zero: whole, old: "x",
 			err: []string{"corrupt", oldPath}},
 		{reason: "a zero checkpoint without metadata.version", zero: snapshotFile(t, user),
 			err: []string{"no metadata.version", zeroPath}},
 		{reason: "a bootstrap.checkpoint without metadata.version", old: bare, err: []string{"no metadata.version", oldPath}},
-		{reason: "both damaged", zero: "x", old: "x", err: []string{zeroPath, oldPath}},
+		{reason: "both corrupt", zero: "x", old: "x", err: []string{zeroPath, oldPath}},
 	}
 	for _, test := range tests {
 		t.Run(test.reason, func(t *testing.T) {

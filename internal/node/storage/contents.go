@@ -18,15 +18,15 @@ import (
 
 // contents is what a log directory holds beside its meta.properties.
 type contents struct {
-	data         string // the path of something that a node had there, or that does not belong there; "" for none
+	data         string // the path of a node's data file, or of an unexpected subdirectory; "" for none
 	topics       string // the path of a partition of a topic, "" for none
 	metadata     string // its directory of the metadata log, "" for none
-	hasLog       bool   // there is something in that
-	hasLostFound bool   // it has lost+found
+	hasLog       bool   // that directory is not empty
+	hasLostFound bool
 }
 
-// checkDistinct refuses two paths that lead to one directory. Unlike Kafka: there the second
-// meta.properties takes the place of the first.
+// checkDistinct refuses two paths that lead to one directory. Unlike Kafka, where the second meta.properties replaces
+// the first.
 func (st *Storage) checkDistinct() error {
 	var infos []fs.FileInfo
 	for i, d := range st.dirs {
@@ -48,7 +48,7 @@ func (st *Storage) checkDistinct() error {
 	return nil
 }
 
-// checkContents looks for what must not be in the log directories, and for what a lost meta.properties has left.
+// checkContents reads the contents of the log directories, and refuses a misplaced log, topics and subdirectories.
 func (st *Storage) checkContents() error {
 	var lost []string
 	var errs []error
@@ -67,11 +67,12 @@ func (st *Storage) checkContents() error {
 		switch {
 		case c.metadata != "" && !d.isMetadata:
 			errs = append(errs, &problem.Problem{
-				What:  fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", c.metadata, st.config.MetadataDir),
+				What: fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s",
+					c.metadata, st.config.MetadataDir),
 				Where: st.config.File,
 				Fix:   st.fixMisplacedLog(d),
 			})
-		case d.State != metaprops.Formatted: // chooseMissing tells of it
+		case d.State != metaprops.Formatted: // chooseMissing reports its contents
 		case c.topics != "":
 			errs = append(errs, &problem.Problem{
 				What:  "a log directory has a partition of a topic, but a kstorage node cannot store topics",
@@ -92,8 +93,8 @@ func (st *Storage) checkContents() error {
 	return errors.Join(errs...)
 }
 
-// fixMisplacedLog is the way out if d, which is not the metadata directory, has a metadata log. The usual cause is a
-// new first entry in log.dirs. A format may have given that one a log without records since.
+// fixMisplacedLog returns the fix if d, which is not the metadata directory, has a metadata log. The usual cause is a
+// new first entry in log.dirs. A format may since have given that directory a log without records.
 func (st *Storage) fixMisplacedLog(d *logDir) string {
 	hasRecords := func(log string) bool {
 		has, err := raftlog.HasRecords(st.fs, log)
@@ -113,7 +114,7 @@ func (st *Storage) fixMisplacedLog(d *logDir) string {
 		"kstorage check " + st.config.MetadataDir + " " + d.Path
 }
 
-// dataFile is the name of a file that a node leaves in a log directory or in a partition, and nobody else.
+// dataFile matches the files that only a node writes to a log directory or a partition.
 var dataFile = regexp.MustCompile(`^\d{20}[-.]|-checkpoint$`)
 
 func (st *Storage) readContents(d *logDir) error {
@@ -170,7 +171,7 @@ func (st *Storage) chooseMissing() ([]*logDir, error) {
 const fixVoterProperties = logdir.FixLostProperties +
 	"\nkstorage format --dry-run reports which directory.id the voters have for this node"
 
-// checkFirstStart says why a node of which nothing is formatted must not start, if so.
+// checkFirstStart refuses a node without a formatted directory if the node may have run before.
 func (st *Storage) checkFirstStart(empty []*logDir) error {
 	var failed, paths []string
 	causes := []error{metaprops.ErrNotFormatted}
@@ -181,7 +182,7 @@ func (st *Storage) checkFirstStart(empty []*logDir) error {
 		paths = append(paths, d.Path)
 	}
 	if len(failed) > 0 {
-		// One of them may be formatted: a node that forgets so who it is would begin anew.
+		// An offline directory may be formatted. Without its ids, the node would start as a new one.
 		return &problem.Problem{
 			Verbatim: true,
 			What:     metaprops.ErrNotFormatted.Error(),
@@ -206,7 +207,7 @@ func (st *Storage) checkFirstStart(empty []*logDir) error {
 	return errors.Join(errs...)
 }
 
-// lostProperties refuses a directory that has no meta.properties, but something else.
+// lostProperties refuses a directory that has data, but no meta.properties.
 func (st *Storage) lostProperties(d *logDir) error {
 	c := &d.contents
 	where := c.topics

@@ -12,7 +12,7 @@ import (
 	"kstorage/internal/raftlog"
 )
 
-// MetadataLog is the open metadata log, and what it says about this node.
+// MetadataLog is the open metadata log, and this node's role in it.
 type MetadataLog struct {
 	Log         *raftlog.Log // the caller closes it
 	Recovered   raft.Recovered
@@ -20,19 +20,19 @@ type MetadataLog struct {
 	Unformatted bool // see raft.Config
 }
 
-// OpenLog recovers the metadata log. A node that does not know its cluster and is no voter begins with an empty one:
-// what is there may be another cluster's (KIP-1262).
+// OpenLog recovers the metadata log. An observer without a cluster id begins with an empty log, because its records
+// may be another cluster's (KIP-1262).
 func (st *Storage) OpenLog() (MetadataLog, error) {
 	m, err := st.openLog()
 	if err != nil {
 		return MetadataLog{}, err
 	}
-	// Before a wipe: both are about a voter.
+	// These checks protect voters, so they precede a wipe.
 	if err := cmp.Or(st.checkLostLog(m.Recovered), CheckVoters(st.config, m.Recovered)); err != nil {
 		m.Log.Close()
 		return MetadataLog{}, err
 	}
-	// A removal that is not committed leaves a voter one.
+	// The node's removal from the voters may be uncommitted.
 	wasVoter := slices.ContainsFunc(st.config.voterSets(m.Recovered), func(set []raft.Voter) bool {
 		return st.config.isVoter(set, st.DirectoryID())
 	})
@@ -69,13 +69,13 @@ func (st *Storage) openLog() (MetadataLog, error) {
 	}, nil
 }
 
-// isBlank tells whether nothing but a zero checkpoint was found.
+// isBlank reports whether the log has at most a zero checkpoint.
 func isBlank(r raft.Recovered) bool {
 	return r.LogEnd == 0 && r.QuorumState.Epoch == 0 &&
 		!slices.ContainsFunc(r.Snapshots, func(s raft.Snapshot) bool { return s.ID != raft.SnapshotID{} })
 }
 
-// fixLog is the way out if the metadata log cannot be used.
+// fixLog returns the fix for a metadata log that cannot be used.
 func (st *Storage) fixLog() string {
 	if st.config.IsController {
 		return logdir.FixLostLog

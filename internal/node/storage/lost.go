@@ -46,7 +46,8 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 	}
 	sets := st.config.voterSets(r)
 	voters := sets[len(sets)-1]
-	what, fix := "this voter has lost its log, and its vote could undo commits", logdir.FixLostVoterLog(st.config.MetadataDir)
+	what := "this voter has lost its log, and its vote could undo commits"
+	fix := logdir.FixLostVoterLog(st.config.MetadataDir)
 	switch {
 	case len(voters) == 0: // a dynamic quorum has its voters in the log, and would know this one by its directory id
 		what = "this controller has lost its log. If it is a voter, its vote could undo commits"

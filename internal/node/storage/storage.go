@@ -1,6 +1,6 @@
 // Package storage opens the log directories of a starting node. It locks them, checks that they belong to this node and
 // to one cluster, writes missing meta.properties (KIP-1262), and recovers the metadata log. When it refuses a start,
-// the error names a way out that loses no data.
+// the error names a fix that loses no data.
 package storage
 
 import (
@@ -41,13 +41,12 @@ type Config struct {
 // Storage is the log directories of a running node: their locks, their meta.properties, and which of them have failed.
 // It is for concurrent use.
 //
-// Package logdir writes the files, that of the metadata directory first. So wherever a start or PersistClusterID is
-// killed, the directories that have their file are those of a node which the next start completes:
+// Package logdir writes the files, that of the metadata directory first. So the next start can complete a start or
+// a PersistClusterID that was killed at any step:
 //
-//   - a node that makes its first start has the file in its metadata directory, before it has one in any other;
-//   - a node that learns its cluster id has it in some files and not yet in others, never two ids;
-//   - an id that a start has used is durable: what an earlier process has renamed and not synced is synced before it is
-//     used.
+//   - At the first start, the metadata directory gets its file before any other directory.
+//   - A node that learns its cluster id may have it in only some files, but never has two ids.
+//   - Each id that a start uses is durable: the start first syncs what an earlier process has renamed.
 type Storage struct {
 	fs     disk.FS
 	config *Config
@@ -55,24 +54,24 @@ type Storage struct {
 	now    func() time.Time
 	log    *slog.Logger
 
-	release    []func() // the locks
-	firstStart bool     // this is the first start of the node: all directories must be usable
+	release    []func() // releases the locks; empty after Close
+	firstStart bool     // set while Open formats a new node, which needs all its directories
 
-	mu        sync.Mutex
-	dirs      []*logDir // the metadata directory last if it is none of log.dirs
-	clusterID string
+	mu        sync.Mutex // guards the fields below, and the elements of dirs
+	dirs      []*logDir  // log.dirs, then the metadata directory if it is not one of them
+	clusterID string     // "" until it is known and durable; then it never changes
 }
 
 // logDir is a log directory.
 type logDir struct {
 	metaprops.Dir
 	isMetadata bool
-	offline    error                // why it cannot be used; then nothing else counts
-	next       metaprops.Properties // that write gives it
-	contents   contents
+	offline    error                // why it cannot be used; never reset, and nil for the metadata directory
+	next       metaprops.Properties // what the next call of write stores
+	contents   contents             // as found at the start
 }
 
-// attrs says for the log what is in the file.
+// attrs returns the content of meta.properties as log attributes.
 func (d *logDir) attrs() []any {
 	p := d.Properties
 	attrs := []any{"file", d.File(), "version", int(p.Version), "nodeId", p.NodeID}
@@ -105,7 +104,7 @@ func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *s
 	return st, nil
 }
 
-// Close lets go of the locks.
+// Close releases the locks.
 func (st *Storage) Close() {
 	for _, release := range st.release {
 		release()
@@ -120,8 +119,8 @@ func (st *Storage) ClusterID() string {
 	return st.clusterID
 }
 
-// LearnedID tells whether the metadata directory has an id that this node learned from the metadata: the file of one
-// that was formatted with an id is of version 1.
+// LearnedID reports whether the node learned its cluster id from the metadata. A directory that was formatted with an
+// id has version 1.
 func (st *Storage) LearnedID() bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -136,7 +135,7 @@ func (st *Storage) DirectoryID() uuid.UUID {
 	return uuid.UUID(st.metadata().Properties.DirectoryID)
 }
 
-// LogDirIDs are the ids of log.dirs as a broker registers them: of those that are in use.
+// LogDirIDs returns the ids of the online log.dirs, which a broker registers.
 func (st *Storage) LogDirIDs() [][16]byte {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -163,7 +162,7 @@ func (st *Storage) metadata() *logDir {
 	return st.dirs[slices.IndexFunc(st.dirs, func(d *logDir) bool { return d.isMetadata })]
 }
 
-// online are the directories that can be used and are in a state.
+// online returns the usable directories in a state.
 func (st *Storage) online(state metaprops.State) []*logDir {
 	var out []*logDir
 	for _, d := range st.dirs {
@@ -183,8 +182,8 @@ func (st *Storage) formatted() metaprops.Ensemble {
 	return e
 }
 
-// fail takes a directory out of use. Without its metadata directory a node cannot run, and it cannot make its first
-// start without any of them: that is an error.
+// fail takes a directory offline. It returns an error if the node cannot run without the directory: always for the
+// metadata directory, and for any directory at the first start.
 func (st *Storage) fail(d *logDir, op, path string, err error) error {
 	if dirErr, ok := errors.AsType[*metaprops.DirError](err); ok {
 		op, path, err = dirErr.Op, dirErr.Path, dirErr.Err
@@ -230,15 +229,15 @@ func (st *Storage) list() error {
 func (st *Storage) lockAll() error {
 	var errs []error
 	for _, d := range st.dirs {
-		if info, err := st.fs.Stat(d.Path); err == nil && info.IsDir() { // what is not will be told by read
+		if info, err := st.fs.Stat(d.Path); err == nil && info.IsDir() { // read reports the others
 			errs = append(errs, st.lock(d))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// lock takes the lock of a running node, as Kafka does, and that of a run of format, which knows no
-// .lock in a directory that never had a running node.
+// lock takes the lock of a running node, as Kafka does. It also takes the lock of format, which does not create the
+// .lock file.
 func (st *Storage) lock(d *logDir) error {
 	name := disk.Join(d.Path, logdir.LockFile)
 	if err := st.fs.Access(d.Path); err != nil {
@@ -309,11 +308,13 @@ func (st *Storage) verify() error {
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	for _, err := range problem.All(e.Verify(metaprops.Expect{NodeID: st.config.NodeID, NodeIDFrom: st.config.NodeIDFrom})) {
+	expect := metaprops.Expect{NodeID: st.config.NodeID, NodeIDFrom: st.config.NodeIDFrom}
+	for _, err := range problem.All(e.Verify(expect)) {
 		out := &problem.Problem{What: err.Error(), Err: err}
 		switch err := err.(type) {
 		case *metaprops.ClusterIDError:
-			out.Verbatim, out.Fix = true, "the directories belong to two clusters: list only those of one cluster in "+st.config.File
+			out.Verbatim = true
+			out.Fix = "the directories belong to two clusters: list only those of one cluster in " + st.config.File
 		case *metaprops.NodeIDError:
 			out.Verbatim, out.Fix = true, "set node.id to the id on disk; for a new node, use empty directories"
 		case *metaprops.DirectoryIDError:

@@ -55,7 +55,7 @@ func metaProperties(version int, clusterID, directoryID string) string {
 	return text
 }
 
-// files are a disk's, by path; a name that ends with a slash is a folder.
+// files are a disk's, by path; a name that ends with a slash is a directory.
 type files map[string]string
 
 func (f files) disk(t testing.TB) *crashdisk.Disk {
@@ -163,7 +163,7 @@ func TestStorageIsRefused(t *testing.T) {
 			[]string{noFile + "/d1", "/d1/__cluster_metadata-0"}},
 		{"a broker that lost the file of its partitions", brokerOn("/d1", "/d2"), files{"/d2/topic-0/x.log": ""}, nil,
 			[]string{noFile + "/d2", "/d2/topic-0"}},
-		{"another folder in a new directory", brokerOn("/d1"), files{"/d1/backup/": ""}, nil,
+		{"a subdirectory in a new directory", brokerOn("/d1"), files{"/d1/backup/": ""}, nil,
 			[]string{noFile + "/d1", "/d1/backup"}},
 		{"a data file in a new directory", brokerOn("/d1"), files{"/d1/recovery-point-offset-checkpoint": "0\n0\n"}, nil,
 			[]string{noFile + "/d1", "/d1/recovery-point-offset-checkpoint"}},
@@ -202,7 +202,7 @@ func TestStorageIsRefused(t *testing.T) {
 		{"a partition that was to be deleted", brokerOn("/d1"),
 			files{"/d1/meta.properties": formatted, "/d1/t-0.0123456789abcdef0123456789abcdef-delete/": ""}, nil,
 			[]string{"-delete", "cannot store topics"}},
-		{"another folder", brokerOn("/d1"), files{"/d1/meta.properties": formatted, "/d1/.snapshots/": ""}, nil,
+		{"a subdirectory", brokerOn("/d1"), files{"/d1/meta.properties": formatted, "/d1/.snapshots/": ""}, nil,
 			[]string{"/d1/.snapshots", "not a partition"}},
 
 		{"a file that has lost a line", controllerOn("/d1"),
@@ -524,7 +524,7 @@ func TestStorageOfLinkedDirectory(t *testing.T) {
 		!strings.Contains(err.Error(), d1+" and "+d2+" are the same directory") {
 		t.Errorf("%v", err)
 	}
-	// A folder behind a link is a folder.
+	// A link to a directory is a directory.
 	topic := filepath.Join(dir, "t")
 	if err := errors.Join(os.Mkdir(topic, 0o755), os.Symlink(topic, filepath.Join(d1, "topic-0"))); err != nil {
 		t.Fatal(err)

@@ -10,8 +10,8 @@ import (
 	"kstorage/internal/raft"
 )
 
-// CheckVoters refuses the configuration of a static quorum out of which the voters were taken before the log has
-// them. Unlike Kafka: there such a node waits for ever.
+// CheckVoters refuses a static voter whose controller.quorum.voters was removed before the upgrade to kraft.version 1.
+// Unlike Kafka, where such a node waits forever.
 func CheckVoters(s *Config, r raft.Recovered) error {
 	version, _ := r.Quorum()
 	var voters []raft.NodeID // when the last leader was elected
@@ -34,21 +34,21 @@ func CheckVoters(s *Config, r raft.Recovered) error {
 	}
 }
 
-// isVoter tells whether this node is one of voters.
+// isVoter reports whether this node is one of voters.
 func (s *Config) isVoter(voters []raft.Voter, directory uuid.UUID) bool {
 	return slices.ContainsFunc(voters, func(v raft.Voter) bool {
 		return v.Key.NodeID == raft.NodeID(s.NodeID) && (v.Key.DirectoryID == uuid.Nil || v.Key.DirectoryID == directory)
 	})
 }
 
-// isUnformattedVoter tells whether this node is one of several static voters, and was started without being formatted:
-// format writes a zero checkpoint or a cluster id.
+// isUnformattedVoter reports whether this node is one of several static voters, and was started without a format,
+// which writes a zero checkpoint or a cluster id.
 func (st *Storage) isUnformattedVoter(r raft.Recovered) bool {
 	return st.ClusterID() == "" && len(r.Snapshots) == 0 && len(st.config.StaticVoters) > 1 &&
 		st.config.isVoter(st.config.StaticVoters, st.DirectoryID())
 }
 
-// voterSets are those that this node knows of, oldest first: the configured one, those of its snapshots, and those in
+// voterSets returns the node's voter sets, oldest first: the configured one, those of its snapshots, and those in
 // its log.
 func (s *Config) voterSets(r raft.Recovered) [][]raft.Voter {
 	sets := [][]raft.Voter{s.StaticVoters}

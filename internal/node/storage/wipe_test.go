@@ -77,8 +77,7 @@ func TestLogOfRemovedVoterStays(t *testing.T) {
 	}
 }
 
-// TestInterruptedWipeResumes: what a killed wipe has left of a log of several segments is none, but it is no damaged one
-// either.
+// The next start completes the interrupted wipe of a log with several segments, and reports no corruption.
 func TestInterruptedWipeResumes(t *testing.T) {
 	const dir = "/d1/__cluster_metadata-0"
 	s := controllerOn("/d1")

@@ -37,7 +37,7 @@ func (st *Storage) complete() error {
 		if isNew {
 			p = metaprops.Properties{Version: metaprops.V2, NodeID: st.config.NodeID}
 			if st.clusterID != "" {
-				p.Version = metaprops.V1 // which Apache Kafka reads too
+				p.Version = metaprops.V1 // which Kafka reads too
 			}
 		}
 		p.ClusterID = st.clusterID
@@ -67,8 +67,8 @@ func (st *Storage) complete() error {
 	return st.checkUsable()
 }
 
-// makeDir makes a directory if it does not exist, and takes its lock then. The metadata directory gets the partition
-// directory before its meta.properties: it tells format that the node was started, not formatted.
+// makeDir creates and locks a directory that does not exist. The metadata directory gets the partition
+// directory before its meta.properties: from that, format sees that the node was started, not formatted.
 func (st *Storage) makeDir(d *logDir) error {
 	path := d.Path
 	if d.isMetadata {
@@ -93,9 +93,8 @@ func (st *Storage) write(dirs []*logDir) error {
 		files = append(files, logdir.File{Dir: d.Path, Properties: d.next})
 		byPath[d.Path] = d
 	}
-	done, err := logdir.Write(st.fs, st.config.MetadataDir, files, st.now(), func(dir string, err *metaprops.DirError) error {
-		return st.fail(byPath[dir], "", "", err)
-	})
+	fail := func(dir string, err *metaprops.DirError) error { return st.fail(byPath[dir], "", "", err) }
+	done, err := logdir.Write(st.fs, st.config.MetadataDir, files, st.now(), fail)
 	for _, path := range done {
 		d := byPath[path]
 		d.Properties, d.State = d.next, metaprops.Formatted
@@ -145,18 +144,18 @@ func (st *Storage) DowngradeProperties() error {
 	return st.write(dirs)
 }
 
-// logSuffixes end the names of files of a metadata log, Apache Kafka's among them.
+// logSuffixes end the names of a metadata log's files, including Kafka's.
 var logSuffixes = []string{
 	".log", ".index", ".timeindex", ".txnindex", ".snapshot", snapshot.Suffix, ".part", ".deleted", ".tmp",
 }
 
-// logFiles are the small files beside them. The first one goes first: an entry in it without a segment is taken for a
-// lost log.
+// logFiles are the other files of the log. A wipe removes leader-epoch-checkpoint first, because an entry without a
+// segment looks like a lost log.
 var logFiles = []string{"leader-epoch-checkpoint", "quorum-state", "partition.metadata"}
 
-// WipeMetadataLog removes the metadata log, which is not open, with its snapshots and its quorum-state: what a node
-// without a cluster id has there may be of another cluster. The zero checkpoint stays. If it is interrupted, the next
-// start does it again, for the node still has no id.
+// WipeMetadataLog removes the metadata log, which is not open, with its snapshots and its quorum-state. On a node
+// without a cluster id, they may be another cluster's. The zero checkpoint stays. The next start repeats an interrupted
+// wipe, because the node still has no id.
 func (st *Storage) WipeMetadataLog() error {
 	dir := st.PartitionDir()
 	fail := func(op, path string, err error) error { return st.fail(st.metadata(), op, path, err) }
@@ -178,8 +177,8 @@ func (st *Storage) WipeMetadataLog() error {
 	if len(names) == 0 {
 		return nil
 	}
-	// What a killed wipe leaves must be a log, or the next start takes it for a damaged one: a segment goes after those
-	// that follow it, and before the snapshots, of which one may have what was in front of it.
+	// An interrupted wipe must leave a valid log, or the next start reports corruption. So the newest segment is removed
+	// first, and the snapshots last: one of them covers the offsets below the first segment.
 	rank := func(name string) int {
 		switch {
 		case name == logFiles[0]:
