@@ -277,7 +277,11 @@ func (c *Copy) setVoters(recovered raft.Recovered) {
 			"use the copy of another node")
 	}
 	if !c.Dynamic { // the files have only the ids of static voters, and their registrations have the addresses
-		for _, id := range staticVoters(recovered) {
+		ids := recovered.QuorumState.Voters
+		if len(ids) == 0 { // as on a node that has only controller.quorum.bootstrap.servers
+			ids = LastElection(recovered)
+		}
+		for _, id := range ids {
 			v := raft.Voter{Key: raft.ReplicaKey{NodeID: id}}
 			if r := c.registration(int32(id)); r != nil {
 				for _, e := range r.Endpoints {
@@ -298,12 +302,8 @@ func (c *Copy) setVoters(recovered raft.Recovered) {
 	}
 }
 
-// staticVoters returns the voters in quorum-state, or else those of the last election in the log. A node that has only
-// controller.quorum.bootstrap.servers writes none to quorum-state.
-func staticVoters(recovered raft.Recovered) (ids []raft.NodeID) {
-	if len(recovered.QuorumState.Voters) > 0 {
-		return recovered.QuorumState.Voters
-	}
+// LastElection returns the voters of the last election in the log, or nil.
+func LastElection(recovered raft.Recovered) (ids []raft.NodeID) {
 	for _, b := range recovered.Control {
 		for _, r := range b.Control {
 			if election, ok := r.(raft.LeaderChange); ok {

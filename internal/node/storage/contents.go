@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -210,12 +211,9 @@ func (st *Storage) checkFirstStart(empty []*logDir) error {
 // lostProperties refuses a directory that has data, but no meta.properties.
 func (st *Storage) lostProperties(d *logDir) error {
 	c := &d.contents
-	where := c.topics
-	if where == "" && c.hasLog {
-		where = c.metadata
-	}
-	if where == "" {
-		where = c.data
+	where := cmp.Or(c.topics, c.data)
+	if c.hasLog {
+		where = cmp.Or(c.topics, c.metadata)
 	}
 	if where == "" {
 		return nil

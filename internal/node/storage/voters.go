@@ -8,20 +8,14 @@ import (
 
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/storedlog"
 )
 
 // CheckVoters refuses a static voter whose controller.quorum.voters was removed before the upgrade to kraft.version 1.
 // Unlike Kafka, where such a node waits forever.
 func CheckVoters(s *Config, r raft.Recovered) error {
 	version, _ := r.Quorum()
-	var voters []raft.NodeID // when the last leader was elected
-	for _, batch := range r.Control {
-		for _, c := range batch.Control {
-			if c, ok := c.(raft.LeaderChange); ok {
-				voters = c.Voters
-			}
-		}
-	}
+	voters := storedlog.LastElection(r)
 	if !s.IsController || len(s.StaticVoters) > 0 || version > 0 || !slices.Contains(voters, raft.NodeID(s.NodeID)) {
 		return nil
 	}
