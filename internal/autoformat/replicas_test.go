@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -91,7 +92,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 	must(t, plan.Apply())
 	zero, err := os.ReadFile(filepath.Join(dir, checkpoint.MetadataDir, checkpoint.ZeroName))
 	must(t, err)
-	restored, err := backup.Read(bytes.NewReader(zero), "zero")
+	restored, err := storedlog.ReadSnapshot(bytes.NewReader(zero), "zero")
 	must(t, err)
 	firstReplicas := map[int32]bool{}
 	for _, p := range restored.Image.AllPartitions() {
@@ -103,7 +104,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		t.Fatal("the backup has no replicated partition")
 	}
 	for id := range firstReplicas {
-		if p := checkReplicas(restored, &config.Config{NodeID: id}, nil, ""); p != nil {
+		if p := checkReplicas((*backup.Backup)(&restored), &config.Config{NodeID: id}, nil, ""); p != nil {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
 	}

@@ -15,12 +15,6 @@ import (
 // Backup is the metadata of a cluster at one offset.
 type Backup storedlog.Snapshot
 
-// Read is storedlog.ReadSnapshot.
-func Read(in io.Reader, file string) (*Backup, error) {
-	s, err := storedlog.ReadSnapshot(in, file)
-	return (*Backup)(&s), err
-}
-
 // Check returns an error if the state of the cluster does not allow a restore.
 func (b *Backup) Check() error { return storedlog.Snapshot(*b).Check() }
 
