@@ -152,11 +152,11 @@ func (s *session) format(ctx *urfave.Context) error {
 	if err := saveConfig(); err != nil {
 		return err
 	}
-	source, n := "", notice(plan, options)
+	source, notice := "", versionNotice(plan, options)
 	if options.ClusterID != nil && !s.Typed("cluster-id") && len(plan.Format) > 0 {
 		source = fmt.Sprintf("Using the cluster id %s from %s.", plan.ClusterID, options.ClusterIDFrom)
 	}
-	return s.printFormatted(plan, join("\n", source, n), s.formatResult(plan, n, dryRun))
+	return s.printFormatted(plan, join("\n", source, notice), s.formatResult(plan, notice, dryRun))
 }
 
 // printFormatted prints the result of a plan, after the notes.
@@ -266,9 +266,9 @@ func whyRemoved(path string) string {
 	return "a server before 4.4 would start from it"
 }
 
-// notice says for which server the files are, if nobody chose a version; "" if the node joins a cluster, which has its
-// own metadata.version.
-func notice(p *format.Plan, o format.Options) string {
+// versionNotice says which servers can read the files. It is "" if the user has chosen a version, or if the node joins
+// a cluster, which has its own metadata.version.
+func versionNotice(p *format.Plan, o format.Options) string {
 	switch {
 	case !p.DefaultVersion || len(p.Format) == 0:
 		return ""
@@ -352,7 +352,7 @@ type formatDocument struct {
 	Voters            []voter            `json:"voters"`
 	Formatted         []formatDirectory  `json:"formatted"`
 	AlreadyFormatted  []string           `json:"alreadyFormatted"`
-	Identified        []string           `json:"identified"` // those that got the cluster id
+	Identified        []string           `json:"identified"` // directories that got the cluster id
 	Skipped           []string           `json:"skipped"`
 }
 

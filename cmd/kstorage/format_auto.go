@@ -37,7 +37,7 @@ func (s *session) formatAuto(
 		return err
 	}
 	if r.Outcome == autoformat.Bootstrapped {
-		r.Notes = append(r.Notes, notice(r.Plan, options))
+		r.Notes = append(r.Notes, versionNotice(r.Plan, options))
 	}
 	notes := join("\n", r.Notes...)
 	document := s.formatResult(r.Plan, strings.ReplaceAll(notes, "\n", " "), ctx.Bool("dry-run"))

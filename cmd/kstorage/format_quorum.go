@@ -26,6 +26,7 @@ func (s *session) formatTimeout(ctx *urfave.Context) (time.Duration, error) {
 	return timeout, nil
 }
 
+// identify asks the configured controllers for the cluster id. A positive limit shortens --timeout.
 func (s *session) identify(ctx *urfave.Context, conf *config.Config, limit time.Duration) (client.Identity, error) {
 	o, err := client.QuorumOptions(conf)
 	if err != nil {
