@@ -1,4 +1,4 @@
-# A GitHub Actions job that runs its tests with a single-node cluster.
+# A GitHub Actions job with Kafka at localhost:9092. Copy compose.yaml into your repository too.
 name: test
 on: [push]
 jobs:
@@ -6,14 +6,14 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-      # Install kstorage and kfeatures here, in a directory on the PATH.
-      - name: Start a cluster
+      - run: docker load -i kstorage-*-linux-amd64-image.tar # see docs/install.md
+      - run: docker compose up --wait
+      - name: Your tests
         run: |
-          kstorage start --standalone >node.log 2>&1 &
-          kstorage status --bootstrap-controller localhost:9093 --wait
-      - name: Test
-        run: |
-          kfeatures --bootstrap-controller localhost:9093 describe --json
-      - name: Log of the cluster
-        if: failure()
-        run: cat node.log
+          client() { docker compose exec -T broker "$@" --bootstrap-server localhost:9092 --topic test; }
+          echo hello | client /opt/kafka/bin/kafka-console-producer.sh
+          client /opt/kafka/bin/kafka-console-consumer.sh --from-beginning --max-messages 1
+      - if: failure()
+        run: docker compose logs
+      - if: always() # the next job on this runner gets a new cluster
+        run: docker compose down --volumes

@@ -1,111 +1,85 @@
-# Three controllers and a broker. See docs/containers.md, also for the config map kafka-cluster with the cluster id.
+# Three kstorage controllers and three Kafka brokers, for Kubernetes 1.28 or newer. See docs/containers.md.
 apiVersion: v1
 kind: Service
-metadata: {name: kafka}
+metadata: {name: controller}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # controllers must find each other before they are ready
-  selector: {app: kafka}
----
-apiVersion: v1
-kind: Service
-metadata: {name: broker}
-spec:
-  clusterIP: None
-  selector: {app: broker}
----
-apiVersion: v1
-kind: ConfigMap
-metadata: {name: kafka}
-data:
-  found: "true" # whether to create a new cluster; set it to "no" after the first start
-  controller.sh: |
-    set -e
-    cat >/var/lib/kafka/server.properties <<END
-    process.roles=controller
-    node.id=${HOSTNAME##*-}
-    listeners=CONTROLLER://$HOSTNAME.kafka:9093
-    controller.listener.names=CONTROLLER
-    controller.quorum.bootstrap.servers=kafka-0.kafka:9093,kafka-1.kafka:9093,kafka-2.kafka:9093
-    controller.quorum.auto.join.enable=true
-    log.dirs=/var/lib/kafka/data
-    END
-    role=--no-initial-controllers
-    if [ "$HOSTNAME" = kafka-0 ] && [ "$FOUND" = true ]; then
-      role=--standalone
-    fi
-    kstorage format --config /var/lib/kafka/server.properties --cluster-id "$CLUSTER_ID" $role --ignore-formatted
-  broker.sh: |
-    set -e
-    cat >/var/lib/kafka/server.properties <<END
-    process.roles=broker
-    node.id=$((100 + ${HOSTNAME##*-}))
-    listeners=PLAINTEXT://$HOSTNAME.broker:9092
-    controller.listener.names=CONTROLLER
-    controller.quorum.bootstrap.servers=kafka-0.kafka:9093,kafka-1.kafka:9093,kafka-2.kafka:9093
-    log.dirs=/var/lib/kafka/data
-    END
-    kstorage format --config /var/lib/kafka/server.properties --cluster-id-from-quorum --ignore-formatted
+  publishNotReadyAddresses: true # the controllers must find each other to become ready
+  selector: {app: controller}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: kafka}
+metadata: {name: controller}
 spec:
-  serviceName: kafka
-  replicas: 3
-  podManagementPolicy: Parallel # a controller is ready only when a majority runs
-  selector: {matchLabels: {app: kafka}}
+  serviceName: controller
+  replicas: 3 # before you lower it, read docs/containers.md
+  podManagementPolicy: Parallel # a new cluster needs its first three controllers at the same time
+  selector: {matchLabels: {app: controller}}
   template:
-    metadata: {labels: {app: kafka}}
+    metadata: {labels: {app: controller}}
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false # the KAFKA_* variables of a service named kafka would become settings
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
         seccompProfile: {type: RuntimeDefault}
-      initContainers:
-        - name: format
-          image: kstorage:alpine
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          command: [sh, /scripts/controller.sh]
-          env:
-            - name: CLUSTER_ID
-              valueFrom: {configMapKeyRef: {name: kafka-cluster, key: id}}
-            - name: FOUND
-              valueFrom: {configMapKeyRef: {name: kafka, key: found}}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/kafka}
-            - {name: scripts, mountPath: /scripts}
       containers:
-        - name: kafka
-          image: kstorage:alpine
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          args: [start, --config, /var/lib/kafka/server.properties, --metrics-listen, ":9404"]
+        - name: controller
+          image: kstorage
+          imagePullPolicy: IfNotPresent
+          args: [start, --auto, --config-from-env, --metrics-listen, ":9404"]
+          env:
+            - name: KAFKA_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            - {name: KAFKA_PROCESS_ROLES, value: controller}
+            - {name: KAFKA_LISTENERS, value: "CONTROLLER://:9093"}
+            - {name: KAFKA_ADVERTISED_LISTENERS, value: "CONTROLLER://controller-$(KAFKA_NODE_ID).controller:9093"}
+            - {name: KAFKA_CONTROLLER_LISTENER_NAMES, value: CONTROLLER}
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
+            - {name: KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE, value: "true"}
+            - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
+            - name: KSTORAGE_BOOTSTRAP_CONTROLLER # for kubectl exec
+              value: $(KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)
           ports: [{containerPort: 9093}, {containerPort: 9404}]
           livenessProbe: {httpGet: {path: /healthz, port: 9404}}
           readinessProbe: {httpGet: {path: /readyz, port: 9404}, periodSeconds: 2}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/kafka}
-      volumes:
-        - name: scripts
-          configMap: {name: kafka}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts: [{name: data, mountPath: /var/lib/kafka}]
   volumeClaimTemplates:
-    - metadata: {name: data}
-      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+    - metadata: {name: data} # for up to 4 GiB of metadata log and four snapshots
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: controller}
+spec: {maxUnavailable: 1, selector: {matchLabels: {app: controller}}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: broker}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # a broker leads partitions before its probe passes, and Java caches a failed lookup
+  selector: {app: broker}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: broker}
 spec:
   serviceName: broker
-  replicas: 1
+  replicas: 3 # Kafka's internal topics need three
+  podManagementPolicy: Parallel # a broker with a new volume may wait for the others
   selector: {matchLabels: {app: broker}}
   template:
     metadata: {labels: {app: broker}}
     spec:
       automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -114,25 +88,44 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: format
-          image: kstorage:alpine
+          image: kstorage
+          imagePullPolicy: IfNotPresent
+          args: [format, --auto, --timeout, 1h, --config-from-env, --write-config, /config/server.properties]
+          env:
+            - name: INDEX
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: KAFKA_NODE_ID, value: "10$(INDEX)"}
+            - {name: KAFKA_PROCESS_ROLES, value: broker}
+            - {name: KAFKA_LISTENERS, value: "PLAINTEXT://:9092"}
+            - {name: KAFKA_ADVERTISED_LISTENERS, value: "PLAINTEXT://broker-$(INDEX).broker.$(NAMESPACE).svc:9092"}
+            - {name: KAFKA_CONTROLLER_LISTENER_NAMES, value: CONTROLLER}
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
+            # Not /var/lib/kafka/data: Kafka's image declares a volume there, which would hide ours.
+            - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
+            - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
+            - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          command: [sh, /scripts/broker.sh]
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/kafka}
-            - {name: scripts, mountPath: /scripts}
+          volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
       containers:
         - name: broker
-          image: kstorage:alpine
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          args: [start, --config, /var/lib/kafka/server.properties, --metrics-listen, ":9404"]
-          ports: [{containerPort: 9092}, {containerPort: 9404}]
-          livenessProbe: {httpGet: {path: /healthz, port: 9404}}
-          readinessProbe: {httpGet: {path: /readyz, port: 9404}, periodSeconds: 2}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/kafka}
-      volumes:
-        - name: scripts
-          configMap: {name: kafka}
+          image: apache/kafka:4.4.0
+          command: [/opt/kafka/bin/kafka-server-start.sh, /config/server.properties]
+          env: # The image has an archive of classes, with which the JVM starts faster.
+            - {name: KAFKA_JVM_PERFORMANCE_OPTS, value: "-XX:SharedArchiveFile=/opt/kafka/kafka.jsa"}
+          ports: [{containerPort: 9092}]
+          # Kafka opens the port when it is unfenced. A liveness probe would kill a broker that recovers its logs.
+          readinessProbe: {tcpSocket: {port: 9092}, periodSeconds: 2}
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
+      volumes: [{name: config, emptyDir: {}}]
   volumeClaimTemplates:
-    - metadata: {name: data}
-      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+    - metadata: {name: data} # for the topics, and the broker's copy of the metadata log
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: broker}
+spec: {maxUnavailable: 1, selector: {matchLabels: {app: broker}}}

@@ -1,0 +1,111 @@
+# Three kstorage controllers and a Kafka broker: docker compose up --wait
+# Clients use localhost:9092 on the host, and broker:19092 in other services. See docs/containers.md.
+name: kafka
+
+x-node-settings: &node-settings
+  KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controller-1:9093,controller-2:9093,controller-3:9093
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  # Not /var/lib/kafka/data: Kafka's image mounts an anonymous volume there.
+  KAFKA_LOG_DIRS: /var/lib/kafka/log
+  # Kafka's image has an archive of classes, with which the JVM starts faster.
+  KAFKA_JVM_PERFORMANCE_OPTS: -XX:SharedArchiveFile=/opt/kafka/kafka.jsa
+
+x-controller-settings: &controller-settings
+  <<: *node-settings
+  KAFKA_PROCESS_ROLES: controller
+  KAFKA_LISTENERS: CONTROLLER://:9093
+  KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: "true" # a controller with a new volume replaces its old voter
+  KSTORAGE_BOOTSTRAP_CONTROLLER: controller-1:9093,controller-2:9093,controller-3:9093 # for docker compose exec
+
+x-controller: &controller
+  image: kstorage
+  command: [start, --auto, --config-from-env]
+  restart: unless-stopped
+
+# A Kafka node is two services. The first formats the volume and writes the settings, and the second starts from them.
+x-format: &format
+  image: kstorage
+  command: [format, --auto, --config-from-env, --write-config, /var/lib/kafka/server.properties]
+
+x-kafka: &kafka
+  image: apache/kafka:4.4.0
+  command: [/opt/kafka/bin/kafka-server-start.sh, /var/lib/kafka/server.properties]
+  restart: unless-stopped
+  stop_grace_period: 2m
+
+services:
+  controller-1:
+    <<: *controller
+    environment:
+      <<: *controller-settings
+      KAFKA_NODE_ID: 1
+      KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-1:9093
+    volumes: [controller-1:/var/lib/kafka]
+  controller-2:
+    <<: *controller
+    environment:
+      <<: *controller-settings
+      KAFKA_NODE_ID: 2
+      KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-2:9093
+    volumes: [controller-2:/var/lib/kafka]
+  controller-3:
+    <<: *controller
+    environment:
+      <<: *controller-settings
+      KAFKA_NODE_ID: 3
+      KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-3:9093
+    volumes: [controller-3:/var/lib/kafka]
+
+  # For Kafka's own controllers, replace each service above by these two, with its number for N:
+  #
+  # controller-N-format:
+  #   <<: *format
+  #   environment: &controller-N
+  #     <<: *controller-settings
+  #     KAFKA_NODE_ID: N
+  #     KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-N:9093
+  #   networks: {default: {aliases: [controller-N]}} # empty controllers meet at their advertised addresses
+  #   volumes: [controller-N:/var/lib/kafka]
+  # controller-N:
+  #   <<: *kafka
+  #   depends_on: {controller-N-format: {condition: service_completed_successfully}}
+  #   environment: *controller-N
+  #   volumes: [controller-N:/var/lib/kafka]
+
+  broker-format:
+    <<: *format
+    depends_on:
+      controller-1: {condition: service_started}
+      controller-2: {condition: service_started}
+      controller-3: {condition: service_started}
+    environment: &broker
+      <<: *node-settings
+      KAFKA_PROCESS_ROLES: broker
+      KAFKA_NODE_ID: 100
+      KAFKA_LISTENERS: PLAINTEXT://:19092,HOST://:9092
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker:19092,HOST://localhost:9092
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT
+      KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
+      # With one broker, the internal topics can have only one replica.
+      KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
+      KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: 1
+      KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 1
+      KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR: 1
+      KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR: 1
+    volumes: [broker:/var/lib/kafka]
+  broker:
+    <<: *kafka
+    depends_on: {broker-format: {condition: service_completed_successfully}}
+    environment: *broker # so that Compose recreates the broker when a setting changes
+    volumes: [broker:/var/lib/kafka]
+    ports: ["127.0.0.1:9092:9092"]
+    healthcheck: # Kafka opens its ports when the controllers have unfenced it
+      test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/19092"]
+      interval: 2s
+      start_period: 5m
+
+volumes:
+  controller-1:
+  controller-2:
+  controller-3:
+  broker:
