@@ -34,6 +34,13 @@ jobs:
             run: |
               export INTEROP_ALL=1
               go test -tags "$TAGS" -timeout 5h -parallel 3 -skip '^TestPages$' ./interop/... ./docs ./internal/node
+          - name: examples # as root, for the namespaces
+            run: |
+              docker compose -f examples/compose.yaml config --quiet
+              pipx run kubernetes-validate==1.37.0 --strict --kubernetes-version 1.28 examples/kubernetes.yaml
+              go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 examples/github-workflow.yml
+              sudo unshare --net ip link add bridge0 type bridge # without namespaces, the tests would only skip
+              sudo env PATH="$PATH" INTEROP_ALL=1 go test -tags "$TAGS" -timeout 1h -v ./interop/examples
           - name: interop with new seeds
             run: |
               go test -tags "$TAGS" -timeout 2h ./interop -run '^TestSameAsKafka$' -seed="$SEED" -trials=3000

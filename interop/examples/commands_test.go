@@ -1,0 +1,119 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/rpc"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+)
+
+// tool is the model of docker or kubectl.
+type tool func(args []string, stdin []byte, out io.Writer) error
+
+// Call is a command line on its way from a script to the test.
+type Call struct {
+	Args  []string
+	Stdin []byte
+}
+
+// Result is the outcome of a Call.
+type Result struct{ Output, Error string }
+
+// Run serves forwardCommand.
+func (run tool) Run(call Call, result *Result) error {
+	var out strings.Builder
+	if err := run(call.Args, call.Stdin, &out); err != nil {
+		result.Error = fmt.Sprintf("%q: %v\n", call.Args, err)
+	}
+	result.Output = out.String()
+	return nil
+}
+
+// forwardCommand is the main function of docker and kubectl, which are links to the test program.
+func forwardCommand() int {
+	stdin, _ := io.ReadAll(os.Stdin)
+	var result Result
+	client, err := rpc.Dial("tcp", os.Getenv("EXAMPLES_TOOL"))
+	if err == nil {
+		err = client.Call("tool.Run", Call{os.Args[1:], stdin}, &result)
+	}
+	if err != nil {
+		result.Error = err.Error()
+	}
+	fmt.Print(result.Output, result.Error)
+	return min(len(result.Error), 1)
+}
+
+// sh runs a script in which the program name is run. It returns the output, and fails the test if any call has failed.
+func (h *host) sh(name string, run tool, script string) string {
+	h.Helper()
+	h.Log(script)
+	server, bin := rpc.NewServer(), newDir()
+	h.must(server.RegisterName("tool", tool(func(args []string, stdin []byte, out io.Writer) error {
+		err := run(args, stdin, out)
+		if err != nil {
+			h.Fail() // bash -e misses a failure before && or |
+		}
+		return err
+	})))
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	h.must(err)
+	defer listener.Close()
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			go server.ServeConn(conn)
+		}
+	}()
+	self, err := os.Executable()
+	h.must(err)
+	h.must(os.Symlink(self, bin+"/"+name))
+	cmd := exec.Command("bash", "-ec", script)
+	cmd.Dir = h.dir
+	cmd.Env = []string{"PATH=" + bin, "EXAMPLES_TOOL=" + listener.Addr().String()}
+	out, err := cmd.CombinedOutput()
+	if err != nil || h.Failed() {
+		h.Fatalf("%v\n%s", err, out)
+	}
+	return string(out)
+}
+
+// blocks returns the indented blocks of a section of docs/containers.md.
+func (h *host) blocks(heading string) []string {
+	page, err := os.ReadFile("../../docs/containers.md")
+	h.must(err)
+	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	return regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(section, -1)
+}
+
+func (h *host) read(name string) string {
+	text, err := os.ReadFile(h.dir + "/" + name)
+	h.must(err)
+	return string(text)
+}
+
+// edit replaces the first occurrence of old in the copy of an example.
+func (h *host) edit(name, old, new string) {
+	h.Helper()
+	text := h.read(name)
+	if !strings.Contains(text, old) {
+		h.Fatalf("%s lacks %q", name, old)
+	}
+	h.must(os.WriteFile(h.dir+"/"+name, []byte(strings.Replace(text, old, new, 1)), 0o644))
+}
+
+// cut reports whether args begin with the words of prefix, and removes them if so.
+func cut(args *[]string, prefix string) bool {
+	n := len(strings.Fields(prefix))
+	if len(*args) < n || strings.Join((*args)[:n], " ") != prefix {
+		return false
+	}
+	*args = (*args)[n:]
+	return true
+}

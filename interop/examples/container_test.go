@@ -1,0 +1,159 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"syscall"
+	"time"
+
+	"kstorage/internal/testing/cluster"
+	"kstorage/interop/kafkajars"
+)
+
+// image has the facts of an image that the examples rely on. Both images run as 1000:1000.
+type image struct {
+	entrypoint []string
+	volumes    []string // its VOLUME instructions
+	script     string   // builds it in the current directory, from $1 (kstorage), $2 (the jars) and $3 (log4j2)
+}
+
+var images = map[string]image{
+	// See release/image.go.
+	"kstorage": {
+		entrypoint: []string{"/usr/local/bin/kstorage"},
+		script: `install -d -o 1000 -g 1000 var/lib/kafka data tmp
+			install -D /dev/null usr/local/bin/kstorage; mount --bind -o ro "$1" usr/local/bin/kstorage`,
+	},
+	// See docker/jvm/Dockerfile in Kafka's sources. Java and bash are those of this machine.
+	"apache/kafka:4.4.0": {
+		volumes: []string{"/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"},
+		script: `install -d -o 1000 -g 0 var/lib/kafka var/lib/kafka/data etc/kafka/secrets mnt/shared/config
+			install -d -m 1777 tmp; install -D "$3" opt/kafka/config/log4j2.properties
+			mkdir -p opt/kafka/bin opt/kafka/libs opt/java proc dev
+			mount --bind -o ro "$2" opt/kafka/libs; mount -t proc proc proc
+			for d in null random urandom; do touch dev/$d; mount --bind /dev/$d dev/$d; done
+			java=$(readlink -f "$(command -v java)"); ln -s "$java" opt/java/java
+			for d in /usr /bin /lib /lib64 /etc/java* "${java%/bin/java}"; do
+				if [ -d "$d" ]; then mkdir -p ".$d"; mount --bind -o ro "$d" ".$d"; fi
+			done`,
+	},
+}
+
+// container is the configuration of a container, and its process once it has started.
+type container struct {
+	name, image string
+	entrypoint  []string // nil: that of the image
+	args, env   []string
+	user        string            // UID:GID
+	mounts      map[string]string // directories of the host by their path in the container
+	copyOwner   bool              // as in Docker, an empty volume gets the owner of the image's directory
+	readOnly    bool
+
+	sandbox *sandbox
+	root    string
+	process *cluster.Process
+}
+
+func (h *host) start(c *container, s *sandbox) error {
+	image, ok := images[c.image]
+	if !ok {
+		return fmt.Errorf("unknown image %q", c.image)
+	}
+	c.sandbox, c.root = s, newDir()
+	wd, _ := os.Getwd()
+	err := shell(`chmod 755 "$4"; mount --bind "$4" "$4"; cd "$4"; umask 022; mkdir etc
+		printf %s "$5" >etc/hosts; printf %s "$6" >etc/resolv.conf; `+image.script,
+		scratch+"/kstorage", jars, wd+"/../java/log4j2.properties", c.root, s.hosts, s.resolv)
+	if image.entrypoint == nil {
+		err = errors.Join(err,
+			kafkajars.WriteScripts(c.root+"/opt/kafka/bin", "/opt/kafka/libs", "/opt/kafka/config/log4j2.properties"))
+	}
+	for path, dir := range c.mounts {
+		if empty, _ := os.ReadDir(dir); c.copyOwner && len(empty) == 0 {
+			err = errors.Join(err, shell(`[ ! -d "$1" ] || chown --reference "$1" "$2"`, c.root+path, dir))
+		}
+		err = errors.Join(err, shell(`mkdir -p "$1"; mount --bind "$2" "$1"`, c.root+path, dir))
+	}
+	for _, path := range image.volumes {
+		if c.mounts[path] == "" { // an anonymous volume hides what is there
+			err = errors.Join(err, shell(`mkdir -p "$1"; chown 1000 "$2"; mount --bind "$2" "$1"`, c.root+path, newDir()))
+		}
+	}
+	if c.readOnly {
+		err = errors.Join(err, shell(`mount -o remount,bind,ro "$1"`, c.root))
+	}
+	if err != nil {
+		return err
+	}
+	if c.entrypoint == nil {
+		c.entrypoint = image.entrypoint
+	}
+	if c.process, err = cluster.Start(c.name, c.command(slices.Concat(c.entrypoint, c.args))); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.logs = append(h.logs, c.process)
+	return nil
+}
+
+// command returns a command that runs in the container. Each wrapper replaces itself, so signals reach the program.
+func (c *container) command(args []string) *exec.Cmd {
+	cmd := exec.Command("nsenter", append([]string{"--net=" + c.sandbox.netns, "unshare", "--uts", "sh", "-ec",
+		`echo "$HOSTNAME" >/proc/sys/kernel/hostname; exec "$@"`, "sh", "chroot", "--userspec=" + c.user, c.root},
+		args...)...)
+	const path = "PATH=/opt/java:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+	cmd.Env = append([]string{path, "HOSTNAME=" + c.sandbox.hostname}, c.env...)
+	return cmd
+}
+
+// exec runs another program in the container.
+func (c *container) exec(args []string, stdin []byte, out io.Writer) error {
+	if c == nil || c.process.Ended() {
+		return errors.New("the container is not running")
+	}
+	cmd := c.command(args)
+	cmd.Stdin = bytes.NewReader(stdin)
+	p, err := cluster.Start(args[0], cmd, out)
+	if err != nil {
+		return err
+	}
+	defer p.Kill()
+	return completes(p)
+}
+
+// completes waits until p has ended, and returns an error unless it has succeeded.
+func completes(p *cluster.Process) error {
+	code, err := p.End()
+	if err == nil && code != 0 {
+		return p.Fault("exited with %d", code)
+	}
+	return err
+}
+
+// stop ends the container's process. It must not need SIGKILL after SIGTERM.
+func (c *container) stop(signal syscall.Signal) error {
+	c.process.Signal(signal)
+	_, err := c.process.End()
+	return err
+}
+
+// await repeats a check of a running container. No example may rely on a restart, so an exit is an error.
+func (c *container) await(check func() error) (result error) {
+	err := cluster.Poll(500*time.Millisecond, func(context.Context) error {
+		if c.process.Ended() {
+			result = c.process.Fault("has ended")
+			return nil
+		}
+		return check()
+	})
+	return errors.Join(result, err)
+}

@@ -1,0 +1,223 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"go.yaml.in/yaml/v3"
+)
+
+type composeFile struct {
+	Name     string
+	Services map[string]service
+}
+
+type service struct {
+	Image       string
+	Command     []string
+	Environment map[string]string
+	Volumes     []string
+	Ports       []string
+	Networks    map[string]struct{ Aliases []string }
+	DependsOn   map[string]struct{ Condition string } `yaml:"depends_on"`
+	Healthcheck struct{ Test []string }
+}
+
+// docker models Docker with Compose. A container's names are in the DNS while it runs.
+type docker struct {
+	*host
+	mu         sync.Mutex
+	containers map[string]*dockerContainer // by the name of the service or container
+	volumes    map[string]string           // their directories
+}
+
+type dockerContainer struct {
+	container
+	released chan struct{} // closed when the process has ended, and its address and ports are free
+}
+
+func newDocker(h *host) *docker {
+	d := &docker{host: h, containers: map[string]*dockerContainer{}, volumes: map[string]string{}}
+	h.Cleanup(func() { d.remove(syscall.SIGKILL, d.names()...) })
+	return d
+}
+
+func (d *docker) sh(script string) string {
+	d.Helper()
+	return d.host.sh("docker", d.run, script)
+}
+
+func (d *docker) names() []string { return slices.Sorted(maps.Keys(d.containers)) }
+
+func (d *docker) run(args []string, stdin []byte, out io.Writer) error {
+	switch {
+	case cut(&args, "load -i"):
+		return nil
+	case cut(&args, "run --rm"):
+		return d.runContainer(args, out)
+	case cut(&args, "stop"), cut(&args, "compose rm --stop --force"):
+		return d.remove(syscall.SIGTERM, args...)
+	case cut(&args, "volume rm"):
+		for _, c := range d.containers {
+			if slices.Contains(slices.Collect(maps.Values(c.mounts)), d.volumes[args[0]]) {
+				return errors.New("the volume is in use by " + c.name)
+			}
+		}
+		if d.volumes[args[0]] == "" {
+			return errors.New("no such volume")
+		}
+		delete(d.volumes, args[0])
+		return nil
+	case cut(&args, "compose up --wait"):
+		return d.up()
+	case cut(&args, "compose exec -T"), cut(&args, "compose exec"):
+		return d.containers[args[0]].exec(args[1:], stdin, out)
+	case cut(&args, "compose down --volumes"):
+		clear(d.volumes)
+		return d.remove(syscall.SIGTERM, d.names()...) // the broker first, as its dependencies demand
+	}
+	return errors.New("the test does not model this command")
+}
+
+func (d *docker) runContainer(args []string, out io.Writer) error {
+	s := service{Environment: map[string]string{}}
+	flags := flag.NewFlagSet("run", flag.ContinueOnError)
+	detach, name := flags.Bool("d", false, ""), flags.String("name", "unnamed", "")
+	flags.Func("v", "", func(v string) error { s.Volumes = append(s.Volumes, v); return nil })
+	flags.Func("p", "", func(v string) error { s.Ports = append(s.Ports, v); return nil })
+	flags.Func("e", "", func(v string) error {
+		name, value, _ := strings.Cut(v, "=")
+		s.Environment[name] = value
+		return nil
+	})
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	s.Image, s.Command = flags.Arg(0), flags.Args()[1:]
+	c, err := d.ensureRunning("", *name, s)
+	if err != nil || *detach {
+		return err
+	}
+	err = completes(c.process)
+	fmt.Fprintln(out, c.process.Tail())
+	return errors.Join(err, d.remove(syscall.SIGKILL, *name))
+}
+
+// up starts each service that does not run, also one that has completed before, when its dependencies allow it.
+func (d *docker) up() error {
+	var file composeFile
+	text, err := os.ReadFile(d.dir + "/compose.yaml")
+	if err := errors.Join(err, yaml.Unmarshal(text, &file)); err != nil {
+		return err
+	}
+	started, oneShot := map[string]func() (*dockerContainer, error){}, map[string]bool{}
+	for name, s := range file.Services {
+		for other, dependency := range s.DependsOn {
+			oneShot[other] = dependency.Condition == "service_completed_successfully"
+		}
+		started[name] = sync.OnceValues(func() (*dockerContainer, error) {
+			for other := range s.DependsOn {
+				c, err := started[other]()
+				if err == nil && oneShot[other] {
+					err = completes(c.process)
+				}
+				if err != nil {
+					return nil, err
+				}
+			}
+			return d.ensureRunning(file.Name+"_", name, s)
+		})
+	}
+	var all sync.WaitGroup
+	for _, start := range started {
+		all.Go(func() { start() })
+	}
+	all.Wait()
+	for name, s := range file.Services {
+		c, err := started[name]()
+		if test := s.Healthcheck.Test; err == nil && !oneShot[name] {
+			err = c.await(func() error {
+				if cut(new(test), "CMD") {
+					return c.exec(test[1:], nil, io.Discard)
+				}
+				return nil
+			})
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (d *docker) ensureRunning(volumePrefix, name string, s service) (*dockerContainer, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if c := d.containers[name]; c != nil && !c.process.Ended() {
+		return c, nil
+	}
+	c := &dockerContainer{released: make(chan struct{}), container: container{
+		name: name, image: s.Image, args: s.Command, user: "1000:1000", mounts: map[string]string{}, copyOwner: true,
+	}}
+	for name, value := range s.Environment {
+		c.env = append(c.env, name+"="+value)
+	}
+	for _, mount := range s.Volumes {
+		volume, path, _ := strings.Cut(volumePrefix+mount, ":")
+		if d.volumes[volume] == "" {
+			d.volumes[volume] = newDir()
+		}
+		c.mounts[path] = d.volumes[volume]
+	}
+	const id = "0123456789ab" // the default host name is the container's id, which no other container looks up
+	names := append(s.Networks["default"].Aliases, name)
+	network := &sandbox{hostname: id, hosts: id, resolv: "options ndots:0", names: func() []string { return names }}
+	if err := errors.Join(d.connect(network), d.start(&c.container, network)); err != nil {
+		return nil, err
+	}
+	d.containers[name] = c
+	var ports []io.Closer
+	defer func() {
+		go func() {
+			<-c.process.Done()
+			for _, port := range ports {
+				port.Close()
+			}
+			network.close()
+			close(c.released)
+		}()
+	}()
+	for _, mapping := range s.Ports {
+		port, err := publish(network, mapping)
+		if err != nil {
+			return nil, err
+		}
+		ports = append(ports, port)
+	}
+	return c, nil
+}
+
+func (d *docker) remove(signal syscall.Signal, names ...string) error {
+	for _, name := range names {
+		c := d.containers[name]
+		if c == nil {
+			return errors.New("no such container: " + name)
+		}
+		if err := c.stop(signal); err != nil {
+			return err
+		}
+		<-c.released
+		delete(d.containers, name)
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.yaml.in/yaml/v3"
+
+	"kstorage/internal/testing/cluster"
+)
+
+var all = os.Getenv("INTEROP_ALL") != ""
+
+func needsAll(t *testing.T) {
+	if !all {
+		t.Skip("needs INTEROP_ALL")
+	}
+}
+
+// traffic is a client of one topic.
+type traffic struct {
+	*host
+	options  []kgo.Opt
+	produced []string // the records that the cluster must have
+	rounds   int
+}
+
+func newTraffic(h *host, address string, options ...kgo.Opt) *traffic {
+	return &traffic{host: h, options: append(options,
+		kgo.SeedBrokers(address), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(100*time.Millisecond))}
+}
+
+// check produces a record. Then a new consumer group must read all records, which needs __consumer_offsets.
+func (r *traffic) check(record string) {
+	r.Helper()
+	ctx, cancel := context.WithTimeout(r.Context(), cluster.Timeout)
+	defer cancel()
+	producer, err := kgo.NewClient(append(r.options, kgo.UnknownTopicRetries(-1))...)
+	r.must(err)
+	defer producer.Close()
+	r.must(producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte(record)}).FirstErr())
+	r.produced, r.rounds = append(r.produced, record), r.rounds+1
+	consumer, err := kgo.NewClient(append(r.options, kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(100*time.Millisecond),
+		kgo.ConsumerGroup(fmt.Sprint("group", r.rounds)))...)
+	r.must(err)
+	defer consumer.Close()
+	var consumed []string
+	for !slices.Contains(consumed, record) && ctx.Err() == nil {
+		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { consumed = append(consumed, string(r.Value)) })
+	}
+	if !slices.Equal(consumed, r.produced) {
+		r.Fatalf("consumed %q, want %q", consumed, r.produced)
+	}
+	r.Logf("consumed %q", consumed)
+}
+
+// requireVoters checks the output of kstorage status: these nodes are up, and no others are voters.
+func requireVoters(t *testing.T, status string, ids ...string) {
+	t.Helper()
+	var got []string
+	for _, row := range regexp.MustCompile(`(?m)^(\d+) +voter +(\w+)`).FindAllStringSubmatch(status, -1) {
+		got = append(got, strings.TrimSuffix(strings.Join(row[1:], " "), " up"))
+	}
+	if slices.Sort(got); !slices.Equal(got, ids) {
+		t.Fatalf("the voters are %q, want %q:\n%s", got, ids, status)
+	}
+}
+
+func TestCompose(t *testing.T) {
+	d := newDocker(newHost(t))
+	page, client := d.blocks("Docker Compose"), newTraffic(d.host, "localhost:9092")
+	d.sh(page[0])
+	client.check("first")
+
+	// This also runs format again, beside the running broker.
+	requireVoters(t, d.sh(page[1]), "1", "2", "3")
+	client.check("after a lost controller volume")
+
+	if all {
+		d.must(d.remove(syscall.SIGKILL, d.names()...))
+		d.sh(page[0])
+		client.check("after a crash of everything")
+
+		d.sh("docker compose rm --stop --force broker broker-format; docker volume rm kafka_broker")
+		d.sh(page[0])
+		client.produced = nil
+		client.check("after a lost broker volume")
+	}
+}
+
+// The test follows the comment in compose.yaml.
+func TestComposeWithKafkaControllers(t *testing.T) {
+	needsAll(t)
+	d := newDocker(newHost(t))
+	text := d.read("compose.yaml")
+	comment := regexp.MustCompile(`  # controller-N-format:\n(  # .*\n)+`).FindString(text)
+	for _, n := range []string{"1", "2", "3"} {
+		services := regexp.MustCompile(`\bN\b`).ReplaceAllString(strings.ReplaceAll(comment, "  # ", "  "), n)
+		d.edit("compose.yaml", regexp.MustCompile(`  controller-`+n+`:\n(    .*\n)+`).FindString(text), services)
+	}
+	client := newTraffic(d.host, "localhost:9092")
+	d.sh("docker compose up --wait")
+	client.check("first")
+
+	d.sh(`docker compose rm --stop --force controller-1 controller-1-format; docker volume rm kafka_controller-1
+		docker compose up --wait`)
+	requireVoters(t, d.sh(`docker run --rm -e KSTORAGE_BOOTSTRAP_CONTROLLER=controller-2:9093,controller-3:9093 \
+		kstorage status --voters 3 --wait --timeout 3m`), "1", "2", "3")
+	client.check("after a lost controller volume")
+
+	d.must(d.remove(syscall.SIGKILL, d.names()...))
+	d.sh("docker compose up --wait")
+	client.check("after a crash of everything")
+}
+
+func TestGitHubWorkflow(t *testing.T) {
+	needsAll(t)
+	d := newDocker(newHost(t))
+	var workflow struct {
+		Jobs map[string]struct{ Steps []struct{ If, Run string } }
+	}
+	d.must(yaml.Unmarshal([]byte(d.read("github-workflow.yml")), &workflow))
+	for run := range 2 {
+		out := ""
+		for _, step := range workflow.Jobs["test"].Steps {
+			if step.Run != "" && step.If != "failure()" {
+				out += d.sh(step.Run)
+			}
+			if run == 1 && strings.Contains(step.Run, "compose up") {
+				d.sh(d.blocks("Docker Compose")[1]) // a controller loses its volume
+			}
+		}
+		if !slices.Contains(strings.Split(out, "\n"), "hello") || len(d.containers)+len(d.volumes) > 0 {
+			t.Fatalf("the job has consumed no record, or has left %q and %q:\n%s", d.names(), d.volumes, out)
+		}
+	}
+}
+
+func TestKafkaImage(t *testing.T) {
+	needsAll(t)
+	d := newDocker(newHost(t))
+	client := newTraffic(d.host, "localhost:9092")
+	for _, record := range []string{"first", "in a new container"} {
+		d.sh(d.blocks("The image apache/kafka")[0])
+		c := d.containers["kafka"]
+		d.must(c.process.Await(regexp.MustCompile("Kafka Server started")))
+		client.check(record)
+		d.sh("docker stop kafka")
+	}
+}
+
+func TestKubernetes(t *testing.T) {
+	needsAll(t)
+	k := newKubernetes(newHost(t))
+	install, replace := k.blocks("Kubernetes")[0], k.blocks("Replace a volume")[0]
+	client := newTraffic(k.host, "broker:9092", kgo.Dialer(k.dialAsPod))
+
+	// A controller that waits for an unscheduled peer is alive, but not ready.
+	k.pending = []string{"controller-2"}
+	k.sh("kubectl apply -f kubernetes.yaml")
+	p := k.pods["controller-0"]
+	k.must(cluster.Until("the container starts", func() bool { return p.main.Load() != nil }))
+	k.must(p.main.Load().process.Await(regexp.MustCompile("controller-1.controller:9093 is empty")))
+	probes := p.spec.Containers[0]
+	k.must(p.main.Load().await(func() error { return probes.LivenessProbe.check(p.ip) }))
+	if probes.ReadinessProbe.check(p.ip) == nil {
+		t.Fatal("controller-0 is ready without a cluster")
+	}
+	k.pending = nil
+	k.sh(install)
+	k.must(k.awaitReady(""))
+	client.check("first")
+
+	k.sh(install)
+	requireVoters(t, k.sh(replace), "0", "1", "2")
+	client.check("after a lost controller volume")
+
+	k.sh(strings.ReplaceAll(replace, "controller-0", "broker-0"))
+	k.must(k.awaitReady(""))
+	client.check("after a lost broker volume")
+
+	scale := k.blocks("Scale the controllers")
+	for range 2 { // the second time, the node ids have been used before
+		k.edit("kubernetes.yaml", "replicas: 3", "replicas: 5")
+		requireVoters(t, k.sh(scale[0]), "0", "1", "2", "3", "4")
+		k.edit("kubernetes.yaml", "replicas: 5", "replicas: 3")
+		k.sh(scale[1])
+		requireVoters(t, k.sh("kubectl exec controller-0 -- kstorage status --partitions --wait"), "0", "1", "2")
+		for _, id := range []string{"3", "4"} {
+			var out strings.Builder
+			err := k.run(strings.Fields("exec controller-0 -- kstorage unregister --dry-run "+id), nil, &out)
+			if err == nil || !strings.Contains(out.String(), "not registered") {
+				t.Fatalf("controller %s is still registered: %v\n%s", id, err, &out)
+			}
+		}
+	}
+	k.edit("kubernetes.yaml", "replicas: 3 # Kafka", "replicas: 4 # Kafka")
+	k.sh(install)
+	k.edit("kubernetes.yaml", "replicas: 4", "replicas: 3")
+	k.sh(install + k.blocks("Scale the brokers")[0])
+	client.check("after scaling")
+
+	// All pods get new addresses, and one controller comes back without its volume.
+	k.killAll()
+	k.sh("kubectl delete pvc data-controller-2")
+	k.sh(install)
+	requireVoters(t, k.sh("kubectl exec controller-0 -- kstorage status --voters 3 --partitions --wait --timeout 3m"),
+		"0", "1", "2")
+	client.check("after a crash of everything")
+}

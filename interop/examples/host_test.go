@@ -1,0 +1,196 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"kstorage/internal/testing/cluster"
+)
+
+// gateway is the address of the test process on the containers' bridge, and of their DNS server.
+const gateway = "10.88.0.1"
+
+// dnsDelay is how long a new name is missing, so that the first lookups fail and Java caches that.
+const dnsDelay = 2 * time.Second
+
+// host is the machine of one test. Hosts share the test process's ports, so tests cannot run in parallel.
+type host struct {
+	*testing.T
+	dir string // a copy of examples/, in which commands run
+
+	mu        sync.Mutex
+	sandboxes []*sandbox
+	logs      []*cluster.Process // all that have started
+}
+
+// sandbox is the network of a pod or of a Docker container.
+type sandbox struct {
+	hostname, ip  string
+	netns         string // the file of the namespace
+	hosts, resolv string // the contents of /etc/hosts and /etc/resolv.conf
+	created       time.Time
+	names         func() []string // its names in the DNS now
+	closed        atomic.Bool
+}
+
+var sandboxCount atomic.Int32
+
+var createBridge = sync.OnceValue(func() error {
+	return shell(`ip link set lo up; ip link add bridge0 type bridge; ip addr add $1/16 dev bridge0
+		ip link set bridge0 address 02:00:00:00:00:01 up`, gateway)
+})
+
+func newHost(t *testing.T) *host {
+	if unavailable != nil {
+		t.Skip(unavailable)
+	}
+	h := &host{T: t, dir: newDir()}
+	h.must(createBridge())
+	h.must(os.CopyFS(h.dir, os.DirFS("../../examples")))
+	dns, err := net.ListenPacket("udp", gateway+":53")
+	h.must(err)
+	go h.serveDNS(dns)
+	t.Cleanup(func() {
+		dns.Close()
+		for _, p := range h.logs {
+			if t.Failed() {
+				t.Log(p.Fault("has run"))
+			}
+		}
+	})
+	return h
+}
+
+func (h *host) must(err error) {
+	if h.Helper(); err != nil {
+		h.Fatal(err)
+	}
+}
+
+// newDir returns an empty directory, which the outer process removes.
+func newDir() string {
+	dir, err := os.MkdirTemp(scratch, "")
+	if err != nil {
+		panic(err)
+	}
+	return dir
+}
+
+func shell(script string, args ...string) error {
+	out, err := exec.Command("sh", append([]string{"-euc", script, "sh"}, args...)...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%s %q: %w: %s", script, args, err, out)
+	}
+	return nil
+}
+
+// connect gives s an address that no other sandbox has had, and adds s.hosts after that address to /etc/hosts.
+func (h *host) connect(s *sandbox) error {
+	n := sandboxCount.Add(1)
+	s.ip, s.netns, s.created = fmt.Sprintf("10.88.%d.%d", 1+n/200, 1+n%200), newDir()+"/net", time.Now()
+	s.hosts = "127.0.0.1 localhost\n" + s.ip + " " + s.hosts + "\n"
+	s.resolv = "nameserver " + gateway + "\n" + s.resolv + "\n"
+	err := shell(`touch $1; unshare --net=$1 ip link add eth0 type veth peer name $2 netns 1
+		ip link set $2 master bridge0 up
+		nsenter --net=$1 sh -ec "ip link set lo up; ip addr add $3/16 dev eth0; ip link set eth0 up"`,
+		s.netns, fmt.Sprint("veth", n), s.ip)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.sandboxes = append(h.sandboxes, s)
+	return err
+}
+
+// close takes the address away. Packets to it get no response, as after the removal of a container.
+func (s *sandbox) close() {
+	if !s.closed.Swap(true) {
+		shell(`nsenter --net=$1 ip link delete eth0`, s.netns) // it fails only if connect has failed
+	}
+}
+
+func (h *host) lookUp(name string) (ips []net.IP) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range h.sandboxes {
+		for _, own := range s.names() {
+			if own == name && !s.closed.Load() && time.Since(s.created) > dnsDelay {
+				ips = append(ips, net.ParseIP(s.ip).To4())
+			}
+		}
+	}
+	return ips
+}
+
+// serveDNS responds to queries with A records, or with NXDOMAIN (RFC 1035, section 4.1).
+func (h *host) serveDNS(conn net.PacketConn) {
+	for {
+		query := make([]byte, 1500)
+		_, from, err := conn.ReadFrom(query)
+		if err != nil {
+			return
+		}
+		var labels []string
+		end := 12
+		for ; query[end] != 0; end += 1 + int(query[end]) {
+			labels = append(labels, string(query[end+1:][:query[end]]))
+		}
+		ips, code := h.lookUp(strings.Join(labels, ".")), byte(0)
+		if ips == nil {
+			code = 3
+		} else if binary.BigEndian.Uint16(query[end+1:]) != 1 {
+			ips = nil // the name has no record of this type
+		}
+		response := []byte{query[0], query[1], 0x85, 0x80 | code, 0, 1, 0, byte(len(ips)), 0, 0, 0, 0}
+		response = append(response, query[12:end+5]...)
+		for _, ip := range ips {
+			response = append(append(response, 0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 5, 0, 4), ip...)
+		}
+		conn.WriteTo(response, from)
+	}
+}
+
+// dialAsPod connects as a client in the namespace of the pods would.
+func (h *host) dialAsPod(ctx context.Context, network, address string) (net.Conn, error) {
+	name, port, _ := net.SplitHostPort(address)
+	for _, domain := range searchDomains {
+		if ips := h.lookUp(name + "." + domain); ips != nil {
+			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(ips[0].String(), port))
+		}
+	}
+	return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
+}
+
+// publish forwards a port of the host to s. mapping is ADDRESS:PORT:CONTAINER_PORT.
+func publish(s *sandbox, mapping string) (io.Closer, error) {
+	i := strings.LastIndex(mapping, ":")
+	listener, err := net.Listen("tcp", mapping[:i])
+	if err != nil {
+		return nil, err
+	}
+	pipe := func(to, from net.Conn) {
+		io.Copy(to, from)
+		to.Close()
+	}
+	go func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			if server, err := net.Dial("tcp", s.ip+mapping[i:]); err == nil {
+				go pipe(client, server)
+				go pipe(server, client)
+			} else {
+				client.Close()
+			}
+		}
+	}()
+	return listener, nil
+}

@@ -1,0 +1,312 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"kstorage/internal/testing/cluster"
+)
+
+const namespace = "shop"
+
+var searchDomains = []string{namespace + ".svc.cluster.local", "svc.cluster.local", "cluster.local"}
+
+type metadata struct {
+	Name   string
+	Labels map[string]string
+}
+
+// object is a Service or a StatefulSet.
+type object struct {
+	Kind     string
+	Metadata metadata
+	Spec     struct {
+		ClusterIP                string `yaml:"clusterIP"`
+		PublishNotReadyAddresses bool   `yaml:"publishNotReadyAddresses"`
+		Selector                 map[string]any
+		ServiceName              string `yaml:"serviceName"`
+		Replicas                 int
+		PodManagementPolicy      string                        `yaml:"podManagementPolicy"`
+		VolumeClaimTemplates     []struct{ Metadata metadata } `yaml:"volumeClaimTemplates"`
+		Template                 struct {
+			Metadata metadata
+			Spec     podSpec
+		}
+	}
+}
+
+type podSpec struct {
+	SecurityContext struct {
+		RunAsUser  int `yaml:"runAsUser"`
+		RunAsGroup int `yaml:"runAsGroup"`
+		FSGroup    int `yaml:"fsGroup"`
+	} `yaml:"securityContext"`
+	InitContainers []containerSpec `yaml:"initContainers"`
+	Containers     [1]containerSpec
+	Volumes        []struct{ Name string } // all are emptyDir
+}
+
+type containerSpec struct {
+	Name, Image   string
+	Command, Args []string
+	Env           []struct {
+		Name, Value string
+		ValueFrom   map[string]map[string]string `yaml:"valueFrom"`
+	}
+	VolumeMounts    []map[string]string `yaml:"volumeMounts"`
+	LivenessProbe   probe               `yaml:"livenessProbe"`
+	ReadinessProbe  probe               `yaml:"readinessProbe"`
+	SecurityContext struct {
+		ReadOnly bool `yaml:"readOnlyRootFilesystem"`
+	} `yaml:"securityContext"`
+}
+
+type probe struct {
+	HTTPGet   struct{ Path, Port string } `yaml:"httpGet"`
+	TCPSocket struct{ Port string }       `yaml:"tcpSocket"`
+}
+
+// check probes the pod's address, as the kubelet does.
+func (p probe) check(ip string) error {
+	if port := p.TCPSocket.Port; port != "" {
+		conn, err := net.DialTimeout("tcp", net.JoinHostPort(ip, port), time.Second)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Get("http://" + net.JoinHostPort(ip, p.HTTPGet.Port) + p.HTTPGet.Path)
+	if err != nil {
+		return err
+	}
+	if response.Body.Close(); response.StatusCode >= 400 {
+		return errors.New(response.Status)
+	}
+	return nil
+}
+
+// kubernetes models StatefulSets with headless Services. It follows "DNS for Services and Pods" in the documentation
+// of Kubernetes: /etc/hosts has a pod's full name and its host name, and the DNS has only pods that are ready, unless
+// their Service publishes the others too.
+type kubernetes struct {
+	*host
+	objects []object
+	pods    map[string]*pod
+	claims  map[string]string // their directories
+	pending []string          // pods that the scheduler cannot place
+}
+
+type pod struct {
+	sandbox
+	spec  podSpec
+	ready atomic.Bool
+	main  atomic.Pointer[container] // nil until the init containers have completed
+	stop  chan syscall.Signal
+	ended chan struct{}
+}
+
+func newKubernetes(h *host) *kubernetes {
+	k := &kubernetes{host: h, pods: map[string]*pod{}, claims: map[string]string{}}
+	h.Cleanup(k.killAll)
+	return k
+}
+
+func (k *kubernetes) sh(script string) string {
+	k.Helper()
+	return k.host.sh("kubectl", k.run, script)
+}
+
+func (k *kubernetes) run(args []string, stdin []byte, out io.Writer) error {
+	switch {
+	case cut(&args, "apply -f"):
+		return k.apply(args[0])
+	case cut(&args, "rollout status"):
+		return k.awaitReady(strings.TrimPrefix(args[0], "statefulset/") + "-")
+	case cut(&args, "exec") && k.pods[args[0]] != nil && args[1] == "--":
+		return k.pods[args[0]].main.Load().exec(args[2:], stdin, out)
+	case cut(&args, "delete pvc") && k.claims[args[0]] != "":
+		delete(k.claims, args[0]) // a running pod keeps the volume
+		return nil
+	case cut(&args, "delete pod") && k.pods[args[0]] != nil:
+		k.delete(syscall.SIGTERM, args[0])
+		return k.reconcile()
+	case cut(&args, "wait --for=delete"): // apply has waited
+		if slices.ContainsFunc(args, func(arg string) bool { return k.pods[strings.TrimPrefix(arg, "pod/")] != nil }) {
+			return errors.New("the pod still exists")
+		}
+		return nil
+	}
+	return errors.New("the object does not exist, or the test does not model this command")
+}
+
+func (k *kubernetes) apply(name string) error {
+	file, err := os.Open(k.dir + "/" + name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	k.objects = nil
+	for decoder := yaml.NewDecoder(file); ; {
+		var o object
+		if err := decoder.Decode(&o); err == io.EOF {
+			return k.reconcile()
+		} else if err != nil {
+			return err
+		}
+		k.objects = append(k.objects, o)
+	}
+}
+
+// reconcile creates the missing pods, and deletes those beyond the number of replicas.
+func (k *kubernetes) reconcile() error {
+	surplus := maps.Clone(k.pods)
+	for _, set := range k.objects {
+		for index := range set.Spec.Replicas {
+			name := fmt.Sprintf("%s-%d", set.Metadata.Name, index)
+			if delete(surplus, name); k.pods[name] == nil && !slices.Contains(k.pending, name) {
+				if err := k.create(set, name, index); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	k.delete(syscall.SIGTERM, slices.Collect(maps.Keys(surplus))...)
+	return nil
+}
+
+func (k *kubernetes) create(set object, name string, index int) error {
+	i := slices.IndexFunc(k.objects, func(o object) bool {
+		return o.Kind == "Service" && o.Metadata.Name == set.Spec.ServiceName && o.Spec.ClusterIP == "None" &&
+			fmt.Sprint(o.Spec.Selector) == fmt.Sprint(set.Spec.Template.Metadata.Labels)
+	})
+	if i < 0 || set.Spec.PodManagementPolicy != "Parallel" {
+		return errors.New(name + " needs a headless Service that selects it, and the policy Parallel")
+	}
+	p := &pod{spec: set.Spec.Template.Spec, stop: make(chan syscall.Signal, 1), ended: make(chan struct{})}
+	domain, always := set.Spec.ServiceName+"."+searchDomains[0], k.objects[i].Spec.PublishNotReadyAddresses
+	p.hostname, p.hosts = name, name+"."+domain+" "+name
+	p.resolv = "search " + strings.Join(searchDomains, " ") + "\noptions ndots:5"
+	p.names = func() []string {
+		if always || p.ready.Load() {
+			return []string{name + "." + domain, domain}
+		}
+		return nil
+	}
+	err, volumes := k.connect(&p.sandbox), map[string]string{}
+	for _, v := range p.spec.Volumes {
+		volumes[v.Name] = newDir()
+		err = errors.Join(err, os.Chmod(volumes[v.Name], 0o777))
+	}
+	for _, template := range set.Spec.VolumeClaimTemplates {
+		claim := template.Metadata.Name + "-" + name
+		k.claims[claim] = cmp.Or(k.claims[claim], newDir())
+		volumes[template.Metadata.Name] = k.claims[claim]
+		// A new file system belongs to root and has lost+found. The kubelet gives all its files to fsGroup.
+		err = errors.Join(err, shell(`mkdir -p "$1/lost+found"; chgrp -R $2 "$1"; chmod -R g+rwX "$1"; chmod g+s "$1"`,
+			k.claims[claim], fmt.Sprint(p.spec.SecurityContext.FSGroup)))
+	}
+	if err != nil {
+		return err
+	}
+	fields := map[string]string{
+		"metadata.namespace": namespace, "metadata.labels['apps.kubernetes.io/pod-index']": fmt.Sprint(index),
+	}
+	k.pods[name] = p
+	go func() {
+		defer close(p.ended)
+		defer p.close()
+		if err := k.runPod(p, fields, volumes); err != nil {
+			k.Error(err)
+		}
+	}()
+	return nil
+}
+
+// runPod runs the containers in turn, until the pod is deleted. No example may rely on a restart.
+func (k *kubernetes) runPod(p *pod, fields, volumes map[string]string) error {
+	for i, spec := range slices.Concat(p.spec.InitContainers, p.spec.Containers[:]) {
+		c, isMain := p.container(spec, fields, volumes), i == len(p.spec.InitContainers)
+		if err := k.start(c, &p.sandbox); err != nil {
+			return err
+		}
+		if isMain {
+			p.main.Store(c)
+		}
+		for !c.process.Ended() {
+			select {
+			case signal := <-p.stop:
+				p.ready.Store(false)
+				return c.stop(signal)
+			case <-c.process.Done():
+			case <-time.After(500 * time.Millisecond):
+				p.ready.Store(isMain && spec.ReadinessProbe.check(p.ip) == nil)
+			}
+		}
+		if err := completes(c.process); err != nil {
+			return err
+		}
+	}
+	return p.main.Load().process.Fault("has ended")
+}
+
+func (p *pod) container(spec containerSpec, fields, volumes map[string]string) *container {
+	c := &container{
+		name: p.hostname + "/" + spec.Name, image: spec.Image, entrypoint: spec.Command, args: spec.Args,
+		user:   fmt.Sprintf("%d:%d", p.spec.SecurityContext.RunAsUser, p.spec.SecurityContext.RunAsGroup),
+		mounts: map[string]string{}, readOnly: spec.SecurityContext.ReadOnly,
+	}
+	var earlier []string // $(NAME) stands only for a variable further up
+	for _, v := range spec.Env {
+		value := cmp.Or(fields[v.ValueFrom["fieldRef"]["fieldPath"]], strings.NewReplacer(earlier...).Replace(v.Value))
+		c.env, earlier = append(c.env, v.Name+"="+value), append(earlier, "$("+v.Name+")", value)
+	}
+	for _, mount := range spec.VolumeMounts {
+		c.mounts[mount["mountPath"]] = volumes[mount["name"]]
+	}
+	return c
+}
+
+func (k *kubernetes) delete(signal syscall.Signal, names ...string) {
+	for _, name := range names {
+		k.pods[name].stop <- signal
+	}
+	for _, name := range names {
+		<-k.pods[name].ended
+		delete(k.pods, name)
+	}
+}
+
+func (k *kubernetes) killAll() { k.delete(syscall.SIGKILL, slices.Collect(maps.Keys(k.pods))...) }
+
+// awaitReady waits for the pods whose names begin with prefix.
+func (k *kubernetes) awaitReady(prefix string) error {
+	err := cluster.Poll(100*time.Millisecond, func(context.Context) error {
+		for name, p := range k.pods {
+			if strings.HasPrefix(name, prefix) && !p.ready.Load() && !k.Failed() {
+				return errors.New(name + " is not ready")
+			}
+		}
+		return nil
+	})
+	if k.Failed() {
+		return errors.New("a pod has failed")
+	}
+	return err
+}
