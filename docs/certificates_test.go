@@ -14,7 +14,7 @@ import (
 func TestCertificates(t *testing.T) {
 	script, err := filepath.Abs("../examples/secured/certificates.sh")
 	check(t, err)
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for _, test := range []struct{ args, problem string }{
 		{"", "usage: "},
 		{"node kafka1 localhost", "there is no ca.key"},
@@ -30,13 +30,13 @@ func TestCertificates(t *testing.T) {
 		{"user alice", ""},
 	} {
 		cmd := exec.Command(script, strings.Fields(test.args)...)
-		cmd.Dir = folder
+		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
 		if (err != nil) != (test.problem != "") || !strings.Contains(string(out), test.problem) {
 			t.Errorf("certificates.sh %s: %v\n%s", test.args, err, out)
 		}
 	}
-	files, err := os.ReadDir(folder)
+	files, err := os.ReadDir(dir)
 	check(t, err)
 	var names []string
 	for _, f := range files {
@@ -50,7 +50,7 @@ func TestCertificates(t *testing.T) {
 	if want := []string{"alice.pem", "ca.key", "ca.pem", "kafka1.pem"}; !slices.Equal(names, want) {
 		t.Errorf("the files are %q, not %q", names, want)
 	}
-	file := filepath.Join(folder, "kafka1.pem")
+	file := filepath.Join(dir, "kafka1.pem")
 	pair, err := tls.LoadX509KeyPair(file, file)
 	check(t, err)
 	for _, host := range []string{"kafka1.example.com", "10.0.0.1", "::1"} {

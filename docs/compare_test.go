@@ -21,7 +21,7 @@ var chance = []struct {
 	instead string
 }{
 	{regexp.MustCompile(`127\.0\.0\.1`), "localhost"},
-	{regexp.MustCompile(`/home/you/`), ""}, // the folder in which the commands run
+	{regexp.MustCompile(`/home/you/`), ""}, // the directory in which the commands run
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`), "TIME"},
 	{regexp.MustCompile(`\bafter offset \d+`), "after offset N"},
 	{regexp.MustCompile(`\b(leader|epoch|high watermark) \d+`), "$1 N"},

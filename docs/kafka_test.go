@@ -18,10 +18,10 @@ func TestKafkaPages(t *testing.T) {
 	check(t, err)
 	programs := build(t)
 	check(t, kafkajars.WriteScripts(programs, jars, logConfig))
-	checkPages(t, programs, func(page []block) []block {
-		if !slices.ContainsFunc(page, block.needsKafka) {
+	checkPages(t, programs, func(steps []step) []step {
+		if !slices.ContainsFunc(steps, needsKafka) {
 			return nil
 		}
-		return page
+		return steps
 	})
 }

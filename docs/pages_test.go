@@ -1,27 +1,33 @@
-// Package docs tests the README and the pages in this folder. It runs their commands and compares the output with the
-// page.
+// Package docs tests the README and the pages in this directory. It runs their commands and compares the output with
+// the page.
 //
-// The first word of a fenced block says what the block is:
+// The word after ``` says what a block is:
 //
-//	sh          Commands for bash, run in the order of the page. Words after sh set options:
-//	            exit=1              the last command must exit with this code
-//	            on=kafka1,kafka2    run the commands on each of these machines
-//	            in=FILE             the commands are also in this file of examples/
-//	            needs=kafka         the commands need Apache Kafka: only make interop runs them
-//	            terminal=own        the commands keep running, as in a terminal of their own
+//	sh          Commands for bash, run in the order of the page.
 //	text        The output of the sh block before it, on both streams. A line ... stands for any lines. Times, offsets
 //	            and the leader may differ. Ids may differ if they do so everywhere in the same way.
 //	any other   An extract from a file of examples/.
 //
-// A page with "<!-- continues PAGE -->" continues where that page ends. "<!-- repeats HEADING -->" runs the blocks of
-// an earlier section again. Blocks in comments are run, too.
+// Operators read the raw Markdown, so all that only the test needs is in the page's plan, testdata/PAGE.txtar. A page
+// needs none if its blocks run by themselves. The sections of a plan run in order:
 //
-//	go test ./docs -update    write the output into the pages
+//	-- run OPTIONS --       The next sh block of the page. It must contain the text of the section.
+//	-- repeat OPTIONS --    The first earlier block that contains the text of the section.
+//	-- setup OPTIONS --     The commands in the section, such as those that lose a disk.
+//	-- continue PAGE --     All steps of another page.
+//
+// The options are:
+//
+//	on=kafka1,kafka2    run the commands on each of these machines
+//	exit=1              the last command must exit with this code
+//	needs=kafka         the commands need Apache Kafka: only make interop runs them
+//	terminal=own        the commands keep running, as in a terminal of their own
+//
+// To write the output into the pages, run go test ./docs -update. Add -tags interop for the output of Kafka.
 package docs
 
 import (
 	"flag"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -44,72 +50,6 @@ func TestMain(m *testing.M) {
 	}
 	flag.Parse()
 	os.Exit(m.Run())
-}
-
-// block is a fenced block of a page.
-type block struct {
-	line  int      // number of its first line in the page, from 1
-	info  []string // the words after ```
-	text  string
-	start int // offset of text in the page
-}
-
-// attribute returns the VALUE of an option KEY=VALUE.
-func (b block) attribute(key string) string {
-	for _, word := range b.info[1:] {
-		if value, ok := strings.CutPrefix(word, key+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
-
-var fence = regexp.MustCompile("(?m)^```(\\w[^\n]*)\n((?s).*?)^```$")
-
-func blocks(page string) []block {
-	var out []block
-	for _, m := range fence.FindAllStringSubmatchIndex(page, -1) {
-		out = append(out, block{
-			line: strings.Count(page[:m[4]], "\n") + 1, info: strings.Fields(page[m[2]:m[3]]),
-			text: page[m[4]:m[5]], start: m[4],
-		})
-	}
-	return out
-}
-
-var continues = regexp.MustCompile(`(?m)^<!-- continues (\S+) -->$`)
-
-// story returns the blocks of a page, and before them those of the pages that it continues.
-func story(t *testing.T, name string) (before, own []block) {
-	page := read(t, name)
-	if m := continues.FindStringSubmatch(page); m != nil {
-		first, second := story(t, m[1])
-		before = append(first, second...)
-	}
-	return before, withRepeats(t, page)
-}
-
-var repeats = regexp.MustCompile(`(?m)^<!-- repeats (.+) -->$`)
-
-// withRepeats returns the blocks of a page in the order in which they run.
-func withRepeats(t *testing.T, page string) []block {
-	between := func(from, to int) []block {
-		return slices.DeleteFunc(blocks(page), func(b block) bool { return b.start < from || b.start >= to })
-	}
-	var out []block
-	done := 0
-	for _, m := range repeats.FindAllStringSubmatchIndex(page, -1) {
-		title := page[m[2]:m[3]]
-		_, rest, found := strings.Cut(page[:m[0]], "\n## "+title+"\n")
-		if !found {
-			t.Fatalf("there is no section %q to repeat", title)
-		}
-		section, _, _ := strings.Cut(rest, "\n## ")
-		from := m[0] - len(rest)
-		out = slices.Concat(out, between(done, m[0]), between(from, from+len(section)))
-		done = m[1]
-	}
-	return append(out, between(done, len(page))...)
 }
 
 // pages returns the paths of all pages with commands to test.
@@ -142,38 +82,23 @@ func TestPages(t *testing.T) {
 	check(t, err)
 	check(t, os.Symlink(self, filepath.Join(programs, "systemctl")))
 	t.Run("installed", func(t *testing.T) { checkInstalled(t, programs) })
-	checkPages(t, programs, withoutKafka)
+	checkPages(t, programs, func(steps []step) []step { return slices.DeleteFunc(steps, needsKafka) })
 }
 
-// withoutKafka leaves out the commands that need Apache Kafka, and their output.
-func withoutKafka(page []block) []block {
-	var out []block
-	left := false
-	for _, b := range page {
-		if b.info[0] == "sh" {
-			left = b.needsKafka()
-		}
-		if !left {
-			out = append(out, b)
-		}
-	}
-	return out
-}
+func needsKafka(s step) bool { return s.needsKafka }
 
-func (b block) needsKafka() bool { return b.attribute("needs") == "kafka" }
-
-// checkPages checks what choose takes from each page.
-func checkPages(t *testing.T, programs string, choose func([]block) []block) {
+// checkPages runs the steps that choose takes from each page.
+func checkPages(t *testing.T, programs string, choose func([]step) []step) {
 	var all sync.WaitGroup // t.Parallel would run only as many pages as there are cores, but they mostly wait
 	for _, name := range pages(t) {
-		before, own := story(t, name)
-		before, own = withoutKafka(before), choose(own)
-		if !slices.ContainsFunc(own, func(b block) bool { return b.info[0] == "sh" }) {
-			continue
+		steps, err := loadSteps(name)
+		if err != nil {
+			t.Error(err)
+		} else if steps = choose(steps); len(steps) > 0 {
+			all.Go(func() {
+				t.Run(filepath.Base(name), func(t *testing.T) { checkPage(t, programs, name, steps) })
+			})
 		}
-		all.Go(func() {
-			t.Run(name, func(t *testing.T) { checkPage(t, programs, name, before, own) })
-		})
 	}
 	all.Wait()
 }
@@ -206,15 +131,8 @@ func TestExtracts(t *testing.T) {
 	}))
 	for _, name := range pages(t) {
 		for _, b := range blocks(read(t, name)) {
-			in, where := b.attribute("in"), all
-			switch {
-			case in != "":
-				where = flush(read(t, "../examples/"+in))
-			case b.info[0] == "sh" || b.info[0] == "text":
-				continue
-			}
-			if !strings.Contains(where, flush(b.text)) {
-				t.Errorf("%s:%d: the block is not in examples/%s", name, b.line, in)
+			if b.info != "sh" && !strings.HasPrefix(b.info, "text") && !strings.Contains(all, flush(b.text)) {
+				t.Errorf("%s:%d: the block is not in examples/", name, b.line)
 			}
 		}
 	}
@@ -224,77 +142,67 @@ var indent = regexp.MustCompile(`(?m)^ +`)
 
 func flush(text string) string { return indent.ReplaceAllString(text, "") }
 
-// In a terminal, rm -r asks whether to remove the checkpoint of a controller, which is read-only, and takes the next
-// command for the answer. The other tests have no terminal.
+// In a terminal, rm -r asks whether to remove the checkpoint of a controller, which is read-only, and reads the next
+// command as the reply. The other tests have no terminal.
 func TestRemoveAsksNothing(t *testing.T) {
 	for _, name := range pages(t) {
 		for _, b := range blocks(read(t, name)) {
-			if b.info[0] == "sh" && strings.Contains(b.text, "rm -r ") {
+			if b.info == "sh" && strings.Contains(b.text, "rm -r ") {
 				t.Errorf("%s:%d: write rm -rf", name, b.line)
 			}
 		}
 	}
 }
 
-var comment = regexp.MustCompile(`(?s)<!--.*?-->`)
+var (
+	generatedMarker = regexp.MustCompile(`(?m)\A(# .*\n\n)<!-- (?:Generated|Written) by .* -->$`)
+	scaffolding     = regexp.MustCompile("<!--.*|```sh .*|rm -rf /var/lib/kafka.*")
+)
 
-// People copy the blocks of a page during an outage. Those that lose a disk for the test are in comments.
-func TestNoDiskIsLost(t *testing.T) {
-	for _, name := range pages(t) {
-		if strings.Contains(comment.ReplaceAllString(read(t, name), ""), "rm -rf /var/lib/kafka") {
-			t.Errorf("%s: a block deletes a disk. Put it into a comment", name)
+// Operators copy from the raw Markdown during an outage. So no page has a comment, an option for the test, or a command
+// that deletes a disk.
+func TestNoScaffolding(t *testing.T) {
+	top, err := filepath.Glob("../*.md")
+	check(t, err)
+	here, err := filepath.Glob("*.md")
+	check(t, err)
+	for _, name := range append(top, here...) {
+		for _, found := range scaffolding.FindAllString(generatedMarker.ReplaceAllString(read(t, name), "$1"), -1) {
+			t.Errorf("%s has %q. What the test needs belongs in %s", name, found, planFile(name))
 		}
 	}
 }
 
-// checkPage runs the commands of the page and compares their output.
-func checkPage(t *testing.T, programs, name string, before, own []block) {
+// checkPage runs the steps of a page and compares their output.
+func checkPage(t *testing.T, programs, name string, steps []step) {
 	examples, err := filepath.Abs("../examples")
 	check(t, err)
 	r := &runner{programs: programs, examples: examples, dir: nodetest.Scratch(t), outputs: t.TempDir()}
-	var commands []block
-	for _, b := range append(before, own...) {
-		if b.info[0] == "sh" {
-			commands = append(commands, b)
-		}
-	}
-	first := len(commands)
-	for _, b := range own {
-		if b.info[0] == "sh" {
-			first--
-		}
-	}
-	ended := r.run(t, commands)
+	ended := r.run(t, steps)
 	page := read(t, name)
 	said, printed := ids{}, ids{}
 	var renewed strings.Builder // the page with the output of this run
-	i, written, same := first-1, 0, true
-	for j, b := range own {
-		switch {
-		case b.info[0] == "sh":
-			i++
-		case b.info[0] == "text" && j > 0 && own[j-1].info[0] == "sh" && i < ended:
-			output := r.output(i)
-			if why := differs(canonical(b.text, said), canonical(output, printed)); why != "" {
-				same = false
-				if !*update {
-					t.Errorf("%s:%d: %s. The output is:\n%s", name, b.line, why, output)
-				}
+	written, same := 0, true
+	for i, s := range steps[:ended] {
+		if s.output == nil {
+			continue
+		}
+		b, output := s.output, r.output(i)
+		if why := differs(canonical(b.text, said), canonical(output, printed)); why != "" {
+			same = false
+			if !*update {
+				t.Errorf("%s:%d: %s. The output is:\n%s", name, b.line, why, output)
 			}
-			if b.start > written { // not a repeat
-				renewed.WriteString(page[written:b.start] + renew(b.text, output))
-				written = b.start + len(b.text)
-			}
+		}
+		if b.start > written { // not a repeat
+			renewed.WriteString(page[written:b.start] + renew(b.text, output))
+			written = b.start + len(b.text)
 		}
 	}
 	renewed.WriteString(page[written:])
-	if ended < len(commands) {
-		where := fmt.Sprintf("%s:%d", name, commands[ended].line)
-		if ended < first {
-			where = "a page before " + name
-		}
+	if ended < len(steps) {
 		t.Errorf("%s: the exit code of a command is wrong:\n%s\nThe output is:\n%s",
-			where, commands[ended].text, r.output(ended))
+			steps[ended].where, steps[ended].commands, r.output(ended))
 		r.showLogs(t)
 	}
 	if *update && !same {
@@ -320,8 +228,8 @@ func TestProposals(t *testing.T) {
 		}
 		for _, name := range names {
 			files, text := "../testdata/script/"+name[1]+".txtar", ""
-			if folder, test, ok := strings.Cut(name[1], " "); ok {
-				files, text = "../"+folder+"/*_test.go", "\nfunc "+test+"("
+			if dir, test, ok := strings.Cut(name[1], " "); ok {
+				files, text = "../"+dir+"/*_test.go", "\nfunc "+test+"("
 			}
 			found, _ := filepath.Glob(files)
 			if !slices.ContainsFunc(found, func(file string) bool { return strings.Contains(read(t, file), text) }) {

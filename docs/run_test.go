@@ -16,20 +16,20 @@ import (
 	"kstorage/internal/testing/cluster"
 )
 
-// pageLimit is how long the commands of a page may take. The slowest page takes half a minute if nobody else works.
+// pageLimit is how long the commands of a page may take. The slowest page takes half a minute on an idle machine.
 const pageLimit = 15 * time.Minute
 
-// runner runs the commands of a page in one bash. Each page has its own folder and loopback address.
+// runner runs the commands of a page in one bash. Each page has its own directory and loopback address.
 type runner struct {
 	programs string
-	dir      string // the folder in which the commands run; each machine has a folder in it
+	dir      string // where the commands run; each machine has a directory in it
 	outputs  string
 	examples string
 	address  string
 }
 
-// run returns the number of blocks whose commands ended with the right exit codes.
-func (r *runner) run(t *testing.T, commands []block) int {
+// run returns the number of steps whose commands ended with the right exit codes.
+func (r *runner) run(t *testing.T, steps []step) int {
 	// All that the page starts is in the process group of bash. A background process kills the group when the pipe on
 	// descriptor 3 is closed: at the end of the test, or when the test process ends.
 	cmd := exec.Command("bash", "-c", `( { cat <&3; kill -9 0; } & ) >/dev/null 2>&1; exec 3<&-
@@ -49,16 +49,16 @@ script=$(cat); exec </dev/null; eval "$script"`)
 	check(t, cmd.Start())
 	alive.Close()
 	group := cmd.Process.Pid
-	defer syscall.Kill(-group, syscall.SIGKILL) //nolint:errcheck // at least the background process exists
+	defer syscall.Kill(-group, syscall.SIGKILL)
 	late := time.AfterFunc(pageLimit, func() { syscall.Kill(-group, syscall.SIGKILL) })
 	defer late.Stop()
 
 	r.address = cluster.LoopbackOf(group)
-	_, err = stdin.Write([]byte(r.script(commands)))
+	_, err = stdin.Write([]byte(r.script(steps)))
 	check(t, err)
 	check(t, stdin.Close())
-	cmd.Wait() //nolint:errcheck // the .done files show which blocks succeeded
-	for i := range commands {
+	cmd.Wait() // the .done files show which steps succeeded
+	for i := range steps {
 		if _, err := os.Stat(r.file(i) + ".done"); err != nil {
 			return i
 		}
@@ -66,32 +66,32 @@ script=$(cat); exec </dev/null; eval "$script"`)
 	if text := read(t, r.trouble()); text != "" {
 		t.Errorf("after the last command: %s", text)
 	}
-	return len(commands)
+	return len(steps)
 }
 
 func (r *runner) file(i int) string { return filepath.Join(r.outputs, strconv.Itoa(i)) }
 
-// trouble returns the path of the file for errors that belong to no block.
+// trouble returns the path of the file for errors that belong to no step.
 func (r *runner) trouble() string { return filepath.Join(r.outputs, "trouble") }
 
-// script returns a script with all blocks. Each writes its output to a file.
-func (r *runner) script(commands []block) string {
+// script returns a script with all steps. Each writes its output to a file.
+func (r *runner) script(steps []step) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "set -e\nexport PAGE_ADDRESS=%s\n%s\n", r.address, sudo)
 	fmt.Fprintf(&b, "cp -r %s examples\nsed -i s/localhost/%s/g examples/*.properties\n", r.examples, r.address)
-	for i, c := range commands {
+	for i, s := range steps {
 		fmt.Fprintf(&b, "exec >%s 2>&1\n", r.file(i))
-		for _, name := range strings.Split(c.attribute("on"), ",") {
+		for name := range strings.SplitSeq(s.machines, ",") {
 			m := machine{name: name, address: r.address}
 			if name != "" {
 				m.root = filepath.Join(r.dir, name)
 				fmt.Fprintf(&b, newMachine, m.root, name, r.programs, r.examples)
 			}
-			text := m.here(c.text)
-			if exit := c.attribute("exit"); exit != "" {
-				text = fmt.Sprintf("set +e\n%s\n[ $? = %s ] || exit 1\nset -e\n", text, exit)
+			text := m.here(s.commands)
+			if s.exit != "" {
+				text = fmt.Sprintf("set +e\n%s\n[ $? = %s ] || exit 1\nset -e\n", text, s.exit)
 			}
-			if c.attribute("terminal") == "own" {
+			if s.background {
 				text = fmt.Sprintf("{\n%s} >terminal.log 2>&1 & disown\n", text)
 			}
 			b.WriteString(text)
@@ -109,20 +109,20 @@ const (
 		[ "$1" = install ] && { mkdir -p "${!#}"; return; }
 		"$@"
 	}
-	scp() { # -r MACHINE:PATH... FOLDER
+	scp() { # -r MACHINE:PATH... DIRECTORY
 		shift
 		while [ $# -gt 1 ]; do local path=${1#*:}; cp -r "${path/$HOSTNAME/${1%%:*}}" "${!#}"; shift; done
 		[ ! -f "$1/server.properties" ] || sed -i "s|^log.dirs=.*/var/|log.dirs=$PWD/var/|" "$1/server.properties"
 	}`
 
-	// newMachine prepares a machine. Its arguments are the machine's folder and name, and the folders of the programs
-	// and of the examples.
+	// newMachine prepares a machine. Its arguments are the machine's directory and name, and the directories of the
+	// programs and of the examples.
 	newMachine = `mkdir -p %[1]s/var/lib %[1]s/usr/local/bin; cd %[1]s; export HOSTNAME=%[2]s
 ln -sf %[3]s/kstorage %[3]s/kfeatures usr/local/bin/; ln -sfn %[4]s examples
 `
 )
 
-// output returns what a block printed, with the names and paths of the page.
+// output returns what a step printed, with the names and paths of the page.
 func (r *runner) output(i int) string {
 	text, err := os.ReadFile(r.file(i))
 	if err != nil {
@@ -133,7 +133,7 @@ func (r *runner) output(i int) string {
 
 // showLogs prints the end of each log file that the page wrote, except for segments.
 func (r *runner) showLogs(t *testing.T) {
-	filepath.WalkDir(r.dir, func(path string, d os.DirEntry, err error) error { //nolint:errcheck // the test has failed
+	filepath.WalkDir(r.dir, func(path string, d os.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".log") && !strings.HasPrefix(d.Name(), "000") {
 			lines := strings.Split(strings.TrimSpace(read(t, path)), "\n")
 			t.Logf("%s:\n%s", path, strings.Join(lines[max(0, len(lines)-15):], "\n"))
@@ -142,23 +142,17 @@ func (r *runner) showLogs(t *testing.T) {
 	})
 }
 
-// machine stands for a machine of the page. It has a folder in place of /, and its own ports at the page's address.
-// Without a name, it is the machine on which the page runs.
+// machine stands for a machine of the page. It has a directory in place of /, and its own ports at the page's
+// address. Without a name, it is the machine on which the page runs.
 type machine struct{ name, root, address string }
 
 var (
-	hostPort = regexp.MustCompile(`(?:\b(\w+-?\d)(?:\.\w+)?|\$HOSTNAME(?:\.\w+)?|\blocalhost|\b127\.0\.0\.1):9(\d{3})\b`)
+	hostPort = regexp.MustCompile(`(?:\b(kafka\d)|\$HOSTNAME|\blocalhost):9(\d{3})\b`)
 	rootPath = regexp.MustCompile(`(^|[^\w/.}-])(/etc/|/var/lib/|/usr/local/)`)
 )
 
 // machinePorts returns the first port of a machine, whose name ends in a digit.
-func machinePorts(name string) int {
-	ports := 10000 + 1000*int(name[len(name)-1]-'0')
-	if strings.HasPrefix(name, "broker") {
-		ports += 5000
-	}
-	return ports
-}
+func machinePorts(name string) int { return 10000 + 1000*int(name[len(name)-1]-'0') }
 
 // builtInAddresses repeats the addresses of the built-in configuration, so that here can replace them.
 var builtInAddresses = strings.NewReplacer("kstorage start --standalone", "kstorage start --standalone "+
@@ -186,7 +180,7 @@ func (m machine) here(text string) string {
 func there(text, dir, address string) string {
 	text = regexp.MustCompile(regexp.QuoteMeta(address)+`:1(\d)(\d{3})\b`).ReplaceAllString(text, "kafka$1:9$2")
 	text = strings.ReplaceAll(text, address, "localhost")
-	text = regexp.MustCompile(regexp.QuoteMeta(dir)+`/(?:kafka|broker)-?\d(/|\b)`).ReplaceAllString(text, "$1")
+	text = regexp.MustCompile(regexp.QuoteMeta(dir)+`/kafka\d(/|\b)`).ReplaceAllString(text, "$1")
 	return strings.ReplaceAll(text, dir+"/", "/home/you/")
 }
 

@@ -22,7 +22,7 @@ type service struct {
 }
 
 // systemctl replaces the real systemctl in the pages, so that they run the commands of their units. It supports units
-// with Type=notify and the lines ExecStartPre, ExecStart, Environment and StateDirectory.
+// with Type=notify and the lines ExecStart, Environment, EnvironmentFile and StateDirectory.
 func systemctl(args []string) int {
 	verb, unit, block := "", "", true
 	for _, arg := range args {
@@ -69,7 +69,7 @@ func fault(err error) int {
 	return 1
 }
 
-var unitLine = regexp.MustCompile(`(?m)^(ExecStartPre|ExecStart|Environment|StateDirectory)=(.*)$`)
+var unitLine = regexp.MustCompile(`(?m)^(ExecStart|Environment|EnvironmentFile|StateDirectory)=(.*)$`)
 
 // start starts the service, with the unit of examples/ that the packages install. It waits until the service is ready
 // if block is set, else until the process has started.
@@ -92,9 +92,7 @@ func (s *service) start(block bool) error {
 	defer socket.Close()
 	env := append(os.Environ(), "NOTIFY_SOCKET="+notify)
 	for _, m := range unitLine.FindAllStringSubmatch(strings.ReplaceAll(string(unit), "\\\n", ""), -1) {
-		value := s.here(m[2])
-		command := exec.Command("bash", "-c", "exec "+value)
-		command.Env, command.Stdout, command.Stderr = env, log, log
+		value := s.here(strings.TrimPrefix(m[2], "-"))
 		switch m[1] {
 		case "StateDirectory":
 			if err := os.MkdirAll(filepath.Join(s.root, "var/lib", value), 0o755); err != nil {
@@ -102,11 +100,17 @@ func (s *service) start(block bool) error {
 			}
 		case "Environment":
 			env = append(env, strings.Trim(value, `"`))
-		case "ExecStartPre":
-			if command.Run() != nil {
-				return errors.New(s.failed())
+		case "EnvironmentFile":
+			text, err := os.ReadFile(value)
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			for line := range strings.Lines(string(text)) {
+				env = append(env, strings.TrimSpace(line))
 			}
 		case "ExecStart":
+			command := exec.Command("bash", "-c", "exec "+value)
+			command.Env, command.Stdout, command.Stderr = env, log, log
 			if err := command.Start(); err != nil {
 				return err
 			}
@@ -118,7 +122,7 @@ func (s *service) start(block bool) error {
 			}
 			ended := make(chan error, 1)
 			go func() {
-				command.Wait() //nolint:errcheck // its end is an error in any case
+				command.Wait() // its end is an error in any case
 				ended <- errors.New(s.failed())
 				socket.Close()
 			}()
@@ -142,7 +146,7 @@ func (s *service) failed() string {
 	return "Job for " + s.name + ".service failed because the control process exited with error code."
 }
 
-// stop stops the service and waits until its process has ended. The process may stay a zombie if nobody reaps orphans.
+// stop stops the service and waits until its process has ended. The process stays a zombie if init reaps no orphans.
 func (s *service) stop(signal syscall.Signal) error {
 	text, err := os.ReadFile(s.pid)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -155,7 +159,7 @@ func (s *service) stop(signal syscall.Signal) error {
 	if err != nil {
 		return err
 	}
-	syscall.Kill(pid, signal) //nolint:errcheck // it may have ended
+	syscall.Kill(pid, signal) // it may have ended
 	for {
 		state, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		if err != nil || strings.Contains(string(state), ") Z ") {
