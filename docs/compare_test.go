@@ -26,6 +26,10 @@ var chance = []struct {
 	{regexp.MustCompile(`\bafter offset \d+`), "after offset N"},
 	{regexp.MustCompile(`\b(leader|epoch|high watermark) \d+`), "$1 N"},
 	{regexp.MustCompile(`\d+ \S+ ago$`), "LAG"}, // a row of kstorage status
+	// In the plan of kstorage recover, either copy can be the newest.
+	{regexp.MustCompile(`^\d+ (controller|broker)( \d+){3} \S+$`), "COPY"},
+	{regexp.MustCompile(`metadata of node \d+`), "metadata of node N"},
+	{regexp.MustCompile(`\d{20}-\d{10}\.checkpoint`), "SNAPSHOT"},
 }
 
 // canonical returns the lines of text without what may differ from run to run.
