@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -87,10 +88,8 @@ func (s *session) plan(ctx *urfave.Context) error {
 }
 
 func (s *session) warn(lists ...[]string) {
-	for _, list := range lists {
-		for _, text := range list {
-			s.Warn(text)
-		}
+	for _, text := range slices.Concat(lists...) {
+		s.Warn(text)
 	}
 }
 

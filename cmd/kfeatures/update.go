@@ -101,17 +101,14 @@ func lineReason(err error) error {
 	if errors.Is(err, client.ErrNoNode) {
 		return errNoNode
 	}
-	var p *problem.Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*problem.Problem](err); ok {
 		return errors.New(strings.ReplaceAll(p.Error(), "\n", "; "))
 	}
 	return err
 }
 
 // wait waits until every node reports the change. It prints lines, the result of the change, first.
-func (s *session) wait(
-	ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level, lines string,
-) error {
+func (s *session) wait(ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level, lines string) error {
 	var err error
 	if !s.JSON {
 		err = s.Result(nil, lines)

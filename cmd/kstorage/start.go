@@ -175,9 +175,12 @@ func (s *session) metricsAddressError(address string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		fix = "check whether this node is already running; if another program uses the address, " + fix
 	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok {
+		err = failed.Err // without the address, which Where has already
+	}
 	return &problem.Problem{
 		What:  "cannot serve metrics",
-		Where: s.From["metrics-listen"] + " " + address + ": " + listenReason(err),
+		Where: s.From["metrics-listen"] + " " + address + ": " + disk.Reason(err),
 		Fix:   fix,
 	}
 }
@@ -207,12 +210,4 @@ func (s *session) statusAccess(ctx *urfave.Context) (*status.Access, error) {
 		}
 	}
 	return status.ParseAccess(file, string(text), address)
-}
-
-// listenReason says why it is impossible to listen on an address, without repeating the address.
-func listenReason(err error) string {
-	if failed, ok := errors.AsType[*net.OpError](err); ok {
-		err = failed.Err
-	}
-	return disk.Reason(err)
 }

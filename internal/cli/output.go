@@ -81,7 +81,10 @@ func (s *Session) Fail(err error) int {
 	if errors.Is(err, ErrReported) {
 		return 1
 	}
-	problems := s.problems(err)
+	var problems []*problem.Problem
+	for _, e := range problem.All(err) {
+		problems = append(problems, s.problem(e))
+	}
 	if s.JSON {
 		s.encode(s.Stderr, struct {
 			Document
@@ -122,15 +125,7 @@ func (s *Session) detail(label, text string) {
 	fmt.Fprintf(s.Stderr, "  %-7s%s\n", label+":", strings.ReplaceAll(text, "\n", "\n"+indent))
 }
 
-// problems returns the problems that err joins.
-func (s *Session) problems(err error) []*problem.Problem {
-	var out []*problem.Problem
-	for _, e := range problem.All(err) {
-		out = append(out, s.problem(e))
-	}
-	return out
-}
-
+// problem returns err as it is printed.
 func (s *Session) problem(err error) *problem.Problem {
 	p, ok := errors.AsType[*problem.Problem](err)
 	if !ok {

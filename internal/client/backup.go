@@ -37,15 +37,6 @@ func (c *Cluster) Backup(ctx context.Context, progress Progress) (*backup.Backup
 	return nil, err
 }
 
-// setFix replaces the advice of all problems in err.
-func setFix(err error, fix string) {
-	for _, e := range problem.All(err) {
-		if p, ok := errors.AsType[*problem.Problem](e); ok {
-			p.Fix = fix
-		}
-	}
-}
-
 // fetchCommitted fetches from the current leader, up to its high watermark.
 func (c *Cluster) fetchCommitted(ctx context.Context, log *LogReader, progress Progress) error {
 	q, err := c.askCommitted(ctx)

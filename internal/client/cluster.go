@@ -101,22 +101,17 @@ func (c *Cluster) describeCluster(ctx context.Context, n *Node) error {
 	if err := c.checkKind(ctx, n.Address); err != nil {
 		return err
 	}
-	response, err := c.request(ctx, n.Address, c.describeClusterRequest())
+	const brokers, controllers = 1, 2
+	q := kmsg.NewPtrDescribeClusterRequest()
+	if q.EndpointType = brokers; c.options.Controllers {
+		q.EndpointType = controllers
+	}
+	response, err := c.request(ctx, n.Address, q)
 	if err != nil {
 		return err
 	}
 	n.cluster = response.(*kmsg.DescribeClusterResponse)
 	return refused(n.cluster.ErrorCode, n.cluster.ErrorMessage)
-}
-
-func (c *Cluster) describeClusterRequest() kmsg.Request {
-	const brokers, controllers = 1, 2
-	q := kmsg.NewPtrDescribeClusterRequest()
-	q.EndpointType = brokers
-	if c.options.Controllers {
-		q.EndpointType = controllers
-	}
-	return q
 }
 
 // checkKind returns an error if a broker is at the address of a controller, or a controller at that of a broker. Only

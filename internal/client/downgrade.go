@@ -10,7 +10,6 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/controller"
-	"kstorage/internal/problem"
 )
 
 var errDowngradePending = errors.New("not finished")
@@ -34,9 +33,9 @@ func (c *Cluster) WaitRegistered(ctx context.Context, levels []features.Level) e
 // 4.4-KIP1262. It asks the active controller, because any other node may not have seen the downgrade yet.
 func (c *Cluster) WaitDowngraded(ctx context.Context) error {
 	err := c.retry(ctx, "confirm the downgrade on every node", c.checkDowngraded)
-	if p, ok := errors.AsType[*problem.Problem](err); ok && errors.Is(err, errDowngradePending) {
-		p.Fix = "run kstorage start on these nodes, or unregister those that are gone, then repeat this command\n" +
-			"until then, Kafka cannot start on their directories"
+	if errors.Is(err, errDowngradePending) {
+		setFix(err, "run kstorage start on these nodes, or unregister those that are gone, then repeat this command\n"+
+			"until then, Kafka cannot start on their directories")
 	}
 	return err
 }

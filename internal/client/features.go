@@ -90,11 +90,10 @@ func (c *Cluster) features(ctx context.Context, n Node) (Description, error) {
 
 // Finalized returns the finalized level of a feature; 0: none.
 func (d Description) Finalized(feature string) features.Level {
-	i := slices.IndexFunc(d.Features, func(f Feature) bool { return f.Name == feature })
-	if i < 0 {
-		return features.Level{Name: feature}
+	if i := slices.IndexFunc(d.Features, func(f Feature) bool { return f.Name == feature }); i >= 0 {
+		return features.Level{Name: feature, Level: d.Features[i].Level}
 	}
-	return features.Level{Name: feature, Level: d.Features[i].Level}
+	return features.Level{Name: feature}
 }
 
 // Levels returns the finalized levels.

@@ -111,6 +111,15 @@ func (c *Cluster) timedOut(last error) error {
 	}
 }
 
+// setFix replaces the advice of all problems in err.
+func setFix(err error, fix string) {
+	for _, e := range problem.All(err) {
+		if p, ok := errors.AsType[*problem.Problem](e); ok {
+			p.Fix = fix
+		}
+	}
+}
+
 // maybeDone adds to the error of a change that the change may have been made. check says how to find out.
 func maybeDone(err error, check string) error {
 	if p, ok := errors.AsType[*problem.Problem](err); ok {

@@ -49,7 +49,9 @@ func (m Membership) Unregister(
 	}
 	// A registration that the view has shown may be gone because a broker has repeated the request for a new leader.
 	if has.Broker {
-		err := m.unregisterBroker(ctx, id)
+		q := kmsg.NewPtrUnregisterBrokerRequest()
+		q.BrokerID = id
+		err := m.change(ctx, fmt.Sprintf("unregister broker %d", id), q, nil)
 		if err != nil && !notRegistered(err) {
 			return done, err
 		}
@@ -87,12 +89,6 @@ func (m Membership) UnregisterController(ctx context.Context, id int32) error {
 // cannotUnregister reports whether an error of UnregisterController means that the cluster is too old for the request.
 func cannotUnregister(err error) bool {
 	return errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, wire.ErrUnsupported)
-}
-
-func (m Membership) unregisterBroker(ctx context.Context, id int32) error {
-	q := kmsg.NewPtrUnregisterBrokerRequest()
-	q.BrokerID = id
-	return m.change(ctx, fmt.Sprintf("unregister broker %d", id), q, nil)
 }
 
 // notRegistered reports whether an unregistration was refused because there is no such registration.

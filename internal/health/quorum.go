@@ -127,14 +127,13 @@ func (q *Quorum) Rows() []Row {
 	if known {
 		add(leader, "Leader")
 	}
-	for _, group := range []struct {
-		replicas []Replica
-		status   string
-	}{{q.Voters, "Follower"}, {q.Observers, "Observer"}} {
-		for _, r := range group.replicas {
-			if !known || r.NodeID != leader.NodeID || r.DirectoryID != leader.DirectoryID {
-				add(r, group.status)
-			}
+	for i, r := range slices.Concat(q.Voters, q.Observers) {
+		switch {
+		case known && r.key() == leader.key():
+		case i < len(q.Voters):
+			add(r, "Follower")
+		default:
+			add(r, "Observer")
 		}
 	}
 	return rows

@@ -190,7 +190,7 @@ func (n *node) readCluster(ctx context.Context, s *status.State) error {
 	image := v.Image
 	s.Metadata = &status.Metadata{
 		Offset: image.Offset, Timestamp: image.Timestamp, Version: image.MetadataVersion(), Levels: v.Levels,
-		Brokers: image.Brokers(), Controllers: image.Controllers(), Loads: stats.SnapshotLoads,
+		Brokers: image.Brokers(), Loads: stats.SnapshotLoads,
 		Offline: image.Leads(metadata.NoLeader), Unbalanced: image.Unbalanced(),
 		Stale: v.Leader.LeaderID == raft.None || n.leaderSilence(v) > 0 || !v.CaughtUp,
 	}

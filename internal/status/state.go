@@ -136,19 +136,18 @@ type Replica struct {
 
 // Metadata is the cluster metadata as far as the node has loaded it.
 type Metadata struct {
-	Offset      raft.Offset // of the last record; raft.Unknown: none
-	Stale       bool        // the node has no leader, or not all of its records
-	Timestamp   int64       // of its batch, in milliseconds since the Unix epoch
-	Version     features.MetadataVersion
-	Levels      []features.Level // the finalized features, including kraft.version
-	Brokers     []*metadata.Broker
-	Controllers []*metadata.Controller
-	Topics      int
-	Partitions  int
-	Offline     int // partitions without a leader
-	Unbalanced  int // partitions that are not led by their first replica
-	Loads       int // snapshots loaded so far
-	Snapshot    Snapshot
+	Offset     raft.Offset // of the last record; raft.Unknown: none
+	Stale      bool        // the node has no leader, or not all of its records
+	Timestamp  int64       // of its batch, in milliseconds since the Unix epoch
+	Version    features.MetadataVersion
+	Levels     []features.Level // the finalized features, including kraft.version
+	Brokers    []*metadata.Broker
+	Topics     int
+	Partitions int
+	Offline    int // partitions without a leader
+	Unbalanced int // partitions that are not led by their first replica
+	Loads      int // snapshots loaded so far
+	Snapshot   Snapshot
 
 	SnapshotFailures, CleanupFailures int // since the start
 }

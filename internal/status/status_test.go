@@ -68,9 +68,6 @@ func leading() *State {
 				{ID: 1, Rack: &rack, Endpoints: []metadata.Endpoint{{Name: "PLAINTEXT", Host: "host", Port: 9092}}},
 				{ID: 8, Fenced: true}, {ID: 9, InControlledShutdown: true},
 			},
-			Controllers: []*metadata.Controller{
-				{ID: 1, Endpoints: []metadata.Endpoint{{Name: "CONTROLLER", Host: "::1", Port: 9091}}},
-			},
 			Topics: 2, Partitions: 30, Offline: 1, Unbalanced: 3,
 			Loads: 1, Snapshot: Snapshot{SizeBytes: 4096, Written: now.Add(-time.Second)},
 		},
