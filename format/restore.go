@@ -83,7 +83,7 @@ func restoreReason(b storedlog.Backup, err error) string {
 		return replay.Err.Error()
 	case err == storedlog.ErrMigration:
 		return b.Image.CheckMigration().Error()
-	case err == storedlog.ErrNoMetadata && b.Image != nil:
+	case err == storedlog.ErrNoMetadata && b.Header.LeaderEpoch != 0:
 		return "it has no metadata.version"
 	case err == storedlog.ErrNoMetadata:
 		return "it contains only bootstrap metadata; use a later snapshot"

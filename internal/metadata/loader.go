@@ -26,6 +26,8 @@ type SnapshotPolicy struct {
 
 // Loader follows the committed log. Only one goroutine may use it. It must not be used after an error.
 type Loader struct {
+	Inspect func(value []byte) // if set, LoadSnapshot passes it each encoded record that it has applied
+
 	policy SnapshotPolicy
 
 	image       *Image // the published one, which is never changed
@@ -90,6 +92,9 @@ func (l *Loader) LoadSnapshot(r io.Reader, file string, id raft.SnapshotID, now 
 		}
 		if name, err := l.apply(image, e.Value); err != nil {
 			return &ReplayError{File: file, Offset: raft.Offset(e.Offset), Epoch: id.Epoch, Record: name, Err: err}
+		}
+		if l.Inspect != nil {
+			l.Inspect(e.Value)
 		}
 	}
 	image.Offset = id.EndOffset - 1

@@ -24,9 +24,12 @@ type Snapshot struct {
 
 // ReadSnapshot loads a backup, or the snapshot of a node, which may lack the cluster id. It does not seek, so in may be
 // a pipe. file is its name for errors, which are those of metadata.Loader.LoadSnapshot.
-func ReadSnapshot(in io.Reader, file string) (Snapshot, error) {
-	// Only the name of a snapshot has its offset. Any offset will do but 0, with which the loader ignores the file.
+func ReadSnapshot(in io.Reader, file string) (Snapshot, error) { return readSnapshot(in, file, nil) }
+
+func readSnapshot(in io.Reader, file string, inspect func(value []byte)) (Snapshot, error) {
 	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
+	loader.Inspect = inspect
+	// Only the name of a snapshot has its offset. Any offset will do but 0, with which the loader ignores the file.
 	header, err := LoadSnapshot(loader, in, file, raft.SnapshotID{EndOffset: 1})
 	if err != nil {
 		return Snapshot{}, err
@@ -80,13 +83,18 @@ func ReadBackup(fsys disk.FS, path string) (b Backup, err error) {
 		return b, err
 	}
 	defer f.Close()
-	if b.Counts, err = countRecords(io.NewSectionReader(f, 0, math.MaxInt64), path); err != nil {
+	b.Counts = map[*record.Message]int{}
+	var tooNew error // the loader accepts a newer version, but a restore would write the record in an older one
+	b.Snapshot, err = readSnapshot(io.NewSectionReader(f, 0, math.MaxInt64), path, func(value []byte) {
+		m, version := peek(value)
+		if b.Counts[m]++; version > uint64(m.Latest) {
+			tooNew = fmt.Errorf("this release does not know version %d of %s", version, m.Name)
+		}
+	})
+	if err != nil {
 		return b, err
 	}
-	if b.Snapshot, err = ReadSnapshot(f, path); err != nil {
-		return b, err
-	}
-	if err := b.Check(); err != nil {
+	if err := cmp.Or(tooNew, b.Check()); err != nil {
 		return b, err
 	}
 	records := len(b.Image.FinalizedFeatures()) + 1 // and the next producer id
@@ -119,28 +127,4 @@ func (s Snapshot) Levels() (levels []features.Level) {
 		}
 	}
 	return append(levels, s.Image.FinalizedFeatures()...)
-}
-
-// countRecords counts the records of a snapshot without decoding them. It refuses a version that is newer than this
-// release: the loader accepts that, but a restore would write the record in an older version.
-func countRecords(r io.Reader, file string) (map[*record.Message]int, error) {
-	in, err := snapshot.NewReader(r, file)
-	if err != nil {
-		return nil, err
-	}
-	if in.Header.LeaderEpoch == 0 {
-		return nil, ErrNoMetadata
-	}
-	counts := map[*record.Message]int{}
-	for e, err := range in.Entries() {
-		if err != nil {
-			return nil, err
-		}
-		m, version := peek(e.Value)
-		if m != nil && version > uint64(m.Latest) {
-			return nil, fmt.Errorf("this release does not know version %d of %s", version, m.Name)
-		}
-		counts[m]++
-	}
-	return counts, nil
 }
