@@ -89,7 +89,7 @@ gofmt:
 	@out=$$(gofmt -l $$(git ls-files '*.go')); [ -z "$$out" ] || { echo "run gofmt -w on:"; echo "$$out"; exit 1; }
 
 lint: gofmt ## Run gofmt, vet and staticcheck on all code, and find long lines and missing licences.
-	$(GO) test -run '^TestLineLength$$' ./internal/testing/repo
+	$(GO) test -count=1 -run '^TestLineLength$$' ./internal/testing/repo
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) vet -tags $(TAGS),interop,bench ./interop/... ./bench/... ./internal/node
 	$(GO) tool staticcheck -tags $(TAGS),interop,bench ./...

@@ -65,10 +65,10 @@ func (m *million) fillForBackup() error {
 		for records := range manyRequests(m.version) {
 			for _, r := range records {
 				m.contents.add(r)
-				if r.Message == record.RegisterBroker { // plan and --can-stop ask the brokers, and must not measure DNS
-					e := r.Structs("EndPoints")[0]
-					e.SetText("Host", unusedAddress().Addr().String())
-					e.SetInt("Port", int64(unusedAddress().Port()))
+				if r, ok := r.(*record.RegisterBroker); ok { // plan and --can-stop ask the brokers, and must not measure DNS
+					e := &r.Endpoints[0]
+					e.Host = unusedAddress().Addr().String()
+					e.Port = unusedAddress().Port()
 				}
 			}
 			if left--; !yield(records) || left == 0 {

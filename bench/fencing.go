@@ -98,10 +98,11 @@ func (c *partitionChanges) read(fetched raft.Batch) error {
 		if err != nil {
 			return err
 		}
-		if r.Message != record.PartitionChange {
+		change, ok := r.(*record.PartitionChange)
+		if !ok {
 			continue
 		}
-		if r.Int("Leader") >= 0 {
+		if change.Leader >= 0 {
 			c.lastLeaderOffset.Store(e.Offset)
 		}
 		c.count.Add(1)

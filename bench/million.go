@@ -161,11 +161,11 @@ func (m *million) begin() error {
 			if err != nil {
 				return err
 			}
-			if r.Message == record.FeatureLevel {
-				m.levels[r.Text("Name")] = int16(r.Int("FeatureLevel"))
+			if r, ok := r.(*record.FeatureLevel); ok {
+				m.levels[r.Name] = r.FeatureLevel
 			}
-			switch r.Message {
-			case record.FeatureLevel, record.RegisterController, record.Config:
+			switch r.(type) {
+			case *record.FeatureLevel, *record.RegisterController, *record.Config:
 				m.records = append(m.records, bytes.Clone(e.Value))
 			}
 		}

@@ -61,9 +61,7 @@ func manyRequests(v features.MetadataVersion) iter.Seq[[]record.Record] {
 		}
 		for t := range manyTopics {
 			name, id := fmt.Sprintf("team-%03d.orders-%d.v1", t%400, t), newID()
-			topic := record.New(record.Topic, 0)
-			topic.SetText("Name", name)
-			topic.SetUUID("TopicId", id)
+			topic := &record.Topic{Name: name, TopicID: id}
 			records := []record.Record{
 				topic, topicConfig(name, "retention.ms", "259200000"), topicConfig(name, "min.insync.replicas", "2"),
 			}
@@ -83,48 +81,28 @@ func manyRequests(v features.MetadataVersion) iter.Seq[[]record.Record] {
 }
 
 func topicConfig(topic, name, value string) record.Record {
-	r := record.New(record.Config, 0)
-	r.SetInt("ResourceType", int64(config.OfTopic))
-	r.SetText("ResourceName", topic)
-	r.SetText("Name", name)
-	r.SetText("Value", value)
-	return r
+	return &record.Config{ResourceType: config.OfTopic, ResourceName: topic, Name: name, Value: new(value)}
 }
 
 // partition returns a partition with replicas on three brokers. The first broker leads it.
 func partition(topic uuid.UUID, id, first int, directories []uuid.UUID) record.Record {
-	r := record.New(record.Partition, record.Partition.Latest)
-	r.SetUUID("TopicId", topic)
-	r.SetInt("PartitionId", int64(id))
-	var replicas []int32
-	var on []uuid.UUID
+	r := &record.Partition{Version: 2, TopicID: topic, PartitionID: int32(id), Leader: int32(first % len(directories))}
 	for i := range 3 {
 		b := (first + i) % len(directories)
-		replicas = append(replicas, int32(b))
-		on = append(on, directories[b])
+		r.Replicas, r.Directories = append(r.Replicas, int32(b)), append(r.Directories, directories[b])
 	}
-	r.SetInt32s("Replicas", replicas)
-	r.SetInt32s("Isr", replicas)
-	r.SetUUIDs("Directories", on)
-	r.SetInt("Leader", int64(replicas[0]))
-	r.SetInt("LeaderEpoch", 0)
-	r.SetInt("PartitionEpoch", 0)
+	r.ISR = r.Replicas
 	return r
 }
 
 // acl returns an ACL that allows a user to read a topic.
 func acl(id uuid.UUID, n int) record.Record {
 	const topic, literal, read, allow = 2, 3, 3, 3
-	r := record.New(record.AccessControlEntry, 0)
-	r.SetUUID("Id", id)
-	r.SetInt("ResourceType", topic)
-	r.SetText("ResourceName", fmt.Sprintf("team-%03d.orders-%d.v1", n%400, n%manyTopics))
-	r.SetInt("PatternType", literal)
-	r.SetText("Principal", fmt.Sprintf("User:service-%d", n))
-	r.SetText("Host", "*")
-	r.SetInt("Operation", read)
-	r.SetInt("PermissionType", allow)
-	return r
+	return &record.AccessControlEntry{
+		ID: id, ResourceType: topic, ResourceName: fmt.Sprintf("team-%03d.orders-%d.v1", n%400, n%manyTopics),
+		PatternType: literal, Principal: fmt.Sprintf("User:service-%d", n), Host: "*", Operation: read,
+		PermissionType: allow,
+	}
 }
 
 func values(records []record.Record) ([][]byte, error) {
@@ -189,12 +167,13 @@ type contents struct {
 }
 
 func (c *contents) add(r record.Record) {
-	switch {
-	case r.Message == record.Config && int8(r.Int("ResourceType")) != config.OfTopic: // from the cluster's begin
-	case r.Message == record.Topic, r.Message == record.Partition, r.Message == record.Config,
-		r.Message == record.AccessControlEntry:
+	if r, ok := r.(*record.Config); ok && r.ResourceType != config.OfTopic { // from the cluster's bootstrap
+		return
+	}
+	switch r.(type) {
+	case *record.Topic, *record.Partition, *record.Config, *record.AccessControlEntry:
 		hash := fnv.New64a()
-		hash.Write(r.AppendJSON(nil))
+		hash.Write(record.AppendJSON(nil, r))
 		c.records++
 		c.sum += hash.Sum64()
 	}

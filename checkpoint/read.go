@@ -23,11 +23,11 @@ func Read(r io.Reader, file string) (Bootstrap, error) {
 			return b, publicError(err)
 		}
 		b.Records++
-		switch r.Message {
-		case record.FeatureLevel:
-			b.Features = append(b.Features, Feature{Name: r.Text("Name"), Level: int16(r.Int("FeatureLevel"))})
-		case record.ClusterID:
-			b.ClusterID = r.Text("ClusterId")
+		switch r := r.Record.(type) {
+		case *record.FeatureLevel:
+			b.Features = append(b.Features, Feature{Name: r.Name, Level: r.FeatureLevel})
+		case *record.ClusterID:
+			b.ClusterID = r.ClusterID
 		}
 	}
 	return b, nil
@@ -71,7 +71,8 @@ func (r *Reader) Records() iter.Seq2[Record, error] {
 				yield(Record{}, publicError(err))
 				return
 			}
-			if !yield(Record{next.Offset, next.AppendTime, next.Message.Type, next.Version, next.Value}, nil) {
+			kind, version := next.Record.Message().Type, record.Version(next.Record)
+			if !yield(Record{next.Offset, next.AppendTime, kind, version, next.Value}, nil) {
 				return
 			}
 		}

@@ -325,7 +325,7 @@ func (c crashCase) checkCheckpoint(t *testing.T, d *crashdisk.Disk, at string) {
 		if err != nil {
 			t.Fatalf("%s: %v", at, err)
 		}
-		types[r.Message.Type]++
+		types[r.Record.Message().Type]++
 	}
 	wantIDs := 1
 	if (o.ClusterID != nil || o.IgnoreFormatted) && !c.hadNone {

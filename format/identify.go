@@ -58,12 +58,12 @@ func (p *Plan) checkLogCanTakeID(e metaprops.Ensemble) (obstacle string) {
 // loggedClusterID returns the cluster id in a metadata log, committed or not, or "". It ignores a torn tail, which the
 // node will truncate. A record that cannot be decoded is an error, because it may be the id.
 func loggedClusterID(fsys disk.FS, files storedlog.Files) (string, error) {
-	scan := storedlog.Scan{Skip: storedlog.SkipCorruptTail, Types: []*record.Message{record.ClusterID}}
+	scan := storedlog.Scan{Skip: storedlog.SkipCorruptTail, Types: []*record.Message{record.ClusterIDMessage}}
 	for r, err := range scan.Files(fsys, slices.Concat(files.Snapshots, files.Segments)...) {
 		if err != nil {
 			return "", err
 		}
-		return r.Text("ClusterId"), nil
+		return r.(*record.ClusterID).ClusterID, nil
 	}
 	return "", nil
 }
@@ -71,13 +71,13 @@ func loggedClusterID(fsys disk.FS, files storedlog.Files) (string, error) {
 // storedVoter returns the directory id that the newest voter set in a metadata log has for a node. It skips what it
 // cannot read: without a result, its callers refuse to format.
 func storedVoter(fsys disk.FS, files storedlog.Files, nodeID int32) (id uuid.UUID, ok bool) {
-	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.KRaftVoters}}
+	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.KRaftVotersMessage}}
 	for _, path := range slices.Backward(slices.Concat(files.Zero, files.Snapshots, files.Segments)) {
 		var ids map[int32]uuid.UUID
 		for r := range scan.Files(fsys, path) {
 			ids = map[int32]uuid.UUID{}
-			for _, v := range r.Structs("Voters") {
-				ids[int32(v.Int("VoterId"))] = v.UUID("VoterDirectoryId")
+			for _, v := range r.(*record.KRaftVoters).Voters {
+				ids[v.VoterID] = v.VoterDirectoryID
 			}
 		}
 		if ids != nil {

@@ -54,9 +54,13 @@ func (p *planner) readSnapshot() error {
 		return refuse(BadSnapshot, "cannot restore %s: %s", o.Restore, restoreReason(b, err))
 	}
 	p.snapshot, p.Restored = b.Image, &Restored{
-		Topics: b.Counts[record.Topic], Partitions: b.Counts[record.Partition], Configs: b.Counts[record.Config],
-		ACLs: b.Counts[record.AccessControlEntry], Users: b.Counts[record.UserScramCredential],
-		Quotas: b.Counts[record.ClientQuota], Tokens: b.Counts[record.DelegationToken],
+		Topics:     b.Counts[record.TopicMessage],
+		Partitions: b.Counts[record.PartitionMessage],
+		Configs:    b.Counts[record.ConfigMessage],
+		ACLs:       b.Counts[record.AccessControlEntryMessage],
+		Users:      b.Counts[record.UserScramCredentialMessage],
+		Quotas:     b.Counts[record.ClientQuotaMessage],
+		Tokens:     b.Counts[record.DelegationTokenMessage],
 	}
 	if err := p.jumpAhead(restoreJump(o.Now().UnixMilli(), b.Header.LastContainedLogTime)); err != nil {
 		return err
@@ -101,9 +105,7 @@ func (p *planner) downgradeSnapshot() error {
 	if p.snapshot.MetadataVersion() != features.KIP1262 || release != features.LatestKafka {
 		return refuse(RestoreChanged, levelsOfSnapshot)
 	}
-	level := record.New(record.FeatureLevel, 0)
-	level.SetText("Name", features.MetadataVersionName)
-	level.SetInt("FeatureLevel", int64(release))
+	level := &record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(release)}
 	p.options.Release = 0 // all levels are in the snapshot
 	return p.snapshot.Replay(level, p.snapshot.Offset+1)
 }
@@ -123,8 +125,8 @@ func (p *planner) jumpAhead(jump int64) error {
 			}
 		}
 	}
-	ids := record.New(record.ProducerIds, 0)
-	ids.SetInt("NextProducerId", p.snapshot.NextProducerID()+jump*producerIDBlock)
+	ids := record.NewProducerIDs(0)
+	ids.NextProducerID = p.snapshot.NextProducerID() + jump*producerIDBlock
 	return p.snapshot.Replay(ids, p.snapshot.Offset+1)
 }
 

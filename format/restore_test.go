@@ -91,7 +91,7 @@ func restoreRefusals() []refusalCase {
 	newer := level(features.LatestKafka)
 	newer[2] = 1 // the version
 	withID := old(snapshotWith(1, level(features.KIP1262), snapshot.ClusterID(storedID)))
-	migrating := []byte{record.FrameVersion, byte(record.ZkMigrationState.Key), 0, 1, 0}
+	migrating := []byte{record.FrameVersion, byte(record.ZkMigrationStateMessage.Key), 0, 1, 0}
 	return []refusalCase{
 		{name: "restore an unfinished migration", rule: BadSnapshot,
 			files: old(snapshotWith(1, level(features.LatestKafka), migrating)), change: restoring()},

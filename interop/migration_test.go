@@ -56,7 +56,7 @@ func TestUnfinishedMigration(t *testing.T) {
 	late := observer(3, append([]string{"controller.quorum.fetch.max.bytes=1"}, manySnapshots...)...)
 	startKstorage(t, late).wait(t, started)
 	waitSnapshotOfAll(t, late, voter)
-	if newest := readFile(t, slices.Max(snapshots(t, late))); !record.Contains([]byte(newest), record.ZkMigrationState) {
+	if newest := readFile(t, slices.Max(snapshots(t, late))); !record.Contains[*record.ZkMigrationState]([]byte(newest)) {
 		t.Error("the snapshot has no ZkMigrationStateRecord")
 	}
 }
@@ -74,7 +74,7 @@ func appendMigrationState(t *testing.T, n *node, state byte) {
 	header := record.BatchHeader{
 		BaseOffset: last.LastOffset() + 1, LeaderEpoch: last.LeaderEpoch, Timestamp: last.Timestamp,
 	}
-	value := []byte{record.FrameVersion, byte(record.ZkMigrationState.Key), 0, state, 0}
+	value := []byte{record.FrameVersion, byte(record.ZkMigrationStateMessage.Key), 0, state, 0}
 	writeFile(t, path, string(record.AppendBatch(log, header, record.Entry{Value: value})))
 }
 

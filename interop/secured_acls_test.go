@@ -91,7 +91,7 @@ func TestACLsAtBrokers(t *testing.T) {
 	for _, v := range committed(t, n) {
 		if r, err := record.Decode(v); err != nil {
 			t.Fatal(err)
-		} else if r.Message != record.BeginTransaction && r.Message != record.EndTransaction && r.Message != record.NoOp {
+		} else if !record.Is[*record.BeginTransaction](r) && !record.Is[*record.EndTransaction](r) && !record.Is[*record.NoOp](r) {
 			m.Records = append(m.Records, v)
 		}
 	}

@@ -230,7 +230,7 @@ func records(t *testing.T, n *node) [][]byte {
 	t.Helper()
 	return slices.DeleteFunc(committed(t, n), func(value []byte) bool {
 		r, err := record.Decode(value)
-		return err != nil || r.Message == record.NoOp
+		return err != nil || record.Is[*record.NoOp](r)
 	})
 }
 

@@ -46,10 +46,7 @@ func runNode(file string) error {
 // brokerConfig returns a record whose value has load.PayloadBytes bytes.
 func brokerConfig() record.Record {
 	const broker = 4
-	r := record.New(record.Config, 0)
-	r.SetInt("ResourceType", broker)
-	r.SetText("ResourceName", "1")
-	r.SetText("Name", "log.retention.ms")
+	r := &record.Config{ResourceType: broker, ResourceName: "1", Name: "log.retention.ms", Value: new("")}
 	size := func() int {
 		value, err := r.AppendValue(nil)
 		if err != nil {
@@ -57,7 +54,7 @@ func brokerConfig() record.Record {
 		}
 		return len(value)
 	}
-	r.SetText("Value", strings.Repeat("0", load.PayloadBytes-size()))
+	r.Value = new(strings.Repeat("0", load.PayloadBytes-size()))
 	if size() != load.PayloadBytes {
 		panic(fmt.Sprintf("the value of the record has %d bytes instead of %d", size(), load.PayloadBytes))
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/client"
-	"kstorage/internal/record"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -44,7 +43,7 @@ func TestBackupSurvivesFailover(t *testing.T) {
 	})
 	must(t, err)
 	found := 0
-	for range b.Image.AllKept(record.ClientQuota) {
+	for range b.Image.Quotas() {
 		found++
 	}
 	if !killed || found != quotas || len(b.Header.Voters) != 3 {

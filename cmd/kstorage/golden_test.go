@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 	"kstorage/internal/testing/nodetest"
 )
@@ -442,7 +443,7 @@ func shapeOf(data []byte) string {
 		if err != nil {
 			return err.Error()
 		}
-		text += fmt.Sprintln(r.Offset, r.Message.Type, r.Version)
+		text += fmt.Sprintln(r.Offset, r.Record.Message().Type, record.Version(r.Record))
 	}
 	return text
 }

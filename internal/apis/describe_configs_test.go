@@ -41,8 +41,7 @@ func TestDescribeConfigs(t *testing.T) {
 			t.Fatal(err)
 		}
 		image := metadata.NewImage()
-		topic := record.New(record.Topic, 0)
-		topic.SetText("Name", "t")
+		topic := &record.Topic{Name: "t"}
 		replay := func(r record.Record) {
 			if err := image.Replay(r, image.Offset+1); err != nil {
 				t.Fatal(err)
@@ -50,11 +49,10 @@ func TestDescribeConfigs(t *testing.T) {
 		}
 		replay(topic)
 		for _, m := range c.Metadata {
-			r := record.New(record.Config, 0)
-			r.SetInt("ResourceType", int64(m[0].(float64)))
-			r.SetText("ResourceName", m[1].(string))
-			r.SetText("Name", m[2].(string))
-			r.SetText("Value", m[3].(string))
+			r := &record.Config{
+				ResourceType: int8(m[0].(float64)), ResourceName: m[1].(string), Name: m[2].(string),
+				Value: new(m[3].(string)),
+			}
 			replay(r)
 		}
 		q := kmsg.NewPtrDescribeConfigsRequest()

@@ -17,9 +17,7 @@ func TestListReassignments(t *testing.T) {
 	of := metadata.BrokersOf
 	for i, name := range []string{"a", "b"} {
 		id := uuid.UUID{15: byte(i + 1)}
-		r := record.New(record.Topic, 0)
-		r.SetText("Name", name)
-		r.SetUUID("TopicId", id)
+		r := &record.Topic{Name: name, TopicID: id}
 		if err := image.Replay(r, 0); err != nil {
 			t.Fatal(err)
 		}

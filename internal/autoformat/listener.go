@@ -113,12 +113,13 @@ func (n *node) scramUsers() (security.Users, error) {
 		if err != nil {
 			return nil, err
 		}
-		r, err := record.Decode(value)
+		decoded, err := record.Decode(value)
 		if err != nil {
 			return nil, err
 		}
+		r := decoded.(*record.UserScramCredential)
 		credentials[[2]string{argument.Mechanism, argument.Name}] = security.Credential{
-			Salt: r.Bytes("Salt"), StoredKey: r.Bytes("StoredKey"), ServerKey: r.Bytes("ServerKey"),
+			Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey,
 			Iterations: int(argument.Iterations),
 		}
 	}

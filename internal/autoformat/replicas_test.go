@@ -55,16 +55,12 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			conf, err := config.Parse(config.Input{Content: []byte(text)}, nil)
 			must(t, err)
 			image, id := metadata.NewImage(), uuid.UUID{1}
-			topic := record.New(record.Topic, 0)
-			topic.SetText("Name", "orders")
-			topic.SetUUID("TopicId", id)
+			topic := &record.Topic{Name: "orders", TopicID: id}
 			must(t, image.Replay(topic, 0))
 			if c.topic != "" {
-				setting := record.New(record.Config, 0)
-				setting.SetInt("ResourceType", int64(config.OfTopic))
-				setting.SetText("ResourceName", "orders")
-				setting.SetText("Name", unclean)
-				setting.SetText("Value", c.topic)
+				setting := &record.Config{
+					ResourceType: int8(config.OfTopic), ResourceName: "orders", Name: unclean, Value: new(c.topic),
+				}
 				must(t, image.Replay(setting, 1))
 			}
 			if c.p.Replicas.Len() == 0 {
@@ -112,11 +108,11 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 
 // The advice to skip the guard must have all options that format needs on this node.
 func TestManualOptions(t *testing.T) {
-	image, level := metadata.NewImage(), record.New(record.FeatureLevel, 0)
+	image, level := metadata.NewImage(), &record.FeatureLevel{}
 	version, err := features.ParseVersion("4.0", false)
 	must(t, err)
-	level.SetText("Name", features.MetadataVersionName)
-	level.SetInt("FeatureLevel", int64(version))
+	level.Name = features.MetadataVersionName
+	level.FeatureLevel = int16(version)
 	must(t, image.Replay(level, 0))
 	cluster := &backup.Backup{Image: image}
 	cluster.Header.ClusterID = "ID"

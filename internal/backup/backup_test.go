@@ -26,15 +26,12 @@ func must(t *testing.T, err error) {
 // backupAt returns the backup of a log that creates one topic, and then another in a transaction.
 func backupAt(t *testing.T, highWatermark raft.Offset) *Backup {
 	topic := func(name string) record.Record {
-		r := record.New(record.Topic, 0)
-		r.SetText("Name", name)
-		r.SetUUID("TopicId", uuid.UUID{name[0]})
-		return r
+		return &record.Topic{Name: name, TopicID: uuid.UUID{name[0]}}
 	}
 	log := record.AppendBatch(nil, record.BatchHeader{LeaderEpoch: 1},
 		record.Entry{Value: snapshot.FeatureLevel(features.MetadataVersionName, int16(features.LatestKafka))})
 	for i, r := range []record.Record{
-		topic("a"), record.New(record.BeginTransaction, 0), topic("b"), record.New(record.EndTransaction, 0),
+		topic("a"), &record.BeginTransaction{}, topic("b"), &record.EndTransaction{},
 	} {
 		value, err := r.AppendValue(nil)
 		must(t, err)

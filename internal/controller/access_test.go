@@ -63,8 +63,8 @@ func TestAccess(t *testing.T) {
 func aclIDs(records []record.Record) []byte {
 	var ids []byte
 	for _, r := range records {
-		if r.Message == record.AccessControlEntry {
-			id := r.UUID("Id")
+		if r, ok := r.(*record.AccessControlEntry); ok {
+			id := r.ID
 			ids = append(ids, id[:]...)
 		}
 	}
@@ -75,7 +75,7 @@ func aclIDs(records []record.Record) []byte {
 func sortedTexts(records []record.Record) []string {
 	var list []string
 	for _, r := range records {
-		list = append(list, string(r.AppendJSON(nil)))
+		list = append(list, string(record.AppendJSON(nil, r)))
 	}
 	slices.Sort(list)
 	return list

@@ -118,9 +118,7 @@ func (c *Controller) deleteACLs(next raft.Offset, q *kmsg.DeleteACLsRequest) (*D
 			result.MatchingACLs = append(result.MatchingACLs, matchingACL(a))
 			if !removed[a.ID] {
 				removed[a.ID] = true
-				r := record.New(record.RemoveAccessControlEntry, 0)
-				r.SetUUID("Id", a.ID)
-				d.add(r)
+				d.add(&record.RemoveAccessControlEntry{ID: a.ID})
 				d.reportACL("ACL deleted", a)
 			}
 		}

@@ -76,9 +76,7 @@ func manyPartitions(b testing.TB, brokers, topics, partitions int, levels ...rec
 	for n := range topics {
 		var id uuid.UUID
 		binary.BigEndian.PutUint64(id[:], uint64(n)*0x9e3779b97f4a7c15)
-		topic := record.New(record.Topic, 0)
-		topic.SetText("Name", fmt.Sprint("topic-", n))
-		topic.SetUUID("TopicId", id)
+		topic := &record.Topic{Name: fmt.Sprint("topic-", n), TopicID: id}
 		d.add(topic)
 		for p := range partitions {
 			var replicas []int32

@@ -37,8 +37,8 @@ func ChooseBootstrap(zero, old []record.Record, hasClusterID bool) []record.Reco
 // FirstVersion returns the metadata.version of a cluster that begins with the bootstrap records, or 0.
 func FirstVersion(bootstrap []record.Record) (level features.MetadataVersion) {
 	for _, r := range bootstrap {
-		if r.Message == record.FeatureLevel && r.Text("Name") == features.MetadataVersionName {
-			level = features.MetadataVersion(r.Int("FeatureLevel"))
+		if r, ok := r.(*record.FeatureLevel); ok && r.Name == features.MetadataVersionName {
+			level = features.MetadataVersion(r.FeatureLevel)
 		}
 	}
 	return level
@@ -61,9 +61,7 @@ func (c *Controller) Activate(bootstrap []record.Record) ([][]record.Record, err
 	}
 	var appends [][]record.Record
 	if c.aborts {
-		r := record.New(record.AbortTransaction, 0)
-		r.SetText("Reason", "Controller failover")
-		appends = append(appends, []record.Record{r})
+		appends = append(appends, []record.Record{&record.AbortTransaction{Reason: new("Controller failover")}})
 	}
 	if c.image.MetadataVersion() != 0 {
 		return appends, nil
@@ -73,12 +71,12 @@ func (c *Controller) Activate(bootstrap []record.Record) ([][]record.Record, err
 	records := make([]record.Record, 0, len(bootstrap)+4) // a restored cluster may have very many
 	afterLevels := 0
 	for _, r := range bootstrap {
-		switch r.Message {
-		case record.ClusterID:
-			id = cmp.Or(id, r.Text("ClusterId"))
+		switch r := r.(type) {
+		case *record.ClusterID:
+			id = cmp.Or(id, r.ClusterID)
 			continue
-		case record.FeatureLevel:
-			levels[r.Text("Name")] = int16(r.Int("FeatureLevel"))
+		case *record.FeatureLevel:
+			levels[r.Name] = r.FeatureLevel
 			afterLevels = len(records) + 1
 		}
 		records = append(records, r)
@@ -105,9 +103,7 @@ func (c *Controller) Activate(bootstrap []record.Record) ([][]record.Record, err
 	if !level.Includes(metadata.Transactions) {
 		return append(appends, records), nil
 	}
-	begin := record.New(record.BeginTransaction, 0)
-	begin.SetText("Name", "Bootstrap records")
-	records = slices.Insert(records, 0, begin)
-	records = append(records, record.New(record.EndTransaction, 0))
+	records = slices.Insert(records, 0, record.Record(&record.BeginTransaction{Name: new("Bootstrap records")}))
+	records = append(records, &record.EndTransaction{})
 	return append(appends, records), nil
 }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -20,28 +21,26 @@ import (
 
 func feature(name string, level int64) record.Record { return featureLevel(name, int16(level)) }
 
-func scramUser(name string) record.Record {
-	r := record.New(record.UserScramCredential, 0)
-	r.SetText("Name", name)
-	return r
+func scramUser(name string) *record.UserScramCredential {
+	return &record.UserScramCredential{Name: name}
 }
 
 // short shows records in few words.
 func short(records []record.Record) string {
 	var words []string
 	for _, r := range records {
-		w := strings.TrimSuffix(r.Message.Name, "Record")
-		switch r.Message {
-		case record.FeatureLevel:
-			w = r.Text("Name") + "=" + fmt.Sprintf("%02d", r.Int("FeatureLevel"))
-		case record.ClusterID:
-			w = "id:" + r.Text("ClusterId")
-		case record.Config:
-			w = r.Text("ResourceName") + r.Text("Name") + "=" + r.Text("Value")
-		case record.BeginTransaction:
-			w = "begin:" + r.Text("Name")
-		case record.AbortTransaction:
-			w = "abort:" + r.Text("Reason")
+		w := strings.TrimSuffix(r.Message().Name, "Record")
+		switch r := r.(type) {
+		case *record.FeatureLevel:
+			w = r.Name + "=" + fmt.Sprintf("%02d", r.FeatureLevel)
+		case *record.ClusterID:
+			w = "id:" + r.ClusterID
+		case *record.Config:
+			w = r.ResourceName + r.Name + "=" + *cmp.Or(r.Value, new(""))
+		case *record.BeginTransaction:
+			w = "begin:" + *r.Name
+		case *record.AbortTransaction:
+			w = "abort:" + *r.Reason
 		}
 		words = append(words, w)
 	}
@@ -217,11 +216,11 @@ func TestActivateAsKafka(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			var zero, want []record.Record
 			for _, r := range readExchanges(t, file)[0].records(t) {
-				if r.Message == record.RegisterController {
+				if record.Is[*record.RegisterController](r) {
 					continue
 				}
 				want = append(want, r)
-				if r.Message == record.FeatureLevel {
+				if record.Is[*record.FeatureLevel](r) {
 					zero = append(zero, r)
 				}
 			}
@@ -241,9 +240,7 @@ func TestActivateAsKafka(t *testing.T) {
 // come before. Records of partitions come sealed.
 func TestRestoredPartitions(t *testing.T) {
 	topic := uuid.UUID{1}
-	r := record.New(record.Topic, 0)
-	r.SetText("Name", "t")
-	r.SetUUID("TopicId", topic)
+	r := &record.Topic{Name: "t", TopicID: topic}
 	for _, levels := range [][]record.Record{withELR, withoutELR} {
 		old := imageOf(t, append(slices.Clone(levels), r)...)
 		p := metadata.Partition{Leader: 2, Replicas: metadata.BrokersOf(1, 2), ISR: metadata.BrokersOf(2),
@@ -252,11 +249,14 @@ func TestRestoredPartitions(t *testing.T) {
 			t.Fatal(err)
 		}
 		restored, _ := old.ForNewCluster("").Partition(topic, 0)
-		sealed := record.Sealed(record.Partition, 2, restored.AppendRecord(nil, topic, 2))
+		partition, err := record.Decode(restored.AppendRecord(nil, topic, 2))
+		if err != nil {
+			t.Fatal(err)
+		}
 
 		w := newWorld(t)
 		w.c.cfg.Settings = serverProperties(t)
-		batches, err := w.c.Activate(append(slices.Clone(levels), r, sealed))
+		batches, err := w.c.Activate(append(slices.Clone(levels), r, partition))
 		if err != nil || len(batches) != 1 {
 			t.Fatal(batches, err)
 		}

@@ -37,14 +37,7 @@ type setting struct {
 }
 
 func (on configured) record(s setting) record.Record {
-	r := record.New(record.Config, 0)
-	r.SetInt("ResourceType", int64(on.kind))
-	r.SetText("ResourceName", on.name)
-	r.SetText("Name", s.name)
-	if r.SetNull("Value"); s.value != nil {
-		r.SetText("Value", *s.value)
-	}
-	return r
+	return &record.Config{ResourceType: on.kind, ResourceName: on.name, Name: s.name, Value: s.value}
 }
 
 // alterConfigs decides about an AlterConfigsRequest: a resource keeps nothing of its old configuration.
@@ -153,10 +146,10 @@ func (d *Draft) reportStranded(before *metadata.Image) {
 func (d *Draft) clearELR(changes []record.Record) []record.Record {
 	var records []record.Record
 	for _, r := range changes {
-		if r.Text("Name") == minInSyncReplicas && d.withELR {
-			clear := record.New(record.ClearElr, 0)
-			if int8(r.Int("ResourceType")) == config.OfTopic {
-				clear.SetText("TopicName", r.Text("ResourceName"))
+		if r, ok := r.(*record.Config); ok && r.Name == minInSyncReplicas && d.withELR {
+			clear := &record.ClearELR{}
+			if r.ResourceType == config.OfTopic {
+				clear.TopicName = r.ResourceName
 			}
 			records = append(records, clear)
 		}

@@ -48,13 +48,15 @@ func operations(text string) []kmsg.IncrementalAlterConfigsRequestResourceConfig
 func settingsOf(records []record.Record) string {
 	var list []string
 	for _, r := range records {
-		switch {
-		case r.Message == record.ClearElr:
-			list = append(list, "no ELR "+r.Text("TopicName"))
-		case r.Null("Value"):
-			list = append(list, "-"+r.Text("Name"))
+		if r, ok := r.(*record.ClearELR); ok {
+			list = append(list, "no ELR "+r.TopicName)
+			continue
+		}
+		switch r := r.(*record.Config); {
+		case r.Value == nil:
+			list = append(list, "-"+r.Name)
 		default:
-			list = append(list, r.Text("Name")+"="+r.Text("Value"))
+			list = append(list, r.Name+"="+*r.Value)
 		}
 	}
 	return strings.Join(list, "; ")

@@ -196,35 +196,34 @@ func (c *Controller) Appended(d *Draft) {
 		d.then()
 	}
 	for _, r := range d.brokers {
-		id := int32(r.Int("BrokerId"))
-		switch r.Message {
-		case record.BrokerRegistrationChange:
+		switch r := r.(type) {
+		case *record.BrokerRegistrationChange:
 			c.changed(r, d.next()-1)
-		case record.RegisterBroker:
-			if s, ok := c.sessions[id]; ok && s.epoch == r.Int("BrokerEpoch") {
-				c.sessions[id] = newSession(s.epoch, s.contact)
+		case *record.RegisterBroker:
+			if s, ok := c.sessions[r.BrokerID]; ok && s.epoch == r.BrokerEpoch {
+				c.sessions[r.BrokerID] = newSession(s.epoch, s.contact)
 			} else {
-				delete(c.sessions, id)
+				delete(c.sessions, r.BrokerID)
 			}
-		case record.UnregisterBroker:
-			delete(c.sessions, id)
+		case *record.UnregisterBroker:
+			delete(c.sessions, r.BrokerID)
 		}
 	}
 }
 
 // changed notes when a broker begins to shut down and when that ends. As in Kafka, what it has read counts again from
 // its next heartbeat on.
-func (c *Controller) changed(r record.Record, end raft.Offset) {
-	id := int32(r.Int("BrokerId"))
+func (c *Controller) changed(r *record.BrokerRegistrationChange, end raft.Offset) {
+	id := r.BrokerID
 	s, ok := c.sessions[id]
 	if !ok {
 		return
 	}
 	s.metadataOffset, s.changed = -1, end
-	if r.Int("InControlledShutdown") == 1 {
+	if r.InControlledShutdown == 1 {
 		s.shutdownOffset = int64(end)
 	}
-	if r.Int("Fenced") != 0 {
+	if r.Fenced != 0 {
 		s.shutdownOffset = -1
 	}
 	c.sessions[id] = s

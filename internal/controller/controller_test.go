@@ -268,11 +268,11 @@ func TestFencedOneByOne(t *testing.T) {
 		w.beat(heartbeat(id, epoch))
 		w.now++
 	}
-	var order []int64
+	var order []int32
 	for _, r := range w.pass(testTimeout + testTimeout/checksPerTimeout + 5*moreMillis) {
-		order = append(order, r.Int("BrokerId"))
+		order = append(order, r.(*record.BrokerRegistrationChange).BrokerID)
 	}
-	if want := []int64{5, 4, 3, 2, 1}; !slices.Equal(order, want) {
+	if want := []int32{5, 4, 3, 2, 1}; !slices.Equal(order, want) {
 		t.Errorf("fenced %v, want %v: silent for longest first", order, want)
 	}
 	if r := w.pass(2 * testTimeout); r != nil || len(w.c.sessions) != 0 {
@@ -287,7 +287,7 @@ func TestNoOp(t *testing.T) {
 		if r := w.pass(499); r != nil {
 			t.Errorf("too early: %s", texts(r))
 		}
-		if r := w.pass(1); len(r) != 1 || r[0].Message != record.NoOp {
+		if r := w.pass(1); len(r) != 1 || !record.Is[*record.NoOp](r[0]) {
 			t.Errorf("after 500 ms: %s", texts(r))
 		}
 	}
@@ -410,20 +410,14 @@ func TestHeartbeats(t *testing.T) {
 
 // topicOf returns the records of a topic with one partition.
 func topicOf(replicas ...int32) []record.Record {
-	topic := record.New(record.Topic, 0)
-	topic.SetText("Name", fmt.Sprint("t", replicas[0]))
 	id := uuid.UUID{0: byte(replicas[0]), 1: 1}
-	topic.SetUUID("TopicId", id)
-	p := record.New(record.Partition, 2)
-	p.SetInt("PartitionId", 0)
-	p.SetUUID("TopicId", id)
-	p.SetInt32s("Replicas", replicas)
-	p.SetInt32s("Isr", replicas)
-	p.SetInt("Leader", int64(replicas[0]))
-	p.SetInt("LeaderEpoch", 0)
-	p.SetInt("PartitionEpoch", 0)
-	p.SetUUIDs("Directories", make([]uuid.UUID, len(replicas)))
-	return []record.Record{topic, p}
+	return []record.Record{
+		&record.Topic{Name: fmt.Sprint("t", replicas[0]), TopicID: id},
+		&record.Partition{
+			Version: 2, TopicID: id, Replicas: replicas, ISR: replicas, Leader: replicas[0],
+			Directories: make([]uuid.UUID, len(replicas)),
+		},
+	}
 }
 
 // TestCaughtUpAfterAnotherRegistration: the same incarnation registers again, and has to read that record too.

@@ -105,7 +105,5 @@ func (c *Controller) deleteTombstones() (records []record.Record) {
 }
 
 func unregistration(id int32) record.Record {
-	r := record.New(record.UnregisterController, 0)
-	r.SetInt("ControllerId", int64(id))
-	return r
+	return &record.UnregisterController{ControllerID: id}
 }

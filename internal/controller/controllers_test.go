@@ -24,7 +24,7 @@ func TestRemovedControllerFreesUpgrade(t *testing.T) {
 		w.setVersion(25, upgrade, "Controller 101 only supports versions 7-21")
 
 		d, r := w.c.Handle(0, w.end, unregister)
-		if errorcode.Of(r) != 0 || d.Len() != 1 || recordsOf(d)[0].Message != record.RegisterController {
+		if errorcode.Of(r) != 0 || d.Len() != 1 || !record.Is[*record.RegisterController](recordsOf(d)[0]) {
 			t.Fatalf("error %d, records %s", errorcode.Of(r), short(recordsOf(d)))
 		}
 		w.appended(d)

@@ -77,7 +77,7 @@ func (c *Controller) Suspect(now raft.Millis, nextOffset raft.Offset, crash Cras
 	case other != nil:
 		d.skipEarlyFencing(b, "another broker seems to have crashed too")
 	default:
-		d.add(record.New(record.NoOp, 0))
+		d.add(&record.NoOp{})
 		d.then = func() { c.early.suspect = &suspect{Crash: crash, marker: nextOffset, since: now, next: now + 1} }
 	}
 	return d

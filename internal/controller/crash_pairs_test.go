@@ -195,7 +195,7 @@ func newOutageRun(t *testing.T, o outage, early bool) *outageRun {
 		r.contact(b)
 	}
 	topic := topicOf(ids...)
-	r.topic = topic[0].UUID("TopicId")
+	r.topic = topic[0].(*record.Topic).TopicID
 	r.append(append(topic,
 		configOf(config.OfTopic, "t1", minInSyncReplicas, fmt.Sprint(o.minInSync)),
 		configOf(config.OfTopic, "t1", "unclean.leader.election.enable", fmt.Sprint(o.unclean))))

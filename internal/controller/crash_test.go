@@ -62,8 +62,9 @@ func (w *world) crash(id int32, witnesses ...int32) string {
 }
 
 func TestEarlyFencingNeedsWitnesses(t *testing.T) {
-	with := func(field string, brokers []int32, topic []record.Record) []record.Record {
-		topic[1].SetInt32s(field, brokers)
+	withISR := func(isr []int32, topic []record.Record, adding ...int32) []record.Record {
+		p := topic[1].(*record.Partition)
+		p.ISR, p.AddingReplicas = isr, adding
 		return topic
 	}
 	short := func(needed int, has string) string {
@@ -82,11 +83,11 @@ func TestEarlyFencingNeedsWitnesses(t *testing.T) {
 		{"three replicas", topicOf(1, 2, 3), []int32{2, 3}, ""},
 		{"a dead host", topicOf(1, 2, 3), []int32{2, 4}, short(2, "1 that responded")},
 		{"a dead host of four", topicOf(1, 2, 3, 4), []int32{2, 4}, ""},
-		{"one in maintenance", with("Isr", []int32{1, 2}, topicOf(1, 2, 3)), others, short(2, "1")},
-		{"the last ISR member", with("Isr", []int32{1}, topicOf(1, 2, 3)), others, short(2, "0")},
-		{"not in the ISR", with("Isr", []int32{2}, topicOf(2, 1)), nil, ""},
+		{"one in maintenance", withISR([]int32{1, 2}, topicOf(1, 2, 3)), others, short(2, "1")},
+		{"the last ISR member", withISR([]int32{1}, topicOf(1, 2, 3)), others, short(2, "0")},
+		{"not in the ISR", withISR([]int32{2}, topicOf(2, 1)), nil, ""},
 		{"another partition", append(topicOf(2, 1, 3), topicOf(1, 4)...), others, short(2, "1")},
-		{"an adding replica", with("AddingReplicas", []int32{3, 4}, with("Isr", []int32{1, 2, 3}, topicOf(1, 2, 3, 4))),
+		{"an adding replica", withISR([]int32{1, 2, 3}, topicOf(1, 2, 3, 4), 3, 4),
 			others, short(2, "1")},
 		{"min.insync.replicas needs all", append(topicOf(1, 2, 3), three), others, short(3, "2")},
 		{"min.insync.replicas spares one", append(topicOf(1, 2, 3, 4), three), others, ""},

@@ -29,7 +29,7 @@ func newEligibleWorld(t testing.TB) (w *world, topic uuid.UUID) {
 	}
 	records := topicOf(1, 2, 3)
 	w.append(append(records, configOf(config.OfTopic, "t1", minInSyncReplicas, "2")))
-	return w, records[0].UUID("TopicId")
+	return w, records[0].(*record.Topic).TopicID
 }
 
 // boot registers a broker as after a crash, and unfences it.
@@ -242,7 +242,7 @@ func newLargeWorld(t testing.TB, replicas ...int32) *world {
 	w, topic := newTopicsWorld(t), topicOf(1)[0]
 	w.append([]record.Record{topic})
 	d := w.c.draft(w.end)
-	d.addPartitions(topic.UUID("TopicId"), 0, slices.Repeat([][]int32{replicas}, large))
+	d.addPartitions(topic.(*record.Topic).TopicID, 0, slices.Repeat([][]int32{replicas}, large))
 	w.appended(d)
 	return w
 }
@@ -310,9 +310,9 @@ func TestLargeDeletionAtFailover(t *testing.T) {
 	var records []record.Record
 	for i := range large {
 		name, id, topic := fmt.Sprint("t", i), uuid.UUID{1, byte(i >> 8), byte(i)}, topicOf(1)
-		topic[0].SetText("Name", name)
-		topic[0].SetUUID("TopicId", id)
-		topic[1].SetUUID("TopicId", id)
+		topic[0].(*record.Topic).Name = name
+		topic[0].(*record.Topic).TopicID = id
+		topic[1].(*record.Partition).TopicID = id
 		records = append(records, topic[0], topic[1], configOf(config.OfTopic, name, minInSyncReplicas, "1"))
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: id})
 	}
@@ -335,8 +335,8 @@ func TestLargeDeletionAtFailover(t *testing.T) {
 // TestMutationQuotaAfterFailover: an election forgives a debt, but grants only one bucket.
 func TestMutationQuotaAfterFailover(t *testing.T) {
 	w := newTopicsWorld(t)
-	quota := quotaEntity{"user": nil}.record(mutationRate)
-	quota.SetFloat("Value", 2) // the bucket holds 22 tokens
+	quota := &record.ClientQuota{Entity: quotaEntity{"user": nil}.record(), Key: mutationRate}
+	quota.Value = 2 // the bucket holds 22 tokens
 	w.append([]record.Record{quota})
 	create := func(name string) int16 {
 		topics := []kmsg.CreateTopicsRequestTopic{newTopic(name, 23, 1)}
@@ -380,7 +380,7 @@ func TestFirstElectionsOfRestore(t *testing.T) {
 	for _, levels := range [][]record.Record{withELR, withoutELR} {
 		for _, first := range []int32{1, 2} { // 2 is elected only on request
 			records := topicOf(1, 2)
-			topic := records[0].UUID("TopicId")
+			topic := records[0].(*record.Topic).TopicID
 			w := newWorld(t, slices.Concat(levels, records)...)
 			w.c = New(w.c.cfg, w.c.Image().ForNewCluster(""), w.now, false)
 			w.boot(first, 1)

@@ -34,7 +34,9 @@ type Draft struct {
 
 	sessions  map[int32]session // the Controller's; read only
 	inherited *inherited
-	invalid   map[string]record.Record // by shownKey; see toDelete
+
+	invalidQuotas      invalidNames[*record.ClientQuota]
+	invalidCredentials invalidNames[*record.UserScramCredential]
 
 	cause   string // the request or the periodic task
 	events  []Event
@@ -55,7 +57,7 @@ func (c *Controller) draft(nextOffset raft.Offset) *Draft {
 // batch, or because they are a transaction.
 func (c *Controller) Draft(nextOffset raft.Offset, records []record.Record) *Draft {
 	d := c.draft(nextOffset)
-	d.Atomic = len(records) > 0 && records[0].Message != record.BeginTransaction
+	d.Atomic = len(records) > 0 && !record.Is[*record.BeginTransaction](records[0])
 	for _, r := range records {
 		d.apply(r)
 	}
@@ -109,11 +111,11 @@ func (d *Draft) add(r record.Record) {
 
 func (d *Draft) apply(r record.Record) {
 	d.rules = nil
-	switch r.Message {
-	case record.RegisterBroker, record.BrokerRegistrationChange, record.UnregisterBroker:
+	switch r := r.(type) {
+	case *record.RegisterBroker, *record.BrokerRegistrationChange, *record.UnregisterBroker:
 		d.brokers = append(d.brokers, r)
-	case record.Config:
-		if r.Int("ResourceType") == int64(config.OfServer) {
+	case *record.Config:
+		if r.ResourceType == config.OfServer {
 			d.inherited = newInherited()
 		}
 	}
@@ -138,9 +140,12 @@ func (d *Draft) addPartition(topic uuid.UUID, p metadata.Partition) {
 }
 
 // changePartition adds a PartitionChangeRecord.
-func (d *Draft) changePartition(c *metadata.PartitionChange) {
-	d.encoded = c.AppendRecord(d.encoded, metadata.PartitionVersion(d.level))
-	d.added(d.image.ChangePartition(c))
+func (d *Draft) changePartition(c *record.PartitionChange) {
+	var err error
+	if d.encoded, err = c.AppendValue(d.encoded); err == nil {
+		err = d.image.ChangePartition(c)
+	}
+	d.added(err)
 }
 
 func (d *Draft) added(err error) {
@@ -151,22 +156,16 @@ func (d *Draft) added(err error) {
 	d.ends = append(d.ends, len(d.encoded))
 }
 
-// change adds a BrokerRegistrationChangeRecord, whose fields set gives.
-func (d *Draft) change(b *metadata.Broker, version int16, set func(r record.Record)) {
-	r := record.New(record.BrokerRegistrationChange, version)
-	r.SetInt("BrokerId", int64(b.ID))
-	r.SetInt("BrokerEpoch", b.Epoch)
-	set(r)
-	d.add(r)
+// change adds a change of broker b.
+func (d *Draft) change(b *metadata.Broker, r record.BrokerRegistrationChange) {
+	r.BrokerID, r.BrokerEpoch = b.ID, b.Epoch
+	d.add(&r)
 }
 
 // unregister adds the record that removes a broker.
 func (d *Draft) unregister(b *metadata.Broker, reason string) {
 	d.reportBroker(slog.LevelInfo, "Broker unregistered", b, because(reason))
-	r := record.New(record.UnregisterBroker, 0)
-	r.SetInt("BrokerId", int64(b.ID))
-	r.SetInt("BrokerEpoch", b.Epoch)
-	d.add(r)
+	d.add(&record.UnregisterBroker{BrokerID: b.ID, BrokerEpoch: b.Epoch})
 }
 
 // problem is the reason why an item of a request is refused. The zero value is none.

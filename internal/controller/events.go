@@ -46,55 +46,55 @@ func TextAttr(key, text string) slog.Attr {
 
 // reportRecord reports a record if it is a decision by itself.
 func (d *Draft) reportRecord(r record.Record) {
-	switch r.Message {
-	case record.Config:
+	switch r := r.(type) {
+	case *record.Config:
 		d.reportConfig(r)
-	case record.UserScramCredential:
-		d.report(slog.LevelInfo, "SCRAM credential set", credentialAttrs(r)...)
-	case record.RemoveUserScramCredential:
-		d.report(slog.LevelInfo, "SCRAM credential deleted", credentialAttrs(r)...)
-	case record.ClientQuota:
+	case *record.UserScramCredential:
+		d.report(slog.LevelInfo, "SCRAM credential set", credentialAttrs(r.Name, r.Mechanism)...)
+	case *record.RemoveUserScramCredential:
+		d.report(slog.LevelInfo, "SCRAM credential deleted", credentialAttrs(r.Name, r.Mechanism)...)
+	case *record.ClientQuota:
 		d.reportQuota(r)
-	case record.FeatureLevel:
-		name := r.Text("Name")
-		d.reportFeature(name, d.image.FeatureLevel(name), int16(r.Int("FeatureLevel")))
+	case *record.FeatureLevel:
+		name := r.Name
+		d.reportFeature(name, d.image.FeatureLevel(name), r.FeatureLevel)
 	}
 }
 
-func (d *Draft) reportConfig(r record.Record) {
-	kind, name := int8(r.Int("ResourceType")), r.Text("Name")
+func (d *Draft) reportConfig(r *record.Config) {
+	kind, name := r.ResourceType, r.Name
 	attrs := []slog.Attr{
-		slog.String("resourceType", kmsg.ConfigResourceType(kind).String()), TextAttr("resource", r.Text("ResourceName")),
+		slog.String("resourceType", kmsg.ConfigResourceType(kind).String()), TextAttr("resource", r.ResourceName),
 		TextAttr("name", name),
 	}
 	switch {
-	case r.Null("Value"):
+	case r.Value == nil:
 		d.report(slog.LevelInfo, "Configuration deleted", attrs...)
 	case config.Sensitive(kind, name):
 		d.report(slog.LevelInfo, "Configuration set", append(attrs, slog.String("value", "[hidden]"))...)
 	default:
-		d.report(slog.LevelInfo, "Configuration set", append(attrs, TextAttr("value", r.Text("Value")))...)
+		d.report(slog.LevelInfo, "Configuration set", append(attrs, TextAttr("value", *r.Value))...)
 	}
 }
 
-func credentialAttrs(r record.Record) []slog.Attr {
-	return []slog.Attr{TextAttr("user", r.Text("Name")), slog.String("mechanism", scram.Name(int8(r.Int("Mechanism"))))}
+func credentialAttrs(user string, mechanism int8) []slog.Attr {
+	return []slog.Attr{TextAttr("user", user), slog.String("mechanism", scram.Name(mechanism))}
 }
 
-func (d *Draft) reportQuota(r record.Record) {
+func (d *Draft) reportQuota(r *record.ClientQuota) {
 	var attrs []slog.Attr
-	for _, part := range entityOf(r).parts() {
+	for _, part := range r.Entity {
 		name := "<default>"
-		if part.Name != nil {
-			name = *part.Name
+		if part.EntityName != nil {
+			name = *part.EntityName
 		}
-		attrs = append(attrs, TextAttr(part.Type, name))
+		attrs = append(attrs, TextAttr(part.EntityType, name))
 	}
-	attrs = append(attrs, slog.String("name", r.Text("Key")))
-	if r.Bool("Remove") {
+	attrs = append(attrs, slog.String("name", r.Key))
+	if r.Remove {
 		d.report(slog.LevelInfo, "Quota deleted", attrs...)
 	} else {
-		d.report(slog.LevelInfo, "Quota set", append(attrs, slog.Float64("value", r.Float("Value")))...)
+		d.report(slog.LevelInfo, "Quota set", append(attrs, slog.Float64("value", r.Value))...)
 	}
 }
 

@@ -82,7 +82,7 @@ func (c *Controller) UpdateFeatures(q *kmsg.UpdateFeaturesRequest) FeatureUpdate
 			if level > c.kraftVersion {
 				u.KRaftVersion = level
 			}
-			u.Records = append(u.Records, record.New(record.NoOp, 0))
+			u.Records = append(u.Records, &record.NoOp{})
 		}
 	}
 	c.reportPending(u.Response)
@@ -292,14 +292,9 @@ func (c *Controller) minInSyncDefault() record.Record {
 }
 
 func featureLevel(name string, level int16) record.Record {
-	r := record.New(record.FeatureLevel, 0)
-	r.SetText("Name", name)
-	r.SetInt("FeatureLevel", int64(level))
-	return r
+	return &record.FeatureLevel{Name: name, FeatureLevel: level}
 }
 
 func clusterID(id string) record.Record {
-	r := record.New(record.ClusterID, 0)
-	r.SetText("ClusterId", id)
-	return r
+	return &record.ClusterID{ClusterID: id}
 }

@@ -101,7 +101,7 @@ func TestFeaturesOfKafka(t *testing.T) {
 // the log is too old for that.
 func kafkaSupports(t *testing.T, first featureExchange) []features.Range {
 	for _, r := range first.records(t) {
-		if r.Message == record.RegisterController && r.Int("ControllerId") == 100 {
+		if r, ok := r.(*record.RegisterController); ok && r.ControllerID == 100 {
 			return imageOf(t, r).Controller(100).Features
 		}
 	}

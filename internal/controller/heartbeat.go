@@ -130,7 +130,7 @@ func (d *Draft) fence(id int32) {
 }
 
 func (d *Draft) markFenced(b *metadata.Broker) {
-	d.change(b, changeFenced, func(r record.Record) { r.SetInt("Fenced", 1) })
+	d.change(b, record.BrokerRegistrationChange{Version: changeFenced, Fenced: 1})
 }
 
 // Without returns the image as it is after brokers have failed, all at the same time: to fence one after the other
@@ -163,7 +163,7 @@ func Without(image *metadata.Image, brokers []int32) *metadata.Image {
 
 // unfence lets a broker lead again what has no leader.
 func (d *Draft) unfence(id int32) {
-	d.change(d.image.Broker(id), changeFenced, func(r record.Record) { r.SetInt("Fenced", -1) })
+	d.change(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeFenced, Fenced: -1})
 	d.findLeaders(usual)
 }
 
@@ -184,7 +184,7 @@ func (d *Draft) findLeaders(how election) {
 // shutDown begins the controlled shutdown of a broker: its partitions get other leaders while it still runs. If it has
 // begun under another controller, the record is written again, because this one has to know when.
 func (d *Draft) shutDown(id int32) {
-	d.change(d.image.Broker(id), changeShuttingDown, func(r record.Record) { r.SetInt("InControlledShutdown", 1) })
+	d.change(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeShuttingDown, InControlledShutdown: 1})
 	d.leave(id, false, inSync(id))
 }
 
@@ -207,7 +207,7 @@ func (d *Draft) loseDirectories(id int32, offline []uuid.UUID) {
 		at := p.Replicas.Index(id)
 		return at >= 0 && slices.Contains(lost, p.Directories.At(at))
 	})
-	d.change(b, changeDirectories, func(r record.Record) { r.SetUUIDs("LogDirs", left) })
+	d.change(b, record.BrokerRegistrationChange{Version: changeDirectories, LogDirs: left})
 }
 
 // cordon sets the log directories in which a broker wants no new replicas.
@@ -216,7 +216,7 @@ func (d *Draft) cordon(id int32, dirs []uuid.UUID) {
 	if b.CordonedLogDirs != nil && slices.Equal(sorted(b.CordonedLogDirs), sorted(dirs)) {
 		return
 	}
-	d.change(b, changeCordoned, func(r record.Record) { r.SetUUIDs("CordonedLogDirs", dirs) })
+	d.change(b, record.BrokerRegistrationChange{Version: changeCordoned, CordonedLogDirs: append([]uuid.UUID{}, dirs...)})
 }
 
 func sorted(ids []uuid.UUID) []uuid.UUID {

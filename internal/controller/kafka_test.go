@@ -92,8 +92,8 @@ func texts(records []record.Record) []string {
 	var list []string
 	from := 0
 	for i, r := range records {
-		list = append(list, string(r.AppendJSON(nil)))
-		if r.Message != record.PartitionChange {
+		list = append(list, string(record.AppendJSON(nil, r)))
+		if !record.Is[*record.PartitionChange](r) {
 			slices.Sort(list[from:i])
 			from = i + 1
 		}
@@ -103,9 +103,9 @@ func texts(records []record.Record) []string {
 }
 
 // fences reports whether r fences a broker that is fenced already: Kafka writes such records, we don't.
-func fencesAgain(image *metadata.Image, r record.Record) bool {
-	return r.Message == record.BrokerRegistrationChange && r.Int("Fenced") == 1 &&
-		image.Broker(int32(r.Int("BrokerId"))) != nil && image.Broker(int32(r.Int("BrokerId"))).Fenced
+func fencesAgain(image *metadata.Image, next record.Record) bool {
+	r, ok := next.(*record.BrokerRegistrationChange)
+	return ok && r.Fenced == 1 && image.Broker(r.BrokerID) != nil && image.Broker(r.BrokerID).Fenced
 }
 
 // TestKafka sends a Controller what a real one was sent, and compares answers and records.
@@ -166,7 +166,7 @@ func replayExchange(t *testing.T, c *Controller, kafka *metadata.Image, e exchan
 		}
 		d, resp := c.Handle(e.At, next, q)
 		if q.Key() == int16(kmsg.UnregisterController) && d.Len() == 1 &&
-			recordsOf(d)[0].Message == record.RegisterController {
+			record.Is[*record.RegisterController](recordsOf(d)[0]) {
 			return // a tombstone, where Kafka refuses
 		}
 		if g, w := resp.AppendTo(nil), unhex(t, e.Response); !bytes.Equal(g, w) {

@@ -105,7 +105,7 @@ func (m *machine) handle(t *rapid.T, q kmsg.Request) kmsg.Response {
 	}
 	if late {
 		first := d.Len()
-		m.append(m.c.Draft(m.next(), []record.Record{record.New(record.NoOp, 0)}))
+		m.append(m.c.Draft(m.next(), []record.Record{&record.NoOp{}}))
 		if d, resp = m.c.Handle(m.now, m.next(), q); d.Len() != first {
 			t.Fatalf("asked again, it writes %d records instead of %d", d.Len(), first)
 		}

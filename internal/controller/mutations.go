@@ -123,9 +123,9 @@ func (c *Controller) mutationQuota(m *Mutation) (key bucketKey, rate float64) {
 		{user: nil, client: &m.ClientID}, {user: nil, client: nil}, {user: nil},
 		{client: &m.ClientID}, {client: nil},
 	} {
-		quota, ok := c.image.Kept(entity.record(mutationRate))
+		quota := c.image.Quota(entity.record(), mutationRate)
 		_, byClient := entity[client]
-		if !ok || byClient && m.ClientID == "" {
+		if quota == nil || byClient && m.ClientID == "" {
 			continue
 		}
 		var sharedBy [2]string
@@ -135,7 +135,7 @@ func (c *Controller) mutationQuota(m *Mutation) (key bucketKey, rate float64) {
 		if byClient {
 			sharedBy[1] = m.ClientID
 		}
-		return sha256.Sum256(fmt.Appendf(nil, "%q", sharedBy)), quota.Float("Value")
+		return sha256.Sum256(fmt.Appendf(nil, "%q", sharedBy)), quota.Value
 	}
 	return key, 0
 }

@@ -15,8 +15,8 @@ import (
 // TestMutationQuotaOverTime has what the comparison with Kafka in package interop cannot have: an exact clock.
 func TestMutationQuotaOverTime(t *testing.T) {
 	w := newTopicsWorld(t)
-	quota := quotaEntity{"user": nil}.record(mutationRate)
-	quota.SetFloat("Value", 2) // the bucket holds 22 tokens
+	quota := &record.ClientQuota{Entity: quotaEntity{"user": nil}.record(), Key: mutationRate}
+	quota.Value = 2 // the bucket holds 22 tokens
 	w.append([]record.Record{quota})
 	for i, step := range []struct {
 		reason     string

@@ -24,9 +24,9 @@ func TestNewLeadersComeFirst(t *testing.T) {
 			switch r, err := record.Decode(d.Value(i)); {
 			case err != nil:
 				t.Fatal(err)
-			case r.Message != record.PartitionChange:
+			case !record.Is[*record.PartitionChange](r):
 				kinds = append(kinds, broker)
-			case r.Int("Leader") >= 0:
+			case r.(*record.PartitionChange).Leader >= 0:
 				kinds = append(kinds, leader)
 			default:
 				kinds = append(kinds, isr)

@@ -51,11 +51,9 @@ func propose(topic uuid.UUID, p *metadata.Partition) proposal {
 // settle changes a partition to the state that is nearest to a proposal. It returns that, and whether it is a new one.
 func (d *Draft) settle(want *proposal) (next metadata.Partition, changed bool) {
 	next = d.decide(want)
-	c := want.old.ChangeTo(&next, want.topic)
-	if !d.level.Includes(metadata.DirectoryAssignment) {
-		c.Directories = nil
-	}
-	if c.Empty() {
+	var memory metadata.ListMemory
+	c, changed := want.old.ChangeTo(&next, want.topic, metadata.PartitionVersion(d.level), &memory)
+	if !changed {
 		return *want.old, false
 	}
 	d.changePartition(&c)

@@ -120,12 +120,8 @@ func TestDecide(t *testing.T) {
 			want := propose(uuid.UUID{0: 1, 1: 1}, &p)
 			want.ISR, want.gone, want.crashed = p.ISR.Without(test.gone), test.gone, test.crashed
 			next := w.c.draft(0).decide(&want)
-			c := p.ChangeTo(&next, want.topic)
-			r, err := record.Decode(c.AppendRecord(nil, 2))
-			if err != nil {
-				t.Fatal(err)
-			}
-			got := strings.TrimPrefix(string(r.AppendData(nil)), `{"partitionId":0,"topicId":"AQEAAAAAAAAAAAAAAAAAAA"`)
+			c, _ := p.ChangeTo(&next, want.topic, 2, new(metadata.ListMemory))
+			got := strings.TrimPrefix(string(record.AppendData(nil, &c)), `{"partitionId":0,"topicId":"AQEAAAAAAAAAAAAAAAAAAA"`)
 			if got = strings.Trim(got, ",}"); got != test.want {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}

@@ -133,7 +133,7 @@ func (c *Controller) expired(now raft.Millis) (id int32, ok bool) {
 
 // appendNoOp shows that this controller lives.
 func (c *Controller) appendNoOp(d *Draft, _ raft.Millis) bool {
-	d.add(record.New(record.NoOp, 0))
+	d.add(&record.NoOp{})
 	return false
 }
 

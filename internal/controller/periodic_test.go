@@ -50,9 +50,7 @@ func TestPreferredLeaders(t *testing.T) {
 	w := newTopicsWorld(t)
 	const partitions = maxElections + 5
 	topic := uuid.UUID{0: 7}
-	name := record.New(record.Topic, 0)
-	name.SetUUID("TopicId", topic)
-	name.SetText("Name", "many")
+	name := &record.Topic{TopicID: topic, Name: "many"}
 	w.append([]record.Record{name})
 	d := w.c.draft(w.end)
 	list := metadata.BrokersOf(1, 2)

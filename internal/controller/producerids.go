@@ -29,9 +29,6 @@ func (c *Controller) allocateProducerIDs(
 		return nil, resp
 	}
 	resp.ProducerIDStart, resp.ProducerIDLen = next, producerIDBlock
-	r := record.New(record.ProducerIds, 0)
-	r.SetInt("BrokerId", int64(q.BrokerID))
-	r.SetInt("BrokerEpoch", q.BrokerEpoch)
-	r.SetInt("NextProducerId", next+producerIDBlock)
+	r := &record.ProducerIDs{BrokerID: q.BrokerID, BrokerEpoch: q.BrokerEpoch, NextProducerID: next + producerIDBlock}
 	return c.Draft(nextOffset, []record.Record{r}), resp
 }

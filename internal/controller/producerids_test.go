@@ -21,8 +21,8 @@ func TestProducerIDsEnd(t *testing.T) {
 		math.MaxInt64 - producerIDBlock + 1: 0,
 		math.MaxInt64:                       0,
 	} {
-		taken := record.New(record.ProducerIds, 0)
-		taken.SetInt("NextProducerId", next)
+		taken := record.NewProducerIDs(0)
+		taken.NextProducerID = next
 		w := newWorld(t, feature(features.MetadataVersionName, int64(features.KIP1262)), clusterID("the id"), taken,
 			(&metadata.Broker{ID: 1, Epoch: 7, Fenced: true}).Record(features.KIP1262))
 		for i := range left + 2 {

@@ -102,12 +102,9 @@ func (d *Draft) alterQuotasOf(
 	}
 	var changes []record.Record
 	for _, op := range ops {
-		r := entity.record(op.Key)
 		if op.Remove {
-			if old, exists := d.toDelete(r); exists {
-				removal := entityOf(old).record(op.Key)
-				removal.SetBool("Remove", true)
-				changes = append(changes, removal)
+			if old := d.quotaToDelete(entity.record(), op.Key); old != nil {
+				changes = append(changes, &record.ClientQuota{Entity: entityOf(old).record(), Key: op.Key, Remove: true})
 			}
 			continue
 		}
@@ -117,9 +114,8 @@ func (d *Draft) alterQuotasOf(
 		if refused := checkQuota(types, op.Key, op.Value); refused.code != 0 {
 			return refused
 		}
-		if old, exists := d.image.Kept(r); !exists || old.Float("Value") != op.Value {
-			r.SetFloat("Value", op.Value)
-			changes = append(changes, r)
+		if old := d.image.Quota(entity.record(), op.Key); old == nil || old.Value != op.Value {
+			changes = append(changes, &record.ClientQuota{Entity: entity.record(), Key: op.Key, Value: op.Value})
 		}
 	}
 	for _, r := range changes {
@@ -160,8 +156,7 @@ func (d *Draft) validAddress(entity quotaEntity, address string) bool {
 	if ip, err := netip.ParseAddr(address); err == nil && ip.Zone() == "" {
 		return true
 	}
-	_, exists := d.image.Kept(entity.record("connection_creation_rate"))
-	return exists
+	return d.image.Quota(entity.record(), "connection_creation_rate") != nil
 }
 
 func checkQuota(types map[string]quotaType, key string, value float64) problem {
@@ -206,28 +201,19 @@ func (e quotaEntity) String() string {
 }
 
 // entityOf returns the entity of a ClientQuotaRecord.
-func entityOf(r record.Record) quotaEntity {
+func entityOf(r *record.ClientQuota) quotaEntity {
 	entity := quotaEntity{}
-	for _, row := range r.Structs("Entity") {
-		kind, name := row.Text("EntityType"), row.Text("EntityName")
-		if entity[kind] = &name; row.Null("EntityName") {
-			entity[kind] = nil
-		}
+	for _, part := range r.Entity {
+		entity[part.EntityType] = part.EntityName
 	}
 	return entity
 }
 
-// record returns a ClientQuotaRecord without a value.
-func (e quotaEntity) record(key string) record.Record {
-	r := record.New(record.ClientQuota, 0)
+// record returns the entity as a ClientQuotaRecord has it, sorted by type.
+func (e quotaEntity) record() []record.QuotaEntity {
+	var parts []record.QuotaEntity
 	for _, part := range e.parts() {
-		row := r.Add("Entity")
-		row.SetText("EntityType", part.Type)
-		row.SetNull("EntityName")
-		if part.Name != nil {
-			row.SetText("EntityName", *part.Name)
-		}
+		parts = append(parts, record.QuotaEntity{EntityType: part.Type, EntityName: part.Name})
 	}
-	r.SetText("Key", key)
-	return r
+	return parts
 }

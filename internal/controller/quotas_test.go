@@ -26,20 +26,19 @@ func TestQuotaOfHost(t *testing.T) {
 	if code := ask(); code != kerr.InvalidRequest.Code {
 		t.Errorf("a new name: error %d", code)
 	}
-	r := quotaEntity{"ip": kmsg.StringPtr(host)}.record(rate)
-	r.SetFloat("Value", 7)
+	r := &record.ClientQuota{Entity: quotaEntity{"ip": kmsg.StringPtr(host)}.record(), Key: rate, Value: 7}
 	w.append([]record.Record{r})
 	if code := ask(); code != 0 {
 		t.Errorf("another value: error %d", code)
 	}
-	if old, _ := w.c.Image().Kept(r); old.Message == nil || old.Float("Value") != 5 {
+	if old := w.c.Image().Quota(r.Entity, rate); old == nil || old.Value != 5 {
 		t.Errorf("the quota is %+v", old)
 	}
 	op.Remove = true
 	if code := ask(); code != 0 {
 		t.Errorf("removed: error %d", code)
 	}
-	if _, ok := w.c.Image().Kept(r); ok {
+	if w.c.Image().Quota(r.Entity, rate) != nil {
 		t.Error("the quota is still there")
 	}
 }

@@ -93,7 +93,7 @@ func newMovingWorld(t testing.TB, replicas ...int32) (w *world, topic uuid.UUID)
 	}
 	records := topicOf(replicas...)
 	w.append(records)
-	return w, records[0].UUID("TopicId")
+	return w, records[0].(*record.Topic).TopicID
 }
 
 // setISR lets the leader report an ISR.

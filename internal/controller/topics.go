@@ -87,10 +87,7 @@ func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quo
 	created.TopicID = c.newID()
 	created.NumPartitions, created.ReplicationFactor = int32(len(replicas)), int16(len(replicas[0]))
 	created.Configs = d.createdConfigs(t.Configs)
-	r := record.New(record.Topic, 0)
-	r.SetText("Name", t.Topic)
-	r.SetUUID("TopicId", created.TopicID)
-	d.add(r)
+	d.add(&record.Topic{Name: t.Topic, TopicID: created.TopicID})
 	d.report(slog.LevelInfo, "Topic created",
 		slog.String("topic", t.Topic), slog.String("topicId", kafkaid.String(created.TopicID)),
 		slog.Int("partitions", len(replicas)), slog.Int("replicationFactor", len(replicas[0])))
@@ -266,9 +263,7 @@ func (c *Controller) deleteTopics(
 		} else if p := quota.charge(topic.Partitions); p.code != 0 {
 			deleted.ErrorCode, deleted.ErrorMessage = p.code, p.text()
 		} else {
-			r := record.New(record.RemoveTopic, 0)
-			r.SetUUID("TopicId", t.TopicID)
-			d.add(r)
+			d.add(&record.RemoveTopic{TopicID: t.TopicID})
 			d.report(slog.LevelInfo, "Topic deleted", slog.String("topic", topic.Name),
 				slog.String("topicId", kafkaid.String(topic.ID)), slog.Int("partitions", topic.Partitions))
 		}

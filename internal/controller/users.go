@@ -12,7 +12,7 @@ import (
 // credential is the decision about a user of an AlterUserScramCredentialsRequest.
 type credential struct {
 	user    string
-	change  record.Record // nothing for an empty password
+	change  record.Record // nil for an empty password
 	refused problem
 }
 
@@ -53,9 +53,9 @@ func (c *Controller) alterScram(
 		switch {
 		case u.refused.code != 0:
 			result.ErrorCode, result.ErrorMessage = u.refused.code, u.refused.text()
-		case u.change.Message == nil:
+		case u.change == nil:
 			result.ErrorCode = kerr.UnknownServerError.Code
-		case u.change.Message == record.RemoveUserScramCredential && !d.keeps(u.change):
+		case d.removedAlready(u.change):
 			// Two spellings of an invalid name. Kafka fails at a second removal.
 		default:
 			d.add(u.change)
@@ -65,18 +65,16 @@ func (c *Controller) alterScram(
 	return d, resp
 }
 
-func (d *Draft) keeps(r record.Record) bool {
-	_, ok := d.image.Kept(r)
-	return ok
+func (d *Draft) removedAlready(change record.Record) bool {
+	r, ok := change.(*record.RemoveUserScramCredential)
+	return ok && d.image.Credential(r.Name, r.Mechanism) == nil
 }
 
 func (d *Draft) deleteCredential(q kmsg.AlterUserSCRAMCredentialsRequestDeletion) credential {
-	r := record.New(record.RemoveUserScramCredential, 0)
-	r.SetText("Name", q.Name)
-	r.SetInt("Mechanism", int64(q.Mechanism))
+	r := &record.RemoveUserScramCredential{Name: q.Name, Mechanism: q.Mechanism}
 	refused := d.checkCredential(q.Name, q.Mechanism)
-	if old, exists := d.toDelete(r); exists {
-		r.SetText("Name", old.Text("Name"))
+	if old := d.credentialToDelete(q.Name, q.Mechanism); old != nil {
+		r.Name = old.Name
 	} else if refused.code == 0 {
 		refused = problemf(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
 	}
@@ -97,14 +95,8 @@ func (d *Draft) setCredential(q kmsg.AlterUserSCRAMCredentialsRequestUpsertion) 
 	if refused.code != 0 || len(q.SaltedPassword) == 0 {
 		return credential{user: q.Name, refused: refused}
 	}
-	r := record.New(record.UserScramCredential, 0)
-	r.SetText("Name", q.Name)
-	r.SetInt("Mechanism", int64(q.Mechanism))
-	r.SetBytes("Salt", q.Salt)
-	storedKey, serverKey := scram.Keys(q.Mechanism, q.SaltedPassword)
-	r.SetBytes("StoredKey", storedKey)
-	r.SetBytes("ServerKey", serverKey)
-	r.SetInt("Iterations", int64(q.Iterations))
+	r := &record.UserScramCredential{Name: q.Name, Mechanism: q.Mechanism, Salt: q.Salt, Iterations: q.Iterations}
+	r.StoredKey, r.ServerKey = scram.Keys(q.Mechanism, q.SaltedPassword)
 	return credential{user: q.Name, change: r}
 }
 

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"cmp"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,39 +33,54 @@ func validNodeText(endpoints []metadata.Endpoint, ranges []features.Range) bool 
 		!slices.ContainsFunc(ranges, func(r features.Range) bool { return !validText(r.Name) })
 }
 
-// toDelete returns the quota or SCRAM credential that the removal r means. Older releases committed invalid names,
-// which a Java client cannot send. So U+FFFD also matches a run of invalid bytes.
-func (d *Draft) toDelete(r record.Record) (old record.Record, ok bool) {
-	if old, ok = d.image.Kept(r); ok {
-		return old, true
+// Older releases committed invalid names, which a Java client cannot send. So in a removal, U+FFFD also matches a run
+// of invalid bytes.
+
+// quotaToDelete returns the quota that a removal means, or nil.
+func (d *Draft) quotaToDelete(entity []record.QuotaEntity, key string) *record.ClientQuota {
+	if r := d.image.Quota(entity, key); r != nil {
+		return r
 	}
-	shown, _ := shownKey(r)
-	if !strings.ContainsRune(shown, utf8.RuneError) {
-		return old, false
+	name := func(r *record.ClientQuota) string {
+		name := r.Key
+		for _, e := range r.Entity {
+			name += "\x00" + e.EntityType + "=" + *cmp.Or(e.EntityName, new(""))
+		}
+		return name
 	}
-	if d.invalid == nil {
-		d.invalid = map[string]record.Record{}
-		for kept := range d.image.AllKept(r.Message) {
-			if key, valid := shownKey(kept); !valid {
-				d.invalid[key] = kept
+	if r, ok := d.invalidQuotas.find(&record.ClientQuota{Entity: entity, Key: key}, d.image.Quotas(), name); ok {
+		return d.image.Quota(r.Entity, r.Key)
+	}
+	return nil
+}
+
+// credentialToDelete returns the SCRAM credential that a removal means, or nil.
+func (d *Draft) credentialToDelete(user string, mechanism int8) *record.UserScramCredential {
+	if r := d.image.Credential(user, mechanism); r != nil {
+		return r
+	}
+	name := func(r *record.UserScramCredential) string { return strconv.Itoa(int(r.Mechanism)) + "\x00" + r.Name }
+	wanted := &record.UserScramCredential{Name: user, Mechanism: mechanism}
+	if r, ok := d.invalidCredentials.find(wanted, d.image.Credentials(), name); ok {
+		return d.image.Credential(r.Name, r.Mechanism)
+	}
+	return nil
+}
+
+// invalidNames has the records with invalid names, by the name with one U+FFFD for each run of them or of invalid
+// bytes. It is nil until a request needs it, and may have records that the request has removed since.
+type invalidNames[R record.Record] map[string]R
+
+func (index *invalidNames[R]) find(wanted R, all iter.Seq[R], name func(R) string) (r R, ok bool) {
+	shown := func(r R) string { return strings.ToValidUTF8(strings.ReplaceAll(name(r), "\uFFFD", "\xff"), "\uFFFD") }
+	if *index == nil && strings.ContainsRune(shown(wanted), utf8.RuneError) {
+		*index = invalidNames[R]{}
+		for r := range all {
+			if !utf8.ValidString(name(r)) {
+				(*index)[shown(r)] = r
 			}
 		}
 	}
-	if old, ok = d.invalid[shown]; !ok {
-		return old, false
-	}
-	return d.image.Kept(old)
-}
-
-// shownKey identifies a quota or SCRAM credential, with one U+FFFD for each run of them or of invalid bytes.
-func shownKey(r record.Record) (key string, valid bool) {
-	if r.Message == record.ClientQuota {
-		key = r.Text("Key")
-		for _, e := range r.Structs("Entity") {
-			key += "\x00" + e.Text("EntityType") + "=" + e.Text("EntityName")
-		}
-	} else {
-		key = strconv.FormatInt(r.Int("Mechanism"), 10) + "\x00" + r.Text("Name")
-	}
-	return strings.ToValidUTF8(strings.ReplaceAll(key, "\uFFFD", "\xff"), "\uFFFD"), utf8.ValidString(key)
+	r, ok = (*index)[shown(wanted)]
+	return r, ok
 }

@@ -15,8 +15,9 @@ import (
 // TestDeleteInvalidUTF8 deletes what an older release has committed: by its bytes, and as a Java client names it.
 func TestDeleteInvalidUTF8(t *testing.T) {
 	bad := "a" + strings.Repeat("\xfc", 11_000)
-	quota, user := quotaEntity{"client-id": &bad}.record("producer_byte_rate"), scramUser(bad)
-	user.SetInt("Mechanism", 1)
+	quota := &record.ClientQuota{Entity: quotaEntity{"client-id": &bad}.record(), Key: "producer_byte_rate"}
+	user := scramUser(bad)
+	user.Mechanism = 1
 	acl := &metadata.ACL{ResourceType: 2, Pattern: 3, Operation: 3, Permission: 3, Resource: bad}
 	for name, deletes := range map[string]bool{bad: true, "a\uFFFD": true, "a\uFFFD\uFFFD": true, "b\uFFFD": false} {
 		w := newWorld(t, feature("metadata.version", 33), quota, user)
@@ -27,10 +28,9 @@ func TestDeleteInvalidUTF8(t *testing.T) {
 		w.handle(&kmsg.AlterUserSCRAMCredentialsRequest{
 			Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: name, Mechanism: 1}},
 		})
-		for _, r := range []record.Record{quota, user} {
-			if _, kept := w.c.Image().Kept(r); kept == deletes {
-				t.Errorf("%.5q: %s kept: %v", name, r.Message.Name, kept)
-			}
+		quotaKept, userKept := w.c.Image().Quota(quota.Entity, quota.Key) != nil, w.c.Image().Credential(bad, 1) != nil
+		if quotaKept == deletes || userKept == deletes {
+			t.Errorf("%.5q: quota kept: %v, user kept: %v", name, quotaKept, userKept)
 		}
 	}
 

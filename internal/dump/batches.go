@@ -146,15 +146,15 @@ func (s *scan) entry(b *record.Batch, e record.Entry) error {
 	}
 	if s.isSnapshot() && b.Control {
 		first := s.sum.records == 1
-		if first != (r.Message == record.SnapshotHeader) {
+		if first != record.Is[*record.SnapshotHeader](r) {
 			s.fail(b.Position, "%s at offset %d: a snapshot must have one SnapshotHeader, at its beginning",
-				r.Message.Type, e.Offset)
+				r.Message().Type, e.Offset)
 		}
-		s.footer = s.footer || r.Message == record.SnapshotFooter
+		s.footer = s.footer || record.Is[*record.SnapshotFooter](r)
 	}
-	if s.topic == nil || s.topic.selects(&r) {
+	if s.topic == nil || s.topic.selects(r) {
 		s.printBatch(b)
-		s.p.record(e, &r)
+		s.p.record(e, r)
 	}
 	return nil
 }

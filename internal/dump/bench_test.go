@@ -15,16 +15,16 @@ import (
 
 // partitionRecord returns a PartitionRecord, the most frequent record of a cluster with many topics.
 func partitionRecord(i int) []byte {
-	r := record.New(record.Partition, 1)
-	r.SetInt("PartitionId", int64(i%100))
+	r := record.NewPartition(1)
+	r.PartitionID = int32(i % 100)
 	topic := uuid.UUID{0: 0x41, 13: byte(i >> 16), 14: byte(i >> 8), 15: byte(i)}
-	r.SetUUID("TopicId", topic)
-	r.SetInt32s("Replicas", []int32{1, 2, 3})
-	r.SetInt32s("Isr", []int32{1, 2, 3})
-	r.SetInt("Leader", int64(1+i%3))
-	r.SetInt("LeaderEpoch", int64(i%7))
-	r.SetInt("PartitionEpoch", int64(i%50))
-	r.SetUUIDs("Directories", []uuid.UUID{{15: 1}, {15: 2}, {15: 3}})
+	r.TopicID = topic
+	r.Replicas = []int32{1, 2, 3}
+	r.ISR = []int32{1, 2, 3}
+	r.Leader = int32(1 + i%3)
+	r.LeaderEpoch = int32(i % 7)
+	r.PartitionEpoch = int32(i % 50)
+	r.Directories = []uuid.UUID{{15: 1}, {15: 2}, {15: 3}}
 	value, err := r.AppendValue(nil)
 	if err != nil {
 		panic(err)

@@ -150,7 +150,7 @@ func identifyContent(path string, first []byte) (head, error) {
 func beginsWithHeader(records []byte) bool {
 	_, n := binary.Varint(records) // length of the record
 	// The header record has 0 as its attributes and deltas, and a key of 4 bytes (8 as a zigzag varint).
-	key := record.New(record.SnapshotHeader, 0).AppendKey([]byte{0, 0, 0, 8})
+	key := record.SnapshotHeaderMessage.AppendKey([]byte{0, 0, 0, 8})
 	return n > 0 && bytes.HasPrefix(records[n:], key)
 }
 

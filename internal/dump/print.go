@@ -126,27 +126,28 @@ func counted(n int64, noun string) string {
 	return strconv.FormatInt(n, 10) + " " + noun
 }
 
-func (p *printer) record(e record.Entry, r *record.Record) {
-	format1Level := e.Format1 && r.Message == record.FeatureLevel
+func (p *printer) record(e record.Entry, r record.Record) {
+	level, isLevel := r.(*record.FeatureLevel)
+	format1Level := e.Format1 && isLevel
 	if format1Level { // a dump shows what the file has
-		r.SetInt("FeatureLevel", record.Format1Level)
+		level.FeatureLevel = record.Format1Level
 	}
 	if p.json {
 		p.number(`{"offset":`, e.Offset)
 		p.number(`,"timestamp":`, p.timestamp)
-		if r.Message.Control {
+		if r.Message().Control {
 			p.buf = append(p.buf, `,"control":true`...)
 		}
 		begin := len(p.buf)
-		p.buf = r.AppendJSON(p.buf)
+		p.buf = record.AppendJSON(p.buf, r)
 		p.buf[begin] = ',' // continue the object
 	} else {
 		p.number("  ", e.Offset)
 		p.buf = append(p.buf, ' ')
-		p.buf = append(p.buf, r.Message.Type...)
-		p.number(" v", int64(r.Version))
+		p.buf = append(p.buf, r.Message().Type...)
+		p.number(" v", int64(record.Version(r)))
 		p.buf = append(p.buf, ' ')
-		p.buf = r.AppendData(p.buf)
+		p.buf = record.AppendData(p.buf, r)
 		if format1Level {
 			p.printf("  # %s in format 1", features.KIP1262)
 		} else {
@@ -157,15 +158,20 @@ func (p *printer) record(e record.Entry, r *record.Record) {
 }
 
 // remark explains numbers: feature levels and timestamps.
-func (p *printer) remark(r *record.Record) {
-	if r.Message == record.FeatureLevel && r.Text("Name") == "metadata.version" {
-		p.printf("  # %s", features.MetadataVersion(r.Int("FeatureLevel")))
-	}
-	for i := range r.Message.Fields {
-		if f := &r.Message.Fields[i]; strings.HasSuffix(f.Name, "Timestamp") {
-			p.buf = append(p.buf, "  # "...)
-			p.buf = appendTime(p.buf, r.Int(f.Name))
+func (p *printer) remark(r record.Record) {
+	var times []int64
+	switch r := r.(type) {
+	case *record.FeatureLevel:
+		if r.Name == features.MetadataVersionName {
+			p.printf("  # %s", features.MetadataVersion(r.FeatureLevel))
 		}
+	case *record.SnapshotHeader:
+		times = []int64{r.LastContainedLogTimestamp}
+	case *record.DelegationToken:
+		times = []int64{r.IssueTimestamp, r.MaxTimestamp, r.ExpirationTimestamp}
+	}
+	for _, millis := range times {
+		p.buf = appendTime(append(p.buf, "  # "...), millis)
 	}
 }
 

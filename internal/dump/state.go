@@ -13,7 +13,6 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
-	"kstorage/internal/record"
 	"kstorage/internal/scram"
 )
 
@@ -153,27 +152,27 @@ func (p statePrinter) acls(filter metadata.ACLFilter) {
 }
 
 func (p statePrinter) credentials() {
-	for r := range p.image.AllKept(record.UserScramCredential) {
-		p.row("user").text("name", r.Text("Name")).text("mechanism", scram.Name(int8(r.Int("Mechanism")))).
-			int("iterations", r.Int("Iterations")).end()
+	for r := range p.image.Credentials() {
+		p.row("user").text("name", r.Name).text("mechanism", scram.Name(r.Mechanism)).
+			int("iterations", int64(r.Iterations)).end()
 	}
-	for r := range p.image.AllKept(record.DelegationToken) { // without the id, from which the password is derived
-		p.row("delegationToken").text("owner", r.Text("Owner")).texts("renewers", r.Texts("Renewers")).
-			int("expirationTimestamp", r.Int("ExpirationTimestamp")).end()
+	for r := range p.image.DelegationTokens() { // without the id, from which the password is derived
+		p.row("delegationToken").text("owner", r.Owner).texts("renewers", r.Renewers).
+			int("expirationTimestamp", r.ExpirationTimestamp).end()
 	}
 }
 
 func (p statePrinter) quotas() {
-	for r := range p.image.AllKept(record.ClientQuota) {
+	for r := range p.image.Quotas() {
 		var entity []string
-		for _, e := range r.Structs("Entity") {
-			part := e.Text("EntityType")
-			if !e.Null("EntityName") {
-				part += "=" + e.Text("EntityName")
+		for _, e := range r.Entity {
+			part := e.EntityType
+			if e.EntityName != nil {
+				part += "=" + *e.EntityName
 			}
 			entity = append(entity, part)
 		}
 		slices.Sort(entity)
-		p.row("quota").texts("entity", entity).text("name", r.Text("Key")).float("value", r.Float("Value")).end()
+		p.row("quota").texts("entity", entity).text("name", r.Key).float("value", r.Value).end()
 	}
 }

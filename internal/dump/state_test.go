@@ -51,25 +51,18 @@ func stateOf(t *testing.T, path string, o Options) string {
 }
 
 func configValue(t *testing.T, kind int8, resource, name, value string) []byte {
-	r := record.New(record.Config, 0)
-	r.SetInt("ResourceType", int64(kind))
-	r.SetText("ResourceName", resource)
-	r.SetText("Name", name)
-	r.SetText("Value", value)
+	r := &record.Config{ResourceType: int8(kind), ResourceName: resource, Name: name, Value: new(value)}
 	return encoded(t, r)
 }
 
 func topicValue(tb testing.TB, name string, id uuid.UUID) []byte {
-	r := record.New(record.Topic, 0)
-	r.SetText("Name", name)
-	r.SetUUID("TopicId", id)
+	r := &record.Topic{Name: name, TopicID: id}
 	return encoded(tb, r)
 }
 
 func TestStateHidesSecrets(t *testing.T) {
 	const secret, inBase64 = "s3cret", "czNjcmV0"
-	token := record.New(record.DelegationToken, 0)
-	token.SetText("TokenId", secret)
+	token := &record.DelegationToken{TokenID: secret}
 	path := backupOf(t, encoded(t, token),
 		snapshot.ScramCredential("alice", 1, []byte(secret), []byte(secret), []byte(secret), 4096),
 		configValue(t, config.OfServer, "1", "listener.name.internal.ssl.keystore.password", secret),
@@ -86,8 +79,7 @@ func TestStateHidesSecrets(t *testing.T) {
 }
 
 func TestStateHasOneLineForEachItem(t *testing.T) {
-	quota := record.New(record.ClientQuota, 0)
-	quota.SetFloat("Value", math.NaN())
+	quota := &record.ClientQuota{Value: math.NaN()}
 	odd := backupOf(t, encoded(t, quota), configValue(t, config.OfGroup, "a\n\"\x1b\xff{", "name", ""))
 	for _, path := range []string{odd, "../metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint"} {
 		text, documents := stateOf(t, path, Options{}), stateOf(t, path, Options{JSON: true})

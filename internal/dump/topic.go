@@ -27,19 +27,23 @@ func NewTopic(name string) *Topic {
 func (t *Topic) Found() bool { return t.found }
 
 // selects reports whether a record concerns the topic, and learns the id in its TopicRecord.
-func (t *Topic) selects(r *record.Record) bool {
-	switch r.Message {
-	case record.Topic:
-		if t.matches(r.Text("Name")) {
-			t.ids[r.UUID("TopicId")] = true
+func (t *Topic) selects(r record.Record) bool {
+	switch r := r.(type) {
+	case *record.Topic:
+		if t.matches(r.Name) {
+			t.ids[r.TopicID] = true
 			return true
 		}
-	case record.Partition, record.PartitionChange, record.RemoveTopic:
-		return t.ids[r.UUID("TopicId")]
-	case record.Config:
-		return int8(r.Int("ResourceType")) == config.OfTopic && t.matches(r.Text("ResourceName"))
-	case record.ClearElr: // without a name, it concerns all topics
-		return r.Text("TopicName") == "" || t.matches(r.Text("TopicName"))
+	case *record.Partition:
+		return t.ids[r.TopicID]
+	case *record.PartitionChange:
+		return t.ids[r.TopicID]
+	case *record.RemoveTopic:
+		return t.ids[r.TopicID]
+	case *record.Config:
+		return r.ResourceType == config.OfTopic && t.matches(r.ResourceName)
+	case *record.ClearELR: // without a name, it concerns all topics
+		return r.TopicName == "" || t.matches(r.TopicName)
 	}
 	return false
 }
@@ -57,8 +61,10 @@ func (t *Topic) learnIDs(dir string) {
 	}
 	t.scanned[dir] = true
 	paths, _ := filesIn(dir)
-	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.Topic, record.Config, record.ClearElr}}
+	scan := storedlog.Scan{
+		Skip: storedlog.SkipAll, Types: []*record.Message{record.TopicMessage, record.ConfigMessage, record.ClearELRMessage},
+	}
 	for r := range scan.Files(disk.OS, paths...) {
-		t.selects(&r)
+		t.selects(r)
 	}
 }

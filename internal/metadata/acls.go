@@ -139,16 +139,16 @@ func appendText(key []byte, text string) []byte {
 }
 
 // addACL replays an AccessControlEntryRecord. Old controllers of Apache Kafka could give the same ACL two ids.
-func (i *Image) addACL(r record.Record) {
+func (i *Image) addACL(r *record.AccessControlEntry) {
 	a := &ACL{
-		ID:           r.UUID("Id"),
-		ResourceType: int8(r.Int("ResourceType")),
-		Pattern:      int8(r.Int("PatternType")),
-		Operation:    int8(r.Int("Operation")),
-		Permission:   int8(r.Int("PermissionType")),
-		Resource:     r.Text("ResourceName"),
-		Principal:    r.Text("Principal"),
-		Host:         r.Text("Host"),
+		ID:           r.ID,
+		ResourceType: r.ResourceType,
+		Pattern:      r.PatternType,
+		Operation:    r.Operation,
+		Permission:   r.PermissionType,
+		Resource:     r.ResourceName,
+		Principal:    r.Principal,
+		Host:         r.Host,
 	}
 	add := func(acls []*ACL) []*ACL { return append(slices.Clip(acls), a) }
 	if !i.hasPattern(a) {
@@ -160,8 +160,7 @@ func (i *Image) addACL(r record.Record) {
 	i.aclKeys.Set(string(a.ID[:]), key)
 }
 
-func (i *Image) removeACL(r record.Record) error {
-	id := r.UUID("Id")
+func (i *Image) removeACL(id uuid.UUID) error {
 	key, ok := i.aclKeys.Delete(string(id[:]))
 	if !ok {
 		return fmt.Errorf("no ACL has the id %s", id)
@@ -179,15 +178,9 @@ func (i *Image) removeACL(r record.Record) error {
 }
 
 // Record returns a as an AccessControlEntryRecord.
-func (a *ACL) Record() record.Record {
-	r := record.New(record.AccessControlEntry, 0)
-	r.SetUUID("Id", a.ID)
-	r.SetInt("ResourceType", int64(a.ResourceType))
-	r.SetText("ResourceName", a.Resource)
-	r.SetInt("PatternType", int64(a.Pattern))
-	r.SetText("Principal", a.Principal)
-	r.SetText("Host", a.Host)
-	r.SetInt("Operation", int64(a.Operation))
-	r.SetInt("PermissionType", int64(a.Permission))
-	return r
+func (a *ACL) Record() *record.AccessControlEntry {
+	return &record.AccessControlEntry{
+		ID: a.ID, ResourceType: a.ResourceType, ResourceName: a.Resource, PatternType: a.Pattern,
+		Principal: a.Principal, Host: a.Host, Operation: a.Operation, PermissionType: a.Permission,
+	}
 }

@@ -21,9 +21,7 @@ func TestTwinACLs(t *testing.T) {
 		}
 	}
 	remove := func(id byte) record.Record {
-		r := record.New(record.RemoveAccessControlEntry, 0)
-		r.SetUUID("Id", uuid.UUID{id})
-		return r
+		return &record.RemoveAccessControlEntry{ID: uuid.UUID{id}}
 	}
 	for id := range byte(2) {
 		a.ID = uuid.UUID{id}
@@ -90,8 +88,7 @@ func TestRights(t *testing.T) {
 			replay(a.Record())
 		} else if len(there) > 0 {
 			at := dice.IntN(len(there))
-			r := record.New(record.RemoveAccessControlEntry, 0)
-			r.SetUUID("Id", there[at].ID)
+			r := &record.RemoveAccessControlEntry{ID: there[at].ID}
 			there = slices.Delete(there, at, at+1)
 			replay(r)
 		}

@@ -16,21 +16,19 @@ import (
 
 func benchTopic(n int) (id uuid.UUID, r record.Record) {
 	binary.BigEndian.PutUint64(id[8:], uint64(n))
-	r = record.New(record.Topic, 0)
-	r.SetUUID("TopicId", id)
-	r.SetText("Name", fmt.Sprintf("topic-%06d", n))
-	return id, r
+	return id, &record.Topic{TopicID: id, Name: fmt.Sprintf("topic-%06d", n)}
 }
 
-func benchPartition(m *record.Message, topic uuid.UUID, n int) record.Record {
-	r := record.New(m, m.Latest)
-	r.SetUUID("TopicId", topic)
-	r.SetInt("PartitionId", int64(n))
-	r.SetInt32s("Isr", []int32{1, 2, 3})
-	if m == record.Partition {
-		r.SetInt32s("Replicas", []int32{1, 2, 3})
-		r.SetUUIDs("Directories", []uuid.UUID{{1}, {2}, {3}})
-	}
+func benchPartition(topic uuid.UUID, n int) record.Record {
+	r := record.NewPartition(2)
+	r.TopicID, r.PartitionID, r.Directories = topic, int32(n), []uuid.UUID{{1}, {2}, {3}}
+	r.Replicas, r.ISR = []int32{1, 2, 3}, []int32{1, 2, 3}
+	return r
+}
+
+func benchChange(topic uuid.UUID, n int) record.Record {
+	r := record.NewPartitionChange(2)
+	r.TopicID, r.PartitionID, r.ISR = topic, int32(n), []int32{1, 2, 3}
 	return r
 }
 
@@ -61,11 +59,11 @@ func benchLog() (batches [][]byte, bytes int64) {
 		id, topic := benchTopic(n)
 		records = append(records, topic)
 		for p := range 9 {
-			m := record.Partition
+			next := benchPartition
 			if p >= 3 {
-				m = record.PartitionChange
+				next = benchChange
 			}
-			records = append(records, benchPartition(m, id, p%3))
+			records = append(records, next(id, p%3))
 		}
 		if n%100 == 99 {
 			flush()
@@ -134,11 +132,11 @@ func BenchmarkMemory(b *testing.B) {
 		{"broker", func(n int) []record.Record { return []record.Record{benchBroker(n)} }},
 		{"topic", func(n int) []record.Record {
 			id, topic := benchTopic(n)
-			return []record.Record{topic, benchPartition(record.Partition, id, 0)}
+			return []record.Record{topic, benchPartition(id, 0)}
 		}},
 		{"partition", func(n int) []record.Record {
 			id, topic := benchTopic(0)
-			r := []record.Record{topic, benchPartition(record.Partition, id, n)}
+			r := []record.Record{topic, benchPartition(id, n)}
 			if n > 0 {
 				r = r[1:]
 			}

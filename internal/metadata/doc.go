@@ -8,7 +8,7 @@
 //
 // An Image has typed values for what nodes act on: features, the cluster id (KIP-1262), the registrations of brokers
 // and controllers, topics with their partitions, configurations, and ACLs. It keeps quotas, SCRAM credentials and
-// delegation tokens as encoded records, so that a snapshot loses nothing.
+// delegation tokens as records, so that a snapshot loses nothing.
 //
 // A copy of an Image costs a microsecond, whatever its size. So each decision of the active controller has an image of
 // its own.

@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
+	"kstorage/internal/record"
 )
 
 // Image is the state of the cluster after the record at Offset. Any number of goroutines may read it while nobody
@@ -40,7 +41,10 @@ type Image struct {
 	acls    btree.Map[string, *ACL]                      // by key and id
 	aclKeys btree.Map[string, string]                    // the same by id
 	rights  *prefixes                                    // the same by principal and resource: see rightsKey
-	kept    [len(keptKinds)]btree.Map[string, string]
+
+	quotas      btree.Map[string, *record.ClientQuota]         // by quotaKey
+	credentials btree.Map[string, *record.UserScramCredential] // by credentialKey
+	tokens      btree.Map[string, *record.DelegationToken]     // by id
 }
 
 // Broker is the registration of a broker. It is immutable: a change of the registration makes a new Broker.
@@ -151,9 +155,7 @@ func (i *Image) Clone() *Image {
 	c.levels, c.brokers, c.controllers = *i.levels.Copy(), *i.brokers.Copy(), *i.controllers.Copy()
 	c.topics, c.configs = i.topics.clone(), *i.configs.Copy()
 	c.acls, c.aclKeys = *i.acls.Copy(), *i.aclKeys.Copy()
-	for kind := range i.kept {
-		c.kept[kind] = *i.kept[kind].Copy()
-	}
+	c.quotas, c.credentials, c.tokens = *i.quotas.Copy(), *i.credentials.Copy(), *i.tokens.Copy()
 	c.owner, i.owner = new(owner), new(owner) // the topics belong to the old owner, who is nobody now
 	return &c
 }

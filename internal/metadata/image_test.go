@@ -16,26 +16,22 @@ import (
 
 // everyRecord returns a record of each kind, in an order in which an image takes them.
 func everyRecord() []record.Record {
-	var list []record.Record
+	var list, removals []record.Record
 	for key := range int16(64) {
 		m := record.Lookup(key)
-		if m == nil || m == record.UnregisterBroker || m == record.RemoveTopic || m == record.RemoveAccessControlEntry {
+		if m == nil {
 			continue
 		}
-		r := record.New(m, m.Latest)
-		switch m {
-		case record.FeatureLevel:
-			r = version(1262)
-		case record.Partition, record.PartitionChange:
-			r.SetInt("PartitionId", 0)
+		switch r := m.New(m.Latest).(type) {
+		case *record.UnregisterBroker, *record.RemoveTopic, *record.RemoveAccessControlEntry:
+			removals = append(removals, r) // last, or other records would miss their subjects
+		case *record.FeatureLevel:
+			list = append(list, version(1262))
+		default:
+			list = append(list, r)
 		}
-		list = append(list, r)
 	}
-	// Removals last: their apiKeys come before those of what they remove, or their subjects would be missing.
-	for _, m := range []*record.Message{record.UnregisterBroker, record.RemoveTopic, record.RemoveAccessControlEntry} {
-		list = append(list, record.New(m, 0))
-	}
-	return list
+	return append(list, removals...)
 }
 
 func TestEveryRecordIsReplayed(t *testing.T) {
@@ -45,7 +41,7 @@ func TestEveryRecordIsReplayed(t *testing.T) {
 			t.Errorf("record %d: %v", at, err)
 		}
 	}
-	if err := i.Replay(record.New(record.KRaftVersion, 0), 0); err == nil {
+	if err := i.Replay(&record.KRaftVersion{}, 0); err == nil {
 		t.Error("a control record was replayed")
 	}
 }
@@ -64,13 +60,10 @@ func TestBrokerRegistration(t *testing.T) {
 	unsorted := want
 	unsorted.LogDirs = []uuid.UUID{dir(2), dir(0x80), dir(1)}
 	i := NewImage()
-	change := func(fields func(r record.Record)) {
+	change := func(r record.BrokerRegistrationChange) {
 		t.Helper()
-		r := record.New(record.BrokerRegistrationChange, 3)
-		r.SetInt("BrokerId", 7)
-		r.SetInt("BrokerEpoch", 12)
-		fields(r)
-		if err := i.Replay(r, 1); err != nil {
+		r.Version, r.BrokerID, r.BrokerEpoch = 3, 7, 12
+		if err := i.Replay(&r, 1); err != nil {
 			t.Fatal(err)
 		}
 		if got := i.Broker(7); !reflect.DeepEqual(*got, want) {
@@ -82,17 +75,17 @@ func TestBrokerRegistration(t *testing.T) {
 	}
 	registered := i.Broker(7)
 	was := *registered
-	change(func(record.Record) {})
+	change(record.BrokerRegistrationChange{})
 	want.Fenced = false
-	change(func(r record.Record) { r.SetInt("Fenced", -1) })
+	change(record.BrokerRegistrationChange{Fenced: -1})
 	want.InControlledShutdown = true
-	change(func(r record.Record) { r.SetInt("InControlledShutdown", 1) })
+	change(record.BrokerRegistrationChange{InControlledShutdown: 1})
 	want.CordonedLogDirs = []uuid.UUID{}
-	change(func(r record.Record) { r.SetUUIDs("CordonedLogDirs", nil) })
+	change(record.BrokerRegistrationChange{CordonedLogDirs: []uuid.UUID{}})
 	want.LogDirs = []uuid.UUID{dir(1)}
-	change(func(r record.Record) { r.SetUUIDs("LogDirs", want.LogDirs) })
+	change(record.BrokerRegistrationChange{LogDirs: want.LogDirs})
 	want.Fenced = true
-	change(func(r record.Record) { r.SetInt("Fenced", 1) })
+	change(record.BrokerRegistrationChange{Fenced: 1})
 	if !reflect.DeepEqual(*registered, was) {
 		t.Error("a registration that was handed out has changed")
 	}
@@ -119,16 +112,10 @@ func TestTopics(t *testing.T) {
 		}
 	}
 	id := uuid.UUID{1}
-	topic := record.New(record.Topic, 0)
-	topic.SetUUID("TopicId", id)
-	topic.SetText("Name", "a.b")
-	state := func(m *record.Message, partition, leader int64, replicas ...int32) record.Record {
-		r := record.New(m, 0)
-		r.SetInt("PartitionId", partition)
-		r.SetUUID("TopicId", id)
-		r.SetInt("Leader", leader)
-		r.SetInt32s("Replicas", replicas)
-		return r
+	topic := &record.Topic{TopicID: id, Name: "a.b"}
+	state := func(partition, leader int32, replicas ...int32) record.Record {
+		return &record.Partition{PartitionID: partition, TopicID: id, Leader: leader, Replicas: replicas, LeaderEpoch: -1,
+			PartitionEpoch: -1}
 	}
 	check := func(reason string, broker int32, leads, replicas int) {
 		t.Helper()
@@ -139,18 +126,20 @@ func TestTopics(t *testing.T) {
 	}
 	check("no topics", 1, 0, 0)
 	replay(topic)
-	replay(state(record.Partition, 5, 1, 1, 2))
-	replay(state(record.Partition, 0, 3, 2, 2, 3))
+	replay(state(5, 1, 1, 2))
+	replay(state(0, 3, 2, 2, 3))
 	check("created", 1, 1, 1)
 	check("created", 2, 0, 2)
 	if n := i.Unbalanced(); n != 1 {
 		t.Errorf("%d partitions are led by another broker than the first replica, want 1", n)
 	}
-	replay(state(record.PartitionChange, 5, -1, 3, 2))
+	replay(&record.PartitionChange{
+		PartitionID: 5, TopicID: id, Leader: -1, Replicas: []int32{3, 2}, LeaderRecoveryState: keepRecovery,
+	})
 	check("reassigned", 1, 0, 0)
 	check("reassigned", 3, 1, 2)
 	check("reassigned", NoLeader, 1, 0)
-	replay(state(record.Partition, 0, 1, 1))
+	replay(state(0, 1, 1))
 	check("replaced", 3, 0, 1)
 	for _, c := range []struct {
 		name  string
@@ -165,8 +154,7 @@ func TestTopics(t *testing.T) {
 		}
 	}
 	clone := i.Clone()
-	remove := record.New(record.RemoveTopic, 0)
-	remove.SetUUID("TopicId", id)
+	remove := &record.RemoveTopic{TopicID: id}
 	replay(remove)
 	check("removed", 3, 0, 0)
 	if topics, partitions := i.Topics(); topics+partitions+i.Unbalanced() != 0 || clone.Replicas(3) != 1 {
@@ -181,17 +169,17 @@ func TestPublishedImageStays(t *testing.T) {
 	log := &logBuilder{}
 	replayAll(t, l, log.batch(everyRecord()[:5]...), log.batch(version(33)))
 	id, topic := benchTopic(1)
-	replayAll(t, l, log.batch(topic, benchPartition(record.Partition, id, 0), benchBroker(1)))
+	replayAll(t, l, log.batch(topic, benchPartition(id, 0), benchBroker(1)))
 	published := l.Image()
 	done := make(chan []byte)
 	go func() { done <- snapshotOf(t, published) }()
 	for range 20 {
-		replayAll(t, l, log.batch(benchPartition(record.PartitionChange, id, 0), benchBroker(1)))
+		replayAll(t, l, log.batch(benchChange(id, 0), benchBroker(1)))
 		replayAll(t, l, log.batch(setting("A", "x"), feature("group.version", 1)))
-		replayAll(t, l, log.batch(benchPartition(record.Partition, id, 1), benchBroker(2)))
+		replayAll(t, l, log.batch(benchPartition(id, 1), benchBroker(2)))
 		published.Clone()
 		clone := l.Image().Clone() // by turns with another owner
-		if err := clone.Replay(benchPartition(record.Partition, id, 2), 0); err != nil {
+		if err := clone.Replay(benchPartition(id, 2), 0); err != nil {
 			t.Error(err)
 		}
 	}
@@ -209,15 +197,11 @@ func TestConfigured(t *testing.T) {
 		{config.OfServer, "2", "x"}, {config.OfServer, "", "x"}, {config.OfServer, "11", "x"}, {config.OfServer, "3", "y"},
 		{config.OfTopic, "t", "x"}, {config.OfServer, "gone", "x"},
 	} {
-		c := record.New(record.Config, 0)
-		c.SetInt("ResourceType", int64(r.kind))
-		c.SetText("ResourceName", r.resource)
-		c.SetText("Name", r.name)
-		c.SetText("Value", "1")
+		c := &record.Config{ResourceType: r.kind, ResourceName: r.resource, Name: r.name, Value: new("1")}
 		if err := i.Replay(c, 0); err != nil {
 			t.Fatal(err)
 		}
-		if c.SetNull("Value"); r.resource == "gone" {
+		if c.Value = nil; r.resource == "gone" {
 			if err := i.Replay(c, 0); err != nil {
 				t.Fatal(err)
 			}

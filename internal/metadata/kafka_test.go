@@ -73,11 +73,11 @@ func TestKafkasSnapshots(t *testing.T) {
 				}
 				want, order := snapshotRecords(t, kafkas)
 				if c.leftOver != "" {
-					all := len(want[record.Config.Type])
-					want[record.Config.Type] = slices.DeleteFunc(want[record.Config.Type], func(line string) bool {
+					all := len(want[record.ConfigMessage.Type])
+					want[record.ConfigMessage.Type] = slices.DeleteFunc(want[record.ConfigMessage.Type], func(line string) bool {
 						return strings.Contains(line, `"resourceName":"`+c.leftOver+`"`)
 					})
-					if len(want[record.Config.Type]) != all-1 {
+					if len(want[record.ConfigMessage.Type]) != all-1 {
 						t.Errorf("Kafka's snapshot has no configuration of %s", c.leftOver)
 					}
 				}
@@ -138,7 +138,7 @@ func snapshotRecords(t *testing.T, file []byte) (byKind map[string][]string, ord
 			t.Fatal(err)
 		}
 		var doc map[string]any
-		if err := json.Unmarshal(r.AppendJSON(nil), &doc); err != nil {
+		if err := json.Unmarshal(record.AppendJSON(nil, r), &doc); err != nil {
 			t.Fatal(err)
 		}
 		data := doc["data"].(map[string]any)
@@ -151,18 +151,18 @@ func snapshotRecords(t *testing.T, file []byte) (byKind map[string][]string, ord
 		if err != nil {
 			t.Fatal(err)
 		}
-		byKind[c.Message.Type] = append(byKind[c.Message.Type], string(line))
-		switch c.Message.Type {
-		case record.Topic.Type:
+		byKind[c.Record.Message().Type] = append(byKind[c.Record.Message().Type], string(line))
+		switch c.Record.Message().Type {
+		case record.TopicMessage.Type:
 			topic = fmt.Sprint(data["topicId"])
-		case record.Partition.Type:
+		case record.PartitionMessage.Type:
 			if data["topicId"] != topic {
 				t.Errorf("a partition of another topic stands behind topic %s: %s", topic, line)
 			}
 			continue // it doesn't count for the order
 		}
-		if len(order) == 0 || order[len(order)-1] != c.Message.Type {
-			order = append(order, c.Message.Type)
+		if len(order) == 0 || order[len(order)-1] != c.Record.Message().Type {
+			order = append(order, c.Record.Message().Type)
 		}
 	}
 	for _, lines := range byKind {

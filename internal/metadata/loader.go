@@ -172,34 +172,28 @@ func (l *Loader) replayBatch(image *Image, b *record.Batch) (*Image, error) {
 // replayRecord replays a record on an image, and returns the image on which the next one is replayed, and the record's
 // name. midBatch reports whether records precede it in its batch.
 func (l *Loader) replayRecord(image *Image, value []byte, midBatch bool) (next *Image, name string, err error) {
-	if m := partitionRecord(value); m != nil {
-		return image, m.Name, image.applyPartition(value)
-	}
 	r, err := l.decoder.Decode(value)
 	if err != nil {
 		return image, "", err
 	}
-	switch r.Message {
-	case record.BeginTransaction:
+	switch r.(type) {
+	case *record.BeginTransaction:
 		image, err = l.begin(image, midBatch)
-	case record.EndTransaction, record.AbortTransaction:
-		image, err = l.end(image, r.Message == record.EndTransaction)
+	case *record.EndTransaction, *record.AbortTransaction:
+		image, err = l.end(image, record.Is[*record.EndTransaction](r))
 	default:
 		err = image.apply(r)
 	}
-	return image, r.Message.Name, err
+	return image, r.Message().Name, err
 }
 
 // apply applies an encoded record to an image, and returns its name.
 func (l *Loader) apply(image *Image, value []byte) (name string, err error) {
-	if m := partitionRecord(value); m != nil {
-		return m.Name, image.applyPartition(value)
-	}
 	r, err := l.decoder.Decode(value)
 	if err != nil {
 		return "", err
 	}
-	return r.Message.Name, image.apply(r)
+	return r.Message().Name, image.apply(r)
 }
 
 // begin opens a transaction behind image. What came before counts, so it is published.

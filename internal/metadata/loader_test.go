@@ -21,7 +21,7 @@ func (l *logBuilder) batch(records ...record.Record) []byte {
 	var entries []record.Entry
 	control := false
 	for _, r := range records {
-		if control = r.Message.Control; control {
+		if control = r.Message().Control; control {
 			e, err := record.ControlEntry(r)
 			if err != nil {
 				panic(err)
@@ -41,35 +41,24 @@ func (l *logBuilder) batch(records ...record.Record) []byte {
 }
 
 func feature(name string, level int16) record.Record {
-	r := record.New(record.FeatureLevel, 0)
-	r.SetText("Name", name)
-	r.SetInt("FeatureLevel", int64(level))
-	return r
+	return &record.FeatureLevel{Name: name, FeatureLevel: level}
 }
 
 func version(level int16) record.Record { return feature("metadata.version", level) }
 
 func clusterID(id string) record.Record {
-	r := record.New(record.ClusterID, 0)
-	r.SetText("ClusterId", id)
-	return r
+	return &record.ClusterID{ClusterID: id}
 }
 
 func setting(name, value string) record.Record {
-	r := record.New(record.Config, 0)
-	r.SetInt("ResourceType", int64(config.OfServer))
-	r.SetText("Name", name)
-	r.SetText("Value", value)
-	return r
+	return &record.Config{ResourceType: config.OfServer, Name: name, Value: new(value)}
 }
 
-func marker(m *record.Message) record.Record { return record.New(m, 0) }
-
 var (
-	begin = marker(record.BeginTransaction)
-	end   = marker(record.EndTransaction)
-	abort = marker(record.AbortTransaction)
-	noOp  = marker(record.NoOp)
+	begin = &record.BeginTransaction{}
+	end   = &record.EndTransaction{}
+	abort = &record.AbortTransaction{}
+	noOp  = &record.NoOp{}
 )
 
 func newTestLoader() *Loader { return NewLoader(SnapshotPolicy{MaxBytes: 1 << 30}, 0) }
@@ -158,8 +147,7 @@ func TestPublishedPosition(t *testing.T) {
 }
 
 func TestReplayRefuses(t *testing.T) {
-	unregister := record.New(record.UnregisterBroker, 0)
-	unregister.SetInt("BrokerId", 7)
+	unregister := &record.UnregisterBroker{BrokerID: 7}
 	unknown := record.AppendBatch(nil, record.BatchHeader{}, record.Entry{Value: []byte{1, 99, 0, 0}})
 	for _, c := range []struct {
 		reason string
@@ -264,8 +252,8 @@ func TestFeaturesOffset(t *testing.T) {
 
 func TestControlBatch(t *testing.T) {
 	l, log := newTestLoader(), &logBuilder{epoch: 2}
-	replayAll(t, l, log.batch(record.New(record.LeaderChange, 0), record.New(record.KRaftVersion, 0)), log.batch(begin))
-	replayAll(t, l, log.batch(record.New(record.LeaderChange, 0)))
+	replayAll(t, l, log.batch(&record.LeaderChange{}, &record.KRaftVersion{}), log.batch(begin))
+	replayAll(t, l, log.batch(&record.LeaderChange{}))
 	if l.Image().Offset != 1 || l.NextOffset() != 4 {
 		t.Errorf("published %d, next %d", l.Image().Offset, l.NextOffset())
 	}

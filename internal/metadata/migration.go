@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"kstorage/internal/problem"
-	"kstorage/internal/record"
 )
 
 // migrationState is the value of a ZkMigrationStateRecord (KIP-866). Kafka reads a missing record as noMigration.
@@ -33,10 +32,4 @@ func (i *Image) CheckMigration() error {
 			"if the other voters have finalized it and have a leader, this node is only behind, " +
 			"and you can replace its metadata instead: see docs/replace-a-disk.md",
 	}
-}
-
-func (s migrationState) record() record.Record {
-	r := record.New(record.ZkMigrationState, 0)
-	r.SetInt("ZkMigrationState", int64(s))
-	return r
 }

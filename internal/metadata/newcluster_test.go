@@ -25,17 +25,17 @@ func TestForNewCluster(t *testing.T) {
 	restored := l.Image().ForNewCluster("")
 	want, _ := snapshotRecords(t, file)
 	got, _ := snapshotRecords(t, snapshotOf(t, restored))
-	for _, m := range []*record.Message{record.RegisterBroker, record.RegisterController} {
+	for _, m := range []*record.Message{record.RegisterBrokerMessage, record.RegisterControllerMessage} {
 		if len(want[m.Type]) == 0 {
 			t.Errorf("the snapshot has no %s", m.Type)
 		}
 		delete(want, m.Type)
 	}
-	if len(got[record.Partition.Type]) != len(want[record.Partition.Type]) {
-		t.Errorf("%d partitions", len(got[record.Partition.Type]))
+	if len(got[record.PartitionMessage.Type]) != len(want[record.PartitionMessage.Type]) {
+		t.Errorf("%d partitions", len(got[record.PartitionMessage.Type]))
 	}
-	delete(want, record.Partition.Type)
-	delete(got, record.Partition.Type)
+	delete(want, record.PartitionMessage.Type)
+	delete(got, record.PartitionMessage.Type)
 	compareRecords(t, got, want)
 	for _, p := range restored.AllPartitions() {
 		first := BrokersOf(p.Replicas.At(0))
@@ -50,9 +50,7 @@ func TestForNewCluster(t *testing.T) {
 
 func TestForNewClusterEndsReassignments(t *testing.T) {
 	topic := uuid.UUID{1}
-	r := record.New(record.Topic, 0)
-	r.SetText("Name", "t")
-	r.SetUUID("TopicId", topic)
+	r := &record.Topic{Name: "t", TopicID: topic}
 	i := NewImage()
 	if err := i.Replay(r, 0); err != nil {
 		t.Fatal(err)

@@ -50,97 +50,6 @@ func (p *Partition) NeverLed() bool { return p.Leader == NoLeader && p.Epoch == 
 // Reassigning reports whether the partition is about to get other replicas.
 func (p *Partition) Reassigning() bool { return p.Adding.Len()+p.Removing.Len() > 0 }
 
-// PartitionChange is a PartitionChangeRecord: what is nil stays.
-type PartitionChange struct {
-	Topic    uuid.UUID
-	ID       int32
-	Leader   int32 // keepLeader: it stays. Any other value raises the leader epoch, even if it is the same leader.
-	Recovery int8  // keepRecovery, recovered or recovering
-
-	Replicas, ISR, ELR, LastKnownELR, Adding, Removing *Brokers
-
-	Directories *Directories
-}
-
-// Values of a PartitionChange.
-const (
-	keepLeader int32 = -2
-
-	keepRecovery int8 = -1
-	recovered    int8 = 0
-	recovering   int8 = 1
-)
-
-// newPartitionChange returns a change that changes nothing yet.
-func newPartitionChange(topic uuid.UUID, id int32) PartitionChange {
-	return PartitionChange{Topic: topic, ID: id, Leader: keepLeader, Recovery: keepRecovery}
-}
-
-// Empty reports whether c changes nothing.
-func (c *PartitionChange) Empty() bool { return *c == newPartitionChange(c.Topic, c.ID) }
-
-// with returns the partition after a change.
-func (p Partition) with(c *PartitionChange) Partition {
-	replace(&p.Replicas, c.Replicas)
-	replace(&p.ISR, c.ISR)
-	replace(&p.ELR, c.ELR)
-	replace(&p.LastKnownELR, c.LastKnownELR)
-	replace(&p.Adding, c.Adding)
-	replace(&p.Removing, c.Removing)
-	switch {
-	case c.Directories != nil:
-		p.Directories = *c.Directories
-	case c.Replicas != nil && p.Directories.Len() != p.Replicas.Len():
-		p.Directories = unknownDirectories(p.Replicas.Len())
-	}
-	if c.Leader != keepLeader {
-		p.Leader = c.Leader
-		p.LeaderEpoch++
-	}
-	if c.Recovery != keepRecovery {
-		p.Recovering = c.Recovery == recovering
-	}
-	p.Epoch++
-	return p
-}
-
-func replace(to, from *Brokers) {
-	if from != nil {
-		*to = *from
-	}
-}
-
-// ChangeTo returns the change that makes next of p, and refers to next. The epoch of the partition does not count.
-func (p *Partition) ChangeTo(next *Partition, topic uuid.UUID) PartitionChange {
-	c := newPartitionChange(topic, p.ID)
-	c.Replicas = changed(&p.Replicas, &next.Replicas)
-	c.ISR = changed(&p.ISR, &next.ISR)
-	c.ELR = changed(&p.ELR, &next.ELR)
-	c.LastKnownELR = changed(&p.LastKnownELR, &next.LastKnownELR)
-	c.Adding = changed(&p.Adding, &next.Adding)
-	c.Removing = changed(&p.Removing, &next.Removing)
-	if p.Directories != next.Directories {
-		c.Directories = &next.Directories
-	}
-	if p.LeaderEpoch != next.LeaderEpoch {
-		c.Leader = next.Leader
-	}
-	if p.Recovering != next.Recovering {
-		c.Recovery = recovered
-		if next.Recovering {
-			c.Recovery = recovering
-		}
-	}
-	return c
-}
-
-func changed(old, next *Brokers) *Brokers {
-	if *old == *next {
-		return nil
-	}
-	return next
-}
-
 // check returns an error if p is not a partition that Kafka accepts.
 func (p *Partition) check() error {
 	if n := p.Directories.Len(); n != p.Replicas.Len() {
@@ -180,6 +89,9 @@ const (
 
 // BrokersOf returns a list of ids.
 func BrokersOf(ids ...int32) Brokers {
+	if len(ids) == 0 {
+		return Brokers{}
+	}
 	elements := make([]byte, 0, 16*brokerBytes)
 	for _, id := range ids {
 		elements = binary.BigEndian.AppendUint32(elements, uint32(id))
@@ -251,8 +163,9 @@ func (d Directories) At(i int) (id uuid.UUID) {
 }
 
 // IDs returns the list as a new slice. It is nil if the list is empty.
-func (d Directories) IDs() []uuid.UUID {
-	var ids []uuid.UUID
+func (d Directories) IDs() []uuid.UUID { return d.appendIDs(nil) }
+
+func (d Directories) appendIDs(ids []uuid.UUID) []uuid.UUID {
 	for i := range d.Len() {
 		ids = append(ids, d.At(i))
 	}

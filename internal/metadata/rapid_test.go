@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/google/uuid"
@@ -23,196 +22,163 @@ type generator struct {
 	count  int64
 }
 
-func (g *generator) id(max int) int64 { return int64(rapid.IntRange(0, max).Draw(g.t, "id")) }
-func (g *generator) name() string     { return rapid.SampledFrom([]string{"a", "b", ""}).Draw(g.t, "name") }
-func (g *generator) yes() bool        { return rapid.Bool().Draw(g.t, "yes") }
+func (g *generator) id(max int32) int32 { return rapid.Int32Range(0, max).Draw(g.t, "id") }
+func (g *generator) name() string       { return rapid.SampledFrom([]string{"a", "b", ""}).Draw(g.t, "name") }
+func (g *generator) yes() bool          { return rapid.Bool().Draw(g.t, "yes") }
 func (g *generator) uuid() (id uuid.UUID) {
 	id[7], id[15] = byte(g.id(3)), byte(200+g.id(1))
 	return id
 }
 func (g *generator) brokers(n int) []int32 {
-	return rapid.SliceOfN(rapid.Int32Range(0, 3), n, n).Draw(g.t, "brokers")
+	return append([]int32{}, rapid.SliceOfN(rapid.Int32Range(0, 3), n, n).Draw(g.t, "brokers")...)
 }
-func (g *generator) uuids(n int) (list []uuid.UUID) {
+func (g *generator) uuids(n int) []uuid.UUID {
+	list := []uuid.UUID{}
 	for range n {
 		list = append(list, g.uuid())
 	}
 	return list
 }
 
-// node fills in the parts that registrations of brokers and controllers share.
-func (g *generator) node(r record.Record) {
-	r.SetUUID("IncarnationId", g.uuid())
+// nullable draws a name or null.
+func (g *generator) nullable() *string {
+	if g.yes() {
+		return nil
+	}
+	return new(g.name())
+}
+
+// node draws the parts that registrations of brokers and controllers share.
+func (g *generator) node() (id uuid.UUID, endpoints []record.Endpoint, ranges []record.FeatureRange) {
 	for range g.id(2) {
-		e := r.Add("EndPoints")
-		e.SetText("Name", g.name())
-		e.SetText("Host", g.name())
-		e.SetInt("Port", g.id(65535))
-		e.SetInt("SecurityProtocol", g.id(3))
+		endpoints = append(endpoints, record.Endpoint{
+			Name: g.name(), Host: g.name(), Port: uint16(g.id(65535)), SecurityProtocol: int16(g.id(3)),
+		})
 	}
 	for range g.id(2) {
-		f := r.Add("Features")
-		f.SetText("Name", g.name())
-		f.SetInt("MaxSupportedVersion", g.id(40))
+		ranges = append(ranges, record.FeatureRange{Name: g.name(), MaxSupportedVersion: int16(g.id(40))})
 	}
+	return g.uuid(), endpoints, ranges
+}
+
+// partition draws the lists that the two records of partitions share.
+func (g *generator) partition() (replicas, isr, elr []int32, directories []uuid.UUID) {
+	if n := int(g.id(3)); g.yes() {
+		if replicas = g.brokers(n); g.yes() {
+			directories = g.uuids(n)
+		}
+	}
+	if g.yes() {
+		isr, elr = g.brokers(1), g.brokers(int(g.id(1)))
+	}
+	return replicas, isr, elr, directories
 }
 
 func topicName(id uuid.UUID) string { return fmt.Sprintf("t%d.%d", id[7], id[15]%2) }
 
 // records draws one record, or none where it would be refused.
 func (g *generator) records() []record.Record {
-	m := rapid.SampledFrom([]*record.Message{
-		record.RegisterBroker, record.UnregisterBroker, record.BrokerRegistrationChange,
-		record.FenceBroker, record.UnfenceBroker, record.RegisterController, record.UnregisterController,
-		record.Topic, record.RemoveTopic, record.Partition, record.Partition, record.PartitionChange, record.ClearElr,
-		record.Config, record.Config, record.FeatureLevel, record.ProducerIds, record.ClientQuota,
-		record.AccessControlEntry, record.RemoveAccessControlEntry,
-		record.UserScramCredential, record.RemoveUserScramCredential,
-		record.DelegationToken, record.RemoveDelegationToken, record.NoOp, record.ZkMigrationState,
-	}).Draw(g.t, "message")
-	r := record.New(m, m.Latest)
-	broker := int32(g.id(3))
+	m := rapid.SampledFrom([]record.Record{
+		&record.RegisterBroker{}, &record.UnregisterBroker{}, &record.BrokerRegistrationChange{},
+		&record.FenceBroker{}, &record.UnfenceBroker{}, &record.RegisterController{}, &record.UnregisterController{},
+		&record.Topic{}, &record.RemoveTopic{}, &record.Partition{}, &record.Partition{}, &record.PartitionChange{},
+		&record.ClearELR{}, &record.Config{}, &record.Config{}, &record.FeatureLevel{}, &record.ProducerIDs{},
+		&record.ClientQuota{}, &record.AccessControlEntry{}, &record.RemoveAccessControlEntry{},
+		&record.UserScramCredential{}, &record.RemoveUserScramCredential{},
+		&record.DelegationToken{}, &record.RemoveDelegationToken{}, &record.NoOp{}, &record.ZkMigrationState{},
+	}).Draw(g.t, "message").Message()
+	drawn, valid := m.New(m.Latest), true
+	broker, id := g.id(3), g.uuid()
 	epoch, registered := g.epochs[broker]
+	partitions, hasTopic := g.topics[id]
 	g.count++
-	switch m {
-	case record.RegisterBroker:
-		r.SetInt("BrokerId", int64(broker))
-		r.SetInt("BrokerEpoch", g.count)
-		g.node(r)
+	switch r := drawn.(type) {
+	case *record.RegisterBroker:
+		r.BrokerID, r.BrokerEpoch, r.Rack = broker, g.count, g.nullable()
+		r.IncarnationID, r.Endpoints, r.Features = g.node()
+		r.InControlledShutdown, r.IsMigratingZkBroker, r.LogDirs = g.yes(), g.yes(), g.uuids(int(g.id(3)))
 		if g.yes() {
-			r.SetNull("Rack")
-		}
-		r.SetBool("InControlledShutdown", g.yes())
-		r.SetBool("IsMigratingZkBroker", g.yes())
-		r.SetUUIDs("LogDirs", g.uuids(int(g.id(3))))
-		if g.yes() {
-			r.SetUUIDs("CordonedLogDirs", g.uuids(int(g.id(2))))
+			r.CordonedLogDirs = g.uuids(int(g.id(2)))
 		}
 		g.epochs[broker] = g.count
-	case record.UnregisterBroker, record.BrokerRegistrationChange:
-		r.SetInt("BrokerId", int64(broker))
-		r.SetInt("BrokerEpoch", epoch)
-		if !registered {
-			return nil
-		}
-		if m == record.UnregisterBroker {
-			delete(g.epochs, broker)
-			break
-		}
-		r.SetInt("Fenced", g.id(2)-1)
-		r.SetInt("InControlledShutdown", g.id(1))
+	case *record.UnregisterBroker:
+		r.BrokerID, r.BrokerEpoch, valid = broker, epoch, registered
+		delete(g.epochs, broker)
+	case *record.BrokerRegistrationChange:
+		r.BrokerID, r.BrokerEpoch, valid = broker, epoch, registered
+		r.Fenced, r.InControlledShutdown = int8(g.id(2)-1), int8(g.id(1))
 		if g.yes() {
-			r.SetUUIDs("LogDirs", g.uuids(2))
-			r.SetUUIDs("CordonedLogDirs", g.uuids(int(g.id(2))))
+			r.LogDirs, r.CordonedLogDirs = g.uuids(2), g.uuids(int(g.id(2)))
 		}
-	case record.FenceBroker, record.UnfenceBroker:
-		r.SetInt("Id", int64(broker))
-		r.SetInt("Epoch", epoch)
-		if !registered {
-			return nil
+	case *record.FenceBroker:
+		r.ID, r.Epoch, valid = broker, epoch, registered
+	case *record.UnfenceBroker:
+		r.ID, r.Epoch, valid = broker, epoch, registered
+	case *record.RegisterController:
+		r.ControllerID = g.id(3)
+		if r.IncarnationID, r.Endpoints, r.Features = g.node(); g.yes() {
+			r.IncarnationID = TombstoneID
 		}
-	case record.RegisterController:
-		r.SetInt("ControllerId", g.id(3))
-		if g.node(r); g.yes() {
-			r.SetUUID("IncarnationId", TombstoneID)
-		}
-	case record.UnregisterController:
-		r.SetInt("ControllerId", g.id(3))
-	case record.Topic:
-		id := g.uuid()
-		r.SetUUID("TopicId", id)
-		r.SetText("Name", topicName(id))
-		if _, ok := g.topics[id]; ok {
-			return nil
-		}
-		g.topics[id] = nil
-	case record.RemoveTopic:
-		id := g.uuid()
-		r.SetUUID("TopicId", id)
-		if _, ok := g.topics[id]; !ok {
-			return nil
-		}
+	case *record.UnregisterController:
+		r.ControllerID = g.id(3)
+	case *record.Topic:
+		r.TopicID, r.Name, valid = id, topicName(id), !hasTopic
+		g.topics[id] = partitions
+	case *record.RemoveTopic:
+		r.TopicID, valid = id, hasTopic
 		delete(g.topics, id)
-	case record.Partition, record.PartitionChange:
-		id, partition, n := g.uuid(), int32(g.id(4)), int(g.id(3))
-		partitions, ok := g.topics[id]
-		if !ok || m == record.PartitionChange && len(partitions) == 0 {
-			return nil
+	case *record.Partition:
+		r.TopicID, r.PartitionID, r.Leader, r.LeaderRecoveryState = id, g.id(4), g.id(3)-2, int8(g.id(1))
+		r.Replicas, r.ISR, r.EligibleLeaderReplicas, r.Directories = g.partition()
+		if valid = hasTopic; valid {
+			g.topics[id] = append(partitions, r.PartitionID)
 		}
-		if m == record.PartitionChange {
-			partition = rapid.SampledFrom(partitions).Draw(g.t, "partition")
-		} else {
-			g.topics[id] = append(partitions, partition)
+	case *record.PartitionChange:
+		r.TopicID, r.Leader, r.LeaderRecoveryState = id, g.id(3)-2, int8(g.id(2)-1)
+		r.Replicas, r.ISR, r.EligibleLeaderReplicas, r.Directories = g.partition()
+		if valid = len(partitions) > 0; valid {
+			r.PartitionID = rapid.SampledFrom(partitions).Draw(g.t, "partition")
 		}
-		r.SetInt("PartitionId", int64(partition))
-		r.SetUUID("TopicId", id)
-		r.SetInt("Leader", g.id(3)-2)
-		if g.yes() {
-			r.SetInt32s("Replicas", g.brokers(n))
-			if g.yes() {
-				r.SetUUIDs("Directories", g.uuids(n))
-			}
+	case *record.ClearELR:
+		if hasTopic && g.yes() {
+			r.TopicName = topicName(id)
 		}
-		if g.yes() {
-			r.SetInt32s("Isr", g.brokers(1))
-			r.SetInt32s("EligibleLeaderReplicas", g.brokers(int(g.id(1))))
-			r.SetInt("LeaderRecoveryState", g.id(1))
-		}
-	case record.ClearElr:
-		if len(g.topics) == 0 || g.yes() {
-			break
-		}
-		if id := g.uuid(); g.topics[id] != nil {
-			r.SetText("TopicName", topicName(id))
-		}
-	case record.Config:
-		r.SetInt("ResourceType", 2*g.id(2))
-		r.SetText("ResourceName", rapid.SampledFrom([]string{"", "t0.0", "t1.1"}).Draw(g.t, "resource"))
-		r.SetText("Name", g.name())
-		r.SetText("Value", g.name())
-		if g.yes() {
-			r.SetNull("Value")
-		}
-	case record.FeatureLevel:
+	case *record.Config:
+		r.ResourceType, r.Name, r.Value = int8(2*g.id(2)), g.name(), g.nullable()
+		r.ResourceName = rapid.SampledFrom([]string{"", "t0.0", "t1.1"}).Draw(g.t, "resource")
+	case *record.FeatureLevel:
 		names := []string{"group.version", "eligible.leader.replicas.version", "kraft.version"}
-		r.SetText("Name", rapid.SampledFrom(names).Draw(g.t, "feature"))
-		r.SetInt("FeatureLevel", g.id(2))
-	case record.ZkMigrationState:
-		r.SetInt("ZkMigrationState", g.id(3))
-	case record.ProducerIds:
-		r.SetInt("NextProducerId", g.count)
-	case record.ClientQuota:
+		r.Name, r.FeatureLevel = rapid.SampledFrom(names).Draw(g.t, "feature"), int16(g.id(2))
+	case *record.ZkMigrationState:
+		r.ZkMigrationState = int8(g.id(3))
+	case *record.ProducerIDs:
+		r.NextProducerID = g.count
+	case *record.ClientQuota:
 		for _, entity := range []string{"user", "client-id"} {
 			if g.yes() {
-				e := r.Add("Entity")
-				e.SetText("EntityType", entity)
-				if e.SetText("EntityName", g.name()); g.yes() {
-					e.SetNull("EntityName")
-				}
+				r.Entity = append(r.Entity, record.QuotaEntity{EntityType: entity, EntityName: g.nullable()})
 			}
 		}
-		r.SetText("Key", g.name())
-		r.SetFloat("Value", float64(g.count))
-		r.SetBool("Remove", g.yes())
-	case record.AccessControlEntry:
-		id := g.uuid()
-		r.SetUUID("Id", id)
-		r.SetText("Principal", g.name())
+		r.Key, r.Value, r.Remove = g.name(), float64(g.count), g.yes()
+	case *record.AccessControlEntry:
+		r.ID, r.Principal = id, g.name()
 		g.acls[id] = true
-	case record.RemoveAccessControlEntry:
-		id := g.uuid()
-		r.SetUUID("Id", id)
-		if !g.acls[id] {
-			return nil
-		}
+	case *record.RemoveAccessControlEntry:
+		r.ID, valid = id, g.acls[id]
 		delete(g.acls, id)
-	case record.UserScramCredential, record.RemoveUserScramCredential:
-		r.SetText("Name", g.name())
-		r.SetInt("Mechanism", 1+g.id(1))
-	case record.DelegationToken, record.RemoveDelegationToken:
-		r.SetText("TokenId", g.name())
+	case *record.UserScramCredential:
+		r.Name, r.Mechanism, r.Salt = g.name(), int8(1+g.id(1)), []byte(g.name())
+	case *record.RemoveUserScramCredential:
+		r.Name, r.Mechanism = g.name(), int8(1+g.id(1))
+	case *record.DelegationToken:
+		r.TokenID, r.Renewers = g.name(), []string{g.name()}
+	case *record.RemoveDelegationToken:
+		r.TokenID = g.name()
 	}
-	return []record.Record{r}
+	if !valid {
+		return nil
+	}
+	return []record.Record{drawn}
 }
 
 // contents returns all that an image has.
@@ -230,7 +196,9 @@ func contents(t *rapid.T, i *Image) string {
 // state prints an image without the snapshot writer, which cannot show what it leaves out.
 func state(i *Image) string {
 	var out bytes.Buffer
-	nodes, _ := json.Marshal([]any{i.Brokers(), i.controllers.Values(), i.acls.Values()})
+	nodes, _ := json.Marshal([]any{
+		i.Brokers(), i.controllers.Values(), i.acls.Values(), i.quotas.Values(), i.credentials.Values(), i.tokens.Values(),
+	})
 	fmt.Fprintln(&out, i.clusterID, i.migration, i.nextProducerID, i.FinalizedFeatures(), string(nodes))
 	for topic, p := range i.AllPartitions() {
 		fmt.Fprintln(&out, topic, p.ID, p.Leader, p.LeaderEpoch, p.Epoch, p.Recovering, p.Directories.IDs())
@@ -238,7 +206,7 @@ func state(i *Image) string {
 			fmt.Fprint(&out, list.IDs())
 		}
 	}
-	for _, values := range slices.Concat(i.configs.Values(), i.kept[:]) {
+	for _, values := range i.configs.Values() {
 		fmt.Fprintf(&out, "%q %q\n", values.Keys(), values.Values())
 	}
 	return out.String()

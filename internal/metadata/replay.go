@@ -20,72 +20,74 @@ import (
 func (i *Image) Replay(r record.Record, offset raft.Offset) error {
 	i.Offset = offset - 1 // the caller may have skipped control records
 	if err := i.apply(r); err != nil {
-		return &ReplayError{Offset: offset, Epoch: i.Epoch, Record: r.Message.Name, Err: err}
+		return &ReplayError{Offset: offset, Epoch: i.Epoch, Record: r.Message().Name, Err: err}
 	}
 	i.Offset = offset
 	return nil
 }
 
 func (i *Image) apply(r record.Record) error {
-	switch r.Message {
-	case record.FeatureLevel:
+	switch r := r.(type) {
+	case *record.FeatureLevel:
 		return i.setFeature(r)
-	case record.ClusterID:
-		i.clusterID = r.Text("ClusterId")
-	case record.RegisterBroker:
+	case *record.ClusterID:
+		i.clusterID = r.ClusterID
+	case *record.RegisterBroker:
 		b := brokerOf(r)
 		b.RegisteredAt = i.Offset + 1
 		i.brokers.Set(b.ID, b)
-	case record.UnregisterBroker:
-		b, err := i.brokerInEpoch(r.Int("BrokerId"), r.Int("BrokerEpoch"))
+	case *record.UnregisterBroker:
+		b, err := i.brokerInEpoch(r.BrokerID, r.BrokerEpoch)
 		if err != nil {
 			return err
 		}
 		i.brokers.Delete(b.ID)
-	case record.BrokerRegistrationChange:
+	case *record.BrokerRegistrationChange:
 		return i.changeBroker(r)
-	case record.FenceBroker, record.UnfenceBroker:
-		b, err := i.brokerInEpoch(r.Int("Id"), r.Int("Epoch"))
-		if err != nil {
-			return err
-		}
-		changed := *b
-		changed.Fenced = r.Message == record.FenceBroker
-		i.brokers.Set(b.ID, &changed)
-	case record.RegisterController:
+	case *record.FenceBroker:
+		return i.changeBroker(&record.BrokerRegistrationChange{BrokerID: r.ID, BrokerEpoch: r.Epoch, Fenced: 1})
+	case *record.UnfenceBroker:
+		return i.changeBroker(&record.BrokerRegistrationChange{BrokerID: r.ID, BrokerEpoch: r.Epoch, Fenced: -1})
+	case *record.RegisterController:
 		c := controllerOf(r)
 		i.controllers.Set(c.ID, c)
-	case record.UnregisterController:
-		i.controllers.Delete(int32(r.Int("ControllerId")))
-	case record.Topic:
+	case *record.UnregisterController:
+		i.controllers.Delete(r.ControllerID)
+	case *record.Topic:
 		return i.addTopic(r)
-	case record.RemoveTopic:
-		return i.removeTopic(r.UUID("TopicId"))
-	case record.Partition, record.PartitionChange:
-		value, err := r.AppendValue(nil)
+	case *record.RemoveTopic:
+		return i.removeTopic(r.TopicID)
+	case *record.Partition:
+		p, err := partitionOf(r)
 		if err != nil {
 			return err
 		}
-		return i.applyPartition(value)
-	case record.ClearElr:
-		return i.clearELR(r.Text("TopicName"))
-	case record.Config:
+		return i.SetPartition(r.TopicID, p)
+	case *record.PartitionChange:
+		return i.ChangePartition(r)
+	case *record.ClearELR:
+		return i.clearELR(r.TopicName)
+	case *record.Config:
 		i.setConfig(r)
-	case record.ProducerIds:
-		i.nextProducerID = r.Int("NextProducerId")
-	case record.ClientQuota:
-		return i.keep(keptQuotas, r)
-	case record.AccessControlEntry:
+	case *record.ProducerIDs:
+		i.nextProducerID = r.NextProducerID
+	case *record.ClientQuota:
+		i.setQuota(*r)
+	case *record.AccessControlEntry:
 		i.addACL(r)
-	case record.RemoveAccessControlEntry:
-		return i.removeACL(r)
-	case record.UserScramCredential, record.RemoveUserScramCredential:
-		return i.keep(keptScram, r)
-	case record.DelegationToken, record.RemoveDelegationToken:
-		return i.keep(keptTokens, r)
-	case record.ZkMigrationState:
-		i.migration = migrationState(r.Int("ZkMigrationState"))
-	case record.NoOp, record.BeginTransaction, record.EndTransaction, record.AbortTransaction:
+	case *record.RemoveAccessControlEntry:
+		return i.removeACL(r.ID)
+	case *record.UserScramCredential:
+		i.setCredential(*r)
+	case *record.RemoveUserScramCredential:
+		i.credentials.Delete(credentialKey(r.Name, r.Mechanism))
+	case *record.DelegationToken:
+		i.setToken(*r)
+	case *record.RemoveDelegationToken:
+		i.tokens.Delete(r.TokenID)
+	case *record.ZkMigrationState:
+		i.migration = migrationState(r.ZkMigrationState)
+	case *record.NoOp, *record.BeginTransaction, *record.EndTransaction, *record.AbortTransaction:
 	default:
 		return errors.New("not a metadata record")
 	}
@@ -94,8 +96,8 @@ func (i *Image) apply(r record.Record) error {
 
 // setFeature replays a FeatureLevelRecord. Levels of features other than metadata.version are not looked up: nodes
 // take part in a cluster only if they support its levels, which the controller sees to.
-func (i *Image) setFeature(r record.Record) error {
-	name, level := r.Text("Name"), int16(r.Int("FeatureLevel"))
+func (i *Image) setFeature(r *record.FeatureLevel) error {
+	name, level := r.Name, r.FeatureLevel
 	switch {
 	case name == features.MetadataVersionName && record.RepeatsFormat1Level(i.FeatureLevel(name), level):
 		return nil
@@ -115,14 +117,14 @@ func (i *Image) setFeature(r record.Record) error {
 }
 
 // setConfig replays a ConfigRecord.
-func (i *Image) setConfig(r record.Record) {
-	key := configKey(int8(r.Int("ResourceType")), r.Text("ResourceName"))
+func (i *Image) setConfig(r *record.Config) {
+	key := configKey(r.ResourceType, r.ResourceName)
 	old, _ := i.configs.Get(key)
 	values := old.Copy()
-	if r.Null("Value") {
-		values.Delete(r.Text("Name"))
+	if r.Value == nil {
+		values.Delete(r.Name)
 	} else {
-		values.Set(r.Text("Name"), r.Text("Value"))
+		values.Set(r.Name, *r.Value)
 	}
 	if values.Len() == 0 {
 		i.configs.Delete(key)
@@ -131,8 +133,8 @@ func (i *Image) setConfig(r record.Record) {
 	i.configs.Set(key, *values)
 }
 
-func (i *Image) brokerInEpoch(id, epoch int64) (*Broker, error) {
-	b := i.Broker(int32(id))
+func (i *Image) brokerInEpoch(id int32, epoch int64) (*Broker, error) {
+	b := i.Broker(id)
 	if b == nil {
 		return nil, fmt.Errorf("broker %d is not registered", id)
 	}
@@ -143,142 +145,104 @@ func (i *Image) brokerInEpoch(id, epoch int64) (*Broker, error) {
 }
 
 // changeBroker replays a BrokerRegistrationChangeRecord: a field that it doesn't have stays.
-func (i *Image) changeBroker(r record.Record) error {
-	old, err := i.brokerInEpoch(r.Int("BrokerId"), r.Int("BrokerEpoch"))
+func (i *Image) changeBroker(r *record.BrokerRegistrationChange) error {
+	old, err := i.brokerInEpoch(r.BrokerID, r.BrokerEpoch)
 	if err != nil {
 		return err
 	}
 	b := *old
-	switch change := r.Int("Fenced"); change {
+	switch change := r.Fenced; change {
 	case 0:
 	case 1, -1:
 		b.Fenced = change == 1
 	default:
 		return fmt.Errorf("invalid value %d for Fenced", change)
 	}
-	switch change := r.Int("InControlledShutdown"); change {
+	switch change := r.InControlledShutdown; change {
 	case 0:
 	case 1:
 		b.InControlledShutdown = true
 	default:
 		return fmt.Errorf("invalid value %d for InControlledShutdown", change)
 	}
-	if dirs := r.UUIDs("LogDirs"); len(dirs) > 0 {
+	if dirs := r.LogDirs; len(dirs) > 0 {
 		b.LogDirs = sortedIDs(dirs)
 	}
-	if !r.Null("CordonedLogDirs") {
-		b.CordonedLogDirs = r.UUIDs("CordonedLogDirs")
+	if r.CordonedLogDirs != nil {
+		b.CordonedLogDirs = slices.Clone(r.CordonedLogDirs)
 	}
 	i.brokers.Set(b.ID, &b)
 	return nil
 }
 
-func brokerOf(r record.Record) *Broker {
-	b := &Broker{
-		ID:                   int32(r.Int("BrokerId")),
-		Epoch:                r.Int("BrokerEpoch"),
-		IncarnationID:        r.UUID("IncarnationId"),
-		Endpoints:            endpointsOf(r),
-		Features:             rangesOf(r),
-		Fenced:               r.Bool("Fenced"),
-		InControlledShutdown: r.Bool("InControlledShutdown"),
-		MigratingZooKeeper:   r.Bool("IsMigratingZkBroker"),
-		LogDirs:              sortedIDs(r.UUIDs("LogDirs")),
-		CordonedLogDirs:      r.UUIDs("CordonedLogDirs"),
+func brokerOf(r *record.RegisterBroker) *Broker {
+	return &Broker{
+		ID: r.BrokerID, Epoch: r.BrokerEpoch, IncarnationID: r.IncarnationID,
+		Endpoints: endpointsOf(r.Endpoints), Features: rangesOf(r.Features), Rack: r.Rack,
+		Fenced: r.Fenced, InControlledShutdown: r.InControlledShutdown, MigratingZooKeeper: r.IsMigratingZkBroker,
+		LogDirs: sortedIDs(r.LogDirs), CordonedLogDirs: slices.Clone(r.CordonedLogDirs),
 	}
-	if !r.Null("Rack") {
-		rack := r.Text("Rack")
-		b.Rack = &rack
-	}
-	return b
 }
 
-// Record returns the registration as a RegisterBrokerRecord. v is the metadata.version, which decides the version of
-// the record.
-func (b *Broker) Record(v features.MetadataVersion) record.Record {
-	r := record.New(record.RegisterBroker, registerBrokerVersion(v))
-	r.SetInt("BrokerId", int64(b.ID))
-	r.SetInt("BrokerEpoch", b.Epoch)
-	r.SetUUID("IncarnationId", b.IncarnationID)
-	setNode(r, b.Endpoints, b.Features)
-	r.SetNull("Rack")
-	if b.Rack != nil {
-		r.SetText("Rack", *b.Rack)
+// Record returns the registration as a record of the version that metadata.version v asks for.
+func (b *Broker) Record(v features.MetadataVersion) *record.RegisterBroker {
+	return &record.RegisterBroker{
+		Version: registerBrokerVersion(v), BrokerID: b.ID, BrokerEpoch: b.Epoch, IncarnationID: b.IncarnationID,
+		Endpoints: recordEndpoints(b.Endpoints), Features: recordRanges(b.Features), Rack: b.Rack,
+		Fenced: b.Fenced, InControlledShutdown: b.InControlledShutdown, IsMigratingZkBroker: b.MigratingZooKeeper,
+		LogDirs: b.LogDirs, CordonedLogDirs: b.CordonedLogDirs,
 	}
-	r.SetBool("Fenced", b.Fenced)
-	r.SetBool("InControlledShutdown", b.InControlledShutdown)
-	r.SetBool("IsMigratingZkBroker", b.MigratingZooKeeper)
-	if len(b.LogDirs) > 0 {
-		r.SetUUIDs("LogDirs", b.LogDirs)
-	}
-	if b.CordonedLogDirs != nil {
-		r.SetUUIDs("CordonedLogDirs", b.CordonedLogDirs)
-	}
-	return r
 }
 
-func controllerOf(r record.Record) *Controller {
+func controllerOf(r *record.RegisterController) *Controller {
 	return &Controller{
-		ID:                int32(r.Int("ControllerId")),
-		IncarnationID:     r.UUID("IncarnationId"),
-		ReadyForZooKeeper: r.Bool("ZkMigrationReady"),
-		Endpoints:         endpointsOf(r),
-		Features:          rangesOf(r),
+		ID: r.ControllerID, IncarnationID: r.IncarnationID, ReadyForZooKeeper: r.ZkMigrationReady,
+		Endpoints: endpointsOf(r.Endpoints), Features: rangesOf(r.Features),
 	}
 }
 
-// Record returns the registration as a RegisterControllerRecord.
-func (c *Controller) Record() record.Record {
-	r := record.New(record.RegisterController, 0)
-	r.SetInt("ControllerId", int64(c.ID))
-	r.SetUUID("IncarnationId", c.IncarnationID)
-	r.SetBool("ZkMigrationReady", c.ReadyForZooKeeper)
-	setNode(r, c.Endpoints, c.Features)
-	return r
-}
-
-func endpointsOf(r record.Record) []Endpoint {
-	rows := r.Structs("EndPoints")
-	list := make([]Endpoint, 0, len(rows))
-	for _, e := range rows {
-		list = append(list, Endpoint{
-			Name: e.Text("Name"), Host: e.Text("Host"), Port: uint16(e.Int("Port")),
-			SecurityProtocol: int16(e.Int("SecurityProtocol")),
-		})
-	}
-	return list
-}
-
-func rangesOf(r record.Record) []features.Range {
-	rows := r.Structs("Features")
-	list := make([]features.Range, 0, len(rows))
-	for _, f := range rows {
-		list = append(list, features.Range{
-			Name: f.Text("Name"), Min: int16(f.Int("MinSupportedVersion")), Max: int16(f.Int("MaxSupportedVersion")),
-		})
-	}
-	return list
-}
-
-func setNode(r record.Record, endpoints []Endpoint, ranges []features.Range) {
-	for _, e := range endpoints {
-		row := r.Add("EndPoints")
-		row.SetText("Name", e.Name)
-		row.SetText("Host", e.Host)
-		row.SetInt("Port", int64(e.Port))
-		row.SetInt("SecurityProtocol", int64(e.SecurityProtocol))
-	}
-	for _, f := range ranges {
-		row := r.Add("Features")
-		row.SetText("Name", f.Name)
-		row.SetInt("MinSupportedVersion", int64(f.Min))
-		row.SetInt("MaxSupportedVersion", int64(f.Max))
+// Record returns the registration as a record.
+func (c *Controller) Record() *record.RegisterController {
+	return &record.RegisterController{
+		ControllerID: c.ID, IncarnationID: c.IncarnationID, ZkMigrationReady: c.ReadyForZooKeeper,
+		Endpoints: recordEndpoints(c.Endpoints), Features: recordRanges(c.Features),
 	}
 }
 
-// sortedIDs sorts ids as Kafka does: as two signed numbers of 64 bits.
+func endpointsOf(in []record.Endpoint) []Endpoint {
+	out := make([]Endpoint, len(in))
+	for i, e := range in {
+		out[i] = Endpoint{Name: e.Name, Host: e.Host, Port: e.Port, SecurityProtocol: e.SecurityProtocol}
+	}
+	return out
+}
+
+func recordEndpoints(in []Endpoint) (out []record.Endpoint) {
+	for _, e := range in {
+		out = append(out, record.Endpoint{Name: e.Name, Host: e.Host, Port: e.Port, SecurityProtocol: e.SecurityProtocol})
+	}
+	return out
+}
+
+func rangesOf(in []record.FeatureRange) []features.Range {
+	out := make([]features.Range, len(in))
+	for i, f := range in {
+		out[i] = features.Range{Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion}
+	}
+	return out
+}
+
+func recordRanges(in []features.Range) (out []record.FeatureRange) {
+	for _, f := range in {
+		out = append(out, record.FeatureRange{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
+	}
+	return out
+}
+
+// sortedIDs returns a copy of ids, sorted as Kafka does: as two signed numbers of 64 bits.
 func sortedIDs(ids []uuid.UUID) []uuid.UUID {
 	half := func(id uuid.UUID, at int) int64 { return int64(binary.BigEndian.Uint64(id[at:])) }
+	ids = append([]uuid.UUID{}, ids...)
 	slices.SortFunc(ids, func(a, b uuid.UUID) int {
 		return cmp.Or(cmp.Compare(half(a, 0), half(b, 0)), cmp.Compare(half(a, 8), half(b, 8)))
 	})

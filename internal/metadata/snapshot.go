@@ -33,35 +33,38 @@ func (i *Image) WriteSnapshotAhead(w *snapshot.Writer, ahead int32) error {
 	i.appendCluster(p, v)
 	i.appendTopics(p, v, ahead)
 	i.appendConfigs(p)
-	i.appendKept(p, keptQuotas)
-	if i.nextProducerID >= 0 || ahead > 0 {
-		r := record.New(record.ProducerIds, 0)
-		r.SetInt("BrokerId", -1) // which broker got the last ones is not of the state
-		r.SetInt("NextProducerId", i.NextProducerID()+int64(ahead))
+	for r := range i.Quotas() {
 		p.record(r)
+	}
+	if i.nextProducerID >= 0 || ahead > 0 { // the image does not know which broker got the last block
+		p.record(&record.ProducerIDs{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.NextProducerID() + int64(ahead)})
 	}
 	for _, a := range i.acls.Values() {
 		p.record(a.Record())
 	}
-	i.appendKept(p, keptScram)
-	i.appendKept(p, keptTokens)
+	for r := range i.Credentials() {
+		p.record(r)
+	}
+	for r := range i.DelegationTokens() {
+		p.record(r)
+	}
 	p.flush()
 	return p.err
 }
 
 // appendCluster appends features, the cluster's id and registrations.
 func (i *Image) appendCluster(p *portions, v features.MetadataVersion) {
-	p.value(snapshot.FeatureLevel(features.MetadataVersionName, int16(v)))
+	p.record(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(v)})
 	if i.migration != noMigration {
-		p.record(i.migration.record())
+		p.record(&record.ZkMigrationState{ZkMigrationState: int8(i.migration)})
 	}
 	for _, f := range i.FinalizedFeatures() {
 		if f.Name != features.MetadataVersionName {
-			p.value(snapshot.FeatureLevel(f.Name, f.Level))
+			p.record(&record.FeatureLevel{Name: f.Name, FeatureLevel: f.Level})
 		}
 	}
 	if i.clusterID != "" {
-		p.value(snapshot.ClusterID(i.clusterID))
+		p.record(&record.ClusterID{ClusterID: i.clusterID})
 	}
 	for _, b := range i.Brokers() {
 		p.record(b.Record(v))
@@ -76,11 +79,8 @@ func (i *Image) appendCluster(p *portions, v features.MetadataVersion) {
 // Unlike Kafka: eligible leader replicas stay when their feature is off. They may be the only ones that can lead.
 func (i *Image) appendTopics(p *portions, v features.MetadataVersion, ahead int32) {
 	version := PartitionVersion(v)
-	r := record.New(record.Topic, 0)
 	for t := range i.AllTopics() {
-		r.SetText("Name", t.Name)
-		r.SetUUID("TopicId", t.ID)
-		p.record(r)
+		p.record(&record.Topic{Name: t.Name, TopicID: t.ID})
 		for row := range i.Partitions(t.ID) {
 			part := *row
 			part.LeaderEpoch += ahead
@@ -93,24 +93,12 @@ func (i *Image) appendTopics(p *portions, v features.MetadataVersion, ahead int3
 }
 
 func (i *Image) appendConfigs(p *portions) {
-	r := record.New(record.Config, 0)
 	for _, key := range i.configs.Keys() {
 		kind, resource := int8(key[0]), key[1:]
 		for name, value := range i.Configs(kind, resource) {
-			r.SetInt("ResourceType", int64(kind))
-			r.SetText("ResourceName", resource)
-			r.SetText("Name", name)
-			r.SetText("Value", value)
-			p.record(r)
+			p.record(&record.Config{ResourceType: kind, ResourceName: resource, Name: name, Value: &value})
 		}
 	}
-}
-
-func (i *Image) appendKept(p *portions, kind int) {
-	i.kept[kind].Scan(func(_, value string) bool {
-		p.value([]byte(value))
-		return true
-	})
 }
 
 // portions appends records to a snapshot in portions as Kafka does, and remembers the first error.

@@ -262,8 +262,8 @@ func (i *Image) countLoad(broker int32, add load) {
 }
 
 // addTopic replays a TopicRecord.
-func (i *Image) addTopic(r record.Record) error {
-	id, name := r.UUID("TopicId"), r.Text("Name")
+func (i *Image) addTopic(r *record.Topic) error {
+	id, name := r.TopicID, r.Name
 	if i.topic(id) != nil {
 		return fmt.Errorf("there is a topic with the id %s already", kafkaid.String(id))
 	}
@@ -314,18 +314,18 @@ func (i *Image) SetPartition(topic uuid.UUID, p Partition) error {
 }
 
 // ChangePartition replays a PartitionChangeRecord.
-func (i *Image) ChangePartition(c *PartitionChange) error {
-	t, err := i.writableTopic(c.Topic)
+func (i *Image) ChangePartition(c *record.PartitionChange) error {
+	t, err := i.writableTopic(c.TopicID)
 	if err != nil {
 		return err
 	}
-	chunk, at, ok := t.rows.find(c.ID)
+	chunk, at, ok := t.rows.find(c.PartitionID)
 	if !ok {
-		return fmt.Errorf("topic %s has no partition %d", t.name, c.ID)
+		return fmt.Errorf("topic %s has no partition %d", t.name, c.PartitionID)
 	}
 	old := &t.rows.writable(chunk, i.owner).rows[at]
-	p := old.with(c)
-	if err := p.check(); err != nil {
+	p, err := old.with(c)
+	if err != nil {
 		return err
 	}
 	switch {
@@ -362,9 +362,9 @@ func (i *Image) clearTopicELR(topic uuid.UUID) error {
 		if p.ELR.Len() == 0 && p.LastKnownELR.Len() == 0 {
 			continue
 		}
-		c := newPartitionChange(topic, p.ID)
-		c.ELR, c.LastKnownELR = &Brokers{}, &Brokers{}
-		if err := i.ChangePartition(&c); err != nil {
+		c := record.NewPartitionChange(0)
+		c.TopicID, c.PartitionID, c.EligibleLeaderReplicas, c.LastKnownELR = topic, p.ID, []int32{}, []int32{}
+		if err := i.ChangePartition(c); err != nil {
 			return err
 		}
 	}

@@ -87,7 +87,7 @@ func batchesOf(t *testing.T, dir string) (list []string) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			names = append(names, r.Message.Name)
+			names = append(names, r.Message().Name)
 		}
 		list = append(list, strings.Join(names, " "))
 	}
@@ -161,7 +161,7 @@ func TestNodeUpdatesFeatures(t *testing.T) {
 	stop()
 	batches := batchesOf(t, filepath.Join(dir, "d", "__cluster_metadata-0"))
 	// The controller registers meanwhile.
-	batches = slices.DeleteFunc(batches, func(b string) bool { return b == record.RegisterController.Name })
+	batches = slices.DeleteFunc(batches, func(b string) bool { return b == record.RegisterControllerMessage.Name })
 	want := []string{
 		"KRaftVersionRecord VotersRecord",
 		"NoOpRecord FeatureLevelRecord ClusterIdRecord",

@@ -20,7 +20,7 @@ func TestCheckReportsAllObstaclesInTheMetadata(t *testing.T) {
 	}
 	const endOffset, dualWrite = 18, 1
 	log = record.AppendBatch(log, record.BatchHeader{BaseOffset: endOffset, LeaderEpoch: 1},
-		record.Entry{Value: []byte{record.FrameVersion, byte(record.ZkMigrationState.Key), 0, dualWrite, 0}})
+		record.Entry{Value: []byte{record.FrameVersion, byte(record.ZkMigrationStateMessage.Key), 0, dualWrite, 0}})
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, fstest.MapFS{
 		"meta.properties": {Data: []byte("version=1\nnode.id=1\ncluster.id=Wq9rPWnzQ4uv0sRyMKXc1w\n")},

@@ -72,7 +72,7 @@ func viewOf(t *testing.T, f handlerFunc) replica.View {
 func imageOf(t *testing.T, records ...record.Record) *metadata.Image {
 	t.Helper()
 	image := metadata.NewImage()
-	for _, r := range append(records, finalized(features.MetadataVersionName, int64(features.KIP1262))) {
+	for _, r := range append(records, finalized(features.MetadataVersionName, int16(features.KIP1262))) {
 		if err := image.Replay(r, image.Offset+1); err != nil {
 			t.Fatal(err)
 		}

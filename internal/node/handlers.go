@@ -72,7 +72,7 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 		return nil
 	}
 	// The view shows only what is committed, and followers get records before that.
-	if h.isKafkaFetch(r, request) && record.Contains(data, record.ClusterID) {
+	if h.isKafkaFetch(r, request) && record.Contains[*record.ClusterID](data) {
 		return h.withhold(ctx, r, request)
 	}
 	h.warnOfSnapshot(v, request, response)

@@ -34,11 +34,8 @@ func loaded(t *testing.T, records ...record.Record) *metadata.Loader {
 	return loader
 }
 
-func finalized(name string, level int64) record.Record {
-	r := record.New(record.FeatureLevel, 0)
-	r.SetText("Name", name)
-	r.SetInt("FeatureLevel", level)
-	return r
+func finalized(name string, level int16) record.Record {
+	return &record.FeatureLevel{Name: name, FeatureLevel: level}
 }
 
 // TestFetchedSnapshot: the piece of a snapshot that is asked for goes over the wire.

@@ -46,7 +46,7 @@ func (n *cutLeader) publish(t *testing.T, level features.MetadataVersion, downgr
 	kafka := metadata.Broker{ID: 4}
 	ours := metadata.Broker{ID: 5, Features: []features.Range{{Name: features.ClusterIDName, Max: 1}}}
 	image := imageOf(t, kafka.Record(level), ours.Record(level))
-	if err := image.Replay(finalized(features.MetadataVersionName, int64(level)), image.Offset+1); err != nil {
+	if err := image.Replay(finalized(features.MetadataVersionName, int16(level)), image.Offset+1); err != nil {
 		t.Fatal(err)
 	}
 	n.handler.views.Publish(replica.View{

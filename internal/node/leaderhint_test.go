@@ -38,12 +38,8 @@ func TestLeaderIsNamedOnlyWithItsAddress(t *testing.T) {
 		r.QuorumState.Epoch, r.QuorumState.LeaderID = 1, 2
 	})
 	t.Cleanup(func() { kill(follower) })
-	registration := record.New(record.RegisterController, 0)
-	registration.SetInt("ControllerId", 2)
-	e := registration.Add("EndPoints")
-	e.SetText("Name", "SECOND")
-	e.SetText("Host", "second")
-	e.SetInt("Port", 9094)
+	registration := &record.RegisterController{ControllerID: 2}
+	registration.Endpoints = []record.Endpoint{{Name: "SECOND", Host: "second", Port: 9094}}
 	ask := handlerOf(t, follower, imageOf(t, registration))
 	for listener, want := range map[string]raft.LeaderView{
 		"CONTROLLER": {LeaderID: 2, Epoch: 1, Endpoint: raft.Endpoint{Host: "lab", Port: 2}},

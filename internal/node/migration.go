@@ -24,16 +24,16 @@ func checkMigration(fsys disk.FS, metadataDir string) error {
 	newest := files.Snapshots[max(len(files.Snapshots)-1, 0):]
 	all := storedlog.Scan{Skip: storedlog.SkipAll}
 	states := storedlog.Scan{
-		Skip: storedlog.SkipAll, Types: []*record.Message{record.FeatureLevel, record.ZkMigrationState},
+		Skip: storedlog.SkipAll, Types: []*record.Message{record.FeatureLevelMessage, record.ZkMigrationStateMessage},
 		From: files.SnapshotEnd,
 	}
 	image, hasLevels := metadata.NewImage(), false
 	replay := func(r record.Record) {
-		hasLevels = hasLevels || r.Message == record.FeatureLevel
+		hasLevels = hasLevels || record.Is[*record.FeatureLevel](r)
 		image.Replay(r, 0) // the loader reports an unknown level
 	}
 	for r := range all.Files(fsys, newest...) {
-		if !slices.Contains(states.Types, r.Message) {
+		if !slices.Contains(states.Types, r.Message()) {
 			break // a snapshot begins with these records
 		}
 		replay(r)

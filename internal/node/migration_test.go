@@ -16,7 +16,7 @@ func TestCheckMigration(t *testing.T) {
 	states := func(offset int64, list ...byte) (data []byte) {
 		for i, state := range list {
 			data = record.AppendBatch(data, record.BatchHeader{BaseOffset: offset + int64(i)},
-				record.Entry{Value: []byte{record.FrameVersion, byte(record.ZkMigrationState.Key), 0, state, 0}})
+				record.Entry{Value: []byte{record.FrameVersion, byte(record.ZkMigrationStateMessage.Key), 0, state, 0}})
 		}
 		return data
 	}

@@ -215,8 +215,8 @@ func (l *lab) commits(end raft.Offset, nodes ...*labNode) {
 
 // producerIDs is a batch of one record with a number.
 func producerIDs(base raft.Offset, epoch raft.Epoch, number int64) raft.Batch {
-	r := record.New(record.ProducerIds, 0)
-	r.SetInt("NextProducerId", number)
+	r := record.NewProducerIDs(0)
+	r.NextProducerID = number
 	value, err := r.AppendValue(nil)
 	if err != nil {
 		panic(err)

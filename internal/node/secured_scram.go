@@ -26,10 +26,7 @@ type scramUser struct{ mechanism, name string }
 func (u *scramUsers) find(mechanism, name string) (c security.Credential, ok bool) {
 	v := u.views.Load()
 	if stored, known := u.onDisk[scramUser{mechanism, name}]; v.Loaded || !known {
-		key := record.New(record.UserScramCredential, 0)
-		key.SetText("Name", name)
-		key.SetInt("Mechanism", int64(scram.Number(mechanism)))
-		if kept, found := v.Image.Kept(key); found {
+		if kept := v.Image.Credential(name, scram.Number(mechanism)); kept != nil {
 			c, ok = credentialOf(kept), true
 		}
 	} else if stored != nil {
@@ -41,10 +38,10 @@ func (u *scramUsers) find(mechanism, name string) (c security.Credential, ok boo
 	return c, ok
 }
 
-func credentialOf(r record.Record) security.Credential {
+func credentialOf(r *record.UserScramCredential) security.Credential {
 	return security.Credential{
-		Salt: slices.Clone(r.Bytes("Salt")), StoredKey: slices.Clone(r.Bytes("StoredKey")),
-		ServerKey: slices.Clone(r.Bytes("ServerKey")), Iterations: int(r.Int("Iterations")),
+		Salt: slices.Clone(r.Salt), StoredKey: slices.Clone(r.StoredKey),
+		ServerKey: slices.Clone(r.ServerKey), Iterations: int(r.Iterations),
 	}
 }
 
@@ -57,7 +54,7 @@ func (u *scramUsers) load(n *node, bootstrap []record.Record, found raft.Recover
 	// A record that cannot be decoded may be uncommitted. Otherwise the loader reports it.
 	scan := storedlog.Scan{
 		Skip:  storedlog.SkipUndecodable,
-		Types: []*record.Message{record.UserScramCredential, record.RemoveUserScramCredential},
+		Types: []*record.Message{record.UserScramCredentialMessage, record.RemoveUserScramCredentialMessage},
 	}
 	if len(found.Snapshots) > 0 {
 		scan.From = int64(found.Snapshots[len(found.Snapshots)-1].ID.EndOffset)
@@ -80,15 +77,17 @@ func (u *scramUsers) load(n *node, bootstrap []record.Record, found raft.Recover
 // itself stays. The change may be uncommitted and unknown to the other voters. Then no password would be valid on both
 // sides, and no leader could ever commit the change.
 func (u *scramUsers) apply(r record.Record, own *security.Client) {
-	if r.Message != record.UserScramCredential && r.Message != record.RemoveUserScramCredential {
+	var user scramUser
+	var next *security.Credential
+	switch r := r.(type) {
+	case *record.UserScramCredential:
+		user, next = scramUser{scram.Name(r.Mechanism), r.Name}, new(credentialOf(r))
+	case *record.RemoveUserScramCredential:
+		user = scramUser{scram.Name(r.Mechanism), r.Name}
+	default:
 		return
 	}
-	user := scramUser{scram.Name(int8(r.Int("Mechanism"))), r.Text("Name")}
-	switch before, ok := u.find(user.mechanism, user.name); {
-	case ok && own.AuthenticatesWith(user.mechanism, user.name, before):
-	case r.Message == record.RemoveUserScramCredential:
-		u.onDisk[user] = nil
-	default:
-		u.onDisk[user] = new(credentialOf(r))
+	if before, ok := u.find(user.mechanism, user.name); !ok || !own.AuthenticatesWith(user.mechanism, user.name, before) {
+		u.onDisk[user] = next
 	}
 }

@@ -40,14 +40,12 @@ func saltedPassword(t *testing.T, mechanism, password string) []byte {
 	return salted
 }
 
-func scramRecord(t *testing.T, mechanism, user, password string) record.Record {
+func scramRecord(t *testing.T, mechanism, user, password string) *record.UserScramCredential {
 	number := scram.Number(mechanism)
 	stored, server := scram.Keys(number, saltedPassword(t, mechanism, password))
-	r, err := record.Decode(snapshot.ScramCredential(user, number, []byte("salt"), stored, server, 4096))
-	if err != nil {
-		t.Error(err)
+	return &record.UserScramCredential{
+		Name: user, Mechanism: number, Salt: []byte("salt"), StoredKey: stored, ServerKey: server, Iterations: 4096,
 	}
-	return r
 }
 
 const scram256 = "SCRAM-SHA-256"

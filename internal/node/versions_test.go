@@ -14,7 +14,7 @@ import (
 // voter of one that does not; the epoch of a controller's is where they changed, of a broker's that of its image.
 func TestVersions(t *testing.T) {
 	levels := []features.Level{{Name: "metadata.version", Level: 33}}
-	noOp := record.New(record.NoOp, 0)
+	noOp := &record.NoOp{}
 	m := loaded(t, finalized("metadata.version", 33))
 	value, err := noOp.AppendValue(nil)
 	if err == nil {

@@ -13,28 +13,28 @@ type Beginning struct{ marks []mark }
 
 // mark is a record that matters here: a metadata.version or a step of a transaction.
 type mark struct {
-	offset  Offset
-	message *record.Message
+	offset Offset
+	record record.Record
 }
 
 // Bootstrapped reports whether the log has a metadata.version.
 func (b *Beginning) Bootstrapped() bool {
 	open, pending := false, false
 	for _, m := range b.marks {
-		switch m.message {
-		case record.FeatureLevel:
+		switch m.record.(type) {
+		case *record.FeatureLevel:
 			if !open {
 				return true
 			}
 			pending = true
-		case record.BeginTransaction:
+		case *record.BeginTransaction:
 			open, pending = true, false
-		case record.EndTransaction:
+		case *record.EndTransaction:
 			if pending {
 				return true
 			}
 			open = false
-		case record.AbortTransaction:
+		case *record.AbortTransaction:
 			open, pending = false, false
 		}
 	}
@@ -59,16 +59,16 @@ func (b *Beginning) Add(batch []byte) {
 		if err != nil {
 			continue
 		}
-		switch r.Message {
-		case record.FeatureLevel:
-			if r.Text("Name") != "metadata.version" || r.Int("FeatureLevel") == 0 {
+		switch r := r.(type) {
+		case *record.FeatureLevel:
+			if r.Name != "metadata.version" || r.FeatureLevel == 0 {
 				continue
 			}
-		case record.BeginTransaction, record.EndTransaction, record.AbortTransaction:
+		case *record.BeginTransaction, *record.EndTransaction, *record.AbortTransaction:
 		default:
 			continue
 		}
-		b.marks = append(b.marks, mark{Offset(e.Offset), r.Message})
+		b.marks = append(b.marks, mark{Offset(e.Offset), r})
 	}
 }
 

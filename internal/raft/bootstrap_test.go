@@ -12,18 +12,17 @@ func dataBatch(t *testing.T, at Offset, records ...string) Batch {
 	t.Helper()
 	var entries []record.Entry
 	for _, text := range records {
-		r := record.New(record.NoOp, 0)
+		var r record.Record = &record.NoOp{}
 		switch text {
 		case "begin":
-			r = record.New(record.BeginTransaction, 0)
+			r = &record.BeginTransaction{}
 		case "end":
-			r = record.New(record.EndTransaction, 0)
+			r = &record.EndTransaction{}
 		case "abort":
-			r = record.New(record.AbortTransaction, 0)
+			r = &record.AbortTransaction{}
 		case "version", "feature":
-			r = record.New(record.FeatureLevel, 0)
-			r.SetText("Name", map[string]string{"version": "metadata.version", "feature": "group.version"}[text])
-			r.SetInt("FeatureLevel", 33)
+			name := map[string]string{"version": "metadata.version", "feature": "group.version"}[text]
+			r = &record.FeatureLevel{Name: name, FeatureLevel: 33}
 		}
 		value, err := r.AppendValue(nil)
 		if err != nil {

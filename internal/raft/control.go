@@ -24,41 +24,28 @@ type (
 )
 
 func (r LeaderChange) Record() record.Record {
-	// Version 1 adds directory ids, but Kafka 4.4.0 never writes it.
-	out := record.New(record.LeaderChange, 0)
-	out.SetInt("LeaderId", int64(r.LeaderID))
-	for _, list := range []struct {
-		name string
-		ids  []NodeID
-	}{{"Voters", r.Voters}, {"GrantingVoters", r.Granting}} {
-		for _, id := range list.ids {
-			out.Add(list.name).SetInt("VoterId", int64(id))
+	keys := func(ids []NodeID) (keys []record.VoterKey) {
+		for _, id := range ids {
+			keys = append(keys, record.VoterKey{VoterID: int32(id)})
 		}
+		return keys
 	}
-	return out
+	// Version 1 adds directory ids, but Kafka 4.4.0 never writes it.
+	return &record.LeaderChange{LeaderID: int32(r.LeaderID), Voters: keys(r.Voters), GrantingVoters: keys(r.Granting)}
 }
 
-func (r KRaftVersion) Record() record.Record {
-	out := record.New(record.KRaftVersion, 0)
-	out.SetInt("KRaftVersion", int64(r.Version))
-	return out
-}
+func (r KRaftVersion) Record() record.Record { return &record.KRaftVersion{KRaftVersion: r.Version} }
 
 func (r Voters) Record() record.Record {
-	out := record.New(record.KRaftVoters, 0)
+	out := &record.KRaftVoters{}
 	for _, v := range r.Voters {
-		voter := out.Add("Voters")
-		voter.SetInt("VoterId", int64(v.Key.NodeID))
-		voter.SetUUID("VoterDirectoryId", v.Key.DirectoryID)
+		voter := record.Voter{VoterID: int32(v.Key.NodeID), VoterDirectoryID: v.Key.DirectoryID}
+		voter.KRaftVersionFeature.MinSupportedVersion = v.MinKRaftVersion
+		voter.KRaftVersionFeature.MaxSupportedVersion = v.MaxKRaftVersion
 		for _, e := range v.Endpoints {
-			endpoint := voter.Add("Endpoints")
-			endpoint.SetText("Name", e.Listener)
-			endpoint.SetText("Host", e.Host)
-			endpoint.SetInt("Port", int64(e.Port))
+			voter.Endpoints = append(voter.Endpoints, record.VoterEndpoint{Name: e.Listener, Host: e.Host, Port: e.Port})
 		}
-		feature := voter.Struct("KRaftVersionFeature")
-		feature.SetInt("MinSupportedVersion", int64(v.MinKRaftVersion))
-		feature.SetInt("MaxSupportedVersion", int64(v.MaxKRaftVersion))
+		out.Voters = append(out.Voters, voter)
 	}
 	return out
 }
@@ -69,42 +56,42 @@ func decodeControl(key, value []byte) (ControlRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch r.Message {
-	case record.LeaderChange:
+	switch r := r.(type) {
+	case *record.LeaderChange:
 		return LeaderChange{
-			LeaderID: NodeID(r.Int("LeaderId")),
-			Voters:   voterIDs(r, "Voters"),
-			Granting: voterIDs(r, "GrantingVoters"),
+			LeaderID: NodeID(r.LeaderID),
+			Voters:   voterIDs(r.Voters),
+			Granting: voterIDs(r.GrantingVoters),
 		}, nil
-	case record.KRaftVersion:
-		return KRaftVersion{int16(r.Int("KRaftVersion"))}, nil
-	case record.KRaftVoters:
+	case *record.KRaftVersion:
+		return KRaftVersion{r.KRaftVersion}, nil
+	case *record.KRaftVoters:
 		return Voters{DecodeVoters(r)}, nil
 	default:
-		return nil, fmt.Errorf("unexpected control record %s in a log", r.Message.Type)
+		return nil, fmt.Errorf("unexpected control record %s in a log", r.Message().Type)
 	}
 }
 
-func voterIDs(r record.Record, name string) []NodeID {
+func voterIDs(keys []record.VoterKey) []NodeID {
 	ids := []NodeID{}
-	for _, row := range r.Structs(name) {
-		ids = append(ids, NodeID(row.Int("VoterId")))
+	for _, row := range keys {
+		ids = append(ids, NodeID(row.VoterID))
 	}
 	return ids
 }
 
 // DecodeVoters returns the voters of a KRaftVoters record.
-func DecodeVoters(r record.Record) []Voter {
+func DecodeVoters(r *record.KRaftVoters) []Voter {
 	voters := []Voter{}
-	for _, row := range r.Structs("Voters") {
-		feature := row.Struct("KRaftVersionFeature")
+	for _, row := range r.Voters {
+		feature := row.KRaftVersionFeature
 		v := Voter{
-			Key:             ReplicaKey{NodeID(row.Int("VoterId")), row.UUID("VoterDirectoryId")},
-			MinKRaftVersion: int16(feature.Int("MinSupportedVersion")),
-			MaxKRaftVersion: int16(feature.Int("MaxSupportedVersion")),
+			Key:             ReplicaKey{NodeID(row.VoterID), row.VoterDirectoryID},
+			MinKRaftVersion: feature.MinSupportedVersion,
+			MaxKRaftVersion: feature.MaxSupportedVersion,
 		}
-		for _, e := range row.Structs("Endpoints") {
-			v.Endpoints = append(v.Endpoints, Endpoint{e.Text("Name"), e.Text("Host"), uint16(e.Int("Port"))})
+		for _, e := range row.Endpoints {
+			v.Endpoints = append(v.Endpoints, Endpoint{e.Name, e.Host, e.Port})
 		}
 		voters = append(voters, v)
 	}

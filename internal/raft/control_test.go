@@ -53,7 +53,7 @@ func TestDecodeBatches(t *testing.T) {
 	both := append(bytes.Clone(control), data...)
 	corrupt := bytes.Clone(both)
 	corrupt[len(corrupt)-3] ^= 1
-	header, err := record.ControlEntry(record.New(record.SnapshotHeader, 0))
+	header, err := record.ControlEntry(&record.SnapshotHeader{})
 	if err != nil {
 		t.Fatal(err)
 	}

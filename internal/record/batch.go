@@ -66,7 +66,7 @@ type Entry struct {
 // ControlEntry returns a control record as an entry. Errors: *RecordError.
 func ControlEntry(r Record) (Entry, error) {
 	value, err := r.AppendValue(nil)
-	return Entry{Key: r.AppendKey(nil), Value: value}, err
+	return Entry{Key: r.Message().AppendKey(nil), Value: value}, err
 }
 
 // AppendBatch appends an uncompressed batch of entries, at least one. Their offsets follow from the header.
@@ -301,30 +301,32 @@ func (b *Batch) Entries() iter.Seq2[Entry, error] {
 	}
 }
 
-// Find returns the first record of a type in a batch that is no control batch. It fails if a record cannot be decoded.
-func (b *Batch) Find(m *Message) (r Record, ok bool, err error) {
+// Find returns the first record of type T in a batch that is no control batch. It fails if a record cannot be decoded.
+func Find[T Record](b *Batch) (found T, ok bool, err error) {
 	if b.Control {
-		return Record{}, false, nil
+		return found, false, nil
 	}
+	var d Decoder
 	for e, err := range b.Entries() {
 		if err != nil {
-			return Record{}, false, err
+			return found, false, err
 		}
-		if r, err := Decode(e.Value); err != nil || r.Message == m {
-			return r, err == nil, err
+		r, err := d.Decode(e.Value)
+		if found, ok = r.(T); ok || err != nil {
+			return found, ok, err
 		}
 	}
-	return Record{}, false, nil
+	return found, false, nil
 }
 
-// Contains reports whether whole batches have a record of a type. It leaves out what cannot be decoded.
-func Contains(batches []byte, m *Message) bool {
+// Contains reports whether whole batches have a record of type T. It leaves out what cannot be decoded.
+func Contains[T Record](batches []byte) bool {
 	for len(batches) > 0 {
 		b, err := DecodeBatch(batches)
 		if err != nil {
 			return false
 		}
-		if _, ok, _ := b.Find(m); ok {
+		if _, ok, _ := Find[T](&b); ok {
 			return true
 		}
 		batches = batches[b.Size:]

@@ -76,7 +76,7 @@ func TestBatchesOfKafka(t *testing.T) {
 				} else {
 					r, err = Decode(e.Value)
 				}
-				if got := string(r.AppendJSON(nil)); err != nil || got != test.records[len(entries)] ||
+				if got := string(AppendJSON(nil, r)); err != nil || got != test.records[len(entries)] ||
 					e.Offset != b.BaseOffset+int64(len(entries)) {
 					t.Errorf("offset %d: %v\n got %s\nwant %s", e.Offset, err, got, test.records[len(entries)])
 				}
@@ -350,7 +350,7 @@ func TestCompressedByKafka(t *testing.T) {
 					t.Fatal(err)
 				}
 				r, err := Decode(e.Value)
-				if err != nil || r.Text("ResourceName") != "t"+strconv.Itoa(i) || e.Offset != int64(10+i) {
+				if err != nil || r.(*Config).ResourceName != "t"+strconv.Itoa(i) || e.Offset != int64(10+i) {
 					t.Fatalf("record %d: %v", i, err)
 				}
 				i++

@@ -10,12 +10,10 @@ import (
 func benchValues(tb testing.TB, n int) []Entry {
 	entries := make([]Entry, n)
 	for i := range entries {
-		r := New(Partition, 1)
-		r.SetInt("PartitionId", int64(i))
-		r.SetInt32s("Replicas", []int32{1, 2, 3})
-		r.SetInt32s("Isr", []int32{1, 2, 3})
-		r.SetInt("Leader", 1)
-		r.SetUUIDs("Directories", []uuid.UUID{{1}, {2}, {3}})
+		r := &Partition{
+			Version: 1, PartitionID: int32(i), Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}, Leader: 1,
+			Directories: []uuid.UUID{{1}, {2}, {3}},
+		}
 		value, err := r.AppendValue(nil)
 		if err != nil {
 			tb.Fatal(err)
@@ -95,6 +93,6 @@ func BenchmarkAppendJSON(b *testing.B) {
 	var buf []byte
 	b.ReportAllocs()
 	for b.Loop() {
-		buf = r.AppendJSON(buf[:0])
+		buf = AppendJSON(buf[:0], r)
 	}
 }

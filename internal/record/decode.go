@@ -2,9 +2,9 @@ package record
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math"
-	"math/bits"
+
+	"github.com/google/uuid"
 )
 
 // FrameVersion begins the value of each metadata record.
@@ -13,329 +13,188 @@ const FrameVersion = 1
 // maxTextBytes is the longest string of Kafka's protocol.
 const maxTextBytes = math.MaxInt16
 
-// CorruptError reports the first invalid byte.
-type CorruptError struct {
-	Offset  int64 // of the byte in the decoded value, batch or stream
-	Reason  string
-	Cut     bool // the data is valid, but ends too early
-	Unknown bool // the record has an unknown apiKey, which a newer release may have
-}
-
-func (e *CorruptError) Error() string { return fmt.Sprintf("byte %d: %s", e.Offset, e.Reason) }
-
-// Decoder decodes records and reuses its memory: a record is valid until the next call. The zero value is ready to use.
+// Decoder decodes records and reuses their memory: a record and its arrays are valid until the next call. Strings stay
+// valid. The zero value is ready to use.
 type Decoder struct {
-	memory []Value // the newest block; the record uses it up to its length
+	cursor
+	version int16 // of the record that is being decoded
+
+	records []Record // by Message.index; nil until a record of that message is decoded
+	int32s  []int32  // the newest block for arrays; the record uses it up to its length
+	uuids   []uuid.UUID
+	single  bool // the decoder is used once, and keeps no record
 }
 
-// Decode decodes the value of a metadata record. The record refers to value.
+// Decode decodes the value of a metadata record. Fields of type []byte refer to value.
 // Errors: *CorruptError, with the offset in value.
-func Decode(value []byte) (Record, error) { return new(Decoder).Decode(value) }
+func Decode(value []byte) (Record, error) { return (&Decoder{single: true}).Decode(value) }
 
-// DecodeControl decodes a control record from its key and value. The record refers to value.
-// Errors: *CorruptError, with the offset in value.
-func DecodeControl(key, value []byte) (Record, error) { return new(Decoder).DecodeControl(key, value) }
+// DecodeControl decodes a control record from its key and value. Errors: *CorruptError, with the offset in value.
+func DecodeControl(key, value []byte) (Record, error) {
+	return (&Decoder{single: true}).DecodeControl(key, value)
+}
 
 // Decode is the function Decode, but the record is valid only until the next call.
 func (d *Decoder) Decode(value []byte) (Record, error) {
-	c := cursor{data: value}
-	if frame := c.uvarint(); c.err == nil && frame != FrameVersion {
-		c.failAt(0, "frame version %d, but a metadata record has %d", frame, FrameVersion)
+	d.cursor = cursor{data: value}
+	if frame := d.uvarint(); frame != FrameVersion {
+		d.failAt(0, "frame version %d, but a metadata record has %d", frame, FrameVersion)
 	}
-	key, version := c.uvarint(), c.uvarint()
-	if c.err != nil {
-		return Record{}, c.err
+	key, version := d.uvarint(), d.uvarint()
+	m := Lookup(int16(key))
+	switch {
+	case d.err != nil:
+	case key > math.MaxInt16 || m == nil:
+		d.failAt(1, "unknown apiKey %d: no metadata record of Apache Kafka up to 4.4 has it", key)
+		d.err.Unknown = true
+	case version > math.MaxInt16:
+		d.failAt(2, "invalid record version %d", version)
+	default:
+		return d.decode(m, int16(version))
 	}
-	if key > math.MaxInt16 || Lookup(int16(key)) == nil {
-		c.failAt(1, "unknown apiKey %d: no metadata record of Apache Kafka up to 4.4 has it", key)
-		c.err.Unknown = true
-		return Record{}, c.err
-	}
-	if version > math.MaxInt16 {
-		c.failAt(2, "invalid record version %d", version)
-		return Record{}, c.err
-	}
-	return d.decode(&c, Lookup(int16(key)), int16(version))
+	return nil, d.err
 }
 
 // DecodeControl is the function DecodeControl, but the record is valid only until the next call.
 func (d *Decoder) DecodeControl(key, value []byte) (Record, error) {
-	c := cursor{data: value}
+	d.cursor = cursor{data: value}
 	if len(key) < 4 {
-		c.failAt(0, "the key of the control record has %d bytes instead of 4", len(key))
-		return Record{}, c.err
+		d.fail("the key of the control record has %d bytes instead of 4", len(key))
+		return nil, d.err
 	}
 	controlType := int16(binary.BigEndian.Uint16(key[2:]))
-	m := LookupControl(controlType)
-	if m == nil {
-		c.failAt(0, "unknown control record type %d", controlType)
-		return Record{}, c.err
+	switch m := LookupControl(controlType); {
+	case m == nil:
+		d.fail("unknown control record type %d", controlType)
+	case len(value) < 2:
+		d.fail("%s has only %d bytes", m.Type, len(value))
+	case value[0] > math.MaxInt8:
+		d.fail("%s has the invalid version %d", m.Type, int16(binary.BigEndian.Uint16(value)))
+	default:
+		return d.decode(m, int16(binary.BigEndian.Uint16(value)))
 	}
-	if len(value) < 2 {
-		c.failAt(0, "%s has only %d bytes", m.Type, len(value))
-		return Record{}, c.err
-	}
-	version := int16(binary.BigEndian.Uint16(value))
-	if version < 0 {
-		c.failAt(0, "%s has the invalid version %d", m.Type, version)
-		return Record{}, c.err
-	}
-	return d.decode(&c, m, version)
+	return nil, d.err
 }
 
-func (d *Decoder) decode(c *cursor, m *Message, version int16) (Record, error) {
-	d.memory = d.memory[:0]
-	r := Record{Message: m, Version: version}
-	r.Row = Row{m.Fields, d.values(c, m.Fields, min(version, m.Latest))}
-	if c.err == nil && c.pos < len(c.data) {
-		c.fail("%d bytes after the end of %s version %d", len(c.data)-c.pos, m.Name, version)
+func (d *Decoder) decode(m *Message, version int16) (Record, error) {
+	d.version, d.int32s, d.uuids = version, d.int32s[:0], d.uuids[:0]
+	r := d.record(m)
+	r.reset(version)
+	r.decode(d)
+	if d.pos < len(d.data) {
+		d.fail("%d bytes after the end of %s version %d", len(d.data)-d.pos, m.Name, version)
 	}
-	if c.err != nil {
-		return Record{}, c.err
+	if d.err != nil {
+		return nil, d.err
 	}
 	return r, nil
 }
 
-// take returns n values, which may have old content. When the memory is used up, take allocates a larger block; values
-// taken before stay in the old one.
-func (d *Decoder) take(n int) []Value {
-	start := len(d.memory)
-	if cap(d.memory)-start < n {
-		d.memory = make([]Value, 0, max(2*cap(d.memory), n))
-		start = 0
+// record returns the memory for a record, which may have old content.
+func (d *Decoder) record(m *Message) Record {
+	if d.single {
+		return m.zero()
 	}
-	d.memory = d.memory[:start+n]
-	return d.memory[start : start+n : start+n]
+	if d.records == nil {
+		d.records = make([]Record, len(messages))
+	}
+	if d.records[m.index] == nil {
+		d.records[m.index] = m.zero()
+	}
+	return d.records[m.index]
 }
 
-// values decodes a struct: its regular fields, then its tagged fields.
-func (d *Decoder) values(c *cursor, fields []Field, version int16) []Value {
-	values := d.take(len(fields) + 1)
-	for i := range fields {
-		if f := &fields[i]; f.Tag != 0 || version < f.Since {
-			values[i] = f.initial
-		} else {
-			d.value(c, f, version, &values[i])
-		}
+// carve returns n elements of a block. When the block is used up, carve allocates a larger one. The result is not nil.
+func carve[T any](block *[]T, n int) []T {
+	start := len(*block)
+	if *block == nil || cap(*block)-start < n {
+		*block, start = make([]T, 0, max(2*cap(*block), n)), 0
 	}
-	tags := tagsOf(values)
-	*tags = Value{}
-	n, last := c.uvarint(), -1
-	for ; n > 0 && c.err == nil; n-- {
-		start := c.pos
-		number := c.uvarint()
-		content := c.take(int(c.uvarint()))
-		if c.err == nil && int(number) <= last {
-			c.failAt(start, "tagged field %d follows %d, but they must ascend", number, last)
-		}
-		if c.err != nil {
-			break
-		}
-		last = int(number)
-		i := taggedField(fields, number)
-		if i < 0 {
-			tags.data = append(tags.data, c.data[start:c.pos]...)
-			continue
-		}
-		if fields[i].Since > version { // Kafka cannot read such a record either
-			c.failAt(start, "tagged field %s in version %d, which doesn't have it", fields[i].Name, version)
-			break
-		}
-		tags.num |= 1 << number
-		// Limit the cursor to the content, but keep positions in the whole record.
-		in := cursor{data: c.data[:c.pos], pos: c.pos - len(content)}
-		d.value(&in, &fields[i], version, &values[i])
-		if in.err == nil && in.pos < c.pos {
-			in.fail("%d bytes after the end of tagged field %s", c.pos-in.pos, fields[i].Name)
-		}
-		c.err = in.err
-	}
-	return values
+	*block = (*block)[:start+n]
+	return (*block)[start : start+n : start+n]
 }
 
-// taggedField returns the index of the field with a tag, or -1 if no version has it.
-func taggedField(fields []Field, number uint32) int {
-	for i := range fields {
-		if f := &fields[i]; f.Tag != 0 && f.Tag.number() == number {
-			return i
-		}
-	}
-	return -1
+// The generated code reads fields with the methods below. name is for errors.
+
+func (d *Decoder) int8() int8       { return int8(d.uint8()) }
+func (d *Decoder) int16() int16     { return int16(d.uint16()) }
+func (d *Decoder) int32() int32     { return int32(d.uint32()) }
+func (d *Decoder) int64() int64     { return int64(d.uint64()) }
+func (d *Decoder) float64() float64 { return math.Float64frombits(d.uint64()) }
+
+func (d *Decoder) uuid() (id uuid.UUID) {
+	copy(id[:], d.take(len(id)))
+	return id
 }
 
-func (d *Decoder) value(c *cursor, f *Field, version int16, v *Value) {
-	*v = Value{}
-	switch f.Type {
-	case Bool:
-		v.num = int64(c.uint8())
-		if v.num > 1 {
-			c.failAt(c.pos-1, "boolean %s is %d", f.Name, v.num)
-		}
-	case Int8:
-		v.num = int64(int8(c.uint8()))
-	case Int16:
-		v.num = int64(int16(c.uint16()))
-	case Uint16:
-		v.num = int64(c.uint16())
-	case Int32:
-		v.num = int64(int32(c.uint32()))
-	case Int64, Float64:
-		v.num = int64(c.uint64())
-	case UUID:
-		v.data = c.take(16)
-	case String, Bytes, Int32s, UUIDs:
-		v.data = c.content(f)
-	case Struct:
-		v.list = d.values(c, f.Fields, version)
-	case Strings, Structs:
-		n, ok := c.length(f)
-		if !ok {
-			return
-		}
-		v.list = d.take(n)
-		for i := range v.list {
-			if f.Type == Structs {
-				v.list[i] = Value{list: d.values(c, f.Fields, version)}
-			} else {
-				v.list[i] = Value{data: c.content(&stringElement)}
-			}
-			if c.err != nil {
-				return
-			}
-		}
+func (d *Decoder) bool(name string) bool {
+	b := d.uint8()
+	if b > 1 {
+		d.failAt(d.pos-1, "boolean %s is %d", name, b)
 	}
+	return b == 1
 }
 
-// stringElement is an element of Strings.
-var stringElement = Field{Name: "element", Type: String, minSize: 1}
-
-// cursor reads from data. After its first error, which it keeps, it reads only zeros.
-type cursor struct {
-	data []byte
-	pos  int
-	err  *CorruptError
-}
-
-func (c *cursor) fail(format string, args ...any) { c.failAt(c.pos, format, args...) }
-
-func (c *cursor) failAt(pos int, format string, args ...any) {
-	if c.err == nil {
-		c.err = &CorruptError{Offset: int64(pos), Reason: fmt.Sprintf(format, args...)}
-	}
-}
-
-// take returns the next n bytes.
-func (c *cursor) take(n int) []byte {
-	if c.err != nil {
-		return nil
-	}
-	if n > len(c.data)-c.pos {
-		c.fail("%d bytes are needed, but %d are left", n, len(c.data)-c.pos)
-		return nil
-	}
-	b := c.data[c.pos : c.pos+n : c.pos+n]
-	c.pos += n
-	return b
-}
-
-func (c *cursor) uint8() uint8 {
-	if b := c.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (c *cursor) uint16() uint16 {
-	if b := c.take(2); b != nil {
-		return binary.BigEndian.Uint16(b)
-	}
-	return 0
-}
-
-func (c *cursor) uint32() uint32 {
-	if b := c.take(4); b != nil {
-		return binary.BigEndian.Uint32(b)
-	}
-	return 0
-}
-
-func (c *cursor) uint64() uint64 {
-	if b := c.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
-}
-
-// length reads the length of a string, of bytes or of an array. It checks the length against the remaining bytes, so
-// that nothing is allocated for missing elements. ok is false for null and after an error.
-func (c *cursor) length(f *Field) (n int, ok bool) {
-	start := c.pos
-	n = int(c.uvarint()) - 1
-	switch {
-	case c.err != nil:
-	case n < 0 && !f.Nullable:
-		c.failAt(start, "%s is null", f.Name)
-	case n > (len(c.data)-c.pos)/f.minSize:
-		c.failAt(start, "%s has length %d, but %d bytes are left", f.Name, n, len(c.data)-c.pos)
-	default:
-		return n, n >= 0
+// length reads the length of a string, of bytes or of an array whose elements have at least minSize bytes. It checks
+// the length against the remaining bytes, so that nothing is allocated for missing elements. ok is false for null and
+// after an error.
+func (d *Decoder) length(name string, nullable bool, minSize int) (n int, ok bool) {
+	start := d.pos
+	n = int(d.uvarint()) - 1
+	switch left := len(d.data) - d.pos; {
+	case d.err != nil:
+	case n < 0 && !nullable:
+		d.failAt(start, "%s is null", name)
+	case int64(n)*int64(minSize) > int64(left):
+		d.failAt(start, "%s has length %d, but %d bytes are left", name, n, left)
+	case n >= 0:
+		return n, true
 	}
 	return 0, false
 }
 
-// content reads a field that is a sequence of bytes. It returns nil for null.
-func (c *cursor) content(f *Field) []byte {
-	start := c.pos
-	n, ok := c.length(f)
+func (d *Decoder) bytes(name string) []byte {
+	n, _ := d.length(name, false, 1)
+	return d.take(n)
+}
+
+func (d *Decoder) string(name string) string {
+	start := d.pos
+	b := d.bytes(name)
+	if len(b) > maxTextBytes {
+		d.failAt(start, "string %s of %d bytes is too long", name, len(b))
+	}
+	return string(b)
+}
+
+func (d *Decoder) nullableString(name string) *string {
+	if d.pos < len(d.data) && d.data[d.pos] == 0 {
+		d.take(1)
+		return nil
+	}
+	return new(d.string(name))
+}
+
+func (d *Decoder) int32List(name string, nullable bool) []int32 {
+	n, ok := d.length(name, nullable, 4)
 	if !ok {
 		return nil
 	}
-	if f.Type == String && n > maxTextBytes {
-		c.failAt(start, "string %s of %d bytes is too long", f.Name, n)
+	list, b := carve(&d.int32s, n), d.take(4*n)
+	for i := range list {
+		list[i] = int32(binary.BigEndian.Uint32(b[4*i:]))
 	}
-	return c.take(n * f.minSize)
+	return list
 }
 
-// uvarint reads an unsigned varint of at most 31 bits, enough for every length and tag.
-func (c *cursor) uvarint() uint32 {
-	if c.err == nil && c.pos < len(c.data) && c.data[c.pos] < 0x80 {
-		c.pos++
-		return uint32(c.data[c.pos-1])
+func (d *Decoder) uuidList(name string, nullable bool) []uuid.UUID {
+	n, ok := d.length(name, nullable, 16)
+	if !ok {
+		return nil
 	}
-	n := c.uvarint64()
-	if n > math.MaxInt32 {
-		c.fail("number %d is too large", n)
-		return 0
+	list, b := carve(&d.uuids, n), d.take(16*n)
+	for i := range list {
+		list[i] = uuid.UUID(b[16*i:])
 	}
-	return uint32(n)
+	return list
 }
-
-// uvarint64 reads an unsigned varint, which must have its shortest form.
-func (c *cursor) uvarint64() uint64 {
-	if c.err != nil {
-		return 0
-	}
-	n, size := binary.Uvarint(c.data[c.pos:])
-	switch {
-	case size == 0:
-		c.fail("the data is cut off inside a number")
-		return 0
-	case size < 0:
-		c.fail("the number has more than 64 bits")
-		return 0
-	case size != uvarintSize(n):
-		c.fail("number %d is encoded in %d bytes instead of %d", n, size, uvarintSize(n))
-		return 0
-	}
-	c.pos += size
-	return n
-}
-
-// varint reads a signed (zigzag) varint.
-func (c *cursor) varint() int64 {
-	u := c.uvarint64()
-	return int64(u>>1) ^ -int64(u&1)
-}
-
-// uvarintSize returns the size of n as an unsigned varint.
-func uvarintSize(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -116,7 +117,7 @@ func TestAccepted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := string(r.AppendJSON(nil)); got != test.json {
+			if got := string(AppendJSON(nil, r)); got != test.json {
 				t.Errorf("JSON\n got %s\nwant %s", got, test.json)
 			}
 			if again, err := r.AppendValue(nil); err != nil || !bytes.Equal(again, value) {
@@ -126,63 +127,39 @@ func TestAccepted(t *testing.T) {
 	}
 }
 
-// TestSetters builds records of testdata with the setters.
-func TestSetters(t *testing.T) {
+// TestLiterals compares records of testdata with literals, so that two swapped fields cannot hide in a round trip.
+func TestLiterals(t *testing.T) {
 	dir := func(n byte) uuid.UUID { return uuid.UUID{1, 2, 3, 4, 5, 6, 7, 8, 15: n} }
-	built := map[string]func(Record){
-		"PartitionRecord/2/full": func(r Record) {
-			r.SetInt("PartitionId", 2)
-			r.SetUUID("TopicId", dir(2))
-			r.SetInt32s("Replicas", []int32{4, 5})
-			r.SetInt32s("Isr", []int32{6, 7})
-			r.SetInt32s("RemovingReplicas", []int32{8, 9})
-			r.SetInt32s("AddingReplicas", []int32{10, 11})
-			r.SetInt("Leader", 12)
-			r.SetInt("LeaderEpoch", 13)
-			r.SetInt("PartitionEpoch", 14)
-			r.SetUUIDs("Directories", []uuid.UUID{dir(14), dir(15)})
-			r.SetInt("LeaderRecoveryState", 17)
-			r.SetInt32s("EligibleLeaderReplicas", []int32{18, 19})
-			r.SetInt32s("LastKnownElr", []int32{20, 21})
+	built := map[string]Record{
+		"PartitionRecord/2/full": &Partition{
+			Version: 2, PartitionID: 2, TopicID: dir(2), Replicas: []int32{4, 5}, ISR: []int32{6, 7},
+			RemovingReplicas: []int32{8, 9}, AddingReplicas: []int32{10, 11}, Leader: 12, LeaderEpoch: 13, PartitionEpoch: 14,
+			Directories: []uuid.UUID{dir(14), dir(15)}, LeaderRecoveryState: 17,
+			EligibleLeaderReplicas: []int32{18, 19}, LastKnownELR: []int32{20, 21},
 		},
-		"ClientQuotaRecord/0/full": func(r Record) {
-			for _, name := range []string{"s1", "s3"} {
-				e := r.Add("Entity")
-				e.SetText("EntityType", name)
-				e.SetText("EntityName", map[string]string{"s1": "s2", "s3": "s4"}[name])
-			}
-			r.SetText("Key", "s5")
-			r.SetFloat("Value", 1.5)
-			r.SetBool("Remove", true)
+		"ClientQuotaRecord/0/full": &ClientQuota{
+			Entity: []QuotaEntity{{EntityType: "s1", EntityName: new("s2")}, {EntityType: "s3", EntityName: new("s4")}},
+			Key:    "s5", Value: 1.5, Remove: true,
 		},
-		"ClientQuotaRecord/0/nulls": func(r Record) { r.Add("Entity").SetNull("EntityName") },
-		"DelegationTokenRecord/0/full": func(r Record) {
-			r.SetText("Owner", "s1")
-			r.SetText("Requester", "s2")
-			r.SetTexts("Renewers", []string{"s3", "s4"})
-			r.SetInt("IssueTimestamp", 6)
-			r.SetInt("MaxTimestamp", 7)
-			r.SetInt("ExpirationTimestamp", 8)
-			r.SetText("TokenId", "s8")
+		"ClientQuotaRecord/0/nulls": &ClientQuota{Entity: []QuotaEntity{{}}},
+		"DelegationTokenRecord/0/full": &DelegationToken{
+			Owner: "s1", Requester: "s2", Renewers: []string{"s3", "s4"},
+			IssueTimestamp: 6, MaxTimestamp: 7, ExpirationTimestamp: 8, TokenID: "s8",
 		},
-		"UserScramCredentialRecord/0/full": func(r Record) {
-			r.SetText("Name", "s1")
-			r.SetInt("Mechanism", 3)
-			r.SetBytes("Salt", []byte{0x6f, 0x7a, 0x85, 0x90, 0x9b})
-			r.SetBytes("StoredKey", []byte{0x94, 0x9f, 0xaa, 0xb5, 0xc0})
-			r.SetBytes("ServerKey", []byte{0xb9, 0xc4, 0xcf, 0xda, 0xe5})
-			r.SetInt("Iterations", 7)
+		"UserScramCredentialRecord/0/full": &UserScramCredential{
+			Name: "s1", Mechanism: 3, Salt: []byte{0x6f, 0x7a, 0x85, 0x90, 0x9b}, Iterations: 7,
+			StoredKey: []byte{0x94, 0x9f, 0xaa, 0xb5, 0xc0}, ServerKey: []byte{0xb9, 0xc4, 0xcf, 0xda, 0xe5},
 		},
-		"UserScramCredentialRecord/0/default": func(r Record) { r.SetBytes("Salt", nil) },
 	}
 	for _, c := range kafkaCases(t) {
-		build := built[c.name]
-		if build == nil {
+		r := built[c.name]
+		if r == nil {
 			continue
 		}
 		delete(built, c.name)
-		r := New(c.message, c.version)
-		build(r)
+		if got, err := Decode(c.value); err != nil || !reflect.DeepEqual(got, r) {
+			t.Errorf("%s: %v\n got %+v\nwant %+v", c.name, err, got, r)
+		}
 		if got, err := r.AppendValue(nil); err != nil || !bytes.Equal(got, c.value) {
 			t.Errorf("%s: %v\n got %x\nwant %x", c.name, err, got, c.value)
 		}
@@ -192,63 +169,28 @@ func TestSetters(t *testing.T) {
 	}
 }
 
-func TestGetters(t *testing.T) {
-	r := New(Partition, 2)
-	dirs := []uuid.UUID{{1}, {2}}
-	r.SetUUID("TopicId", dirs[1])
-	r.SetInt32s("Isr", []int32{-1, 1 << 30})
-	r.SetUUIDs("Directories", dirs)
-	if r.UUID("TopicId") != dirs[1] || !slices.Equal(r.Int32s("Isr"), []int32{-1, 1 << 30}) ||
-		!slices.Equal(r.UUIDs("Directories"), dirs) {
-		t.Errorf("got %s", r.AppendJSON(nil))
-	}
-	if !r.Null("LastKnownElr") || r.Int32s("LastKnownElr") != nil || r.Null("Isr") || r.Int32s("Replicas") == nil {
-		t.Error("null and empty arrays are confused")
-	}
-	q := New(ClientQuota, 0)
-	q.SetFloat("Value", -0.5)
-	q.SetBool("Remove", true)
-	q.Add("Entity").SetText("EntityType", "user")
-	if e := q.Structs("Entity"); len(e) != 1 || e[0].Text("EntityType") != "user" || q.Float("Value") != -0.5 ||
-		!q.Bool("Remove") {
-		t.Errorf("got %s", q.AppendJSON(nil))
-	}
-	q.SetBool("Remove", false)
-	if q.Bool("Remove") {
-		t.Error("SetBool(false) has no effect")
-	}
-	d := New(DelegationToken, 0)
-	d.SetTexts("Renewers", []string{"a", ""})
-	if !slices.Equal(d.Texts("Renewers"), []string{"a", ""}) {
-		t.Errorf("got %q", d.Texts("Renewers"))
-	}
-	s := New(UserScramCredential, 0)
-	s.SetBytes("Salt", []byte{1})
-	if !bytes.Equal(s.Bytes("Salt"), []byte{1}) || s.Null("Salt") {
-		t.Errorf("got %x", s.Bytes("Salt"))
-	}
-	v := New(KRaftVoters, 0)
-	v.Add("Voters").Struct("KRaftVersionFeature").SetInt("MaxSupportedVersion", 1)
-	v.Add("Voters")
-	if list := v.Structs("Voters"); list[0].Struct("KRaftVersionFeature").Int("MaxSupportedVersion") != 1 ||
-		list[1].Struct("KRaftVersionFeature").Int("MaxSupportedVersion") != 0 {
-		t.Errorf("got %s", v.AppendData(nil))
-	}
-}
-
-func TestWrongName(t *testing.T) {
-	for why, use := range map[string]func(Record){
-		"no such field": func(r Record) { r.Int("Level") },
-		"another type":  func(r Record) { r.Text("FeatureLevel") },
-	} {
-		t.Run(why, func(t *testing.T) {
-			defer func() {
-				if recover() == nil {
-					t.Error("no panic")
-				}
-			}()
-			use(New(FeatureLevel, 0))
-		})
+// TestUnknownTags: unknown tagged fields survive a change of the record, also in its structs.
+func TestUnknownTags(t *testing.T) {
+	long := bytes.Repeat([]byte{7}, 200)
+	r := &RegisterBroker{Version: 4, Endpoints: make([]Endpoint, 1)}
+	r.Tags.AddUnknown(5, long)
+	r.Tags.AddUnknown(1262, nil)
+	r.Endpoints[0].Tags.AddUnknown(0, []byte("x"))
+	for _, dirs := range [][]uuid.UUID{nil, make([]uuid.UUID, 9)} { // the size of nine takes two bytes
+		r.LogDirs = dirs
+		value, err := r.AppendValue(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		decoded, err := Decode(value)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r = decoded.(*RegisterBroker)
+		if !bytes.Equal(r.Tags.Unknown(5), long) || r.Tags.Unknown(1262) == nil || r.Tags.Unknown(6) != nil ||
+			string(r.Endpoints[0].Tags.Unknown(0)) != "x" || !slices.Equal(r.LogDirs, dirs) {
+			t.Fatalf("got %+v", r)
+		}
 	}
 }
 
@@ -256,31 +198,19 @@ func TestEncodeErrors(t *testing.T) {
 	tests := []struct {
 		why    string
 		record Record
-		set    func(Record)
 		field  string
 	}{
-		{"int16 too large", New(FeatureLevel, 0), func(r Record) { r.SetInt("FeatureLevel", 1<<15) }, "FeatureLevel"},
-		{"int8 too small", New(Config, 0), func(r Record) { r.SetInt("ResourceType", -129) }, "ResourceType"},
-		{"int32 too large", New(UnregisterController, 0), func(r Record) { r.SetInt("ControllerId", 1<<31) }, "ControllerId"},
-		{"port negative", New(RegisterController, 0), func(r Record) { r.Add("EndPoints").SetInt("Port", -1) }, "Port"},
-		{"text too long", New(ClusterID, 0), func(r Record) { r.SetText("ClusterId", strings.Repeat("a", 1<<15)) },
-			"ClusterId"},
-		{"text of an array too long", New(DelegationToken, 0),
-			func(r Record) { r.SetTexts("Renewers", []string{strings.Repeat("a", 1<<15)}) }, "element"},
-		{"null in a field that is not nullable", New(Topic, 0), func(r Record) { r.SetNull("Name") }, "Name"},
-		{"null in an array that is not nullable", New(DelegationToken, 0),
-			func(r Record) { r.SetNull("Renewers") }, "Renewers"},
-		{"a field that the version doesn't have", New(RegisterBroker, 3),
-			func(r Record) { r.SetUUIDs("CordonedLogDirs", nil) }, "CordonedLogDirs"},
-		{"the same in a struct", New(LeaderChange, 0),
-			func(r Record) { r.Add("Voters").SetUUID("VoterDirectoryId", uuid.UUID{1}) }, "VoterDirectoryId"},
+		{"text too long", &ClusterID{ClusterID: strings.Repeat("a", 1<<15)}, "ClusterId"},
+		{"text of an array too long", &DelegationToken{Renewers: []string{strings.Repeat("a", 1<<15)}}, "Renewers"},
+		{"a field that the version doesn't have", &RegisterBroker{InControlledShutdown: true}, "InControlledShutdown"},
+		{"the same for a tagged field", &RegisterBroker{Version: 3, CordonedLogDirs: []uuid.UUID{}}, "CordonedLogDirs"},
+		{"the same in a struct", &LeaderChange{Voters: []VoterKey{{VoterDirectoryID: uuid.UUID{1}}}}, "VoterDirectoryId"},
 	}
 	for _, test := range tests {
 		t.Run(test.why, func(t *testing.T) {
-			test.set(test.record)
 			_, err := test.record.AppendValue(nil)
 			var wrong *RecordError
-			if !errors.As(err, &wrong) || wrong.Field != test.field || wrong.Message != test.record.Message {
+			if !errors.As(err, &wrong) || wrong.Field != test.field || wrong.Message != test.record.Message() {
 				t.Errorf("got %v, want field %s", err, test.field)
 			}
 		})
@@ -301,7 +231,7 @@ func TestDecoderReuse(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got := string(r.AppendJSON(nil)); got != c.json {
+				if got := string(AppendJSON(nil, r)); got != c.json {
 					t.Fatalf("%s\n got %s\nwant %s", c.name, got, c.json)
 				}
 			}
@@ -309,62 +239,44 @@ func TestDecoderReuse(t *testing.T) {
 	}
 }
 
-// fill sets the fields of a row to values that rapid draws.
-func fill(t *rapid.T, r Row, version int16) {
-	text := rapid.StringOf(rapid.Rune())
-	for i := range r.fields {
-		f := &r.fields[i]
-		if f.Since > version || f.Name == "Version" || rapid.IntRange(0, 3).Draw(t, "left alone") == 0 {
-			continue
+// fill sets the exported fields of a struct to values that rapid draws.
+func fill(t *rapid.T, v reflect.Value) {
+	switch v.Kind() {
+	case reflect.Bool:
+		v.SetBool(rapid.Bool().Draw(t, "bool"))
+	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		v.SetInt(rapid.Int64().Draw(t, "int"))
+	case reflect.Uint8, reflect.Uint16:
+		v.SetUint(rapid.Uint64().Draw(t, "uint"))
+	case reflect.Float64:
+		v.SetFloat(rapid.Float64().Draw(t, "float"))
+	case reflect.String:
+		v.SetString(rapid.String().Draw(t, "string"))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(t, v.Elem())
+	case reflect.Slice:
+		n := rapid.IntRange(0, 10).Draw(t, "length")
+		v.Set(reflect.MakeSlice(v.Type(), n, n))
+		fallthrough
+	case reflect.Array:
+		for _, element := range v.Seq2() {
+			fill(t, element)
 		}
-		if f.Nullable && rapid.Bool().Draw(t, "null") {
-			r.SetNull(f.Name)
-			continue
-		}
-		id := func(t *rapid.T) uuid.UUID { return uuid.UUID(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "id")) }
-		switch f.Type {
-		case Bool:
-			r.SetBool(f.Name, rapid.Bool().Draw(t, f.Name))
-		case Int8:
-			r.SetInt(f.Name, int64(rapid.Int8().Draw(t, f.Name)))
-		case Int16:
-			r.SetInt(f.Name, int64(rapid.Int16().Draw(t, f.Name)))
-		case Uint16:
-			r.SetInt(f.Name, int64(rapid.Uint16().Draw(t, f.Name)))
-		case Int32:
-			r.SetInt(f.Name, int64(rapid.Int32().Draw(t, f.Name)))
-		case Int64:
-			r.SetInt(f.Name, rapid.Int64().Draw(t, f.Name))
-		case Float64:
-			r.SetFloat(f.Name, rapid.Float64().Draw(t, f.Name))
-		case UUID:
-			r.SetUUID(f.Name, id(t))
-		case String:
-			r.SetText(f.Name, text.Draw(t, f.Name))
-		case Bytes:
-			r.SetBytes(f.Name, rapid.SliceOf(rapid.Byte()).Draw(t, f.Name))
-		case Int32s:
-			r.SetInt32s(f.Name, rapid.SliceOf(rapid.Int32()).Draw(t, f.Name))
-		case UUIDs:
-			r.SetUUIDs(f.Name, rapid.SliceOf(rapid.Custom(id)).Draw(t, f.Name))
-		case Strings:
-			r.SetTexts(f.Name, rapid.SliceOf(text).Draw(t, f.Name))
-		case Struct:
-			fill(t, r.Struct(f.Name), version)
-		case Structs:
-			for range rapid.IntRange(0, 3).Draw(t, f.Name) {
-				fill(t, r.Add(f.Name), version)
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if field.IsExported() && field.Name != "Version" && rapid.IntRange(0, 3).Draw(t, "set") > 0 {
+				fill(t, value)
 			}
 		}
 	}
 }
 
 func TestAnyRecord(t *testing.T) {
-	all := append(slices.Clone(metadataMessages), controlMessages...)
 	rapid.Check(t, func(t *rapid.T) {
-		m := rapid.SampledFrom(all).Draw(t, "message")
-		r := New(m, rapid.Int16Range(0, m.Latest).Draw(t, "version"))
-		fill(t, r.Row, r.Version)
+		m := &messages[rapid.IntRange(0, len(messages)-1).Draw(t, "message")]
+		r := m.New(m.Latest)
+		fill(t, reflect.ValueOf(r).Elem())
 		value, err := r.AppendValue(nil)
 		if err != nil {
 			t.Fatal(err)
@@ -377,9 +289,9 @@ func TestAnyRecord(t *testing.T) {
 		if err != nil || !bytes.Equal(again, value) {
 			t.Fatalf("encoded again: %v\n got %x\nwant %x", err, again, value)
 		}
-		text := back.AppendJSON(nil)
-		if !json.Valid(text) || !bytes.Equal(text, r.AppendJSON(nil)) {
-			t.Fatalf("JSON\n got %s\nwant %s", text, r.AppendJSON(nil))
+		text := AppendJSON(nil, back)
+		if !json.Valid(text) || !bytes.Equal(text, AppendJSON(nil, r)) {
+			t.Fatalf("JSON\n got %s\nwant %s", text, AppendJSON(nil, r))
 		}
 	})
 }
@@ -391,7 +303,7 @@ func TestDouble(t *testing.T) {
 		"0.001": 0.001,
 		"-12.0": -12, "1.7976931348623157E308": math.MaxFloat64,
 	} {
-		if got := string(appendDouble(nil, x)); got != want {
+		if got := string(jsonFloat(nil, x)); got != want {
 			t.Errorf("%g: got %s, want %s", x, got, want)
 		}
 	}

@@ -1,10 +1,11 @@
 package record
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
+
+	"github.com/google/uuid"
 )
 
 // RecordError means that a record does not fit its schema.
@@ -19,160 +20,85 @@ func (e *RecordError) Error() string {
 	return fmt.Sprintf("%s version %d: field %s %s", e.Message.Name, e.Version, e.Field, e.Reason)
 }
 
-// AppendValue appends the value of the record in the form that a batch has. Errors: *RecordError, for the first field
-// that does not fit. The value is appended even then, so that for example a string that is too long can still be seen
-// in it.
-func (r Record) AppendValue(dst []byte) ([]byte, error) {
-	if r.sealed != nil {
-		return append(dst, r.sealed...), nil
-	}
-	if !r.Message.Control {
-		dst = append(dst, FrameVersion)
-		dst = binary.AppendUvarint(dst, uint64(r.Message.Key))
-		dst = binary.AppendUvarint(dst, uint64(r.Version))
-	}
-	e := encoder{version: min(r.Version, r.Message.Latest)}
-	dst = e.values(dst, r.fields, r.values)
-	if e.field != nil {
-		return dst, &RecordError{Message: r.Message, Version: r.Version, Field: e.field.Name, Reason: e.reason}
-	}
-	return dst, nil
-}
-
-// AppendKey appends the key of a control record in the form that a batch has.
-func (r Record) AppendKey(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint16(dst, 0)
-	return binary.BigEndian.AppendUint16(dst, uint16(r.Message.Key))
-}
-
-// encoder encodes for a version that the table has. It keeps the first field that does not fit.
+// encoder appends the fields of one record for the generated code.
 type encoder struct {
+	buf     []byte
+	message *Message
 	version int16
-	field   *Field
-	reason  string
+	err     error // a *RecordError for the first field that does not fit
 }
 
-func (e *encoder) fail(f *Field, format string, args ...any) {
-	if e.field == nil {
-		e.field, e.reason = f, fmt.Sprintf(format, args...)
+// newEncoder appends what precedes the fields of a record.
+func newEncoder(dst []byte, m *Message, version int16) encoder {
+	e := encoder{buf: dst, message: m, version: version}
+	if !m.Control {
+		e.uvarint(FrameVersion)
+		e.uvarint(int(m.Key))
+		e.uvarint(int(version))
+	}
+	return e
+}
+
+func (e *encoder) fail(field, format string, args ...any) {
+	if e.err == nil {
+		e.err = &RecordError{Message: e.message, Version: e.version, Field: field, Reason: fmt.Sprintf(format, args...)}
 	}
 }
 
-func (e *encoder) values(dst []byte, fields []Field, values []Value) []byte {
-	tags := tagsOf(values)
-	tagged := 0
-	for i := range fields {
-		f, v := &fields[i], &values[i]
-		switch {
-		case f.Since > e.version:
-			if !isInitial(f, v) {
-				e.fail(f, "does not exist before version %d", f.Since)
-			}
-		case f.Tag == 0:
-			dst = e.value(dst, f, v)
-		case onWire(f, v, tags):
-			tagged++
-		}
+// has reports whether the version has a field. If not, the field must not have changed from its default.
+func (e *encoder) has(name string, since int16, changed bool) bool {
+	if e.version < since && changed {
+		e.missing(name, since)
 	}
-	dst = binary.AppendUvarint(dst, uint64(tagged+countTags(tags.data)))
-	for number := uint32(0); tagged > 0; number++ {
-		i := taggedField(fields, number)
-		if i < 0 || fields[i].Since > e.version || !onWire(&fields[i], &values[i], tags) {
-			continue
-		}
-		tagged--
-		dst = binary.AppendUvarint(dst, uint64(number))
-		// The size precedes the content, but is known only after it: append the content, then move it.
-		start := len(dst)
-		dst = e.value(dst, &fields[i], &values[i])
-		size := len(dst) - start
-		dst = append(dst, make([]byte, uvarintSize(uint64(size)))...)
-		copy(dst[len(dst)-size:], dst[start:start+size])
-		binary.PutUvarint(dst[start:], uint64(size))
-	}
-	// Kafka numbers tagged fields from 0 without gaps, so unknown ones have higher numbers.
-	return append(dst, tags.data...)
+	return e.version >= since
 }
 
-// onWire reports whether a tagged field is written: if it does not have its default value, or if the decoded record had
-// it.
-func onWire(f *Field, v *Value, tags *Value) bool {
-	return tags.num&(1<<f.Tag.number()) != 0 || !isInitial(f, v)
+func (e *encoder) missing(name string, since int16) {
+	e.fail(name, "does not exist before version %d", since)
 }
 
-// countTags counts the tagged fields in raw.
-func countTags(raw []byte) (n int) {
-	for c := (cursor{data: raw}); c.pos < len(c.data); n++ {
-		c.uvarint() // number
-		c.take(int(c.uvarint()))
-	}
-	return n
-}
+func (e *encoder) uvarint(n int)     { e.buf = binary.AppendUvarint(e.buf, uint64(n)) }
+func (e *encoder) int8(n int8)       { e.buf = append(e.buf, byte(n)) }
+func (e *encoder) int16(n int16)     { e.uint16(uint16(n)) }
+func (e *encoder) uint16(n uint16)   { e.buf = binary.BigEndian.AppendUint16(e.buf, n) }
+func (e *encoder) int32(n int32)     { e.buf = binary.BigEndian.AppendUint32(e.buf, uint32(n)) }
+func (e *encoder) int64(n int64)     { e.buf = binary.BigEndian.AppendUint64(e.buf, uint64(n)) }
+func (e *encoder) float64(x float64) { e.int64(int64(math.Float64bits(x))) }
+func (e *encoder) uuid(id uuid.UUID) { e.buf = append(e.buf, id[:]...) }
 
-func isInitial(f *Field, v *Value) bool {
-	if f.Type == Struct {
-		return false // no message has an optional struct
-	}
-	return v.num == f.initial.num && bytes.Equal(v.data, f.initial.data) && (v.data == nil) == (f.initial.data == nil) &&
-		len(v.list) == 0 && (v.list == nil) == (f.initial.list == nil)
-}
-
-func (e *encoder) value(dst []byte, f *Field, v *Value) []byte {
-	switch f.Type {
-	case Bool:
-		return append(dst, byte(v.num))
-	case Int8:
-		e.fit(f, v.num, math.MinInt8, math.MaxInt8)
-		return append(dst, byte(v.num))
-	case Int16:
-		e.fit(f, v.num, math.MinInt16, math.MaxInt16)
-		return binary.BigEndian.AppendUint16(dst, uint16(v.num))
-	case Uint16:
-		e.fit(f, v.num, 0, math.MaxUint16)
-		return binary.BigEndian.AppendUint16(dst, uint16(v.num))
-	case Int32:
-		e.fit(f, v.num, math.MinInt32, math.MaxInt32)
-		return binary.BigEndian.AppendUint32(dst, uint32(v.num))
-	case Int64, Float64:
-		return binary.BigEndian.AppendUint64(dst, uint64(v.num))
-	case UUID:
-		return append(dst, v.data...)
-	case Struct:
-		return e.values(dst, f.Fields, v.list)
-	case String, Bytes, Int32s, UUIDs:
-		if v.data == nil {
-			return e.null(dst, f)
-		}
-		if f.Type == String && len(v.data) > maxTextBytes {
-			e.fail(f, "has %d bytes, but the limit is %d", len(v.data), maxTextBytes)
-		}
-		dst = binary.AppendUvarint(dst, uint64(len(v.data)/f.minSize+1))
-		return append(dst, v.data...)
-	case Strings, Structs:
-		if v.list == nil {
-			return e.null(dst, f)
-		}
-		dst = binary.AppendUvarint(dst, uint64(len(v.list)+1))
-		for i := range v.list {
-			if f.Type == Structs {
-				dst = e.values(dst, f.Fields, v.list[i].list)
-			} else {
-				dst = e.value(dst, &stringElement, &v.list[i])
-			}
-		}
-	}
-	return dst
-}
-
-func (e *encoder) fit(f *Field, n, low, high int64) {
-	if n < low || n > high {
-		e.fail(f, "is %d, but must be between %d and %d", n, low, high)
+func (e *encoder) bool(b bool) {
+	if b {
+		e.int8(1)
+	} else {
+		e.int8(0)
 	}
 }
 
-func (e *encoder) null(dst []byte, f *Field) []byte {
-	if !f.Nullable {
-		e.fail(f, "must not be null")
+// length appends the length of a string, of bytes or of an array.
+func (e *encoder) length(n int, null bool) {
+	if null {
+		n = -1
 	}
-	return append(dst, 0)
+	e.uvarint(n + 1)
+}
+
+func (e *encoder) bytes(b []byte) {
+	e.length(len(b), false)
+	e.buf = append(e.buf, b...)
+}
+
+func (e *encoder) string(name, s string) {
+	if len(s) > maxTextBytes {
+		e.fail(name, "has %d bytes, but the limit is %d", len(s), maxTextBytes)
+	}
+	e.length(len(s), false)
+	e.buf = append(e.buf, s...)
+}
+
+func (e *encoder) nullableString(name string, s *string) {
+	if s == nil {
+		e.length(0, true)
+	} else {
+		e.string(name, *s)
+	}
 }

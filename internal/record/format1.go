@@ -1,6 +1,6 @@
 package record
 
-// Format 1 is what commit 7c558a7 wrote: level 35 of metadata.version instead of 1262, and apiKey 30 instead of 1262
+// Format 1 is what release 0.1.0 wrote: level 35 of metadata.version instead of 1262, and apiKey 30 instead of 1262
 // for the ClusterIdRecord. Batch.Entries translates both. No file is rewritten, so offsets, epochs and checksums stay
 // equal on all replicas, and there is no migration for a crash to interrupt.
 //
@@ -67,7 +67,8 @@ func fromFormat1(value []byte) []byte {
 		return nil
 	}
 	current := append([]byte(currentIDHeader), value[n:]...)
-	if r, err := Decode(current); err != nil || r.Text("ClusterId") == "" || len(tagsOf(r.values).data) > 0 {
+	r, _ := Decode(current)
+	if id, ok := r.(*ClusterID); !ok || id.ClusterID == "" || id.Tags != (Tags{}) {
 		return nil
 	}
 	return current

@@ -13,15 +13,8 @@ func TestFormat1(t *testing.T) {
 		}
 		return string(value)
 	}
-	feature := func(name string, level int64) string {
-		r := New(FeatureLevel, 0)
-		r.SetText("Name", name)
-		r.SetInt("FeatureLevel", level)
-		return encode(r)
-	}
-	r := New(ClusterID, 0)
-	r.SetText("ClusterId", "ab")
-	id, oldID := encode(r), "\x01\x1e\x00\x03ab\x00"
+	feature := func(name string, level int16) string { return encode(&FeatureLevel{Name: name, FeatureLevel: level}) }
+	id, oldID := encode(&ClusterID{ClusterID: "ab"}), "\x01\x1e\x00\x03ab\x00"
 	level, oldLevel, other := feature("metadata.version", 1262), feature("metadata.version", 35), feature("other", 35)
 
 	for name, test := range map[string]struct{ stored, translated []string }{

@@ -13,7 +13,7 @@ import (
 func FuzzRecord(f *testing.F) {
 	for _, c := range kafkaCases(f) {
 		if c.message.Control {
-			f.Add(New(c.message, 0).AppendKey(nil), c.value)
+			f.Add(c.message.AppendKey(nil), c.value)
 		} else {
 			f.Add([]byte{}, c.value)
 		}
@@ -37,7 +37,7 @@ func FuzzRecord(f *testing.F) {
 		if err != nil || !bytes.Equal(again, value) {
 			t.Fatalf("encoded again: %v\n got %x\nwant %x", err, again, value)
 		}
-		if text := r.AppendJSON(nil); !json.Valid(text) {
+		if text := AppendJSON(nil, r); !json.Valid(text) {
 			t.Fatalf("JSON %s", text)
 		}
 	})

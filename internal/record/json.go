@@ -2,94 +2,69 @@ package record
 
 import (
 	"encoding/base64"
-	"encoding/binary"
 	"math"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/google/uuid"
 )
 
 // AppendJSON appends the record in the form that Kafka's dump tool prints:
 // {"type":"FEATURE_LEVEL_RECORD","version":0,"data":{"name":"group.version","featureLevel":1}}.
-func (r Record) AppendJSON(dst []byte) []byte {
-	dst = append(dst, r.Message.jsonHead...)
-	dst = strconv.AppendInt(dst, int64(r.Version), 10)
-	dst = append(dst, `,"data":`...)
-	dst = r.AppendData(dst)
-	return append(dst, '}')
+func AppendJSON(dst []byte, r Record) []byte {
+	dst = append(append(dst, `{"type":"`...), r.Message().Type...)
+	dst = jsonInt(append(dst, `","version":`...), Version(r))
+	return append(AppendData(append(dst, `,"data":`...), r), '}')
 }
 
 // AppendData appends the fields of the record's version as a JSON object. Like Kafka, it omits unknown tagged fields
 // and those with their default value.
-func (r Record) AppendData(dst []byte) []byte {
-	return appendObject(dst, r.fields, r.values, r.Version)
+func AppendData(dst []byte, r Record) []byte { return r.appendJSON(dst, Version(r)) }
+
+// jsonKey appends a key, which has its quotes and the colon.
+func jsonKey(dst []byte, key string) []byte {
+	if dst[len(dst)-1] != '{' {
+		dst = append(dst, ',')
+	}
+	return append(dst, key...)
 }
 
-func appendObject(dst []byte, fields []Field, values []Value, version int16) []byte {
-	dst = append(dst, '{')
-	first := true
-	for i := range fields {
-		f, v := &fields[i], &values[i]
-		if version < f.Since || f.Tag != 0 && isInitial(f, v) {
-			continue
-		}
-		if !first {
-			dst = append(dst, ',')
-		}
-		first = false
-		dst = append(dst, f.jsonName...)
-		dst = appendJSONValue(dst, f, v, version)
-	}
-	return append(dst, '}')
-}
-
-func appendJSONValue(dst []byte, f *Field, v *Value, version int16) []byte {
-	switch f.Type {
-	case Bool:
-		return strconv.AppendBool(dst, v.num != 0)
-	case Int8, Int16, Uint16, Int32, Int64:
-		return strconv.AppendInt(dst, v.num, 10)
-	case Float64:
-		return appendDouble(dst, math.Float64frombits(uint64(v.num)))
-	case UUID:
-		return appendUUID(dst, v.data)
-	case Struct:
-		return appendObject(dst, f.Fields, v.list, version)
-	}
-	if v.data == nil && v.list == nil {
+func jsonList[T any](dst []byte, list []T, nullable bool, element func([]byte, T) []byte) []byte {
+	if nullable && list == nil {
 		return append(dst, "null"...)
 	}
-	switch f.Type {
-	case String:
-		return AppendText(dst, v.data)
-	case Bytes:
-		dst = append(dst, '"')
-		dst = base64.StdEncoding.AppendEncode(dst, v.data)
-		return append(dst, '"')
-	}
 	dst = append(dst, '[')
-	for i := range max(len(v.data)/f.minSize, len(v.list)) {
+	for i, e := range list {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		switch f.Type {
-		case Int32s:
-			dst = strconv.AppendInt(dst, int64(int32(binary.BigEndian.Uint32(v.data[4*i:]))), 10)
-		case UUIDs:
-			dst = appendUUID(dst, v.data[16*i:16*i+16])
-		case Strings:
-			dst = AppendText(dst, v.list[i].data)
-		case Structs:
-			dst = appendObject(dst, f.Fields, v.list[i].list, version)
-		}
+		dst = element(dst, e)
 	}
 	return append(dst, ']')
 }
 
-func appendUUID(dst, id []byte) []byte {
-	dst = append(dst, '"')
-	dst = base64.RawURLEncoding.AppendEncode(dst, id)
-	return append(dst, '"')
+func jsonInt[T int8 | int16 | uint16 | int32 | int64](dst []byte, n T) []byte {
+	return strconv.AppendInt(dst, int64(n), 10)
+}
+
+func jsonBool(dst []byte, b bool) []byte { return strconv.AppendBool(dst, b) }
+
+func jsonUUID(dst []byte, id uuid.UUID) []byte {
+	return append(base64.RawURLEncoding.AppendEncode(append(dst, '"'), id[:]), '"')
+}
+
+func jsonBytes(dst, b []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
+}
+
+func jsonString(dst []byte, s string) []byte { return AppendText(dst, []byte(s)) }
+
+func jsonNullableString(dst []byte, s *string) []byte {
+	if s == nil {
+		return append(dst, "null"...)
+	}
+	return jsonString(dst, *s)
 }
 
 // AppendText appends text as a JSON string. Like Kafka's dump tool, it escapes only what JSON requires. Bytes that are
@@ -127,10 +102,10 @@ func AppendText(dst, text []byte) []byte {
 	return append(dst, '"')
 }
 
-// appendDouble appends x in the form that Java 19 and later print; older versions sometimes print one more digit. The
+// jsonFloat appends x in the form that Java 19 and later print; older versions sometimes print one more digit. The
 // number has at least one digit after the point, and an exponent if it is 1E7 or larger, or smaller than 1E-3. NaN and
 // infinities are quoted.
-func appendDouble(dst []byte, x float64) []byte {
+func jsonFloat(dst []byte, x float64) []byte {
 	switch {
 	case math.IsNaN(x):
 		return append(dst, `"NaN"`...)

@@ -47,7 +47,7 @@ func kafkaCases(tb testing.TB) []kafkaCase {
 
 func decodeAs(m *Message, value []byte) (Record, error) {
 	if m.Control {
-		return DecodeControl(New(m, 0).AppendKey(nil), value)
+		return DecodeControl(m.AppendKey(nil), value)
 	}
 	return Decode(value)
 }
@@ -59,25 +59,29 @@ func TestRecordsOfKafka(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r.Message != c.message || r.Version != c.version {
-				t.Errorf("got %s version %d", r.Message.Name, r.Version)
+			if r.Message() != c.message || Version(r) != c.version {
+				t.Errorf("got %s version %d", r.Message().Name, Version(r))
 			}
 			again, err := r.AppendValue(nil)
 			if err != nil || !bytes.Equal(again, c.value) {
 				t.Errorf("encoded again: %v\n got %x\nwant %x", err, again, c.value)
 			}
-			if again, err := Sealed(c.message, c.version, c.value).AppendValue(nil); err != nil || !bytes.Equal(again, c.value) {
-				t.Errorf("sealed: %v\n got %x\nwant %x", err, again, c.value)
-			}
-			text := string(r.AppendJSON(nil))
+			text := string(AppendJSON(nil, r))
 			if c.message.Control {
-				text = string(r.AppendData(nil))
+				text = string(AppendData(nil, r))
 			}
 			if text != c.json {
 				t.Errorf("JSON\n got %s\nwant %s", text, c.json)
 			}
 			if strings.HasSuffix(c.name, "/default") {
-				fresh, err := New(c.message, c.version).AppendValue(nil)
+				r := c.message.New(c.version)
+				switch r := r.(type) { // Kafka's default of these nullable strings is "", not null
+				case *RegisterBroker:
+					r.Rack = new("")
+				case *Config:
+					r.Value = new("")
+				}
+				fresh, err := r.AppendValue(nil)
 				if err != nil || !bytes.Equal(fresh, c.value) {
 					t.Errorf("new record: %v\n got %x\nwant %x", err, fresh, c.value)
 				}

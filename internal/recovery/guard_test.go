@@ -37,18 +37,16 @@ func static(t testing.TB, voters ...raft.NodeID) *history {
 	return h.level()
 }
 
-// register registers a controller at cNODE:9093, or a broker at bNODE:9093.
-func (h *history) register(m *record.Message, node int) *history {
-	r, key, host := record.New(m, 0), "ControllerId", "c"
-	if m == record.RegisterBroker {
-		key, host = "BrokerId", "b"
-		r.SetBool("Fenced", false)
-	}
-	r.SetInt(key, int64(node))
-	e := r.Add("EndPoints")
-	e.SetText("Host", fmt.Sprint(host, node))
-	e.SetInt("Port", 9093)
-	return h.records(r)
+// controller registers a controller at cNODE:9093.
+func (h *history) controller(node int32) *history {
+	endpoints := []record.Endpoint{{Host: fmt.Sprint("c", node), Port: 9093}}
+	return h.records(&record.RegisterController{ControllerID: node, Endpoints: endpoints})
+}
+
+// broker registers an unfenced broker at bNODE:9093.
+func (h *history) broker(node int32) *history {
+	endpoints := []record.Endpoint{{Host: fmt.Sprint("b", node), Port: 9093}}
+	return h.records(&record.RegisterBroker{BrokerID: node, Endpoints: endpoints})
 }
 
 // withVoters writes the quorum-state of a node that has controller.quorum.voters.
@@ -73,7 +71,7 @@ func TestLiveControllers(t *testing.T) {
 		}
 	}
 	registered := func(h *history) *history {
-		return h.register(record.RegisterController, 2).register(record.RegisterController, 3)
+		return h.controller(2).controller(3)
 	}
 	const passes = ""
 	for _, test := range []struct {
@@ -84,9 +82,9 @@ func TestLiveControllers(t *testing.T) {
 		want     string
 	}{
 		{"a dynamic voter", own(bootstrapped(t)), Options{Lost: []int32{2, 4, 5}}, "c2:9093", "controller 2 is still"},
-		{"an observer, which may have become a voter", own(bootstrapped(t).register(record.RegisterController, 6)),
+		{"an observer, which may have become a voter", own(bootstrapped(t).controller(6)),
 			Options{Lost: []int32{4, 5}}, "c6:9093", "controller 6 is still"},
-		{"another program at the address of a former controller", own(bootstrapped(t).register(record.RegisterController, 6)),
+		{"another program at the address of a former controller", own(bootstrapped(t).controller(6)),
 			Options{Lost: []int32{4, 5, 6}}, "c6:9093", passes},
 		{"a registration, and voters in another copy", behindBroker(registered(static(t))), Options{}, "c3:9093",
 			"controller 3 is still"},
@@ -98,7 +96,7 @@ func TestLiveControllers(t *testing.T) {
 			"all:1", "a controller is still"},
 		{"a proxy in front of this node", own(static(t, 1)), Options{BootstrapServers: []string{"c1:9093"}}, "c1:9093",
 			passes},
-		{"the broker of a combined node", own(static(t, 1, 2).register(record.RegisterBroker, 2)),
+		{"the broker of a combined node", own(static(t, 1, 2).broker(2)),
 			Options{Lost: []int32{2}}, "b2:9093", "controller 2 is still"},
 		{"voters of an election, without addresses", own(static(t, 1, 2, 3)), Options{}, "", "voters 2,3 were not checked"},
 		{"voters of quorum-state, without addresses", behindBroker(static(t)), Options{}, "", "voters 2,3 were not checked"},
@@ -157,7 +155,7 @@ func TestClusterIDMustMatch(t *testing.T) {
 func TestUncheckedVotersAreNamed(t *testing.T) {
 	d, o := crashdisk.New(), optionsOf(1)
 	o.StaticVoters, o.Lost = configured(1), []int32{2, 3, 4}
-	p := mustPlan(t, d, o, static(t, 1, 2, 3).register(record.RegisterBroker, 4).store(d, 1))
+	p := mustPlan(t, d, o, static(t, 1, 2, 3).broker(4).store(d, 1))
 	if !slices.Equal(p.Unchecked, []int32{2, 3}) || !slices.Equal(p.Lost, []int32{4}) {
 		t.Errorf("plan %+v", p)
 	}
@@ -167,7 +165,7 @@ func TestUncheckedVotersAreNamed(t *testing.T) {
 func TestAddressOfFormerController(t *testing.T) {
 	d, o := crashdisk.New(), optionsOf(1)
 	o.Lost, o.Responds = []int32{4, 5}, map[string]bool{"c6:9093": true}
-	_, err := plan(t, d, o, bootstrapped(t).register(record.RegisterController, 6).store(d, 1))
+	_, err := plan(t, d, o, bootstrapped(t).controller(6).store(d, 1))
 	if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasSuffix(p.Fix, "--lost 4,5,6") {
 		t.Errorf("%#v", err)
 	}

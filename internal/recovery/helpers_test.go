@@ -79,7 +79,7 @@ func (h *history) records(records ...record.Record) *history {
 
 func (h *history) lead(epoch raft.Epoch) *history {
 	h.epoch = epoch
-	entry, err := record.ControlEntry(record.New(record.LeaderChange, 0))
+	entry, err := record.ControlEntry(&record.LeaderChange{})
 	must(h.t, err)
 	return h.add(true, entry)
 }
@@ -98,20 +98,18 @@ func bootstrapped(t testing.TB) *history {
 	}
 	h.add(true, control...)
 	h.level()
-	for _, id := range []int64{4, 5} {
-		b := record.New(record.RegisterBroker, 3)
-		b.SetInt("BrokerId", id)
-		b.SetInt("BrokerEpoch", int64(h.next))
-		b.SetBool("Fenced", false)
+	for _, id := range []int32{4, 5} {
+		b := record.NewRegisterBroker(3)
+		b.BrokerID = id
+		b.BrokerEpoch = int64(h.next)
+		b.Fenced = false
 		h.records(b)
 	}
 	return h.topic(7)
 }
 
 func (h *history) level() *history {
-	level := record.New(record.FeatureLevel, 0)
-	level.SetText("Name", features.MetadataVersionName)
-	level.SetInt("FeatureLevel", 33)
+	level := &record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: 33}
 	return h.records(level)
 }
 
@@ -122,18 +120,16 @@ func topicID(number int) uuid.UUID {
 
 // topic adds a topic with one partition.
 func (h *history) topic(number int) *history {
-	topic := record.New(record.Topic, 0)
-	topic.SetText("Name", fmt.Sprintf("t%d", number))
-	topic.SetUUID("TopicId", topicID(number))
-	p := record.New(record.Partition, 1)
-	p.SetInt("PartitionId", 0)
-	p.SetUUID("TopicId", topicID(number))
-	p.SetInt32s("Replicas", []int32{4, 5})
-	p.SetInt32s("Isr", []int32{4, 5})
-	p.SetInt("Leader", 4)
-	p.SetInt("LeaderEpoch", 3)
-	p.SetInt("PartitionEpoch", 8)
-	p.SetUUIDs("Directories", []uuid.UUID{{0: 1}, {0: 2}})
+	topic := &record.Topic{Name: fmt.Sprintf("t%d", number), TopicID: topicID(number)}
+	p := record.NewPartition(1)
+	p.PartitionID = 0
+	p.TopicID = topicID(number)
+	p.Replicas = []int32{4, 5}
+	p.ISR = []int32{4, 5}
+	p.Leader = 4
+	p.LeaderEpoch = 3
+	p.PartitionEpoch = 8
+	p.Directories = []uuid.UUID{{0: 1}, {0: 2}}
 	return h.records(topic, p)
 }
 

@@ -289,9 +289,9 @@ func TestRefusals(t *testing.T) {
 			return []string{bootstrapped(t).store(d, 1), backup(t, d, 4), bootstrapped(t).store(d, 5)}
 		}, nil, "brokers 4 may have newer metadata"},
 		{"a broker that may have been unfenced since", func(d disk.FS) []string {
-			b := record.New(record.RegisterBroker, 3)
-			b.SetInt("BrokerId", 6)
-			b.SetBool("Fenced", true)
+			b := record.NewRegisterBroker(3)
+			b.BrokerID = 6
+			b.Fenced = true
 			return []string{bootstrapped(t).records(b).store(d, 1)}
 		}, lostBoth, "brokers 6 may have newer metadata"},
 		{"the only voter, restored from a backup", func(d disk.FS) []string {
@@ -312,8 +312,7 @@ func TestRefusals(t *testing.T) {
 			return dirs
 		}, nil, "brokers 4 may have newer metadata"},
 		{"an unfinished migration", func(d disk.FS) []string {
-			state := record.New(record.ZkMigrationState, 0)
-			state.SetInt("ZkMigrationState", 1)
+			state := &record.ZkMigrationState{ZkMigrationState: 1}
 			return []string{bootstrapped(t).records(state).store(d, 1)}
 		}, lostBoth, "migration from ZooKeeper"},
 		{"another cluster", func(d disk.FS) []string {

@@ -80,11 +80,9 @@ func TestInterruptedBootstrapFinishes(t *testing.T) {
 		}
 		return v
 	}
-	topic := record.New(record.Topic, 0)
-	topic.SetText("Name", "restored")
-	topic.SetUUID("TopicId", [16]byte{1})
-	begun := [][]byte{value(record.New(record.BeginTransaction, 0)), level(33), value(topic)}
-	aborted := [][]byte{value(record.New(record.AbortTransaction, 0))}
+	topic := &record.Topic{Name: "restored", TopicID: [16]byte{1}}
+	begun := [][]byte{value(&record.BeginTransaction{}), level(33), value(topic)}
+	aborted := [][]byte{value(&record.AbortTransaction{})}
 	for _, batches := range [][][][]byte{{begun[:1]}, {begun}, {begun, aborted}} {
 		n := newTestNode(t, clusterA, batches...)
 		if err := n.lead(); err != nil || n.Load().Image.MetadataVersion() != 33 {

@@ -21,14 +21,14 @@ func newReplicated(t *testing.T) *testNode {
 		epoch := n.request(brokerRegistration(id)).(*kmsg.BrokerRegistrationResponse).BrokerEpoch
 		n.request(&kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: epoch})
 	}
-	topic, partition := record.New(record.Topic, 0), record.New(record.Partition, 0)
-	topic.SetText("Name", "orders")
-	topic.SetUUID("TopicId", uuid.UUID{1})
-	partition.SetUUID("TopicId", uuid.UUID{1})
-	partition.SetInt("PartitionId", 0)
-	partition.SetInt32s("Replicas", replicas)
-	partition.SetInt32s("Isr", replicas)
-	partition.SetInt("Leader", 7)
+	topic, partition := &record.Topic{}, record.NewPartition(0)
+	topic.Name = "orders"
+	topic.TopicID = uuid.UUID{1}
+	partition.TopicID = uuid.UUID{1}
+	partition.PartitionID = 0
+	partition.Replicas = replicas
+	partition.ISR = replicas
+	partition.Leader = 7
 	n.must(n.metadata.active.writeRecords([]record.Record{topic, partition}))
 	n.settle()
 	return n

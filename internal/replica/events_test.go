@@ -58,9 +58,9 @@ func TestEventOfPartlyAppendedDraft(t *testing.T) {
 		n := newActive(t, clusterA)
 		a, q := n.metadata.active, kmsg.NewPtrDeleteTopicsRequest()
 		for _, name := range []string{"a", "b"} {
-			r, id := record.New(record.Topic, 0), uuid.UUID{name[0]}
-			r.SetText("Name", name)
-			r.SetUUID("TopicId", id)
+			r, id := &record.Topic{}, uuid.UUID{name[0]}
+			r.Name = name
+			r.TopicID = id
 			n.must(a.writeRecords([]record.Record{r}))
 			q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: id})
 		}

@@ -27,9 +27,9 @@ type verdict struct {
 }
 
 type credential struct {
-	Mechanism                  int64
+	Mechanism                  int8
 	Name                       string
-	Iterations                 int64
+	Iterations                 int32
 	Salt, StoredKey, ServerKey []byte
 }
 
@@ -40,12 +40,12 @@ func derive(t *testing.T, a Argument, random io.Reader) credential {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := record.Decode(value)
-	if err != nil || r.Message != record.UserScramCredential {
+	decoded, err := record.Decode(value)
+	r, ok := decoded.(*record.UserScramCredential)
+	if !ok {
 		t.Fatalf("%x is not a UserScramCredentialRecord: %v", value, err)
 	}
-	return credential{r.Int("Mechanism"), r.Text("Name"), r.Int("Iterations"),
-		r.Bytes("Salt"), r.Bytes("StoredKey"), r.Bytes("ServerKey")}
+	return credential{r.Mechanism, r.Name, r.Iterations, r.Salt, r.StoredKey, r.ServerKey}
 }
 
 func verdicts(t testing.TB) []verdict {

@@ -27,7 +27,7 @@ type Reader struct {
 
 // Record is a metadata record of a snapshot. It is valid until the next one is read.
 type Record struct {
-	record.Record
+	Record     record.Record
 	Offset     int64  // in the file, counted in records
 	AppendTime int64  // of its batch, in milliseconds since the Unix epoch
 	Value      []byte // the encoded record
@@ -70,22 +70,23 @@ func (r *Reader) header(b *record.Batch) error {
 		if err != nil {
 			return r.corruptRecord(e, err)
 		}
-		if (e.Offset == 0) != (c.Message == record.SnapshotHeader) {
-			return r.corrupt(b.Position, "%s at offset %d: a snapshot begins with one SnapshotHeader", c.Message.Type, e.Offset)
+		if (e.Offset == 0) != record.Is[*record.SnapshotHeader](c) {
+			return r.corrupt(b.Position, "%s at offset %d: a snapshot begins with one SnapshotHeader",
+				c.Message().Type, e.Offset)
 		}
-		switch c.Message {
-		case record.SnapshotHeader:
-			h.LastContainedLogTime = c.Int("LastContainedLogTimestamp")
-			h.ClusterID = string(c.UnknownTag(clusterIDTag))
-		case record.KRaftVersion:
-			h.KRaftVersion = int16(c.Int("KRaftVersion"))
-		case record.KRaftVoters:
+		switch c := c.(type) {
+		case *record.SnapshotHeader:
+			h.LastContainedLogTime = c.LastContainedLogTimestamp
+			h.ClusterID = string(c.Tags.Unknown(clusterIDTag))
+		case *record.KRaftVersion:
+			h.KRaftVersion = c.KRaftVersion
+		case *record.KRaftVoters:
 			if h.KRaftVersion == 0 {
 				return r.corrupt(b.Position, "KRaftVoters without a kraft.version of at least 1")
 			}
 			h.Voters = raft.DecodeVoters(c)
 		default:
-			return r.corrupt(b.Position, "%s at offset %d, in the batch of the header", c.Message.Type, e.Offset)
+			return r.corrupt(b.Position, "%s at offset %d, in the batch of the header", c.Message().Type, e.Offset)
 		}
 	}
 	return nil
@@ -176,9 +177,9 @@ func (r *Reader) footer(b *record.Batch) error {
 		if err != nil {
 			return r.corruptRecord(e, err)
 		}
-		if c.Message != record.SnapshotFooter || b.Count > 1 {
+		if !record.Is[*record.SnapshotFooter](c) || b.Count > 1 {
 			return r.corrupt(b.Position, "%s at offset %d: the only control record after the header is one SnapshotFooter",
-				c.Message.Type, e.Offset)
+				c.Message().Type, e.Offset)
 		}
 	}
 	end := r.batches.Position()

@@ -53,7 +53,7 @@ func TestReader(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got = append(got, fmt.Sprintf("%d %x %s", rec.Offset, rec.Value, rec.AppendJSON(nil)))
+		got = append(got, fmt.Sprintf("%d %x %s", rec.Offset, rec.Value, record.AppendJSON(nil, rec.Record)))
 	}
 	if want := []string{
 		fmt.Sprintf("3 %x ", FeatureLevel("metadata.version", 1262)) +
@@ -80,9 +80,9 @@ func control(t *testing.T, offset int64, epoch int32, records ...record.Record) 
 }
 
 func TestCorrupt(t *testing.T) {
-	header, footer := record.New(record.SnapshotHeader, 0), record.New(record.SnapshotFooter, 0)
-	version, voters := record.New(record.KRaftVersion, 0), record.New(record.KRaftVoters, 0)
-	version.SetInt("KRaftVersion", 1)
+	header, footer := &record.SnapshotHeader{}, &record.SnapshotFooter{}
+	version, voters := &record.KRaftVersion{}, &record.KRaftVoters{}
+	version.KRaftVersion = 1
 	data := func(offset int64, epoch int32, values ...[]byte) []byte {
 		var entries []record.Entry
 		for _, v := range values {
@@ -106,7 +106,7 @@ func TestCorrupt(t *testing.T) {
 		{"text", []byte("#\nnode.id=1\ncluster.id=x\n"), 8, "batch length"},
 		{"header cut", first[:80], 0, "cut off: 80 bytes are left, 3 are missing"},
 		{"log instead of a snapshot", data(0, 2, level), 0, "not a snapshot"},
-		{"control records of a log", control(t, 0, 2, record.New(record.LeaderChange, 0)), 0, "LeaderChange at offset 0"},
+		{"control records of a log", control(t, 0, 2, &record.LeaderChange{}), 0, "LeaderChange at offset 0"},
 		{"header twice", control(t, 0, 2, header, header), 0, "SnapshotHeader at offset 1"},
 		{"footer in the first batch", control(t, 0, 2, header, footer), 0, "SnapshotFooter at offset 1"},
 		{"voters without kraft.version", control(t, 0, 2, header, voters), 0, "KRaftVoters without"},

@@ -40,10 +40,9 @@ func (e *RecordError) Error() string { return fmt.Sprintf("record %d: %s", e.Ind
 // Unlike Kafka, which uses the order of a hash map, it writes the voters in the order of their ids.
 func NewWriter(w io.Writer, h Header) (*Writer, error) {
 	out := &Writer{AppendTime: h.AppendTime, w: w, header: record.BatchHeader{LeaderEpoch: h.LeaderEpoch}}
-	header := record.New(record.SnapshotHeader, 0)
-	header.SetInt("LastContainedLogTimestamp", h.LastContainedLogTime)
+	header := &record.SnapshotHeader{LastContainedLogTimestamp: h.LastContainedLogTime}
 	if h.ClusterID != "" {
-		header.AddUnknownTag(clusterIDTag, []byte(h.ClusterID))
+		header.Tags.AddUnknown(clusterIDTag, []byte(h.ClusterID))
 	}
 	records := []record.Record{header}
 	if h.KRaftVersion != 0 {
@@ -105,7 +104,7 @@ func (w *Writer) Close() error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	return w.control(record.New(record.SnapshotFooter, 0))
+	return w.control(&record.SnapshotFooter{})
 }
 
 // flush writes the open batch, if there is one.

@@ -16,11 +16,9 @@ import (
 
 // config is a ConfigRecord as the probe of Kafka wrote them.
 func config(i, valueSize int) []byte {
-	r := record.New(record.Config, 0)
-	r.SetInt("ResourceType", 2)
-	r.SetText("ResourceName", fmt.Sprintf("t%d", i))
-	r.SetText("Name", "n")
-	r.SetText("Value", strings.Repeat("v", valueSize))
+	r := &record.Config{
+		ResourceType: 2, ResourceName: fmt.Sprintf("t%d", i), Name: "n", Value: new(strings.Repeat("v", valueSize)),
+	}
 	value, err := r.AppendValue(nil)
 	if err != nil {
 		panic(err)
@@ -138,12 +136,12 @@ func TestFullBatch(t *testing.T) {
 func TestAppendErrors(t *testing.T) {
 	good := FeatureLevel("metadata.version", 33)
 	long := strings.Repeat("a", 32768)
-	tokens := record.New(record.DelegationToken, 0)
+	tokens := &record.DelegationToken{}
 	names := make([]string, 300)
 	for i := range names {
 		names[i] = long[1:]
 	}
-	tokens.SetTexts("Renewers", names)
+	tokens.Renewers = names
 	large, err := tokens.AppendValue(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -236,7 +234,7 @@ func TestRecordValues(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := string(r.AppendJSON(nil)); got != test.json {
+			if got := string(record.AppendJSON(nil, r)); got != test.json {
 				t.Errorf("\n got %s\nwant %s", got, test.json)
 			}
 		})

@@ -105,7 +105,7 @@ func (s *scanner) fail(err error, kind Skip) bool {
 	if _, corrupt := errors.AsType[*record.CorruptError](err); corrupt && s.Skip == kind || s.Skip == SkipAll {
 		return true
 	}
-	s.yield(record.Record{}, err)
+	s.yield(nil, err)
 	return false
 }
 
@@ -143,7 +143,7 @@ func (s *scanner) batch(b *record.Batch) bool {
 		default:
 			continue
 		}
-		if err != nil && !s.fail(err, SkipUndecodable) || err == nil && s.selects(r.Message) && !s.yield(r, nil) {
+		if err != nil && !s.fail(err, SkipUndecodable) || err == nil && s.selects(r.Message()) && !s.yield(r, nil) {
 			return false
 		}
 	}

@@ -46,7 +46,7 @@ var (
 	selected   = snapshot.ClusterID("id")
 	unselected = snapshot.FeatureLevel("group.version", 1)
 	unknown    = []byte{record.FrameVersion, 99, 0, 0}
-	clusterIDs = []*record.Message{record.ClusterID}
+	clusterIDs = []*record.Message{record.ClusterIDMessage}
 )
 
 // outcome returns an r for each record, and an E for each error.

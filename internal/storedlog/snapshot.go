@@ -99,8 +99,8 @@ func ReadBackup(fsys disk.FS, path string) (b Backup, err error) {
 	}
 	records := len(b.Image.FinalizedFeatures()) + 1 // and the next producer id
 	for _, m := range []*record.Message{
-		record.Topic, record.Partition, record.Config, record.AccessControlEntry, record.UserScramCredential,
-		record.ClientQuota, record.DelegationToken,
+		record.TopicMessage, record.PartitionMessage, record.ConfigMessage, record.AccessControlEntryMessage,
+		record.UserScramCredentialMessage, record.ClientQuotaMessage, record.DelegationTokenMessage,
 	} {
 		records += b.Counts[m]
 	}

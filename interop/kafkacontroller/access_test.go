@@ -43,7 +43,7 @@ func accessCluster(t *testing.T, host *Host, c *oracle.Cluster) [][]byte {
 		for _, r := range s.Records {
 			if d, err := record.Decode(r); err != nil {
 				t.Fatal(err)
-			} else if d.Message != record.BeginTransaction && d.Message != record.EndTransaction {
+			} else if !record.Is[*record.BeginTransaction](d) && !record.Is[*record.EndTransaction](d) {
 				records = append(records, r)
 			}
 		}
@@ -75,11 +75,12 @@ func TestAccess(t *testing.T) {
 	changed := true
 	asked := oracle.Asked{Broker: brokerID, Epoch: brokerEpoch}
 	for _, v := range c.Bootstrap {
-		if r, err := record.Decode(v); err == nil && r.Message == record.Topic {
+		decoded, _ := record.Decode(v)
+		if r, ok := decoded.(*record.Topic); ok {
 			if asked.Mine == uuid.Nil {
-				asked.Mine = r.UUID("TopicId")
+				asked.Mine = r.TopicID
 			} else {
-				asked.Other = r.UUID("TopicId")
+				asked.Other = r.TopicID
 			}
 		}
 	}

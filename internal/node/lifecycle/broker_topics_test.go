@@ -19,8 +19,7 @@ import (
 func TestBrokerWithReplicasStops(t *testing.T) {
 	handler := unfences(func(context.Context, *kmsg.BrokerHeartbeatRequest, *kmsg.BrokerHeartbeatResponse) {})
 	id := uuid.UUID{0: 1}
-	topic := record.New(record.Topic, 0)
-	topic.SetUUID("TopicId", id)
+	topic := &record.Topic{TopicID: id}
 	replica := metadata.Partition{Replicas: metadata.BrokersOf(1), Directories: metadata.DirectoriesOf(uuid.Nil)}
 	for name, late := range map[string]bool{"at the start": false, "later": true} {
 		t.Run(name, func(t *testing.T) {
@@ -49,9 +48,7 @@ func TestBrokerWithReplicasStops(t *testing.T) {
 func imageOf(t *testing.T, records ...record.Record) *metadata.Image {
 	t.Helper()
 	image := metadata.NewImage()
-	level := record.New(record.FeatureLevel, 0)
-	level.SetText("Name", features.MetadataVersionName)
-	level.SetInt("FeatureLevel", int64(features.KIP1262))
+	level := &record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.KIP1262)}
 	for _, r := range append(records, level) {
 		if err := image.Replay(r, image.Offset+1); err != nil {
 			t.Fatal(err)

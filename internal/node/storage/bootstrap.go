@@ -72,16 +72,13 @@ func (st *Storage) readBootstrapFile(path string, isZero bool) (list []record.Re
 		if err != nil {
 			return nil, readError(err)
 		}
-		value := bytes.Clone(raw.Value)
-		if raw.Message == record.Partition { // a snapshot that was restored may have very many
-			list = append(list, record.Sealed(raw.Message, raw.Version, value))
-			continue
-		}
-		r, err := record.Decode(value)
+		r, err := record.Decode(bytes.Clone(raw.Value)) // the reader reuses its record
 		if err != nil {
 			return nil, readError(err) // not after Records has decoded it
 		}
-		hasVersion = hasVersion || r.Message == record.FeatureLevel && r.Text("Name") == features.MetadataVersionName
+		if r, ok := r.(*record.FeatureLevel); ok && r.Name == features.MetadataVersionName {
+			hasVersion = true
+		}
 		list = append(list, r)
 	}
 	if !hasVersion && !(isZero && len(list) == 0) {

@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
 
@@ -94,8 +95,8 @@ func TestReadBootstrap(t *testing.T) {
 			if warns := strings.Contains(log.String(), "level=WARN"); warns != test.warns {
 				t.Errorf("logged: %s", log)
 			}
-			if len(zero) > 2 && zero[2].Text("Name") != "alice" {
-				t.Errorf("the user is %s", zero[2].AppendJSON(nil))
+			if len(zero) > 2 && zero[2].(*record.UserScramCredential).Name != "alice" {
+				t.Errorf("the user is %s", record.AppendJSON(nil, zero[2]))
 			}
 		})
 	}

@@ -119,7 +119,7 @@ func (n *arbitraryCluster) append(t *testing.T, d *controller.Draft) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		requireUTF8(t, r.Message.Name, r.Row, r.Message.Fields)
+		requireUTF8(t, r.Message().Name, reflect.ValueOf(r))
 		n.next++
 	}
 	if d.Len() > 0 {

@@ -81,9 +81,10 @@ func (d *Difference) Error() string {
 				continue
 			}
 			fmt.Fprintf(&b, "  %-10s write %s\n", writer, showRecord(v))
-			if r, err := record.Decode(v); err == nil && r.Message == record.PartitionChange && writer != "both" {
-				if p, ok := d.before.Partition(r.UUID("TopicId"), int32(r.Int("PartitionId"))); ok {
-					fmt.Fprintf(&b, "%12s before %s\n", "", showRecord(p.AppendRecord(nil, r.UUID("TopicId"), 2)))
+			decoded, _ := record.Decode(v)
+			if r, ok := decoded.(*record.PartitionChange); ok && writer != "both" {
+				if p, ok := d.before.Partition(r.TopicID, r.PartitionID); ok {
+					fmt.Fprintf(&b, "%12s before %s\n", "", showRecord(p.AppendRecord(nil, r.TopicID, 2)))
 				}
 			}
 		}
@@ -131,7 +132,7 @@ func showRecord(value []byte) string {
 	if err != nil {
 		return hex.EncodeToString(value)
 	}
-	return string(r.AppendJSON(nil))
+	return string(record.AppendJSON(nil, r))
 }
 
 var (

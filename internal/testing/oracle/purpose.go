@@ -81,20 +81,19 @@ func (d *Difference) places(t *Twin) bool {
 		return false
 	}
 	var changes []record.Record
+	fenced := false
 	for _, b := range d.before.Brokers() {
 		if b.InControlledShutdown && !b.Fenced {
-			r := record.New(record.BrokerRegistrationChange, 1)
-			r.SetInt("BrokerId", int64(b.ID))
-			r.SetInt("BrokerEpoch", b.Epoch)
+			r := &record.BrokerRegistrationChange{Version: 1, BrokerID: b.ID, BrokerEpoch: b.Epoch}
 			if t.shuttingDown[b.ID] {
-				r.SetInt("InControlledShutdown", 1)
+				r.InControlledShutdown = 1
 			} else {
-				r.SetInt("Fenced", 1)
+				r.Fenced, fenced = 1, true
 			}
 			changes = append(changes, r)
 		}
 	}
-	if !slices.ContainsFunc(changes, func(r record.Record) bool { return r.Int("Fenced") == 1 }) {
+	if !fenced {
 		return false
 	}
 	defer func(c *controller.Controller) { t.c = c }(t.c)
@@ -133,10 +132,10 @@ func (d *Difference) after(values [][]byte) *metadata.Image {
 }
 
 // without returns the records that are not of one type.
-func without(m *record.Message, values [][]byte) [][]byte {
+func without[T record.Record](values [][]byte) [][]byte {
 	return slices.DeleteFunc(slices.Clone(values), func(v []byte) bool {
 		r, err := record.Decode(v)
-		return err == nil && r.Message == m
+		return err == nil && record.Is[T](r)
 	})
 }
 

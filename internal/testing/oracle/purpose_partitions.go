@@ -43,7 +43,7 @@ var none metadata.Brokers
 // partitionReasons returns the reason for each partition that differs. It returns nil if one has no reason, or if
 // anything else differs.
 func (d *Difference) partitionReasons(t *Twin) (reasons []string) {
-	if !sameRecords(without(record.PartitionChange, d.Step.Records), without(record.PartitionChange, d.ours)) {
+	if !sameRecords(without[*record.PartitionChange](d.Step.Records), without[*record.PartitionChange](d.ours)) {
 		return nil
 	}
 	kafka, our, response := d.after(d.Step.Records), d.after(d.ours), d.theirs()

@@ -20,9 +20,7 @@ func TestReassignmentExcuseIsExact(t *testing.T) {
 		t.Fatal(err)
 	}
 	of, id := metadata.BrokersOf, uuid.UUID{1}
-	topic := record.New(record.Topic, 0)
-	topic.SetText("Name", "t")
-	topic.SetUUID("TopicId", id)
+	topic := &record.Topic{Name: "t", TopicID: id}
 	state := func(replicas, adding, removing metadata.Brokers, leaderEpoch int32) metadata.Partition {
 		return metadata.Partition{
 			Leader: 1, LeaderEpoch: leaderEpoch, ISR: of(1), Replicas: replicas, Adding: adding, Removing: removing,
@@ -40,8 +38,12 @@ func TestReassignmentExcuseIsExact(t *testing.T) {
 		t.Fatal(err)
 	}
 	records := func(next metadata.Partition) [][]byte {
-		c := old.ChangeTo(&next, id)
-		return [][]byte{c.AppendRecord(nil, 2)}
+		c, _ := old.ChangeTo(&next, id, 2, new(metadata.ListMemory))
+		value, err := c.AppendValue(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return [][]byte{value}
 	}
 	q := &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{2, 4}}},

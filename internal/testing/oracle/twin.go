@@ -118,11 +118,15 @@ func (t *Twin) Follow(s Step) error {
 	}
 	t.next += raft.Offset(len(records))
 	for _, r := range records {
-		switch {
-		case r.Message == record.RegisterBroker, r.Message == record.BrokerRegistrationChange && r.Int("Fenced") != 0:
-			delete(t.shuttingDown, int32(r.Int("BrokerId")))
-		case r.Message == record.BrokerRegistrationChange && r.Int("InControlledShutdown") == 1:
-			t.shuttingDown[int32(r.Int("BrokerId"))] = true
+		switch r := r.(type) {
+		case *record.RegisterBroker:
+			delete(t.shuttingDown, r.BrokerID)
+		case *record.BrokerRegistrationChange:
+			if r.Fenced != 0 {
+				delete(t.shuttingDown, r.BrokerID)
+			} else if r.InControlledShutdown == 1 {
+				t.shuttingDown[r.BrokerID] = true
+			}
 		}
 	}
 	if r, ok := d.response.(*kmsg.BrokerHeartbeatResponse); ok && r.ErrorCode == 0 {
@@ -143,7 +147,7 @@ func (t *Twin) adopt(before *metadata.Image, theirs []record.Record) error {
 	var other [][]byte
 	for topic, p := range kafka.AllPartitions() {
 		if ours, _ := t.Image().Partition(topic, p.ID); ours != *p {
-			other = append(other, p.AppendRecord(nil, topic, record.Partition.Latest))
+			other = append(other, p.AppendRecord(nil, topic, record.PartitionMessage.Latest))
 		}
 	}
 	records, err := decode(other)
@@ -265,11 +269,11 @@ func (t *Twin) ask(d *Difference) kmsg.Response {
 	t.now, t.draft, t.random, t.ids, t.unknown = d.Step.Now, nil, javarandom.New(int64(t.next)), nil, 0
 	theirs, _ := decode(d.Step.Records) // Follow has checked them
 	for _, r := range theirs {
-		switch r.Message {
-		case record.Topic:
-			t.created(r.UUID("TopicId"))
-		case record.AccessControlEntry:
-			t.created(r.UUID("Id"))
+		switch r := r.(type) {
+		case *record.Topic:
+			t.created(r.TopicID)
+		case *record.AccessControlEntry:
+			t.created(r.ID)
 		}
 	}
 	if r, ok := d.theirs().(*kmsg.CreateTopicsResponse); ok && d.request.(*kmsg.CreateTopicsRequest).ValidateOnly {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/record"
 	"kstorage/internal/security"
 )
 
@@ -50,15 +49,21 @@ func stringsIn(v reflect.Value) (list []reflect.Value) {
 	return list
 }
 
-func requireUTF8(t *testing.T, path string, row record.Row, fields []record.Field) {
-	for _, f := range fields {
-		switch {
-		case f.Type == record.String && !utf8.ValidString(row.Text(f.Name)):
-			t.Errorf("%s.%s is not UTF-8", path, f.Name)
-		case f.Type == record.Structs:
-			for _, inner := range row.Structs(f.Name) {
-				requireUTF8(t, path+"."+f.Name, inner, f.Fields)
-			}
+func requireUTF8(t *testing.T, path string, v reflect.Value) {
+	switch v.Kind() {
+	case reflect.String:
+		if !utf8.ValidString(v.String()) {
+			t.Errorf("%s is not UTF-8", path)
+		}
+	case reflect.Pointer:
+		requireUTF8(t, path, v.Elem())
+	case reflect.Slice:
+		for _, element := range v.Seq2() {
+			requireUTF8(t, path, element)
+		}
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			requireUTF8(t, path+"."+field.Name, value)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/config"
@@ -27,24 +28,29 @@ type topicPartition struct {
 // checkRecord replays a committed record on image, and checks the step. requested is the partition for which a client
 // has requested an unclean election, if any.
 func (h *history) checkRecord(image *metadata.Image, offset raft.Offset, r record.Record, requested topicPartition) {
-	switch r.Message {
-	case record.RegisterBroker:
-		old, epoch := image.Broker(int32(r.Int("BrokerId"))), r.Int("BrokerEpoch")
-		if old != nil && (epoch < old.Epoch || epoch == old.Epoch && r.UUID("IncarnationId") != old.IncarnationID) {
+	var topicID uuid.UUID // of the partition that r sets or changes
+	var partition int32
+	switch r := r.(type) {
+	case *record.RegisterBroker:
+		old, epoch := image.Broker(r.BrokerID), r.BrokerEpoch
+		if old != nil && (epoch < old.Epoch || epoch == old.Epoch && r.IncarnationID != old.IncarnationID) {
 			h.w.fail("offset %d: the epoch of broker %d goes back from %d", offset, old.ID, old.Epoch)
 		}
-	case record.Partition, record.PartitionChange:
-		topic, _ := image.TopicByID(r.UUID("TopicId"))
-		if old, ok := image.Partition(topic.ID, int32(r.Int("PartitionId"))); ok {
-			must(image.Replay(r, offset))
-			next, _ := image.Partition(topic.ID, old.ID)
-			unclean, _ := image.Config(config.OfTopic, topic.Name, uncleanConfig)
-			mayBeUnclean := unclean == "true" || requested == topicPartition{topic.Name, old.ID}
-			if why := h.checkPartition(image, &old, &next, mayBeUnclean); why != "" {
-				h.w.fail("offset %d: %s: %s-%d was %s, and is %s", offset, why, topic.Name, old.ID, describe(&old), describe(&next))
-			}
-			return
+	case *record.Partition:
+		topicID, partition = r.TopicID, r.PartitionID
+	case *record.PartitionChange:
+		topicID, partition = r.TopicID, r.PartitionID
+	}
+	topic, _ := image.TopicByID(topicID)
+	if old, ok := image.Partition(topic.ID, partition); ok {
+		must(image.Replay(r, offset))
+		next, _ := image.Partition(topic.ID, old.ID)
+		unclean, _ := image.Config(config.OfTopic, topic.Name, uncleanConfig)
+		mayBeUnclean := unclean == "true" || requested == topicPartition{topic.Name, old.ID}
+		if why := h.checkPartition(image, &old, &next, mayBeUnclean); why != "" {
+			h.w.fail("offset %d: %s: %s-%d was %s, and is %s", offset, why, topic.Name, old.ID, describe(&old), describe(&next))
 		}
+		return
 	}
 	must(image.Replay(r, offset))
 }
@@ -97,13 +103,14 @@ func (h *history) appended(p *process, b batch) {
 // checkFencing checks that no broker is fenced whose heartbeats arrive at the leader, unless it asks for that.
 func (h *history) checkFencing(p *process, batch []byte) {
 	for _, r := range records(batch) {
-		if p.metadata.onEvidence && r.Message == record.PartitionChange && r.Int("LeaderRecoveryState") == 1 {
+		if r, ok := r.(*record.PartitionChange); ok && p.metadata.onEvidence && r.LeaderRecoveryState == 1 {
 			h.w.fail("%s elects an unclean leader on mere evidence of a crash", p)
 		}
-		if r.Message != record.BrokerRegistrationChange || r.Int("Fenced") != 1 {
+		r, ok := r.(*record.BrokerRegistrationChange)
+		if !ok || r.Fenced != 1 {
 			continue
 		}
-		s := session{int32(r.Int("BrokerId")), r.Int("BrokerEpoch")}
+		s := session{r.BrokerID, r.BrokerEpoch}
 		if p.metadata.onEvidence {
 			h.checkEarlyFencing(p, s.broker)
 			continue

@@ -62,8 +62,8 @@ func (h *history) commit(b batch) {
 	if image := h.loader.Image(); b.data && image.MetadataVersion() != 0 {
 		image = image.Clone()
 		for offset, r := range records(b.bytes) {
-			if r.Message == record.ClientQuota {
-				h.writes[int64(r.Float("Value"))] = offset
+			if r, ok := r.(*record.ClientQuota); ok {
+				h.writes[int64(r.Value)] = offset
 			}
 			h.checkRecord(image, offset, r, h.mayElectUnclean[batchKey{b.epoch, b.base}])
 		}
@@ -159,11 +159,11 @@ func (h *history) checkFiles(p *process, v *replica.View) {
 		must(err)
 		found := false
 		if id, ok := snapshot.ParseName(e.Name()); ok {
-			found = raft.Offset(id.EndOffset) <= v.Image.Offset+1 && record.Contains(data, record.ClusterID)
+			found = raft.Offset(id.EndOffset) <= v.Image.Offset+1 && record.Contains[*record.ClusterID](data)
 		} else if strings.HasSuffix(e.Name(), ".log") {
 			batches, _ := raft.DecodeBatches(data) // a failed write stops the node anyway
 			found = slices.ContainsFunc(batches, func(b raft.Batch) bool {
-				return b.LastOffset <= v.Image.Offset && record.Contains(b.Bytes, record.ClusterID)
+				return b.LastOffset <= v.Image.Offset && record.Contains[*record.ClusterID](b.Bytes)
 			})
 		}
 		if found {

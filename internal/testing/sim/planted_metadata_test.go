@@ -11,7 +11,7 @@ import (
 )
 
 // rewrite changes the records of one type on their way from the active controller to the log.
-func rewrite(m *record.Message, change func(committed *metadata.Image, r record.Record)) tamper {
+func rewrite[R record.Record](change func(committed *metadata.Image, r R)) tamper {
 	return tamper{input: func(p *process, in raft.Input) raft.Input {
 		received, _ := in.(raft.Received)
 		q, ok := received.Request.(*raft.AppendRequest)
@@ -20,7 +20,7 @@ func rewrite(m *record.Message, change func(committed *metadata.Image, r record.
 		}
 		var entries []record.Entry
 		for _, r := range records(q.Batch.Bytes) {
-			if r.Message == m {
+			if r, ok := r.(R); ok {
 				change(p.w.history.loader.Image(), r)
 			}
 			value, err := r.AppendValue(nil)
@@ -33,46 +33,46 @@ func rewrite(m *record.Message, change func(committed *metadata.Image, r record.
 }
 
 func otherRecord() tamper {
-	return rewrite(record.RegisterController, func(_ *metadata.Image, r record.Record) { r.SetInt("ControllerId", 99) })
+	return rewrite(func(_ *metadata.Image, r *record.RegisterController) { r.ControllerID = 99 })
 }
 
 func staleLeader() tamper {
-	return rewrite(record.PartitionChange, func(image *metadata.Image, r record.Record) {
-		p, _ := image.Partition(r.UUID("TopicId"), int32(r.Int("PartitionId")))
+	return rewrite(func(image *metadata.Image, r *record.PartitionChange) {
+		p, _ := image.Partition(r.TopicID, r.PartitionID)
 		for _, id := range p.Replicas.IDs() {
 			if !p.Reassigning() && canServe(image, &p, id) && !p.ISR.Contains(id) && !p.ELR.Contains(id) {
-				r.SetInt("Leader", int64(id))
+				r.Leader = id
 			}
 		}
 	})
 }
 
 func staleLastKnownLeader() tamper {
-	return rewrite(record.PartitionChange, func(image *metadata.Image, r record.Record) {
-		if image.FeatureLevel(metadata.EligibleReplicasFeature) > 0 && r.Int("Leader") == int64(metadata.NoLeader) {
-			r.SetInt32s("LastKnownElr", []int32{99})
+	return rewrite(func(image *metadata.Image, r *record.PartitionChange) {
+		if image.FeatureLevel(metadata.EligibleReplicasFeature) > 0 && r.Leader == metadata.NoLeader {
+			r.LastKnownELR = []int32{99}
 		}
 	})
 }
 
 func reusedBrokerEpoch() tamper {
-	return rewrite(record.RegisterBroker, func(image *metadata.Image, r record.Record) {
-		if old := image.Broker(int32(r.Int("BrokerId"))); old != nil {
-			r.SetInt("BrokerEpoch", old.Epoch)
+	return rewrite(func(image *metadata.Image, r *record.RegisterBroker) {
+		if old := image.Broker(r.BrokerID); old != nil {
+			r.BrokerEpoch = old.Epoch
 		}
 	})
 }
 
 // resetPartition turns the record of a new partition into one that replaces a partition whose leader has changed. It
 // keeps only one of the epochs ahead.
-func resetPartition(keptEpoch string) func() tamper {
+func resetPartition(leaderEpoch, partitionEpoch int32) func() tamper {
 	return func() tamper {
-		return rewrite(record.Partition, func(image *metadata.Image, r record.Record) {
+		return rewrite(func(image *metadata.Image, r *record.Partition) {
 			for topic, p := range image.AllPartitions() {
 				if p.LeaderEpoch > 0 {
-					r.SetUUID("TopicId", topic)
-					r.SetInt("PartitionId", int64(p.ID))
-					r.SetInt(keptEpoch, 1<<20)
+					r.TopicID = topic
+					r.PartitionID = p.ID
+					r.LeaderEpoch, r.PartitionEpoch = leaderEpoch, partitionEpoch
 				}
 			}
 		})

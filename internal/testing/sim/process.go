@@ -255,7 +255,7 @@ func (p *process) Reply(id raft.RequestID, r replica.Response) {
 		p.after(0, func() { p.w.loseDisk(p.machine) })
 		return
 	}
-	if c.from != nil && c.from.machine.kafka && record.Contains(a.records, record.ClusterID) {
+	if c.from != nil && c.from.machine.kafka && record.Contains[*record.ClusterID](a.records) {
 		// docs/design.md, section 10: it could not read them.
 		r := &raft.FetchResponse{Code: raft.UnsupportedVersion, LeaderView: raft.LeaderView{LeaderID: raft.None}}
 		a = outcome{response: r}

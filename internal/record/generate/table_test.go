@@ -1,6 +1,7 @@
-package record
+package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"slices"
@@ -29,7 +30,7 @@ type kafkaField struct {
 }
 
 func readSchemas(t *testing.T, file string, into any) {
-	b, err := os.ReadFile("testdata/" + file)
+	b, err := os.ReadFile("../testdata/" + file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,26 +39,37 @@ func readSchemas(t *testing.T, file string, into any) {
 	}
 }
 
+func TestGeneratedCodeIsCurrent(t *testing.T) {
+	want, err := generate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile("../generated.go"); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("generated.go is outdated: run go generate ./internal/record (%v)", err)
+	}
+}
+
 // TestTable compares the table with the schemas of Kafka, field by field at each version.
 func TestTable(t *testing.T) {
 	var file struct{ Records []kafkaMessage }
 	readSchemas(t, "metadata-records.json", &file)
 	for _, k := range file.Records {
-		m := Lookup(k.APIKey)
-		if m == nil {
+		i := slices.IndexFunc(metadataMessages, func(m Message) bool { return m.Key == k.APIKey })
+		if i < 0 {
 			t.Errorf("%s with apiKey %d is missing", k.Name, k.APIKey)
 			continue
 		}
-		if m.Type != k.Enum || m.Control {
-			t.Errorf("%s: type %s, want %s; control %v", k.Name, m.Type, k.Enum, m.Control)
+		m := metadataMessages[i]
+		if m.dumpName() != k.Enum || m.control() {
+			t.Errorf("%s: type %s, want %s; control %v", k.Name, m.dumpName(), k.Enum, m.control())
 		}
 		compareMessage(t, m, k)
 	}
 	if ours := len(metadataMessages) - len(file.Records); ours != 1 {
 		t.Errorf("%d records are not Kafka's, want only ClusterIdRecord", ours)
 	}
-	if Lookup(1262) != ClusterID || Lookup(30) != nil || Lookup(6) != nil || Lookup(-1) != nil {
-		t.Error("apiKey 1262 must be ClusterIdRecord; 30, 6 and -1 must be unused")
+	if m := metadataMessages[len(metadataMessages)-1]; m.Key != 1262 || m.Name != "ClusterIdRecord" {
+		t.Errorf("our record is %s with apiKey %d", m.Name, m.Key)
 	}
 }
 
@@ -75,13 +87,13 @@ func TestControlTable(t *testing.T) {
 		types[strings.ReplaceAll(k.Name, "_", "")] = k.Type
 	}
 	for _, k := range file.Messages {
-		i := slices.IndexFunc(controlMessages, func(m *Message) bool { return m.Name == k.Name })
+		i := slices.IndexFunc(controlMessages, func(m Message) bool { return m.Name == k.Name })
 		if i < 0 {
 			t.Errorf("%s is missing", k.Name)
 			continue
 		}
 		m := controlMessages[i]
-		if want := types[strings.ToUpper(m.Type)]; m.Key != want || !m.Control || LookupControl(m.Key) != m {
+		if want := types[strings.ToUpper(m.Type)]; m.Key != want {
 			t.Errorf("%s: type %d, want %d", m.Name, m.Key, want)
 		}
 		compareMessage(t, m, k)
@@ -91,7 +103,7 @@ func TestControlTable(t *testing.T) {
 	}
 }
 
-func compareMessage(t *testing.T, m *Message, k kafkaMessage) {
+func compareMessage(t *testing.T, m Message, k kafkaMessage) {
 	if m.Name != k.Name {
 		t.Errorf("key %d is %s, want %s", m.Key, m.Name, k.Name)
 	}
@@ -148,8 +160,8 @@ func TestTagNumbers(t *testing.T) {
 				tags = append(tags, f.Tag)
 			}
 			for _, g := range f.Fields {
-				if g.Tag != 0 {
-					t.Errorf("%s.%s.%s is tagged, but this test does not check the tags of structs", m.Name, f.Name, g.Name)
+				if g.Tag != 0 || g.Default != 0 {
+					t.Errorf("%s.%s.%s has a tag or a default, which no struct has needed yet", m.Name, f.Name, g.Name)
 				}
 			}
 		}
