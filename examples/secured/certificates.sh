@@ -27,7 +27,7 @@ if [ "$kind" = ca ]; then
 fi
 
 [ -e ca.key ] ||
-  fail "there is no ca.key in $PWD. Name your CA ca.key and ca.pem, or create one for a new cluster: certificates.sh ca"
+  fail "there is no ca.key in $PWD. Name your CA ca.key and ca.pem, or create a new one: certificates.sh ca"
 [[ $name =~ ^[A-Za-z0-9._-]+$ && $name != ca ]] ||
   fail "NAME may have letters, digits, dots, _ and -, and is not \"ca\": \"$name\""
 usage="extendedKeyUsage=clientAuth"
