@@ -91,7 +91,8 @@ func TestACLsAtBrokers(t *testing.T) {
 	for _, v := range committed(t, n) {
 		if r, err := record.Decode(v); err != nil {
 			t.Fatal(err)
-		} else if !record.Is[*record.BeginTransaction](r) && !record.Is[*record.EndTransaction](r) && !record.Is[*record.NoOp](r) {
+		} else if !record.Is[*record.BeginTransaction](r) && !record.Is[*record.EndTransaction](r) &&
+			!record.Is[*record.NoOp](r) {
 			m.Records = append(m.Records, v)
 		}
 	}

@@ -38,7 +38,7 @@ func startQuorum(t *testing.T) *quorum {
 	for id := int32(1); id <= 3; id++ {
 		q.level[id].Store(1)
 		q.nodes[id] = nodetest.StartFake(t,
-			&nodetest.Fake{Answer: func(r kmsg.Request) kmsg.Response { return q.respond(id, r) }})
+			&nodetest.Fake{Respond: func(r kmsg.Request) kmsg.Response { return q.respond(id, r) }})
 	}
 	return q
 }
@@ -61,7 +61,7 @@ func (q *quorum) respond(id int32, r kmsg.Request) kmsg.Response {
 		if lag := q.lag[id]; lag != nil && lag.Add(-1) == 0 {
 			q.level[id].Store(q.late.Load())
 		}
-		return nodetest.VersionsAnswer(!q.brokers, map[string][3]int16{"group.version": {0, 9, int16(q.level[id].Load())}})
+		return nodetest.VersionsResponse(!q.brokers, map[string][3]int16{"group.version": {0, 9, int16(q.level[id].Load())}})
 	case *kmsg.DescribeClusterRequest:
 		ports := map[int32]int32{}
 		for other, n := range q.nodes {
@@ -71,7 +71,7 @@ func (q *quorum) respond(id int32, r kmsg.Request) kmsg.Response {
 		if q.unnamed.Load() {
 			leader = -1
 		}
-		return nodetest.ClusterAnswer(leader, ports)
+		return nodetest.ClusterResponse(leader, ports)
 	case *kmsg.UpdateFeaturesRequest:
 		out := kmsg.NewPtrUpdateFeaturesResponse()
 		out.ErrorMessage = kmsg.StringPtr("")
@@ -96,16 +96,16 @@ func TestControllers(t *testing.T) {
 	if got.exit != 0 || got.stdout != "group.version was upgraded to 2.\n" || got.stderr != "" {
 		t.Errorf("%+v", got)
 	}
-	if len(q.nodes[2].Asked(kmsg.UpdateFeatures)) != 1 || len(q.nodes[1].Asked(kmsg.UpdateFeatures)) != 0 ||
+	if len(q.nodes[2].Requests(kmsg.UpdateFeatures)) != 1 || len(q.nodes[1].Requests(kmsg.UpdateFeatures)) != 0 ||
 		len(q.nodes[3].Instances()) != 0 {
 		t.Error("the update did not go to the active controller alone")
 	}
-	r := q.nodes[1].Asked(kmsg.DescribeCluster)[0].(*kmsg.DescribeClusterRequest)
+	r := q.nodes[1].Requests(kmsg.DescribeCluster)[0].(*kmsg.DescribeClusterRequest)
 	if r.EndpointType != 2 {
 		t.Errorf("endpoint type %d", r.EndpointType)
 	}
 	for _, n := range q.nodes {
-		if n.Asked(kmsg.Metadata) != nil || n.Asked(kmsg.GetTelemetrySubscriptions) != nil {
+		if n.Requests(kmsg.Metadata) != nil || n.Requests(kmsg.GetTelemetrySubscriptions) != nil {
 			t.Error("more was asked for than was meant")
 		}
 	}
@@ -247,7 +247,7 @@ func TestAddresses(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { silent.Close() })
-	closing := nodetest.StartFake(t, &nodetest.Fake{Answer: func(kmsg.Request) kmsg.Response { return nil }})
+	closing := nodetest.StartFake(t, &nodetest.Fake{Respond: func(kmsg.Request) kmsg.Response { return nil }})
 	config := filepath.Join(t.TempDir(), "client.properties")
 	must(t, os.WriteFile(config, []byte("request.timeout.ms=300\n"), 0o600))
 	tests := []struct {
@@ -287,7 +287,7 @@ func TestNodeThatHangs(t *testing.T) {
 	q := startQuorum(t)
 	release := make(chan struct{})
 	t.Cleanup(func() { close(release) })
-	q.nodes[1].Answer = func(kmsg.Request) kmsg.Response { <-release; return nil }
+	q.nodes[1].Respond = func(kmsg.Request) kmsg.Response { <-release; return nil }
 	got := line("--bootstrap-controller %s describe --timeout %v", q.addresses(1, 2), enough)
 	if got.exit != 0 {
 		t.Errorf("%+v", got)
@@ -305,8 +305,8 @@ func TestLostResponse(t *testing.T) {
 	t.Parallel()
 	q := startQuorum(t)
 	var lost atomic.Bool
-	respond := q.nodes[2].Answer
-	q.nodes[2].Answer = func(r kmsg.Request) kmsg.Response {
+	respond := q.nodes[2].Respond
+	q.nodes[2].Respond = func(r kmsg.Request) kmsg.Response {
 		a := respond(r)
 		if r.Key() == kmsg.UpdateFeatures.Int16() && !lost.Swap(true) {
 			return nil
@@ -330,12 +330,12 @@ func TestLostResponse(t *testing.T) {
 // Version 1 of the response has a result for each feature.
 func TestResultsByFeature(t *testing.T) {
 	n := nodetest.StartFake(t, &nodetest.Fake{})
-	n.Answer = func(r kmsg.Request) kmsg.Response {
+	n.Respond = func(r kmsg.Request) kmsg.Response {
 		switch r.(type) {
 		case *kmsg.DescribeClusterRequest:
-			return nodetest.ClusterAnswer(1, nil)
+			return nodetest.ClusterResponse(1, nil)
 		case *kmsg.ApiVersionsRequest:
-			versions := nodetest.VersionsAnswer(false, nil)
+			versions := nodetest.VersionsResponse(false, nil)
 			for i := range versions.ApiKeys {
 				versions.ApiKeys[i].MaxVersion = min(versions.ApiKeys[i].MaxVersion, 1)
 			}
@@ -358,18 +358,18 @@ func TestResultsByFeature(t *testing.T) {
 // A node that only knows the request from before KRaft would carry out a dry run.
 func TestOldUpdateFeatures(t *testing.T) {
 	n := nodetest.StartFake(t, &nodetest.Fake{})
-	n.Answer = func(r kmsg.Request) kmsg.Response {
+	n.Respond = func(r kmsg.Request) kmsg.Response {
 		if r.Key() == kmsg.DescribeCluster.Int16() {
-			return nodetest.ClusterAnswer(1, nil)
+			return nodetest.ClusterResponse(1, nil)
 		}
-		versions := nodetest.VersionsAnswer(false, nil)
+		versions := nodetest.VersionsResponse(false, nil)
 		for i := range versions.ApiKeys {
 			versions.ApiKeys[i].MaxVersion = 0
 		}
 		return versions
 	}
 	got := line("--bootstrap-server %s upgrade --feature a=1 --dry-run", n.Address())
-	if got.exit != 1 || n.Asked(kmsg.UpdateFeatures) != nil || !strings.Contains(got.stderr, "before KRaft") {
+	if got.exit != 1 || n.Requests(kmsg.UpdateFeatures) != nil || !strings.Contains(got.stderr, "before KRaft") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -387,7 +387,7 @@ func TestEnvironment(t *testing.T) {
 		}
 	}
 	if got := call(env, "downgrade", "--feature", "group.version=0"); got.exit != 0 ||
-		q.nodes[2].Asked(kmsg.UpdateFeatures)[0].(*kmsg.UpdateFeaturesRequest).FeatureUpdates[0].UpgradeType != 2 {
+		q.nodes[2].Requests(kmsg.UpdateFeatures)[0].(*kmsg.UpdateFeaturesRequest).FeatureUpdates[0].UpgradeType != 2 {
 		t.Errorf("%+v", got)
 	}
 	if got := call(env, "version-mapping"); got.exit != 0 ||

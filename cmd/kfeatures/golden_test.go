@@ -257,11 +257,12 @@ func newPlayer(t *testing.T, c goldenCase) *player {
 		}
 	}
 	p.broker = nodetest.StartFake(t,
-		&nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response { return p.respond(brokerPort, q) }})
+		&nodetest.Fake{Respond: func(q kmsg.Request) kmsg.Response { return p.respond(brokerPort, q) }})
 	p.controller = nodetest.StartFake(t,
-		&nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response { return p.respond(controllerPort, q) }})
+		&nodetest.Fake{Respond: func(q kmsg.Request) kmsg.Response { return p.respond(controllerPort, q) }})
 	// The Java client asks brokers for Metadata, kfeatures for DescribeCluster.
-	p.responses[brokerPort][kmsg.DescribeCluster.Int16()] = nodetest.ClusterAnswer(1, map[int32]int32{1: p.broker.Port()})
+	p.responses[brokerPort][kmsg.DescribeCluster.Int16()] = nodetest.ClusterResponse(1,
+		map[int32]int32{1: p.broker.Port()})
 	cluster := p.responses[controllerPort][kmsg.DescribeCluster.Int16()].(*kmsg.DescribeClusterResponse)
 	for i := range cluster.Brokers {
 		cluster.Brokers[i].Port = p.controller.Port()
@@ -343,11 +344,11 @@ func levelOf(t testing.TB, text string) int16 {
 // check compares a request with the recorded one, or if there is none with the output of the case.
 func (p *player) check(t *testing.T) {
 	for _, n := range []*nodetest.Fake{p.broker, p.controller} {
-		if n.Asked(kmsg.Metadata) != nil {
+		if n.Requests(kmsg.Metadata) != nil {
 			t.Error("it asks for Metadata")
 		}
 	}
-	asked := append(p.broker.Asked(kmsg.UpdateFeatures), p.controller.Asked(kmsg.UpdateFeatures)...)
+	asked := append(p.broker.Requests(kmsg.UpdateFeatures), p.controller.Requests(kmsg.UpdateFeatures)...)
 	asked = slices.DeleteFunc(asked, func(q kmsg.Request) bool { return asksForRange(q.(*kmsg.UpdateFeaturesRequest)) })
 	var want []kmsg.UpdateFeaturesRequestFeatureUpdate
 	validateOnly := slices.Contains(p.c.lines("cmd"), "--dry-run")

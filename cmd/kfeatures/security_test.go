@@ -52,14 +52,14 @@ func TestSecurity(t *testing.T) {
 	)
 	server, named, mutual := serverTLS(t, "server", false), serverTLS(t, "common-name", false),
 		serverTLS(t, "server", true)
-	user := func(mechanism, password string) *nodetest.Login {
-		return &nodetest.Login{Mechanism: mechanism, User: "alice", Password: password}
+	user := func(mechanism, password string) *nodetest.SASLUser {
+		return &nodetest.SASLUser{Mechanism: mechanism, User: "alice", Password: password}
 	}
-	alice := func(mechanism string) *nodetest.Login { return user(mechanism, "geheim, =;") }
+	alice := func(mechanism string) *nodetest.SASLUser { return user(mechanism, "geheim, =;") }
 	tests := []struct {
 		name   string
 		tls    *tls.Config
-		user   *nodetest.Login
+		user   *nodetest.SASLUser
 		host   string // "": 127.0.0.1
 		config string
 		err    string // "": it works
@@ -103,15 +103,15 @@ func TestSecurity(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			versions := nodetest.VersionsAnswer(false, map[string][3]int16{"group.version": {0, 1, 1}})
+			versions := nodetest.VersionsResponse(false, map[string][3]int16{"group.version": {0, 1, 1}})
 			var asked atomic.Int32
-			n := nodetest.StartFake(t, &nodetest.Fake{TLS: tt.tls, Login: tt.user, Answer: func(q kmsg.Request) kmsg.Response {
+			n := nodetest.StartFake(t, &nodetest.Fake{TLS: tt.tls, SASL: tt.user, Respond: func(q kmsg.Request) kmsg.Response {
 				// Kafka's listeners with SASL serve one ApiVersions before the authentication.
 				if n := asked.Add(1); tt.user != nil && tt.config == "" && n > 1 {
 					return nil
 				}
 				if q.Key() == kmsg.DescribeCluster.Int16() {
-					return nodetest.ClusterAnswer(1, nil)
+					return nodetest.ClusterResponse(1, nil)
 				}
 				return versions
 			}})

@@ -20,17 +20,17 @@ func TestQuorumSecured(t *testing.T) {
 	certificate, err := tls.LoadX509KeyPair(stores+"server.pem", stores+"server-key.pem")
 	must(t, err)
 	n := &nodetest.Fake{
-		TLS:   &tls.Config{Certificates: []tls.Certificate{certificate}},
-		Login: &nodetest.Login{Mechanism: "SCRAM-SHA-512", User: "alice", Password: "geheim"},
+		TLS:  &tls.Config{Certificates: []tls.Certificate{certificate}},
+		SASL: &nodetest.SASLUser{Mechanism: "SCRAM-SHA-512", User: "alice", Password: "geheim"},
 	}
-	n.Answer = func(q kmsg.Request) kmsg.Response {
+	n.Respond = func(q kmsg.Request) kmsg.Response {
 		switch q.(type) {
 		case *kmsg.ApiVersionsRequest:
-			r := nodetest.VersionsAnswer(true, nil)
+			r := nodetest.VersionsResponse(true, nil)
 			r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.DescribeQuorum.Int16(), MaxVersion: 2})
 			return r
 		case *kmsg.DescribeClusterRequest:
-			return nodetest.ClusterAnswer(1, map[int32]int32{1: n.Port()})
+			return nodetest.ClusterResponse(1, map[int32]int32{1: n.Port()})
 		}
 		r := kmsg.NewPtrDescribeQuorumResponse()
 		r.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: "__cluster_metadata",

@@ -27,7 +27,7 @@ func TestStandardAuthorizer(t *testing.T) {
 	var ours oracle.Authorizer
 	questions := 0
 	for i, line := range strings.Split(strings.TrimSpace(string(recording)), "\n") {
-		got, err := ours.Answer(line)
+		got, err := ours.Execute(line)
 		if err != nil {
 			t.Fatalf("line %d: %s: %v", i+1, line, err)
 		}

@@ -51,7 +51,7 @@ func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bo
 	}
 	if slices.ContainsFunc(wire.RaftAPIs, func(a wire.API) bool { return a.Key == r.Body.Key() }) {
 		if !validVoterText(r.Body) {
-			return errorcode.Answer(r.Body, kerr.InvalidRequest.Code, "A listener is not valid UTF-8.")
+			return errorcode.Response(r.Body, kerr.InvalidRequest.Code, "A listener is not valid UTF-8.")
 		}
 		return c.Quorum(ctx, r)
 	}
@@ -72,7 +72,7 @@ func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bo
 		return describeACLs(from, q)
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest:
 		if c.Rules == nil {
-			return errorcode.Answer(q, kerr.SecurityDisabled.Code, "No Authorizer is configured.")
+			return errorcode.Response(q, kerr.SecurityDisabled.Code, "No Authorizer is configured.")
 		}
 	case *kmsg.ListPartitionReassignmentsRequest:
 		return listReassignments(from.Image, q)
@@ -95,14 +95,14 @@ func (c *Controller) dispatch(ctx context.Context, r *wire.Request, forwarded bo
 	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
 		return refuseToken(from, q, forwarded)
 	case *kmsg.DescribeDelegationTokenRequest, *kmsg.DescribeUserSCRAMCredentialsRequest:
-		return errorcode.Answer(q, kerr.UnknownServerError.Code, "") // announced, but not served, as in Kafka
+		return errorcode.Response(q, kerr.UnknownServerError.Code, "") // announced, but not served, as in Kafka
 	}
 	return c.decide(ctx, r.Body)
 }
 
 // refuseSASL responds to a SASL request outside an exchange: the listener has no SASL, or the client is authenticated.
 func refuseSASL(q kmsg.Request) kmsg.Response {
-	return errorcode.Answer(q, kerr.IllegalSaslState.Code,
+	return errorcode.Response(q, kerr.IllegalSaslState.Code,
 		"SaslAuthenticate request received after successful authentication")
 }
 
@@ -133,7 +133,7 @@ func (c *Controller) decider(ctx context.Context) decideFunc {
 // decide calls Decide, unless the request's timeout has already expired.
 func (c *Controller) decide(ctx context.Context, q kmsg.Request) kmsg.Response {
 	if expired(q) {
-		return errorcode.Answer(q, kerr.RequestTimedOut.Code, "")
+		return errorcode.Response(q, kerr.RequestTimedOut.Code, "")
 	}
 	return c.Decide(ctx, q)
 }
@@ -142,7 +142,7 @@ func (c *Controller) decide(ctx context.Context, q kmsg.Request) kmsg.Response {
 func (c *Controller) metered(ctx context.Context, r *wire.Request) decideFunc {
 	return func(q kmsg.Request) kmsg.Response {
 		if expired(q) {
-			return errorcode.Answer(q, kerr.RequestTimedOut.Code, "")
+			return errorcode.Response(q, kerr.RequestTimedOut.Code, "")
 		}
 		m := &controller.Mutation{Request: q, User: r.Principal.Name}
 		if r.Header.ClientID != nil {
@@ -241,7 +241,7 @@ func refuseToken(from client, q kmsg.Request, forwarded bool) kmsg.Response {
 	if code == kerr.DelegationTokenAuthDisabled.Code { // Kafka builds this response in another class
 		never = 0
 	}
-	r := errorcode.Answer(q, code, "")
+	r := errorcode.Response(q, code, "")
 	switch r := r.(type) {
 	case *kmsg.CreateDelegationTokenResponse:
 		r.PrincipalType, r.PrincipalName = owner.Type, owner.Name

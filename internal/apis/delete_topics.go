@@ -18,9 +18,9 @@ import (
 func (c *Controller) deleteTopics(decide decideFunc, from client, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 	if !c.Config.Bool("delete.topic.enable") {
 		if q.Version < 3 {
-			return errorcode.Answer(q, kerr.InvalidRequest.Code, "")
+			return errorcode.Response(q, kerr.InvalidRequest.Code, "")
 		}
-		return errorcode.Answer(q, kerr.TopicDeletionDisabled.Code, "")
+		return errorcode.Response(q, kerr.TopicDeletionDisabled.Code, "")
 	}
 	d := planDeletion(from, q)
 	left := *q

@@ -11,7 +11,7 @@ import (
 // describeACLs lists the ACLs that a filter selects (KIP-140).
 func describeACLs(c client, q *kmsg.DescribeACLsRequest) kmsg.Response {
 	if c.rules == nil {
-		return errorcode.Answer(q, kerr.SecurityDisabled.Code, "No Authorizer is configured on the broker")
+		return errorcode.Response(q, kerr.SecurityDisabled.Code, "No Authorizer is configured on the broker")
 	}
 	resp := q.ResponseKind().(*kmsg.DescribeACLsResponse)
 	resp.ErrorMessage = new(string)

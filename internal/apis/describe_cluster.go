@@ -26,10 +26,10 @@ func describeControllers(c client, listener string, waits func() string, q *kmsg
 		if version == 0 && c.rules.SuperUser(c.identity.Principal) {
 			why = "The node has no metadata yet. It waits for " + waits()
 		}
-		return errorcode.Answer(q, kerr.UnsupportedVersion.Code, why)
+		return errorcode.Response(q, kerr.UnsupportedVersion.Code, why)
 	}
 	if !c.may(acl.Alter, acl.Cluster) {
-		return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, missingPermission(acl.Alter))
+		return errorcode.Response(q, kerr.ClusterAuthorizationFailed.Code, missingPermission(acl.Alter))
 	}
 	resp, ok := describeCluster(c, q, ControllerEndpoints)
 	if !ok {
@@ -90,7 +90,7 @@ func describeCluster(c client, q *kmsg.DescribeClusterRequest, kind int8) (r *km
 		code = kerr.InvalidRequest.Code
 	}
 	if code != 0 {
-		return errorcode.Answer(q, code, why).(*kmsg.DescribeClusterResponse), false
+		return errorcode.Response(q, code, why).(*kmsg.DescribeClusterResponse), false
 	}
 	r = q.ResponseKind().(*kmsg.DescribeClusterResponse)
 	r.EndpointType, r.ClusterID, r.ControllerID = kind, c.ID, -1

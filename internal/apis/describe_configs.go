@@ -24,7 +24,7 @@ const maxDescribed = 500_000
 func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 	for _, r := range q.Resources {
 		if !configurable(int8(r.ResourceType)) {
-			return errorcode.Answer(q, kerr.InvalidRequest.Code, kerr.InvalidRequest.Description)
+			return errorcode.Response(q, kerr.InvalidRequest.Code, kerr.InvalidRequest.Description)
 		}
 	}
 	resp := q.ResponseKind().(*kmsg.DescribeConfigsResponse)
@@ -51,7 +51,7 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 			entries = node.Settings()
 		}
 		if described += len(entries); described > maxDescribed {
-			return errorcode.Answer(q, kerr.PolicyViolation.Code, "These resources have too many configurations.")
+			return errorcode.Response(q, kerr.PolicyViolation.Code, "These resources have too many configurations.")
 		}
 		for _, e := range entries {
 			if len(r.ConfigNames) == 0 || slices.Contains(r.ConfigNames, e.Name) {

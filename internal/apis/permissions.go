@@ -122,15 +122,15 @@ func (c *client) refuse(needs permissions, q kmsg.Request) kmsg.Response {
 	needed, served := needs[kmsg.Key(q.Key())]
 	switch {
 	case !served:
-		return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, "")
+		return errorcode.Response(q, kerr.ClusterAuthorizationFailed.Code, "")
 	case needed == noACL:
 		return nil
 	case !c.Loaded && !c.rules.SuperUser(c.identity.Principal): // the ACLs are not known yet
-		return errorcode.Answer(q, kerr.UnknownServerError.Code, "")
+		return errorcode.Response(q, kerr.UnknownServerError.Code, "")
 	case needed == byItem || c.may(needed, acl.Cluster):
 		return nil
 	}
-	return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, missingPermission(needed))
+	return errorcode.Response(q, kerr.ClusterAuthorizationFailed.Code, missingPermission(needed))
 }
 
 // A decoded request may take 70 times its size. So clients with few permissions may send only small ones.

@@ -35,9 +35,9 @@ func (b *Broker) relay(ctx context.Context, from client, q kmsg.Request, without
 func (b *Broker) initProducerID(ctx context.Context, from client, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	switch {
 	case q.TransactionalID != nil && !from.may(acl.Write, acl.TransactionalID(*q.TransactionalID)):
-		return errorcode.Answer(q, kerr.TransactionalIDAuthorizationFailed.Code, "")
+		return errorcode.Response(q, kerr.TransactionalIDAuthorizationFailed.Code, "")
 	case q.TransactionalID == nil && !from.may(acl.IdempotentWrite, acl.Cluster) && !from.mayWriteAnyTopic():
-		return errorcode.Answer(q, kerr.ClusterAuthorizationFailed.Code, "")
+		return errorcode.Response(q, kerr.ClusterAuthorizationFailed.Code, "")
 	}
 	return b.relay(ctx, from, q, kerr.CoordinatorLoadInProgress.Code)
 }
@@ -49,7 +49,7 @@ func (b *Broker) findCoordinator(
 ) kmsg.Response {
 	if q.Version < 4 {
 		if denied := from.authorizeCoordinator(q.CoordinatorType, q.CoordinatorKey); denied != 0 {
-			return errorcode.Answer(q, denied, "")
+			return errorcode.Response(q, denied, "")
 		}
 	}
 	left := *q

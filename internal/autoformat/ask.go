@@ -151,7 +151,7 @@ func explain(err error) *problem.Problem {
 	const fixSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener"
 	p := &problem.Problem{Err: err}
 	refused, isRefusal := errors.AsType[refusal](err)
-	auth, isAuth := errors.AsType[*wire.LoginError](err)
+	auth, isAuth := errors.AsType[*wire.AuthError](err)
 	switch {
 	case isRefusal && refused.code == kerr.ClusterAuthorizationFailed.Code:
 		p.Where = refused.Error()

@@ -61,7 +61,7 @@ func (respond responder) Handle(_ context.Context, r *wire.Request) kmsg.Respons
 			return response
 		}
 	case *kmsg.DescribeClusterRequest: // tools wait on this error, as for a controller without a leader
-		return errorcode.Answer(q, kerr.UnsupportedVersion.Code, "The node waits for the other controllers.")
+		return errorcode.Response(q, kerr.UnsupportedVersion.Code, "The node waits for the other controllers.")
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func classify(err error) *failure {
 	f.unsent = errors.Is(err, wire.ErrHandshake)
 	corrupt, isCorrupt := errors.AsType[wire.CorruptError](err)
 	frame, isFrame := errors.AsType[*wire.FrameError](err)
-	auth, isAuth := errors.AsType[*wire.LoginError](err)
+	auth, isAuth := errors.AsType[*wire.AuthError](err)
 	switch {
 	case errors.As(err, new(*refusal)):
 		f.why, f.final = err.Error(), !kerr.IsRetriable(err)
@@ -130,7 +130,7 @@ func classifyDial(err error) *failure {
 }
 
 // classifyAuth classifies a failed TLS handshake or SASL authentication.
-func classifyAuth(e *wire.LoginError) *failure {
+func classifyAuth(e *wire.AuthError) *failure {
 	f := &failure{why: e.Error(), unsent: true, final: true, tls: e.TLS, err: e}
 	switch invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](e); {
 	case !e.TLS:

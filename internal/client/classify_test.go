@@ -17,7 +17,7 @@ import (
 )
 
 func TestClassify(t *testing.T) {
-	saslRefusal := &wire.LoginError{Code: kerr.NotController.Code, Err: io.EOF}
+	saslRefusal := &wire.AuthError{Code: kerr.NotController.Code, Err: io.EOF}
 	for name, test := range map[string]struct {
 		err           error
 		unsent, final bool

@@ -11,7 +11,7 @@ import (
 // connect connects to an address, with TLS and SASL if the settings say so.
 func (c *Cluster) connect(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := wire.Secure(c.options.Settings.Security, c.self(), c.dial)(ctx, address)
-	if e, ok := errors.AsType[*wire.LoginError](err); ok {
+	if e, ok := errors.AsType[*wire.AuthError](err); ok {
 		return nil, classifyAuth(e)
 	}
 	return conn, err

@@ -47,7 +47,7 @@ func TestServerProvesItself(t *testing.T) {
 }
 
 func TestTLSTimeout(t *testing.T) {
-	err := classifyAuth(&wire.LoginError{TLS: true, Err: context.DeadlineExceeded})
+	err := classifyAuth(&wire.AuthError{TLS: true, Err: context.DeadlineExceeded})
 	if got := err.Error(); got != "TLS: no response in time" {
 		t.Error(got)
 	}

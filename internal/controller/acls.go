@@ -40,7 +40,7 @@ func (c *Controller) createACLs(next raft.Offset, q *kmsg.CreateACLsRequest) (*D
 		}
 		if a.ResourceType == metadata.AnyACL || a.Pattern == metadata.AnyACL || a.Pattern == metadata.MatchingPattern ||
 			a.Operation == metadata.AnyACL || a.Permission == metadata.AnyACL {
-			return nil, errorcode.Answer(q, kerr.UnknownServerError.Code, "Only a filter can have the codes ANY and MATCH.")
+			return nil, errorcode.Response(q, kerr.UnknownServerError.Code, "Only a filter can have the codes ANY and MATCH.")
 		}
 		refused := d.checkACL(a)
 		if refused.code == 0 && !d.image.HasACL(a) {
@@ -112,7 +112,7 @@ func (c *Controller) deleteACLs(next raft.Offset, q *kmsg.DeleteACLsRequest) (*D
 		for a := range c.image.ACLs(f) {
 			// Unlike Kafka: an ACL counts for each filter, so that the answer cannot fill the memory.
 			if matches++; matches > maxItems {
-				return nil, errorcode.Answer(q, kerr.InvalidRequest.Code,
+				return nil, errorcode.Response(q, kerr.InvalidRequest.Code,
 					"Cannot remove more than 10000 acls in a single delete operation.")
 			}
 			result.MatchingACLs = append(result.MatchingACLs, matchingACL(a))

@@ -134,7 +134,7 @@ func (c *Controller) Handle(now raft.Millis, nextOffset raft.Offset, q kmsg.Requ
 	}
 	d.cause = kmsg.NameForKey(q.Key())
 	if d.Atomic && !d.fitsBatch() { // no node could read the log any more
-		return nil, errorcode.Answer(q, kerr.RecordListTooLarge.Code, tooLong)
+		return nil, errorcode.Response(q, kerr.RecordListTooLarge.Code, tooLong)
 	}
 	return d, resp
 }

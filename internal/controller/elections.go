@@ -16,7 +16,7 @@ import (
 func (c *Controller) electLeaders(next raft.Offset, q *kmsg.ElectLeadersRequest) (*Draft, kmsg.Response) {
 	kind, ok := electionTypes[q.ElectionType]
 	if !ok {
-		return nil, errorcode.Answer(q, kerr.InvalidRequest.Code,
+		return nil, errorcode.Response(q, kerr.InvalidRequest.Code,
 			fmt.Sprintf("Unknown election type %d", q.ElectionType))
 	}
 	d := c.draft(next)

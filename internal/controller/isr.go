@@ -16,7 +16,7 @@ import (
 // (KIP-497).
 func (c *Controller) alterPartition(next raft.Offset, q *kmsg.AlterPartitionRequest) (*Draft, kmsg.Response) {
 	if b := c.image.Broker(q.BrokerID); b == nil || b.Epoch != q.BrokerEpoch {
-		return nil, errorcode.Answer(q, kerr.StaleBrokerEpoch.Code, "")
+		return nil, errorcode.Response(q, kerr.StaleBrokerEpoch.Code, "")
 	}
 	d := c.draft(next)
 	resp := q.ResponseKind().(*kmsg.AlterPartitionResponse)
@@ -124,9 +124,9 @@ func (c *Controller) assignReplicasToDirs(
 	b := c.image.Broker(q.BrokerID)
 	switch {
 	case !d.level.Includes(metadata.DirectoryAssignment):
-		return nil, errorcode.Answer(q, kerr.UnsupportedVersion.Code, "")
+		return nil, errorcode.Response(q, kerr.UnsupportedVersion.Code, "")
 	case b == nil || b.Epoch != q.BrokerEpoch:
-		return nil, errorcode.Answer(q, kerr.StaleBrokerEpoch.Code, "")
+		return nil, errorcode.Response(q, kerr.StaleBrokerEpoch.Code, "")
 	}
 	resp := q.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
 	for _, dir := range q.Directories {

@@ -30,7 +30,7 @@ const maxItems = 10_000
 
 // tooMany refuses a request with more items than that.
 func tooMany(q kmsg.Request) kmsg.Response {
-	return errorcode.Answer(q, kerr.PolicyViolation.Code, "Unable to perform excessively large batch operation.")
+	return errorcode.Response(q, kerr.PolicyViolation.Code, "Unable to perform excessively large batch operation.")
 }
 
 // tooLong is why a request is refused whose records do not fit into one batch.

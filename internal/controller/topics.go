@@ -32,7 +32,7 @@ func (c *Controller) createTopics(
 		partitions += max(d.partitionsOf(&q.Topics[i]), 0)
 	}
 	if partitions > maxNewPartitions {
-		return nil, errorcode.Answer(q, kerr.PolicyViolation.Code, "Excessively large number of partitions per request.")
+		return nil, errorcode.Response(q, kerr.PolicyViolation.Code, "Excessively large number of partitions per request.")
 	}
 	resp := q.ResponseKind().(*kmsg.CreateTopicsResponse)
 	for i := range q.Topics {
@@ -179,7 +179,7 @@ func (c *Controller) createPartitions(
 		}
 	}
 	if added > maxNewPartitions {
-		return nil, errorcode.Answer(q, kerr.PolicyViolation.Code,
+		return nil, errorcode.Response(q, kerr.PolicyViolation.Code,
 			"Excessively large number of additional partitions per request.")
 	}
 	d := c.draft(next)

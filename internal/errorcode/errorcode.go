@@ -35,9 +35,9 @@ func Text(message string) *string {
 
 // All responses of kmsg call an error code ErrorCode and its text ErrorMessage.
 
-// Answer returns a response to q that has nothing but an error. The error is at the top, or in an item for each item
+// Response returns a response to q that has nothing but an error. The error is at the top, or in an item for each item
 // of q if the API has no error code at the top. message is sent if the API has a field for it. "" becomes null.
-func Answer(q kmsg.Request, code int16, message string) kmsg.Response {
+func Response(q kmsg.Request, code int16, message string) kmsg.Response {
 	if wrapper, ok := q.(interface{ Unwrap() kmsg.Request }); ok { // such as a request with its sender
 		q = wrapper.Unwrap()
 	}
@@ -58,7 +58,7 @@ func Answer(q kmsg.Request, code int16, message string) kmsg.Response {
 }
 
 // Refuse returns an error response to q whose message is the name of the code.
-func Refuse(q kmsg.Request, code int16) kmsg.Response { return Answer(q, code, Name(code)) }
+func Refuse(q kmsg.Request, code int16) kmsg.Response { return Response(q, code, Name(code)) }
 
 // refuseItems adds the error for each item of q to r. The APIs that are not here have an error code at the top in all
 // versions. Metadata has one from version 13 on; in older ones a request for all topics gets no error, as in Kafka.

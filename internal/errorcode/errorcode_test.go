@@ -42,7 +42,7 @@ func TestNotController(t *testing.T) {
 			if bytes.Contains(response, []byte(messages[1])) {
 				message = messages[1]
 			}
-			refusal := errorcode.Answer(q, notController, message)
+			refusal := errorcode.Response(q, notController, message)
 			if got := wire.AppendResponse(nil, refusal, h.CorrelationID)[4:]; !bytes.Equal(got, response) {
 				t.Errorf("%q\nwant %q", got, response)
 			}

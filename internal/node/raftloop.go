@@ -123,7 +123,7 @@ func (l *raftLoop) turn() error {
 }
 
 func (l *raftLoop) OnInput(in raft.Input) raft.Input {
-	if a, ok := in.(raft.Answered); ok {
+	if a, ok := in.(raft.Responded); ok {
 		if r, ok := a.Response.(*raft.FetchResponse); ok && r.Code == raft.NoError && r.Partition == raft.NoError {
 			l.lastFetchAt.Store(int64(l.Now()))
 			l.authError.Store(0)

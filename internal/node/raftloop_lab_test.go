@@ -314,7 +314,7 @@ func (p *labPeers) exchange(ctx context.Context, s raft.Send) raft.Input {
 		filled.Read, filled.Bytes = 0, data
 		response = &filled
 	}
-	return raft.Answered{ID: s.ID, Response: response}
+	return raft.Responded{ID: s.ID, Response: response}
 }
 
 func (p *labPeers) Close() {

@@ -25,7 +25,7 @@ func (n *node) warnOfOpenListener(l listen) {
 	warning := "Any client that can connect to this listener can change the cluster. " +
 		"Require SASL or client certificates, and set authorizer.class.name. " +
 		"Until then, bind the listener to a private address, or protect it with a firewall"
-	if !l.Security.Anybody() {
+	if !l.Security.AllowsAnonymous() {
 		user.Name = ""
 		warning = "Any authenticated client of this listener can change the cluster. " +
 			"Set authorizer.class.name and super.users"
@@ -97,7 +97,7 @@ func securityWarnings(c *config.Config, s *settings) []string {
 		all = append(all, l.Security.Warnings())
 	}
 	var lines []string
-	for _, warning := range problem.All(c.Conceal(once(errors.Join(all...)))) {
+	for _, warning := range problem.All(c.Conceal(distinct(errors.Join(all...)))) {
 		line := warning.Error()
 		if p, ok := errors.AsType[*problem.Problem](warning); ok && p.Fix != "" {
 			line += "; " + p.Fix

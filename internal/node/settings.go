@@ -155,12 +155,12 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 			fmt.Sprintf("%s has settings that kstorage ignores: %s", r.File, strings.Join(ignored, ", ")))
 	}
 	s.Warnings = append(s.Warnings, securityWarnings(c, &s)...)
-	return s, c.Conceal(once(r.errs))
+	return s, c.Conceal(distinct(r.errs))
 }
 
-// once leaves out problems that follow from an earlier one. Several listeners may share a wrong setting. And if the
+// distinct leaves out problems that follow from an earlier one. Several listeners may share a wrong setting. And if the
 // value of a store cannot be resolved, reading the store fails too.
-func once(errs error) error {
+func distinct(errs error) error {
 	var reported []*problem.Problem
 	return problem.Explain(errs, func(err error) error {
 		p, ok := errors.AsType[*problem.Problem](err)

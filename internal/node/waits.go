@@ -34,10 +34,10 @@ func (n *node) waitsFor(v *replica.View) string {
 			errorcode.Name(int16(n.raftLoop.authError.Load())))
 	case refusal != "":
 		return refusal
-	case len(v.Awaits) > 0:
+	case len(v.AwaitedVoters) > 0:
 		return fmt.Sprintf("the other nodes of controller.quorum.voters: no response yet from %s. "+
 			"This node was not formatted, so it needs all of them until the cluster has its first metadata. "+
-			"Apache Kafka responds only in version 4.0 or newer", strings.Trim(fmt.Sprint(v.Awaits), "[]"))
+			"Apache Kafka responds only in version 4.0 or newer", strings.Trim(fmt.Sprint(v.AwaitedVoters), "[]"))
 	case v.Leader.LeaderID == raft.None:
 		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s", n.bootstrapServers(), n.noLeaderAdvice())
 		if version == 0 {
@@ -78,8 +78,8 @@ func (n *node) isUnauthorized(v *replica.View) bool {
 func (n *node) certificateRefusal() string {
 	var by []string
 	for _, s := range n.peers.Silent() {
-		if s.Login != nil && s.Login.OwnCertificate() {
-			by = append(by, fmt.Sprintf("%s (%v)", s.Address, s.Login))
+		if s.Auth != nil && s.Auth.OwnCertificate() {
+			by = append(by, fmt.Sprintf("%s (%v)", s.Address, s.Auth))
 		}
 	}
 	if by == nil {
@@ -100,8 +100,8 @@ func (n *node) noLeaderAdvice() string {
 		case s.DNS != nil:
 			unresolved = append(unresolved, fmt.Sprintf("%s (%s)", s.Address, s.DNS.Err))
 		case s.ID <= raft.None: // a bootstrap server, which may be the same node
-		case s.Login != nil:
-			silent = append(silent, fmt.Sprintf("%d at %s (%v)", s.ID, s.Address, s.Login))
+		case s.Auth != nil:
+			silent = append(silent, fmt.Sprintf("%d at %s (%v)", s.ID, s.Address, s.Auth))
 		default:
 			silent, lost = append(silent, fmt.Sprintf("%d at %s", s.ID, s.Address)), true
 		}

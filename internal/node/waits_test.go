@@ -76,7 +76,7 @@ func TestWaitForCertificate(t *testing.T) {
 	} {
 		tried := make(chan raft.Input)
 		dial := func(context.Context, string) (net.Conn, error) {
-			return nil, &wire.LoginError{TLS: true, Err: errors.New(alert)}
+			return nil, &wire.AuthError{TLS: true, Err: errors.New(alert)}
 		}
 		n := &node{raftLoop: &raftLoop{}}
 		n.peers = wire.NewPeers(wire.Self{}, dial, slog.New(slog.DiscardHandler), func(in raft.Input) { tried <- in })

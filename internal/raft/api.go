@@ -62,13 +62,13 @@ func DefaultConfig() Config {
 //     too if it starts at LogEnd: that leader had not appended yet. The file is rewritten without all others before the
 //     start: they name batches that were lost in a crash, and must not become valid again when the log has grown.
 type Recovered struct {
-	QuorumState QuorumState // NoQuorumState if the file is missing
-	LogStart    Offset
-	LogEnd      Offset       // everything below it is durable
-	EpochStarts []EpochStart // ascending in both fields
-	Snapshots   []Snapshot   // ascending
-	Control     []Batch      // the control batches of the log, ascending
-	Beginning   Beginning    // whether the log's data batches have a metadata.version
+	QuorumState    QuorumState // NoQuorumState if the file is missing
+	LogStart       Offset
+	LogEnd         Offset         // everything below it is durable
+	EpochStarts    []EpochStart   // ascending in both fields
+	Snapshots      []Snapshot     // ascending
+	Control        []Batch        // the control batches of the log, ascending
+	BootstrapState BootstrapState // whether the log's data batches have a metadata.version
 }
 
 // QuorumState is the content of the quorum-state file.
@@ -141,8 +141,8 @@ type (
 		Request  Request
 	}
 
-	// Answered is the response to a Send.
-	Answered struct {
+	// Responded is the response to a Send.
+	Responded struct {
 		ID       RequestID
 		Response Response
 	}
@@ -247,7 +247,7 @@ type (
 	// DropSnapshotChunks abandons a download.
 	DropSnapshotChunks struct{ ID SnapshotID }
 
-	// Send sends a request. Answered or SendFailed follows; the core also measures TimeoutMillis itself. When a role ends,
+	// Send sends a request. Responded or SendFailed follows; the core also measures TimeoutMillis itself. When a role ends,
 	// the core forgets its requests; when one of two Fetches gets its response, it forgets the other. A Send therefore
 	// replaces an older one to the same destination, and the driver may pass in the older one's response or drop it.
 	Send struct {
@@ -301,8 +301,9 @@ type (
 		Code Code
 	}
 
-	// Awaits reports the voters that an unformatted node waits for, before it becomes a voter or bootstraps the cluster.
-	Awaits struct{ Voters []NodeID }
+	// AwaitingVoters reports the voters that an unformatted node waits for, before it becomes a voter or bootstraps
+	// the cluster.
+	AwaitingVoters struct{ Voters []NodeID }
 
 	// ShutdownDone ends a graceful shutdown.
 	ShutdownDone struct{}
@@ -355,7 +356,7 @@ func (r Role) String() string {
 func (Tick) input()              {}
 func (Synced) input()            {}
 func (Received) input()          {}
-func (Answered) input()          {}
+func (Responded) input()         {}
 func (SendFailed) input()        {}
 func (Resign) input()            {}
 func (Shutdown) input()          {}
@@ -384,6 +385,6 @@ func (Committed) effect()          {}
 func (LoadSnapshot) effect()       {}
 func (VotersChanged) effect()      {}
 func (Notice) effect()             {}
-func (Awaits) effect()             {}
+func (AwaitingVoters) effect()     {}
 func (ShutdownDone) effect()       {}
 func (Fatal) effect()              {}

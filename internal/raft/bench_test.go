@@ -96,7 +96,7 @@ func (d *direct) step(i int, in Input) {
 			if r, ok := e.Response.(*FetchResponse); ok && r.Read.From < r.Read.End {
 				r.Batches = d.last
 			}
-			d.todo = append(d.todo, directInput{from.node, Answered{from.id, e.Response}})
+			d.todo = append(d.todo, directInput{from.node, Responded{from.id, e.Response}})
 		}
 	}
 }

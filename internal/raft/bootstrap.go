@@ -31,7 +31,7 @@ import (
 // bootstraps reports whether this node, as the leader, would write the bootstrap records. Snapshots are only made of
 // metadata with a metadata.version.
 func (c *Core) bootstraps() bool {
-	return c.log.latestSnapshot().ID == zeroSnapshot && !c.log.beginning.Bootstrapped()
+	return c.log.latestSnapshot().ID == zeroSnapshot && !c.log.bootstrapState.Bootstrapped()
 }
 
 // candidateID returns the cluster id for votes and pre-votes.
@@ -59,7 +59,7 @@ type bootstrap struct {
 	in        Received
 	request   *BootstrapRequest
 	startedAt Millis   // when the request arrived
-	awaited   []NodeID // the missing voters as last reported in Awaits; nil: none was emitted
+	awaited   []NodeID // the missing voters as last reported in AwaitingVoters; nil: none was emitted
 }
 
 // pause keeps a node that could not bootstrap the cluster from campaigning again, so that others can win and epochs
@@ -190,7 +190,7 @@ func (l *leader) decideBootstrap(c *Core) {
 	case late && !impossible && c.cfg.Unformatted:
 		if !slices.Equal(f.awaited, missing) {
 			f.awaited = missing
-			c.emit(Awaits{missing})
+			c.emit(AwaitingVoters{missing})
 		}
 	case impossible && !behind, late:
 		c.pause.length = min(max(firstPauseMillis, 2*c.pause.length), lastPauseMillis)
@@ -210,7 +210,7 @@ func (l *leader) endBootstrap(c *Core, code Code) {
 	if f := l.bootstrap; f != nil {
 		l.bootstrap = nil
 		if f.awaited != nil {
-			c.emit(Awaits{})
+			c.emit(AwaitingVoters{})
 		}
 		c.reply(f.in, &BootstrapResponse{code})
 	}

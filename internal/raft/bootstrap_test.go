@@ -50,7 +50,7 @@ func TestBeginning(t *testing.T) {
 		"begin version; abort; begin; version noop; end": true,
 		"version; begin; abort":                          true,
 	} {
-		var b Beginning
+		var b BootstrapState
 		at := Offset(0)
 		for text := range strings.SplitSeq(log, ";") {
 			if records := strings.Fields(text); len(records) > 0 {
@@ -70,7 +70,7 @@ func TestBeginning(t *testing.T) {
 
 // TestCandidateWithoutClusterID: the id in a pre-vote shows whether the node would bootstrap the cluster.
 func TestCandidateWithoutClusterID(t *testing.T) {
-	var bootstrapped Beginning
+	var bootstrapped BootstrapState
 	bootstrapped.Add(dataBatch(t, 0, "version").Bytes)
 	for name, test := range map[string]struct {
 		change func(*Config, *Recovered)
@@ -79,7 +79,7 @@ func TestCandidateWithoutClusterID(t *testing.T) {
 		"with an id": {func(*Config, *Recovered) {}, "C"},
 		"without":    {func(cfg *Config, _ *Recovered) { cfg.ClusterID = "" }, ""},
 		"without, bootstrapped": {func(cfg *Config, r *Recovered) {
-			cfg.ClusterID, r.Beginning = "", bootstrapped
+			cfg.ClusterID, r.BootstrapState = "", bootstrapped
 		}, "null"},
 		"without, has a snapshot": {func(cfg *Config, r *Recovered) { cfg.ClusterID = ""; snapshotAt5(cfg, r) }, "null"},
 	} {
@@ -157,7 +157,7 @@ func TestBootstrap(t *testing.T) {
 				l.step(SendFailed{s.ID, Refused})
 				continue
 			}
-			l.step(Answered{s.ID, p.versions})
+			l.step(Responded{s.ID, p.versions})
 			observe()
 			if got == waits {
 				l.ask(&FetchRequest{ClusterID: p.id, Replica: ReplicaKey{s.To.NodeID, dirID(s.To.NodeID, 1)}, Epoch: 3,

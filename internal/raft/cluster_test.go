@@ -401,7 +401,7 @@ func (cl *cluster) deliver(p *packet) {
 	case p.failure != nil:
 		cl.step(n, SendFailed{p.id, *p.failure})
 	case p.response != nil:
-		cl.step(n, Answered{p.id, p.response})
+		cl.step(n, Responded{p.id, p.response})
 	case n.core == nil:
 		cl.fail(p, Disconnected)
 	default:

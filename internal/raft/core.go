@@ -5,7 +5,7 @@
 //	             inputs                                     effects
 //	time         Tick                                       Deadline()
 //	disk         Synced, SnapshotInstalled, ...             WriteQuorumState, AppendLog, TruncateLog, ...
-//	network      Received, Answered, SendFailed             Send, Reply
+//	network      Received, Responded, SendFailed            Send, Reply
 //	upper layer  AppendRequest, SnapshotCreated, Resign     LeaderChanged, Committed, LoadSnapshot
 //
 // Followers fetch from the leader, and the offset of a Fetch acknowledges everything before it. KRaft differs from
@@ -35,7 +35,7 @@
 //
 // The package leaves out the encoding of data batches and snapshots, the framing and versions of the wire protocol,
 // reconnecting, and metadata records. The one thing that it reads in them is whether the log has a metadata.version
-// (beginning.go), on which the bootstrap of a cluster depends (bootstrap.go).
+// (bootstrap_state.go), on which the bootstrap of a cluster depends (bootstrap.go).
 package raft
 
 import (
@@ -172,7 +172,7 @@ func (c *Core) handle(in Input) {
 		c.handleSynced(in)
 	case Received:
 		c.handleRequest(in)
-	case Answered:
+	case Responded:
 		c.handleResponse(in)
 	case SendFailed:
 		c.handleSendFailed(in)
@@ -261,7 +261,7 @@ func (c *Core) start(r Recovered) {
 		// Without enter, which writes the quorum-state file of a voter.
 		u := &unformatted{highestEpoch: q.Epoch, voterAt: never}
 		c.role, c.state.epoch = u, q.Epoch
-		c.emit(Awaits{nodeIDs(u.missing(c))})
+		c.emit(AwaitingVoters{nodeIDs(u.missing(c))})
 		return
 	}
 	s := quorumState{epoch: q.Epoch, leaderID: q.LeaderID, voted: q.Voted}

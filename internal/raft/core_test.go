@@ -97,7 +97,7 @@ func effect[E Effect](l *lone) (found E, ok bool) {
 // begin lets a voter begin its epoch as the leader.
 func (l *lone) begin(id NodeID, epoch Epoch) {
 	l.ask(&BeginQuorumEpochRequest{Voter: noReplica, LeaderID: id, Epoch: epoch})
-	l.step(Answered{l.sent(id).ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(epoch, id)}})
+	l.step(Responded{l.sent(id).ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(epoch, id)}})
 }
 
 // syncAll reports the last append as synced.
@@ -134,13 +134,13 @@ var roles = map[string]func(*testing.T) *lone{
 	"follower, fetched": func(t *testing.T) *lone {
 		l := newLone(t, func(_ *Config, r *Recovered) { r.QuorumState.LeaderID = 2 })
 		l.step(Tick{})
-		l.step(Answered{l.sent(2).ID, &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
+		l.step(Responded{l.sent(2).ID, &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
 		return l
 	},
 	"follower, fetched, refused": func(t *testing.T) *lone {
 		l := newLone(t, func(_ *Config, r *Recovered) { r.QuorumState.LeaderID = 2 })
 		l.step(Tick{})
-		l.step(Answered{l.sent(2).ID, &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
+		l.step(Responded{l.sent(2).ID, &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
 		l.step(SendFailed{l.sent(2).ID, Refused})
 		return l
 	},
@@ -164,7 +164,7 @@ var roles = map[string]func(*testing.T) *lone{
 	"leader": func(t *testing.T) *lone {
 		l := newLone(t, func(_ *Config, r *Recovered) { r.QuorumState.Voted = ReplicaKey{1, dirID(1, 1)} })
 		l.step(Tick{})
-		l.step(Answered{l.sent(2).ID, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+		l.step(Responded{l.sent(2).ID, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 		return l
 	},
 	"resigned": func(t *testing.T) *lone {
@@ -382,7 +382,7 @@ func TestWritesComeFirst(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 	l = inRole(t, "candidate")
-	l.step(Answered{l.core.requests.inFlight[0].id, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+	l.step(Responded{l.core.requests.inFlight[0].id, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 	got = nil
 	for _, e := range l.effects {
 		got = append(got, effectName(e))
@@ -414,8 +414,9 @@ func TestImports(t *testing.T) {
 			if !slices.Contains(allowed, path) {
 				t.Errorf("%s imports %s", f.Name(), path)
 			}
-			if strings.HasPrefix(path, "kstorage/internal/record") && f.Name() != "control.go" && f.Name() != "beginning.go" {
-				t.Errorf("%s imports %s: only control.go and beginning.go know bytes", f.Name(), path)
+			if strings.HasPrefix(path, "kstorage/internal/record") &&
+				f.Name() != "control.go" && f.Name() != "bootstrap_state.go" {
+				t.Errorf("%s imports %s: only control.go and bootstrap_state.go know bytes", f.Name(), path)
 			}
 		}
 	}

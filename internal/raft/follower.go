@@ -274,7 +274,7 @@ func (c *Core) truncate(theirs EpochEnd) error {
 		c.log.generation++
 		c.emit(TruncateLog{end})
 		c.history.truncate(end)
-		c.log.beginning.truncate(end)
+		c.log.bootstrapState.truncate(end)
 		c.announceVoters()
 	}
 	return nil

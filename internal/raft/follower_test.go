@@ -80,7 +80,7 @@ func TestFetched(t *testing.T) {
 		if r.LeaderView == (LeaderView{}) {
 			r.LeaderView = view(3, 2)
 		}
-		l.step(Answered{l.sentFetch(), &r})
+		l.step(Responded{l.sentFetch(), &r})
 		if got, ok := effect[Committed](l); ok && got.Behind != (r.HighWatermark > test.end || r.SnapshotID != nil) {
 			t.Errorf("%s: %+v", test.reason, got)
 		}
@@ -115,7 +115,7 @@ func TestEpochWithoutRecords(t *testing.T) {
 			r.QuorumState = QuorumState{Epoch: test.epoch, LeaderID: 2, Voted: noReplica}
 		})
 		l.step(Tick{})
-		l.step(Answered{l.sentFetch(),
+		l.step(Responded{l.sentFetch(),
 			&FetchResponse{LeaderView: view(test.epoch, 2), HighWatermark: Unknown, Batches: test.batches}})
 		if !slices.Equal(l.core.log.epochs, test.want) {
 			t.Errorf("%s: %v", test.reason, l.core.log.epochs)
@@ -126,7 +126,7 @@ func TestEpochWithoutRecords(t *testing.T) {
 // The next Fetch acknowledges what has been appended, so it waits for the fsync.
 func TestAcknowledgement(t *testing.T) {
 	l := inRole(t, "follower, fetched")
-	l.step(Answered{l.sentFetch(),
+	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, Batches: []Batch{data(10, 11, 3)}}})
 	l.after(100)
 	for _, e := range l.effects {
@@ -148,7 +148,7 @@ func TestAcknowledgement(t *testing.T) {
 // So does an election: the votes are for the log that the request describes.
 func TestCampaignsWithDurableLog(t *testing.T) {
 	l := inRole(t, "follower, fetched")
-	l.step(Answered{l.sentFetch(),
+	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, Batches: []Batch{data(10, 11, 3)}}})
 	if l.after(10_000); l.core.Status().Role != Follower {
 		t.Fatalf("%v", l.core.Status().Role)
@@ -166,14 +166,14 @@ func TestStaleSynced(t *testing.T) {
 	if before.EndOffset != 11 {
 		l.t.Fatalf("%+v", before)
 	}
-	l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(4, 2)}})
+	l.step(Responded{l.sent(2).ID, &BeginQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(4, 2)}})
 	if slices.ContainsFunc(l.core.requests.inFlight, outgoing.fetches) {
 		t.Fatal("it fetches with an end that is not durable")
 	}
 	l.step(Synced{11, 0})
-	l.step(Answered{l.sentFetch(),
+	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(4, 2), HighWatermark: Unknown, Diverging: &EpochEnd{2, 10}}})
-	l.step(Answered{l.sentFetch(),
+	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(4, 2), HighWatermark: Unknown, Batches: []Batch{data(10, 10, 4)}}})
 	l.step(Synced{11, 0})
 	if s := l.core.Status(); s.SyncedEnd != 10 {
@@ -188,7 +188,7 @@ func TestStaleSynced(t *testing.T) {
 // Each AppendLog has one epoch. It comes after that epoch's start is written, and before the start of the next one.
 func TestAppendOrder(t *testing.T) {
 	l := inRole(t, "follower, fetched")
-	l.step(Answered{l.sentFetch(),
+	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(3, 2), HighWatermark: 5,
 			Batches: []Batch{data(10, 11, 2), data(12, 12, 2), data(13, 13, 3)}}})
 	var order []string
@@ -211,7 +211,7 @@ func TestAppendOrder(t *testing.T) {
 // A truncation removes epoch starts before it cuts the log, so that an epoch never outlives its records.
 func TestTruncationOrder(t *testing.T) {
 	l := inRole(t, "follower, fetched")
-	l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, Diverging: &EpochEnd{1, 5}}})
+	l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, Diverging: &EpochEnd{1, 5}}})
 	var order []string
 	for _, e := range l.effects {
 		order = append(order, effectName(e))
@@ -256,7 +256,7 @@ func TestRefused(t *testing.T) {
 	}
 	t.Run("one rejection ends it, and the fetch timer goes on", func(t *testing.T) {
 		l := early()
-		l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
+		l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 		s := l.core.Status()
 		if f, ok := l.core.role.(*follower); !ok || f.fetchDeadline != 3000 || s.LeaderID != 2 {
 			t.Errorf("%v, leader %d", s.Role, s.LeaderID)
@@ -266,7 +266,7 @@ func TestRefused(t *testing.T) {
 		for ; l.now <= 3000; l.after(5) {
 			if l.core.Status().Role == Prospective {
 				asked = append(asked, l.now)
-				l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
+				l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 			}
 			if i := slices.IndexFunc(l.core.requests.inFlight, func(o outgoing) bool { return o.to == 2 }); i >= 0 {
 				l.step(SendFailed{l.core.requests.inFlight[i].id, Refused})
@@ -278,9 +278,9 @@ func TestRefused(t *testing.T) {
 	})
 	t.Run("a success makes the next refusal count", func(t *testing.T) {
 		l := early()
-		l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
+		l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 		l.after(20)
-		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
 		if l.core.canGrantPreVote() {
 			t.Error("it still grants pre-votes")
 		}
@@ -305,7 +305,7 @@ func TestRefused(t *testing.T) {
 	})
 	t.Run("granted: a candidate at once", func(t *testing.T) {
 		l := early()
-		l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2), VoteGranted: true}})
+		l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2), VoteGranted: true}})
 		if s := l.core.Status(); s.Role != Candidate || s.Epoch != 4 {
 			t.Errorf("%v of epoch %d", s.Role, s.Epoch)
 		}
@@ -350,7 +350,7 @@ func TestRefusedRequests(t *testing.T) {
 			})
 			l.step(Tick{})
 			respond := func() {
-				l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown}})
+				l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown}})
 			}
 			l.now += 1999
 			respond()
@@ -392,14 +392,14 @@ func TestTwoFetches(t *testing.T) {
 		if !leaderFirst {
 			first, second = second, first
 		}
-		l.step(Answered{first, records})
-		l.step(Answered{second, old}) // an old high watermark, which must not be adopted
+		l.step(Responded{first, records})
+		l.step(Responded{second, old}) // an old high watermark, which must not be adopted
 		if s := l.core.Status(); s.LogEnd != 12 || s.HighWatermark != 12 || s.Fatal != "" {
 			t.Errorf("leader first %v: %+v", leaderFirst, s)
 		}
 	}
 	l, _, bootstrap := both()
-	l.step(Answered{bootstrap,
+	l.step(Responded{bootstrap,
 		&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(4, 3), HighWatermark: Unknown}})
 	if s := l.core.Status(); s.LeaderID != 3 {
 		t.Errorf("the next leader is not known: %+v", s)
@@ -454,7 +454,7 @@ func TestElection(t *testing.T) {
 		leader NodeID
 	}{
 		{"a pre-vote is won", "prospective", func(l *lone) {
-			l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+			l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 		}, Candidate, 4, None},
 		{"a pre-vote is lost", "prospective", func(l *lone) { l.reject(2); l.reject(3) }, Unattached, 3, None},
 		{"a lost pre-vote: back to the same leader",
@@ -465,7 +465,7 @@ func TestElection(t *testing.T) {
 		{"peers know no pre-vote",
 			"prospective", func(l *lone) { l.step(SendFailed{l.sentVote(2), Unsupported}) }, Candidate, 4, None},
 		{"an election is won", "candidate", func(l *lone) {
-			l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+			l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 		}, Leader, 3, 1},
 		{"an election is lost: it waits",
 			"candidate", func(l *lone) { l.reject(2); l.reject(3); l.after(1004) }, Candidate, 3, None},
@@ -473,8 +473,8 @@ func TestElection(t *testing.T) {
 			"candidate", func(l *lone) { l.reject(2); l.reject(3); l.after(1005) }, Prospective, 3, None},
 		{"a pre-vote's response that comes to a candidate", "prospective", func(l *lone) {
 			late := l.sentVote(2)
-			l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
-			l.step(Answered{late, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+			l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+			l.step(Responded{late, &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 		}, Candidate, 4, None},
 		{"resigned: the next epoch, and a pre-vote at once",
 			"resigned", func(l *lone) { l.after(1005) }, Prospective, 4, None},
@@ -488,7 +488,7 @@ func TestElection(t *testing.T) {
 }
 
 func (l *lone) reject(from NodeID) {
-	l.step(Answered{l.sentVote(from), &VoteResponse{LeaderView: view(3, l.core.Status().LeaderID)}})
+	l.step(Responded{l.sentVote(from), &VoteResponse{LeaderView: view(3, l.core.Status().LeaderID)}})
 }
 
 // A request for a vote is repeated after a failure, but not while it is in flight.
@@ -514,7 +514,7 @@ func TestVotersAreTruncated(t *testing.T) {
 	l.core.recovered.QuorumState = QuorumState{Version: 1, Epoch: 3, LeaderID: 2, Voted: noReplica}
 	l.step(Tick{})
 	two := []Voter{testVoter(1), testVoter(2)}
-	l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown, Batches: []Batch{
+	l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown, Batches: []Batch{
 		{BaseOffset: 0, LastOffset: 0, Epoch: 1, Control: []ControlRecord{LeaderChange{}}},
 		{BaseOffset: 1, LastOffset: 1, Epoch: 1, Control: []ControlRecord{Voters{two}}},
 	}}})
@@ -522,7 +522,7 @@ func TestVotersAreTruncated(t *testing.T) {
 		t.Fatalf("%v", l.effects)
 	}
 	l.step(Synced{2, 0})
-	l.step(Answered{l.sentFetch(),
+	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(3, 2), HighWatermark: Unknown, Diverging: &EpochEnd{1, 1}}})
 	if v, ok := effect[VotersChanged](l); !ok || len(v.Voters) != 3 || l.core.Status().VotersOffset != Unknown {
 		t.Fatalf("%v", l.effects)

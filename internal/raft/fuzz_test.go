@@ -131,10 +131,10 @@ func (v *victim) run() {
 			if id, ok := v.anySend(); ok {
 				r := v.response(v.sends[id].Request)
 				delete(v.sends, id)
-				v.step(Answered{id, r})
+				v.step(Responded{id, r})
 			}
 		case 9:
-			v.step(Answered{RequestID(v.pick(256)), v.response(v.request())})
+			v.step(Responded{RequestID(v.pick(256)), v.response(v.request())})
 		case 10, 11, 12, 13:
 			v.nextID++
 			r := v.request()

@@ -39,7 +39,7 @@ func TestUpdateRequest(t *testing.T) {
 		l.step(Tick{})
 		respond := func() {
 			s := l.core.Status()
-			l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(s.Epoch, 2), HighWatermark: Unknown}})
+			l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(s.Epoch, 2), HighWatermark: Unknown}})
 		}
 		l.now = l.core.role.(*follower).updateAt - 1
 		respond()
@@ -57,7 +57,7 @@ func TestUpdateRequest(t *testing.T) {
 				t.Errorf("%s: %+v", test.reason, r)
 			}
 			// Once acknowledged, it isn't repeated under kraft.version 0.
-			l.step(Answered{l.sent(2).ID, &UpdateVoterResponse{LeaderView: view(3, 2)}})
+			l.step(Responded{l.sent(2).ID, &UpdateVoterResponse{LeaderView: view(3, 2)}})
 			l.now += 2000
 			respond()
 			if _, again := l.sent(2).Request.(*UpdateVoterRequest); again != (test.change != nil) {
@@ -91,14 +91,14 @@ func TestUpdateRefused(t *testing.T) {
 	} {
 		l := inRole(t, "follower, fetched")
 		l.after(1999)
-		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
 		l.after(1)
-		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
-		l.step(Answered{l.sent(2).ID, &UpdateVoterResponse{Code: test.code, LeaderView: view(3, 2)}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
+		l.step(Responded{l.sent(2).ID, &UpdateVoterResponse{Code: test.code, LeaderView: view(3, 2)}})
 		l.after(20)
-		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
 		l.after(1980)
-		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5}})
 		if _, again := l.sent(2).Request.(*UpdateVoterRequest); again != test.again || l.core.Status().Fatal != "" {
 			t.Errorf("%s: again %v, fatal %q", test.reason, again, l.core.Status().Fatal)
 		}
@@ -152,7 +152,7 @@ func TestShutdown(t *testing.T) {
 	if l.responseTo(waits) == nil {
 		t.Errorf("a request has no reply: %v", l.effects)
 	}
-	l.step(Answered{l.sent(2).ID, &EndQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(4, 2)}})
+	l.step(Responded{l.sent(2).ID, &EndQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(4, 2)}})
 	if _, done := effect[ShutdownDone](l); !done {
 		t.Errorf("another leader is known: %v", l.effects)
 	}
@@ -171,14 +171,14 @@ func replacedFollower(t *testing.T, autoJoin bool) *lone {
 	l.step(Tick{})
 	for range 4 {
 		l.now += 500
-		l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2)}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2)}})
 	}
 	return l
 }
 
 func TestAutoJoinAddsRightAfterRemoving(t *testing.T) {
 	l := replacedFollower(t, true)
-	l.step(Answered{l.sent(2).ID, &ChangeVoterResponse{}})
+	l.step(Responded{l.sent(2).ID, &ChangeVoterResponse{}})
 	if r, ok := l.sent(2).Request.(*AddVoterRequest); !ok || r.Voter != l.core.ownKey() {
 		t.Errorf("%v", l.effects)
 	}
@@ -198,7 +198,7 @@ func TestNewAddressIsReportedEarly(t *testing.T) {
 	})
 	l.step(Tick{})
 	l.now += l.core.updatePeriod() - l.core.updateHoldMillis()
-	l.step(Answered{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2)}})
+	l.step(Responded{l.sentFetch(), &FetchResponse{LeaderView: view(3, 2)}})
 	if _, ok := l.sent(2).Request.(*UpdateVoterRequest); !ok {
 		t.Errorf("%v", l.effects)
 	}

@@ -233,7 +233,7 @@ func TestBeginQuorumEpochIsRepeated(t *testing.T) {
 		r.Voter != (ReplicaKey{NodeID: 2}) || len(r.Endpoints) != 1 {
 		t.Fatalf("%+v", r)
 	}
-	l.step(Answered{begin.ID, &BeginQuorumEpochResponse{LeaderView: view(3, 1)}})
+	l.step(Responded{begin.ID, &BeginQuorumEpochResponse{LeaderView: view(3, 1)}})
 	l.after(900)
 	l.ask(fetch(3, 11))
 	l.after(100)

@@ -37,7 +37,7 @@ func TestOnlyVoterChecksLineage(t *testing.T) {
 					t.Fatal(l.core.Role())
 				}
 			}
-			l.step(Answered{l.sent(bootstrapID(1)).ID,
+			l.step(Responded{l.sent(bootstrapID(1)).ID,
 				&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(7, 2), Lineage: test.lineage}})
 			want := !hasRecords && test.stopsEmpty || hasRecords && test.stopsWithRecords
 			if f, _ := effect[Fatal](l); f.Reformatted != want || l.core.Status().Epoch > 1 {
@@ -56,7 +56,7 @@ func TestRequestsStopNoStandaloneNode(t *testing.T) {
 	l.ask(&BeginQuorumEpochRequest{
 		Voter: noReplica, LeaderID: 9, Epoch: 7, Endpoints: []Endpoint{testEndpoint(9)}, Trusted: true,
 	})
-	l.step(Answered{l.sent(l.core.claimedID()).ID,
+	l.step(Responded{l.sent(l.core.claimedID()).ID,
 		&FetchResponse{LeaderView: view(7, 9), Lineage: &Lineage{noReplica, []ReplicaKey{old, old}, true}}})
 	if s := l.core.Status(); s.Fatal != "" || s.Role != Leader {
 		t.Errorf("%+v", s)

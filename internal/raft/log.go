@@ -21,15 +21,15 @@ type logState struct {
 	epochs []EpochStart
 	// snapshots ascend by id, and all end in [start, end]. The zero checkpoint counts as one.
 	snapshots []Snapshot
-	// beginning records whether the log has a metadata.version. It does not cover the snapshots.
-	beginning Beginning
+	// bootstrapState records whether the log has a metadata.version. It does not cover the snapshots.
+	bootstrapState BootstrapState
 	// generation counts the truncations and resets, so that a Synced for removed appends is ignored.
 	generation uint64
 }
 
 // newLogState checks what recovery found. An error means a corrupt disk or a bug in recovery.
 func newLogState(r Recovered) (logState, error) {
-	l := logState{start: r.LogStart, end: r.LogEnd, synced: r.LogEnd, beginning: r.Beginning}
+	l := logState{start: r.LogStart, end: r.LogEnd, synced: r.LogEnd, bootstrapState: r.BootstrapState}
 	if l.start < 0 || l.end < l.start {
 		return l, fmt.Errorf("the log has the invalid range of offsets %d to %d", l.start, l.end)
 	}

@@ -13,7 +13,7 @@ func dynamicLeader(t *testing.T) *lone {
 	l := newLone(t, dynamic(3))
 	l.core.recovered.QuorumState = QuorumState{Version: 1, Epoch: 1, LeaderID: None, Voted: ReplicaKey{1, dirID(1, 1)}}
 	l.step(Tick{})
-	l.step(Answered{l.sentVote(2), &VoteResponse{LeaderView: view(1, None), VoteGranted: true}})
+	l.step(Responded{l.sentVote(2), &VoteResponse{LeaderView: view(1, None), VoteGranted: true}})
 	l.syncAll()
 	l.fetchAll(2, 4)
 	if s := l.core.Status(); s.Role != Leader || s.HighWatermark != 3 {
@@ -106,7 +106,7 @@ func TestAddVoterChecks(t *testing.T) {
 // TestAddVoter continues from there: the new voter's response, and the commit.
 func TestAddVoter(t *testing.T) {
 	accept := func(l *lone) {
-		l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
+		l.step(Responded{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
 		l.fetchAll(2, 4)
 	}
 	for _, test := range []struct {
@@ -128,12 +128,12 @@ func TestAddVoter(t *testing.T) {
 		}, -2, true},
 		{"not reachable", 4, func(l *lone) { l.step(SendFailed{l.sent(4).ID, Refused}) }, RequestTimedOut, false},
 		{"no response in time", 4, func(l *lone) { l.after(2000) }, RequestTimedOut, false},
-		{"an error", 4, func(l *lone) { l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{Code: InvalidRequest}}) },
+		{"an error", 4, func(l *lone) { l.step(Responded{l.sent(4).ID, &ApiVersionsResponse{Code: InvalidRequest}}) },
 			RequestTimedOut, false},
 		{"no kraft.version", 4,
-			func(l *lone) { l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{MaxKRaftVersion: 1}}) }, InvalidRequest, false},
+			func(l *lone) { l.step(Responded{l.sent(4).ID, &ApiVersionsResponse{MaxKRaftVersion: 1}}) }, InvalidRequest, false},
 		{"only kraft.version 0", 4,
-			func(l *lone) { l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true}}) },
+			func(l *lone) { l.step(Responded{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true}}) },
 			InvalidRequest, false},
 		{"not committed in time", 4, func(l *lone) {
 			accept(l)
@@ -164,7 +164,7 @@ func TestAddVoterAcksOnAppend(t *testing.T) {
 	q.AckWhenCommitted = false
 	l.ask(q)
 	id := l.nextID
-	l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
+	l.step(Responded{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
 	l.fetchAll(2) // not 4, which waits for the response
 	if r, ok := l.responseTo(id).(*ChangeVoterResponse); !ok || r.Code != NoError || r.Message != "" {
 		t.Fatalf("%+v", r)
@@ -298,7 +298,7 @@ func TestMovedVoter(t *testing.T) {
 			t.Errorf("%s: %+v", test.reason, r)
 		}
 		if test.code == NoError {
-			l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
+			l.step(Responded{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
 		}
 		if moved := l.core.voterEndpoints(2)[0] == q.Endpoints[0]; moved != (test.code == NoError) {
 			t.Errorf("%s: moved: %t", test.reason, moved)
@@ -311,13 +311,13 @@ func TestNewAddressIsProbed(t *testing.T) {
 	for reason, failure := range map[string]func(RequestID) Input{
 		"nothing listens": func(id RequestID) Input { return SendFailed{id, Refused} },
 		"another node": func(id RequestID) Input {
-			return Answered{id, &BeginQuorumEpochResponse{Partition: InvalidVoterKey, LeaderView: view(1, 1)}}
+			return Responded{id, &BeginQuorumEpochResponse{Partition: InvalidVoterKey, LeaderView: view(1, 1)}}
 		},
 		"another cluster": func(id RequestID) Input {
-			return Answered{id, &BeginQuorumEpochResponse{Code: InconsistentClusterID, LeaderView: noView}}
+			return Responded{id, &BeginQuorumEpochResponse{Code: InconsistentClusterID, LeaderView: noView}}
 		},
 		"a higher epoch": func(id RequestID) Input {
-			return Answered{id, &BeginQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(9, None)}}
+			return Responded{id, &BeginQuorumEpochResponse{Partition: FencedLeaderEpoch, LeaderView: view(9, None)}}
 		},
 	} {
 		t.Run(reason, func(t *testing.T) {
@@ -340,12 +340,12 @@ func TestNewAddressIsProbed(t *testing.T) {
 			if l.ask(q) == nil {
 				t.Fatal("the repeated request is held again")
 			}
-			l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
+			l.step(Responded{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
 			if l.ask(q) != nil || l.core.voterEndpoints(2)[0] != testEndpoint(2) {
 				t.Fatal("the address has become reachable, and is stored without a hold")
 			}
 			l.after(1000)
-			l.step(Answered{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
+			l.step(Responded{l.sent(2).ID, &BeginQuorumEpochResponse{LeaderView: view(1, 1)}})
 			if got := l.core.voterEndpoints(2)[0]; got != q.Endpoints[0] {
 				t.Errorf("the voter responds at its new address, but has %v", got)
 			}
@@ -374,7 +374,7 @@ func TestVoterChangeNeedsLiveMajority(t *testing.T) {
 		l.ask(test.request)
 		id := l.nextID
 		if _, adds := test.request.(*AddVoterRequest); adds {
-			l.step(Answered{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
+			l.step(Responded{l.sent(4).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
 		}
 		l.fetchAll(test.live...)
 		l.after(2000)

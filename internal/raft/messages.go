@@ -104,7 +104,7 @@ type (
 		WantsLineage     bool   // only kstorage asks for it
 	}
 	// FetchResponse has records, or reports a divergence or a snapshot to fetch. In a Reply, Read is the range that the
-	// driver reads from the log. In the input Answered, Batches has the records: whole batches, without a partial one at
+	// driver reads from the log. In the input Responded, Batches has the records: whole batches, without a partial one at
 	// the end.
 	FetchResponse struct {
 		Code      Code

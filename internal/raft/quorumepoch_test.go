@@ -48,7 +48,7 @@ func TestClaimedAddressStopsNoNode(t *testing.T) {
 		l.ask(&BeginQuorumEpochRequest{
 			Voter: noReplica, LeaderID: 9, Epoch: 5, Endpoints: []Endpoint{testEndpoint(9)}, Trusted: true,
 		})
-		if l.step(Answered{l.sent(l.core.claimedID()).ID, response}); len(l.effects) > 0 {
+		if l.step(Responded{l.sent(l.core.claimedID()).ID, response}); len(l.effects) > 0 {
 			t.Errorf("%+v: %v", response, l.effects)
 		}
 	}

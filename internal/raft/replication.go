@@ -32,7 +32,7 @@ func (c *Core) appendEpoch(batches []Batch) {
 			control = true
 			c.history.add(b)
 		} else {
-			c.log.beginning.Add(b.Bytes)
+			c.log.bootstrapState.Add(b.Bytes)
 		}
 	}
 	c.emit(AppendLog{batches, c.log.end, c.log.generation})

@@ -161,7 +161,7 @@ func (c *Core) sendFailed(o outgoing, reason SendFailure) {
 
 // handleResponse passes a response to its handler. A response of another API than the request's is a bug in the driver,
 // and is treated like one that cannot be decoded.
-func (c *Core) handleResponse(in Answered) {
+func (c *Core) handleResponse(in Responded) {
 	o, ok := c.requests.take(in.ID)
 	if !ok {
 		return

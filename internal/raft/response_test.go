@@ -34,7 +34,7 @@ func TestResponses(t *testing.T) {
 		{"invalid", "prospective", InvalidRequest, view(3, None), Prospective, 3, None},
 	} {
 		l := inRole(t, test.role)
-		l.step(Answered{l.sentVote(2), &VoteResponse{Partition: test.code, LeaderView: test.view}})
+		l.step(Responded{l.sentVote(2), &VoteResponse{Partition: test.code, LeaderView: test.view}})
 		s := l.core.Status()
 		if s.Role != test.want || s.Epoch != test.epoch || s.LeaderID != test.leader || s.Fatal != "" {
 			t.Errorf("%s: %v of epoch %d, leader %d, fatal %q", test.reason, s.Role, s.Epoch, s.LeaderID, s.Fatal)
@@ -75,7 +75,7 @@ func TestTopLevelErrors(t *testing.T) {
 	for _, code := range []Code{InconsistentClusterID, BrokerNotAvailable, UnknownServerError, InvalidRequest,
 		ClusterAuthorization} {
 		l := inRole(t, "follower")
-		l.step(Answered{l.sentFetch(), &FetchResponse{Code: code, LeaderView: LeaderView{LeaderID: 3, Epoch: 9}}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{Code: code, LeaderView: LeaderView{LeaderID: 3, Epoch: 9}}})
 		s := l.core.Status()
 		if s.Epoch != 3 || s.Fatal != "" {
 			t.Errorf("code %d: epoch %d, fatal %q", code, s.Epoch, s.Fatal)
@@ -105,22 +105,22 @@ func TestStrayResponses(t *testing.T) {
 	l := inRole(t, "candidate")
 	id := l.sentVote(2)
 	grant := &VoteResponse{LeaderView: view(3, None), VoteGranted: true}
-	l.step(Answered{999, grant})
-	l.step(Answered{id, &FetchResponse{LeaderView: view(3, 2)}})
+	l.step(Responded{999, grant})
+	l.step(Responded{id, &FetchResponse{LeaderView: view(3, 2)}})
 	if s := l.core.Status(); s.Role != Candidate {
 		t.Fatalf("%v", s.Role)
 	}
-	l.step(Answered{id, grant}) // it was ended by the wrong response
+	l.step(Responded{id, grant}) // it was ended by the wrong response
 	if s := l.core.Status(); s.Role != Candidate {
 		t.Fatalf("%v", s.Role)
 	}
 	l.after(20)
 	id = l.sentVote(2)
-	l.step(Answered{id, grant})
+	l.step(Responded{id, grant})
 	if s := l.core.Status(); s.Role != Leader {
 		t.Fatalf("%v", s.Role)
 	}
-	l.step(Answered{id, &VoteResponse{LeaderView: view(3, None)}})
+	l.step(Responded{id, &VoteResponse{LeaderView: view(3, None)}})
 	if s := l.core.Status(); s.Role != Leader {
 		t.Fatalf("%v", s.Role)
 	}
@@ -225,7 +225,7 @@ func TestBeginAndEnd(t *testing.T) {
 // Rumours about a voter don't keep a candidate from asking for its vote.
 func TestProbeWaitsForRoleRequests(t *testing.T) {
 	l := inRole(t, "candidate")
-	l.step(Answered{l.sentVote(3), &VoteResponse{Code: BrokerNotAvailable, LeaderView: noView}})
+	l.step(Responded{l.sentVote(3), &VoteResponse{Code: BrokerNotAvailable, LeaderView: noView}})
 	l.ask(&BeginQuorumEpochRequest{Voter: noReplica, LeaderID: 3, Epoch: 5})
 	l.after(l.core.cfg.RetryBackoffMillis)
 	if l.sentVote(3) == 0 {
@@ -238,7 +238,7 @@ func TestLeaderWithoutAddress(t *testing.T) {
 	l := newLone(t, func(cfg *Config, _ *Recovered) { cfg.BootstrapServers = []Endpoint{testEndpoint(8)} })
 	l.step(Tick{})
 	for range 3 {
-		l.step(Answered{l.sent(-2).ID, &FetchResponse{LeaderView: view(3, 8), HighWatermark: Unknown}})
+		l.step(Responded{l.sent(-2).ID, &FetchResponse{LeaderView: view(3, 8), HighWatermark: Unknown}})
 		if _, ok := effect[Send](l); ok {
 			t.Error("it asks again at once")
 		}
@@ -266,7 +266,7 @@ func TestSuccessors(t *testing.T) {
 		if l.core.Status().Role != Follower {
 			t.Errorf("%s: a request alone makes an election", test.reason)
 		}
-		l.step(Answered{l.sentFetch(), &FetchResponse{Partition: NotLeaderOrFollower, LeaderView: view(3, 2)}})
+		l.step(Responded{l.sentFetch(), &FetchResponse{Partition: NotLeaderOrFollower, LeaderView: view(3, 2)}})
 		if test.wait > 0 {
 			if l.after(test.wait - 1); l.core.Status().Role != Follower {
 				t.Errorf("%s: too early", test.reason)

@@ -8,13 +8,13 @@ import (
 // downloading returns a follower that was offered snapshot 20-3, and has the first 1000 of its 1500 bytes.
 func downloading(t *testing.T) *lone {
 	l := inRole(t, "follower, fetched")
-	l.step(Answered{l.sentFetch(),
+	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, SnapshotID: &SnapshotID{20, 3}}})
 	if q := l.sent(2).Request.(*FetchSnapshotRequest); q.SnapshotID != (SnapshotID{20, 3}) ||
 		q.Position != 0 || q.Epoch != 3 || q.MaxBytes != 1<<20 {
 		t.Fatalf("%+v", q)
 	}
-	l.step(Answered{l.sentFetch(), chunk(0, 1000)})
+	l.step(Responded{l.sentFetch(), chunk(0, 1000)})
 	if w, ok := effect[WriteSnapshotChunk](l); !ok || w.Position != 0 || len(w.Bytes) != 1000 {
 		t.Fatalf("%+v", w)
 	}
@@ -54,7 +54,7 @@ func TestDownload(t *testing.T) {
 		l := downloading(t)
 		r := chunk(1000, 500)
 		test.modify(r)
-		l.step(Answered{l.sentFetch(), r})
+		l.step(Responded{l.sentFetch(), r})
 		_, dropped := effect[DropSnapshotChunks](l)
 		_, install := effect[InstallSnapshot](l)
 		if dropped != test.dropped || install != test.install || l.core.Status().Fatal != "" {
@@ -86,7 +86,7 @@ func TestDownloadEnds(t *testing.T) {
 	l = downloading(t)
 	l.step(SendFailed{l.sentFetch(), Refused})
 	l.after(5)
-	l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
+	l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2)}})
 	if q, ok := l.sent(2).Request.(*FetchSnapshotRequest); !ok || q.Position != 1000 {
 		t.Errorf("%v", l.effects)
 	}
@@ -97,7 +97,7 @@ func TestInstall(t *testing.T) {
 	s := Snapshot{ID: SnapshotID{20, 3}, SizeBytes: 1500, KRaftVersion: 1, Voters: []Voter{testVoter(1), testVoter(2)}}
 	for _, newLeader := range []bool{false, true} {
 		l := downloading(t)
-		l.step(Answered{l.sentFetch(), chunk(1000, 500)})
+		l.step(Responded{l.sentFetch(), chunk(1000, 500)})
 		if l.after(10_000); l.core.Status().Role != Follower {
 			t.Fatalf("it starts an election with a log that is about to be replaced: %v", l.core.Status().Role)
 		}
@@ -125,15 +125,15 @@ func TestInstall(t *testing.T) {
 	}
 	// While the disk is busy, the node hears that it led an epoch that its disk has forgotten.
 	l := downloading(t)
-	l.step(Answered{l.sentFetch(), chunk(1000, 500)})
+	l.step(Responded{l.sentFetch(), chunk(1000, 500)})
 	l.after(2000)
-	l.step(Answered{l.sent(2).ID, &UpdateVoterResponse{Code: FencedLeaderEpoch, LeaderView: view(4, 1)}})
+	l.step(Responded{l.sent(2).ID, &UpdateVoterResponse{Code: FencedLeaderEpoch, LeaderView: view(4, 1)}})
 	if l.step(SnapshotInstalled{s}); l.core.Status().Role != Resigned || l.core.Status().LogStart != 20 {
 		t.Errorf("%+v", l.core.Status())
 	}
 
 	l = downloading(t)
-	l.step(Answered{l.sentFetch(), chunk(1000, 500)})
+	l.step(Responded{l.sentFetch(), chunk(1000, 500)})
 	l.step(SnapshotRejected{s.ID})
 	l.after(20) // not at once
 	if q, ok := l.sent(2).Request.(*FetchRequest); !ok || q.FetchOffset != 10 {
@@ -167,10 +167,10 @@ func TestCorruptSnapshot(t *testing.T) {
 				switch q := o.request.(type) {
 				case *FetchRequest:
 					if o.to == 2 {
-						l.step(Answered{o.id, &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, SnapshotID: &offered}})
+						l.step(Responded{o.id, &FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, SnapshotID: &offered}})
 					}
 				case *FetchSnapshotRequest:
-					l.step(Answered{o.id,
+					l.step(Responded{o.id,
 						&FetchSnapshotResponse{LeaderView: view(3, 2), SnapshotID: q.SnapshotID, SizeBytes: 10, Bytes: make([]byte, 10)}})
 					l.step(SnapshotRejected{q.SnapshotID})
 					downloads++
@@ -188,10 +188,10 @@ func TestCorruptSnapshot(t *testing.T) {
 func TestDownloadOfAnEarlyPreVote(t *testing.T) {
 	for reason, do := range map[string]func(*lone){
 		"won": func(l *lone) {
-			l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2), VoteGranted: true}})
+			l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(3, 2), VoteGranted: true}})
 		},
-		"a newer epoch":  func(l *lone) { l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(4, None)}}) },
-		"a newer leader": func(l *lone) { l.step(Answered{l.sentVote(3), &VoteResponse{LeaderView: view(4, 3)}}) },
+		"a newer epoch":  func(l *lone) { l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(4, None)}}) },
+		"a newer leader": func(l *lone) { l.step(Responded{l.sentVote(3), &VoteResponse{LeaderView: view(4, 3)}}) },
 	} {
 		l := downloading(t)
 		l.step(SendFailed{l.sentFetch(), Refused})
@@ -216,12 +216,12 @@ func TestOwnSnapshotIsOffered(t *testing.T) {
 	})
 	l.step(Tick{})
 	offer := &FetchResponse{LeaderView: view(4, 2), HighWatermark: 10, SnapshotID: &SnapshotID{10, 2}}
-	l.step(Answered{l.sentFetch(), offer})
+	l.step(Responded{l.sentFetch(), offer})
 	if q := l.sent(2).Request.(*FetchRequest); q.FetchOffset != 10 || q.LastFetchedEpoch != 2 {
 		t.Errorf("%+v", q)
 	}
 	// A second offer would make no sense.
-	l.step(Answered{l.sentFetch(), offer})
+	l.step(Responded{l.sentFetch(), offer})
 	if _, ok := effect[Notice](l); !ok {
 		t.Errorf("%v", l.effects)
 	}

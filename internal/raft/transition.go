@@ -126,7 +126,7 @@ func (c *Core) writeQuorumState() {
 // isNotification reports whether an effect only informs the upper layer, and promises nothing to a peer.
 func isNotification(e Effect) bool {
 	switch e.(type) {
-	case LeaderChanged, VotersChanged, Notice, Awaits:
+	case LeaderChanged, VotersChanged, Notice, AwaitingVoters:
 		return true
 	}
 	return false

@@ -109,7 +109,7 @@ func (u *unformatted) handleVoteResponse(c *Core, o outgoing, r *VoteResponse) {
 			// would find a cluster that was bootstrapped without them.
 			u.voterAt = c.now + c.cfg.ElectionTimeoutMillis
 		}
-		c.emit(Awaits{nodeIDs(u.missing(c))})
+		c.emit(AwaitingVoters{nodeIDs(u.missing(c))})
 		return
 	default:
 		reason := fmt.Sprintf("this voter has an empty disk, but voter %d already has a log or a leader", o.to)

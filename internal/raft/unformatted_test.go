@@ -22,8 +22,8 @@ func unformattedLone(t *testing.T, q QuorumState) *lone {
 func (l *lone) respondToPreVote(from NodeID, code Code, epoch Epoch, granted bool) {
 	l.t.Helper()
 	r := &VoteResponse{Partition: code, LeaderView: view(epoch, None), VoteGranted: granted}
-	l.step(Answered{l.sentVote(from), r})
-	if _, ok := effect[Awaits](l); !ok && l.core.fatal == "" {
+	l.step(Responded{l.sentVote(from), r})
+	if _, ok := effect[AwaitingVoters](l); !ok && l.core.fatal == "" {
 		l.after(l.core.cfg.RetryBackoffMillis)
 	}
 }
@@ -42,7 +42,7 @@ func TestUnformattedVoterAsksAllTwice(t *testing.T) {
 	l.after(l.core.cfg.RetryBackoffMillis)
 	for range 2 {
 		l.respondToPreVote(2, NoError, 7, true)
-		if a, _ := effect[Awaits](l); !slices.Equal(a.Voters, []NodeID{3}) {
+		if a, _ := effect[AwaitingVoters](l); !slices.Equal(a.Voters, []NodeID{3}) {
 			t.Errorf("it awaits %v", a.Voters)
 		}
 		l.respondToPreVote(3, NoError, 9, true)
@@ -124,7 +124,7 @@ func TestUnformattedCandidateNeedsAllVotes(t *testing.T) {
 		if l.core.Role() != Candidate {
 			t.Errorf("it is %v before node %d has voted", l.core.Role(), from)
 		}
-		l.step(Answered{l.sentVote(from), &VoteResponse{LeaderView: view(4, None), VoteGranted: true}})
+		l.step(Responded{l.sentVote(from), &VoteResponse{LeaderView: view(4, None), VoteGranted: true}})
 	}
 	if l.core.Role() != Leader {
 		t.Errorf("with all votes it is %v", l.core.Role())
@@ -164,7 +164,7 @@ func TestUnformattedLeaderBootstraps(t *testing.T) {
 		l.after(l.core.checkQuorumMillis() / 2)
 		follow(ReplicaKey{2, notFormatted})
 		l.after(l.core.checkQuorumMillis() / 2)
-		if a, _ := effect[Awaits](l); slices.Equal(a.Voters, []NodeID{3}) != test.awaits {
+		if a, _ := effect[AwaitingVoters](l); slices.Equal(a.Voters, []NodeID{3}) != test.awaits {
 			t.Errorf("%v: it awaits %v", test.three, a.Voters)
 		}
 	}
@@ -182,7 +182,7 @@ func TestUnformattedLeaderAwaits(t *testing.T) {
 	})
 	l.step(Tick{})
 	for _, id := range []NodeID{2, 3} {
-		l.step(Answered{l.sentVote(id), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
+		l.step(Responded{l.sentVote(id), &VoteResponse{LeaderView: view(3, None), VoteGranted: true}})
 	}
 	l.ask(&BootstrapRequest{Epoch: 3, Level: 1262, CarriesID: true})
 	follow := func(id NodeID) {
@@ -196,7 +196,7 @@ func TestUnformattedLeaderAwaits(t *testing.T) {
 		awaits  []NodeID
 	}{{3, []NodeID{4, 5}}, {4, []NodeID{5}}, {5, nil}} {
 		follow(test.follows)
-		if a, ok := effect[Awaits](l); !ok || !slices.Equal(a.Voters, test.awaits) {
+		if a, ok := effect[AwaitingVoters](l); !ok || !slices.Equal(a.Voters, test.awaits) {
 			t.Errorf("when node %d follows, it awaits %v", test.follows, a.Voters)
 		}
 	}

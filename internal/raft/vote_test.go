@@ -157,7 +157,7 @@ func TestLastPossibleEpoch(t *testing.T) {
 	l.step(Tick{})
 	l.after(1005)
 	for _, id := range []NodeID{2, 3} {
-		l.step(Answered{l.sentVote(id), &VoteResponse{LeaderView: view(1<<31-1, None), VoteGranted: true}})
+		l.step(Responded{l.sentVote(id), &VoteResponse{LeaderView: view(1<<31-1, None), VoteGranted: true}})
 	}
 	if _, ok := effect[Fatal](l); !ok && l.core.Status().Fatal == "" {
 		t.Errorf("%v", l.core.Status())
@@ -174,7 +174,7 @@ func TestLaterEpoch(t *testing.T) {
 	if r := ask(l, 2, 5); r.Code != BrokerNotAvailable || l.core.Status().Epoch != 3 {
 		t.Errorf("%+v, epoch %d", r, l.core.Status().Epoch)
 	}
-	l.step(Answered{l.sent(2).ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(5, None)}})
+	l.step(Responded{l.sent(2).ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(5, None)}})
 	if r := ask(l, 2, 5); !r.VoteGranted {
 		t.Errorf("%+v", r)
 	}
@@ -221,7 +221,7 @@ func TestSilentLeader(t *testing.T) {
 func TestHighestEpoch(t *testing.T) {
 	l := inRole(t, "prospective")
 	for _, step := range []struct{ sent, want Epoch }{{1<<31 - 1, 3}, {maxAdoptedEpoch, maxAdoptedEpoch}} {
-		l.step(Answered{l.sentVote(2), &VoteResponse{LeaderView: view(step.sent, None)}})
+		l.step(Responded{l.sentVote(2), &VoteResponse{LeaderView: view(step.sent, None)}})
 		if got := l.core.Status().Epoch; got != step.want {
 			t.Errorf("after a response with epoch %d, it is in %d", step.sent, got)
 		}
@@ -277,7 +277,7 @@ func TestUnknownCandidateLeavesBootstrapFetch(t *testing.T) {
 	}
 	q.Voter = testVoter(1).Key
 	l.ask(q)
-	l.step(Answered{fetch.ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(1000, None)}})
+	l.step(Responded{fetch.ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(1000, None)}})
 	if r := l.ask(q).(*VoteResponse); !r.VoteGranted {
 		t.Errorf("%+v", r)
 	}
@@ -291,7 +291,7 @@ func TestFollowerNamesLeaderOnSecondListener(t *testing.T) {
 		r.Snapshots[0].Voters[1].Endpoints = append(r.Snapshots[0].Voters[1].Endpoints, second)
 	})
 	l.step(Tick{})
-	l.step(Answered{l.core.requests.inFlight[0].id,
+	l.step(Responded{l.core.requests.inFlight[0].id,
 		&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: LeaderView{2, 4, testEndpoint(2)}}})
 	l.step(Received{ID: 1, Listener: "SECOND", Request: &FetchRequest{Replica: ReplicaKey{NodeID: 9}}})
 	if r := l.responseTo(1).(*FetchResponse); r.LeaderID != 2 || r.Endpoint != second {

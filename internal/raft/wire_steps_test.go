@@ -39,7 +39,7 @@ func (p *replayer) waiting(api kmsg.Key, to string) *sentRequest {
 }
 
 func (p *replayer) respond(s *sentRequest, r raft.Response) {
-	p.do(raft.Answered{ID: s.send.ID, Response: r})
+	p.do(raft.Responded{ID: s.send.ID, Response: r})
 }
 
 // frame runs a step that names a frame of the recording.

@@ -437,7 +437,7 @@ func TestRecoveredBeginning(t *testing.T) {
 	appendSync(t, l, batch(0, 1, 1, 10))
 	must(t, l.Close())
 	l, found := open(t, d)
-	if found.Beginning.Bootstrapped() {
+	if found.BootstrapState.Bootstrapped() {
 		t.Error("a log without metadata.version is bootstrapped")
 	}
 	b := batch(1, 1, 1, 0)
@@ -445,7 +445,7 @@ func TestRecoveredBeginning(t *testing.T) {
 	b.Bytes = record.AppendBatch(nil, h, record.Entry{Value: snapshot.FeatureLevel("metadata.version", 33)})
 	appendSync(t, l, b)
 	must(t, l.Close())
-	if _, found = open(t, d); !found.Beginning.Bootstrapped() {
+	if _, found = open(t, d); !found.BootstrapState.Bootstrapped() {
 		t.Error("a log with metadata.version is not bootstrapped")
 	}
 }

@@ -111,7 +111,7 @@ func (l *Log) wasSplitAt(base raft.Offset) bool {
 func (l *Log) resumePurge(r *recovery) error {
 	gone := l.segments
 	l.segments, r.segments = nil, r.segments[len(gone):]
-	r.EpochStarts, r.Control, r.Beginning, r.lastEpoch = nil, nil, raft.Beginning{}, 0
+	r.EpochStarts, r.Control, r.BootstrapState, r.lastEpoch = nil, nil, raft.BootstrapState{}, 0
 	if err := l.recoverSegments(r); err != nil {
 		l.segments = append(l.segments, gone...) // to be closed
 		return err

@@ -210,12 +210,12 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 			}
 			control.Bytes = nil
 			r.Control = append(r.Control, control)
-		} else if !r.Beginning.Bootstrapped() {
+		} else if !r.BootstrapState.Bootstrapped() {
 			data := make([]byte, b.Size)
 			if _, err := s.file.ReadAt(data, b.Position); err != nil {
 				return err
 			}
-			r.Beginning.Add(data)
+			r.BootstrapState.Add(data)
 		}
 		if s.size == 0 {
 			s.firstTime = b.Timestamp
@@ -267,7 +267,7 @@ func (l *Log) repair(r *recovery) error {
 	}
 	if reason != "" {
 		r.LogStart, r.LogEnd, r.lastEpoch = newest.EndOffset, newest.EndOffset, newest.Epoch
-		r.EpochStarts, r.Control, r.Beginning = nil, nil, raft.Beginning{}
+		r.EpochStarts, r.Control, r.BootstrapState = nil, nil, raft.BootstrapState{}
 	} else {
 		r.keepEpochStart(newest)
 	}

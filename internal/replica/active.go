@@ -44,7 +44,7 @@ func (a *active) decide(sender Sender, q kmsg.Request) (response kmsg.Response, 
 	})
 	if response == nil {
 		why := "kstorage controllers do not support " + kmsg.NameForKey(q.Key()) + "."
-		return errorcode.Answer(q, kerr.UnsupportedVersion.Code, why), err
+		return errorcode.Response(q, kerr.UnsupportedVersion.Code, why), err
 	}
 	if e, ok := controller.Refusal(q, response); ok {
 		a.events.refused(a.host.Now(), e, sender)

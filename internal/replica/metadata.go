@@ -80,7 +80,7 @@ func (m *Metadata) Apply(e raft.Effect) error {
 			m.active.controller.SetQuorum(m.quorum.kraftVersion, m.quorum.voters)
 		}
 		m.publish()
-	case raft.Awaits:
+	case raft.AwaitingVoters:
 		m.quorum.awaits = e.Voters
 		m.publish()
 	}
@@ -194,7 +194,7 @@ func (m *Metadata) reconcile(image *metadata.Image) error {
 func (m *Metadata) publish() {
 	q, image := &m.quorum, m.loader.Image()
 	m.host.Publish(View{
-		Leader: q.leader, LastLeader: q.lastLeader, Awaits: q.awaits, ClusterID: m.identity.clusterID,
+		Leader: q.leader, LastLeader: q.lastLeader, AwaitedVoters: q.awaits, ClusterID: m.identity.clusterID,
 		Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(),
 		Downgrading: m.downgrade.unfinished(),
 	})

@@ -11,15 +11,15 @@ import (
 
 // View is what a node knows of its cluster. It never changes, so any goroutine may read it.
 type View struct {
-	Leader      raft.LeaderChanged
-	LastLeader  raft.NodeID   // the latest leader, which clients are sent to; raft.None: none was known yet
-	Awaits      []raft.NodeID // the voters that must respond before this unformatted node is a voter
-	ClusterID   string        // "" as long as the node does not know it
-	Image       *metadata.Image
-	Levels      []features.Level // finalized, kraft.version too
-	CaughtUp    bool             // the image has a metadata.version, and all that the leader is known to have committed
-	Loaded      bool             // the node has caught up at least once
-	Downgrading bool             // the cluster has left 4.4-KIP1262, but the files of this node have not
+	Leader        raft.LeaderChanged
+	LastLeader    raft.NodeID   // the latest leader, which clients are sent to; raft.None: none was known yet
+	AwaitedVoters []raft.NodeID // the voters that must respond before this unformatted node is a voter
+	ClusterID     string        // "" as long as the node does not know it
+	Image         *metadata.Image
+	Levels        []features.Level // finalized, kraft.version too
+	CaughtUp      bool             // the image has a metadata.version, and all that the leader is known to have committed
+	Loaded        bool             // the node has caught up at least once
+	Downgrading   bool             // the cluster has left 4.4-KIP1262, but the files of this node have not
 
 	replaced chan struct{}
 }

@@ -248,8 +248,8 @@ func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, err
 	return Principal{"User", principal}, nil
 }
 
-// Anybody reports whether clients need neither a certificate nor SASL.
-func (s *Server) Anybody() bool {
+// AllowsAnonymous reports whether clients need neither a certificate nor SASL.
+func (s *Server) AllowsAnonymous() bool {
 	return s == nil || len(s.Mechanisms()) == 0 && s.clientAuth != tls.RequireAndVerifyClientCert
 }
 

@@ -173,7 +173,7 @@ func (c *connection) dispatchSASL(request kmsg.Request) (kmsg.Response, error) {
 	if s.sasl == nil {
 		return nil, nil
 	}
-	return errorcode.Answer(request, kerr.IllegalSaslState.Code, ""), errUnauthenticated
+	return errorcode.Response(request, kerr.IllegalSaslState.Code, ""), errUnauthenticated
 }
 
 // saslHandshake begins a SASL exchange. A client that re-authenticates must keep its mechanism.
@@ -201,7 +201,7 @@ func (c *connection) saslAuthenticate(q *kmsg.SASLAuthenticateRequest) (kmsg.Res
 	r := q.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 	response, lifetime, err := c.nextToken(q.SASLAuthBytes)
 	if err != nil {
-		return errorcode.Answer(q, kerr.SaslAuthenticationFailed.Code, err.Error()), err
+		return errorcode.Response(q, kerr.SaslAuthenticationFailed.Code, err.Error()), err
 	}
 	r.ErrorMessage = new(string) // not null
 	r.SASLAuthBytes, r.SessionLifetimeMillis = response, lifetime.Milliseconds()

@@ -232,7 +232,7 @@ func withSASL(t testing.TB, c *ServerConfig, protocol string, lines ...string) {
 		if _, ok := r.Body.(*kmsg.UnregisterBrokerRequest); ok {
 			return handleBroker(ctx, r)
 		}
-		return errorcode.Answer(r.Body, kerr.IllegalSaslState.Code,
+		return errorcode.Response(r.Body, kerr.IllegalSaslState.Code,
 			"SaslAuthenticate request received after successful authentication")
 	})
 }

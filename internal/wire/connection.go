@@ -327,7 +327,7 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 	if reason := wrongInstance(admitted, h.ClientInstanceID, request); reason != "" {
 		c.logWrongInstance(h, reason)
 		if !s.config.MixedInstanceIDs {
-			return errorcode.Answer(request, int16(raft.InvalidRequest), reason), nil
+			return errorcode.Response(request, int16(raft.InvalidRequest), reason), nil
 		}
 	}
 	if response, err := c.dispatchSASL(request); response != nil {

@@ -212,7 +212,7 @@ func TestRefusedRequestHasTheShapeOfItsAPI(t *testing.T) {
 			q := kmsg.RequestForKey(key)
 			q.SetVersion(version)
 			message := "why"
-			r := errorcode.Answer(q, int16(raft.InvalidRequest), message)
+			r := errorcode.Response(q, int16(raft.InvalidRequest), message)
 			frame := AppendResponse(nil, r, 7)
 			back, id, err := DecodeResponse(q, frame[4:])
 			if err != nil || id != 7 {
@@ -231,7 +231,7 @@ func TestRefusedRequestHasTheShapeOfItsAPI(t *testing.T) {
 	name := "orders"
 	q := kmsg.NewPtrMetadataRequest()
 	q.Version, q.Topics = 12, []kmsg.MetadataRequestTopic{{Topic: &name}, {TopicID: instanceA}}
-	r := errorcode.Answer(q, int16(raft.InvalidRequest), "").(*kmsg.MetadataResponse)
+	r := errorcode.Response(q, int16(raft.InvalidRequest), "").(*kmsg.MetadataResponse)
 	if len(r.Topics) != 2 || r.Topics[0].ErrorCode != 42 || *r.Topics[0].Topic != name || r.Topics[1].ErrorCode != 42 ||
 		r.Topics[1].TopicID != instanceA || r.ControllerID != -1 {
 		t.Errorf("Metadata v12: %+v", r)

@@ -36,7 +36,7 @@ func askBootstrap(dialer *Dialer, d time.Duration) (found bool, silent []Silent,
 	defer p.Close()
 	for start := time.Now(); !found && time.Since(start) < d; time.Sleep(20 * time.Millisecond) {
 		p.Send(to(raft.None-1, "controllers", 1, fetch()))
-		a, ok := (<-inputs).(raft.Answered)
+		a, ok := (<-inputs).(raft.Responded)
 		found = ok && a.Response.(*raft.FetchResponse).Partition == raft.NoError
 	}
 	return found, p.Silent(), lines.String()

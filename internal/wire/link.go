@@ -187,7 +187,7 @@ func readError(err error) error {
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
 		// This is a TLS alert. With TLS 1.3, a client learns only now that the server rejects its certificate.
-		err = &LoginError{TLS: true, Err: op.Err}
+		err = &AuthError{TLS: true, Err: op.Err}
 	}
 	if err == io.EOF {
 		return fmt.Errorf("%w: the peer closed the connection", ErrDisconnected)

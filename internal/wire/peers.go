@@ -114,7 +114,7 @@ func (p *Peers) Send(s raft.Send) {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		r, err := to.client.Call(ctx, key, newest, build)
-		if auth, ok := errors.AsType[*LoginError](err); ok && auth.permanent() {
+		if auth, ok := errors.AsType[*AuthError](err); ok && auth.permanent() {
 			select {
 			case <-time.After(authFailurePause):
 			case <-to.client.closing.Done():
@@ -130,7 +130,7 @@ func (p *Peers) finish(to *peer, s raft.Send, tried bool, response kmsg.Response
 	if err == nil {
 		r, err = toRaftResponse(response)
 	}
-	var in raft.Input = raft.Answered{ID: s.ID, Response: r}
+	var in raft.Input = raft.Responded{ID: s.ID, Response: r}
 	if err != nil {
 		in = raft.SendFailed{ID: s.ID, Reason: sendFailure(err)}
 	}
@@ -165,7 +165,7 @@ func (p *Peers) rotate(id raft.NodeID, to *peer, r *raft.FetchResponse) {
 // recordOutcome records whether a node has responded. It logs a failure of DNS or of authentication, once for each
 // reason, because the core only learns that the node is unreachable.
 func (p *Peers) recordOutcome(id raft.NodeID, addr string, err error) {
-	auth, refused := errors.AsType[*LoginError](err)
+	auth, refused := errors.AsType[*AuthError](err)
 	dns, unresolved := errors.AsType[*net.DNSError](err)
 	known := p.silent[id].DNS != nil
 	p.silent[id] = Silent{id, addr, auth, dns}
@@ -187,7 +187,7 @@ func (p *Peers) recordOutcome(id raft.NodeID, addr string, err error) {
 type Silent struct {
 	ID      raft.NodeID // below raft.None: a bootstrap server, which may be one of the others
 	Address string
-	Login   *LoginError   // why TLS or SASL has failed; nil: the node is unreachable or slow
+	Auth    *AuthError    // why TLS or SASL has failed; nil: the node is unreachable or slow
 	DNS     *net.DNSError // why its name does not resolve; nil: it does
 }
 

@@ -151,7 +151,7 @@ func TestPeersResponses(t *testing.T) {
 		withPeers(t, map[string]*node{"a:1": n}, func(t *testing.T, p *Peers, in *inputs, _ *network) {
 			p.Send(to(2, "a", 9, c.request))
 			synctest.Wait()
-			if got, want := in.take(), []raft.Input{raft.Answered{ID: 9, Response: c.want}}; !reflect.DeepEqual(got, want) {
+			if got, want := in.take(), []raft.Input{raft.Responded{ID: 9, Response: c.want}}; !reflect.DeepEqual(got, want) {
 				t.Errorf("%T: got %+v, want %+v (%+v)", c.request, got, want, c.want)
 			}
 		})
@@ -167,8 +167,8 @@ func TestPeersProbe(t *testing.T) {
 			synctest.Wait()
 		}
 		want := []raft.Input{
-			raft.Answered{ID: 1, Response: &raft.ApiVersionsResponse{}},
-			raft.Answered{ID: 2, Response: &raft.ApiVersionsResponse{}},
+			raft.Responded{ID: 1, Response: &raft.ApiVersionsResponse{}},
+			raft.Responded{ID: 2, Response: &raft.ApiVersionsResponse{}},
 		}
 		if got := in.take(); !reflect.DeepEqual(got, want) ||
 			n.requests() != "ApiVersions v5, ApiVersions v5, ApiVersions v5" {
@@ -284,7 +284,7 @@ func TestPeersNewerTakesOver(t *testing.T) {
 		synctest.Wait()
 		p.Send(to(2, "a", 2, vote()))
 		synctest.Wait()
-		want := []raft.Input{raft.Answered{ID: 2, Response: &raft.VoteResponse{LeaderView: testView}}}
+		want := []raft.Input{raft.Responded{ID: 2, Response: &raft.VoteResponse{LeaderView: testView}}}
 		if got := in.take(); !reflect.DeepEqual(got, want) || len(net.dials) != 2 || time.Since(start) != 0 {
 			t.Errorf("got %+v after %d dials and %v", got, len(net.dials), time.Since(start))
 		}
@@ -307,7 +307,7 @@ func TestPeersConnections(t *testing.T) {
 			t.Helper()
 			p.Send(to(id, host, 1, vote()))
 			synctest.Wait()
-			if _, ok := in.take()[0].(raft.Answered); !ok {
+			if _, ok := in.take()[0].(raft.Responded); !ok {
 				t.Errorf("no response")
 			}
 		}
@@ -343,7 +343,7 @@ func TestPeersApart(t *testing.T) {
 		p.Send(to(2, "a", 1, vote()))
 		p.Send(to(3, "b", 2, vote()))
 		synctest.Wait()
-		want := []raft.Input{raft.Answered{ID: 2, Response: &raft.VoteResponse{LeaderView: testView}}}
+		want := []raft.Input{raft.Responded{ID: 2, Response: &raft.VoteResponse{LeaderView: testView}}}
 		if got := in.take(); !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v", got)
 		}
@@ -361,7 +361,7 @@ func TestPeersWithoutClusterID(t *testing.T) {
 	withPeers(t, map[string]*node{"a:1": n}, func(t *testing.T, p *Peers, in *inputs, _ *network) {
 		p.Send(to(2, "a", 1, &raft.FetchRequest{Replica: testKey}))
 		synctest.Wait()
-		if got, ok := in.take()[0].(raft.Answered); !ok {
+		if got, ok := in.take()[0].(raft.Responded); !ok {
 			t.Errorf("got %+v", got)
 		}
 	})
@@ -426,7 +426,7 @@ func benchmarkFetch(b *testing.B, data []byte) {
 	b.ReportAllocs()
 	for b.Loop() {
 		p.Send(send)
-		if in, ok := (<-done).(raft.Answered); !ok {
+		if in, ok := (<-done).(raft.Responded); !ok {
 			b.Fatalf("got %+v", in)
 		}
 	}

@@ -60,7 +60,7 @@ func TestReconnectRate(t *testing.T) {
 			p.ask(2, -2)
 		}
 		for _, in := range p.ask(2, -2) {
-			if _, ok := in.(raft.Answered); !ok {
+			if _, ok := in.(raft.Responded); !ok {
 				t.Errorf("half a second after the node is back: %+v", in)
 			}
 		}

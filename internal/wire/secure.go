@@ -26,8 +26,8 @@ type expiring struct {
 	renew time.Time // from then on, a Client reconnects
 }
 
-// LoginError is a failure of the TLS handshake or of SASL on a new connection.
-type LoginError struct {
+// AuthError is a failure of the TLS handshake or of SASL on a new connection.
+type AuthError struct {
 	// TLS is true if the TLS handshake has failed, and false if SASL has.
 	TLS bool
 	// Code is the error code in the peer's SASL response, or 0.
@@ -35,7 +35,7 @@ type LoginError struct {
 	Err  error
 }
 
-func (e *LoginError) Error() string {
+func (e *AuthError) Error() string {
 	switch {
 	case e.TLS:
 		return "TLS: " + strings.TrimPrefix(e.Err.Error(), "tls: ")
@@ -45,24 +45,24 @@ func (e *LoginError) Error() string {
 	return "SASL: " + e.Err.Error()
 }
 
-func (e *LoginError) Unwrap() error { return e.Err }
+func (e *AuthError) Unwrap() error { return e.Err }
 
 // permanent reports whether the next attempt will probably fail too: one side has rejected the other, and did not just
 // disconnect.
-func (e *LoginError) permanent() bool {
+func (e *AuthError) permanent() bool {
 	why := e.Err.Error()
 	return !e.TLS || strings.HasPrefix(why, "tls: ") || strings.HasPrefix(why, "x509: ")
 }
 
 // OwnCertificate reports whether the peer has rejected the client's certificate, or requires one. It checks the text,
 // because crypto/tls has no type for the alerts that it receives.
-func (e *LoginError) OwnCertificate() bool {
+func (e *AuthError) OwnCertificate() bool {
 	_, alert, ok := strings.Cut(e.Err.Error(), "tls: ")
 	return e.TLS && ok && strings.Contains(alert, "certificate")
 }
 
 // Secure returns a function that makes connections with dial, and adds the TLS and SASL that c configures. nil for dial
-// means Dial. self identifies the client. The function returns the errors of dial, *LoginError, and IO errors.
+// means Dial. self identifies the client. The function returns the errors of dial, *AuthError, and IO errors.
 //
 // A Client replaces such a connection before its session expires.
 func Secure(c *security.Client, self Self, dial DialFunc) DialFunc {
@@ -96,7 +96,7 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 		defer cancel()
 		encrypted := tls.Client(conn, config)
 		if err := encrypted.HandshakeContext(limited); err != nil {
-			return nil, &LoginError{TLS: true, Err: withoutAddresses(err)}
+			return nil, &AuthError{TLS: true, Err: withoutAddresses(err)}
 		}
 		conn = encrypted
 	}
@@ -107,7 +107,7 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 	// A deadline in the past interrupts a read or write.
 	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
 	lifetime, err := authenticate(ctx, conn, mechanism, self, addr)
-	if rejected, ok := errors.AsType[*LoginError](err); ok && rejected.Code == kerr.SaslAuthenticationFailed.Code {
+	if rejected, ok := errors.AsType[*AuthError](err); ok && rejected.Code == kerr.SaslAuthenticationFailed.Code {
 		rejected.Err = c.ExplainRejection(rejected.Err)
 	}
 	if err != nil || lifetime == 0 {
@@ -127,11 +127,11 @@ func authenticate(
 	}
 	if r := response.(*kmsg.SASLHandshakeResponse); r.ErrorCode != 0 {
 		has := errors.New("the listener supports " + strings.Join(r.SupportedMechanisms, ", "))
-		return 0, &LoginError{Code: r.ErrorCode, Err: has}
+		return 0, &AuthError{Code: r.ErrorCode, Err: has}
 	}
 	session, token, err := mechanism.Authenticate(ctx, addr)
 	if err != nil {
-		return 0, &LoginError{Err: err}
+		return 0, &AuthError{Err: err}
 	}
 	for done := false; !done; {
 		response, err := authStep(conn, &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: token}, self)
@@ -144,11 +144,11 @@ func authenticate(
 			if r.ErrorMessage != nil {
 				why = *r.ErrorMessage
 			}
-			return 0, &LoginError{Code: r.ErrorCode, Err: errors.New(why)}
+			return 0, &AuthError{Code: r.ErrorCode, Err: errors.New(why)}
 		}
 		lifetime = security.Duration(r.SessionLifetimeMillis)
 		if done, token, err = session.Challenge(r.SASLAuthBytes); err != nil {
-			return 0, &LoginError{Err: err}
+			return 0, &AuthError{Err: err}
 		}
 	}
 	return lifetime, nil

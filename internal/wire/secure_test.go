@@ -194,7 +194,7 @@ func TestMismatch(t *testing.T) {
 			}
 			c := NewClient(listenTCP(t, s), Self{}, Secure(how, Self{}, dial))
 			_, err := unregister(t, c, 1)
-			auth, isAuth := errors.AsType[*LoginError](err)
+			auth, isAuth := errors.AsType[*AuthError](err)
 			if err == nil || !strings.Contains(err.Error(), tt.err) || isAuth != (tt.client != nil) || isAuth && !auth.TLS {
 				t.Errorf("%v", err)
 			}
@@ -224,7 +224,7 @@ func TestRefusedCertificate(t *testing.T) {
 	s := startServer(func(c *ServerConfig) { c.Security = listener })
 	c := NewClient(listenTCP(t, s), Self{}, Secure(credentials(t, "SSL", identity(t, "client")...), Self{}, nil))
 	_, err = unregister(t, c, 1)
-	if auth, ok := errors.AsType[*LoginError](err); !ok || !auth.OwnCertificate() || !auth.permanent() {
+	if auth, ok := errors.AsType[*AuthError](err); !ok || !auth.OwnCertificate() || !auth.permanent() {
 		t.Errorf("%v", err)
 	}
 	c.Close()
@@ -254,7 +254,7 @@ func TestBrokenHandshake(t *testing.T) {
 	}()
 	dial := Secure(credentials(t, "SSL", identity(t, "client")...), Self{}, nil)
 	_, err = dial(t.Context(), l.Addr().String())
-	auth, ok := errors.AsType[*LoginError](err)
+	auth, ok := errors.AsType[*AuthError](err)
 	if want := "TLS: read: connection reset by peer"; !ok || auth.Error() != want || auth.permanent() {
 		t.Errorf("%v, want %s", err, want)
 	}
@@ -365,7 +365,7 @@ func TestFailedAuthentication(t *testing.T) {
 				c := s.client(credentials(t, "SASL_PLAINTEXT", asAlice(tt.mechanism, tt.password)...))
 				begin := time.Now()
 				_, err := unregister(t, c, 1)
-				auth, ok := errors.AsType[*LoginError](err)
+				auth, ok := errors.AsType[*AuthError](err)
 				if !ok || auth.Error() != tt.err || time.Since(begin) != 100*time.Millisecond {
 					t.Errorf("%v after %v", err, time.Since(begin))
 				}

@@ -33,7 +33,7 @@ func TestAuthorizer(t *testing.T) {
 	results := strings.Fields(string(out))
 	var ours oracle.Authorizer
 	for i, line := range lines {
-		got, err := ours.Answer(line)
+		got, err := ours.Execute(line)
 		if err != nil {
 			t.Fatalf("%s: %v", line, err)
 		}

@@ -211,7 +211,7 @@ func falseLeader(voter int) raft.NodeID { return raft.NodeID(1 + voter%3) }
 
 // falseNode starts a server of the attacker, and returns its address. Its responses ask a node to give up.
 func falseNode(t *testing.T) []raft.Endpoint {
-	f := nodetest.StartFake(t, &nodetest.Fake{Answer: func(q kmsg.Request) kmsg.Response {
+	f := nodetest.StartFake(t, &nodetest.Fake{Respond: func(q kmsg.Request) kmsg.Response {
 		switch q := q.(type) {
 		case *kmsg.ApiVersionsRequest:
 			r := kmsg.NewPtrApiVersionsResponse()
@@ -227,7 +227,7 @@ func falseNode(t *testing.T) []raft.Endpoint {
 				Diverging:  &raft.EpochEnd{}, // the log has diverged at its beginning
 			}, nil, nil)
 		}
-		return errorcode.Answer(q, int16(raft.ClusterAuthorization), "")
+		return errorcode.Response(q, int16(raft.ClusterAuthorization), "")
 	}})
 	return []raft.Endpoint{{Listener: "CONTROLLER", Host: "127.0.0.1", Port: uint16(f.Port())}}
 }

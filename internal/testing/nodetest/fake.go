@@ -19,9 +19,9 @@ import (
 
 // Fake is a listener with a test's responses, which it sends in the request's version. nil closes the connection.
 type Fake struct {
-	TLS    *tls.Config // nil: connections are not encrypted
-	Login  *Login      // nil: no authentication
-	Answer func(q kmsg.Request) kmsg.Response
+	TLS     *tls.Config // nil: connections are not encrypted
+	SASL    *SASLUser   // nil: no authentication
+	Respond func(q kmsg.Request) kmsg.Response
 
 	listener    net.Listener
 	mu          sync.Mutex
@@ -83,7 +83,7 @@ func (n *Fake) serve(conn net.Conn) {
 		conn = tls.Server(conn, n.TLS)
 	}
 	r := bufio.NewReader(conn)
-	state := saslState{user: n.Login}
+	state := saslState{user: n.SASL}
 	for {
 		frame, err := wire.ReadFrame(r, 1<<20, nil)
 		if err != nil {
@@ -101,7 +101,7 @@ func (n *Fake) serve(conn net.Conn) {
 		n.mu.Unlock()
 		response, handled := state.respond(q)
 		if !handled {
-			response = n.Answer(q)
+			response = n.Respond(q)
 		}
 		if response == nil {
 			return
@@ -113,8 +113,8 @@ func (n *Fake) serve(conn net.Conn) {
 	}
 }
 
-// Asked returns the requests of a kind so far.
-func (n *Fake) Asked(key kmsg.Key) []kmsg.Request {
+// Requests returns the requests of a kind so far.
+func (n *Fake) Requests(key kmsg.Key) []kmsg.Request {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var out []kmsg.Request
@@ -146,8 +146,8 @@ func DeadAddress(t testing.TB) string {
 	return fmt.Sprintf("127.0.0.1:%d", name.(*unix.SockaddrInet4).Port)
 }
 
-// ClusterAnswer returns a DescribeCluster response. ports has the port of each node id.
-func ClusterAnswer(controller int32, ports map[int32]int32) *kmsg.DescribeClusterResponse {
+// ClusterResponse returns a DescribeCluster response. ports has the port of each node id.
+func ClusterResponse(controller int32, ports map[int32]int32) *kmsg.DescribeClusterResponse {
 	r := kmsg.NewPtrDescribeClusterResponse()
 	r.ControllerID = controller
 	r.ErrorMessage = kmsg.StringPtr("")
@@ -157,9 +157,9 @@ func ClusterAnswer(controller int32, ports map[int32]int32) *kmsg.DescribeCluste
 	return r
 }
 
-// VersionsAnswer returns the ApiVersions response of a broker or a controller. features has the minimum, maximum and
+// VersionsResponse returns the ApiVersions response of a broker or a controller. features has the minimum, maximum and
 // finalized level of each name.
-func VersionsAnswer(controller bool, features map[string][3]int16) *kmsg.ApiVersionsResponse {
+func VersionsResponse(controller bool, features map[string][3]int16) *kmsg.ApiVersionsResponse {
 	r := kmsg.NewPtrApiVersionsResponse()
 	keys := map[kmsg.Key]int16{
 		kmsg.ApiVersions: 4, kmsg.DescribeCluster: 2, kmsg.UpdateFeatures: 2,

@@ -16,15 +16,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Login is the only user and mechanism of a listener with SASL.
-type Login struct {
+// SASLUser is the only user and mechanism of a listener with SASL.
+type SASLUser struct {
 	Mechanism      string
 	User, Password string
 }
 
 // saslState is the progress of a connection's authentication.
 type saslState struct {
-	user  *Login
+	user  *SASLUser
 	step  int    // the SaslAuthenticate requests that have succeeded; 2: authenticated
 	first string // SCRAM's client-first and server-first messages
 	nonce string // the client's nonce, followed by the server's

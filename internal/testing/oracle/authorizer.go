@@ -77,8 +77,8 @@ type Authorizer struct {
 	image *metadata.Image // the ACLs since that line
 }
 
-// Answer executes a line. Only queries have a result.
-func (a *Authorizer) Answer(line string) (result string, err error) {
+// Execute executes a line. Only queries have a result.
+func (a *Authorizer) Execute(line string) (result string, err error) {
 	word := strings.Split(line, "\t")
 	code := func(i int) int8 {
 		n, problem := strconv.ParseInt(word[i], 10, 8)

@@ -82,7 +82,7 @@ func TestPlacementExcuseIsExact(t *testing.T) {
 		{Topic: "t", NumPartitions: 3, ReplicationFactor: 3},
 	}}
 	d := &Difference{Step: Ask(Start, SuperUser, q), request: q, before: twin.Image()}
-	d.Step.Response = errorcode.Answer(q, kerr.InvalidReplicationFactor.Code,
+	d.Step.Response = errorcode.Response(q, kerr.InvalidReplicationFactor.Code,
 		"All brokers specified in the manual partition assignment for partition 0 are fenced or in controlled shutdown.",
 	).AppendTo(nil)
 	d.response = twin.ask(d)

@@ -89,7 +89,7 @@ func (d *directory) holds(end raft.Offset, chain trace) bool {
 
 // bootstraps reports whether a leader with this log would write the bootstrap records.
 func (d *directory) bootstraps() bool {
-	var beginning raft.Beginning
+	var beginning raft.BootstrapState
 	for _, b := range d.batches {
 		if b.data {
 			beginning.Add(b.bytes)

@@ -215,7 +215,7 @@ func decode(id raft.RequestID, a outcome) raft.Input {
 		if filled.Batches, err = raft.DecodeBatches(a.records); err != nil {
 			return raft.SendFailed{ID: id, Reason: raft.Corrupt}
 		}
-		return raft.Answered{ID: id, Response: &filled}
+		return raft.Responded{ID: id, Response: &filled}
 	}
-	return raft.Answered{ID: id, Response: a.response}
+	return raft.Responded{ID: id, Response: a.response}
 }

@@ -318,7 +318,7 @@ func asking(p *process, e raft.Effect) *raft.VoteRequest {
 func grant(p *process, s raft.Send) raft.Effect {
 	view := raft.LeaderView{LeaderID: raft.None, Epoch: s.Request.(*raft.VoteRequest).ReplicaEpoch}
 	p.inbox = append(p.inbox,
-		raft.Answered{ID: s.ID, Response: &raft.VoteResponse{LeaderView: view, VoteGranted: true}})
+		raft.Responded{ID: s.ID, Response: &raft.VoteResponse{LeaderView: view, VoteGranted: true}})
 	return raft.Notice{Text: "granted"}
 }
 
@@ -356,7 +356,7 @@ func votesInReportedEpoch() tamper {
 			return e
 		},
 		input: func(p *process, in raft.Input) raft.Input {
-			a, _ := in.(raft.Answered)
+			a, _ := in.(raft.Responded)
 			if r, ok := a.Response.(*raft.VoteResponse); ok && p.status.Role == raft.Unattached && r.Epoch > 0 {
 				behind := *r
 				behind.Epoch--

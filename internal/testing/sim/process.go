@@ -329,7 +329,7 @@ func (p *process) OnInput(in raft.Input) raft.Input {
 	case raft.SnapshotCreated:
 		p.w.counts.snapshots++
 		p.w.check.snapshot(p, in.Snapshot.ID)
-	case raft.Answered:
+	case raft.Responded:
 		if r, ok := in.Response.(*raft.FetchResponse); ok && r.HighWatermark > 0 {
 			p.lowerReadyFrom(r.HighWatermark)
 		}
@@ -471,7 +471,7 @@ func show(v any) string {
 	switch e := v.(type) {
 	case raft.Received:
 		message = e.Request
-	case raft.Answered:
+	case raft.Responded:
 		message = e.Response
 	case raft.Send:
 		message = e.Request

@@ -6,10 +6,10 @@ import (
 	"kstorage/internal/record"
 )
 
-// Beginning tracks a log up to its first metadata.version. Without one, the next leader bootstraps the cluster: it
+// BootstrapState tracks a log up to its first metadata.version. Without one, the next leader bootstraps the cluster: it
 // writes the bootstrap records. That leader counts the records of a transaction only if the transaction has ended, so
 // an interrupted bootstrap does not count. The zero value is that of an empty log.
-type Beginning struct{ marks []mark }
+type BootstrapState struct{ marks []mark }
 
 // mark is a record that matters here: a metadata.version or a step of a transaction.
 type mark struct {
@@ -18,7 +18,7 @@ type mark struct {
 }
 
 // Bootstrapped reports whether the log has a metadata.version.
-func (b *Beginning) Bootstrapped() bool {
+func (b *BootstrapState) Bootstrapped() bool {
 	open, pending := false, false
 	for _, m := range b.marks {
 		switch m.record.(type) {
@@ -43,7 +43,7 @@ func (b *Beginning) Bootstrapped() bool {
 
 // Add continues with the encoded data batch that follows. It reads no batch after the first metadata.version. It leaves
 // out what cannot be decoded: the metadata loader reports that.
-func (b *Beginning) Add(batch []byte) {
+func (b *BootstrapState) Add(batch []byte) {
 	if b.Bootstrapped() {
 		return
 	}
@@ -73,6 +73,6 @@ func (b *Beginning) Add(batch []byte) {
 }
 
 // truncate forgets what was at end and after it.
-func (b *Beginning) truncate(end Offset) {
+func (b *BootstrapState) truncate(end Offset) {
 	b.marks = slices.DeleteFunc(b.marks, func(m mark) bool { return m.offset >= end })
 }
