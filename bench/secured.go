@@ -38,7 +38,7 @@ func measureSecured(l *lab) ([]*figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, arguments := range []string{"ca", "node node " + cluster.Loopback(), "user admin", "user broker"} {
+	for _, arguments := range []string{"authority", "node node " + cluster.Loopback(), "user admin", "user broker"} {
 		cmd := exec.Command(script, strings.Fields(arguments)...)
 		cmd.Dir = l.scratch
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -155,7 +155,7 @@ func (l *lab) secure(n *node) ([]*securedClient, error) {
 		"ssl.keystore.type=PEM",
 		"ssl.keystore.location="+pem("node"),
 		"ssl.truststore.type=PEM",
-		"ssl.truststore.location="+pem("ca"),
+		"ssl.truststore.location="+pem("authority"),
 		"listener.name.tls.ssl.client.auth=required",
 		"listener.name.sasl.sasl.enabled.mechanisms=PLAIN",
 		"listener.name.sasl.plain.sasl.jaas.config="+jaas+`user_admin="secret";`,
@@ -176,7 +176,7 @@ func (l *lab) secure(n *node) ([]*securedClient, error) {
 			"ssl.keystore.type":       "PEM",
 			"ssl.keystore.location":   pem(c.user),
 			"ssl.truststore.type":     "PEM",
-			"ssl.truststore.location": pem("ca"),
+			"ssl.truststore.location": pem("authority"),
 			"sasl.mechanism":          "PLAIN",
 			"sasl.jaas.config":        jaas + `username="admin" password="secret";`,
 		}

@@ -17,14 +17,14 @@ func TestCertificates(t *testing.T) {
 	dir := t.TempDir()
 	for _, test := range []struct{ args, problem string }{
 		{"", "usage: "},
-		{"node kafka1 localhost", "there is no ca.key"},
-		{"ca", ""},
-		{"ca", "ca.key exists"},
+		{"node kafka1 localhost", "there is no authority.key"},
+		{"authority", ""},
+		{"authority", "authority.key exists"},
 		{"node kafka1", "at which names or addresses"},
 		{"node kafka1 kafka1,localhost", "neither a name nor an address"},
 		{"user a/b", "NAME may have"},
-		{"user ca", "NAME may have"},
-		{"client alice", "is none of ca, node and user"},
+		{"user authority", "NAME may have"},
+		{"client alice", "is none of authority, node and user"},
 		{"node kafka1 kafka1.example.com 10.0.0.1 ::1", ""},
 		{"node kafka1 kafka1.example.com 10.0.0.1 ::1", ""}, // renewed
 		{"user alice", ""},
@@ -43,11 +43,11 @@ func TestCertificates(t *testing.T) {
 		names = append(names, f.Name())
 		info, err := f.Info()
 		check(t, err)
-		if f.Name() != "ca.pem" && info.Mode() != 0o600 {
+		if f.Name() != "authority.pem" && info.Mode() != 0o600 {
 			t.Errorf("%s has mode %v", f.Name(), info.Mode())
 		}
 	}
-	if want := []string{"alice.pem", "ca.key", "ca.pem", "kafka1.pem"}; !slices.Equal(names, want) {
+	if want := []string{"alice.pem", "authority.key", "authority.pem", "kafka1.pem"}; !slices.Equal(names, want) {
 		t.Errorf("the files are %q, not %q", names, want)
 	}
 	file := filepath.Join(dir, "kafka1.pem")

@@ -39,7 +39,7 @@ const plainJAAS = `sasl.jaas.config=org.apache.kafka.common.security.plain.Plain
 
 func startOperated(t *testing.T, e engine) *operated {
 	c := &operated{securedCluster: securedCluster{dir: t.TempDir()}}
-	certificates(t, c.dir, "ca")
+	certificates(t, c.dir, "authority")
 	certificates(t, c.dir, "node", "node", host)
 	if e.name != ofKstorage.name {
 		c.broker = c.newNode(t, 1, "broker,controller")
@@ -62,7 +62,7 @@ func (c *operated) newNode(t *testing.T, id int, roles string) *node {
 		"sasl.mechanism.controller.protocol=PLAIN", "listener.name.controller.sasl.enabled.mechanisms=PLAIN",
 		"listener.name.controller.plain."+fmt.Sprintf(plainJAAS, "admin"),
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+filepath.Join(c.dir, "node.pem"),
-		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(c.dir, "ca.pem"),
+		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(c.dir, "authority.pem"),
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:admin;User:ANONYMOUS", "metadata.log.max.record.bytes.between.snapshots=4096")
 	if c.leader == nil {

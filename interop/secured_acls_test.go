@@ -21,7 +21,7 @@ var recordAccess = flag.Bool("record-access", false,
 func TestACLsAtBrokers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	certificates(t, dir, "ca")
+	certificates(t, dir, "authority")
 	certificates(t, dir, "node", "node", host)
 	n := newNode(t, dir, 1, "broker,controller", []string{"d1"}, "auto.create.topics.enable=false",
 		"transaction.state.log.min.isr=1",
@@ -29,7 +29,7 @@ func TestACLsAtBrokers(t *testing.T) {
 		"super.users=User:admin;User:node",
 		"listener.security.protocol.map=PLAINTEXT:SSL,SASL:PLAINTEXT,CONTROLLER:SSL",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+filepath.Join(dir, "node.pem"),
-		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(dir, "ca.pem"),
+		"ssl.truststore.type=PEM", "ssl.truststore.location="+filepath.Join(dir, "authority.pem"),
 		"ssl.client.auth=requested", "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/")
 	byKstorage.format(t, n.write(t, staticVoters(n)), "-r", "4.4-IV2")
 	startServer(t, n).wait(t, started)

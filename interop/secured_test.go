@@ -49,7 +49,7 @@ type caller struct {
 // call connects as a user whose certificate is in dir. The anonymous user has none.
 func call(t *testing.T, dir, address, user string) *caller {
 	t.Helper()
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
+	ca, err := os.ReadFile(filepath.Join(dir, "authority.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ type securedCluster struct {
 func newSecuredCluster(t *testing.T, controllers, brokers int) *securedCluster {
 	t.Helper()
 	c := &securedCluster{dir: t.TempDir()}
-	certificates(t, c.dir, "ca")
+	certificates(t, c.dir, "authority")
 	certificates(t, c.dir, "user", "admin")
 	certificates(t, c.dir, "user", "unauthorized")
 	var addresses []string
@@ -129,7 +129,7 @@ func newSecuredCluster(t *testing.T, controllers, brokers int) *securedCluster {
 		text = strings.NewReplacer(append(addresses,
 			fmt.Sprint("data", n.id), n.metadata,
 			fmt.Sprint("=node", n.id, ".pem"), "="+filepath.Join(c.dir, fmt.Sprint("node", n.id, ".pem")),
-			"ca.pem", filepath.Join(c.dir, "ca.pem"),
+			"authority.pem", filepath.Join(c.dir, "authority.pem"),
 			"User:CN=node4;", "User:CN=node4;User:CN=node5;",
 			"CONTROLLER", "CONTROLPLANE-9090", // Strimzi's names
 			"REPLICATION", "REPLICATION-9091", "name.replication.", "name.replication-9091.",
@@ -150,7 +150,7 @@ func (c *securedCluster) client(t *testing.T, name, settings string) string {
 	t.Helper()
 	path := filepath.Join(c.dir, name+".properties")
 	writeFile(t, path, settings+"\nssl.truststore.type=PEM\nssl.truststore.location="+
-		filepath.Join(c.dir, "ca.pem")+"\n")
+		filepath.Join(c.dir, "authority.pem")+"\n")
 	return path
 }
 

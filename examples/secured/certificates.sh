@@ -1,35 +1,34 @@
 #!/usr/bin/env bash
 # Creates the TLS certificates of a Kafka cluster, in PEM format.
 #
-#   certificates.sh ca                      the CA certificate ca.pem and its key ca.key
+#   certificates.sh authority               the CA certificate authority.pem and its key authority.key
 #   certificates.sh node NAME HOST...       NAME.pem for a server that clients reach at these names and addresses
 #   certificates.sh user NAME               NAME.pem for a client
 #
 # The files go into the current directory. NAME.pem has a private key and its certificate, whose principal is
-# User:CN=NAME. It is valid for a year: run the same command again to renew it. Keep ca.key off the servers.
+# User:CN=NAME. It is valid for a year: run the same command again to renew it. Keep authority.key off the servers.
 set -euo pipefail
 umask 077
 
 fail() { echo "certificates.sh: $*" >&2; exit 1; }
 
-[ $# -ge 1 ] || fail "usage: certificates.sh ca | node NAME HOST... | user NAME"
+[ $# -ge 1 ] || fail "usage: certificates.sh authority | node NAME HOST... | user NAME"
 kind=$1 name=${2:-}
 command -v openssl >/dev/null || fail "install OpenSSL first"
 
-if [ "$kind" = ca ]; then
-  for file in ca.key ca.pem; do
+if [ "$kind" = authority ]; then
+  for file in authority.key authority.pem; do
     [ ! -e $file ] || fail "$PWD/$file exists. A new CA would invalidate all certificates."
   done
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 -days 3650 -subj "/CN=Kafka CA" \
-    -addext keyUsage=critical,keyCertSign,cRLSign -keyout ca.key -out ca.pem 2>/dev/null
-  chmod 644 ca.pem
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 -days 3650 -subj "/CN=Kafka authority" \
+    -addext keyUsage=critical,keyCertSign,cRLSign -keyout authority.key -out authority.pem 2>/dev/null
+  chmod 644 authority.pem
   exit
 fi
 
-[ -e ca.key ] ||
-  fail "there is no ca.key in $PWD. Name your CA ca.key and ca.pem, or create a new one: certificates.sh ca"
-[[ $name =~ ^[A-Za-z0-9._-]+$ && $name != ca ]] ||
-  fail "NAME may have letters, digits, dots, _ and -, and is not \"ca\": \"$name\""
+[ -e authority.key ] || fail "there is no authority.key in $PWD. Make one first: certificates.sh authority"
+[[ $name =~ ^[A-Za-z0-9._-]+$ && $name != authority ]] ||
+  fail "NAME may have letters, digits, dots, _ and -, and is not \"authority\": \"$name\""
 usage="extendedKeyUsage=clientAuth"
 case $kind in
 node)
@@ -43,7 +42,7 @@ node)
   usage="extendedKeyUsage=serverAuth,clientAuth
 subjectAltName=${hosts#,}" ;;
 user) [ $# = 2 ] || fail "usage: certificates.sh user NAME" ;;
-*) fail "\"$kind\" is none of ca, node and user" ;;
+*) fail "\"$kind\" is none of authority, node and user" ;;
 esac
 
 # Replace the file atomically: a running node may read it at any time.
@@ -51,7 +50,7 @@ new=$(mktemp -d ./new.XXXXXX)
 trap 'rm -rf "$new"' EXIT
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" \
   -keyout "$new/key" -out "$new/request" 2>/dev/null
-openssl x509 -req -in "$new/request" -CA ca.pem -CAkey ca.key -set_serial "0x$(openssl rand -hex 16)" \
+openssl x509 -req -in "$new/request" -CA authority.pem -CAkey authority.key -set_serial "0x$(openssl rand -hex 16)" \
   -sha256 -days 365 -out "$new/certificate" 2>"$new/log" -extfile <(cat <<EXTENSIONS
 basicConstraints=critical,CA:false
 keyUsage=critical,digitalSignature
