@@ -132,9 +132,9 @@ func (f *fleet) deleteTopics(prefix string, partitions int) error {
 		if err != nil {
 			return err
 		}
-		answer := r.(*kmsg.DeleteTopicsResponse)
-		for _, t := range answer.Topics {
-			if err := failed(answer, t.ErrorCode); err != nil {
+		resp := r.(*kmsg.DeleteTopicsResponse)
+		for _, t := range resp.Topics {
+			if err := failed(resp, t.ErrorCode); err != nil {
 				return err
 			}
 		}

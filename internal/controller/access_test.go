@@ -40,12 +40,12 @@ func TestAccess(t *testing.T) {
 				q := e.request(t)
 				c.cfg.Random = io.MultiReader(bytes.NewReader(aclIDs(want)), rand.Reader)
 				d, got := c.Handle(0, e.Base, q)
-				answer := q.ResponseKind()
-				if err := answer.ReadFrom(unhex(t, e.Response)); err != nil {
+				recorded := q.ResponseKind()
+				if err := recorded.ReadFrom(unhex(t, e.Response)); err != nil {
 					t.Fatal(err)
 				}
-				answer.(kmsg.SetThrottleResponse).SetThrottle(0) // some of the new quotas count for the client itself
-				if g, w := sortedAnswer(t, got), sortedAnswer(t, answer); g != w {
+				recorded.(kmsg.SetThrottleResponse).SetThrottle(0) // some of the new quotas count for the client itself
+				if g, w := sortedResponse(t, got), sortedResponse(t, recorded); g != w {
 					t.Errorf("at %d: %+v\n got %s\nwant %s", e.Base, q, g, w)
 				}
 				if g, w := sortedTexts(recordsOf(d)), sortedTexts(want); !slices.Equal(g, w) {
@@ -81,8 +81,8 @@ func sortedTexts(records []record.Record) []string {
 	return list
 }
 
-// sortedAnswer shows an answer. What Kafka takes from hash maps is sorted.
-func sortedAnswer(t *testing.T, r kmsg.Response) string {
+// sortedResponse shows an answer. What Kafka takes from hash maps is sorted.
+func sortedResponse(t *testing.T, r kmsg.Response) string {
 	switch r := r.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsResponse:
 		slices.SortFunc(r.Results, func(a, b kmsg.AlterUserSCRAMCredentialsResponseResult) int {

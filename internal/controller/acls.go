@@ -27,7 +27,7 @@ func known(code, last int8) bool { return code > 0 && code <= last }
 // createACLs decides about a CreateAclsRequest (KIP-140). An ACL that exists already is a success without a record.
 func (c *Controller) createACLs(next raft.Offset, q *kmsg.CreateACLsRequest) (*Draft, kmsg.Response) {
 	if len(q.Creations) > maxItems {
-		return nil, tooMany(q)
+		return nil, tooManyItems(q)
 	}
 	d := c.draft(next)
 	d.Atomic = true
@@ -56,44 +56,44 @@ func (c *Controller) createACLs(next raft.Offset, q *kmsg.CreateACLsRequest) (*D
 }
 
 // checkACL checks a new ACL.
-func (d *Draft) checkACL(a *metadata.ACL) problem {
+func (d *Draft) checkACL(a *metadata.ACL) apiError {
 	switch {
 	case a.ResourceType == int8(kmsg.ACLResourceTypeCluster) && a.Resource != "kafka-cluster":
-		return problemf(kerr.InvalidRequest, "The only valid name for the CLUSTER resource is kafka-cluster")
+		return apiErrorf(kerr.InvalidRequest, "The only valid name for the CLUSTER resource is kafka-cluster")
 	case !validText(a.Resource, a.Principal, a.Host):
 		return invalidText
 	case a.Resource == "":
-		return problemf(kerr.InvalidRequest, "Invalid empty resource name")
+		return apiErrorf(kerr.InvalidRequest, "Invalid empty resource name")
 	case !known(a.ResourceType, lastResourceType):
-		return problemf(kerr.InvalidRequest, "Invalid resourceType UNKNOWN")
+		return apiErrorf(kerr.InvalidRequest, "Invalid resourceType UNKNOWN")
 	case !known(a.Pattern, lastPattern):
-		return problemf(kerr.InvalidRequest, "Invalid patternType UNKNOWN")
+		return apiErrorf(kerr.InvalidRequest, "Invalid patternType UNKNOWN")
 	case !known(a.Operation, lastOperation):
-		return problemf(kerr.InvalidRequest, "Invalid operation UNKNOWN")
+		return apiErrorf(kerr.InvalidRequest, "Invalid operation UNKNOWN")
 	case !known(a.Permission, lastPermission):
-		return problemf(kerr.InvalidRequest, "Invalid permissionType UNKNOWN")
+		return apiErrorf(kerr.InvalidRequest, "Invalid permissionType UNKNOWN")
 	case !strings.Contains(a.Principal, ":"):
-		return problemf(kerr.InvalidRequest, "Could not parse principal from `%s` (no colon is present separating the "+
+		return apiErrorf(kerr.InvalidRequest, "Could not parse principal from `%s` (no colon is present separating the "+
 			"principal type from the principal name)", a.Principal)
 	case a.Host == "":
-		return problemf(kerr.InvalidRequest, "Host pattern cannot be null or empty")
+		return apiErrorf(kerr.InvalidRequest, "Host pattern cannot be null or empty")
 	case !strings.Contains(a.Host, "/"):
-		return problem{}
+		return apiError{}
 	case !d.level.Includes(addressRanges):
-		return problemf(kerr.UnsupportedVersion,
+		return apiErrorf(kerr.UnsupportedVersion,
 			"CIDR-based ACL host patterns require metadata version %s or higher.", addressRanges)
 	}
 	// Unlike Kafka: one reason for all mistakes, and no leading zeros or brackets.
 	if r, err := netip.ParsePrefix(a.Host); err != nil || r.Addr().Is4In6() {
-		return problemf(kerr.InvalidRequest, "Invalid CIDR notation '%s': Could not parse [%[1]s]", a.Host)
+		return apiErrorf(kerr.InvalidRequest, "Invalid CIDR notation '%s': Could not parse [%[1]s]", a.Host)
 	}
-	return problem{}
+	return apiError{}
 }
 
 // deleteACLs decides about a DeleteAclsRequest (KIP-140). An ACL that several filters match is in the result of each.
 func (c *Controller) deleteACLs(next raft.Offset, q *kmsg.DeleteACLsRequest) (*Draft, kmsg.Response) {
 	if len(q.Filters) > maxItems {
-		return nil, tooMany(q)
+		return nil, tooManyItems(q)
 	}
 	d := c.draft(next)
 	d.Atomic = true
@@ -135,14 +135,14 @@ func aclFilter(f *kmsg.DeleteACLsRequestFilter) metadata.ACLFilter {
 	}
 }
 
-func checkACLFilter(f *metadata.ACLFilter) problem {
+func checkACLFilter(f *metadata.ACLFilter) apiError {
 	switch {
 	case !known(f.ResourceType, lastResourceType), !known(f.Pattern, lastPattern):
-		return problemf(kerr.InvalidRequest, "Unknown patternFilter.")
+		return apiErrorf(kerr.InvalidRequest, "Unknown patternFilter.")
 	case !known(f.Operation, lastOperation), !known(f.Permission, lastPermission):
-		return problemf(kerr.InvalidRequest, "Unknown entryFilter.")
+		return apiErrorf(kerr.InvalidRequest, "Unknown entryFilter.")
 	}
-	return problem{}
+	return apiError{}
 }
 
 func matchingACL(a *metadata.ACL) kmsg.DeleteACLsResponseResultMatchingACL {

@@ -60,7 +60,7 @@ func (c *Controller) Activate(bootstrap []record.Record) ([][]record.Record, err
 		return nil, err
 	}
 	var appends [][]record.Record
-	if c.aborts {
+	if c.transactionOpen {
 		appends = append(appends, []record.Record{&record.AbortTransaction{Reason: new("Controller failover")}})
 	}
 	if c.image.MetadataVersion() != 0 {

@@ -261,7 +261,7 @@ func TestRestoredPartitions(t *testing.T) {
 			t.Fatal(batches, err)
 		}
 		w.append(batches[0])
-		for _, broker := range []struct{ id, leader int32 }{{2, nobody}, {1, 1}} {
+		for _, broker := range []struct{ id, leader int32 }{{2, noLeader}, {1, 1}} {
 			q := registration(broker.id, 1)
 			q.Features = append(q.Features,
 				kmsg.BrokerRegistrationRequestFeature{Name: metadata.EligibleReplicasFeature, MaxSupportedVersion: 1})

@@ -51,7 +51,7 @@ func (c *Controller) registerBroker(
 		return nil, resp
 	}
 	old := c.image.Broker(q.BrokerID)
-	if resp.ErrorCode = c.refuseBroker(now, q, old, d.level); resp.ErrorCode != 0 {
+	if resp.ErrorCode = c.checkRegistration(now, q, old, d.level); resp.ErrorCode != 0 {
 		return nil, resp
 	}
 	var gone *metadata.Broker
@@ -70,10 +70,10 @@ func (c *Controller) registerBroker(
 		// A broker that may have lost what its disks had not synced says so by another epoch than that of its last
 		// run. Before version 3 of the request it could not say which, and that is -1.
 		if old != nil && q.PreviousBrokerEpoch == old.Epoch {
-			d.leave(b.ID, false, inSync(b.ID))
+			d.removeFromISRs(b.ID, false, inSync(b.ID))
 		} else {
-			concerned := inSyncOrEligible(b.ID)
-			d.leave(b.ID, true, func(p *metadata.Partition) bool { return concerned(p) && !p.NeverLed() })
+			affected := inSyncOrEligible(b.ID)
+			d.removeFromISRs(b.ID, true, func(p *metadata.Partition) bool { return affected(p) && !p.NeverLed() })
 		}
 	}
 	d.add(b.Record(d.level))
@@ -97,23 +97,23 @@ func registrationReason(old *metadata.Broker, q *kmsg.BrokerRegistrationRequest)
 	return "restart"
 }
 
-// refuseBroker returns the code with which a registration is refused, and 0 if it isn't. The order of the checks is
+// checkRegistration returns the code with which a registration is refused, and 0 if it isn't. The order of the checks is
 // Kafka's.
-func (c *Controller) refuseBroker(
+func (c *Controller) checkRegistration(
 	now raft.Millis, q *kmsg.BrokerRegistrationRequest, old *metadata.Broker, level features.MetadataVersion,
 ) int16 {
 	s, ok := c.sessions[q.BrokerID]
 	switch {
 	case c.ClusterID() == "" || q.ClusterID != c.ClusterID():
 		return kerr.InconsistentClusterID.Code
-	case old != nil && old.IncarnationID != q.IncarnationID && ok && c.live(s, now) && !s.leaving:
+	case old != nil && old.IncarnationID != q.IncarnationID && ok && c.live(s, now) && !s.replaceable:
 		return kerr.DuplicateBrokerRegistration.Code
 	case q.IsMigratingZkBroker:
 		return kerr.BrokerIDNotRegistered.Code
 	case level.Includes(metadata.DirectoryAssignment) && !c.validDirectories(q):
 		return kerr.InvalidRegistration.Code
 	}
-	if code := c.refuseFeatures(claims(q.Features)); code != 0 {
+	if code := c.checkBrokerFeatures(claims(q.Features)); code != 0 {
 		return code
 	}
 	names := map[string]bool{}
@@ -150,9 +150,9 @@ func (c *Controller) validDirectories(q *kmsg.BrokerRegistrationRequest) bool {
 	return !slices.ContainsFunc(c.image.Brokers(), taken)
 }
 
-// refuseFeatures returns the code with which the ranges of a broker are refused, and 0 if they hold all finalized
+// checkBrokerFeatures returns the code with which the ranges of a broker are refused, and 0 if they hold all finalized
 // levels. A feature that it doesn't name is one that it supports at level 0 alone.
-func (c *Controller) refuseFeatures(ranges []features.Range) int16 {
+func (c *Controller) checkBrokerFeatures(ranges []features.Range) int16 {
 	named := map[string]bool{}
 	for _, r := range ranges {
 		if !features.Supports(ranges, features.Level{Name: r.Name, Level: c.finalized(r.Name)}) {
@@ -187,7 +187,7 @@ func (c *Controller) unregisterBroker(
 	}
 	resp.ErrorMessage = message("")
 	d := c.draft(nextOffset)
-	d.leave(b.ID, false, inSyncOrEligible(b.ID))
+	d.removeFromISRs(b.ID, false, inSyncOrEligible(b.ID))
 	d.unregister(b, "requested")
 	return d, resp
 }

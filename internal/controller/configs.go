@@ -24,8 +24,8 @@ const minInSyncReplicas = "min.insync.replicas"
 // maxConfigValue is how many bytes a value can have, because a record cannot have more.
 const maxConfigValue = 32_767
 
-// configured is what has a configuration: a topic, a server, or all servers if the name is "".
-type configured struct {
+// configResource is what has a configuration: a topic, a server, or all servers if the name is "".
+type configResource struct {
 	kind int8 // see config.OfTopic
 	name string
 }
@@ -36,7 +36,7 @@ type setting struct {
 	value *string
 }
 
-func (on configured) record(s setting) record.Record {
+func (on configResource) record(s setting) record.Record {
 	return &record.Config{ResourceType: on.kind, ResourceName: on.name, Name: s.name, Value: s.value}
 }
 
@@ -46,9 +46,9 @@ func (c *Controller) alterConfigs(next raft.Offset, q *kmsg.AlterConfigsRequest)
 	var records []record.Record
 	for _, r := range q.Resources {
 		if len(r.Configs) > maxItems {
-			return nil, tooMany(q)
+			return nil, tooManyItems(q)
 		}
-		on := configured{int8(r.ResourceType), r.ResourceName}
+		on := configResource{int8(r.ResourceType), r.ResourceName}
 		var settings []setting
 		named := map[string]bool{}
 		for _, s := range r.Configs {
@@ -77,10 +77,10 @@ func (c *Controller) incrementalAlterConfigs(
 	var records []record.Record
 	for _, r := range q.Resources {
 		if len(r.Configs) > maxItems {
-			return nil, tooMany(q)
+			return nil, tooManyItems(q)
 		}
-		on := configured{int8(r.ResourceType), r.ResourceName}
-		settings, p := d.operate(on, r.Configs)
+		on := configResource{int8(r.ResourceType), r.ResourceName}
+		settings, p := d.applyOperations(on, r.Configs)
 		if p.code == 0 {
 			var changes []record.Record
 			changes, p = d.configure(on, settings)
@@ -101,7 +101,7 @@ func (d *Draft) withConfigs(records []record.Record, q kmsg.Request, resp kmsg.R
 	records = append(records, clears...)
 	switch {
 	case len(records) > maxItems:
-		return nil, tooMany(q)
+		return nil, tooManyItems(q)
 	case validateOnly || len(records) == 0:
 		return nil, resp
 	}
@@ -110,7 +110,7 @@ func (d *Draft) withConfigs(records []record.Record, q kmsg.Request, resp kmsg.R
 	for _, r := range records {
 		d.add(r)
 	}
-	if clears != nil && before.Leads(nobody) > 0 {
+	if clears != nil && before.Leads(noLeader) > 0 {
 		d.reportStranded(before)
 	}
 	return d, resp
@@ -157,8 +157,8 @@ func (d *Draft) clearELR(changes []record.Record) []record.Record {
 	return records
 }
 
-// operate returns the values that follow from operations on the old ones.
-func (d *Draft) operate(on configured, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]setting, problem) {
+// applyOperations returns the values that follow from operations on the old ones.
+func (d *Draft) applyOperations(on configResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]setting, apiError) {
 	var settings []setting
 	for _, op := range ops {
 		s := setting{op.Name, op.Value}
@@ -169,10 +169,10 @@ func (d *Draft) operate(on configured, ops []kmsg.IncrementalAlterConfigsRequest
 		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
 			list, isList := config.DefaultList(on.kind, op.Name)
 			if !isList {
-				return nil, problemf(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", op.Op, op.Name)
+				return nil, apiErrorf(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", op.Op, op.Name)
 			}
 			if op.Value == nil { // Unlike Kafka: it makes a controller there resign.
-				return nil, problemf(kerr.InvalidRequest, "Null value not supported for : %s", op.Name)
+				return nil, apiErrorf(kerr.InvalidRequest, "Null value not supported for : %s", op.Name)
 			}
 			if own, ok := d.image.Config(on.kind, on.name, op.Name); ok {
 				list = own
@@ -184,11 +184,11 @@ func (d *Draft) operate(on configured, ops []kmsg.IncrementalAlterConfigsRequest
 			}
 			s.value = &list
 		default: // Unlike Kafka, as above.
-			return nil, problemf(kerr.InvalidRequest, "Unknown operation %d on %s", op.Op, op.Name)
+			return nil, apiErrorf(kerr.InvalidRequest, "Unknown operation %d on %s", op.Op, op.Name)
 		}
 		settings = append(settings, s)
 	}
-	return settings, problem{}
+	return settings, apiError{}
 }
 
 // appended adds the entries that a list does not have. Like Kafka, it knows no blanks around entries.
@@ -231,19 +231,19 @@ func splitAsJava(text string) []string {
 }
 
 // configure checks new values for a resource in the order of Kafka, and returns the records that set them.
-func (d *Draft) configure(on configured, settings []setting) ([]record.Record, problem) {
+func (d *Draft) configure(on configResource, settings []setting) ([]record.Record, apiError) {
 	records, p := d.configRecords(on, settings)
 	if p.code != 0 {
 		return nil, p
 	}
-	if p = d.exists(on); p.code != 0 {
+	if p = d.checkExists(on); p.code != 0 {
 		return nil, p
 	}
-	return records, problem{}
+	return records, apiError{}
 }
 
 // configRecords is configure for a resource that need not exist yet.
-func (d *Draft) configRecords(on configured, settings []setting) ([]record.Record, problem) {
+func (d *Draft) configRecords(on configResource, settings []setting) ([]record.Record, apiError) {
 	var records []record.Record
 	for _, s := range settings {
 		old, isSet := d.image.Config(on.kind, on.name, s.name)
@@ -255,21 +255,21 @@ func (d *Draft) configRecords(on configured, settings []setting) ([]record.Recor
 			return nil, invalidText
 		}
 		if reason := d.checkSetting(on, s); reason != "" {
-			return nil, problem{kerr.InvalidConfig.Code, reason}
+			return nil, apiError{kerr.InvalidConfig.Code, reason}
 		}
-		if d.names += len(on.name); d.names > record.MaxBatchBytes {
-			return nil, problem{kerr.RecordListTooLarge.Code, tooLong}
+		if d.nameBytes += len(on.name); d.nameBytes > record.MaxBatchBytes {
+			return nil, apiError{kerr.RecordListTooLarge.Code, batchTooLarge}
 		}
 		records = append(records, on.record(s))
 	}
 	if p := d.checkConfig(on, settings); p.code != 0 {
 		return nil, p
 	}
-	return records, problem{}
+	return records, apiError{}
 }
 
 // checkSetting returns why a value cannot be set or removed, whatever else is configured, or "".
-func (d *Draft) checkSetting(on configured, s setting) string {
+func (d *Draft) checkSetting(on configResource, s setting) string {
 	ofServer := on.kind == config.OfServer
 	switch {
 	case ofServer && s.name == minInSyncReplicas && on.name != "" && d.withELR:
@@ -285,18 +285,18 @@ func (d *Draft) checkSetting(on configured, s setting) string {
 }
 
 // checkConfig returns why a resource cannot have the configuration that it gets with new values.
-func (d *Draft) checkConfig(on configured, settings []setting) problem {
-	invalid := func(message string) problem { return problem{kerr.InvalidRequest.Code, message} }
+func (d *Draft) checkConfig(on configResource, settings []setting) apiError {
+	invalid := func(message string) apiError { return apiError{kerr.InvalidRequest.Code, message} }
 	switch {
 	case on.kind == config.OfServer && on.name == "":
-		return problem{}
+		return apiError{}
 	case on.kind == config.OfServer:
 		if id, err := javatext.ParseInt(on.name, 32); err != nil {
 			return invalid("Unable to parse broker name as a base 10 number.")
 		} else if id < 0 {
 			return invalid("Invalid negative broker ID.")
 		}
-		return problem{}
+		return apiError{}
 	case on.name == "" && on.kind == config.OfTopic:
 		return invalid("Default topic resources are not allowed.")
 	case on.name == "" && on.kind == config.OfGroup:
@@ -305,7 +305,7 @@ func (d *Draft) checkConfig(on configured, settings []setting) problem {
 		return invalid("Subscription name can't be empty")
 	case on.kind == config.OfTopic:
 		if reason := metadata.CheckTopicName(on.name); reason != "" {
-			return problem{kerr.InvalidTopicException.Code, reason}
+			return apiError{kerr.InvalidTopicException.Code, reason}
 		}
 	}
 	had := maps.Collect(d.image.Configs(on.kind, on.name))
@@ -318,35 +318,35 @@ func (d *Draft) checkConfig(on configured, settings []setting) problem {
 	bad, _ := errors.AsType[*config.InvalidError](d.running().Check(on.kind, had, has))
 	switch {
 	case bad == nil:
-		return problem{}
+		return apiError{}
 	case bad.Request:
 		return invalid(bad.Message)
 	}
-	return problem{kerr.InvalidConfig.Code, bad.Message}
+	return apiError{kerr.InvalidConfig.Code, bad.Message}
 }
 
-// exists returns a problem if there is no such topic or server.
-func (d *Draft) exists(on configured) problem {
+// checkExists returns a problem if there is no such topic or server.
+func (d *Draft) checkExists(on configResource) apiError {
 	switch {
 	case on.kind == config.OfTopic:
 		if _, ok := d.image.TopicByName(on.name); !ok {
-			return problemf(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", on.name)
+			return apiErrorf(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", on.name)
 		}
 	case on.kind == config.OfServer && on.name != "":
 		id, _ := javatext.ParseInt(on.name, 32)
 		if d.image.Broker(int32(id)) == nil && d.image.Controller(int32(id)) == nil &&
 			!slices.Contains(d.cfg.StaticVoters, int32(id)) {
-			return problemf(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
+			return apiErrorf(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
 		}
 	}
-	return problem{}
+	return apiError{}
 }
 
 // newTopicConfigs checks the configuration of a topic that is about to be created, and returns the records that set it.
 // They belong behind the TopicRecord.
-func (d *Draft) newTopicConfigs(name string, given []kmsg.CreateTopicsRequestTopicConfig) ([]record.Record, problem) {
+func (d *Draft) newTopicConfigs(name string, given []kmsg.CreateTopicsRequestTopicConfig) ([]record.Record, apiError) {
 	if len(given) > maxItems {
-		return nil, problemf(kerr.PolicyViolation, "%d are too many configurations for a topic.", len(given))
+		return nil, apiErrorf(kerr.PolicyViolation, "%d are too many configurations for a topic.", len(given))
 	}
 	var nulls []string
 	values := map[string]*string{} // the last one of a name counts
@@ -357,7 +357,7 @@ func (d *Draft) newTopicConfigs(name string, given []kmsg.CreateTopicsRequestTop
 		}
 	}
 	if nulls != nil {
-		return nil, problemf(kerr.InvalidConfig,
+		return nil, apiErrorf(kerr.InvalidConfig,
 			"Null value not supported for topic configs: %s", strings.Join(nulls, ","))
 	}
 	var settings []setting
@@ -365,9 +365,9 @@ func (d *Draft) newTopicConfigs(name string, given []kmsg.CreateTopicsRequestTop
 		settings = append(settings, setting{name, values[name]})
 	}
 	if settings == nil {
-		return nil, problem{}
+		return nil, apiError{}
 	}
-	records, p := d.configRecords(configured{config.OfTopic, name}, settings)
+	records, p := d.configRecords(configResource{config.OfTopic, name}, settings)
 	return append(records, d.clearELR(records)...), p
 }
 

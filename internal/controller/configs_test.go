@@ -23,7 +23,7 @@ func serverProperties(t testing.TB, settings ...string) *config.Config {
 }
 
 func configOf(kind int8, resource, name, value string) record.Record {
-	return configured{kind, resource}.record(setting{name, &value})
+	return configResource{kind, resource}.record(setting{name, &value})
 }
 
 // operations parses SET name=value, DELETE name, APPEND name=entries and SUBTRACT name=entries, joined by "; ".

@@ -57,14 +57,14 @@ func NewConfig(file *config.Config) Config {
 
 // Controller is the active controller of one leader epoch. One goroutine owns it.
 type Controller struct {
-	cfg          Config
-	image        *metadata.Image // speculative: committed and appended
-	inherited    *inherited      // by topics in it
-	aborts       bool            // a transaction was open when the epoch began
-	kraftVersion int16
-	voters       []int32           // the latest ones
-	sessions     map[int32]session // by broker
-	buckets      buckets           // of mutation quotas
+	cfg             Config
+	image           *metadata.Image // speculative: committed and appended
+	inherited       *inherited      // by topics in it
+	transactionOpen bool            // a transaction was open when the epoch began
+	kraftVersion    int16
+	voters          []int32           // the latest ones
+	sessions        map[int32]session // by broker
+	buckets         buckets           // of mutation quotas
 
 	began  raft.Millis
 	ticked raft.Millis // the last Tick
@@ -78,8 +78,8 @@ type session struct {
 	contact        raft.Millis
 	metadataOffset int64
 	shutdownOffset int64       // where the log ended when it began to shut down; -1: it hasn't
-	leaving        bool        // it may shut down, or has crashed
-	changed        raft.Offset // where the log ended when its registration last changed
+	replaceable    bool        // it may shut down, or has crashed
+	changedAt      raft.Offset // where the log ended when its registration last changed
 }
 
 // New returns the controller for an epoch that this node leads. image is the committed state up to the last stable
@@ -90,14 +90,14 @@ func New(cfg Config, image *metadata.Image, now raft.Millis, transactionOpen boo
 		cfg.Settings = &config.Config{}
 	}
 	c := &Controller{
-		cfg:       cfg,
-		image:     image,
-		inherited: newInherited(),
-		aborts:    transactionOpen,
-		sessions:  map[int32]session{},
-		began:     now,
-		ticked:    now,
-		tasks:     periodicTasks(cfg, now),
+		cfg:             cfg,
+		image:           image,
+		inherited:       newInherited(),
+		transactionOpen: transactionOpen,
+		sessions:        map[int32]session{},
+		began:           now,
+		ticked:          now,
+		tasks:           periodicTasks(cfg, now),
 	}
 	for _, b := range image.Brokers() {
 		if !b.Fenced {
@@ -134,7 +134,7 @@ func (c *Controller) Handle(now raft.Millis, nextOffset raft.Offset, q kmsg.Requ
 	}
 	d.cause = kmsg.NameForKey(q.Key())
 	if d.Atomic && !d.fitsBatch() { // no node could read the log any more
-		return nil, errorcode.Response(q, kerr.RecordListTooLarge.Code, tooLong)
+		return nil, errorcode.Response(q, kerr.RecordListTooLarge.Code, batchTooLarge)
 	}
 	return d, resp
 }
@@ -192,13 +192,13 @@ func (c *Controller) decide(
 // Appended tells the Controller that a draft was appended to the log: the draft's image becomes the speculative one.
 func (c *Controller) Appended(d *Draft) {
 	c.image, c.inherited = d.image, d.inherited
-	if d.then != nil {
-		d.then()
+	if d.onAppended != nil {
+		d.onAppended()
 	}
 	for _, r := range d.brokers {
 		switch r := r.(type) {
 		case *record.BrokerRegistrationChange:
-			c.changed(r, d.next()-1)
+			c.updateSession(r, d.next()-1)
 		case *record.RegisterBroker:
 			if s, ok := c.sessions[r.BrokerID]; ok && s.epoch == r.BrokerEpoch {
 				c.sessions[r.BrokerID] = newSession(s.epoch, s.contact)
@@ -211,15 +211,15 @@ func (c *Controller) Appended(d *Draft) {
 	}
 }
 
-// changed notes when a broker begins to shut down and when that ends. As in Kafka, what it has read counts again from
+// updateSession notes when a broker begins to shut down and when that ends. As in Kafka, what it has read counts again from
 // its next heartbeat on.
-func (c *Controller) changed(r *record.BrokerRegistrationChange, end raft.Offset) {
+func (c *Controller) updateSession(r *record.BrokerRegistrationChange, end raft.Offset) {
 	id := r.BrokerID
 	s, ok := c.sessions[id]
 	if !ok {
 		return
 	}
-	s.metadataOffset, s.changed = -1, end
+	s.metadataOffset, s.changedAt = -1, end
 	if r.InControlledShutdown == 1 {
 		s.shutdownOffset = int64(end)
 	}
@@ -230,7 +230,7 @@ func (c *Controller) changed(r *record.BrokerRegistrationChange, end raft.Offset
 }
 
 // Heard tells the Controller that the broker which sent q is alive, because it waits for the answer.
-func (c *Controller) Heard(now raft.Millis, q *kmsg.BrokerHeartbeatRequest) {
+func (c *Controller) TouchSession(now raft.Millis, q *kmsg.BrokerHeartbeatRequest) {
 	if s, ok := c.sessions[q.BrokerID]; ok && s.epoch == q.BrokerEpoch {
 		s.contact = now
 		c.sessions[q.BrokerID] = s
@@ -240,13 +240,13 @@ func (c *Controller) Heard(now raft.Millis, q *kmsg.BrokerHeartbeatRequest) {
 // Settled reports whether the answer to a request is true once the log is committed up to next, whatever has been
 // decided since. So it is for a heartbeat: it tells a broker about itself, and does not wait while another one loses
 // all its partitions.
-func (c *Controller) Settled(q kmsg.Request, next raft.Offset) bool {
+func (c *Controller) CanRespond(q kmsg.Request, next raft.Offset) bool {
 	h, ok := q.(*kmsg.BrokerHeartbeatRequest)
 	if !ok {
 		return false
 	}
 	s, ok := c.sessions[h.BrokerID]
-	return ok && s.epoch == h.BrokerEpoch && s.changed < next && c.image.Broker(h.BrokerID).RegisteredAt < next
+	return ok && s.epoch == h.BrokerEpoch && s.changedAt < next && c.image.Broker(h.BrokerID).RegisteredAt < next
 }
 
 // live reports whether a session has not ended.

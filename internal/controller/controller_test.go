@@ -269,7 +269,7 @@ func TestFencedOneByOne(t *testing.T) {
 		w.now++
 	}
 	var order []int32
-	for _, r := range w.pass(testTimeout + testTimeout/checksPerTimeout + 5*moreMillis) {
+	for _, r := range w.pass(testTimeout + testTimeout/checksPerTimeout + 5*continueMillis) {
 		order = append(order, r.(*record.BrokerRegistrationChange).BrokerID)
 	}
 	if want := []int32{5, 4, 3, 2, 1}; !slices.Equal(order, want) {
@@ -320,7 +320,7 @@ func TestSettled(t *testing.T) {
 	committed := w.end
 	settled := func(what string, q kmsg.Request, want bool) {
 		t.Helper()
-		if got := w.c.Settled(q, committed); got != want {
+		if got := w.c.CanRespond(q, committed); got != want {
 			t.Errorf("%s: settled %v", what, got)
 		}
 	}

@@ -57,7 +57,7 @@ func (d *Draft) count(want *proposal, next *metadata.Partition) {
 	}
 	switch next.Leader {
 	case old.Leader:
-	case nobody:
+	case noLeader:
 		t.offline.add(want.topic, old.ID)
 	default:
 		d.counts.Elections++

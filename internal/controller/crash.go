@@ -78,7 +78,7 @@ func (c *Controller) Suspect(now raft.Millis, nextOffset raft.Offset, crash Cras
 		d.skipEarlyFencing(b, "another broker seems to have crashed too")
 	default:
 		d.add(&record.NoOp{})
-		d.then = func() { c.early.suspect = &suspect{Crash: crash, marker: nextOffset, since: now, next: now + 1} }
+		d.onAppended = func() { c.early.suspect = &suspect{Crash: crash, marker: nextOffset, since: now, next: now + 1} }
 	}
 	return d
 }
@@ -116,10 +116,10 @@ func (c *Controller) FenceSuspect(now raft.Millis, nextOffset raft.Offset, fetch
 	}
 	d.fenceFor(b.ID, slog.LevelWarn, because("it has crashed: its connections were closed, and its ports refuse new ones"))
 	d.counts.EarlyFencings++
-	d.then = func() {
+	d.onAppended = func() {
 		c.early = earlyFencing{last: now}
 		session := c.sessions[b.ID]
-		session.leaving = true // its next process may register at once
+		session.replaceable = true // its next process may register at once
 		c.sessions[b.ID] = session
 	}
 	return d
@@ -155,7 +155,7 @@ func (s shortage) reason() string {
 // findShortage returns the first replicated partition that has the suspect in its ISR, and too few witnesses. It needs
 // min.insync.replicas of them, or false evidence would stop its writes. An adding replica is no witness, because
 // cancelling the reassignment removes it.
-func (d *Draft) findShortage(suspect int32, heard func(int32) bool) (shortage, bool) {
+func (d *Draft) findShortage(suspect int32, outlived func(int32) bool) (shortage, bool) {
 	for topic, p := range d.image.AllPartitions() {
 		if p.Replicas.Len() == 1 || !p.ISR.Contains(suspect) {
 			continue
@@ -163,7 +163,7 @@ func (d *Draft) findShortage(suspect int32, heard func(int32) bool) (shortage, b
 		s := shortage{needed: max(minWitnesses, d.rulesOf(topic).minInSync)}
 		for i := range p.ISR.Len() {
 			if id := p.ISR.At(i); id != suspect && !p.Adding.Contains(id) && d.active(id, p.Directory(id)) {
-				if s.members++; heard(id) {
+				if s.members++; outlived(id) {
 					s.witnesses++
 				}
 			}

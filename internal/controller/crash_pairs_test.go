@@ -297,7 +297,7 @@ func (r *outageRun) partition() metadata.Partition {
 
 // leader returns the leader if it serves, or nil.
 func (r *outageRun) leader() *modelBroker {
-	if id := r.partition().Leader; id != nobody && r.serves(r.brokers[id-1]) {
+	if id := r.partition().Leader; id != noLeader && r.serves(r.brokers[id-1]) {
 		return r.brokers[id-1]
 	}
 	return nil
@@ -378,7 +378,7 @@ func checkAfterFailover(t *testing.T, name string, image, whole *metadata.Image,
 	for topic, p := range image.AllPartitions() {
 		want, _ := whole.Partition(topic, p.ID)
 		same := p.Leader == want.Leader && p.ISR == want.ISR && p.ELR == want.ELR
-		if alive && (p.Leader == nobody || p.Recovering) || !alive && !same {
+		if alive && (p.Leader == noLeader || p.Recovering) || !alive && !same {
 			t.Errorf("%s: partition %d of %v has leader %d, ISR %v and ELR %v",
 				name, p.ID, topic, p.Leader, p.ISR.IDs(), p.ELR.IDs())
 		}

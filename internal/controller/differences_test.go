@@ -147,7 +147,7 @@ func TestOutdatedEligibleReplica(t *testing.T) {
 	w.append([]record.Record{feature(metadata.EligibleReplicasFeature, 1)})
 	w.setFenced(false, 2)
 	w.setFenced(true, 1)
-	if p := w.partition(topic); p.Leader != nobody || p.ELR != metadata.BrokersOf(1) {
+	if p := w.partition(topic); p.Leader != noLeader || p.ELR != metadata.BrokersOf(1) {
 		t.Errorf("leader %d, ELR %v", p.Leader, p.ELR.IDs())
 	}
 }
@@ -188,7 +188,7 @@ func TestRemovedLastKnownLeader(t *testing.T) {
 	d.addPartition(topic, p)
 	w.appended(d)
 	w.failOver()
-	if w.boot(1, 2); w.partition(topic).Leader != nobody {
+	if w.boot(1, 2); w.partition(topic).Leader != noLeader {
 		t.Errorf("broker %d leads", w.partition(topic).Leader)
 	}
 	if w.handle(&kmsg.ElectLeadersRequest{ElectionType: 1}); w.partition(topic).Leader != 1 {
@@ -291,7 +291,7 @@ func TestLargeElectionAtFailover(t *testing.T) {
 		for topic, old := range w.c.Image().AllPartitions() {
 			p := *old
 			if p.Leader = 2; how == unclean {
-				p.Leader, p.Epoch, p.ISR = nobody, 1, metadata.BrokersOf(2)
+				p.Leader, p.Epoch, p.ISR = noLeader, 1, metadata.BrokersOf(2)
 			}
 			d.addPartition(topic, p)
 		}

@@ -98,7 +98,7 @@ func (c *Controller) downgradeObstacle() string {
 		}
 	}
 	if !c.Draft(c.image.Offset+1, c.markPending()).fitsBatch() {
-		return tooLong + " Unregister brokers that are gone."
+		return batchTooLarge + " Unregister brokers that are gone."
 	}
 	return ""
 }

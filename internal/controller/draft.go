@@ -21,16 +21,16 @@ type Draft struct {
 	Base   raft.Offset // of the first record
 	Atomic bool        // all records must be in one batch; else the log may have the first ones only
 
-	image   *metadata.Image
-	level   features.MetadataVersion
-	cfg     *Config
-	withELR bool        // eligible leader replicas are on (KIP-966)
-	rules   *topicRules // the last ones
-	then    func()      // to be called when the records are appended; may be nil
-	encoded []byte
-	ends    []int           // of the records in encoded
-	brokers []record.Record // about registrations, from which a Controller keeps its sessions
-	names   int             // bytes that the names of resources take in records about configurations
+	image      *metadata.Image
+	level      features.MetadataVersion
+	cfg        *Config
+	withELR    bool        // eligible leader replicas are on (KIP-966)
+	rules      *topicRules // the last ones
+	onAppended func()      // to be called when the records are appended; may be nil
+	encoded    []byte
+	ends       []int           // of the records in encoded
+	brokers    []record.Record // about registrations, from which a Controller keeps its sessions
+	nameBytes  int             // bytes that the names of resources take in records about configurations
 
 	sessions  map[int32]session // the Controller's; read only
 	inherited *inherited
@@ -156,8 +156,8 @@ func (d *Draft) added(err error) {
 	d.ends = append(d.ends, len(d.encoded))
 }
 
-// change adds a change of broker b.
-func (d *Draft) change(b *metadata.Broker, r record.BrokerRegistrationChange) {
+// changeBroker adds a change of broker b.
+func (d *Draft) changeBroker(b *metadata.Broker, r record.BrokerRegistrationChange) {
 	r.BrokerID, r.BrokerEpoch = b.ID, b.Epoch
 	d.add(&r)
 }
@@ -168,18 +168,18 @@ func (d *Draft) unregister(b *metadata.Broker, reason string) {
 	d.add(&record.UnregisterBroker{BrokerID: b.ID, BrokerEpoch: b.Epoch})
 }
 
-// problem is the reason why an item of a request is refused. The zero value is none.
-type problem struct {
+// apiError is the reason why an item of a request is refused. The zero value is none.
+type apiError struct {
 	code    int16
 	message string // Kafka's, because people and tools search for it; "": none
 }
 
-func problemf(e *kerr.Error, format string, args ...any) problem {
-	return problem{e.Code, fmt.Sprintf(format, args...)}
+func apiErrorf(e *kerr.Error, format string, args ...any) apiError {
+	return apiError{e.Code, fmt.Sprintf(format, args...)}
 }
 
 // text returns the message as most answers have it.
-func (p problem) text() *string {
+func (p apiError) text() *string {
 	if p.message == "" {
 		return nil
 	}

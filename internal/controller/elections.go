@@ -25,8 +25,8 @@ func (c *Controller) electLeaders(next raft.Offset, q *kmsg.ElectLeadersRequest)
 		for t := range c.image.AllTopics() {
 			topic := kmsg.ElectLeadersResponseTopic{Topic: t.Name}
 			for p := range c.image.Partitions(t.ID) {
-				if problem := d.electLeader(t.ID, p, kind); problem.code != kerr.ElectionNotNeeded.Code {
-					topic.Partitions = append(topic.Partitions, electionResult(p.ID, problem))
+				if result := d.electLeader(t.ID, p, kind); result.code != kerr.ElectionNotNeeded.Code {
+					topic.Partitions = append(topic.Partitions, electionResult(p.ID, result))
 				}
 			}
 			resp.Topics = append(resp.Topics, topic)
@@ -46,39 +46,39 @@ func (c *Controller) electLeaders(next raft.Offset, q *kmsg.ElectLeadersRequest)
 // electionTypes are the types of elections in the request.
 var electionTypes = map[int8]election{0: preferred, 1: unclean}
 
-func electionResult(partition int32, p problem) kmsg.ElectLeadersResponseTopicPartition {
+func electionResult(partition int32, p apiError) kmsg.ElectLeadersResponseTopicPartition {
 	return kmsg.ElectLeadersResponseTopicPartition{Partition: partition, ErrorCode: p.code, ErrorMessage: p.text()}
 }
 
-func (d *Draft) electLeaderOf(topic string, id int32, kind election) problem {
+func (d *Draft) electLeaderOf(topic string, id int32, kind election) apiError {
 	t, ok := d.image.TopicByName(topic)
 	if !ok {
-		return problemf(kerr.UnknownTopicOrPartition, "No such topic as %s", shortened(topic))
+		return apiErrorf(kerr.UnknownTopicOrPartition, "No such topic as %s", truncatedName(topic))
 	}
 	p, ok := d.image.Partition(t.ID, id)
 	if !ok {
-		return problemf(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", topic, id)
+		return apiErrorf(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", topic, id)
 	}
 	return d.electLeader(t.ID, &p, kind)
 }
 
 // electLeader lets the first replica lead, or, if kind is unclean, any replica where nobody leads.
-func (d *Draft) electLeader(topic uuid.UUID, p *metadata.Partition, kind election) problem {
-	needed, failed := !p.PreferredLeads(), problem{
+func (d *Draft) electLeader(topic uuid.UUID, p *metadata.Partition, kind election) apiError {
+	needed, failed := !p.PreferredLeads(), apiError{
 		kerr.PreferredLeaderNotAvailable.Code, "The preferred leader was not available.",
 	}
 	if kind == unclean {
-		needed, failed = p.Leader == nobody, problem{
+		needed, failed = p.Leader == noLeader, apiError{
 			kerr.EligibleLeadersNotAvailable.Code, "Eligible topic partition leaders are not available.",
 		}
 	}
 	if !needed {
-		return problem{kerr.ElectionNotNeeded.Code, "Leader election not needed for topic partition."}
+		return apiError{kerr.ElectionNotNeeded.Code, "Leader election not needed for topic partition."}
 	}
 	want := propose(topic, p)
 	want.election = kind
-	if _, changed := d.settle(&want); !changed {
+	if _, changed := d.applyProposal(&want); !changed {
 		return failed
 	}
-	return problem{}
+	return apiError{}
 }

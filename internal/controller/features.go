@@ -217,17 +217,17 @@ func (c *Controller) unregistered(ids []int32) string {
 // unsupported says which node can't have the level: this one, a broker that is registered, or another controller. A
 // feature that a node doesn't name is one that it supports at level 0 alone.
 func (c *Controller) unsupported(name string, level int16) string {
-	reason := func(who string, id int32, ranges []features.Range) string {
+	reason := func(role string, id int32, ranges []features.Range) string {
 		r := features.RangeOf(ranges, name)
 		switch {
 		case features.Supports(ranges, features.Level{Name: name, Level: level}):
 			return ""
 		case r.Min == 0 && r.Max == 0:
-			return fmt.Sprintf("%s %d does not support this feature.", who, id)
+			return fmt.Sprintf("%s %d does not support this feature.", role, id)
 		case r.Min == r.Max:
-			return fmt.Sprintf("%s %d only supports versions %d", who, id, r.Min)
+			return fmt.Sprintf("%s %d only supports versions %d", role, id, r.Min)
 		}
-		return fmt.Sprintf("%s %d only supports versions %d-%d", who, id, r.Min, r.Max)
+		return fmt.Sprintf("%s %d only supports versions %d-%d", role, id, r.Min, r.Max)
 	}
 	if why := reason("Local controller", c.cfg.NodeID, c.cfg.Supported); why != "" {
 		return why
@@ -262,7 +262,7 @@ func (c *Controller) featureRecords(name string, level int16) []record.Record {
 	case name == features.MetadataVersionName && c.dropsClusterID(level):
 		records = append(records, c.markPending()...)
 	case name == metadata.EligibleReplicasFeature && level > c.image.FeatureLevel(name):
-		records = append(c.settleMinInSyncReplicas(), records...)
+		records = append(c.unifyMinInSyncReplicas(), records...)
 	}
 	if name == features.MetadataVersionName && features.MetadataVersion(level).Includes(controllerUnregistration) {
 		records = append(records, c.deleteTombstones()...)
@@ -270,16 +270,16 @@ func (c *Controller) featureRecords(name string, level int16) []record.Record {
 	return records
 }
 
-// settleMinInSyncReplicas makes min.insync.replicas one value for all brokers, which eligible leader replicas need
+// unifyMinInSyncReplicas makes min.insync.replicas one value for all brokers, which eligible leader replicas need
 // (KIP-966).
-func (c *Controller) settleMinInSyncReplicas() []record.Record {
+func (c *Controller) unifyMinInSyncReplicas() []record.Record {
 	var records []record.Record
 	if _, ok := c.image.Config(config.OfServer, "", minInSyncReplicas); !ok {
 		records = append(records, c.minInSyncDefault())
 	}
 	for _, broker := range c.image.Configured(config.OfServer, minInSyncReplicas) { // also of brokers that are gone
 		if broker != "" {
-			records = append(records, configured{config.OfServer, broker}.record(setting{minInSyncReplicas, nil}))
+			records = append(records, configResource{config.OfServer, broker}.record(setting{minInSyncReplicas, nil}))
 		}
 	}
 	return records
@@ -288,7 +288,7 @@ func (c *Controller) settleMinInSyncReplicas() []record.Record {
 // minInSyncDefault sets min.insync.replicas for all brokers.
 func (c *Controller) minInSyncDefault() record.Record {
 	value := strconv.Itoa(c.cfg.Settings.Int(minInSyncReplicas))
-	return configured{config.OfServer, ""}.record(setting{minInSyncReplicas, &value})
+	return configResource{config.OfServer, ""}.record(setting{minInSyncReplicas, &value})
 }
 
 func featureLevel(name string, level int16) record.Record {

@@ -29,7 +29,7 @@ const (
 	unfence
 	fence
 	beginShutdown
-	mayGo
+	allowShutdown
 )
 
 // heartbeat decides about a BrokerHeartbeatRequest.
@@ -54,11 +54,11 @@ func (c *Controller) heartbeat(
 	s.contact, s.metadataOffset = now, q.CurrentMetadataOffset
 	resp.IsCaughtUp = q.CurrentMetadataOffset >= int64(b.RegisteredAt)
 	next := c.step(b, s, q, resp.IsCaughtUp)
-	s.leaving = next == mayGo
+	s.replaceable = next == allowShutdown
 	c.sessions[b.ID] = s
 
-	resp.IsFenced = next == fence || next == mayGo || b.Fenced && next != unfence
-	resp.ShouldShutdown = next == mayGo
+	resp.IsFenced = next == fence || next == allowShutdown || b.Fenced && next != unfence
+	resp.ShouldShutdown = next == allowShutdown
 	if next == stay && q.OfflineLogDirs == nil && q.CordonedLogDirs == nil {
 		return nil, resp
 	}
@@ -72,7 +72,7 @@ func (c *Controller) heartbeat(
 		d.shutDown(b.ID)
 	case next == fence:
 		d.fenceFor(b.ID, slog.LevelInfo, because("requested by the broker"))
-	case next == mayGo && !b.Fenced:
+	case next == allowShutdown && !b.Fenced:
 		d.fenceFor(b.ID, slog.LevelInfo, because("controlled shutdown"))
 	}
 	if d.level.Includes(metadata.DirectoryAssignment) {
@@ -87,19 +87,19 @@ func (c *Controller) heartbeat(
 func (c *Controller) step(b *metadata.Broker, s session, q *kmsg.BrokerHeartbeatRequest, caughtUp bool) step {
 	switch {
 	case b.Fenced && q.WantShutdown:
-		return mayGo
+		return allowShutdown
 	case b.Fenced:
 		if !q.WantFence && caughtUp {
 			return unfence
 		}
 	case s.shutdownOffset >= 0:
 		if c.lowestOffset() >= s.shutdownOffset && c.image.Leads(b.ID) == 0 {
-			return mayGo
+			return allowShutdown
 		}
 	case q.WantShutdown && !q.WantFence && c.image.Leads(b.ID) > 0:
 		return beginShutdown
 	case q.WantShutdown:
-		return mayGo
+		return allowShutdown
 	case q.WantFence:
 		return fence
 	}
@@ -125,12 +125,12 @@ func (d *Draft) fenceFor(id int32, level slog.Level, why ...slog.Attr) {
 
 // fence takes a broker out of all ISRs and fences it.
 func (d *Draft) fence(id int32) {
-	d.leave(id, false, inSync(id))
+	d.removeFromISRs(id, false, inSync(id))
 	d.markFenced(d.image.Broker(id))
 }
 
 func (d *Draft) markFenced(b *metadata.Broker) {
-	d.change(b, record.BrokerRegistrationChange{Version: changeFenced, Fenced: 1})
+	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeFenced, Fenced: 1})
 }
 
 // Without returns the image as it is after brokers have failed, all at the same time: to fence one after the other
@@ -154,7 +154,7 @@ func Without(image *metadata.Image, brokers []int32) *metadata.Image {
 		if isr != p.ISR {
 			want := propose(topic, p)
 			want.ISR = isr
-			d.settle(&want)
+			d.applyProposal(&want)
 			d.encoded = d.encoded[:0] // only the image counts
 		}
 	}
@@ -163,20 +163,20 @@ func Without(image *metadata.Image, brokers []int32) *metadata.Image {
 
 // unfence lets a broker lead again what has no leader.
 func (d *Draft) unfence(id int32) {
-	d.change(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeFenced, Fenced: -1})
-	d.findLeaders(usual)
+	d.changeBroker(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeFenced, Fenced: -1})
+	d.electMissingLeaders(usual)
 }
 
-// findLeaders lets those lead who can where nobody leads.
-func (d *Draft) findLeaders(how election) {
-	if d.image.Leads(nobody) == 0 {
+// electMissingLeaders lets those lead who can where nobody leads.
+func (d *Draft) electMissingLeaders(how election) {
+	if d.image.Leads(noLeader) == 0 {
 		return
 	}
 	for topic, p := range d.image.Clone().AllPartitions() {
-		if p.Leader == nobody {
+		if p.Leader == noLeader {
 			want := propose(topic, p)
 			want.election = how
-			d.settle(&want)
+			d.applyProposal(&want)
 		}
 	}
 }
@@ -184,8 +184,8 @@ func (d *Draft) findLeaders(how election) {
 // shutDown begins the controlled shutdown of a broker: its partitions get other leaders while it still runs. If it has
 // begun under another controller, the record is written again, because this one has to know when.
 func (d *Draft) shutDown(id int32) {
-	d.change(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeShuttingDown, InControlledShutdown: 1})
-	d.leave(id, false, inSync(id))
+	d.changeBroker(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeShuttingDown, InControlledShutdown: 1})
+	d.removeFromISRs(id, false, inSync(id))
 }
 
 // loseDirectories takes log directories from a broker, and the replicas in them out of all ISRs.
@@ -203,11 +203,11 @@ func (d *Draft) loseDirectories(id int32, offline []uuid.UUID) {
 	if lost == nil {
 		return
 	}
-	d.leave(id, false, func(p *metadata.Partition) bool {
+	d.removeFromISRs(id, false, func(p *metadata.Partition) bool {
 		at := p.Replicas.Index(id)
 		return at >= 0 && slices.Contains(lost, p.Directories.At(at))
 	})
-	d.change(b, record.BrokerRegistrationChange{Version: changeDirectories, LogDirs: left})
+	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeDirectories, LogDirs: left})
 }
 
 // cordon sets the log directories in which a broker wants no new replicas.
@@ -216,7 +216,7 @@ func (d *Draft) cordon(id int32, dirs []uuid.UUID) {
 	if b.CordonedLogDirs != nil && slices.Equal(sorted(b.CordonedLogDirs), sorted(dirs)) {
 		return
 	}
-	d.change(b, record.BrokerRegistrationChange{Version: changeCordoned, CordonedLogDirs: append([]uuid.UUID{}, dirs...)})
+	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeCordoned, CordonedLogDirs: append([]uuid.UUID{}, dirs...)})
 }
 
 func sorted(ids []uuid.UUID) []uuid.UUID {

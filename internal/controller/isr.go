@@ -48,7 +48,7 @@ func (d *Draft) alterISR(
 	result := kmsg.AlterPartitionResponseTopicPartition{Partition: q.Partition}
 	p, err := d.partition(topic, q.Partition)
 	if err == nil {
-		err = d.refuseISR(leader, &p, q, members, ids)
+		err = d.checkISR(leader, &p, q, members, ids)
 	}
 	if err != nil {
 		result.ErrorCode = err.Code
@@ -56,7 +56,7 @@ func (d *Draft) alterISR(
 	}
 	want := propose(topic, &p)
 	want.ISR, want.Recovering = metadata.BrokersOf(ids...), q.LeaderRecoveryState != 0
-	now, _ := d.settle(&want)
+	now, _ := d.applyProposal(&want)
 	if now.Leader != leader { // it is not among the replicas with which a reassignment has ended
 		result.ErrorCode = kerr.NewLeaderElected.Code
 		return result
@@ -81,9 +81,9 @@ func (d *Draft) partition(topic uuid.UUID, id int32) (metadata.Partition, *kerr.
 	return p, kerr.UnknownTopicID
 }
 
-// refuseISR returns why the ISR of a partition can't have other members, whose ids are ids. The order of the checks is
+// checkISR returns why the ISR of a partition can't have other members, whose ids are ids. The order of the checks is
 // Kafka's.
-func (d *Draft) refuseISR(
+func (d *Draft) checkISR(
 	leader int32, p *metadata.Partition, q *kmsg.AlterPartitionRequestTopicPartition, members []isrMember, ids []int32,
 ) *kerr.Error {
 	switch {
@@ -164,8 +164,8 @@ func (d *Draft) assign(b *metadata.Broker, topic uuid.UUID, id int32, directory 
 	want.Directories, want.election = metadata.DirectoriesOf(directories...), clean
 	if !b.Online(directory) {
 		// Unlike Kafka: one record has both changes. A failover between two would leave a leader in a lost directory.
-		want.ISR, want.gone, want.election = p.ISR.Without(b.ID), b.ID, usual
+		want.ISR, want.excluded, want.election = p.ISR.Without(b.ID), b.ID, usual
 	}
-	d.settle(&want)
+	d.applyProposal(&want)
 	return nil
 }

@@ -157,11 +157,11 @@ func replayExchange(t *testing.T, c *Controller, kafka *metadata.Image, e exchan
 	}
 	if e.Key >= 0 {
 		q := e.request(t)
-		answer := q.ResponseKind()
-		if err := answer.ReadFrom(unhex(t, e.Response)); err != nil {
+		recorded := q.ResponseKind()
+		if err := recorded.ReadFrom(unhex(t, e.Response)); err != nil {
 			t.Fatal(err)
 		}
-		if a, ok := answer.(*kmsg.BrokerRegistrationResponse); ok && a.ErrorCode == 0 {
+		if a, ok := recorded.(*kmsg.BrokerRegistrationResponse); ok && a.ErrorCode == 0 {
 			next = raft.Offset(a.BrokerEpoch)
 		}
 		d, resp := c.Handle(e.At, next, q)
@@ -170,12 +170,12 @@ func replayExchange(t *testing.T, c *Controller, kafka *metadata.Image, e exchan
 			return // a tombstone, where Kafka refuses
 		}
 		if g, w := resp.AppendTo(nil), unhex(t, e.Response); !bytes.Equal(g, w) {
-			t.Errorf("%s at %d:\n got %+v\nwant %+v", e.Step, e.At, resp, answer)
+			t.Errorf("%s at %d:\n got %+v\nwant %+v", e.Step, e.At, resp, recorded)
 		}
 		add(d)
 		// In Kafka a broker that was told to go is in the way of its next incarnation.
 		for id, s := range c.sessions {
-			s.leaving = false
+			s.replaceable = false
 			c.sessions[id] = s
 		}
 	}

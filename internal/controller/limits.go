@@ -28,17 +28,17 @@ const (
 // topics, as in Kafka.
 const maxItems = 10_000
 
-// tooMany refuses a request with more items than that.
-func tooMany(q kmsg.Request) kmsg.Response {
+// tooManyItems refuses a request with more items than that.
+func tooManyItems(q kmsg.Request) kmsg.Response {
 	return errorcode.Response(q, kerr.PolicyViolation.Code, "Unable to perform excessively large batch operation.")
 }
 
-// tooLong is why a request is refused whose records do not fit into one batch.
-var tooLong = fmt.Sprintf("The records exceed the maximum allowed batch size of %d bytes.", record.MaxBatchBytes)
+// batchTooLarge is why a request is refused whose records do not fit into one batch.
+var batchTooLarge = fmt.Sprintf("The records exceed the maximum allowed batch size of %d bytes.", record.MaxBatchBytes)
 
-// shortened returns a name as errors of partitions have it: 4 MiB of these would otherwise lead to 20 GiB of errors. No
+// truncatedName returns a name as errors of partitions have it: 4 MiB of these would otherwise lead to 20 GiB of errors. No
 // topic has a longer name.
-func shortened(topic string) string { return topic[:min(len(topic), 249)] }
+func truncatedName(topic string) string { return topic[:min(len(topic), 249)] }
 
 // RegistrationLimits explains to a person why a registration was refused with POLICY_VIOLATION.
 var RegistrationLimits = fmt.Sprintf("a registration can have at most %d bytes, and a cluster at most %d brokers "+

@@ -87,7 +87,7 @@ func (m *machine) createTopic(t *rapid.T) {
 // alterISR lets a leader say who is in sync: itself, and some of those that are active.
 func (m *machine) alterISR(t *rapid.T) {
 	topic, p := m.somePartition(t)
-	if p == nil || p.Leader == nobody {
+	if p == nil || p.Leader == noLeader {
 		return
 	}
 	part := kmsg.NewAlterPartitionRequestTopicPartition()
@@ -182,9 +182,9 @@ func (m *machine) checkPartition(t *rapid.T, topic uuid.UUID, p *metadata.Partit
 		}
 	}
 	switch {
-	case p.Leader != nobody && (!active(p.Leader) || !p.ISR.Contains(p.Leader)):
+	case p.Leader != noLeader && (!active(p.Leader) || !p.ISR.Contains(p.Leader)):
 		t.Fatalf("the leader of %+v", p)
-	case p.Leader == nobody && (first(p.ISR, active) != nobody || p.ISR.Len() == 0 && first(p.ELR, active) != nobody):
+	case p.Leader == noLeader && (first(p.ISR, active) != noLeader || p.ISR.Len() == 0 && first(p.ELR, active) != noLeader):
 		t.Fatalf("no leader of %+v", p)
 	case !m.withELR && (p.ISR.Len() == 0 || p.ELR.Len() > 0):
 		t.Fatalf("without eligible leader replicas: %+v", p)
@@ -200,7 +200,7 @@ func (m *machine) checkSuccession(t *rapid.T, topic uuid.UUID, old, p *metadata.
 	switch {
 	case changed != *p && p.Epoch <= old.Epoch, p.Leader != old.Leader && p.LeaderEpoch <= old.LeaderEpoch:
 		t.Fatalf("without a new epoch, %+v became %+v", old, p)
-	case p.Leader != nobody && !old.ISR.Contains(p.Leader) && !old.ELR.Contains(p.Leader) && !p.Recovering &&
+	case p.Leader != noLeader && !old.ISR.Contains(p.Leader) && !old.ELR.Contains(p.Leader) && !p.Recovering &&
 		!m.c.draft(0).rulesOf(topic).unclean:
 		t.Fatalf("the leader may lack records: %+v became %+v", old, p)
 	}

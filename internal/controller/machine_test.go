@@ -25,11 +25,11 @@ type machine struct {
 	now raft.Millis
 	log [][]byte // by offset
 
-	contacts map[contact]raft.Millis // the last heartbeat of an id and epoch that was accepted, or a new leader's start
-	told     map[contact]bool        // the last one was answered with the permission to go
-	epochs   map[int32]int64         // the highest epoch that a broker had
-	level    features.MetadataVersion
-	withELR  bool
+	contacts        map[contact]raft.Millis // the last heartbeat of an id and epoch that was accepted, or a new leader's start
+	shutdownAllowed map[contact]bool        // the last one was answered with the permission to go
+	epochs          map[int32]int64         // the highest epoch that a broker had
+	level           features.MetadataVersion
+	withELR         bool
 
 	partitions map[partitionKey]metadata.Partition // before the last action
 }
@@ -46,7 +46,7 @@ func TestMachine(t *testing.T) {
 				NodeID: 100, ClusterID: "the id", SessionTimeoutMillis: 800, BalanceMillis: 700, UncleanElectionMillis: 900,
 				Random: new(counter),
 			},
-			contacts: map[contact]raft.Millis{}, told: map[contact]bool{}, epochs: map[int32]int64{},
+			contacts: map[contact]raft.Millis{}, shutdownAllowed: map[contact]bool{}, epochs: map[int32]int64{},
 			partitions: map[partitionKey]metadata.Partition{},
 			level:      rapid.SampledFrom([]features.MetadataVersion{11, 12, 17, 33, 1262}).Draw(t, "level"),
 		}
@@ -156,7 +156,7 @@ func (m *machine) register(t *rapid.T) {
 	if old != nil && old.IncarnationID != q.IncarnationID {
 		key := contact{old.ID, old.Epoch}
 		at, ok := m.contacts[key]
-		inTheWay = ok && m.now-at <= m.cfg.SessionTimeoutMillis && !m.told[key]
+		inTheWay = ok && m.now-at <= m.cfg.SessionTimeoutMillis && !m.shutdownAllowed[key]
 	}
 	switch {
 	case inTheWay != (resp.ErrorCode == kerr.DuplicateBrokerRegistration.Code):
@@ -174,7 +174,7 @@ func (m *machine) register(t *rapid.T) {
 		t.Fatalf("before %+v, the highest epoch %d, now %+v", old, m.epochs[b.ID], b)
 	}
 	m.epochs[b.ID] = b.Epoch
-	m.told[contact{b.ID, b.Epoch}] = false // if it was told to go, it thinks better of it
+	m.shutdownAllowed[contact{b.ID, b.Epoch}] = false // if it was told to go, it thinks better of it
 }
 
 func (m *machine) heartbeat(t *rapid.T) {
@@ -204,7 +204,7 @@ func (m *machine) heartbeat(t *rapid.T) {
 		return
 	}
 	key := contact{id, q.BrokerEpoch}
-	m.contacts[key], m.told[key] = m.now, resp.ShouldShutdown
+	m.contacts[key], m.shutdownAllowed[key] = m.now, resp.ShouldShutdown
 	if resp.IsFenced != b.Fenced || resp.ShouldShutdown && !b.Fenced {
 		t.Fatalf("answered %+v, and it is %+v", resp, b)
 	}
@@ -254,7 +254,7 @@ func (m *machine) time(t *rapid.T) {
 
 func (m *machine) failover(t *rapid.T) {
 	m.c = New(m.cfg, m.replayed(t), m.now, false)
-	m.contacts, m.told = map[contact]raft.Millis{}, map[contact]bool{}
+	m.contacts, m.shutdownAllowed = map[contact]raft.Millis{}, map[contact]bool{}
 	for _, b := range m.c.Image().Brokers() {
 		if !b.Fenced {
 			m.contacts[contact{b.ID, b.Epoch}] = m.now
@@ -318,7 +318,7 @@ func (m *machine) half(t *rapid.T) {
 	if b = m.c.Image().Broker(b.ID); b.InControlledShutdown && !b.Fenced {
 		q := heartbeat(b.ID, b.Epoch)
 		q.WantShutdown = true
-		m.told[contact{b.ID, b.Epoch}] = m.handle(t, q).(*kmsg.BrokerHeartbeatResponse).ShouldShutdown
+		m.shutdownAllowed[contact{b.ID, b.Epoch}] = m.handle(t, q).(*kmsg.BrokerHeartbeatResponse).ShouldShutdown
 	}
 	for m.now = m.c.Deadline(); m.c.Deadline() <= m.now; {
 		m.append(m.c.Tick(m.now, m.next()))
@@ -362,7 +362,7 @@ func (m *machine) check(t *rapid.T) {
 	if err := image.Check(); err != nil {
 		t.Fatal(err)
 	}
-	slack := m.cfg.SessionTimeoutMillis/checksPerTimeout + 4*moreMillis
+	slack := m.cfg.SessionTimeoutMillis/checksPerTimeout + 4*continueMillis
 	for _, b := range image.Brokers() {
 		at, ok := m.contacts[contact{b.ID, b.Epoch}]
 		if !b.Fenced && (!ok || m.now-at > m.cfg.SessionTimeoutMillis+slack) {

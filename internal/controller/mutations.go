@@ -67,17 +67,17 @@ type allowance struct {
 }
 
 // charge pays for the partitions of one topic, or refuses it.
-func (a *allowance) charge(partitions int) problem {
+func (a *allowance) charge(partitions int) apiError {
 	if a == nil {
-		return problem{}
+		return apiError{}
 	}
 	if a.strict && a.tokens < 0 {
 		a.throttled = true
-		return problem{code: kerr.ThrottlingQuotaExceeded.Code}
+		return apiError{code: kerr.ThrottlingQuotaExceeded.Code}
 	}
 	a.tokens -= float64(partitions)
 	a.throttled = !a.strict && a.tokens < 0
-	return problem{}
+	return apiError{}
 }
 
 // mutate decides about a request within the quota of its sender.
@@ -93,7 +93,7 @@ func (c *Controller) mutate(now raft.Millis, next raft.Offset, m *Mutation) (*Dr
 	}
 	pay := func() { c.buckets.set(key, bucket{a.tokens, now}) }
 	if d.Len() > 0 {
-		d.then = pay // the caller may drop the draft and ask again
+		d.onAppended = pay // the caller may drop the draft and ask again
 	} else {
 		pay()
 	}

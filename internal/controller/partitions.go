@@ -19,8 +19,8 @@ import (
 //  3. If the leader can't stay, another replica is elected.
 //  4. What follows from that: epochs, the ISR of a leader that was not in sync, the last known leader.
 
-// nobody leads a partition without a leader.
-const nobody = metadata.NoLeader
+// noLeader leads a partition without a leader.
+const noLeader = metadata.NoLeader
 
 // proposal is the state that somebody wants a partition to have. Its leader, epochs and eligible leader replicas do not
 // count, because they follow from the rest. Its directories are those of the old replicas.
@@ -29,7 +29,7 @@ type proposal struct {
 	topic    uuid.UUID
 	old      *metadata.Partition
 	election election
-	gone     int32 // a broker that can't lead, whatever its registration says
+	excluded int32 // a broker that can't lead, whatever its registration says
 	crashed  bool  // gone may have lost records, so that it isn't eligible either
 }
 
@@ -45,12 +45,12 @@ const (
 
 // propose returns the present state of a partition, to be changed.
 func propose(topic uuid.UUID, p *metadata.Partition) proposal {
-	return proposal{Partition: *p, topic: topic, old: p, gone: nobody}
+	return proposal{Partition: *p, topic: topic, old: p, excluded: noLeader}
 }
 
-// settle changes a partition to the state that is nearest to a proposal. It returns that, and whether it is a new one.
-func (d *Draft) settle(want *proposal) (next metadata.Partition, changed bool) {
-	next = d.decide(want)
+// applyProposal changes a partition to the state that is nearest to a proposal. It returns that, and whether it is a new one.
+func (d *Draft) applyProposal(want *proposal) (next metadata.Partition, changed bool) {
+	next = d.nextState(want)
 	var memory metadata.ListMemory
 	c, changed := want.old.ChangeTo(&next, want.topic, metadata.PartitionVersion(d.level), &memory)
 	if !changed {
@@ -62,7 +62,7 @@ func (d *Draft) settle(want *proposal) (next metadata.Partition, changed bool) {
 	return next, true
 }
 
-func (d *Draft) decide(want *proposal) metadata.Partition {
+func (d *Draft) nextState(want *proposal) metadata.Partition {
 	p, old := want.Partition, want.old
 	endReassignment(&p)
 	if p.Replicas != old.Replicas {
@@ -80,7 +80,7 @@ func (d *Draft) decide(want *proposal) metadata.Partition {
 	case p.ISR.Len() == 0 && !d.withELR: // nobody else would know who may lead
 		p.ISR = old.ISR
 	}
-	if !d.withELR && leader != nobody {
+	if !d.withELR && leader != noLeader {
 		p.ELR = metadata.Brokers{}
 	}
 
@@ -100,12 +100,12 @@ func (d *Draft) decide(want *proposal) metadata.Partition {
 // feature is off. So it may be missing, or name a leader of long ago, and counts only once the ISR is empty.
 func lastKnownLeader(old, next *metadata.Partition) metadata.Brokers {
 	switch {
-	case old.Leader == nobody && old.ISR.Len() > 0 && next.ISR.Len() == 0:
+	case old.Leader == noLeader && old.ISR.Len() > 0 && next.ISR.Len() == 0:
 		return metadata.BrokersOf(old.ISR.At(0))
 	case next.LeaderEpoch == old.LeaderEpoch:
-	case next.Leader != nobody:
+	case next.Leader != noLeader:
 		return metadata.Brokers{}
-	case old.Leader != nobody || old.LastKnownELR.Len() == 0: // as in Kafka, this can store -1
+	case old.Leader != noLeader || old.LastKnownELR.Len() == 0: // as in Kafka, this can store -1
 		return metadata.BrokersOf(old.Leader)
 	}
 	return old.LastKnownELR
@@ -153,7 +153,7 @@ func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers 
 	}
 	var list []int32
 	for _, b := range candidates {
-		if !isr.Contains(b) && !(want.crashed && b == want.gone) {
+		if !isr.Contains(b) && !(want.crashed && b == want.excluded) {
 			list = append(list, b)
 		}
 	}
@@ -169,7 +169,7 @@ func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUn
 	old := want.old
 	online := func(b int32) bool {
 		at := old.Replicas.Index(b)
-		return at >= 0 && b != want.gone && d.active(b, old.Directories.At(at))
+		return at >= 0 && b != want.excluded && d.active(b, old.Directories.At(at))
 	}
 	complete := p.ISR
 	if complete.Len() == 0 {
@@ -181,7 +181,7 @@ func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUn
 	if !can(leader) || want.election == preferred && can(p.Replicas.At(0)) {
 		leader = first(p.Replicas, can)
 	}
-	if leader != nobody {
+	if leader != noLeader {
 		return leader, false
 	}
 	last := old.LastKnownELR
@@ -191,7 +191,7 @@ func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUn
 	if want.election == unclean || want.election == usual && d.rulesOf(want.topic).unclean {
 		leader = first(p.Replicas, online)
 	}
-	return leader, leader != nobody
+	return leader, leader != noLeader
 }
 
 // active reports whether a broker can lead a replica in one of its directories.
@@ -200,11 +200,11 @@ func (d *Draft) active(broker int32, directory uuid.UUID) bool {
 	return b != nil && !b.Fenced && !b.InControlledShutdown && b.Online(directory)
 }
 
-// leave takes a broker out of the ISRs of the partitions that are concerned. They may be all that the cluster has, so
+// removeFromISRs takes a broker out of the ISRs of the partitions that are concerned. They may be all that the cluster has, so
 // what is the same for many of them is done once.
 //
 // Unlike Kafka: the partitions that need a leader come first, because producers wait for those records.
-func (d *Draft) leave(broker int32, crashed bool, concerned func(p *metadata.Partition) bool) {
+func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *metadata.Partition) bool) {
 	count := d.image.Replicas(broker)
 	if count == 0 && !d.withELR { // a removed replica may still be eligible
 		return
@@ -214,7 +214,7 @@ func (d *Draft) leave(broker int32, crashed bool, concerned func(p *metadata.Par
 	before := d.image.Clone()
 	for _, needsLeader := range []bool{true, false} {
 		for topic, p := range before.AllPartitions() {
-			if needsLeader != (p.Leader == broker || p.Leader == nobody) || !concerned(p) {
+			if needsLeader != (p.Leader == broker || p.Leader == noLeader) || !affected(p) {
 				continue
 			}
 			isr, ok := without[p.ISR]
@@ -223,8 +223,8 @@ func (d *Draft) leave(broker int32, crashed bool, concerned func(p *metadata.Par
 				without[p.ISR] = isr
 			}
 			want := propose(topic, p)
-			want.ISR, want.gone, want.crashed = isr, broker, crashed
-			d.settle(&want)
+			want.ISR, want.excluded, want.crashed = isr, broker, crashed
+			d.applyProposal(&want)
 		}
 	}
 }
@@ -289,5 +289,5 @@ func first(list metadata.Brokers, ok func(int32) bool) int32 {
 			return b
 		}
 	}
-	return nobody
+	return noLeader
 }

@@ -29,16 +29,16 @@ func TestDecide(t *testing.T) {
 	}{
 		{
 			"an unclean restart: not eligible any more", withELR, []int32{1},
-			metadata.Partition{ELR: of(1, 2), LastKnownELR: of(1), Leader: nobody}, 1, true, "",
+			metadata.Partition{ELR: of(1, 2), LastKnownELR: of(1), Leader: noLeader}, 1, true, "",
 			`"eligibleLeaderReplicas":[2]`,
 		},
 		{
 			"the last leader may not lead while others have all that is committed", withELR, []int32{1},
-			metadata.Partition{ELR: of(2), LastKnownELR: of(1), Leader: nobody}, nobody, false, "", ``,
+			metadata.Partition{ELR: of(2), LastKnownELR: of(1), Leader: noLeader}, noLeader, false, "", ``,
 		},
 		{
 			"the last leader may lead if nobody has it", withELR, []int32{1},
-			metadata.Partition{LastKnownELR: of(1), Leader: nobody}, nobody, false, "",
+			metadata.Partition{LastKnownELR: of(1), Leader: noLeader}, noLeader, false, "",
 			`"isr":[1],"leader":1,"leaderRecoveryState":1,"lastKnownElr":[]`,
 		},
 		{
@@ -48,25 +48,25 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			"or by the last ISR member", withELR, []int32{2},
-			metadata.Partition{ISR: of(1), LastKnownELR: of(2), Leader: nobody}, 1, true, "",
+			metadata.Partition{ISR: of(1), LastKnownELR: of(2), Leader: noLeader}, 1, true, "",
 			`"isr":[],"lastKnownElr":[1]`,
 		},
 		{
 			"a partition that was offline when the feature came gets a last known leader", withELR, []int32{2},
-			metadata.Partition{ISR: of(1), Leader: nobody}, 1, true, "", `"isr":[],"lastKnownElr":[1]`,
+			metadata.Partition{ISR: of(1), Leader: noLeader}, 1, true, "", `"isr":[],"lastKnownElr":[1]`,
 		},
 		{
 			"recovering already", withELR, []int32{1},
-			metadata.Partition{LastKnownELR: of(1), Leader: nobody, Recovering: true}, nobody, false, "",
+			metadata.Partition{LastKnownELR: of(1), Leader: noLeader, Recovering: true}, noLeader, false, "",
 			`"isr":[1],"leader":1,"lastKnownElr":[]`,
 		},
 		{
 			"several last known ones: none may lead", withELR, []int32{1},
-			metadata.Partition{LastKnownELR: of(1, 2), Leader: nobody}, nobody, false, "", ``,
+			metadata.Partition{LastKnownELR: of(1, 2), Leader: noLeader}, noLeader, false, "", ``,
 		},
 		{
 			"the eligible before an unclean leader", withELR, []int32{1, 3},
-			metadata.Partition{ELR: of(3), LastKnownELR: of(3), Leader: nobody}, nobody, false, "true",
+			metadata.Partition{ELR: of(3), LastKnownELR: of(3), Leader: noLeader}, noLeader, false, "true",
 			`"isr":[3],"leader":3,"eligibleLeaderReplicas":[],"lastKnownElr":[]`,
 		},
 		{
@@ -79,18 +79,18 @@ func TestDecide(t *testing.T) {
 		},
 		{
 			"a lost directory leads nothing", withoutELR, []int32{1, 2},
-			metadata.Partition{ISR: of(1, 2), Leader: nobody, Directories: dirs(metadata.LostDirectory, dir(2), dir(3))},
-			nobody, false, "", `"leader":2`,
+			metadata.Partition{ISR: of(1, 2), Leader: noLeader, Directories: dirs(metadata.LostDirectory, dir(2), dir(3))},
+			noLeader, false, "", `"leader":2`,
 		},
 		{
 			"a directory that the broker doesn't have leads nothing", withoutELR, []int32{1, 2},
-			metadata.Partition{ISR: of(1, 2), Leader: nobody, Directories: dirs(dir(9), dir(2), dir(3))},
-			nobody, false, "", `"leader":2`,
+			metadata.Partition{ISR: of(1, 2), Leader: noLeader, Directories: dirs(dir(9), dir(2), dir(3))},
+			noLeader, false, "", `"leader":2`,
 		},
 		{
 			"unassigned is no lost one", withoutELR, []int32{1, 2},
-			metadata.Partition{ISR: of(1, 2), Leader: nobody, Directories: dirs(uuid.UUID{15: 1}, dir(2), dir(3))},
-			nobody, false, "", `"leader":1`,
+			metadata.Partition{ISR: of(1, 2), Leader: noLeader, Directories: dirs(uuid.UUID{15: 1}, dir(2), dir(3))},
+			noLeader, false, "", `"leader":1`,
 		},
 		{
 			"who leads stays", withoutELR, []int32{1, 2, 3}, metadata.Partition{ISR: of(1, 2, 3), Leader: 2},
@@ -100,7 +100,7 @@ func TestDecide(t *testing.T) {
 			"a new epoch for each smaller ISR before 3.6", []record.Record{feature("metadata.version", 11)}, []int32{1, 2, 3},
 			metadata.Partition{ISR: of(1, 2, 3), Leader: 2}, 3, false, "", `"isr":[1,2],"leader":2`,
 		},
-		{"nothing to change", withoutELR, []int32{1, 2}, metadata.Partition{ISR: of(1, 2), Leader: 1}, nobody, false, "", ``},
+		{"nothing to change", withoutELR, []int32{1, 2}, metadata.Partition{ISR: of(1, 2), Leader: 1}, noLeader, false, "", ``},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
 			w := newWorld(t, test.levels...)
@@ -118,8 +118,8 @@ func TestDecide(t *testing.T) {
 				p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, 3)...)
 			}
 			want := propose(uuid.UUID{0: 1, 1: 1}, &p)
-			want.ISR, want.gone, want.crashed = p.ISR.Without(test.gone), test.gone, test.crashed
-			next := w.c.draft(0).decide(&want)
+			want.ISR, want.excluded, want.crashed = p.ISR.Without(test.gone), test.gone, test.crashed
+			next := w.c.draft(0).nextState(&want)
 			c, _ := p.ChangeTo(&next, want.topic, 2, new(metadata.ListMemory))
 			got := strings.TrimPrefix(string(record.AppendData(nil, &c)), `{"partitionId":0,"topicId":"AQEAAAAAAAAAAAAAAAAAAA"`)
 			if got = strings.Trim(got, ",}"); got != test.want {
@@ -191,7 +191,7 @@ func TestWithout(t *testing.T) {
 				if p.Leader != 3 || p.ISR != metadata.BrokersOf(3) {
 					t.Errorf("broker 3 is left: %+v", p)
 				}
-			case p.Leader != nobody || !slices.Equal(back, was):
+			case p.Leader != noLeader || !slices.Equal(back, was):
 				t.Errorf("nobody is left: %+v, was %+v", p, old)
 			}
 		}

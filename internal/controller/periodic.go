@@ -15,8 +15,8 @@ type periodicTask struct {
 }
 
 const (
-	// moreMillis is the time until a task goes on that has more to do. Requests are answered in between.
-	moreMillis raft.Millis = 10
+	// continueMillis is the time until a task goes on that has more to do. Requests are answered in between.
+	continueMillis raft.Millis = 10
 
 	// checksPerTimeout says how often sessions are looked at.
 	checksPerTimeout = 8
@@ -32,7 +32,7 @@ const (
 func periodicTasks(cfg Config, now raft.Millis) (list []*periodicTask) {
 	soon := max(cfg.SessionTimeoutMillis/checksPerTimeout, 1)
 	for _, c := range []periodicTask{
-		{every: soon, do: (*Controller).fenceSilent},
+		{every: soon, do: (*Controller).fenceExpired},
 		{every: cfg.MaxIdleIntervalMillis, do: (*Controller).appendNoOp},
 		{every: cfg.BalanceMillis, do: (*Controller).balance},
 		{every: cfg.UncleanElectionMillis, do: (*Controller).electUnclean},
@@ -41,7 +41,7 @@ func periodicTasks(cfg Config, now raft.Millis) (list []*periodicTask) {
 			list = append(list, &c)
 		}
 	}
-	return append(list, &periodicTask{every: never, next: now + soon, do: (*Controller).finish})
+	return append(list, &periodicTask{every: never, next: now + soon, do: (*Controller).finishFailover})
 }
 
 // nextTask returns the task that comes next.
@@ -71,10 +71,10 @@ func (c *Controller) Tick(now raft.Millis, nextOffset raft.Offset) *Draft {
 		d := c.draft(nextOffset)
 		next := now + task.every
 		if task.do(c, d, now) {
-			next = now + moreMillis
+			next = now + continueMillis
 		}
 		if d.Len() > 0 {
-			d.then = func() { task.next = next }
+			d.onAppended = func() { task.next = next }
 			return d
 		}
 		task.next = next
@@ -93,16 +93,16 @@ func (c *Controller) extendSessions(late, now raft.Millis) {
 	}
 }
 
-// finish elects the leaders that are missing if the last controller has lost its epoch in the middle of a decision.
-func (c *Controller) finish(d *Draft, _ raft.Millis) bool {
+// finishFailover elects the leaders that are missing if the last controller has lost its epoch in the middle of a decision.
+func (c *Controller) finishFailover(d *Draft, _ raft.Millis) bool {
 	d.cause = "controller failover"
-	d.findLeaders(clean)
+	d.electMissingLeaders(clean)
 	return false
 }
 
-// fenceSilent fences a broker whose session has ended: one at a time, because others may only seem to be silent while
+// fenceExpired fences a broker whose session has ended: one at a time, because others may only seem to be silent while
 // this one's partitions are changed.
-func (c *Controller) fenceSilent(d *Draft, now raft.Millis) bool {
+func (c *Controller) fenceExpired(d *Draft, now raft.Millis) bool {
 	id, ok := c.expired(now)
 	if ok {
 		silence := slog.Int64("silentMillis", int64(now-c.sessions[id].contact))
@@ -155,11 +155,11 @@ func (c *Controller) balance(d *Draft, _ raft.Millis) (more bool) {
 // since a moment ago.
 func (c *Controller) electUnclean(d *Draft, _ raft.Millis) (more bool) {
 	d.cause = "unclean.leader.election.enable"
-	if d.image.Leads(nobody) == 0 {
+	if d.image.Leads(noLeader) == 0 {
 		return false
 	}
 	for topic, p := range c.image.AllPartitions() {
-		if p.Leader != nobody || !d.rulesOf(topic).unclean {
+		if p.Leader != noLeader || !d.rulesOf(topic).unclean {
 			continue
 		}
 		if d.electLeader(topic, p, unclean); d.Len() == maxElections {

@@ -66,7 +66,7 @@ func TestPreferredLeaders(t *testing.T) {
 	if r := w.live(1, 1, 2, 3); len(r) != maxElections {
 		t.Errorf("%d elections at once", len(r))
 	}
-	if r := w.live(moreMillis, 1, 2, 3); len(r) != partitions-maxElections || w.c.Image().Leads(1) != partitions {
+	if r := w.live(continueMillis, 1, 2, 3); len(r) != partitions-maxElections || w.c.Image().Leads(1) != partitions {
 		t.Errorf("then %d more, and broker 1 leads %d partitions", len(r), w.c.Image().Leads(1))
 	}
 	if r := w.live(interval, 1, 2, 3); r != nil {
@@ -77,7 +77,7 @@ func TestPreferredLeaders(t *testing.T) {
 // TestUncleanElection: a topic without a replica that has all records gets a leader when that is allowed.
 func TestUncleanElection(t *testing.T) {
 	const interval = 300_000
-	w, topic := newPartitionWorld(t, func(p *metadata.Partition) { p.Leader, p.ISR = nobody, metadata.BrokersOf(4) })
+	w, topic := newPartitionWorld(t, func(p *metadata.Partition) { p.Leader, p.ISR = noLeader, metadata.BrokersOf(4) })
 	if r := w.live(interval, 1, 2, 3); r != nil {
 		t.Errorf("not allowed: %s", texts(r))
 	}
@@ -107,11 +107,11 @@ func TestElectLeaders(t *testing.T) {
 		{"it leads", 0, nil, kerr.ElectionNotNeeded, "Leader election not needed for topic partition.", 1},
 		{"it is not in sync", 0, func(p *metadata.Partition) { p.Leader, p.ISR = 2, metadata.BrokersOf(2) },
 			kerr.PreferredLeaderNotAvailable, "The preferred leader was not available.", 2},
-		{"unclean", 1, func(p *metadata.Partition) { p.Leader, p.ISR = nobody, metadata.BrokersOf(4) }, nil, "", 1},
+		{"unclean", 1, func(p *metadata.Partition) { p.Leader, p.ISR = noLeader, metadata.BrokersOf(4) }, nil, "", 1},
 		{"one leads", 1, nil, kerr.ElectionNotNeeded, "Leader election not needed for topic partition.", 1},
 		{"nobody can lead", 1, func(p *metadata.Partition) {
-			p.Leader, p.ISR, p.Replicas = nobody, metadata.BrokersOf(4), metadata.BrokersOf(4, 5, 6)
-		}, kerr.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.", nobody},
+			p.Leader, p.ISR, p.Replicas = noLeader, metadata.BrokersOf(4), metadata.BrokersOf(4, 5, 6)
+		}, kerr.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.", noLeader},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
 			w, topic := newPartitionWorld(t, test.before)
@@ -122,7 +122,7 @@ func TestElectLeaders(t *testing.T) {
 			}
 			resp := w.handle(q).(*kmsg.ElectLeadersResponse)
 			got := resp.Topics[0].Partitions[0]
-			want := problem{message: test.text}
+			want := apiError{message: test.text}
 			if test.err != nil {
 				want.code = test.err.Code
 			}
@@ -154,7 +154,7 @@ func TestElectLeaders(t *testing.T) {
 // TestEligibleReplicasTurnedOff: who was eligible for a partition without an ISR still is, until one of them leads.
 func TestEligibleReplicasTurnedOff(t *testing.T) {
 	of := metadata.BrokersOf
-	w, topic := newPartitionWorld(t, func(p *metadata.Partition) { p.Leader, p.ISR, p.ELR = nobody, of(), of(2, 4) })
+	w, topic := newPartitionWorld(t, func(p *metadata.Partition) { p.Leader, p.ISR, p.ELR = noLeader, of(), of(2, 4) })
 	q := kmsg.NewPtrElectLeadersRequest()
 	w.handle(q)
 	if p := w.partition(topic); p.Leader != 2 || p.ISR != of(2) || p.ELR != of() || p.Recovering {

@@ -51,7 +51,7 @@ func (c *Controller) alterQuotas(
 	next raft.Offset, q *kmsg.AlterClientQuotasRequest, resolvable map[string]bool,
 ) (*Draft, kmsg.Response) {
 	if len(q.Entries) > maxItems {
-		return nil, tooMany(q)
+		return nil, tooManyItems(q)
 	}
 	d := c.draft(next)
 	d.Atomic = true
@@ -69,7 +69,7 @@ func (c *Controller) alterQuotas(
 			places[string(key)] = place
 			resp.Entries = append(resp.Entries, kmsg.AlterClientQuotasResponseEntry{Entity: entity.parts()})
 		}
-		refused := problemf(kerr.InvalidRequest, "Ignoring duplicate entity %s", entity)
+		refused := apiErrorf(kerr.InvalidRequest, "Ignoring duplicate entity %s", entity)
 		if !again && !repeated(e.Ops) {
 			refused = d.alterQuotasOf(entity, e.Ops, resolvable)
 		}
@@ -95,7 +95,7 @@ func repeated(ops []kmsg.AlterClientQuotasRequestEntryOp) bool {
 // alterQuotasOf changes quotas of an entity: all of them, or none if one is refused.
 func (d *Draft) alterQuotasOf(
 	entity quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp, resolvable map[string]bool,
-) problem {
+) apiError {
 	types, refused := d.quotaTypes(entity, resolvable)
 	if refused.code != 0 {
 		return refused
@@ -121,32 +121,32 @@ func (d *Draft) alterQuotasOf(
 	for _, r := range changes {
 		d.add(r)
 	}
-	return problem{}
+	return apiError{}
 }
 
 // quotaTypes returns the types of the quotas that an entity can have.
-func (d *Draft) quotaTypes(entity quotaEntity, resolvable map[string]bool) (map[string]quotaType, problem) {
+func (d *Draft) quotaTypes(entity quotaEntity, resolvable map[string]bool) (map[string]quotaType, apiError) {
 	for _, part := range entity.parts() {
 		switch {
 		case part.Type != "user" && part.Type != "client-id" && part.Type != "ip":
-			return nil, problemf(kerr.InvalidRequest, "Unhandled client quota entity type: %s", part.Type)
+			return nil, apiErrorf(kerr.InvalidRequest, "Unhandled client quota entity type: %s", part.Type)
 		case part.Name != nil && *part.Name == "":
-			return nil, problemf(kerr.InvalidRequest, "Empty %s not supported", part.Type)
+			return nil, apiErrorf(kerr.InvalidRequest, "Empty %s not supported", part.Type)
 		}
 	}
 	address, ok := entity["ip"]
 	switch {
 	case len(entity) == 0:
-		return nil, problemf(kerr.InvalidRequest, "Invalid empty client quota entity")
+		return nil, apiErrorf(kerr.InvalidRequest, "Invalid empty client quota entity")
 	case !ok:
-		return clientQuotas, problem{}
+		return clientQuotas, apiError{}
 	case len(entity) > 1:
-		return nil, problemf(kerr.InvalidRequest,
+		return nil, apiErrorf(kerr.InvalidRequest,
 			"Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
 	case address != nil && !resolvable[*address] && !d.validAddress(entity, *address):
-		return nil, problemf(kerr.InvalidRequest, "%s is not a valid IP or resolvable host.", *address)
+		return nil, apiErrorf(kerr.InvalidRequest, "%s is not a valid IP or resolvable host.", *address)
 	}
-	return addressQuotas, problem{}
+	return addressQuotas, apiError{}
 }
 
 // validAddress reports whether entity can have quotas for an address that was not resolved.
@@ -159,23 +159,23 @@ func (d *Draft) validAddress(entity quotaEntity, address string) bool {
 	return d.image.Quota(entity.record(), "connection_creation_rate") != nil
 }
 
-func checkQuota(types map[string]quotaType, key string, value float64) problem {
+func checkQuota(types map[string]quotaType, key string, value float64) apiError {
 	t, ok := types[key]
 	switch {
 	case !ok:
-		return problemf(kerr.InvalidRequest, "Invalid configuration key %s", key)
+		return apiErrorf(kerr.InvalidRequest, "Invalid configuration key %s", key)
 	case math.IsNaN(value) || math.IsInf(value, 0):
-		return problemf(kerr.InvalidRequest, "Quota %s must be a finite number", key)
+		return apiErrorf(kerr.InvalidRequest, "Quota %s must be a finite number", key)
 	case value <= 0:
-		return problemf(kerr.InvalidRequest, "Quota %s must be greater than 0", key)
+		return apiErrorf(kerr.InvalidRequest, "Quota %s must be greater than 0", key)
 	case t.whole == "":
-		return problem{}
+		return apiError{}
 	case value > t.max:
-		return problemf(kerr.InvalidRequest, "Proposed value for %s is too large for %s.", key, t.whole)
+		return apiErrorf(kerr.InvalidRequest, "Proposed value for %s is too large for %s.", key, t.whole)
 	case math.Mod(value, 1) > 1e-6:
-		return problemf(kerr.InvalidRequest, "%s cannot be a fractional value.", key)
+		return apiErrorf(kerr.InvalidRequest, "%s cannot be a fractional value.", key)
 	}
-	return problem{}
+	return apiError{}
 }
 
 // parts returns the types and names, sorted by type.

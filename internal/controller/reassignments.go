@@ -23,9 +23,9 @@ func (c *Controller) alterReassignments(
 	for _, t := range q.Topics {
 		topic := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			problem := d.reassign(t.Topic, p.Partition, p.Replicas, q.AllowReplicationFactorChange)
+			result := d.reassign(t.Topic, p.Partition, p.Replicas, q.AllowReplicationFactorChange)
 			topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{
-				Partition: p.Partition, ErrorCode: problem.code, ErrorMessage: problem.text(),
+				Partition: p.Partition, ErrorCode: result.code, ErrorMessage: result.text(),
 			})
 		}
 		resp.Topics = append(resp.Topics, topic)
@@ -34,14 +34,14 @@ func (c *Controller) alterReassignments(
 }
 
 // reassign gives a partition other replicas. nil takes back what is under way.
-func (d *Draft) reassign(topic string, id int32, replicas []int32, otherNumber bool) problem {
+func (d *Draft) reassign(topic string, id int32, replicas []int32, allowFactorChange bool) apiError {
 	t, ok := d.image.TopicByName(topic)
 	if !ok {
-		return problemf(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", shortened(topic))
+		return apiErrorf(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", truncatedName(topic))
 	}
 	p, ok := d.image.Partition(t.ID, id)
 	if !ok {
-		return problemf(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", topic, id)
+		return apiErrorf(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", topic, id)
 	}
 	if replicas == nil {
 		return d.cancelReassignment(t, &p)
@@ -49,8 +49,8 @@ func (d *Draft) reassign(topic string, id int32, replicas []int32, otherNumber b
 	if p := d.checkReplicas(replicas); p.code != 0 {
 		return p
 	}
-	if now := minus(p.Replicas, p.Removing).Len(); !otherNumber && now != len(replicas) {
-		return problemf(kerr.InvalidReplicationFactor,
+	if now := minus(p.Replicas, p.Removing).Len(); !allowFactorChange && now != len(replicas) {
+		return apiErrorf(kerr.InvalidReplicationFactor,
 			"The replication factor is changed from %d to %d", now, len(replicas))
 	}
 	// Unlike Kafka: a request replaces the ongoing reassignment, and starts from the original replicas. Kafka keeps parts
@@ -63,17 +63,17 @@ func (d *Draft) reassign(topic string, id int32, replicas []int32, otherNumber b
 	want.Replicas, want.ISR = metadata.BrokersOf(slices.Concat(replicas, removing)...), minus(p.ISR, dropped)
 	want.Removing, want.Adding = metadata.BrokersOf(removing...), metadata.BrokersOf(adding...)
 	want.election = clean
-	if _, changed := d.settle(&want); changed {
+	if _, changed := d.applyProposal(&want); changed {
 		d.tallies.reassigned.add(t.ID, id)
 	}
-	return problem{}
+	return apiError{}
 }
 
 // droppable returns the abandoned replicas, which only the replaced reassignment wanted, that the partition can do
 // without. The others stay like original replicas, until the new ones are in sync. They cannot stay in Adding, because
 // a Kafka controller would never complete such a reassignment.
 func (d *Draft) droppable(topic uuid.UUID, p *metadata.Partition, abandoned metadata.Brokers) metadata.Brokers {
-	if p.Leader == nobody { // any replica may have the last copy of a record
+	if p.Leader == noLeader { // any replica may have the last copy of a record
 		return metadata.Brokers{}
 	}
 	dropped := minus(abandoned, p.ELR)
@@ -86,27 +86,27 @@ func (d *Draft) droppable(topic uuid.UUID, p *metadata.Partition, abandoned meta
 }
 
 // cancelReassignment takes away the replicas that a reassignment adds, and keeps those that it removes.
-func (d *Draft) cancelReassignment(t metadata.Topic, p *metadata.Partition) problem {
+func (d *Draft) cancelReassignment(t metadata.Topic, p *metadata.Partition) apiError {
 	want := propose(t.ID, p)
 	want.Replicas, want.ISR = minus(p.Replicas, p.Adding), minus(p.ISR, p.Adding)
 	want.Adding, want.Removing = metadata.Brokers{}, metadata.Brokers{}
 	switch {
 	case !p.Reassigning():
-		return problem{code: kerr.NoReassignmentInProgress.Code}
+		return apiError{code: kerr.NoReassignmentInProgress.Code}
 	case want.Replicas.Len() == 0:
-		return problemf(kerr.InvalidReplicaAssignment,
+		return apiErrorf(kerr.InvalidReplicaAssignment,
 			"Invalid replica assignment: addingReplicas contains all replicas.")
 	case want.ISR.Len() == 0 && !d.rulesOf(t.ID).unclean:
-		return problemf(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d "+
+		return apiErrorf(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d "+
 			"because it would require an unclean leader election.", t.Name, p.ID)
 	case want.ISR.Len() == 0:
 		want.ISR = metadata.BrokersOf(want.Replicas.At(0))
 	}
 	d.tallies.cancelled.add(t.ID, p.ID)
 	// A replica that was put into the ISR above looks clean to settle.
-	next, _ := d.settle(&want)
+	next, _ := d.applyProposal(&want)
 	if want.ISR.Contains(next.Leader) && !p.ISR.Contains(next.Leader) && !p.ELR.Contains(next.Leader) {
 		d.tallies.unclean.add(t.ID, p.ID)
 	}
-	return problem{}
+	return apiError{}
 }

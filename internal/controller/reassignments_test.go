@@ -14,9 +14,9 @@ import (
 	"kstorage/internal/record"
 )
 
-func (w *world) reassign(topic string, partition int32, replicas []int32, otherNumber bool) (code int16, text string) {
+func (w *world) reassign(topic string, partition int32, replicas []int32, allowFactorChange bool) (code int16, text string) {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	q.Version, q.AllowReplicationFactorChange = 1, otherNumber
+	q.Version, q.AllowReplicationFactorChange = 1, allowFactorChange
 	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: replicas}}}}
 	got := w.handle(q).(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions[0]
@@ -176,7 +176,7 @@ func TestReplacedReassignmentKeepsLastCopies(t *testing.T) {
 	for reason, change := range map[string]func(*metadata.Partition){
 		"the leader": func(p *metadata.Partition) { p.Leader, p.ISR = 3, of(3) },
 		"eligible":   func(p *metadata.Partition) { p.ISR, p.ELR = of(1), of(3) },
-		"offline":    func(p *metadata.Partition) { p.Leader, p.ISR, p.ELR = nobody, of(), of(10) },
+		"offline":    func(p *metadata.Partition) { p.Leader, p.ISR, p.ELR = noLeader, of(), of(10) },
 	} {
 		w, topic := newMovingWorld(t, 1, 10)
 		w.move(3, 4)
@@ -201,7 +201,7 @@ func TestReplacedReassignmentSurvivesFailure(t *testing.T) {
 		w.setISR(topic, append(original, 3)...)
 		w.move(5, 6)
 		w.setFenced(true, 1)
-		if p := w.partition(topic); p.Leader == nobody || p.ISR.Len() < len(original) {
+		if p := w.partition(topic); p.Leader == noLeader || p.ISR.Len() < len(original) {
 			t.Errorf("from %v: leader %d, ISR %v", original, p.Leader, p.ISR.IDs())
 		}
 	}

@@ -45,7 +45,7 @@ func (c *Controller) createTopics(
 		created.Topic = q.Topics[i].Topic
 		resp.Topics = append(resp.Topics, created)
 		if d.Len() > maxItems {
-			return nil, tooMany(q)
+			return nil, tooManyItems(q)
 		}
 	}
 	if q.ValidateOnly {
@@ -68,7 +68,7 @@ func (d *Draft) partitionsOf(t *kmsg.CreateTopicsRequestTopic) int {
 
 // createTopic adds a topic to a draft, unless it has a problem.
 func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quota *allowance) (
-	created kmsg.CreateTopicsResponseTopic, p problem,
+	created kmsg.CreateTopicsResponseTopic, p apiError,
 ) {
 	if p = c.checkName(t.Topic); p.code != 0 {
 		return created, p
@@ -95,61 +95,61 @@ func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quo
 		d.add(r)
 	}
 	d.addPartitions(created.TopicID, 0, replicas)
-	return created, problem{}
+	return created, apiError{}
 }
 
 // checkName returns why no topic can be created with a name. Topics of the same request don't count: Kafka lets them
 // collide.
-func (c *Controller) checkName(name string) problem {
+func (c *Controller) checkName(name string) apiError {
 	if message := metadata.CheckTopicName(name); message != "" {
-		return problem{kerr.InvalidTopicException.Code, message}
+		return apiError{kerr.InvalidTopicException.Code, message}
 	}
 	if _, ok := c.image.TopicByName(name); ok {
-		return problemf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
+		return apiErrorf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	}
 	if other, ok := c.image.Colliding(name); ok {
-		return problemf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, other)
+		return apiErrorf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, other)
 	}
-	return problem{}
+	return apiError{}
 }
 
 // replicasOf returns the brokers of each partition of a new topic.
-func (d *Draft) replicasOf(t *kmsg.CreateTopicsRequestTopic) ([][]int32, problem) {
+func (d *Draft) replicasOf(t *kmsg.CreateTopicsRequestTopic) ([][]int32, apiError) {
 	if len(t.ReplicaAssignment) > 0 {
-		return d.assigned(t)
+		return d.manualAssignment(t)
 	}
 	partitions, replicas := d.partitionsOf(t), int(t.ReplicationFactor)
 	switch {
 	case replicas < -1 || replicas == 0:
-		return nil, problemf(kerr.InvalidReplicationFactor,
+		return nil, apiErrorf(kerr.InvalidReplicationFactor,
 			"Replication factor must be larger than 0, or -1 to use the default value.")
 	case partitions < 1:
-		return nil, problemf(kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
+		return nil, apiErrorf(kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
 	case replicas == -1:
 		replicas = d.cfg.Settings.Int("default.replication.factor")
 	}
 	lists, err := d.place(partitions, replicas)
 	if err != nil {
-		return nil, problemf(kerr.InvalidReplicationFactor,
+		return nil, apiErrorf(kerr.InvalidReplicationFactor,
 			"Unable to replicate the partition %d time(s): %v", replicas, err)
 	}
-	return lists, problem{}
+	return lists, apiError{}
 }
 
-// assigned returns the brokers that the request itself gives to each partition of a new topic.
-func (d *Draft) assigned(t *kmsg.CreateTopicsRequestTopic) ([][]int32, problem) {
+// manualAssignment returns the brokers that the request itself gives to each partition of a new topic.
+func (d *Draft) manualAssignment(t *kmsg.CreateTopicsRequestTopic) ([][]int32, apiError) {
 	switch {
 	case t.ReplicationFactor != -1:
-		return nil, problemf(kerr.InvalidRequest,
+		return nil, apiErrorf(kerr.InvalidRequest,
 			"A manual partition assignment was specified, but replication factor was not set to -1.")
 	case t.NumPartitions != -1:
-		return nil, problemf(kerr.InvalidRequest,
+		return nil, apiErrorf(kerr.InvalidRequest,
 			"A manual partition assignment was specified, but numPartitions was not set to -1.")
 	}
 	byID := map[int32][]int32{}
 	for i, a := range t.ReplicaAssignment {
 		if _, ok := byID[a.Partition]; ok {
-			return nil, problemf(kerr.InvalidReplicaAssignment,
+			return nil, apiErrorf(kerr.InvalidReplicaAssignment,
 				"Found multiple manual partition assignments for partition %d", a.Partition)
 		}
 		before := t.ReplicaAssignment[max(i-1, 0)].Replicas
@@ -161,11 +161,11 @@ func (d *Draft) assigned(t *kmsg.CreateTopicsRequestTopic) ([][]int32, problem) 
 	lists := make([][]int32, len(byID))
 	for i := range lists {
 		if lists[i] = byID[int32(i)]; lists[i] == nil {
-			return nil, problemf(kerr.InvalidReplicaAssignment,
+			return nil, apiErrorf(kerr.InvalidReplicaAssignment,
 				"partitions should be a consecutive 0-based integer sequence")
 		}
 	}
-	return lists, problem{}
+	return lists, apiError{}
 }
 
 // createPartitions decides about a CreatePartitionsRequest. Each topic grows or is refused by itself.
@@ -198,20 +198,20 @@ func (c *Controller) createPartitions(
 }
 
 // growTopic adds partitions to a topic, unless there is a problem.
-func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance) problem {
+func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance) apiError {
 	topic, ok := d.image.TopicByName(t.Topic)
 	if !ok {
-		return problem{code: kerr.UnknownTopicOrPartition.Code}
+		return apiError{code: kerr.UnknownTopicOrPartition.Code}
 	}
 	more := int(t.Count) - topic.Partitions
 	switch {
 	case more == 0:
-		return problemf(kerr.InvalidPartitions, "Topic already has %d partition(s).", topic.Partitions)
+		return apiErrorf(kerr.InvalidPartitions, "Topic already has %d partition(s).", topic.Partitions)
 	case more < 0:
-		return problemf(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.",
+		return apiErrorf(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.",
 			t.Topic, topic.Partitions, t.Count)
 	case t.Assignment != nil && len(t.Assignment) != more:
-		return problemf(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d "+
+		return apiErrorf(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d "+
 			"assignment(s) were specified.", more, len(t.Assignment))
 	}
 	if p := quota.charge(more); p.code != 0 {
@@ -228,13 +228,13 @@ func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance
 	if t.Assignment == nil {
 		var err error
 		if lists, err = d.place(more, factor); err != nil {
-			return problem{kerr.InvalidReplicationFactor.Code, err.Error()}
+			return apiError{kerr.InvalidReplicationFactor.Code, err.Error()}
 		}
 	}
 	d.addPartitions(topic.ID, topic.Partitions, lists)
 	d.report(slog.LevelInfo, "Partitions added",
 		slog.String("topic", t.Topic), slog.Int("from", topic.Partitions), slog.Int("to", int(t.Count)))
-	return problem{}
+	return apiError{}
 }
 
 // replicationFactor returns how many replicas the new partitions of a topic get.
@@ -273,27 +273,27 @@ func (c *Controller) deleteTopics(
 }
 
 // checkNewReplicas returns why brokers that a request names cannot be those of a new partition.
-func (d *Draft) checkNewReplicas(partition int32, brokers []int32, replicas int) problem {
+func (d *Draft) checkNewReplicas(partition int32, brokers []int32, replicas int) apiError {
 	if p := d.checkReplicas(brokers); p.code != 0 {
 		return p
 	}
 	if len(brokers) != replicas {
-		return problemf(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d "+
+		return apiErrorf(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d "+
 			"replica(s), but this is not consistent with previous partitions, which have %d replica(s).",
 			len(brokers), replicas)
 	}
 	if !slices.ContainsFunc(brokers, func(b int32) bool { return d.active(b, d.newReplicaDirectory(b)) }) {
-		return problemf(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for "+
+		return apiErrorf(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for "+
 			"partition %d are fenced or in controlled shutdown.", partition)
 	}
-	return problem{}
+	return apiError{}
 }
 
 // checkReplicas returns why brokers that a request names cannot be those of a partition.
-func (d *Draft) checkReplicas(brokers []int32) problem {
+func (d *Draft) checkReplicas(brokers []int32) apiError {
 	const assignment = "The manual partition assignment includes "
 	if len(brokers) == 0 {
-		return problemf(kerr.InvalidReplicaAssignment, assignment+"an empty replica list.")
+		return apiErrorf(kerr.InvalidReplicaAssignment, assignment+"an empty replica list.")
 	}
 	sorted := slices.Sorted(slices.Values(brokers))
 	for i, id := range sorted {
@@ -308,9 +308,9 @@ func (d *Draft) checkReplicas(brokers []int32) problem {
 		default:
 			continue
 		}
-		return problemf(kerr.InvalidReplicaAssignment, assignment+reason, id)
+		return apiErrorf(kerr.InvalidReplicaAssignment, assignment+reason, id)
 	}
-	return problem{}
+	return apiError{}
 }
 
 // place chooses the brokers of new partitions.

@@ -13,7 +13,7 @@ import (
 type credential struct {
 	user    string
 	change  record.Record // nil for an empty password
-	refused problem
+	refused apiError
 }
 
 // alterScram decides about an AlterUserScramCredentialsRequest (KIP-554). A user can be in it only once, also with
@@ -24,7 +24,7 @@ func (c *Controller) alterScram(
 	next raft.Offset, q *kmsg.AlterUserSCRAMCredentialsRequest,
 ) (*Draft, kmsg.Response) {
 	if len(q.Deletions)+len(q.Upsertions) > maxItems {
-		return nil, tooMany(q)
+		return nil, tooManyItems(q)
 	}
 	d := c.draft(next)
 	d.Atomic = true
@@ -36,7 +36,7 @@ func (c *Controller) alterScram(
 			known[c.user] = &c
 			users = append(users, &c)
 		case first.refused.code == 0:
-			first.refused = problemf(kerr.DuplicateResource,
+			first.refused = apiErrorf(kerr.DuplicateResource,
 				"A user credential cannot be altered twice in the same request")
 		}
 	}
@@ -76,7 +76,7 @@ func (d *Draft) deleteCredential(q kmsg.AlterUserSCRAMCredentialsRequestDeletion
 	if old := d.credentialToDelete(q.Name, q.Mechanism); old != nil {
 		r.Name = old.Name
 	} else if refused.code == 0 {
-		refused = problemf(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+		refused = apiErrorf(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
 	}
 	return credential{q.Name, r, refused}
 }
@@ -88,9 +88,9 @@ func (d *Draft) setCredential(q kmsg.AlterUserSCRAMCredentialsRequestUpsertion) 
 	case !validText(q.Name):
 		refused = invalidText
 	case q.Iterations < scram.MinIterations:
-		refused = problemf(kerr.UnacceptableCredential, "Too few iterations")
+		refused = apiErrorf(kerr.UnacceptableCredential, "Too few iterations")
 	case q.Iterations > scram.MaxIterations:
-		refused = problemf(kerr.UnacceptableCredential, "Too many iterations")
+		refused = apiErrorf(kerr.UnacceptableCredential, "Too many iterations")
 	}
 	if refused.code != 0 || len(q.SaltedPassword) == 0 {
 		return credential{user: q.Name, refused: refused}
@@ -100,14 +100,14 @@ func (d *Draft) setCredential(q kmsg.AlterUserSCRAMCredentialsRequestUpsertion) 
 	return credential{user: q.Name, change: r}
 }
 
-func (d *Draft) checkCredential(user string, mechanism int8) problem {
+func (d *Draft) checkCredential(user string, mechanism int8) apiError {
 	switch {
 	case !d.level.SupportsScram():
-		return problemf(kerr.UnsupportedVersion, "The current metadata.version does not support SCRAM")
+		return apiErrorf(kerr.UnsupportedVersion, "The current metadata.version does not support SCRAM")
 	case user == "":
-		return problemf(kerr.UnacceptableCredential, "Username must not be empty")
+		return apiErrorf(kerr.UnacceptableCredential, "Username must not be empty")
 	case !scram.Known(mechanism):
-		return problemf(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
+		return apiErrorf(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
 	}
-	return problem{}
+	return apiError{}
 }

@@ -19,7 +19,7 @@ import (
 // bytes. So it would hold another name than we do, and one that may be too long for its next snapshot.
 //
 // Unlike Kafka: its controller stores the name with U+FFFD.
-var invalidText = problemf(kerr.InvalidRequest, "A name or value is not valid UTF-8.")
+var invalidText = apiErrorf(kerr.InvalidRequest, "A name or value is not valid UTF-8.")
 
 func validText(texts ...string) bool {
 	return !slices.ContainsFunc(texts, func(s string) bool { return !utf8.ValidString(s) })

@@ -76,7 +76,7 @@ func (i *Image) ACLs(f ACLFilter) iter.Seq[*ACL] {
 // ACLsFor yields the ACLs of a principal that count for a resource.
 func (i *Image) ACLsFor(principal string, kind int8, resource string) iter.Seq[*ACL] {
 	return func(yield func(*ACL) bool) {
-		i.rights.of(rightsKey(principal, kind, resource), func(a *ACL) bool {
+		i.aclIndex.of(aclIndexKey(principal, kind, resource), func(a *ACL) bool {
 			return a.Principal != principal || !a.covers(resource) || yield(a)
 		})
 	}
@@ -84,7 +84,7 @@ func (i *Image) ACLsFor(principal string, kind int8, resource string) iter.Seq[*
 
 // HasACLFor reports whether any ACL counts for a resource.
 func (i *Image) HasACLFor(kind int8, resource string) (found bool) {
-	i.rights.of(rightsKey(anyPrincipal, kind, resource), func(a *ACL) bool {
+	i.aclIndex.of(aclIndexKey(anyPrincipal, kind, resource), func(a *ACL) bool {
 		found = a.covers(resource)
 		return !found
 	})
@@ -94,19 +94,19 @@ func (i *Image) HasACLFor(kind int8, resource string) (found bool) {
 // anyPrincipal is the principal under which rights has one ACL for each resource and pattern.
 const anyPrincipal = ""
 
-// rightsKey returns the key of the ACLs for a resource. It begins with those of all ACLs that count for it.
-func rightsKey(principal string, kind int8, resource string) string {
+// aclIndexKey returns the key of the ACLs for a resource. It begins with those of all ACLs that count for it.
+func aclIndexKey(principal string, kind int8, resource string) string {
 	return string([]byte{byte(kind)}) + principal + "\x00" + resource
 }
 
-// setRights changes which ACLs rights has where a belongs.
-func (i *Image) setRights(principal string, a *ACL, change func([]*ACL) []*ACL) {
+// updateACLIndex changes which ACLs rights has where a belongs.
+func (i *Image) updateACLIndex(principal string, a *ACL, change func([]*ACL) []*ACL) {
 	resource := a.Resource
 	if resource == allResources && !a.Prefixed() {
 		resource = "" // all names begin so
 	}
-	i.rights = i.rights.writable(i.owner)
-	i.rights.set(rightsKey(principal, a.ResourceType, resource), change)
+	i.aclIndex = i.aclIndex.writable(i.owner)
+	i.aclIndex.set(aclIndexKey(principal, a.ResourceType, resource), change)
 }
 
 // hasPattern reports whether there is an ACL with the resource and pattern of a.
@@ -152,9 +152,9 @@ func (i *Image) addACL(r *record.AccessControlEntry) {
 	}
 	add := func(acls []*ACL) []*ACL { return append(slices.Clip(acls), a) }
 	if !i.hasPattern(a) {
-		i.setRights(anyPrincipal, a, add)
+		i.updateACLIndex(anyPrincipal, a, add)
 	}
-	i.setRights(a.Principal, a, add)
+	i.updateACLIndex(a.Principal, a, add)
 	key := a.key() + string(a.ID[:])
 	i.acls.Set(key, a)
 	i.aclKeys.Set(string(a.ID[:]), key)
@@ -166,11 +166,11 @@ func (i *Image) removeACL(id uuid.UUID) error {
 		return fmt.Errorf("no ACL has the id %s", id)
 	}
 	a, _ := i.acls.Delete(key)
-	i.setRights(a.Principal, a, func(acls []*ACL) []*ACL {
+	i.updateACLIndex(a.Principal, a, func(acls []*ACL) []*ACL {
 		return slices.DeleteFunc(slices.Clone(acls), func(other *ACL) bool { return other == a })
 	})
 	if !i.hasPattern(a) {
-		i.setRights(anyPrincipal, a, func(acls []*ACL) []*ACL {
+		i.updateACLIndex(anyPrincipal, a, func(acls []*ACL) []*ACL {
 			return slices.DeleteFunc(slices.Clone(acls), func(other *ACL) bool { return other.Pattern == a.Pattern })
 		})
 	}

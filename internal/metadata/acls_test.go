@@ -44,17 +44,17 @@ func TestTwinACLs(t *testing.T) {
 	}
 }
 
-// TestRights looks for the ACLs of a principal while others are added and removed, and compares with a look at each.
-func TestRights(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 2))
-	pick := func(of ...string) string { return of[dice.IntN(len(of))] }
+// TestACLsFor looks for the ACLs of a principal while others are added and removed, and compares with a look at each.
+func TestACLsFor(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(of ...string) string { return of[random.IntN(len(of))] }
 	name := func() string { return pick("a", "ab", "abc", "abd", "abde", "b", "ba", "*", "**") }
 	principal := func() string { return pick("User:a", "User:a\x00b", "User:ab") }
 	i, older := NewImage(), NewImage()
 	var there, before []*ACL
 	check := func(i *Image, there []*ACL) {
 		t.Helper()
-		kind, resource, principal := int8(2+dice.IntN(2)), name(), principal()
+		kind, resource, principal := int8(2+random.IntN(2)), name(), principal()
 		var want []*ACL
 		covered := false
 		for _, a := range there {
@@ -79,20 +79,20 @@ func TestRights(t *testing.T) {
 		}
 	}
 	for n := range 5000 {
-		if dice.IntN(2) == 0 && len(there) < 40 {
+		if random.IntN(2) == 0 && len(there) < 40 {
 			a := &ACL{
-				ID: uuid.UUID{1, byte(n >> 8), byte(n)}, ResourceType: int8(2 + dice.IntN(2)), Pattern: int8(3 + dice.IntN(2)),
+				ID: uuid.UUID{1, byte(n >> 8), byte(n)}, ResourceType: int8(2 + random.IntN(2)), Pattern: int8(3 + random.IntN(2)),
 				Resource: name(), Principal: principal(), Host: "*",
 			}
 			there = append(there, a)
 			replay(a.Record())
 		} else if len(there) > 0 {
-			at := dice.IntN(len(there))
+			at := random.IntN(len(there))
 			r := &record.RemoveAccessControlEntry{ID: there[at].ID}
 			there = slices.Delete(there, at, at+1)
 			replay(r)
 		}
-		if len(there) == 0 && len(i.rights.next) > 0 {
+		if len(there) == 0 && len(i.aclIndex.next) > 0 {
 			t.Fatal("something is left of ACLs that are gone")
 		}
 		if n%50 == 0 {

@@ -35,12 +35,12 @@ type Image struct {
 	droppedID string // see Downgrade
 	droppedAt raft.Offset
 
-	owner   *owner // of the topics that may be written in place
-	topics  topics
-	configs btree.Map[string, btree.Map[string, string]] // by configKey, then by name; an inner map is never changed
-	acls    btree.Map[string, *ACL]                      // by key and id
-	aclKeys btree.Map[string, string]                    // the same by id
-	rights  *prefixes                                    // the same by principal and resource: see rightsKey
+	owner    *owner // of the topics that may be written in place
+	topics   topics
+	configs  btree.Map[string, btree.Map[string, string]] // by configKey, then by name; an inner map is never changed
+	acls     btree.Map[string, *ACL]                      // by key and id
+	aclKeys  btree.Map[string, string]                    // the same by id
+	aclIndex *prefixes                                    // the same by principal and resource: see aclIndexKey
 
 	quotas      btree.Map[string, *record.ClientQuota]         // by quotaKey
 	credentials btree.Map[string, *record.UserScramCredential] // by credentialKey
@@ -144,7 +144,7 @@ type Endpoint struct {
 // NewImage returns the image of an empty log.
 func NewImage() *Image {
 	return &Image{
-		Offset: raft.Unknown, featuresOffset: raft.Unknown, nextProducerID: -1, owner: new(owner), rights: new(prefixes),
+		Offset: raft.Unknown, featuresOffset: raft.Unknown, nextProducerID: -1, owner: new(owner), aclIndex: new(prefixes),
 		topics: newTopics(),
 	}
 }

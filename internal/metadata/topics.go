@@ -51,12 +51,12 @@ func InternalTopic(name string) bool {
 
 // topics is all topics, and what is counted of their partitions.
 type topics struct {
-	byID       *btree.BTreeG[topicEntry]
-	ids        btree.Map[string, uuid.UUID] // by nameKey
-	loads      btree.Map[int32, load]       // by broker; NoLeader has the partitions without a leader
-	partitions int
-	unbalanced int    // partitions whose leader is not the preferred one
-	written    *topic // the last one, because changes of partitions come by topic
+	byID        *btree.BTreeG[topicEntry]
+	ids         btree.Map[string, uuid.UUID] // by nameKey
+	loads       btree.Map[int32, load]       // by broker; NoLeader has the partitions without a leader
+	partitions  int
+	unbalanced  int    // partitions whose leader is not the preferred one
+	lastWritten *topic // the last one, because changes of partitions come by topic
 }
 
 func newTopics() topics {
@@ -114,7 +114,7 @@ func collisionKey(name string) string { return strings.ReplaceAll(name, ".", "_"
 func nameKey(name string) string { return collisionKey(name) + name }
 
 func (i *Image) topic(id uuid.UUID) *topic {
-	if t := i.topics.written; t != nil && t.id == id {
+	if t := i.topics.lastWritten; t != nil && t.id == id {
 		return t
 	}
 	e, _ := i.topics.byID.Get(entryOf(id, nil))
@@ -212,7 +212,7 @@ func (i *Image) AllPartitions() iter.Seq2[uuid.UUID, *Partition] {
 
 // writableTopic returns a topic to be changed.
 func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
-	if t := i.topics.written; t != nil && t.id == id && t.owner == i.owner {
+	if t := i.topics.lastWritten; t != nil && t.id == id && t.owner == i.owner {
 		return t, nil
 	}
 	t := i.topic(id)
@@ -225,10 +225,10 @@ func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
 		i.topics.byID.Set(entryOf(id, &c))
 		t = &c
 	}
-	if last := i.topics.written; last != nil { // it probably has all of its partitions
+	if last := i.topics.lastWritten; last != nil { // it probably has all of its partitions
 		last.rows.trim(i.owner)
 	}
-	i.topics.written = t
+	i.topics.lastWritten = t
 	return t, nil
 }
 
@@ -282,7 +282,7 @@ func (i *Image) removeTopic(id uuid.UUID) error {
 		return fmt.Errorf("no topic has the id %s", kafkaid.String(id))
 	}
 	t := e.topic
-	i.topics.written = nil
+	i.topics.lastWritten = nil
 	t.rows.each(func(p *Partition) bool {
 		i.count(p, -1)
 		return true

@@ -90,7 +90,7 @@ func (a *active) tick() error {
 	}
 	for _, d := range a.deferred {
 		if q, ok := d.request.(*kmsg.BrokerHeartbeatRequest); ok {
-			a.controller.Heard(a.host.Now(), q)
+			a.controller.TouchSession(a.host.Now(), q)
 		}
 	}
 	return a.write(nil, func(next raft.Offset) *controller.Draft { return a.controller.Tick(a.host.Now(), next) })
@@ -127,7 +127,7 @@ func (a *active) respond(loaded raft.Offset, q kmsg.Request, response kmsg.Respo
 	switch {
 	case a.writer.deposed:
 		send(notController(q))
-	case loaded >= a.writer.end, a.controller.Settled(q, loaded):
+	case loaded >= a.writer.end, a.controller.CanRespond(q, loaded):
 		send(response)
 	default:
 		a.deferred = append(a.deferred, deferred{a.writer.end, q, response, send})
