@@ -97,8 +97,7 @@ func registrationReason(old *metadata.Broker, q *kmsg.BrokerRegistrationRequest)
 	return "restart"
 }
 
-// checkRegistration returns the code with which a registration is refused, and 0 if it isn't. The order of the checks is
-// Kafka's.
+// checkRegistration returns the error code that refuses a registration, or 0. The order of the checks is Kafka's.
 func (c *Controller) checkRegistration(
 	now raft.Millis, q *kmsg.BrokerRegistrationRequest, old *metadata.Broker, level features.MetadataVersion,
 ) int16 {

@@ -158,7 +158,9 @@ func (d *Draft) clearELR(changes []record.Record) []record.Record {
 }
 
 // applyOperations returns the values that follow from operations on the old ones.
-func (d *Draft) applyOperations(on configResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]setting, apiError) {
+func (d *Draft) applyOperations(
+	on configResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig,
+) ([]setting, apiError) {
 	var settings []setting
 	for _, op := range ops {
 		s := setting{op.Name, op.Value}

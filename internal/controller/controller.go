@@ -31,7 +31,7 @@ type Config struct {
 	StaticVoters []int32          // controller.quorum.voters
 
 	Random      io.Reader             // for new ids
-	RandomIndex placement.RandomIndex // place new replicas
+	RandomIndex placement.RandomIndex // for the placement of new replicas
 }
 
 // NewConfig returns what server.properties says. It lacks ClusterID, Random and RandomIndex.
@@ -58,28 +58,28 @@ func NewConfig(file *config.Config) Config {
 // Controller is the active controller of one leader epoch. One goroutine owns it.
 type Controller struct {
 	cfg             Config
-	image           *metadata.Image // speculative: committed and appended
-	inherited       *inherited      // by topics in it
-	transactionOpen bool            // a transaction was open when the epoch began
-	kraftVersion    int16
-	voters          []int32           // the latest ones
-	sessions        map[int32]session // by broker
+	image           *metadata.Image   // speculative: committed and appended
+	inherited       *inherited        // the defaults that topics inherit in image
+	transactionOpen bool              // when the epoch began; Activate aborts the transaction
+	kraftVersion    int16             // the finalized level; see SetQuorum
+	voters          []int32           // the latest voter set; see SetQuorum
+	sessions        map[int32]session // by broker id; each belongs to a registered broker
 	buckets         buckets           // of mutation quotas
 
-	began  raft.Millis
-	ticked raft.Millis // the last Tick
+	began  raft.Millis // the time of New
+	ticked raft.Millis // the time of the last Tick
 	early  earlyFencing
-	tasks  []*periodicTask
+	tasks  []*periodicTask // never empty
 }
 
-// session is what a broker said last.
+// session is the controller's memory of a broker's heartbeats.
 type session struct {
-	epoch          int64 // of the broker; the session of another one doesn't count
-	contact        raft.Millis
-	metadataOffset int64
-	shutdownOffset int64       // where the log ended when it began to shut down; -1: it hasn't
-	replaceable    bool        // it may shut down, or has crashed
-	changedAt      raft.Offset // where the log ended when its registration last changed
+	epoch          int64       // of the broker; a session of another epoch does not count
+	contact        raft.Millis // the last sign of life, moved forward by extendSessions
+	metadataOffset int64       // from the last heartbeat; -1: no heartbeat since the registration changed
+	shutdownOffset int64       // the last offset of the draft that began the controlled shutdown; -1: none
+	replaceable    bool        // the broker may stop or has crashed, so a new incarnation may register at once
+	changedAt      raft.Offset // the last offset of the draft that last changed the registration
 }
 
 // New returns the controller for an epoch that this node leads. image is the committed state up to the last stable
@@ -133,7 +133,7 @@ func (c *Controller) Handle(now raft.Millis, nextOffset raft.Offset, q kmsg.Requ
 		return nil, resp
 	}
 	d.cause = kmsg.NameForKey(q.Key())
-	if d.Atomic && !d.fitsBatch() { // no node could read the log any more
+	if d.Atomic && !d.fitsBatch() { // no node could read such a batch
 		return nil, errorcode.Response(q, kerr.RecordListTooLarge.Code, batchTooLarge)
 	}
 	return d, resp
@@ -189,7 +189,7 @@ func (c *Controller) decide(
 	return nil, nil
 }
 
-// Appended tells the Controller that a draft was appended to the log: the draft's image becomes the speculative one.
+// Appended must be called when all of a draft is in the log. The draft's image becomes the speculative one.
 func (c *Controller) Appended(d *Draft) {
 	c.image, c.inherited = d.image, d.inherited
 	if d.onAppended != nil {
@@ -211,8 +211,8 @@ func (c *Controller) Appended(d *Draft) {
 	}
 }
 
-// updateSession notes when a broker begins to shut down and when that ends. As in Kafka, what it has read counts again from
-// its next heartbeat on.
+// updateSession records the start and the end of a controlled shutdown. As in Kafka, the broker's metadata offset is
+// unknown until its next heartbeat.
 func (c *Controller) updateSession(r *record.BrokerRegistrationChange, end raft.Offset) {
 	id := r.BrokerID
 	s, ok := c.sessions[id]
@@ -229,7 +229,7 @@ func (c *Controller) updateSession(r *record.BrokerRegistrationChange, end raft.
 	c.sessions[id] = s
 }
 
-// Heard tells the Controller that the broker which sent q is alive, because it waits for the answer.
+// TouchSession renews the session of a broker that still waits for the response to q, and so is alive.
 func (c *Controller) TouchSession(now raft.Millis, q *kmsg.BrokerHeartbeatRequest) {
 	if s, ok := c.sessions[q.BrokerID]; ok && s.epoch == q.BrokerEpoch {
 		s.contact = now
@@ -237,9 +237,9 @@ func (c *Controller) TouchSession(now raft.Millis, q *kmsg.BrokerHeartbeatReques
 	}
 }
 
-// Settled reports whether the answer to a request is true once the log is committed up to next, whatever has been
-// decided since. So it is for a heartbeat: it tells a broker about itself, and does not wait while another one loses
-// all its partitions.
+// CanRespond reports whether the response to q is valid once the log below next is committed, whatever was decided
+// since. That can hold only for a heartbeat, whose response describes just its sender. So the heartbeat does not wait
+// while another broker loses all its partitions.
 func (c *Controller) CanRespond(q kmsg.Request, next raft.Offset) bool {
 	h, ok := q.(*kmsg.BrokerHeartbeatRequest)
 	if !ok {
@@ -249,7 +249,7 @@ func (c *Controller) CanRespond(q kmsg.Request, next raft.Offset) bool {
 	return ok && s.epoch == h.BrokerEpoch && s.changedAt < next && c.image.Broker(h.BrokerID).RegisteredAt < next
 }
 
-// live reports whether a session has not ended.
+// live reports whether a session has not expired.
 func (c *Controller) live(s session, now raft.Millis) bool {
 	return now-s.contact <= c.cfg.SessionTimeoutMillis
 }

@@ -32,7 +32,7 @@ func (d *Draft) Counts() Counts {
 	return counts
 }
 
-// tallies sum up the partition changes of a draft, which are too many for an event each.
+// tallies summarize the partition changes of a draft, which are too many for an event each.
 type tallies struct{ changed, offline, unclean, reassigned, cancelled, completed tally }
 
 // tally counts partitions, and keeps the first one as an example.

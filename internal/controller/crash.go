@@ -24,10 +24,11 @@ const (
 	// minWitnesses is how many ISR members of a replicated partition must outlive the suspect.
 	minWitnesses = 2
 
-	// The witnesses have this part of a session timeout to fetch the marker. By default, it exceeds a heartbeat interval.
+	// The witnesses have 1/waitsPerTimeout of a session timeout to fetch the marker. By default, that exceeds a
+	// heartbeat interval.
 	waitsPerTimeout = 4
 
-	// The pause between two checks is this part of the wait so far, because each check may scan all partitions.
+	// The pause between two checks is 1/pausesPerWait of the wait so far, because each check may scan all partitions.
 	pausesPerWait = 8
 )
 
@@ -40,7 +41,7 @@ type Crash struct {
 
 // earlyFencing is what a Controller remembers about crashes.
 type earlyFencing struct {
-	last    raft.Millis // when it last fenced a broker early
+	last    raft.Millis // the time of the last early fencing; 0: none
 	suspect *suspect    // nil: none
 }
 
@@ -61,8 +62,8 @@ func (e *earlyFencing) heartbeat(broker int32) {
 // Suspect takes evidence of a crash, and returns the marker to append. FenceSuspect then decides. A draft without
 // records has the event that says why the broker is left to its session timeout.
 //
-// To bound the damage of false evidence, one broker is fenced early in a session timeout. A new active controller does
-// not know what the last one did, so it fences none in its first.
+// To limit the harm of false evidence, at most one broker is fenced early in a session timeout. A new active controller
+// does not know what its predecessor did, so it fences none during its first session timeout.
 func (c *Controller) Suspect(now raft.Millis, nextOffset raft.Offset, crash Crash) *Draft {
 	b, other := c.unfenced(crash), c.early.suspect
 	if b == nil || other != nil && other.Crash == crash {
@@ -142,7 +143,7 @@ type shortage struct {
 	partition string
 	needed    int
 	members   int // of its ISR that could be witnesses
-	witnesses int
+	witnesses int // the members that have outlived the suspect
 }
 
 func (s shortage) reason() string {

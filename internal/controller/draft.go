@@ -16,29 +16,30 @@ import (
 	"kstorage/internal/record"
 )
 
-// Draft is an append in the making: its records, and the image with them, so that each decision sees those before it.
+// Draft is an append under construction: its records, and the image with them applied. So each decision sees the
+// earlier ones.
 type Draft struct {
 	Base   raft.Offset // of the first record
-	Atomic bool        // all records must be in one batch; else the log may have the first ones only
+	Atomic bool        // all records must be in one batch; otherwise the log may get only a prefix of them
 
-	image      *metadata.Image
-	level      features.MetadataVersion
+	image      *metadata.Image          // the Controller's, with all records of the draft applied
+	level      features.MetadataVersion // of the image when the draft began
 	cfg        *Config
-	withELR    bool        // eligible leader replicas are on (KIP-966)
-	rules      *topicRules // the last ones
-	onAppended func()      // to be called when the records are appended; may be nil
-	encoded    []byte
-	ends       []int           // of the records in encoded
-	brokers    []record.Record // about registrations, from which a Controller keeps its sessions
-	nameBytes  int             // bytes that the names of resources take in records about configurations
+	withELR    bool            // eligible leader replicas were on when the draft began (KIP-966)
+	rules      *topicRules     // the last result of rulesOf; nil after a record that may change it
+	onAppended func()          // called by Controller.Appended; may be nil
+	encoded    []byte          // the values of all records, back to back
+	ends       []int           // where each record ends in encoded
+	brokers    []record.Record // the records about registrations, from which Appended updates the sessions
+	nameBytes  int             // the size of the resource names in all ConfigRecords so far
 
 	sessions  map[int32]session // the Controller's; read only
-	inherited *inherited
+	inherited *inherited        // shared with the Controller until a server's configuration changes
 
 	invalidQuotas      invalidNames[*record.ClientQuota]
 	invalidCredentials invalidNames[*record.UserScramCredential]
 
-	cause   string // the request or the periodic task
+	cause   string // the name of the request or periodic task, for events
 	events  []Event
 	counts  Counts
 	tallies tallies
@@ -53,8 +54,8 @@ func (c *Controller) draft(nextOffset raft.Offset) *Draft {
 	}
 }
 
-// Draft returns an append of the records that Activate has decided on, without events. They count together: as one
-// batch, or because they are a transaction.
+// Draft returns an append of the records that Activate has decided on, without events. The records are atomic, as one
+// batch or as a transaction.
 func (c *Controller) Draft(nextOffset raft.Offset, records []record.Record) *Draft {
 	d := c.draft(nextOffset)
 	d.Atomic = len(records) > 0 && !record.Is[*record.BeginTransaction](records[0])
@@ -96,7 +97,7 @@ func (d *Draft) Value(i int) []byte {
 
 // fitsBatch reports whether the records can be one batch of the log.
 func (d *Draft) fitsBatch() bool {
-	const framing = 20 // of a record: three lengths, its number, and what is always 0 here
+	const framing = 20 // of a record: three lengths, the offset delta, and the fields that are always 0 here
 	return record.HeaderBytes+len(d.encoded)+framing*d.Len() <= record.MaxBatchBytes
 }
 
@@ -126,7 +127,7 @@ func (d *Draft) apply(r record.Record) {
 	d.added(err)
 }
 
-// grow makes room for the changes of so many partitions.
+// grow reserves memory for one change record for each of the partitions.
 func (d *Draft) grow(partitions int) {
 	const recordBytes = 50
 	d.encoded = slices.Grow(d.encoded, partitions*recordBytes)
@@ -156,7 +157,7 @@ func (d *Draft) added(err error) {
 	d.ends = append(d.ends, len(d.encoded))
 }
 
-// changeBroker adds a change of broker b.
+// changeBroker adds a BrokerRegistrationChangeRecord for b.
 func (d *Draft) changeBroker(b *metadata.Broker, r record.BrokerRegistrationChange) {
 	r.BrokerID, r.BrokerEpoch = b.ID, b.Epoch
 	d.add(&r)
@@ -168,7 +169,7 @@ func (d *Draft) unregister(b *metadata.Broker, reason string) {
 	d.add(&record.UnregisterBroker{BrokerID: b.ID, BrokerEpoch: b.Epoch})
 }
 
-// apiError is the reason why an item of a request is refused. The zero value is none.
+// apiError is the reason why an item of a request is refused. The zero value means success.
 type apiError struct {
 	code    int16
 	message string // Kafka's, because people and tools search for it; "": none
@@ -178,7 +179,7 @@ func apiErrorf(e *kerr.Error, format string, args ...any) apiError {
 	return apiError{e.Code, fmt.Sprintf(format, args...)}
 }
 
-// text returns the message as most answers have it.
+// text returns the message for a nullable field of a response.
 func (p apiError) text() *string {
 	if p.message == "" {
 		return nil

@@ -16,12 +16,12 @@ import (
 	"kstorage/internal/record"
 )
 
-// A step is what a heartbeat does to a broker. Its states are fenced, unfenced, and in controlled shutdown, where it
-// is unfenced but gets no new leadership:
+// A step is what a heartbeat does to a broker. A broker is fenced, unfenced, or in controlled shutdown, where it is
+// unfenced but gets no new leadership:
 //
-//	fenced      wants to run and has read its registration -> unfenced; wants to shut down -> may go
-//	unfenced    wants to be fenced -> fenced; wants to shut down -> controlled shutdown, or may go if it leads nothing
-//	shutting    leads nothing, and all unfenced brokers have read that -> may go, fenced
+//	fenced      wants to run and has read its registration -> unfenced; wants to shut down -> may stop
+//	unfenced    wants to be fenced -> fenced; wants to shut down -> controlled shutdown, or may stop if it leads nothing
+//	shutting    leads nothing, and all unfenced brokers have read that -> may stop, fenced
 type step int
 
 const (
@@ -106,7 +106,7 @@ func (c *Controller) step(b *metadata.Broker, s session, q *kmsg.BrokerHeartbeat
 	return stay
 }
 
-// lowestOffset returns up to where the brokers have read the log that are unfenced and not about to go.
+// lowestOffset returns the lowest metadata offset of the brokers that are unfenced and not shutting down.
 func (c *Controller) lowestOffset() int64 {
 	lowest := int64(math.MaxInt64)
 	for id, s := range c.sessions {
@@ -133,8 +133,8 @@ func (d *Draft) markFenced(b *metadata.Broker) {
 	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeFenced, Fenced: 1})
 }
 
-// Without returns the image as it is after brokers have failed, all at the same time: to fence one after the other
-// would take a pass over all partitions for each.
+// Without returns the image after the simultaneous failure of brokers. Fencing them one by one would take a pass over
+// all partitions for each.
 func Without(image *metadata.Image, brokers []int32) *metadata.Image {
 	d := New(Config{}, image, 0, false).draft(image.Offset + 1)
 	var failed []int32
@@ -161,13 +161,13 @@ func Without(image *metadata.Image, brokers []int32) *metadata.Image {
 	return d.image
 }
 
-// unfence lets a broker lead again what has no leader.
+// unfence unfences a broker, which may then lead offline partitions.
 func (d *Draft) unfence(id int32) {
 	d.changeBroker(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeFenced, Fenced: -1})
 	d.electMissingLeaders(usual)
 }
 
-// electMissingLeaders lets those lead who can where nobody leads.
+// electMissingLeaders holds an election for each partition without a leader.
 func (d *Draft) electMissingLeaders(how election) {
 	if d.image.Leads(noLeader) == 0 {
 		return
@@ -181,14 +181,15 @@ func (d *Draft) electMissingLeaders(how election) {
 	}
 }
 
-// shutDown begins the controlled shutdown of a broker: its partitions get other leaders while it still runs. If it has
-// begun under another controller, the record is written again, because this one has to know when.
+// shutDown begins the controlled shutdown of a broker: its partitions get other leaders while it still runs. If the
+// shutdown began under another controller, the record is written again, because this controller needs its offset.
 func (d *Draft) shutDown(id int32) {
-	d.changeBroker(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeShuttingDown, InControlledShutdown: 1})
+	b := d.image.Broker(id)
+	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeShuttingDown, InControlledShutdown: 1})
 	d.removeFromISRs(id, false, inSync(id))
 }
 
-// loseDirectories takes log directories from a broker, and the replicas in them out of all ISRs.
+// loseDirectories removes offline log directories from a broker, and their replicas from all ISRs.
 func (d *Draft) loseDirectories(id int32, offline []uuid.UUID) {
 	b := d.image.Broker(id)
 	var left, lost []uuid.UUID
@@ -216,7 +217,8 @@ func (d *Draft) cordon(id int32, dirs []uuid.UUID) {
 	if b.CordonedLogDirs != nil && slices.Equal(sorted(b.CordonedLogDirs), sorted(dirs)) {
 		return
 	}
-	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeCordoned, CordonedLogDirs: append([]uuid.UUID{}, dirs...)})
+	dirs = append([]uuid.UUID{}, dirs...) // a null array would mean no change
+	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeCordoned, CordonedLogDirs: dirs})
 }
 
 func sorted(ids []uuid.UUID) []uuid.UUID {

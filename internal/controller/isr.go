@@ -81,13 +81,13 @@ func (d *Draft) partition(topic uuid.UUID, id int32) (metadata.Partition, *kerr.
 	return p, kerr.UnknownTopicID
 }
 
-// checkISR returns why the ISR of a partition can't have other members, whose ids are ids. The order of the checks is
-// Kafka's.
+// checkISR returns why the partition cannot have the ISR members, or nil. ids has their broker ids. The order of the
+// checks is Kafka's.
 func (d *Draft) checkISR(
 	leader int32, p *metadata.Partition, q *kmsg.AlterPartitionRequestTopicPartition, members []isrMember, ids []int32,
 ) *kerr.Error {
 	switch {
-	case q.LeaderEpoch > p.LeaderEpoch || q.PartitionEpoch > p.Epoch: // the leader has heard of a newer controller
+	case q.LeaderEpoch > p.LeaderEpoch || q.PartitionEpoch > p.Epoch: // these epochs come from a newer controller
 		return kerr.NotController
 	case q.LeaderEpoch < p.LeaderEpoch:
 		return kerr.FencedLeaderEpoch
@@ -101,8 +101,8 @@ func (d *Draft) checkISR(
 			return kerr.InvalidRequest
 		}
 	}
-	// After an unclean election, the others have to copy the leader's log before they are in sync. A leader knows of it
-	// from the controller alone.
+	// After an unclean election, the followers must copy the leader's log before they are in sync. Only the controller
+	// may put a partition into recovery.
 	if !slices.Contains(ids, leader) || q.LeaderRecoveryState != 0 && (len(members) > 1 || !p.Recovering) {
 		return kerr.InvalidRequest
 	}
@@ -147,8 +147,8 @@ func (c *Controller) assignReplicasToDirs(
 	return d, resp
 }
 
-// assign notes in which directory the replica of a broker is. If the broker has lost the directory meanwhile, the
-// replica leaves the ISR.
+// assign records the directory of a broker's replica. If the broker has lost the directory meanwhile, the replica
+// leaves the ISR.
 func (d *Draft) assign(b *metadata.Broker, topic uuid.UUID, id int32, directory uuid.UUID) *kerr.Error {
 	p, err := d.partition(topic, id)
 	if err != nil {
@@ -163,7 +163,8 @@ func (d *Draft) assign(b *metadata.Broker, topic uuid.UUID, id int32, directory 
 	want := propose(topic, &p)
 	want.Directories, want.election = metadata.DirectoriesOf(directories...), clean
 	if !b.Online(directory) {
-		// Unlike Kafka: one record has both changes. A failover between two would leave a leader in a lost directory.
+		// Unlike Kafka: one record has both changes. A failover between two records would leave a leader in a lost
+		// directory.
 		want.ISR, want.excluded, want.election = p.ISR.Without(b.ID), b.ID, usual
 	}
 	d.applyProposal(&want)

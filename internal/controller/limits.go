@@ -36,8 +36,8 @@ func tooManyItems(q kmsg.Request) kmsg.Response {
 // batchTooLarge is why a request is refused whose records do not fit into one batch.
 var batchTooLarge = fmt.Sprintf("The records exceed the maximum allowed batch size of %d bytes.", record.MaxBatchBytes)
 
-// truncatedName returns a name as errors of partitions have it: 4 MiB of these would otherwise lead to 20 GiB of errors. No
-// topic has a longer name.
+// truncatedName returns a topic name for the error of a partition. Otherwise a request of 4 MiB could cause 20 GiB of
+// errors. No topic has a longer name.
 func truncatedName(topic string) string { return topic[:min(len(topic), 249)] }
 
 // RegistrationLimits explains to a person why a registration was refused with POLICY_VIOLATION.

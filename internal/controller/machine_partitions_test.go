@@ -184,7 +184,8 @@ func (m *machine) checkPartition(t *rapid.T, topic uuid.UUID, p *metadata.Partit
 	switch {
 	case p.Leader != noLeader && (!active(p.Leader) || !p.ISR.Contains(p.Leader)):
 		t.Fatalf("the leader of %+v", p)
-	case p.Leader == noLeader && (first(p.ISR, active) != noLeader || p.ISR.Len() == 0 && first(p.ELR, active) != noLeader):
+	case p.Leader == noLeader &&
+		(first(p.ISR, active) != noLeader || p.ISR.Len() == 0 && first(p.ELR, active) != noLeader):
 		t.Fatalf("no leader of %+v", p)
 	case !m.withELR && (p.ISR.Len() == 0 || p.ELR.Len() > 0):
 		t.Fatalf("without eligible leader replicas: %+v", p)

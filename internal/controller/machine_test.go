@@ -25,7 +25,7 @@ type machine struct {
 	now raft.Millis
 	log [][]byte // by offset
 
-	contacts        map[contact]raft.Millis // the last heartbeat of an id and epoch that was accepted, or a new leader's start
+	contacts        map[contact]raft.Millis // the last accepted heartbeat, or a new leader's start
 	shutdownAllowed map[contact]bool        // the last one was answered with the permission to go
 	epochs          map[int32]int64         // the highest epoch that a broker had
 	level           features.MetadataVersion

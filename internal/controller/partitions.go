@@ -10,37 +10,36 @@ import (
 	"kstorage/internal/metadata"
 )
 
-// All changes of partitions are decided here. Somebody proposes another state: a leader another ISR, an operator other
-// replicas, the controller that a broker which is gone leads nothing. The next state is the nearest one that is
-// allowed:
+// All changes of partitions are decided here. Each begins as a proposal: a leader proposes another ISR, an operator
+// other replicas, and the controller the removal of a failed broker. The next state is the nearest allowed one:
 //
 //  1. A reassignment ends if its new replicas are in sync.
-//  2. Who leaves an ISR that is too small stays eligible as a leader (KIP-966).
+//  2. A replica that leaves the ISR stays eligible as a leader while the ISR is too small (KIP-966).
 //  3. If the leader can't stay, another replica is elected.
-//  4. What follows from that: epochs, the ISR of a leader that was not in sync, the last known leader.
+//  4. The election determines the epochs, the ISR of a leader that was not in sync, and the last known leader.
 
-// noLeader leads a partition without a leader.
+// noLeader is the leader id of an offline partition. It matches no broker.
 const noLeader = metadata.NoLeader
 
-// proposal is the state that somebody wants a partition to have. Its leader, epochs and eligible leader replicas do not
-// count, because they follow from the rest. Its directories are those of the old replicas.
+// proposal is the requested state of a partition. Its leader, epochs and eligible leader replicas are ignored, because
+// they follow from the other fields. Its directories are those of the old replicas.
 type proposal struct {
 	metadata.Partition
 	topic    uuid.UUID
 	old      *metadata.Partition
 	election election
-	excluded int32 // a broker that can't lead, whatever its registration says
-	crashed  bool  // gone may have lost records, so that it isn't eligible either
+	excluded int32 // a broker that cannot lead, whatever its registration says; noLeader: none
+	crashed  bool  // the excluded broker may have lost records, so it cannot be in the ELR either
 }
 
-// election says who may lead if more than one can.
+// election is the policy for choosing a partition's leader.
 type election int8
 
 const (
-	usual     election = iota // the leader stays if it can; the topic says whether replicas may lead that lack records
-	clean                     // the same, but they may not
-	preferred                 // the same, but the first replica leads if it can
-	unclean                   // they may
+	usual     election = iota // the leader stays if it can; the topic's configuration may allow an unclean election
+	clean                     // like usual, but never unclean
+	preferred                 // like clean, but the first replica leads if it can
+	unclean                   // like usual, but an unclean election is always allowed
 )
 
 // propose returns the present state of a partition, to be changed.
@@ -48,7 +47,7 @@ func propose(topic uuid.UUID, p *metadata.Partition) proposal {
 	return proposal{Partition: *p, topic: topic, old: p, excluded: noLeader}
 }
 
-// applyProposal changes a partition to the state that is nearest to a proposal. It returns that, and whether it is a new one.
+// applyProposal changes a partition to the allowed state that is nearest to want, and returns that state.
 func (d *Draft) applyProposal(want *proposal) (next metadata.Partition, changed bool) {
 	next = d.nextState(want)
 	var memory metadata.ListMemory
@@ -77,7 +76,7 @@ func (d *Draft) nextState(want *proposal) metadata.Partition {
 		p.ISR, p.ELR, p.Recovering = metadata.BrokersOf(leader), metadata.Brokers{}, !old.NeverLed()
 	case p.ELR.Contains(leader):
 		p.ISR, p.ELR = metadata.BrokersOf(leader), p.ELR.Without(leader)
-	case p.ISR.Len() == 0 && !d.withELR: // nobody else would know who may lead
+	case p.ISR.Len() == 0 && !d.withELR: // without an ELR, only the last ISR shows which replicas may lead
 		p.ISR = old.ISR
 	}
 	if !d.withELR && leader != noLeader {
@@ -96,8 +95,8 @@ func (d *Draft) nextState(want *proposal) metadata.Partition {
 
 // lastKnownLeader returns the replica that may lead next if neither the ISR nor the ELR has one.
 //
-// Unlike Kafka, which sets it only when the leader goes, and only if it is empty: it is not maintained while the
-// feature is off. So it may be missing, or name a leader of long ago, and counts only once the ISR is empty.
+// Unlike Kafka, which sets the field only when the leader fails, and only if it is empty. The field is not maintained
+// while the feature is off. So it may be missing or name an old leader, and it counts only once the ISR is empty.
 func lastKnownLeader(old, next *metadata.Partition) metadata.Brokers {
 	switch {
 	case old.Leader == noLeader && old.ISR.Len() > 0 && next.ISR.Len() == 0:
@@ -111,7 +110,8 @@ func lastKnownLeader(old, next *metadata.Partition) metadata.Brokers {
 	return old.LastKnownELR
 }
 
-// endReassignment ends a reassignment if its new replicas are in sync. If fewer come than go, all that stay must be.
+// endReassignment ends a reassignment if its new replicas are in sync. If it adds fewer replicas than it removes, all
+// remaining replicas must be in sync.
 func endReassignment(p *metadata.Partition) {
 	if !p.Reassigning() {
 		return
@@ -137,10 +137,10 @@ func (d *Draft) directoriesOf(replicas metadata.Brokers, want *proposal) metadat
 	return metadata.DirectoriesOf(list...)
 }
 
-// eligible returns who may lead beside an ISR, because it has all that is committed: while fewer replicas are in sync
-// than a write needs, nothing is committed that the last ones don't have.
+// eligible returns the ELR for an ISR: the replicas outside it that have all committed records. While the ISR is
+// smaller than min.insync.replicas, nothing is committed, so the replicas that left it last stay complete.
 func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers {
-	// They may just have been turned off. Then those that were left over are the only ones that can lead.
+	// The feature may just have been turned off. If the ISR is empty, only the remaining ELR can provide a leader.
 	leftOver := isr.Len()+want.old.ISR.Len() == 0
 	if !d.withELR && !leftOver || isr.Len() >= d.rulesOf(want.topic).minInSync {
 		return metadata.Brokers{}
@@ -157,14 +157,14 @@ func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers 
 			list = append(list, b)
 		}
 	}
-	if list == nil && !d.withELR { // no last known leader would lead, so the last one stays, like the last ISR member
+	if list == nil && !d.withELR { // no last known leader can take over, so the ELR stays, like the last ISR member
 		return want.old.ELR
 	}
 	slices.Sort(list)
 	return metadata.BrokersOf(slices.Compact(list)...)
 }
 
-// elect returns who leads the next state p, and whether that replica may lack records.
+// elect returns the leader of the next state p, and whether that replica may lack records.
 func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUnclean bool) {
 	old := want.old
 	online := func(b int32) bool {
@@ -200,8 +200,8 @@ func (d *Draft) active(broker int32, directory uuid.UUID) bool {
 	return b != nil && !b.Fenced && !b.InControlledShutdown && b.Online(directory)
 }
 
-// removeFromISRs takes a broker out of the ISRs of the partitions that are concerned. They may be all that the cluster has, so
-// what is the same for many of them is done once.
+// removeFromISRs takes a broker out of the ISRs of the affected partitions. These may be all partitions of the cluster,
+// so it computes each distinct ISR only once.
 //
 // Unlike Kafka: the partitions that need a leader come first, because producers wait for those records.
 func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *metadata.Partition) bool) {
@@ -240,12 +240,13 @@ func inSyncOrEligible(broker int32) func(p *metadata.Partition) bool {
 // topicRules are the configurations of a topic that matter to its partitions.
 type topicRules struct {
 	topic               uuid.UUID
-	configuredMinInSync int
-	minInSync           int  // at most the number of replicas of the first partition
-	unclean             bool // replicas may lead that lack records
+	configuredMinInSync int  // min.insync.replicas
+	minInSync           int  // the same, but at most the number of replicas of partition 0
+	unclean             bool // unclean.leader.election.enable
 }
 
-// rulesOf returns the rules of a topic. The last ones are kept, because most requests change many partitions of it.
+// rulesOf returns the rules of a topic. It caches the last result, because most requests change many partitions of one
+// topic.
 func (d *Draft) rulesOf(topic uuid.UUID) *topicRules {
 	if d.rules == nil || d.rules.topic != topic {
 		t, _ := d.image.TopicByID(topic)
@@ -282,7 +283,7 @@ func minus(a, b metadata.Brokers) metadata.Brokers {
 	return metadata.BrokersOf(slices.DeleteFunc(a.IDs(), b.Contains)...)
 }
 
-// first returns the first broker of a list that is ok, or nobody.
+// first returns the first broker of a list that is ok, or noLeader.
 func first(list metadata.Brokers, ok func(int32) bool) int32 {
 	for i := range list.Len() {
 		if b := list.At(i); ok(b) {

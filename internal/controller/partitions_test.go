@@ -100,7 +100,8 @@ func TestDecide(t *testing.T) {
 			"a new epoch for each smaller ISR before 3.6", []record.Record{feature("metadata.version", 11)}, []int32{1, 2, 3},
 			metadata.Partition{ISR: of(1, 2, 3), Leader: 2}, 3, false, "", `"isr":[1,2],"leader":2`,
 		},
-		{"nothing to change", withoutELR, []int32{1, 2}, metadata.Partition{ISR: of(1, 2), Leader: 1}, noLeader, false, "", ``},
+		{"nothing to change", withoutELR, []int32{1, 2}, metadata.Partition{ISR: of(1, 2), Leader: 1},
+			noLeader, false, "", ``},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
 			w := newWorld(t, test.levels...)

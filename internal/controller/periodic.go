@@ -8,27 +8,27 @@ import (
 	"kstorage/internal/record"
 )
 
-// periodicTask is something that the active controller does by itself from time to time.
+// periodicTask is work that the active controller does at an interval, without a request.
 type periodicTask struct {
-	every, next raft.Millis
+	every, next raft.Millis // the interval, and the time of the next run
 	do          func(c *Controller, d *Draft, now raft.Millis) (more bool)
 }
 
 const (
-	// continueMillis is the time until a task goes on that has more to do. Requests are answered in between.
+	// continueMillis is the pause before an unfinished task continues. Requests are handled in between.
 	continueMillis raft.Millis = 10
 
-	// checksPerTimeout says how often sessions are looked at.
+	// checksPerTimeout is how often sessions are checked within a session timeout.
 	checksPerTimeout = 8
 
-	// never is the interval of what is done once.
+	// never is the interval of a task that runs once.
 	never raft.Millis = math.MaxInt64 / 2
 
 	// maxElections is how many leaders are elected at a time.
 	maxElections = 1000
 )
 
-// periodicTasks returns what a controller with the configuration does. The intervals are Kafka's.
+// periodicTasks returns the tasks that cfg enables. The intervals are Kafka's.
 func periodicTasks(cfg Config, now raft.Millis) (list []*periodicTask) {
 	soon := max(cfg.SessionTimeoutMillis/checksPerTimeout, 1)
 	for _, c := range []periodicTask{
@@ -58,8 +58,8 @@ func (c *Controller) nextTask() *periodicTask {
 // Deadline returns the time of the next Tick.
 func (c *Controller) Deadline() raft.Millis { return c.nextTask().next }
 
-// Tick returns what to append at nextOffset because time has passed, or nil. It does one task that leads to records;
-// then Deadline may be now.
+// Tick returns what to append at nextOffset because time has passed, or nil. It stops after the first task that
+// produces records, so Deadline may still be now.
 func (c *Controller) Tick(now raft.Millis, nextOffset raft.Offset) *Draft {
 	c.extendSessions(now-max(c.Deadline(), c.ticked), now)
 	c.ticked = now
@@ -93,15 +93,16 @@ func (c *Controller) extendSessions(late, now raft.Millis) {
 	}
 }
 
-// finishFailover elects the leaders that are missing if the last controller has lost its epoch in the middle of a decision.
+// finishFailover elects the leaders that are missing if the previous controller lost its leadership in the middle of a
+// decision.
 func (c *Controller) finishFailover(d *Draft, _ raft.Millis) bool {
 	d.cause = "controller failover"
 	d.electMissingLeaders(clean)
 	return false
 }
 
-// fenceExpired fences a broker whose session has ended: one at a time, because others may only seem to be silent while
-// this one's partitions are changed.
+// fenceExpired fences one broker whose session has expired. Other sessions may only seem expired, because heartbeats
+// queue up while this broker's partitions are changed.
 func (c *Controller) fenceExpired(d *Draft, now raft.Millis) bool {
 	id, ok := c.expired(now)
 	if ok {
@@ -112,8 +113,7 @@ func (c *Controller) fenceExpired(d *Draft, now raft.Millis) bool {
 	return ok
 }
 
-// expired forgets the sessions of fenced brokers that have ended, and returns the broker to be fenced: of those that
-// are silent for too long the one that is so for longest.
+// expired drops the expired sessions of fenced brokers. It returns the unfenced broker whose session expired first.
 func (c *Controller) expired(now raft.Millis) (id int32, ok bool) {
 	var first session
 	for broker, s := range c.sessions {
@@ -131,13 +131,13 @@ func (c *Controller) expired(now raft.Millis) (id int32, ok bool) {
 	return id, ok
 }
 
-// appendNoOp shows that this controller lives.
+// appendNoOp advances the log, which shows that this controller is alive.
 func (c *Controller) appendNoOp(d *Draft, _ raft.Millis) bool {
 	d.add(&record.NoOp{})
 	return false
 }
 
-// balance lets first replicas lead again that are back in sync.
+// balance elects the preferred leaders that are back in sync.
 func (c *Controller) balance(d *Draft, _ raft.Millis) (more bool) {
 	d.cause = "auto.leader.rebalance.enable"
 	if d.image.Unbalanced() == 0 {
@@ -151,8 +151,8 @@ func (c *Controller) balance(d *Draft, _ raft.Millis) (more bool) {
 	return false
 }
 
-// electUnclean elects leaders that may lack records where no other replica can lead and the topic allows that, maybe
-// since a moment ago.
+// electUnclean holds unclean elections for the offline partitions whose topics allow them. A topic's configuration may
+// have changed since its partition went offline.
 func (c *Controller) electUnclean(d *Draft, _ raft.Millis) (more bool) {
 	d.cause = "unclean.leader.election.enable"
 	if d.image.Leads(noLeader) == 0 {

@@ -14,7 +14,9 @@ import (
 	"kstorage/internal/record"
 )
 
-func (w *world) reassign(topic string, partition int32, replicas []int32, allowFactorChange bool) (code int16, text string) {
+func (w *world) reassign(
+	topic string, partition int32, replicas []int32, allowFactorChange bool,
+) (code int16, text string) {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	q.Version, q.AllowReplicationFactorChange = 1, allowFactorChange
 	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,

@@ -8,7 +8,8 @@ import (
 	"kstorage/internal/record"
 )
 
-// Most records of a large cluster are of these two types, so nothing here allocates for a partition of usual size.
+// Most records of a large cluster are PartitionRecords and PartitionChangeRecords, so nothing here allocates for a
+// partition of usual size.
 
 // Values of the fields Leader and LeaderRecoveryState.
 const (

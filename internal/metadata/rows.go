@@ -5,19 +5,19 @@ import (
 	"slices"
 )
 
-// rows are the partitions of a topic by id. They are in chunks, so that a change copies one of these and not the
-// partitions of a large topic. Only the last chunk may have less than chunkRows, unless ids are missing.
+// rows are the partitions of a topic by id. They are in chunks, so that a change copies one chunk and not all
+// partitions of a large topic. Only the last chunk may have fewer than chunkRows, unless ids are missing.
 type rows []chunk
 
-// chunk is written in place by the image that owns it, else it is copied before.
+// chunk is copy-on-write: only the image that owns it changes it in place.
 type chunk struct {
 	owner *owner
-	rows  []Partition
+	rows  []Partition // sorted by id; never empty
 }
 
 const chunkRows = 32
 
-// find returns in which chunk a partition is, and where there; or where it belongs.
+// find returns the chunk of a partition and its index there, or the position at which to insert it.
 func (r rows) find(id int32) (c, at int, ok bool) {
 	if id >= 0 { // ids are rarely missing
 		c, at = int(id)/chunkRows, int(id)%chunkRows
@@ -37,7 +37,7 @@ func (r rows) find(id int32) (c, at int, ok bool) {
 	return c, at, ok
 }
 
-// writable returns a chunk to be changed by an owner.
+// writable returns chunk c for a change by an owner, and copies it if necessary.
 func (r rows) writable(c int, by *owner) *chunk {
 	if r[c].owner != by {
 		r[c] = chunk{by, slices.Clone(r[c].rows)}
@@ -45,7 +45,7 @@ func (r rows) writable(c int, by *owner) *chunk {
 	return &r[c]
 }
 
-// insert adds a partition where find says that it belongs.
+// insert adds a partition at the position that find returned.
 func (r *rows) insert(c, at int, p Partition, by *owner) {
 	if c == len(*r) {
 		*r = append(*r, chunk{owner: by})
@@ -57,7 +57,7 @@ func (r *rows) insert(c, at int, p Partition, by *owner) {
 	chunk.rows = slices.Insert(chunk.rows, at, p)
 }
 
-// trim frees what the last chunk has reserved for more partitions, unless that is little.
+// trim frees the spare capacity of the last chunk, unless it is small.
 func (r rows) trim(by *owner) {
 	if len(r) == 0 || r[len(r)-1].owner != by {
 		return

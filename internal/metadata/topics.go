@@ -44,19 +44,19 @@ func CheckTopicName(name string) string {
 	return "Topic name is invalid: " + reason
 }
 
-// InternalTopic reports whether a topic is one of those that brokers keep their own state in.
+// InternalTopic reports whether a topic is one in which brokers keep their own state.
 func InternalTopic(name string) bool {
 	return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state"
 }
 
-// topics is all topics, and what is counted of their partitions.
+// topics holds all topics, and counters that always match their partitions.
 type topics struct {
 	byID        *btree.BTreeG[topicEntry]
 	ids         btree.Map[string, uuid.UUID] // by nameKey
 	loads       btree.Map[int32, load]       // by broker; NoLeader has the partitions without a leader
 	partitions  int
 	unbalanced  int    // partitions whose leader is not the preferred one
-	lastWritten *topic // the last one, because changes of partitions come by topic
+	lastWritten *topic // caches the last result of writableTopic, because changes come grouped by topic
 }
 
 func newTopics() topics {
@@ -85,7 +85,7 @@ func (a topicEntry) less(b topicEntry) bool {
 // load is the number of partitions that a broker leads or has a replica of.
 type load struct{ leads, replicas int }
 
-// topic is written in place by the image that owns it, else it is copied before.
+// topic is copy-on-write: only the image that owns it changes it in place.
 type topic struct {
 	owner      *owner
 	id         uuid.UUID
@@ -94,20 +94,20 @@ type topic struct {
 	rows       rows
 }
 
-// owner is whom a topic belongs to. It has a size, so that no two have one address.
+// owner identifies the image that may change a value in place. It has a size, so that each has its own address.
 type owner struct{ _ byte }
 
 func (t *topic) public() Topic { return Topic{ID: t.id, Name: t.name, Partitions: t.partitions} }
 
-// clone returns an independent copy, which has no topic in common to write.
+// clone returns a copy that shares the topics. Image.Clone gives both images new owners.
 func (t *topics) clone() topics {
 	c := *t
 	c.byID, c.ids, c.loads = t.byID.Copy(), *t.ids.Copy(), *t.loads.Copy()
 	return c
 }
 
-// Names that differ in dots and underscores only would have the same names of metrics. So they stand side by side, and
-// a topic whose name collides with another one is found at once.
+// Names that differ in dots and underscores only would have the same metric names. nameKey sorts them side by side, so
+// that Colliding needs one lookup.
 
 func collisionKey(name string) string { return strings.ReplaceAll(name, ".", "_") + "\x00" }
 
@@ -164,7 +164,7 @@ func (i *Image) AllTopics() iter.Seq[Topic] {
 	}
 }
 
-// Leads returns the number of partitions that a broker leads. NoLeader leads those without a leader.
+// Leads returns the number of partitions that a broker leads. For NoLeader, it counts those without a leader.
 func (i *Image) Leads(broker int32) int {
 	l, _ := i.topics.loads.Get(broker)
 	return l.leads
@@ -200,8 +200,8 @@ func (i *Image) Partitions(topic uuid.UUID) iter.Seq[*Partition] {
 	}
 }
 
-// AllPartitions returns the partitions of all topics, each with the id of its topic, by these ids. They must not be
-// changed. To look for something among 400,000 of them takes milliseconds.
+// AllPartitions returns the partitions of all topics, each with its topic id, sorted by that id. They must not be
+// changed. A scan of 400,000 partitions takes milliseconds.
 func (i *Image) AllPartitions() iter.Seq2[uuid.UUID, *Partition] {
 	return func(yield func(uuid.UUID, *Partition) bool) {
 		i.topics.byID.Scan(func(e topicEntry) bool {
@@ -210,7 +210,7 @@ func (i *Image) AllPartitions() iter.Seq2[uuid.UUID, *Partition] {
 	}
 }
 
-// writableTopic returns a topic to be changed.
+// writableTopic returns a topic that i owns, and copies it if necessary.
 func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
 	if t := i.topics.lastWritten; t != nil && t.id == id && t.owner == i.owner {
 		return t, nil
@@ -232,12 +232,12 @@ func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
 	return t, nil
 }
 
-// count adds n to what is counted of a partition.
+// count adds n to each counter that includes p.
 func (i *Image) count(p *Partition, n int) {
 	i.topics.partitions += n
 	i.countLeader(p, n)
 	for at := range p.Replicas.Len() {
-		if b := p.Replicas.At(at); p.Replicas.Index(b) == at { // a broken log may name a broker twice
+		if b := p.Replicas.At(at); p.Replicas.Index(b) == at { // a corrupt log may name a broker twice
 			i.countLoad(b, load{replicas: n})
 		}
 	}
@@ -274,8 +274,9 @@ func (i *Image) addTopic(r *record.Topic) error {
 	return nil
 }
 
-// removeTopic replays a RemoveTopicRecord: the topic's configuration goes too. Unlike Kafka: there it stays if it was
-// set since the last published image, so that the state depends on how many batches a node replays at once.
+// removeTopic replays a RemoveTopicRecord: it also removes the topic's configuration. Unlike Kafka: there, the
+// configuration stays if it was set since the last published image, so that the state depends on how many batches a
+// node replays at once.
 func (i *Image) removeTopic(id uuid.UUID) error {
 	e, ok := i.topics.byID.Delete(entryOf(id, nil))
 	if !ok {

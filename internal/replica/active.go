@@ -33,7 +33,7 @@ type deferred struct {
 
 func notController(q kmsg.Request) kmsg.Response { return errorcode.Refuse(q, kerr.NotController.Code) }
 
-// decide writes the records for a request, and returns the response that is true once they are committed.
+// decide writes the records for a request, and returns the response that is valid once they are committed.
 func (a *active) decide(sender Sender, q kmsg.Request) (response kmsg.Response, err error) {
 	if q, ok := q.(*kmsg.UpdateFeaturesRequest); ok {
 		return a.updateFeatures(sender, q)
@@ -52,8 +52,8 @@ func (a *active) decide(sender Sender, q kmsg.Request) (response kmsg.Response, 
 	return response, err
 }
 
-// updateFeatures raises kraft.version first, which belongs to the core, and then appends the rest. Nothing is done
-// before all is checked, and what a crash in between leaves is a valid state.
+// updateFeatures raises kraft.version first, which belongs to the core, and then appends the rest. All checks come
+// before both steps, and a crash between the steps leaves a valid state.
 func (a *active) updateFeatures(sender Sender, q *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
 	update := a.controller.UpdateFeatures(q)
 	if level := update.KRaftVersion; level > 0 {
@@ -82,8 +82,8 @@ func (a *active) deadline() raft.Millis {
 	return a.controller.Deadline()
 }
 
-// tick does what deadline has announced: one periodic task, or else the check of a suspect. A broker that waits for the
-// response to a heartbeat is alive.
+// tick runs one periodic task, or else checks the suspect. A broker that waits for the response to a heartbeat is
+// alive.
 func (a *active) tick() error {
 	if a.controller.Deadline() > a.host.Now() {
 		return a.checkSuspect()
@@ -122,7 +122,7 @@ func (a *active) write(sender Sender, decide func(next raft.Offset) *controller.
 	return nil
 }
 
-// respond sends a response as soon as all that it rests on is committed. The log below loaded is.
+// respond sends a response as soon as the records that it depends on are committed. The log below loaded is committed.
 func (a *active) respond(loaded raft.Offset, q kmsg.Request, response kmsg.Response, send func(kmsg.Response)) {
 	switch {
 	case a.writer.deposed:
@@ -134,7 +134,7 @@ func (a *active) respond(loaded raft.Offset, q kmsg.Request, response kmsg.Respo
 	}
 }
 
-// release logs the decisions and sends the responses that rest on the log below loaded.
+// release logs the decisions and sends the responses that depend only on the log below loaded.
 func (a *active) release(loaded raft.Offset) {
 	a.events.committed(loaded)
 	n := 0

@@ -87,7 +87,8 @@ func (m *Metadata) Apply(e raft.Effect) error {
 	return nil
 }
 
-// load brings the image up to the high watermark, a part of the log at a time: heartbeats go in between.
+// load brings the image up to the high watermark, one part of the log at a time, so that heartbeats are handled in
+// between.
 func (m *Metadata) load() error {
 	l := &m.loader
 	if l.queued {
@@ -149,7 +150,7 @@ func (m *Metadata) advance() (bool, error) {
 	return true, m.loader.Take(p.image, p.sizeBytes)
 }
 
-// imageChanged acts on the image as it stands.
+// imageChanged acts on the loader's current image.
 func (m *Metadata) imageChanged() error {
 	image := m.loader.Image()
 	if err := m.identity.learn(image, &m.quorum, m.host); err != nil {
@@ -164,15 +165,15 @@ func (m *Metadata) imageChanged() error {
 	if image.MetadataVersion() != 0 {
 		m.bootstrap.records = nil
 	}
-	m.publish() // first, so that a client that has a response can read what it says
+	m.publish() // first, so that a client that has a response can read its own write
 	if m.active != nil {
 		m.active.release(m.loader.NextOffset())
 	}
 	return nil
 }
 
-// reconcile fits the node to the current state of its cluster, or stops it. What was true on the way to that state does
-// not count: an upgrade may follow.
+// reconcile adapts the node to the current state of its cluster, or stops it. Earlier states in the log do not count,
+// because an upgrade may follow them.
 func (m *Metadata) reconcile(image *metadata.Image) error {
 	if !m.loader.caughtUp() {
 		return nil
@@ -200,8 +201,9 @@ func (m *Metadata) publish() {
 	})
 }
 
-// Handle lets the active controller decide on a request. It calls respond once, when all that the decision rests on is
-// committed. The response is NOT_CONTROLLER if this node is not the active controller, or ceases to be before that.
+// Handle lets the active controller decide on a request. It calls respond once, when the records that the decision
+// depends on are committed. The response is NOT_CONTROLLER if this node is not the active controller, or ceases to be
+// before that.
 func (m *Metadata) Handle(sender Sender, q kmsg.Request, respond func(kmsg.Response)) error {
 	if !m.isActive() {
 		respond(notController(q))
@@ -226,7 +228,7 @@ func (m *Metadata) controllerDeadline() raft.Millis {
 	return m.active.deadline()
 }
 
-// Tick runs one periodic task if one is due. To fence a broker with many partitions takes long, and the heartbeats that
+// Tick runs one periodic task if one is due. Fencing a broker with many partitions takes long, and the heartbeats that
 // arrive meanwhile go before the next task.
 func (m *Metadata) Tick() error {
 	if now := m.host.Now(); m.snapshots.retry.expire(now) || m.downgrade.retry.expire(now) {
@@ -246,7 +248,7 @@ func (m *Metadata) Tick() error {
 // Stats is what the status page and the metrics show beside a View.
 type Stats struct {
 	Active          bool
-	Leaders         int         // that this node has seen
+	Leaders         int         // how many this node has seen
 	LeaderSince     raft.Millis // when it saw the latest one
 	SnapshotLoads   int
 	LastSnapshot    WrittenSnapshot

@@ -19,11 +19,11 @@ type writer struct {
 	maxBatchRecords int
 	epoch           raft.Epoch
 
-	end       raft.Offset // of the log, as far as the writer knows; control records may have moved it on
+	end       raft.Offset // of the log, as far as the writer knows; control records may have advanced it
 	deposed   bool        // the core has refused an append, and a LeaderChanged is queued
 	timestamp int64       // of the last batch
 	sizeBytes int64       // of the batches after the newest pending image
-	pending   []pending   // ascending
+	pending   []pending   // ascending by offset
 }
 
 // pending is an image whose last records are in the log, but not committed yet.
