@@ -22,7 +22,7 @@ import (
 var ownWords = regexp.MustCompile(`(Invalid CIDR notation '[^']*'|"ErrorCode":-1,"ErrorMessage":)[^}]*`)
 
 // TestAccess sends a Controller the requests about users, quotas and ACLs that a real one was sent, and compares
-// answers and records.
+// responses and records.
 func TestAccess(t *testing.T) {
 	files, err := filepath.Glob("testdata/access/*.jsonl")
 	if err != nil || len(files) == 0 {
@@ -81,7 +81,7 @@ func sortedTexts(records []record.Record) []string {
 	return list
 }
 
-// sortedResponse shows an answer. What Kafka takes from hash maps is sorted.
+// sortedResponse shows a response. What Kafka takes from hash maps is sorted.
 func sortedResponse(t *testing.T, r kmsg.Response) string {
 	switch r := r.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsResponse:

@@ -48,13 +48,13 @@ func FirstVersion(bootstrap []record.Record) (level features.MetadataVersion) {
 // leader left a transaction open, it is aborted. If the log has no metadata.version yet, the bootstrap records follow,
 // as one transaction if their level supports transactions.
 //
-// A ClusterIdRecord of the bootstrap is a proposal. If their level supports it, a ClusterIdRecord follows the last
-// FeatureLevelRecord. Its id is the node's own, else the proposed one, else a random one. A running node generates a
-// cluster id nowhere else.
+// A ClusterIdRecord of the bootstrap is a proposal. If the bootstrap's level supports it, a ClusterIdRecord follows the
+// last FeatureLevelRecord. Its id is the node's own, else the proposed one, else a random one. A running node generates
+// a cluster id nowhere else.
 //
-// Activate returns a *features.UnknownLevelError if the bootstrap records have no known metadata.version, which matters
-// to nobody else: a cluster that is older than its nodes has upgraded since. It also fails if Config.Random does,
-// and during a migration from ZooKeeper.
+// Activate returns a *features.UnknownLevelError if the bootstrap records have no known metadata.version, but only for
+// a new cluster: an existing one may have upgraded since its nodes were formatted. Activate also fails if Config.Random
+// does, and during a migration from ZooKeeper.
 func (c *Controller) Activate(bootstrap []record.Record) ([][]record.Record, error) {
 	if err := c.image.CheckMigration(); err != nil {
 		return nil, err

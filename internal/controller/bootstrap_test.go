@@ -192,7 +192,7 @@ func TestActivateWithoutLevel(t *testing.T) {
 }
 
 // TestBootstrapBatches: what is no transaction must be one batch. A transaction may be several, but it is one draft, so
-// that nobody sees half of it.
+// that no reader sees half of it.
 func TestBootstrapBatches(t *testing.T) {
 	for level, atomic := range map[int64]bool{12: true, 13: false, 33: false} {
 		c := New(Config{}, metadata.NewImage(), 0, false)

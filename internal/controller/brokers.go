@@ -67,8 +67,8 @@ func (c *Controller) registerBroker(
 	if old != nil && old.IncarnationID == b.IncarnationID {
 		b.Epoch, b.Fenced, b.InControlledShutdown = old.Epoch, old.Fenced, old.InControlledShutdown
 	} else {
-		// A broker that may have lost what its disks had not synced says so by another epoch than that of its last
-		// run. Before version 3 of the request it could not say which, and that is -1.
+		// After a clean shutdown, a broker sends the epoch of its last run. With any other epoch, it may have lost unsynced
+		// records. Below version 3 of the request, the field is always -1.
 		if old != nil && q.PreviousBrokerEpoch == old.Epoch {
 			d.removeFromISRs(b.ID, false, inSync(b.ID))
 		} else {
@@ -117,7 +117,7 @@ func (c *Controller) checkRegistration(
 	}
 	names := map[string]bool{}
 	for _, l := range q.Listeners {
-		// Unlike Kafka: there the controller of such a request ends its epoch with an error.
+		// Unlike Kafka: there such a request makes the active controller resign with an error.
 		if names[l.Name] || !validEndpoint(l.Host, l.Port, l.SecurityProtocol) {
 			return kerr.InvalidRegistration.Code
 		}
@@ -126,12 +126,12 @@ func (c *Controller) checkRegistration(
 	return 0
 }
 
-// validEndpoint reports whether an endpoint is one that a record may have.
+// validEndpoint reports whether a record may have the endpoint.
 func validEndpoint(host string, port uint16, securityProtocol int16) bool {
 	return host != "" && port != 0 && securityProtocol >= 0 && securityProtocol <= 3
 }
 
-// validDirectories reports whether the log directories of a broker are its own.
+// validDirectories reports whether a broker has log directories, all with distinct ids that no other broker uses.
 func (c *Controller) validDirectories(q *kmsg.BrokerRegistrationRequest) bool {
 	if len(q.LogDirs) == 0 {
 		return false
@@ -149,8 +149,8 @@ func (c *Controller) validDirectories(q *kmsg.BrokerRegistrationRequest) bool {
 	return !slices.ContainsFunc(c.image.Brokers(), taken)
 }
 
-// checkBrokerFeatures returns the code with which the ranges of a broker are refused, and 0 if they hold all finalized
-// levels. A feature that it doesn't name is one that it supports at level 0 alone.
+// checkBrokerFeatures returns the error code that refuses a broker's feature ranges, or 0 if they include all finalized
+// levels. A broker supports a feature that it does not name only at level 0.
 func (c *Controller) checkBrokerFeatures(ranges []features.Range) int16 {
 	named := map[string]bool{}
 	for _, r := range ranges {
@@ -191,7 +191,7 @@ func (c *Controller) unregisterBroker(
 	return d, resp
 }
 
-// claims are the ranges of levels with which a broker registers.
+// claims returns the ranges of levels with which a broker registers.
 func claims(list []kmsg.BrokerRegistrationRequestFeature) []features.Range {
 	var ranges []features.Range
 	for _, f := range list {

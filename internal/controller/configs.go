@@ -24,7 +24,7 @@ const minInSyncReplicas = "min.insync.replicas"
 // maxConfigValue is how many bytes a value can have, because a record cannot have more.
 const maxConfigValue = 32_767
 
-// configResource is what has a configuration: a topic, a server, or all servers if the name is "".
+// configResource is a resource with a configuration: a topic, a server, or all servers if the name is "".
 type configResource struct {
 	kind int8 // see config.OfTopic
 	name string
@@ -69,7 +69,8 @@ func (c *Controller) alterConfigs(next raft.Offset, q *kmsg.AlterConfigsRequest)
 	return d.withConfigs(records, q, resp, q.ValidateOnly)
 }
 
-// incrementalAlterConfigs decides about an IncrementalAlterConfigsRequest: what it does not name stays (KIP-339).
+// incrementalAlterConfigs decides about an IncrementalAlterConfigsRequest: the keys that it does not name keep their
+// values (KIP-339).
 func (c *Controller) incrementalAlterConfigs(
 	next raft.Offset, q *kmsg.IncrementalAlterConfigsRequest,
 ) (*Draft, kmsg.Response) {
@@ -93,7 +94,7 @@ func (c *Controller) incrementalAlterConfigs(
 	return d.withConfigs(records, q, resp, q.ValidateOnly)
 }
 
-// withConfigs adds the records of a request. They count together or not at all.
+// withConfigs adds the records of a request. They are atomic.
 func (d *Draft) withConfigs(records []record.Record, q kmsg.Request, resp kmsg.Response, validateOnly bool) (
 	*Draft, kmsg.Response,
 ) {
@@ -141,8 +142,8 @@ func (d *Draft) reportStranded(before *metadata.Image) {
 	}
 }
 
-// clearELR returns the records that must follow changes of min.insync.replicas: who was an eligible leader under the
-// old value may not be one under the new (KIP-966).
+// clearELR returns the records that must follow changes of min.insync.replicas: a replica that was an eligible leader
+// under the old value may not be one under the new value (KIP-966).
 func (d *Draft) clearELR(changes []record.Record) []record.Record {
 	var records []record.Record
 	for _, r := range changes {
@@ -173,7 +174,7 @@ func (d *Draft) applyOperations(
 			if !isList {
 				return nil, apiErrorf(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", op.Op, op.Name)
 			}
-			if op.Value == nil { // Unlike Kafka: it makes a controller there resign.
+			if op.Value == nil { // Unlike Kafka: there, it makes the controller resign.
 				return nil, apiErrorf(kerr.InvalidRequest, "Null value not supported for : %s", op.Name)
 			}
 			if own, ok := d.image.Config(on.kind, on.name, op.Name); ok {
@@ -193,7 +194,7 @@ func (d *Draft) applyOperations(
 	return settings, apiError{}
 }
 
-// appended adds the entries that a list does not have. Like Kafka, it knows no blanks around entries.
+// appended adds the entries that a list does not have. Like Kafka, it does not trim blanks around entries.
 func appended(list, entries string) string {
 	result, has := entriesOf(list), map[string]bool{}
 	for _, e := range result {
@@ -250,7 +251,7 @@ func (d *Draft) configRecords(on configResource, settings []setting) ([]record.R
 	for _, s := range settings {
 		old, isSet := d.image.Config(on.kind, on.name, s.name)
 		same := isSet == (s.value != nil) && (!isSet || old == *s.value)
-		if same && on.kind != config.OfServer { // servers read files again that a setting names
+		if same && on.kind != config.OfServer { // an unchanged value makes a server reload the file that it names
 			continue
 		}
 		if deletes := isSet && s.value == nil; !deletes && !(validText(on.name, s.name) && validNullable(s.value)) {
@@ -327,7 +328,7 @@ func (d *Draft) checkConfig(on configResource, settings []setting) apiError {
 	return apiError{kerr.InvalidConfig.Code, bad.Message}
 }
 
-// checkExists returns a problem if there is no such topic or server.
+// checkExists returns an error if there is no such topic or server.
 func (d *Draft) checkExists(on configResource) apiError {
 	switch {
 	case on.kind == config.OfTopic:
@@ -373,7 +374,7 @@ func (d *Draft) newTopicConfigs(name string, given []kmsg.CreateTopicsRequestTop
 	return append(records, d.clearELR(records)...), p
 }
 
-// createdConfigs returns the configuration of a new topic as the answer to its creation has it.
+// createdConfigs returns the configuration of a new topic for the CreateTopics response.
 func (d *Draft) createdConfigs(given []kmsg.CreateTopicsRequestTopicConfig) []kmsg.CreateTopicsResponseTopicConfig {
 	list := d.inherited.created
 	if list == nil {
@@ -413,11 +414,11 @@ func (d *Draft) topicConfig(topic, name string) string {
 	return v
 }
 
-// inherited is what topics inherit from this node, as far as it was asked for.
+// inherited caches the defaults that topics inherit from this node. Each field is filled on first use.
 type inherited struct {
-	node    *config.Node
-	running *config.Node // see config.Node.Running
-	values  map[string]string
+	node    *config.Node                           // see Draft.node
+	running *config.Node                           // see config.Node.Running
+	values  map[string]string                      // trimmed, by the topic's key
 	created []kmsg.CreateTopicsResponseTopicConfig // of a topic without a configuration of its own
 }
 

@@ -90,7 +90,7 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		{2, "t1", "SET segment.ms=7; SET retention.ms=x", "",
 			"40 Invalid value x for configuration retention.ms: Not a number of type LONG"},
 		{2, "t1", "SET segment.ms=" + strings.Repeat("é", 16383), "",
-			"40 Invalid value " + strings.Repeat("é", 16376)}, // as much as an answer can have
+			"40 Invalid value " + strings.Repeat("é", 16376)}, // as much as a response can have
 		{2, "", "SET segment.ms=1", "", "42 Default topic resources are not allowed."},
 		{2, ".", "SET segment.ms=1", "", "17 Topic name is invalid: '.' is not allowed"},
 		{2, "t2", "SET segment.ms=1", "", "3 The topic 't2' does not exist."},

@@ -109,7 +109,7 @@ func (w *world) beat(q *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatRespon
 	return w.handle(q).(*kmsg.BrokerHeartbeatResponse)
 }
 
-// TestRegistrationRefused has what the recordings have not: a finalized kraft.version (answers of a real 4.4.0), and
+// TestRegistrationRefused has what the recordings have not: a finalized kraft.version (responses of a real 4.4.0), and
 // what the real one does not survive.
 func TestRegistrationRefused(t *testing.T) {
 	type request = *kmsg.BrokerRegistrationRequest
@@ -174,7 +174,7 @@ func TestClusterID(t *testing.T) {
 			t.Errorf("cluster id %q: %+v", id, resp)
 		}
 	}
-	q.ClusterID, q.Features = "of the log", q.Features[:1] // a broker of Apache Kafka
+	q.ClusterID, q.Features = "of the log", q.Features[:1] // a Kafka broker
 	_, resp := w.c.Handle(0, w.end, q)
 	if resp.(*kmsg.BrokerRegistrationResponse).ErrorCode != kerr.UnsupportedVersion.Code {
 		t.Errorf("a broker that does not know the level: %+v", resp)
@@ -182,7 +182,7 @@ func TestClusterID(t *testing.T) {
 	w = newWorld(t, feature("metadata.version", 33))
 	w.c.cfg.ClusterID, q.ClusterID = "", ""
 	if _, resp := w.c.Handle(0, w.end, q); resp.(*kmsg.BrokerRegistrationResponse).ErrorCode != another {
-		t.Errorf("nobody knows the id: %+v", resp)
+		t.Errorf("the cluster id is unknown: %+v", resp)
 	}
 }
 

@@ -12,14 +12,14 @@ import (
 	"kstorage/internal/record"
 )
 
-// message makes the text of a nullable field, which Kafka's answers leave empty rather than null.
+// message formats the text of a nullable field, which Kafka's responses leave empty rather than null.
 func message(format string, args ...any) *string {
 	s := fmt.Sprintf(format, args...)
 	return &s
 }
 
-// registerController decides about a ControllerRegistrationRequest (KIP-919): the newest registration counts. What
-// the controller supports is not checked, as it may well be here to be upgraded.
+// registerController decides about a ControllerRegistrationRequest (KIP-919): the newest registration counts. The
+// controller's feature ranges are not checked, because the controller may be waiting for an upgrade.
 func (c *Controller) registerController(
 	nextOffset raft.Offset, q *kmsg.ControllerRegistrationRequest,
 ) (*Draft, kmsg.Response) {
@@ -31,7 +31,7 @@ func (c *Controller) registerController(
 	}
 	r := &metadata.Controller{ID: q.ControllerID, IncarnationID: q.IncarnationID, ReadyForZooKeeper: q.ZkMigrationReady}
 	for _, l := range q.Listeners {
-		// Unlike Kafka: there the controller of such a request ends its epoch with an error.
+		// Unlike Kafka: there such a request makes the active controller resign with an error.
 		if !validEndpoint(l.Host, l.Port, l.SecurityProtocol) {
 			resp.ErrorCode = kerr.InvalidRequest.Code
 			resp.ErrorMessage = message("Listener %q has no valid endpoint: %s:%d, security protocol %d.",

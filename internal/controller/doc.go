@@ -3,27 +3,27 @@
 // begins when a leader has replayed everything committed, and ends with the leader's epoch:
 //
 //	                   ┌ Activate ─> bootstrap records, or the abort of a transaction (KIP-868, KIP-1170, KIP-1262)
-//	New(committed) ──> ┤ Handle ───> a Draft, and the response that is true once its records are committed
-//	                   └ Tick ─────> a Draft with what the controller does by itself, see periodic.go
+//	New(committed) ──> ┤ Handle ───> a Draft, and the response that is valid once its records are committed
+//	                   └ Tick ─────> a Draft of a periodic task, see periodic.go
 //	                                 Draft ──> log ──> Appended(draft) ──> speculative image
 //
 // The owner of a Controller appends the draft at the offset that it passed as nextOffset, and then calls Appended. If
-// the log has moved on, it asks again with the new offset. That is safe: an unused decision changes only what the
-// Controller remembers of a broker's last heartbeat.
+// the log has grown meanwhile, the owner asks again with the new offset. That is safe: an unused decision changes only
+// what the Controller remembers of a broker's last heartbeat.
 //
 // A Draft has an image of its own, to which each record is applied at once. So a decision sees those before it.
 //
 // Decisions are based on the speculative image, which is ahead of the committed one. So a response must wait until
 // everything below the end of the log at the time of the decision is committed, even if the response has no records of
-// its own. When the leader changes, the Controller is dropped with all that.
+// its own. When the leader changes, the Controller is dropped with its speculative image.
 //
 // It handles ControllerRegistration, UnregisterController, BrokerRegistration, BrokerHeartbeat, UnregisterBroker,
-// AllocateProducerIds and UpdateFeatures. It creates and deletes topics, lets them grow, and changes configurations,
+// AllocateProducerIds and UpdateFeatures. It creates and deletes topics, adds partitions, and changes configurations,
 // users, quotas and ACLs. It enforces controller_mutation_rate: see mutations.go.
 //
 // Partitions change for many reasons: leaders alter their ISRs, operators reassign replicas and elect leaders, brokers
-// come, go, restart and lose log directories, and preferred replicas get their leaderships back. All that is one
-// decision about the next state of a partition, in partitions.go.
+// start, fail, restart and lose log directories, and preferred replicas get their leaderships back. partitions.go
+// decides the next state of a partition in all these cases.
 //
 // # Sessions
 //
@@ -32,6 +32,6 @@
 // heartbeat starts a session, not the registration. A new Controller starts one for each broker that is not fenced.
 // While a broker has a session, no other incarnation can take its id.
 //
-// Unlike Kafka: after a broker was told to shut down, its next incarnation may register at once, although the session
+// Unlike Kafka: once a broker is allowed to shut down, its next incarnation may register at once, although the session
 // has not expired. And a broker that is already fenced is not fenced again when its session expires.
 package controller

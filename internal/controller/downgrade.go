@@ -20,7 +20,7 @@ import (
 //  2. The batch of the downgrade adds the marker downgradePending+offset to every registration.
 //  3. A node that sees its marker, and has rewritten its files, registers with downgradeDone+offset.
 //
-// Only step 3 removes a marker. The offset proves that the node has applied this very downgrade: clean files alone do
+// Only step 3 removes a marker. The offset proves that the node has applied this same downgrade: clean files alone do
 // not, because a node that lags may still fetch the ClusterIdRecord.
 const (
 	downgradeSupported = "kstorage.downgrade"
@@ -32,8 +32,8 @@ const (
 const pendingTag = 1262
 
 // Announce returns the features with which a node registers. registered are those of its registration in the published
-// image. kafkaCanRead says that its files, as of that image, hold nothing of 4.4-KIP1262. due reports that the node
-// must register again, with the same incarnation.
+// image. kafkaCanRead reports that the node's files, as of that image, hold nothing of 4.4-KIP1262. due reports that
+// the node must register again, with the same incarnation.
 func Announce(supported, registered []features.Range, kafkaCanRead bool) (ranges []features.Range, due bool) {
 	ranges = withFlag(supported, downgradeSupported)
 	if offset := pendingOffset(registered); offset != "" && kafkaCanRead {

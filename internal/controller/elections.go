@@ -62,7 +62,7 @@ func (d *Draft) electLeaderOf(topic string, id int32, kind election) apiError {
 	return d.electLeader(t.ID, &p, kind)
 }
 
-// electLeader lets the first replica lead, or, if kind is unclean, any replica where nobody leads.
+// electLeader elects the first replica. If kind is unclean, it elects any replica of a partition without a leader.
 func (d *Draft) electLeader(topic uuid.UUID, p *metadata.Partition, kind election) apiError {
 	needed, failed := !p.PreferredLeads(), apiError{
 		kerr.PreferredLeaderNotAvailable.Code, "The preferred leader was not available.",

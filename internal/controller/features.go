@@ -21,8 +21,8 @@ const (
 	unsafeDowngrade int8 = 3
 )
 
-// FeatureUpdate is the decision on an UpdateFeaturesRequest. Response is true once everything else is done. If it has
-// an error, there is nothing to do.
+// FeatureUpdate is the decision on an UpdateFeaturesRequest. Response is valid once the other fields are carried out.
+// If it has an error, there is nothing to do.
 type FeatureUpdate struct {
 	Response *kmsg.UpdateFeaturesResponse
 	// KRaftVersion is the level to which the consensus layer must raise kraft.version before Records are appended, or 0.
@@ -51,15 +51,15 @@ func (u *FeatureUpdate) fail(code int16, reason string) {
 // does not know the cluster id refuses the level (KIP-1262).
 func (c *Controller) UpdateFeatures(q *kmsg.UpdateFeaturesRequest) FeatureUpdate {
 	u := FeatureUpdate{Response: q.ResponseKind().(*kmsg.UpdateFeaturesResponse)}
-	// The last update of a feature counts. Unlike Kafka: features are looked at in the request's order, there in that
-	// of a hash map.
+	// The last update of a feature counts. Unlike Kafka: features are checked in the request's order, there in that of a
+	// hash map.
 	updates := map[string]kmsg.UpdateFeaturesRequestFeatureUpdate{}
 	var names []string
 	for _, f := range q.FeatureUpdates {
 		if _, again := updates[f.Feature]; !again {
 			names = append(names, f.Feature)
 		}
-		if q.Version == 0 { // AllowDowngrade, which version 0 has instead, is nothing to Kafka
+		if q.Version == 0 { // version 0 has AllowDowngrade instead, which Kafka ignores
 			f.UpgradeType = upgrade
 		}
 		updates[f.Feature] = f
@@ -120,7 +120,7 @@ func (c *Controller) checkUpdate(
 	if reason := c.unsupported(name, level); reason != "" {
 		return refuse("%s", reason)
 	}
-	// No order of numbers: 4.4-KIP1262 and 4.5-IV0 are two ways to go on from 4.4-IV2.
+	// Levels are not totally ordered: 4.4-KIP1262 and 4.5-IV0 are two successors of 4.4-IV2.
 	wanted, current := features.Level{Name: name, Level: level}, features.Level{Name: name, Level: c.finalized(name)}
 	lowers, raises := !wanted.Includes(current), !current.Includes(wanted)
 	switch {
@@ -197,14 +197,14 @@ func (c *Controller) clusterIDObstacle(level features.MetadataVersion) string {
 				"Kafka brokers cannot join at it.", id, c.image.Replicas(id))
 		}
 	}
-	// Unlike Kafka, for every voter: one that exits at the record takes its vote along.
+	// Unlike Kafka: every voter must be registered. A voter that exits at the new record is lost to the quorum.
 	return c.unregistered(c.voters)
 }
 
-// NotRegistered is in the message of each refusal that ends when a voter registers. No error code says that.
+// NotRegistered is in the message of each refusal that ends when a voter registers. No error code distinguishes them.
 const NotRegistered = "has not registered"
 
-// unregistered returns which of the controllers has not registered, "" for none. Nobody knows what it supports.
+// unregistered returns a refusal that names the first unregistered controller, or "". Its feature ranges are unknown.
 func (c *Controller) unregistered(ids []int32) string {
 	for _, id := range ids {
 		if id != c.cfg.NodeID && !c.isRegistered(id) {
@@ -214,8 +214,8 @@ func (c *Controller) unregistered(ids []int32) string {
 	return ""
 }
 
-// unsupported says which node can't have the level: this one, a broker that is registered, or another controller. A
-// feature that a node doesn't name is one that it supports at level 0 alone.
+// unsupported returns a refusal that names a node without support for the level, or "". It checks this node, the
+// registered brokers and the other controllers. A node supports a feature that it does not name only at level 0.
 func (c *Controller) unsupported(name string, level int16) string {
 	reason := func(role string, id int32, ranges []features.Range) string {
 		r := features.RangeOf(ranges, name)
@@ -252,7 +252,7 @@ func (c *Controller) unsupported(name string, level int16) string {
 	return c.unregistered(slices.DeleteFunc(slices.Clone(c.cfg.StaticVoters), removed))
 }
 
-// featureRecords are the records that set a level, and what else changes with it.
+// featureRecords returns the record that sets a level, and the records that must accompany it.
 func (c *Controller) featureRecords(name string, level int16) []record.Record {
 	records := []record.Record{featureLevel(name, level)}
 	switch {

@@ -16,7 +16,7 @@ import (
 	"kstorage/internal/record"
 )
 
-// featureExchange is an exchange whose answer is written out.
+// featureExchange is an exchange whose response is written out.
 type featureExchange struct {
 	exchange
 	Asks         string
@@ -41,7 +41,7 @@ func readFeatureExchanges(t *testing.T, file string) (list []featureExchange) {
 	return list
 }
 
-// showFeatures is an answer as the recordings have it, from its error on.
+// showFeatures is a response as the recordings have it, from its error on.
 func showFeatures(t *testing.T, r *kmsg.UpdateFeaturesResponse) string {
 	t.Helper()
 	b, err := json.Marshal(r)
@@ -65,7 +65,7 @@ func updateLike(c *Controller, q *kmsg.UpdateFeaturesRequest, e featureExchange)
 	return u
 }
 
-// TestFeaturesOfKafka sends a Controller the UpdateFeatures requests that a real one was sent, and compares answers
+// TestFeaturesOfKafka sends a Controller the UpdateFeatures requests that a real one was sent, and compares responses
 // and records.
 func TestFeaturesOfKafka(t *testing.T) {
 	files, err := filepath.Glob("testdata/features/*.jsonl")

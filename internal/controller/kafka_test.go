@@ -18,8 +18,8 @@ import (
 	"kstorage/internal/record"
 )
 
-// exchange is a line of a recording: what a real controller answered to a request, and which records it wrote after
-// it; testdata/README.md has more.
+// exchange is a line of a recording: a real controller's response to a request, and which records it wrote after it;
+// testdata/README.md has more.
 type exchange struct {
 	Step     string
 	At       raft.Millis
@@ -108,7 +108,7 @@ func fencesAgain(image *metadata.Image, next record.Record) bool {
 	return ok && r.Fenced == 1 && image.Broker(r.BrokerID) != nil && image.Broker(r.BrokerID).Fenced
 }
 
-// TestKafka sends a Controller what a real one was sent, and compares answers and records.
+// TestKafka sends a Controller what a real one was sent, and compares responses and records.
 func TestKafka(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.jsonl")
 	if err != nil || len(files) == 0 {
@@ -173,7 +173,7 @@ func replayExchange(t *testing.T, c *Controller, kafka *metadata.Image, e exchan
 			t.Errorf("%s at %d:\n got %+v\nwant %+v", e.Step, e.At, resp, recorded)
 		}
 		add(d)
-		// In Kafka a broker that was told to go is in the way of its next incarnation.
+		// In Kafka, a broker that was allowed to shut down blocks its next incarnation.
 		for id, s := range c.sessions {
 			s.replaceable = false
 			c.sessions[id] = s

@@ -14,7 +14,7 @@ import (
 	"kstorage/internal/record"
 )
 
-// Limits of what nodes may register, because every node of the cluster keeps it in memory.
+// Registrations are limited, because every node of the cluster keeps them in memory.
 const (
 	// maxRegistrationBytes is what a registration can take in memory. 100 log directories and 10 listeners take 3 KiB.
 	maxRegistrationBytes = 8 << 10
@@ -28,19 +28,19 @@ const (
 // topics, as in Kafka.
 const maxItems = 10_000
 
-// tooManyItems refuses a request with more items than that.
+// tooManyItems refuses a request with more than maxItems.
 func tooManyItems(q kmsg.Request) kmsg.Response {
 	return errorcode.Response(q, kerr.PolicyViolation.Code, "Unable to perform excessively large batch operation.")
 }
 
-// batchTooLarge is why a request is refused whose records do not fit into one batch.
+// batchTooLarge is the error message for a request whose records do not fit into one batch.
 var batchTooLarge = fmt.Sprintf("The records exceed the maximum allowed batch size of %d bytes.", record.MaxBatchBytes)
 
 // truncatedName returns a topic name for the error of a partition. Otherwise a request of 4 MiB could cause 20 GiB of
 // errors. No topic has a longer name.
 func truncatedName(topic string) string { return topic[:min(len(topic), 249)] }
 
-// RegistrationLimits explains to a person why a registration was refused with POLICY_VIOLATION.
+// RegistrationLimits explains why a registration was refused with POLICY_VIOLATION.
 var RegistrationLimits = fmt.Sprintf("a registration can have at most %d bytes, and a cluster at most %d brokers "+
 	"and %d controllers that are not voters", maxRegistrationBytes, maxBrokers, maxControllers)
 
@@ -57,12 +57,12 @@ func sizeOf(endpoints []metadata.Endpoint, ranges []features.Range) int {
 	return bytes
 }
 
-// makeRoom reports whether one more broker can register, and which one has to be unregistered for it, if there are too
-// many: of those that are fenced, silent and without replicas, the one that registered first. Such a broker registers
+// makeRoom reports whether one more broker can register, and which broker must be unregistered for it if the cluster is
+// full. That is the oldest registration that is fenced and has neither a session nor replicas. Such a broker registers
 // again when it starts, but not while it runs, so a new controller first waits for heartbeats.
 //
-// Unlike Kafka: there, only an UnregisterBrokerRequest removes a broker. A stranger could fill the cluster with brokers
-// that never start.
+// Unlike Kafka: there, only an UnregisterBrokerRequest removes a broker. An unauthenticated client could fill the
+// cluster with brokers that never start.
 func (c *Controller) makeRoom(now raft.Millis) (gone *metadata.Broker, ok bool) {
 	brokers := c.image.Brokers()
 	if len(brokers) < maxBrokers {

@@ -93,11 +93,11 @@ func crowded(t *testing.T) *world {
 	return newWorld(t, records...)
 }
 
-// TestTooManyBrokers: a stranger who registers many brokers does not keep out honest ones, nor drive them out.
+// TestTooManyBrokers: a client that registers many brokers neither blocks nor evicts the real ones.
 func TestTooManyBrokers(t *testing.T) {
 	w := crowded(t)
 	if _, code := w.register(9_999, 1); code != kerr.PolicyViolation.Code {
-		t.Errorf("error %d from a new controller, which does not know yet who is silent", code)
+		t.Errorf("error %d from a new controller, which does not know yet which brokers are silent", code)
 	}
 	w.now += testTimeout + 1
 	// Broker 1 starts, 2 runs, and 3 is down and has a replica.
@@ -120,7 +120,7 @@ func TestTooManyBrokers(t *testing.T) {
 		}
 	}
 
-	// If all send heartbeats, none can go. Who is registered can register again.
+	// If all send heartbeats, none is evicted. A registered broker can register again.
 	for _, b := range w.c.Image().Brokers() {
 		w.beat(heartbeat(b.ID, b.Epoch))
 	}

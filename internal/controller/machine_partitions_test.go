@@ -84,7 +84,7 @@ func (m *machine) createTopic(t *rapid.T) {
 	m.handle(t, q)
 }
 
-// alterISR lets a leader say who is in sync: itself, and some of those that are active.
+// alterISR lets a leader propose an ISR: itself, and some active replicas.
 func (m *machine) alterISR(t *rapid.T) {
 	topic, p := m.somePartition(t)
 	if p == nil || p.Leader == noLeader {

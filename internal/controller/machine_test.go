@@ -26,7 +26,7 @@ type machine struct {
 	log [][]byte // by offset
 
 	contacts        map[contact]raft.Millis // the last accepted heartbeat, or a new leader's start
-	shutdownAllowed map[contact]bool        // the last one was answered with the permission to go
+	shutdownAllowed map[contact]bool        // by the response to that heartbeat
 	epochs          map[int32]int64         // the highest epoch that a broker had
 	level           features.MetadataVersion
 	withELR         bool
@@ -117,7 +117,7 @@ func (m *machine) handle(t *rapid.T, q kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// errorCode returns the code of an answer with which no records come.
+// errorCode returns the code of a response without records.
 func errorCode(resp kmsg.Response) int16 {
 	code := errorcode.Of(resp)
 	if _, ok := resp.(*kmsg.ElectLeadersResponse); ok || code == kerr.NewLeaderElected.Code {
@@ -174,7 +174,7 @@ func (m *machine) register(t *rapid.T) {
 		t.Fatalf("before %+v, the highest epoch %d, now %+v", old, m.epochs[b.ID], b)
 	}
 	m.epochs[b.ID] = b.Epoch
-	m.shutdownAllowed[contact{b.ID, b.Epoch}] = false // if it was told to go, it thinks better of it
+	m.shutdownAllowed[contact{b.ID, b.Epoch}] = false // a new registration cancels an allowed shutdown
 }
 
 func (m *machine) heartbeat(t *rapid.T) {
@@ -206,10 +206,10 @@ func (m *machine) heartbeat(t *rapid.T) {
 	key := contact{id, q.BrokerEpoch}
 	m.contacts[key], m.shutdownAllowed[key] = m.now, resp.ShouldShutdown
 	if resp.IsFenced != b.Fenced || resp.ShouldShutdown && !b.Fenced {
-		t.Fatalf("answered %+v, and it is %+v", resp, b)
+		t.Fatalf("response %+v, and it is %+v", resp, b)
 	}
 	if !b.Fenced && old.Fenced && (!resp.IsCaughtUp || q.WantFence) {
-		t.Fatalf("unfenced by %+v, answered %+v", q, resp)
+		t.Fatalf("unfenced by %+v, response %+v", q, resp)
 	}
 	if resp.ShouldShutdown && m.c.Image().Leads(id) > 0 {
 		t.Fatal("may go, and leads")

@@ -22,7 +22,7 @@ var strictSince = map[kmsg.Key]int16{kmsg.CreateTopics: 6, kmsg.CreatePartitions
 const (
 	bucketExpiryMillis raft.Millis = 3_600_000 // Kafka forgets the debt of a client that is idle for so long
 
-	maxBuckets = 50_000 // of a generation: clients can make up client ids
+	maxBuckets = 50_000 // of a generation: clients can invent any number of client ids
 )
 
 // Mutation is a CreateTopics, CreatePartitions or DeleteTopics request with its sender, for Handle.
@@ -39,7 +39,7 @@ type bucketKey [sha256.Size]byte
 
 type bucket struct {
 	tokens float64
-	at     raft.Millis
+	at     raft.Millis // when tokens was computed
 }
 
 // buckets keeps the recently used buckets, in two generations. A missing bucket is full.
@@ -62,8 +62,8 @@ func (b *buckets) set(key bucketKey, value bucket) {
 // allowance is a bucket during one request. nil is unlimited.
 type allowance struct {
 	tokens    float64
-	strict    bool
-	throttled bool
+	strict    bool // the request's version knows THROTTLING_QUOTA_EXCEEDED
+	throttled bool // the response must have a throttle time
 }
 
 // charge pays for the partitions of one topic, or refuses it.

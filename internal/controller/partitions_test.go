@@ -37,7 +37,7 @@ func TestDecide(t *testing.T) {
 			metadata.Partition{ELR: of(2), LastKnownELR: of(1), Leader: noLeader}, noLeader, false, "", ``,
 		},
 		{
-			"the last leader may lead if nobody has it", withELR, []int32{1},
+			"the last leader may lead if no replica is eligible", withELR, []int32{1},
 			metadata.Partition{LastKnownELR: of(1), Leader: noLeader}, noLeader, false, "",
 			`"isr":[1],"leader":1,"leaderRecoveryState":1,"lastKnownElr":[]`,
 		},
@@ -93,7 +93,7 @@ func TestDecide(t *testing.T) {
 			noLeader, false, "", `"leader":1`,
 		},
 		{
-			"who leads stays", withoutELR, []int32{1, 2, 3}, metadata.Partition{ISR: of(1, 2, 3), Leader: 2},
+			"the leader stays", withoutELR, []int32{1, 2, 3}, metadata.Partition{ISR: of(1, 2, 3), Leader: 2},
 			3, false, "", `"isr":[1,2]`,
 		},
 		{
@@ -193,7 +193,7 @@ func TestWithout(t *testing.T) {
 					t.Errorf("broker 3 is left: %+v", p)
 				}
 			case p.Leader != noLeader || !slices.Equal(back, was):
-				t.Errorf("nobody is left: %+v, was %+v", p, old)
+				t.Errorf("no replica is left: %+v, was %+v", p, old)
 			}
 		}
 		if b := after.Broker(0); !b.Fenced || after.Broker(3).Fenced || image.Broker(0).Fenced {

@@ -109,7 +109,7 @@ func TestElectLeaders(t *testing.T) {
 			kerr.PreferredLeaderNotAvailable, "The preferred leader was not available.", 2},
 		{"unclean", 1, func(p *metadata.Partition) { p.Leader, p.ISR = noLeader, metadata.BrokersOf(4) }, nil, "", 1},
 		{"one leads", 1, nil, kerr.ElectionNotNeeded, "Leader election not needed for topic partition.", 1},
-		{"nobody can lead", 1, func(p *metadata.Partition) {
+		{"no replica can lead", 1, func(p *metadata.Partition) {
 			p.Leader, p.ISR, p.Replicas = noLeader, metadata.BrokersOf(4), metadata.BrokersOf(4, 5, 6)
 		}, kerr.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.", noLeader},
 	} {
@@ -151,7 +151,7 @@ func TestElectLeaders(t *testing.T) {
 	}
 }
 
-// TestEligibleReplicasTurnedOff: who was eligible for a partition without an ISR still is, until one of them leads.
+// TestEligibleReplicasTurnedOff: the ELR of a partition without an ISR stays until one of its members leads.
 func TestEligibleReplicasTurnedOff(t *testing.T) {
 	of := metadata.BrokersOf
 	w, topic := newPartitionWorld(t, func(p *metadata.Partition) { p.Leader, p.ISR, p.ELR = noLeader, of(), of(2, 4) })

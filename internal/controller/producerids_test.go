@@ -13,7 +13,7 @@ import (
 )
 
 // TestProducerIDsEnd checks that no block goes beyond the largest id. testdata/producer-ids-4.4.jsonl has the other
-// answers.
+// responses.
 func TestProducerIDsEnd(t *testing.T) {
 	for next, left := range map[int64]int{
 		math.MaxInt64 - 2*producerIDBlock:   2,

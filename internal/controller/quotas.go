@@ -16,8 +16,8 @@ import (
 	"kstorage/internal/record"
 )
 
-// quotaEntity says whom a quota is for: the name of a user, a client id or an address, by type. The name nil stands for
-// all that have no quota of their own.
+// quotaEntity is the subject of a quota: the name of a user, a client id or an address, by type. A nil name stands for
+// the default entity of its type.
 type quotaEntity map[string]*string
 
 // quotaType is the type of a quota. The zero value is any number.
@@ -45,8 +45,8 @@ type HostQuotas struct {
 // Unwrap lets package errorcode refuse the request.
 func (h *HostQuotas) Unwrap() kmsg.Request { return h.AlterClientQuotasRequest }
 
-// alterQuotas decides about an AlterClientQuotasRequest (KIP-546). An entity that is in it again is refused, but what
-// its first entry changes is done, as in Kafka.
+// alterQuotas decides about an AlterClientQuotasRequest (KIP-546). A repeated entity is refused, but its first entry is
+// still applied, as in Kafka.
 func (c *Controller) alterQuotas(
 	next raft.Offset, q *kmsg.AlterClientQuotasRequest, resolvable map[string]bool,
 ) (*Draft, kmsg.Response) {
@@ -56,7 +56,7 @@ func (c *Controller) alterQuotas(
 	d := c.draft(next)
 	d.Atomic = true
 	resp := q.ResponseKind().(*kmsg.AlterClientQuotasResponse)
-	places := map[string]int{} // of the entities in the answer
+	places := map[string]int{} // of the entities in the response
 	for _, e := range q.Entries {
 		entity := quotaEntity{}
 		for _, part := range e.Entity {
@@ -83,7 +83,7 @@ func (c *Controller) alterQuotas(
 	return d, resp
 }
 
-// repeated reports whether a quota is there twice.
+// repeated reports whether a quota key occurs twice.
 func repeated(ops []kmsg.AlterClientQuotasRequestEntryOp) bool {
 	keys := map[string]bool{}
 	for _, op := range ops {
@@ -187,7 +187,7 @@ func (e quotaEntity) parts() []kmsg.AlterClientQuotasResponseEntryEntity {
 	return parts
 }
 
-// String returns the text that Kafka has for it in messages.
+// String returns the entity as Kafka prints it in messages.
 func (e quotaEntity) String() string {
 	var parts []string
 	for _, part := range e.parts() {

@@ -33,7 +33,7 @@ func (c *Controller) alterReassignments(
 	return d, resp
 }
 
-// reassign gives a partition other replicas. nil takes back what is under way.
+// reassign gives a partition other replicas. nil cancels the ongoing reassignment.
 func (d *Draft) reassign(topic string, id int32, replicas []int32, allowFactorChange bool) apiError {
 	t, ok := d.image.TopicByName(topic)
 	if !ok {
@@ -103,7 +103,7 @@ func (d *Draft) cancelReassignment(t metadata.Topic, p *metadata.Partition) apiE
 		want.ISR = metadata.BrokersOf(want.Replicas.At(0))
 	}
 	d.tallies.cancelled.add(t.ID, p.ID)
-	// A replica that was put into the ISR above looks clean to settle.
+	// A replica that was put into the ISR above looks like a clean leader to applyProposal.
 	next, _ := d.applyProposal(&want)
 	if want.ISR.Contains(next.Leader) && !p.ISR.Contains(next.Leader) && !p.ELR.Contains(next.Leader) {
 		d.tallies.unclean.add(t.ID, p.ID)

@@ -54,7 +54,7 @@ func (c *Controller) createTopics(
 	return d, resp
 }
 
-// partitionsOf returns how many partitions a new topic is to have. It can be less than one.
+// partitionsOf returns how many partitions a new topic is to have. The result may be 0 or negative.
 func (d *Draft) partitionsOf(t *kmsg.CreateTopicsRequestTopic) int {
 	switch {
 	case len(t.ReplicaAssignment) > 0:
@@ -66,7 +66,7 @@ func (d *Draft) partitionsOf(t *kmsg.CreateTopicsRequestTopic) int {
 	}
 }
 
-// createTopic adds a topic to a draft, unless it has a problem.
+// createTopic adds a topic to a draft, or returns why it cannot.
 func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quota *allowance) (
 	created kmsg.CreateTopicsResponseTopic, p apiError,
 ) {
@@ -197,7 +197,7 @@ func (c *Controller) createPartitions(
 	return d, resp
 }
 
-// growTopic adds partitions to a topic, unless there is a problem.
+// growTopic adds partitions to a topic, or returns why it cannot.
 func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance) apiError {
 	topic, ok := d.image.TopicByName(t.Topic)
 	if !ok {
@@ -371,7 +371,7 @@ func (d *Draft) newReplicaDirectory(broker int32) uuid.UUID {
 	}
 }
 
-// newID returns a random id, as topics and ACLs have it.
+// newID returns a random id for a topic or an ACL.
 func (c *Controller) newID() uuid.UUID {
 	id, err := kafkaid.New(c.cfg.Random)
 	if err != nil {

@@ -47,7 +47,7 @@ func refusal(code int16, message *string) string {
 	return errorcode.Name(code) + ": " + *message
 }
 
-// TestCreateTopicsRefused has answers of a real controller.
+// TestCreateTopicsRefused has responses of a real controller.
 func TestCreateTopicsRefused(t *testing.T) {
 	w := newTopicsWorld(t)
 	w.append(topicOf(1, 2))
@@ -163,7 +163,7 @@ func TestManyReplicas(t *testing.T) {
 	}
 }
 
-// TestCreatePartitions has answers of a real controller.
+// TestCreatePartitions has responses of a real controller.
 func TestCreatePartitions(t *testing.T) {
 	w := newTopicsWorld(t)
 	w.append(topicOf(1, 2))

@@ -16,7 +16,7 @@ type credential struct {
 	refused apiError
 }
 
-// alterScram decides about an AlterUserScramCredentialsRequest (KIP-554). A user can be in it only once, also with
+// alterScram decides about an AlterUserScramCredentialsRequest (KIP-554). A user may occur only once, even with
 // different mechanisms.
 //
 // Unlike Kafka: results and records are in the order of the request, there in that of hash maps.

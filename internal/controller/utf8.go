@@ -16,7 +16,7 @@ import (
 )
 
 // invalidText refuses a string that would reach a record. Kafka reads each invalid byte as U+FFFD, which takes three
-// bytes. So it would hold another name than we do, and one that may be too long for its next snapshot.
+// bytes. So it would hold another name than this controller, and one that may be too long for its next snapshot.
 //
 // Unlike Kafka: its controller stores the name with U+FFFD.
 var invalidText = apiErrorf(kerr.InvalidRequest, "A name or value is not valid UTF-8.")
@@ -67,8 +67,8 @@ func (d *Draft) credentialToDelete(user string, mechanism int8) *record.UserScra
 	return nil
 }
 
-// invalidNames has the records with invalid names, by the name with one U+FFFD for each run of them or of invalid
-// bytes. It is nil until a request needs it, and may have records that the request has removed since.
+// invalidNames has the records with invalid names, by a key that has one U+FFFD for each run of invalid bytes or U+FFFD
+// characters. It is nil until a request needs it, and may have records that the request has removed since.
 type invalidNames[R record.Record] map[string]R
 
 func (index *invalidNames[R]) find(wanted R, all iter.Seq[R], name func(R) string) (r R, ok bool) {

@@ -12,13 +12,13 @@ import (
 	"kstorage/internal/record"
 )
 
-// ACL allows or denies somebody an operation on resources. Its numbers are Kafka's codes.
+// ACL allows or denies a principal an operation on resources. Its numbers are Kafka's codes.
 type ACL struct {
 	ID uuid.UUID
 
 	ResourceType, Pattern, Operation, Permission int8
 
-	Resource  string // the name, or how it begins: see Pattern
+	Resource  string // the name or its prefix: see Pattern
 	Principal string // such as User:alice
 	Host      string // an address, a range of addresses, or *
 }
@@ -26,12 +26,12 @@ type ACL struct {
 // Codes of an ACLFilter, and patterns of an ACL.
 const (
 	AnyACL          int8 = 1 // in each of the four numbers
-	MatchingPattern int8 = 2 // the ACLs that count for a resource of this name
+	MatchingPattern int8 = 2 // the ACLs that apply to a resource of this name
 	literalPattern  int8 = 3
 	prefixedPattern int8 = 4
 )
 
-// allResources is the name by which an ACL with a literal pattern counts for all resources.
+// allResources is the name by which an ACL with a literal pattern applies to all resources.
 const allResources = "*"
 
 // ACLFilter selects ACLs. A nil text selects all.
@@ -49,7 +49,7 @@ func (f *ACLFilter) matches(a *ACL) bool {
 			code(f.Pattern, a.Pattern) && text(f.Resource, a.Resource))
 }
 
-// covers reports whether a counts for a resource of its type.
+// covers reports whether a applies to a resource of its type.
 func (a *ACL) covers(resource string) bool {
 	if a.Prefixed() {
 		return strings.HasPrefix(resource, a.Resource)
@@ -57,12 +57,12 @@ func (a *ACL) covers(resource string) bool {
 	return a.Resource == resource || a.Resource == allResources
 }
 
-// Prefixed reports whether a counts for all resources whose names begin with its own.
+// Prefixed reports whether a applies to all resources whose names begin with its own.
 func (a *ACL) Prefixed() bool { return a.Pattern == prefixedPattern }
 
 // ACLs returns the ACLs that f selects. Those of a resource and pattern come one after another.
 func (i *Image) ACLs(f ACLFilter) iter.Seq[*ACL] {
-	first := "" // how the keys begin that f can select
+	first := "" // the common prefix of the keys that f can select
 	if f.ResourceType != AnyACL && f.Pattern != MatchingPattern && f.Resource != nil {
 		first = string(resourceKey(f.ResourceType, *f.Resource))
 	}
@@ -73,7 +73,7 @@ func (i *Image) ACLs(f ACLFilter) iter.Seq[*ACL] {
 	}
 }
 
-// ACLsFor yields the ACLs of a principal that count for a resource.
+// ACLsFor yields the ACLs of a principal that apply to a resource.
 func (i *Image) ACLsFor(principal string, kind int8, resource string) iter.Seq[*ACL] {
 	return func(yield func(*ACL) bool) {
 		i.aclIndex.of(aclIndexKey(principal, kind, resource), func(a *ACL) bool {
@@ -82,7 +82,7 @@ func (i *Image) ACLsFor(principal string, kind int8, resource string) iter.Seq[*
 	}
 }
 
-// HasACLFor reports whether any ACL counts for a resource.
+// HasACLFor reports whether any ACL applies to a resource.
 func (i *Image) HasACLFor(kind int8, resource string) (found bool) {
 	i.aclIndex.of(aclIndexKey(anyPrincipal, kind, resource), func(a *ACL) bool {
 		found = a.covers(resource)
@@ -91,19 +91,20 @@ func (i *Image) HasACLFor(kind int8, resource string) (found bool) {
 	return found
 }
 
-// anyPrincipal is the principal under which rights has one ACL for each resource and pattern.
+// anyPrincipal is the principal under which aclIndex has one ACL for each resource and pattern.
 const anyPrincipal = ""
 
-// aclIndexKey returns the key of the ACLs for a resource. It begins with those of all ACLs that count for it.
+// aclIndexKey returns the key of a resource in aclIndex. The key of each ACL that applies to the resource is a prefix
+// of it.
 func aclIndexKey(principal string, kind int8, resource string) string {
 	return string([]byte{byte(kind)}) + principal + "\x00" + resource
 }
 
-// updateACLIndex changes which ACLs rights has where a belongs.
+// updateACLIndex changes the list of ACLs that aclIndex has for a principal and the resource of a.
 func (i *Image) updateACLIndex(principal string, a *ACL, change func([]*ACL) []*ACL) {
 	resource := a.Resource
 	if resource == allResources && !a.Prefixed() {
-		resource = "" // all names begin so
+		resource = "" // a prefix of all names
 	}
 	i.aclIndex = i.aclIndex.writable(i.owner)
 	i.aclIndex.set(aclIndexKey(principal, a.ResourceType, resource), change)
@@ -114,7 +115,7 @@ func (i *Image) hasPattern(a *ACL) bool {
 	return i.hasKey(string(append(resourceKey(a.ResourceType, a.Resource), byte(a.Pattern))))
 }
 
-// HasACL reports whether there is an ACL that is like a except for its id.
+// HasACL reports whether there is an ACL that equals a except for its id.
 func (i *Image) HasACL(a *ACL) bool { return i.hasKey(a.key()) }
 
 // hasKey reports whether the key of an ACL begins with first.
@@ -126,7 +127,7 @@ func (i *Image) hasKey(first string) (found bool) {
 	return found
 }
 
-// key sorts ACLs by resource and pattern. None is how another one begins.
+// key sorts ACLs by resource and pattern. No key is a prefix of another.
 func (a *ACL) key() string {
 	key := append(resourceKey(a.ResourceType, a.Resource), byte(a.Pattern), byte(a.Operation), byte(a.Permission))
 	return string(appendText(appendText(key, a.Principal), a.Host))
@@ -138,7 +139,7 @@ func appendText(key []byte, text string) []byte {
 	return append(binary.AppendUvarint(key, uint64(len(text))), text...)
 }
 
-// addACL replays an AccessControlEntryRecord. Old controllers of Apache Kafka could give the same ACL two ids.
+// addACL replays an AccessControlEntryRecord. Old Kafka controllers could give the same ACL two ids.
 func (i *Image) addACL(r *record.AccessControlEntry) {
 	a := &ACL{
 		ID:           r.ID,

@@ -30,7 +30,7 @@ func TestTwinACLs(t *testing.T) {
 	longer := a
 	longer.Host = "*1"
 	if !i.HasACL(&a) || i.HasACL(&longer) {
-		t.Error("an ACL is missing, or one is there that nobody added")
+		t.Error("an ACL is missing, or one is there that was never added")
 	}
 	before := i.Clone()
 	if replay(remove(0)); !i.HasACL(&a) {

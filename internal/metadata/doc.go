@@ -26,8 +26,8 @@
 // delegation tokens. metadata.version decides which versions the records have. Records of one kind are sorted by name
 // or id. Unlike Kafka: there, the order within a kind is that of a hash map.
 //
-// What Kafka refuses, such as a change of a partition or broker that does not exist, is an error here too. The node
-// must then stop, because its state would differ from that of the others.
+// A record that Kafka refuses, such as a change of a partition or broker that does not exist, is an error here too. The
+// node must then stop, because its state would differ from that of the others.
 //
 // Left out: the records of the zero checkpoint, which only the leader of an empty log uses, and control records, which
 // the consensus core reads.

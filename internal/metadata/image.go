@@ -17,29 +17,29 @@ import (
 	"kstorage/internal/record"
 )
 
-// Image is the state of the cluster after the record at Offset. Any number of goroutines may read it while nobody
-// changes or clones it. What its methods return is shared with its clones, and must not be changed.
+// Image is the state of the cluster after the record at Offset. Any number of goroutines may read it while none changes
+// or clones it. What its methods return is shared with its clones, and must not be changed.
 type Image struct {
 	Offset    raft.Offset // of the last record, including control records; raft.Unknown if there is none
 	Epoch     raft.Epoch  // of that record
 	Timestamp int64       // of its batch, in milliseconds since the Unix epoch
 
-	clusterID      string
-	levels         btree.Map[string, int16] // of features; none is 0
-	featuresOffset raft.Offset
+	clusterID      string                   // set exactly if metadata.version supports ClusterIdRecord: see Check
+	levels         btree.Map[string, int16] // by feature; a feature at level 0 has no entry
+	featuresOffset raft.Offset              // see FeaturesOffset; set by the Loader
 	brokers        btree.Map[int32, *Broker]
-	controllers    btree.Map[int32, *Controller]
-	nextProducerID int64 // -1: no ProducerIdsRecord
+	controllers    btree.Map[int32, *Controller] // with tombstones
+	nextProducerID int64                         // -1: no ProducerIdsRecord
 	migration      migrationState
 
-	droppedID string // see Downgrade
-	droppedAt raft.Offset
+	droppedID string      // see Downgrade
+	droppedAt raft.Offset // valid only if droppedID is set
 
-	owner    *owner // of the topics that may be written in place
+	owner    *owner // marks the topics, chunks and ACL index nodes that this image may change in place
 	topics   topics
 	configs  btree.Map[string, btree.Map[string, string]] // by configKey, then by name; an inner map is never changed
 	acls     btree.Map[string, *ACL]                      // by key and id
-	aclKeys  btree.Map[string, string]                    // the same by id
+	aclKeys  btree.Map[string, string]                    // the keys of acls, by id
 	aclIndex *prefixes                                    // the same by principal and resource: see aclIndexKey
 
 	quotas      btree.Map[string, *record.ClientQuota]         // by quotaKey
@@ -59,15 +59,15 @@ type Broker struct {
 	InControlledShutdown bool
 	MigratingZooKeeper   bool        // left over from KIP-866
 	LogDirs              []uuid.UUID // sorted as Kafka sorts ids
-	CordonedLogDirs      []uuid.UUID // nil (null in the record) if the broker has not said. KIP-1066
+	CordonedLogDirs      []uuid.UUID // nil (null in the record) if the broker has not reported them. KIP-1066
 
 	// RegisteredAt is the offset of the newest RegisterBrokerRecord, or of the snapshot that has it. So it can differ
 	// between nodes.
 	RegisteredAt raft.Offset `json:"-"`
 }
 
-// Online reports whether the broker has a directory. A reserved id is none: the broker has not said yet where the
-// replica is, or that it lost the directory before it could say that (KIP-858).
+// Online reports whether the broker has a directory. A reserved id means that the broker has not yet reported the
+// replica's directory, which counts as online, or that it lost the directory before it could (KIP-858).
 func (b *Broker) Online(directory uuid.UUID) bool {
 	if kafkaid.Reserved(directory) {
 		return directory != LostDirectory
@@ -78,17 +78,17 @@ func (b *Broker) Online(directory uuid.UUID) bool {
 // UnassignedDirectory is the directory of a replica for which the broker will choose one. KIP-858.
 var UnassignedDirectory = uuid.UUID{15: 1}
 
-// LostDirectory stands for the directory of a replica that its broker had there when it lost the directory.
+// LostDirectory is the directory of a replica that was in an offline log directory.
 var LostDirectory = uuid.UUID{15: 2}
 
-// StoresTopics reports whether the broker is one of Apache Kafka. A kstorage broker cannot store topics; it is known by
-// a feature that is its own.
+// StoresTopics reports whether the broker is a Kafka broker. A kstorage broker cannot store topics, and announces a
+// feature that Kafka does not have.
 func (b *Broker) StoresTopics() bool {
 	return !slices.ContainsFunc(b.Features, func(f features.Range) bool { return f.Name == features.ClusterIDName })
 }
 
-// TakesReplicas reports whether the broker stores topics, and has a directory that is not cordoned (KIP-1066). One that
-// names no directory has one.
+// TakesReplicas reports whether the broker stores topics, and has a directory that is not cordoned (KIP-1066). A broker
+// without directory ids counts as having such a directory.
 func (b *Broker) TakesReplicas() bool {
 	return b.StoresTopics() && (len(b.LogDirs) == 0 || slices.ContainsFunc(b.LogDirs, func(dir uuid.UUID) bool {
 		return !slices.Contains(b.CordonedLogDirs, dir)
@@ -156,7 +156,7 @@ func (i *Image) Clone() *Image {
 	c.topics, c.configs = i.topics.clone(), *i.configs.Copy()
 	c.acls, c.aclKeys = *i.acls.Copy(), *i.aclKeys.Copy()
 	c.quotas, c.credentials, c.tokens = *i.quotas.Copy(), *i.credentials.Copy(), *i.tokens.Copy()
-	c.owner, i.owner = new(owner), new(owner) // the topics belong to the old owner, who is nobody now
+	c.owner, i.owner = new(owner), new(owner) // neither image owns the shared values now
 	return &c
 }
 
@@ -198,7 +198,7 @@ func (i *Image) FinalizedFeatures() []features.Level {
 }
 
 // FeaturesOffset returns the offset of the published image in which features last changed, or raft.Unknown. In a
-// controller's answer to ApiVersions, it is the epoch of the finalized features.
+// controller's ApiVersions response, it is the epoch of the finalized features.
 func (i *Image) FeaturesOffset() raft.Offset { return i.featuresOffset }
 
 // Broker returns the registration of a broker, or nil.
@@ -210,7 +210,7 @@ func (i *Image) Broker(id int32) *Broker {
 // Brokers returns the registrations of all brokers, sorted by id.
 func (i *Image) Brokers() []*Broker { return i.brokers.Values() }
 
-// StoresTopics reports whether a broker is registered that stores topics.
+// StoresTopics reports whether any registered broker stores topics.
 func (i *Image) StoresTopics() (found bool) {
 	i.brokers.Scan(func(_ int32, b *Broker) bool {
 		found = b.StoresTopics()

@@ -17,7 +17,7 @@ import (
 	"kstorage/internal/snapshot"
 )
 
-// recordings are folders of testdata, each with a log that Kafka wrote, and the snapshot that it made of it at some
+// recordings are directories of testdata, each with a log that Kafka wrote, and the snapshot that it made of it at some
 // offset. How they were made stands in testdata/README.md.
 var recordings = []struct {
 	name string

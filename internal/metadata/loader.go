@@ -30,17 +30,17 @@ type Loader struct {
 
 	policy SnapshotPolicy
 
-	image       *Image // the published one, which is never changed
-	transaction *Image // what an open transaction makes of it, else nil
-	started     raft.Offset
-	clusterID   string // that a published image has had
-	midBatch    bool   // the published image is that of a record in the middle of a batch
+	image       *Image      // the published one, which is never changed
+	transaction *Image      // a clone with the records of the open transaction; nil: none is open
+	started     raft.Offset // of BeginTransaction; valid only while transaction is set
+	clusterID   string      // the first id of a published image; it never changes
+	midBatch    bool        // the published image is that of a record in the middle of a batch
 	decoder     record.Decoder
 
-	lastSnapshot  raft.SnapshotID
-	snapshotBytes int64
-	bytesSince    int64
-	snapshotTaken raft.Millis
+	lastSnapshot  raft.SnapshotID // the newest one that was loaded or begun
+	snapshotBytes int64           // the size of the last complete snapshot
+	bytesSince    int64           // the size of the batches since lastSnapshot
+	snapshotTaken raft.Millis     // when lastSnapshot was loaded or begun
 }
 
 // NewLoader returns a loader for an empty log. now is the current time.
@@ -48,8 +48,8 @@ func NewLoader(p SnapshotPolicy, now raft.Millis) *Loader {
 	return &Loader{policy: p, image: NewImage(), snapshotTaken: now}
 }
 
-// Image returns the published image. It never changes, so that any goroutine may read it. Only the one that owns the
-// Loader may clone it.
+// Image returns the published image. It never changes, so that any goroutine may read it. Only the goroutine that owns
+// the Loader may clone it.
 func (l *Loader) Image() *Image { return l.image }
 
 // NextOffset returns the offset of the next batch for Replay.
@@ -104,7 +104,7 @@ func (l *Loader) LoadSnapshot(r io.Reader, file string, id raft.SnapshotID, now 
 	if err := l.publish(image); err != nil {
 		return err
 	}
-	image.featuresOffset = image.Offset // nobody knows whether they have changed on the way
+	image.featuresOffset = image.Offset // a snapshot does not show when the features last changed
 	l.transaction, l.midBatch = nil, false
 	l.SnapshotTaken(id, now)
 	l.SetSnapshotSize(reader.Position())
@@ -196,7 +196,7 @@ func (l *Loader) apply(image *Image, value []byte) (name string, err error) {
 	return r.Message().Name, image.apply(r)
 }
 
-// begin opens a transaction behind image. What came before counts, so it is published.
+// begin opens a transaction behind image. The earlier records are stable, so it publishes them.
 func (l *Loader) begin(image *Image, midBatch bool) (*Image, error) {
 	if l.transaction != nil {
 		return image, fmt.Errorf("the transaction that began at offset %d is still open", l.started)
@@ -240,8 +240,8 @@ func (l *Loader) publish(image *Image) error {
 	return nil
 }
 
-// SnapshotDue returns the id of a snapshot of the published image, if one is due at time now. That is so when the
-// policy says so, counted from the last snapshot, and the image is that of the end of a batch.
+// SnapshotDue returns the id of a snapshot of the published image, if one is due at time now. One is due when a limit
+// of the policy is reached, and the image is at the end of a batch.
 func (l *Loader) SnapshotDue(now raft.Millis) (id raft.SnapshotID, ok bool) {
 	id, ok = l.SnapshotID()
 	due := l.bytesSince >= l.intervalBytes() ||
@@ -265,8 +265,8 @@ func (l *Loader) SnapshotID() (id raft.SnapshotID, ok bool) {
 	return id, id.EndOffset > l.lastSnapshot.EndOffset
 }
 
-// SnapshotTaken tells the Loader at time now that a snapshot was written, or is being written. The policy counts bytes
-// and time from this call on. A snapshot that is older than the last one is ignored.
+// SnapshotTaken records at time now that a snapshot was written, or is being written. The policy counts bytes and time
+// from this call on. A snapshot that is older than the last one is ignored.
 func (l *Loader) SnapshotTaken(id raft.SnapshotID, now raft.Millis) {
 	if id.EndOffset < l.lastSnapshot.EndOffset {
 		return

@@ -7,13 +7,13 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// ForNewCluster returns i as the beginning of another cluster, whose metadata has the id clusterID; "" for none. It has
-// all that people have defined. What nodes have made of it is gone: registrations, leaders and partition epochs. Leader
-// epochs and producer ids go on, because clients remember them. A reassignment that was under way counts as done.
+// ForNewCluster returns i as the beginning of another cluster, whose metadata has the id clusterID; "" for none. It
+// keeps all that operators have defined, and drops what nodes have added: registrations, leaders and partition epochs.
+// Leader epochs and producer ids continue, because clients remember them. An ongoing reassignment counts as complete.
 //
-// The first replica of a partition will lead it, as soon as its broker is there. With all replicas in the ISR, none
-// would under a Kafka controller: a broker that registers for the first time may have lost its disk, and leaves the
-// ISR. With eligible leader replicas, even the last one does; then the last known leader may lead.
+// The first replica of a partition will lead it, as soon as its broker is unfenced. With all replicas in the ISR, a
+// Kafka controller would elect none: a broker that registers for the first time may have lost its disk, and leaves the
+// ISR. With eligible leader replicas, even the last member leaves, and then the last known leader may lead.
 func (i *Image) ForNewCluster(clusterID string) *Image {
 	next := i.Clone()
 	next.clusterID, next.migration = clusterID, noMigration
@@ -27,7 +27,7 @@ func (i *Image) ForNewCluster(clusterID string) *Image {
 		for at := range directories {
 			directories[at] = UnassignedDirectory
 		}
-		first := BrokersOf(replicas.IDs()[:min(1, replicas.Len())]...) // a broken snapshot may have none
+		first := BrokersOf(replicas.IDs()[:min(1, replicas.Len())]...) // a corrupt snapshot may have none
 		p := Partition{
 			ID: old.ID, Leader: NoLeader, LeaderEpoch: old.LeaderEpoch, Replicas: replicas, ISR: first,
 			Directories: DirectoriesOf(directories...),

@@ -13,13 +13,13 @@ import (
 type Partition struct {
 	ID          int32
 	Leader      int32 // NoLeader if there is none
-	LeaderEpoch int32
-	Epoch       int32
-	Recovering  bool // the leader was elected though it may have lost records
+	LeaderEpoch int32 // never decreases; rises with each new leader
+	Epoch       int32 // the partition epoch, which rises with each change
+	Recovering  bool  // the leader won an unclean election, and has not reported its recovery yet
 
 	Replicas     Brokers // the first one is the preferred leader
 	ISR          Brokers
-	ELR          Brokers // eligible leader replicas: out of the ISR, but with all that is committed (KIP-966)
+	ELR          Brokers // eligible leader replicas: out of the ISR, but with all committed records (KIP-966)
 	LastKnownELR Brokers // the last leader, while there is none
 	Adding       Brokers // by a reassignment
 	Removing     Brokers // likewise
@@ -27,10 +27,10 @@ type Partition struct {
 	Directories Directories // of the replicas; zero ids where that is not known (KIP-858)
 }
 
-// NoLeader leads a partition without a leader.
+// NoLeader is the leader id of an offline partition.
 const NoLeader int32 = -1
 
-// Directory returns where the replica of a broker is, or the zero id.
+// Directory returns the directory of a broker's replica, or the zero id.
 func (p *Partition) Directory(broker int32) uuid.UUID {
 	if at := p.Replicas.Index(broker); at >= 0 {
 		return p.Directories.At(at)
@@ -47,7 +47,7 @@ func (p *Partition) PreferredLeads() bool {
 // any. All other partitions are created with a leader.
 func (p *Partition) NeverLed() bool { return p.Leader == NoLeader && p.Epoch == 0 }
 
-// Reassigning reports whether the partition is about to get other replicas.
+// Reassigning reports whether the partition has an ongoing reassignment.
 func (p *Partition) Reassigning() bool { return p.Adding.Len()+p.Removing.Len() > 0 }
 
 // check returns an error if p is not a partition that Kafka accepts.
@@ -65,7 +65,7 @@ type Brokers struct{ list interned }
 // Directories is a list of ids of log directories. It is like Brokers.
 type Directories struct{ list interned }
 
-// interned has the elements as a record has them.
+// interned holds the elements of a list in their big-endian encoding.
 type interned struct{ handle unique.Handle[string] }
 
 func intern(elements []byte) interned {
@@ -172,6 +172,5 @@ func (d Directories) appendIDs(ids []uuid.UUID) []uuid.UUID {
 	return ids
 }
 
-// unknownDirectories returns n zero ids: a record of a version without directories leaves open in which ones the
-// replicas are.
+// unknownDirectories returns n zero ids: an old version of a record does not name the replicas' directories.
 func unknownDirectories(n int) Directories { return DirectoriesOf(make([]uuid.UUID, n)...) }

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// prefixes is a radix tree with ACLs. It finds those of all keys with which a text begins in one walk, while a B-tree
-// would have to look for each beginning. It is written in place by the image that owns it, else it is copied before.
+// prefixes is a radix tree with ACLs. It finds the ACLs of all prefixes of a text in one walk, where a B-tree would
+// need a lookup for each prefix. It is copy-on-write: only the image that owns a node changes it in place.
 type prefixes struct {
 	owner *owner
-	text  string      // what the keys below have more than those of the tree above
+	text  string      // the label of the edge from the parent; empty only at the root
 	acls  []*ACL      // of the key that ends here
 	next  []*prefixes // sorted by their first bytes, which differ
 }
 
-// of yields the ACLs of all keys with which text begins, until yield returns false.
+// of yields the ACLs of all keys that are prefixes of text, until yield returns false.
 func (t *prefixes) of(text string, yield func(*ACL) bool) {
 	for {
 		for _, a := range t.acls {
@@ -31,7 +31,7 @@ func (t *prefixes) of(text string, yield func(*ACL) bool) {
 	}
 }
 
-// find returns where the tree is, or would be, whose text begins like key.
+// find returns the index of the child that shares its first byte with key, or the index at which to insert it.
 func (t *prefixes) find(key string) (i int, found bool) {
 	if key == "" {
 		return 0, false
@@ -41,7 +41,7 @@ func (t *prefixes) find(key string) (i int, found bool) {
 	})
 }
 
-// writable returns the tree to be changed by an owner.
+// writable returns the node for a change by an owner, and copies it if necessary.
 func (t *prefixes) writable(by *owner) *prefixes {
 	if t.owner == by {
 		return t
@@ -64,7 +64,7 @@ func (t *prefixes) set(key string, change func(old []*ACL) []*ACL) {
 	for shared < min(len(key), len(next.text)) && key[shared] == next.text[shared] {
 		shared++
 	}
-	if shared < len(next.text) { // they part here
+	if shared < len(next.text) { // the keys diverge here
 		below := next
 		next = &prefixes{owner: t.owner, text: below.text[:shared], next: []*prefixes{below}}
 		below.text = below.text[shared:]

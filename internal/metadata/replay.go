@@ -15,8 +15,8 @@ import (
 )
 
 // Replay applies the metadata record at offset. It ignores the markers of transactions, and applies the records between
-// them at once. The image keeps no reference to r. If Replay returns a *ReplayError, a part of the change may have been
-// applied.
+// them at once. The image keeps neither r nor its arrays, so a Decoder may reuse them. If Replay returns a
+// *ReplayError, a part of the change may have been applied.
 func (i *Image) Replay(r record.Record, offset raft.Offset) error {
 	i.Offset = offset - 1 // the caller may have skipped control records
 	if err := i.apply(r); err != nil {
@@ -95,7 +95,7 @@ func (i *Image) apply(r record.Record) error {
 }
 
 // setFeature replays a FeatureLevelRecord. Levels of features other than metadata.version are not looked up: nodes
-// take part in a cluster only if they support its levels, which the controller sees to.
+// take part in a cluster only if they support its levels, which the controller ensures.
 func (i *Image) setFeature(r *record.FeatureLevel) error {
 	name, level := r.Name, r.FeatureLevel
 	switch {
@@ -144,7 +144,7 @@ func (i *Image) brokerInEpoch(id int32, epoch int64) (*Broker, error) {
 	return b, nil
 }
 
-// changeBroker replays a BrokerRegistrationChangeRecord: a field that it doesn't have stays.
+// changeBroker replays a BrokerRegistrationChangeRecord: a field at its default changes nothing.
 func (i *Image) changeBroker(r *record.BrokerRegistrationChange) error {
 	old, err := i.brokerInEpoch(r.BrokerID, r.BrokerEpoch)
 	if err != nil {

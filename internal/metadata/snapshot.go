@@ -19,8 +19,8 @@ const EligibleReplicasFeature = "eligible.leader.replicas.version"
 // no field for a value, because its level was lowered, which Kafka does not allow.
 func (i *Image) WriteSnapshot(w *snapshot.Writer) error { return i.WriteSnapshotAhead(w, 0) }
 
-// WriteSnapshotAhead is for a cluster that may have lost records. It adds ahead to what was counted in them, so that
-// nothing is counted twice: two leaders of a partition would have the same epoch, and two producers the same id.
+// WriteSnapshotAhead is for a cluster that may have lost records. It adds ahead to the epochs and producer ids, so that
+// none is used twice. Otherwise two leaders of a partition could have the same epoch, and two producers the same id.
 func (i *Image) WriteSnapshotAhead(w *snapshot.Writer, ahead int32) error {
 	v := i.MetadataVersion()
 	if v == 0 {
@@ -104,8 +104,8 @@ func (i *Image) appendConfigs(p *portions) {
 // portions appends records to a snapshot in portions as Kafka does, and remembers the first error.
 type portions struct {
 	w      *snapshot.Writer
-	values [][]byte
-	memory []byte // that encoded values of the portion are in
+	values [][]byte // the encoded records of the current portion
+	memory []byte   // backs values, and is reused for the next portion
 	err    error
 }
 

@@ -87,7 +87,7 @@ func AppendBatch(dst []byte, h BatchHeader, entries ...Entry) []byte {
 // Builder builds a batch record by record. The zero value is an empty batch. A Builder reuses its memory for the next
 // batch.
 type Builder struct {
-	buf   []byte
+	buf   []byte // room for the header, then the records; stale while count is 0
 	count int
 }
 
@@ -319,7 +319,7 @@ func Find[T Record](b *Batch) (found T, ok bool, err error) {
 	return found, false, nil
 }
 
-// Contains reports whether whole batches have a record of type T. It leaves out what cannot be decoded.
+// Contains reports whether whole batches have a record of type T. It skips what cannot be decoded.
 func Contains[T Record](batches []byte) bool {
 	for len(batches) > 0 {
 		b, err := DecodeBatch(batches)

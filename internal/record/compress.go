@@ -36,7 +36,7 @@ func (c Compression) String() string {
 
 var errTooLarge = fmt.Errorf("more than %d bytes when decompressed", MaxReadBytes)
 
-// decompress returns the decompressed data, at most MaxReadBytes. It fails if data is damaged or the codec is unknown.
+// decompress returns the decompressed data, at most MaxReadBytes. It fails if data is corrupt or the codec is unknown.
 func (c Compression) decompress(data []byte) ([]byte, error) {
 	var r io.Reader
 	switch c {

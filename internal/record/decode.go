@@ -19,10 +19,10 @@ type Decoder struct {
 	cursor
 	version int16 // of the record that is being decoded
 
-	records []Record // by Message.index; nil until a record of that message is decoded
-	int32s  []int32  // the newest block for arrays; the record uses it up to its length
-	uuids   []uuid.UUID
-	single  bool // the decoder is used once, and keeps no record
+	records []Record    // by Message.index; nil until a record of that message is decoded
+	int32s  []int32     // the newest block for arrays; the record uses it up to its length
+	uuids   []uuid.UUID // likewise
+	single  bool        // the decoder is used once, and keeps no record
 }
 
 // Decode decodes the value of a metadata record. Fields of type []byte refer to value.

@@ -11,10 +11,10 @@ import (
 // BatchReader reads a stream of batches, one at a time.
 type BatchReader struct {
 	in       *bufio.Reader
-	position int64 // of the next batch
-	buf      []byte
-	err      error
-	zeros    int64
+	position int64  // of the next batch
+	buf      []byte // the bytes of the last batch
+	err      error  // the first error, which Next repeats
+	zeros    int64  // see ZeroBytes
 }
 
 const readAhead = 256 << 10

@@ -12,10 +12,10 @@ import (
 
 // bootstrap is what a leader needs to write the first records of a cluster.
 type bootstrap struct {
-	records   []record.Record
-	requested raft.Epoch // in which this leader has asked the core for permission
-	granted   raft.Epoch // in which it has got it
-	marked    bool       // Storage.MarkLog was called
+	records   []record.Record // nil once the log has a metadata.version
+	requested raft.Epoch      // the last epoch in which this leader asked the core for permission
+	granted   raft.Epoch      // the last epoch in which the core gave permission
+	marked    bool            // Storage.MarkLog was called
 }
 
 func (m *Metadata) isActive() bool { return m.active != nil && !m.active.writer.deposed }

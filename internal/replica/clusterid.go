@@ -23,8 +23,8 @@ type identity struct {
 	source    string // where it was learned from; "": it was known at the start
 }
 
-// learn takes the cluster id from the image, or finds that this node belongs to another cluster. The id is durable
-// before the core or a view has it.
+// learn takes the cluster id from the image, or fails if this node belongs to another cluster. The id is durable before
+// the core or a view has it.
 func (i *identity) learn(image *metadata.Image, from *quorumState, core Quorum) error {
 	_, dropped := image.Downgrade()
 	id := cmp.Or(image.ClusterID(), dropped)

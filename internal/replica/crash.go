@@ -7,7 +7,7 @@ import (
 	"kstorage/internal/raft"
 )
 
-// BrokerCrashed lets the active controller, if this node is that, decide on evidence of a crash. Later calls of Tick
+// BrokerCrashed passes evidence of a crash to the active controller. Any other node ignores it. Later calls of Tick
 // finish the decision, and call connected.
 //
 // connected reports whether the Fetches of a broker come from the process that is registered. A restarted broker
@@ -23,7 +23,7 @@ func (m *Metadata) BrokerCrashed(crash controller.Crash, connected func(broker i
 	})
 }
 
-// checkSuspect shows the controller how far the brokers have fetched.
+// checkSuspect passes the brokers' fetch offsets to the controller.
 func (a *active) checkSuspect() error {
 	response, err := a.host.Call(&raft.DescribeQuorumRequest{})
 	if err != nil {

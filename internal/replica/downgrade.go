@@ -23,10 +23,10 @@ type downgrade struct {
 	clock    Clock
 	failures *failureLog
 
-	offset          raft.Offset // the newest one that must be purged, as far as this process has seen
+	offset          raft.Offset // of the newest downgrade record that this process has seen
 	unmarked        bool        // step 1 has failed
 	staleProperties bool        // step 2 has failed
-	purging         bool        // the core has been asked
+	purging         bool        // a raft.Purge is outstanding
 	retry           backoff
 }
 

@@ -25,7 +25,8 @@ type Response struct {
 	Bytes   []byte
 }
 
-// ConsensusHost is the machine below a Consensus. No method blocks or calls the Consensus back.
+// ConsensusHost provides the clock, network and background work of a Consensus. No method blocks or calls the Consensus
+// back.
 type ConsensusHost interface {
 	Clock
 	// Send sends a request. Its response or failure becomes an input.
@@ -56,14 +57,14 @@ type Consensus struct {
 
 	log      *raftlog.Log
 	host     ConsensusHost
-	appended bool // there are appends that no Sync covers yet
-	syncing  bool
-	cleanAt  raft.Millis
+	appended bool        // there are appends that no Sync covers yet
+	syncing  bool        // a Sync is running; at most one runs at a time
+	cleanAt  raft.Millis // when retention is applied next; 0: at once
 
 	// The core fetches nothing until it has the result of an InstallSnapshot. So a failure is reported after the pause.
 	download backoff
-	unstored raft.SnapshotID
-	purge    backoff
+	unstored raft.SnapshotID // the snapshot whose installation failed
+	purge    backoff         // after a failed PurgePrefix
 }
 
 // NewConsensus returns the consensus side of a node, on an open log and what was recovered from it.
@@ -89,7 +90,7 @@ func (c *Consensus) Step(in raft.Input) error {
 }
 
 // Flush starts a Sync if there is something to sync and none is running. All that is appended meanwhile shares the next
-// one. The core goes on, so followers fetch while the disk writes.
+// one. The core keeps running, so followers fetch while the disk writes.
 func (c *Consensus) Flush() {
 	if c.appended && !c.syncing {
 		c.appended, c.syncing = false, true

@@ -29,8 +29,8 @@ type eventLog struct {
 	counts  controller.Counts // since the start of the node
 	pending []decision        // ascending by end
 
-	refusals      []string
-	refusalsUntil raft.Millis
+	refusals      []string    // those that were logged in the current interval
+	refusalsUntil raft.Millis // the end of that interval
 }
 
 // decision is what remains of a draft until the log below end is committed.

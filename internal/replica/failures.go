@@ -16,7 +16,7 @@ const (
 // backoff spaces the attempts of a write. The zero value allows one.
 type backoff struct {
 	until raft.Millis // 0: no pause is running
-	pause raft.Millis
+	pause raft.Millis // the last pause, which doubles with each failure
 }
 
 func (b *backoff) fail(now raft.Millis) {
@@ -48,7 +48,7 @@ type Failures struct {
 	Cleanups  int // deletions of old files, and steps of a downgrade
 }
 
-// failedEffect tells the metadata side that the consensus side has gone on without an effect.
+// failedEffect reports to the metadata side that an effect has failed, and that the consensus side continues.
 type failedEffect struct {
 	raft.Effect
 	err error

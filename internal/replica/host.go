@@ -41,7 +41,8 @@ type Storage interface {
 // Task is work for the goroutine of the metadata side. An error stops the node.
 type Task = func() error
 
-// MetadataHost is the machine below a Metadata. It runs effects, requests and tasks from one queue, in their order.
+// MetadataHost provides the clock, queue and background work of a Metadata. It runs effects, requests and tasks from
+// one queue, in their order.
 type MetadataHost interface {
 	Clock
 	Quorum
@@ -63,6 +64,6 @@ type Quorum interface {
 	Call(raft.Request) (raft.Response, error)
 	// CallAsync is for a request that may take seconds. done is queued with the response, if one comes.
 	CallAsync(request raft.Request, done func(raft.Response) error)
-	// Inspect waits until read has looked at the core.
+	// Inspect waits until read has run on the core's goroutine.
 	Inspect(read func(*raft.Core)) error
 }

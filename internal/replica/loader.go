@@ -18,9 +18,9 @@ type loader struct {
 	log *raftlog.Log
 
 	committed     raft.Committed // the last one
-	queued        bool           // the next part of the log has its place in the host's queue
-	snapshotLoads int
-	snapshotEnd   raft.Offset // of the newest snapshot that was recovered or fetched
+	queued        bool           // a task that loads the next part of the log is in the host's queue
+	snapshotLoads int            // since the start of the node
+	snapshotEnd   raft.Offset    // of the newest snapshot that was recovered or fetched
 }
 
 func newLoader(log *raftlog.Log, policy metadata.SnapshotPolicy, now raft.Millis) loader {

@@ -15,11 +15,11 @@ type quorumState struct {
 	self   raft.NodeID
 	logger *slog.Logger
 
-	leader      raft.LeaderChanged
-	lastLeader  raft.NodeID
-	leaders     int
-	leaderSince raft.Millis
-	awaits      []raft.NodeID
+	leader      raft.LeaderChanged // the last report; its LeaderID may be raft.None
+	lastLeader  raft.NodeID        // see View.LastLeader
+	leaders     int                // how many this node has seen; each epoch counts
+	leaderSince raft.Millis        // when this node learned of lastLeader
+	awaits      []raft.NodeID      // see View.AwaitedVoters
 
 	kraftVersion int16   // the latest one, committed or not
 	voters       []int32 // likewise
@@ -70,7 +70,7 @@ func (q *quorumState) finalizedLevels(image *metadata.Image) []features.Level {
 	return q.levels
 }
 
-// source says where the metadata comes from.
+// source describes where the metadata comes from.
 func (q *quorumState) source() string {
 	switch q.leader.LeaderID {
 	case raft.None:

@@ -17,7 +17,7 @@ type snapshots struct {
 	logger   *slog.Logger
 	failures *failureLog
 
-	writing bool
+	writing bool // a background write is running
 	failed  bool // the last attempt has failed, so a snapshot is due whatever the policy says
 	retry   backoff
 	last    WrittenSnapshot

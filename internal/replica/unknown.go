@@ -10,9 +10,9 @@ import (
 	"kstorage/internal/record"
 )
 
-// explainUnknown says what to do about metadata that this release does not know: a level of metadata.version, or a
-// record. log is the directory of the metadata log, at the level that was reached before. Other errors stay as they
-// are.
+// explainUnknown adds the way out to an error about metadata that this release does not know: a level of
+// metadata.version, or a record. log is the directory of the metadata log, and at is the last level that was loaded.
+// Other errors stay as they are.
 func explainUnknown(err error, log string, at features.MetadataVersion) error {
 	replay, ok := errors.AsType[*metadata.ReplayError](err)
 	if !ok {

@@ -10,7 +10,7 @@ import (
 	"kstorage/internal/record"
 )
 
-// TestUnknownMetadata: who starts an older release learns which one the cluster needs.
+// TestUnknownMetadata: an operator that starts an older release learns which one the cluster needs.
 func TestUnknownMetadata(t *testing.T) {
 	for _, test := range []struct {
 		reason string
@@ -31,7 +31,7 @@ func TestUnknownMetadata(t *testing.T) {
 			"the cluster metadata, at metadata.version 34 (4.5-IV0), has a record that this release does not know: " +
 				"unknown apiKey 31: ",
 			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
-		{"damage", [][]byte{{1, 12, 0, 9}}, "", ""},
+		{"corruption", [][]byte{{1, 12, 0, 9}}, "", ""},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
 			l := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)

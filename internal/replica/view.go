@@ -33,7 +33,7 @@ func (v *View) KafkaCanRead() bool {
 }
 
 // Announce returns the features with which this node registers, given those of its registration in the image. due
-// reports that it must register again, to say that it has finished a downgrade.
+// reports that it must register again, to report that it has finished a downgrade.
 func (v *View) Announce(supported, registered []features.Range) (ranges []features.Range, due bool) {
 	return controller.Announce(supported, registered, v.CaughtUp && v.KafkaCanRead())
 }
