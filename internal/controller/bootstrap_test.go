@@ -236,8 +236,8 @@ func TestActivateAsKafka(t *testing.T) {
 	}
 }
 
-// TestRestoredPartitions: the first replica of a restored partition leads as soon as its broker is there, whatever has
-// come before. Records of partitions come sealed.
+// TestRestoredPartitions: the first replica of a restored partition leads as soon as its broker is unfenced, whichever
+// broker registers first.
 func TestRestoredPartitions(t *testing.T) {
 	topic := uuid.UUID{1}
 	r := &record.Topic{Name: "t", TopicID: topic}
