@@ -104,6 +104,32 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
 	}
+
+	// A follower starts first, and reports its directory. Then the first replica leads, and loses its disk.
+	var topic uuid.UUID
+	var p metadata.Partition
+	for id, partition := range restored.Image.AllPartitions() {
+		if partition.Replicas.Len() > 1 {
+			topic, p = id, *partition
+		}
+	}
+	waitsAfter := func(edit func(c *record.PartitionChange)) bool {
+		c := record.NewPartitionChange(2)
+		c.TopicID, c.PartitionID = topic, p.ID
+		edit(c)
+		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
+		return checkReplicas((*backup.Backup)(&restored), &config.Config{NodeID: p.Replicas.At(0)}, nil, "") != nil
+	}
+	directories := p.Directories.IDs()
+	directories[1] = uuid.UUID{1}
+	if waitsAfter(func(c *record.PartitionChange) { c.Directories = directories }) {
+		t.Error("the first replica waits after a follower has started")
+	}
+	for _, leader := range []int32{p.Replicas.At(0), metadata.NoLeader} {
+		if !waitsAfter(func(c *record.PartitionChange) { c.Leader = leader }) {
+			t.Errorf("with the leader %d, the first replica does not wait", leader)
+		}
+	}
 }
 
 // The advice to skip the guard must have all options that format needs on this node.

@@ -43,9 +43,24 @@ func (p *Partition) PreferredLeads() bool {
 	return p.Replicas.Len() > 0 && p.Replicas.At(0) == p.Leader
 }
 
-// NeverLed reports whether the partition is as a restore has left it. Then no replica has records, so none can lack
-// any. All other partitions are created with a leader.
-func (p *Partition) NeverLed() bool { return p.Leader == NoLeader && p.Epoch == 0 }
+// NeverLed reports whether the partition is certain to have had no leader since a restore. Then no replica has records,
+// so none can lack any. All other partitions are created with a leader.
+//
+// Every change raises the partition epoch, which a restore sets to 0. So only a restored partition has a higher leader
+// epoch. To get a leader and lose it takes two changes, and a follower's report of its directory takes one. At most
+// three reports count, because two reassignments can add any number of replicas with their directories.
+func (p *Partition) NeverLed() bool {
+	if p.Leader != NoLeader || p.Epoch > 0 && p.LeaderEpoch <= p.Epoch || p.Reassigning() {
+		return false
+	}
+	var reports int32
+	for i := range p.Directories.Len() {
+		if id := p.Directories.At(i); id != uuid.Nil && id != UnassignedDirectory {
+			reports++
+		}
+	}
+	return p.Epoch < 2+min(reports, 3)
+}
 
 // Reassigning reports whether the partition has an ongoing reassignment.
 func (p *Partition) Reassigning() bool { return p.Adding.Len()+p.Removing.Len() > 0 }
