@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,14 +14,19 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
 	"kstorage/internal/disk"
+	"kstorage/internal/errorcode"
+	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
 	"kstorage/internal/textfile"
+	"kstorage/internal/wire"
 )
 
 func (s *session) checkCommand() *urfave.Command {
@@ -33,8 +39,9 @@ func (s *session) checkCommand() *urfave.Command {
 run. To compare nodes on several machines, save the output of kstorage check --json on each of
 them, and pass these files. PATH may also be a file of kstorage backup.
 
-It connects to the voters that the logs name, and reports those that do not respond. It changes
-nothing. The exit code is 0 if no problem is found, else 1.
+It connects to the voters that the logs name. It reports those that do not respond, and a quorum
+without a leader, unless the voters need TLS or SASL. It changes nothing. The exit code is 0 if no
+problem is found, else 1.
 
 Example:
   kstorage check /var/lib/kafka`,
@@ -59,7 +66,10 @@ func (s *session) check(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	survey := recovery.Compare(copies, tryConnect)
+	survey := recovery.Compare(copies, describeVoter)
+	if survey.LeaderUnknown {
+		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL: run kstorage status")
+	}
 	r, text := checkResult{s.Document(), []*storedlog.Copy{}, survey.Problems, []backupSummary{}}, ""
 	if len(copies) > 0 {
 		r.Copies, text = survey.Copies, surveyText(survey)
@@ -136,6 +146,27 @@ func tryConnect(address string) error {
 		return err
 	}
 	return conn.Close()
+}
+
+// describeVoter is a recovery.Describe. It has no credentials.
+func describeVoter(address string) (*health.Quorum, error) {
+	if err := tryConnect(address); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	c := wire.NewClient(address, wire.Self{ClientID: program}, nil)
+	defer c.Close()
+	r, err := c.Do(ctx, health.QuorumRequest())
+	if err != nil { // the listener of --auto closes the connection, and refuses DescribeCluster
+		r, err = c.Do(ctx, kmsg.NewPtrDescribeClusterRequest())
+		if err == nil && errorcode.Of(r) == kerr.UnsupportedVersion.Code {
+			return nil, errors.New("its controller has not started, because --auto waits for the others")
+		}
+	} else if code := errorcode.Of(r); code == 0 || code == kerr.NotLeaderForPartition.Code {
+		return health.DecodeQuorum(r.(*kmsg.DescribeQuorumResponse)), nil
+	}
+	return nil, recovery.ErrUndescribed
 }
 
 func surveyText(s *recovery.Survey) string {

@@ -2,10 +2,15 @@ package recovery
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
+
+	"kstorage/internal/health"
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
 	"kstorage/internal/storedlog"
 )
@@ -19,6 +24,8 @@ type Survey struct {
 	Copies   []*storedlog.Copy  // the furthest first
 	Voters   []storedlog.Voter  // as the furthest one names them; none: they are in controller.quorum.voters
 	Problems []*problem.Problem // of each copy, and of all together
+
+	LeaderUnknown bool // no voter is known to lead, but one that could not be asked may
 }
 
 func newProblem(what, where, fix string) *problem.Problem {
@@ -47,8 +54,8 @@ func DropImages(copies []*storedlog.Copy) {
 	}
 }
 
-// Compare compares copies. connect tries the address of a voter. If it is nil, the voters are not checked.
-func Compare(copies []*storedlog.Copy, connect func(address string) error) *Survey {
+// Compare compares copies. If describe is nil, the voters are not checked.
+func Compare(copies []*storedlog.Copy, describe Describe) *Survey {
 	s := &Survey{Copies: slices.Clone(copies), Problems: []*problem.Problem{}}
 	slices.SortStableFunc(s.Copies, furthestFirst)
 	if len(s.Copies) == 0 {
@@ -60,8 +67,8 @@ func Compare(copies []*storedlog.Copy, connect func(address string) error) *Surv
 	}
 	s.Problems = slices.Concat(
 		s.Problems, s.otherClusters(), s.otherHistories(), s.duplicateIDs(), s.lostRecords(), s.staleData())
-	if connect != nil {
-		s.Problems = append(s.Problems, s.unreachableVoters(connect)...)
+	if describe != nil {
+		s.Problems = append(s.Problems, s.checkVoters(describe)...)
 	}
 	if c := s.Copies[0]; c.EndOffset == 0 && !c.Corrupt {
 		s.Problems = append(s.Problems, newProblem(c.Path+" has no metadata", "",
@@ -184,31 +191,63 @@ func (s *Survey) Seen(v storedlog.Voter) bool {
 	})
 }
 
-// unreachableVoters looks for voters that do not respond. A lost majority is the first problem.
-func (s *Survey) unreachableVoters(connect func(address string) error) (found []*problem.Problem) {
+// Describe sends DescribeQuorum to an address. It returns nil, nil if the node there is not the leader.
+type Describe func(address string) (*health.Quorum, error)
+
+// ErrUndescribed is the error of Describe for a node that accepts connections, but does not say whether it leads.
+var ErrUndescribed = errors.New("no response to DescribeQuorum")
+
+// checkVoters looks for voters that do not respond, and for a leader. A lost majority or leader is the first problem.
+func (s *Survey) checkVoters(describe Describe) (found []*problem.Problem) {
 	var silent []*problem.Problem
+	hasLeader, mayLead := false, false
 	for _, v := range s.Voters {
 		var failures []string
+		described := false
 		for _, address := range v.Addresses {
-			if err := connect(address); err != nil {
+			switch q, err := describe(address); {
+			case errors.Is(err, ErrUndescribed):
+			case err != nil:
 				failures = append(failures, address+": "+err.Error())
+			case q != nil && s.isOtherQuorum(q, v):
+				failures = append(failures, address+": a node with another directory id leads another quorum there")
+			default:
+				described, hasLeader = true, hasLeader || q != nil
 			}
 		}
 		if len(v.Addresses) > 0 && len(failures) == len(v.Addresses) {
 			silent = append(silent, newProblem(fmt.Sprintf("voter %d does not respond", v.NodeID),
-				strings.Join(failures, ", "), "start it; if its address has changed, see docs/disaster-recovery.md"))
+				strings.Join(failures, ", "),
+				"start it; if its address has changed, see docs/disaster-recovery.md"))
+		} else if !described {
+			mayLead = true
 		}
 	}
-	if len(silent) > 0 && len(s.Voters)-len(silent) <= len(s.Voters)/2 {
-		fix := "start them. If their disks are permanently lost, see docs/disaster-recovery.md"
+	switch {
+	case len(silent) > 0 && len(s.Voters)-len(silent) <= len(s.Voters)/2:
 		found = append(found, newProblem(fmt.Sprintf("the cluster has no majority: %d of %d voters do not respond",
-			len(silent), len(s.Voters)), s.Copies[0].Path, fix))
-		found = append(found, s.brokerAhead()...)
+			len(silent), len(s.Voters)), s.Copies[0].Path,
+			"start them. If their disks are permanently lost, see docs/disaster-recovery.md"))
+	case hasLeader || mayLead || len(s.Voters) == 0:
+		s.LeaderUnknown = !hasLeader
+		return silent
+	default:
+		found = append(found, newProblem("the cluster has no leader", "none of the voters in "+s.Copies[0].Path+" leads",
+			"an election takes a few seconds. If this lasts, read the logs of the voters\n"+
+				"if a majority has restarted on empty disks, see docs/disaster-recovery.md"))
 	}
-	return append(found, silent...)
+	return slices.Concat(found, s.brokerAhead(), silent)
 }
 
-// brokerAhead finds a broker with more records than any controller here. That matters only without a majority: in a
+// isOtherQuorum reports whether the leader at the address of v has bootstrapped a quorum of its own on a new disk. In a
+// later epoch, it may also have replaced v after the copies were taken.
+func (s *Survey) isOtherQuorum(q *health.Quorum, v storedlog.Voter) bool {
+	leader, _ := q.Leader()
+	return q.LeaderID == v.NodeID && q.LeaderEpoch <= s.Copies[0].Epoch && v.DirectoryID != "" &&
+		leader.DirectoryID != uuid.Nil && kafkaid.String(leader.DirectoryID) != v.DirectoryID
+}
+
+// brokerAhead finds a broker with more records than any controller here. That matters only without a leader: in a
 // working cluster, the broker's copy was just read later.
 func (s *Survey) brokerAhead() []*problem.Problem {
 	first := s.Copies[0]

@@ -11,6 +11,7 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
+	"kstorage/internal/health"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/storedlog"
@@ -172,12 +173,12 @@ func encoded(h *history) (data []byte) {
 func TestUnreachableVoters(t *testing.T) {
 	d := crashdisk.New()
 	one, two, ahead := bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2), bootstrapped(t).topic(8).store(d, 4)
-	silent := func(addresses ...string) func(string) error {
-		return func(address string) error {
+	silent := func(addresses ...string) Describe {
+		return func(address string) (*health.Quorum, error) {
 			if strings.Contains(strings.Join(addresses, " "), address) {
-				return errors.New("connection refused")
+				return nil, errors.New("connection refused")
 			}
-			return nil
+			return nil, ErrUndescribed
 		}
 	}
 	for _, test := range []struct {
@@ -203,6 +204,30 @@ func TestUnreachableVoters(t *testing.T) {
 		}
 		if !strings.Contains(text, test.want) || (text == "") != (test.want == "") {
 			t.Errorf("%v silent: %q, want %q", test.silent, text, test.want)
+		}
+	}
+}
+
+// A voter that cannot be asked may lead, so the survey reports neither a leader nor the lack of one.
+func TestLeaderOfSecuredVoters(t *testing.T) {
+	d := crashdisk.New()
+	copies := []*storedlog.Copy{readCopy(t, d, bootstrapped(t).store(d, 1))}
+	for _, test := range []struct {
+		secured, leader string
+		unknown         bool
+		problems        int
+	}{{"", "", false, 1}, {"c2:9093", "", true, 0}, {"c2:9093", "c3:9093", false, 0}} {
+		s := Compare(copies, func(address string) (*health.Quorum, error) {
+			switch address {
+			case test.secured:
+				return nil, ErrUndescribed
+			case test.leader:
+				return &health.Quorum{LeaderID: 3}, nil
+			}
+			return nil, nil
+		})
+		if s.LeaderUnknown != test.unknown || len(s.Problems) != test.problems {
+			t.Errorf("%+v: unknown: %t, problems %v", test, s.LeaderUnknown, s.Problems)
 		}
 	}
 }
