@@ -70,7 +70,7 @@ func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offs
 		case r.Diverging != nil:
 			err = StallError(fmt.Sprintf("the log of %s diverges below offset %d", source.Name, from.EndOffset))
 		default:
-			if end == raft.Unknown {
+			if end == raft.Unknown && r.HighWatermark > 0 { // 0 would pass for a cluster without metadata
 				end = r.HighWatermark
 			}
 			if err = l.builder.Replay(records, end); err != nil {
