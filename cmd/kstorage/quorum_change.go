@@ -52,7 +52,7 @@ func (s *session) addController(ctx *urfave.Context) error {
 		NodeID: controller.NodeID, DirectoryID: kafkaid.String(controller.DirectoryID),
 		Endpoints: endpoints(controller.Endpoints), DryRun: ctx.Bool("dry-run"),
 	}
-	old, err := s.addVoter(ctx, client.Membership{Cluster: cluster}, controller)
+	old, err := s.addVoter(ctx, cluster, controller)
 	if err != nil {
 		return err
 	}
@@ -69,27 +69,27 @@ func (s *session) addController(ctx *urfave.Context) error {
 
 // addVoter makes the controller a voter. With --replace, it returns the voter that had its node id.
 func (s *session) addVoter(
-	ctx *urfave.Context, m client.Membership, c client.Controller,
+	ctx *urfave.Context, cluster *client.Cluster, c client.Controller,
 ) (old *client.Replica, err error) {
 	switch replace := ctx.Bool("replace"); {
 	case ctx.Bool("dry-run"):
 		s.warnOfCheck(ctx, func(ctx context.Context) (err error) {
 			if replace {
-				old, err = m.CheckReplacement(ctx, c)
+				old, err = cluster.CheckReplacement(ctx, c)
 			}
 			if err != nil || old != nil {
 				return err
 			}
-			return m.CheckAddition(ctx, c)
+			return cluster.CheckAddition(ctx, c)
 		})
 		return old, nil
 	case !replace:
-		return nil, m.Add(ctx.Context, c)
+		return nil, cluster.Add(ctx.Context, c)
 	}
-	if old, err = m.CheckReplacement(ctx.Context, c); err != nil {
+	if old, err = cluster.CheckReplacement(ctx.Context, c); err != nil {
 		return nil, err
 	}
-	return old, m.Replace(ctx.Context, c, old)
+	return old, cluster.Replace(ctx.Context, c, old)
 }
 
 // dryRunTimeout bounds the check of a dry run without --timeout. Kafka's dry run needs no cluster.
@@ -141,10 +141,10 @@ func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
 
 // removeVoter takes the controller out of the voter set, fills in its directory id, and returns the line to print. A
 // former voter that is to be unregistered needs none of that.
-func (s *session) removeVoter(ctx *urfave.Context, m client.Membership, r *removal) (text string, err error) {
+func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r *removal) (text string, err error) {
 	former := false
 	check := func(ctx context.Context) (err error) {
-		r.directoryID, err = m.CheckRemoval(ctx, r.nodeID, r.directoryID, r.lookUp)
+		r.directoryID, err = cluster.CheckRemoval(ctx, r.nodeID, r.directoryID, r.lookUp)
 		if former = r.unregister && errors.Is(err, health.ErrNotVoter); former {
 			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is affected", r.nodeID))
 			return nil
@@ -159,7 +159,7 @@ func (s *session) removeVoter(ctx *urfave.Context, m client.Membership, r *remov
 	if ctx.Bool("dry-run") {
 		s.warnOfCheck(ctx, check)
 	} else if err = check(ctx.Context); !former && (err == nil || leaderRefuses(err) && !r.lookUp) {
-		err = m.Remove(ctx.Context, r.nodeID, r.directoryID)
+		err = cluster.Remove(ctx.Context, r.nodeID, r.directoryID)
 	}
 	if former {
 		return "", nil
@@ -182,8 +182,7 @@ func (s *session) removeController(ctx *urfave.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	m := client.Membership{Cluster: cluster}
-	text, err := s.removeVoter(ctx, m, &r)
+	text, err := s.removeVoter(ctx, cluster, &r)
 	if err != nil {
 		return err
 	}
@@ -192,7 +191,7 @@ func (s *session) removeController(ctx *urfave.Context) error {
 	}
 	if r.unregister {
 		if !document.DryRun {
-			err = m.UnregisterController(ctx.Context, r.nodeID)
+			err = cluster.UnregisterController(ctx.Context, r.nodeID)
 		}
 		document.Unregistered = new(err == nil && !document.DryRun)
 		if err == nil {

@@ -71,8 +71,6 @@ func newTalk(t *testing.T, n network, bootstrap string, controllers bool) *talk 
 	return k
 }
 
-func (k *talk) membership() Membership { return Membership{k.Cluster} }
-
 // within changes the timeout.
 func (k *talk) within(d time.Duration) {
 	k.options.Settings.Timeout, k.deadline = d, time.Now().Add(d)
@@ -265,7 +263,7 @@ func TestTimeIsUp(t *testing.T) {
 		start := time.Now()
 		k := newTalk(t, network{"c1:1": speaks(t, quorumAPIs,
 			func(kmsg.Request) (kmsg.Response, error) { return clusterOf(-1), nil })}, "c1:1", true)
-		err := k.membership().removeVoter(t.Context(), 3, uuid.Nil)
+		err := k.removeVoter(t.Context(), 3, uuid.Nil)
 		var e *problem.Problem
 		if !errors.As(err, &e) || e.What != "cannot remove controller 3 within 1m0s" ||
 			!strings.Contains(e.Where, "c1:1 knows no active controller") {
@@ -357,7 +355,7 @@ func TestChangesAreMadeOnce(t *testing.T) {
 					sent.Add(1)
 					return test.respond()
 				})}, "c1:1", true)
-				err := k.membership().removeVoter(t.Context(), 2, id)
+				err := k.removeVoter(t.Context(), 2, id)
 				if times := int(sent.Load()); test.sent >= 0 && times != test.sent || test.sent < 0 && times < 50 {
 					t.Errorf("sent %d times", times)
 				}
@@ -399,7 +397,7 @@ func TestBrokerThatDoesNotPassOn(t *testing.T) {
 		k := newTalk(t, network{"b:1": speaks(t, append(quorumAPIs[:3:3], int16(kmsg.Metadata)),
 			func(kmsg.Request) (kmsg.Response, error) { return clusterOf(-1), nil })}, "b:1", false)
 		var e *problem.Problem
-		if err := k.membership().addVoter(t.Context(), Controller{NodeID: 2}); !errors.As(err, &e) ||
+		if err := k.addVoter(t.Context(), Controller{NodeID: 2}); !errors.As(err, &e) ||
 			!strings.Contains(e.Fix, "--bootstrap-controller") {
 			t.Errorf("%#v", err)
 		}
@@ -421,7 +419,7 @@ func TestAddControllerNamesCluster(t *testing.T) {
 			return r, nil
 		})}, "c1:1", true)
 		var e *problem.Problem
-		if err := k.membership().addVoter(t.Context(), Controller{NodeID: 2, ClusterID: "other"}); !errors.As(err, &e) ||
+		if err := k.addVoter(t.Context(), Controller{NodeID: 2, ClusterID: "other"}); !errors.As(err, &e) ||
 			!errors.Is(err, kerr.InconsistentClusterID) || e.Fix == "" {
 			t.Errorf("%#v", err)
 		}

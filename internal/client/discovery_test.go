@@ -39,7 +39,7 @@ func following(t *testing.T, before int32, delay time.Duration) server {
 func TestFrozenLeaderIsLeft(t *testing.T) {
 	for name, command := range map[string]func(context.Context, *talk) error{
 		"describe": func(ctx context.Context, k *talk) error { _, err := k.Describe(ctx, AnyNode); return err },
-		"remove":   func(ctx context.Context, k *talk) error { return k.membership().removeVoter(ctx, 1, uuid.Nil) },
+		"remove":   func(ctx context.Context, k *talk) error { return k.removeVoter(ctx, 1, uuid.Nil) },
 	} {
 		for _, bootstrap := range []string{"c2:1", "c1:1,c2:1"} {
 			synctest.Test(t, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestFormerLeaderDoesNotInterrupt(t *testing.T) {
 			return q.ResponseKind(), nil
 		})
 		k := newTalk(t, network{"c1:1": former, "c2:1": slow}, "c2:1", true)
-		if err := k.membership().removeVoter(t.Context(), 1, uuid.Nil); err != nil {
+		if err := k.removeVoter(t.Context(), 1, uuid.Nil); err != nil {
 			t.Error(err)
 		}
 	})

@@ -15,46 +15,43 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Membership changes the voters and the registrations of a cluster.
-type Membership struct{ *Cluster }
-
 // finding completes a problem of package health, which may be nil. The result is *retriable for ErrTooEarly.
-func (m Membership) finding(p *problem.Problem) error {
+func (c *Cluster) finding(p *problem.Problem) error {
 	if p == nil {
 		return nil
 	}
-	if p.What = "cannot " + m.doing; errors.Is(p, health.ErrTooEarly) {
+	if p.What = "cannot " + c.doing; errors.Is(p, health.ErrTooEarly) {
 		return &retriable{err: p}
 	}
 	return p
 }
 
 // checkVoters checks the voter set that change makes of the current one.
-func (m Membership) checkVoters(
+func (c *Cluster) checkVoters(
 	ctx context.Context, doing string, change func(*Quorum) ([]Replica, *problem.Problem),
 ) error {
-	return m.retry(ctx, doing, func(ctx context.Context) error {
-		first, err := m.askLeader(ctx)
+	return c.retry(ctx, doing, func(ctx context.Context) error {
+		first, err := c.askLeader(ctx)
 		if err != nil {
 			return err
 		}
 		voters, p := change(first)
 		if p != nil {
-			return m.finding(p)
+			return c.finding(p)
 		}
 		w := health.NewWatch(first)
-		if err := m.watch(ctx, w, func() bool { return w.HasMajority(voters) }); err != nil {
+		if err := c.watch(ctx, w, func() bool { return w.HasMajority(voters) }); err != nil {
 			return err
 		}
-		return m.finding(w.CheckMajority(voters))
+		return c.finding(w.CheckMajority(voters))
 	})
 }
 
 // CheckRemoval returns why a controller cannot or must not be removed: a finding of package health, or the error that
 // prevented the check. With lookUp, it takes the directory id of the voter instead, and returns it.
-func (m Membership) CheckRemoval(ctx context.Context, id int32, directoryID uuid.UUID, lookUp bool) (uuid.UUID, error) {
+func (c *Cluster) CheckRemoval(ctx context.Context, id int32, directoryID uuid.UUID, lookUp bool) (uuid.UUID, error) {
 	found := directoryID
-	err := m.checkVoters(ctx, fmt.Sprintf("remove controller %d", id), func(q *Quorum) ([]Replica, *problem.Problem) {
+	err := c.checkVoters(ctx, fmt.Sprintf("remove controller %d", id), func(q *Quorum) ([]Replica, *problem.Problem) {
 		if voter, _ := q.Voter(id); lookUp {
 			found = voter.DirectoryID
 		}
@@ -72,22 +69,22 @@ func (m Membership) CheckRemoval(ctx context.Context, id int32, directoryID uuid
 }
 
 // CheckAddition is CheckRemoval for a new voter.
-func (m Membership) CheckAddition(ctx context.Context, v Controller) error {
-	return m.checkVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(q *Quorum) ([]Replica, *problem.Problem) {
+func (c *Cluster) CheckAddition(ctx context.Context, v Controller) error {
+	return c.checkVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(q *Quorum) ([]Replica, *problem.Problem) {
 		return q.With(v.NodeID, v.DirectoryID)
 	})
 }
 
 // CheckReplacement returns the voter with the node id of v, if there is one. That may be v itself. If it is another, it
 // waits until v has caught up, and returns an error if v must not replace that voter.
-func (m Membership) CheckReplacement(ctx context.Context, v Controller) (old *Replica, err error) {
-	err = m.retry(ctx, fmt.Sprintf("replace controller %d", v.NodeID), func(ctx context.Context) error {
-		q, err := m.askCommitted(ctx)
+func (c *Cluster) CheckReplacement(ctx context.Context, v Controller) (old *Replica, err error) {
+	err = c.retry(ctx, fmt.Sprintf("replace controller %d", v.NodeID), func(ctx context.Context) error {
+		q, err := c.askCommitted(ctx)
 		if err != nil {
 			return err
 		}
 		if v.ClusterID != q.ClusterID {
-			return m.finding(otherCluster(v, q))
+			return c.finding(otherCluster(v, q))
 		}
 		voter, votes := q.Voter(v.NodeID)
 		if old = nil; votes {
@@ -97,13 +94,13 @@ func (m Membership) CheckReplacement(ctx context.Context, v Controller) (old *Re
 			return nil
 		}
 		w := health.NewWatch(q)
-		if err := m.watch(ctx, w, func() bool { return len(w.Silent([]Replica{voter})) == 0 }); err != nil {
+		if err := c.watch(ctx, w, func() bool { return len(w.Silent([]Replica{voter})) == 0 }); err != nil {
 			return err
 		}
 		if now, _ := w.Last.Voter(v.NodeID); now.DirectoryID != voter.DirectoryID {
 			return retriablef("the voter set has changed")
 		}
-		return m.finding(w.CheckReplacement(voter, v.DirectoryID))
+		return c.finding(w.CheckReplacement(voter, v.DirectoryID))
 	})
 	if errors.Is(err, health.ErrTooEarly) {
 		setFix(err, "nothing was changed; start the controller, or check its log; to wait longer, pass --timeout")
@@ -126,23 +123,23 @@ func otherCluster(v Controller, q *Quorum) *problem.Problem {
 
 // Replace makes v a voter instead of old, which is from CheckReplacement. It can be repeated after a failure, and a
 // controller with auto-join may do either step first.
-func (m Membership) Replace(ctx context.Context, v Controller, old *Replica) error {
+func (c *Cluster) Replace(ctx context.Context, v Controller, old *Replica) error {
 	if old != nil && old.DirectoryID != v.DirectoryID {
-		err := m.removeVoter(ctx, old.NodeID, old.DirectoryID)
-		if err != nil && !m.committed(ctx, func(q *Quorum) bool { return !votes(q, old.NodeID, old.DirectoryID) }) {
+		err := c.removeVoter(ctx, old.NodeID, old.DirectoryID)
+		if err != nil && !c.committed(ctx, func(q *Quorum) bool { return !votes(q, old.NodeID, old.DirectoryID) }) {
 			return err
 		}
 	}
 	joined := func(q *Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) }
 	var err error // of the last addition; unlike a timeout of retry, it says whether the change may have been made
-	m.retry(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(ctx context.Context) error {
-		if m.committed(ctx, joined) {
+	c.retry(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(ctx context.Context) error {
+		if c.committed(ctx, joined) {
 			err = nil
-		} else if err = m.addVoter(ctx, v); err != nil && m.committed(ctx, joined) {
+		} else if err = c.addVoter(ctx, v); err != nil && c.committed(ctx, joined) {
 			err = nil
 		}
 		// The leader responds with REQUEST_TIMED_OUT while another change is pending, or the controller is a little behind.
-		if errors.Is(err, kerr.RequestTimedOut) && m.Remaining() >= 2*slowAfter {
+		if errors.Is(err, kerr.RequestTimedOut) && c.Remaining() >= 2*slowAfter {
 			return &retriable{err: err}
 		}
 		return nil
@@ -156,41 +153,41 @@ func votes(q *Quorum, id int32, directoryID uuid.UUID) bool {
 }
 
 // Add makes a controller that already follows the quorum a voter (KIP-853).
-func (m Membership) Add(ctx context.Context, v Controller) error {
-	return m.changeVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func() error { return m.addVoter(ctx, v) },
+func (c *Cluster) Add(ctx context.Context, v Controller) error {
+	return c.changeVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func() error { return c.addVoter(ctx, v) },
 		func(q *Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) })
 }
 
 // Remove makes a voter an observer (KIP-853).
-func (m Membership) Remove(ctx context.Context, id int32, directoryID uuid.UUID) error {
-	return m.changeVoters(ctx, fmt.Sprintf("remove controller %d", id),
-		func() error { return m.removeVoter(ctx, id, directoryID) },
+func (c *Cluster) Remove(ctx context.Context, id int32, directoryID uuid.UUID) error {
+	return c.changeVoters(ctx, fmt.Sprintf("remove controller %d", id),
+		func() error { return c.removeVoter(ctx, id, directoryID) },
 		func(q *Quorum) bool { return !votes(q, id, directoryID) })
 }
 
 // changeVoters calls send, and judges an error by the voter set. A leader that resigns responds with NOT_LEADER
 // although its successor may commit the change. This client or a forwarding broker then repeats the request, and the
 // successor refuses it as a duplicate.
-func (m Membership) changeVoters(ctx context.Context, doing string, send func() error, made func(*Quorum) bool) error {
+func (c *Cluster) changeVoters(ctx context.Context, doing string, send func() error, made func(*Quorum) bool) error {
 	var before *Quorum
-	err := m.retry(ctx, doing, func(ctx context.Context) (err error) {
-		before, err = m.askLeader(ctx)
+	err := c.retry(ctx, doing, func(ctx context.Context) (err error) {
+		before, err = c.askLeader(ctx)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if err = send(); err != nil && !made(before) && m.committed(ctx, made) {
+	if err = send(); err != nil && !made(before) && c.committed(ctx, made) {
 		return nil
 	}
 	return err
 }
 
 // committed reports whether the voter set has a property, and is committed. A leader also shows an uncommitted one.
-func (m Membership) committed(ctx context.Context, has func(*Quorum) bool) (ok bool) {
+func (c *Cluster) committed(ctx context.Context, has func(*Quorum) bool) (ok bool) {
 	var first *Quorum
-	m.retry(ctx, "confirm the voters", func(ctx context.Context) error {
-		q, err := m.askCommitted(ctx)
+	c.retry(ctx, "confirm the voters", func(ctx context.Context) error {
+		q, err := c.askCommitted(ctx)
 		if err != nil || !has(q) {
 			return err
 		}
@@ -206,39 +203,39 @@ func (m Membership) committed(ctx context.Context, has func(*Quorum) bool) (ok b
 	return ok
 }
 
-func (m Membership) addVoter(ctx context.Context, v Controller) error {
+func (c *Cluster) addVoter(ctx context.Context, v Controller) error {
 	q := kmsg.NewPtrAddRaftVoterRequest()
 	if v.ClusterID != "" { // Unlike Kafka: a directory of another cluster is refused
 		q.ClusterID = &v.ClusterID
 	}
-	q.TimeoutMillis = int32(m.options.Settings.RequestTimeout.Milliseconds())
+	q.TimeoutMillis = int32(c.options.Settings.RequestTimeout.Milliseconds())
 	q.VoterID, q.VoterDirectoryID = v.NodeID, v.DirectoryID
 	for _, e := range v.Endpoints {
 		q.Listeners = append(q.Listeners, kmsg.AddRaftVoterRequestListener{Name: e.Listener, Host: e.Host, Port: e.Port})
 	}
 	q.AckWhenCommitted = true
-	err := m.change(ctx, fmt.Sprintf("add controller %d", v.NodeID), q, voterFixes)
+	err := c.change(ctx, fmt.Sprintf("add controller %d", v.NodeID), q, voterFixes)
 	if errors.Is(err, kerr.InvalidRequest) && v.ClusterID == "" {
 		setFix(err, fixNoClusterID)
 	}
 	return err
 }
 
-func (m Membership) removeVoter(ctx context.Context, id int32, directoryID uuid.UUID) error {
+func (c *Cluster) removeVoter(ctx context.Context, id int32, directoryID uuid.UUID) error {
 	q := kmsg.NewPtrRemoveRaftVoterRequest()
 	q.VoterID, q.VoterDirectoryID = id, directoryID
-	return m.change(ctx, fmt.Sprintf("remove controller %d", id), q, voterFixes)
+	return c.change(ctx, fmt.Sprintf("remove controller %d", id), q, voterFixes)
 }
 
 // change sends a change. It repeats it for a new leader, but not if the response was lost.
-func (m Membership) change(ctx context.Context, doing string, q kmsg.Request, fixes map[*kerr.Error]string) error {
+func (c *Cluster) change(ctx context.Context, doing string, q kmsg.Request, fixes map[*kerr.Error]string) error {
 	uncertain := false // a request may have taken effect
-	err := m.retry(ctx, doing, func(ctx context.Context) error {
-		n, err := m.responsible(ctx)
+	err := c.retry(ctx, doing, func(ctx context.Context) error {
+		n, err := c.responsible(ctx)
 		if err != nil {
 			return err
 		}
-		response, err := m.ask(ctx, n, q, false)
+		response, err := c.ask(ctx, n, q, false)
 		if err != nil {
 			uncertain = uncertain || !classify(err).unsent
 			return err
@@ -246,7 +243,7 @@ func (m Membership) change(ctx context.Context, doing string, q kmsg.Request, fi
 		if err = changeRefusal(response); err == nil || uncertain && notRegistered(err) {
 			return nil
 		}
-		failed := m.explain(n, err)
+		failed := c.explain(n, err)
 		if errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
 			uncertain = true
 			return &retriable{err: failed}

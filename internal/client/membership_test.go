@@ -58,9 +58,9 @@ func TestChangeIsJudgedByVoterSet(t *testing.T) {
 				})}, "c1:1", true)
 				var err error
 				if add {
-					err = k.membership().Add(t.Context(), Controller{NodeID: 2, DirectoryID: uuid.UUID{2}})
+					err = k.Add(t.Context(), Controller{NodeID: 2, DirectoryID: uuid.UUID{2}})
 				} else {
-					err = k.membership().Remove(t.Context(), 2, uuid.UUID{2})
+					err = k.Remove(t.Context(), 2, uuid.UUID{2})
 				}
 				if (err == nil) != test.ok {
 					t.Errorf("%s, add %t: %v", name, add, err)
@@ -80,7 +80,7 @@ func TestRepeatedUnregistrationIsNoRefusal(t *testing.T) {
 			}
 			r, codes = &kmsg.UnregisterControllerResponse{ErrorCode: codes[0].Code}, codes[1:]
 			return r, nil
-		})}, "c1:1", true).membership()
+		})}, "c1:1", true)
 		first, second := m.UnregisterController(t.Context(), 2), m.UnregisterController(t.Context(), 2)
 		if first != nil || !errors.Is(second, kerr.ControllerIDNotRegistered) {
 			t.Errorf("first %v, second %v", first, second)

@@ -97,7 +97,7 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 		for _, l := range q.Listeners {
 			v.Endpoints = append(v.Endpoints, Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
 		}
-		if err := (Membership{cluster}).addVoter(t.Context(), v); err != nil {
+		if err := cluster.addVoter(t.Context(), v); err != nil {
 			return "", err
 		}
 		return v.AddedText(false), nil
@@ -111,12 +111,12 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := (Membership{cluster}).removeVoter(t.Context(), id, directoryID); err != nil {
+	if err := cluster.removeVoter(t.Context(), id, directoryID); err != nil {
 		return "", err
 	}
 	text := RemovedText(id, directoryID, false)
 	if args[len(args)-1] == "--unregister" {
-		err = Membership{cluster}.UnregisterController(t.Context(), id)
+		err = cluster.UnregisterController(t.Context(), id)
 		text += UnregisteredText(id, false)
 	}
 	return text, err

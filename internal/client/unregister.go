@@ -15,12 +15,12 @@ import (
 
 // Unregister deletes the registrations of a node that is gone, and returns which. A broker does not show them all, so
 // then it tries both kinds. It calls warn with what it could not see.
-func (m Membership) Unregister(
+func (c *Cluster) Unregister(
 	ctx context.Context, id int32, force, dryRun bool, warn func(string),
 ) (done health.Registrations, err error) {
 	doing := fmt.Sprintf("unregister node %d", id)
 	survey := Survey{Doing: doing, Partitions: true, ExpectGone: &id}
-	v, _, err := survey.Run(ctx, m.Cluster)
+	v, _, err := survey.Run(ctx, c)
 	if err != nil {
 		return done, err
 	}
@@ -32,7 +32,7 @@ func (m Membership) Unregister(
 			}
 			return ""
 		}
-		if v, _, err = survey.Run(ctx, m.Cluster); err != nil {
+		if v, _, err = survey.Run(ctx, c); err != nil {
 			setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
 			return done, err
 		}
@@ -45,20 +45,20 @@ func (m Membership) Unregister(
 		warn(fmt.Sprintf("only the metadata log shows whether node %d has each of these registrations", id))
 	}
 	if p != nil || dryRun {
-		return has, m.finding(p)
+		return has, c.finding(p)
 	}
 	// A registration that the view has shown may be gone because a broker has repeated the request for a new leader.
 	if has.Broker {
 		q := kmsg.NewPtrUnregisterBrokerRequest()
 		q.BrokerID = id
-		err := m.change(ctx, fmt.Sprintf("unregister broker %d", id), q, nil)
+		err := c.change(ctx, fmt.Sprintf("unregister broker %d", id), q, nil)
 		if err != nil && !notRegistered(err) {
 			return done, err
 		}
 		done.Broker = err == nil || seen.Broker && v.Complete
 	}
 	if has.Controller {
-		switch err := m.UnregisterController(ctx, id); {
+		switch err := c.UnregisterController(ctx, id); {
 		case err == nil || notRegistered(err):
 			done.Controller = err == nil || seen.Controller
 		case cannotUnregister(err) && done.Broker && !seen.Controller:
@@ -74,10 +74,10 @@ func (m Membership) Unregister(
 }
 
 // UnregisterController deletes the registration of a controller that is not a voter.
-func (m Membership) UnregisterController(ctx context.Context, id int32) error {
+func (c *Cluster) UnregisterController(ctx context.Context, id int32) error {
 	q := kmsg.NewPtrUnregisterControllerRequest()
 	q.ControllerID = id
-	err := m.change(ctx, fmt.Sprintf("unregister controller %d", id), q, nil)
+	err := c.change(ctx, fmt.Sprintf("unregister controller %d", id), q, nil)
 	if cannotUnregister(err) {
 		setFix(err, "check that the id is that of a registered controller that is not a voter\n"+
 			"Kafka cannot unregister a controller below metadata.version 4.4-IV2; if it holds back an upgrade,\n"+
