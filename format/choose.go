@@ -117,13 +117,13 @@ func (p *planner) lostProperties(d *directory) error {
 func (p *planner) kind(path string) string {
 	switch {
 	case path != p.options.MetadataLogDir:
-		return dataDirectory
+		return DataDirectory
 	case p.options.Standalone || p.voter() != nil:
-		return dynamicMetadataVoterDirectory
+		return DynamicMetadataVoterDirectory
 	case p.options.InitialControllers != nil:
-		return dynamicMetadataDirectory
+		return DynamicMetadataDirectory
 	}
-	return metadataDirectory
+	return MetadataDirectory
 }
 
 // voter returns this node as one of the initial controllers, or nil if it is not one of them.

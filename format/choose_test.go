@@ -23,17 +23,17 @@ func TestKinds(t *testing.T) {
 		voters  int
 		warning string
 	}{
-		{"broker", func(o *Options) { o.Controller = false }, metadataDirectory, 1, 0, ""},
+		{"broker", func(o *Options) { o.Controller = false }, MetadataDirectory, 1, 0, ""},
 		{"broker of static voters", func(o *Options) { o.Controller, o.StaticVoters = false, true },
-			metadataDirectory, 0, 0, ""},
+			MetadataDirectory, 0, 0, ""},
 		{"broker with the list of voters", func(o *Options) { o.Controller, o.InitialControllers = false, list },
-			dynamicMetadataVoterDirectory, 1, 0, ""},
-		{"controller of static voters", func(o *Options) { o.StaticVoters = true }, metadataDirectory, 0, 0, ""},
-		{"standalone", func(o *Options) { o.Standalone = true }, dynamicMetadataVoterDirectory, 1, 1, ""},
-		{"initial controllers", func(o *Options) { o.InitialControllers = list }, dynamicMetadataVoterDirectory, 1, 2, ""},
+			DynamicMetadataVoterDirectory, 1, 0, ""},
+		{"controller of static voters", func(o *Options) { o.StaticVoters = true }, MetadataDirectory, 0, 0, ""},
+		{"standalone", func(o *Options) { o.Standalone = true }, DynamicMetadataVoterDirectory, 1, 1, ""},
+		{"initial controllers", func(o *Options) { o.InitialControllers = list }, DynamicMetadataVoterDirectory, 1, 2, ""},
 		{"initial controllers without this node", func(o *Options) { o.InitialControllers = without },
-			dynamicMetadataDirectory, 1, 1, "node 1 is not one of the initial controllers"},
-		{"no initial controllers", func(o *Options) { o.NoInitialControllers = true }, metadataDirectory, 1, 0, ""},
+			DynamicMetadataDirectory, 1, 1, "node 1 is not one of the initial controllers"},
+		{"no initial controllers", func(o *Options) { o.NoInitialControllers = true }, MetadataDirectory, 1, 0, ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -45,7 +45,7 @@ func TestKinds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if p.Format[0].Kind != dataDirectory || p.Format[1].Kind != tt.want || p.KRaftVersion != tt.kraft ||
+			if p.Format[0].Kind != DataDirectory || p.Format[1].Kind != tt.want || p.KRaftVersion != tt.kraft ||
 				len(p.Voters) != tt.voters {
 				t.Errorf("got %v, kraft.version %d, voters %v", p.Format, p.KRaftVersion, p.Voters)
 			}

@@ -8,17 +8,6 @@ import (
 
 // The commands do not use the names in this file. Programs that import the package do.
 
-// Kind is the role of a directory, in the words of Kafka's tool.
-type Kind = string
-
-// The values of Directory.Kind.
-const (
-	DataDirectory                 Kind = dataDirectory
-	MetadataDirectory             Kind = metadataDirectory
-	DynamicMetadataDirectory      Kind = dynamicMetadataDirectory
-	DynamicMetadataVoterDirectory Kind = dynamicMetadataVoterDirectory
-)
-
 // Hazards describes what prevents the start of a Kafka broker in log directories that can be formatted, such as
 // lost+found. Plan.Warnings includes them.
 func Hazards(logDirs []string) []string { return logdir.Hazards(disk.OS, logDirs) }

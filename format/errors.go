@@ -1,9 +1,9 @@
 package format
 
 import (
-	"errors"
 	"fmt"
 
+	"kstorage/internal/problem"
 	"kstorage/metaprops"
 )
 
@@ -85,10 +85,4 @@ type UnusableError struct{ Dirs []*DirError }
 func (e *UnusableError) Error() string { return "No available log directories to format." }
 
 // Unwrap returns the errors of the directories, joined.
-func (e *UnusableError) Unwrap() error {
-	errs := make([]error, len(e.Dirs))
-	for i, d := range e.Dirs {
-		errs[i] = d
-	}
-	return errors.Join(errs...)
-}
+func (e *UnusableError) Unwrap() error { return problem.Join(e.Dirs) }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -131,12 +132,9 @@ func (d *directory) hasLiveLog() bool {
 	if logdir.OnlyStarted(d.Dir) {
 		return false
 	}
-	for _, name := range d.metadata {
-		if name != checkpoint.ZeroName && !strings.HasSuffix(name, ".part") && !strings.HasSuffix(name, ".tmp") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(d.metadata, func(name string) bool {
+		return name != checkpoint.ZeroName && !strings.HasSuffix(name, ".part") && !strings.HasSuffix(name, ".tmp")
+	})
 }
 
 // same reports whether d and other are the same directory.

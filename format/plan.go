@@ -68,12 +68,15 @@ type Directory struct {
 	WritesBootstrap     bool // whether Apply writes a bootstrap.checkpoint
 }
 
-// The kinds of directories, in the words of Kafka's tool.
+// Kind is the role of a directory, in the words of Kafka's tool.
+type Kind = string
+
+// The values of Directory.Kind.
 const (
-	dataDirectory                 = "data directory"
-	metadataDirectory             = "metadata directory"
-	dynamicMetadataDirectory      = "dynamic metadata directory"
-	dynamicMetadataVoterDirectory = "dynamic metadata voter directory"
+	DataDirectory                 Kind = "data directory"
+	MetadataDirectory             Kind = "metadata directory"
+	DynamicMetadataDirectory      Kind = "dynamic metadata directory"
+	DynamicMetadataVoterDirectory Kind = "dynamic metadata voter directory"
 )
 
 // User is a user with a password.

@@ -200,11 +200,11 @@ func checkPlan(t *testing.T, c planCase, p *Plan, id string) {
 	var paths []string
 	for _, dir := range p.Format {
 		paths = append(paths, dir.Path)
-		kind := dataDirectory
+		kind := DataDirectory
 		if dir.Path == "/d1" {
-			kind = metadataDirectory
+			kind = MetadataDirectory
 			if c.controller {
-				kind = dynamicMetadataVoterDirectory
+				kind = DynamicMetadataVoterDirectory
 			}
 		}
 		if dir.Kind != kind {

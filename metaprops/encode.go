@@ -1,11 +1,11 @@
 package metaprops
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf16"
-	"unicode/utf8"
 
 	"kstorage/internal/config/javaprops"
 	"kstorage/internal/javatext"
@@ -58,16 +58,13 @@ func appendDate(dst []byte, date time.Time) []byte {
 
 // appendLatin1 appends UTF-8 text in ISO-8859-1. Characters that ISO-8859-1 lacks become Java escapes.
 func appendLatin1(dst, text []byte) []byte {
-	for len(text) > 0 {
-		r, size := utf8.DecodeRune(text)
-		text = text[size:]
+	for _, r := range string(text) {
 		if r <= 0xff {
 			dst = append(dst, byte(r))
 			continue
 		}
 		for _, unit := range utf16.AppendRune(nil, r) {
-			const hex = "0123456789ABCDEF"
-			dst = append(dst, '\\', 'u', hex[unit>>12], hex[unit>>8&15], hex[unit>>4&15], hex[unit&15])
+			dst = fmt.Appendf(dst, `\u%04X`, unit)
 		}
 	}
 	return dst

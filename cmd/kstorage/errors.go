@@ -126,8 +126,6 @@ func (s *session) explainOne(err error) error {
 		return s.explainOne((*checkpoint.CorruptError)(e))
 	case *dump.FileError:
 		p.What, p.Where = e.Reason, e.File
-	case *metaprops.DirError:
-		p.What = fmt.Sprintf("cannot %s %s: %s", e.Op, e.Path, disk.Reason(e.Err))
 	case *metaprops.ClusterIDError:
 		p.Verbatim = true
 		p.Fix = "pass the id that is on disk, or none; a node of another cluster needs other directories"

@@ -35,8 +35,8 @@ func (p *Problem) Error() string {
 
 func (p *Problem) Unwrap() error { return p.Err }
 
-// Join is errors.Join for problems.
-func Join(problems []*Problem) error {
+// Join is errors.Join for a slice of one type of error, such as *Problem.
+func Join[E error](problems []E) error {
 	errs := make([]error, len(problems))
 	for i, p := range problems {
 		errs[i] = p
