@@ -21,9 +21,8 @@ import (
 
 // Feature has the levels that a node supports, and the finalized level of the cluster.
 type Feature struct {
-	Name     string
-	Min, Max int16
-	Level    int16 // finalized; 0: none
+	features.Range
+	Level int16 // finalized; 0: none
 }
 
 // Description is a node's view of the features of the cluster.
@@ -76,7 +75,7 @@ func (c *Cluster) features(ctx context.Context, n Node) (Description, error) {
 	}
 	d := Description{Epoch: r.FinalizedFeaturesEpoch}
 	for _, s := range r.SupportedFeatures {
-		f := Feature{Name: s.Name, Min: s.MinVersion, Max: s.MaxVersion}
+		f := Feature{Range: features.Range{Name: s.Name, Min: s.MinVersion, Max: s.MaxVersion}}
 		for _, finalized := range r.FinalizedFeatures {
 			if finalized.Name == s.Name {
 				f.Level = finalized.MaxVersionLevel

@@ -107,7 +107,7 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node) nodeReport {
 	_, err = s.version(ctx, n.Address, kmsg.Metadata)
 	r := nodeReport{ranges: []features.Range{}, serves: err == nil}
 	for _, f := range d.Features {
-		r.ranges = append(r.ranges, features.Range{Name: f.Name, Min: f.Min, Max: f.Max})
+		r.ranges = append(r.ranges, f.Range)
 	}
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.IncludeSynonyms = true

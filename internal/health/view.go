@@ -10,6 +10,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"maps"
@@ -96,11 +97,7 @@ func (v *View) Node(id int32) *Node {
 }
 
 func (v *View) sortedNodes() []*Node {
-	var nodes []*Node
-	for _, id := range slices.Sorted(maps.Keys(v.Nodes)) {
-		nodes = append(nodes, v.Nodes[id])
-	}
-	return nodes
+	return slices.SortedFunc(maps.Values(v.Nodes), func(a, b *Node) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // Support records the ranges of a registration. A combined node has two, and supports what both do.
