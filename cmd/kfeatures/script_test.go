@@ -13,6 +13,7 @@ import (
 
 	"kstorage/internal/cli"
 	"kstorage/internal/dump"
+	"kstorage/internal/testing/manual"
 	"kstorage/internal/testing/nodetest"
 )
 
@@ -94,8 +95,8 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 // TestDocs checks that docs/cli-kfeatures.md and the manual page match the help texts.
 func TestDocs(t *testing.T) {
 	g := (&session{cli.NewSession(cli.Machine(), program)}).grammar()
-	nodetest.CheckDocs(t, *update, map[string]string{"cli-kfeatures.md": g.Markdown(),
-		"man/kfeatures.1": g.Man("kstorage")})
+	nodetest.CheckDocs(t, *update, map[string]string{"cli-kfeatures.md": manual.Markdown(g),
+		"man/kfeatures.1": manual.Man(g, "kstorage")})
 }
 
 // A closed stdout is not an error, because the reader has seen enough. A full disk is one.

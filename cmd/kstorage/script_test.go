@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"kstorage/internal/cli"
+	"kstorage/internal/testing/manual"
 	"kstorage/internal/testing/nodetest"
 )
 
@@ -168,5 +169,6 @@ func holdLock() {
 // TestDocs checks that docs/cli.md and the manual page match the help texts.
 func TestDocs(t *testing.T) {
 	g := (&session{cli.NewSession(testWorld(), program)}).grammar()
-	nodetest.CheckDocs(t, *update, map[string]string{"cli.md": g.Markdown(), "man/kstorage.1": g.Man("kfeatures")})
+	nodetest.CheckDocs(t, *update, map[string]string{"cli.md": manual.Markdown(g),
+		"man/kstorage.1": manual.Man(g, "kfeatures")})
 }

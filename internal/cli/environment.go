@@ -10,8 +10,8 @@ import (
 	"kstorage/internal/problem"
 )
 
-// variable returns the environment variable that can set an option of a command, "" if there is none.
-func (g *Grammar) variable(command, long string) string {
+// Variable returns the environment variable that can set an option of a command, "" if there is none.
+func (g *Grammar) Variable(command, long string) string {
 	if long == optionHelp || long == optionVersion || slices.Contains(g.ArgumentsOnly[command], long) {
 		return ""
 	}
@@ -23,7 +23,7 @@ func (s *Session) warnOfVariables(g *Grammar) {
 	var known []string
 	for _, c := range slices.Concat([]*cli.Command{{Flags: g.App.Flags}}, g.App.Commands) {
 		for _, o := range table(c.Flags) {
-			known = append(known, g.variable(c.Name, o.long))
+			known = append(known, g.Variable(c.Name, o.long))
 		}
 	}
 	for _, entry := range s.Environ {
@@ -43,7 +43,7 @@ func (s *Session) warnOfVariables(g *Grammar) {
 // one value on each line.
 func (p *parser) environment(table []option) *problem.Problem {
 	for _, o := range table {
-		name := p.variable(p.out.Command, o.long)
+		name := p.Variable(p.out.Command, o.long)
 		value, set := p.env(name)
 		if name == "" || !set || value == "" && !slices.Contains(p.EmptyCounts, o.long) {
 			continue

@@ -22,10 +22,10 @@ func (g *Grammar) Help(command string) string {
 		kafka, own := split(g.App.Commands, ownCommand)
 		b.WriteString(commandList("Commands", kafka) + commandList("Commands added by "+g.App.Name, own))
 	}
-	for _, l := range g.optionLists(command) {
-		fmt.Fprintf(&b, "\n%s:\n", l.title)
-		for _, f := range l.flags {
-			name, usage := g.optionText(command, f)
+	for _, l := range g.OptionLists(command) {
+		fmt.Fprintf(&b, "\n%s:\n", l.Title)
+		for _, f := range l.Flags {
+			name, usage := g.OptionText(command, f)
 			fmt.Fprintf(&b, "  %s\n%s", name, wrap(usage, 6))
 		}
 	}
@@ -40,38 +40,28 @@ func commandList(title string, commands []*cli.Command) string {
 	return text
 }
 
-// Markdown returns a page with the help texts of the application and of its commands.
-func (g *Grammar) Markdown() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "# %s: commands and options\n\nMade from the help texts by `make docs`.\n", g.App.Name)
-	fmt.Fprintf(&b, "\n```\n%s```\n", g.Help(""))
-	for _, c := range g.App.Commands {
-		fmt.Fprintf(&b, "\n## %s %s\n\n```\n%s```\n", g.App.Name, c.Name, g.Help(c.Name))
-	}
-	return b.String()
+// OptionList is a section of a help text.
+type OptionList struct {
+	Title string
+	Flags []cli.Flag
 }
 
-type optionList struct {
-	title string
-	flags []cli.Flag
-}
-
-// optionLists returns the options of a command, or of the application if command is empty. If Kafka's tool has the
+// OptionLists returns the options of a command, or of the application if command is empty. If Kafka's tool has the
 // command, the options that it lacks are a list of their own.
-func (g *Grammar) optionLists(command string) []optionList {
+func (g *Grammar) OptionLists(command string) []OptionList {
 	c := g.App.Command(command)
 	switch {
 	case c == nil:
-		return []optionList{{"Options before the command", g.App.Flags}}
+		return []OptionList{{"Options before the command", g.App.Flags}}
 	case ownCommand(c):
-		return []optionList{{"Options", c.Flags}}
+		return []OptionList{{"Options", c.Flags}}
 	}
 	kafka, own := split(c.Flags, ownFlag)
-	return []optionList{{"Options", kafka}, {"Options added by " + g.App.Name, own}}
+	return []OptionList{{"Options", kafka}, {"Options added by " + g.App.Name, own}}
 }
 
-// optionText returns an option with the name of its value, which its usage has in backquotes, and the completed usage.
-func (g *Grammar) optionText(command string, f cli.Flag) (name, usage string) {
+// OptionText returns an option with the name of its value, which its usage has in backquotes, and the completed usage.
+func (g *Grammar) OptionText(command string, f cli.Flag) (name, usage string) {
 	o := row(f)
 	name = "--" + o.long
 	if o.short != "" {
@@ -92,7 +82,7 @@ func (g *Grammar) optionText(command string, f cli.Flag) (name, usage string) {
 	if o.list {
 		usage += " Can be repeated."
 	}
-	if variable := g.variable(command, o.long); variable != "" {
+	if variable := g.Variable(command, o.long); variable != "" {
 		usage += " [$" + variable + "]"
 	}
 	return name, usage

@@ -64,7 +64,7 @@ func (g *Grammar) Canonical(argv []string, env func(string) (string, bool)) (Arg
 		return p.out, nil
 	}
 	// Nothing is parsed after a mistake, but the error must be JSON if the user wants JSON.
-	value, _ := env(g.variable("", optionJSON))
+	value, _ := env(g.Variable("", optionJSON))
 	on, _ := strconv.ParseBool(value)
 	p.out.JSON = on || p.out.From[optionJSON] != "" || slices.Contains(slices.Concat(p.moved, p.args), "--"+optionJSON)
 	return p.out, err
@@ -188,7 +188,7 @@ func (p *parser) missing(table []option) string {
 			continue
 		}
 		text := "the option " + o.name()
-		if variable := p.variable(p.out.Command, o.long); variable != "" {
+		if variable := p.Variable(p.out.Command, o.long); variable != "" {
 			text += " (or " + variable + ")"
 		}
 		return text + " is required"

@@ -1,12 +1,26 @@
-package cli
+// Package manual generates the reference pages of the programs from their help texts, for `make docs`.
+package manual
 
 import (
 	"fmt"
 	"strings"
+
+	"kstorage/internal/cli"
 )
 
+// Markdown returns a page with the help texts of the application and of its commands.
+func Markdown(g *cli.Grammar) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# %s: commands and options\n\nMade from the help texts by `make docs`.\n", g.App.Name)
+	fmt.Fprintf(&b, "\n```\n%s```\n", g.Help(""))
+	for _, c := range g.App.Commands {
+		fmt.Fprintf(&b, "\n## %s %s\n\n```\n%s```\n", g.App.Name, c.Name, g.Help(c.Name))
+	}
+	return b.String()
+}
+
 // Man returns the manual page of the application for section 1, in the format man(7). also names the related page.
-func (g *Grammar) Man(also string) string {
+func Man(g *cli.Grammar, also string) string {
 	var b strings.Builder
 	// No hyphenation: readers copy words.
 	name := g.App.Name
@@ -16,11 +30,11 @@ func (g *Grammar) Man(also string) string {
 	fmt.Fprintf(&b, ".SH SYNOPSIS\n.nf\n%s\n.fi\n", roff(g.App.UsageText))
 	b.WriteString(".SH DESCRIPTION\n" + paragraphs(g.App.Description))
 	b.WriteString(".SH OPTIONS\n")
-	g.manOptions(&b, "")
+	manOptions(g, &b, "")
 	b.WriteString(".SH COMMANDS\n")
 	for _, c := range g.App.Commands {
 		fmt.Fprintf(&b, ".SS %s %s\n%s\n.PP\n.nf\n%s\n.fi\n", name, c.Name, roff(c.Usage), roff(c.UsageText))
-		g.manOptions(&b, c.Name)
+		manOptions(g, &b, c.Name)
 		b.WriteString(paragraphs(c.Description))
 	}
 	b.WriteString(".SH EXIT STATUS\n0 on success, else 1.\n")
@@ -28,7 +42,7 @@ func (g *Grammar) Man(also string) string {
 	b.WriteString("An empty variable counts as unset")
 	joint := ", except "
 	for _, long := range g.EmptyCounts {
-		b.WriteString(joint + g.variable("", long))
+		b.WriteString(joint + g.Variable("", long))
 		joint = " and "
 	}
 	b.WriteString(".\n")
@@ -36,11 +50,11 @@ func (g *Grammar) Man(also string) string {
 	return b.String()
 }
 
-func (g *Grammar) manOptions(b *strings.Builder, command string) {
-	for _, l := range g.optionLists(command) {
-		fmt.Fprintf(b, ".PP\n%s:\n", roff(l.title))
-		for _, f := range l.flags {
-			name, usage := g.optionText(command, f)
+func manOptions(g *cli.Grammar, b *strings.Builder, command string) {
+	for _, l := range g.OptionLists(command) {
+		fmt.Fprintf(b, ".PP\n%s:\n", roff(l.Title))
+		for _, f := range l.Flags {
+			name, usage := g.OptionText(command, f)
 			fmt.Fprintf(b, ".TP\n.B %s\n%s\n", roff(name), roff(usage))
 		}
 	}
