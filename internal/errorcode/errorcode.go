@@ -33,6 +33,14 @@ func Text(message string) *string {
 	return &text
 }
 
+// NullIfEmpty returns the text of an error for a nullable field, where "" becomes null.
+func NullIfEmpty(text string) *string {
+	if text == "" {
+		return nil
+	}
+	return &text
+}
+
 // All responses of kmsg call an error code ErrorCode and its text ErrorMessage.
 
 // Response returns a response to q that has nothing but an error. The error is at the top, or in an item for each item
@@ -41,10 +49,7 @@ func Response(q kmsg.Request, code int16, message string) kmsg.Response {
 	if wrapper, ok := q.(interface{ Unwrap() kmsg.Request }); ok { // such as a request with its sender
 		q = wrapper.Unwrap()
 	}
-	text := &message
-	if message == "" {
-		text = nil
-	}
+	text := NullIfEmpty(message)
 	r := q.ResponseKind()
 	top := reflect.ValueOf(r).Elem()
 	if field := top.FieldByName("ErrorCode"); field.IsValid() {

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/errorcode"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/wire"
 )
@@ -58,23 +59,16 @@ func fieldsOf(h *wire.Handled) requestFields {
 	return fields
 }
 
-func nullIfEmpty(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
-}
-
 const requestTime = "2006-01-02T15:04:05.000Z07:00"
 
 // write adds the line of a request, without waiting.
 func (l *requestLog) write(h *wire.Handled) {
 	line := requestLine{
 		Time: h.Began.UTC().Format(requestTime), Listener: h.Listener, requestFields: fieldsOf(h),
-		LatencyMicros: h.Took.Microseconds(), Error: nullIfEmpty(h.Error),
+		LatencyMicros: h.Took.Microseconds(), Error: errorcode.NullIfEmpty(h.Error),
 	}
 	if f := h.Forwarded; f != nil {
-		line.Forwarded = &forwardedRequest{fieldsOf(f), nullIfEmpty(f.Error)}
+		line.Forwarded = &forwardedRequest{fieldsOf(f), errorcode.NullIfEmpty(f.Error)}
 	}
 	text, _ := json.Marshal(line) // cannot fail for strings and numbers
 	l.Write(append(text, '\n'))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
 )
 
@@ -56,9 +57,9 @@ func decodeRemoveRaftVoterRequest(q *kmsg.RemoveRaftVoterRequest) raft.Request {
 func encodeChangeVoterResponse(out kmsg.Response, r *raft.ChangeVoterResponse) {
 	switch out := out.(type) {
 	case *kmsg.AddRaftVoterResponse:
-		out.ErrorCode, out.ErrorMessage = int16(r.Code), nullIfEmpty(r.Message)
+		out.ErrorCode, out.ErrorMessage = int16(r.Code), errorcode.NullIfEmpty(r.Message)
 	case *kmsg.RemoveRaftVoterResponse:
-		out.ErrorCode, out.ErrorMessage = int16(r.Code), nullIfEmpty(r.Message)
+		out.ErrorCode, out.ErrorMessage = int16(r.Code), errorcode.NullIfEmpty(r.Message)
 	default:
 		panic(fmt.Sprintf("a %T for a change of voters", out))
 	}

@@ -248,13 +248,6 @@ func addEndpoint(v *raft.LeaderView, id int32, host string, port int32) {
 	}
 }
 
-func nullIfEmpty(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
-}
-
 func emptyIfNull(s *string) string {
 	if s == nil {
 		return ""
