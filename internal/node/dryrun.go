@@ -27,7 +27,7 @@ func CheckSettings(c *config.Config, localHostName func() string) (warnings []st
 // writes nothing, so Kafka may be running on the directories. All obstacles are joined in the error.
 func Check(c *config.Config, localHostName func() string) (warnings []string, err error) {
 	s, settingsErr := newSettings(c, localHostName, nil)
-	dirs := s.storageConfig()
+	dirs := s.Config
 	var logWarnings []string
 	var intact *raft.Recovered
 	stored, logErr := storedlog.Read(disk.OS, dirs.MetadataDir)

@@ -64,16 +64,17 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 	if begin, ok := request.(*raft.BeginQuorumEpochRequest); ok {
 		begin.Trusted = h.rules != nil && r.Principal != security.Anonymous // package apis has checked the ACLs
 	}
-	if h.isKafkaFetch(r, request) && !v.KafkaCanRead() && v.Leader.LeaderID == h.nodeID {
-		return h.withhold(ctx, r, request)
+	fetcher, isKafka := kafkaFetcher(r, request)
+	if isKafka && !v.KafkaCanRead() && v.Leader.LeaderID == h.nodeID {
+		return h.withhold(ctx, r, fetcher)
 	}
 	response, data, err := h.raftLoop.call(ctx, r.Listener, request)
 	if err != nil {
 		return nil
 	}
 	// The view shows only what is committed, and followers get records before that.
-	if h.isKafkaFetch(r, request) && record.Contains[*record.ClusterID](data) {
-		return h.withhold(ctx, r, request)
+	if isKafka && record.Contains[*record.ClusterID](data) {
+		return h.withhold(ctx, r, fetcher)
 	}
 	h.warnOfSnapshot(v, request, response)
 	locateLeader(v.Image, r.Listener, request, response)
@@ -111,11 +112,8 @@ func (h *quorumHandler) warnOfSnapshot(v *replica.View, request raft.Request, re
 	}
 }
 
-// wallAt converts a time of the core to milliseconds since the Unix epoch. It keeps -1, which means never.
+// wallAt converts a time of the core to milliseconds since the Unix epoch.
 func (h *quorumHandler) wallAt(at raft.Millis) int64 {
-	if at < 0 {
-		return -1
-	}
 	return h.clock.WallMillis() - int64(h.clock.Now()-at)
 }
 

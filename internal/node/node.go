@@ -124,25 +124,19 @@ func newNode(o Options) *node {
 
 // withFix turns a disk error or a fatal error of the core into a *problem.Problem.
 func withFix(err error) error {
-	if fatal, ok := errors.AsType[*replica.FatalError](err); ok && fatal.Unformatted {
-		return &problem.Problem{
-			What: fatal.Reason, Err: err,
-			Fix: "check that the metadata directory is mounted. If its disk is lost, or if this node is new,\n" +
-				"see docs/replace-a-disk.md",
-		}
-	} else if ok && fatal.Reformatted {
-		return &problem.Problem{
-			What: fatal.Reason, Err: err,
-			Fix: "if this node was formatted after a lost disk, move its metadata directory aside, and let it join with " +
+	if fatal, ok := errors.AsType[*replica.FatalError](err); ok {
+		fix := "check that this node is in the right cluster, " +
+			"and that no voter has lost its disk or been restored from old files; this node's files are unchanged"
+		switch {
+		case fatal.Unformatted:
+			fix = "check that the metadata directory is mounted. If its disk is lost, or if this node is new,\n" +
+				"see docs/replace-a-disk.md"
+		case fatal.Reformatted:
+			fix = "if this node was formatted after a lost disk, move its metadata directory aside, and let it join with " +
 				"kstorage format --auto: see docs/replace-a-disk.md\n" +
-				"if the other controllers are the ones to give up, stop them, and start this node again",
+				"if the other controllers are the ones to give up, stop them, and start this node again"
 		}
-	} else if ok {
-		return &problem.Problem{
-			What: fatal.Reason, Err: err,
-			Fix: "check that this node is in the right cluster, " +
-				"and that no voter has lost its disk or been restored from old files; this node's files are unchanged",
-		}
+		return &problem.Problem{What: fatal.Reason, Fix: fix, Err: err}
 	}
 	failed, ok := errors.AsType[*fs.PathError](err)
 	if _, explained := errors.AsType[*problem.Problem](err); !ok || explained {
@@ -201,7 +195,7 @@ func (n *node) open() (err error) {
 	if err := checkMigration(n.FS, s.MetadataDir); err != nil {
 		return err
 	}
-	if n.storage, err = storage.Open(n.FS, s.storageConfig(), n.Random, n.Now, n.Log); err != nil {
+	if n.storage, err = storage.Open(n.FS, s.Config, n.Random, n.Now, n.Log); err != nil {
 		return err
 	}
 	if err := n.bind(); err != nil {

@@ -12,10 +12,7 @@ func Notify(state string) {
 	if socket == "" {
 		return
 	}
-	if socket[0] == '@' { // an abstract socket
-		socket = "\x00" + socket[1:]
-	}
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
+	conn, err := net.Dial("unixgram", socket) // a leading @ names an abstract socket, for Go as for systemd
 	if err != nil {
 		return
 	}

@@ -27,14 +27,7 @@ import (
 // settings are a configuration as the parts of a node need it: typed, with Kafka's defaults, and without anything
 // that this node would have to refuse.
 type settings struct {
-	File         string // server.properties
-	NodeID       int32
-	NodeIDFrom   string // the key and its line
-	IsBroker     bool
-	IsController bool
-
-	LogDirs     []string // log.dirs
-	MetadataDir string   // metadata.log.dir, or the first of LogDirs
+	storage.Config // the identity of the node, and its directories
 
 	Listeners  []listen        // to bind, in the order of the file
 	Advertised []raft.Endpoint // the endpoints that a broker registers
@@ -44,7 +37,6 @@ type settings struct {
 	Rack                     *string    // broker.rack
 
 	Raft       raft.Config // complete but for DirectoryID, ClusterID and Random
-	Log        raftlog.Config
 	Snapshots  metadata.SnapshotPolicy
 	Controller controller.Config // complete but for ClusterID, Random and RandomIndex
 	Server     wire.ServerConfig // the limits of a listener
@@ -56,13 +48,6 @@ type settings struct {
 	RegistrationTimeout time.Duration // of a broker's first registration
 
 	Warnings []string
-}
-
-func (s *settings) storageConfig() storage.Config {
-	return storage.Config{
-		File: s.File, NodeID: s.NodeID, NodeIDFrom: s.NodeIDFrom, IsBroker: s.IsBroker, IsController: s.IsController,
-		LogDirs: s.LogDirs, MetadataDir: s.MetadataDir, StaticVoters: s.Raft.StaticVoters, Log: s.Log,
-	}
 }
 
 // listen is a listener to bind.
@@ -90,25 +75,25 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 	rules, err := acl.ReadRules(c.Plugin)
 	r.errs = errors.Join(r.errs, err)
 	s := settings{
-		File:         c.File,
-		NodeID:       c.NodeID,
-		NodeIDFrom:   r.nodeIDFrom(),
-		IsBroker:     c.IsBroker,
-		IsController: c.IsController,
-
-		LogDirs:     c.LogDirs,
-		MetadataDir: c.MetadataLogDir,
+		Config: storage.Config{
+			File:         c.File,
+			NodeID:       c.NodeID,
+			NodeIDFrom:   r.nodeIDFrom(),
+			IsBroker:     c.IsBroker,
+			IsController: c.IsController,
+			LogDirs:      c.LogDirs,
+			MetadataDir:  c.MetadataLogDir,
+			Log: raftlog.Config{
+				SegmentBytes:  int64(c.Int("metadata.log.segment.bytes")),
+				SegmentMillis: c.Long("metadata.log.segment.ms"),
+			},
+		},
 
 		Listeners:     r.listeners(users),
 		Rules:         rules,
 		ToControllers: r.client(strings.ToUpper(c.ControllerListenerNames[0]), "sasl.mechanism.controller.protocol"),
 
 		Raft: r.raft(),
-		Log: raftlog.Config{
-			SegmentBytes:  int64(c.Int("metadata.log.segment.bytes")),
-			SegmentMillis: c.Long("metadata.log.segment.ms"),
-		},
-
 		Snapshots: metadata.SnapshotPolicy{
 			MaxBytes:          c.Long("metadata.log.max.record.bytes.between.snapshots"),
 			MaxIntervalMillis: raft.Millis(c.Long("metadata.log.max.snapshot.interval.ms")),
@@ -125,6 +110,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		HeartbeatInterval:   time.Duration(c.Int("broker.heartbeat.interval.ms")) * time.Millisecond,
 		RegistrationTimeout: time.Duration(c.Int("initial.broker.registration.timeout.ms")) * time.Millisecond,
 	}
+	s.StaticVoters = s.Raft.StaticVoters
 	if c.Has("max.connections") {
 		s.MaxConnections = max(c.Int("max.connections"), 1) // 0 would be no limit
 	}
@@ -132,8 +118,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		s.Advertised = r.endpoints(c.AdvertisedListeners)
 		s.ToBrokers = r.client(c.BrokerListener, "sasl.mechanism.inter.broker.protocol")
 		if !c.Null("broker.rack") {
-			rack := c.String("broker.rack")
-			s.Rack = &rack
+			s.Rack = new(c.String("broker.rack"))
 		}
 	}
 	if idle := c.Long("connections.max.idle.ms"); idle >= 0 {

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/controller"
 	"kstorage/internal/metadata"
+	"kstorage/internal/node/storage"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftlog"
@@ -155,25 +156,28 @@ unclean.leader.election.interval.ms=24
 	rack := "r1"
 	c1 := raft.Endpoint{Listener: "CONTROLLER", Host: "c1", Port: 9093}
 	local := raft.Endpoint{Listener: "CONTROLLER", Host: "localhost", Port: 9094}
+	voters := []raft.Voter{
+		{Key: raft.ReplicaKey{NodeID: 1}, Endpoints: []raft.Endpoint{c1}},
+		{Key: raft.ReplicaKey{NodeID: 2}, Endpoints: []raft.Endpoint{local}},
+	}
 	want := settings{
-		File: s.File, NodeID: 1, NodeIDFrom: "node.id (" + s.File + " line 2)", IsBroker: true, IsController: true,
-		LogDirs: []string{"/d1", "/d2"}, MetadataDir: "/meta",
+		Config: storage.Config{
+			File: s.File, NodeID: 1, NodeIDFrom: "node.id (" + s.File + " line 2)", IsBroker: true, IsController: true,
+			LogDirs: []string{"/d1", "/d2"}, MetadataDir: "/meta", StaticVoters: voters,
+			Log: raftlog.Config{SegmentBytes: 8388609, SegmentMillis: 12},
+		},
 		Listeners:  []listen{{"PLAINTEXT", "", 9092, false, nil}, {"CONTROLLER", "0.0.0.0", 9093, true, nil}},
 		Advertised: []raft.Endpoint{{Listener: "PLAINTEXT", Host: "kafka.example.com", Port: 9092}},
 		Rack:       &rack,
 		Raft: raft.Config{
 			NodeID: 1, CanBeVoter: true, DefaultListener: "CONTROLLER",
-			Listeners: []raft.Endpoint{c1}, // as the voters have it, since it binds all interfaces
-			StaticVoters: []raft.Voter{
-				{Key: raft.ReplicaKey{NodeID: 1}, Endpoints: []raft.Endpoint{c1}},
-				{Key: raft.ReplicaKey{NodeID: 2}, Endpoints: []raft.Endpoint{local}},
-			},
+			Listeners:        []raft.Endpoint{c1}, // as the voters have it, since it binds all interfaces
+			StaticVoters:     voters,
 			BootstrapServers: []raft.Endpoint{c1, local}, AutoJoin: true,
 			ElectionTimeoutMillis: 1, ElectionBackoffMaxMillis: 2, FetchTimeoutMillis: 3, RequestTimeoutMillis: 4,
 			RetryBackoffMillis: 5, FetchMaxBytes: 6, SnapshotMaxBytes: 7, RetentionMillis: 9, RetentionBytes: 10,
 			MinRetentionMillis: 300_000, OpensElection: true,
 		},
-		Log:       raftlog.Config{SegmentBytes: 8388609, SegmentMillis: 12},
 		Snapshots: metadata.SnapshotPolicy{MaxBytes: 13, MaxIntervalMillis: 14},
 		Controller: controller.Config{
 			NodeID: 1, SessionTimeoutMillis: 32, MaxIdleIntervalMillis: 15, Settings: s.Controller.Settings,

@@ -146,18 +146,15 @@ func (n *node) bootstrapServers() string {
 
 // reportWaits logs what the node waits for.
 func (n *node) reportWaits(ctx context.Context) {
-	timer := time.NewTimer(firstWaitReport)
-	defer timer.Stop()
-	for {
+	for pause := firstWaitReport; ; pause = waitReportInterval {
 		select {
 		case <-ctx.Done():
 			return
-		case <-timer.C:
+		case <-time.After(pause):
 		}
 		if why := n.waitsFor(n.views.Load()); why != "" {
 			n.Log.Warn("Waiting", "for", why)
 		}
-		timer.Reset(waitReportInterval)
 	}
 }
 

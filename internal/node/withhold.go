@@ -19,28 +19,23 @@ import (
 // level while it knows such a node. This file protects the Kafka nodes that come later: they get an error instead of
 // records, keep running, and retry.
 
-// isKafkaFetch reports whether a request is a Fetch or FetchSnapshot from other software than kstorage, which alone
-// knows the level. Nodes name their software in ApiVersions when they connect.
-func (h *quorumHandler) isKafkaFetch(r *wire.Request, q raft.Request) bool {
-	switch q.(type) {
-	case *raft.FetchRequest, *raft.FetchSnapshotRequest:
-		return r.Software != raftrpc.Software
+// kafkaFetcher returns the sender of a Fetch or FetchSnapshot from other software than kstorage, which alone knows the
+// level. ok is false for any other request. Nodes name their software in ApiVersions when they connect.
+func kafkaFetcher(r *wire.Request, q raft.Request) (id raft.NodeID, ok bool) {
+	switch q := q.(type) {
+	case *raft.FetchRequest:
+		return q.Replica.NodeID, r.Software != raftrpc.Software
+	case *raft.FetchSnapshotRequest:
+		return q.Replica.NodeID, r.Software != raftrpc.Software
 	}
-	return false
+	return raft.None, false
 }
 
 // withholdDelay delays the refusal, because Kafka retries at once and logs each error.
 const withholdDelay = 500 * time.Millisecond
 
 // withhold refuses a Fetch or FetchSnapshot, and logs the reason once for each node.
-func (h *quorumHandler) withhold(ctx context.Context, r *wire.Request, q raft.Request) kmsg.Response {
-	id := raft.None
-	switch q := q.(type) {
-	case *raft.FetchRequest:
-		id = q.Replica.NodeID
-	case *raft.FetchSnapshotRequest:
-		id = q.Replica.NodeID
-	}
+func (h *quorumHandler) withhold(ctx context.Context, r *wire.Request, id raft.NodeID) kmsg.Response {
 	if h.warnedWithheld.add(id) {
 		h.log.Warn("Withholding metadata from a node that does not support the cluster's metadata.version: "+
 			"it could never start again",

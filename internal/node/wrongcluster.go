@@ -17,8 +17,10 @@ import (
 // clusterIDRefusals detects that every server that this node asks belongs to another cluster. Only the metadata loop
 // uses it.
 type clusterIDRefusals struct {
-	servers []raft.Endpoint      // the bootstrap servers other than this node
-	refused map[raft.NodeID]bool // the senders of INCONSISTENT_CLUSTER_ID since reset; below raft.None: bootstrap servers
+	servers []raft.Endpoint // the bootstrap servers other than this node
+	// refused has the senders of INCONSISTENT_CLUSTER_ID since the last commit or change of the leader. Ids below
+	// raft.None are bootstrap servers.
+	refused map[raft.NodeID]bool
 }
 
 func newClusterIDRefusals(cfg raft.Config) *clusterIDRefusals {
@@ -49,9 +51,6 @@ func (s *clusterIDRefusals) add(n raft.Notice, leader raft.NodeID) bool {
 	return servers >= max(len(s.servers), 1) && (leader == raft.None || s.refused[leader])
 }
 
-// reset forgets the refusals, because the leader has changed or has accepted this node.
-func (s *clusterIDRefusals) reset() { clear(s.refused) }
-
 // otherCluster asks the servers for their cluster id, and returns the first one with the server's address. If no server
 // reports one, it returns "" and the last address.
 func (s *clusterIDRefusals) otherCluster(c caller) (clusterID, address string) {
@@ -81,11 +80,11 @@ const ownControllersFix = "set controller.quorum.bootstrap.servers or controller
 // observe takes an effect of the core, with the view before it. It reports whether this node is in the wrong cluster.
 func (s *clusterIDRefusals) observe(e raft.Effect, v *replica.View) bool {
 	switch e := e.(type) {
-	case raft.Committed:
-		s.reset()
+	case raft.Committed: // the leader has accepted this node
+		clear(s.refused)
 	case raft.LeaderChanged:
 		if e.LeaderID != raft.None && (e.LeaderID != v.Leader.LeaderID || e.Epoch != v.Leader.Epoch) {
-			s.reset()
+			clear(s.refused)
 		}
 	case raft.Notice:
 		return v.ClusterID != "" && s.add(e, v.Leader.LeaderID)

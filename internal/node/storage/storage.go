@@ -32,8 +32,8 @@ type Config struct {
 	NodeIDFrom   string // the key and its line
 	IsBroker     bool
 	IsController bool
-	LogDirs      []string
-	MetadataDir  string
+	LogDirs      []string // log.dirs
+	MetadataDir  string   // metadata.log.dir, or the first of LogDirs
 	StaticVoters []raft.Voter
 	Log          raftlog.Config
 }
@@ -274,10 +274,9 @@ func (st *Storage) read() error {
 		if d.State == metaprops.Failed {
 			errs = append(errs, st.fail(d, "", "", found.Err))
 		}
-		if d.State != metaprops.Formatted || d.offline != nil {
-			continue
+		if d.State == metaprops.Formatted && d.offline == nil {
+			st.log.Info("Found meta.properties", d.attrs()...)
 		}
-		st.log.Info("Found meta.properties", d.attrs()...)
 	}
 	return errors.Join(errs...)
 }
