@@ -16,8 +16,8 @@ import (
 )
 
 // Config is a configuration that Kafka 4.4.0 accepts. Its fields are derived from the settings. Its typed methods
-// return a single setting, or Kafka's default if the file does not set it. It does not change after Load. Only Security
-// and Plugin return passwords.
+// return a single setting, or Kafka's default if the file does not set it. It does not change after Parse. Only
+// Security and Plugin return passwords.
 type Config struct {
 	File      string // its path, or what stands in for it in messages
 	Arguments string // the options that give another command this configuration, except for secrets
@@ -92,14 +92,7 @@ func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config,
 	} else if err != nil {
 		return nil, &problem.Problem{What: err.Error(), Where: l.File, Fix: "pass the file that the node is started with"}
 	}
-	for _, line := range lines {
-		l.add(property{Property: line, resolved: line.Value})
-	}
-	variables, err := variableProperties(in.Variables, secretsDir)
-	for _, p := range variables {
-		l.add(p)
-	}
-	if err := cmp.Or(err, l.addOverrides(in.Overrides)); err != nil {
+	if err := l.addInput(in, lines); err != nil {
 		return nil, err
 	}
 	l.resolve(env)

@@ -76,9 +76,19 @@ func (in Input) arguments() string {
 	return strings.Join(words, " ")
 }
 
-// addOverrides adds settings of the form key=value.
-func (l *loader) addOverrides(overrides []string) error {
-	for i, o := range overrides {
+// addInput adds the lines of the input's file, then its variables, and then its overrides.
+func (l *loader) addInput(in Input, lines []javaprops.Property) error {
+	for _, line := range lines {
+		l.add(property{Property: line, resolved: line.Value})
+	}
+	variables, err := variableProperties(in.Variables, secretsDir)
+	if err != nil {
+		return err
+	}
+	for _, p := range variables {
+		l.add(p)
+	}
+	for i, o := range in.Overrides {
 		key, value, ok := strings.Cut(o, "=")
 		if key = strings.TrimSpace(key); ok && key != "" {
 			l.add(property{Property: javaprops.Property{Key: key, Value: value}, resolved: value, from: fromOverride})

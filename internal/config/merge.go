@@ -16,15 +16,8 @@ import (
 func Merge(in Input, c *Config) ([]byte, error) {
 	text, _, decodeErr := textfile.Decode(in.Content)
 	lines, parseErr := javaprops.Parse(text)
-	variables, variablesErr := variableProperties(in.Variables, secretsDir)
 	l := newLoader(in, nil)
-	for _, line := range lines {
-		l.add(property{Property: line})
-	}
-	for _, p := range variables {
-		l.add(p)
-	}
-	if err := cmp.Or(decodeErr, parseErr, variablesErr, l.addOverrides(in.Overrides)); err != nil {
+	if err := cmp.Or(decodeErr, parseErr, l.addInput(in, lines)); err != nil {
 		return nil, err
 	}
 	out := []byte("# kstorage format --write-config generates this file. Do not edit it.\n")

@@ -55,8 +55,8 @@ func (c *Config) Plugin(key string) (value, where string, ok bool) {
 	return javatext.Trim(p.resolved), c.Source(key), true
 }
 
-// Conceal hides in errors what a config provider has read from a file, as Load does: the reference may name a file with
-// a password by mistake.
+// Conceal hides in errors what a config provider has read from a file, as Parse does: the reference may name a file
+// with a password by mistake.
 func (c *Config) Conceal(err error) error {
 	return problem.Explain(err, func(err error) error {
 		p, ok := errors.AsType[*problem.Problem](err)

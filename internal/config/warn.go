@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -73,17 +74,13 @@ func (l *loader) warnOfPath(key, dir string) {
 	}
 	if strings.Contains(dir, "$") {
 		p, _ := l.given(key)
-		why := l.unresolved(p)
-		if why == "" {
-			why = "$ has no special meaning here"
-		}
+		why := cmp.Or(l.unresolved(p), "$ has no special meaning here")
 		l.warning(key, fmt.Sprintf("the directory is %q: %s", dir, why))
-	}
-	if strings.ContainsFunc(dir, unicode.IsControl) && !javaprops.IsMisreadUTF8(dir) {
-		l.warning(key, fmt.Sprintf("the directory %q has a control character; write two backslashes for one", dir))
 	}
 	if javaprops.IsMisreadUTF8(dir) {
 		l.warning(key, fmt.Sprintf("the directory is %q: %s", dir, javaprops.Latin1Advice))
+	} else if strings.ContainsFunc(dir, unicode.IsControl) {
+		l.warning(key, fmt.Sprintf("the directory %q has a control character; write two backslashes for one", dir))
 	}
 }
 
