@@ -48,14 +48,8 @@ func (l *Log) truncate(end raft.Offset) error {
 	last.shorten(position, end)
 	l.removals++
 	l.mu.Unlock()
-	if len(gone) > 0 {
-		// Remove the last segment first, so that a crash never leaves a gap in the log.
-		if err := l.removeSegments(slices.Backward(gone)); err != nil {
-			return err
-		}
-		if err := l.fs.SyncDir(l.dir); err != nil {
-			return err
-		}
+	if err := l.removeTail(gone); err != nil {
+		return err
 	}
 	if !cut {
 		return nil
@@ -85,15 +79,9 @@ func (l *Log) reset(id raft.SnapshotID) error {
 	l.appended, l.synced = raft.Synced{}, raft.Synced{}
 	l.removals++
 	l.mu.Unlock()
-	if len(gone) > 0 {
-		// Remove the last segment first: a crash then leaves the front of the log, which ends before the snapshot or agrees
-		// with it.
-		if err := l.removeSegments(slices.Backward(gone)); err != nil {
-			return err
-		}
-		if err := l.fs.SyncDir(l.dir); err != nil {
-			return err
-		}
+	// A crash leaves the front of the old log, which ends before the snapshot or agrees with it.
+	if err := l.removeTail(gone); err != nil {
+		return err
 	}
 	f, err := l.createSegment(s)
 	if err != nil {
@@ -143,6 +131,17 @@ func (l *Log) deletePrefix(start raft.Offset) error {
 // A snapshot that cannot be removed is deleted later, with the log that it covers.
 func (l *Log) DeleteSnapshot(id raft.SnapshotID) error {
 	return l.attempt(func() error { return l.removeSnapshot(id) })
+}
+
+// removeTail durably removes the last segments of the log, the newest first, so that a crash never leaves a gap.
+func (l *Log) removeTail(gone []*segment) error {
+	if len(gone) == 0 {
+		return nil
+	}
+	if err := l.removeSegments(slices.Backward(gone)); err != nil {
+		return err
+	}
+	return l.fs.SyncDir(l.dir)
 }
 
 // removeSegments removes the files of segments that are no longer in the log, in the given order. A concurrent Read of

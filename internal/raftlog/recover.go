@@ -306,9 +306,10 @@ func (l *Log) repair(r *recovery) error {
 // lostLog describes the lost part of the log that leader-epoch-checkpoint proves. It returns "" if there is none. No
 // crash leaves these states:
 //
-// 1. No segment, but an entry. The code that removes all segments (Reset, and a recovery that restarts the log) empties
-// the file first. 2. A log that ends before the newest snapshot, but an entry at the snapshot's end or later. When that
-// entry was written, the log was durable up to its offset.
+//  1. No segment, but an entry. The code that removes all segments (Reset, and a recovery that restarts the log)
+//     empties the file first.
+//  2. A log that ends before the newest snapshot, but an entry at the snapshot's end or later. When that entry was
+//     written, the log was durable up to its offset.
 func (r *recovery) lostLog(newest raft.SnapshotID) string {
 	if len(r.epochsFile) == 0 {
 		return ""

@@ -21,11 +21,13 @@ const sectorBytes = 512
 //
 // A crash leaves a prefix of the group, or some of its sectors with zeros between them. So:
 //
-// 1. If the first batch is intact, with a valid checksum, and still wrong, it was written that way. The exception is
-// its offset: the checksum does not cover it, and it may be in a lost sector of its own. 2. If no intact batch follows,
-// the corrupt batch may be the last one written. That is a torn tail, unless it is longer than any batch can be. 3. If
-// an intact batch follows, both must belong to one group. A group of several batches has at most maxGroupBytes, its
-// batches have the same epoch (see WriteEpochStarts), and a crash corrupts it only with a hole: a sector of zeros.
+//  1. If the first batch is intact, with a valid checksum, and still wrong, it was written that way. The exception is
+//     its offset: the checksum does not cover it, and it may be in a lost sector of its own.
+//  2. If no intact batch follows, the corrupt batch may be the last one written. That is a torn tail, unless it is
+//     longer than any batch can be.
+//  3. If an intact batch follows, both must belong to one group. A group of several batches has at most maxGroupBytes,
+//     its batches have the same epoch (see WriteEpochStarts), and a crash corrupts it only with a hole: a sector of
+//     zeros.
 func (l *Log) classifyTail(r *recovery, s *segment, corruption *record.CorruptError) (*tail, error) {
 	info, err := l.fs.Stat(s.name)
 	if err != nil {
