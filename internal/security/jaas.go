@@ -130,22 +130,17 @@ func (t *jaasText) module() (loginModule, error) {
 	default:
 		return e, errors.New("\"required\" must follow the LoginModule")
 	}
-	for {
-		switch t.peek() {
-		case 0:
+	for !t.skip(';') {
+		if t.peek() == 0 {
 			return e, errors.New("the semicolon at the end is missing")
-		case ';':
-			t.rest = t.rest[1:]
-			return e, nil
 		}
 		name, err := t.word()
-		if err == nil && (name == "" || t.peek() != '=') {
+		if err == nil && (name == "" || !t.skip('=')) {
 			err = errors.New("the options must have the form name=value, with a semicolon at the end")
 		}
 		if err != nil {
 			return e, err
 		}
-		t.rest = t.rest[1:]
 		if c := t.peek(); c == ';' || c == '=' || c == 0 {
 			return e, fmt.Errorf("option %d has no value", len(e.Options)+1)
 		}
@@ -153,6 +148,7 @@ func (t *jaasText) module() (loginModule, error) {
 			return e, err
 		}
 	}
+	return e, nil
 }
 
 // isBlank reports whether a character separates words, as all control characters do.

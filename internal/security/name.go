@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"encoding/asn1"
 	"encoding/hex"
 	"errors"
@@ -46,11 +47,8 @@ func certificateName(der []byte) (string, error) {
 func attributeText(oid string, value asn1.RawValue) string {
 	keyword, ok := keywords[oid]
 	text, isText := stringOf(value)
-	switch {
-	case !ok:
-		return oid + "=#" + hex.EncodeToString(value.FullBytes)
-	case !isText:
-		return keyword + "=#" + hex.EncodeToString(value.FullBytes)
+	if !ok || !isText {
+		return cmp.Or(keyword, oid) + "=#" + hex.EncodeToString(value.FullBytes)
 	}
 	return keyword + "=" + escapeName(text)
 }

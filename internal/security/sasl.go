@@ -40,8 +40,7 @@ func (r clientError) Error() string { return string(r) }
 // for the client.
 func (l *Authenticator) Next(token []byte) (challenge []byte, err error) {
 	challenge, l.user, err = l.exchange.next(token)
-	var text clientError
-	if err != nil && !errors.As(err, &text) {
+	if err != nil && !errors.As(err, new(clientError)) {
 		during := "authentication"
 		if l.Reauthenticating {
 			during = "re-authentication"

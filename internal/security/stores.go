@@ -74,13 +74,12 @@ func openStore(get Lookup, prefix, inline string) (*store, error) {
 		s.data, s.where, s.source = []byte(text), fmt.Sprintf("%s, %s", inline, textWhere), textWhere
 		return s, nil
 	case location == "" && (located || inlined): // perhaps from an unset variable; ignoring it could weaken security
-		emptyWhere := where
 		if !located {
-			emptyWhere = textWhere
+			where = textWhere
 		}
 		return nil, &problem.Problem{
 			What:  fmt.Sprintf("%s.location or %s is empty", prefix, inline),
-			Where: emptyWhere,
+			Where: where,
 			Fix:   "name the store, or remove the line",
 		}
 	case location == "":

@@ -241,7 +241,7 @@ func directory(k raft.ReplicaKey) string {
 func voterAddress(v raft.Voter) string {
 	var list []string
 	for _, e := range v.Endpoints {
-		list = append(list, address(e.Host, e.Port))
+		list = append(list, e.Address())
 	}
 	return strings.Join(list, ", ")
 }
@@ -249,13 +249,9 @@ func voterAddress(v raft.Voter) string {
 func listeners(endpoints []metadata.Endpoint) string {
 	var list []string
 	for _, e := range endpoints {
-		list = append(list, e.Name+" "+address(e.Host, e.Port))
+		list = append(list, e.Name+" "+net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 	}
 	return strings.Join(list, ", ")
-}
-
-func address(host string, port uint16) string {
-	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
 // ago returns how long ago t was. The zero time means never.

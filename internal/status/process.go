@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // Process has values that the operating system and Go's runtime report about this process. -1: unknown.
@@ -27,7 +28,7 @@ func readProcess() Process {
 	p := Process{ResidentBytes: -1, VirtualBytes: -1, OpenFiles: -1, MaxFiles: -1, CPUSeconds: -1}
 	var usage syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) == nil {
-		p.CPUSeconds = seconds(usage.Utime) + seconds(usage.Stime)
+		p.CPUSeconds = time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
 	}
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
@@ -51,8 +52,6 @@ func readProcess() Process {
 	p.HeapBytes, p.RuntimeBytes, p.Collections = float64(memory.HeapAlloc), float64(memory.Sys), float64(memory.NumGC)
 	return p
 }
-
-func seconds(t syscall.Timeval) float64 { return float64(t.Sec) + float64(t.Usec)/1e6 }
 
 func pageBytes(pages string) float64 {
 	n, err := strconv.ParseFloat(pages, 64)

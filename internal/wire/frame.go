@@ -57,11 +57,8 @@ func readLength(r io.Reader, limit int, buf []byte) (int, error) {
 // fails, readPayload returns the error together with the bytes that it has read.
 func readPayload(r io.Reader, length int, buf []byte, reserve func(sizeBytes int) error) ([]byte, error) {
 	buf = buf[:0]
-	for {
+	for len(buf) < length {
 		have := len(buf)
-		if have == length {
-			return buf, nil
-		}
 		if have == cap(buf) {
 			size := min(length, max(firstReadBytes, 2*have))
 			if err := reserve(size); err != nil {
@@ -79,4 +76,5 @@ func readPayload(r io.Reader, length int, buf []byte, reserve func(sizeBytes int
 			return nil, err
 		}
 	}
+	return buf, nil
 }

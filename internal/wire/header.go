@@ -121,25 +121,19 @@ func DecodeRequestHeader(frame []byte) (h RequestHeader, body []byte, err error)
 // returns errShort if the section is truncated, or the error of read.
 func eachTag(b []byte, read func(tag uint32, value []byte) error) ([]byte, error) {
 	number, b, ok := uvarint(b)
-	for ; ok && number > 0; number-- {
-		var tag, length uint32
-		if tag, b, ok = uvarint(b); !ok {
-			break
-		}
-		if length, b, ok = uvarint(b); !ok {
-			break
-		}
-		if uint64(length) > uint64(len(b)) {
-			ok = false
-			break
-		}
-		if err := read(tag, b[:length]); err != nil {
-			return nil, err
-		}
-		b = b[length:]
-	}
 	if !ok {
 		return nil, errShort
+	}
+	for range number {
+		tag, rest, hasTag := uvarint(b)
+		length, rest, hasLength := uvarint(rest)
+		if !hasTag || !hasLength || uint64(length) > uint64(len(rest)) {
+			return nil, errShort
+		}
+		if err := read(tag, rest[:length]); err != nil {
+			return nil, err
+		}
+		b = rest[length:]
 	}
 	return b, nil
 }

@@ -172,12 +172,9 @@ func readResponse(in *bufio.Reader) ([]byte, error) {
 func (e *exchange) decode(frame []byte) (kmsg.Response, error) {
 	r, id, err := DecodeResponse(e.request, frame)
 	if err == nil && id != e.id {
-		err = corruptf(": correlation id %d, but the request had %d", id, e.id)
+		return nil, corruptf(": correlation id %d, but the request had %d", id, e.id)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return r, nil
+	return r, err
 }
 
 // readError classifies a failed read as ErrCorrupt or ErrDisconnected.
