@@ -247,7 +247,7 @@ type (
 	// DropSnapshotChunks abandons a download.
 	DropSnapshotChunks struct{ ID SnapshotID }
 
-	// Send sends a request. Responded or SendFailed follows; the core also measures TimeoutMillis itself. When a role ends,
+	// Send sends a request. Responded or SendFailed follows; the core measures TimeoutMillis itself. When a role ends,
 	// the core forgets its requests; when one of two Fetches gets its response, it forgets the other. A Send therefore
 	// replaces an older one to the same destination, and the driver may pass in the older one's response or drop it.
 	Send struct {
