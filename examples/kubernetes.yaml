@@ -46,7 +46,9 @@ spec:
               value: $(KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)
           ports: [{containerPort: 9093}, {containerPort: 9404}]
           livenessProbe: {httpGet: {path: /healthz, port: 9404}}
-          readinessProbe: {httpGet: {path: /readyz, port: 9404}, periodSeconds: 2}
+          # The delay slows rolling updates and drains. The DNS and Java each cache a pod's old address for 30 seconds,
+          # and a broker that reaches no controller is fenced. With Parallel, Kubernetes 1.28 ignores minReadySeconds.
+          readinessProbe: {httpGet: {path: /readyz, port: 9404}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}]
   volumeClaimTemplates:
@@ -117,7 +119,8 @@ spec:
             - {name: KAFKA_JVM_PERFORMANCE_OPTS, value: "-XX:SharedArchiveFile=/opt/kafka/kafka.jsa"}
           ports: [{containerPort: 9092}]
           # Kafka opens the port when it is unfenced. A liveness probe would kill a broker that recovers its logs.
-          readinessProbe: {tcpSocket: {port: 9092}, periodSeconds: 2}
+          # The delay lets clients find the new address, and replicas catch up, before the next broker stops.
+          readinessProbe: {tcpSocket: {port: 9092}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
       volumes: [{name: config, emptyDir: {}}]

@@ -218,3 +218,19 @@ func TestKubernetes(t *testing.T) {
 		"0", "1", "2")
 	client.check("after a crash of everything")
 }
+
+// Each new pod has a new address, and the broker's JVM caches the old one for 30 seconds.
+func TestKubernetesRollingUpdate(t *testing.T) {
+	needsAll(t)
+	k := newKubernetes(newHost(t))
+	k.edit("kubernetes.yaml", "replicas: 3 # Kafka", "replicas: 1 # Kafka")
+	k.sh(k.blocks("Kubernetes")[0])
+	k.sh("kubectl rollout restart statefulset/controller")
+	time.Sleep(15 * time.Second) // longer than the broker's session
+	requireVoters(t, k.sh("kubectl exec controller-0 -- kstorage status --wait"), "0", "1", "2")
+	for _, p := range k.logs {
+		if log, _ := p.Read(); strings.Contains(string(log), "Broker fenced") {
+			t.Error(p.Fault("has fenced the broker"))
+		}
+	}
+}

@@ -80,6 +80,7 @@ type containerSpec struct {
 type probe struct {
 	HTTPGet   struct{ Path, Port string } `yaml:"httpGet"`
 	TCPSocket struct{ Port string }       `yaml:"tcpSocket"`
+	Delay     int                         `yaml:"initialDelaySeconds"` // to save time, only a rolling update waits for it
 }
 
 // check probes the pod's address, as the kubelet does.
@@ -139,6 +140,8 @@ func (k *kubernetes) run(args []string, stdin []byte, out io.Writer) error {
 		return k.apply(args[0])
 	case cut(&args, "rollout status"):
 		return k.awaitReady(strings.TrimPrefix(args[0], "statefulset/") + "-")
+	case cut(&args, "rollout restart"):
+		return k.roll(strings.TrimPrefix(args[0], "statefulset/") + "-")
 	case cut(&args, "exec") && k.pods[args[0]] != nil && args[1] == "--":
 		return k.pods[args[0]].main.Load().exec(args[2:], stdin, out)
 	case cut(&args, "delete pvc") && k.claims[args[0]] != "":
@@ -294,6 +297,24 @@ func (k *kubernetes) delete(signal syscall.Signal, names ...string) {
 }
 
 func (k *kubernetes) killAll() { k.delete(syscall.SIGKILL, slices.Collect(maps.Keys(k.pods))...) }
+
+// roll replaces the pods whose names begin with prefix, from the last to the first, each when the one before is ready.
+func (k *kubernetes) roll(prefix string) error {
+	var next time.Time
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(k.pods))) {
+		if !strings.HasPrefix(name, prefix) {
+			continue
+		}
+		time.Sleep(time.Until(next))
+		k.delete(syscall.SIGTERM, name)
+		if err := errors.Join(k.reconcile(), k.awaitReady(name)); err != nil {
+			return err
+		}
+		p := k.pods[name]
+		next = p.created.Add(time.Duration(p.spec.Containers[0].ReadinessProbe.Delay) * time.Second)
+	}
+	return nil
+}
 
 // awaitReady waits for the pods whose names begin with prefix.
 func (k *kubernetes) awaitReady(prefix string) error {
