@@ -1,4 +1,5 @@
-# A GitHub Actions job with Kafka at localhost:9092. Copy compose.yaml into your repository too.
+# A GitHub Actions job with Kafka at localhost:9092. It needs two more files at the top of your repository:
+# compose.yaml, and the archive of the image kstorage, which make dist builds. See docs/install.md.
 name: test
 on: [push]
 jobs:
@@ -6,7 +7,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-      - run: docker load -i kstorage-*-linux-amd64-image.tar # see docs/install.md
+      - run: docker load -i kstorage-*-linux-amd64-image.tar
       - run: docker compose up --wait
       - name: Your tests
         run: |
