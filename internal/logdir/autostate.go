@@ -23,12 +23,18 @@ const (
 //  3. The log and meta.properties are removed.
 //  4. `format --auto` resumes the pending bootstrap, and the voter gets its old directory id with an empty log.
 func markAutoFormatted(fsys disk.FS, dir string) *metaprops.DirError {
-	pending := disk.Join(dir, AutoPendingName)
-	if _, err := fsys.Lstat(pending); errors.Is(err, fs.ErrNotExist) {
+	if !hasAutoPending(fsys, dir) {
 		return nil
 	}
+	pending := disk.Join(dir, AutoPendingName)
 	if err := disk.Replace(fsys, pending, disk.Join(dir, AutoFormattedName)); err != nil {
 		return &metaprops.DirError{Op: "rename", Path: pending, Err: err}
 	}
 	return nil
+}
+
+// hasAutoPending reports whether dir may have AutoPendingName.
+func hasAutoPending(fsys disk.FS, dir string) bool {
+	_, err := fsys.Lstat(disk.Join(dir, AutoPendingName))
+	return !errors.Is(err, fs.ErrNotExist)
 }

@@ -2,6 +2,7 @@ package logdir
 
 import (
 	"io"
+	"syscall"
 	"testing"
 	"time"
 
@@ -10,11 +11,17 @@ import (
 	"kstorage/metaprops"
 )
 
-// After a crash at any step, a directory on which a server can start has no pending bootstrap. Any other directory can
-// resume its bootstrap: the state is pending, or the complete temporary meta.properties shows that no server has run.
+// After a crash or a failure at any step, a directory on which a server can start has no pending bootstrap. Any other
+// directory can resume its bootstrap: the state is pending, or the complete temporary meta.properties shows that no
+// server has run.
 func TestAutoStateIsMarkedBeforeTheDirectoryIsFormatted(t *testing.T) {
+	t.Run("crash", func(t *testing.T) { interruptAutoFormat(t, crashdisk.ErrCrashed) })
+	t.Run("failure", func(t *testing.T) { interruptAutoFormat(t, syscall.EIO) })
+}
+
+func interruptAutoFormat(t *testing.T, fault error) {
 	properties := metaprops.Properties{Version: metaprops.V1, ClusterID: "id", DirectoryID: metaprops.DirectoryID{1}}
-	for step, crashed := 1, true; crashed; step++ {
+	for step, faulted := 1, true; faulted; step++ {
 		d := crashdisk.New()
 		if err := Make(d, "/d"); err != nil {
 			t.Fatal(err)
@@ -23,10 +30,10 @@ func TestAutoStateIsMarkedBeforeTheDirectoryIsFormatted(t *testing.T) {
 			t.Fatal(err)
 		}
 		d = d.Restart(crashdisk.Kept)
-		d.CrashAt(d.Steps() + step)
+		d.FailAt(d.Steps()+step, fault)
 		_, err := Write(d, "/d", []File{{Dir: "/d", Properties: properties}}, time.Time{},
 			func(_ string, err *metaprops.DirError) error { return err })
-		if crashed = d.Crashed(); !crashed && err != nil {
+		if faulted = d.Faulted(); !faulted && err != nil {
 			t.Fatal(err)
 		}
 		for seed := range uint64(8) {

@@ -99,7 +99,8 @@ type File struct {
 //
 // Write calls failed for each directory that fails. If failed returns an error, Write returns it; otherwise it
 // continues with the other directories. done has the directories whose files are in place. Write leaves no temporary
-// files.
+// files, except beside a pending bootstrap of `format --auto`. As after a crash, that file shows the next run that no
+// server has used the directory, although the state may be marked as formatted.
 func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
 	failed func(dir string, err *metaprops.DirError) error) (done []string, err error) {
 	files = slices.Clone(files)
@@ -108,10 +109,16 @@ func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
 		files = slices.Insert(slices.Delete(files, i, i+1), 0, metadata)
 	}
 	temp := func(f File) string { return disk.Join(f.Dir, TempName) }
+	resumable := hasAutoPending(fsys, metadataDir)
+	discard := func(f File) {
+		if !resumable || f.Dir != metadataDir {
+			fsys.Remove(temp(f)) // if this fails too, the next run replaces the file
+		}
+	}
 	defer func() {
 		if err != nil {
 			for _, f := range files {
-				fsys.Remove(temp(f)) // if this fails too, the next run replaces the file
+				discard(f)
 			}
 		}
 	}()
@@ -129,7 +136,7 @@ func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
 	}
 	for _, f := range written {
 		if dirErr := f.rename(fsys, temp(f)); dirErr != nil {
-			fsys.Remove(temp(f))
+			discard(f)
 			if err := failed(f.Dir, dirErr); err != nil {
 				return done, err
 			}
