@@ -1,7 +1,5 @@
 package features
 
-import "errors"
-
 // The commands do not use the names in this file. Programs that import the package do.
 
 // LatestProduction is the newest stable level. Apache Kafka cannot read it: see LatestKafka.
@@ -12,16 +10,3 @@ func (v MetadataVersion) SupportsControllerRegistration() bool { return v.Includ
 
 // SupportsCordonedDirectories reports whether brokers can cordon log directories (KIP-1066, 4.3-IV0).
 func (v MetadataVersion) SupportsCordonedDirectories() bool { return v.Includes(30) }
-
-// ParseLevels calls ParseLevel for each argument, and keeps their order and duplicates. The error joins one
-// *SyntaxError for each invalid argument.
-func ParseLevels(args []string) ([]Level, error) {
-	levels, errs := make([]Level, len(args)), make([]error, len(args))
-	for i, arg := range args {
-		levels[i], errs[i] = ParseLevel(arg)
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
-	return levels, nil
-}

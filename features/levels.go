@@ -32,6 +32,19 @@ func ParseLevel(arg string) (Level, error) {
 	return Level{}, &SyntaxError{arg, "the level is not a 16-bit integer; version-mapping lists the levels of a release"}
 }
 
+// ParseLevels calls ParseLevel for each argument, and keeps their order and duplicates. The error joins one
+// *SyntaxError for each invalid argument.
+func ParseLevels(args []string) ([]Level, error) {
+	levels, errs := make([]Level, len(args)), make([]error, len(args))
+	for i, arg := range args {
+		levels[i], errs[i] = ParseLevel(arg)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	return levels, nil
+}
+
 // Choice has the levels that the operator chose for a new node.
 type Choice struct {
 	Release      MetadataVersion // 0 if not chosen
