@@ -162,8 +162,6 @@ func split[T any](all []T, own func(T) bool) (kafka, ours []T) {
 	return kafka, ours
 }
 
-func commandName(c *cli.Command) string { return c.Name }
-
 func ownCommand(c *cli.Command) bool { return c.Category != "" }
 
 // names returns the names of commands for a message.

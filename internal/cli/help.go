@@ -90,45 +90,26 @@ func (g *Grammar) OptionText(command string, f cli.Flag) (name, usage string) {
 
 // fill reflows paragraphs. It keeps indented lines as they are.
 func fill(text string) string {
-	var b, paragraph strings.Builder
-	end := func() {
-		if paragraph.Len() > 0 {
-			b.WriteString(wrap(paragraph.String(), 0))
-			paragraph.Reset()
-		}
-	}
+	var out, paragraph string
 	for line := range strings.SplitSeq(text, "\n") {
 		if line != "" && line[0] != ' ' {
-			paragraph.WriteString(line + " ")
+			paragraph += line + " "
 			continue
 		}
-		end()
-		b.WriteString(line + "\n")
+		out, paragraph = out+wrap(paragraph, 0)+line+"\n", ""
 	}
-	end()
-	return b.String()
+	return out + wrap(paragraph, 0)
 }
 
 // wrap breaks text into lines that begin with indent blanks.
 func wrap(text string, indent int) string {
-	var b strings.Builder
-	column := 0
-	for _, word := range strings.Fields(text) {
-		switch {
-		case column == 0:
-		case column+1+len(word) > helpWidth:
-			b.WriteByte('\n')
-			column = 0
-		default:
-			b.WriteByte(' ')
-			column++
+	var lines []string
+	for word := range strings.FieldsSeq(text) {
+		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= helpWidth {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, strings.Repeat(" ", indent)+word)
 		}
-		if column == 0 {
-			b.WriteString(strings.Repeat(" ", indent))
-			column = indent
-		}
-		b.WriteString(word)
-		column += len(word)
 	}
-	return b.String() + "\n"
+	return strings.Join(append(lines, ""), "\n")
 }

@@ -104,7 +104,7 @@ func (p *parser) application() *problem.Problem {
 
 // command finds a command by its name or a prefix.
 func (p *parser) command(word string) (*cli.Command, *problem.Problem) {
-	found := match(p.App.Commands, word, commandName, ownCommand)
+	found := match(p.App.Commands, word, func(c *cli.Command) string { return c.Name }, ownCommand)
 	switch len(found) {
 	case 0:
 		e := Usage("there is no command %s; the commands are %s", p.shown(word), names(p.App.Commands, ", "))

@@ -22,12 +22,8 @@ type Node struct {
 // active controller stores any. Its values are canonical: " 07" is 7.
 func (n Node) Running() Node {
 	accepted := func(settings map[string]string, single bool) map[string]string {
-		rest := map[string]string{}
-		for name, text := range settings {
-			if accepts(name, text, single) {
-				rest[name] = text
-			}
-		}
+		rest := maps.Clone(settings)
+		maps.DeleteFunc(rest, func(name, text string) bool { return !accepts(name, text, single) })
 		return rest
 	}
 	return Node{n.File, accepted(n.Own, true), accepted(n.All, false), true}

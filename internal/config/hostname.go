@@ -19,13 +19,7 @@ func LocalHostName() string {
 	if err != nil || len(addresses) == 0 {
 		return host
 	}
-	address := addresses[0]
-	for _, a := range addresses {
-		if net.ParseIP(a).To4() != nil {
-			address = a // Java prefers IPv4 by default
-			break
-		}
-	}
+	address := addresses[max(0, slices.IndexFunc(addresses, isIPv4))] // Java prefers IPv4 by default
 	names, err := net.LookupAddr(address)
 	if err != nil || len(names) == 0 {
 		return address

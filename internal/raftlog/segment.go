@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"kstorage/internal/disk"
 	"kstorage/internal/raft"
@@ -40,10 +41,7 @@ func segmentStem(base raft.Offset) string { return fmt.Sprintf("%0*d", offsetDig
 
 // parseSegmentName returns the offset in the name of a segment.
 func parseSegmentName(name string) (raft.Offset, bool) {
-	if len(name) != offsetDigits+len(segmentSuffix) {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(name[:offsetDigits], 10, 64)
+	n, err := strconv.ParseInt(strings.TrimSuffix(name, segmentSuffix), 10, 64)
 	base := raft.Offset(n)
 	return base, err == nil && segmentStem(base)+segmentSuffix == name
 }

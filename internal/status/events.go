@@ -3,10 +3,10 @@ package status
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
 )
 
 const (
@@ -25,40 +25,32 @@ type Event struct {
 // Events keeps the last lines of a log with level Info or higher. It is safe for concurrent use.
 type Events struct {
 	mu   sync.Mutex
-	ring [maxEvents]Event // event i is at i % maxEvents
-	n    int              // events so far
+	last []Event // at most maxEvents, the newest first
 }
 
 // Recent returns the events, the newest first.
 func (e *Events) Recent() []Event {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var out []Event
-	for i := e.n - 1; i >= max(0, e.n-maxEvents); i-- {
-		out = append(out, e.ring[i%maxEvents])
-	}
-	return out
+	return slices.Clone(e.last)
 }
 
 func (e *Events) add(event Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.ring[e.n%maxEvents] = event
-	e.n++
+	e.last = slices.Insert(e.last[:min(len(e.last), maxEvents-1)], 0, event)
 }
 
 // Handler returns a handler that records each line and passes it on to next.
-func (e *Events) Handler(next slog.Handler) slog.Handler { return &eventHandler{events: e, next: next} }
-
-type eventHandler struct {
-	events *Events
-	next   slog.Handler
-	attrs  string // from WithAttrs
-	group  string // the prefix of keys, from WithGroup
+func (e *Events) Handler(next slog.Handler) slog.Handler {
+	return &eventHandler{Handler: next, events: e}
 }
 
-func (h *eventHandler) Enabled(ctx context.Context, level slog.Level) bool {
-	return h.next.Enabled(ctx, level)
+type eventHandler struct {
+	slog.Handler // the next one
+	events       *Events
+	attrs        string // from WithAttrs
+	group        string // the prefix of keys, from WithGroup
 }
 
 func (h *eventHandler) Handle(ctx context.Context, r slog.Record) error {
@@ -72,7 +64,7 @@ func (h *eventHandler) Handle(ctx context.Context, r slog.Record) error {
 		text, attrs := cut(r.Message, maxEventBytes), cut(b.String(), maxEventBytes)
 		h.events.add(Event{Time: r.Time, Level: r.Level, Text: text, Attrs: attrs})
 	}
-	return h.next.Handle(ctx, r)
+	return h.Handler.Handle(ctx, r)
 }
 
 func (h *eventHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
@@ -81,11 +73,11 @@ func (h *eventHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		appendAttr(&b, h.group, a)
 	}
-	return &eventHandler{h.events, h.next.WithAttrs(attrs), b.String(), h.group}
+	return &eventHandler{h.Handler.WithAttrs(attrs), h.events, b.String(), h.group}
 }
 
 func (h *eventHandler) WithGroup(name string) slog.Handler {
-	return &eventHandler{h.events, h.next.WithGroup(name), h.attrs, h.group + name + "."}
+	return &eventHandler{h.Handler.WithGroup(name), h.events, h.attrs, h.group + name + "."}
 }
 
 func appendAttr(b *strings.Builder, group string, a slog.Attr) {
@@ -104,8 +96,5 @@ func cut(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n] + "…"
+	return strings.ToValidUTF8(s[:n], "") + "…"
 }

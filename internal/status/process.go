@@ -1,10 +1,9 @@
 package status
 
 import (
+	"fmt"
 	"os"
 	"runtime"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -35,15 +34,13 @@ func readProcess() Process {
 		p.MaxFiles = float64(limit.Cur)
 	}
 	if text, err := os.ReadFile("/proc/self/statm"); err == nil {
-		if pages := strings.Fields(string(text)); len(pages) > 1 {
-			p.VirtualBytes, p.ResidentBytes = pageBytes(pages[0]), pageBytes(pages[1])
+		if _, err := fmt.Sscan(string(text), &p.VirtualBytes, &p.ResidentBytes); err == nil {
+			page := float64(os.Getpagesize())
+			p.VirtualBytes, p.ResidentBytes = p.VirtualBytes*page, p.ResidentBytes*page
 		}
 	}
-	if dir, err := os.Open("/proc/self/fd"); err == nil {
-		if names, err := dir.Readdirnames(-1); err == nil {
-			p.OpenFiles = float64(len(names) - 1) // without dir itself
-		}
-		dir.Close()
+	if files, err := os.ReadDir("/proc/self/fd"); err == nil {
+		p.OpenFiles = float64(len(files) - 1) // without the directory itself
 	}
 	// This stops all goroutines for microseconds. Package runtime/metrics does not, but slows the start of each command.
 	var memory runtime.MemStats
@@ -51,12 +48,4 @@ func readProcess() Process {
 	p.GoVersion, p.Goroutines = runtime.Version(), float64(runtime.NumGoroutine())
 	p.HeapBytes, p.RuntimeBytes, p.Collections = float64(memory.HeapAlloc), float64(memory.Sys), float64(memory.NumGC)
 	return p
-}
-
-func pageBytes(pages string) float64 {
-	n, err := strconv.ParseFloat(pages, 64)
-	if err != nil {
-		return -1
-	}
-	return n * float64(os.Getpagesize())
 }
