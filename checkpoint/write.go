@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/raft"
+	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
 
@@ -89,5 +90,7 @@ const (
 
 // ScramCredential returns a UserScramCredentialRecord, the credential of a user (KIP-900).
 func ScramCredential(user string, m ScramMechanism, salt, storedKey, serverKey []byte, iterations int32) []byte {
-	return snapshot.ScramCredential(user, int8(m), salt, storedKey, serverKey, iterations)
+	return snapshot.Encode(&record.UserScramCredential{
+		Name: user, Mechanism: int8(m), Salt: salt, StoredKey: storedKey, ServerKey: serverKey, Iterations: iterations,
+	})
 }

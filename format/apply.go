@@ -92,11 +92,11 @@ func (p *Plan) records() ([][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		record, err := user.Record(p.options.Random)
+		credential, err := user.Record(p.options.Random)
 		if err != nil {
 			return nil, err
 		}
-		records = append(records, record)
+		records = append(records, snapshot.Encode(credential))
 	}
 	return records, nil
 }
@@ -227,21 +227,11 @@ func (p *Plan) checkpointHeader() snapshot.Header {
 
 // writeSnapshot writes a whole snapshot under a temporary name.
 func (p *Plan) writeSnapshot(temp string, perm fs.FileMode, h snapshot.Header, records [][]byte) error {
-	return disk.Temp(p.disk, temp, perm, func(w io.Writer) error {
-		out, err := snapshot.NewWriter(w, h)
-		if err != nil {
-			return err
-		}
-		if p.snapshot != nil {
-			err = p.snapshot.ForNewCluster(p.ClusterIDProposal).WriteSnapshot(out)
-		} else {
-			err = out.Append(records...)
-		}
-		if err != nil {
-			return err
-		}
-		return out.Close()
-	})
+	fill := func(out *snapshot.Writer) error { return out.Append(records...) }
+	if p.snapshot != nil {
+		fill = p.snapshot.ForNewCluster(p.ClusterIDProposal).WriteSnapshot
+	}
+	return disk.Temp(p.disk, temp, perm, func(w io.Writer) error { return snapshot.Write(w, h, fill) })
 }
 
 // writeProperties writes each meta.properties, also those that only get the cluster id. Right before that of a new

@@ -34,7 +34,6 @@
 package format
 
 import (
-	"fmt"
 	"io"
 	"math"
 	"os"
@@ -95,16 +94,16 @@ type Options struct {
 // ReadOptions reads the server.properties of a node. Like Kafka, it replaces references to environment variables and
 // other files (config providers). If Kafka would refuse the file, the error lists all problems.
 func ReadOptions(path string) (Options, error) {
-	conf, err := config.Load(path, os.LookupEnv)
+	return optionsOf(config.Load(path, os.LookupEnv))
+}
+
+func optionsOf(conf *config.Config, err error) (Options, error) {
 	if err != nil {
 		return Options{}, err
 	}
-	return optionsOf(conf), nil
-}
-
-func optionsOf(conf *config.Config) Options {
 	o := Options{
 		NodeID:             conf.NodeID,
+		NodeIDFrom:         conf.NodeIDSource(),
 		Controller:         conf.IsController,
 		LogDirs:            conf.LogDirs,
 		StaticVoters:       len(conf.QuorumVoters) > 0,
@@ -124,12 +123,7 @@ func optionsOf(conf *config.Config) Options {
 			o.ControllerListener.Port = uint16(listener.Port)
 		}
 	}
-	key := "node.id"
-	if !conf.Has(key) {
-		key = "broker.id"
-	}
-	o.NodeIDFrom = fmt.Sprintf("%s (%s)", key, conf.Source(key))
-	return o
+	return o, nil
 }
 
 // ScramArgument describes a user with a password. Printing it does not show the password.

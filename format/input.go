@@ -16,9 +16,5 @@ type Input struct {
 
 // ParseOptions is like ReadOptions, for a node whose settings are not all in a file.
 func ParseOptions(in Input) (Options, error) {
-	conf, err := config.Parse(config.Input(in), os.LookupEnv)
-	if err != nil {
-		return Options{}, err
-	}
-	return optionsOf(conf), nil
+	return optionsOf(config.Parse(config.Input(in), os.LookupEnv))
 }

@@ -21,11 +21,12 @@ type directory struct {
 	metaprops.Dir
 	// anchor is the directory or its nearest existing parent, and below is the path from there. Both are equal for two
 	// paths to the same directory.
-	anchor    fs.FileInfo
-	below     string
-	metadata  []string  // the names of the files of its metadata log
-	bootstrap bool      // it has a bootstrap.checkpoint
-	unusable  *DirError // why it cannot be formatted
+	anchor     fs.FileInfo
+	anchorPath string // of anchor
+	below      string
+	metadata   []string  // the names of the files of its metadata log
+	bootstrap  bool      // it has a bootstrap.checkpoint
+	unusable   *DirError // why it cannot be formatted
 }
 
 // inspectAll examines all log directories, without changing anything.
@@ -38,10 +39,6 @@ func inspectAll(fsys disk.FS, e metaprops.Ensemble) []directory {
 	return dirs
 }
 
-func (d *directory) fail(op, name string, err error) *DirError {
-	return dirError(d.Path, op, name, err)
-}
-
 func (d *directory) inspect(fsys disk.FS, isMetadata bool) *DirError {
 	if d.State == metaprops.Failed {
 		return &DirError{DirError: d.Err, Dir: d.Path}
@@ -50,12 +47,13 @@ func (d *directory) inspect(fsys disk.FS, isMetadata bool) *DirError {
 		return d.inspectParent(fsys)
 	}
 	var err error
+	d.anchorPath = d.Path
 	if d.anchor, err = fsys.Stat(d.Path); err != nil {
-		return d.fail("read", d.Path, err)
+		return dirError(d.Path, "read", d.Path, err)
 	}
 	entries, err := fsys.ReadDir(d.Path)
 	if err != nil {
-		return d.fail("read", d.Path, err)
+		return dirError(d.Path, "read", d.Path, err)
 	}
 	for _, entry := range entries {
 		switch name := entry.Name(); {
@@ -64,16 +62,16 @@ func (d *directory) inspect(fsys disk.FS, isMetadata bool) *DirError {
 				return err
 			}
 		case d.State != metaprops.Empty,
-			name != checkpoint.BootstrapName && name != bootstrapTemp && name != logdir.TempName:
+			name != checkpoint.BootstrapName && name != bootstrapTemp && name != metaprops.TempName:
 		case entry.IsDir():
-			return d.fail("replace", disk.Join(d.Path, name), syscall.EISDIR)
+			return dirError(d.Path, "replace", disk.Join(d.Path, name), syscall.EISDIR)
 		case name == checkpoint.BootstrapName:
 			d.bootstrap = true
 		}
 	}
 	if d.State == metaprops.Empty {
 		if err := fsys.Access(d.Path); err != nil {
-			return d.fail("write to", d.Path, err)
+			return dirError(d.Path, "write to", d.Path, err)
 		}
 	}
 	return nil
@@ -85,7 +83,7 @@ func (d *directory) inspectParent(fsys disk.FS) *DirError {
 	for at := d.Path; ; {
 		// Stat did not find it. If Lstat does, it is a broken link, or was created in between.
 		if info, err := fsys.Lstat(at); err == nil && info.Mode()&fs.ModeSymlink != 0 {
-			return d.fail("create", d.Path, fmt.Errorf("%s is a broken symbolic link", at))
+			return dirError(d.Path, "create", d.Path, fmt.Errorf("%s is a broken symbolic link", at))
 		}
 		var name string
 		at, name = disk.Split(at)
@@ -101,10 +99,10 @@ func (d *directory) inspectParent(fsys disk.FS) *DirError {
 			err = fsys.Access(at)
 		}
 		if err != nil {
-			return d.fail("create", d.Path, err)
+			return dirError(d.Path, "create", d.Path, err)
 		}
 		// None of the directories to be created is a link, so path.Clean can resolve "..".
-		d.anchor, d.below = info, path.Clean(d.below)
+		d.anchor, d.anchorPath, d.below = info, at, path.Clean(d.below)
 		return nil
 	}
 }
@@ -113,14 +111,14 @@ func (d *directory) inspectMetadata(fsys disk.FS) *DirError {
 	logDir := disk.Join(d.Path, checkpoint.MetadataDir)
 	entries, err := fsys.ReadDir(logDir)
 	if err != nil {
-		return d.fail("read", logDir, err)
+		return dirError(d.Path, "read", logDir, err)
 	}
 	for _, entry := range entries {
 		d.metadata = append(d.metadata, entry.Name())
 	}
 	if d.State == metaprops.Empty {
 		if err := fsys.Access(logDir); err != nil {
-			return d.fail("write to", logDir, err)
+			return dirError(d.Path, "write to", logDir, err)
 		}
 	}
 	return nil

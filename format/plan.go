@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/javatext"
 	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
 	"kstorage/internal/scram"
 	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
@@ -151,9 +152,9 @@ func (p *planner) checkQuorum() error {
 		return refuse(StandaloneBroker, "You can only use --standalone on a controller.")
 	}
 	if o.InitialControllers != nil {
-		voters, err := parseInitialControllers(*o.InitialControllers, o.ControllerListener.Name)
+		voters, err := ParseInitialControllers(*o.InitialControllers, o.ControllerListener.Name)
 		if err != nil {
-			return err
+			return problem.Explain(err, func(e error) error { return refuse(BadVoter, "%v", e) })
 		}
 		p.initial = voters
 	}

@@ -74,7 +74,7 @@ func level(v features.MetadataVersion) []byte {
 func users(n int) (values [][]byte) {
 	key := make([]byte, 32)
 	for i := range n {
-		values = append(values, snapshot.ScramCredential(fmt.Sprint(i), 1, key, key, key, 4096))
+		values = append(values, checkpoint.ScramCredential(fmt.Sprint(i), 1, key, key, key, 4096))
 	}
 	return values
 }

@@ -33,15 +33,6 @@ import (
 //
 // The error joins one *VoterError for each invalid entry, in the order of the list.
 func ParseInitialControllers(list, listenerName string) ([]checkpoint.Voter, error) {
-	return parseVoters(list, listenerName, func(e *VoterError) error { return e })
-}
-
-// parseInitialControllers is ParseInitialControllers with refusals of the rule BadVoter as its errors.
-func parseInitialControllers(list, listenerName string) ([]checkpoint.Voter, error) {
-	return parseVoters(list, listenerName, func(e *VoterError) error { return refuse(BadVoter, "%v", e) })
-}
-
-func parseVoters(list, listenerName string, invalid func(*VoterError) error) ([]checkpoint.Voter, error) {
 	var voters []checkpoint.Voter
 	var errs []error
 	list = javatext.Trim(list)
@@ -55,7 +46,7 @@ func parseVoters(list, listenerName string, invalid func(*VoterError) error) ([]
 			reason = conflict(voters, v)
 		}
 		if reason != "" {
-			errs = append(errs, invalid(&VoterError{entry, reason}))
+			errs = append(errs, &VoterError{entry, reason})
 			continue
 		}
 		voters = append(voters, v)
@@ -64,7 +55,7 @@ func parseVoters(list, listenerName string, invalid func(*VoterError) error) ([]
 		return nil, errors.Join(errs...)
 	}
 	if voters == nil {
-		return nil, invalid(&VoterError{list, "the list is empty"})
+		return nil, &VoterError{list, "the list is empty"}
 	}
 	slices.SortFunc(voters, func(a, b checkpoint.Voter) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return voters, nil
@@ -177,7 +168,7 @@ func hostString(host string) string {
 	case ip.Is4In6():
 		return ip.Unmap().String()
 	}
-	address = strings.Join(hexGroups(ip.AsSlice()), ":")
+	address = javatext.Address(ip)
 	if !scoped {
 		return address
 	}
@@ -218,7 +209,8 @@ func parseIPv6(s string) (netip.Addr, bool) {
 	groups := strings.Split(s, ":")
 	last := len(groups) - 1
 	if ip, ok := parseIPv4(groups[last]); ok && strings.Count(groups[last], ".") == 3 {
-		groups = append(groups[:last], hexGroups(ip.AsSlice())...)
+		b := ip.As4()
+		groups = append(groups[:last], fmt.Sprintf("%x", b[:2]), fmt.Sprintf("%x", b[2:]))
 	}
 	for i, group := range groups {
 		if strings.HasPrefix(group, "0") && !strings.Contains(group, ".") {
@@ -227,12 +219,4 @@ func parseIPv6(s string) (netip.Addr, bool) {
 	}
 	ip, err := netip.ParseAddr(strings.Join(groups, ":"))
 	return ip, err == nil
-}
-
-// hexGroups returns each pair of bytes as a group of an IPv6 address.
-func hexGroups(b []byte) (groups []string) {
-	for pair := range slices.Chunk(b, 2) {
-		groups = append(groups, strconv.FormatUint(uint64(pair[0])<<8|uint64(pair[1]), 16))
-	}
-	return groups
 }

@@ -2,6 +2,7 @@ package format
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -109,15 +110,15 @@ func TestInitialControllersAsKafka(t *testing.T) {
 		if different, ok := ours[list]; ok {
 			want = different
 		}
-		voters, err := parseInitialControllers(list, "CONTROLLER")
+		voters, err := ParseInitialControllers(list, "CONTROLLER")
 		if got := voterTexts(voters); !slices.Equal(got, want) || (err == nil) != (len(want) > 0) {
-			t.Errorf("parseInitialControllers(%q)\n got %q, %v\nwant %q", list, got, err, want)
+			t.Errorf("ParseInitialControllers(%q)\n got %q, %v\nwant %q", list, got, err, want)
 		}
 	}
 }
 
 func TestInitialControllersInOrderOfIDs(t *testing.T) {
-	voters, err := parseInitialControllers("10@b.invalid:9094:"+idB+", 9@[::1]:9093:"+idA, "controller")
+	voters, err := ParseInitialControllers("10@b.invalid:9094:"+idB+", 9@[::1]:9093:"+idA, "controller")
 	voter := func(nodeID int32, directoryID, host string, port uint16) checkpoint.Voter {
 		var id metaprops.DirectoryID
 		if err := id.UnmarshalText([]byte(directoryID)); err != nil {
@@ -175,7 +176,7 @@ func TestInitialControllersErrors(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			voters, err := parseInitialControllers(tt.list, "CONTROLLER")
+			voters, err := ParseInitialControllers(tt.list, "CONTROLLER")
 			if voters != nil || err == nil {
 				t.Fatalf("got %v, %v", voters, err)
 			}
@@ -186,8 +187,8 @@ func TestInitialControllersErrors(t *testing.T) {
 			if got := strings.Split(err.Error(), "\n"); !slices.Equal(got, want) {
 				t.Errorf("got\n%s\nwant\n%s", err, strings.Join(want, "\n"))
 			}
-			if !refused(BadVoter)(err) {
-				t.Errorf("%T is not a refusal of BadVoter", err)
+			if !errors.As(err, new(*VoterError)) {
+				t.Errorf("%T is not a VoterError", err)
 			}
 		})
 	}
@@ -207,7 +208,7 @@ func TestStandaloneVoter(t *testing.T) {
 		"127.1":           "127.0.0.1",
 	} {
 		v, err := standaloneVoter(host)
-		same, parseErr := parseInitialControllers("1@"+want+":9093:"+idA, "CONTROLLER")
+		same, parseErr := ParseInitialControllers("1@"+want+":9093:"+idA, "CONTROLLER")
 		if err != nil || parseErr != nil || !reflect.DeepEqual([]checkpoint.Voter{v}, same) {
 			t.Errorf("standaloneVoter(%s) = %v, %v; want %v, %v", host, v, err, same, parseErr)
 		}
@@ -220,7 +221,7 @@ func TestStandaloneVoter(t *testing.T) {
 		// The solution in the error works.
 		_, entry, _ := strings.Cut(err.Error(), "--initial-controllers ")
 		entry, _, ok := strings.Cut(entry, "DIRECTORY-ID, with an id from random-uuid")
-		voters, parseErr := parseInitialControllers(entry+idA, "CONTROLLER")
+		voters, parseErr := ParseInitialControllers(entry+idA, "CONTROLLER")
 		if !ok || parseErr != nil || voters[0].DirectoryID != id {
 			t.Errorf("%q leads to %v, %v", err, voters, parseErr)
 		}
@@ -253,9 +254,9 @@ func FuzzParseInitialControllers(f *testing.F) {
 	}
 	f.Add("1@m\xfcller.invalid:9093:" + idA)
 	f.Fuzz(func(t *testing.T, list string) {
-		voters, err := parseInitialControllers(list, "CONTROLLER")
+		voters, err := ParseInitialControllers(list, "CONTROLLER")
 		if err != nil {
-			if voters != nil || !refused(BadVoter)(err) {
+			if voters != nil || !errors.As(err, new(*VoterError)) {
 				t.Fatalf("got %v, %v", voters, err)
 			}
 			return
@@ -273,7 +274,7 @@ func FuzzParseInitialControllers(f *testing.F) {
 			}
 			entries = append(entries, fmt.Sprintf("%d@%s:%d:%s", v.NodeID, host, e.Port, v.DirectoryID))
 		}
-		again, err := parseInitialControllers(strings.Join(entries, ","), "CONTROLLER")
+		again, err := ParseInitialControllers(strings.Join(entries, ","), "CONTROLLER")
 		if err != nil || !reflect.DeepEqual(again, voters) {
 			t.Fatalf("%q gives %v, %v; want %v", entries, again, err, voters)
 		}

@@ -72,19 +72,13 @@ func (p *planner) warnOwner() {
 	if os.Geteuid() != 0 {
 		return
 	}
-	for _, d := range p.Format {
-		existing := d.Path
-		info, err := p.disk.Stat(existing)
-		for err != nil && existing != disk.Parent(existing) {
-			existing = disk.Parent(existing)
-			info, err = p.disk.Stat(existing)
-		}
-		if err != nil {
+	for _, d := range p.dirs {
+		if !p.formats(d.Path) {
 			continue
 		}
-		if s, ok := info.Sys().(*syscall.Stat_t); ok && s.Uid != 0 {
+		if s, ok := d.anchor.Sys().(*syscall.Stat_t); ok && s.Uid != 0 {
 			p.warning("the new files belong to root, but %s belongs to user id %d; if the node runs as that user, run "+
-				"chown -R %d %s", existing, s.Uid, s.Uid, d.Path)
+				"chown -R %d %s", d.anchorPath, s.Uid, s.Uid, d.Path)
 		}
 	}
 }

@@ -57,10 +57,10 @@ func descriptionText(d client.Description) string {
 		epoch = strconv.FormatInt(d.Epoch, 10)
 	}
 	var b strings.Builder
-	for _, f := range d.Features {
+	for _, f := range d.Ranges {
 		fmt.Fprintf(&b, "Feature: %-40s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  "+
 			"FinalizedVersionLevel: %-15s  Epoch: %s\n",
-			f.Name, levelText(f.Name, f.Min), levelText(f.Name, f.Max), levelText(f.Name, f.Level), epoch)
+			f.Name, levelText(f.Name, f.Min), levelText(f.Name, f.Max), levelText(f.Name, d.Finalized(f.Name).Level), epoch)
 	}
 	return b.String()
 }
@@ -88,11 +88,11 @@ func (s *session) descriptionDocument(d client.Description) any {
 		FinalizedName string `json:"finalizedName,omitempty"`
 	}
 	rows := []row{}
-	for _, f := range d.Features {
-		r := row{Name: f.Name, Min: f.Min, Max: f.Max, Finalized: f.Level}
+	for _, f := range d.Ranges {
+		r := row{Name: f.Name, Min: f.Min, Max: f.Max, Finalized: d.Finalized(f.Name).Level}
 		if f.Name == features.MetadataVersionName {
 			r.MinName, r.MaxName = levelText(f.Name, f.Min), levelText(f.Name, f.Max)
-			r.FinalizedName = levelText(f.Name, f.Level)
+			r.FinalizedName = levelText(f.Name, r.Finalized)
 		}
 		rows = append(rows, r)
 	}

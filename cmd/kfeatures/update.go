@@ -116,13 +116,10 @@ func (s *session) wait(ctx *urfave.Context, cluster *client.Cluster, wanted []fe
 	nodes, waitErr := s.awaitNodes(ctx, cluster, wanted)
 	if waitErr != nil {
 		s.Note("The levels are changed, but not every node reports them yet.")
+		nodes = nil
 	}
-	refused := make([]error, len(wanted))
 	if s.JSON {
-		if waitErr != nil {
-			nodes = nil
-		}
-		err = s.Result(s.updateDocument(ctx, wanted, refused, nodes), "")
+		err = s.Result(s.updateDocument(ctx, wanted, make([]error, len(wanted)), nodes), "")
 	} else if waitErr == nil {
 		err = errors.Join(err, s.Result(nil, reportedText(nodes)))
 	}

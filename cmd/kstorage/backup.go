@@ -15,7 +15,9 @@ import (
 	"kstorage/internal/backup"
 	"kstorage/internal/cli"
 	"kstorage/internal/disk"
+	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
+	"kstorage/internal/storedlog"
 )
 
 func (s *session) backupCommand() *urfave.Command {
@@ -53,7 +55,7 @@ func (s *session) backup(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	summary := summarizeBackup(path, b)
+	summary := summarizeBackup(path, b.Snapshot)
 	return s.Result(struct {
 		cli.Document
 		backupSummary
@@ -109,10 +111,10 @@ type backupSummary struct {
 	Partitions      int     `json:"partitions"`
 }
 
-func summarizeBackup(path string, b *backup.Backup) backupSummary {
+func summarizeBackup(path string, b storedlog.Snapshot) backupSummary {
 	topics, partitions := b.Image.Topics()
 	return backupSummary{
-		path, optional(b.Header.ClusterID), b.Header.LastContainedLogTime, b.Image.MetadataVersion().String(),
+		path, errorcode.NullIfEmpty(b.Header.ClusterID), b.Header.LastContainedLogTime, b.Image.MetadataVersion().String(),
 		topics, partitions,
 	}
 }

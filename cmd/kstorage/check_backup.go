@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"os"
 
-	"kstorage/internal/backup"
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
@@ -32,7 +31,7 @@ func isBackup(path string) bool {
 func (r *checkResult) checkBackup(path string) {
 	b, err := storedlog.ReadBackup(disk.OS, path)
 	if err == nil {
-		r.Backups = append(r.Backups, summarizeBackup(path, (*backup.Backup)(&b.Snapshot)))
+		r.Backups = append(r.Backups, summarizeBackup(path, b.Snapshot))
 		return
 	}
 	fix := "take a new backup with kstorage backup"

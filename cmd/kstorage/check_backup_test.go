@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
@@ -39,7 +40,7 @@ func TestCheckAcceptsWhatRestoreAccepts(t *testing.T) {
 	users := func(n int) []byte { // at a level without transactions
 		values, key := [][]byte{level(12)}, make([]byte, 32)
 		for i := range n {
-			values = append(values, snapshot.ScramCredential(fmt.Sprint(i), 1, key, key, key, 4096))
+			values = append(values, checkpoint.ScramCredential(fmt.Sprint(i), 1, key, key, key, 4096))
 		}
 		return uncheckedSnapshot(t, 1, values...)
 	}

@@ -10,6 +10,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/disk"
+	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
 	"kstorage/internal/raftlog"
 	"kstorage/metaprops"
@@ -74,7 +75,7 @@ func readZeroCheckpoint(e metaprops.Ensemble) (*zeroCheckpoint, error) {
 	return &zeroCheckpoint{
 		Path: path, KRaftVersion: b.KRaftVersion, Voters: voters(b.Voters),
 		Features:          append([]features.Level{}, b.Features...),
-		ClusterIDProposal: optional(b.ClusterID), Records: b.Records, logBegun: begun,
+		ClusterIDProposal: errorcode.NullIfEmpty(b.ClusterID), Records: b.Records, logBegun: begun,
 	}, nil
 }
 

@@ -5,7 +5,6 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
-	"kstorage/format"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
 	"kstorage/internal/problem"
@@ -66,13 +65,6 @@ func (s *session) parseConfig(in config.Input) (*config.Config, error) {
 		s.Warn(w)
 	}
 	return conf, nil
-}
-
-// parseOptions omits the warnings, which parseConfig prints.
-func (s *session) parseOptions(in config.Input) (format.Options, error) {
-	o, err := format.ParseOptions(format.Input(in))
-	o.Warnings, o.Random, o.Now, o.LocalHostName = nil, s.Random, s.Now, s.LocalHostName
-	return o, err
 }
 
 // unreadable adds the option to the error about a file that cannot be read, and returns other errors unchanged.

@@ -84,10 +84,7 @@ func (s *session) dumpRecords(w io.Writer, paths []string, o dump.Options) error
 }
 
 func (s *session) dumpError(err error) error {
-	switch err := err.(type) {
-	case nil:
-		return nil
-	case *fs.PathError:
+	if err, ok := err.(*fs.PathError); ok {
 		return &problem.Problem{What: "cannot read " + err.Path + ": " + disk.Reason(err)}
 	}
 	return s.explain(err)

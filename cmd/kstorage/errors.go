@@ -11,7 +11,6 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/disk"
-	"kstorage/internal/dump"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/snapshot"
@@ -124,8 +123,6 @@ func (s *session) explainOne(err error) error {
 		p.What, p.Where = "the file is corrupt: "+e.Reason, fmt.Sprintf("%s, byte %d", e.File, e.Offset)
 	case *snapshot.CorruptError:
 		return s.explainOne((*checkpoint.CorruptError)(e))
-	case *dump.FileError:
-		p.What, p.Where = e.Reason, e.File
 	case *metaprops.ClusterIDError:
 		p.Verbatim = true
 		p.Fix = "pass the id that is on disk, or none; a node of another cluster needs other directories"

@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/client"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
+	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
 )
 
@@ -185,27 +186,30 @@ func (s *session) printFormatted(plan *format.Plan, notes string, document forma
 	return err
 }
 
-// formatOptions combines the node's configuration with the options of the command.
+// formatOptions combines the node's configuration with the options of format or start. It omits the warnings, which
+// parseConfig prints.
 func (s *session) formatOptions(ctx *urfave.Context, in config.Input) (format.Options, error) {
-	o, err := s.parseOptions(in)
+	o, err := format.ParseOptions(format.Input(in))
 	if err != nil {
 		return o, err
 	}
-	o.ClusterIDFrom = s.From["cluster-id"]
-	o.IgnoreFormatted = ctx.Bool("ignore-formatted")
-	o.Standalone = ctx.Bool("standalone")
-	o.NoInitialControllers = ctx.Bool("no-initial-controllers")
-	o.Restore = ctx.String("restore")
-	if ctx.IsSet("cluster-id") {
-		id := ctx.String("cluster-id")
-		o.ClusterID = &id
-	}
-	if ctx.IsSet("initial-controllers") {
-		list := ctx.String("initial-controllers")
-		o.InitialControllers = &list
+	o.Warnings, o.Random, o.Now, o.LocalHostName = nil, s.Random, s.Now, s.LocalHostName
+	if ctx.Command.Name == "format" {
+		o.ClusterID, o.ClusterIDFrom = ifSet(ctx, "cluster-id"), s.From["cluster-id"]
+		o.InitialControllers, o.NoInitialControllers = ifSet(ctx, "initial-controllers"), ctx.Bool("no-initial-controllers")
+		o.IgnoreFormatted, o.Standalone = ctx.Bool("ignore-formatted"), ctx.Bool("standalone")
+		o.Restore = ctx.String("restore")
 	}
 	err = s.readChoices(ctx, &o)
-	return o, err
+	return o, s.explain(err)
+}
+
+// ifSet returns the value of an option, or nil.
+func ifSet(ctx *urfave.Context, option string) *string {
+	if !ctx.IsSet(option) {
+		return nil
+	}
+	return new(ctx.String(option))
 }
 
 // readChoices reads the options that describe a new cluster and its servers.
@@ -219,20 +223,16 @@ func (s *session) readChoices(ctx *urfave.Context, o *format.Options) (err error
 		o.Server, s.From["kafka-version"], err = s.KafkaBeside()
 	}
 	if err != nil {
-		return s.explain(err)
+		return err
 	}
 	release, levels := s.chosenVersion(ctx)
 	if release != nil {
 		if o.Release, err = features.ParseVersion(*release, o.Unstable); err != nil {
-			return s.explain(err)
+			return err
 		}
 	}
-	var errs []error
-	for _, level := range levels {
-		l, err := features.ParseLevel(level)
-		o.Features, errs = append(o.Features, l), append(errs, err)
-	}
-	return s.explain(errors.Join(errs...))
+	o.Features, err = features.ParseLevels(levels)
+	return err
 }
 
 // chosenVersion returns --release-version (nil: not given) and --feature. If a variable and an option both set
@@ -242,11 +242,7 @@ func (s *session) chosenVersion(ctx *urfave.Context) (release *string, levels []
 		name, _, _ := strings.Cut(level, "=")
 		return strings.TrimSpace(name) == features.MetadataVersionName
 	}
-	levels = ctx.StringSlice("feature")
-	if ctx.IsSet("release-version") {
-		text := ctx.String("release-version")
-		release = &text
-	}
+	release, levels = ifSet(ctx, "release-version"), ctx.StringSlice("feature")
 	releaseFromEnv := release != nil && !s.Typed("release-version")
 	levelsFromEnv := len(levels) > 0 && !s.Typed("feature")
 	switch {
@@ -373,14 +369,14 @@ type formatDirectory struct {
 func (s *session) formatResult(p *format.Plan, notice string, dryRun bool) formatDocument {
 	r := formatDocument{
 		Document: s.Document(), DryRun: dryRun, NodeID: p.NodeID,
-		ClusterID: optional(p.ClusterID), ClusterIDProposal: optional(p.ClusterIDProposal),
+		ClusterID: errorcode.NullIfEmpty(p.ClusterID), ClusterIDProposal: errorcode.NullIfEmpty(p.ClusterIDProposal),
 		Notice: notice, KRaftVersion: p.KRaftVersion, Features: append([]features.Level{}, p.Features...),
 		Users: []user{}, Restored: p.Restored, Voters: voters(p.Voters), Formatted: []formatDirectory{},
 		AlreadyFormatted: append([]string{}, p.Formatted...), Identified: append([]string{}, p.Identified...),
 		Skipped: []string{},
 	}
 	if len(p.Format) > 0 {
-		r.MetadataVersion = optional(p.MetadataVersion.String())
+		r.MetadataVersion = new(p.MetadataVersion.String())
 	}
 	for _, u := range p.Users {
 		r.Users = append(r.Users, user(u))
@@ -394,11 +390,4 @@ func (s *session) formatResult(p *format.Plan, notice string, dryRun bool) forma
 		r.Skipped = append(r.Skipped, d.Dir)
 	}
 	return r
-}
-
-func optional(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
 }

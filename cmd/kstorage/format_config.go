@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,12 +46,7 @@ func (s *session) configWriter(ctx *urfave.Context, in config.Input, conf *confi
 	}
 	dir, name := disk.Split(path)
 	temp := disk.Join(dir, "."+name+".kstorage")
-	writeTemp := func() error {
-		return disk.Temp(disk.OS, temp, 0o600, func(w io.Writer) error {
-			_, err := w.Write(text)
-			return err
-		})
-	}
+	writeTemp := func() error { return disk.TempBytes(disk.OS, temp, 0o600, text) }
 	// The trial finds a full disk. It leaves no file, because a signal may end --auto while it waits.
 	defer os.Remove(temp)
 	return func() error {

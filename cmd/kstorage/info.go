@@ -5,10 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
 	"kstorage/internal/disk"
+	"kstorage/internal/errorcode"
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/logdir"
 	"kstorage/metaprops"
 )
@@ -146,15 +149,12 @@ func infoDirectories(e metaprops.Ensemble) []infoDirectory {
 		i := infoDirectory{Path: d.Path, State: states[d.State], Metadata: d.Path == e.MetadataDir}
 		switch {
 		case d.State == metaprops.Formatted || logdir.OnlyStarted(d):
-			version := int8(d.Properties.Version)
-			i.Version = &version
+			i.Version = new(int8(d.Properties.Version))
 			if d.Properties.NodeID != metaprops.NoNode {
 				i.NodeID = &d.Properties.NodeID
 			}
-			i.ClusterID = optional(d.Properties.ClusterID)
-			if !d.Properties.DirectoryID.IsZero() {
-				i.DirectoryID = optional(d.Properties.DirectoryID.String())
-			}
+			i.ClusterID = errorcode.NullIfEmpty(d.Properties.ClusterID)
+			i.DirectoryID = errorcode.NullIfEmpty(kafkaid.Optional(uuid.UUID(d.Properties.DirectoryID)))
 		case d.State == metaprops.Failed:
 			i.Reason = d.Err.Error()
 		case d.Missing:

@@ -50,7 +50,7 @@ func (s *session) addController(ctx *urfave.Context) error {
 	defer cluster.Close()
 	document := changedController{
 		NodeID: controller.NodeID, DirectoryID: kafkaid.String(controller.DirectoryID),
-		Endpoints: endpoints(controller.Endpoints), DryRun: ctx.Bool("dry-run"),
+		Endpoints: client.EndpointTexts(controller.Endpoints), DryRun: ctx.Bool("dry-run"),
 	}
 	old, err := s.addVoter(ctx, cluster, controller)
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *session) addController(ctx *urfave.Context) error {
 // addVoter makes the controller a voter. With --replace, it returns the voter that had its node id.
 func (s *session) addVoter(
 	ctx *urfave.Context, cluster *client.Cluster, c client.Controller,
-) (old *client.Replica, err error) {
+) (old *health.Replica, err error) {
 	switch replace := ctx.Bool("replace"); {
 	case ctx.Bool("dry-run"):
 		s.warnOfCheck(ctx, func(ctx context.Context) (err error) {
@@ -195,7 +195,7 @@ func (s *session) removeController(ctx *urfave.Context) error {
 		}
 		document.Unregistered = new(err == nil && !document.DryRun)
 		if err == nil {
-			text += client.UnregisteredText(r.nodeID, document.DryRun)
+			text += client.UnregisteredText("KRaft controller", r.nodeID, document.DryRun)
 		}
 	}
 	document.Document = s.Document()

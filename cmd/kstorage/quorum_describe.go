@@ -3,11 +3,12 @@ package main
 import (
 	"context"
 
-	"github.com/google/uuid"
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
+	"kstorage/internal/errorcode"
+	"kstorage/internal/health"
 	"kstorage/internal/kafkaid"
 )
 
@@ -18,26 +19,14 @@ type replica struct {
 	Endpoints   []string `json:"endpoints"`
 }
 
-func replicaDocument(r client.Replica) replica {
-	out := replica{NodeID: r.NodeID, Endpoints: endpoints(r.Endpoints)}
-	if r.DirectoryID != uuid.Nil {
-		out.DirectoryID = optional(kafkaid.String(r.DirectoryID))
-	}
-	return out
+func replicaDocument(r health.Replica) replica {
+	return replica{r.NodeID, errorcode.NullIfEmpty(kafkaid.Optional(r.DirectoryID)), client.EndpointTexts(r.Endpoints)}
 }
 
-func replicaDocuments(replicas []client.Replica) []replica {
+func replicaDocuments(replicas []health.Replica) []replica {
 	out := []replica{}
 	for _, r := range replicas {
 		out = append(out, replicaDocument(r))
-	}
-	return out
-}
-
-func endpoints(in []client.Endpoint) []string {
-	out := []string{}
-	for _, e := range in {
-		out = append(out, e.String())
 	}
 	return out
 }
@@ -68,7 +57,7 @@ func (s *session) describeQuorum(ctx *urfave.Context) error {
 	return s.Result(s.replicationDocument(q), client.ReplicationText(q, human, s.Now()))
 }
 
-func (s *session) statusDocument(q *client.Quorum) any {
+func (s *session) statusDocument(q *health.Quorum) any {
 	records, millis := q.MaxFollowerLag()
 	return struct {
 		cli.Document
@@ -84,7 +73,7 @@ func (s *session) statusDocument(q *client.Quorum) any {
 		replicaDocuments(q.Voters), replicaDocuments(q.Observers)}
 }
 
-func (s *session) replicationDocument(q *client.Quorum) any {
+func (s *session) replicationDocument(q *health.Quorum) any {
 	type row struct {
 		replica
 		LogEndOffset int64  `json:"logEndOffset"`

@@ -13,7 +13,6 @@ import (
 	"kstorage/internal/client"
 	"kstorage/internal/config"
 	"kstorage/internal/problem"
-	"kstorage/internal/raft"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
 )
@@ -76,7 +75,7 @@ func (s *session) recover(ctx *urfave.Context) error {
 		return err
 	}
 	id, paths := ctx.String("cluster-id"), ctx.StringSlice("from")
-	o := recovery.NewOptions(conf, voterOf(controller))
+	o := recovery.NewOptions(conf, controller.Voter())
 	o.ClusterIDs, o.Lost = []string{id, controller.ClusterID}, lost
 	dir, err := recovery.Lock(o.Directory)
 	if err != nil {
@@ -111,18 +110,6 @@ func (s *session) recover(ctx *urfave.Context) error {
 		s.Document(), plan.From, plan.File, false, plan.Recovered || id != "", plan.Topics, plan.Partitions,
 		append([]int32{}, plan.Unchecked...),
 	}, text)
-}
-
-// voterOf returns the voter that a controller will be.
-func voterOf(c client.Controller) raft.Voter {
-	v := raft.Voter{
-		Key:             raft.ReplicaKey{NodeID: raft.NodeID(c.NodeID), DirectoryID: c.DirectoryID},
-		MaxKRaftVersion: 1,
-	}
-	for _, e := range c.Endpoints {
-		v.Endpoints = append(v.Endpoints, raft.Endpoint(e))
-	}
-	return v
 }
 
 // nodeIDs reads a list of node ids.

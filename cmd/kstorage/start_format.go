@@ -12,7 +12,6 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
-	"kstorage/format"
 	"kstorage/internal/autoformat"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
@@ -32,31 +31,15 @@ func (s *session) checkFormatOptions(ctx *urfave.Context) error {
 	return nil
 }
 
-// startOptions returns the options with which start formats the node.
-func (s *session) startOptions(ctx *urfave.Context, in config.Input) (format.Options, error) {
-	o, err := s.parseOptions(in)
-	if err != nil {
-		return o, err
-	}
-	err = s.readChoices(ctx, &o)
-	return o, err
-}
-
-// planStandalone returns nil if no directory is empty.
-func (s *session) planStandalone(ctx *urfave.Context, in config.Input, conf *config.Config) (*format.Plan, error) {
-	o, err := s.startOptions(ctx, in)
-	if err != nil {
-		return nil, err
-	}
-	plan, err := autoformat.PlanStandalone(conf, o)
-	return plan, s.explain(err)
-}
-
 // formatStandalone formats the node as a new cluster if its directories are empty.
 func (s *session) formatStandalone(ctx *urfave.Context, in config.Input, conf *config.Config, log *slog.Logger) error {
-	plan, err := s.planStandalone(ctx, in, conf)
-	if plan == nil {
+	options, err := s.formatOptions(ctx, in)
+	if err != nil {
 		return err
+	}
+	plan, err := autoformat.PlanStandalone(conf, options)
+	if plan == nil {
+		return s.explain(err)
 	}
 	if _, err := node.CheckSettings(conf, s.LocalHostName); err != nil {
 		return err
@@ -93,7 +76,7 @@ func logFormatted(log *slog.Logger, r autoformat.Result) {
 func (s *session) startAuto(stopped context.Context, ctx *urfave.Context, in config.Input, conf *config.Config,
 	log *slog.Logger,
 ) error {
-	options, err := s.startOptions(ctx, in)
+	options, err := s.formatOptions(ctx, in)
 	if err != nil {
 		return err
 	}
@@ -140,18 +123,18 @@ func (s *session) previewFormat(ctx *urfave.Context, in config.Input, conf *conf
 	if w := s.ignoredClusterID(ctx, conf); w != "" {
 		s.Warn(w)
 	}
-	if ctx.Bool("standalone") {
-		if plan, err := s.planStandalone(ctx, in, conf); plan == nil {
-			return "", err
-		}
-		return newCluster, nil
-	}
-	if !ctx.Bool("auto") {
+	if !ctx.Bool("standalone") && !ctx.Bool("auto") {
 		return "", nil
 	}
-	options, err := s.startOptions(ctx, in)
+	options, err := s.formatOptions(ctx, in)
 	if err != nil {
 		return "", err
+	}
+	if ctx.Bool("standalone") {
+		if plan, err := autoformat.PlanStandalone(conf, options); plan == nil {
+			return "", s.explain(err)
+		}
+		return newCluster, nil
 	}
 	r, err := autoformat.Run(ctx.Context, autoformat.Options{Config: conf, Format: options, Kstorage: true, DryRun: true})
 	for _, w := range r.Warnings {

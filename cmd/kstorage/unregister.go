@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -49,15 +48,12 @@ func (s *session) unregister(ctx *urfave.Context) error {
 	if !done.Broker && !done.Controller {
 		return err
 	}
-	did, text := "Unregistered", ""
-	if dryRun {
-		did = "DRY RUN of unregistering"
-	}
+	text := ""
 	if done.Broker {
-		text = fmt.Sprintf("%s broker %d\n", did, id)
+		text = client.UnregisteredText("broker", id, dryRun)
 	}
 	if done.Controller {
-		text += client.UnregisteredText(id, dryRun)
+		text += client.UnregisteredText("KRaft controller", id, dryRun)
 	}
 	return errors.Join(s.Result(struct {
 		cli.Document

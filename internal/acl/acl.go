@@ -24,6 +24,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/javatext"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/security"
@@ -239,7 +240,7 @@ func (c *Client) matchesHost(a *metadata.ACL) bool {
 	case a.Host == "*":
 		return true
 	case !strings.Contains(a.Host, "/"):
-		return a.Host == javaAddress(c.Address)
+		return a.Host == javatext.Address(c.Address)
 	}
 	addresses, err := netip.ParsePrefix(a.Host)
 	if err != nil {
@@ -247,21 +248,4 @@ func (c *Client) matchesHost(a *metadata.ACL) bool {
 		return a.Permission == deny
 	}
 	return addresses.Contains(c.Address.WithZone(""))
-}
-
-// javaAddress formats an address as Java does, which is the form in ACLs: 0:0:0:0:0:0:0:1.
-func javaAddress(a netip.Addr) string {
-	if !a.Is6() {
-		return a.String()
-	}
-	b := a.As16()
-	var groups [8]string
-	for i := range groups {
-		groups[i] = fmt.Sprintf("%x", int(b[2*i])<<8|int(b[2*i+1]))
-	}
-	text := strings.Join(groups[:], ":")
-	if a.Zone() != "" {
-		text += "%" + a.Zone()
-	}
-	return text
 }

@@ -86,12 +86,11 @@ func (c *configChange) incremental(q *kmsg.IncrementalAlterConfigsRequest) kmsg.
 		return of, refused
 	})
 	return decideOn(c.decide, q, &left, func(r *kmsg.IncrementalAlterConfigsResponse) {
-		items := r.Resources
-		r.Resources = nil
+		var first []kmsg.IncrementalAlterConfigsResponseResource
 		for _, item := range refused {
-			r.Resources = append(r.Resources, kmsg.IncrementalAlterConfigsResponseResource(item))
+			first = append(first, kmsg.IncrementalAlterConfigsResponseResource(item))
 		}
-		r.Resources = append(r.Resources, items...)
+		r.Resources = append(first, r.Resources...)
 	})
 }
 
@@ -169,7 +168,7 @@ func (c *Controller) newConfigChange(ctx context.Context, from client, forwarded
 			return checkCordoned(value, directories(current), "When updating cordoned.log.dirs via controllers,  "+
 				"the new value must be a subset of the current configuration value.")
 		},
-		decide: c.decider(ctx),
+		decide: func(q kmsg.Request) kmsg.Response { return c.decide(ctx, q) },
 	}
 }
 

@@ -99,11 +99,7 @@ var forwardable = []kmsg.Key{
 }
 
 // forwarded returns the forwardable APIs, in the versions that controllers support.
-func forwarded() (list []wire.API) {
-	for _, api := range ControllerAPIs {
-		if slices.Contains(forwardable, kmsg.Key(api.Key)) {
-			list = append(list, api)
-		}
-	}
-	return list
+func forwarded() []wire.API {
+	local := func(api wire.API) bool { return !slices.Contains(forwardable, kmsg.Key(api.Key)) }
+	return slices.DeleteFunc(slices.Clone(ControllerAPIs), local)
 }

@@ -125,11 +125,6 @@ func validVoterText(q kmsg.Request) bool {
 // decideFunc asks the active controller.
 type decideFunc func(kmsg.Request) kmsg.Response
 
-// decider returns decide without its context.
-func (c *Controller) decider(ctx context.Context) decideFunc {
-	return func(q kmsg.Request) kmsg.Response { return c.decide(ctx, q) }
-}
-
 // decide calls Decide, unless the request's timeout has already expired.
 func (c *Controller) decide(ctx context.Context, q kmsg.Request) kmsg.Response {
 	if expired(q) {
@@ -138,17 +133,14 @@ func (c *Controller) decide(ctx context.Context, q kmsg.Request) kmsg.Response {
 	return c.Decide(ctx, q)
 }
 
-// metered is decider for the requests that count against the mutation quota of their sender.
+// metered is decide for the requests that count against the mutation quota of their sender.
 func (c *Controller) metered(ctx context.Context, r *wire.Request) decideFunc {
 	return func(q kmsg.Request) kmsg.Response {
 		if expired(q) {
 			return errorcode.Response(q, kerr.RequestTimedOut.Code, "")
 		}
-		m := &controller.Mutation{Request: q, User: r.Principal.Name}
-		if r.Header.ClientID != nil {
-			m.ClientID = *r.Header.ClientID
-		}
-		return c.Decide(ctx, m)
+		clientID := errorcode.EmptyIfNull(r.Header.ClientID)
+		return c.Decide(ctx, &controller.Mutation{Request: q, User: r.Principal.Name, ClientID: clientID})
 	}
 }
 
@@ -210,12 +202,7 @@ func distinct[T any, K comparable](items []T, key func(*T) K) (single []T, dupli
 	if len(duplicates) == 0 {
 		return items, nil
 	}
-	for i := range items {
-		if times[key(&items[i])] == 1 {
-			single = append(single, items[i])
-		}
-	}
-	return single, duplicates
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return times[key(&item)] > 1 }), duplicates
 }
 
 // refuseToken responds to a request about delegation tokens, which are not supported. Only an authenticated client
@@ -227,11 +214,8 @@ func refuseToken(from client, q kmsg.Request, forwarded bool) kmsg.Response {
 	}
 	create, ok := q.(*kmsg.CreateDelegationTokenRequest)
 	requester, owner := from.identity.Principal, from.identity.Principal
-	if ok && create.OwnerPrincipalName != nil && *create.OwnerPrincipalName != "" {
-		owner = security.Principal{Name: *create.OwnerPrincipalName}
-		if create.OwnerPrincipalType != nil {
-			owner.Type = *create.OwnerPrincipalType
-		}
+	if ok && errorcode.EmptyIfNull(create.OwnerPrincipalName) != "" {
+		owner = security.Principal{Type: errorcode.EmptyIfNull(create.OwnerPrincipalType), Name: *create.OwnerPrincipalName}
 		if code == kerr.DelegationTokenAuthDisabled.Code && owner != requester &&
 			!from.may(acl.CreateTokens, acl.User(owner.String())) {
 			code = kerr.DelegationTokenAuthorizationFailed.Code

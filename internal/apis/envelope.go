@@ -18,10 +18,7 @@ var inEnvelopes = append(forwarded(), wire.API{Key: int16(kmsg.AllocateProducerI
 
 // Envelope wraps a client's request for the active controller, with the client's principal and address (KIP-590).
 func Envelope(r *wire.Request) *kmsg.EnvelopeRequest {
-	self := wire.Self{InstanceID: r.Header.ClientInstanceID}
-	if r.Header.ClientID != nil {
-		self.ClientID = *r.Header.ClientID
-	}
+	self := wire.Self{ClientID: errorcode.EmptyIfNull(r.Header.ClientID), InstanceID: r.Header.ClientInstanceID}
 	from := clientOf(r, nil, Cluster{}).identity
 	principal := kmsg.DefaultPrincipalData{Type: from.Principal.Type, Name: from.Principal.Name}
 	q := kmsg.NewPtrEnvelopeRequest()

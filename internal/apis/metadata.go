@@ -21,10 +21,7 @@ func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataReque
 		return errorcode.Refuse(q, kerr.InvalidRequest.Code)
 	}
 	resp := q.ResponseKind().(*kmsg.MetadataResponse)
-	resp.ControllerID = -1
-	if c.ID != "" {
-		resp.ClusterID = &c.ID
-	}
+	resp.ControllerID, resp.ClusterID = -1, errorcode.NullIfEmpty(c.ID)
 	for _, b := range inService(c.Image, listener, self) {
 		e, _ := b.Endpoint(listener)
 		n := kmsg.NewMetadataResponseBroker()

@@ -112,11 +112,6 @@ func (c *client) may(op acl.Operation, on acl.Resource) bool {
 	return c.rules.Allowed(c.Image, c.identity, op, on)
 }
 
-// mayWriteAnyTopic reports whether there is a topic to which the client may write.
-func (c *client) mayWriteAnyTopic() bool {
-	return c.rules.AllowedSomewhere(c.Image, c.identity, acl.Write, kmsg.ACLResourceTypeTopic)
-}
-
 // refuse returns an error response if the client may not send the request to this listener, and otherwise nil.
 func (c *client) refuse(needs permissions, q kmsg.Request) kmsg.Response {
 	needed, served := needs[kmsg.Key(q.Key())]

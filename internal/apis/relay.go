@@ -36,7 +36,8 @@ func (b *Broker) initProducerID(ctx context.Context, from client, q *kmsg.InitPr
 	switch {
 	case q.TransactionalID != nil && !from.may(acl.Write, acl.TransactionalID(*q.TransactionalID)):
 		return errorcode.Response(q, kerr.TransactionalIDAuthorizationFailed.Code, "")
-	case q.TransactionalID == nil && !from.may(acl.IdempotentWrite, acl.Cluster) && !from.mayWriteAnyTopic():
+	case q.TransactionalID == nil && !from.may(acl.IdempotentWrite, acl.Cluster) &&
+		!from.rules.AllowedSomewhere(from.Image, from.identity, acl.Write, kmsg.ACLResourceTypeTopic):
 		return errorcode.Response(q, kerr.ClusterAuthorizationFailed.Code, "")
 	}
 	return b.relay(ctx, from, q, kerr.CoordinatorLoadInProgress.Code)

@@ -55,9 +55,8 @@ func (c *Controller) createPartitions(decide decideFunc, from client, q *kmsg.Cr
 	single, duplicates := distinct(q.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	var refused []kmsg.CreatePartitionsResponseTopic
 	for _, name := range duplicates {
-		why := duplicateName
 		refused = append(refused, kmsg.CreatePartitionsResponseTopic{
-			Topic: name, ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: &why,
+			Topic: name, ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: new(duplicateName),
 		})
 	}
 	left := *q

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,11 +13,11 @@ import (
 
 	"kstorage/internal/apis"
 	"kstorage/internal/autoformat/rendezvous"
+	"kstorage/internal/client"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
-	"kstorage/internal/security"
 	"kstorage/internal/wire"
 )
 
@@ -31,12 +29,10 @@ var noReplica = raft.ReplicaKey{NodeID: raft.None}
 
 // connector returns a function that makes clients with the node's TLS and SASL settings.
 func (n *node) connector() (func(address string) *wire.Client, error) {
-	conf := n.Config
-	name := strings.ToUpper(conf.ControllerListenerNames[0])
-	protection, err := security.ReadClient(conf.Protocols[name], "sasl.mechanism.controller.protocol", conf.Security(name))
-	self := wire.Self{ClientID: fmt.Sprint("auto-format-", conf.NodeID)}
-	dial := wire.Secure(protection, self, nil)
-	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, conf.Conceal(err)
+	o, err := client.QuorumOptions(n.Config)
+	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
+	dial := wire.Secure(o.Settings.Security, self, nil)
+	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, err
 }
 
 // report is the result of polling an address once.
@@ -67,12 +63,16 @@ func ask(ctx context.Context, c *wire.Client, address string, own rendezvous.Sta
 	}
 	r.HasLeader, r.leader, r.epoch = response.LeaderID != raft.None, address, response.Epoch
 	if e := response.Endpoint; e.Host != "" {
-		r.leader = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+		r.leader = e.Address()
 	}
 	if expected != "" && confirms(ctx, c, own, expected) {
 		r.ClusterID = expected
 	} else if r.HasLeader {
-		r.ClusterID, r.err = describeClusterID(ctx, c)
+		q := &kmsg.DescribeClusterRequest{EndpointType: apis.ControllerEndpoints}
+		var cluster *kmsg.DescribeClusterResponse
+		if cluster, r.err = describe[*kmsg.DescribeClusterResponse](ctx, c, q); r.err == nil {
+			r.ClusterID = cluster.ClusterID
+		}
 	}
 	return r
 }
@@ -118,17 +118,16 @@ func send(ctx context.Context, c *wire.Client, r raft.Request, edit func(kmsg.Re
 	})
 }
 
-func describeClusterID(ctx context.Context, c *wire.Client) (string, error) {
-	q := kmsg.NewPtrDescribeClusterRequest()
-	q.EndpointType = apis.ControllerEndpoints
+// describe sends a request. An error code in the response is a refusal.
+func describe[R kmsg.Response](ctx context.Context, c *wire.Client, q kmsg.Request) (R, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 	response, err := c.Do(ctx, q)
-	if err != nil {
-		return "", err
+	if err == nil && errorcode.Of(response) != 0 {
+		err = refusal{kmsg.Key(q.Key()), errorcode.Of(response)}
 	}
-	if code := errorcode.Of(response); code != 0 {
-		return "", refusal{kmsg.DescribeCluster, code}
-	}
-	return response.(*kmsg.DescribeClusterResponse).ClusterID, nil
+	r, _ := response.(R)
+	return r, err
 }
 
 // refusal is the error code of a response.

@@ -11,6 +11,7 @@ import (
 
 	"kstorage/format"
 	"kstorage/internal/autoformat/rendezvous"
+	"kstorage/internal/client"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
@@ -31,7 +32,7 @@ type host struct {
 	wake    map[string]chan struct{} // by address; a token ends the pause of its poll
 
 	// Only the goroutine of run or preview uses these.
-	metadata metadataReader
+	log      client.LogReader
 	obstacle *problem.Problem // why the last attempt to join has failed
 	nextJoin time.Time        // no attempt to join starts before this time
 	result   Result           // Plan is nil until the node is formatted

@@ -28,7 +28,7 @@ func (m *host) inspect(ctx context.Context, r report) (*backup.Backup, *problem.
 	}
 	var cluster *backup.Backup
 	if obstacle == nil && err == nil {
-		cluster, err = m.metadata.read(ctx, leader, r)
+		cluster, err = m.readMetadata(ctx, leader, r)
 	}
 	switch {
 	case err != nil:
@@ -105,7 +105,7 @@ func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Rel
 		reason = "Kafka before 4.2 ignores controller.quorum.auto.join.enable"
 	}
 	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
-	if conf.Protocols[strings.ToUpper(conf.ControllerListenerNames[0])] != "PLAINTEXT" {
+	if conf.Protocols[conf.ControllerListener()] != "PLAINTEXT" {
 		command += " --command-config CLIENT.properties"
 	}
 	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
@@ -163,13 +163,4 @@ func ignoredOptions(o format.Options, level features.MetadataVersion) string {
 		return ""
 	}
 	return fmt.Sprintf("%s: the cluster has its own levels, with metadata.version %s", strings.Join(names, " and "), level)
-}
-
-// abbreviate lists the first names.
-func abbreviate(names []string) string {
-	const shown = 10
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }

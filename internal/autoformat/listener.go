@@ -8,7 +8,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,7 +20,6 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
-	"kstorage/internal/record"
 	"kstorage/internal/scram"
 	"kstorage/internal/security"
 	"kstorage/internal/wire"
@@ -69,7 +67,7 @@ func (respond responder) Handle(_ context.Context, r *wire.Request) kmsg.Respons
 // listen binds the first controller listener, with its TLS and SASL settings.
 func (n *node) listen(respond responder) (stop func(), err error) {
 	conf := n.Config
-	name := strings.ToUpper(conf.ControllerListenerNames[0])
+	name := conf.ControllerListener()
 	l := conf.Listeners[slices.IndexFunc(conf.Listeners, func(l config.Listener) bool { return l.Name == name })]
 	users, err := n.scramUsers()
 	if err != nil {
@@ -109,18 +107,12 @@ func (n *node) scramUsers() (security.Users, error) {
 		if err != nil {
 			return nil, err
 		}
-		value, err := argument.Record(n.Format.Random)
+		r, err := argument.Record(n.Format.Random)
 		if err != nil {
 			return nil, err
 		}
-		decoded, err := record.Decode(value)
-		if err != nil {
-			return nil, err
-		}
-		r := decoded.(*record.UserScramCredential)
 		credentials[[2]string{argument.Mechanism, argument.Name}] = security.Credential{
-			Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey,
-			Iterations: int(argument.Iterations),
+			Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: int(r.Iterations),
 		}
 	}
 	return func(mechanism, user string) (security.Credential, bool) {

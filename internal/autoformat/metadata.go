@@ -13,12 +13,9 @@ import (
 	"kstorage/internal/wire"
 )
 
-// metadataReader fetches the committed metadata. Unlike a backup, it sends only the requests of a replica, which every
-// node may send. Each read continues where the last one has ended.
-type metadataReader struct{ log client.LogReader }
-
-// read fetches up to the high watermark that the leader reports first.
-func (m *metadataReader) read(ctx context.Context, leader *wire.Client, r report) (*backup.Backup, error) {
+// readMetadata fetches the committed metadata, up to the high watermark that the leader reports first. Unlike a backup,
+// it sends only the requests of a replica, which every node may send. Each read continues where the last one has ended.
+func (m *host) readMetadata(ctx context.Context, leader *wire.Client, r report) (*backup.Backup, error) {
 	if m.log.ClusterID != r.ClusterID {
 		m.log = client.LogReader{ClusterID: r.ClusterID}
 	}

@@ -29,16 +29,17 @@ func checkReplicas(cluster *backup.Backup, conf *config.Config, kept map[string]
 	if names == nil {
 		return nil
 	}
+	const shown = 10
 	if b := image.Broker(id); b != nil && !b.Fenced {
 		return &problem.Problem{
 			What:  fmt.Sprintf("the old session of broker %d to expire", id),
-			Where: "its lost disk is still in sync for " + abbreviate(names),
+			Where: "its lost disk is still in sync for " + problem.Abbreviate(names, shown),
 			Fix:   fmt.Sprintf("if that takes longer than broker.session.timeout.ms, another broker has node.id %d", id),
 		}
 	}
 	return &problem.Problem{
 		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
-		Where: abbreviate(names),
+		Where: problem.Abbreviate(names, shown),
 		Fix: "check that the disk is mounted. If it is lost, start the other replicas, and elect one of them:\n" +
 			"kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean --topic TOPIC --partition N\n" +
 			"only if no replica has the data, format without --auto: " + manual,

@@ -68,7 +68,8 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			}
 			c.p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, c.p.Replicas.Len())...)
 			must(t, image.SetPartition(id, c.p))
-			p := checkReplicas(&backup.Backup{Image: image}, conf, map[string]bool{"orders-0": c.kept}, "")
+			cluster := &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}
+			p := checkReplicas(cluster, conf, map[string]bool{"orders-0": c.kept}, "")
 			if (p != nil) != c.waits || p != nil && !strings.Contains(p.Where, "orders-0") {
 				t.Errorf("waits for %v", p)
 			}
@@ -100,7 +101,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		t.Fatal("the backup has no replicated partition")
 	}
 	for id := range firstReplicas {
-		if p := checkReplicas((*backup.Backup)(&restored), &config.Config{NodeID: id}, nil, ""); p != nil {
+		if p := checkReplicas(&backup.Backup{Snapshot: restored}, &config.Config{NodeID: id}, nil, ""); p != nil {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
 	}
@@ -118,7 +119,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		c.TopicID, c.PartitionID = topic, p.ID
 		edit(c)
 		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
-		return checkReplicas((*backup.Backup)(&restored), &config.Config{NodeID: p.Replicas.At(0)}, nil, "") != nil
+		return checkReplicas(&backup.Backup{Snapshot: restored}, &config.Config{NodeID: p.Replicas.At(0)}, nil, "") != nil
 	}
 	directories := p.Directories.IDs()
 	directories[1] = uuid.UUID{1}
@@ -140,7 +141,7 @@ func TestManualOptions(t *testing.T) {
 	level.Name = features.MetadataVersionName
 	level.FeatureLevel = int16(version)
 	must(t, image.Replay(level, 0))
-	cluster := &backup.Backup{Image: image}
+	cluster := &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}
 	cluster.Header.ClusterID = "ID"
 
 	n := &node{}

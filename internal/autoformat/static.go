@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
@@ -53,15 +52,9 @@ func awaitOtherVoters(ctx context.Context, leader *wire.Client, self int32) (*pr
 }
 
 func describeQuorum(ctx context.Context, leader *wire.Client) (*health.Quorum, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	response, err := leader.Do(ctx, health.QuorumRequest())
+	r, err := describe[*kmsg.DescribeQuorumResponse](ctx, leader, health.QuorumRequest())
 	if err != nil {
 		return nil, err
-	}
-	r := response.(*kmsg.DescribeQuorumResponse)
-	if code := errorcode.Of(r); code != 0 {
-		return nil, refusal{kmsg.DescribeQuorum, code}
 	}
 	q := health.DecodeQuorum(r)
 	if q == nil {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/google/uuid"
 
@@ -44,9 +43,8 @@ func (s store) load(nodeID int32) rendezvous.State {
 func (s store) save(state rendezvous.State) error {
 	err := errors.Join(logdir.Make(disk.OS, s.dir), s.remove(formattedName))
 	if err == nil {
-		err = disk.Temp(disk.OS, s.path(tempName), logdir.FilePerm, func(w io.Writer) error {
-			return json.NewEncoder(w).Encode(state)
-		})
+		text, _ := json.Marshal(state) // it has only strings, numbers and ids
+		err = disk.TempBytes(disk.OS, s.path(tempName), logdir.FilePerm, append(text, '\n'))
 	}
 	if err == nil {
 		err = disk.Replace(disk.OS, s.path(tempName), s.path(pendingName))

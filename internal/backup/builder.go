@@ -61,5 +61,5 @@ func (b *Builder) Replay(records []byte, highWatermark raft.Offset) error {
 func (b *Builder) Backup() *Backup {
 	h, image := b.header, b.loader.Image()
 	h.ClusterID, h.LeaderEpoch, h.LastContainedLogTime = b.clusterID, int32(image.Epoch), image.Timestamp
-	return &Backup{h, image}
+	return &Backup{storedlog.Snapshot{Header: h, Image: image}}
 }

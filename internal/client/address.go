@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"kstorage/internal/config"
 	"kstorage/internal/problem"
 )
 
@@ -40,16 +41,12 @@ func ParseBootstrap(list, option string) ([]string, error) {
 	return out, errors.Join(errs...)
 }
 
-// hostCharacters are those that Kafka's clients accept in host names and addresses.
-const hostCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-%._:"
-
 func parseAddress(entry string) (string, error) {
 	if _, behind, ok := strings.Cut(entry, "://"); ok {
 		entry = behind
 	}
 	host, port, err := net.SplitHostPort(entry)
-	invalid := func(r rune) bool { return !strings.ContainsRune(hostCharacters, r) }
-	if err != nil || host == "" || strings.ContainsFunc(host, invalid) {
+	if err != nil || host == "" || !config.IsHost(host) {
 		return "", fmt.Errorf("%q is not an address of the form host:port", entry)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {

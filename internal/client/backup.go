@@ -59,7 +59,7 @@ func (c *Cluster) fetchCommitted(ctx context.Context, log *LogReader, progress P
 }
 
 // catchUp fetches what log lacks, up to the high watermark of q. It returns the node from which it has fetched.
-func (c *Cluster) catchUp(ctx context.Context, log *LogReader, q *Quorum, progress Progress) (Node, error) {
+func (c *Cluster) catchUp(ctx context.Context, log *LogReader, q *health.Quorum, progress Progress) (Node, error) {
 	leader, err := c.responsible(ctx)
 	if err != nil {
 		return leader, err

@@ -14,9 +14,11 @@ import (
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
 	"kstorage/internal/controller"
+	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
 )
@@ -37,6 +39,9 @@ func refused(code int16, message *string) error {
 	}
 	return &refusal{kerr.TypedErrorForCode(code), *cmp.Or(message, new(""))}
 }
+
+// refusalOf returns the error for the top-level code of a response, nil for 0.
+func refusalOf(r kmsg.Response) error { return refused(errorcode.TopLevel(r)) }
 
 // Error returns the server's message, or else the meaning of the code.
 func (r *refusal) Error() string { return cmp.Or(r.message, r.code.Description) }

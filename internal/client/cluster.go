@@ -111,7 +111,7 @@ func (c *Cluster) describeCluster(ctx context.Context, n *Node) error {
 		return err
 	}
 	n.cluster = response.(*kmsg.DescribeClusterResponse)
-	return refused(n.cluster.ErrorCode, n.cluster.ErrorMessage)
+	return refusalOf(response)
 }
 
 // checkKind returns an error if a broker is at the address of a controller, or a controller at that of a broker. Only
@@ -152,42 +152,42 @@ func (c *Cluster) ask(ctx context.Context, n Node, q kmsg.Request, idempotent bo
 	return response, c.failed(n, err)
 }
 
+// query is ask for an idempotent request whose top-level error code is a failure.
+func query[R kmsg.Response](ctx context.Context, c *Cluster, n Node, q kmsg.Request) (R, error) {
+	response, err := c.ask(ctx, n, q, true)
+	if err == nil {
+		err = c.failed(n, refusalOf(response))
+	}
+	r, _ := response.(R)
+	return r, err
+}
+
 // request sends q to the node at an address and returns the response.
-func (c *Cluster) request(ctx context.Context, address string, q kmsg.Request) (response kmsg.Response, err error) {
-	err = c.call(ctx, address, func(ctx context.Context, n *wire.Client) error {
-		response, err = n.Do(ctx, q)
-		return err
-	})
-	return response, err
+func (c *Cluster) request(ctx context.Context, address string, q kmsg.Request) (kmsg.Response, error) {
+	ctx, done := c.limit(ctx, address)
+	defer done()
+	return c.client(address).Do(ctx, q)
 }
 
 // version returns the newest version of an API that both the node at an address and this program support.
-func (c *Cluster) version(ctx context.Context, address string, key kmsg.Key) (version int16, err error) {
-	err = c.call(ctx, address, func(ctx context.Context, n *wire.Client) error {
-		version, err = n.Version(ctx, key.Int16())
-		return err
-	})
-	return version, err
+func (c *Cluster) version(ctx context.Context, address string, key kmsg.Key) (int16, error) {
+	ctx, done := c.limit(ctx, address)
+	defer done()
+	return c.client(address).Version(ctx, key.Int16())
 }
 
-// call calls use with the connection to an address, within the request timeout. It reports a long wait to OnWait.
-func (c *Cluster) call(ctx context.Context, address string, use func(context.Context, *wire.Client) error) error {
+// limit returns the context of one request to an address. It reports a long wait to OnWait, until done is called.
+func (c *Cluster) limit(ctx context.Context, address string) (_ context.Context, done func()) {
 	ctx, cancel := context.WithTimeout(ctx, c.options.Settings.RequestTimeout)
-	defer cancel()
-	done := make(chan struct{})
 	var watch sync.WaitGroup
 	watch.Go(func() {
-		select {
-		case <-done:
-		case <-time.After(reportAfter):
+		if wire.Sleep(ctx, reportAfter) {
 			limit, _ := ctx.Deadline()
 			left := time.Until(limit).Round(time.Second)
 			c.options.OnWait(fmt.Sprintf("waiting for %s to respond, up to %v more", address, left))
 		}
 	})
-	defer watch.Wait() // no message after the response
-	defer close(done)
-	return use(ctx, c.client(address))
+	return ctx, func() { cancel(); watch.Wait() } // no message after the response
 }
 
 func (c *Cluster) client(address string) *wire.Client {

@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
 	"kstorage/metaprops"
 )
 
@@ -17,7 +18,7 @@ type Controller struct {
 	NodeID      int32
 	DirectoryID uuid.UUID
 	ClusterID   string // "": it has not learned it yet (KIP-1262)
-	Endpoints   []Endpoint
+	Endpoints   []raft.Endpoint
 }
 
 // ReadController reads what AddController needs to know about a controller on this machine. localHostName returns the
@@ -72,11 +73,17 @@ func ReadController(conf *config.Config, localHostName func() string) (v Control
 				Fix:  "set a port from 1 to 65535 in advertised.listeners",
 			}
 		}
-		e := Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
+		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
 		if e.Host == "" {
 			e.Host = localHostName()
 		}
 		v.Endpoints = append(v.Endpoints, e)
 	}
 	return v, nil
+}
+
+// Voter returns the voter that the controller will be.
+func (v Controller) Voter() raft.Voter {
+	key := raft.ReplicaKey{NodeID: raft.NodeID(v.NodeID), DirectoryID: v.DirectoryID}
+	return raft.Voter{Key: key, Endpoints: v.Endpoints, MaxKRaftVersion: 1}
 }

@@ -69,10 +69,7 @@ func TestReadController(t *testing.T) {
 				}
 				return
 			}
-			var endpoints []string
-			for _, e := range v.Endpoints {
-				endpoints = append(endpoints, e.String())
-			}
+			endpoints := EndpointTexts(v.Endpoints)
 			if err != nil || v.NodeID != 2 || kafkaid.String(v.DirectoryID) != "0uxowEDmQBWimN46s2tlBA" ||
 				v.ClusterID != test.cluster || !slices.Equal(endpoints, test.endpoints) {
 				t.Errorf("%+v, %v", v, err)

@@ -160,7 +160,7 @@ func (c *Cluster) whileActive(ctx context.Context, n Node) (_ context.Context, s
 func (c *Cluster) awaitActive(ctx context.Context, n Node) bool {
 	client := wire.NewClient(n.Address, c.self(), c.connect)
 	defer client.Close()
-	for wait := slowAfter; sleep(ctx, wait); wait = slowAfter / 4 {
+	for wait := slowAfter; wire.Sleep(ctx, wait); wait = slowAfter / 4 {
 		response, err := client.Do(ctx, health.QuorumRequest())
 		if r, ok := response.(*kmsg.DescribeQuorumResponse); err == nil && ok && health.DecodeQuorum(r) != nil {
 			return true

@@ -132,7 +132,7 @@ func TestFormerLeaderDoesNotInterrupt(t *testing.T) {
 			if q.Key() == int16(kmsg.DescribeCluster) {
 				return clusterOf(2), nil
 			}
-			sleep(t.Context(), 2*slowAfter)
+			wire.Sleep(t.Context(), 2*slowAfter)
 			return q.ResponseKind(), nil
 		})
 		k := newTalk(t, network{"c1:1": former, "c2:1": slow}, "c2:1", true)

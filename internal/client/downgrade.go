@@ -61,10 +61,6 @@ func (c *Cluster) validateDowngrade(ctx context.Context, to []features.Level) (*
 	if err != nil {
 		return nil, err
 	}
-	response, err := c.ask(ctx, n, updateRequest(to, SafeDowngrade, true, c.options.Settings.RequestTimeout), true)
-	if err != nil {
-		return nil, err
-	}
-	r := response.(*kmsg.UpdateFeaturesResponse)
-	return r, c.failed(n, refused(r.ErrorCode, r.ErrorMessage))
+	q := updateRequest(to, SafeDowngrade, true, c.options.Settings.RequestTimeout)
+	return query[*kmsg.UpdateFeaturesResponse](ctx, c, n, q)
 }

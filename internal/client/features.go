@@ -19,16 +19,11 @@ import (
 	"kstorage/internal/wire"
 )
 
-// Feature has the levels that a node supports, and the finalized level of the cluster.
-type Feature struct {
-	features.Range
-	Level int16 // finalized; 0: none
-}
-
 // Description is a node's view of the features of the cluster.
 type Description struct {
-	Epoch    int64     // of the finalized levels; -1: not known
-	Features []Feature // by name
+	Epoch  int64            // of the finalized levels; -1: not known
+	Ranges []features.Range // that the node supports, by name; never nil
+	Levels []features.Level // the finalized levels of these features
 }
 
 // AnyNode can be passed to Describe instead of a node id.
@@ -41,12 +36,7 @@ func (c *Cluster) Describe(ctx context.Context, nodeID int32) (Description, erro
 
 func (c *Cluster) describe(ctx context.Context, doing string, nodeID int32) (d Description, err error) {
 	err = c.retry(ctx, doing, func(ctx context.Context) error {
-		var n Node
-		if nodeID == AnyNode {
-			n, err = c.responsible(ctx)
-		} else {
-			n, err = c.named(ctx, nodeID)
-		}
+		n, err := c.named(ctx, nodeID)
 		if err == nil {
 			d, err = c.features(ctx, n)
 		}
@@ -65,46 +55,33 @@ func (c *Cluster) features(ctx context.Context, n Node) (Description, error) {
 	q.ClientSoftwareName = c.options.Program
 	q.ClientSoftwareVersion = strings.Trim(notInVersion.ReplaceAllString(c.options.Version, "-"), ".-")
 	q.ClientSoftwareVersion = cmp.Or(q.ClientSoftwareVersion, "unknown")
-	response, err := c.ask(ctx, n, q, true)
+	r, err := query[*kmsg.ApiVersionsResponse](ctx, c, n, q)
 	if err != nil {
 		return Description{}, err
 	}
-	r := response.(*kmsg.ApiVersionsResponse)
-	if err := c.failed(n, refused(r.ErrorCode, nil)); err != nil {
-		return Description{}, err
-	}
-	d := Description{Epoch: r.FinalizedFeaturesEpoch}
+	d := Description{Epoch: r.FinalizedFeaturesEpoch, Ranges: []features.Range{}}
 	for _, s := range r.SupportedFeatures {
-		f := Feature{Range: features.Range{Name: s.Name, Min: s.MinVersion, Max: s.MaxVersion}}
-		for _, finalized := range r.FinalizedFeatures {
-			if finalized.Name == s.Name {
-				f.Level = finalized.MaxVersionLevel
+		d.Ranges = append(d.Ranges, features.Range{Name: s.Name, Min: s.MinVersion, Max: s.MaxVersion})
+		for _, f := range r.FinalizedFeatures {
+			if f.Name == s.Name {
+				d.Levels = append(d.Levels, features.Level{Name: f.Name, Level: f.MaxVersionLevel})
 			}
 		}
-		d.Features = append(d.Features, f)
 	}
-	slices.SortFunc(d.Features, func(a, b Feature) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(d.Ranges, func(a, b features.Range) int { return strings.Compare(a.Name, b.Name) })
 	return d, nil
 }
 
 // Finalized returns the finalized level of a feature; 0: none.
 func (d Description) Finalized(feature string) features.Level {
-	if i := slices.IndexFunc(d.Features, func(f Feature) bool { return f.Name == feature }); i >= 0 {
-		return features.Level{Name: feature, Level: d.Features[i].Level}
-	}
-	return features.Level{Name: feature}
+	return health.LevelOf(d.Levels, feature)
 }
 
-// Levels returns the finalized levels.
-func (d Description) Levels() (levels []features.Level) {
-	for _, f := range d.Features {
-		levels = append(levels, features.Level{Name: f.Name, Level: f.Level})
-	}
-	return levels
-}
-
-// named returns the node with this id.
+// named returns the node with this id, or for AnyNode the responsible one.
 func (c *Cluster) named(ctx context.Context, id int32) (Node, error) {
+	if id == AnyNode {
+		return c.responsible(ctx)
+	}
 	n, err := c.find(ctx)
 	if err != nil {
 		return Node{}, err

@@ -8,7 +8,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,23 +24,12 @@ import (
 // QuorumOptions returns the addresses and the TLS and SASL settings with which a node reaches its controllers.
 func QuorumOptions(conf *config.Config) (Options, error) {
 	o := Options{Controllers: true, Settings: DefaultSettings()}
-	servers := conf.BootstrapServers
-	if len(servers) == 0 {
-		for _, v := range conf.QuorumVoters {
-			servers = append(servers, v.Address)
-		}
-	}
-	if len(servers) == 0 {
-		return o, &problem.Problem{
-			What: "the configuration names no controller", Where: conf.File, Fix: "set controller.quorum.bootstrap.servers",
-		}
-	}
-	for _, a := range servers {
+	for _, a := range conf.Controllers() {
 		o.Bootstrap = append(o.Bootstrap, net.JoinHostPort(cmp.Or(a.Host, "localhost"), strconv.Itoa(int(a.Port))))
 	}
 	slices.Sort(o.Bootstrap)
 	o.Bootstrap = slices.Compact(o.Bootstrap)
-	listener := strings.ToUpper(conf.ControllerListenerNames[0])
+	listener := conf.ControllerListener()
 	var err error
 	o.Settings.Security, err = security.ReadClient(
 		conf.Protocols[listener], "sasl.mechanism.controller.protocol", conf.Security(listener))

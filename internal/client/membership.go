@@ -11,8 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/errorcode"
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 )
 
 // finding completes a problem of package health, which may be nil. The result is *retriable for ErrTooEarly.
@@ -28,7 +31,7 @@ func (c *Cluster) finding(p *problem.Problem) error {
 
 // checkVoters checks the voter set that change makes of the current one.
 func (c *Cluster) checkVoters(
-	ctx context.Context, doing string, change func(*Quorum) ([]Replica, *problem.Problem),
+	ctx context.Context, doing string, change func(*health.Quorum) ([]health.Replica, *problem.Problem),
 ) error {
 	return c.retry(ctx, doing, func(ctx context.Context) error {
 		first, err := c.askLeader(ctx)
@@ -51,7 +54,8 @@ func (c *Cluster) checkVoters(
 // prevented the check. With lookUp, it takes the directory id of the voter instead, and returns it.
 func (c *Cluster) CheckRemoval(ctx context.Context, id int32, directoryID uuid.UUID, lookUp bool) (uuid.UUID, error) {
 	found := directoryID
-	err := c.checkVoters(ctx, fmt.Sprintf("remove controller %d", id), func(q *Quorum) ([]Replica, *problem.Problem) {
+	doing := fmt.Sprintf("remove controller %d", id)
+	err := c.checkVoters(ctx, doing, func(q *health.Quorum) ([]health.Replica, *problem.Problem) {
 		if voter, _ := q.Voter(id); lookUp {
 			found = voter.DirectoryID
 		}
@@ -70,14 +74,13 @@ func (c *Cluster) CheckRemoval(ctx context.Context, id int32, directoryID uuid.U
 
 // CheckAddition is CheckRemoval for a new voter.
 func (c *Cluster) CheckAddition(ctx context.Context, v Controller) error {
-	return c.checkVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(q *Quorum) ([]Replica, *problem.Problem) {
-		return q.With(v.NodeID, v.DirectoryID)
-	})
+	with := func(q *health.Quorum) ([]health.Replica, *problem.Problem) { return q.With(v.NodeID, v.DirectoryID) }
+	return c.checkVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), with)
 }
 
 // CheckReplacement returns the voter with the node id of v, if there is one. That may be v itself. If it is another, it
 // waits until v has caught up, and returns an error if v must not replace that voter.
-func (c *Cluster) CheckReplacement(ctx context.Context, v Controller) (old *Replica, err error) {
+func (c *Cluster) CheckReplacement(ctx context.Context, v Controller) (old *health.Replica, err error) {
 	err = c.retry(ctx, fmt.Sprintf("replace controller %d", v.NodeID), func(ctx context.Context) error {
 		q, err := c.askCommitted(ctx)
 		if err != nil {
@@ -94,7 +97,7 @@ func (c *Cluster) CheckReplacement(ctx context.Context, v Controller) (old *Repl
 			return nil
 		}
 		w := health.NewWatch(q)
-		if err := c.watch(ctx, w, func() bool { return len(w.Silent([]Replica{voter})) == 0 }); err != nil {
+		if err := c.watch(ctx, w, func() bool { return len(w.Silent([]health.Replica{voter})) == 0 }); err != nil {
 			return err
 		}
 		if now, _ := w.Last.Voter(v.NodeID); now.DirectoryID != voter.DirectoryID {
@@ -111,7 +114,7 @@ func (c *Cluster) CheckReplacement(ctx context.Context, v Controller) (old *Repl
 const fixNoClusterID = "the controller has not learned its cluster id yet, and cannot become a voter before that: " +
 	"check its log"
 
-func otherCluster(v Controller, q *Quorum) *problem.Problem {
+func otherCluster(v Controller, q *health.Quorum) *problem.Problem {
 	if v.ClusterID == "" {
 		return &problem.Problem{Where: "its directory has no cluster id", Fix: fixNoClusterID}
 	}
@@ -123,14 +126,14 @@ func otherCluster(v Controller, q *Quorum) *problem.Problem {
 
 // Replace makes v a voter instead of old, which is from CheckReplacement. It can be repeated after a failure, and a
 // controller with auto-join may do either step first.
-func (c *Cluster) Replace(ctx context.Context, v Controller, old *Replica) error {
+func (c *Cluster) Replace(ctx context.Context, v Controller, old *health.Replica) error {
 	if old != nil && old.DirectoryID != v.DirectoryID {
 		err := c.removeVoter(ctx, old.NodeID, old.DirectoryID)
-		if err != nil && !c.committed(ctx, func(q *Quorum) bool { return !votes(q, old.NodeID, old.DirectoryID) }) {
+		if err != nil && !c.committed(ctx, func(q *health.Quorum) bool { return !votes(q, old.NodeID, old.DirectoryID) }) {
 			return err
 		}
 	}
-	joined := func(q *Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) }
+	joined := func(q *health.Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) }
 	var err error // of the last addition; unlike a timeout of retry, it says whether the change may have been made
 	c.retry(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(ctx context.Context) error {
 		if c.committed(ctx, joined) {
@@ -147,7 +150,7 @@ func (c *Cluster) Replace(ctx context.Context, v Controller, old *Replica) error
 	return err
 }
 
-func votes(q *Quorum, id int32, directoryID uuid.UUID) bool {
+func votes(q *health.Quorum, id int32, directoryID uuid.UUID) bool {
 	voter, ok := q.Voter(id)
 	return ok && voter.DirectoryID == directoryID
 }
@@ -155,21 +158,23 @@ func votes(q *Quorum, id int32, directoryID uuid.UUID) bool {
 // Add makes a controller that already follows the quorum a voter (KIP-853).
 func (c *Cluster) Add(ctx context.Context, v Controller) error {
 	return c.changeVoters(ctx, fmt.Sprintf("add controller %d", v.NodeID), func() error { return c.addVoter(ctx, v) },
-		func(q *Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) })
+		func(q *health.Quorum) bool { return votes(q, v.NodeID, v.DirectoryID) })
 }
 
 // Remove makes a voter an observer (KIP-853).
 func (c *Cluster) Remove(ctx context.Context, id int32, directoryID uuid.UUID) error {
 	return c.changeVoters(ctx, fmt.Sprintf("remove controller %d", id),
 		func() error { return c.removeVoter(ctx, id, directoryID) },
-		func(q *Quorum) bool { return !votes(q, id, directoryID) })
+		func(q *health.Quorum) bool { return !votes(q, id, directoryID) })
 }
 
 // changeVoters calls send, and judges an error by the voter set. A leader that resigns responds with NOT_LEADER
 // although its successor may commit the change. This client or a forwarding broker then repeats the request, and the
 // successor refuses it as a duplicate.
-func (c *Cluster) changeVoters(ctx context.Context, doing string, send func() error, made func(*Quorum) bool) error {
-	var before *Quorum
+func (c *Cluster) changeVoters(
+	ctx context.Context, doing string, send func() error, made func(*health.Quorum) bool,
+) error {
+	var before *health.Quorum
 	err := c.retry(ctx, doing, func(ctx context.Context) (err error) {
 		before, err = c.askLeader(ctx)
 		return err
@@ -184,8 +189,8 @@ func (c *Cluster) changeVoters(ctx context.Context, doing string, send func() er
 }
 
 // committed reports whether the voter set has a property, and is committed. A leader also shows an uncommitted one.
-func (c *Cluster) committed(ctx context.Context, has func(*Quorum) bool) (ok bool) {
-	var first *Quorum
+func (c *Cluster) committed(ctx context.Context, has func(*health.Quorum) bool) (ok bool) {
+	var first *health.Quorum
 	c.retry(ctx, "confirm the voters", func(ctx context.Context) error {
 		q, err := c.askCommitted(ctx)
 		if err != nil || !has(q) {
@@ -194,7 +199,7 @@ func (c *Cluster) committed(ctx context.Context, has func(*Quorum) bool) (ok boo
 		if first == nil || first.LeaderEpoch != q.LeaderEpoch {
 			first = q
 		}
-		uncommitted := func(r Replica) bool { return r.LogEndOffset > q.HighWatermark }
+		uncommitted := func(r health.Replica) bool { return r.LogEndOffset > q.HighWatermark }
 		if ok = !slices.ContainsFunc(slices.Collect(first.Replicas()), uncommitted); !ok {
 			return retriablef("the voter set is not committed yet")
 		}
@@ -204,16 +209,11 @@ func (c *Cluster) committed(ctx context.Context, has func(*Quorum) bool) (ok boo
 }
 
 func (c *Cluster) addVoter(ctx context.Context, v Controller) error {
-	q := kmsg.NewPtrAddRaftVoterRequest()
-	if v.ClusterID != "" { // Unlike Kafka: a directory of another cluster is refused
-		q.ClusterID = &v.ClusterID
-	}
-	q.TimeoutMillis = int32(c.options.Settings.RequestTimeout.Milliseconds())
-	q.VoterID, q.VoterDirectoryID = v.NodeID, v.DirectoryID
-	for _, e := range v.Endpoints {
-		q.Listeners = append(q.Listeners, kmsg.AddRaftVoterRequestListener{Name: e.Listener, Host: e.Host, Port: e.Port})
-	}
-	q.AckWhenCommitted = true
+	q, _ := raftrpc.EncodeRequest(&raft.AddVoterRequest{ // every version can express it
+		ClusterID:     errorcode.NullIfEmpty(v.ClusterID), // Unlike Kafka: a directory of another cluster is refused
+		TimeoutMillis: raft.Millis(c.options.Settings.RequestTimeout.Milliseconds()),
+		Voter:         v.Voter().Key, Endpoints: v.Endpoints, AckWhenCommitted: true,
+	}, 0)
 	err := c.change(ctx, fmt.Sprintf("add controller %d", v.NodeID), q, voterFixes)
 	if errors.Is(err, kerr.InvalidRequest) && v.ClusterID == "" {
 		setFix(err, fixNoClusterID)
@@ -240,7 +240,7 @@ func (c *Cluster) change(ctx context.Context, doing string, q kmsg.Request, fixe
 			uncertain = uncertain || !classify(err).unsent
 			return err
 		}
-		if err = changeRefusal(response); err == nil || uncertain && notRegistered(err) {
+		if err = refusalOf(response); err == nil || uncertain && notRegistered(err) {
 			return nil
 		}
 		failed := c.explain(n, err)
@@ -259,20 +259,6 @@ func (c *Cluster) change(ctx context.Context, doing string, q kmsg.Request, fixe
 		return maybeDone(err, "check the voters with describe --status")
 	}
 	return err
-}
-
-func changeRefusal(response kmsg.Response) error {
-	switch r := response.(type) {
-	case *kmsg.AddRaftVoterResponse:
-		return refused(r.ErrorCode, r.ErrorMessage)
-	case *kmsg.RemoveRaftVoterResponse:
-		return refused(r.ErrorCode, r.ErrorMessage)
-	case *kmsg.UnregisterControllerResponse:
-		return refused(r.ErrorCode, r.ErrorMessage)
-	case *kmsg.UnregisterBrokerResponse:
-		return refused(r.ErrorCode, r.ErrorMessage)
-	}
-	panic(fmt.Sprintf("%T is no response to a change", response))
 }
 
 // voterFixes says what to do if the cluster refuses a change.

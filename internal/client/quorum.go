@@ -12,18 +12,12 @@ import (
 
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
-)
-
-// The description of a quorum.
-type (
-	Quorum   = health.Quorum
-	Replica  = health.Replica
-	Endpoint = health.Endpoint
+	"kstorage/internal/wire"
 )
 
 // DescribeQuorum returns the state of the quorum. Without a leader it fails after startupTime, unless
 // Options.FullTimeout is set.
-func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *Quorum, err error) {
+func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *health.Quorum, err error) {
 	leaderless := false
 	err = c.retry(ctx, "describe the quorum", func(ctx context.Context) (err error) {
 		quorum, err = c.askLeader(ctx)
@@ -75,32 +69,28 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 }
 
 // askLeader sends one DescribeQuorum to the leader, or to a broker that forwards it.
-func (c *Cluster) askLeader(ctx context.Context) (*Quorum, error) {
+func (c *Cluster) askLeader(ctx context.Context) (*health.Quorum, error) {
 	n, err := c.responsible(ctx)
 	if err != nil {
 		return nil, err
 	}
-	response, err := c.ask(ctx, n, health.QuorumRequest(), true)
+	r, err := query[*kmsg.DescribeQuorumResponse](ctx, c, n, health.QuorumRequest())
 	if err != nil {
 		return nil, err
 	}
-	r := response.(*kmsg.DescribeQuorumResponse)
 	if q := health.DecodeQuorum(r); q != nil {
 		q.ClusterID = n.cluster.ClusterID
 		return q, nil
 	}
-	code, message := r.ErrorCode, r.ErrorMessage
-	if code == 0 && len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
-		code, message = r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage
-	}
-	if err := c.failed(n, refused(code, message)); err != nil {
-		return nil, err
+	if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+		p := r.Topics[0].Partitions[0]
+		return nil, c.failed(n, refused(p.ErrorCode, p.ErrorMessage))
 	}
 	return nil, fmt.Errorf("%v sent no response for the metadata partition", n)
 }
 
 // askCommitted is askLeader for a leader that knows its high watermark.
-func (c *Cluster) askCommitted(ctx context.Context) (*Quorum, error) {
+func (c *Cluster) askCommitted(ctx context.Context) (*health.Quorum, error) {
 	q, err := c.askLeader(ctx)
 	if err != nil {
 		return nil, err
@@ -117,7 +107,7 @@ const pollTime = 100 * time.Millisecond
 // watch adds descriptions to w until done reports true, or for health.WatchTime.
 func (c *Cluster) watch(ctx context.Context, w *health.Watch, done func() bool) error {
 	for start := time.Now(); !done() && time.Since(start) < health.WatchTime; {
-		if !sleep(ctx, pollTime) {
+		if !wire.Sleep(ctx, pollTime) {
 			return retriablef("not all nodes have fetched yet: %w", ctx.Err())
 		}
 		q, err := c.askCommitted(ctx)

@@ -8,11 +8,13 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/health"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/raft"
 )
 
 // StatusText returns what Kafka's tool prints for --status.
-func StatusText(q *Quorum) string {
+func StatusText(q *health.Quorum) string {
 	records, millis := q.MaxFollowerLag()
 	return fmt.Sprintf(`ClusterId:              %s
 LeaderId:               %d
@@ -27,7 +29,7 @@ CurrentObservers:       %s
 }
 
 // replicasText returns replicas as Kafka's tool prints them: nearly, but not quite, JSON.
-func replicasText(replicas []Replica) string {
+func replicasText(replicas []health.Replica) string {
 	var out []string
 	for _, r := range replicas {
 		text := fmt.Sprintf(`{"id": %d`, r.NodeID)
@@ -35,20 +37,20 @@ func replicasText(replicas []Replica) string {
 			text += fmt.Sprintf(`, "directoryId": "%s"`, kafkaid.String(r.DirectoryID))
 		}
 		if len(r.Endpoints) > 0 {
-			text += fmt.Sprintf(`, "endpoints": ["%s"]`, endpointsText(r.Endpoints, `", "`))
+			text += fmt.Sprintf(`, "endpoints": ["%s"]`, strings.Join(EndpointTexts(r.Endpoints), `", "`))
 		}
 		out = append(out, text+"}")
 	}
 	return "[" + strings.Join(out, ", ") + "]"
 }
 
-// endpointsText joins endpoints, each LISTENER://host:port.
-func endpointsText(endpoints []Endpoint, separator string) string {
-	var out []string
+// EndpointTexts returns each endpoint as LISTENER://host:port.
+func EndpointTexts(endpoints []raft.Endpoint) []string {
+	out := []string{}
 	for _, e := range endpoints {
-		out = append(out, e.String())
+		out = append(out, e.Listener+"://"+e.Address())
 	}
-	return strings.Join(out, separator)
+	return out
 }
 
 // verb returns the beginning of a result: what has happened, or what a dry run would do.
@@ -61,8 +63,8 @@ func verb(did, doing string, dryRun bool) string {
 
 // AddedText returns what Kafka's tool prints after it has added a controller, or for a dry run.
 func (v Controller) AddedText(dryRun bool) string {
-	return fmt.Sprintf("%s controller %d with directory id %s and endpoints: %s\n",
-		verb("Added", "adding", dryRun), v.NodeID, kafkaid.String(v.DirectoryID), endpointsText(v.Endpoints, ", "))
+	return fmt.Sprintf("%s controller %d with directory id %s and endpoints: %s\n", verb("Added", "adding", dryRun),
+		v.NodeID, kafkaid.String(v.DirectoryID), strings.Join(EndpointTexts(v.Endpoints), ", "))
 }
 
 // RemovedText returns what Kafka's tool prints after it has removed a controller, or for a dry run.
@@ -71,16 +73,16 @@ func RemovedText(nodeID int32, directoryID uuid.UUID, dryRun bool) string {
 		verb("Removed", "removing", dryRun), nodeID, kafkaid.String(directoryID))
 }
 
-// UnregisteredText returns what Kafka's tool prints after it has unregistered a controller, or for a dry run.
-func UnregisteredText(nodeID int32, dryRun bool) string {
-	return fmt.Sprintf("%s KRaft controller %d\n", verb("Unregistered", "unregistering", dryRun), nodeID)
+// UnregisteredText returns what Kafka's tool prints after it has unregistered a node, or for a dry run.
+func UnregisteredText(role string, nodeID int32, dryRun bool) string {
+	return fmt.Sprintf("%s %s %d\n", verb("Unregistered", "unregistering", dryRun), role, nodeID)
 }
 
 // ReplicationText returns the table that Kafka's tool prints for --replication. If human is set, times are relative to
 // now.
 //
 // Unlike Kafka: if the leader's clock is ahead of this machine's, a time is "0 ms ago"; Kafka's tool prints no table.
-func ReplicationText(q *Quorum, human bool, now time.Time) string {
+func ReplicationText(q *health.Quorum, human bool, now time.Time) string {
 	moment := func(millis int64) string {
 		if human && millis >= 0 {
 			return fmt.Sprintf("%d ms ago", max(0, now.UnixMilli()-millis))

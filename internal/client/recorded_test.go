@@ -17,6 +17,7 @@ import (
 
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
 	"kstorage/internal/wire"
 )
 
@@ -95,7 +96,7 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 		q := tape.sent(int16(kmsg.AddRaftVoter)).(*kmsg.AddRaftVoterRequest)
 		v := Controller{NodeID: q.VoterID, DirectoryID: q.VoterDirectoryID}
 		for _, l := range q.Listeners {
-			v.Endpoints = append(v.Endpoints, Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
+			v.Endpoints = append(v.Endpoints, raft.Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
 		}
 		if err := cluster.addVoter(t.Context(), v); err != nil {
 			return "", err
@@ -117,7 +118,7 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 	text := RemovedText(id, directoryID, false)
 	if args[len(args)-1] == "--unregister" {
 		err = cluster.UnregisterController(t.Context(), id)
-		text += UnregisteredText(id, false)
+		text += UnregisteredText("KRaft controller", id, false)
 	}
 	return text, err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kstorage/internal/problem"
+	"kstorage/internal/wire"
 )
 
 // reportAfter is the time after which the client reports what it waits for.
@@ -70,20 +71,10 @@ func (c *Cluster) retry(ctx context.Context, doing string, attempt func(context.
 			reported[text] = true
 			c.options.OnWait(fmt.Sprintf("waiting up to %v more: %s", left.Round(time.Second), text))
 		}
-		if !sleep(ctx, backoff) {
+		if !wire.Sleep(ctx, backoff) {
 			return c.timedOut(last)
 		}
 		c.skipFound()
-	}
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

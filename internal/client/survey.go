@@ -93,7 +93,7 @@ func (s *surveyor) unseen(format string, args ...any) {
 }
 
 // survey makes one view.
-func (s *surveyor) survey(ctx context.Context, first *Quorum) error {
+func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
 	s.view, s.addresses = &health.View{Watch: health.NewWatch(first)}, map[int32][]string{}
 	brief := min(health.WatchTime, s.Remaining()/2) // for what must not use up the timeout
 	addressesCtx, cancel := context.WithTimeout(ctx, brief)
@@ -139,7 +139,7 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.view.SetLevels(d.Levels(), q)
+	s.view.SetLevels(d.Levels, q)
 	for r := range q.Replicas() {
 		s.view.Node(r.NodeID)
 	}

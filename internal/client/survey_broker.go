@@ -18,12 +18,8 @@ import (
 func (s *surveyor) throughBroker(ctx context.Context, broker Node) error {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeFencedBrokers = true
-	response, err := s.ask(ctx, broker, request, true)
+	r, err := query[*kmsg.DescribeClusterResponse](ctx, s.Cluster, broker, request)
 	if err != nil {
-		return err
-	}
-	r := response.(*kmsg.DescribeClusterResponse)
-	if err := s.failed(broker, refused(r.ErrorCode, r.ErrorMessage)); err != nil {
 		return err
 	}
 	for _, b := range r.Brokers {

@@ -17,7 +17,7 @@ import (
 const minISRKey = "min.insync.replicas"
 
 // readLog reads the metadata log, if the survey needs it. A lasting error leaves the view incomplete.
-func (s *surveyor) readLog(ctx context.Context, q *Quorum) error {
+func (s *surveyor) readLog(ctx context.Context, q *health.Quorum) error {
 	if !s.options.Controllers || !s.Registrations || s.logErr != nil {
 		return nil
 	}

@@ -105,10 +105,7 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node) nodeReport {
 		return nodeReport{err: err}
 	}
 	_, err = s.version(ctx, n.Address, kmsg.Metadata)
-	r := nodeReport{ranges: []features.Range{}, serves: err == nil}
-	for _, f := range d.Features {
-		r.ranges = append(r.ranges, f.Range)
-	}
+	r := nodeReport{ranges: d.Ranges, serves: err == nil}
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.IncludeSynonyms = true
 	request.Resources = []kmsg.DescribeConfigsRequestResource{{

@@ -31,9 +31,9 @@ func ViewBeforeUpgrade(ctx context.Context, c *Cluster, levels []features.Level)
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
 	defer cancel()
 	v := &health.View{}
-	if v.SetLevels(d.Levels(), nil); slices.ContainsFunc(levels, v.MakesDynamic) {
+	if v.SetLevels(d.Levels, nil); slices.ContainsFunc(levels, v.MakesDynamic) {
 		q, _ := c.DescribeQuorum(ctx)
-		v.SetLevels(d.Levels(), q)
+		v.SetLevels(d.Levels, q)
 	}
 	if !slices.ContainsFunc(levels, v.MakesDynamic) && !slices.ContainsFunc(levels, v.EnablesELR) {
 		return v, nil

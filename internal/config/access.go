@@ -68,6 +68,14 @@ func (c *Config) Source(key string) string {
 	return source
 }
 
+// NodeIDSource names the key that sets the node id, and its Source.
+func (c *Config) NodeIDSource() string {
+	if !c.Has("node.id") {
+		return "broker.id (" + c.Source("broker.id") + ")"
+	}
+	return "node.id (" + c.Source("node.id") + ")"
+}
+
 // place names a line of the file, or only the file if line is 0.
 func (c *Config) place(line int) string {
 	if line == 0 {

@@ -170,7 +170,7 @@ func (l *loader) checkConnectionsPerAddress() {
 		return
 	}
 	for _, p := range pairs {
-		if _, err := javatext.ParseInt(p.value, 32); err != nil || !isHost(p.name) {
+		if _, err := javatext.ParseInt(p.value, 32); err != nil || !IsHost(p.name) {
 			l.fail(key, fmt.Sprintf("%q is not a host with a number", p.name+":"+p.value), form)
 		}
 	}

@@ -12,10 +12,9 @@ import (
 // OtherControllers returns the static voters other than this node, or else such bootstrap servers, and the key of their
 // setting. It does not resolve their names: the name of a service may stand for several controllers.
 func (c *Config) OtherControllers(localHostName func() string) (key string, others []string) {
-	text := func(a Address) string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
 	for _, v := range c.QuorumVoters {
 		if v.NodeID != c.NodeID {
-			others = append(others, fmt.Sprintf("%d@%s", v.NodeID, text(v.Address)))
+			others = append(others, fmt.Sprintf("%d@%s", v.NodeID, v.Text()))
 		}
 	}
 	if others != nil {
@@ -24,7 +23,7 @@ func (c *Config) OtherControllers(localHostName func() string) (key string, othe
 	own := slices.Concat(c.AdvertisedControllerListeners, c.Listeners)
 	for _, a := range c.BootstrapServers {
 		if !slices.ContainsFunc(own, func(l Listener) bool { return l.hasAddress(a, localHostName) }) {
-			others = append(others, text(a))
+			others = append(others, a.Text())
 		}
 	}
 	return "controller.quorum.bootstrap.servers", others
@@ -56,6 +55,23 @@ func (c *Config) InitialVoters(localHostName func() string) (addresses []string,
 	slices.Sort(addresses)
 	return slices.Compact(addresses), self
 }
+
+// Controllers returns the addresses at which a node looks for the leader: the bootstrap servers, or else the static
+// voters. There is at least one.
+func (c *Config) Controllers() (addresses []Address) {
+	if addresses = slices.Clone(c.BootstrapServers); len(addresses) == 0 {
+		for _, v := range c.QuorumVoters {
+			addresses = append(addresses, v.Address)
+		}
+	}
+	return addresses
+}
+
+// ControllerListener returns the name of the listener over which nodes reach the controllers, in upper case.
+func (c *Config) ControllerListener() string { return strings.ToUpper(c.ControllerListenerNames[0]) }
+
+// Text returns the address with its host as the file has it.
+func (a Address) Text() string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
 
 // HostPort returns the address in a form that is equal for all its spellings.
 func (a Address) HostPort() string {

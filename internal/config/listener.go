@@ -48,7 +48,7 @@ func parseListener(entry string) (Listener, error) {
 		return Listener{}, malformed
 	}
 	host, portText, ok := cutPort(address)
-	if !ok || !isHost(host) || !isDigits(strings.TrimPrefix(portText, "-")) {
+	if !ok || !IsHost(host) || !isDigits(strings.TrimPrefix(portText, "-")) {
 		return Listener{}, malformed
 	}
 	port, err := strconv.ParseInt(portText, 10, 32)
@@ -70,14 +70,9 @@ func cutPort(text string) (host, port string, ok bool) {
 	return strings.TrimSuffix(strings.TrimPrefix(text[:i], "["), "]"), text[i+1:], true
 }
 
-// isHost reports whether host has only characters that Kafka accepts in a host. It may be empty.
-func isHost(host string) bool {
-	for _, c := range []byte(host) {
-		if !('0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || strings.IndexByte("-%._:", c) >= 0) {
-			return false
-		}
-	}
-	return true
+// IsHost reports whether host has only characters that Kafka accepts in a host. It may be empty.
+func IsHost(host string) bool {
+	return strings.Trim(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-%._:") == ""
 }
 
 func isDigits(s string) bool {

@@ -58,11 +58,11 @@ func parseVoters(entries []string) ([]Voter, *problem.Problem) {
 
 // parseAddress parses HOST:PORT. Like Kafka, it ignores SCHEME:// in front.
 func parseAddress(text string) (Address, bool) {
-	if scheme, rest, ok := strings.Cut(text, "://"); ok && !strings.Contains(scheme, ":") && isHost(scheme) {
+	if scheme, rest, ok := strings.Cut(text, "://"); ok && !strings.Contains(scheme, ":") && IsHost(scheme) {
 		text = rest
 	}
 	host, portText, ok := cutPort(text)
-	if !ok || !isHost(host) || !isDigits(portText) {
+	if !ok || !IsHost(host) || !isDigits(portText) {
 		return Address{}, false
 	}
 	port, err := strconv.ParseUint(portText, 10, 16)

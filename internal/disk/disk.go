@@ -159,3 +159,11 @@ func Replace(d FS, temp, name string) error {
 	}
 	return d.SyncDir(Parent(name))
 }
+
+// TempBytes is Temp for a content that is in memory.
+func TempBytes(d FS, name string, perm fs.FileMode, content []byte) error {
+	return Temp(d, name, perm, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
+}

@@ -35,7 +35,6 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -44,6 +43,7 @@ import (
 	"strings"
 
 	"kstorage/checkpoint"
+	"kstorage/internal/problem"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 	"kstorage/metaprops"
@@ -56,7 +56,7 @@ type Options struct {
 }
 
 // File prints the file at path to w. Errors: *snapshot.CorruptError for a corrupt file, after everything intact was
-// printed; *FileError; those of the file and of w.
+// printed; *problem.Problem; those of the file and of w.
 func File(w io.Writer, path string, o Options) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -66,13 +66,8 @@ func File(w io.Writer, path string, o Options) error {
 	return stream(w, f, path, o)
 }
 
-// FileError means that the file is of an unsupported kind, or that its content is invalid.
-type FileError struct {
-	File   string
-	Reason string
-}
-
-func (e *FileError) Error() string { return fmt.Sprintf("%s: %s", e.File, e.Reason) }
+// invalidFile reports that a file is of an unsupported kind, or that its content is invalid.
+func invalidFile(path, reason string) error { return &problem.Problem{What: reason, Where: path} }
 
 type kind string
 
@@ -118,10 +113,10 @@ func identify(path string, first []byte) (head, error) {
 	}
 	switch filepath.Ext(name) {
 	case ".index", ".timeindex", ".txnindex":
-		return head{}, &FileError{path, "this is an index; everything in it is also in the .log file of the same name"}
+		return head{}, invalidFile(path, "this is an index; everything in it is also in the .log file of the same name")
 	case ".snapshot":
-		return head{}, &FileError{path,
-			"this is a producer snapshot; the names of metadata snapshots end in .checkpoint"}
+		return head{}, invalidFile(path,
+			"this is a producer snapshot; the names of metadata snapshots end in .checkpoint")
 	}
 	return h, err
 }
@@ -142,8 +137,8 @@ func identifyContent(path string, first []byte) (head, error) {
 	case versionLine.Match(first):
 		return head{kind: kindMetaProperties}, nil
 	}
-	return head{}, &FileError{path, "unknown kind of file; expected a snapshot (.checkpoint), " +
-		"a segment of the metadata log (.log), quorum-state or meta.properties"}
+	return head{}, invalidFile(path, "unknown kind of file; expected a snapshot (.checkpoint), "+
+		"a segment of the metadata log (.log), quorum-state or meta.properties")
 }
 
 // beginsWithHeader reports whether the first record of a batch has the key of a SnapshotHeader.

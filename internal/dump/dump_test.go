@@ -16,6 +16,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"kstorage/internal/problem"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
@@ -203,7 +204,7 @@ func TestKinds(t *testing.T) {
 	tests := []struct {
 		why, path string
 		data      []byte
-		head      string // "": a FileError
+		head      string // "": a Problem
 	}{
 		{"snapshot", "d/00000000000000000045-0000000001.checkpoint", whole, "metadata snapshot, end offset 45, epoch 1"},
 		{"zero checkpoint", zeroName, whole, "zero checkpoint"},
@@ -226,9 +227,9 @@ func TestKinds(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.why, func(t *testing.T) {
 			out, err := dumped(test.data, test.path, Options{})
-			var fail *FileError
+			var fail *problem.Problem
 			if test.head == "" {
-				if !errors.As(err, &fail) || fail.File != test.path || out != "" {
+				if !errors.As(err, &fail) || fail.Where != test.path || out != "" {
 					t.Errorf("got %v, output %q", err, out)
 				}
 				return
@@ -416,8 +417,8 @@ func TestState(t *testing.T) {
 				}
 				out, err := dumped([]byte(test.data), test.path, o)
 				if test.fails != "" {
-					var fail *FileError
-					if !errors.As(err, &fail) || !strings.Contains(fail.Reason, test.fails) || strings.Count(out, "\n") != 2 {
+					var fail *problem.Problem
+					if !errors.As(err, &fail) || !strings.Contains(fail.What, test.fails) || strings.Count(out, "\n") != 2 {
 						t.Errorf("got %v, want …%s…; output\n%s", err, test.fails, out)
 					}
 					continue

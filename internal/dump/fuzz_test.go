@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/internal/problem"
 	"kstorage/internal/snapshot"
 )
 
@@ -35,7 +36,7 @@ func FuzzDump(f *testing.F) {
 
 func fuzzDump(t *testing.T, path string, data []byte) {
 	out, err := dumped(data, path, Options{JSON: true})
-	var fail *FileError
+	var fail *problem.Problem
 	if errors.As(err, &fail) && out == "" {
 		return // unknown kind of file
 	}

@@ -8,19 +8,15 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
-	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/storedlog"
 )
 
-// state is the metadata in a directory or a snapshot.
+// state is the metadata in a directory or a snapshot. Of the header, only the cluster id and the quorum are set.
 type state struct {
-	image        *metadata.Image
-	clusterID    string // "" if it is unknown
-	kraftVersion int16
-	voters       []raft.Voter
-	corruption   error // why the image may lack the end of the log
+	storedlog.Snapshot
+	corruption error // why the image may lack the end of the log
 }
 
 func load(path string) (*state, error) {
@@ -50,8 +46,9 @@ func loadDirectory(path string) (*state, error) {
 			Fix: "to see how a controller was formatted, pass its file " + checkpoint.MetadataDir + "/" + checkpoint.ZeroName,
 		}
 	}
-	s := &state{image: image, clusterID: cmp.Or(image.ClusterID(), c.ClusterID)}
-	s.kraftVersion, s.voters = c.Recovered.Quorum()
+	s := &state{}
+	s.Image, s.Header.ClusterID = image, cmp.Or(image.ClusterID(), c.ClusterID)
+	s.Header.KRaftVersion, s.Header.Voters = c.Recovered.Quorum()
 	if c.Corrupt {
 		s.corruption = problem.Join(c.Problems)
 	}
@@ -69,10 +66,5 @@ func loadSnapshot(in io.Reader, path string) (*state, error) {
 			What: path + " is not a snapshot", Fix: "pass a snapshot, a backup, or the metadata directory of a node",
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &state{
-		image: b.Image, clusterID: b.Header.ClusterID, kraftVersion: b.Header.KRaftVersion, voters: b.Header.Voters,
-	}, nil
+	return &state{Snapshot: b}, err
 }

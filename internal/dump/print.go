@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"time"
 
 	"kstorage/features"
+	"kstorage/internal/problem"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
@@ -97,7 +97,7 @@ func (p *printer) batch(b *record.Batch) {
 			b.LeaderEpoch, b.Control, b.Position, b.Timestamp, b.Size, b.Compression, b.CRC)
 	} else {
 		p.printf("batch at byte %d: offsets %d to %d, %s, epoch %d, ", b.Position, b.BaseOffset, b.LastOffset(),
-			counted(int64(b.Count), recordNoun(b)), b.LeaderEpoch)
+			problem.Counted(b.Count, recordNoun(b)), b.LeaderEpoch)
 		p.buf = appendTime(p.buf, b.Timestamp)
 		p.printf(", %d bytes", b.Size)
 		if b.Compression != record.None {
@@ -113,17 +113,6 @@ func recordNoun(b *record.Batch) string {
 		return "control record"
 	}
 	return "record"
-}
-
-func counted(n int64, noun string) string {
-	switch {
-	case n == 1:
-	case strings.HasSuffix(noun, "batch"):
-		noun += "es"
-	default:
-		noun += "s"
-	}
-	return strconv.FormatInt(n, 10) + " " + noun
 }
 
 func (p *printer) record(e record.Entry, r record.Record) {
@@ -200,11 +189,11 @@ func (p *printer) end(s summary, err error) {
 	} else {
 		p.printf("end: ")
 		if s.batches > 0 {
-			p.printf("%s, %s, ", counted(s.batches, "batch"), counted(s.records, "record"))
+			p.printf("%s, %s, ", problem.Counted(s.batches, "batch"), problem.Counted(s.records, "record"))
 		}
-		p.printf("%s", counted(s.bytes, "byte"))
+		p.printf("%s", problem.Counted(s.bytes, "byte"))
 		if s.zeroBytes > 0 {
-			p.printf(", then %s: a write lost in a crash", counted(s.zeroBytes, "zero byte"))
+			p.printf(", then %s: a write lost in a crash", problem.Counted(s.zeroBytes, "zero byte"))
 		}
 		if err != nil {
 			p.printf("; corrupt")
@@ -222,8 +211,8 @@ func (p *printer) failure(err error) {
 	offset, reason := "null", err.Error()
 	if corrupt, ok := errors.AsType[*snapshot.CorruptError](err); ok {
 		offset, reason = strconv.FormatInt(corrupt.Offset, 10), corrupt.Reason
-	} else if file, ok := errors.AsType[*FileError](err); ok {
-		reason = file.Reason
+	} else if invalid, ok := errors.AsType[*problem.Problem](err); ok {
+		reason = invalid.What
 	}
 	p.printf(`{"offset":%s,"reason":%s}`, offset, record.AppendText(nil, []byte(reason)))
 }

@@ -11,6 +11,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/config"
+	"kstorage/internal/errorcode"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/scram"
@@ -49,10 +50,10 @@ func (p statePrinter) all() {
 	p.cluster()
 	p.controllers()
 	p.brokers()
-	for t := range p.image.AllTopics() {
+	for t := range p.Image.AllTopics() {
 		p.topic(t)
 	}
-	for kind, resource := range p.image.ConfigResources() {
+	for kind, resource := range p.Image.ConfigResources() {
 		p.configs(kind, resource)
 	}
 	p.acls(allACLs)
@@ -62,7 +63,7 @@ func (p statePrinter) all() {
 
 // only prints a topic with its configurations and the ACLs that apply to it.
 func (p statePrinter) only(name string) (found bool) {
-	t, found := p.image.TopicByName(name)
+	t, found := p.Image.TopicByName(name)
 	if !found {
 		return false
 	}
@@ -75,20 +76,17 @@ func (p statePrinter) only(name string) (found bool) {
 }
 
 func (p statePrinter) cluster() {
-	var id *string
-	if p.clusterID != "" {
-		id = &p.clusterID
-	}
-	p.row("cluster").nullable("id", id).int("nextProducerId", p.image.NextProducerID()).end()
-	kraft := features.Level{Name: features.KRaftVersionName, Level: p.kraftVersion}
-	for _, f := range append(p.image.FinalizedFeatures(), kraft) {
+	id := errorcode.NullIfEmpty(p.Header.ClusterID)
+	p.row("cluster").nullable("id", id).int("nextProducerId", p.Image.NextProducerID()).end()
+	kraft := features.Level{Name: features.KRaftVersionName, Level: p.Header.KRaftVersion}
+	for _, f := range append(p.Image.FinalizedFeatures(), kraft) {
 		p.row("feature").text("name", f.Name).int("level", int64(f.Level)).end()
 	}
 }
 
 func (p statePrinter) controllers() {
 	byID := func(a, b raft.Voter) int { return cmp.Compare(a.Key.NodeID, b.Key.NodeID) }
-	for _, v := range slices.SortedFunc(slices.Values(p.voters), byID) {
+	for _, v := range slices.SortedFunc(slices.Values(p.Header.Voters), byID) {
 		var endpoints []metadata.Endpoint
 		for _, e := range v.Endpoints {
 			endpoints = append(endpoints, metadata.Endpoint{Name: e.Listener, Host: e.Host, Port: e.Port})
@@ -96,13 +94,13 @@ func (p statePrinter) controllers() {
 		p.row("voter").int("id", int64(v.Key.NodeID)).id("directoryId", v.Key.DirectoryID).
 			texts("listeners", listeners(endpoints)).end()
 	}
-	for _, c := range p.image.Controllers() {
+	for _, c := range p.Image.Controllers() {
 		p.row("controller").int("id", int64(c.ID)).texts("listeners", listeners(c.Endpoints)).end()
 	}
 }
 
 func (p statePrinter) brokers() {
-	for _, b := range p.image.Brokers() {
+	for _, b := range p.Image.Brokers() {
 		p.row("broker").int("id", int64(b.ID)).int("epoch", b.Epoch).
 			bool("fenced", b.Fenced).bool("inControlledShutdown", b.InControlledShutdown).nullable("rack", b.Rack).
 			texts("listeners", listeners(b.Endpoints)).ids("logDirs", b.LogDirs).ids("cordonedLogDirs", b.CordonedLogDirs).end()
@@ -121,7 +119,7 @@ func listeners(endpoints []metadata.Endpoint) []string {
 
 func (p statePrinter) topic(t metadata.Topic) {
 	p.row("topic").text("name", t.Name).id("id", t.ID).int("partitions", int64(t.Partitions)).end()
-	for part := range p.image.Partitions(t.ID) {
+	for part := range p.Image.Partitions(t.ID) {
 		r := p.row("partition").text("topic", t.Name).int("id", int64(part.ID)).int("leader", int64(part.Leader)).
 			brokers("replicas", part.Replicas).brokers("isr", part.ISR).
 			optionalBrokers("elr", part.ELR).optionalBrokers("lastKnownElr", part.LastKnownELR).
@@ -132,7 +130,7 @@ func (p statePrinter) topic(t metadata.Topic) {
 }
 
 func (p statePrinter) configs(kind int8, resource string) {
-	for name, value := range p.image.Configs(kind, resource) {
+	for name, value := range p.Image.Configs(kind, resource) {
 		if config.Sensitive(kind, name) {
 			value = "[hidden]"
 		}
@@ -142,7 +140,7 @@ func (p statePrinter) configs(kind int8, resource string) {
 }
 
 func (p statePrinter) acls(filter metadata.ACLFilter) {
-	for a := range p.image.ACLs(filter) {
+	for a := range p.Image.ACLs(filter) {
 		p.row("acl").text("type", kmsg.ACLResourceType(a.ResourceType).String()).text("resource", a.Resource).
 			text("pattern", kmsg.ACLResourcePatternType(a.Pattern).String()).
 			text("principal", a.Principal).text("host", a.Host).
@@ -152,18 +150,18 @@ func (p statePrinter) acls(filter metadata.ACLFilter) {
 }
 
 func (p statePrinter) credentials() {
-	for r := range p.image.Credentials() {
+	for r := range p.Image.Credentials() {
 		p.row("user").text("name", r.Name).text("mechanism", scram.Name(r.Mechanism)).
 			int("iterations", int64(r.Iterations)).end()
 	}
-	for r := range p.image.DelegationTokens() { // without the id, from which the password is derived
+	for r := range p.Image.DelegationTokens() { // without the id, from which the password is derived
 		p.row("delegationToken").text("owner", r.Owner).texts("renewers", r.Renewers).
 			int("expirationTimestamp", r.ExpirationTimestamp).end()
 	}
 }
 
 func (p statePrinter) quotas() {
-	for r := range p.image.Quotas() {
+	for r := range p.Image.Quotas() {
 		var entity []string
 		for _, e := range r.Entity {
 			part := e.EntityType

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
@@ -64,7 +65,7 @@ func TestStateHidesSecrets(t *testing.T) {
 	const secret, inBase64 = "s3cret", "czNjcmV0"
 	token := &record.DelegationToken{TokenID: secret}
 	path := backupOf(t, encoded(t, token),
-		snapshot.ScramCredential("alice", 1, []byte(secret), []byte(secret), []byte(secret), 4096),
+		checkpoint.ScramCredential("alice", 1, []byte(secret), []byte(secret), []byte(secret), 4096),
 		configValue(t, config.OfServer, "1", "listener.name.internal.ssl.keystore.password", secret),
 		configValue(t, config.OfServer, "1", "listener.name.internal.plain.sasl.jaas.config", secret),
 		configValue(t, config.OfServer, "", "plugin.token", secret),

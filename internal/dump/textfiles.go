@@ -8,8 +8,11 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/google/uuid"
+
+	"kstorage/internal/errorcode"
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/raftlog"
-	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 	"kstorage/metaprops"
 )
@@ -23,7 +26,7 @@ func textFile(p *printer, in io.Reader, path string, k kind) (summary, error) {
 	case err != nil:
 		return sum, err
 	case len(b) > limit:
-		return sum, &FileError{path, fmt.Sprintf("the file is larger than %d bytes, which is too large for %s", limit, k)}
+		return sum, invalidFile(path, fmt.Sprintf("the file is larger than %d bytes, which is too large for %s", limit, k))
 	case k == kindQuorumState:
 		err = quorumState(p, b)
 	default:
@@ -33,7 +36,7 @@ func textFile(p *printer, in io.Reader, path string, k kind) (summary, error) {
 		return sum, &snapshot.CorruptError{File: path, Offset: syntax.Offset, Reason: err.Error()}
 	}
 	if err != nil {
-		return sum, &FileError{path, err.Error()}
+		return sum, invalidFile(path, err.Error())
 	}
 	return sum, nil
 }
@@ -85,14 +88,14 @@ func metaProperties(p *printer, b []byte) error {
 		p.line()
 		return nil
 	}
-	p.printf(`{"metaProperties":{"version":%d,"clusterId":`, props.Version)
-	p.nullable(record.AppendText(nil, []byte(props.ClusterID)), props.ClusterID != "")
-	p.printf(`,"nodeId":`)
-	p.nullable(strconv.AppendInt(nil, int64(props.NodeID), 10), props.NodeID != metaprops.NoNode)
-	p.printf(`,"directoryId":`)
-	p.nullable(record.AppendText(nil, []byte(props.DirectoryID.String())), !props.DirectoryID.IsZero())
-	p.printf("}}")
-	p.line()
+	r := p.row("metaProperties").int("version", int64(props.Version))
+	r.nullable("clusterId", errorcode.NullIfEmpty(props.ClusterID))
+	if props.NodeID == metaprops.NoNode {
+		r.nullable("nodeId", nil)
+	} else {
+		r.int("nodeId", int64(props.NodeID))
+	}
+	r.nullable("directoryId", errorcode.NullIfEmpty(kafkaid.Optional(uuid.UUID(props.DirectoryID)))).end()
 	return nil
 }
 
@@ -101,11 +104,4 @@ func (p *printer) text(label, value string, known bool) {
 		value = "(none)"
 	}
 	p.printf("%s%s", label, printed(value))
-}
-
-func (p *printer) nullable(value []byte, known bool) {
-	if !known {
-		value = []byte("null")
-	}
-	p.buf = append(p.buf, value...)
 }

@@ -41,6 +41,14 @@ func NullIfEmpty(text string) *string {
 	return &text
 }
 
+// EmptyIfNull returns the text of a nullable field, "" for null.
+func EmptyIfNull(text *string) string {
+	if text == nil {
+		return ""
+	}
+	return *text
+}
+
 // All responses of kmsg call an error code ErrorCode and its text ErrorMessage.
 
 // Response returns a response to q that has nothing but an error. The error is at the top, or in an item for each item
@@ -192,4 +200,13 @@ func refuseItems(r kmsg.Response, q kmsg.Request, code int16, message *string) {
 			r.Results = append(r.Results, item)
 		}
 	}
+}
+
+// TopLevel returns the error of a response that has a top-level error code. The message is nil if it has none.
+func TopLevel(r kmsg.Response) (code int16, message *string) {
+	top := reflect.ValueOf(r).Elem()
+	if field := top.FieldByName("ErrorMessage"); field.IsValid() {
+		message = field.Interface().(*string)
+	}
+	return int16(top.FieldByName("ErrorCode").Int()), message
 }

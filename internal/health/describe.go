@@ -1,6 +1,10 @@
 package health
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/raft"
+)
 
 // QuorumRequest returns the DescribeQuorum request for the metadata log.
 func QuorumRequest() kmsg.Request {
@@ -21,10 +25,10 @@ func DecodeQuorum(r *kmsg.DescribeQuorumResponse) *Quorum {
 	if p.ErrorCode != 0 {
 		return nil
 	}
-	endpoints := map[int32][]Endpoint{}
+	endpoints := map[int32][]raft.Endpoint{}
 	for _, n := range r.Nodes {
 		for _, l := range n.Listeners {
-			endpoints[n.NodeID] = append(endpoints[n.NodeID], Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
+			endpoints[n.NodeID] = append(endpoints[n.NodeID], raft.Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
 		}
 	}
 	replicas := func(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) []Replica {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -76,7 +77,7 @@ func (w *Watch) CheckReplacement(old Replica, directoryID uuid.UUID) *problem.Pr
 		return p
 	}
 	if !slices.ContainsFunc(w.Last.Observers, func(r Replica) bool {
-		return r.key() == replicaKey{old.NodeID, directoryID} && w.state(r) == Up
+		return r.NodeID == old.NodeID && r.DirectoryID == directoryID && w.state(r) == Up
 	}) {
 		p = finding(ErrTooEarly, "the controller with directory id %s has not caught up with the leader",
 			kafkaid.String(directoryID))
@@ -97,10 +98,7 @@ const UnregisterWayOut = "start a controller of the new release with this node.i
 // CanUnregister returns the registrations of a node that is gone, or why they must stay. The watch must have lasted all
 // of WatchTime, unless the node is up. force overrules only the replicas of a broker.
 func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Problem) {
-	n := v.Nodes[id]
-	if n == nil {
-		n = &Node{ID: id}
-	}
+	n := cmp.Or(v.Nodes[id], &Node{ID: id})
 	refuse := func(kind error, why, fix string) (Registrations, *problem.Problem) {
 		return Registrations{}, &problem.Problem{Where: why, Fix: fix, Err: kind}
 	}

@@ -3,11 +3,11 @@ package health
 import (
 	"cmp"
 	"iter"
-	"net"
 	"slices"
-	"strconv"
 
 	"github.com/google/uuid"
+
+	"kstorage/internal/raft"
 )
 
 // Quorum is the state of the metadata quorum, as its leader sees it.
@@ -28,17 +28,7 @@ type Replica struct {
 	// LastFetch is the time of its last fetch, and LastCaughtUp the last time when it had the whole log of the leader: in
 	// milliseconds since the Unix epoch, by the leader's clock. -1: never, or not known.
 	LastFetch, LastCaughtUp int64
-	Endpoints               []Endpoint // voters only
-}
-
-// Endpoint is the address of a controller's listener.
-type Endpoint struct {
-	Listener, Host string
-	Port           uint16
-}
-
-func (e Endpoint) String() string {
-	return e.Listener + "://" + net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	Endpoints               []raft.Endpoint // voters only
 }
 
 // Voter returns the voter with a node id.

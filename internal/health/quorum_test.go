@@ -25,14 +25,3 @@ func TestMaxFollowerLag(t *testing.T) {
 		}
 	}
 }
-
-func TestEndpointText(t *testing.T) {
-	for want, e := range map[string]Endpoint{
-		"CONTROLLER://c1:9093":  {"CONTROLLER", "c1", 9093},
-		"CONTROLLER://[::1]:93": {"CONTROLLER", "::1", 93},
-	} {
-		if e.String() != want {
-			t.Errorf("%s, expected %s", e, want)
-		}
-	}
-}

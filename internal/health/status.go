@@ -6,6 +6,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
 )
 
 // Requirements are what a healthy cluster needs beside a leader and voters that are all up and caught up.
@@ -65,7 +66,7 @@ func (t Tally) describe(noun string) string {
 	if t.Count > len(t.Names) {
 		names += ", ..."
 	}
-	return fmt.Sprintf("%s (%s)", counted(t.Count, noun), names)
+	return fmt.Sprintf("%s (%s)", problem.Counted(t.Count, noun), names)
 }
 
 const noLeader = "no leader responds"
@@ -84,7 +85,7 @@ func NewStatus(v *View, r Requirements) *Status {
 	s.Features = append(s.Features, v.Levels...)
 	s.addNodes(v)
 	faults := s.quorumFaults(v, r)
-	s.Reason, s.Covers = "every voter is up and caught up", "the quorum of "+counted(len(q.Voters), "voter")
+	s.Reason, s.Covers = "every voter is up and caught up", "the quorum of "+problem.Counted(len(q.Voters), "voter")
 	if r.Partitions {
 		faults = append(faults, s.addPartitions(v)...)
 		which := ""
@@ -147,7 +148,7 @@ func (s *Status) quorumFaults(v *View, r Requirements) (faults []string) {
 		}
 	}
 	if len(s.Voters) < r.Voters {
-		faults = append(faults, fmt.Sprintf("the quorum has %s, not %d", counted(len(s.Voters), "voter"), r.Voters))
+		faults = append(faults, fmt.Sprintf("the quorum has %s, not %d", problem.Counted(len(s.Voters), "voter"), r.Voters))
 	}
 	return faults
 }

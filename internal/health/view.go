@@ -119,9 +119,12 @@ func (n *Node) isKstorage() bool { return features.RangeOf(n.Ranges, features.Cl
 func (n *Node) storesTopics() bool { return n.Broker && !n.isKstorage() }
 
 // Level returns the finalized level of a feature.
-func (v *View) Level(name string) features.Level {
-	if i := slices.IndexFunc(v.Levels, func(l features.Level) bool { return l.Name == name }); i >= 0 {
-		return v.Levels[i]
+func (v *View) Level(name string) features.Level { return LevelOf(v.Levels, name) }
+
+// LevelOf returns the level of a feature, or level 0 if it is not among these.
+func LevelOf(levels []features.Level, name string) features.Level {
+	if i := slices.IndexFunc(levels, func(l features.Level) bool { return l.Name == name }); i >= 0 {
+		return levels[i]
 	}
 	return features.Level{Name: name}
 }
@@ -211,12 +214,4 @@ func (q *Quorum) sameQuorum(other *Quorum) bool {
 		}
 		return v.key() == leader.key()
 	})
-}
-
-// counted returns a number with its noun.
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -10,6 +10,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
 )
 
 // cluster describes a view for a test. Node 1 leads. Its clock is also the high watermark.
@@ -147,12 +148,13 @@ func TestSplit(t *testing.T) {
 		change func(*Quorum)
 		split  bool
 	}{
-		"the same leader":                 {change: func(*Quorum) {}},
-		"an election in between":          {change: func(q *Quorum) { q.LeaderID, q.LeaderEpoch = 2, 4 }},
-		"two leaders in one epoch":        {change: func(q *Quorum) { q.LeaderID = 2 }, split: true},
-		"the node id with another disk":   {change: func(q *Quorum) { q.Voters[0].DirectoryID[1] = 9 }, split: true},
-		"the same static leader":          {static: true, change: func(*Quorum) {}},
-		"a static node id somewhere else": {true, func(q *Quorum) { q.Voters[0].Endpoints = []Endpoint{{Host: "x"}} }, true},
+		"the same leader":               {change: func(*Quorum) {}},
+		"an election in between":        {change: func(q *Quorum) { q.LeaderID, q.LeaderEpoch = 2, 4 }},
+		"two leaders in one epoch":      {change: func(q *Quorum) { q.LeaderID = 2 }, split: true},
+		"the node id with another disk": {change: func(q *Quorum) { q.Voters[0].DirectoryID[1] = 9 }, split: true},
+		"the same static leader":        {static: true, change: func(*Quorum) {}},
+		"a static node id somewhere else": {true,
+			func(q *Quorum) { q.Voters[0].Endpoints = []raft.Endpoint{{Host: "x"}} }, true},
 	} {
 		c := cluster{voters: ids(1, 2, 3), static: test.static}
 		v, other := c.view(), c.quorum(1000)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
+	"kstorage/internal/raft"
 )
 
 // WatchTime is how long a client watches a node before it counts as down. An idle node fetches twice a second.
@@ -19,19 +19,16 @@ const provingFetches = 2
 type Watch struct {
 	First, Last *Quorum // never nil; both are from the same leader and epoch
 
-	fetches map[replicaKey]int // how many intervals between two descriptions had a fetch
+	fetches map[raft.ReplicaKey]int // how many intervals between two descriptions had a fetch
 }
 
-type replicaKey struct {
-	nodeID      int32
-	directoryID uuid.UUID
+func (r Replica) key() raft.ReplicaKey {
+	return raft.ReplicaKey{NodeID: raft.NodeID(r.NodeID), DirectoryID: r.DirectoryID}
 }
-
-func (r Replica) key() replicaKey { return replicaKey{r.NodeID, r.DirectoryID} }
 
 // NewWatch begins a series.
 func NewWatch(first *Quorum) *Watch {
-	return &Watch{First: first, Last: first, fetches: map[replicaKey]int{}}
+	return &Watch{First: first, Last: first, fetches: map[raft.ReplicaKey]int{}}
 }
 
 // Add continues the series. It reports false if q is from another leader or epoch, whose clock may differ.

@@ -20,6 +20,9 @@ package javatext
 
 import (
 	"encoding/base64"
+	"fmt"
+	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -69,4 +72,16 @@ func DecodeBase64(encoding *base64.Encoding, s string) ([]byte, error) {
 		encoding = encoding.WithPadding(base64.NoPadding)
 	}
 	return encoding.DecodeString(s)
+}
+
+// Address returns an IP address as InetAddress.getHostAddress does: IPv6 has all eight groups, without leading zeros.
+func Address(a netip.Addr) string {
+	if !a.Is6() {
+		return a.String()
+	}
+	var groups []string
+	for pair := range slices.Chunk(a.AsSlice(), 2) {
+		groups = append(groups, fmt.Sprintf("%x", int(pair[0])<<8|int(pair[1])))
+	}
+	return strings.TrimSuffix(strings.Join(groups, ":")+"%"+a.Zone(), "%")
 }

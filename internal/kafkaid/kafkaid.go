@@ -29,6 +29,14 @@ func String(id uuid.UUID) string {
 	return base64.RawURLEncoding.EncodeToString(id[:])
 }
 
+// Optional is String, but returns "" for the zero id, which stands for none.
+func Optional(id uuid.UUID) string {
+	if id == uuid.Nil {
+		return ""
+	}
+	return String(id)
+}
+
 // Parse parses the text form of an id. Like Kafka, it accepts padding and ignores the four unused bits of the 22nd
 // character, so several texts can mean the same id. An error does not repeat s if s is too long.
 func Parse(s string) (uuid.UUID, error) {

@@ -42,7 +42,7 @@ func interruptAutoFormat(t *testing.T, fault error) {
 				_, err := after.Stat("/d/" + name)
 				return err == nil
 			}
-			text, _ := after.ReadFile("/d/" + TempName)
+			text, _ := after.ReadFile("/d/" + metaprops.TempName)
 			temp, _ := metaprops.Decode(text)
 			switch formatted, pending := has(metaprops.FileName), has(AutoPendingName); {
 			case formatted && pending:

@@ -7,7 +7,6 @@ package logdir
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"regexp"
 	"slices"
@@ -20,9 +19,6 @@ import (
 
 // LockFile is the file in each log directory that a running node locks.
 const LockFile = ".lock"
-
-// TempName is the temporary name of a new meta.properties.
-const TempName = metaprops.FileName + ".tmp"
 
 // FilePerm is the mode of new files, less the umask.
 const FilePerm fs.FileMode = 0o666
@@ -108,7 +104,7 @@ func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
 		metadata := files[i]
 		files = slices.Insert(slices.Delete(files, i, i+1), 0, metadata)
 	}
-	temp := func(f File) string { return disk.Join(f.Dir, TempName) }
+	temp := func(f File) string { return disk.Join(f.Dir, metaprops.TempName) }
 	resumable := hasAutoPending(fsys, metadataDir)
 	discard := func(f File) {
 		if !resumable || f.Dir != metadataDir {
@@ -124,10 +120,7 @@ func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
 	}()
 	var written []File
 	for _, f := range files {
-		err := disk.Temp(fsys, temp(f), FilePerm, func(w io.Writer) error {
-			_, err := w.Write(f.Properties.Encode(date))
-			return err
-		})
+		err := disk.TempBytes(fsys, temp(f), FilePerm, f.Properties.Encode(date))
 		if err == nil {
 			written = append(written, f)
 		} else if err := failed(f.Dir, &metaprops.DirError{Op: "write", Path: temp(f), Err: err}); err != nil {

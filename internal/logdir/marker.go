@@ -2,7 +2,6 @@ package logdir
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"time"
 
@@ -24,10 +23,8 @@ func WriteMarker(fsys disk.FS, d metaprops.Dir, date time.Time) error {
 	if p, err := readMarker(fsys, name); err == nil && p == d.Properties {
 		return nil
 	}
-	if err := disk.Temp(fsys, name+".tmp", FilePerm, func(w io.Writer) error {
-		_, err := w.Write(append([]byte(markerComment), d.Properties.Encode(date)...))
-		return err
-	}); err != nil {
+	content := append([]byte(markerComment), d.Properties.Encode(date)...)
+	if err := disk.TempBytes(fsys, name+".tmp", FilePerm, content); err != nil {
 		return err
 	}
 	return disk.Replace(fsys, name+".tmp", name)

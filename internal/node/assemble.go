@@ -90,10 +90,9 @@ func (n *node) newLoops(
 	}
 	m.raftLoop = newRaftLoop(cfg, log.Log, log.Recovered, n.peers, notify, n.clock, n.Log)
 	n.raftLoop, n.metadataLoop = m.raftLoop, m
-	n.crashes = crashwatch.New(n.views, func(crash controller.Crash) {
+	n.crashes = crashwatch.New(n.views, n.Log, func(crash controller.Crash) {
 		m.Post(func() error { return m.metadata.BrokerCrashed(crash, n.crashes.Connected) })
 	})
-	n.crashes.Log = n.Log
 	config := replica.Config{
 		Controller: n.settings.Controller, Snapshots: n.settings.Snapshots, Bootstrap: bootstrap, IsVoter: log.IsVoter,
 		MaxBatchRecords: 10_000, Log: log.Log, Storage: n.storage, Logger: n.Log,

@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
 	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
 	"kstorage/internal/record"
-	"kstorage/internal/replica"
 	"kstorage/internal/snapshot"
 	"kstorage/internal/wire"
 )
@@ -55,17 +52,6 @@ type handlerFunc func(ctx context.Context, q kmsg.Request) kmsg.Response
 
 func (f handlerFunc) Handle(ctx context.Context, r *wire.Request) kmsg.Response {
 	return f(ctx, r.Body)
-}
-
-// viewOf serves f as the active controller, and returns the view of a node that has caught up with it.
-func viewOf(t *testing.T, f handlerFunc) replica.View {
-	t.Helper()
-	address := netip.MustParseAddrPort(listenWith(t, f))
-	at := raft.Endpoint{Listener: "CONTROLLER", Host: address.Addr().String(), Port: address.Port()}
-	return replica.View{
-		Leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: at}, ClusterID: clusterA, CaughtUp: true,
-		Image: imageOf(t),
-	}
 }
 
 // imageOf returns the image of a cluster at the newest level, with these records.

@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/disk"
 	"kstorage/internal/status"
+	"kstorage/internal/wire"
 )
 
 // slowFsync is the time after which an operation of the disk counts as hanging.
@@ -103,16 +104,12 @@ func (w *watchedFS) oldest() status.DiskOperation {
 
 // awaitHang waits for stallCheckInterval, and then until an operation hangs. It returns false if ctx ends first.
 func (w *watchedFS) awaitHang(ctx context.Context) (status.DiskOperation, bool) {
-	for {
-		select {
-		case <-ctx.Done():
-			return status.DiskOperation{}, false
-		case <-time.After(stallCheckInterval):
-		}
+	for wire.Sleep(ctx, stallCheckInterval) {
 		if op := w.oldest(); op.Hangs() {
 			return op, true
 		}
 	}
+	return status.DiskOperation{}, false
 }
 
 func (w *watchedFS) Rename(oldName, newName string) error {

@@ -32,6 +32,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -188,7 +189,7 @@ func (n *node) open() (err error) {
 		return err
 	}
 	s := &n.settings
-	n.Log.Info("Starting", "node", s.NodeID, "roles", s.roles(), "config", s.File)
+	n.Log.Info("Starting", "node", s.NodeID, "roles", n.roles(), "config", s.File)
 	for _, w := range s.Warnings {
 		n.Log.Warn(w)
 	}
@@ -325,15 +326,9 @@ func (n *node) bind() error {
 	return nil
 }
 
-func (s *settings) roles() string {
-	var roles []string
-	if s.IsBroker {
-		roles = append(roles, "broker")
-	}
-	if s.IsController {
-		roles = append(roles, "controller")
-	}
-	return strings.Join(roles, ",")
+// roles returns process.roles, in alphabetical order.
+func (n *node) roles() string {
+	return strings.Join(slices.Sorted(slices.Values(n.Config.List("process.roles"))), ",")
 }
 
 // run runs the node until ctx ends or a part of it fails.
@@ -343,16 +338,14 @@ func (n *node) run(ctx context.Context) error {
 	waits, stopWaits := context.WithCancel(ctx)
 	defer stopWaits()
 	var parts sync.WaitGroup
-	failed := make(chan error, 1) // keeps only the first error
+	failed, fail := context.WithCancelCause(context.Background()) // its cause is the first error
+	defer fail(nil)
 	part := func(run func() error) (done chan struct{}) {
 		done = make(chan struct{})
 		parts.Go(func() {
 			defer close(done)
 			if err := run(); err != nil {
-				select {
-				case failed <- err:
-				default:
-				}
+				fail(err)
 			}
 		})
 		return done
@@ -383,7 +376,6 @@ func (n *node) run(ctx context.Context) error {
 	parts.Go(func() { n.watchStall(inner) })
 
 	// The broker's listeners serve only once the broker is RUNNING, as in Kafka.
-	var err error
 	select {
 	case <-running:
 		for _, s := range n.servers {
@@ -391,15 +383,15 @@ func (n *node) run(ctx context.Context) error {
 				part(n.serve(s))
 			}
 		}
-	case err = <-failed:
+	case <-failed.Done():
 	case <-ctx.Done():
 	}
-	if err == nil {
-		select {
-		case err = <-failed:
-		case <-ctx.Done():
-			err = n.shutdown(brokerDone, raftDone, failed)
-		}
+	var err error
+	select {
+	case <-failed.Done():
+		err = context.Cause(failed)
+	case <-ctx.Done():
+		err = n.shutdown(failed, brokerDone, raftDone)
 	}
 	n.raftLoop.fail(errStopped)
 	stop()
@@ -418,7 +410,7 @@ func (n *node) run(ctx context.Context) error {
 }
 
 // shutdown leaves the cluster gracefully: a broker performs its controlled shutdown, and then a leader resigns.
-func (n *node) shutdown(brokerDone, raftDone <-chan struct{}, failed <-chan error) error {
+func (n *node) shutdown(failed context.Context, brokerDone, raftDone <-chan struct{}) error {
 	n.Log.Info("Shutting down")
 	if n.statusServer != nil {
 		n.statusServer.stopping.Store(true)
@@ -427,15 +419,9 @@ func (n *node) shutdown(brokerDone, raftDone <-chan struct{}, failed <-chan erro
 	ends := func(part <-chan struct{}) error {
 		select {
 		case <-part:
-		case err := <-failed:
-			return err
+		case <-failed.Done():
 		}
-		select {
-		case err := <-failed: // a part sends its error before it ends
-			return err
-		default:
-			return nil
-		}
+		return context.Cause(failed) // a part reports its error before it ends
 	}
 	if err := ends(brokerDone); err != nil {
 		return err

@@ -23,9 +23,9 @@ func TestShutdownFails(t *testing.T) {
 		raftLoop: &raftLoop{box: newMailbox()},
 	}
 	for range 100 { // which of two channels a select takes is chance
-		failed := make(chan error, 1)
-		failed <- reason
-		if err := n.shutdown(over, over, failed); !errors.Is(err, reason) {
+		failed, fail := context.WithCancelCause(t.Context())
+		fail(reason)
+		if err := n.shutdown(failed, over, over); !errors.Is(err, reason) {
 			t.Fatalf("it ends with %v", err)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/errorcode"
@@ -49,14 +48,11 @@ type requestFields struct {
 }
 
 func fieldsOf(h *wire.Handled) requestFields {
-	fields := requestFields{
+	return requestFields{
 		Remote: h.Remote.String(), Principal: h.Principal.String(),
 		API: kmsg.NameForKey(h.Header.Key), APIKey: h.Header.Key, Version: h.Header.Version, ClientID: h.Header.ClientID,
+		ClientInstanceID: errorcode.NullIfEmpty(kafkaid.Optional(h.Header.ClientInstanceID)),
 	}
-	if id := h.Header.ClientInstanceID; id != uuid.Nil {
-		fields.ClientInstanceID = new(kafkaid.String(id))
-	}
-	return fields
 }
 
 const requestTime = "2006-01-02T15:04:05.000Z07:00"

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/checkpoint"
 	"kstorage/format"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
@@ -22,7 +23,6 @@ import (
 	"kstorage/internal/replica"
 	"kstorage/internal/scram"
 	"kstorage/internal/security"
-	"kstorage/internal/snapshot"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/internal/wire"
@@ -197,7 +197,7 @@ func TestCredentialsAfterUnknownRecord(t *testing.T) {
 	key := make([]byte, 32)
 	b, decodeErr := raft.DecodeBatch(record.AppendBatch(nil, record.BatchHeader{LeaderEpoch: 1},
 		record.Entry{Value: []byte{record.FrameVersion, 99, 0, 0}},
-		record.Entry{Value: snapshot.ScramCredential("alice", 1, key, key, key, 4096)}))
+		record.Entry{Value: checkpoint.ScramCredential("alice", 1, key, key, key, 4096)}))
 	if err := errors.Join(err, openErr, decodeErr); err != nil {
 		t.Fatal(err)
 	}

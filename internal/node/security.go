@@ -11,6 +11,7 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/security"
+	"kstorage/internal/wire"
 )
 
 // securityProtocol returns the id that the protocol of a listener has in registrations.
@@ -39,7 +40,7 @@ func (n *node) warnOfOpenListener(l listen) {
 // watchCertificates logs when this node's certificates are about to expire, and when their files change. A node runs
 // for longer than many certificates are valid, so it checks the expiry each day.
 func (n *node) watchCertificates(ctx context.Context) {
-	for _, warning := range problem.All(n.StatusAccess.Warnings()) {
+	for _, warning := range problem.All(n.StatusAccess.Security().Warnings()) {
 		n.Log.Warn(warning.Error(), "of", "status page")
 	}
 	own := n.stores()
@@ -53,16 +54,11 @@ func (n *node) watchCertificates(ctx context.Context) {
 			n.Log.Info("The certificates have changed and were reloaded", "of", of)
 		})
 	}
-	for day := time.NewTicker(24 * time.Hour); ; {
+	for running := true; running; running = wire.Sleep(ctx, 24*time.Hour) {
 		for of, stores := range own {
 			if err := stores.Expiring(n.Now()); err != nil {
 				n.Log.Warn(err.Error(), "of", of)
 			}
-		}
-		select {
-		case <-day.C:
-		case <-ctx.Done():
-			return
 		}
 	}
 }
@@ -72,7 +68,7 @@ func (n *node) stores() map[string]*security.Stores {
 	own := map[string]*security.Stores{
 		"connections to controllers": n.settings.ToControllers.Stores(),
 		"connections to brokers":     n.settings.ToBrokers.Stores(),
-		"status page":                n.StatusAccess.Stores(),
+		"status page":                n.StatusAccess.Security().Stores(),
 	}
 	for _, l := range n.settings.Listeners {
 		own["listener "+l.Name] = l.Security.Stores()

@@ -78,7 +78,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		Config: storage.Config{
 			File:         c.File,
 			NodeID:       c.NodeID,
-			NodeIDFrom:   r.nodeIDFrom(),
+			NodeIDFrom:   c.NodeIDSource(),
 			IsBroker:     c.IsBroker,
 			IsController: c.IsController,
 			LogDirs:      c.LogDirs,
@@ -91,7 +91,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 
 		Listeners:     r.listeners(users),
 		Rules:         rules,
-		ToControllers: r.client(strings.ToUpper(c.ControllerListenerNames[0]), "sasl.mechanism.controller.protocol"),
+		ToControllers: r.client(c.ControllerListener(), "sasl.mechanism.controller.protocol"),
 
 		Raft: r.raft(),
 		Snapshots: metadata.SnapshotPolicy{
@@ -202,14 +202,6 @@ func (r *settingsReader) client(listener, mechanismKey string) *security.Client 
 	return c
 }
 
-func (r *settingsReader) nodeIDFrom() string {
-	key := "node.id"
-	if !r.Has(key) {
-		key = "broker.id"
-	}
-	return fmt.Sprintf("%s (%s)", key, r.Source(key))
-}
-
 func (r *settingsReader) millis(key string) raft.Millis { return raft.Millis(r.Int(key)) }
 
 // port returns the port of a listener. Kafka's configuration also accepts numbers out of range. Such a port is reported
@@ -254,7 +246,7 @@ func (r *settingsReader) raft() raft.Config {
 	c := raft.DefaultConfig()
 	c.NodeID = raft.NodeID(r.NodeID)
 	c.CanBeVoter, c.OpensElection = r.IsController, true
-	c.DefaultListener = strings.ToUpper(r.ControllerListenerNames[0])
+	c.DefaultListener = r.ControllerListener()
 	if r.IsController {
 		c.Listeners = r.endpoints(r.AdvertisedControllerListeners)
 	}
@@ -267,13 +259,7 @@ func (r *settingsReader) raft() raft.Config {
 			Key: raft.ReplicaKey{NodeID: raft.NodeID(v.NodeID)}, Endpoints: []raft.Endpoint{at(v.Address)},
 		})
 	}
-	servers := r.BootstrapServers
-	if len(servers) == 0 {
-		for _, v := range r.QuorumVoters {
-			servers = append(servers, v.Address)
-		}
-	}
-	for _, a := range servers {
+	for _, a := range r.Controllers() {
 		c.BootstrapServers = append(c.BootstrapServers, at(a))
 	}
 	c.AutoJoin = r.AutoJoin

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kstorage/internal/problem"
+	"kstorage/internal/wire"
 )
 
 // stallCheckInterval is how often a node checks whether its disk hangs.
@@ -47,10 +48,8 @@ func (n *node) suspend(on bool) {
 
 // awaitStuckShutdown returns the error of a shutdown that waits for a disk that hangs. ctx ends with the node.
 func (n *node) awaitStuckShutdown(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
+	if !wire.Sleep(ctx, slowFsync) { // enough to resign, and a broker may still get its controlled shutdown
 		return nil
-	case <-time.After(slowFsync): // enough to resign, and a broker may still get its controlled shutdown
 	}
 	op, hangs := n.disk.awaitHang(ctx)
 	if !hangs {

@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/replica"
 	"kstorage/internal/status"
 )
@@ -64,7 +65,7 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	now := n.clock.wall()
 	s := &status.State{
 		Now: now, Started: now.Add(-time.Since(n.clock.start)), Version: n.Version,
-		NodeID: raft.NodeID(n.settings.NodeID), Roles: n.settings.roles(),
+		NodeID: raft.NodeID(n.settings.NodeID), Roles: n.roles(),
 		ClusterID: n.storage.ClusterID(), Events: n.statusServer.events.Recent(), Disk: n.disk.oldest(),
 		Operations: &n.operations, Certificates: n.certificateExpiry(),
 	}
@@ -88,7 +89,9 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	} else if q := s.Quorum; asksLeader && q.Role != raft.Leader && q.LeaderID != raft.None {
 		ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 		defer cancel()
-		q.Replicas = n.askLeader(ctx, s)
+		if response, err := n.statusServer.leader.Do(ctx, health.QuorumRequest()); err == nil {
+			q.Replicas = replicasOf(s, response)
+		}
 	}
 	return s
 }
@@ -128,7 +131,8 @@ func (n *node) readQuorum(ctx context.Context, s *status.State) error {
 		}
 	}
 	if d := response.(*raft.DescribeQuorumResponse); q.Role == raft.Leader && d.Partition == raft.NoError {
-		q.Replicas = append(n.replicas(s, d.Voters, true), n.replicas(s, d.Observers, false)...)
+		ownClock := func(at raft.Millis) int64 { return int64(at) }
+		q.Replicas = replicasOf(s, raftrpc.EncodeResponse(health.QuorumRequest(), d, nil, ownClock))
 	}
 	return nil
 }
@@ -136,12 +140,8 @@ func (n *node) readQuorum(ctx context.Context, s *status.State) error {
 // leaderTimeout is how long the status page waits for the leader.
 const leaderTimeout = time.Second
 
-// askLeader returns the replicas as the leader knows them, or nil if it does not report them.
-func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Replica) {
-	response, err := n.statusServer.leader.Do(ctx, health.QuorumRequest())
-	if err != nil {
-		return nil
-	}
+// replicasOf returns the replicas in a response to DescribeQuorum, or nil if it is not from this node's leader.
+func replicasOf(s *status.State, response kmsg.Response) (out []status.Replica) {
 	q := health.DecodeQuorum(response.(*kmsg.DescribeQuorumResponse))
 	if q == nil || q.LeaderID != int32(s.Quorum.LeaderID) {
 		return nil
@@ -163,22 +163,11 @@ func (n *node) askLeader(ctx context.Context, s *status.State) (out []status.Rep
 }
 
 // wallTime converts the time t of another clock, which reads clockNow at now. A negative t means never.
-func wallTime[Millis ~int64](now time.Time, clockNow, t Millis) time.Time {
+func wallTime(now time.Time, clockNow, t int64) time.Time {
 	if t < 0 {
 		return time.Time{}
 	}
 	return now.Add(-time.Duration(clockNow-t) * time.Millisecond)
-}
-
-func (n *node) replicas(s *status.State, states []raft.ReplicaState, voters bool) (out []status.Replica) {
-	now := n.clock.Now()
-	for _, r := range states {
-		out = append(out, status.Replica{
-			Key: r.Key, Voter: voters, LogEnd: r.LogEnd,
-			LastFetch: wallTime(s.Now, now, r.LastFetch), LastCaughtUp: wallTime(s.Now, now, r.LastCaughtUp),
-		})
-	}
-	return out
 }
 
 func (n *node) readCluster(ctx context.Context, s *status.State) error {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"log/slog"
@@ -15,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/config"
 	"kstorage/internal/metadata"
-	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/node/storage"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
@@ -43,7 +44,8 @@ func TestStatusServer(t *testing.T) {
 	defer listener.Close()
 	n := newNode(Options{Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Now: time.Now, Status: listener})
 	defer n.statusServer.close()
-	n.storage, err = storage.Open(crashdisk.New(), storage.Config{MetadataDir: "/d1"}, nil, time.Now, n.trafficLog)
+	n.Config = &config.Config{}
+	n.storage, err = storage.Open(crashdisk.New(), storage.Config{MetadataDir: "/d1"}, rand.Reader, time.Now, n.trafficLog)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,15 +113,9 @@ func TestAskLeader(t *testing.T) {
 				CurrentVoters: []replicaState{row(9, ahead), row(2, ahead-5000)}, Observers: []replicaState{row(3, -1)},
 			}
 			c.change(&p)
-			v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
-				r := q.ResponseKind().(*kmsg.DescribeQuorumResponse)
-				r.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []partition{p}}}
-				return r
-			})
-			n := &node{statusServer: &statusServer{leader: lifecycle.NewChannel(replica.NewViews(v), caller{}.client)}}
-			defer n.statusServer.leader.Close()
+			r := &kmsg.DescribeQuorumResponse{Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []partition{p}}}}
 			s := &status.State{Now: time.Now(), Quorum: &status.Quorum{Status: raft.Status{LeaderID: 9}}}
-			got := n.askLeader(t.Context(), s)
+			got := replicasOf(s, r)
 			if !c.used {
 				if got != nil {
 					t.Errorf("%+v", got)

@@ -20,12 +20,7 @@ const silentVoterMillis raft.Millis = 5000
 // watchVoters logs when voters stop and resume fetching, while this node leads.
 func (n *node) watchVoters(ctx context.Context) {
 	w := voterWatch{log: n.Log}
-	for ticks := time.Tick(time.Second); ; {
-		select {
-		case <-ticks:
-		case <-ctx.Done():
-			return
-		}
+	for wire.Sleep(ctx, time.Second) {
 		now := n.clock.Now()
 		response, _, err := n.raftLoop.call(ctx, "", &raft.DescribeQuorumRequest{})
 		if err != nil {

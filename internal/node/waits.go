@@ -11,6 +11,8 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
+	"kstorage/internal/status"
+	"kstorage/internal/wire"
 )
 
 // A node that is not ready logs the reason after firstWaitReport, and then once in each waitReportInterval.
@@ -39,7 +41,8 @@ func (n *node) waitsFor(v *replica.View) string {
 			"This node was not formatted, so it needs all of them until the cluster has its first metadata. "+
 			"Apache Kafka responds only in version 4.0 or newer", strings.Trim(fmt.Sprint(v.AwaitedVoters), "[]"))
 	case v.Leader.LeaderID == raft.None:
-		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s", n.bootstrapServers(), n.noLeaderAdvice())
+		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s",
+			status.Addresses(n.settings.Raft.BootstrapServers), n.noLeaderAdvice())
 		if version == 0 {
 			why += ". If this is a new cluster, format its first controllers with kstorage format, " +
 				"either all with the same --cluster-id or all without, and start all of them"
@@ -136,22 +139,9 @@ func (n *node) leaderSilence(v *replica.View) time.Duration {
 	return (time.Duration(silence) * time.Millisecond).Round(time.Second)
 }
 
-func (n *node) bootstrapServers() string {
-	var addresses []string
-	for _, e := range n.settings.Raft.BootstrapServers {
-		addresses = append(addresses, e.Address())
-	}
-	return strings.Join(addresses, ", ")
-}
-
 // reportWaits logs what the node waits for.
 func (n *node) reportWaits(ctx context.Context) {
-	for pause := firstWaitReport; ; pause = waitReportInterval {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for pause := firstWaitReport; wire.Sleep(ctx, pause); pause = waitReportInterval {
 		if why := n.waitsFor(n.views.Load()); why != "" {
 			n.Log.Warn("Waiting", "for", why)
 		}

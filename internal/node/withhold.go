@@ -41,12 +41,10 @@ func (h *quorumHandler) withhold(ctx context.Context, r *wire.Request, id raft.N
 			"it could never start again",
 			"node", id, "software", r.Software, "remote", r.Remote)
 	}
-	select {
-	case <-ctx.Done():
+	if !wire.Sleep(ctx, withholdDelay) {
 		return nil
-	case <-time.After(withholdDelay):
-		return errorcode.Refuse(r.Body, kerr.UnsupportedVersion.Code)
 	}
+	return errorcode.Refuse(r.Body, kerr.UnsupportedVersion.Code)
 }
 
 // nodeSet is a set of node ids that is safe for concurrent use. It holds at most 100, because a client can send any id.

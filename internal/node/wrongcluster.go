@@ -63,10 +63,7 @@ func (s *clusterIDRefusals) otherCluster(c caller) (clusterID, address string) {
 		resp, err := client.Do(ctx, q)
 		cancel()
 		client.Close()
-		if err != nil {
-			continue
-		}
-		if r := resp.(*kmsg.DescribeClusterResponse); r.ErrorCode == 0 {
+		if r, ok := resp.(*kmsg.DescribeClusterResponse); err == nil && ok && r.ErrorCode == 0 {
 			return r.ClusterID, address
 		}
 	}

@@ -8,7 +8,11 @@
 // errors.Join. All and Explain take them apart again.
 package problem
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
 
 // Problem is an error that a person can do something about.
 type Problem struct {
@@ -67,4 +71,24 @@ func Explain(err error, explain func(error) error) error {
 		all[i] = explain(e)
 	}
 	return errors.Join(all...)
+}
+
+// Abbreviate lists the first names, and only counts the others.
+func Abbreviate(names []string, shown int) string {
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+}
+
+// Counted returns a number with its noun.
+func Counted[N ~int | ~int32 | ~int64](n N, noun string) string {
+	switch {
+	case n == 1:
+	case strings.HasSuffix(noun, "ch"):
+		noun += "es"
+	default:
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
 }

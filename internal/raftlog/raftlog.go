@@ -53,7 +53,6 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"sync"
@@ -242,11 +241,7 @@ func (l *Log) replaceFile(name string, content []byte) error {
 // writeFile is replaceFile without the sync of the directory, which makes the new name durable.
 func (l *Log) writeFile(name string, content []byte) error {
 	temp := l.path(name + ".tmp")
-	write := func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	}
-	if err := disk.Temp(l.fs, temp, 0o644, write); err != nil {
+	if err := disk.TempBytes(l.fs, temp, 0o644, content); err != nil {
 		return err
 	}
 	return l.renameTemp(temp, l.path(name))

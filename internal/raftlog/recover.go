@@ -127,7 +127,7 @@ func (l *Log) recoverSnapshots(r *recovery) error {
 	for i, id := range l.snapshots {
 		check := func(*snapshot.Reader) error { return nil }
 		if i == len(l.snapshots)-1 || id.EndOffset == 0 {
-			check = checkIntact
+			check = (*snapshot.Reader).Verify
 		}
 		s, err := l.checkSnapshot(l.SnapshotPath(id), id, check)
 		if err != nil {
@@ -198,23 +198,21 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 		if n := len(r.EpochStarts); n == 0 || r.EpochStarts[n-1].Epoch != epoch {
 			r.EpochStarts = append(r.EpochStarts, raft.EpochStart{Epoch: epoch, Start: s.end})
 		}
-		if b.Control {
-			// The core needs the records, so read the batch again.
-			data := make([]byte, b.Size)
+		var data []byte
+		if b.Control || !r.BootstrapState.Bootstrapped() { // the core needs the records, so read the batch again
+			data = make([]byte, b.Size)
 			if _, err := s.file.ReadAt(data, b.Position); err != nil {
 				return err
 			}
+		}
+		if b.Control {
 			control, err := raft.DecodeBatch(data)
 			if err != nil {
 				return corrupt("%s", err)
 			}
 			control.Bytes = nil
 			r.Control = append(r.Control, control)
-		} else if !r.BootstrapState.Bootstrapped() {
-			data := make([]byte, b.Size)
-			if _, err := s.file.ReadAt(data, b.Position); err != nil {
-				return err
-			}
+		} else if data != nil {
 			r.BootstrapState.Add(data)
 		}
 		if s.size == 0 {

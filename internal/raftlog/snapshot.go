@@ -75,7 +75,7 @@ func (w *SnapshotWriter) write(b []byte) (int, error) {
 
 // Commit checks the snapshot, renames it to its final name and makes that durable. If it fails, it removes the
 // temporary file. An invalid snapshot is a *CorruptError. Commit decodes no records: snapshot.Writer has done that.
-func (w *SnapshotWriter) Commit() (raft.Snapshot, error) { return w.commit(checkIntact) }
+func (w *SnapshotWriter) Commit() (raft.Snapshot, error) { return w.commit((*snapshot.Reader).Verify) }
 
 func (w *SnapshotWriter) commit(check func(*snapshot.Reader) error) (s raft.Snapshot, err error) {
 	l := w.log
@@ -224,16 +224,6 @@ func (l *Log) OpenSnapshot(id raft.SnapshotID) (disk.Reader, error) {
 		return nil, err
 	}
 	return l.fs.Open(l.SnapshotPath(id))
-}
-
-// checkIntact checks that a snapshot is complete and that its checksums are valid.
-func checkIntact(in *snapshot.Reader) error {
-	for _, err := range in.Entries() {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // checkDecodable also checks that all records can be decoded. The metadata loader reports an unknown record.

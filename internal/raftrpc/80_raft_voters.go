@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
 )
 
@@ -50,23 +49,6 @@ func decodeRemoveRaftVoterRequest(q *kmsg.RemoveRaftVoterRequest) raft.Request {
 		ClusterID: q.ClusterID,
 		Voter:     raft.ReplicaKey{NodeID: raft.NodeID(q.VoterID), DirectoryID: q.VoterDirectoryID},
 	}
-}
-
-// encodeChangeVoterResponse fills the response to AddRaftVoter or RemoveRaftVoter. Without an error its message is
-// null.
-func encodeChangeVoterResponse(out kmsg.Response, r *raft.ChangeVoterResponse) {
-	switch out := out.(type) {
-	case *kmsg.AddRaftVoterResponse:
-		out.ErrorCode, out.ErrorMessage = int16(r.Code), errorcode.NullIfEmpty(r.Message)
-	case *kmsg.RemoveRaftVoterResponse:
-		out.ErrorCode, out.ErrorMessage = int16(r.Code), errorcode.NullIfEmpty(r.Message)
-	default:
-		panic(fmt.Sprintf("a %T for a change of voters", out))
-	}
-}
-
-func decodeChangeVoterResponse(code int16, message *string) raft.Response {
-	return &raft.ChangeVoterResponse{Code: raft.Code(code), Message: emptyIfNull(message)}
 }
 
 func encodeUpdateRaftVoterRequest(r *raft.UpdateVoterRequest) kmsg.Request {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/errorcode"
 	"kstorage/internal/raft"
 )
 
@@ -151,7 +152,7 @@ func EncodeResponse(q kmsg.Request, r raft.Response, payload []byte, wall func(r
 	case *raft.FetchSnapshotResponse:
 		encodeFetchSnapshotResponse(out.(*kmsg.FetchSnapshotResponse), r, q.(*kmsg.FetchSnapshotRequest), payload)
 	case *raft.ChangeVoterResponse:
-		encodeChangeVoterResponse(out, r)
+		return errorcode.Response(q, int16(r.Code), r.Message)
 	case *raft.UpdateVoterResponse:
 		encodeUpdateRaftVoterResponse(out.(*kmsg.UpdateRaftVoterResponse), r)
 	case *raft.DescribeQuorumResponse:
@@ -176,10 +177,9 @@ func DecodeResponse(r kmsg.Response) (out raft.Response, payload []byte, err err
 		return decodeFetchResponse(r)
 	case *kmsg.FetchSnapshotResponse:
 		return decodeFetchSnapshotResponse(r)
-	case *kmsg.AddRaftVoterResponse:
-		out = decodeChangeVoterResponse(r.ErrorCode, r.ErrorMessage)
-	case *kmsg.RemoveRaftVoterResponse:
-		out = decodeChangeVoterResponse(r.ErrorCode, r.ErrorMessage)
+	case *kmsg.AddRaftVoterResponse, *kmsg.RemoveRaftVoterResponse:
+		code, message := errorcode.TopLevel(r)
+		out = &raft.ChangeVoterResponse{Code: raft.Code(code), Message: errorcode.EmptyIfNull(message)}
 	case *kmsg.UpdateRaftVoterResponse:
 		out = decodeUpdateRaftVoterResponse(r)
 	case *kmsg.ApiVersionsResponse:
@@ -246,13 +246,6 @@ func addEndpoint(v *raft.LeaderView, id int32, host string, port int32) {
 	if raft.NodeID(id) == v.LeaderID && id >= 0 && port > 0 && port < 1<<16 {
 		v.Endpoint = raft.Endpoint{Host: host, Port: uint16(port)}
 	}
-}
-
-func emptyIfNull(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // notNil makes empty bytes encode as empty, not as null.

@@ -8,11 +8,9 @@ import (
 	"io"
 	"io/fs"
 	"math"
-	"net"
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"kstorage/checkpoint"
@@ -41,12 +39,11 @@ type Options struct {
 // NewOptions returns the options that follow from the configuration of a controller.
 func NewOptions(conf *config.Config, controller raft.Voter) Options {
 	o := Options{Controller: controller, Directory: filepath.Clean(conf.MetadataLogDir)}
-	address := func(a config.Address) string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
 	for _, v := range conf.QuorumVoters {
-		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{address(v.Address)}})
+		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{v.Text()}})
 	}
 	for _, a := range conf.BootstrapServers {
-		o.BootstrapServers = append(o.BootstrapServers, address(a))
+		o.BootstrapServers = append(o.BootstrapServers, a.Text())
 	}
 	return o
 }
@@ -238,14 +235,8 @@ func (p *Plan) write(fsys disk.FS) (err error) {
 	}
 	err = disk.Temp(fsys, temp, 0o400, func(out io.Writer) error {
 		buffered := bufio.NewWriterSize(out, 1<<20)
-		w, err := snapshot.NewWriter(buffered, p.header)
-		if err == nil {
-			err = p.image.WriteSnapshotAhead(w, epochJump)
-		}
-		if err == nil {
-			err = w.Close()
-		}
-		return errors.Join(err, buffered.Flush())
+		fill := func(w *snapshot.Writer) error { return p.image.WriteSnapshotAhead(w, epochJump) }
+		return errors.Join(snapshot.Write(buffered, p.header, fill), buffered.Flush())
 	})
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ import (
 	"unicode/utf8"
 
 	"kstorage/internal/javatext"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/record"
 )
 
 // mechanisms are the SCRAM mechanisms that Kafka supports, with their numbers in UserScramCredentialRecord.
@@ -175,7 +175,7 @@ func (a *Argument) take(values map[string]string) error {
 // Record reads 32 bytes from random. It fails only if random does.
 //
 // Unlike Kafka: its random salt is the text of a number.
-func (a Argument) Record(random io.Reader) ([]byte, error) {
+func (a Argument) Record(random io.Reader) (*record.UserScramCredential, error) {
 	mechanism := mechanisms[a.Mechanism]
 	salt, salted := a.salt, a.saltedPassword
 	if salt == nil {
@@ -191,8 +191,9 @@ func (a Argument) Record(random io.Reader) ([]byte, error) {
 			return nil, fmt.Errorf("derive %s: %w", a.Mechanism, err)
 		}
 	}
-	storedKey, serverKey := Keys(mechanism, salted)
-	return snapshot.ScramCredential(a.Name, mechanism, salt, storedKey, serverKey, a.Iterations), nil
+	r := &record.UserScramCredential{Name: a.Name, Mechanism: mechanism, Salt: salt, Iterations: a.Iterations}
+	r.StoredKey, r.ServerKey = Keys(mechanism, salted)
+	return r, nil
 }
 
 // Number returns the number of a mechanism in UserScramCredentialRecord, 0 if there is none with this name.

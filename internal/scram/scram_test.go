@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-
-	"kstorage/internal/record"
 )
 
 // verdict is a line of testdata/kafka-4.4.0.jsonl. It has an argument of --add-scram and what kafka-storage format of
@@ -36,14 +34,9 @@ type credential struct {
 // derive returns the content of the record for a.
 func derive(t *testing.T, a Argument, random io.Reader) credential {
 	t.Helper()
-	value, err := a.Record(random)
+	r, err := a.Record(random)
 	if err != nil {
 		t.Fatal(err)
-	}
-	decoded, err := record.Decode(value)
-	r, ok := decoded.(*record.UserScramCredential)
-	if !ok {
-		t.Fatalf("%x is not a UserScramCredentialRecord: %v", value, err)
 	}
 	return credential{r.Mechanism, r.Name, r.Iterations, r.Salt, r.StoredKey, r.ServerKey}
 }

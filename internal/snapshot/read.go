@@ -120,6 +120,16 @@ func (r *Reader) Entries() iter.Seq2[record.Entry, error] {
 	}
 }
 
+// Verify reads the rest of the file, and checks its structure, offsets and checksums. It decodes no metadata record.
+func (r *Reader) Verify() error {
+	for _, err := range r.Entries() {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Position returns the size of the batches that have been read.
 func (r *Reader) Position() int64 { return r.batches.Position() }
 

@@ -10,7 +10,7 @@
 // name of the file has its end offset and epoch, for example 00000000000000000175-0000000002.checkpoint. It is in the
 // directory __cluster_metadata-0.
 //
-// Reader and Writer keep one batch in memory. FeatureLevel, ScramCredential and ClusterID return the records that
+// Reader and Writer keep one batch in memory. FeatureLevel, ClusterID and Encode return the records that
 // package format needs. Creating, syncing and renaming files, and their mode 0400, are up to the caller.
 package snapshot
 
@@ -45,10 +45,7 @@ func (id ID) String() string {
 
 // ParseName returns the ID whose String is name. ok reports whether there is one.
 func ParseName(name string) (id ID, ok bool) {
-	offset, epoch, found := strings.Cut(strings.TrimSuffix(name, Suffix), "-")
-	if !found {
-		return ID{}, false
-	}
+	offset, epoch, _ := strings.Cut(strings.TrimSuffix(name, Suffix), "-")
 	n, err1 := strconv.ParseInt(offset, 10, 64)
 	e, err2 := strconv.ParseInt(epoch, 10, 32)
 	id = ID{EndOffset: n, Epoch: int32(e)}

@@ -34,6 +34,18 @@ type RecordError struct {
 
 func (e *RecordError) Error() string { return fmt.Sprintf("record %d: %s", e.Index, e.Reason) }
 
+// Write writes a whole snapshot. fill appends its records.
+func Write(w io.Writer, h Header, fill func(*Writer) error) error {
+	out, err := NewWriter(w, h)
+	if err == nil {
+		err = fill(out)
+	}
+	if err != nil {
+		return err
+	}
+	return out.Close()
+}
+
 // NewWriter writes the header batch to w and returns a Writer for the rest. Errors are those of w, and a name or host
 // of more than 32767 bytes.
 //

@@ -153,7 +153,7 @@ func TestAppendErrors(t *testing.T) {
 		reason string
 	}{
 		{"name too long", [][]byte{good, FeatureLevel(long, 1)}, 1, "string Name of 32768 bytes"},
-		{"user too long", [][]byte{ScramCredential(long, 1, []byte{1}, []byte{2}, []byte{3}, 4096)}, 0,
+		{"user too long", [][]byte{scramCredential(long, 1, []byte{1}, []byte{2}, []byte{3}, 4096)}, 0,
 			"string Name of 32768 bytes"},
 		{"cluster id too long", [][]byte{ClusterID(long)}, 0, "string ClusterId of 32768 bytes"},
 		{"no record", [][]byte{good, good, {}}, 2, "cut"},
@@ -222,9 +222,9 @@ func TestRecordValues(t *testing.T) {
 	}{
 		{"feature", FeatureLevel("group.version", 1),
 			`{"type":"FEATURE_LEVEL_RECORD","version":0,"data":{"name":"group.version","featureLevel":1}}`},
-		{"credential", ScramCredential("alice", 2, []byte{1}, []byte{2}, []byte{3}, 4096),
+		{"credential", scramCredential("alice", 2, []byte{1}, []byte{2}, []byte{3}, 4096),
 			`{"type":"USER_SCRAM_CREDENTIAL_RECORD","version":0,"data":{"name":"alice","mechanism":2,"salt":"AQ==","storedKey":"Ag==","serverKey":"Aw==","iterations":4096}}`},
-		{"credential with nothing in it", ScramCredential("", 1, nil, nil, nil, 0),
+		{"credential with nothing in it", scramCredential("", 1, nil, nil, nil, 0),
 			`{"type":"USER_SCRAM_CREDENTIAL_RECORD","version":0,"data":{"name":"","mechanism":1,"salt":"","storedKey":"","serverKey":"","iterations":0}}`},
 		{"cluster id", ClusterID("my-cluster"), `{"type":"CLUSTER_ID_RECORD","version":0,"data":{"clusterId":"my-cluster"}}`},
 	}
@@ -263,4 +263,10 @@ func TestVotersByID(t *testing.T) {
 	if voters[0].Key.NodeID != 3 {
 		t.Error("the caller's slice is sorted")
 	}
+}
+
+func scramCredential(user string, mechanism int8, salt, storedKey, serverKey []byte, rounds int32) []byte {
+	return Encode(&record.UserScramCredential{
+		Name: user, Mechanism: mechanism, Salt: salt, StoredKey: storedKey, ServerKey: serverKey, Iterations: rounds,
+	})
 }

@@ -3,7 +3,6 @@ package status
 import (
 	"crypto/sha256"
 	"crypto/subtle"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -138,33 +137,18 @@ func (a *Access) readCredentials(get security.Lookup) error {
 
 // URL returns the URL of the status page.
 func (a *Access) URL(address net.Addr) string {
-	if a.tls() != nil {
+	if a.Security().TLS() != nil {
 		return fmt.Sprintf("https://%s/", address)
 	}
 	return fmt.Sprintf("http://%s/", address)
 }
 
-func (a *Access) tls() *tls.Config {
+// Security returns the TLS settings, nil without TLS.
+func (a *Access) Security() *security.Server {
 	if a == nil {
 		return nil
 	}
-	return a.security.TLS()
-}
-
-// Stores returns the key and trust store, nil without TLS.
-func (a *Access) Stores() *security.Stores {
-	if a == nil {
-		return nil
-	}
-	return a.security.Stores()
-}
-
-// Warnings returns the warnings about the TLS settings: *problem.Problem, joined.
-func (a *Access) Warnings() error {
-	if a == nil {
-		return nil
-	}
-	return a.security.Warnings()
+	return a.security
 }
 
 // protects reports whether clients need a password or a certificate to see the metrics and the status page.

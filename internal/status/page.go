@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"kstorage/internal/errorcode"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
@@ -117,7 +118,7 @@ func replicas(s *State) table {
 	list := slices.Clone(q.Replicas)
 	addresses := map[raft.ReplicaKey]string{}
 	for _, v := range q.Voters {
-		addresses[v.Key] = voterAddress(v)
+		addresses[v.Key] = Addresses(v.Endpoints)
 		if q.Replicas == nil {
 			list = append(list, Replica{Key: v.Key, Voter: true, LogEnd: raft.Unknown})
 		}
@@ -144,7 +145,7 @@ func replicas(s *State) table {
 		}
 		t.Rows = append(t.Rows, []cell{
 			{Text: number(r.Key.NodeID)}, replicaState(s, r), {Text: lagText(end, r)},
-			{Text: addresses[r.Key]}, {Text: directory(r.Key)},
+			{Text: addresses[r.Key]}, {Text: kafkaid.Optional(r.Key.DirectoryID)},
 		})
 	}
 	return t.withoutEmpty()
@@ -211,10 +212,7 @@ func brokers(s *State) table {
 		if code != activeBroker && !s.Metadata.Stale {
 			c.Tone = warn
 		}
-		rack := ""
-		if b.Rack != nil {
-			rack = *b.Rack
-		}
+		rack := errorcode.EmptyIfNull(b.Rack)
 		t.Rows = append(t.Rows, []cell{
 			{Text: number(b.ID)}, c, {Text: lags[raft.NodeID(b.ID)]}, {Text: rack}, {Text: listeners(b.Endpoints)},
 		})
@@ -231,16 +229,10 @@ func offset(o raft.Offset) string {
 	return strconv.FormatInt(int64(o), 10)
 }
 
-func directory(k raft.ReplicaKey) string {
-	if k.DirectoryID == (raft.ReplicaKey{}).DirectoryID {
-		return ""
-	}
-	return kafkaid.String(k.DirectoryID)
-}
-
-func voterAddress(v raft.Voter) string {
+// Addresses lists the addresses of endpoints.
+func Addresses(endpoints []raft.Endpoint) string {
 	var list []string
-	for _, e := range v.Endpoints {
+	for _, e := range endpoints {
 		list = append(list, e.Address())
 	}
 	return strings.Join(list, ", ")

@@ -77,7 +77,7 @@ func NewServer(
 
 // Serve serves connections from l until Close is called. It then returns nil, otherwise the error that stopped it.
 func (s *Server) Serve(l net.Listener) error {
-	if config := s.access.tls(); config != nil {
+	if config := s.access.Security().TLS(); config != nil {
 		l = tls.NewListener(l, config) // without HTTP/2, whose streams would bypass the connection limits
 	}
 	if err := s.http.Serve(l); err != http.ErrServerClosed {

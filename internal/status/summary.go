@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"kstorage/internal/problem"
 )
 
 // A voter is up if it has fetched from the leader this recently. Voters fetch at least twice a second. A leader that
@@ -160,6 +162,7 @@ func tolerated(losses int, further bool) string {
 
 // brokersLine says how many brokers are in service, and names the others.
 func brokersLine(m *Metadata) line {
+	const shown = 12
 	var fencedIDs, leavingIDs []string
 	for _, b := range m.Brokers {
 		switch code, _ := registrationState(b); code {
@@ -172,10 +175,10 @@ func brokersLine(m *Metadata) line {
 	all := len(m.Brokers)
 	l := line{good, share(all-len(fencedIDs)-len(leavingIDs), all, "broker") + " active", ""}
 	if len(fencedIDs) > 0 {
-		l.Tone, l.More = warn, ", fenced: "+list(fencedIDs)
+		l.Tone, l.More = warn, ", fenced: "+problem.Abbreviate(fencedIDs, shown)
 	}
 	if len(leavingIDs) > 0 {
-		l.Tone, l.More = warn, l.More+", in controlled shutdown: "+list(leavingIDs)
+		l.Tone, l.More = warn, l.More+", in controlled shutdown: "+problem.Abbreviate(leavingIDs, shown)
 	}
 	if m.Stale {
 		l.Tone, l.More = plain, l.More+", as far as this node has heard"
@@ -199,17 +202,5 @@ func note(s *State) string {
 
 // share says how many of all there are.
 func share(n, all int, what string) string {
-	if all != 1 {
-		what += "s"
-	}
-	return fmt.Sprintf("%d of %d %s", n, all, what)
-}
-
-// list joins ids, and only counts those that are too many to read.
-func list(ids []string) string {
-	const most = 12
-	if len(ids) <= most {
-		return strings.Join(ids, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(ids[:most], ", "), len(ids)-most)
+	return fmt.Sprintf("%d of %s", n, problem.Counted(all, what))
 }

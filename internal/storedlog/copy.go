@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -68,12 +66,9 @@ type Voter struct {
 
 // VoterOf converts a voter of the consensus core.
 func VoterOf(v raft.Voter) Voter {
-	out := Voter{NodeID: int32(v.Key.NodeID), Addresses: []string{}}
-	if v.Key.DirectoryID != uuid.Nil {
-		out.DirectoryID = kafkaid.String(v.Key.DirectoryID)
-	}
+	out := Voter{NodeID: int32(v.Key.NodeID), DirectoryID: kafkaid.Optional(v.Key.DirectoryID), Addresses: []string{}}
 	for _, e := range v.Endpoints {
-		out.Addresses = append(out.Addresses, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		out.Addresses = append(out.Addresses, e.Address())
 	}
 	return out
 }
@@ -138,13 +133,8 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	c := &Copy{Path: path, NodeID: int32(raft.None), Marks: []Mark{}, Problems: []*problem.Problem{}}
 	d := metaprops.Load([]string{path}, path, fsys).Dirs[0]
 	if d.State == metaprops.Formatted {
-		c.ClusterID = d.Properties.ClusterID
-		if d.Properties.NodeID != metaprops.NoNode {
-			c.NodeID = d.Properties.NodeID
-		}
-		if !d.Properties.DirectoryID.IsZero() {
-			c.DirectoryID = d.Properties.DirectoryID.String()
-		}
+		c.ClusterID, c.NodeID = d.Properties.ClusterID, d.Properties.NodeID // NoNode equals raft.None
+		c.DirectoryID = kafkaid.Optional(uuid.UUID(d.Properties.DirectoryID))
 	} else {
 		c.problem("there is no usable meta.properties", d.File(),
 			"copy the node's meta.properties there: it identifies the log")

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -249,7 +248,5 @@ func (c *connection) handleBareToken(token []byte) bool {
 func (c *connection) failAuthentication(err error) {
 	c.server.limitedLog.print(slog.LevelWarn, "authentication failed, connection closed",
 		"remote", c.net.RemoteAddr(), "mechanism", c.session.mechanism, "reason", err)
-	late, cancel := context.WithTimeout(c.ctx, c.server.config.Security.FailureDelay())
-	defer cancel()
-	<-late.Done()
+	Sleep(c.ctx, c.server.config.Security.FailureDelay())
 }

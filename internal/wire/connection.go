@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/errorcode"
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
 	"kstorage/internal/security"
 )
@@ -248,10 +249,7 @@ func (c *connection) handle(frame []byte) bool {
 func (c *connection) throttle(response kmsg.Response) {
 	if t, ok := response.(kmsg.ThrottleResponse); ok {
 		if millis, _ := t.Throttle(); millis > 0 {
-			select {
-			case <-time.After(time.Duration(millis) * time.Millisecond):
-			case <-c.ctx.Done():
-			}
+			Sleep(c.ctx, time.Duration(millis)*time.Millisecond)
 		}
 	}
 }
@@ -443,7 +441,8 @@ func (c *connection) drain() {
 // logAttrs returns the attributes of a log line about a request.
 func (c *connection) logAttrs(h RequestHeader, reason string) []any {
 	return []any{
-		"remote", c.net.RemoteAddr(), "client", truncate(h.client()), "instance", h.instance(),
+		"remote", c.net.RemoteAddr(), "client", truncate(errorcode.EmptyIfNull(h.ClientID)),
+		"instance", kafkaid.Optional(h.ClientInstanceID),
 		"api", kmsg.NameForKey(h.Key), "key", h.Key, "version", h.Version, "reason", reason,
 	}
 }

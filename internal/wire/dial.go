@@ -27,6 +27,16 @@ const (
 
 func nextBackoff(last time.Duration) time.Duration { return min(max(2*last, minBackoff), maxBackoff) }
 
+// Sleep waits for d. It returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // DialFunc connects to addr, which is host:port.
 type DialFunc func(ctx context.Context, addr string) (net.Conn, error)
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/errorcode"
 )
 
 // frameOf puts the length in front of a payload.
@@ -122,17 +124,17 @@ func FuzzRequest(f *testing.F) {
 		}
 		// The decoder of kmsg takes what it doesn't encode, such as null for an array that can't be null: so the
 		// second encoding is compared with the first one.
-		first := AppendRequest(nil, q, Self{h.client(), h.ClientInstanceID}, h.CorrelationID)
+		first := AppendRequest(nil, q, Self{clientID(h), h.ClientInstanceID}, h.CorrelationID)
 		h2, body2, err := DecodeRequestHeader(first[4:])
 		if err != nil || h2.Key != h.Key || h2.Version != h.Version || h2.CorrelationID != h.CorrelationID ||
-			h2.client() != h.client() || h2.ClientInstanceID != h.ClientInstanceID {
+			clientID(h2) != clientID(h) || h2.ClientInstanceID != h.ClientInstanceID {
 			t.Fatalf("header %+v, then %+v, %v", h, h2, err)
 		}
 		q2, err := decodeBody(h2.Key, h2.Version, body2)
 		if err != nil {
 			t.Fatalf("%s v%d: own encoding refused: %v", kmsg.NameForKey(h.Key), h.Version, err)
 		}
-		second := AppendRequest(nil, q2, Self{h2.client(), h2.ClientInstanceID}, h.CorrelationID)
+		second := AppendRequest(nil, q2, Self{clientID(h2), h2.ClientInstanceID}, h.CorrelationID)
 		if !bytes.Equal(first, second) {
 			t.Fatalf("%s v%d: encoded as\n%x\nthen\n%x", kmsg.NameForKey(h.Key), h.Version, first, second)
 		}
@@ -178,9 +180,9 @@ func FuzzRequestHeader(f *testing.F) {
 			return
 		}
 		q.SetVersion(h.Version)
-		encoded := AppendRequest(nil, q, Self{h.client(), h.ClientInstanceID}, h.CorrelationID)
+		encoded := AppendRequest(nil, q, Self{clientID(h), h.ClientInstanceID}, h.CorrelationID)
 		again, rest, err := DecodeRequestHeader(encoded[4:])
-		if err != nil || !bytes.Equal(rest, q.AppendTo(nil)) || again.client() != h.client() ||
+		if err != nil || !bytes.Equal(rest, q.AppendTo(nil)) || clientID(again) != clientID(h) ||
 			again.ClientInstanceID != h.ClientInstanceID ||
 			again.Key != h.Key || again.Version != h.Version || again.CorrelationID != h.CorrelationID {
 			t.Fatalf("%+v, then %+v, %v", h, again, err)
@@ -214,3 +216,5 @@ func FuzzFrames(f *testing.F) {
 		}
 	})
 }
+
+func clientID(h RequestHeader) string { return errorcode.EmptyIfNull(h.ClientID) }

@@ -10,8 +10,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"kstorage/internal/kafkaid"
 )
 
 // RequestHeader precedes the body of each request.
@@ -21,22 +19,6 @@ type RequestHeader struct {
 	ClientID      *string
 	// ClientInstanceID identifies an instance of an application. The zero id means none. KIP-1313.
 	ClientInstanceID uuid.UUID
-}
-
-// client returns the client id as text, "" for null.
-func (h *RequestHeader) client() string {
-	if h.ClientID == nil {
-		return ""
-	}
-	return *h.ClientID
-}
-
-// instance returns the client instance id as text, "" for none.
-func (h *RequestHeader) instance() string {
-	if h.ClientInstanceID == uuid.Nil {
-		return ""
-	}
-	return kafkaid.String(h.ClientInstanceID)
 }
 
 // flexible reports whether the header has version 2, which ends with tagged fields (KIP-482), and whether the API is

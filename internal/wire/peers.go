@@ -115,10 +115,7 @@ func (p *Peers) Send(s raft.Send) {
 		defer cancel()
 		r, err := to.client.Call(ctx, key, newest, build)
 		if auth, ok := errors.AsType[*AuthError](err); ok && auth.permanent() {
-			select {
-			case <-time.After(authFailurePause):
-			case <-to.client.closing.Done():
-			}
+			Sleep(to.client.closing, authFailurePause)
 		}
 		done(r, err)
 	})

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -140,10 +141,7 @@ func authenticate(
 		}
 		r := response.(*kmsg.SASLAuthenticateResponse)
 		if r.ErrorCode != 0 {
-			why := kerr.TypedErrorForCode(r.ErrorCode).Description
-			if r.ErrorMessage != nil {
-				why = *r.ErrorMessage
-			}
+			why := *cmp.Or(r.ErrorMessage, &kerr.TypedErrorForCode(r.ErrorCode).Description)
 			return 0, &AuthError{Code: r.ErrorCode, Err: errors.New(why)}
 		}
 		lifetime = security.Duration(r.SessionLifetimeMillis)

@@ -153,10 +153,7 @@ func (s *Server) Serve(l net.Listener) error {
 			return nil
 		case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
 			s.limitedLog.print(slog.LevelWarn, "no file descriptor left for a new connection", "error", err)
-			select {
-			case <-time.After(acceptPause):
-			case <-s.ctx.Done():
-			}
+			Sleep(s.ctx, acceptPause)
 		case err != nil:
 			return fmt.Errorf("accept a connection on %s: %w", l.Addr(), err)
 		default:

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/errorcode"
 )
 
 // The tests under synctest also look for goroutines that are left over: the bubble must be empty at the end.
@@ -151,7 +152,7 @@ func TestPipelinedResponsesAreInOrder(t *testing.T) {
 			c.Handler = handlerFunc(func(ctx context.Context, r *Request) kmsg.Response {
 				// Earlier requests take longer.
 				time.Sleep(time.Duration(10-r.Header.CorrelationID) * time.Second)
-				if r.Listener != "CONTROLLER" || r.Remote == nil || r.Header.client() != "test" {
+				if r.Listener != "CONTROLLER" || r.Remote == nil || errorcode.EmptyIfNull(r.Header.ClientID) != "test" {
 					t.Errorf("request %+v", r)
 				}
 				return handleBroker(ctx, r)

@@ -50,8 +50,7 @@ const (
 
 // Watcher follows the requests of brokers on all controller listeners of a node.
 type Watcher struct {
-	Log *slog.Logger // may be replaced before Wrap is called
-
+	log         *slog.Logger
 	views       *replica.Views
 	report      func(controller.Crash)
 	discoveries *semaphore.Weighted
@@ -77,9 +76,9 @@ type identity struct {
 }
 
 // New returns a Watcher. report must not block.
-func New(views *replica.Views, report func(controller.Crash)) *Watcher {
+func New(views *replica.Views, log *slog.Logger, report func(controller.Crash)) *Watcher {
 	return &Watcher{
-		Log: slog.New(slog.DiscardHandler), views: views, report: report,
+		log: log, views: views, report: report,
 		discoveries: semaphore.NewWeighted(maxDiscoveries), brokers: map[int32]*broker{},
 	}
 }
@@ -213,7 +212,7 @@ func (w *Watcher) discoverPort(ctx context.Context, b *broker, port uint16) {
 	}
 	w.mu.Unlock()
 	if first {
-		w.Log.Info("Broker port watched for early fencing",
+		w.log.Info("Broker port watched for early fencing",
 			"broker", b.BrokerID, "brokerEpoch", b.BrokerEpoch, "address", netip.AddrPortFrom(b.address, port))
 	}
 }

@@ -77,7 +77,8 @@ func newFixture(t *testing.T, protocol string) *fixture {
 	if err := image.Replay(b.Record(features.LatestKafka), 0); err != nil {
 		t.Fatal(err)
 	}
-	f.watcher = New(replica.NewViews(replica.View{Image: image}), func(c controller.Crash) { f.reports <- c })
+	f.watcher = New(replica.NewViews(replica.View{Image: image}), slog.New(slog.DiscardHandler),
+		func(c controller.Crash) { f.reports <- c })
 	f.serve(protocol)
 	f.beats, f.fetches = f.connect(), f.connect()
 	return f

@@ -206,18 +206,14 @@ func (b *Broker) heartbeat(
 	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset = b.Registration.BrokerID, epoch, int64(image.Offset)
 	q.WantFence = state == brokerStarting || stayFenced && state != brokerStopping
 	q.WantShutdown = state == brokerStopping
-	resp, err := b.channel.call(ctx, q.Key(), q.MaxVersion(), func(version int16) (kmsg.Request, error) {
+	build := func(version int16) (kmsg.Request, error) {
 		q.SetVersion(version)
 		if version >= 2 && state != brokerStarting && image.MetadataVersion().Includes(metadata.CordonedDirectories) {
 			q.CordonedLogDirs = b.Registration.LogDirs
 		}
 		return q, nil
-	})
-	if err != nil {
-		return nil, err
 	}
-	r := resp.(*kmsg.BrokerHeartbeatResponse)
-	return r, codeError(r.ErrorCode)
+	return checked[*kmsg.BrokerHeartbeatResponse](b.channel.call(ctx, q.Key(), q.MaxVersion(), build))
 }
 
 func (b *Broker) enter(s BrokerState) {
@@ -242,8 +238,7 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 				b.log.Info("Broker registered", "broker", b.Registration.BrokerID, "epoch", epoch)
 				return epoch, true, nil
 			}
-			refusal := failure
-			b.lastFailure.Store(&refusal)
+			b.lastFailure.Store(new(failure))
 			wait := registrationBackoff
 			if errors.Is(failure, responseError(kerr.NotController.Code)) {
 				wait = fastHeartbeatInterval // the leader is still loading its log
@@ -307,12 +302,11 @@ func (b *Broker) sendRegistration(ctx context.Context, v *replica.View) (epoch i
 			Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max,
 		})
 	}
-	resp, err := b.channel.Do(ctx, &q)
+	r, err := checked[*kmsg.BrokerRegistrationResponse](b.channel.Do(ctx, &q))
 	if err != nil {
 		return 0, err
 	}
-	r := resp.(*kmsg.BrokerRegistrationResponse)
-	return r.BrokerEpoch, codeError(r.ErrorCode)
+	return r.BrokerEpoch, nil
 }
 
 func (b *Broker) announce(v *replica.View) (ranges []features.Range, due bool) {

@@ -53,7 +53,7 @@ func (r *Controller) Run(ctx context.Context) {
 		v := r.views.Load()
 		var pause <-chan time.Time
 		if q := DueRegistration(r.request, r.supported, v); q != nil {
-			err := r.register(ctx, q)
+			_, err := checked[kmsg.Response](r.channel.Do(ctx, q))
 			if ctx.Err() != nil {
 				return
 			}
@@ -102,12 +102,4 @@ func DueRegistration(
 		})
 	}
 	return &q
-}
-
-func (r *Controller) register(ctx context.Context, q *kmsg.ControllerRegistrationRequest) error {
-	resp, err := r.channel.Do(ctx, q)
-	if err != nil {
-		return err
-	}
-	return codeError(resp.(*kmsg.ControllerRegistrationResponse).ErrorCode)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
@@ -33,7 +34,7 @@ func TestReadBootstrap(t *testing.T) {
 	const oldPath = "/d1/bootstrap.checkpoint"
 	version := snapshot.FeatureLevel("metadata.version", 1262)
 	key := make([]byte, 32)
-	user := snapshot.ScramCredential("alice", 1, []byte("salt"), key, key, 4096)
+	user := checkpoint.ScramCredential("alice", 1, []byte("salt"), key, key, 4096)
 	whole := snapshotFile(t, version, snapshot.ClusterID(clusterA), user)
 	bare := snapshotFile(t)
 	flipped := []byte(whole)

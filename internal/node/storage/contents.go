@@ -31,12 +31,9 @@ type contents struct {
 func (st *Storage) checkDistinct() error {
 	var infos []fs.FileInfo
 	for i, d := range st.dirs {
-		info, err := st.fs.Stat(d.Path)
-		if err != nil {
-			info = nil
-		}
+		info, _ := st.fs.Stat(d.Path) // read reports a failure
 		for j, other := range infos {
-			if info != nil && other != nil && os.SameFile(info, other) {
+			if os.SameFile(info, other) {
 				return &problem.Problem{
 					What:  fmt.Sprintf("%s and %s are the same directory", st.dirs[j].Path, st.dirs[i].Path),
 					Where: st.config.File,

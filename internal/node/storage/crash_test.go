@@ -209,7 +209,7 @@ func TestStorageFailsAnywhere(t *testing.T) {
 				st, err := c.run(d)
 				at := fmt.Sprintf("failed at step %d, %s", step, d.LastStep())
 				for _, dir := range c.dirs() {
-					temp := disk.Join(dir, logdir.TempName)
+					temp := disk.Join(dir, metaprops.TempName)
 					if _, err := d.Stat(temp); err == nil && c.files[temp] == "" {
 						t.Fatalf("%s: it has left %s", at, temp)
 					}

@@ -4,7 +4,6 @@
 package storage
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -88,9 +87,6 @@ func (d *logDir) attrs() []any {
 // those that are missing or lack an id (KIP-1262). It holds the locks until Close. Errors are *problem.Problem, perhaps
 // joined, and those of random.
 func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *slog.Logger) (*Storage, error) {
-	if random == nil {
-		random = rand.Reader
-	}
 	st := &Storage{fs: fsys, config: &s, random: random, now: now, log: log}
 	steps := []func() error{
 		st.list, st.lockAll, st.read, st.verify, st.syncFormatted, st.checkContents, st.checkDeletedLog, st.complete,
