@@ -117,6 +117,27 @@ func BenchmarkFence(b *testing.B) {
 	}
 }
 
+// BenchmarkReplayFence is a follower's part of a fencing: it decodes the records, and applies them to its image.
+func BenchmarkReplayFence(b *testing.B) {
+	w := manyPartitions(b, 3, 10_000, 10, withELR...)
+	d := w.c.draft(w.end)
+	d.fence(1)
+	var decoder record.Decoder
+	b.ReportAllocs()
+	for b.Loop() {
+		image := w.c.Image().Clone()
+		for i := range d.Len() {
+			r, err := decoder.Decode(d.Value(i))
+			if err == nil {
+				err = image.Replay(r, image.Offset+1)
+			}
+			if err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+}
+
 // BenchmarkAlterPartition is a request of a leader that takes a follower out of the ISRs.
 func BenchmarkAlterPartition(b *testing.B) {
 	w := manyPartitions(b, 3, 1000, 100, withELR...)
