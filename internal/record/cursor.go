@@ -76,10 +76,6 @@ func (c *cursor) uint64() uint64 {
 
 // uvarint reads an unsigned varint of at most 31 bits, enough for every length and tag.
 func (c *cursor) uvarint() uint32 {
-	if c.err == nil && c.pos < len(c.data) && c.data[c.pos] < 0x80 {
-		c.pos++
-		return uint32(c.data[c.pos-1])
-	}
 	n := c.uvarint64()
 	if n > math.MaxInt32 {
 		c.fail("number %d is too large", n)
@@ -92,6 +88,10 @@ func (c *cursor) uvarint() uint32 {
 func (c *cursor) uvarint64() uint64 {
 	if c.err != nil {
 		return 0
+	}
+	if c.pos < len(c.data) && c.data[c.pos] < 0x80 {
+		c.pos++
+		return uint64(c.data[c.pos-1])
 	}
 	n, size := binary.Uvarint(c.data[c.pos:])
 	switch {

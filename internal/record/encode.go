@@ -28,15 +28,12 @@ type encoder struct {
 	err     error // a *RecordError for the first field that does not fit
 }
 
-// newEncoder appends what precedes the fields of a record.
-func newEncoder(dst []byte, m *Message, version int16) encoder {
-	e := encoder{buf: dst, message: m, version: version}
+// begin appends what precedes the fields of a record to dst.
+func (e *encoder) begin(dst []byte, m *Message, version int16) {
 	if !m.Control {
-		e.uvarint(FrameVersion)
-		e.uvarint(int(m.Key))
-		e.uvarint(int(version))
+		dst = binary.AppendUvarint(binary.AppendUvarint(append(dst, FrameVersion), uint64(m.Key)), uint64(version))
 	}
-	return e
+	e.buf, e.message, e.version = dst, m, version
 }
 
 func (e *encoder) fail(field, format string, args ...any) {

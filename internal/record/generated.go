@@ -107,7 +107,8 @@ var RegisterBrokerMessage = &messages[0]
 func (r *RegisterBroker) Message() *Message { return RegisterBrokerMessage }
 
 func (r *RegisterBroker) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -337,7 +338,8 @@ var UnregisterBrokerMessage = &messages[1]
 func (r *UnregisterBroker) Message() *Message { return UnregisterBrokerMessage }
 
 func (r *UnregisterBroker) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -387,7 +389,8 @@ var TopicMessage = &messages[2]
 func (r *Topic) Message() *Message { return TopicMessage }
 
 func (r *Topic) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -453,7 +456,8 @@ var PartitionMessage = &messages[3]
 func (r *Partition) Message() *Message { return PartitionMessage }
 
 func (r *Partition) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -623,7 +627,8 @@ var ConfigMessage = &messages[4]
 func (r *Config) Message() *Message { return ConfigMessage }
 
 func (r *Config) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -695,7 +700,8 @@ var PartitionChangeMessage = &messages[5]
 func (r *PartitionChange) Message() *Message { return PartitionChangeMessage }
 
 func (r *PartitionChange) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -909,7 +915,8 @@ var FenceBrokerMessage = &messages[6]
 func (r *FenceBroker) Message() *Message { return FenceBrokerMessage }
 
 func (r *FenceBroker) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -959,7 +966,8 @@ var UnfenceBrokerMessage = &messages[7]
 func (r *UnfenceBroker) Message() *Message { return UnfenceBrokerMessage }
 
 func (r *UnfenceBroker) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1008,7 +1016,8 @@ var RemoveTopicMessage = &messages[8]
 func (r *RemoveTopic) Message() *Message { return RemoveTopicMessage }
 
 func (r *RemoveTopic) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1059,7 +1068,8 @@ var DelegationTokenMessage = &messages[9]
 func (r *DelegationToken) Message() *Message { return DelegationTokenMessage }
 
 func (r *DelegationToken) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1143,7 +1153,8 @@ var UserScramCredentialMessage = &messages[10]
 func (r *UserScramCredential) Message() *Message { return UserScramCredentialMessage }
 
 func (r *UserScramCredential) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1209,7 +1220,8 @@ var FeatureLevelMessage = &messages[11]
 func (r *FeatureLevel) Message() *Message { return FeatureLevelMessage }
 
 func (r *FeatureLevel) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1261,7 +1273,8 @@ var ClientQuotaMessage = &messages[12]
 func (r *ClientQuota) Message() *Message { return ClientQuotaMessage }
 
 func (r *ClientQuota) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1367,7 +1380,8 @@ var ProducerIDsMessage = &messages[13]
 func (r *ProducerIDs) Message() *Message { return ProducerIDsMessage }
 
 func (r *ProducerIDs) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1425,7 +1439,8 @@ var BrokerRegistrationChangeMessage = &messages[14]
 func (r *BrokerRegistrationChange) Message() *Message { return BrokerRegistrationChangeMessage }
 
 func (r *BrokerRegistrationChange) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1550,7 +1565,8 @@ var AccessControlEntryMessage = &messages[15]
 func (r *AccessControlEntry) Message() *Message { return AccessControlEntryMessage }
 
 func (r *AccessControlEntry) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1623,7 +1639,8 @@ var RemoveAccessControlEntryMessage = &messages[16]
 func (r *RemoveAccessControlEntry) Message() *Message { return RemoveAccessControlEntryMessage }
 
 func (r *RemoveAccessControlEntry) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1667,7 +1684,8 @@ var NoOpMessage = &messages[17]
 func (r *NoOp) Message() *Message { return NoOpMessage }
 
 func (r *NoOp) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1708,7 +1726,8 @@ var ZkMigrationStateMessage = &messages[18]
 func (r *ZkMigrationState) Message() *Message { return ZkMigrationStateMessage }
 
 func (r *ZkMigrationState) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1754,7 +1773,8 @@ var RemoveUserScramCredentialMessage = &messages[19]
 func (r *RemoveUserScramCredential) Message() *Message { return RemoveUserScramCredentialMessage }
 
 func (r *RemoveUserScramCredential) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1803,7 +1823,8 @@ var BeginTransactionMessage = &messages[20]
 func (r *BeginTransaction) Message() *Message { return BeginTransactionMessage }
 
 func (r *BeginTransaction) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1860,7 +1881,8 @@ var EndTransactionMessage = &messages[21]
 func (r *EndTransaction) Message() *Message { return EndTransactionMessage }
 
 func (r *EndTransaction) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1901,7 +1923,8 @@ var AbortTransactionMessage = &messages[22]
 func (r *AbortTransaction) Message() *Message { return AbortTransactionMessage }
 
 func (r *AbortTransaction) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -1959,7 +1982,8 @@ var RemoveDelegationTokenMessage = &messages[23]
 func (r *RemoveDelegationToken) Message() *Message { return RemoveDelegationTokenMessage }
 
 func (r *RemoveDelegationToken) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2008,7 +2032,8 @@ var RegisterControllerMessage = &messages[24]
 func (r *RegisterController) Message() *Message { return RegisterControllerMessage }
 
 func (r *RegisterController) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2089,7 +2114,8 @@ var ClearELRMessage = &messages[25]
 func (r *ClearELR) Message() *Message { return ClearELRMessage }
 
 func (r *ClearELR) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2134,7 +2160,8 @@ var UnregisterControllerMessage = &messages[26]
 func (r *UnregisterController) Message() *Message { return UnregisterControllerMessage }
 
 func (r *UnregisterController) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2180,7 +2207,8 @@ var ClusterIDMessage = &messages[27]
 func (r *ClusterID) Message() *Message { return ClusterIDMessage }
 
 func (r *ClusterID) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2227,7 +2255,8 @@ var LeaderChangeMessage = &messages[28]
 func (r *LeaderChange) Message() *Message { return LeaderChangeMessage }
 
 func (r *LeaderChange) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2342,7 +2371,8 @@ var SnapshotHeaderMessage = &messages[29]
 func (r *SnapshotHeader) Message() *Message { return SnapshotHeaderMessage }
 
 func (r *SnapshotHeader) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2390,7 +2420,8 @@ var SnapshotFooterMessage = &messages[30]
 func (r *SnapshotFooter) Message() *Message { return SnapshotFooterMessage }
 
 func (r *SnapshotFooter) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2435,7 +2466,8 @@ var KRaftVersionMessage = &messages[31]
 func (r *KRaftVersion) Message() *Message { return KRaftVersionMessage }
 
 func (r *KRaftVersion) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }
@@ -2484,7 +2516,8 @@ var KRaftVotersMessage = &messages[32]
 func (r *KRaftVoters) Message() *Message { return KRaftVotersMessage }
 
 func (r *KRaftVoters) AppendValue(dst []byte) ([]byte, error) {
-	e := newEncoder(dst, r.Message(), r.Version)
+	var e encoder
+	e.begin(dst, r.Message(), r.Version)
 	r.encode(&e)
 	return e.buf, e.err
 }

@@ -96,7 +96,7 @@ func (t *tagDecoder) end(changed bool) {
 
 // writes reports whether a tagged field is encoded. changed reports whether its value differs from the default.
 func (e *encoder) writes(tags *Tags, number uint8, name string, since int16, changed bool) bool {
-	return e.has(name, since, changed) && (changed || tags.explicit&(1<<number) != 0)
+	return (changed || tags.explicit&(1<<number) != 0) && e.has(name, since, changed)
 }
 
 // tagCount begins the tagged fields of a struct. known has the result of writes for each field of the table.
@@ -130,4 +130,8 @@ func (e *encoder) endTag(at int) {
 }
 
 // unknownTags ends a struct. Kafka numbers tagged fields from 0 without gaps, so unknown ones have higher numbers.
-func (e *encoder) unknownTags(tags *Tags) { e.buf = append(e.buf, tags.unknown...) }
+func (e *encoder) unknownTags(tags *Tags) {
+	if tags.unknown != "" { // even an empty append takes a sixth of the time of a short record
+		e.buf = append(e.buf, tags.unknown...)
+	}
+}

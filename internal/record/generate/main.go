@@ -68,7 +68,7 @@ func (g *generator) message(index int, m Message) {
 	g.p("// %sMessage describes the type %[1]s.\nvar %[1]sMessage = &messages[%d]\n", name, index)
 	g.p("func (r *%s) Message() *Message { return %[1]sMessage }\n", name)
 	g.p("func (r *%s) AppendValue(dst []byte) ([]byte, error) {", name)
-	g.p("e := newEncoder(dst, r.Message(), r.Version)\nr.encode(&e)\nreturn e.buf, e.err\n}\n")
+	g.p("var e encoder\ne.begin(dst, r.Message(), r.Version)\nr.encode(&e)\nreturn e.buf, e.err\n}\n")
 	g.methods(name, m.Fields)
 }
 
