@@ -3,7 +3,9 @@ package metadata
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/maphash"
 	"slices"
+	"sync/atomic"
 	"unique"
 
 	"github.com/google/uuid"
@@ -83,11 +85,24 @@ type Directories struct{ list interned }
 // interned holds the elements of a list in their big-endian encoding.
 type interned struct{ handle unique.Handle[string] }
 
+// recentLists is a cache in front of unique.Make, which takes a tenth of the time of a partition change. A large change
+// has few distinct lists. The index is the hash of the elements.
+var (
+	recentLists [1024]atomic.Pointer[interned]
+	listSeed    = maphash.MakeSeed()
+)
+
 func intern(elements []byte) interned {
 	if len(elements) == 0 {
 		return interned{}
 	}
-	return interned{unique.Make(string(elements))}
+	slot := &recentLists[maphash.Bytes(listSeed, elements)%uint64(len(recentLists))]
+	list := slot.Load()
+	if list == nil || list.bytes() != string(elements) {
+		list = &interned{unique.Make(string(elements))}
+		slot.Store(list)
+	}
+	return *list
 }
 
 func (i interned) bytes() string {

@@ -84,3 +84,16 @@ func TestChangeTo(t *testing.T) {
 		}
 	})
 }
+
+// There are more lists than places in the cache, so many share one.
+func TestListsThatShareACacheEntry(t *testing.T) {
+	var all []Brokers
+	for id := range int32(4 * len(recentLists)) {
+		all = append(all, BrokersOf(id, 7))
+	}
+	for id, list := range all {
+		if again := BrokersOf(int32(id), 7); again != list || !slices.Equal(again.IDs(), []int32{int32(id), 7}) {
+			t.Fatalf("list %d: %v, then %v", id, list.IDs(), again.IDs())
+		}
+	}
+}

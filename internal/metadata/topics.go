@@ -51,12 +51,15 @@ func InternalTopic(name string) bool {
 
 // topics holds all topics, and counters that always match their partitions.
 type topics struct {
-	byID        *btree.BTreeG[topicEntry]
-	ids         btree.Map[string, uuid.UUID] // by nameKey
-	loads       btree.Map[int32, load]       // by broker; NoLeader has the partitions without a leader
-	partitions  int
-	unbalanced  int    // partitions whose leader is not the preferred one
-	lastWritten *topic // caches the last result of writableTopic, because changes come grouped by topic
+	byID       *btree.BTreeG[topicEntry]
+	ids        btree.Map[string, uuid.UUID] // by nameKey
+	loads      btree.Map[int32, load]       // by broker; NoLeader has the partitions without a leader
+	partitions int
+	unbalanced int // partitions whose leader is not the preferred one
+
+	// Changes come grouped by topic, and those of a fencing in the order of byID. Only writableTopic sets these.
+	lastWritten *topic         // its last result; nil after the removal of a topic
+	lastPath    btree.PathHint // where its last search of byID ended; any value is correct
 }
 
 func newTopics() topics {
@@ -117,7 +120,8 @@ func (i *Image) topic(id uuid.UUID) *topic {
 	if t := i.topics.lastWritten; t != nil && t.id == id {
 		return t
 	}
-	e, _ := i.topics.byID.Get(entryOf(id, nil))
+	path := i.topics.lastPath // a copy, because readers share the image
+	e, _ := i.topics.byID.GetHint(entryOf(id, nil), &path)
 	return e.topic
 }
 
@@ -215,14 +219,15 @@ func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
 	if t := i.topics.lastWritten; t != nil && t.id == id && t.owner == i.owner {
 		return t, nil
 	}
-	t := i.topic(id)
-	if t == nil {
+	e, ok := i.topics.byID.GetHint(entryOf(id, nil), &i.topics.lastPath)
+	if !ok {
 		return nil, fmt.Errorf("no topic has the id %s", kafkaid.String(id))
 	}
+	t := e.topic
 	if t.owner != i.owner {
 		c := *t
 		c.owner, c.rows = i.owner, slices.Clone(t.rows)
-		i.topics.byID.Set(entryOf(id, &c))
+		i.topics.byID.SetHint(entryOf(id, &c), &i.topics.lastPath)
 		t = &c
 	}
 	if last := i.topics.lastWritten; last != nil { // it probably has all of its partitions
