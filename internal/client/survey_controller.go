@@ -51,11 +51,9 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 		s.addImage(s.log.Backup().Image)
 		return nil
 	}
-	// A controller does not list the brokers. A silent observer may be a broker or an unregistered controller. For a
-	// survey that needs the registrations it counts as a broker, so that no guard passes for lack of them.
-	for _, r := range v.Watch.Last.Observers {
+	for _, r := range v.Watch.Last.Observers { // a controller does not list the brokers
 		n := v.Node(r.NodeID)
-		n.Broker = !n.Controller && (s.Registrations || v.Watch.IsUp(n.ID))
+		n.Broker = !n.Controller
 	}
 	return nil
 }

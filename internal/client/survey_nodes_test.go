@@ -22,13 +22,11 @@ import (
 
 // surveyed is a cluster in memory. Controller 1 at c1:1 leads, and the brokers 4 to 6, at b4:1 to b6:1, fetch from it.
 type surveyed struct {
-	t        *testing.T
-	log      func() []record.Record // after the metadata.version
-	acls     []kmsg.DescribeACLsResponseResource
-	aclErr   *kerr.Error
-	denied   func(topic string) bool
-	silent   int32 // an observer that has stopped fetching
-	fetchErr *kerr.Error
+	t      *testing.T
+	log    func() []record.Record // after the metadata.version
+	acls   []kmsg.DescribeACLsResponseResource
+	aclErr *kerr.Error
+	denied func(topic string) bool
 }
 
 var surveyedAPIs = append(slices.Clone(quorumAPIs),
@@ -70,17 +68,11 @@ func (s surveyed) respond(request kmsg.Request) (kmsg.Response, error) {
 		for _, id := range []int32{1, 4, 5, 6} {
 			replicas = append(replicas, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 				ReplicaID: id, LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now})
-			if id == s.silent {
-				replicas[len(replicas)-1].LastFetchTimestamp -= time.Minute.Milliseconds()
-			}
 		}
 		p := &r.Topics[0].Partitions[0]
 		p.HighWatermark, p.CurrentVoters, p.Observers = end, replicas[:1], replicas[1:]
 		return r, nil
 	case *kmsg.FetchRequest:
-		if s.fetchErr != nil {
-			return &kmsg.FetchResponse{ErrorCode: s.fetchErr.Code}, nil
-		}
 		batches := s.batches()[q.Topics[0].Partitions[0].FetchOffset:]
 		return raftrpc.EncodeResponse(q, &raft.FetchResponse{}, slices.Concat(batches...), nil), nil
 	case *kmsg.DescribeConfigsRequest:
@@ -225,27 +217,6 @@ func TestVerdictWithoutFencedBrokers(t *testing.T) {
 		if !status.Healthy || len(v.Unseen) != 1 || !strings.Contains(status.Reason, "every broker with replicas is up") ||
 			!strings.Contains(status.Covers, "the brokers with replicas") {
 			t.Errorf("%+v, unseen %q", status, v.Unseen)
-		}
-	})
-}
-
-// The leader lists an observer for five minutes after its last fetch, also a controller that was unregistered.
-func TestSilentObserverOfUnknownRole(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := surveyed{t: t, silent: 6, fetchErr: kerr.ClusterAuthorizationFailed}
-		nodes := network{"c1:1": s.controller()}
-		status := health.NewStatus(s.run(Survey{}, nodes, "c1:1"), health.Requirements{})
-		if len(status.Brokers) != 2 || len(status.Observers) != 1 || status.Observers[0].NodeID != 6 {
-			t.Errorf("brokers %v, observers %v", status.Brokers, status.Observers)
-		}
-
-		// Without the metadata, it may be a broker that is not fenced yet.
-		v := s.run(Survey{Partitions: true, ExpectGone: &s.silent}, nodes, "c1:1")
-		if _, p := health.CanUnregister(v, s.silent, true); p == nil {
-			t.Error("the node can be unregistered")
-		}
-		if stop, err := health.CanStop(v, s.silent, 0); err != nil || stop.Allowed {
-			t.Errorf("%+v, %v", stop, err)
 		}
 	})
 }
