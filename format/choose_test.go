@@ -212,3 +212,12 @@ func (r *fewBytes) Read(b []byte) (int, error) {
 	}
 	return len(b), nil
 }
+
+func TestEmptyInitialControllersAreOneRefusal(t *testing.T) {
+	o := standaloneOptions("/d1")
+	o.Standalone, o.InitialControllers = false, ptr(" ")
+	_, err := newPlan(o, crashdisk.New())
+	if r, ok := err.(*Refusal); !ok || r.Rule != BadVoter {
+		t.Errorf("got %#v", err)
+	}
+}
