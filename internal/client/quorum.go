@@ -76,6 +76,9 @@ func (c *Cluster) askLeader(ctx context.Context) (*health.Quorum, error) {
 	}
 	r, err := query[*kmsg.DescribeQuorumResponse](ctx, c, n, health.QuorumRequest())
 	if err != nil {
+		if !c.options.Controllers && errors.Is(err, context.DeadlineExceeded) && !classify(err).unsent {
+			setFix(err, "a broker cannot respond while the quorum has no leader: ask with --bootstrap-controller")
+		}
 		return nil, err
 	}
 	if q := health.DecodeQuorum(r); q != nil {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/health"
 	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
@@ -217,6 +219,24 @@ func TestVerdictWithoutFencedBrokers(t *testing.T) {
 		if !status.Healthy || len(v.Unseen) != 1 || !strings.Contains(status.Reason, "every broker with replicas is up") ||
 			!strings.Contains(status.Covers, "the brokers with replicas") {
 			t.Errorf("%+v, unseen %q", status, v.Unseen)
+		}
+	})
+}
+
+// A broker holds a DescribeQuorum until it finds a leader to forward it to.
+func TestSurveyThroughBrokerWithoutLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		broker := speaks(t, append(slices.Clone(surveyedAPIs), int16(kmsg.Metadata)),
+			func(q kmsg.Request) (kmsg.Response, error) {
+				if kmsg.Key(q.Key()) == kmsg.DescribeQuorum {
+					return nil, errSilent
+				}
+				return surveyed{t: t}.respond(q)
+			})
+		_, leaderless, err := Survey{}.Run(t.Context(), newTalk(t, network{"b4:1": broker}, "b4:1", false).Cluster)
+		p, ok := errors.AsType[*problem.Problem](err)
+		if !leaderless || !ok || !strings.Contains(p.Fix, "--bootstrap-controller") {
+			t.Errorf("leaderless %t: %#v", leaderless, p)
 		}
 	})
 }
