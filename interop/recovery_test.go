@@ -60,13 +60,14 @@ func (c *brokerCluster) start(t *testing.T, e engine, nodes ...*node) {
 	}
 }
 
-// addControllers waits until observers follow the first of controllers, and makes them voters.
-func addControllers(t *testing.T, controllers []*node, observers ...*node) {
+// addControllers starts observers and makes each a voter at once, as docs/disaster-recovery.md does. They start one
+// after the other: together, they could lead again before they hear of the first of controllers.
+func (c *brokerCluster) addControllers(t *testing.T, e engine, controllers []*node, observers ...*node) {
 	t.Helper()
-	waitFollowing(t, controllers[:1], observers...)
 	for _, n := range observers {
+		c.servers[n.id] = e.start(t, n)
 		r := kstorage(t, n.dir(), nil, "quorum", "--bootstrap-controller", controllers[0].controllerAddress(),
-			"add-controller", "--config", n.config)
+			"add-controller", "--config", n.config, "--replace")
 		if r.exit != 0 {
 			t.Fatal(r)
 		}
@@ -223,10 +224,7 @@ func TestDisasterRecovery(t *testing.T) {
 
 	// When it is back, they follow it and become voters again. Then they go on without it.
 	c.start(t, ofKstorage, first)
-	for _, n := range others {
-		c.start(t, ofKafka, n) // one after the other: together, they could lead again before they hear of the first
-	}
-	addControllers(t, controllers, others...)
+	c.addControllers(t, ofKafka, controllers, others...)
 	c.servers[1].kill()
 	waitQuorum(t, "a leader", others, anyLeader)
 	c.create(t, "without-the-first", twice)
@@ -243,8 +241,7 @@ func TestDisasterRecovery(t *testing.T) {
 	recoverOn(t, first, 0, "Recovered.", append(from(slices.Concat(others, c.brokers)...), "--cluster-id", clusterID)...)
 	c.start(t, ofKstorage, first)
 	awaitTraffic(t, "the controllers have moved", traffic)
-	c.start(t, ofKstorage, others...)
-	addControllers(t, controllers, others...)
+	c.addControllers(t, ofKstorage, controllers, others...)
 	c.create(t, "moved", twice)
 	checkTraffic(t, traffic)
 	if list := c.tool(t, topicTool, "--list"); !slices.Contains(strings.Fields(list), "without-the-first") {
