@@ -194,7 +194,7 @@ func (s *session) formatOptions(ctx *urfave.Context, in config.Input) (format.Op
 		return o, err
 	}
 	o.Warnings, o.Random, o.Now, o.LocalHostName = nil, s.Random, s.Now, s.LocalHostName
-	if ctx.Command.Name == "format" {
+	if ctx.Command.Name == "format" { // start has some of these names, with other meanings
 		o.ClusterID, o.ClusterIDFrom = ifSet(ctx, "cluster-id"), s.From["cluster-id"]
 		o.InitialControllers, o.NoInitialControllers = ifSet(ctx, "initial-controllers"), ctx.Bool("no-initial-controllers")
 		o.IgnoreFormatted, o.Standalone = ctx.Bool("ignore-formatted"), ctx.Bool("standalone")

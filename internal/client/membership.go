@@ -209,7 +209,7 @@ func (c *Cluster) committed(ctx context.Context, has func(*health.Quorum) bool) 
 }
 
 func (c *Cluster) addVoter(ctx context.Context, v Controller) error {
-	q, _ := raftrpc.EncodeRequest(&raft.AddVoterRequest{ // every version can express it
+	q, _ := raftrpc.EncodeRequest(&raft.AddVoterRequest{ // every version can express it, and the client picks one
 		ClusterID:     errorcode.NullIfEmpty(v.ClusterID), // Unlike Kafka: a directory of another cluster is refused
 		TimeoutMillis: raft.Millis(c.options.Settings.RequestTimeout.Milliseconds()),
 		Voter:         v.Voter().Key, Endpoints: v.Endpoints, AckWhenCommitted: true,

@@ -65,6 +65,8 @@ func loadSnapshot(in io.Reader, path string) (*state, error) {
 		return nil, &problem.Problem{
 			What: path + " is not a snapshot", Fix: "pass a snapshot, a backup, or the metadata directory of a node",
 		}
+	} else if err != nil {
+		return nil, err
 	}
-	return &state{Snapshot: b}, err
+	return &state{Snapshot: b}, nil
 }

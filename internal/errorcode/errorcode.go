@@ -33,7 +33,7 @@ func Text(message string) *string {
 	return &text
 }
 
-// NullIfEmpty returns the text of an error for a nullable field, where "" becomes null.
+// NullIfEmpty returns a text for a nullable field, where "" becomes null.
 func NullIfEmpty(text string) *string {
 	if text == "" {
 		return nil

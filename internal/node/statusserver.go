@@ -131,7 +131,7 @@ func (n *node) readQuorum(ctx context.Context, s *status.State) error {
 		}
 	}
 	if d := response.(*raft.DescribeQuorumResponse); q.Role == raft.Leader && d.Partition == raft.NoError {
-		ownClock := func(at raft.Millis) int64 { return int64(at) }
+		ownClock := func(at raft.Millis) int64 { return int64(at) } // replicasOf uses only differences of times
 		q.Replicas = replicasOf(s, raftrpc.EncodeResponse(health.QuorumRequest(), d, nil, ownClock))
 	}
 	return nil

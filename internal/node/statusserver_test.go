@@ -86,9 +86,9 @@ func TestStatusServerOfFailedStart(t *testing.T) {
 	}
 }
 
-// TestAskLeader: ages do not depend on the leader's clock, and a response that is not from the leader, or has no
+// TestReplicasOf: ages do not depend on the leader's clock, and a response that is not from the leader, or has no
 // times, is ignored.
-func TestAskLeader(t *testing.T) {
+func TestReplicasOf(t *testing.T) {
 	type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	const ahead = 1 << 40 // what the leader's clock shows
 	row := func(id int32, fetched int64) replicaState {
