@@ -63,8 +63,9 @@ func (f *failure) Unwrap() error { return f.err }
 const (
 	fixProtocol = "check the log of the node\n" +
 		"if the listener uses TLS or SASL, set security.protocol in the file of --command-config"
-	fixDNS         = "check the host name and the DNS server"
-	fixCertificate = "the listener requires a client certificate that it trusts: check ssl.keystore.location"
+	fixDNS           = "check the host name and the DNS server"
+	fixAskController = "a broker cannot respond while the quorum has no leader: ask with --bootstrap-controller"
+	fixCertificate   = "the listener requires a client certificate that it trusts: check ssl.keystore.location"
 )
 
 // codeFixes has the advice for the error codes whose meaning does not depend on the request.

@@ -77,7 +77,7 @@ func (c *Cluster) askLeader(ctx context.Context) (*health.Quorum, error) {
 	r, err := query[*kmsg.DescribeQuorumResponse](ctx, c, n, health.QuorumRequest())
 	if err != nil {
 		if !c.options.Controllers && errors.Is(err, context.DeadlineExceeded) && !classify(err).unsent {
-			setFix(err, "a broker cannot respond while the quorum has no leader: ask with --bootstrap-controller")
+			setFix(err, fixAskController)
 		}
 		return nil, err
 	}

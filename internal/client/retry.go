@@ -93,6 +93,8 @@ func (c *Cluster) timedOut(last error) error {
 	fix := "if the quorum has no leader, check the logs of the controllers"
 	if errors.As(last, new(*net.DNSError)) {
 		fix = fixDNS
+	} else if p, ok := errors.AsType[*problem.Problem](last); ok && p.Fix == fixAskController {
+		fix = p.Fix
 	}
 	return &problem.Problem{
 		What:  fmt.Sprintf("cannot %s within %v", c.doing, c.options.Settings.Timeout),

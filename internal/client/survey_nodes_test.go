@@ -24,11 +24,13 @@ import (
 
 // surveyed is a cluster in memory. Controller 1 at c1:1 leads, and the brokers 4 to 6, at b4:1 to b6:1, fetch from it.
 type surveyed struct {
-	t      *testing.T
-	log    func() []record.Record // after the metadata.version
-	acls   []kmsg.DescribeACLsResponseResource
-	aclErr *kerr.Error
-	denied func(topic string) bool
+	t        *testing.T
+	log      func() []record.Record // after the metadata.version
+	acls     []kmsg.DescribeACLsResponseResource
+	aclErr   *kerr.Error
+	denied   func(topic string) bool
+	silent   int32 // an observer that has stopped fetching
+	fetchErr *kerr.Error
 }
 
 var surveyedAPIs = append(slices.Clone(quorumAPIs),
@@ -70,11 +72,17 @@ func (s surveyed) respond(request kmsg.Request) (kmsg.Response, error) {
 		for _, id := range []int32{1, 4, 5, 6} {
 			replicas = append(replicas, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 				ReplicaID: id, LogEndOffset: end, LastFetchTimestamp: now, LastCaughtUpTimestamp: now})
+			if id == s.silent {
+				replicas[len(replicas)-1].LastFetchTimestamp -= time.Minute.Milliseconds()
+			}
 		}
 		p := &r.Topics[0].Partitions[0]
 		p.HighWatermark, p.CurrentVoters, p.Observers = end, replicas[:1], replicas[1:]
 		return r, nil
 	case *kmsg.FetchRequest:
+		if s.fetchErr != nil {
+			return &kmsg.FetchResponse{ErrorCode: s.fetchErr.Code}, nil
+		}
 		batches := s.batches()[q.Topics[0].Partitions[0].FetchOffset:]
 		return raftrpc.EncodeResponse(q, &raft.FetchResponse{}, slices.Concat(batches...), nil), nil
 	case *kmsg.DescribeConfigsRequest:
@@ -233,10 +241,35 @@ func TestSurveyThroughBrokerWithoutLeader(t *testing.T) {
 				}
 				return surveyed{t: t}.respond(q)
 			})
-		_, leaderless, err := Survey{}.Run(t.Context(), newTalk(t, network{"b4:1": broker}, "b4:1", false).Cluster)
-		p, ok := errors.AsType[*problem.Problem](err)
-		if !leaderless || !ok || !strings.Contains(p.Fix, "--bootstrap-controller") {
-			t.Errorf("leaderless %t: %#v", leaderless, p)
+		connect := func() *Cluster { return newTalk(t, network{"b4:1": broker}, "b4:1", false).Cluster }
+		_, _, once := Survey{}.Run(t.Context(), connect())
+		_, _, waiting := Survey{Pending: func(*health.View) string { return "" }}.Run(t.Context(), connect())
+		_, described := connect().DescribeQuorum(t.Context())
+		for i, err := range []error{once, waiting, described} {
+			if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.Contains(p.Fix, "--bootstrap-controller") {
+				t.Errorf("error %d: %#v", i, p)
+			}
+		}
+	})
+}
+
+// A silent observer may be an unregistered controller, but scripts and guards must not miss a broker that is down.
+func TestSilentObserverOfUnknownRole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := surveyed{t: t, silent: 6, fetchErr: kerr.ClusterAuthorizationFailed}
+		nodes := network{"c1:1": s.controller()}
+		status := health.NewStatus(s.run(Survey{}, nodes, "c1:1"), health.Requirements{})
+		if len(status.Brokers) != 3 || len(status.Observers) != 0 {
+			t.Errorf("brokers %v, observers %v", status.Brokers, status.Observers)
+		}
+
+		// Without the metadata, it may be a broker that is not fenced yet.
+		v := s.run(Survey{Partitions: true, ExpectGone: &s.silent}, nodes, "c1:1")
+		if _, p := health.CanUnregister(v, s.silent, true); p == nil {
+			t.Error("the node can be unregistered")
+		}
+		if stop, err := health.CanStop(v, s.silent, 0); err != nil || stop.Allowed {
+			t.Errorf("%+v, %v", stop, err)
 		}
 	})
 }
