@@ -119,7 +119,7 @@ spec:
             - {name: KAFKA_JVM_PERFORMANCE_OPTS, value: "-XX:SharedArchiveFile=/opt/kafka/kafka.jsa"}
           ports: [{containerPort: 9092}]
           # Kafka opens the port when it is unfenced. A liveness probe would kill a broker that recovers its logs.
-          # The delay lets clients find the new address, and replicas catch up, before the next broker stops.
+          # The delay lets clients find the new address before the next broker stops. Replicas may take longer.
           readinessProbe: {tcpSocket: {port: 9092}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
