@@ -278,7 +278,7 @@ func appendToLast(t *testing.T, n *node, data []byte) {
 
 // TestRaftlogOpensKafka kills busy Kafka controllers and a broker, and opens their logs with raftlog.
 func TestRaftlogOpensKafka(t *testing.T) {
-	t.Parallel()
+	onlyWithAll(t)
 	dir := t.TempDir()
 	var nodes []*node
 	for id := 1; id <= 3; id++ {
