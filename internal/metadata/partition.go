@@ -85,8 +85,8 @@ type Directories struct{ list interned }
 // interned holds the elements of a list in their big-endian encoding.
 type interned struct{ handle unique.Handle[string] }
 
-// recentLists is a cache in front of unique.Make, which takes a tenth of the time of a partition change. A large change
-// has few distinct lists. The index is the hash of the elements.
+// recentLists is a cache in front of unique.Make, because a fencing interns the same few lists for every partition.
+// The index is the hash of the elements.
 var (
 	recentLists [1024]atomic.Pointer[interned]
 	listSeed    = maphash.MakeSeed()

@@ -131,7 +131,7 @@ func (e *encoder) endTag(at int) {
 
 // unknownTags ends a struct. Kafka numbers tagged fields from 0 without gaps, so unknown ones have higher numbers.
 func (e *encoder) unknownTags(tags *Tags) {
-	if tags.unknown != "" { // even an empty append takes a sixth of the time of a short record
+	if tags.unknown != "" { // an empty append still calls memmove, for every record
 		e.buf = append(e.buf, tags.unknown...)
 	}
 }
