@@ -31,7 +31,7 @@ var noReplica = raft.ReplicaKey{NodeID: raft.None}
 func (n *node) connector() (func(address string) *wire.Client, error) {
 	o, err := client.QuorumOptions(n.Config)
 	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
-	dial := wire.Secure(o.Settings.Security, self, nil)
+	dial := wire.Secure(o.Settings.Security, self, n.Dial)
 	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, err
 }
 

@@ -15,7 +15,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +30,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
+	"kstorage/internal/wire"
 	"kstorage/metaprops"
 )
 
@@ -43,6 +46,13 @@ type Options struct {
 	Log      *slog.Logger  // for the listener
 	// Waits is called when the reason to wait changes. The problem's What completes the words "waiting for".
 	Waits func(*problem.Problem)
+
+	AcceptLostReplicas bool // a formatted broker does not wait for other leaders of the replicas that it has lost
+
+	// These reach the machine. nil stands for the real one.
+	Dial   wire.DialFunc                              // connects, without TLS and SASL
+	Listen func(address string) (net.Listener, error) // binds a TCP address
+	Root   fs.FS                                      // the root directory, for etc/fstab and proc/self/mountinfo
 }
 
 // Outcome is what a run has done, or what a dry run would do.

@@ -78,7 +78,7 @@ func (n *node) listen(respond responder) (stop func(), err error) {
 		return nil, conf.Conceal(err)
 	}
 	address := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
-	listener, err := net.Listen("tcp", address)
+	listener, err := n.bind(address)
 	if err != nil {
 		return nil, &problem.Problem{
 			What:  fmt.Sprintf("cannot listen on %s: %s", address, disk.Reason(errors.Unwrap(err))),
@@ -97,6 +97,13 @@ func (n *node) listen(respond responder) (stop func(), err error) {
 	})
 	go server.Serve(listener) // the peers report a listener that fails
 	return func() { server.Close(); listener.Close() }, nil
+}
+
+func (n *node) bind(address string) (net.Listener, error) {
+	if n.Listen != nil {
+		return n.Listen(address)
+	}
+	return net.Listen("tcp", address)
 }
 
 // scramUsers returns the users of --add-scram, the only ones that a new cluster has.
