@@ -96,84 +96,46 @@ func (s *session) status(ctx *urfave.Context) error {
 	if q.stopping != nil {
 		return s.canStop(ctx, cluster, q)
 	}
-	// Through a broker, only a node's own response shows that it is a kstorage broker, which stays fenced.
-	survey := client.Survey{Doing: "confirm that the quorum is healthy", Partitions: q.Partitions, Settings: q.Partitions}
-	if q.Partitions {
-		survey.Doing = "confirm that the cluster is healthy"
-	}
-	changes, changing := health.VoterChanges{Timeout: cluster.Remaining()}, ""
-	if ctx.Bool("wait") {
-		survey.Settings, survey.Pending = true, func(v *health.View) string {
-			changing = changes.Pending(v, time.Now())
-			if status := health.NewStatus(v, q.Requirements); !status.Healthy {
-				return status.Reason
-			}
-			return changing
-		}
-	}
-	v, leaderless, err := survey.Run(ctx.Context, cluster)
-	if v == nil && !leaderless {
+	question := client.HealthQuestion{Requirements: q.Requirements, Wait: ctx.Bool("wait")}
+	verdict, err := question.Ask(ctx.Context, cluster)
+	if verdict.Status == nil {
 		return err
 	}
-	status := health.NewStatus(v, q.Requirements)
-	if status.Healthy && changing != "" {
-		status.Healthy, status.Reason = false, changing
-	}
-	verdict := map[bool]string{true: "Healthy", false: "Unhealthy"}[status.Healthy]
-	text := fmt.Sprintf("%s: %s.\n%s", verdict, s.Field(status.Reason), s.statusText(status))
-	if v != nil {
+	status := verdict.Status
+	word := map[bool]string{true: "Healthy", false: "Unhealthy"}[status.Healthy]
+	text := fmt.Sprintf("%s: %s.\n%s", word, s.Field(status.Reason), s.statusText(status))
+	if status.LeaderID >= 0 {
 		text += fmt.Sprintf("\nThe verdict covers %s.\n", status.Covers)
 	}
-	return s.statusResult(v, status, nil, text, status.Healthy, err)
+	return s.printVerdict(verdict, text, err)
 }
 
 func (s *session) canStop(ctx *urfave.Context, cluster *client.Cluster, q statusQuestion) error {
-	id := *q.stopping
 	if s.Typed("voters") || s.Typed("partitions") {
 		s.Warn("with --can-stop, --voters and --partitions do not change the exit code")
 	}
-	survey := client.Survey{Doing: fmt.Sprintf("confirm that node %d can stop", id),
-		Partitions: true, Settings: true, Stopping: &id, MinISRSet: q.minISR > 0}
-	if ctx.Bool("wait") {
-		survey.Pending = func(v *health.View) string {
-			if stop, err := health.CanStop(v, id, q.minISR); err == nil && !stop.Allowed {
-				return stop.Reason
-			}
-			return ""
-		}
-	}
-	v, leaderless, err := survey.Run(ctx.Context, cluster)
-	if v == nil && !leaderless {
+	question := client.StopQuestion{NodeID: *q.stopping, MinISR: q.minISR, Wait: ctx.Bool("wait"), Report: q.Requirements}
+	verdict, err := question.Ask(ctx.Context, cluster)
+	if verdict.Status == nil {
 		return err
 	}
-	stop, unknown := health.CanStop(v, id, q.minISR)
-	if unknown != nil {
-		return unknown
-	}
-	for _, warning := range stop.Warnings {
-		s.Warn(warning)
-	}
-	status := health.NewStatus(v, q.Requirements)
-	verdict := map[bool]string{true: "can", false: "cannot"}[stop.Allowed]
-	text := fmt.Sprintf("Node %d %s stop: %s.\n%s", id, verdict, s.Field(stop.Reason), s.statusText(status))
-	return s.statusResult(v, status, stop, text, stop.Allowed, err)
+	stop := verdict.Stop
+	word := map[bool]string{true: "can", false: "cannot"}[stop.Allowed]
+	text := fmt.Sprintf("Node %d %s stop: %s.\n%s", stop.NodeID, word, s.Field(stop.Reason), s.statusText(verdict.Status))
+	return s.printVerdict(verdict, text, err)
 }
 
-// statusResult prints a verdict. err is why the survey has ended, if it has failed.
-func (s *session) statusResult(
-	v *health.View, status *health.Status, stop *health.Stop, text string, good bool, err error,
-) error {
-	if v != nil {
-		for _, unseen := range v.Unseen {
-			s.Warn(unseen)
-		}
+// printVerdict prints a verdict. err is why the survey has ended, if it has failed.
+func (s *session) printVerdict(verdict client.Verdict, text string, err error) error {
+	for _, warning := range verdict.Warnings {
+		s.Warn(warning)
 	}
 	err = errors.Join(err, s.Result(struct {
 		cli.Document
 		*health.Status
 		Stop *health.Stop `json:"canStop,omitempty"`
-	}{s.Document(), status, stop}, text))
-	if err == nil && !good {
+	}{s.Document(), verdict.Status, verdict.Stop}, text))
+	if err == nil && !verdict.Good {
 		return cli.ErrReported
 	}
 	return err
