@@ -76,9 +76,10 @@ Example:
 		EmptyCounts: []string{"cluster-id", "controller-directory-id"},
 		ArgumentsOnly: map[string][]string{
 			// These variables may be set for format. They must not change what recover or start does.
-			"recover": {"cluster-id"}, "start": {"standalone", "dry-run", "release-version", "add-scram"},
+			"recover": {"cluster-id", "stopped"}, "start": {"standalone", "dry-run", "release-version", "add-scram"},
 			// A forgotten variable must not overrule a guard, or change what the exit code means.
-			"quorum": {"replace"}, "unregister": {"force"}, "status": {"can-stop"},
+			"quorum": {"replace"}, "unregister": {"force"}, "status": {"can-stop", "allow-downtime"},
+			"format": {"accept-lost-replicas"},
 		},
 		Bare:    map[string]string{"start": "config"},
 		Logging: []string{"start"},

@@ -75,6 +75,9 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 					"For brokers, and for controllers that join an existing cluster."},
 			&urfave.StringFlag{Name: "timeout", Category: own,
 				Usage: "With --auto or --cluster-id-from-quorum, wait for the controllers up to this `DURATION`. Default: 1m."},
+			&urfave.BoolFlag{Name: "accept-lost-replicas", Category: own,
+				Usage: "With --auto, do not wait for other leaders of the partitions that this broker has lost. " +
+					"If it becomes their leader, the other replicas delete their records."},
 			&urfave.StringFlag{Name: "restore", Category: own,
 				Usage: "Start the new cluster with the topics, configurations, ACLs, users, quotas and delegation tokens in this " +
 					"`SNAPSHOT` of another one, a backup or a .checkpoint file. Format each of the first controllers with it."},
