@@ -38,8 +38,8 @@ func TestAdviceKeepsTopics(t *testing.T) {
 		byKstorage.format(t, first, "--no-initial-controllers", "--ignore-formatted")
 		// The broker's quorum-state names two voters that have never run, so no copy has their addresses.
 		args = slices.Concat(args, from(broker), []string{"--cluster-id", clusterID})
-		recoverOn(t, first, 1, "--lost 2,3", args...)
-		recoverOn(t, first, 0, "Recovered.", append(args, "--lost", "2,3")...)
+		recoverOn(t, first, 1, "--stopped 2,3", args...)
+		recoverOn(t, first, 0, "Recovered.", append(args, "--stopped", "2,3")...)
 		c.start(t, ofKstorage, first)
 	}
 

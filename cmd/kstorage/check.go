@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -106,10 +104,12 @@ func readCopies(paths []string) ([]*storedlog.Copy, error) {
 				Fix: "pass the metadata directory of a node; if all disks are lost, see docs/backup.md"})
 		case err == nil && !info.IsDir():
 			found, err := readCheck(path)
-			copies, errs = append(copies, found...), append(errs, err)
+			copies = append(copies, found...)
+			errs = append(errs, err)
 		default:
-			c, err := storedlog.Read(disk.OS, path)
-			if errs = append(errs, err); err == nil {
+			c, err := storedlog.Salvage(disk.OS, path)
+			errs = append(errs, err)
+			if err == nil {
 				copies = append(copies, c)
 				recovery.DropImages(copies)
 			}
@@ -127,7 +127,7 @@ func readCheck(path string) ([]*storedlog.Copy, error) {
 	}
 	var document checkResult
 	err = json.Unmarshal(b, &document)
-	if err != nil || len(document.Copies) == 0 || slices.Contains(document.Copies, nil) {
+	if err != nil || len(document.Copies) == 0 || slices.ContainsFunc(document.Copies, isMalformed) {
 		return nil, &problem.Problem{What: path + " is neither a backup nor the output of kstorage check --json", Err: err,
 			Fix: "pass such a file, or the metadata directory of a node"}
 	}
@@ -137,20 +137,12 @@ func readCheck(path string) ([]*storedlog.Copy, error) {
 	return document.Copies, nil
 }
 
-// tryConnect connects to the address of a voter. Its timeout allows for a lost packet, which TCP resends after 1 s.
-func tryConnect(address string) error {
-	conn, err := net.DialTimeout("tcp", address, 3*time.Second)
-	if code, ok := errors.AsType[syscall.Errno](err); ok {
-		return code
-	} else if err != nil {
-		return err
-	}
-	return conn.Close()
-}
+// isMalformed reports whether a decoded copy has a null where check --json never writes one.
+func isMalformed(c *storedlog.Copy) bool { return c == nil || slices.Contains(c.Problems, nil) }
 
 // describeVoter is a recovery.Describe. It has no credentials.
 func describeVoter(address string) (*health.Quorum, error) {
-	if err := tryConnect(address); err != nil {
+	if err := recovery.Connect(context.Background(), wire.Dial, address).Err; err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)

@@ -5,7 +5,6 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
-	"sync"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -15,21 +14,23 @@ import (
 	"kstorage/internal/problem"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
+	"kstorage/internal/wire"
 )
 
 func (s *session) recoverCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "recover", Category: own,
 		Usage:     "Recover a cluster that has permanently lost a majority of its controllers.",
-		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost ID,...] [--cluster-id ID]",
+		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost ID,...] [--stopped ID,...] [--cluster-id ID]",
 		Flags: []urfave.Flag{
 			configFlag(),
 			&urfave.StringSliceFlag{Name: "from",
 				Usage: "The `PATH` of the metadata directory of another node, or of a file with the output of " +
 					"kstorage check --json there. Pass one for each broker whose disk can be read."},
 			&urfave.StringFlag{Name: "lost",
-				Usage: "The node `ID`s of brokers whose disks are lost, and of stopped voters that the command cannot " +
-					"check, separated by commas."},
+				Usage: "The node `ID`s of brokers whose disks are lost, separated by commas. They also count as stopped."},
+			&urfave.StringFlag{Name: "stopped",
+				Usage: "The node `ID`s of controllers that you know to be stopped, if the command cannot check that."},
 			&urfave.StringFlag{Name: "cluster-id",
 				Usage: "The `ID` of the cluster. Without it, the command only prints what it would do."},
 		},
@@ -54,7 +55,7 @@ type recoverResult struct {
 	Recovered  bool            `json:"recovered"` // the node is the only voter, by this run or one before
 	Topics     int             `json:"topics"`
 	Partitions int             `json:"partitions"`
-	Unchecked  []int32         `json:"unchecked"` // voters without a known address, which --lost has declared stopped
+	Unchecked  []int32         `json:"unchecked"` // voters that only --stopped or --lost has declared stopped
 }
 
 func (s *session) recover(ctx *urfave.Context) error {
@@ -74,9 +75,16 @@ func (s *session) recover(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	id, paths := ctx.String("cluster-id"), ctx.StringSlice("from")
+	stopped, err := nodeIDs(ctx.String("stopped"))
+	if err != nil {
+		return err
+	}
+	id := ctx.String("cluster-id")
+	paths := ctx.StringSlice("from")
 	o := recovery.NewOptions(conf, controller.Voter())
-	o.ClusterIDs, o.Lost = []string{id, controller.ClusterID}, lost
+	o.ClusterIDs = []string{id, controller.ClusterID}
+	o.Lost = lost
+	o.Stopped = stopped
 	dir, err := recovery.Lock(o.Directory)
 	if err != nil {
 		return err
@@ -90,7 +98,8 @@ func (s *session) recover(ctx *urfave.Context) error {
 		return err
 	}
 	survey := recovery.Compare(copies, nil)
-	o.Responds, o.NowMillis = probe(survey.Addresses(o)), s.Now().UnixMilli()
+	o.Attempts = survey.Probe(ctx.Context, wire.Dial, o)
+	o.NowMillis = s.Now().UnixMilli()
 	plan, err := survey.Plan(o)
 	if err != nil {
 		return err
@@ -131,29 +140,16 @@ func confirmCommand(ctx *urfave.Context, conf *config.Config, clusterID string) 
 	for _, path := range ctx.StringSlice("from") {
 		words = append(words, "--from", path)
 	}
-	if lost := ctx.String("lost"); lost != "" {
-		words = append(words, "--lost", lost)
+	for _, option := range []string{"lost", "stopped"} {
+		if ids := ctx.String(option); ids != "" {
+			words = append(words, "--"+option, ids)
+		}
 	}
 	words = append(words, "--cluster-id", clusterID)
 	for i, word := range words {
 		words[i] = problem.ShellWord(word)
 	}
 	return program + " recover " + conf.Arguments + " " + strings.Join(words, " ")
-}
-
-// probe reports for each address whether it accepts a connection. It tries all at once: a dead host takes seconds.
-func probe(addresses []string) map[string]bool {
-	errs := make([]error, len(addresses))
-	var probes sync.WaitGroup
-	for i, address := range addresses {
-		probes.Go(func() { errs[i] = tryConnect(address) })
-	}
-	probes.Wait()
-	responds := map[string]bool{}
-	for i, address := range addresses {
-		responds[address] = errs[i] == nil
-	}
-	return responds
 }
 
 func planText(p *recovery.Plan, s *recovery.Survey, self int32) string {
@@ -180,9 +176,10 @@ func planText(p *recovery.Plan, s *recovery.Survey, self int32) string {
 		b.WriteString("The last transaction in the newest copy is incomplete and is discarded.\n")
 	}
 	if len(p.Unchecked) > 0 {
-		fmt.Fprintf(&b, "Voters %s were not checked, because no address is known. If they still run, "+
-			"there will be two clusters.\n", listed(p.Unchecked))
+		fmt.Fprintf(&b, "Voters %s were not checked. If they still run, there will be two clusters.\n",
+			listed(p.Unchecked))
 	}
+	b.WriteString("This command cannot see a majority that runs behind a network split. Make sure that there is none.\n")
 	fmt.Fprintf(&b, "New file: %s\n\n", p.File)
 	fmt.Fprintf(&b, "Start node %d first, and leave the brokers running. Then add controllers.\n", self)
 	if len(p.Lost) > 0 {

@@ -32,7 +32,7 @@ func load(path string) (*state, error) {
 }
 
 func loadDirectory(path string) (*state, error) {
-	c, err := storedlog.Read(disk.OS, path)
+	c, err := storedlog.Salvage(disk.OS, path)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func checkMigration(fsys disk.FS, metadataDir string) error {
 		replay(r)
 	}
 	if !hasLevels && hasAny(all.Files(fsys, slices.Concat(newest, files.Tail)...)) {
-		if c, err := storedlog.Read(fsys, metadataDir); err == nil && !c.Corrupt && c.ReplayErr == nil {
+		if c, err := storedlog.Read(fsys, metadataDir); err == nil && c.Image != nil {
 			return errors.Join(c.Image.CheckVersion(), c.Image.CheckMigration())
 		}
 	}

@@ -2,136 +2,145 @@ package recovery
 
 import (
 	"fmt"
-	"maps"
-	"net"
+	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
-	"kstorage/internal/metadata"
+	"kstorage/internal/evidence"
 	"kstorage/internal/problem"
-	"kstorage/internal/storedlog"
 )
 
-// peer is another controller, with all that the copies and the configuration know about it.
-type peer struct {
-	nodeID    int32
-	votes     bool // in the quorum that the recovery replaces
-	addresses []string
+// witnesses says what the connections to brokers on other machines show about this machine.
+type witnesses struct {
+	network    bool // it reaches a broker
+	nameServer bool // it reaches a broker by name
 }
 
-// peers returns the other controllers by node id. They include observers, which the lost records may have made voters.
-// known is false if no source names any controller, not even this one.
-func (s *Survey) peers(o Options) (peers []peer, known bool) {
-	if len(s.Copies) == 0 {
-		return nil, false
-	}
-	from, byID := s.Copies[0], map[int32]peer{}
-	add := func(id int32, votes bool, addresses []string) {
-		p := byID[id]
-		byID[id] = peer{id, p.votes || votes, append(p.addresses, addresses...)}
-	}
-	// No copy of a static quorum is sure to have all voters, because they are in the configuration of each node.
-	for _, c := range s.Copies {
-		for _, v := range c.Voters {
-			add(v.NodeID, c == from || !from.Dynamic, v.Addresses)
+func (s *Survey) witnesses(o Options) (w witnesses) {
+	for _, address := range s.witnessAddresses(o) {
+		if !o.Attempts[address].Remote {
+			continue
+		}
+		w.network = true
+		if _, err := netip.ParseAddrPort(address); err != nil {
+			w.nameServer = true
 		}
 	}
-	if from.Image != nil {
-		for _, r := range from.Image.Controllers() {
-			add(r.ID, false, addressesOf(r.Endpoints))
-		}
-	}
-	known = len(byID) > 0
-	for _, v := range o.StaticVoters {
-		add(v.NodeID, !from.Dynamic, v.Addresses)
-	}
-	delete(byID, int32(o.Controller.Key.NodeID))
-	for _, id := range slices.Sorted(maps.Keys(byID)) {
-		p := byID[id]
-		// Controllers register from 3.7-IV0 on. Before that, the broker of a combined node shows the same process.
-		if p.votes && len(p.addresses) == 0 && from.Image != nil && from.Image.Broker(id) != nil {
-			p.addresses = addressesOf(from.Image.Broker(id).Endpoints)
-		}
-		if p.votes || !slices.Contains(o.Lost, id) { // another program may have the address of a former controller
-			peers = append(peers, p)
-		}
-	}
-	return peers, known
+	return w
 }
 
-func addressesOf(endpoints []metadata.Endpoint) (addresses []string) {
-	for _, e := range endpoints {
-		addresses = append(addresses, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+// isStopped judges one attempt to connect. A machine without a network finds every host silent, and one with the wrong
+// name server finds every name unknown. So these outcomes count only beside a witness.
+func isStopped(address string, a Attempt, w witnesses) evidence.Fact {
+	switch {
+	case a.Outcome == Accepted:
+		return evidence.No()
+	case a.Outcome == Refused:
+		return evidence.Yes()
+	case a.Outcome == Silent && w.network:
+		return evidence.Yes()
+	case a.Outcome == UnknownName && w.nameServer:
+		return evidence.Yes()
+	case a.Outcome == Silent:
+		return evidence.Unknown("%s: %v, and no broker on another machine responds", address, a.Err)
+	case a.Outcome == UnknownName:
+		return evidence.Unknown("%s: %v, and no broker on another machine responds by name", address, a.Err)
+	case a.Outcome == Failed:
+		return evidence.Unknown("%s: %v", address, a.Err)
 	}
-	return addresses
+	return evidence.Unknown("%s was not tried", address)
 }
 
-// Addresses returns each address at which another controller may run. The caller connects to them, and passes the
-// results to Plan in Options.Responds.
-func (s *Survey) Addresses(o Options) []string {
-	addresses := slices.Clone(o.BootstrapServers)
-	peers, _ := s.peers(o)
-	for _, p := range peers {
-		addresses = append(addresses, p.addresses...)
+// isStopped judges a controller by all its addresses, of which some may be outdated. It also returns the address that
+// decides.
+func (p peer) isStopped(attempts Attempts, w witnesses) (stopped evidence.Fact, address string) {
+	if len(p.addresses) == 0 {
+		return evidence.Unknown("neither the copies nor the configuration have the address of node %d", p.nodeID), ""
 	}
-	own := storedlog.VoterOf(o.Controller).Addresses // the node is stopped, but a proxy in front of it may respond
-	slices.Sort(addresses)
-	return slices.DeleteFunc(slices.Compact(addresses), func(a string) bool { return slices.Contains(own, a) })
+	stopped = evidence.Yes()
+	for _, a := range p.addresses {
+		fact := isStopped(a, attempts[a], w)
+		if fact.IsNo() {
+			return fact, a
+		}
+		if fact.IsUnknown() {
+			stopped = fact
+		}
+	}
+	return stopped, ""
 }
 
-// refuseLive refuses a recovery beside another controller that runs or may run: there would be two clusters. A voter
-// that cannot be checked counts as running unless it is in o.Lost. unchecked has the voters that pass for this reason.
+const (
+	fixStop    = "stop it. If a majority of the controllers can run on their own disks, start them instead"
+	fixConfirm = "make sure that they are stopped. If a majority of the controllers can run, start them instead\n"
+)
+
+// refuseLive refuses a recovery beside another controller that runs or may run: there would be two clusters. A
+// controller that cannot be checked counts as running, unless the operator has declared it stopped. unchecked has the
+// controllers that pass for this reason.
 func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.Problem) {
-	const stop = "stop it. If a majority of the controllers can run on their own disks, start them instead"
 	peers, known := s.peers(o)
-	responds := func(address string) bool { return o.Responds[address] }
-	tried := func(address string) bool { _, ok := o.Responds[address]; return ok }
-	var named []string
+	w := s.witnesses(o)
 	var unconfirmed []int32
+	var reasons []string
 	for _, p := range peers {
-		named = append(named, p.addresses...)
-		switch i := slices.IndexFunc(p.addresses, responds); {
-		case i >= 0:
-			fix := stop
-			if !p.votes {
-				fix += "\nif another program has this address now, add the controller to --lost: --lost " +
-					idList(append([]int32{p.nodeID}, o.Lost...))
-			}
-			problems = append(problems, newProblem(
-				fmt.Sprintf("controller %d is still responding: a recovery would create two clusters", p.nodeID),
-				p.addresses[i], fix))
-		case !p.votes || slices.ContainsFunc(p.addresses, tried):
-		case slices.Contains(o.Lost, p.nodeID):
+		stopped, address := p.isStopped(o.Attempts, w)
+		switch {
+		case stopped.IsYes():
+		case stopped.IsNo():
+			problems = append(problems, respondsError(p, address, o))
+		case !p.votes && len(p.addresses) == 0: // only an older copy lists it, so it has left the quorum
+		case o.declaresStopped(p.nodeID):
 			unchecked = append(unchecked, p.nodeID)
 		default:
 			unconfirmed = append(unconfirmed, p.nodeID)
+			reasons = append(reasons, stopped.Reason())
 		}
 	}
-	for _, address := range o.BootstrapServers {
-		if responds(address) && !slices.Contains(named, address) {
-			problems = append(problems, newProblem("a controller is still responding: a recovery would create two clusters",
-				"controller.quorum.bootstrap.servers: "+address,
-				stop+"\nif only a proxy responds there, take the address out of the setting until the recovery is done"))
-		}
-	}
-	const confirm = "make sure that they are stopped. If a majority of the controllers can run, start them instead\n"
-	self := int32(o.Controller.Key.NodeID)
+	problems = append(problems, refuseBootstrapServers(peers, o)...)
 	switch {
-	case len(problems) > 0: // the advice to pass --lost would be wrong
+	case len(problems) > 0: // the advice to pass --stopped would be wrong
 	case len(unconfirmed) > 0:
 		problems = append(problems, newProblem("voters "+idList(unconfirmed)+" were not checked, and may still be running",
-			"neither the copies nor the configuration have their addresses",
-			confirm+"then add them to --lost: --lost "+idList(append(unconfirmed, o.Lost...))))
-	case !known && !slices.Contains(o.Lost, self):
+			strings.Join(reasons, "; "),
+			fixConfirm+"then pass --stopped "+idList(slices.Concat(unconfirmed, o.Stopped))))
+	case !known && !o.declaresStopped(o.self()):
 		problems = append(problems, newProblem("the other voters were not checked, and may still be running",
 			"no copy names the voters of this static quorum",
-			confirm+"then add this node to --lost: --lost "+idList(append([]int32{self}, o.Lost...))))
+			fixConfirm+"then confirm that with this node's id: --stopped "+idList(append([]int32{o.self()}, o.Stopped...))))
 	}
 	return unchecked, problems
 }
 
-// idList writes node ids as --lost takes them.
+func respondsError(p peer, address string, o Options) *problem.Problem {
+	fix := fixStop
+	if !p.votes {
+		fix += "\nif another program has this address now, add the controller to --lost: --lost " +
+			idList(append([]int32{p.nodeID}, o.Lost...))
+	}
+	what := fmt.Sprintf("controller %d is still responding: a recovery would create two clusters", p.nodeID)
+	return newProblem(what, address, fix)
+}
+
+// refuseBootstrapServers refuses the bootstrap servers that respond, and that belong to no known controller.
+func refuseBootstrapServers(peers []peer, o Options) (problems []*problem.Problem) {
+	for _, address := range o.BootstrapServers {
+		named := slices.ContainsFunc(peers, func(p peer) bool { return slices.Contains(p.addresses, address) })
+		if named || o.Attempts[address].Outcome != Accepted {
+			continue
+		}
+		problems = append(problems, newProblem("a controller is still responding: a recovery would create two clusters",
+			"controller.quorum.bootstrap.servers: "+address,
+			fixStop+"\nif only a proxy responds there, take the address out of the setting until the recovery is done"))
+	}
+	return problems
+}
+
+// idList writes node ids as --lost and --stopped take them.
 func idList(ids []int32) string {
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(slices.Sorted(slices.Values(ids))), "[]"), " ", ",")
+	var texts []string
+	for _, id := range slices.Sorted(slices.Values(ids)) {
+		texts = append(texts, fmt.Sprint(id))
+	}
+	return strings.Join(texts, ",")
 }

@@ -103,11 +103,18 @@ func TestLiveControllers(t *testing.T) {
 		{"a silent bootstrap server stands for no voter", own(static(t, 1, 2, 3)),
 			Options{BootstrapServers: []string{"c2:9093"}, Lost: []int32{3}}, "", "voters 2 were not checked"},
 		{"all of them lost", own(static(t, 1, 2, 3)), Options{Lost: []int32{2, 3}}, "", passes},
+		{"all of them stopped", own(static(t, 1, 2, 3)), Options{Stopped: []int32{2, 3}}, "", passes},
+		{"a stopped voter that responds", own(registered(static(t))), Options{Stopped: []int32{2, 3}}, "c3:9093",
+			"controller 3 is still"},
+		{"a stopped combined node, whose copy is needed", own(static(t, 1, 2).broker(2)), Options{Stopped: []int32{2}}, "",
+			"brokers 2 may have newer metadata"},
 		{"no information", own(static(t)), Options{}, "", "the other voters were not checked"},
-		{"no information, confirmed", own(static(t)), Options{Lost: []int32{1}}, "", passes},
+		{"no information, confirmed", own(static(t)), Options{Stopped: []int32{1}}, "", passes},
+		{"no information, confirmed with --lost", own(static(t)), Options{Lost: []int32{1}}, "", passes},
 	} {
 		d, o := crashdisk.New(), test.options
-		o.Controller, o.Directory, o.Responds = voterWith(1), "/n1", map[string]bool{test.responds: true}
+		o.Controller, o.Directory = voterWith(1), "/n1"
+		o.Attempts = ended(Accepted, test.responds)
 		if o.StaticVoters == nil {
 			o.StaticVoters = configured(1)
 		}
@@ -143,7 +150,7 @@ func TestClusterIDMustMatch(t *testing.T) {
 		d, o := crashdisk.New(), optionsOf(1)
 		c := readCopy(t, d, bootstrapped(t).store(d, 1))
 		lostBoth(&o)
-		c.ClusterID, o.ClusterIDs, o.Responds = test.stored, test.given, map[string]bool{"c2:9093": false, "c3:9093": false}
+		c.ClusterID, o.ClusterIDs, o.Attempts = test.stored, test.given, ended(Refused, "c2:9093", "c3:9093")
 		_, err := Compare([]*storedlog.Copy{c}, nil).Plan(o)
 		if (err == nil) != test.passes || err != nil && !strings.HasPrefix(err.Error(), "the cluster id is") {
 			t.Errorf("%+v: %v", test, err)
@@ -164,7 +171,7 @@ func TestUncheckedVotersAreNamed(t *testing.T) {
 // A controller stays registered after its removal, and its address may be in use again. The fix names the way out.
 func TestAddressOfFormerController(t *testing.T) {
 	d, o := crashdisk.New(), optionsOf(1)
-	o.Lost, o.Responds = []int32{4, 5}, map[string]bool{"c6:9093": true}
+	o.Lost, o.Attempts = []int32{4, 5}, ended(Accepted, "c6:9093")
 	_, err := plan(t, d, o, bootstrapped(t).controller(6).store(d, 1))
 	if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasSuffix(p.Fix, "--lost 4,5,6") {
 		t.Errorf("%#v", err)

@@ -31,9 +31,16 @@ type Options struct {
 	StaticVoters     []storedlog.Voter // controller.quorum.voters; none: the voters are in the metadata
 	BootstrapServers []string          // controller.quorum.bootstrap.servers
 	ClusterIDs       []string          // the furthest copy must have each one that is not ""
-	Lost             []int32           // brokers, and voters that cannot be checked, that will not come back
-	Responds         map[string]bool   // for each of Survey.Addresses, whether it has accepted a connection
+	Lost             []int32           // nodes whose disks will not come back
+	Stopped          []int32           // controllers that the operator knows to be stopped
+	Attempts         Attempts          // from Survey.Probe
 	NowMillis        int64             // since the Unix epoch
+}
+
+func (o Options) self() int32 { return int32(o.Controller.Key.NodeID) }
+
+func (o Options) declaresStopped(id int32) bool {
+	return slices.Contains(o.Stopped, id) || slices.Contains(o.Lost, id)
 }
 
 // NewOptions returns the options that follow from the configuration of a controller.
@@ -55,7 +62,7 @@ type Plan struct {
 	Recovered  bool   // there is nothing to do: the node is the only voter already
 	Topics     int
 	Partitions int
-	Unchecked  []int32 // voters without a known address, which only Options.Lost has declared stopped
+	Unchecked  []int32 // controllers that could not be checked, and that the operator has declared stopped
 	Lost       []int32 // the brokers that the recovery removes from all partitions
 
 	logDir string
@@ -82,7 +89,8 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	p := &Plan{From: from, logDir: filepath.Join(o.Directory, checkpoint.MetadataDir)}
 	alone := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
 	notStarted := from.Epoch-int32(from.Recovered.QuorumState.Epoch) > epochJump/2 // since a recovery
-	if from.Path == o.Directory && !from.Backup && (alone || notStarted && !from.Dynamic) {
+	recoveredStatic := notStarted && !from.Dynamic
+	if from.Path == o.Directory && !from.Backup && (alone || recoveredStatic) {
 		p.Recovered = true
 		return p, cmp.Or(problem.Join(s.lostRecords()), requireClusterID(from, o))
 	}
@@ -113,7 +121,8 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	p.File = filepath.Join(p.logDir, id.String())
 	p.header = snapshot.Header{LeaderEpoch: id.Epoch, AppendTime: o.NowMillis, LastContainedLogTime: from.Image.Timestamp}
 	if from.Dynamic {
-		p.header.KRaftVersion, p.header.Voters = 1, []raft.Voter{o.Controller}
+		p.header.KRaftVersion = 1
+		p.header.Voters = []raft.Voter{o.Controller}
 	}
 	// Otherwise the lost brokers would lead until the first controller fences them.
 	p.image = controller.Without(from.Image, p.Lost)
@@ -153,7 +162,7 @@ func (s *Survey) refuse(o Options) []*problem.Problem {
 	from := s.Copies[0]
 	problems := slices.Concat(s.otherClusters(), s.otherHistories())
 	for _, c := range s.Copies {
-		if c.NodeID < 0 || c == from && c.ReplayErr != nil {
+		if c.NodeID < 0 || (c == from && c.ReplayErr != nil) {
 			problems = append(problems, c.Problems...)
 		}
 	}
@@ -180,7 +189,7 @@ func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 	for _, v := range o.StaticVoters {
 		voters = append(voters, v.NodeID)
 	}
-	if !from.Dynamic && !slices.Equal(voters, []int32{int32(o.Controller.Key.NodeID)}) {
+	if !from.Dynamic && !slices.Equal(voters, []int32{o.self()}) {
 		problems = append(problems, newProblem(
 			"controller.quorum.voters defines this static quorum, and this node is not its only voter",
 			"controller.quorum.voters: "+idList(voters),
@@ -207,7 +216,7 @@ func (s *Survey) unseenBrokers(o Options) (unseen []int32) {
 			fresh := b.Fenced || s.Copies[0].LastMillis-c.LastMillis < freshMillis
 			return c.NodeID == b.ID && !c.Corrupt && !c.Backup && fresh
 		})
-		if !seen && !slices.Contains(o.Lost, b.ID) && b.ID != int32(o.Controller.Key.NodeID) {
+		if !seen && !slices.Contains(o.Lost, b.ID) && b.ID != o.self() {
 			unseen = append(unseen, b.ID)
 		}
 	}

@@ -23,19 +23,31 @@ import (
 	"kstorage/internal/testing/crashdisk"
 )
 
-// plan plans a recovery of node 1 from all directories. Only the addresses in o.Responds respond.
+// plan plans a recovery of node 1 from all directories. An address that o.Attempts lacks refuses the connection.
 func plan(t testing.TB, fsys disk.FS, o Options, dirs ...string) (*Plan, error) {
 	t.Helper()
 	var copies []*storedlog.Copy
 	for _, dir := range dirs {
 		copies = append(copies, readCopy(t, fsys, dir))
 	}
-	s, running := Compare(copies, nil), o.Responds
-	o.Responds = map[string]bool{}
-	for _, address := range s.Addresses(o) {
-		o.Responds[address] = running[address]
+	s := Compare(copies, nil)
+	given := o.Attempts
+	o.Attempts = ended(Refused, s.controllerAddresses(o)...)
+	for address := range o.Attempts {
+		if attempt, ok := given[address]; ok {
+			o.Attempts[address] = attempt
+		}
 	}
 	return s.Plan(o)
+}
+
+// ended returns attempts with one outcome.
+func ended(outcome Outcome, addresses ...string) Attempts {
+	attempts := Attempts{}
+	for _, address := range addresses {
+		attempts[address] = Attempt{Outcome: outcome}
+	}
+	return attempts
 }
 
 func mustPlan(t testing.TB, fsys disk.FS, o Options, dirs ...string) *Plan {
@@ -372,6 +384,21 @@ func TestRefusals(t *testing.T) {
 }
 
 func lostBoth(o *Options) { o.Lost = []int32{4, 5} }
+
+// Only a caller that asks for it gets the image of a corrupt log.
+func TestCorruptLogHasNoImage(t *testing.T) {
+	d := crashdisk.New()
+	dir := bootstrapped(t).topic(8).topic(9).store(d, 1)
+	corrupt(t, d, dir, 500)
+	c, err := storedlog.Read(d, dir)
+	must(t, err)
+	if !c.Corrupt || c.Image != nil {
+		t.Errorf("Read: corrupt is %t, and the image is %v", c.Corrupt, c.Image)
+	}
+	if readCopy(t, d, dir).Image == nil {
+		t.Error("Salvage returns no image")
+	}
+}
 
 // corrupt changes a byte of the log, far from its end.
 func corrupt(t testing.TB, fsys disk.FS, dir string, at int) {

@@ -246,7 +246,7 @@ func TestCopyOfAnotherMachine(t *testing.T) {
 		t.Errorf("problems %v, want %v", s.Problems, want)
 	}
 	o := optionsOf(1)
-	o.Lost, o.Responds = []int32{5}, map[string]bool{"c2:9093": false, "c3:9093": false}
+	o.Lost, o.Attempts = []int32{5}, ended(Refused, "c2:9093", "c3:9093")
 	if _, err := s.Plan(o); err == nil || strings.Contains(err.Error(), "\n") ||
 		!strings.HasPrefix(err.Error(), "the newest copy is not on this machine") {
 		t.Errorf("a recovery from a description: %v", err)

@@ -47,7 +47,7 @@ type Copy struct {
 	Problems []*problem.Problem `json:"problems"`
 
 	// These are zero in a Copy that was decoded from JSON.
-	Image     *metadata.Image `json:"-"` // nil if ReplayErr is set
+	Image     *metadata.Image `json:"-"` // nil if ReplayErr is set; also if Corrupt is set, except after Salvage
 	ReplayErr error           `json:"-"` // the first record that is unknown, or contradicts earlier ones
 	Dynamic   bool            `json:"-"` // the voters are in the metadata log
 	Recovered raft.Recovered  `json:"-"` // what a starting node would find in the log
@@ -84,8 +84,19 @@ type Mark struct {
 const markEvery = 4096
 
 // Read reads the copy in a log directory, or in the directory of its metadata log. An error means that there is no
-// readable copy. Corruption is no error: see Copy.Problems.
+// readable copy. Corruption is no error: see Copy.Problems. A corrupt copy has no image, because the caller would take
+// the records that are left for the node's whole state.
 func Read(fsys disk.FS, path string) (*Copy, error) {
+	c, err := Salvage(fsys, path)
+	if err == nil && c.Corrupt {
+		c.Image = nil
+	}
+	return c, err
+}
+
+// Salvage is Read for a caller that wants what is left of a corrupt log. The image then lacks an unknown number of
+// records, perhaps all.
+func Salvage(fsys disk.FS, path string) (*Copy, error) {
 	path = filepath.Clean(path)
 	if filepath.Base(path) == checkpoint.MetadataDir {
 		path = filepath.Dir(path)
@@ -224,7 +235,8 @@ func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 		for rest := batches; len(rest) > 0; {
 			b := record.PeekBatch(rest)
 			c.mark(&b)
-			if next = raft.Offset(b.LastOffset()) + 1; next <= loader.NextOffset() { // the snapshot has it
+			next = raft.Offset(b.LastOffset()) + 1
+			if next <= loader.NextOffset() { // the snapshot has it
 				batches = rest[b.Size:]
 			}
 			rest = rest[b.Size:]

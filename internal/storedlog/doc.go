@@ -3,7 +3,8 @@
 //
 //	reader        returns                       memory     a corrupt file
 //	Scan          records of some types         one batch  is skipped or is an error, as the caller chooses with Skip
-//	Read          a node's image and positions  the image  is left out, and reported in Copy.Problems
+//	Read          a node's image and positions  the image  is reported in Copy.Problems, and there is no image
+//	Salvage       the same                      the image  is reported in Copy.Problems, and left out of the image
 //	ReadSnapshot  the image in one file         the image  is an error
 //	ReadBackup    a restorable image            the image  is an error
 //

@@ -1,0 +1,115 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"sync"
+	"syscall"
+	"time"
+
+	"kstorage/internal/wire"
+)
+
+// connectTimeout allows for a lost packet, which TCP resends after 1 s.
+const connectTimeout = 3 * time.Second
+
+// Outcome is how an attempt to connect has ended.
+type Outcome int
+
+// The outcomes.
+const (
+	Untried     Outcome = iota
+	Accepted            // a process listens there
+	Refused             // the host is up, and no process listens there
+	Silent              // the host does not respond
+	UnknownName         // a name server says that the name does not exist
+	Failed              // this machine has no route, no name server, or no permission
+)
+
+// Attempt is one attempt to connect to an address.
+type Attempt struct {
+	Outcome Outcome
+	Remote  bool  // another machine has accepted the connection
+	Err     error // nil if the outcome is Untried or Accepted
+}
+
+// Connect connects to an address, and closes the connection.
+func Connect(ctx context.Context, dial wire.DialFunc, address string) Attempt {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	conn, err := dial(ctx, address)
+	if err != nil {
+		return failedAttempt(err)
+	}
+	defer conn.Close()
+	return Attempt{Outcome: Accepted, Remote: leavesMachine(conn)}
+}
+
+func failedAttempt(err error) Attempt {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		if dns.IsNotFound {
+			return Attempt{Outcome: UnknownName, Err: errors.New("no such host")}
+		}
+		return Attempt{Outcome: Failed, Err: errors.New("the name server does not resolve the name")}
+	}
+	code, hasCode := errors.AsType[syscall.Errno](err)
+	switch {
+	case code == syscall.ECONNREFUSED:
+		return Attempt{Outcome: Refused, Err: code}
+	case code == syscall.EHOSTUNREACH, code == syscall.EHOSTDOWN, code == syscall.ETIMEDOUT:
+		return Attempt{Outcome: Silent, Err: code}
+	case hasCode:
+		return Attempt{Outcome: Failed, Err: code}
+	}
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+		return Attempt{Outcome: Silent, Err: errors.New("no connection in time")}
+	}
+	return Attempt{Outcome: Failed, Err: err}
+}
+
+// leavesMachine reports whether a connection is known to end at another machine. For an address of its own, the kernel
+// chooses that same address as the source.
+func leavesMachine(conn net.Conn) bool {
+	local, localErr := netip.ParseAddrPort(conn.LocalAddr().String())
+	remote, remoteErr := netip.ParseAddrPort(conn.RemoteAddr().String())
+	if localErr != nil || remoteErr != nil {
+		return false
+	}
+	return !remote.Addr().IsLoopback() && remote.Addr() != local.Addr()
+}
+
+// Attempts has the attempts to connect, by address.
+type Attempts map[string]Attempt
+
+// Probe connects to each address at which another controller may run. If one of them neither accepts nor refuses the
+// connection, Probe also connects to the brokers, to find out whether this machine has a network.
+func (s *Survey) Probe(ctx context.Context, dial wire.DialFunc, o Options) Attempts {
+	attempts := Attempts{}
+	attempts.connect(ctx, dial, s.controllerAddresses(o))
+	for _, a := range attempts {
+		if a.Outcome == Silent || a.Outcome == UnknownName {
+			attempts.connect(ctx, dial, s.witnessAddresses(o))
+			break
+		}
+	}
+	return attempts
+}
+
+// connect tries all addresses at once, because a dead host takes seconds.
+func (attempts Attempts) connect(ctx context.Context, dial wire.DialFunc, addresses []string) {
+	results := make([]Attempt, len(addresses))
+	var running sync.WaitGroup
+	for i, address := range addresses {
+		if known, tried := attempts[address]; tried {
+			results[i] = known
+			continue
+		}
+		running.Go(func() { results[i] = Connect(ctx, dial, address) })
+	}
+	running.Wait()
+	for i, address := range addresses {
+		attempts[address] = results[i]
+	}
+}
