@@ -20,6 +20,7 @@ import (
 	"kstorage/internal/controller"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
+	"kstorage/internal/security/issuer"
 	"kstorage/internal/wire"
 )
 
@@ -138,7 +139,12 @@ func classifyDial(err error) *failure {
 // classifyAuth classifies a failed TLS handshake or SASL authentication.
 func classifyAuth(e *wire.AuthError) *failure {
 	f := &failure{why: e.Error(), unsent: true, final: true, tls: e.TLS, err: e}
+	noCredential := issuerFailure(e)
 	switch invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](e); {
+	case noCredential != nil:
+		f.why = noCredential.What
+		f.fix = noCredential.Fix
+		f.final = !noCredential.Temporary
 	case !e.TLS:
 		if e.Code != 0 {
 			f.why = e.Err.Error()
@@ -161,6 +167,13 @@ func classifyAuth(e *wire.AuthError) *failure {
 			"security.protocol in the client's configuration must match the listener's"
 	}
 	return f
+}
+
+// issuerFailure returns why the client has no Kerberos ticket or OAuth token, if err is about that, else nil. Such an
+// error says nothing about the cluster, and its fix is better than any about nodes.
+func issuerFailure(err error) *issuer.Error {
+	e, _ := errors.AsType[*issuer.Error](err)
+	return e
 }
 
 // explain returns the problem to report for a request that a node has refused, or has not responded to.
@@ -200,9 +213,12 @@ func retryDisconnect(err error) error {
 	return err
 }
 
-// unresolvedOrSlow reports whether a name did not resolve, or a node did not respond in time. Both happen while a
-// cluster starts, but more often the address is wrong.
+// unresolvedOrSlow reports whether a name did not resolve, or a node, a KDC or a token server did not respond in time.
+// This happens while a cluster starts, but more often the address is wrong.
 func unresolvedOrSlow(err error) bool {
+	if e := issuerFailure(err); e != nil {
+		return e.Temporary
+	}
 	return errors.As(err, new(*net.DNSError)) || errors.Is(err, context.DeadlineExceeded)
 }
 
