@@ -55,7 +55,8 @@ type Config struct {
 	properties []property       // what the file sets, each key once
 	index      map[string]int   // the position of each key in properties
 	values     map[string]value // the parsed values of the settings that are set and valid
-	kafkaOpts  func() string    // KAFKA_OPTS; a function, because it may contain passwords
+
+	variable func(name string) (string, bool) // the environment, for the options of Kafka's JVM and its credentials
 }
 
 // property is the last line of the file that sets its key.
@@ -75,11 +76,10 @@ func newLoader(in Input, env func(string) (string, bool)) *loader {
 		},
 		failed: map[string]bool{},
 	}
-	var kafkaOpts string
-	if env != nil {
-		kafkaOpts, _ = env("KAFKA_OPTS")
+	l.variable = env
+	if env == nil {
+		l.variable = func(string) (string, bool) { return "", false }
 	}
-	l.kafkaOpts = func() string { return kafkaOpts }
 	return l
 }
 

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"kstorage/internal/javatext"
 	"kstorage/internal/problem"
@@ -13,33 +14,59 @@ import (
 
 // Security returns a security.Lookup for the TLS and SASL settings of a listener. Its keys have no listener prefix, but
 // a prefixed setting such as listener.name.internal.ssl.keystore.location takes precedence. The lookup returns the
-// trimmed value and its place. For a missing setting, the place is the prefixed key. It also knows the keys
-// listener.name and KAFKA_OPTS.
+// trimmed value and its place. For a missing setting, the place is the prefixed key. It also knows the key
+// listener.name, and takes a key in upper case for an environment variable.
 func (c *Config) Security(listener string) func(key string) (value, where string, ok bool) {
-	prefix := listenerPrefix(listener)
 	return func(key string) (value, where string, ok bool) {
-		switch {
-		case key == "listener.name":
+		switch key {
+		case "listener.name":
 			return listener, "", true
-		case key == "KAFKA_OPTS":
-			return c.kafkaOpts(), key, true
-		case strings.HasPrefix(key, "sasl.mechanism.") && c.Has(key): // Kafka reads these without a prefix
-			return c.Plugin(key)
+		case strings.ToUpper(key):
+			value, ok = c.variable(key)
+			return value, key, ok
 		}
-		if value, where, ok = c.Plugin(prefix + key); ok {
-			return value, where, ok
+		own := c.securityKey(listener, key)
+		if !c.Has(own) {
+			return "", own, false
 		}
-		// Kafka reads these only with a listener prefix: ssl.client.auth on a SASL listener, and JAAS configurations.
-		single := key == "ssl.client.auth" && strings.HasPrefix(c.Protocols[listener], "SASL_") ||
-			strings.HasSuffix(key, ".sasl.jaas.config")
-		if !single {
-			value, where, ok = c.Plugin(key)
-		}
-		if !ok {
-			where = prefix + key
-		}
-		return value, where, ok
+		return c.Plugin(own)
 	}
+}
+
+// securityKey returns the key of the file that sets key for a listener. If there is none, it is the prefixed key.
+func (c *Config) securityKey(listener, key string) string {
+	prefixed := listenerPrefix(listener) + key
+	saslClientAuth := key == "ssl.client.auth" && strings.HasPrefix(c.Protocols[listener], "SASL_")
+	needsPrefix := saslClientAuth || strings.HasSuffix(key, ".sasl.jaas.config")
+	switch {
+	case needsPrefix, !c.Has(key):
+		return prefixed
+	case strings.HasPrefix(key, "sasl.mechanism."), !c.Has(prefixed): // Kafka reads the mechanisms without a prefix
+		return key
+	}
+	return prefixed
+}
+
+// CheckedSecurity is Security with a check. unresolved returns an error for each setting that get has returned so far,
+// and whose config provider is not supported. Otherwise the reference itself would serve as a password.
+func (c *Config) CheckedSecurity(listener string) (
+	get func(key string) (value, where string, ok bool), unresolved func() error,
+) {
+	var read sync.Map // stores are reloaded on other goroutines
+	get = func(key string) (value, where string, ok bool) {
+		read.Store(c.securityKey(listener, key), true)
+		return c.Security(listener)(key)
+	}
+	unresolved = func() error {
+		var errs []error
+		for _, p := range c.properties {
+			if _, ok := read.Load(p.Key); ok {
+				errs = append(errs, c.checkResolved(p.Key))
+			}
+		}
+		return errors.Join(errs...)
+	}
+	return get, unresolved
 }
 
 // Plugin returns a setting as the file has it, without blanks at its ends, and its place. It is for those that Kafka
