@@ -355,26 +355,6 @@ func (c *Core) electionTimeout() Millis {
 	return c.now + t + Millis(c.cfg.Random.Int64N(int64(t)))
 }
 
-func (c *Core) clusterID() *string {
-	if c.cfg.ClusterID == "" {
-		return nil
-	}
-	return new(c.cfg.ClusterID)
-}
-
-// hasValidClusterID checks the cluster id of a request. It accepts a null id. A node without a cluster id accepts any.
-func (c *Core) hasValidClusterID(id *string) bool {
-	if id == nil || c.cfg.ClusterID == "" || *id == c.cfg.ClusterID {
-		return true
-	}
-	text := "refused a vote for a node without a cluster id, which would bootstrap the cluster with another one"
-	if *id != "" {
-		text = fmt.Sprintf("refused a request from another cluster, with id %.22q", *id)
-	}
-	c.emitNotice(Notice{text, None, InconsistentClusterID})
-	return false
-}
-
 // leaderView returns the LeaderView for a response.
 func (c *Core) leaderView(listener string) LeaderView {
 	v := LeaderView{LeaderID: c.state.leaderID, Epoch: c.state.epoch}

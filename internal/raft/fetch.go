@@ -34,7 +34,7 @@ func (c *Core) checkLeaderOnly(epoch Epoch) Code {
 
 // handleFetch responds to a Fetch, or holds it until there is something to return (KIP-595).
 func (c *Core) handleFetch(in Received, r *FetchRequest) {
-	if !c.hasValidClusterID(r.ClusterID) {
+	if !c.hasValidFetcherID(r.ClusterID, r.Replica) {
 		c.reply(in, &FetchResponse{Code: InconsistentClusterID, LeaderView: noView, HighWatermark: Unknown})
 		return
 	}

@@ -162,7 +162,7 @@ func (c *Core) resetLog(s Snapshot) {
 
 // handleFetchSnapshot serves bytes of a snapshot (KIP-630). Unlike Kafka 4.4.0, it sends partition errors unchanged.
 func (c *Core) handleFetchSnapshot(in Received, r *FetchSnapshotRequest) {
-	if !c.hasValidClusterID(r.ClusterID) {
+	if !c.hasValidFetcherID(r.ClusterID, r.Replica) {
 		c.reply(in, &FetchSnapshotResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}

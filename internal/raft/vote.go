@@ -5,7 +5,7 @@ import "slices"
 // handleVote responds to votes and pre-votes (KIP-595, KIP-996).
 func (c *Core) handleVote(in Received, r *VoteRequest) {
 	c.endPause(r)
-	if !c.hasValidClusterID(r.ClusterID) {
+	if !c.hasValidCandidateID(r.ClusterID) {
 		c.reply(in, &VoteResponse{Code: InconsistentClusterID, LeaderView: noView})
 		return
 	}
