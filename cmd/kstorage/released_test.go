@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"golang.org/x/sys/unix"
 
 	"kstorage/internal/testing/nodetest"
 )
@@ -28,6 +29,30 @@ func TestReleasedDirectories(t *testing.T) {
 // TestReleasedBackups checks and restores the backups that earlier releases wrote.
 func TestReleasedBackups(t *testing.T) {
 	forEachReleased(t, "metadata.backup", func(t *testing.T, dir string) { runReleased(t, dir, "backup") })
+}
+
+// TestReleasedMarkers checks that the markers of earlier releases still show that a log is lost.
+func TestReleasedMarkers(t *testing.T) {
+	forEachReleased(t, "d1/metadata-log.marker", func(t *testing.T, d1 string) {
+		runReleased(t, filepath.Dir(d1), "marker")
+	})
+}
+
+// TestReleasedInterruptedAuto finishes the bootstraps in which the `format --auto` of earlier releases was killed.
+func TestReleasedInterruptedAuto(t *testing.T) {
+	forEachReleased(t, "finished", func(t *testing.T, dir string) {
+		lockRecordedAddresses(t)
+		runReleased(t, dir, "auto")
+	})
+}
+
+// lockRecordedAddresses keeps other tests, in any process, from the addresses of the recordings until t ends. A cluster
+// id of --auto is a hash of the addresses, so a test cannot choose its own.
+func lockRecordedAddresses(t *testing.T) {
+	file, err := os.OpenFile(filepath.Join(os.TempDir(), "kstorage-released.lock"), os.O_CREATE|os.O_RDONLY, 0o644)
+	must(t, err)
+	t.Cleanup(func() { file.Close() })
+	must(t, unix.Flock(int(file.Fd()), unix.LOCK_EX))
 }
 
 // forEachReleased runs a test for each recorded directory that has a file of this name.
