@@ -1,11 +1,12 @@
 package features
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-
-	"kstorage/internal/javatext"
 )
 
 // Release is a release of Apache Kafka and the levels that its servers support.
@@ -51,22 +52,54 @@ func since41(share, streams newest) map[string]newest {
 const zeroCheckpointRelease = "4.4"
 
 // ParseRelease returns the release of a server's version, such as 4.0.1 or 4.0. Known are the releases from 3.9 to
-// 4.4. The error is an *UnknownReleaseError.
+// 4.4. The version can also be that of Confluent Platform, such as 8.0.1 or 8.0.1-ccs, which has Apache Kafka 4.0. The
+// error is an *UnknownReleaseError.
 func ParseRelease(version string) (*Release, error) {
-	parts := strings.Split(version, ".")
-	if len(parts) == 3 { // a patch release has the levels of its release
-		if _, err := javatext.ParseInt(parts[2], 16); err == nil && !strings.ContainsAny(parts[2], "+-") {
-			parts = parts[:2]
-		}
+	v, ok := parseServerVersion(version)
+	if !ok {
+		return nil, &UnknownReleaseError{version}
 	}
-	name := strings.Join(parts, ".")
 	for i := range releases {
-		if releases[i].name == name {
+		if releases[i].name == v.String() {
 			return &releases[i], nil
 		}
 	}
 	return nil, &UnknownReleaseError{version}
 }
+
+// serverVersion is the first two numbers of a release of Apache Kafka. A patch release has the levels of its release.
+type serverVersion struct {
+	major, minor int
+	confluent    bool // the text had the numbers of Confluent Platform
+}
+
+func (v serverVersion) String() string { return fmt.Sprintf("%d.%d", v.major, v.minor) }
+
+var serverVersionText = regexp.MustCompile(`^([1-9]\d?|0)\.([1-9]\d?|0)(?:\.\d{1,5})?(-ccs|-ce)?$`)
+
+// From Confluent Platform 7.0 on, which has Apache Kafka 3.0, only the major versions differ.
+const (
+	firstConfluentMajor = 7
+	confluentMajorAhead = 4
+)
+
+func parseServerVersion(text string) (v serverVersion, ok bool) {
+	match := serverVersionText.FindStringSubmatch(text)
+	if match == nil {
+		return serverVersion{}, false
+	}
+	v.major, _ = strconv.Atoi(match[1]) // the pattern allows only short numbers
+	v.minor, _ = strconv.Atoi(match[2])
+	v.confluent = v.major >= firstConfluentMajor
+	if v.confluent {
+		v.major -= confluentMajorAhead
+	}
+	hasConfluentSuffix := match[3] != ""
+	return v, v.confluent || !hasConfluentSuffix
+}
+
+// Before reports whether r is older than other.
+func (r *Release) Before(other *Release) bool { return r.metadata.production < other.metadata.production }
 
 // String returns the first two numbers of the release, such as 4.0.
 func (r *Release) String() string { return r.name }
@@ -81,11 +114,21 @@ func (r *Release) DefaultVersion(unstable bool) MetadataVersion {
 // checkpoint (KIP-1170). Older servers read them from bootstrap.checkpoint.
 func (r *Release) ReadsZeroCheckpoint() bool { return r.name == zeroCheckpointRelease }
 
+// Supports reports whether servers of the release support a level, which may be unstable if unstable is true.
+func (r *Release) Supports(l Level, unstable bool) bool {
+	highest := r.features[l.Name]
+	if l.Name == MetadataVersionName {
+		highest = r.metadata
+	}
+	return Level{l.Name, highest.level(unstable)}.Includes(l)
+}
+
 // check returns an error for each level that servers of the release do not support. given has the chosen levels, and
 // final has all.
 func (r *Release) check(unstable bool, given, final map[string]int16) (errs []error) {
 	limit := func(name string, n newest) {
-		newest, l := Level{name, n.level(unstable)}, Level{name, final[name]}
+		newest := Level{name, n.level(unstable)}
+		l := Level{name, final[name]}
 		if !newest.Includes(l) {
 			errs = append(errs, &NewerThanReleaseError{l, newest, r})
 		}
@@ -126,8 +169,19 @@ func (r *Release) supportedNames() string {
 type UnknownReleaseError struct{ Version string }
 
 func (e *UnknownReleaseError) Error() string {
-	return fmt.Sprintf("%q is not a known release of Apache Kafka; the known ones are %s to %s",
-		e.Version, releases[0].name, releases[len(releases)-1].name)
+	known := fmt.Sprintf("the known ones are %s to %s", releases[0].name, releases[len(releases)-1].name)
+	if v, ok := parseServerVersion(e.Version); ok && v.confluent {
+		return fmt.Sprintf("Confluent Platform %s has Apache Kafka %v, which is not a known release; %s", e.Version, v, known)
+	}
+	return fmt.Sprintf("%q is not a known release of Apache Kafka; %s", e.Version, known)
+}
+
+// Newer reports whether the version is that of a release after the known ones. Its servers start from the files of the
+// newest known release.
+func (e *UnknownReleaseError) Newer() bool {
+	newest, _ := parseServerVersion(releases[len(releases)-1].name)
+	v, ok := parseServerVersion(e.Version)
+	return ok && cmp.Or(cmp.Compare(v.major, newest.major), cmp.Compare(v.minor, newest.minor)) > 0
 }
 
 // NewerThanReleaseError reports a level that servers of a release do not support yet.

@@ -96,3 +96,27 @@ func text(err error) string {
 	}
 	return strings.TrimSpace(err.Error())
 }
+
+func TestConfluentVersions(t *testing.T) {
+	for version, want := range map[string]string{"7.9.4": "3.9", "8.0": "4.0", "8.2.0": "4.2", "8.1.1-ccs": "4.1"} {
+		if r, err := ParseRelease(version); err != nil || r.String() != want {
+			t.Errorf("ParseRelease(%q) = %v, %v; want %s", version, r, err, want)
+		}
+	}
+	const want = "Confluent Platform 7.8.1 has Apache Kafka 3.8, which is not a known release; " +
+		"the known ones are 3.9 to 4.4"
+	if _, err := ParseRelease("7.8.1"); err == nil || err.Error() != want {
+		t.Errorf("ParseRelease(7.8.1) = %v", err)
+	}
+}
+
+func TestNewerRelease(t *testing.T) {
+	for version, want := range map[string]bool{
+		"4.5.0": true, "4.10": true, "5.0": true, "8.5.0": true, "9.0.0-ce": true,
+		"3.8.1": false, "7.8.0": false, "6.2.0-ccs": false, "latest": false,
+	} {
+		if got := (&UnknownReleaseError{version}).Newer(); got != want {
+			t.Errorf("%s: Newer() = %v", version, got)
+		}
+	}
+}
