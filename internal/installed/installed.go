@@ -1,0 +1,158 @@
+// Package installed finds the release of Kafka that is installed on a machine, by the name of its kafka-clients jar.
+//
+// It looks in these places, and stops at the first one that has such a jar:
+//
+//  1. the distribution that contains this program
+//  2. the distribution that contains the configuration file
+//  3. the directory in KAFKA_HOME
+//  4. the distribution of kafka-server-start on the PATH
+//  5. the directories of the images and packages of Apache, Strimzi, Confluent and Bitnami
+//
+// Among the jars of one place it takes the oldest, because newer servers read the files of older ones. Only the first
+// place shows which server will run. A jar in any other may be left from an earlier installation.
+//
+// The package reads nothing but an fs.FS and the given variables. A directory that it cannot read has no jar.
+package installed
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"regexp"
+	"strings"
+
+	"kstorage/features"
+)
+
+// Machine is what Find looks at. Paths are those of the operating system, and may be relative.
+type Machine struct {
+	Root       fs.FS  // the root directory
+	WorkingDir string // absolute
+	Env        func(string) (string, bool)
+	Program    string // the name or path by which this program was called
+	Config     string // the node's configuration file, or ""
+}
+
+// Kafka is an installed release.
+type Kafka struct {
+	Jar string // the path of the jar that names it
+	// Release is nil if it is older than all known ones. For one that is newer, it is the newest known release, because
+	// Kafka's servers start from what older tools have formatted.
+	Release *features.Release
+	// Unsupported is a *features.UnknownReleaseError if Release is nil.
+	Unsupported error
+	// BesideProgram is set if this program is part of the distribution.
+	BesideProgram bool
+}
+
+// jarDirs are the directories of the jars, below the home directories of Apache's and of Confluent's distribution.
+var jarDirs = []string{"libs", "share/java/kafka"}
+
+// usualHomes are the home directories in the images of Apache and Strimzi, in the image and the packages of Confluent,
+// and in the image of Bitnami.
+var usualHomes = []string{"/opt/kafka", "/usr", "/opt/bitnami/kafka"}
+
+// configDepth is how far a configuration file can be below the home directory, as in etc/kafka/kraft.
+const configDepth = 3
+
+// Find returns the installed release, or nil.
+func Find(m Machine) *Kafka {
+	if k := Beside(m); k != nil {
+		return k
+	}
+	places := []func() []string{m.configHomes, m.variableHomes, m.pathHomes, func() []string { return usualHomes }}
+	for _, homes := range places {
+		if k := m.oldest(homes()); k != nil {
+			return k
+		}
+	}
+	return nil
+}
+
+// Beside is Find for the first place alone.
+func Beside(m Machine) *Kafka {
+	for _, home := range m.homesOfProgram(m.Program) {
+		if k := m.oldest([]string{home}); k != nil {
+			k.BesideProgram = true
+			return k
+		}
+	}
+	return nil
+}
+
+// homesOfProgram returns the parent of each directory in which a program has a name. The program can be a link in the
+// distribution to somewhere else, or the target of a link from elsewhere.
+func (m Machine) homesOfProgram(name string) (homes []string) {
+	for _, dir := range m.dirsOfLinks(m.lookPath(name)) {
+		homes = append(homes, path.Join(dir, ".."))
+	}
+	return homes
+}
+
+func (m Machine) configHomes() (homes []string) {
+	for _, dir := range m.dirsOfLinks(m.Config) {
+		for range configDepth + 1 {
+			if m.oldest([]string{dir}) != nil {
+				homes = append(homes, dir)
+				break // one further up is less specific
+			}
+			dir = path.Join(dir, "..")
+		}
+	}
+	return homes
+}
+
+func (m Machine) variableHomes() []string {
+	if home, _ := m.Env("KAFKA_HOME"); home != "" {
+		return []string{home}
+	}
+	return nil
+}
+
+func (m Machine) pathHomes() []string {
+	return append(m.homesOfProgram("kafka-server-start.sh"), m.homesOfProgram("kafka-server-start")...)
+}
+
+// oldest returns the oldest release in these home directories, or nil.
+func (m Machine) oldest(homes []string) (oldest *Kafka) {
+	for _, home := range homes {
+		for _, jarDir := range jarDirs {
+			dir := path.Join(home, jarDir)
+			entries, _ := fs.ReadDir(m.Root, inRoot(m.resolve(dir)))
+			for _, e := range entries {
+				k := kafkaOf(path.Join(dir, e.Name()))
+				if k != nil && k.isBefore(oldest) {
+					oldest = k
+				}
+			}
+		}
+	}
+	return oldest
+}
+
+// isBefore reports whether k is older than other, which may be nil.
+func (k *Kafka) isBefore(other *Kafka) bool {
+	switch {
+	case other == nil:
+		return true
+	case other.Release == nil:
+		return false
+	}
+	return k.Release == nil || k.Release.Before(other.Release)
+}
+
+// clientsJar matches the first two numbers of the version, and the suffix of Confluent's builds.
+var clientsJar = regexp.MustCompile(`^kafka-clients-(\d+\.\d+)\..*?(-ccs|-ce)?\.jar$`)
+
+// kafkaOf returns the release that a file names, or nil.
+func kafkaOf(file string) *Kafka {
+	match := clientsJar.FindStringSubmatch(path.Base(file))
+	if match == nil {
+		return nil
+	}
+	release, err := features.ParseRelease(strings.Join(match[1:], ""))
+	if unknown, ok := errors.AsType[*features.UnknownReleaseError](err); ok && unknown.Newer() {
+		release, err = features.ParseRelease(features.LatestKafka.Release())
+	}
+	return &Kafka{Jar: file, Release: release, Unsupported: err}
+}
