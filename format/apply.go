@@ -23,9 +23,9 @@ const (
 	bootstrapTemp              = checkpoint.BootstrapName + ".tmp" // as in Kafka
 )
 
-// Apply formats the directories in p.Format. It can be called once. If it fails, the next run with
-// Options.IgnoreFormatted formats the remaining directories. Errors are *DirError and, if another process has formatted
-// a directory since New, *Refusal.
+// Apply formats the directories in p.Format, and rewrites those in p.Rewritten. It can be called once. If it fails, the
+// next run with Options.IgnoreFormatted does the rest. Errors are *DirError and, if another process has formatted a
+// directory since New, *Refusal.
 func (p *Plan) Apply() error {
 	// Each step is durable before the next one: the directories, the zero checkpoint, and each meta.properties under a
 	// temporary name. Then, directory by directory and the one with the metadata log first, an old bootstrap.checkpoint
@@ -35,7 +35,7 @@ func (p *Plan) Apply() error {
 		return errors.New("the plan was applied before")
 	}
 	p.applied = true
-	if len(p.Format) == 0 && len(p.Identified) == 0 {
+	if !p.writes() {
 		p.syncFormatted() // a failure is ignored, because this run has written nothing
 		return nil
 	}
@@ -64,6 +64,9 @@ func (p *Plan) Apply() error {
 	if dir, err := logdir.Clear(p.disk, now); err != nil {
 		return &DirError{DirError: err, Dir: dir}
 	}
+	if err := p.rewrite(now, records); err != nil {
+		return err
+	}
 	if p.zeroCheckpoint {
 		err = p.writeCheckpoint(records)
 	} else if p.bootstrap {
@@ -87,6 +90,9 @@ func (p *Plan) records() ([][]byte, error) {
 	if p.ClusterIDProposal != "" {
 		records = append(records, snapshot.ClusterID(p.ClusterIDProposal))
 	}
+	if len(p.Rewritten) > 0 {
+		return append(records, p.credentials...), nil
+	}
 	for _, argument := range p.options.Scram {
 		user, err := scram.Parse(argument.reveal())
 		if err != nil {
@@ -108,7 +114,7 @@ func (p *Plan) syncFormatted() error {
 			return &DirError{DirError: err, Dir: dir}
 		}
 	}
-	return nil
+	return p.syncRewrite()
 }
 
 // lock keeps a running node and other runs of format out of the directories that exist.
@@ -164,7 +170,7 @@ func (p *Plan) writeCheckpoint(records [][]byte) error {
 		return dirError(dir, "create", logDir, err)
 	}
 	name := disk.Join(logDir, checkpoint.ZeroName)
-	temp := strings.TrimSuffix(name, snapshot.Suffix) + "-format" + snapshot.Suffix + ".part"
+	temp := zeroTemp(name)
 	if p.bootstrap {
 		records = nil // they go into bootstrap.checkpoint
 	}
@@ -183,6 +189,11 @@ func (p *Plan) writeCheckpoint(records [][]byte) error {
 		return dirError(dir, "write", name, err)
 	}
 	return nil
+}
+
+// zeroTemp returns the temporary name of the zero checkpoint. A starting server removes such a file.
+func zeroTemp(name string) string {
+	return strings.TrimSuffix(name, snapshot.Suffix) + "-format" + snapshot.Suffix + ".part"
 }
 
 // removeCheckpoint removes the zero checkpoint of an interrupted run with other options. Unlike Kafka, whose node would
@@ -232,6 +243,18 @@ func (p *Plan) writeSnapshot(temp string, perm fs.FileMode, h snapshot.Header, r
 		fill = p.snapshot.ForNewCluster(p.ClusterIDProposal).WriteSnapshot
 	}
 	return disk.Temp(p.disk, temp, perm, func(w io.Writer) error { return snapshot.Write(w, h, fill) })
+}
+
+// replaceSnapshot writes a whole snapshot, and gives it its name.
+func (p *Plan) replaceSnapshot(temp, name string, perm fs.FileMode, h snapshot.Header, records [][]byte) error {
+	if err := p.writeSnapshot(temp, perm, h, records); err != nil {
+		return err
+	}
+	err := disk.Replace(p.disk, temp, name)
+	if err != nil {
+		p.disk.Remove(temp)
+	}
+	return err
 }
 
 // writeProperties writes each meta.properties, also those that only get the cluster id. Right before that of a new

@@ -42,23 +42,40 @@ func (p *planner) chooseDirectories() error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	p.bootstrap = p.options.Server != nil && !p.options.Server.ReadsZeroCheckpoint()
+	p.chooseFiles(empty)
+	return nil
+}
+
+// chooseFiles decides where the empty directories get the bootstrap metadata.
+func (p *planner) chooseFiles(empty []*directory) {
+	o := &p.options
+	unknownServer := o.UnknownServer && o.Server == nil && o.Restore == ""
+	if unknownServer {
+		p.bootstrap = !p.MetadataVersion.SupportsZeroCheckpoint()
+	} else {
+		p.bootstrap = o.Server != nil && !o.Server.ReadsZeroCheckpoint()
+	}
+	// Unlike Kafka: a second copy of the metadata makes Kafka 4.3 stop at the unknown level. Without a cluster id, its
+	// meta.properties does that.
+	stopsOlderServer := unknownServer && o.Controller && !p.MetadataVersion.SupportsClusterID()
 	for _, d := range empty {
+		writesBootstrap := p.bootstrap || (stopsOlderServer && d.Path == o.MetadataLogDir)
 		p.Format = append(p.Format, Directory{
 			Path: d.Path, Kind: p.kind(d.Path), DirectoryID: d.Properties.DirectoryID,
-			RemovesOldBootstrap: d.bootstrap && !p.bootstrap, WritesBootstrap: p.bootstrap,
+			RemovesOldBootstrap: d.bootstrap && !writesBootstrap, WritesBootstrap: writesBootstrap,
 		})
 	}
-	if p.formats(p.options.MetadataLogDir) {
-		p.zeroCheckpoint = p.options.Controller
+	if p.formats(o.MetadataLogDir) {
+		p.zeroCheckpoint = o.Controller
 		if p.bootstrap { // on a broker too, as in the tools of those releases
 			p.zeroCheckpoint = p.bootstrapsQuorum()
 		}
 	}
-	if !p.zeroCheckpoint && !(p.bootstrap && len(p.Format) > 0) {
-		p.Features, p.Users = nil, nil
-	}
-	return nil
+}
+
+// writesMetadata reports whether Apply writes any bootstrap metadata.
+func (p *planner) writesMetadata() bool {
+	return p.zeroCheckpoint || len(p.Rewritten) > 0 || (p.bootstrap && len(p.Format) > 0)
 }
 
 // bootstrapsQuorum reports whether the options name the first voters.

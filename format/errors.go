@@ -51,6 +51,7 @@ const (
 	RestoreClusterID                     // Restore needs a cluster id that is new
 	RestoreMinInSync                     // MinInSyncReplicas is not what the snapshot has
 	BadSnapshot                          // Restore cannot be read, or not be restored
+	WrongServer                          // the node is formatted for a newer release than Server, and cannot be rewritten
 )
 
 // Refusal reports that a rule forbids formatting.

@@ -16,6 +16,9 @@
 //	M/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint
 //	                          only for Options.Standalone and Options.InitialControllers: the first voters
 //
+// Kafka 4.3 starts from the first kind too, but without its feature levels and users. Options.UnknownServer prevents
+// that.
+//
 // # Cluster ids
 //
 // New directories get the cluster id of the node's other directories, or else Options.ClusterID. If neither is known,
@@ -27,7 +30,8 @@
 //
 // A run can be interrupted at any time, even by a power failure. The next one with Options.IgnoreFormatted formats the
 // remaining directories. An id in a formatted directory never changes, even if several processes format the node at
-// once. The only change to such a directory is that a controller without a cluster id gets one: see Plan.Identified.
+// once. Such a directory changes in only two ways. A controller without a cluster id gets one: see Plan.Identified. And
+// a node that has never run can get bootstrap metadata that Options.Server reads: see Options.Rewrite.
 //
 // A node that was started without being formatted, and has not joined a quorum, counts as unformatted. Its directories
 // keep their ids, unless Options.InitialControllers has another one.
@@ -75,6 +79,14 @@ type Options struct {
 	Features []features.Level         // --feature: levels other than those of the release
 	Scram    []ScramArgument          // --add-scram: the first users
 	Server   *features.Release        // the release of the server that will use the files; nil for 4.4 or newer
+
+	// UnknownServer says that a nil Server may also stand for an older release. The server then gets the planned levels
+	// and users, or fails to start. For a metadata.version before 4.4, the files are those of older releases. For a newer
+	// one, the metadata directory of a controller gets a bootstrap.checkpoint as well. It has no effect with Restore.
+	UnknownServer bool
+	// Rewrite, with IgnoreFormatted, replaces bootstrap metadata that is too new for Server, on a node that has never
+	// run. New refuses such a node if that would not help. Without Rewrite, it only warns.
+	Rewrite bool
 
 	// Restore is a snapshot of another cluster (--restore): a backup, or a .checkpoint file of a running node. The new
 	// cluster begins with its feature levels, topics, configurations, ACLs, users, quotas and delegation tokens. It needs

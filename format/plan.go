@@ -28,6 +28,7 @@ type Plan struct {
 	Format     []Directory // the directories to format
 	Formatted  []string    // the directories that are formatted already
 	Identified []string    // those of them that get the cluster id, which they lack
+	Rewritten  []string    // those of them whose bootstrap metadata is too new for Options.Server, and is replaced
 	Skipped    []*DirError // the directories that cannot be used, such as those of a failed disk
 
 	NodeID            int32
@@ -49,6 +50,7 @@ type Plan struct {
 
 	zeroCheckpoint bool            // the metadata directory gets a zero checkpoint
 	bootstrap      bool            // the bootstrap metadata goes into bootstrap.checkpoint, not into the zero checkpoint
+	credentials    [][]byte        // the records of the users that a rewrite keeps
 	snapshot       *metadata.Image // to be restored, or nil
 	options        Options
 	disk           disk.FS
@@ -59,6 +61,9 @@ type Plan struct {
 func (p *Plan) formats(dir string) bool {
 	return slices.ContainsFunc(p.Format, func(d Directory) bool { return d.Path == dir })
 }
+
+// writes reports whether Apply changes any directory.
+func (p *Plan) writes() bool { return len(p.Format)+len(p.Identified)+len(p.Rewritten) > 0 }
 
 // Directory is a directory to format.
 type Directory struct {
@@ -111,12 +116,16 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	// In the order in which Kafka's tool checks, so that the first error is the same.
 	steps := []func() error{
 		p.checkQuorum, p.checkClusterID, p.readDirectories, p.readSnapshot, p.resolveLevels, p.checkCredentials,
-		p.checkFiles, p.chooseDirectories, p.requireClusterID, p.assignIDs, p.checkLocks,
+		p.checkFiles, p.chooseDirectories, p.planRewrite, p.requireClusterID, p.assignIDs, p.checkLocks,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
 		}
+	}
+	if !p.writesMetadata() {
+		p.Features = nil
+		p.Users = nil
 	}
 	p.warn()
 	return p.Plan, nil
@@ -139,8 +148,8 @@ func (p *planner) warning(format string, args ...any) {
 // checkQuorum checks that the options for the first voters match the kind of quorum.
 func (p *planner) checkQuorum() error {
 	o := &p.options
-	if o.Standalone && (o.InitialControllers != nil || o.NoInitialControllers) ||
-		o.InitialControllers != nil && o.NoInitialControllers {
+	hasList := o.InitialControllers != nil
+	if (o.Standalone && hasList) || (p.bootstrapsQuorum() && o.NoInitialControllers) {
 		return errors.New("only one of Standalone, InitialControllers and NoInitialControllers can be set")
 	}
 	if o.StaticVoters && (o.Standalone || o.InitialControllers != nil) {
@@ -184,7 +193,7 @@ func (p *planner) checkClusterID() error {
 	return nil
 }
 
-func blankOrControl(r rune) bool { return r <= ' ' || r >= 0x7f && r <= 0xa0 }
+func blankOrControl(r rune) bool { return r <= ' ' || (r >= 0x7f && r <= 0xa0) }
 
 // readDirectories reads the directories and chooses the cluster id for new ones.
 func (p *planner) readDirectories() error {
@@ -232,7 +241,8 @@ func (p *planner) identify() {
 		if !p.options.Controller {
 			return
 		}
-		if p.obstacle = p.checkLogCanTakeID(p.ensemble); p.known == "" && p.obstacle != "" {
+		p.obstacle = p.checkLogCanTakeID(p.ensemble)
+		if p.known == "" && p.obstacle != "" {
 			return
 		}
 	}
@@ -266,17 +276,21 @@ func (p *planner) resolveLevels() error {
 	if err != nil {
 		return err
 	}
-	p.MetadataVersion, p.KRaftVersion, p.Features = resolved.MetadataVersion, resolved.KRaftVersion, resolved.Records
+	p.MetadataVersion = resolved.MetadataVersion
+	p.KRaftVersion = resolved.KRaftVersion
+	p.Features = resolved.Records
 	isVersion := func(l features.Level) bool { return l.Name == features.MetadataVersionName }
 	p.DefaultVersion = o.Release == 0 && !slices.ContainsFunc(levels, isVersion)
 	return nil
 }
 
+const scramUnsupported = "SCRAM is only supported in metadata.version 3.5-IV2 or later."
+
 // checkCredentials checks the SCRAM arguments, even if they will be ignored.
 func (p *planner) checkCredentials() error {
 	arguments := p.options.Scram
 	if len(arguments) > 0 && !p.MetadataVersion.SupportsScram() {
-		return &Refusal{Rule: ScramUnsupported, Reason: "SCRAM is only supported in metadata.version 3.5-IV2 or later.",
+		return &Refusal{Rule: ScramUnsupported, Reason: scramUnsupported,
 			Hint: fmt.Sprintf("metadata.version is %s", p.MetadataVersion)}
 	}
 	var errs []error
@@ -346,7 +360,7 @@ func (p *planner) requireClusterID() error {
 
 // checkLocks checks that no other process uses the directories.
 func (p *planner) checkLocks() error {
-	if len(p.Format) == 0 && len(p.Identified) == 0 {
+	if !p.writes() {
 		return nil
 	}
 	release, err := p.lock()

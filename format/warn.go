@@ -8,7 +8,6 @@ import (
 	"syscall"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/logdir"
 	"kstorage/metaprops"
@@ -24,10 +23,10 @@ func (p *planner) warn() {
 	}
 	p.warnDirectories()
 	p.warnOwner()
-	p.warnServer()
 	p.warnVoters()
 	p.warnIgnored()
-	if p.zeroCheckpoint && p.options.Server == nil && !p.MetadataVersion.SupportsZeroCheckpoint() {
+	onlyForNewServers := p.zeroCheckpoint && !p.bootstrap
+	if onlyForNewServers && p.options.Server == nil && !p.MetadataVersion.SupportsZeroCheckpoint() {
 		otherwise := "for an older server, pass --kafka-version"
 		if p.snapshot != nil {
 			otherwise = "older servers would start an empty cluster"
@@ -83,23 +82,6 @@ func (p *planner) warnOwner() {
 	}
 }
 
-// warnServer reports a metadata directory that was formatted for a newer server. It ignores a file that it cannot read.
-func (p *planner) warnServer() {
-	if !p.bootstrap || !slices.Contains(p.Formatted, p.options.MetadataLogDir) {
-		return
-	}
-	name := disk.Join(disk.Join(p.options.MetadataLogDir, checkpoint.MetadataDir), checkpoint.ZeroName)
-	f, err := p.disk.Open(name)
-	if err != nil {
-		return
-	}
-	defer f.Close()
-	if b, err := checkpoint.Read(f, name); err == nil && b.Records > 0 {
-		p.warning("%s is for servers of Kafka 4.4 or newer: servers of Kafka %v cannot start a new cluster with it",
-			name, p.options.Server)
-	}
-}
-
 func (p *planner) warnVoters() {
 	if p.options.InitialControllers == nil || len(p.Format) == 0 || !p.options.Controller {
 		return
@@ -123,7 +105,8 @@ func (p *planner) warnIgnored() {
 		return
 	}
 	var ignored []string
-	if len(o.Scram) > 0 && p.Features == nil {
+	keepsUsers := p.Features == nil || len(p.Rewritten) > 0
+	if len(o.Scram) > 0 && keepsUsers {
 		ignored = append(ignored, "--add-scram (to add users to a running cluster, use kafka-configs --alter --add-config)")
 	}
 	for _, d := range p.ensemble.In(metaprops.Formatted) {

@@ -1,0 +1,263 @@
+package format
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"strings"
+	"syscall"
+	"testing"
+
+	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/internal/disk"
+	"kstorage/internal/record"
+	"kstorage/internal/snapshot"
+	"kstorage/internal/testing/crashdisk"
+)
+
+const firstSegment = metadataLog + "00000000000000000000.log"
+
+// controlBatch is all that a server appends before it stops at a level that it does not know.
+func controlBatch(t *testing.T) string {
+	content := snapshotWith(0) // its batches have control records, as a segment would
+	batch, err := record.DecodeBatch([]byte(content))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return content[:batch.Size]
+}
+
+func dataBatch(values ...[]byte) string {
+	var entries []record.Entry
+	for _, v := range values {
+		entries = append(entries, record.Entry{Value: v})
+	}
+	return string(record.AppendBatch(nil, record.BatchHeader{BaseOffset: 1}, entries...))
+}
+
+// wrongRelease is a node that was formatted with the options first, and is formatted again for an older server.
+type wrongRelease struct {
+	first  func(*Options)
+	files  map[string]string // what its server has written
+	server string
+}
+
+func (w wrongRelease) options() Options {
+	o := standaloneOptions("/d1", "/d2")
+	o.ClusterID = ptr(storedID)
+	o.Scram = []ScramArgument{NewScramArgument(`SCRAM-SHA-256=[name=alice,salt="c2FsdA==",saltedpassword="c2FsdA=="]`)}
+	if w.first != nil {
+		w.first(&o)
+	}
+	return o
+}
+
+func (w wrongRelease) disk(t *testing.T) *crashdisk.Disk {
+	t.Helper()
+	d := diskWith(t, map[string]string{oldSnapshot: kafkasSnapshot()})
+	if err := formatOn(d, w.options()); err != nil {
+		t.Fatal(err)
+	}
+	for name, content := range w.files {
+		put(t, d, name, content)
+	}
+	return d.Restart(crashdisk.Kept)
+}
+
+// corrected returns the options of the second run, which knows neither the users nor the levels of the first.
+func (w wrongRelease) corrected() Options {
+	o := w.options()
+	o.Scram = nil
+	o.Release = 0
+	o.Restore = ""
+	o.IgnoreFormatted = true
+	o.Rewrite = true
+	o.Server = release(w.server)
+	return o
+}
+
+func staticVoters(o *Options) {
+	o.Standalone = false
+	o.StaticVoters = true
+}
+
+func mustReadBootstrap(t *testing.T, d disk.FS, name string) storedBootstrap {
+	t.Helper()
+	b, err := readBootstrap(d, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// check requires the files of the server's release, with the voters and users of before, and no other change.
+func (w wrongRelease) check(t *testing.T, before, after disk.FS, want features.MetadataVersion, at string) {
+	t.Helper()
+	const zeroName = metadataLog + checkpoint.ZeroName
+	oldZero := mustReadBootstrap(t, before, zeroName)
+	credentials := oldZero.credentials
+	if oldZero.isEmpty() {
+		credentials = mustReadBootstrap(t, before, "/d1/"+checkpoint.BootstrapName).credentials
+	}
+	zero := mustReadBootstrap(t, after, zeroName)
+	if !zero.isEmpty() || !reflect.DeepEqual(zero.header.Voters, oldZero.header.Voters) {
+		t.Errorf("%s: the zero checkpoint is %+v, it was %+v", at, zero, oldZero)
+	}
+	for _, dir := range []string{"/d1/", "/d2/"} {
+		b := mustReadBootstrap(t, after, dir+checkpoint.BootstrapName)
+		if b.version() != want || len(credentials) != 1 || !reflect.DeepEqual(b.credentials, credentials) {
+			t.Errorf("%s: %s has %v and the users %v", at, b.path, b.levels, b.users)
+		}
+	}
+	kept := tree(t, before, "/")
+	maps.DeleteFunc(kept, func(name, _ string) bool {
+		return name == zeroName || strings.HasSuffix(name, checkpoint.BootstrapName)
+	})
+	unchanged(t, after, kept)
+}
+
+func TestRewrite(t *testing.T) {
+	crashed := map[string]string{firstSegment: controlBatch(t), metadataLog + "quorum-state": `{"leaderEpoch":1}`}
+	otherRegistration := snapshot.Encode(&record.RegisterController{ControllerID: 2})
+	for name, c := range map[string]struct {
+		wrongRelease
+		want features.MetadataVersion
+	}{
+		"a dynamic voter":   {wrongRelease{files: crashed, server: "4.0"}, 25},
+		"a static voter":    {wrongRelease{first: staticVoters, files: crashed, server: "3.9"}, 21},
+		"an unknown server": {wrongRelease{first: func(o *Options) { o.UnknownServer = true }, server: "4.3"}, 30},
+		"a newer old release": {
+			wrongRelease{first: func(o *Options) { o.Server = release("4.2") }, files: crashed, server: "4.1"}, 27},
+		"levels that the server supports stay": {
+			wrongRelease{first: func(o *Options) { o.Release = 25 }, server: "4.3"}, 25},
+		"the log is fetched from a voter that was rewritten before": {wrongRelease{server: "4.2",
+			files: map[string]string{firstSegment: controlBatch(t) + dataBatch(level(29), otherRegistration)}}, 29},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whole := c.disk(t)
+			before := whole.Restart(crashdisk.Kept)
+			if err := formatOn(whole, c.corrected()); err != nil {
+				t.Fatal(err)
+			}
+			c.check(t, before, whole.Restart(crashdisk.Lost), c.want, "without a fault")
+			if again := mustPlan(t, c.corrected(), whole); again.writes() || again.Warnings != nil {
+				t.Errorf("the next run rewrites %v, and warns %q", again.Rewritten, again.Warnings)
+			}
+			for step := 1; step <= whole.Steps(); step++ {
+				for fault, d := range afterFault(t, before, c.corrected(), step) {
+					at := fmt.Sprintf("%s at step %d", fault, step)
+					if err := formatOn(d, c.corrected()); err != nil {
+						t.Fatalf("%s: %v", at, err)
+					}
+					c.check(t, before, d.Restart(crashdisk.Lost), c.want, at)
+				}
+			}
+		})
+	}
+}
+
+// afterFault returns the disks that a run can leave if a step goes wrong.
+func afterFault(t *testing.T, before *crashdisk.Disk, o Options, step int) map[string]*crashdisk.Disk {
+	failed := before.Restart(crashdisk.Kept)
+	failed.FailAt(step, syscall.EIO)
+	if err := formatOn(failed, o); err == nil && failed.Faulted() {
+		t.Errorf("the failure of %s is not reported", failed.LastStep())
+	}
+	crashed := before.Restart(crashdisk.Kept)
+	crashed.CrashAt(step)
+	formatOn(crashed, o)
+	disks := map[string]*crashdisk.Disk{"a failure": failed, "a kill": crashed.Kill()}
+	for seed := range uint64(5) {
+		disks[fmt.Sprint("power failure ", seed)] = crashed.Restart(seed)
+	}
+	return disks
+}
+
+func TestNoRewrite(t *testing.T) {
+	type files = map[string]string
+	controller := snapshot.Encode(&record.RegisterController{ControllerID: 1})
+	broker := snapshot.Encode(&record.RegisterBroker{BrokerID: 1})
+	const hasRun = "the node has run"
+	for name, c := range map[string]struct {
+		wrongRelease
+		refusal, warning string
+	}{
+		"a controller has run": {warning: hasRun,
+			wrongRelease: wrongRelease{server: "4.0", files: files{firstSegment: dataBatch(level(33), controller)}}},
+		"a broker has run": {warning: hasRun,
+			wrongRelease: wrongRelease{server: "4.0", files: files{firstSegment: dataBatch(level(25), broker)}}},
+		"Kafka 4.3 has run, and skips the file": {
+			wrongRelease: wrongRelease{server: "4.3", files: files{firstSegment: dataBatch(level(30), controller)}}},
+		"a snapshot": {warning: hasRun, wrongRelease: wrongRelease{server: "4.0",
+			files: files{metadataLog + "00000000000000000007-0000000001.checkpoint": ""}}},
+		"partitions": {warning: hasRun, wrongRelease: wrongRelease{server: "4.0", files: files{"/d2/orders-0/": ""}}},
+		"a torn log": {warning: "cannot be read",
+			wrongRelease: wrongRelease{server: "4.0", files: files{firstSegment: dataBatch(level(33))[:70]}}},
+		"a level without registrations": {warning: "has records",
+			wrongRelease: wrongRelease{server: "4.0", files: files{firstSegment: dataBatch(level(14))}}},
+		"the other voters may have started from the same file": {warning: "never learn the metadata.version",
+			wrongRelease: wrongRelease{server: "4.0", first: func(o *Options) { o.Release = 25 }}},
+		"a newer server": {wrongRelease: wrongRelease{server: "4.3", first: func(o *Options) { o.Server = release("4.0") }}},
+		"the cluster is newer": {refusal: "has started with metadata.version 4.4-IV2",
+			wrongRelease: wrongRelease{server: "4.0", files: files{firstSegment: dataBatch(level(33))}}},
+		"a level of kstorage": {refusal: "no release of Kafka reads",
+			wrongRelease: wrongRelease{server: "4.0", first: func(o *Options) { o.Release = features.KIP1262 }}},
+		"a restored snapshot": {refusal: "restored snapshot", wrongRelease: wrongRelease{server: "4.3",
+			first: restoring(func(o *Options) { o.Scram = nil })}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, err := newPlan(c.corrected(), c.disk(t))
+			if c.refusal != "" {
+				r, ok := errors.AsType[*Refusal](err)
+				if !ok || r.Rule != WrongServer || !strings.Contains(r.Reason, c.refusal) || r.Hint == "" {
+					t.Fatalf("%v, want %q", err, c.refusal)
+				}
+				return
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			warnings := strings.Join(p.Warnings, "\n")
+			if p.writes() || !strings.Contains(warnings, c.warning) || (c.warning == "") != (warnings == "") {
+				t.Errorf("rewrites %v and warns %q, want %q", p.Rewritten, warnings, c.warning)
+			}
+		})
+	}
+}
+
+func TestNodeRunsBeforeRewrite(t *testing.T) {
+	w := wrongRelease{server: "4.0"}
+	d := w.disk(t)
+	p := mustPlan(t, w.corrected(), d)
+	put(t, d, firstSegment, dataBatch(level(33), snapshot.Encode(&record.RegisterController{ControllerID: 1})))
+	before := tree(t, d, "/")
+	if err := p.Apply(); !refused(ReplacedMeanwhile)(err) {
+		t.Errorf("Apply() = %v", err)
+	}
+	unchanged(t, d, before)
+}
+
+func TestUnknownServer(t *testing.T) {
+	for _, c := range []struct {
+		reason    string
+		change    func(*Options)
+		zero, old features.MetadataVersion
+	}{
+		{"Kafka 4.3 stops at the level in bootstrap.checkpoint", func(*Options) {}, 33, 33},
+		{"every server that has the level reads the old files", func(o *Options) { o.Release = 30 }, 0, 30},
+		{"the server is known", func(o *Options) { o.Server = release("4.4") }, 33, 0},
+		{"no Kafka starts without a cluster id", func(o *Options) { o.ClusterID = nil }, features.KIP1262, 0},
+	} {
+		d := wrongRelease{first: func(o *Options) {
+			o.UnknownServer = true
+			c.change(o)
+		}}.disk(t)
+		zero := mustReadBootstrap(t, d, metadataLog+checkpoint.ZeroName)
+		old := mustReadBootstrap(t, d, "/d1/"+checkpoint.BootstrapName)
+		if zero.version() != c.zero || old.version() != c.old {
+			t.Errorf("%s: the zero checkpoint has %v, bootstrap.checkpoint %v", c.reason, zero.version(), old.version())
+		}
+	}
+}
