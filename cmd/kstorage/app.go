@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
@@ -22,7 +24,11 @@ type session struct{ *cli.Session }
 // run executes the command that args name and returns the exit code.
 func run(args []string, world cli.World) int {
 	s := &session{cli.NewSession(world, program)}
-	return s.Run(s.grammar(), args)
+	g := s.grammar()
+	if slices.Contains(args, "--auto") { // without it, format takes the arguments of Kafka's tool
+		g.Bare["format"] = "config"
+	}
+	return s.Run(g, args)
 }
 
 func (s *session) grammar() *cli.Grammar {
@@ -39,7 +45,7 @@ Pages that a message names, such as docs/disaster-recovery.md, are in /usr/share
 /usr/local/share/doc/kstorage.
 
 Example:
-  kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
+  kstorage format --auto server.properties && kafka-server-start.sh server.properties
   kstorage info --config server.properties`,
 			Commands: withConfigOptions([]*urfave.Command{
 				s.infoCommand(),

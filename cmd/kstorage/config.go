@@ -7,6 +7,7 @@ import (
 
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
+	"kstorage/internal/container"
 	"kstorage/internal/problem"
 )
 
@@ -36,12 +37,16 @@ func withConfigOptions(commands []*urfave.Command) []*urfave.Command {
 // configInput reads the file that an option names, if it is set, and adds the variables and the overrides.
 func (s *session) configInput(ctx *urfave.Context, option string) (in config.Input, err error) {
 	if ctx.IsSet(option) {
-		if in, err = config.ReadInput(ctx.String(option)); err != nil {
+		in, err = config.ReadInput(ctx.String(option))
+		if err != nil {
 			return in, s.unreadable(ctx, option, err)
 		}
 	}
 	if ctx.Bool("config-from-env") {
 		in.Variables = s.Environ
+		if !ctx.IsSet(option) && s.Root != nil {
+			in.Variables = container.WithDefaults(s.Root, s.Environ)
+		}
 	}
 	in.Overrides = ctx.StringSlice("override")
 	return in, nil

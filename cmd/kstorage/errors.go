@@ -71,6 +71,7 @@ var rules = map[format.Rule]advice{
 		"pass --cluster-id with a new id, such as kstorage random-uuid prints: with the old one, " +
 			"brokers of the old cluster would join and delete their data"},
 	format.RestoreMinInSync: {false, []string{"restore"}, ""},
+	format.WrongServer:      {false, []string{"kafka-version"}, ""},
 	format.BadSnapshot: {false, []string{"restore"},
 		"pass a file of kstorage backup, or the newest .checkpoint file of any node of the old cluster"},
 }
@@ -146,7 +147,11 @@ func (s *session) explainOne(err error) error {
 		p.Verbatim, p.Where = true, s.given("feature")
 	case *features.UnknownReleaseError:
 		p.Where = s.given("kafka-version")
-		p.Fix = "for an older server, use the kafka-storage of its release; for a newer one, remove the option"
+		p.Fix = "pass the server's version, such as 4.0.1, or 8.0.1 for Confluent Platform\n" +
+			"for an older server, use the kafka-storage of its release"
+		if e.Newer() {
+			p.Fix = "pass --kafka-version " + features.LatestKafka.Release() + ": newer servers start from its files"
+		}
 	case *features.NewerThanReleaseError:
 		p.Where = s.given("release-version", "feature", "kafka-version")
 		p.Fix = "choose an older level; once all servers are upgraded, raise it with kfeatures upgrade"

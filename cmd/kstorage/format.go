@@ -38,8 +38,8 @@ kfeatures downgrade --release-version 4.4 --wait.
 	return &urfave.Command{
 		Name:  "format",
 		Usage: "Format the log directories of a node.",
-		UsageText: `kstorage format --config FILE [OPTIONS]
-kstorage format --config FILE --auto [OPTIONS]
+		UsageText: `kstorage format --auto FILE [OPTIONS]
+kstorage format --config FILE [OPTIONS]
 kstorage format --config FILE --cluster-id-from-quorum [OPTIONS]
 kstorage format --config FILE --standalone [OPTIONS]
 kstorage format --config FILE --initial-controllers LIST [OPTIONS]
@@ -82,22 +82,24 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 				Usage: "Start the new cluster with the topics, configurations, ACLs, users, quotas and delegation tokens in this " +
 					"`SNAPSHOT` of another one, a backup or a .checkpoint file. Format each of the first controllers with it."},
 			&urfave.StringFlag{Name: "kafka-version", Category: own,
-				Usage: "Write files for an older Apache Kafka server of this `VERSION`, such as 4.0.1. The oldest is 3.9."},
+				Usage: "Write files for a server of this `VERSION` of Apache Kafka, such as 4.0.1, or of Confluent Platform, " +
+					"such as 8.0.1. The oldest is Kafka 3.9. Default with --auto: the installed one."},
 			&urfave.StringFlag{Name: writeConfig, Category: own,
 				Usage: "After formatting, or if there is nothing to format, write the settings of --config, --config-from-env " +
 					"and --override to this `FILE` for Kafka. Only its owner can read it."},
 			&urfave.BoolFlag{Name: "dry-run", Category: own,
 				Usage: "Check everything and print what would be done, but change nothing."},
 		},
-		Description: `With --auto, every node runs the same line before every start:
-kstorage format --auto --config server.properties && kafka-server-start.sh server.properties
+		Description: `With --auto, every node runs the same line before every start. It joins or bootstraps the
+cluster, with files for the release of Kafka that it finds on the machine.
 
 ` + optionalID +
-			`The files are for Apache Kafka 4.4 or newer, whatever the metadata.version. For an older server,
-pass --kafka-version and a cluster id. The default is then the newest metadata.version of that
+			`Without --auto, the files are for Apache Kafka 4.4 or newer, whatever the metadata.version. For an older
+server, pass --kafka-version and a cluster id. The default is then the newest metadata.version of that
 release. If kstorage is in the bin directory of a Kafka distribution, the files are for its release.
 
 Example:
+  kstorage format --auto server.properties && kafka-server-start.sh server.properties
   kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
   kstorage format -c server.properties -t "$(kstorage random-uuid)" -s --kafka-version 4.0.1`,
 		Action: s.format,
@@ -120,17 +122,27 @@ func (s *session) format(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	saveConfig, err := s.configWriter(ctx, in, conf)
-	switch {
-	case err != nil:
-	case ctx.Bool("auto"):
-		return s.formatAuto(ctx, conf, options, saveConfig)
-	case ctx.Bool(fromQuorum):
-		identify := func(limit time.Duration) (client.Identity, error) { return s.identify(ctx, conf, limit) }
-		options, err = autoformat.FromQuorum(conf, options, s.From[fromQuorum], identify)
+	if err := s.checkVolumes(ctx, conf); err != nil {
+		return err
 	}
+	s.warnUnshared(ctx, conf)
+	saveConfig, err := s.configWriter(ctx, in, conf)
 	if err != nil {
 		return err
+	}
+	if ctx.Bool("auto") {
+		return s.formatAuto(ctx, conf, options, saveConfig)
+	}
+	unusedRelease := ""
+	if ctx.Bool(fromQuorum) { // the cluster's level decides the files
+		identify := func(limit time.Duration) (client.Identity, error) { return s.identify(ctx, conf, limit) }
+		options, err = autoformat.FromQuorum(conf, options, s.From[fromQuorum], identify)
+		if err != nil {
+			return err
+		}
+	} else {
+		unusedRelease = olderKafka(s.findKafka(ctx), options)
+		options.UnknownServer = unusedRelease != ""
 	}
 	plan, err := format.New(options)
 	if unusable := (*format.UnusableError)(nil); errors.As(err, &unusable) && !s.JSON {
@@ -142,6 +154,9 @@ func (s *session) format(ctx *urfave.Context) error {
 	}
 	for _, w := range plan.Warnings {
 		s.Warn(w)
+	}
+	if unusedRelease != "" && len(plan.Format) > 0 {
+		s.Warn(unusedRelease)
 	}
 	dryRun := ctx.Bool("dry-run")
 	if !dryRun {
@@ -156,7 +171,8 @@ func (s *session) format(ctx *urfave.Context) error {
 	if err := saveConfig(); err != nil {
 		return err
 	}
-	source, notice := "", versionNotice(plan, options)
+	source := ""
+	notice := versionNotice(plan, options)
 	if options.ClusterID != nil && !s.Typed("cluster-id") && len(plan.Format) > 0 {
 		source = fmt.Sprintf("Using the cluster id %s from %s.", plan.ClusterID, options.ClusterIDFrom)
 	}
@@ -196,11 +212,16 @@ func (s *session) formatOptions(ctx *urfave.Context, in config.Input) (format.Op
 	if err != nil {
 		return o, err
 	}
-	o.Warnings, o.Random, o.Now, o.LocalHostName = nil, s.Random, s.Now, s.LocalHostName
+	o.Warnings = nil
+	o.Random = s.Random
+	o.Now = s.Now
+	o.LocalHostName = s.LocalHostName
 	if ctx.Command.Name == "format" { // start has some of these names, with other meanings
 		o.ClusterID, o.ClusterIDFrom = ifSet(ctx, "cluster-id"), s.From["cluster-id"]
-		o.InitialControllers, o.NoInitialControllers = ifSet(ctx, "initial-controllers"), ctx.Bool("no-initial-controllers")
-		o.IgnoreFormatted, o.Standalone = ctx.Bool("ignore-formatted"), ctx.Bool("standalone")
+		o.InitialControllers = ifSet(ctx, "initial-controllers")
+		o.NoInitialControllers = ctx.Bool("no-initial-controllers")
+		o.IgnoreFormatted = ctx.Bool("ignore-formatted")
+		o.Standalone = ctx.Bool("standalone")
 		o.Restore = ctx.String("restore")
 	}
 	err = s.readChoices(ctx, &o)
@@ -220,17 +241,14 @@ func (s *session) readChoices(ctx *urfave.Context, o *format.Options) (err error
 	for _, arg := range ctx.StringSlice("add-scram") {
 		o.Scram = append(o.Scram, format.NewScramArgument(arg))
 	}
-	if ctx.IsSet("kafka-version") {
-		o.Server, err = features.ParseRelease(ctx.String("kafka-version"))
-	} else {
-		o.Server, s.From["kafka-version"], err = s.KafkaBeside()
-	}
+	o.Server, err = s.readServer(ctx)
 	if err != nil {
 		return err
 	}
 	release, levels := s.chosenVersion(ctx)
 	if release != nil {
-		if o.Release, err = features.ParseVersion(*release, o.Unstable); err != nil {
+		o.Release, err = features.ParseVersion(*release, o.Unstable)
+		if err != nil {
 			return err
 		}
 	}
@@ -269,6 +287,9 @@ func whyRemoved(path string) string {
 // a cluster, which has its own metadata.version.
 func versionNotice(p *format.Plan, o format.Options) string {
 	switch {
+	case len(p.Rewritten) > 0:
+		return "The node was formatted for a newer release, and has not run. It keeps its ids, voters, users and log. " +
+			"Run the same command on the other controllers."
 	case !p.DefaultVersion || len(p.Format) == 0:
 		return ""
 	case o.Server == nil && p.MetadataVersion.SupportsClusterID():
@@ -294,7 +315,7 @@ func formatText(p *format.Plan, dryRun bool) string {
 		}
 		fmt.Fprintf(&b, "%s %s the cluster id %s.\n", verb, dir, p.ClusterID)
 	}
-	if len(p.Format) == 0 {
+	if len(p.Format) == 0 && len(p.Rewritten) == 0 {
 		b.WriteString("All of the log directories are already formatted.\n")
 		return b.String()
 	}
@@ -316,12 +337,15 @@ func formatText(p *format.Plan, dryRun bool) string {
 		records = []string{"none, the controllers have it"}
 	}
 	fmt.Fprintf(&b, "Bootstrap metadata: %s\n", strings.Join(records, ", "))
-	verb := "Formatting"
+	formatting, rewriting := "Formatting", "Rewriting"
 	if dryRun {
-		verb = "Would format"
+		formatting, rewriting = "Would format", "Would rewrite"
+	}
+	for _, dir := range p.Rewritten {
+		fmt.Fprintf(&b, "%s the bootstrap metadata in %s with metadata.version %s.\n", rewriting, dir, p.MetadataVersion)
 	}
 	for _, d := range p.Format {
-		fmt.Fprintf(&b, "%s %s %s with metadata.version %s.\n", verb, d.Kind, d.Path, p.MetadataVersion)
+		fmt.Fprintf(&b, "%s %s %s with metadata.version %s.\n", formatting, d.Kind, d.Path, p.MetadataVersion)
 	}
 	return b.String()
 }
@@ -351,7 +375,8 @@ type formatDocument struct {
 	Voters            []voter            `json:"voters"`
 	Formatted         []formatDirectory  `json:"formatted"`
 	AlreadyFormatted  []string           `json:"alreadyFormatted"`
-	Identified        []string           `json:"identified"` // directories that got the cluster id
+	Identified        []string           `json:"identified"`          // directories that got the cluster id
+	Rewritten         []string           `json:"rewritten,omitempty"` // directories that got other bootstrap metadata
 	Skipped           []string           `json:"skipped"`
 }
 
@@ -376,9 +401,9 @@ func (s *session) formatResult(p *format.Plan, notice string, dryRun bool) forma
 		Notice: notice, KRaftVersion: p.KRaftVersion, Features: append([]features.Level{}, p.Features...),
 		Users: []user{}, Restored: p.Restored, Voters: voters(p.Voters), Formatted: []formatDirectory{},
 		AlreadyFormatted: append([]string{}, p.Formatted...), Identified: append([]string{}, p.Identified...),
-		Skipped: []string{},
+		Rewritten: p.Rewritten, Skipped: []string{},
 	}
-	if len(p.Format) > 0 {
+	if len(p.Format) > 0 || len(p.Rewritten) > 0 {
 		r.MetadataVersion = new(p.MetadataVersion.String())
 	}
 	for _, u := range p.Users {

@@ -1,14 +1,9 @@
 package cli
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
-
-	"kstorage/features"
 )
 
 // kafkaTools has Kafka's name of each program. A program that is called by it, with or without .sh, stands for Kafka's
@@ -22,7 +17,8 @@ const QuorumTool = "kafka-metadata-quorum"
 func calledAs(path, program string) string {
 	name := filepath.Base(path)
 	tool := strings.TrimSuffix(name, ".sh")
-	if tool == kafkaTools[program] || tool == QuorumTool && program == "kstorage" {
+	isQuorumTool := tool == QuorumTool && program == "kstorage"
+	if tool == kafkaTools[program] || isQuorumTool {
 		return name
 	}
 	return program
@@ -55,49 +51,4 @@ func (s *Session) renamed(text string) string {
 		}
 		return m[1] + strings.TrimSpace(kafkaTools[program]+filepath.Ext(s.Program)+" "+command) + " "
 	})
-}
-
-// kafkaJar matches the jar whose name has the version of a Kafka distribution. Confluent Platform has its own numbers:
-// 8.0 has Apache Kafka 4.0, and 7.9 has 3.9.
-var kafkaJar = regexp.MustCompile(`^kafka-clients-(\d+)\.(\d+)\..*?(-ccs|-ce)?\.jar$`)
-
-// jarDirs are the directories of that jar, relative to Kafka's tools, in the distributions of Apache and of Confluent.
-var jarDirs = []string{"../libs", "../share/java/kafka"}
-
-// KafkaBeside returns the release of the Kafka distribution that contains the program, and the jar that names it. The
-// program can be a link in the distribution to somewhere else, or the target of a link from elsewhere, so each step of
-// a chain of links counts. Without a distribution, release is nil.
-func (w World) KafkaBeside() (release *features.Release, jar string, err error) {
-	path, missing := exec.LookPath(w.CalledAs)
-	for links := 0; missing == nil && links < 10; links++ {
-		dir, _ := filepath.EvalSymlinks(filepath.Dir(path))
-		for _, jarDir := range jarDirs {
-			jarDir = filepath.Join(dir, jarDir)
-			files, _ := os.ReadDir(jarDir)
-			for _, f := range files {
-				if m := kafkaJar.FindStringSubmatch(f.Name()); m != nil {
-					release, err = kafkaRelease(m[1:3], m[3] != "")
-					return release, filepath.Join(jarDir, f.Name()), err
-				}
-			}
-		}
-		if path, missing = os.Readlink(path); !filepath.IsAbs(path) {
-			path = filepath.Join(dir, path)
-		}
-	}
-	return nil, "", nil
-}
-
-// kafkaRelease returns the release with these two numbers. For one that is newer than all known ones, it returns the
-// newest of these, because Kafka's servers start from what older tools have formatted.
-func kafkaRelease(version []string, confluent bool) (*features.Release, error) {
-	major, _ := strconv.Atoi(version[0])
-	if confluent {
-		major -= 4
-	}
-	release, err := features.ParseRelease(strconv.Itoa(major) + "." + version[1])
-	if err != nil && major >= 4 { // all older ones from 4.0 on are known
-		return features.ParseRelease(features.LatestKafka.Release())
-	}
-	return release, err
 }

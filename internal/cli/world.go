@@ -3,6 +3,7 @@ package cli
 import (
 	"crypto/rand"
 	"io"
+	"io/fs"
 	"os"
 	"os/signal"
 	"syscall"
@@ -27,10 +28,13 @@ type World struct {
 	Now            func() time.Time
 	Random         io.Reader
 	LocalHostName  func() string // see config.LocalHostName
+	Root           fs.FS         // the root directory, to find an installed Kafka and mounted volumes; nil: none
+	WorkingDir     string
 }
 
 // Machine returns the real World.
 func Machine() World {
+	workingDir, _ := os.Getwd() // without one, a relative path leads nowhere
 	return World{
 		CalledAs:      os.Args[0],
 		Stdout:        escapeOnTerminal(os.Stdout),
@@ -40,5 +44,7 @@ func Machine() World {
 		Now:           time.Now,
 		Random:        rand.Reader,
 		LocalHostName: config.LocalHostName,
+		Root:          os.DirFS("/"),
+		WorkingDir:    workingDir,
 	}
 }

@@ -115,6 +115,12 @@ func (l *loader) finish() (*Config, error) {
 				"controller.quorum.bootstrap.servers",
 		}
 	}
+	if p := l.bitnamiVariables(); p != nil {
+		if l.problems != nil {
+			return nil, errors.Join(append([]error{p}, inOrder(l.problems)...)...)
+		}
+		l.warnings = append(l.warnings, finding[string]{0, p.Where + ": " + p.What + "; " + p.Fix})
+	}
 	if l.problems != nil {
 		return nil, errors.Join(inOrder(l.problems)...)
 	}

@@ -16,6 +16,7 @@ import (
 
 const (
 	variablePrefix = "KAFKA_"
+	bitnamiPrefix  = "KAFKA_CFG_"
 	secretsDir     = "/etc/kafka/secrets" // where Kafka's image expects stores and their passwords
 )
 
@@ -70,6 +71,24 @@ func keyOfVariable(name string) string {
 
 func variableOfKey(key string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
+}
+
+// bitnamiVariables describes the variables that only Bitnami's image takes for settings, or returns nil.
+func (l *loader) bitnamiVariables() *problem.Problem {
+	var names []string
+	for _, p := range l.properties {
+		if strings.HasPrefix(p.from, bitnamiPrefix) {
+			names = append(names, p.from)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return &problem.Problem{
+		What:  "variables with the prefix " + bitnamiPrefix + " are not settings: only Bitnami's scripts read them",
+		Where: problem.Abbreviate(names, 2),
+		Fix:   "use the prefix " + variablePrefix + ", or pass --config with the file that these scripts have written",
+	}
 }
 
 // deriveListeners lets a broker without KAFKA_LISTENERS bind its advertised ports on all interfaces.

@@ -78,3 +78,16 @@ func TestSourceHidesLinesOfVariables(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestBitnamiPrefix(t *testing.T) {
+	const want = "variables with the prefix KAFKA_CFG_ are not settings"
+	in := Input{Variables: []string{"KAFKA_CFG_NODE_ID=1", "KAFKA_CFG_PROCESS_ROLES=controller"}}
+	if _, err := Parse(in, nil); err == nil || !strings.HasPrefix(err.Error(), want) {
+		t.Errorf("without other settings: %v", err)
+	}
+	in.Content = []byte("node.id=1\nprocess.roles=broker\ncontroller.listener.names=C\ncontroller.quorum.voters=2@c:9093")
+	c, err := Parse(in, nil)
+	if err != nil || !strings.Contains(strings.Join(c.Warnings, "\n"), want) {
+		t.Errorf("beside a file: %v, %+v", err, c)
+	}
+}
