@@ -12,6 +12,7 @@
 //	scenario    the kind of cluster, and its faults
 //	network     delays, losses, duplicates, partitions, refused connections
 //	machine     a computer: disk (crashdisk), directory, addresses; start and crash
+//	slowdisk    disks on which every fsync is slow, also those for which the node waits
 //	process     a node on a machine: the host of its consensus side
 //	metadata    the host of its metadata side, which lags behind
 //	broker      a Kafka broker: registers, sends heartbeats, changes ISRs, loses directories, shuts down

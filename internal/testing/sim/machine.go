@@ -51,6 +51,7 @@ type machine struct {
 	process      *process   // nil while the node is down
 	powerOff     bool       // while no process runs: packets vanish, otherwise connections are refused
 	hangs        micros     // how long the next fsync takes
+	slow         slowDisk   // how long all of them take
 	clock        micros     // how far its clock, which starts with the process, is ahead of the world's
 	wallAhead    micros     // how far its wall clock is ahead of the world's; may be negative
 }

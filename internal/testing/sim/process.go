@@ -30,6 +30,7 @@ type process struct {
 	syncing   bool         // an fsync of the log is in progress
 	dead      bool         // the process has crashed or stopped; final
 	pausedTo  micros       // nothing happens in the process before this time
+	blockedTo micros       // it waits for a barrier until this time, which is at most pausedTo
 	alarm     alarm        // for the consensus side's deadline
 	jumped    micros       // how far its clock has jumped ahead
 
@@ -70,7 +71,10 @@ func (p *process) every(interval micros, do func()) {
 	})
 }
 
-func (p *process) Now() raft.Millis  { return raft.Millis((p.w.now + p.machine.clock) / millisecond) }
+func (p *process) Now() raft.Millis {
+	return raft.Millis((max(p.w.now, p.blockedTo) + p.machine.clock) / millisecond)
+}
+
 func (p *process) WallMillis() int64 { return p.machine.wallMillis() }
 
 // alarm is a timer of a process.
@@ -135,9 +139,11 @@ func (p *process) endTurn(err error) {
 // Sync is one call, so the bytes reach the disk either at the start or at the end of that time: appends in between may
 // be covered or not.
 func (p *process) StartSync() {
-	duration := max(p.w.syncTime(), p.machine.hangs)
-	p.machine.hangs, p.syncing = 0, true
-	early := p.w.intN(2) == 0
+	duration := max(p.syncTime(), p.machine.hangs)
+	p.machine.hangs = 0
+	p.syncing = true
+	// On a slow disk, an early Sync after a late one would cover nothing, and look like an fsync of twice the time.
+	early := p.w.intN(2) == 0 && p.machine.slow.fsync == 0
 	var result raft.Synced
 	var err error
 	sync := func() {
@@ -172,7 +178,7 @@ func (p *process) StartInstall(id raft.SnapshotID) {
 	if early {
 		install()
 	}
-	p.after(p.w.syncTime(), func() {
+	p.after(p.syncTime(), func() {
 		if !early {
 			install()
 		}
@@ -194,13 +200,14 @@ func (p *process) Send(s raft.Send) {
 			return
 		}
 	}
-	p.w.network.send(&call{
+	c := &call{
 		id:      s.ID,
 		from:    p,
 		request: s.Request,
 		timeout: micros(s.TimeoutMillis) * millisecond,
 		done:    func(a outcome) { p.input(decode(s.ID, a)) },
-	}, s.To.Endpoint)
+	}
+	p.unblocked(func() { p.w.network.send(c, s.To.Endpoint) })
 }
 
 // serve handles a request from the network.
@@ -260,7 +267,7 @@ func (p *process) Reply(id raft.RequestID, r replica.Response) {
 		r := &raft.FetchResponse{Code: raft.UnsupportedVersion, LeaderView: raft.LeaderView{LeaderID: raft.None}}
 		a = outcome{response: r}
 	}
-	p.w.network.respond(c, a)
+	p.unblocked(func() { p.w.network.respond(c, a) })
 }
 
 func (p *process) Notify(e raft.Effect) {
@@ -375,6 +382,7 @@ func (p *process) OnEffect(e raft.Effect) raft.Effect {
 }
 
 func (p *process) AfterEffect(e raft.Effect) {
+	p.block(e)
 	d := p.directory
 	switch e := e.(type) {
 	case raft.WriteQuorumState, raft.WriteEpochStarts, raft.TruncateLog, raft.ResetLog:

@@ -22,6 +22,7 @@ type scenario struct {
 	faultsUntil   micros
 	loss          float64 // share of packets; also for duplicates, delays and corruption
 	faults        []fault
+	prepare       func(*world) // changes the cluster before its nodes start; may be nil
 }
 
 // fault is a fault that is repeated.
@@ -77,6 +78,16 @@ var scenarios = []*scenario{
 	base("disk",
 		fault{3 * second, failDisk}, fault{3 * second, crashDisk},
 	).with(func(s *scenario) { s.startFaults = 0.2 }),
+	base("slow",
+		fault{8 * second, slowDown}, fault{12 * second, killLeader}, fault{12 * second, partition},
+		fault{12 * second, losePower}, fault{15 * second, resign}, fault{10 * second, changeVoters},
+	).with(func(s *scenario) {
+		s.voters = []int{2, 3, 3, 5}
+		s.slowDisks = 0
+		s.appendEvery = 500 * millisecond
+		s.barrierFaults = 0.01
+		s.faultsUntil = 40 * second
+	}),
 	base("clock", fault{2 * second, pause}, fault{4 * second, jump}),
 	base("single",
 		fault{3 * second, kill}, fault{3 * second, losePower}, fault{5 * second, crashDisk},

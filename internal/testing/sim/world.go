@@ -261,6 +261,9 @@ func (w *world) build() {
 		w.network.loss, w.network.duplicates = s.loss, s.loss
 		w.network.spikes, w.network.corruption = s.loss/3, s.loss
 	}
+	if s.prepare != nil {
+		s.prepare(w)
+	}
 	w.write()
 	w.faulting = true
 	for _, f := range s.faults {
@@ -335,6 +338,7 @@ func (w *world) heal() {
 	for _, m := range w.machines {
 		m.disk.FailAt(0, nil)
 		m.hangs = 0
+		m.slow.fsync = 0
 		if m.process == nil {
 			w.after(w.micros(second), m.start)
 		}
