@@ -130,6 +130,13 @@ type (
 		Generation uint64
 	}
 
+	// Persisted reports that the driver has waited Millis for the barriers of the last Step, which needed about so many
+	// Fsyncs. It follows that Step at once. Only timers depend on it (slowdisk.go).
+	Persisted struct {
+		Fsyncs int
+		Millis Millis
+	}
+
 	// Received is a request from a peer, a tool, or this node's upper layer (AppendRequest, UpgradeRequest). Listener is
 	// the one it came in on, "" for the default; responses give the leader's address on that listener. Each request gets
 	// exactly one Reply, at once or later, with two exceptions: after a Fatal there are no more replies, not even to
@@ -355,6 +362,7 @@ func (r Role) String() string {
 
 func (Tick) input()              {}
 func (Synced) input()            {}
+func (Persisted) input()         {}
 func (Received) input()          {}
 func (Responded) input()         {}
 func (SendFailed) input()        {}

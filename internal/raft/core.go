@@ -4,7 +4,7 @@
 //
 //	             inputs                                     effects
 //	time         Tick                                       Deadline()
-//	disk         Synced, SnapshotInstalled, ...             WriteQuorumState, AppendLog, TruncateLog, ...
+//	disk         Synced, Persisted, ...                     WriteQuorumState, AppendLog, TruncateLog, ...
 //	network      Received, Responded, SendFailed            Send, Reply
 //	upper layer  AppendRequest, SnapshotCreated, Resign     LeaderChanged, Committed, LoadSnapshot
 //
@@ -70,6 +70,9 @@ type Core struct {
 	announcedVoters  VotersChanged // likewise
 	shutdownDeadline Millis        // never until a Shutdown; once it is set, the node starts no election
 	pause            pause         // the backoff after this node could not bootstrap the cluster
+	disk             ownDisk       // how long an fsync takes (slowdisk.go)
+	slowElection     slowElection  // the last election that this node's disk has made slow
+	timedOut         *candidate    // the last candidacy that timed out; nil once it has been resumed
 	// probeTarget is a node that may lead or know a higher epoch, according to an unverified request. probeLeader sends it
 	// a Fetch and resets it to None.
 	probeTarget NodeID
@@ -104,6 +107,7 @@ func New(cfg Config, r Recovered) *Core {
 		state:            quorumState{leaderID: None, voted: noReplica},
 		role:             &unattached{electionAt: never},
 		hw:               Unknown,
+		disk:             ownDisk{syncSince: never},
 		probeTarget:      None,
 		recovered:        &r,
 		announced:        LeaderChanged{LeaderID: None, StartOffset: Unknown},
@@ -170,6 +174,8 @@ func (c *Core) handle(in Input) {
 	case Tick:
 	case Synced:
 		c.handleSynced(in)
+	case Persisted:
+		c.handlePersisted(in)
 	case Received:
 		c.handleRequest(in)
 	case Responded:
@@ -274,7 +280,7 @@ func (c *Core) start(r Recovered) {
 		c.enter(c.newFollower(), s)
 	case q.LeaderID == None && q.Voted.matches(c.ownKey()) && c.electable() && q.Epoch > c.log.lastEpoch():
 		// If the log has a record of this epoch, the epoch already had a leader, and the file is an old copy.
-		c.enter(&candidate{electionAt: c.electionTimeout(), votes: c.newRound()}, s)
+		c.enter(c.newCandidate(s.epoch), s)
 	default:
 		c.enter(&unattached{electionAt: c.electionTimeout()}, s)
 	}
@@ -351,8 +357,12 @@ func (c *Core) canCampaign() bool {
 // electionTimeout returns the end of an election timeout that starts now, uniform in [t, 2t). t is at least 1 ms, so
 // that no setting makes a role end the moment it starts.
 func (c *Core) electionTimeout() Millis {
-	t := max(1, c.cfg.ElectionTimeoutMillis)
-	return c.now + t + Millis(c.cfg.Random.Int64N(int64(t)))
+	return c.now + max(1, c.cfg.ElectionTimeoutMillis) + c.electionJitter()
+}
+
+// electionJitter returns the random part of an election timeout.
+func (c *Core) electionJitter() Millis {
+	return Millis(c.cfg.Random.Int64N(int64(max(1, c.cfg.ElectionTimeoutMillis))))
 }
 
 // leaderView returns the LeaderView for a response.

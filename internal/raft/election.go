@@ -19,6 +19,8 @@ func (p *prospective) deadline(*Core) Millis { return p.electionAt }
 func (p *prospective) poll(c *Core) {
 	switch {
 	case p.votes.won() && c.onlyVoter() && c.requests.fetching() && p.electionAt > c.now: // requestLineage is in progress
+	case p.votes.won() && c.votesWereLate(&p.votes):
+		c.resumeCandidacy()
 	case p.votes.won():
 		c.toCandidate()
 	case p.early != nil && (p.votes.count(rejected) > 0 || p.electionAt <= c.now):
@@ -53,6 +55,14 @@ func (c *Core) opensFirstElection() bool {
 type candidate struct {
 	electionAt Millis // when it becomes Prospective again; a lost round waits for this too
 	votes      tally  // the votes of this epoch since the node entered the role
+	epoch      Epoch  // for which it campaigns
+	since      Millis // when the node began to campaign in this epoch
+	resumed    bool   // the node asks for the votes of this epoch a second time
+}
+
+// newCandidate starts the timer and the round of a candidate.
+func (c *Core) newCandidate(epoch Epoch) *candidate {
+	return &candidate{electionAt: c.electionTimeout(), votes: c.newRound(), epoch: epoch, since: c.now}
 }
 
 func (*candidate) kind() Role               { return Candidate }
@@ -61,13 +71,38 @@ func (cd *candidate) deadline(*Core) Millis { return cd.electionAt }
 func (cd *candidate) poll(c *Core) {
 	switch {
 	case cd.votes.won():
-		c.toLeader(cd.votes.granting())
+		c.toLeader(cd)
+	case cd.resumed && cd.votes.count(rejected) > 0:
+		c.toProspective(nil) // it has waited for its timer once already
 	case cd.electionAt <= c.now:
 		// Back to pre-votes in the same epoch: only a node that can win raises the epoch again.
+		if !cd.resumed {
+			c.timedOut = cd
+		}
 		c.toProspective(nil)
 	case !cd.votes.lost():
 		c.sendVoteRequests(&cd.votes, false)
 	}
+}
+
+// votesWereLate reports whether this node was a candidate in this epoch, and none of the voters that have granted the
+// pre-vote has rejected it then. They may have been writing their votes when the timer ended.
+func (c *Core) votesWereLate(preVotes *tally) bool {
+	cd := c.timedOut
+	if cd == nil || cd.epoch != c.state.epoch || c.state.leaderID != None {
+		return false
+	}
+	return !slices.ContainsFunc(preVotes.granting(), func(id NodeID) bool { return cd.votes.states[id] == rejected })
+}
+
+// resumeCandidacy asks for the votes of this epoch again, as a candidate does after a restart. A voter repeats its vote
+// without a write. In the next epoch, its vote would be late again.
+func (c *Core) resumeCandidacy() {
+	cd := c.newCandidate(c.state.epoch)
+	cd.since = c.timedOut.since
+	cd.resumed = true
+	c.timedOut = nil
+	c.transitionTo(cd, c.state)
 }
 
 // sendVoteRequests sends requests to the voters that have not responded in this round.

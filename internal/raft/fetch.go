@@ -171,6 +171,9 @@ func (l *leader) fetchResponse(c *Core, f pendingFetch) *FetchResponse {
 		// fsync runs meanwhile.
 		r.Read = LogRange{f.request.FetchOffset, c.log.end, min(f.request.MaxBytes, maxReadBytes)}
 	}
+	if r.Read.From < r.Read.End {
+		l.noteServed(c, f.request.Replica)
+	}
 	return r
 }
 

@@ -25,7 +25,7 @@ func (c *Core) fetchWaitMillis() Millis {
 // follower fetches from the leader. The leader's id and at least one of its endpoints are known.
 type follower struct {
 	// fetchDeadline is when a voter becomes Prospective. Each successful response of the leader moves it one fetch timeout
-	// ahead, and applySuccessorBackoff replaces it. An observer ignores it.
+	// ahead, extendFetchTimer may move it further, and applySuccessorBackoff replaces it. An observer ignores it.
 	fetchDeadline Millis
 	// leaderAlive is false at first, and true after a successful Fetch or FetchSnapshot, until the leader returns an error
 	// or the connection to it is lost. While it is true, this node rejects pre-votes until shortly before fetchDeadline.

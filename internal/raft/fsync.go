@@ -1,5 +1,7 @@
 package raft
 
+import "slices"
+
 // fsyncWait is a leader's wait for its own fsync.
 //
 // Unlike Kafka, whose leader stops responding during an fsync and is replaced after the fetch timeout: this leader goes
@@ -14,6 +16,9 @@ type fsyncWait struct {
 // checkFsync makes the leader resign if a majority of all voters has kept up without it for a check quorum period.
 // The period starts when the followers have finished their fsyncs, so equally slow disks cause no election. The
 // followers' Fetches drive this check, so it needs no timer.
+//
+// If their disks are slow too, the leader waits as long as an election would take on them. They commit meanwhile, and
+// would not during the election.
 func (l *leader) checkFsync(c *Core) {
 	w := &l.fsync
 	if w.synced != c.log.synced || c.log.synced == c.log.end {
@@ -23,29 +28,35 @@ func (l *leader) checkFsync(c *Core) {
 		return
 	}
 	w.since = min(w.since, c.now)
-	if !l.majorityIsAhead(c) {
+	ahead := l.fsyncsOfVotersAhead(c)
+	needed := majority(len(c.voters()))
+	if len(ahead) < needed {
 		w.behindSince = never
 		return
 	}
 	w.behindSince = min(w.behindSince, c.now)
-	if c.now-w.behindSince >= c.checkQuorumMillis() {
+	slices.Sort(ahead)
+	election := electionFsyncs * ahead[needed-1]
+	if c.now-w.behindSince >= max(c.checkQuorumMillis(), election) {
 		c.notice("resigning as leader of epoch %d: its fsync hangs, and the other voters are a majority", c.state.epoch)
 		c.toResigned(l)
 	}
 }
 
-// majorityIsAhead reports whether the followers that keep up and have more on disk than the leader are a majority of
-// all voters.
-func (l *leader) majorityIsAhead(c *Core) bool {
-	ahead := 0
+// fsyncsOfVotersAhead returns the expected fsync of each follower that keeps up and has more on disk than the leader.
+func (l *leader) fsyncsOfVotersAhead(c *Core) (fsyncs []Millis) {
 	for _, v := range c.voters() {
+		r := l.replicas[v.Key]
+		if r == nil || r.logEnd <= c.log.synced || r.lastCaughtUp < 0 {
+			continue
+		}
 		// Under steady writes, a follower is caught up as of its previous Fetch.
-		if r := l.replicas[v.Key]; r != nil && r.logEnd > c.log.synced && r.lastCaughtUp >= 0 &&
-			max(c.now-r.lastFetch, r.lastFetch-r.lastCaughtUp) <= c.cfg.FetchTimeoutMillis {
-			ahead++
+		lag := max(c.now-r.lastFetch, r.lastFetch-r.lastCaughtUp)
+		if lag <= c.cfg.FetchTimeoutMillis {
+			fsyncs = append(fsyncs, r.fsyncs.expected())
 		}
 	}
-	return ahead >= majority(len(c.voters()))
+	return fsyncs
 }
 
 // ownState describes the leader in a DescribeQuorum response. After the fetch timeout, a hanging fsync shows as lag.

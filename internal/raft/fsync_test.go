@@ -78,10 +78,12 @@ func TestHangingFsyncShowsAsLag(t *testing.T) {
 	}
 }
 
+// The followers commit without the leader, and an election on their disks takes 19.5 s. So it waits that long first.
 func TestLeaderResignsToSlowFollowersUnderLoad(t *testing.T) {
 	l := inRole(t, "leader")
-	for start := l.now; l.core.Role() == Leader; l.now += 1500 {
-		if l.now-start > 8000 {
+	start := l.now
+	for ; l.core.Role() == Leader; l.now += 1500 {
+		if l.now-start > 25_000 {
 			t.Fatal("the leader does not resign")
 		}
 		end := l.core.log.end
@@ -89,5 +91,8 @@ func TestLeaderResignsToSlowFollowersUnderLoad(t *testing.T) {
 		for _, id := range []NodeID{2, 3} {
 			l.ask(&FetchRequest{Replica: ReplicaKey{NodeID: id}, Epoch: 3, FetchOffset: end, LastFetchedEpoch: 3})
 		}
+	}
+	if l.now-start < 19_500 {
+		t.Errorf("the leader resigns after %d ms", l.now-start)
 	}
 }

@@ -25,6 +25,9 @@ type leader struct {
 	replicas map[ReplicaKey]*replicaProgress
 	suspects map[ReplicaKey]*suspect // replicas that may have another history (divergent.go)
 	fsync    fsyncWait               // detects a hanging fsync (fsync.go)
+	// voteFsync is the sum of an fsync of this node and one of a voter, by the time that the votes took. It stands for the
+	// fsync of each follower until that has been measured.
+	voteFsync Millis
 
 	fetches        pendingFetches // the Fetches that wait for records or a commit; at most one for each replica
 	scannedEnd     Offset         // the log end when completeFetches last checked all of them
@@ -40,6 +43,8 @@ type leader struct {
 
 	// checkQuorumDeadline is when the leader resigns, unless a majority has fetched. Each majority resets it.
 	checkQuorumDeadline Millis
+	checkQuorumPeriod   Millis   // from that reset to checkQuorumDeadline
+	slowestFetcher      Millis   // the longest expected fsync among fetchedVoters
 	fetchedVoters       []NodeID // the other voters that have fetched since that reset; may include removed ones
 	beginEpochAt        Millis   // when to fill needBeginEpoch again
 	needBeginEpoch      []NodeID // current voters that don't fetch, and still get a BeginQuorumEpoch in this period
@@ -63,6 +68,10 @@ type replicaProgress struct {
 	lastCaughtUp Millis
 	// clusterID is the cluster id in the last Fetch, or "".
 	clusterID string
+	// servedAt is when a voter last got records, or never if it has fetched since.
+	servedAt Millis
+	// fsyncs has the times from servedAt to the Fetch that acknowledged the records.
+	fsyncs fsyncTimes
 
 	probe *addressProbe // the check of a new address, in flight or failed; nil: none
 
@@ -74,21 +83,24 @@ type replicaProgress struct {
 func (*leader) kind() Role { return Leader }
 
 // toLeader makes the winner of an election the leader.
-func (c *Core) toLeader(granting []NodeID) {
+func (c *Core) toLeader(cd *candidate) {
+	voteFsync := min((c.now-cd.since)/2, maxFsyncMillis)
 	l := &leader{
-		epochStart:          c.log.end,
-		replicas:            map[ReplicaKey]*replicaProgress{},
-		suspects:            map[ReplicaKey]*suspect{},
-		fsync:               fsyncWait{c.log.synced, never, never},
-		checkQuorumDeadline: c.now + c.checkQuorumMillis(),
-		beginEpochAt:        c.now,
-		reportCommitAt:      never,
+		epochStart:     c.log.end,
+		replicas:       map[ReplicaKey]*replicaProgress{},
+		suspects:       map[ReplicaKey]*suspect{},
+		fsync:          fsyncWait{c.log.synced, never, never},
+		voteFsync:      voteFsync,
+		slowestFetcher: voteFsync,
+		beginEpochAt:   c.now,
+		reportCommitAt: never,
 	}
+	l.resetCheckQuorum(c)
 	c.transitionTo(l, quorumState{epoch: c.state.epoch, leaderID: c.cfg.NodeID, voted: noReplica})
 	// The epoch's start is on disk before its first append. 1. An operator deletes quorum-state. 2. After a crash only
 	// this entry, or a record that reached the disk, shows that its epoch had a leader.
 	c.setEpochs(append(startsBelow(c.log.epochs, c.log.end), EpochStart{c.state.epoch, c.log.end}))
-	records := []ControlRecord{LeaderChange{c.cfg.NodeID, nodeIDs(c.voters()), granting}}
+	records := []ControlRecord{LeaderChange{c.cfg.NodeID, nodeIDs(c.voters()), cd.votes.granting()}}
 	if version := c.history.version(); version > 0 {
 		voters, offset := c.history.latest()
 		own := c.ownVoter()
@@ -130,9 +142,12 @@ func (c *Core) handleAppend(in Received, r *AppendRequest) {
 
 func (l *leader) poll(c *Core) {
 	if l.checkQuorumDeadline <= c.now {
+		l.extendCheckQuorum(c)
+	}
+	if l.checkQuorumDeadline <= c.now {
 		if l.fetchersNeeded(c) > 0 {
 			c.notice("resigning as leader of epoch %d: too few voters have fetched in the last %d ms",
-				c.state.epoch, c.checkQuorumMillis())
+				c.state.epoch, l.checkQuorumPeriod)
 			c.toResigned(l)
 			return
 		}
@@ -184,7 +199,8 @@ func (l *leader) failPending(c *Core) {
 func (l *leader) replica(key ReplicaKey) *replicaProgress {
 	r := l.replicas[key]
 	if r == nil {
-		r = &replicaProgress{logEnd: Unknown, lastFetch: -1, lastCaughtUp: -1}
+		r = &replicaProgress{logEnd: Unknown, lastFetch: -1, lastCaughtUp: -1, servedAt: never}
+		r.fsyncs = fsyncTimes{l.voteFsync, l.voteFsync}
 		l.replicas[key] = r
 	}
 	return r
@@ -243,10 +259,24 @@ func (l *leader) updateProgress(c *Core, request *FetchRequest) {
 	case r.lastFetch >= 0 && offset >= r.leaderEndAtFetch:
 		r.lastCaughtUp = max(r.lastCaughtUp, r.lastFetch)
 	}
-	r.directory, r.logEnd, r.lastFetch, r.leaderEndAtFetch = directory, offset, c.now, c.log.end
+	if r.servedAt != never && offset > r.logEnd {
+		r.fsyncs.add(c.now - r.servedAt)
+	}
+	r.servedAt = never
+	r.directory = directory
+	r.logEnd = offset
+	r.lastFetch = c.now
+	r.leaderEndAtFetch = c.log.end
 	r.clusterID = orEmpty(request.ClusterID)
 	l.markLive(key)
 	l.updateCheckQuorum(c, key)
+}
+
+// noteServed notes that a replica gets records. A voter fetches again when it has synced them.
+func (l *leader) noteServed(c *Core, key ReplicaKey) {
+	if v := voterOf(c.voters(), key); v != nil && l.replicas[v.Key] != nil {
+		l.replicas[v.Key].servedAt = c.now
+	}
 }
 
 // expireObservers removes observers that have not fetched for a long time.
@@ -266,6 +296,7 @@ func (l *leader) updateCheckQuorum(c *Core, key ReplicaKey) {
 	if !slices.Contains(l.fetchedVoters, key.NodeID) {
 		l.fetchedVoters = append(l.fetchedVoters, key.NodeID)
 	}
+	l.slowestFetcher = max(l.slowestFetcher, l.replica(key).fsyncs.expected())
 	if l.fetchersNeeded(c) == 0 {
 		l.resetCheckQuorum(c)
 	}
@@ -286,9 +317,21 @@ func (l *leader) fetchersNeeded(c *Core) int {
 	return max(0, fetchersNeeded(len(c.voters()), c.isVoter())-heard)
 }
 
+// resetCheckQuorum starts the next period. It is longer if the voters wait for slow disks between their Fetches.
 func (l *leader) resetCheckQuorum(c *Core) {
+	l.checkQuorumPeriod = max(c.checkQuorumMillis(), firstFetchFsyncs*l.slowestFetcher)
+	l.checkQuorumDeadline = c.now + l.checkQuorumPeriod
 	l.fetchedVoters = l.fetchedVoters[:0]
-	l.checkQuorumDeadline = c.now + c.checkQuorumMillis()
+	l.slowestFetcher = 0
+}
+
+// extendCheckQuorum makes the period twice as long as this node's latest fsync. If shared storage has just become slow,
+// the followers wait for it too, and have not been measured yet.
+func (l *leader) extendCheckQuorum(c *Core) {
+	if more := 2*c.disk.latest(c.now) - l.checkQuorumPeriod; more > 0 {
+		l.checkQuorumPeriod += more
+		l.checkQuorumDeadline += more
+	}
 }
 
 // beginQuorumEpoch announces this leader to the voters that don't fetch, at once and then once in each period. It also

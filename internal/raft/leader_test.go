@@ -200,6 +200,7 @@ func TestCommit(t *testing.T) {
 // A leader resigns unless enough voters fetch from it (KIP-595).
 func TestCheckQuorum(t *testing.T) {
 	l := inRole(t, "leader")
+	l.syncAll()
 	l.after(2999)
 	l.ask(fetch(2, 11)) // one of two is enough, and restarts the timer
 	if l.after(2999); l.core.Status().Role != Leader {
@@ -217,6 +218,7 @@ func TestCheckQuorum(t *testing.T) {
 		"the leader's own id": fetch(1, 11),
 	} {
 		l := inRole(t, "leader")
+		l.syncAll()
 		l.after(2999)
 		l.ask(r)
 		if l.after(1); l.core.Status().Role != Resigned {
@@ -532,6 +534,7 @@ func TestDescribeQuorum(t *testing.T) {
 	if len(r.Observers) != 1 || r.Observers[0] != (ReplicaState{ReplicaKey{9, dirID(9, 1)}, 11, l.now, -1}) {
 		t.Errorf("observers %+v", r.Observers)
 	}
+	l.step(Synced{13, 0})
 	l.after(3000) // no voter has fetched: it resigns
 	if r := l.ask(&DescribeQuorumRequest{}).(*DescribeQuorumResponse); r.Partition != NotLeaderOrFollower {
 		t.Errorf("%+v", r)

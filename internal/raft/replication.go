@@ -22,6 +22,9 @@ func (c *Core) append(batches ...Batch) {
 // appendEpoch appends batches of one epoch.
 func (c *Core) appendEpoch(batches []Batch) {
 	c.beginEpoch(batches[0].Epoch, batches[0].BaseOffset)
+	if c.log.synced == c.log.end {
+		c.disk.syncSince = c.now
+	}
 	control := false
 	for _, b := range batches {
 		if b.BaseOffset != c.log.end {
@@ -83,6 +86,7 @@ func (c *Core) handleSynced(in Synced) {
 		c.panicf("synced up to %d", in.EndOffset)
 	}
 	c.log.synced = max(c.log.synced, in.EndOffset)
+	c.noteSynced()
 	if l, ok := c.role.(*leader); ok {
 		l.maybeCommit(c)
 	}

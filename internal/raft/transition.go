@@ -29,7 +29,8 @@ type role interface {
 //	              Prospective (election timer)
 //	              Resigned (it led)
 //	Prospective   Follower (leader found, or the old one again)   Candidate (pre-vote won: epoch + 1)
-//	              Unattached (rejected or timed out)
+//	              Unattached (rejected, timed out, or a slow vote)
+//	              Candidate (pre-vote won, and votes were late)
 //	              Resigned (it led)
 //	Candidate     Leader (won), Prospective (timer)
 //	              Follower, Unattached (another leader found)
@@ -39,7 +40,7 @@ type role interface {
 //	Resigned      Prospective (only voter, at its start)          Unattached (election timer: epoch + 1)
 var legalTransitions = map[Role][]Role{
 	Unattached:  {Unattached, Follower, Prospective, Resigned},
-	Prospective: {Follower, Unattached, Resigned},
+	Prospective: {Follower, Unattached, Candidate, Resigned},
 	Candidate:   {Leader, Prospective, Follower, Unattached, Resigned},
 	Follower:    {Prospective},
 	Leader:      {Resigned},
@@ -212,8 +213,7 @@ func (c *Core) toProspective(early *follower) {
 // toCandidate starts an election in the next epoch and votes for this node.
 func (c *Core) toCandidate() {
 	if epoch, ok := c.nextEpoch(); ok {
-		c.transitionTo(&candidate{electionAt: c.electionTimeout(), votes: c.newRound()},
-			quorumState{epoch: epoch, leaderID: None, voted: c.ownKey()})
+		c.transitionTo(c.newCandidate(epoch), quorumState{epoch: epoch, leaderID: None, voted: c.ownKey()})
 	}
 }
 

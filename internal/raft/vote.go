@@ -47,7 +47,7 @@ func (c *Core) decideVote(r *VoteRequest) (code Code, granted bool) {
 	}
 	upToDate := c.log.upToDate(r.LastEpoch, r.LastOffset)
 	if r.PreVote {
-		return NoError, upToDate && c.canGrantPreVote()
+		return NoError, upToDate && c.canGrantPreVote() && !c.protectsElection(r.Replica)
 	}
 	if !upToDate || !c.canGrantVote(r.Replica) {
 		return NoError, false

@@ -73,20 +73,37 @@ func NewConsensus(cfg raft.Config, log *raftlog.Log, recovered raft.Recovered, h
 }
 
 // Step applies an input and carries out its effects in order. So an effect after a barrier follows its fsync, and a
-// response includes what was appended before it.
+// response includes what was appended before it. The core then learns how long the barriers took.
 func (c *Consensus) Step(in raft.Input) error {
 	in = c.host.OnInput(in)
 	if _, ok := in.(raft.SnapshotCreated); ok { // a flood of requests can make many snapshots in an interval
 		c.cleanAt = 0
 	}
-	for _, e := range c.Core.Step(c.host.Now(), in) {
+	began := c.host.Now()
+	fsyncs := 0
+	for _, e := range c.Core.Step(began, in) {
+		fsyncs += barrierFsyncs(e)
 		e = c.host.OnEffect(e)
 		if err := c.carryOut(e); err != nil {
 			return err
 		}
 		c.host.AfterEffect(e)
 	}
-	return nil
+	if fsyncs == 0 {
+		return nil
+	}
+	return c.Step(raft.Persisted{Fsyncs: fsyncs, Millis: c.host.Now() - began})
+}
+
+// barrierFsyncs returns how many fsyncs the log needs at least for the barriers that a change of the leader causes.
+func barrierFsyncs(e raft.Effect) int {
+	switch e.(type) {
+	case raft.WriteQuorumState, raft.WriteEpochStarts, raft.ResetLog:
+		return 2 // a file and its directory
+	case raft.TruncateLog:
+		return 1
+	}
+	return 0
 }
 
 // Flush starts a Sync if there is something to sync and none is running. All that is appended meanwhile shares the next
