@@ -1,7 +1,6 @@
 package main
 
 import (
-	"log/slog"
 	"strings"
 
 	urfave "github.com/urfave/cli/v2"
@@ -24,8 +23,13 @@ func (s *session) formatAuto(
 		s.Warn(w)
 	}
 	r, err := autoformat.Run(ctx.Context, autoformat.Options{
-		Config: conf, Format: options, Scram: ctx.StringSlice("add-scram"), DryRun: ctx.Bool("dry-run"), Timeout: timeout,
-		Log: slog.New(slog.DiscardHandler), Waits: func(p *problem.Problem) { s.Note("Waiting for " + p.Error()) },
+		Config:             conf,
+		Format:             options,
+		Scram:              ctx.StringSlice("add-scram"),
+		DryRun:             ctx.Bool("dry-run"),
+		Timeout:            timeout,
+		AcceptLostReplicas: ctx.Bool("accept-lost-replicas"),
+		Waits:              func(p *problem.Problem) { s.Note("Waiting for " + withFix(p)) },
 	})
 	if err != nil {
 		return s.explain(err)
@@ -41,9 +45,18 @@ func (s *session) formatAuto(
 	}
 	notes := join("\n", r.Notes...)
 	document := s.formatResult(r.Plan, strings.ReplaceAll(notes, "\n", " "), ctx.Bool("dry-run"))
-	if document.Auto = r.Outcome; r.Outcome == autoformat.Waiting {
+	document.Auto = r.Outcome
+	if r.Outcome == autoformat.Waiting {
 		document.Notice = "Would wait for " + r.Waits.Error()
-		return s.Result(document, document.Notice+"\n")
+		return s.Result(document, "Would wait for "+withFix(r.Waits)+"\n")
 	}
 	return s.printFormatted(r.Plan, notes, document)
+}
+
+// withFix returns a reason to wait, and the way out as an error shows it.
+func withFix(p *problem.Problem) string {
+	if p.Fix == "" {
+		return p.Error()
+	}
+	return p.Error() + "\n  fix:   " + strings.ReplaceAll(p.Fix, "\n", "\n         ")
 }

@@ -32,14 +32,18 @@ func (s *session) identify(ctx *urfave.Context, conf *config.Config, limit time.
 	if err != nil {
 		return client.Identity{}, err
 	}
-	o.Program, o.Version, o.OnWait = program, version, s.Note
-	if o.Settings.Timeout, err = s.formatTimeout(ctx); err != nil {
+	o.Program = program
+	o.Version = version
+	o.OnWait = s.Note
+	o.Settings.Timeout, err = s.formatTimeout(ctx)
+	if err != nil {
 		return client.Identity{}, err
 	}
 	if limit > 0 {
 		o.Settings.Timeout = min(o.Settings.Timeout, limit)
 	}
-	if o.InstanceID, err = kafkaid.New(s.Random); err != nil {
+	o.InstanceID, err = kafkaid.New(s.Random)
+	if err != nil {
 		return client.Identity{}, err
 	}
 	quorum := client.NewCluster(o)

@@ -29,7 +29,8 @@ func (s *session) dryRun(ctx *urfave.Context, in config.Input) error {
 	check, formatting := node.Check, ""
 	if invalid == nil {
 		formatting, err = s.previewFormat(ctx, in, conf)
-		if obstacles = errors.Join(obstacles, err); formatting != "" {
+		obstacles = errors.Join(obstacles, err)
+		if formatting != "" {
 			check = node.CheckSettings
 		}
 	}

@@ -52,6 +52,9 @@ func (s *session) formatStandalone(ctx *urfave.Context, in config.Input, conf *c
 }
 
 func logFormatted(log *slog.Logger, r autoformat.Result) {
+	for _, w := range r.Warnings {
+		log.Warn(w)
+	}
 	switch {
 	case len(r.Plan.Format) == 0:
 		return
@@ -66,7 +69,7 @@ func logFormatted(log *slog.Logger, r autoformat.Result) {
 	for _, note := range r.Notes {
 		log.Info(note)
 	}
-	for _, w := range append(r.Plan.Warnings, r.Warnings...) {
+	for _, w := range r.Plan.Warnings {
 		log.Warn(w)
 	}
 }

@@ -11,13 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/apis"
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/client"
+	"kstorage/internal/config"
 	"kstorage/internal/errorcode"
+	"kstorage/internal/evidence"
+	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
+	"kstorage/internal/security"
 	"kstorage/internal/wire"
 )
 
@@ -30,29 +35,51 @@ var noReplica = raft.ReplicaKey{NodeID: raft.None}
 // connector returns a function that makes clients with the node's TLS and SASL settings.
 func (n *node) connector() (func(address string) *wire.Client, error) {
 	o, err := client.QuorumOptions(n.Config)
+	if unresolved := checkClientSecurity(n.Config); unresolved != nil {
+		err = unresolved
+	}
 	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
 	dial := wire.Secure(o.Settings.Security, self, n.Dial)
 	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, err
 }
 
+// checkClientSecurity reports the settings that a connection to the controllers needs, but that have no value.
+func checkClientSecurity(conf *config.Config) error {
+	name := conf.ControllerListener()
+	settings := conf.TrackSecurity(name)
+	// client.QuorumOptions reports the errors of these settings.
+	_, _ = security.ReadClient(conf.Protocols[name], "sasl.mechanism.controller.protocol", settings.Lookup)
+	return settings.Check()
+}
+
 // report is the result of polling an address once.
 type report struct {
 	rendezvous.Response
-	leader string     // the address of the leader, if there is one
-	epoch  raft.Epoch // of the leader
-	err    error      // why the response is missing or incomplete
+	address string // that was asked
+	err     error  // why the response is missing or incomplete
+
+	// These are set if HasLeader is.
+	leader   string // its address
+	leaderID int32
+	epoch    raft.Epoch
+
+	hasRecords evidence.Fact // the node's metadata log has any
 }
 
 // ask asks the node at an address. expected is the cluster id that a running controller is asked to confirm, or "".
-func ask(ctx context.Context, c *wire.Client, address string, own rendezvous.Status, expected string) (r report) {
+func ask(ctx context.Context, c *wire.Client, address string, own rendezvous.Status, expected string) report {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	r := report{address: address}
 	peer, response, err := probe(ctx, c, own, nil)
 	if err != nil {
-		return report{err: err}
+		r.err = err
+		return r
 	}
 	if peer != nil {
-		return report{Response: rendezvous.Response{Kind: rendezvous.Waiting, Status: peer.Status, Settings: peer.Settings}}
+		r.Response = rendezvous.Response{Kind: rendezvous.Waiting, Status: peer.Status, Settings: peer.Settings}
+		r.hasRecords = evidence.No() // a node on which a server has run does not listen
+		return r
 	}
 	r.Kind = rendezvous.Running
 	switch code := cmp.Or(response.Code, response.Partition); code {
@@ -61,20 +88,60 @@ func ask(ctx context.Context, c *wire.Client, address string, own rendezvous.Sta
 		r.err = refusal{kmsg.Fetch, int16(code)}
 		return r
 	}
-	r.HasLeader, r.leader, r.epoch = response.LeaderID != raft.None, address, response.Epoch
-	if e := response.Endpoint; e.Host != "" {
-		r.leader = e.Address()
+	if response.LeaderID != raft.None {
+		r.setLeader(response.LeaderView)
+	} else if response.Epoch == 0 { // records begin in epoch 1, and a node's epoch is at least that of its log
+		r.hasRecords = evidence.No()
 	}
 	if expected != "" && confirms(ctx, c, own, expected) {
 		r.ClusterID = expected
 	} else if r.HasLeader {
-		q := &kmsg.DescribeClusterRequest{EndpointType: apis.ControllerEndpoints}
-		var cluster *kmsg.DescribeClusterResponse
-		if cluster, r.err = describe[*kmsg.DescribeClusterResponse](ctx, c, q); r.err == nil {
-			r.ClusterID = cluster.ClusterID
-		}
+		r.ClusterID, r.err = askClusterID(ctx, c)
 	}
 	return r
+}
+
+func (r *report) setLeader(view raft.LeaderView) {
+	r.HasLeader = true
+	r.leaderID = int32(view.LeaderID)
+	r.epoch = view.Epoch
+	r.leader = r.address
+	if view.Endpoint.Host != "" {
+		r.leader = view.Endpoint.Address()
+	}
+}
+
+// errOldLevel means that the controllers will never report their cluster id.
+var errOldLevel = errors.New("does not report its cluster id")
+
+func askClusterID(ctx context.Context, c *wire.Client) (string, error) {
+	q := &kmsg.DescribeClusterRequest{EndpointType: apis.ControllerEndpoints}
+	cluster, err := describe[*kmsg.DescribeClusterResponse](ctx, c, q)
+	if err == nil {
+		return cluster.ClusterID, nil
+	}
+	if errors.Is(err, refusedWithoutLevel) && hasOldLevel(ctx, c).IsYes() {
+		return "", errOldLevel
+	}
+	return "", err
+}
+
+// refusedWithoutLevel is the response of a controller below 3.7-IV0, and also of one that has not loaded the metadata.
+var refusedWithoutLevel = refusal{kmsg.DescribeCluster, kerr.UnsupportedVersion.Code}
+
+// hasOldLevel finds out whether a controller's metadata.version is below 3.7-IV0.
+func hasOldLevel(ctx context.Context, c *wire.Client) evidence.Fact {
+	versions, err := describe[*kmsg.ApiVersionsResponse](ctx, c, raftrpc.NewApiVersionsRequest())
+	if err != nil {
+		return evidence.Unknown("%v", err)
+	}
+	for _, f := range versions.FinalizedFeatures {
+		// Kafka 3.9 reports 3.0-IV1, which is not known here, until it has loaded the metadata.
+		if level := features.MetadataVersion(f.MaxVersionLevel); f.Name == features.MetadataVersionName && level.Known() {
+			return evidence.Is(!level.Includes(metadata.ControllerRegistration))
+		}
+	}
+	return evidence.Unknown("the controller has not loaded the metadata")
 }
 
 // probe sends a Fetch that gets no records. peer is nil if a running controller has responded.
@@ -92,8 +159,10 @@ func probe(ctx context.Context, c *wire.Client, own rendezvous.Status, clusterID
 		return &m, nil, nil
 	}
 	decoded, _, err := raftrpc.DecodeResponse(response)
-	r, _ := decoded.(*raft.FetchResponse)
-	return nil, r, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return nil, decoded.(*raft.FetchResponse), nil
 }
 
 // confirms reports whether a running controller has a cluster id. It must also refuse another one, because a node that
@@ -144,38 +213,52 @@ var permissions = map[kmsg.Key]string{
 	kmsg.DescribeCluster: "ALTER",
 }
 
+// isDenied reports whether the node's user lacks a permission.
+func isDenied(err error) bool {
+	refused, ok := errors.AsType[refusal](err)
+	return ok && refused.code == kerr.ClusterAuthorizationFailed.Code
+}
+
 // explain describes a failed request. Where completes a sentence that begins with the address, and does not change from
 // one attempt to the next.
 func explain(err error) *problem.Problem {
 	const fixSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener"
+	const passID = "pass --cluster-id to format --auto, with the cluster.id in meta.properties of another node"
 	p := &problem.Problem{Err: err}
 	refused, isRefusal := errors.AsType[refusal](err)
 	auth, isAuth := errors.AsType[*wire.AuthError](err)
+	authExplained := isAuth && (auth.Code != 0 || !errors.As(err, new(*net.OpError)))
 	switch {
-	case isRefusal && refused.code == kerr.ClusterAuthorizationFailed.Code:
+	case isDenied(err):
 		p.Where = refused.Error()
 		p.Fix = "give this node's user the " + permissions[refused.api] + " permission on the cluster, " +
 			"or add it to super.users of the controllers"
 		if refused.api == kmsg.DescribeCluster {
-			p.Fix += ", or pass --cluster-id to format --auto"
+			p.Fix += ", or " + passID
 		}
-	case refused == refusal{kmsg.DescribeCluster, kerr.UnsupportedVersion.Code}:
-		p.Where = "does not report its cluster id yet"
-		p.Fix = "below metadata.version 3.7-IV0, controllers never report the id: pass --cluster-id to format --auto"
+	case errors.Is(err, errOldLevel):
+		p.Where = errOldLevel.Error()
+		p.Fix = "below metadata.version 3.7-IV0, controllers never report the id: " + passID
+	case refused == refusedWithoutLevel:
+		p.Where = "has not loaded the metadata yet"
 	case errors.Is(err, wire.ErrUnsupported), refused.code == kerr.UnknownTopicID.Code:
-		p.Where, p.Fix = "is not a controller", "correct controller.quorum.bootstrap.servers or controller.quorum.voters"
+		p.Where = "is not a controller"
+		p.Fix = "correct controller.quorum.bootstrap.servers or controller.quorum.voters"
 	case isRefusal:
 		p.Where = refused.Error()
 	case errors.As(err, new(*net.DNSError)):
-		p.Where, p.Fix = "cannot be resolved", "check the host name; it must resolve before its node is ready"
+		p.Where = "cannot be resolved"
+		p.Fix = "check the host name; it must resolve before its node is ready"
 	case errors.Is(err, wire.ErrRefused):
 		p.Where = "refuses connections"
 	case errors.Is(err, context.DeadlineExceeded):
 		p.Where = "does not respond"
-	case isAuth && (auth.Code != 0 || !errors.As(err, new(*net.OpError))):
-		p.Where, p.Fix = "fails with "+auth.Error(), fixSecurity
+	case authExplained:
+		p.Where = "fails with " + auth.Error()
+		p.Fix = fixSecurity
 	case isAuth, errors.Is(err, wire.ErrHandshake):
-		p.Where, p.Fix = "closes the connection", fixSecurity
+		p.Where = "closes the connection"
+		p.Fix = fixSecurity
 	case errors.Is(err, wire.ErrDisconnected):
 		p.Where = "cannot be reached"
 	default:

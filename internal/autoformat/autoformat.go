@@ -6,29 +6,34 @@
 // An initial voter that does not run yet binds its controller listener, and responds with the same field. A running
 // controller skips the field, and reports its leader and whether it has the cluster id of the request.
 //
-// A node that joins reads the committed metadata from the leader, and checks that its empty disk harms nothing. All
-// this needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and the check of a
-// static voter needs DESCRIBE.
+// Each guard has a function that gathers evidence, and a pure one that judges it:
+//
+//	guard                                     evidence                             file
+//	no volume is missing                      fstab and mountinfo                  mounts.go
+//	a formatted broker has its replicas       its directories and its own log      lostdata.go
+//	no other cluster is alive                 the callers of the listener          listener.go, rendezvous
+//	the node id is free                       the fetches that the leader sees     inspect.go
+//	a static voter's empty log harms nothing  the leader's voters and their logs   static.go
+//	the broker cannot lead a lost replica     the leader's metadata                replicas.go
+//
+// Reading the metadata needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and
+// seeing the fetches needs DESCRIBE.
 package autoformat
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
-	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/config"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/disk"
+	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
 	"kstorage/metaprops"
@@ -47,7 +52,7 @@ type Options struct {
 	// Waits is called when the reason to wait changes. The problem's What completes the words "waiting for".
 	Waits func(*problem.Problem)
 
-	AcceptLostReplicas bool // a formatted broker does not wait for other leaders of the replicas that it has lost
+	AcceptLostReplicas bool // a broker does not wait for other leaders of the replicas that it has lost
 
 	// These reach the machine. nil stands for the real one.
 	Dial   wire.DialFunc                              // connects, without TLS and SASL
@@ -75,7 +80,7 @@ type Result struct {
 	Warnings []string // in addition to those of Plan
 }
 
-// node is the state of one run. It is complete before runRendezvous starts.
+// node is the state of one run. Except for warnings, it is complete before runRendezvous starts.
 type node struct {
 	Options
 	dirs     directories
@@ -83,35 +88,60 @@ type node struct {
 	voters   []string // the addresses of the initial voters
 	required string   // the only cluster that it may join, or ""
 	joinOnly string   // why a controller does not bootstrap, or ""
-	lostData bool     // a broker has kept its metadata directory, but lost replicas
+	loss     *loss    // set if a formatted broker must ask the leader
 	store    store
+	warnings []string
 }
 
 // Run formats a node as --auto does. Errors are *problem.Problem, those of package format, and that of ctx.
 func Run(ctx context.Context, o Options) (Result, error) {
 	n := &node{Options: o, dirs: readDirectories(o.Config), store: store{o.Config.MetadataLogDir}}
 	n.voters, n.self = o.Config.InitialVoters(o.Format.LocalHostName)
-	state := n.store.load(o.Config.NodeID)
-	if n.dirs.metadata().State == metaprops.Formatted {
-		return n.complete(ctx, state)
+	warnings, err := checkMounts(o.Root, n.dirs)
+	if err != nil {
+		return Result{}, err
 	}
+	n.warnings = warnings
+
+	run := n.runEmpty
+	if n.dirs.metadata().State == metaprops.Formatted {
+		run = n.runFormatted
+	}
+	result, err := run(ctx, n.store.load(o.Config.NodeID))
+	if err != nil {
+		return Result{}, err
+	}
+	result.Warnings = append(n.warnings, result.Warnings...)
+	return result, nil
+}
+
+func (n *node) warn(format string, args ...any) {
+	n.warnings = append(n.warnings, fmt.Sprintf(format, args...))
+}
+
+// runEmpty formats a node whose metadata directory is not formatted.
+func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, error) {
 	n.required, _ = n.dirs.ClusterID()
-	if o.Format.ClusterID != nil {
-		n.required = *o.Format.ClusterID
+	if n.Format.ClusterID != nil {
+		n.required = *n.Format.ClusterID
 	}
 	if err := n.dirs.checkEmpty(n.required != ""); err != nil {
 		return Result{}, err
 	}
-	if n.store.interrupted(state, o.Format.StaticVoters) {
-		if state.Formatted = false; !o.DryRun {
+	if n.store.interrupted(state, n.Format.StaticVoters) {
+		state.Formatted = false
+		if !n.DryRun {
 			if err := n.store.unmark(); err != nil {
 				return Result{}, err
 			}
 		}
 	}
-	oldClusterFile := n.dirs.oldClusterFile(state.Proposal != nil && !state.Formatted)
-	if state.Formatted || oldClusterFile != "" || n.required != "" && n.required != state.ClusterID() {
-		state = rendezvous.State{} // its directory id may have voted, or its proposal is another cluster
+	proposed := state.Proposal != nil && !state.Formatted
+	oldClusterFile := n.dirs.oldClusterFile(proposed)
+	mayHaveVoted := state.Formatted || oldClusterFile != ""
+	proposedAnother := n.required != "" && n.required != state.ClusterID()
+	if mayHaveVoted || proposedAnother {
+		state = rendezvous.State{}
 	}
 	n.joinOnly = n.whyJoinOnly(oldClusterFile)
 	settings, err := n.checkPlan()
@@ -124,7 +154,38 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	return n.runRendezvous(ctx, settings, state, Result{})
 }
 
-func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && !n.lostData }
+// runFormatted checks a formatted node, formats its new data directories, and finishes an interrupted bootstrap.
+func (n *node) runFormatted(ctx context.Context, state rendezvous.State) (Result, error) {
+	if n.Config.IsController && !n.Kstorage { // kstorage checks that at its start, and knows whether the node votes
+		alone := len(n.peers()) == 0
+		marker := logdir.MarkerEvidence(disk.OS, n.dirs.Ensemble, alone)
+		if err := n.dirs.checkLog(alone, marker); err != nil {
+			return Result{}, err
+		}
+	}
+	plan, err := n.plan(n.addOptions())
+	if err != nil {
+		return Result{}, err
+	}
+	if n.self != "" {
+		n.warnOfUnlistedVoters(readVoters(n.dirs.MetadataDir))
+	}
+	proposedThisCluster := state.Proposal != nil && state.ClusterID() == plan.ClusterID
+	bootstrapping := proposedThisCluster && n.self != "" && n.dirs.hasRun().IsNo()
+	if !bootstrapping {
+		n.required = plan.ClusterID
+		return n.checkData(ctx)
+	}
+	result, err := n.addDirectories()
+	if err != nil || n.DryRun {
+		return result, err
+	}
+	state.Formatted = true
+	result.Outcome = Bootstrapped
+	return n.runRendezvous(ctx, nil, state, result)
+}
+
+func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && n.loss == nil }
 
 func (n *node) whyJoinOnly(oldClusterFile string) string {
 	switch {
@@ -162,117 +223,4 @@ func (n *node) noPeersError() error {
 			"if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" +
 			"if this was its only controller, check that the disk is mounted, or see docs/disaster-recovery.md",
 	}
-}
-
-// checkPlan reports what would stop the formatting, before any peer relies on this node. It returns the settings that
-// the initial voters must share.
-func (n *node) checkPlan() (rendezvous.Settings, error) {
-	o := n.joinOptions(cmp.Or(n.required, kafkaid.String(uuid.UUID{1})))
-	if !n.bootstraps() {
-		o.Release, o.Features = 0, nil
-	}
-	plan, err := format.New(o)
-	if err != nil {
-		return nil, err
-	}
-	var levels, users []string
-	for _, l := range plan.Features {
-		levels = append(levels, l.String())
-	}
-	for _, u := range plan.Users {
-		users = append(users, fmt.Sprintf("%s=[name=%s]", u.Mechanism, u.Name))
-	}
-	slices.Sort(users)
-	voters := n.voters
-	if o.StaticVoters {
-		voters = nil
-		for _, v := range n.Config.QuorumVoters {
-			voters = append(voters, fmt.Sprintf("%d@%s", v.NodeID, v.HostPort()))
-		}
-	}
-	settings := rendezvous.Settings{
-		"--add-scram":                    cmp.Or(strings.Join(slices.Compact(users), ", "), "no users"),
-		"--release-version or --feature": strings.Join(levels, ", "),
-		"the list of initial voters":     strings.Join(voters, ","),
-	}
-	if !n.Kstorage { // it starts from the files of any release
-		settings["--kafka-version"] = features.LatestKafka.Release()
-		if o.Server != nil {
-			settings["--kafka-version"] = o.Server.String()
-		}
-	}
-	return settings, nil
-}
-
-// joinOptions returns the options for a node without a vote of its own.
-func (n *node) joinOptions(clusterID string) format.Options {
-	o := n.Format
-	o.ClusterID, o.NoInitialControllers = &clusterID, o.Controller
-	o.IgnoreFormatted = len(n.dirs.In(metaprops.Formatted)) > 0
-	if !o.Controller {
-		o.Scram = nil // all nodes run the same command
-	}
-	return o
-}
-
-// complete formats the new data directories of a formatted node, and finishes an interrupted bootstrap.
-func (n *node) complete(ctx context.Context, state rendezvous.State) (Result, error) {
-	if n.Config.IsController && !n.Kstorage { // kstorage checks that at its start, and knows whether the node votes
-		if err := n.dirs.checkLog(len(n.peers()) == 0); err != nil {
-			return Result{}, err
-		}
-	}
-	if n.Config.IsBroker && len(n.dirs.In(metaprops.Empty)) > 0 && n.dirs.lostReplicas(n.Config.NodeID) {
-		return n.replaceData(ctx)
-	}
-	result, err := n.addDirectories()
-	if err != nil || n.DryRun {
-		return result, err
-	}
-	if state.Proposal == nil || state.ClusterID() != result.Plan.ClusterID || n.self == "" || n.dirs.hasRun() {
-		return result, n.store.clear()
-	}
-	state.Formatted, result.Outcome = true, Bootstrapped
-	return n.runRendezvous(ctx, nil, state, result)
-}
-
-// addOptions returns the options for the empty data directories of a formatted node.
-func (n *node) addOptions() format.Options {
-	o := n.Format
-	o.IgnoreFormatted, o.NoInitialControllers, o.Scram = true, o.Controller, nil
-	return o
-}
-
-func (n *node) addDirectories() (Result, error) {
-	plan, err := n.apply(n.addOptions())
-	return Result{Outcome: Nothing, Plan: plan}, err
-}
-
-// bootstrap formats the node as an initial voter.
-func (n *node) bootstrap(state rendezvous.State) (Result, error) {
-	o := n.joinOptions(state.ClusterID())
-	o.NoInitialControllers = false
-	var list, ids []string
-	for _, v := range state.Proposal {
-		list = append(list, fmt.Sprintf("%d@%s:%s", v.NodeID, v.Address, kafkaid.String(v.DirectoryID)))
-		ids = append(ids, fmt.Sprintf("%d@%s", v.NodeID, v.Address))
-	}
-	if !o.StaticVoters {
-		o.InitialControllers = new(strings.Join(list, ","))
-	}
-	plan, err := n.apply(o)
-	note := fmt.Sprintf("The initial voters were empty, so the cluster %s is new: %s.",
-		state.ClusterID(), strings.Join(ids, ", "))
-	return Result{Outcome: Bootstrapped, Plan: plan, Notes: []string{note}}, err
-}
-
-func (n *node) apply(o format.Options) (*format.Plan, error) {
-	if n.Kstorage {
-		o = forKstorage(o)
-	}
-	plan, err := format.New(o)
-	if err != nil || n.DryRun {
-		return plan, err
-	}
-	return plan, plan.Apply()
 }

@@ -4,60 +4,180 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
+	"kstorage/internal/evidence"
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/metaprops"
 )
 
-// directories is the log directories of a node.
-type directories struct{ metaprops.Ensemble }
+// highWatermarksName is the file in which a Kafka broker lists the partitions of a log directory. The broker creates it
+// at its start, and rewrites it every few seconds.
+const highWatermarksName = "replication-offset-checkpoint"
+
+// directories is the log directories of a node, as they were when the run began. Its methods read no files.
+type directories struct {
+	metaprops.Ensemble
+	contents map[string]content // by path
+}
+
+// content is what a log directory has. A directory that does not exist is known to have nothing.
+type content struct {
+	forData bool                            // it is one of log.dirs
+	entries evidence.Value[[]fs.DirEntry]   // of the directory
+	log     evidence.Value[[]fs.DirEntry]   // of its metadata log
+	held    evidence.Value[map[string]bool] // the partitions in highWatermarksName
+}
 
 func readDirectories(conf *config.Config) directories {
-	return directories{logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)}
+	d := directories{logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS), map[string]content{}}
+	for _, dir := range d.Dirs {
+		d.contents[dir.Path] = content{
+			forData: slices.Contains(conf.LogDirs, dir.Path),
+			entries: list(dir.Path),
+			log:     list(disk.Join(dir.Path, checkpoint.MetadataDir)),
+			held:    readHeld(disk.Join(dir.Path, highWatermarksName)),
+		}
+	}
+	return d
 }
+
+func list(path string) evidence.Value[[]fs.DirEntry] {
+	entries, err := disk.OS.ReadDir(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return evidence.Missing[[]fs.DirEntry]("%s: %s", path, disk.Reason(err))
+	}
+	return evidence.Of(entries)
+}
+
+// readHeld reads a file that is empty, or has a version, a count, and a line TOPIC PARTITION OFFSET for each partition.
+func readHeld(path string) evidence.Value[map[string]bool] {
+	text, err := disk.OS.ReadFile(path)
+	if err != nil {
+		return evidence.Missing[map[string]bool]("%s: %s", path, disk.Reason(err))
+	}
+	held := map[string]bool{}
+	words := strings.Fields(string(text))
+	if len(words) == 0 {
+		return evidence.Of(held)
+	}
+	const headerWords, lineWords = 2, 3
+	if len(words)%lineWords != headerWords || words[1] != fmt.Sprint(len(words)/lineWords) {
+		return evidence.Missing[map[string]bool]("%s is corrupt", path)
+	}
+	for line := range slices.Chunk(words[headerWords:], lineWords) {
+		held[line[0]+"-"+line[1]] = true
+	}
+	return evidence.Of(held)
+}
+
+// has reports whether a listing has a matching entry.
+func has(listing evidence.Value[[]fs.DirEntry], matches func(fs.DirEntry) bool) evidence.Fact {
+	entries, known := listing.Get()
+	if !known {
+		return evidence.Unknown("%s", listing.Reason())
+	}
+	return evidence.Is(slices.ContainsFunc(entries, matches))
+}
+
+func named(name string) func(fs.DirEntry) bool {
+	return func(e fs.DirEntry) bool { return e.Name() == name }
+}
+
+func isPartition(e fs.DirEntry) bool {
+	return logdir.IsTopicPartition(e.Name()) && !e.Type().IsRegular()
+}
+
+// isOfBroker reports whether only a broker that has run leaves this entry.
+func isOfBroker(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), "-offset-checkpoint") }
+
+// hasLog reports whether the directory has any file of a metadata log.
+func (c content) hasLog() evidence.Fact { return has(c.log, func(fs.DirEntry) bool { return true }) }
 
 func (d directories) metadata() metaprops.Dir {
 	return d.Dirs[slices.IndexFunc(d.Dirs, func(dir metaprops.Dir) bool { return dir.Path == d.MetadataDir })]
 }
 
-// entries lists a directory. format.New reports one that cannot be read.
-func entries(path string) []os.DirEntry {
-	list, _ := os.ReadDir(path)
-	return list
+// usable returns the directories that are formatted, and that can be read.
+func (d directories) usable() []metaprops.Dir {
+	return slices.DeleteFunc(d.In(metaprops.Formatted), func(dir metaprops.Dir) bool {
+		return d.contents[dir.Path].entries.IsUnknown()
+	})
 }
 
-// partitionsIn returns the names of the partitions in a log directory.
-func partitionsIn(dir metaprops.Dir) (names []string) {
-	for _, e := range entries(dir.Path) {
-		if logdir.IsTopicPartition(e.Name()) && !e.Type().IsRegular() {
-			names = append(names, e.Name())
+// failedDisks counts the directories that are listed, but cannot be read. A broker keeps their replicas offline.
+func (d directories) failedDisks() int {
+	return len(d.Dirs) - len(d.usable()) - len(d.In(metaprops.Empty))
+}
+
+// hasID reports whether a usable directory has this id.
+func (d directories) hasID(id uuid.UUID) bool {
+	return slices.ContainsFunc(d.usable(), func(dir metaprops.Dir) bool {
+		return uuid.UUID(dir.Properties.DirectoryID) == id
+	})
+}
+
+// lacksDisk reports whether more of these directory ids are absent than the failed disks can have.
+func (d directories) lacksDisk(ids []uuid.UUID) bool {
+	absent := map[uuid.UUID]bool{}
+	for _, id := range ids {
+		if !absent[id] && !kafkaid.Reserved(id) && !d.hasID(id) {
+			absent[id] = true
 		}
 	}
-	return names
+	return len(absent) > d.failedDisks()
 }
 
-// partitions returns the names of the partitions that the node still has.
+// partitions returns the names of the partitions that the node is known to have.
 func (d directories) partitions() map[string]bool {
 	kept := map[string]bool{}
-	for _, dir := range d.Dirs {
-		for _, name := range partitionsIn(dir) {
-			kept[name] = true
+	for _, c := range d.contents {
+		entries, _ := c.entries.Get() // what cannot be seen does not count as kept
+		for _, e := range entries {
+			if isPartition(e) {
+				kept[e.Name()] = true
+			}
 		}
 	}
 	return kept
 }
 
+// hasHeld finds out whether a usable data directory has had one of these replicas. If none has, the broker has stopped
+// before it created them.
+func (d directories) hasHeld(replicas []replica) evidence.Fact {
+	result := evidence.No()
+	if len(replicas) == 0 {
+		return result
+	}
+	for _, dir := range d.usable() {
+		c := d.contents[dir.Path]
+		if !c.forData {
+			continue
+		}
+		held, known := c.held.Get()
+		if !known {
+			result = evidence.Unknown("%s", c.held.Reason())
+		} else if slices.ContainsFunc(replicas, func(r replica) bool { return held[r.name()] }) {
+			return evidence.Yes()
+		}
+	}
+	return result
+}
+
 // checkEmpty checks a node whose metadata directory is not formatted.
 func (d directories) checkEmpty(knowsCluster bool) error {
 	for _, dir := range d.In(metaprops.Formatted) {
-		if log := disk.Join(dir.Path, checkpoint.MetadataDir); len(entries(log)) > 0 {
+		// A log on a failed disk is as lost as one on a missing disk, and the guards for a join cover both.
+		if d.contents[dir.Path].hasLog().IsYes() {
+			log := disk.Join(dir.Path, checkpoint.MetadataDir)
 			return &problem.Problem{
 				What: fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", log, d.MetadataDir),
 				Fix:  "set metadata.log.dir to " + dir.Path,
@@ -74,30 +194,40 @@ func (d directories) checkEmpty(knowsCluster bool) error {
 // that responds, and the broker would then give it up.
 func (d directories) refusePartitions() error {
 	for _, dir := range d.In(metaprops.Empty) {
-		if names := partitionsIn(dir); names != nil {
+		entries, known := d.contents[dir.Path].entries.Get()
+		if !known {
+			continue // format.New does not format a directory that it cannot list, and says why
+		}
+		if i := slices.IndexFunc(entries, isPartition); i >= 0 {
 			return &problem.Problem{
 				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",
-				Where: disk.Join(dir.Path, names[0]), Fix: logdir.FixLostProperties,
+				Where: disk.Join(dir.Path, entries[i].Name()),
+				Fix:   logdir.FixLostProperties,
 			}
 		}
 	}
 	return nil
 }
 
-// oldClusterFile returns a path that an earlier cluster has left, or "". If the node has proposed a cluster, bootstrap
-// metadata is from its own interrupted run. format.New refuses a log that was in use.
+// oldClusterFile returns a path that an earlier cluster has left or may have left, or "". If the node has proposed a
+// cluster, bootstrap metadata is from its own interrupted run. format.New refuses a log that was in use.
 func (d directories) oldClusterFile(proposed bool) string {
 	for _, dir := range d.Dirs {
 		if dir.State == metaprops.Formatted {
 			return dir.File()
 		}
-		for _, e := range entries(dir.Path) {
-			path := disk.Join(dir.Path, e.Name())
-			hasMetadata := e.Name() == checkpoint.BootstrapName ||
-				e.Name() == checkpoint.MetadataDir && !logdir.OnlyStarted(dir) && len(entries(path)) > 0
-			hasRun := e.Name() == logdir.MarkerName || strings.HasSuffix(e.Name(), "-offset-checkpoint")
-			if hasMetadata && !proposed || hasRun {
-				return path
+		c := d.contents[dir.Path]
+		entries, known := c.entries.Get()
+		if !known {
+			return dir.Path
+		}
+		for _, e := range entries {
+			isLog := e.Name() == checkpoint.MetadataDir && !logdir.OnlyStarted(dir) && !c.hasLog().IsNo()
+			isMetadata := isLog || e.Name() == checkpoint.BootstrapName
+			leftByOldCluster := isMetadata && !proposed
+			leftByServer := e.Name() == logdir.MarkerName || isOfBroker(e)
+			if leftByOldCluster || leftByServer {
+				return disk.Join(dir.Path, e.Name())
 			}
 		}
 	}
@@ -105,35 +235,46 @@ func (d directories) oldClusterFile(proposed bool) string {
 }
 
 // checkLog refuses a formatted controller whose metadata log was deleted. Kafka would vote without the records, or,
-// alone, bootstrap an empty cluster under the old id.
-func (d directories) checkLog(alone bool) error {
+// alone, bootstrap an empty cluster under the old id. marker is from logdir.MarkerEvidence.
+func (d directories) checkLog(alone bool, marker string) error {
 	own := d.metadata()
-	log := disk.Join(own.Path, checkpoint.MetadataDir)
-	files, err := os.ReadDir(log)
-	if len(files) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) || own.Properties.Version != metaprops.V1 {
+	c := d.contents[own.Path]
+	hasLog := c.hasLog()
+	if hasLog.IsUnknown() {
+		return &problem.Problem{
+			What:  "cannot read the metadata log of this controller",
+			Where: hasLog.Reason(),
+			Fix:   "run the command as the server's user; if the disk has failed, see docs/replace-a-disk.md",
+		}
+	}
+	if hasLog.IsYes() || own.Properties.Version != metaprops.V1 {
 		return nil
 	}
 	// A controller that is formatted for Kafka before 4.4 has no log until its first start.
-	_, missing := os.Stat(disk.Join(own.Path, checkpoint.BootstrapName))
-	evidence := logdir.MarkerEvidence(disk.OS, d.Ensemble, alone)
-	if missing == nil && evidence == "" && !(alone && len(d.partitions()) > 0) {
+	forOlderKafka := has(c.entries, named(checkpoint.BootstrapName)).IsYes()
+	onlyCopyLost := alone && len(d.partitions()) > 0
+	if forOlderKafka && marker == "" && !onlyCopyLost {
 		return nil
 	}
-	p := &problem.Problem{What: "this controller is formatted, but has lost its metadata log", Where: log}
-	if evidence != "" {
-		p.Where += " has no records, but " + evidence
+	p := &problem.Problem{
+		What:  "this controller is formatted, but has lost its metadata log",
+		Where: disk.Join(own.Path, checkpoint.MetadataDir),
+		Fix:   logdir.FixLostVoterLog(own.Path),
 	}
-	if p.Fix = logdir.FixLostVoterLog(own.Path); alone {
+	if marker != "" {
+		p.Where += " has no records, but " + marker
+	}
+	if alone {
 		p.Fix = logdir.FixLostLog
 	}
 	return p
 }
 
-// hasRun reports whether a server has been started on the directories. Kafka removes its lock file when it stops.
-func (d directories) hasRun() bool {
-	names := []string{logdir.LockFile, disk.Join(checkpoint.MetadataDir, "quorum-state")}
-	return slices.ContainsFunc(names, func(name string) bool {
-		_, err := os.Stat(disk.Join(d.MetadataDir, name))
-		return err == nil
-	})
+// hasRun finds out whether a server has been started on the directories. Kafka removes its lock file when it stops.
+func (d directories) hasRun() evidence.Fact {
+	c := d.contents[d.MetadataDir]
+	if locked := has(c.entries, named(logdir.LockFile)); !locked.IsNo() {
+		return locked
+	}
+	return has(c.log, named("quorum-state"))
 }

@@ -30,30 +30,50 @@ func FromQuorum(conf *config.Config, o format.Options, option string, identify I
 	}
 	o.NoInitialControllers = conf.IsController
 	dirs := readDirectories(conf)
+	warnings, err := checkMounts(nil, dirs)
+	if err != nil {
+		return o, err
+	}
+	o.Warnings = append(o.Warnings, warnings...)
+	ask := func(limit time.Duration) (client.Identity, error) {
+		if err := checkClientSecurity(conf); err != nil {
+			return client.Identity{}, err
+		}
+		return identify(limit)
+	}
 	if len(dirs.In(metaprops.Formatted)) > 0 {
-		if !conf.IsController || dirs.metadata().State != metaprops.Empty || o.Server != nil || !o.IgnoreFormatted {
-			return o, nil
+		lostMetadata := conf.IsController && dirs.metadata().State == metaprops.Empty
+		if lostMetadata && o.Server == nil && o.IgnoreFormatted {
+			return withLevelOfCluster(o, dirs, ask)
 		}
-		// A controller has lost only its metadata directory. It has its id, but its files depend on the level.
-		found, err := identify(levelTimeout)
-		if id, _ := dirs.ClusterID(); err != nil || id != "" && id != found.ClusterID {
-			o.Warnings = append(o.Warnings, "no controller reports the level of this node's cluster, so the files are for "+
-				"Kafka "+features.LatestKafka.Release()+" or newer; for an older server, pass --kafka-version")
-			return o, nil
-		}
-		return joinAt(o, found.MetadataVersion)
+		return o, nil
 	}
 	if err := dirs.refusePartitions(); err != nil {
 		return o, err
 	}
-	found, err := identify(0)
+	found, err := ask(0)
 	if err != nil {
 		return o, err
 	}
 	if found.MetadataVersion.SupportsClusterID() {
 		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.MetadataVersion, found.Address))
 	}
-	o.ClusterID, o.ClusterIDFrom = &found.ClusterID, "the controller at "+found.Address
+	o.ClusterID = &found.ClusterID
+	o.ClusterIDFrom = "the controller at " + found.Address
+	return joinAt(o, found.MetadataVersion)
+}
+
+// withLevelOfCluster completes o for a controller that has lost only its metadata directory. It has its id, but its
+// files depend on the level.
+func withLevelOfCluster(o format.Options, dirs directories, identify Identify) (format.Options, error) {
+	id, _ := dirs.ClusterID()
+	found, err := identify(levelTimeout)
+	otherCluster := id != "" && id != found.ClusterID
+	if err != nil || otherCluster {
+		o.Warnings = append(o.Warnings, "no controller reports the level of this node's cluster, so the files are for "+
+			"Kafka "+features.LatestKafka.Release()+" or newer; for an older server, pass --kafka-version")
+		return o, nil
+	}
 	return joinAt(o, found.MetadataVersion)
 }
 

@@ -19,7 +19,8 @@ import (
 
 const (
 	// The pause between two requests to an address doubles from minPause to maxPause. A new status ends it.
-	minPause, maxPause = 10 * time.Millisecond, 500 * time.Millisecond
+	minPause = 10 * time.Millisecond
+	maxPause = 500 * time.Millisecond
 	// reportInterval is the time before the first report of a wait, and between two reports.
 	reportInterval = time.Second
 )
@@ -32,10 +33,11 @@ type host struct {
 	wake    map[string]chan struct{} // by address; a token ends the pause of its poll
 
 	// Only the goroutine of run or preview uses these.
-	log      client.LogReader
-	obstacle *problem.Problem // why the last attempt to join has failed
-	nextJoin time.Time        // no attempt to join starts before this time
-	result   Result           // Plan is nil until the node is formatted
+	listenUntil time.Time // the zero time if the node need not listen before a bootstrap
+	log         client.LogReader
+	obstacle    *problem.Problem // why the last attempt to join has failed
+	nextJoin    time.Time        // no attempt to join starts before this time
+	result      Result           // Plan is nil until the node is formatted
 
 	mu      sync.Mutex // guards the rest against the polls and the listener
 	machine *rendezvous.Machine
@@ -51,27 +53,23 @@ func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, 
 	if err != nil && len(n.peers()) > 0 {
 		return Result{}, err
 	}
-	cfg := rendezvous.Config{Peers: n.peers(), Bootstraps: n.bootstraps(), ClusterID: n.required, Settings: settings}
-	state.Address = n.self
 	m := &host{
-		node: n, connect: connect, changed: make(chan struct{}, 1), wake: map[string]chan struct{}{},
-		result: result, machine: rendezvous.New(cfg, state), reports: map[string]report{},
+		node:    n,
+		connect: connect,
+		changed: make(chan struct{}, 1),
+		wake:    map[string]chan struct{}{},
+		result:  result,
+		reports: map[string]report{},
 	}
-	for _, address := range cfg.Peers {
+	for _, address := range n.peers() {
 		m.wake[address] = make(chan struct{}, 1)
 	}
-	if cfg.Bootstraps && state.DirectoryID == uuid.Nil {
-		if err := m.reset(); err != nil {
-			return Result{}, err
-		}
+	state.Address = n.self
+	stop, err := m.start(settings, state)
+	if err != nil {
+		return Result{}, err
 	}
-	if cfg.Bootstraps && len(cfg.Peers) > 0 && !n.DryRun {
-		stop, err := n.listen(func(from rendezvous.Status) message { return message{m.respond(from), settings} })
-		if err != nil {
-			return Result{}, err
-		}
-		defer stop()
-	}
+	defer stop()
 
 	var polls sync.WaitGroup
 	defer polls.Wait()
@@ -81,7 +79,7 @@ func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, 
 		ctx, cancel = context.WithTimeout(ctx, n.Timeout)
 		defer cancel()
 	}
-	for _, address := range cfg.Peers {
+	for _, address := range n.peers() {
 		polls.Go(func() { m.poll(ctx, address) })
 	}
 	if n.DryRun {
@@ -91,22 +89,38 @@ func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, 
 	return m.run(ctx)
 }
 
+// start stores a directory id if the node needs one, starts its listener, and makes the machine.
+func (m *host) start(settings rendezvous.Settings, state rendezvous.State) (stop func(), err error) {
+	if m.bootstraps() && state.DirectoryID == uuid.Nil {
+		state, err = m.newState()
+		if err != nil {
+			return nil, err
+		}
+		if err := m.write(state); err != nil {
+			return nil, err
+		}
+	}
+	m.mu.Lock() // the first requests wait for the machine
+	defer m.mu.Unlock()
+	stop, err = m.listen(settings, state)
+	if err != nil {
+		return nil, err
+	}
+	m.machine = rendezvous.New(rendezvous.Config{
+		Peers:       m.peers(),
+		Bootstraps:  m.bootstraps(),
+		ClusterID:   m.required,
+		Settings:    settings,
+		ListenUntil: m.listenUntil,
+	}, state)
+	return stop, nil
+}
+
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
-}
-
-func (m *host) respond(from rendezvous.Status) rendezvous.Status {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.machine.Request(from)
-	signal(m.changed)
-	if m.reports[from.Address].Status != from {
-		signal(m.wake[from.Address])
-	}
-	return m.machine.Status()
 }
 
 // poll asks an address until ctx ends, or once in a dry run.
@@ -125,7 +139,8 @@ func (m *host) poll(ctx context.Context, address string) {
 		m.machine.Response(address, own, r.Response)
 		m.reports[address] = r
 		m.mu.Unlock()
-		if signal(m.changed); m.DryRun {
+		signal(m.changed)
+		if m.DryRun {
 			return
 		}
 		if !m.bootstraps() && !r.HasLeader { // the name may resolve to several controllers, so try a new connection
@@ -149,92 +164,124 @@ func (m *host) next() rendezvous.Step {
 }
 
 func (m *host) run(ctx context.Context) (Result, error) {
-	reported, nextReport := "", time.Now().Add(reportInterval)
-	for ticks := time.Tick(maxPause / 2); ; {
+	reported := ""
+	nextReport := time.Now().Add(reportInterval)
+	ticks := time.Tick(maxPause / 2)
+	listened := time.After(time.Until(m.listenUntil))
+	for {
 		step := m.next()
-		var err error
-		switch step.Action {
-		case rendezvous.Propose:
-			err = m.save(step.State)
-		case rendezvous.Reset:
-			err = m.reset()
-		case rendezvous.Format:
-			err = m.format(step.State)
-		case rendezvous.Fail:
-			err = m.disagreement(step.Disagreement)
-		case rendezvous.Finish:
-			return m.result, m.store.clear()
-		case rendezvous.Join:
-			if err = m.tryJoin(ctx, step.Address); err == nil && m.result.Plan != nil {
-				return m.result, m.store.clear()
-			}
-		}
+		done, err := m.carryOut(ctx, step)
 		if err != nil {
 			return Result{}, err
+		}
+		if done {
+			return m.result, m.store.clear()
 		}
 		if step.Action != rendezvous.Wait && step.Action != rendezvous.Join {
 			continue
 		}
 		if waits := m.waitsFor(step); time.Now().After(nextReport) && waits.Error() != reported {
-			reported, nextReport = waits.Error(), time.Now().Add(reportInterval)
+			reported = waits.Error()
+			nextReport = time.Now().Add(reportInterval)
 			m.Waits(waits)
 		}
 		select {
 		case <-m.changed:
 		case <-ticks:
+		case <-listened:
 		case <-ctx.Done():
-			switch {
-			case !errors.Is(ctx.Err(), context.DeadlineExceeded):
-				return Result{}, ctx.Err()
-			case m.result.Plan != nil: // the peers will find the node running
-				return m.result, m.store.clear()
-			}
-			return Result{}, m.timedOut(m.waitsFor(step))
+			return m.interrupted(ctx.Err(), step)
 		}
 	}
 }
 
+// carryOut does what the machine has decided, and reports whether the run is done.
+func (m *host) carryOut(ctx context.Context, step rendezvous.Step) (done bool, err error) {
+	switch step.Action {
+	case rendezvous.Propose:
+		return false, m.save(step.State)
+	case rendezvous.Reset:
+		return false, m.reset()
+	case rendezvous.Format:
+		return false, m.format(step.State)
+	case rendezvous.Fail:
+		return false, m.disagreement(step.Disagreement)
+	case rendezvous.Finish:
+		return true, nil
+	case rendezvous.Join:
+		return m.tryJoin(ctx, step.Address)
+	}
+	return false, nil
+}
+
+// interrupted ends a run whose context has ended.
+func (m *host) interrupted(cause error, step rendezvous.Step) (Result, error) {
+	switch {
+	case !errors.Is(cause, context.DeadlineExceeded):
+		return Result{}, cause
+	case m.result.Plan != nil: // the peers will find the node running
+		return m.result, m.store.clear()
+	}
+	return Result{}, m.timedOut(m.waitsFor(step))
+}
+
 // preview ends a dry run. Its peers cannot see it, so none of them would propose a cluster.
-func (m *host) preview(ctx context.Context) (_ Result, err error) {
+func (m *host) preview(ctx context.Context) (Result, error) {
 	m.next()
 	step := m.machine.Next(time.Now().Add(time.Hour)) // after all grace periods
 	switch step.Action {
 	case rendezvous.Propose, rendezvous.Format:
-		m.result, err = m.bootstrap(step.State)
+		if m.mustListen() {
+			m.warn("a dry run does not listen, so it cannot see whether the nodes of a running cluster call this address")
+		}
+		return m.bootstrap(step.State)
 	case rendezvous.Fail:
-		err = m.disagreement(step.Disagreement)
+		return Result{}, m.disagreement(step.Disagreement)
 	case rendezvous.Join:
-		err = m.tryJoin(ctx, step.Address)
+		if joined, err := m.tryJoin(ctx, step.Address); joined || err != nil {
+			return m.result, err
+		}
 	}
-	if err == nil && m.result.Plan == nil {
-		m.result = Result{Outcome: Waiting, Plan: &format.Plan{NodeID: m.Config.NodeID}, Waits: m.waitsFor(step)}
-	}
-	return m.result, err
+	return Result{Outcome: Waiting, Plan: &format.Plan{NodeID: m.Config.NodeID}, Waits: m.waitsFor(step)}, nil
+}
+
+// newState returns the state of an empty node with a new directory id.
+func (m *host) newState() (rendezvous.State, error) {
+	id, err := kafkaid.New(m.Format.Random)
+	return rendezvous.State{Voter: rendezvous.Voter{Address: m.self, NodeID: m.Config.NodeID, DirectoryID: id}}, err
 }
 
 func (m *host) reset() error {
-	id, err := kafkaid.New(m.Format.Random)
+	state, err := m.newState()
 	if err != nil {
 		return err
 	}
-	return m.save(rendezvous.State{Voter: rendezvous.Voter{Address: m.self, NodeID: m.Config.NodeID, DirectoryID: id}})
+	return m.save(state)
+}
+
+func (m *host) write(state rendezvous.State) error {
+	if m.DryRun {
+		return nil
+	}
+	return m.store.save(state)
 }
 
 func (m *host) save(state rendezvous.State) error {
-	if !m.DryRun {
-		if err := m.store.save(state); err != nil {
-			return err
-		}
+	if err := m.write(state); err != nil {
+		return err
 	}
 	m.stored(state)
 	return nil
 }
 
-func (m *host) format(state rendezvous.State) (err error) {
-	if m.result, err = m.bootstrap(state); err == nil {
-		m.stored(state)
+func (m *host) format(state rendezvous.State) error {
+	result, err := m.bootstrap(state)
+	if err != nil {
+		return err
 	}
-	return err
+	m.result = result
+	m.stored(state)
+	return nil
 }
 
 // stored publishes a durable state.
@@ -248,23 +295,33 @@ func (m *host) stored(state rendezvous.State) {
 }
 
 // tryJoin formats the node for the cluster at address and sets m.result. If a guard forbids that, it sets m.obstacle.
-func (m *host) tryJoin(ctx context.Context, address string) (err error) {
+func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err error) {
 	m.mu.Lock()
 	r := newestLeader(m.reports, address)
 	m.mu.Unlock()
 	if time.Now().Before(m.nextJoin) || !r.HasLeader || r.ClusterID == "" {
-		return nil
+		return false, nil
 	}
-	cluster, obstacle := m.inspect(ctx, r)
-	switch {
-	case obstacle == nil && m.lostData:
-		m.result, err = m.addDirectories()
-	case obstacle == nil:
-		m.result, err = m.join(cluster, address)
-	case ctx.Err() == nil || m.obstacle == nil:
-		m.obstacle, m.nextJoin = obstacle, time.Now().Add(maxPause)
+	view, err := m.inspect(ctx, r)
+	if err != nil {
+		if ctx.Err() == nil || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
+			m.postpone(m.silentLeader(r, err))
+		}
+		return false, nil
 	}
-	return err
+	if obstacle := m.judgeJoin(view); obstacle != nil {
+		if !view.cutShort || m.obstacle == nil {
+			m.postpone(obstacle)
+		}
+		return false, nil
+	}
+	m.result, err = m.admit(view, address)
+	return err == nil, err
+}
+
+func (m *host) postpone(obstacle *problem.Problem) {
+	m.obstacle = obstacle
+	m.nextJoin = time.Now().Add(maxPause)
 }
 
 // newestLeader returns the report with the highest epoch in the cluster of an address. A controller that is cut off

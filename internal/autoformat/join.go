@@ -1,8 +1,6 @@
 package autoformat
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,32 +15,26 @@ import (
 	"kstorage/internal/raft"
 )
 
-// inspect reads the metadata of a cluster with a leader. It returns what the node must wait for before it joins.
-func (m *host) inspect(ctx context.Context, r report) (*backup.Backup, *problem.Problem) {
-	leader := m.connect(r.leader)
-	defer leader.Close()
-	var obstacle *problem.Problem
-	var err error
-	if m.Config.IsController && m.Format.StaticVoters && !m.lostData {
-		obstacle, err = awaitOtherVoters(ctx, leader, m.Config.NodeID)
+// admit formats a node that has passed the guards, for the cluster that the controller at address has reported.
+func (n *node) admit(view clusterView, address string) (Result, error) {
+	image := view.metadata.Image
+	if view.idInUse.IsUnknown() && n.loss == nil {
+		n.warn("cannot see whether another machine runs as node %d: %s", n.Config.NodeID, view.idInUse.Reason())
 	}
-	var cluster *backup.Backup
-	if obstacle == nil && err == nil {
-		cluster, err = m.readMetadata(ctx, leader, r)
+	n.warnOfOtherDisk(image)
+	if n.Config.IsBroker && isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions()) {
+		if err := n.forgetCleanShutdown(); err != nil {
+			return Result{}, err
+		}
 	}
-	switch {
-	case err != nil:
-		obstacle = explain(err)
-		obstacle.Where = r.leader + " " + obstacle.Where
-		// Without a majority, the remaining controllers keep naming their last leader.
-		obstacle.What, obstacle.Fix = "a response of the leader", cmp.Or(obstacle.Fix, m.fixNoLeader())
-	case obstacle != nil:
-	case cluster.Image.MetadataVersion() == 0:
-		obstacle = &problem.Problem{What: "the first records of the cluster", Where: r.leader + " has not committed them"}
-	case m.Config.IsBroker:
-		obstacle = checkReplicas(cluster, m.Config, m.dirs.partitions(), m.manualOptions(cluster))
+	if n.loss != nil {
+		return n.addDirectories()
 	}
-	return cluster, obstacle
+	result, err := n.join(view.metadata, address)
+	if err != nil || !n.AcceptLostReplicas {
+		return result, err
+	}
+	return result, n.storeAcceptance()
 }
 
 // manualOptions returns the options of format with which the node joins without the guards.
@@ -76,6 +68,9 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 		return Result{}, err
 	}
 	plan, err := n.apply(o)
+	if err != nil {
+		return Result{}, err
+	}
 	r := Result{Outcome: Joined, Plan: plan}
 	r.Notes = append(r.Notes, fmt.Sprintf("The node joins the cluster %s of the controller at %s.", id, address))
 	if n.Format.ClusterID != nil {
@@ -90,33 +85,54 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	if o.Controller && !o.StaticVoters {
 		n.adviseOnVote(&r, cluster.Header.Voters, o.Server, address)
 	}
-	return r, err
+	if o.Controller && o.StaticVoters && cluster.Image.Controller(o.NodeID) != nil {
+		n.warn("the cluster knows voter %d with another disk. If that disk is not lost, mount it instead", o.NodeID)
+	}
+	return r, nil
 }
 
-// adviseOnVote adds to r how a new controller becomes a voter, unless auto-join does that.
+// adviseOnVote adds to r how a new controller becomes a voter.
 func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Release, address string) {
 	conf := n.Config
-	reason := "controller.quorum.auto.join.enable is not set"
-	if conf.AutoJoin {
-		autoJoin, _ := features.ParseVersion("4.2-IV0", false)
-		if n.Kstorage || server == nil || server.DefaultVersion(false).Includes(autoJoin) {
-			return
-		}
-		reason = "Kafka before 4.2 ignores controller.quorum.auto.join.enable"
-	}
+	reason := n.whyNoAutoJoin(server)
 	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
-	if conf.Protocols[conf.ControllerListener()] != "PLAINTEXT" {
-		command += " --command-config CLIENT.properties"
-	}
+	command += n.clientOption("--command-config", conf.ControllerListener())
 	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
 	if i < 0 || voters[i].Key.DirectoryID == uuid.Nil {
-		r.Notes = append(r.Notes, fmt.Sprintf("The node has no vote, and %s. Once it runs, make it a voter: %s",
-			reason, command))
+		if reason != "" {
+			r.Notes = append(r.Notes, fmt.Sprintf("The node has no vote, and %s. Once it runs, make it a voter: %s",
+				reason, command))
+		}
 		return
 	}
-	r.Warnings = append(r.Warnings, fmt.Sprintf("voter %d has the directory id %s of a lost disk, so this node has no "+
-		"vote, and %s. Once it runs, replace that voter: %s --replace",
-		conf.NodeID, kafkaid.String(voters[i].Key.DirectoryID), reason, command))
+	lost := fmt.Sprintf("voter %d has the directory id %s of a lost disk", conf.NodeID,
+		kafkaid.String(voters[i].Key.DirectoryID))
+	if reason == "" {
+		n.warn("%s, and this node will replace it. If that disk is not lost, mount it instead", lost)
+		return
+	}
+	n.warn("%s, so this node has no vote, and %s. Once it runs, replace that voter: %s --replace", lost, reason, command)
+}
+
+// whyNoAutoJoin returns "" if the controller makes itself a voter.
+func (n *node) whyNoAutoJoin(server *features.Release) string {
+	if !n.Config.AutoJoin {
+		return "controller.quorum.auto.join.enable is not set"
+	}
+	autoJoin, _ := features.ParseVersion("4.2-IV0", false)
+	if n.Kstorage || server == nil || server.DefaultVersion(false).Includes(autoJoin) {
+		return ""
+	}
+	return "Kafka before 4.2 ignores controller.quorum.auto.join.enable"
+}
+
+// clientOption returns the option with which a tool authenticates at a listener, after a blank. It is "" if the tool
+// needs none.
+func (n *node) clientOption(name, listener string) string {
+	if n.Config.Protocols[listener] == "PLAINTEXT" {
+		return ""
+	}
+	return " " + name + " CLIENT.properties"
 }
 
 func kafkaCannotJoin(level features.MetadataVersion, address string) string {
@@ -128,7 +144,8 @@ func kafkaCannotJoin(level features.MetadataVersion, address string) string {
 // atLevel makes o write files that are readable by every server that supports this level. It drops the levels of o,
 // which are for a new cluster.
 func atLevel(o format.Options, level features.MetadataVersion) (format.Options, error) {
-	o.Release, o.Features = 0, nil
+	o.Release = 0
+	o.Features = nil
 	if !level.Production() || level.SupportsClusterID() {
 		return o, nil
 	}
@@ -139,11 +156,13 @@ func atLevel(o format.Options, level features.MetadataVersion) (format.Options, 
 		}
 	}
 	oldest, _ := features.ParseRelease("3.9")
-	if o.Release = level; !o.StaticVoters || len(o.Scram) > 0 {
+	o.Release = level
+	if !o.StaticVoters || len(o.Scram) > 0 {
 		o.Release = max(level, oldest.DefaultVersion(false)) // its kraft.version 1 needs that
 	}
 	if o.Server == nil && !level.SupportsZeroCheckpoint() {
-		if o.Server, _ = features.ParseRelease(level.Release()); o.Server == nil {
+		o.Server, _ = features.ParseRelease(level.Release())
+		if o.Server == nil {
 			o.Server = oldest
 		}
 	}

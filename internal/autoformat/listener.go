@@ -1,29 +1,23 @@
 package autoformat
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/features"
-	"kstorage/internal/apis"
 	"kstorage/internal/autoformat/rendezvous"
-	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/errorcode"
+	"kstorage/internal/listener"
 	"kstorage/internal/problem"
 	"kstorage/internal/scram"
 	"kstorage/internal/security"
-	"kstorage/internal/wire"
 )
+
+// listenTime is how long a node listens before it proposes a cluster. Brokers call the address of a missing controller
+// within 0.6 s, and a leader within 2 s.
+const listenTime = 3 * time.Second
 
 // statusTag is the tagged field of Fetch that has a message as JSON. Kafka numbers its fields from 0.
 const statusTag = 0x6b73
@@ -39,76 +33,110 @@ func (m message) attach(tags *kmsg.Tags) {
 	tags.Set(statusTag, text)
 }
 
-func findMessage(tags *kmsg.Tags) (m message, ok bool) {
+func findMessage(tags *kmsg.Tags) (m message, found bool) {
 	tags.Each(func(tag uint32, value []byte) {
-		ok = ok || tag == statusTag && json.Unmarshal(value, &m) == nil
-	})
-	return m, ok
-}
-
-// responder serves the controller listener until the server takes it over.
-type responder func(from rendezvous.Status) message
-
-// Handle closes the connection of a running node, which then retries as if this node were down.
-func (respond responder) Handle(_ context.Context, r *wire.Request) kmsg.Response {
-	switch q := r.Body.(type) {
-	case *kmsg.FetchRequest:
-		if from, ok := findMessage(&q.UnknownTags); ok {
-			response := q.ResponseKind().(*kmsg.FetchResponse)
-			respond(from.Status).attach(&response.UnknownTags)
-			return response
+		if tag == statusTag {
+			found = json.Unmarshal(value, &m) == nil
 		}
-	case *kmsg.DescribeClusterRequest: // tools wait on this error, as for a controller without a leader
-		return errorcode.Response(q, kerr.UnsupportedVersion.Code, "The node waits for the other controllers.")
-	}
-	return nil
+	})
+	return m, found
 }
 
-// listen binds the first controller listener, with its TLS and SASL settings.
-func (n *node) listen(respond responder) (stop func(), err error) {
-	conf := n.Config
-	name := conf.ControllerListener()
-	l := conf.Listeners[slices.IndexFunc(conf.Listeners, func(l config.Listener) bool { return l.Name == name })]
-	users, err := n.scramUsers()
+// mustListen reports whether the node listens for listenTime before it bootstraps. The quorum of a lone static voter
+// cannot have grown. A cluster on one machine is for development, where a quick start matters more.
+func (n *node) mustListen() bool {
+	if n.Format.StaticVoters && len(n.peers()) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(n.voters, func(address string) bool { return !isLoopback(address) })
+}
+
+// isLoopback does not resolve names.
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// listen starts the listener if the node needs one, and sets m.listenUntil.
+func (m *host) listen(settings rendezvous.Settings, state rendezvous.State) (stop func(), err error) {
+	alone := len(m.peers()) == 0
+	awaitsCallers := m.mustListen() && !state.Formatted
+	needed := m.bootstraps() && (!alone || awaitsCallers)
+	if !needed || m.DryRun {
+		return func() {}, nil
+	}
+	users, err := m.scramUsers()
 	if err != nil {
 		return nil, err
 	}
-	protection, err := security.ReadServer(conf.Protocols[name], conf.Security(name), users)
-	if err != nil {
-		return nil, conf.Conceal(err)
-	}
-	address := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
-	listener, err := n.bind(address)
-	if err != nil {
-		return nil, &problem.Problem{
-			What:  fmt.Sprintf("cannot listen on %s: %s", address, disk.Reason(errors.Unwrap(err))),
-			Where: "listeners: " + name, Err: err,
-			Fix: "the initial voters meet on their controller listeners: run the command on the node itself, " +
-				"while its server is stopped",
-		}
-	}
-	// A leader that bootstraps must not take this node for one that lacks its metadata.version.
-	versions := wire.VersionInfo{SupportedFeatures: features.Claims(conf.UnstableFeatureVersions), FinalizedEpoch: -1}
-	server := wire.NewServer(wire.ServerConfig{
-		Listener: name, Handler: respond, Security: protection, Logger: n.Log,
-		APIs:     apis.ControllerAPIs, // a Kafka broker does not disconnect from a controller that lacks one
-		Versions: func() wire.VersionInfo { return versions },
-		Limits:   wire.NewLimits(1000, 0), IdleTimeout: time.Minute,
+	l, err := listener.Start(listener.Options{
+		Config:  m.Config,
+		Users:   users,
+		Called:  m.called,
+		Respond: func(q kmsg.Request) kmsg.Response { return m.respond(q, settings) },
+		Listen:  m.Listen,
+		Log:     m.Log,
 	})
-	go server.Serve(listener) // the peers report a listener that fails
-	return func() { server.Close(); listener.Close() }, nil
+	if err != nil && alone {
+		// The command may run outside the server's container, or the server may have plugins for its listener.
+		m.warnOfUnheardCalls(problem.All(err)[0])
+		return func() {}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if awaitsCallers {
+		m.listenUntil = time.Now().Add(listenTime)
+	}
+	return func() {
+		if err := l.Close(); err != nil {
+			m.warnOfUnheardCalls(err)
+		}
+	}, nil
 }
 
-func (n *node) bind(address string) (net.Listener, error) {
-	if n.Listen != nil {
-		return n.Listen(address)
+func (n *node) warnOfUnheardCalls(cause error) {
+	n.warn("cannot see whether the nodes of a running cluster call this address: %v", cause)
+}
+
+// respond serves the probe of a node that runs --auto. It returns nil for other requests. So a probe never counts as a
+// call, not even with the cluster id that its sender expects.
+func (m *host) respond(request kmsg.Request, settings rendezvous.Settings) kmsg.Response {
+	q, isFetch := request.(*kmsg.FetchRequest)
+	if !isFetch {
+		return nil
 	}
-	return net.Listen("tcp", address)
+	from, isProbe := findMessage(&q.UnknownTags)
+	if !isProbe {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.machine.Request(from.Status)
+	signal(m.changed)
+	if m.reports[from.Address].Status != from.Status {
+		signal(m.wake[from.Address])
+	}
+	response := q.ResponseKind().(*kmsg.FetchResponse)
+	message{m.machine.Status(), settings}.attach(&response.UnknownTags)
+	return response
+}
+
+// called takes a request of a node that runs. A sender without a cluster id has not joined a cluster yet.
+func (m *host) called(c listener.Call) {
+	id, known := c.ClusterID.Get()
+	if !known {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.machine.Called(rendezvous.Caller{Name: c.Sender(), ClusterID: id})
 }
 
 // scramUsers returns the users of --add-scram, the only ones that a new cluster has.
 func (n *node) scramUsers() (security.Users, error) {
-	credentials := map[[2]string]security.Credential{}
+	type key struct{ mechanism, user string }
+	credentials := map[key]security.Credential{}
 	for _, text := range n.Scram {
 		argument, err := scram.Parse(text)
 		if err != nil {
@@ -118,12 +146,12 @@ func (n *node) scramUsers() (security.Users, error) {
 		if err != nil {
 			return nil, err
 		}
-		credentials[[2]string{argument.Mechanism, argument.Name}] = security.Credential{
+		credentials[key{argument.Mechanism, argument.Name}] = security.Credential{
 			Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: int(r.Iterations),
 		}
 	}
 	return func(mechanism, user string) (security.Credential, bool) {
-		c, ok := credentials[[2]string{mechanism, user}]
+		c, ok := credentials[key{mechanism, user}]
 		return c, ok
 	}, nil
 }

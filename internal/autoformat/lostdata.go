@@ -2,57 +2,195 @@ package autoformat
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
+	"strings"
 
-	"kstorage/format"
+	"github.com/google/uuid"
+
 	"kstorage/internal/autoformat/rendezvous"
-	"kstorage/internal/disk"
+	"kstorage/internal/evidence"
+	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/raft"
+	"kstorage/metaprops"
 )
 
-// lostReplicas reports whether a broker lacks a replicated partition that its own metadata log assigns to it. An empty
-// data directory then replaces a lost disk. If the log cannot be read, that must be assumed.
-func (d directories) lostReplicas(broker int32) bool {
-	log, err := storedlog.Read(disk.OS, d.MetadataDir)
-	if err != nil {
-		return !errors.Is(err, fs.ErrNotExist)
-	}
-	image := log.Image
-	if log.ReplayErr != nil {
-		return true
-	}
-	kept := d.partitions()
-	for topic := range image.AllTopics() {
-		for p := range image.Partitions(topic.ID) {
-			if p.Replicas.Len() > 1 && p.Replicas.Contains(broker) && !kept[fmt.Sprintf("%s-%d", topic.Name, p.ID)] {
-				return true
-			}
-		}
-	}
-	return false
+// loss is why a formatted broker must ask the leader before it starts.
+type loss struct {
+	hasReplicas evidence.Fact // no, or unknown
+	hasRecords  evidence.Fact // its metadata log has any
 }
 
-// replaceData formats the empty data directories of a broker that has lost replicas, once it could lead none of them.
-func (n *node) replaceData(ctx context.Context) (Result, error) {
-	plan, err := format.New(n.addOptions())
-	if err != nil {
-		return Result{}, err
+// verb completes a sentence about the broker.
+func (l *loss) verb() string {
+	if l.hasReplicas.IsNo() {
+		return "has lost replicas"
 	}
-	n.lostData, n.required = true, plan.ClusterID
-	if len(n.peers()) == 0 {
+	return "may have lost replicas (" + l.hasReplicas.Reason() + ")"
+}
+
+// checkData formats the new data directories of a formatted node. A broker that has lost replicas first waits until it
+// could lead none of them.
+func (n *node) checkData(ctx context.Context) (Result, error) {
+	// A kstorage broker stores no topics. The guard only keeps it from formatting the disk of a Kafka broker.
+	formatsNothing := len(n.dirs.In(metaprops.Empty)) == 0
+	exempt := n.Kstorage && formatsNothing
+	if !n.Config.IsBroker || exempt {
+		return n.finishFormatted()
+	}
+	log := readOwnLog(n.dirs)
+	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
+	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {
+		n.loss = &loss{hasReplicas: hasReplicas, hasRecords: log.hasRecords()}
+		return n.askLeader(ctx)
+	}
+	if image, known := log.image.Get(); known {
+		n.warnOfOtherDisk(image)
+	}
+	if hasReplicas.IsYes() {
+		if err := n.dropAcceptance(); err != nil {
+			return Result{}, err
+		}
+		return n.finishFormatted()
+	}
+	return n.accept(&loss{hasReplicas: hasReplicas})
+}
+
+func (n *node) finishFormatted() (Result, error) {
+	result, err := n.addDirectories()
+	if err != nil || n.DryRun {
+		return result, err
+	}
+	return result, n.store.clear()
+}
+
+func (n *node) askLeader(ctx context.Context) (Result, error) {
+	what := fmt.Sprintf("broker %d %s, and as their leader it would truncate the others", n.Config.NodeID, n.loss.verb())
+	switch {
+	case n.Config.IsController && n.quorumNeedsNode(readVoters(n.dirs.MetadataDir)).IsYes():
 		return Result{}, &problem.Problem{
-			What:  fmt.Sprintf("broker %d has lost replicas, and as their leader it would truncate the others", plan.NodeID),
-			Where: "a data directory is empty, and the node knows no other controller that could elect leaders",
-			Fix:   fixLostData,
+			What:  what,
+			Where: "the quorum cannot elect other leaders without this node",
+			Fix:   n.fixLostData(),
+		}
+	case len(n.peers()) == 0:
+		return Result{}, &problem.Problem{
+			What:  what,
+			Where: "the node knows no other controller that could elect leaders",
+			Fix:   "if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" + n.fixLostData(),
 		}
 	}
 	return n.runRendezvous(ctx, nil, rendezvous.State{}, Result{})
 }
 
+// quorumNeedsNode finds out whether the other voters are no majority.
+func (n *node) quorumNeedsNode(stored evidence.Value[[]raft.Voter]) evidence.Fact {
+	const fewest = 3 // voters that can do without one
+	voters, known := stored.Get()
+	switch {
+	case known:
+		votes := slices.ContainsFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == n.Config.NodeID })
+		return evidence.Is(votes && len(voters) < fewest)
+	case n.Format.StaticVoters:
+		return evidence.Is(len(n.Config.QuorumVoters) < fewest)
+	}
+	return evidence.Unknown("%s", stored.Reason())
+}
+
 // fixLostData is for a broker with lost replicas that finds no quorum.
-const fixLostData = "check that the disk is mounted. If it is lost, and the quorum needs this node, format without " +
-	"--auto: --ignore-formatted --no-initial-controllers\n" +
-	"a partition whose last replica in sync was on that disk then loses its data, so first copy its other replicas"
+func (n *node) fixLostData() string {
+	return "check that the disk is mounted. If it is lost, and the quorum needs this node, run: " + n.acceptCommand() +
+		"\na partition whose last replica in sync was on that disk then loses its data, so first copy its other replicas"
+}
+
+// hasReplicas finds out whether a formatted broker can start without creating an empty replica in place of a lost one.
+// It leaves out the partitions without another replica, for which waiting would save nothing.
+func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
+	if log.exists.IsNo() && d.brokerHasRun().IsNo() {
+		return evidence.Yes()
+	}
+	image, known := log.image.Get()
+	if !known {
+		return evidence.Unknown("%s", log.image.Reason())
+	}
+	kept := d.partitions()
+	missing := slices.DeleteFunc(missingReplicas(image, broker, kept), replica.isOnlyOne)
+	registration := image.Broker(broker)
+	var knownIDs []uuid.UUID
+	if registration != nil {
+		knownIDs = slices.Clone(registration.LogDirs)
+	}
+	for _, r := range missing { // a directory leaves the registration when it fails
+		knownIDs = append(knownIDs, r.Directory(broker))
+	}
+	diskChanged := len(d.In(metaprops.Empty)) > 0 || d.lacksDisk(knownIDs)
+	if diskChanged && len(missing) > 0 {
+		return evidence.No()
+	}
+	// On unchanged disks, an unknown partition is from the last moments before a power failure.
+	if diskChanged || registration == nil {
+		if name := unknownPartition(image, broker, kept); name != "" {
+			return evidence.Unknown("its metadata log does not know its partition %s", name)
+		}
+	}
+	return d.hasReplicasOnSameDisks(missing, broker)
+}
+
+// hasReplicasOnSameDisks judges the missing replicas of a broker whose directories are all still listed.
+func (d directories) hasReplicasOnSameDisks(missing []replica, broker int32) evidence.Fact {
+	var online []replica
+	for _, r := range missing {
+		id := r.Directory(broker)
+		switch {
+		case d.failedDisks() > 0 && !d.hasID(id): // Kafka keeps it offline
+		case id == metadata.LostDirectory:
+			return evidence.No()
+		default:
+			online = append(online, r)
+		}
+	}
+	// After a power failure, all nodes may lack the directories of the newest topic. They must not wait for each other.
+	held := d.hasHeld(online)
+	if held.IsUnknown() {
+		return evidence.Unknown("it lacks %s", abbreviate(online))
+	}
+	return evidence.Is(held.IsNo())
+}
+
+// unknownPartition returns a partition in kept that the image does not assign to the broker, or "".
+func unknownPartition(image *metadata.Image, broker int32, kept map[string]bool) string {
+	assigned := map[string]bool{}
+	for _, r := range replicasOf(image, broker) {
+		assigned[r.name()] = true
+	}
+	var unknown []string
+	for name := range kept {
+		givenUp := strings.HasSuffix(name, "-delete") || strings.HasSuffix(name, "-stray")
+		isCopy := strings.HasSuffix(name, "-future")
+		if !assigned[name] && !givenUp && !isCopy {
+			unknown = append(unknown, name)
+		}
+	}
+	if unknown == nil {
+		return ""
+	}
+	return slices.Min(unknown)
+}
+
+// brokerHasRun looks for the files that a Kafka broker leaves in each of its data directories.
+func (d directories) brokerHasRun() evidence.Fact {
+	result := evidence.Unknown("none of the data directories is formatted")
+	for _, dir := range d.Dirs {
+		c := d.contents[dir.Path]
+		traces := has(c.entries, func(e fs.DirEntry) bool { return isPartition(e) || isOfBroker(e) })
+		if !traces.IsNo() {
+			return traces
+		}
+		if c.forData && dir.State == metaprops.Formatted {
+			result = evidence.No()
+		}
+	}
+	return result
+}

@@ -2,47 +2,136 @@ package autoformat
 
 import (
 	"fmt"
+	"net"
+	"slices"
+	"strconv"
 	"strings"
 
-	"kstorage/internal/backup"
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
+	"kstorage/metaprops"
 )
 
-// checkReplicas returns what an empty broker must wait for, or nil. As the leader of a partition whose data it has
-// lost, it would make the other replicas truncate theirs. kept has the names of the partitions that it still has,
-// and manual the options of format that skip this check.
-func checkReplicas(cluster *backup.Backup, conf *config.Config, kept map[string]bool, manual string) *problem.Problem {
-	image, id := cluster.Image, conf.NodeID
-	var names []string
+// shown is how many partitions or callers a message names.
+const shown = 10
+
+// replica is a partition that the metadata assigns to this broker.
+type replica struct {
+	topic string
+	metadata.Partition
+}
+
+// name returns the name of the replica's directory.
+func (r replica) name() string { return fmt.Sprintf("%s-%d", r.topic, r.ID) }
+
+func (r replica) isOnlyOne() bool { return r.Replicas.Len() == 1 }
+
+func replicasOf(image *metadata.Image, broker int32) (replicas []replica) {
 	for topic := range image.AllTopics() {
 		for p := range image.Partitions(topic.ID) {
-			if !couldLead(p, id, func() bool { return electsUncleanly(image, topic.Name, conf) }) {
-				continue
-			}
-			if name := fmt.Sprintf("%s-%d", topic.Name, p.ID); !kept[name] {
-				names = append(names, name)
+			if p.Replicas.Contains(broker) {
+				replicas = append(replicas, replica{topic.Name, *p})
 			}
 		}
 	}
-	if names == nil {
+	return replicas
+}
+
+// missingReplicas returns the replicas of a broker whose names are not in kept.
+func missingReplicas(image *metadata.Image, broker int32, kept map[string]bool) []replica {
+	return slices.DeleteFunc(replicasOf(image, broker), func(r replica) bool { return kept[r.name()] })
+}
+
+func abbreviate(replicas []replica) string {
+	var names []string
+	for _, r := range replicas {
+		names = append(names, r.name())
+	}
+	return problem.Abbreviate(names, shown)
+}
+
+// judgeReplicas returns what a broker must wait for, or nil. As the leader of a partition whose data it has lost, it
+// would make the other replicas truncate theirs.
+func (n *node) judgeReplicas(image *metadata.Image) *problem.Problem {
+	id := n.Config.NodeID
+	var endangered []replica
+	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
+		if couldLead(&r.Partition, id, func() bool { return electsUncleanly(image, r.topic, n.Config) }) {
+			endangered = append(endangered, r)
+		}
+	}
+	if endangered == nil {
 		return nil
 	}
-	const shown = 10
 	if b := image.Broker(id); b != nil && !b.Fenced {
 		return &problem.Problem{
 			What:  fmt.Sprintf("the old session of broker %d to expire", id),
-			Where: "its lost disk is still in sync for " + problem.Abbreviate(names, shown),
+			Where: "its lost disk is still in sync for " + abbreviate(endangered),
 			Fix:   fmt.Sprintf("if that takes longer than broker.session.timeout.ms, another broker has node.id %d", id),
 		}
 	}
+	fix := []string{"check that the disk is mounted. If it is lost, start the other replicas, and elect one of them:"}
+	for _, r := range endangered[:min(len(endangered), shown)] {
+		fix = append(fix, n.electionCommand(image, r))
+	}
+	fix = append(fix, "only if no replica has the data, run: "+n.acceptCommand())
 	return &problem.Problem{
 		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
-		Where: problem.Abbreviate(names, shown),
-		Fix: "check that the disk is mounted. If it is lost, start the other replicas, and elect one of them:\n" +
-			"kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean --topic TOPIC --partition N\n" +
-			"only if no replica has the data, format without --auto: " + manual,
+		Where: abbreviate(endangered),
+		Fix:   strings.Join(fix, "\n"),
+	}
+}
+
+// electionCommand returns the command that makes another replica the leader. It goes to such a replica, because one
+// must run for the election.
+func (n *node) electionCommand(image *metadata.Image, r replica) string {
+	listener := n.Config.BrokerListener
+	address := "HOST:PORT"
+	for i := range r.Replicas.Len() {
+		b := image.Broker(r.Replicas.At(i))
+		if b == nil || b.ID == n.Config.NodeID {
+			continue
+		}
+		e, ok := b.Endpoint(listener)
+		if !ok {
+			continue
+		}
+		address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+		if !b.Fenced {
+			break
+		}
+	}
+	return fmt.Sprintf("kafka-leader-election.sh --bootstrap-server %s%s --election-type unclean --topic %s --partition %d",
+		problem.ShellWord(address), n.clientOption("--admin.config", listener), r.topic, r.ID)
+}
+
+// isEligibleWithoutData reports whether the controller takes a replica that the broker has lost for complete.
+func isEligibleWithoutData(image *metadata.Image, broker int32, kept map[string]bool) bool {
+	return slices.ContainsFunc(missingReplicas(image, broker, kept), func(r replica) bool { return r.ELR.Contains(broker) })
+}
+
+// warnOfOtherDisk warns if the cluster knows this broker with a disk that it does not have. The disk may only be
+// unmounted.
+func (n *node) warnOfOtherDisk(image *metadata.Image) {
+	id := n.Config.NodeID
+	b := image.Broker(id)
+	if b == nil {
+		return
+	}
+	lost := slices.DeleteFunc(missingReplicas(image, id, n.dirs.partitions()), func(r replica) bool {
+		return !r.isOnlyOne() || r.NeverLed()
+	})
+	wholeNodeIsNew := len(n.dirs.In(metaprops.Formatted)) == 0 // an old registration has no directory ids
+	otherDisk := wholeNodeIsNew || n.dirs.lacksDisk(b.LogDirs)
+	switch {
+	case otherDisk && len(lost) > 0:
+		n.warn("the cluster knows broker %d with another disk, which had the only replica of %s. These partitions start "+
+			"empty. If that disk is not lost, mount it instead", id, abbreviate(lost))
+	case otherDisk:
+		n.warn("the cluster knows broker %d with another disk. If that disk is still in use, mount it instead", id)
+	case len(lost) > 0 && n.dirs.failedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
+		n.warn("broker %d has lost the only replica of %s. These partitions start empty", id, abbreviate(lost))
 	}
 }
 
@@ -60,7 +149,8 @@ func couldLead(p *metadata.Partition, broker int32, unclean func() bool) bool {
 		return false
 	}
 	// The last known leader is elected when no eligible replica is left, and a crash makes a replica ineligible.
-	return p.LastKnownELR.Contains(broker) || p.ELR.Contains(broker) && p.ELR.Len() == 1 || unclean()
+	onlyEligible := p.ELR.Contains(broker) && p.ELR.Len() == 1
+	return p.LastKnownELR.Contains(broker) || onlyEligible || unclean()
 }
 
 // electsUncleanly reports whether any replica of a topic may lead. The controller's file is not in the metadata, so the

@@ -68,10 +68,17 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			}
 			c.p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, c.p.Replicas.Len())...)
 			must(t, image.SetPartition(id, c.p))
-			cluster := &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}
-			p := checkReplicas(cluster, conf, map[string]bool{"orders-0": c.kept}, "")
-			if (p != nil) != c.waits || p != nil && !strings.Contains(p.Where, "orders-0") {
-				t.Errorf("waits for %v", p)
+			conf.LogDirs = []string{t.TempDir()}
+			if c.kept {
+				must(t, os.Mkdir(filepath.Join(conf.LogDirs[0], "orders-0"), 0o777))
+			}
+			n := &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}
+			p := n.judgeReplicas(image)
+			if (p != nil) != c.waits {
+				t.Fatalf("waits for %v", p)
+			}
+			if c.waits && !strings.Contains(p.Fix, "--election-type unclean --topic orders --partition 0\n") {
+				t.Errorf("the fix is %s", p.Fix)
 			}
 		})
 	}
@@ -101,7 +108,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		t.Fatal("the backup has no replicated partition")
 	}
 	for id := range firstReplicas {
-		if p := checkReplicas(&backup.Backup{Snapshot: restored}, &config.Config{NodeID: id}, nil, ""); p != nil {
+		if p := emptyBroker(id).judgeReplicas(restored.Image); p != nil {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
 	}
@@ -119,7 +126,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		c.TopicID, c.PartitionID = topic, p.ID
 		edit(c)
 		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
-		return checkReplicas(&backup.Backup{Snapshot: restored}, &config.Config{NodeID: p.Replicas.At(0)}, nil, "") != nil
+		return emptyBroker(p.Replicas.At(0)).judgeReplicas(restored.Image) != nil
 	}
 	directories := p.Directories.IDs()
 	directories[1] = uuid.UUID{1}
@@ -132,6 +139,8 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		}
 	}
 }
+
+func emptyBroker(id int32) *node { return &node{Options: Options{Config: &config.Config{NodeID: id}}} }
 
 // The advice to skip the guard must have all options that format needs on this node.
 func TestManualOptions(t *testing.T) {

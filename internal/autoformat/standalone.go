@@ -21,12 +21,16 @@ func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error)
 	if err := errors.Join(dirs.requireAllEmpty(), requireOnlyController(conf, o.LocalHostName)); err != nil {
 		return nil, err
 	}
+	if _, err := checkMounts(nil, dirs); err != nil { // all directories are empty, so there is no warning
+		return nil, err
+	}
 	// The id is always new. With the old id and empty metadata, the brokers would delete their partitions.
 	id, err := kafkaid.New(o.Random)
 	if err != nil {
 		return nil, err
 	}
-	o.ClusterID, o.Standalone = new(kafkaid.String(id)), !o.StaticVoters
+	o.ClusterID = new(kafkaid.String(id))
+	o.Standalone = !o.StaticVoters
 	return format.New(forKstorage(o))
 }
 

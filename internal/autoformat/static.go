@@ -1,65 +1,112 @@
 package autoformat
 
 import (
-	"context"
 	"fmt"
-	"time"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
-	"kstorage/internal/wire"
 )
 
-// awaitOtherVoters returns what an empty static voter must wait for, or nil. It gets the vote of its lost disk, so all
-// other voters must have the records that the disk has acknowledged.
-func awaitOtherVoters(ctx context.Context, leader *wire.Client, self int32) (*problem.Problem, error) {
-	const pause = maxPause / 10
-	q, err := describeQuorum(ctx, leader)
-	if err != nil {
-		return nil, err
+// votesWithoutLog reports whether the node is a static voter that may lack records which it has acknowledged. Such a
+// voter is known by its node id alone, so it gets the vote of its lost disk.
+func (n *node) votesWithoutLog() bool {
+	if !n.Config.IsController || !n.Format.StaticVoters {
+		return false
 	}
+	return n.loss == nil || !n.loss.hasRecords.IsYes()
+}
+
+// voterWatch finds the voters that lack records which the leader had when the watch began.
+type voterWatch struct{ watch *health.Watch }
+
+func newVoterWatch(first *health.Quorum) voterWatch {
 	// The leader still counts the lost disk for records that are not committed yet, so the others need those too.
-	own, _ := q.Leader()
-	q.HighWatermark = own.LogEndOffset
-	for w, deadline := health.NewWatch(q), time.Now().Add(health.WatchTime); ; {
-		time.Sleep(pause)
-		if q, err = describeQuorum(ctx, leader); err != nil {
-			return nil, err
+	leader, _ := first.Leader()
+	q := onlyVoters(first)
+	q.HighWatermark = leader.LogEndOffset
+	return voterWatch{health.NewWatch(q)}
+}
+
+// behind takes the next description of the same leader, and returns those voters, except self.
+func (w voterWatch) behind(q *health.Quorum, self int32) (ids []int32) {
+	w.watch.Add(onlyVoters(q))
+	for _, v := range q.Voters {
+		if v.NodeID != self && !w.watch.IsCaughtUp(v.NodeID) {
+			ids = append(ids, v.NodeID)
 		}
-		if !w.Add(q) {
-			return nil, refusal{kmsg.DescribeQuorum, kerr.FencedLeaderEpoch.Code}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// onlyVoters returns a copy of q in which no observer can stand in for the voter with its id.
+func onlyVoters(q *health.Quorum) *health.Quorum {
+	voters := *q
+	voters.Observers = nil
+	return &voters
+}
+
+// judgeVoterList returns an obstacle unless the leader has the voters of this node's file. With another list, empty
+// nodes could form a majority of their own, and elect a leader without the topics.
+func (n *node) judgeVoterList(view clusterView) *problem.Problem {
+	q, known := view.quorum.Get()
+	if !known {
+		return &problem.Problem{
+			What:  "the leader's list of voters",
+			Where: view.quorum.Reason(),
+			Fix:   explain(refusal{kmsg.DescribeQuorum, kerr.ClusterAuthorizationFailed.Code}).Fix,
 		}
-		var behind []int32
-		for _, v := range q.Voters {
-			if v.NodeID != self && !w.IsCaughtUp(v.NodeID) {
-				behind = append(behind, v.NodeID)
-			}
-		}
-		if behind == nil {
-			return nil, nil
-		}
-		if end, ok := ctx.Deadline(); time.Now().After(deadline) || ok && time.Until(end) < 2*pause {
-			return &problem.Problem{
-				What:  fmt.Sprintf("the voters %v to catch up", behind),
-				Where: fmt.Sprintf("node %d is a static voter, and would vote without the records of its lost disk", self),
-				Fix:   "start these voters; if they have lost their disks too, see docs/replace-a-disk.md",
-			}, nil
-		}
+	}
+	var own, theirs []int32
+	for _, v := range n.Config.QuorumVoters {
+		own = append(own, v.NodeID)
+	}
+	for _, v := range q.Voters {
+		theirs = append(theirs, v.NodeID)
+	}
+	slices.Sort(theirs)
+	if slices.Equal(own, theirs) {
+		return nil
+	}
+	fix := "on this node, remove controller.quorum.voters, and set controller.quorum.bootstrap.servers"
+	if !q.Dynamic() {
+		fix = "the voters of a static quorum cannot change: put the leader's list back on all nodes\n" +
+			"to add a controller, make the quorum dynamic (docs/dynamic-quorum.md): " +
+			"kfeatures --bootstrap-controller " + view.leader +
+			n.clientOption("--command-config", n.Config.ControllerListener()) + " upgrade --feature kraft.version=1\n" +
+			"then, " + fix
+	}
+	return &problem.Problem{
+		What:  "a leader with the same voters",
+		Where: fmt.Sprintf("controller.quorum.voters has %v, but the leader at %s has %v", own, view.leader, theirs),
+		Fix:   fix,
 	}
 }
 
-func describeQuorum(ctx context.Context, leader *wire.Client) (*health.Quorum, error) {
-	r, err := describe[*kmsg.DescribeQuorumResponse](ctx, leader, health.QuorumRequest())
-	if err != nil {
-		return nil, err
+// judgeOtherVoters returns an obstacle unless all other voters have the records that the lost disk has acknowledged.
+func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
+	p := &problem.Problem{
+		What: "the other voters to catch up",
+		Where: fmt.Sprintf("node %d is a static voter, and would vote without the records of its lost disk",
+			n.Config.NodeID),
 	}
-	q := health.DecodeQuorum(r)
-	if q == nil {
-		return nil, wire.ErrCorrupt
+	behind, known := view.behind.Get()
+	if !known {
+		return p
 	}
-	q.Observers = nil // an observer with the id of a voter must not stand in for that voter
-	return q, nil
+	if len(behind) == 0 {
+		return nil
+	}
+	command := "kstorage format " + n.Config.Arguments + " " + n.manualOptions(view.metadata)
+	if n.loss != nil {
+		command = n.acceptCommand()
+	}
+	p.What = fmt.Sprintf("the voters %v to catch up", behind)
+	p.Fix = "start these voters\n" +
+		"only if all of them have lost their disks too (docs/replace-a-disk.md), run on one of the empty nodes: " + command
+	return p
 }

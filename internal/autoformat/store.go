@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/google/uuid"
 
@@ -19,8 +20,9 @@ import (
 const (
 	pendingName   = logdir.AutoPendingName
 	formattedName = logdir.AutoFormattedName
-	tempName      = pendingName + ".tmp"
 )
+
+const tempSuffix = ".tmp"
 
 // store keeps the rendezvous.State of an initial voter. Losing the state equals losing the disk, so it is safe.
 type store struct{ dir string }
@@ -41,51 +43,70 @@ func (s store) load(nodeID int32) rendezvous.State {
 
 // save stores a state that is not formatted.
 func (s store) save(state rendezvous.State) error {
-	err := errors.Join(logdir.Make(disk.OS, s.dir), s.remove(formattedName))
-	if err == nil {
-		text, _ := json.Marshal(state) // it has only strings, numbers and ids
-		err = disk.TempBytes(disk.OS, s.path(tempName), logdir.FilePerm, append(text, '\n'))
+	if err := logdir.Make(disk.OS, s.dir); err != nil {
+		return s.failed("write", pendingName, err)
 	}
-	if err == nil {
-		err = disk.Replace(disk.OS, s.path(tempName), s.path(pendingName))
+	if err := s.remove(formattedName); err != nil {
+		return err
 	}
-	return s.failed("write", err)
+	text, _ := json.Marshal(state) // it has only strings, numbers and ids
+	return s.write(pendingName, append(text, '\n'))
+}
+
+// write durably replaces a file.
+func (s store) write(name string, content []byte) error {
+	temp := s.path(name + tempSuffix)
+	if err := disk.TempBytes(disk.OS, temp, logdir.FilePerm, content); err != nil {
+		return s.failed("write", name, err)
+	}
+	return s.failed("write", name, disk.Replace(disk.OS, temp, s.path(name)))
 }
 
 // interrupted reports whether a run has marked this state as formatted, and has ended before meta.properties got its
-// name. No server can have used the directory then. The proposal does not have the directory id of a static voter.
+// name. No server can have used the directory then. Without proof of that, the state is given up, which is safe.
 func (s store) interrupted(state rendezvous.State, static bool) bool {
-	text, _ := disk.OS.ReadFile(s.path(metaprops.TempName))
+	text, err := disk.OS.ReadFile(s.path(metaprops.TempName))
+	if err != nil || !state.Formatted {
+		return false
+	}
 	p, err := metaprops.Decode(text)
-	return state.Formatted && err == nil && p.ClusterID == state.ClusterID() &&
-		(static || uuid.UUID(p.DirectoryID) == state.DirectoryID)
+	if err != nil || p.ClusterID != state.ClusterID() {
+		return false
+	}
+	return static || uuid.UUID(p.DirectoryID) == state.DirectoryID // a proposal lacks the directory id of a static voter
 }
 
 // unmark makes an interrupted state pending again, because formatting replaces the temporary meta.properties.
 func (s store) unmark() error {
-	return s.failed("write", disk.Replace(disk.OS, s.path(formattedName), s.path(pendingName)))
+	return s.failed("write", pendingName, disk.Replace(disk.OS, s.path(formattedName), s.path(pendingName)))
 }
 
 // clear removes the state. It writes nothing if there is none.
-func (s store) clear() error {
-	return s.failed("remove", s.remove(tempName, pendingName, formattedName))
-}
+func (s store) clear() error { return s.remove(pendingName+tempSuffix, pendingName, formattedName) }
 
-func (s store) remove(names ...string) (err error) {
+// remove durably removes those of the files that exist.
+func (s store) remove(names ...string) error {
 	for _, name := range names {
-		if _, missing := disk.OS.Lstat(s.path(name)); missing == nil {
-			err = errors.Join(err, disk.OS.Remove(s.path(name)), disk.OS.SyncDir(s.dir))
+		if _, err := disk.OS.Lstat(s.path(name)); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := disk.OS.Remove(s.path(name)); err != nil {
+			return s.failed("remove", name, err)
+		}
+		if err := disk.OS.SyncDir(s.dir); err != nil {
+			return s.failed("remove", name, err)
 		}
 	}
-	return err
+	return nil
 }
 
-func (s store) failed(op string, err error) error {
+func (s store) failed(op, name string, err error) error {
 	if err == nil {
 		return nil
 	}
 	return &problem.Problem{
-		What: fmt.Sprintf("cannot %s %s: %s", op, s.path(pendingName), disk.Reason(err)), Err: err,
-		Fix: "check the disk, its free space and this user's permissions, then run the command again",
+		What: fmt.Sprintf("cannot %s %s: %s", op, s.path(name), disk.Reason(err)),
+		Fix:  "check the disk, its free space and this user's permissions, then run the command again",
+		Err:  err,
 	}
 }

@@ -6,16 +6,82 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/problem"
 )
 
 func (n *node) fixNoLeader() string {
-	if n.lostData {
-		return "start the other controllers\n" + fixLostData
+	if n.loss != nil {
+		return "start the other controllers\n" + n.fixLostData()
 	}
 	return "start the other controllers; if a majority has lost its disks, see docs/disaster-recovery.md"
+}
+
+// survey sums up the latest reports of all peers.
+type survey struct {
+	states    []string        // a sentence about each peer
+	fixes     []string        // for the requests that have failed
+	awaited   []string        // the peers that are not as far as this node
+	clusters  map[string]bool // the ids of those with a leader
+	formatted bool            // a peer is formatted, or runs
+	refused   bool            // a running peer refuses this node, so the quorum may well have a leader
+	noRecords bool            // each peer has shown that its log is empty
+}
+
+func surveyOf(peers []string, reports map[string]report, own rendezvous.Status) survey {
+	s := survey{clusters: map[string]bool{}, noRecords: true}
+	for _, address := range peers {
+		r, responded := reports[address]
+		if !responded {
+			r.err = context.DeadlineExceeded
+		}
+		s.states = append(s.states, address+" "+r.state())
+		if r.err != nil {
+			s.addFailure(r)
+		} else if r.HasLeader {
+			s.clusters[r.ClusterID] = true
+		}
+		if r.Formatted || r.Kind == rendezvous.Running {
+			s.formatted = true
+		}
+		if !r.hasRecords.IsNo() {
+			s.noRecords = false
+		}
+		if r.Kind == rendezvous.Silent || r.ClusterID != own.ClusterID || r.Formatted != own.Formatted {
+			s.awaited = append(s.awaited, address)
+		}
+	}
+	slices.Sort(s.fixes)
+	s.fixes = slices.Compact(s.fixes)
+	return s
+}
+
+func (s *survey) addFailure(r report) {
+	fix := explain(r.err).Fix
+	if fix == "" {
+		return
+	}
+	s.fixes = append(s.fixes, fix)
+	if r.Kind == rendezvous.Running {
+		s.refused = true
+	}
+}
+
+// state completes a sentence that begins with the address.
+func (r report) state() string {
+	switch {
+	case r.err != nil:
+		return explain(r.err).Where
+	case r.HasLeader:
+		return "is in the cluster " + r.ClusterID
+	case r.Kind == rendezvous.Running:
+		return "runs without a leader"
+	case r.Formatted:
+		return "is formatted, but does not run"
+	}
+	return "is empty"
 }
 
 // waitsFor returns what the node waits for, as Options.Waits needs it.
@@ -26,63 +92,81 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	own := m.machine.Status()
-	var awaited, states, fixes []string
-	clusters, formatted := map[string]bool{}, false
-	for _, address := range m.peers() {
-		r, responded := m.reports[address]
-		if !responded {
-			r.err = context.DeadlineExceeded
-		}
-		state := "is empty"
-		switch {
-		case r.err != nil:
-			p := explain(r.err)
-			state, fixes = p.Where, append(fixes, p.Fix)
-		case r.HasLeader:
-			state, clusters[r.ClusterID] = "is in the cluster "+r.ClusterID, true
-		case r.Kind == rendezvous.Running:
-			state = "runs without a leader"
-		case r.Formatted:
-			state = "is formatted, but does not run"
-		}
-		formatted = formatted || r.Formatted || r.Kind == rendezvous.Running
-		states = append(states, address+" "+state)
-		if r.Kind == rendezvous.Silent || r.ClusterID != own.ClusterID || r.Formatted != own.Formatted {
-			awaited = append(awaited, address)
-		}
-	}
-	p := &problem.Problem{What: "a leader", Where: strings.Join(states, "; ")}
+	callers := m.machine.ForeignCallers()
+	s := surveyOf(m.peers(), m.reports, own)
+	p := &problem.Problem{What: "a leader", Where: strings.Join(s.states, "; ")}
 	fix := "start the controllers first: a node can only join a running quorum"
 	switch {
 	case own.Formatted:
-		p.What, fix = "the other initial voters to finish", ""
-	case len(clusters) > 0 && m.required != "" && !clusters[m.required]:
+		p.What = "the other initial voters to finish"
+		fix = ""
+	case len(s.clusters) > 0 && m.required != "" && !s.clusters[m.required]:
 		p.What = "a leader of the cluster " + m.required
 		fix = "list the controllers of that cluster; to join another one, a node needs empty directories and no id"
-	case len(clusters) > 1:
+	case len(s.clusters) > 1:
 		p.What = "controllers of one cluster"
 		fix = "list only one cluster in controller.quorum.bootstrap.servers or controller.quorum.voters"
-	case m.lostData:
-		p.What, fix = "a leader, because this broker has lost replicas", m.fixNoLeader()
-	case formatted:
-		fix = m.fixNoLeader() + "\nonly if the cluster has never had a leader, empty the directories of all controllers"
+	case s.refused:
+		p.What = "a response of the controllers"
+		fix = ""
+	case m.loss != nil:
+		p.What = "a leader, because this broker " + m.loss.verb()
+		fix = m.fixNoLeader()
+	case s.formatted:
+		// Only an empty initial voter knows the whole list, and that it has no records itself.
+		fix = m.fixLeaderless(s.noRecords && m.bootstraps() && len(callers) == 0)
+	case len(callers) > 0:
+		p.What = "a leader, because the nodes of an existing cluster call this address"
+		p.Where = strings.Join(append([]string{nameCallers(callers)}, s.states...), "; ")
+		fix = fixCallers
 	case m.Config.IsController && m.self == "" && m.required == "":
 		fix += "\nif this node is an initial voter, put its entry of the list into advertised.listeners"
+	case m.bootstraps() && len(s.awaited) == 0 && time.Now().Before(m.listenUntil):
+		return &problem.Problem{What: fmt.Sprintf("%v without a call from an existing cluster", listenTime)}
 	case m.bootstraps():
-		p.What = "the initial voters " + cmp.Or(strings.Join(awaited, ", "), "to agree")
+		p.What = "the initial voters " + cmp.Or(strings.Join(s.awaited, ", "), "to agree")
 		fix = "run the same command on all initial voters at the same time: a silent one may have the cluster's data"
 	}
 	if m.joinOnly != "" {
 		p.What += "; this node only joins, because " + m.joinOnly
 	}
-	slices.Sort(fixes)
-	p.Fix = strings.TrimSpace(strings.Join(append(slices.Compact(fixes), fix), "\n"))
+	p.Fix = strings.TrimSpace(strings.Join(append(s.fixes, fix), "\n"))
 	return p
 }
 
+// fixLeaderless is for formatted controllers without a leader.
+func (n *node) fixLeaderless(noneHasRecords bool) string {
+	fix := n.fixNoLeader()
+	if n.Config.IsController && n.Format.StaticVoters {
+		fix += "\nif you have added voters to controller.quorum.voters, put the old list back: see docs/dynamic-quorum.md"
+	}
+	if noneHasRecords {
+		fix += "\nno controller has records; if the cluster has never had a leader, empty the directories of all controllers"
+	}
+	return fix
+}
+
+const fixCallers = "if that cluster has other controllers, add them to controller.quorum.bootstrap.servers, " +
+	"and run the command again\n" +
+	"if all of its controllers have lost their disks, check the mounts, or see docs/disaster-recovery.md\n" +
+	"for a new cluster, stop the senders, and run the command again"
+
+func nameCallers(callers []rendezvous.Caller) string {
+	var names []string
+	for _, c := range callers {
+		names = append(names, fmt.Sprintf("%s has the cluster id %.64s", c.Name, c.ClusterID))
+	}
+	slices.Sort(names)
+	return problem.Abbreviate(names, shown)
+}
+
 func (n *node) timedOut(waits *problem.Problem) error {
+	state := "formatted"
+	if n.loss != nil {
+		state = "ready to start"
+	}
 	return &problem.Problem{
-		What:  fmt.Sprintf("node %d is not formatted after %v: it waits for %s", n.Config.NodeID, n.Timeout, waits.What),
+		What:  fmt.Sprintf("node %d is not %s after %v: it waits for %s", n.Config.NodeID, state, n.Timeout, waits.What),
 		Where: waits.Where,
 		Fix:   strings.TrimSpace(waits.Fix + "\nto wait longer, pass --timeout"),
 		Err:   context.DeadlineExceeded,

@@ -12,6 +12,10 @@
 // it, and a directory id never gets a second one. Only responses lead to these steps, because any client can send a
 // request.
 //
+// The list may lack voters, or the brokers may have outlived all controllers. Such nodes keep calling, so a node
+// listens for a while before it proposes. A request with another cluster id forbids a bootstrap until the run ends. It
+// does not hold up a join, nor a bootstrap for which a peer is formatted, so a request can never split a cluster.
+//
 // A formatted node keeps responding until each peer knows that both are formatted, or runs, or has another disk, but
 // only for a bounded time. A peer that misses this finds the node running, and asks whether it has the proposed id.
 //
@@ -29,8 +33,8 @@
 //
 // # Liveness
 //
-// If no disk is lost, all proposals are equal, and each node sees the others propose, formatted or running. If a
-// majority is formatted and keeps its disks, it elects a leader, and the others join. A node cannot be formatted with a
-// losing id, as it could if it formatted in the first phase. The nodes wait for an operator only if a disk is lost
-// while a minority is formatted.
+// Assume that no other cluster calls. If no disk is lost, all proposals are equal, and each node sees the others
+// propose, formatted or running. If a majority is formatted and keeps its disks, it elects a leader, and the others
+// join. A node cannot be formatted with a losing id, as it could if it formatted in the first phase. The nodes wait for
+// an operator only if a disk is lost while a minority is formatted.
 package rendezvous

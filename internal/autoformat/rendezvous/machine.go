@@ -16,6 +16,8 @@ const (
 	// longLinger: after a restart, its peers may have finished and not be running yet.
 	shortLinger = 5 * time.Second
 	longLinger  = 30 * time.Second
+	// maxCallers bounds the memory that clients can use up.
+	maxCallers = 100
 )
 
 // Config describes a node.
@@ -24,6 +26,8 @@ type Config struct {
 	Bootstraps bool     // the node is an initial voter that may bootstrap a cluster
 	ClusterID  string   // the only cluster that the node may join; "" for any
 	Settings   Settings
+	// ListenUntil is when the nodes of a running cluster have had the time to call. The node bootstraps no earlier.
+	ListenUntil time.Time
 }
 
 // Action is what the host does next.
@@ -56,6 +60,7 @@ type Machine struct {
 	latest    map[string]Response // the last response of each peer that was asked
 	formatted map[string]bool     // the peers that are known to be formatted with clusterID; only grows
 	released  map[string]bool     // the peers that need no more responses; only grows
+	callers   []Caller            // each once; only grows
 
 	disagreement Disagreement // the last one found; valid while failAt is set
 
@@ -73,7 +78,10 @@ func New(cfg Config, state State) *Machine {
 }
 
 // Stored reports that a state is durable.
-func (m *Machine) Stored(state State) { m.state, m.clusterID = state, state.ClusterID() }
+func (m *Machine) Stored(state State) {
+	m.state = state
+	m.clusterID = state.ClusterID()
+}
 
 // Status returns what the node reports.
 func (m *Machine) Status() Status { return Status{m.state.Voter, m.clusterID, m.state.Formatted} }
@@ -85,7 +93,8 @@ func (m *Machine) Response(address string, sent Status, r Response) {
 		m.formatted[address] = true
 	}
 	otherDisk := r.Kind == Waiting && !slices.Contains(m.state.Proposal, r.Voter)
-	if sent.Formatted && (m.hasCluster(r) || r.Kind == Running || otherDisk) {
+	needsNoResponse := m.hasCluster(r) || r.Kind == Running || otherDisk
+	if sent.Formatted && needsNoResponse {
 		m.released[address] = true
 	}
 }
@@ -93,9 +102,23 @@ func (m *Machine) Response(address string, sent Status, r Response) {
 // Request takes the status of a request, to which the host responds with Status. A request can only end the wait of a
 // formatted node: the sender may finish on this response, and would then never respond again.
 func (m *Machine) Request(from Status) {
-	if m.state.Formatted && from.Formatted && from.ClusterID == m.clusterID && slices.Contains(m.cfg.Peers, from.Address) {
-		m.formatted[from.Address], m.released[from.Address] = true, true
+	bothFormatted := m.state.Formatted && from.Formatted && from.ClusterID == m.clusterID
+	if bothFormatted && slices.Contains(m.cfg.Peers, from.Address) {
+		m.formatted[from.Address] = true
+		m.released[from.Address] = true
 	}
+}
+
+// Called takes the sender of a request that is not part of the rendezvous, and has a cluster id.
+func (m *Machine) Called(c Caller) {
+	if len(m.callers) < maxCallers && !slices.Contains(m.callers, c) {
+		m.callers = append(m.callers, c)
+	}
+}
+
+// ForeignCallers returns the callers whose cluster is not the one that this node proposes. They forbid a bootstrap.
+func (m *Machine) ForeignCallers() []Caller {
+	return slices.DeleteFunc(slices.Clone(m.callers), func(c Caller) bool { return c.ClusterID == m.clusterID })
 }
 
 // hasCluster reports whether a peer is formatted with the id that this node proposes.
@@ -116,7 +139,7 @@ func (m *Machine) Next(now time.Time) Step {
 	case !m.cfg.Bootstraps:
 		return Step{}
 	case !m.disagrees(now):
-		return m.bootstrap()
+		return m.bootstrap(now)
 	case now.Before(m.failAt):
 		return Step{}
 	}
@@ -139,7 +162,11 @@ func (m *Machine) format() Step {
 	return Step{Action: Format, State: next}
 }
 
-func (m *Machine) bootstrap() Step {
+// bootstrap returns the next step towards a cluster for which no peer is formatted.
+func (m *Machine) bootstrap(now time.Time) Step {
+	if now.Before(m.cfg.ListenUntil) || len(m.ForeignCallers()) > 0 {
+		return Step{}
+	}
 	voters := []Voter{m.state.Voter}
 	for _, address := range m.cfg.Peers {
 		r := m.latest[address]
@@ -151,7 +178,8 @@ func (m *Machine) bootstrap() Step {
 	slices.SortFunc(voters, func(a, b Voter) int { return cmp.Compare(a.Address, b.Address) })
 	id := clusterID(voters)
 	same := m.count(func(r Response) bool { return r.ClusterID == id })
-	compatible := same+m.count(func(r Response) bool { return r.ClusterID == "" }) == len(m.cfg.Peers)
+	empty := m.count(func(r Response) bool { return r.ClusterID == "" })
+	compatible := same+empty == len(m.cfg.Peers)
 	switch {
 	case m.clusterID == "" && compatible:
 		return Step{Action: Propose, State: State{Voter: m.state.Voter, Proposal: voters}}
@@ -168,7 +196,8 @@ func (m *Machine) bootstrap() Step {
 // disagrees looks for a disagreement. One stays while its peer is silent, because that peer has failed on it too.
 func (m *Machine) disagrees(now time.Time) bool {
 	if d, found := m.findDisagreement(); found {
-		m.disagreement, m.failAt = d, cmp.Or(m.failAt, now.Add(grace))
+		m.disagreement = d
+		m.failAt = cmp.Or(m.failAt, now.Add(grace))
 	} else if m.latest[m.disagreement.Address].Kind != Silent {
 		m.failAt = time.Time{}
 	}
@@ -207,7 +236,8 @@ func (m *Machine) join(now time.Time) Step {
 		if r.Kind != Running || r.ClusterID == "" {
 			continue
 		}
-		if id = cmp.Or(id, r.ClusterID); r.ClusterID != id && m.cfg.ClusterID == "" {
+		id = cmp.Or(id, r.ClusterID)
+		if r.ClusterID != id && m.cfg.ClusterID == "" {
 			return Step{}
 		}
 		if r.ClusterID == id && r.HasLeader {
@@ -217,7 +247,8 @@ func (m *Machine) join(now time.Time) Step {
 	if step.Action != Join || m.cfg.ClusterID != "" || len(m.latest) == len(m.cfg.Peers) {
 		return step
 	}
-	if m.joinAt = cmp.Or(m.joinAt, now.Add(grace)); now.Before(m.joinAt) {
+	m.joinAt = cmp.Or(m.joinAt, now.Add(grace))
+	if now.Before(m.joinAt) {
 		return Step{}
 	}
 	return step
@@ -225,7 +256,9 @@ func (m *Machine) join(now time.Time) Step {
 
 func (m *Machine) linger(now time.Time) Step {
 	limit := now.Add(longLinger)
-	if 2*(len(m.formatted)+1) > len(m.cfg.Peers)+1 {
+	formatted := len(m.formatted) + 1
+	voters := len(m.cfg.Peers) + 1
+	if 2*formatted > voters {
 		limit = now.Add(shortLinger)
 	}
 	if m.finishAt.IsZero() || limit.Before(m.finishAt) {

@@ -73,6 +73,12 @@ type Response struct {
 	HasLeader bool     // a running controller knows a leader
 }
 
+// Caller is a node or a client that takes this node for a controller of its cluster.
+type Caller struct {
+	Name      string // for messages
+	ClusterID string
+}
+
 // Disagreement is a setting in which a peer differs from this node.
 type Disagreement struct {
 	Address, Setting, Own, Theirs string

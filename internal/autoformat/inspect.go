@@ -1,0 +1,190 @@
+package autoformat
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/backup"
+	"kstorage/internal/evidence"
+	"kstorage/internal/health"
+	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
+	"kstorage/internal/wire"
+)
+
+// watchPause is the time between two descriptions of the quorum.
+const watchPause = 50 * time.Millisecond
+
+// clusterView is what a node has learned from the leader before it joins.
+type clusterView struct {
+	leader   string         // its address
+	metadata *backup.Backup // the committed metadata; never nil
+
+	quorum  evidence.Value[*health.Quorum]
+	denied  bool                    // the node's user may not describe the quorum
+	idInUse evidence.Fact           // another process leads or fetches under this node's id
+	behind  evidence.Value[[]int32] // the other voters that lack records of the leader; only for an empty static voter
+
+	cutShort bool // the run has ended during the watch
+}
+
+// inspect gathers the view of a cluster with a leader. An error is that of a request.
+func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
+	leader := m.connect(r.leader)
+	defer leader.Close()
+	cluster, err := m.readMetadata(ctx, leader, r)
+	if err != nil {
+		return clusterView{}, err
+	}
+	view := clusterView{leader: r.leader, metadata: cluster}
+	if m.loss != nil && !m.votesWithoutLog() {
+		return view, nil
+	}
+	if r.leaderID == m.Config.NodeID {
+		view.idInUse = evidence.Yes()
+		return view, nil
+	}
+	first, err := describeQuorum(ctx, leader)
+	if isDenied(err) {
+		const reason = "this node's user lacks the DESCRIBE permission on the cluster"
+		view.denied = true
+		view.quorum = evidence.Missing[*health.Quorum](reason)
+		view.idInUse = evidence.Unknown(reason)
+		return view, nil
+	}
+	if err != nil {
+		return clusterView{}, err
+	}
+	view.quorum = evidence.Of(first)
+	err = m.watch(ctx, leader, first, &view)
+	if err != nil && ctx.Err() == nil {
+		return clusterView{}, err
+	}
+	view.cutShort = err != nil
+	return view, nil
+}
+
+// watch sets view.idInUse and view.behind. It describes the quorum until both are settled, at most for
+// health.WatchTime.
+func (m *host) watch(ctx context.Context, leader *wire.Client, first *health.Quorum, view *clusterView) error {
+	id := m.Config.NodeID
+	if !mayBeUp(id, first, view.metadata.Image) {
+		view.idInUse = evidence.No()
+	}
+	replicas := health.NewWatch(first)
+	voters := newVoterWatch(first)
+	deadline := time.Now().Add(health.WatchTime)
+	for time.Now().Before(deadline) {
+		behind, known := view.behind.Get()
+		caughtUp := known && len(behind) == 0
+		votersSettled := caughtUp || !m.votesWithoutLog()
+		if view.idInUse.IsNo() && votersSettled {
+			return nil
+		}
+		if !wire.Sleep(ctx, watchPause) {
+			return ctx.Err()
+		}
+		q, err := describeQuorum(ctx, leader)
+		if err != nil {
+			return err
+		}
+		if !replicas.Add(q) {
+			return refusal{kmsg.DescribeQuorum, kerr.FencedLeaderEpoch.Code}
+		}
+		view.behind = evidence.Of(voters.behind(q, id))
+		if replicas.IsUp(id) {
+			view.idInUse = evidence.Yes()
+			return nil
+		}
+	}
+	view.idInUse = evidence.No()
+	return nil
+}
+
+// mayBeUp reports whether it takes a watch to see that no process runs under an id. A new leader has not seen any
+// fetches yet, so a registration counts too.
+func mayBeUp(id int32, q *health.Quorum, image *metadata.Image) bool {
+	if b := image.Broker(id); b != nil && !b.Fenced {
+		return true
+	}
+	leader, _ := q.Leader()
+	listed := false
+	for r := range q.Replicas() {
+		if r.NodeID != id {
+			continue
+		}
+		listed = true
+		if r.LastFetch < 0 || leader.LastFetch-r.LastFetch <= health.WatchTime.Milliseconds() {
+			return true
+		}
+	}
+	return !listed && image.Controller(id) != nil
+}
+
+// describeQuorum returns a quorum that has its leader.
+func describeQuorum(ctx context.Context, leader *wire.Client) (*health.Quorum, error) {
+	r, err := describe[*kmsg.DescribeQuorumResponse](ctx, leader, health.QuorumRequest())
+	if err != nil {
+		return nil, err
+	}
+	q := health.DecodeQuorum(r)
+	if q == nil {
+		return nil, wire.ErrCorrupt
+	}
+	if _, ok := q.Leader(); !ok {
+		return nil, wire.ErrCorrupt
+	}
+	return q, nil
+}
+
+// judgeJoin returns what the node must wait for before it joins, or nil. The obstacles that last come first.
+func (n *node) judgeJoin(view clusterView) *problem.Problem {
+	id := n.Config.NodeID
+	if view.metadata.Image.MetadataVersion() == 0 {
+		return &problem.Problem{What: "the first records of the cluster", Where: view.leader + " has not committed them"}
+	}
+	if view.idInUse.IsYes() {
+		return &problem.Problem{
+			What:  fmt.Sprintf("the other node %d to stop", id),
+			Where: fmt.Sprintf("the leader at %s sees a running node with this node.id", view.leader),
+			Fix: "give this node a node.id of its own\n" +
+				fmt.Sprintf("if this machine replaces the other one, stop node %d there", id),
+		}
+	}
+	if n.votesWithoutLog() {
+		if p := n.judgeVoterList(view); p != nil {
+			return p
+		}
+	}
+	if n.Config.IsBroker && !n.AcceptLostReplicas {
+		if p := n.judgeReplicas(view.metadata.Image); p != nil {
+			return p
+		}
+	}
+	// A user with only CLUSTER_ACTION could never join otherwise. A formatted node brings its id with it.
+	excused := view.denied || n.loss != nil
+	if !view.idInUse.IsNo() && !excused {
+		return &problem.Problem{
+			What:  fmt.Sprintf("the old node %d to stay silent for %v", id, health.WatchTime),
+			Where: "another machine may run with this node.id",
+		}
+	}
+	if n.votesWithoutLog() {
+		return n.judgeOtherVoters(view)
+	}
+	return nil
+}
+
+// silentLeader returns the obstacle for a request to the leader that has failed.
+func (n *node) silentLeader(r report, err error) *problem.Problem {
+	p := explain(err)
+	p.What = "a response of the leader"
+	p.Where = r.leader + " " + p.Where
+	p.Fix = cmp.Or(p.Fix, n.fixNoLeader()) // without a majority, the remaining controllers keep naming their last leader
+	return p
+}

@@ -1,0 +1,163 @@
+package autoformat
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"slices"
+	"strings"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/config"
+	"kstorage/internal/disk"
+	"kstorage/internal/evidence"
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
+	"kstorage/internal/storedlog"
+)
+
+// ownLog is a broker's copy of the metadata. It ends where the broker has stopped, or earlier.
+type ownLog struct {
+	exists evidence.Fact
+	image  evidence.Value[*metadata.Image]
+	end    evidence.Value[int64] // the offset after its last record
+}
+
+func readOwnLog(d directories) ownLog {
+	log := ownLog{exists: d.contents[d.MetadataDir].hasLog()}
+	if log.exists.IsNo() {
+		log.image = evidence.Missing[*metadata.Image]("%s has no metadata log", d.MetadataDir)
+		return log
+	}
+	stored, err := storedlog.Read(disk.OS, d.MetadataDir)
+	switch {
+	case err != nil:
+		log.image = evidence.Missing[*metadata.Image]("%v", err)
+	case stored.Image == nil:
+		log.image = evidence.Missing[*metadata.Image]("%v", stored.Problems[0])
+	default:
+		log.image = evidence.Of(stored.Image)
+		log.end = evidence.Of(stored.EndOffset)
+	}
+	return log
+}
+
+func (l ownLog) hasRecords() evidence.Fact {
+	end, known := l.end.Get()
+	if !known {
+		return evidence.Unknown("%s", l.image.Reason())
+	}
+	return evidence.Is(end > 0)
+}
+
+// readVoters returns the newest voters in the log of a metadata directory. Those of a static quorum have no endpoints.
+// It decodes no metadata, so it is quick on a large log.
+func readVoters(dir string) evidence.Value[[]raft.Voter] {
+	files, err := storedlog.List(disk.OS, disk.Join(dir, checkpoint.MetadataDir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return evidence.Missing[[]raft.Voter]("%v", err)
+	}
+	base := files.Zero
+	if n := len(files.Snapshots); n > 0 {
+		base = files.Snapshots[n-1:]
+	}
+	scan := storedlog.Scan{
+		Skip:  storedlog.SkipCorruptTail,
+		Types: []*record.Message{record.KRaftVotersMessage, record.LeaderChangeMessage},
+	}
+	var dynamic, static []raft.Voter
+	for r, err := range scan.Files(disk.OS, slices.Concat(base, files.Tail)...) {
+		if err != nil {
+			return evidence.Missing[[]raft.Voter]("%v", err)
+		}
+		switch r := r.(type) {
+		case *record.KRaftVoters:
+			dynamic = votersOfSet(r)
+		case *record.LeaderChange:
+			static = votersOfElection(r)
+		}
+	}
+	switch {
+	case dynamic != nil:
+		return evidence.Of(dynamic)
+	case static != nil:
+		return evidence.Of(static)
+	}
+	return evidence.Missing[[]raft.Voter]("the metadata log names no voters")
+}
+
+func votersOfSet(r *record.KRaftVoters) (voters []raft.Voter) {
+	for _, v := range r.Voters {
+		voter := raft.Voter{Key: raft.ReplicaKey{NodeID: raft.NodeID(v.VoterID), DirectoryID: v.VoterDirectoryID}}
+		for _, e := range v.Endpoints {
+			voter.Endpoints = append(voter.Endpoints, raft.Endpoint{Listener: e.Name, Host: e.Host, Port: e.Port})
+		}
+		voters = append(voters, voter)
+	}
+	return voters
+}
+
+func votersOfElection(r *record.LeaderChange) (voters []raft.Voter) {
+	for _, v := range r.Voters {
+		voters = append(voters, raft.Voter{Key: raft.ReplicaKey{NodeID: raft.NodeID(v.VoterID)}})
+	}
+	return voters
+}
+
+// warnOfUnlistedVoters warns an initial voter whose quorum has outgrown its list. Only a warning depends on the voters,
+// and the server reports a log that it cannot read.
+func (n *node) warnOfUnlistedVoters(stored evidence.Value[[]raft.Voter]) {
+	voters, known := stored.Get()
+	if !known {
+		return
+	}
+	var unlisted []string
+	for _, v := range voters {
+		if n.lists(v) {
+			continue
+		}
+		name := fmt.Sprint(v.Key.NodeID)
+		if len(v.Endpoints) > 0 {
+			name += " at " + v.Endpoints[0].Address()
+		}
+		unlisted = append(unlisted, name)
+	}
+	if unlisted == nil {
+		return
+	}
+	key := "controller.quorum.bootstrap.servers"
+	if n.Format.StaticVoters {
+		key = "controller.quorum.voters"
+	}
+	n.warn("%s lacks voters of the metadata log: %s. Add them, or after a lost disk this node may bootstrap a second "+
+		"cluster", key, strings.Join(unlisted, ", "))
+}
+
+// lists reports whether the node's list of initial voters has a voter, or may have it.
+func (n *node) lists(v raft.Voter) bool {
+	id := int32(v.Key.NodeID)
+	switch {
+	case id == n.Config.NodeID:
+		return true
+	case n.Format.StaticVoters:
+		return slices.ContainsFunc(n.Config.QuorumVoters, func(listed config.Voter) bool { return listed.NodeID == id })
+	case len(v.Endpoints) == 0:
+		return len(n.peers()) > 0
+	}
+	for _, e := range v.Endpoints {
+		if slices.ContainsFunc(n.peers(), func(address string) bool { return isAddressOf(e, address) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// isAddressOf accepts a short host name for a full one, as a node does when it looks for itself in the list.
+func isAddressOf(e raft.Endpoint, address string) bool {
+	host, port, _ := net.SplitHostPort(address)
+	sameHost := strings.HasPrefix(strings.ToLower(e.Host)+".", host+".")
+	bothLocal := isLoopback(address) && isLoopback(e.Address())
+	return port == fmt.Sprint(e.Port) && (sameHost || bothLocal)
+}
