@@ -42,7 +42,11 @@ func TestOptionsOfTheApplication(t *testing.T) {
 		name, variable, argv, want string
 	}{
 		{"in front of the command", "", "--server a --serv=b show", "--server=b show --"},
-		{"not behind it", "", "show --server a",
+		{"behind a command of our own", "", "--server a show --feature x --serv b", "--server=b show --feature=x --"},
+		{"behind it, with the variable of the other one", "TOOL_SERVER=a", "show --controller b", "--controller=b show --"},
+		{"behind it, with the other one", "", "--server a show --controller b",
+			"error: the option --controller is not allowed with --server"},
+		{"not behind one of Kafka's", "", "change --server a",
 			`error: Command line error: unrecognized arguments: '--server'. Type --help for help.`},
 		{"an option of our own in front of the command", "", "--timeout 2s --json show --feature a",
 			"show --timeout=2s --json --feature=a --"},
@@ -79,14 +83,26 @@ func TestOptionsOfTheApplication(t *testing.T) {
 	}
 }
 
+func TestRestOfSecretIsNoFile(t *testing.T) {
+	g := &Grammar{Bare: map[string]string{"start": "config"}, App: NewApp(&cli.App{Name: "tool",
+		Commands: []*cli.Command{{Name: "start", Flags: []cli.Flag{
+			&cli.StringFlag{Name: "config"}, &cli.StringSliceFlag{Name: optionCredential}}}}})}
+	for word, isFile := range map[string]bool{"rest]": false, "parse.go": true} {
+		a, err := g.Canonical([]string{"start", "--add-scram", "SCRAM-SHA-256=[name=a,password=x", word}, noEnv)
+		if (err == nil) != isFile || a.Typed("config") != isFile || (err != nil && strings.Contains(err.Error(), word)) {
+			t.Errorf("%s: %q, %v", word, a.Argv, err)
+		}
+	}
+}
+
 // An option on the wrong side of the command is refused with Kafka's sentence, and the hint names the right side.
 func TestMisplacedOption(t *testing.T) {
 	tests := []struct {
 		argv string
 		want problem.Problem
 	}{
-		{"show --server=a", problem.Problem{Err: errUsage, Verbatim: true,
-			Fix:  "--server belongs before the command: tool --server … show",
+		{"change --server=a", problem.Problem{Err: errUsage, Verbatim: true,
+			Fix:  "--server belongs before the command: tool --server … change",
 			What: "Command line error: unrecognized arguments: '--server'. Type --help for help."}},
 		{"--feature a show", problem.Problem{Err: errUsage,
 			Fix:  "--feature belongs after the command: tool COMMAND --feature …",

@@ -45,11 +45,13 @@ func (p *parser) environment(table []option) *problem.Problem {
 	for _, o := range table {
 		name := p.Variable(p.out.Command, o.long)
 		value, set := p.env(name)
-		if name == "" || !set || value == "" && !slices.Contains(p.EmptyCounts, o.long) {
+		countsAsUnset := value == "" && !slices.Contains(p.EmptyCounts, o.long)
+		if name == "" || !set || countsAsUnset {
 			continue
 		}
 		rivals := p.rivals(o.long)
-		if p.out.Typed(o.long) || o.long != optionDryRun && slices.ContainsFunc(rivals, p.out.Typed) {
+		isExcluded := o.long != optionDryRun && slices.ContainsFunc(rivals, p.out.Typed)
+		if p.out.Typed(o.long) || isExcluded {
 			continue
 		}
 		if o.switchOnly {

@@ -50,6 +50,7 @@ type option struct {
 	unless      []string // see RequiredFlag
 	own         bool
 	movable     bool // stands before the command to which it belongs
+	trailing    bool // belongs to the application, but stands after the command
 }
 
 // name is the name of the option in messages: --config/-c.
@@ -88,7 +89,8 @@ func row(f cli.Flag) option {
 	}
 	switch f := f.(type) {
 	case *RequiredFlag:
-		o.required, o.unless = true, f.Unless
+		o.required = true
+		o.unless = f.Unless
 	case *cli.BoolFlag:
 		o.switchOnly = true
 	case *cli.StringSliceFlag:
@@ -123,9 +125,26 @@ func (g *Grammar) movable() []option {
 	for _, c := range g.App.Commands {
 		for _, o := range table(c.Flags) {
 			if !seen[o.long] {
-				seen[o.long], o.movable = true, true
+				seen[o.long] = true
+				o.movable = true
 				out = append(out, o)
 			}
+		}
+	}
+	return out
+}
+
+// trailing returns the options of the application that may also stand after a command. Kafka's tools refuse that, so
+// only our own commands take them.
+func (g *Grammar) trailing(command string) []option {
+	if !ownCommand(g.App.Command(command)) {
+		return nil
+	}
+	var out []option
+	for _, o := range table(g.App.Flags) {
+		if o.long != optionHelp && o.long != optionVersion {
+			o.trailing = true
+			out = append(out, o)
 		}
 	}
 	return out

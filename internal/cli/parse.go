@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -78,7 +79,8 @@ func (p *parser) application() *problem.Problem {
 	}
 	if len(p.args) > 0 && p.args[0] == optionHelp { // help format is format --help
 		p.out.Help = true
-		if p.args = p.args[1:]; len(p.args) == 0 {
+		p.args = p.args[1:]
+		if len(p.args) == 0 {
 			return nil
 		}
 	}
@@ -120,24 +122,28 @@ func (p *parser) command(word string) (*cli.Command, *problem.Problem) {
 // environment. In p.args it leaves the command and all that follows, or the arguments of the command.
 func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 	own := table(flags)
-	known := own
 	before := p.out.Command == ""
+	var known []option
 	if before {
 		known = slices.Concat(own, p.movable())
+	} else {
+		known = slices.Concat(own, p.trailing(p.out.Command))
 	}
 	bare := p.Bare[p.out.Command]
 	var arguments []string
 	for len(p.args) > 0 {
 		word := p.args[0]
 		if word == separator && !before {
-			arguments, p.args = append(arguments, p.args[1:]...), nil
+			arguments = append(arguments, p.args[1:]...)
+			p.args = nil
 			break
 		}
 		if word == separator || !looksLikeOption(word) {
 			if !takesArgs && bare == "" {
 				break
 			}
-			arguments, p.args = append(arguments, word), p.args[1:]
+			arguments = append(arguments, word)
+			p.args = p.args[1:]
 			continue
 		}
 		p.args = p.args[1:]
@@ -150,7 +156,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		}
 	}
 	p.args = append(arguments, p.args...)
-	if bare != "" && len(p.args) == 1 && !p.out.Typed(bare) {
+	if bare != "" && len(p.args) == 1 && !p.out.Typed(bare) && !p.mayBePartOfSecret(p.args[0]) {
 		if err := p.add(option{long: bare}, p.args[0], "--"+bare); err != nil {
 			return err
 		}
@@ -178,6 +184,16 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		return Usage("%s", missing)
 	}
 	return nil
+}
+
+// mayBePartOfSecret reports whether a word may be the rest of a password that the shell has split. An error about a
+// file by that name would print it.
+func (p *parser) mayBePartOfSecret(word string) bool {
+	if !p.secret {
+		return false
+	}
+	_, err := os.Stat(word)
+	return err != nil
 }
 
 // missing returns a message about a required option that is not set, "" if there is none.
@@ -226,7 +242,8 @@ func (p *parser) short(known []option, word string) *problem.Problem {
 		if i < 0 {
 			return p.unrecognized(known, word)
 		}
-		o, rest := known[i], word[1+at+len(string(r)):]
+		o := known[i]
+		rest := word[1+at+len(string(r)):]
 		value, equals := strings.CutPrefix(rest, "=")
 		switch {
 		case equals && at == 0:
@@ -246,7 +263,7 @@ func (p *parser) unrecognized(known []option, word string) *problem.Problem {
 	name, _, _ := strings.Cut(word, "=")
 	in := func(flags []cli.Flag) bool {
 		return slices.ContainsFunc(table(flags), func(o option) bool {
-			return !o.own && (name == "--"+o.long || o.short != "" && name == "-"+o.short)
+			return !o.own && (name == "--"+o.long || (o.short != "" && name == "-"+o.short))
 		})
 	}
 	e := Usage("unrecognized arguments: %s", p.shown(word))
@@ -282,6 +299,9 @@ func (p *parser) take(o option, value string, hasValue bool) *problem.Problem {
 		return nil
 	}
 	for _, other := range p.rivals(o.long) {
+		if o.trailing && !p.out.Typed(other) { // the variables of the application were read before the command
+			p.remove(other)
+		}
 		if p.out.From[other] != "" {
 			return Usage("the option %s is not allowed with --%s", o.name(), other)
 		}
@@ -290,7 +310,8 @@ func (p *parser) take(o option, value string, hasValue bool) *problem.Problem {
 		if len(p.args) == 0 || !isValue(o, p.args[0]) {
 			return p.noValue(o)
 		}
-		value, p.args = p.args[0], p.args[1:]
+		value = p.args[0]
+		p.args = p.args[1:]
 	}
 	if o.movable {
 		p.moved = append(p.moved, o.word(value))
@@ -318,15 +339,25 @@ func (p *parser) add(o option, value, from string) *problem.Problem {
 		return Usage("the value of the option %s looks like a credential, which belongs to --%s",
 			o.name(), optionCredential)
 	}
-	if p.out.From[o.long] != "" && !o.list { // the last one counts
-		p.out.Argv = slices.DeleteFunc(p.out.Argv, func(word string) bool {
-			name, _, _ := strings.Cut(word, "=")
-			return name == "--"+o.long
-		})
+	if !o.list { // the last one counts
+		p.remove(o.long)
 	}
-	p.out.Argv = append(p.out.Argv, o.word(value))
+	at := len(p.out.Argv)
+	if o.trailing {
+		at = slices.Index(p.out.Argv, p.out.Command)
+	}
+	p.out.Argv = slices.Insert(p.out.Argv, at, o.word(value))
 	p.out.From[o.long] = from
 	return nil
+}
+
+// remove unsets an option.
+func (p *parser) remove(long string) {
+	delete(p.out.From, long)
+	p.out.Argv = slices.DeleteFunc(p.out.Argv, func(word string) bool {
+		name, _, _ := strings.Cut(word, "=")
+		return name == "--"+long
+	})
 }
 
 var (
@@ -344,5 +375,5 @@ func looksLikeOption(word string) bool {
 // Unlike Kafka: a cluster id that begins with a dash, as one in 64 does, may be a word of its own. No option has 22
 // such characters.
 func isValue(o option, word string) bool {
-	return !looksLikeOption(word) || o.long == "cluster-id" && uuidText.MatchString(word)
+	return !looksLikeOption(word) || (o.long == "cluster-id" && uuidText.MatchString(word))
 }
