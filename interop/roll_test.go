@@ -53,7 +53,7 @@ func TestRoll(t *testing.T) {
 	c.roll(t, controllerAdmin(c.brokers...), func(id int) {
 		if restarted = append(restarted, id); id == 2 {
 			c.both(t, 0, `(?s)1 .* 4\.4\n.*Blocker: node 2 does not support.*Blocker: node 3 does not`, "kfeatures plan")
-			c.both(t, 0, `(?s)nothing to upgrade.*WARNING: node 2 does not support`, "kfeatures upgrade --latest")
+			c.both(t, 0, `(?s)upgrade is blocked.*WARNING: node 2 does not support`, "kfeatures upgrade --latest")
 		}
 		if id == 3 {
 			c.both(t, 0, `(?s)Blocker: node 3 does not support`, "kfeatures plan --release-version 4.4")

@@ -35,7 +35,8 @@ decides on each feature alone.
 
 --latest raises metadata.version, and the features whose default the new release changes. It leaves
 kraft.version and disabled features as they are, and leaves out eligible leader replicas if they
-may lower min.insync.replicas. If there is nothing to raise, the exit code is 0.
+may lower min.insync.replicas. The exit code is 0 also if there is nothing to raise, or if a node
+with an older release blocks the upgrade: the output says which.
 
 Apache Kafka cannot join a cluster at metadata.version %s. To revert, run
 downgrade --release-version 4.4 --wait.

@@ -104,7 +104,8 @@ func (s *session) planText(plan *health.Plan, command string) string {
 	}
 	fmt.Fprintln(w, "\nFEATURE\tPRESENT\tNEW\tONE-WAY")
 	for _, c := range plan.Features {
-		next, oneWay := levelText(c.Name, c.NewLevel), map[bool]string{true: "yes", false: "no"}[c.OneWay]
+		next := levelText(c.Name, c.NewLevel)
+		oneWay := map[bool]string{true: "yes", false: "no"}[c.OneWay]
 		if c.NewLevel == c.Level {
 			oneWay = "-"
 		}

@@ -41,8 +41,12 @@ func (s *session) upgradeToLatest(ctx *urfave.Context, cluster *client.Cluster) 
 	s.warn(v.Unseen, plan.Warnings)
 	if plan.Levels == nil {
 		present := v.Level(features.MetadataVersionName)
+		outcome := "There is nothing to upgrade"
+		if len(plan.Blockers) > 0 {
+			outcome = "The upgrade is blocked"
+		}
 		return s.Result(s.updateDocument(ctx, nil, nil, nil),
-			fmt.Sprintf("There is nothing to upgrade: %s stays at %s.\n", present.Name, levelText(present.Name, present.Level)))
+			fmt.Sprintf("%s: %s stays at %s.\n", outcome, present.Name, levelText(present.Name, present.Level)))
 	}
 	sortLevels(plan.Levels)
 	refused, err := cluster.Update(ctx.Context, plan.Levels, client.Upgrade, ctx.Bool(dryRun))

@@ -41,8 +41,9 @@ type Cluster struct {
 	bootstrap []string     // in the order in which find tries them
 	found     bool         // bootstrap[0] is the address that find has returned last
 
-	mu    sync.Mutex              // guards nodes
-	nodes map[string]*wire.Client // by address
+	mu          sync.Mutex              // guards the maps
+	nodes       map[string]*wire.Client // by address
+	connections map[string]int          // how many the clients in nodes have begun, by address
 }
 
 // NewCluster returns a client. It does not connect yet, but Settings.Timeout, the time for all calls together, starts
@@ -55,8 +56,8 @@ func NewCluster(o Options) *Cluster {
 	}
 	o.Settings.ClientID = cmp.Or(o.Settings.ClientID, o.Program)
 	return &Cluster{
-		options: o, deadline: time.Now().Add(o.Settings.Timeout), nodes: map[string]*wire.Client{},
-		dialer: dialer, bootstrap: o.Bootstrap,
+		options: o, deadline: time.Now().Add(o.Settings.Timeout), dialer: dialer, bootstrap: o.Bootstrap,
+		nodes: map[string]*wire.Client{}, connections: map[string]int{},
 	}
 }
 
@@ -103,7 +104,8 @@ func (c *Cluster) describeCluster(ctx context.Context, n *Node) error {
 	}
 	const brokers, controllers = 1, 2
 	q := kmsg.NewPtrDescribeClusterRequest()
-	if q.EndpointType = brokers; c.options.Controllers {
+	q.EndpointType = brokers
+	if c.options.Controllers {
 		q.EndpointType = controllers
 	}
 	response, err := c.request(ctx, n.Address, q)
@@ -187,16 +189,33 @@ func (c *Cluster) limit(ctx context.Context, address string) (_ context.Context,
 			c.options.OnWait(fmt.Sprintf("waiting for %s to respond, up to %v more", address, left))
 		}
 	})
-	return ctx, func() { cancel(); watch.Wait() } // no message after the response
+	return ctx, func() {
+		cancel()
+		watch.Wait() // no message after the response
+	}
 }
 
 func (c *Cluster) client(address string) *wire.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.nodes[address] == nil {
-		c.nodes[address] = wire.NewClient(address, c.self(), c.connect)
+		c.nodes[address] = wire.NewClient(address, c.self(), c.connectCounted)
 	}
 	return c.nodes[address]
+}
+
+func (c *Cluster) connectCounted(ctx context.Context, address string) (net.Conn, error) {
+	c.mu.Lock()
+	c.connections[address]++
+	c.mu.Unlock()
+	return c.connect(ctx, address)
+}
+
+// connectionCount is the same before and after a series of requests only if one server has responded to all of them.
+func (c *Cluster) connectionCount(address string) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.connections[address]
 }
 
 // disconnect closes the connection to an address. The next one goes to the next IP address of its name.

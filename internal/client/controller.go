@@ -65,7 +65,8 @@ func ReadController(conf *config.Config, localHostName func() string) (v Control
 			Fix:   "pass the configuration of the new controller",
 		}
 	}
-	v.DirectoryID, v.ClusterID = uuid.UUID(dir.Properties.DirectoryID), dir.Properties.ClusterID
+	v.DirectoryID = uuid.UUID(dir.Properties.DirectoryID)
+	v.ClusterID = dir.Properties.ClusterID
 	for _, l := range conf.AdvertisedControllerListeners {
 		if l.Port <= 0 || l.Port > math.MaxUint16 {
 			return v, &problem.Problem{

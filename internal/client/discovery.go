@@ -39,7 +39,8 @@ func (c *Cluster) findWithin(ctx context.Context, limit time.Duration) (Node, er
 		share := time.Until(c.deadline) / time.Duration(len(c.bootstrap)-i)
 		n, err := c.describeAnyIP(ctx, address, limit, share)
 		if err == nil {
-			c.bootstrap, c.found = rotate(c.bootstrap, i), true
+			c.bootstrap = rotate(c.bootstrap, i)
+			c.found = true
 			return n, nil
 		}
 		failed := c.explain(n, err)
@@ -58,7 +59,8 @@ func (c *Cluster) findWithin(ctx context.Context, limit time.Duration) (Node, er
 			return Node{}, failed
 		case !classify(err).final:
 			failed.Err = errors.Join(ErrNoNode, failed.Err)
-			starting = starting || classify(err).down || c.options.FullTimeout && unresolvedOrSlow(err)
+			worthWaiting := c.options.FullTimeout && unresolvedOrSlow(err)
+			starting = starting || classify(err).down || worthWaiting
 		}
 		errs = append(errs, failed)
 	}
@@ -71,7 +73,8 @@ func (c *Cluster) findWithin(ctx context.Context, limit time.Duration) (Node, er
 
 // describeAnyIP asks the nodes behind one name in turn, until one describes the cluster.
 func (c *Cluster) describeAnyIP(ctx context.Context, address string, each, total time.Duration) (Node, error) {
-	n, count := Node{ID: -1, Address: address}, c.countIPs(ctx, address)
+	n := Node{ID: -1, Address: address}
+	count := c.countIPs(ctx, address)
 	var err error
 	for range count {
 		limited, cancel := context.WithTimeout(ctx, min(each, total/time.Duration(count)))
@@ -100,7 +103,8 @@ func (c *Cluster) countIPs(ctx context.Context, address string) int {
 func (c *Cluster) skipFound() {
 	if c.found {
 		c.disconnect(c.bootstrap[0])
-		c.bootstrap, c.found = rotate(c.bootstrap, 1), false
+		c.bootstrap = rotate(c.bootstrap, 1)
+		c.found = false
 	}
 }
 
@@ -113,12 +117,13 @@ func (c *Cluster) responsible(ctx context.Context) (Node, error) {
 	if err != nil || !c.options.Controllers {
 		return n, err
 	}
-	leader, nodes := n.cluster.ControllerID, n.members()
+	leader := n.cluster.ControllerID
+	nodes := n.members()
 	i := slices.IndexFunc(nodes, func(m Node) bool { return m.ID == leader })
 	switch {
 	case i >= 0:
 		nodes[i].active = true
-		return nodes[i], c.reach(ctx, nodes[i])
+		return nodes[i], c.reach(ctx, nodes[i], n)
 	case leader >= 0: // the controller has not registered yet
 		err = fmt.Errorf("%v does not know the address of the active controller, node %d", n, leader)
 	default:
@@ -127,8 +132,13 @@ func (c *Cluster) responsible(ctx context.Context) (Node, error) {
 	return Node{}, &retriable{err: err}
 }
 
-// reach connects to the active controller. If that fails, no change has been sent, so the caller may retry.
-func (c *Cluster) reach(ctx context.Context, n Node) error {
+// reach connects to the active controller, which another node has named. If that fails, no change has been sent, so the
+// caller may retry.
+func (c *Cluster) reach(ctx context.Context, n, namedBy Node) error {
+	if p := LocalhostLeader(n.ID, n.Address, namedBy.Address); p != nil && !c.leadsCluster(ctx, n) && !expired(ctx) {
+		p.What = "cannot " + c.doing
+		return &retriable{err: p}
+	}
 	ctx, stop := c.whileActive(ctx, n)
 	defer stop()
 	_, err := c.version(ctx, n.Address, kmsg.DescribeCluster)
@@ -152,7 +162,10 @@ func (c *Cluster) whileActive(ctx context.Context, n Node) (_ context.Context, s
 			})
 		}
 	}
-	return ctx, func() { cancel(nil); watchers.Wait() }
+	return ctx, func() {
+		cancel(nil)
+		watchers.Wait()
+	}
 }
 
 // awaitActive waits until a controller leads. It returns false if ctx ends first. DescribeCluster would not do: in that

@@ -138,7 +138,8 @@ func (c *Cluster) Update(
 			}
 		}
 		response, err := c.ask(ctx, n, updateRequest(levels, t, validateOnly, c.options.Settings.RequestTimeout), true)
-		sent = sent || !validateOnly && (err == nil || !classify(err).unsent)
+		mayHaveArrived := err == nil || !classify(err).unsent
+		sent = sent || (mayHaveArrived && !validateOnly)
 		if err != nil {
 			return err
 		}
@@ -192,7 +193,8 @@ func (c *Cluster) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 			behindOnly = behindOnly && expired(ctx)
 			return err
 		}
-		if nodes = n.members(); len(nodes) == 0 {
+		nodes = n.members()
+		if len(nodes) == 0 {
 			return retriablef("%v knows no nodes", n)
 		}
 		if c.options.Controllers && !behindOnly {

@@ -17,23 +17,24 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
-	"kstorage/internal/security"
 	"kstorage/internal/wire"
 )
 
 // QuorumOptions returns the addresses and the TLS and SASL settings with which a node reaches its controllers.
 func QuorumOptions(conf *config.Config) (Options, error) {
-	o := Options{Controllers: true, Settings: DefaultSettings()}
-	for _, a := range conf.Controllers() {
-		o.Bootstrap = append(o.Bootstrap, net.JoinHostPort(cmp.Or(a.Host, "localhost"), strconv.Itoa(int(a.Port))))
-	}
-	slices.Sort(o.Bootstrap)
-	o.Bootstrap = slices.Compact(o.Bootstrap)
-	listener := conf.ControllerListener()
+	o := Options{Bootstrap: ControllerAddresses(conf), Controllers: true, Settings: DefaultSettings()}
 	var err error
-	o.Settings.Security, err = security.ReadClient(
-		conf.Protocols[listener], "sasl.mechanism.controller.protocol", conf.Security(listener))
-	return o, conf.Conceal(err)
+	o.Settings.Security, err = NodeSecurity(conf)
+	return o, err
+}
+
+// ControllerAddresses returns the addresses at which a node looks for its controllers.
+func ControllerAddresses(conf *config.Config) (addresses []string) {
+	for _, a := range conf.Controllers() {
+		addresses = append(addresses, net.JoinHostPort(cmp.Or(a.Host, "localhost"), strconv.Itoa(int(a.Port))))
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
 }
 
 // Identity is what a controller reports about its cluster.
@@ -52,7 +53,8 @@ func (c *Cluster) Identify(ctx context.Context) (Identity, error) {
 	var found []Identity
 	err := c.retry(ctx, "get the cluster id", func(ctx context.Context) error {
 		var errs []error
-		if found, errs = c.identifyAll(ctx); len(found) > 0 {
+		found, errs = c.identifyAll(ctx)
+		if len(found) > 0 {
 			return nil
 		}
 		for _, err := range errs {
@@ -62,7 +64,8 @@ func (c *Cluster) Identify(ctx context.Context) (Identity, error) {
 		}
 		return &retriable{err: errors.Join(errs...)}
 	})
-	if p, ok := errors.AsType[*problem.Problem](err); ok && errors.Is(err, context.DeadlineExceeded) {
+	timedOut := errors.Is(err, context.DeadlineExceeded) && issuerFailure(err) == nil
+	if p, ok := errors.AsType[*problem.Problem](err); ok && timedOut {
 		p.Fix = "check that the controllers run and have a leader, and this node's TLS and SASL settings for the " +
 			"controller listener; to wait longer, pass --timeout"
 	}
@@ -86,11 +89,13 @@ func (c *Cluster) Identify(ctx context.Context) (Identity, error) {
 func (c *Cluster) identifyAll(ctx context.Context) (found []Identity, errs []error) {
 	ctx, cancel := context.WithTimeout(ctx, c.options.Settings.ConnectTimeout)
 	defer cancel()
-	found, errs = make([]Identity, len(c.options.Bootstrap)), make([]error, len(c.options.Bootstrap))
+	found = make([]Identity, len(c.options.Bootstrap))
+	errs = make([]error, len(c.options.Bootstrap))
 	var requests sync.WaitGroup
 	for i, address := range c.options.Bootstrap {
 		requests.Go(func() {
-			if found[i], errs[i] = c.identify(ctx, address); errs[i] == nil {
+			found[i], errs[i] = c.identify(ctx, address)
+			if errs[i] == nil {
 				time.AfterFunc(disagreementTimeout, cancel)
 			} else {
 				c.disconnect(address)
@@ -128,7 +133,8 @@ func (c *Cluster) identify(ctx context.Context, address string) (Identity, error
 // identifyFailed explains a failed request in terms of the node's configuration. The result is *retriable if waiting
 // may help: while a cluster starts, its names may not resolve yet, and its SCRAM users may not be loaded.
 func (c *Cluster) identifyFailed(n Node, err error) error {
-	failed, cause := c.explain(n, err), classify(err)
+	failed := c.explain(n, err)
+	cause := classify(err)
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		failed.Fix = "this node's user needs the ALTER permission on the cluster: " +
@@ -138,7 +144,7 @@ func (c *Cluster) identifyFailed(n Node, err error) error {
 		failed.Fix = "correct controller.quorum.bootstrap.servers or controller.quorum.voters"
 	case !cause.final, errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.SaslAuthenticationFailed):
 		return &retriable{err: failed}
-	case !cause.tls && !errors.Is(err, wire.ErrUnsupported):
+	case !cause.tls && !errors.Is(err, wire.ErrUnsupported) && issuerFailure(err) == nil:
 		failed.Fix = "set listener.security.protocol.map and sasl.mechanism.controller.protocol as on the controllers"
 	}
 	return failed

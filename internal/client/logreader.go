@@ -73,7 +73,8 @@ func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offs
 			if end == raft.Unknown && r.HighWatermark > 0 { // 0 would pass for a cluster without metadata
 				end = r.HighWatermark
 			}
-			if err = l.builder.Replay(records, end); err != nil {
+			err = l.builder.Replay(records, end)
+			if err != nil {
 				err = unreadableError{err}
 			}
 			source.report("log", int64(l.builder.End().EndOffset), int64(end))
@@ -159,7 +160,8 @@ func (s *snapshotStream) fetchChunk() error {
 		return StallError(fmt.Sprintf("%s sends nothing of its snapshot from byte %d", s.source.Name, s.next.Position))
 	}
 	s.next.Position += int64(len(chunk))
-	s.chunk, s.last = chunk, s.next.Position >= size
+	s.chunk = chunk
+	s.last = s.next.Position >= size
 	s.source.report("snapshot", s.next.Position, size)
 	return nil
 }

@@ -23,7 +23,8 @@ func (c *Cluster) finding(p *problem.Problem) error {
 	if p == nil {
 		return nil
 	}
-	if p.What = "cannot " + c.doing; errors.Is(p, health.ErrTooEarly) {
+	p.What = "cannot " + c.doing
+	if errors.Is(p, health.ErrTooEarly) {
 		return &retriable{err: p}
 	}
 	return p
@@ -65,7 +66,8 @@ func (c *Cluster) CheckRemoval(ctx context.Context, id int32, directoryID uuid.U
 			if !q.Dynamic() {
 				code = kerr.UnsupportedVersion
 			}
-			p.Err, p.Fix = errors.Join(p.Err, code), voterFixes[code]
+			p.Err = errors.Join(p.Err, code)
+			p.Fix = voterFixes[code]
 		}
 		return voters, p
 	})
@@ -90,7 +92,8 @@ func (c *Cluster) CheckReplacement(ctx context.Context, v Controller) (old *heal
 			return c.finding(otherCluster(v, q))
 		}
 		voter, votes := q.Voter(v.NodeID)
-		if old = nil; votes {
+		old = nil
+		if votes {
 			old = &voter
 		}
 		if !votes || voter.DirectoryID == v.DirectoryID {
@@ -138,7 +141,10 @@ func (c *Cluster) Replace(ctx context.Context, v Controller, old *health.Replica
 	c.retry(ctx, fmt.Sprintf("add controller %d", v.NodeID), func(ctx context.Context) error {
 		if c.committed(ctx, joined) {
 			err = nil
-		} else if err = c.addVoter(ctx, v); err != nil && c.committed(ctx, joined) {
+			return nil
+		}
+		err = c.addVoter(ctx, v)
+		if err != nil && c.committed(ctx, joined) {
 			err = nil
 		}
 		// The leader responds with REQUEST_TIMED_OUT while another change is pending, or the controller is a little behind.
@@ -182,7 +188,8 @@ func (c *Cluster) changeVoters(
 	if err != nil {
 		return err
 	}
-	if err = send(); err != nil && !made(before) && c.committed(ctx, made) {
+	err = send()
+	if err != nil && !made(before) && c.committed(ctx, made) {
 		return nil
 	}
 	return err
@@ -200,7 +207,8 @@ func (c *Cluster) committed(ctx context.Context, has func(*health.Quorum) bool) 
 			first = q
 		}
 		uncommitted := func(r health.Replica) bool { return r.LogEndOffset > q.HighWatermark }
-		if ok = !slices.ContainsFunc(slices.Collect(first.Replicas()), uncommitted); !ok {
+		ok = !slices.ContainsFunc(slices.Collect(first.Replicas()), uncommitted)
+		if !ok {
 			return retriablef("the voter set is not committed yet")
 		}
 		return nil
@@ -240,7 +248,8 @@ func (c *Cluster) change(ctx context.Context, doing string, q kmsg.Request, fixe
 			uncertain = uncertain || !classify(err).unsent
 			return err
 		}
-		if err = refusalOf(response); err == nil || uncertain && notRegistered(err) {
+		err = refusalOf(response)
+		if err == nil || (uncertain && notRegistered(err)) {
 			return nil
 		}
 		failed := c.explain(n, err)

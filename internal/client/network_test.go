@@ -1,12 +1,15 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -42,14 +45,30 @@ func (n network) dial(_ context.Context, addr string) (net.Conn, error) {
 			if len(response) == 0 {
 				continue
 			}
+			response, isLast := bytes.CutSuffix(response, lastResponse)
 			length := uint32(len(response))
 			if _, err := far.Write(append([]byte{byte(length >> 24), byte(length >> 16), byte(length >> 8), byte(length)},
-				response...)); err != nil {
+				response...)); err != nil || isLast {
 				return
 			}
 		}
 	}()
 	return near, nil
+}
+
+var lastResponse = []byte("the server closes the connection after this")
+
+// closeAfter makes a server close the connection when it has sent a response.
+func closeAfter(response []byte) []byte { return append(response, lastResponse...) }
+
+// cutOff returns a dialer that, from a time on, has no route to the addresses with a prefix.
+func cutOff(n network, prefix string, from time.Time) wire.DialFunc {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		if strings.HasPrefix(addr, prefix) && time.Now().After(from) {
+			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ENETUNREACH)}
+		}
+		return n.dial(ctx, addr)
+	}
 }
 
 var (

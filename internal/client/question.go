@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -26,15 +27,20 @@ type HealthQuestion struct {
 
 // Ask surveys the cluster and judges it.
 func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
-	// Through a broker, only a node's own response shows that it is a kstorage broker, which stays fenced.
-	survey := Survey{Doing: "confirm that the quorum is healthy", Partitions: q.Partitions, Settings: q.Partitions}
-	if q.Partitions {
+	countsBrokers := q.Brokers > 0
+	coversBrokers := q.Partitions || countsBrokers
+	survey := Survey{
+		Doing: "confirm that the quorum is healthy", Probes: true,
+		Registrations: coversBrokers, Partitions: q.Partitions, CountsBrokers: countsBrokers,
+		// Through a broker, only a node's own response shows that it is a kstorage broker, or about to join the voters.
+		Settings: coversBrokers || q.Wait,
+	}
+	if coversBrokers {
 		survey.Doing = "confirm that the cluster is healthy"
 	}
 	changes := health.VoterChanges{Timeout: c.Remaining()}
 	changing := ""
 	if q.Wait {
-		survey.Settings = true
 		survey.Pending = func(v *health.View) string {
 			changing = changes.Pending(v, time.Now())
 			if status := health.NewStatus(v, q.Requirements); !status.Healthy {
@@ -48,17 +54,24 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		return Verdict{}, err
 	}
 	status := health.NewStatus(v, q.Requirements)
+	if leaderless {
+		status.Reason = whyLeaderless(err)
+	}
 	if status.Healthy && changing != "" {
 		status.Healthy = false
 		status.Reason = changing
 	}
-	return Verdict{Good: status.Healthy && err == nil, Status: status, Warnings: unseenOf(v)}, err
+	return Verdict{
+		Good:     status.Healthy && err == nil,
+		Status:   status,
+		Warnings: slices.Concat(status.Warnings, unseenOf(v)),
+	}, err
 }
 
 // StopQuestion asks whether a node can stop.
 type StopQuestion struct {
 	NodeID        int32
-	MinISR        int  // min.insync.replicas in the files of the brokers; 0: ask the brokers
+	MinISR        int  // min.insync.replicas in the files of the brokers, or health.NotSet to ask the brokers
 	AllowDowntime bool // accept that a quorum of one or two voters has no leader meanwhile
 	Wait          bool // wait for a good verdict, up to the timeout
 
@@ -67,32 +80,56 @@ type StopQuestion struct {
 
 // Ask surveys the cluster and judges it.
 func (q StopQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
+	request := health.StopRequest{NodeID: q.NodeID, MinISR: q.MinISR, AllowDowntime: q.AllowDowntime}
 	survey := Survey{
-		Doing:      fmt.Sprintf("confirm that node %d can stop", q.NodeID),
-		Partitions: true, Settings: true, Stopping: &q.NodeID, MinISRSet: q.MinISR > 0,
+		Doing:  fmt.Sprintf("confirm that node %d can stop", q.NodeID),
+		Probes: true, Partitions: true, Settings: true, Stopping: &q.NodeID, MinISRSet: q.MinISR != health.NotSet,
 	}
 	if q.Wait {
-		survey.Pending = func(v *health.View) string {
-			if stop, err := health.CanStop(v, q.NodeID, q.MinISR); err == nil && !stop.Allowed {
-				return stop.Reason
-			}
-			return ""
-		}
+		survey.Pending = pendingStop(request, c.Remaining())
 	}
 	v, leaderless, err := survey.Run(ctx, c)
 	if v == nil && !leaderless {
 		return Verdict{}, err
 	}
-	stop, unknownNode := health.CanStop(v, q.NodeID, q.MinISR)
+	stop, unknownNode := health.CanStop(v, request)
 	if unknownNode != nil {
 		return Verdict{}, unknownNode
 	}
+	status := health.NewStatus(v, q.Report)
+	if leaderless {
+		status.Reason = whyLeaderless(err)
+		stop.Reason = status.Reason
+	}
 	return Verdict{
 		Good:     stop.Allowed && err == nil,
-		Status:   health.NewStatus(v, q.Report),
+		Status:   status,
 		Stop:     stop,
-		Warnings: slices.Concat(stop.Warnings, unseenOf(v)),
+		Warnings: slices.Concat(stop.Warnings, status.Warnings, unseenOf(v)),
 	}, err
+}
+
+// pendingStop returns the condition of Survey.Pending: it waits as long as the verdict may turn into a yes.
+func pendingStop(request health.StopRequest, timeout time.Duration) func(*health.View) string {
+	changes := health.VoterChanges{Timeout: timeout}
+	return func(v *health.View) string {
+		changing := changes.Pending(v, time.Now())
+		stop, err := health.CanStop(v, request)
+		switch {
+		case err != nil || stop.Allowed:
+			return ""
+		case stop.NeedsMoreVoters:
+			return changing
+		}
+		return stop.Reason
+	}
+}
+
+func whyLeaderless(err error) string {
+	if localhost, ok := errors.AsType[*localhostError](err); ok {
+		return localhost.text
+	}
+	return health.NoLeader
 }
 
 func unseenOf(v *health.View) []string {

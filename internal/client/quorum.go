@@ -23,7 +23,8 @@ func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *health.Quorum, er
 		quorum, err = c.askLeader(ctx)
 		waiting, ok := errors.AsType[*retriable](err)
 		f, noResponse := errors.AsType[*failure](err) // a slow leader is still a leader, but one that is down is not
-		if leaderless = ok && waiting.limit == 0 && (!noResponse || f.down); leaderless {
+		leaderless = ok && waiting.limit == 0 && (!noResponse || f.down) && issuerFailure(err) == nil
+		if leaderless {
 			waiting.limit = startupTime
 		}
 		return err
@@ -36,6 +37,9 @@ func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *health.Quorum, er
 
 // withoutLeader adds to err which of the registered controllers are down, if any node responds.
 func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
+	if errors.As(err, new(*localhostError)) { // there is a leader
+		return err
+	}
 	ctx, cancel := context.WithDeadline(ctx, c.deadline)
 	defer cancel()
 	n, failed := c.find(ctx)

@@ -81,7 +81,7 @@ func (c *Cluster) retry(ctx context.Context, doing string, attempt func(context.
 // expired reports whether ctx has ended, or is about to: a timer with the same deadline may fire first.
 func expired(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
-	return ctx.Err() != nil || ok && time.Until(deadline) <= 0
+	return ctx.Err() != nil || (ok && time.Until(deadline) <= 0)
 }
 
 // reasons formats err as one line, without the "cannot ..." that it repeats for each address.
@@ -91,9 +91,11 @@ func (c *Cluster) reasons(err error) string {
 
 func (c *Cluster) timedOut(last error) error {
 	fix := "if the quorum has no leader, check the logs of the controllers"
-	if errors.As(last, new(*net.DNSError)) {
+	if e := issuerFailure(last); e != nil {
+		fix = e.Fix
+	} else if errors.As(last, new(*net.DNSError)) {
 		fix = fixDNS
-	} else if p, ok := errors.AsType[*problem.Problem](last); ok && p.Fix == fixAskController {
+	} else if p, ok := errors.AsType[*problem.Problem](last); ok && hasOwnFix(p) {
 		fix = p.Fix
 	}
 	return &problem.Problem{
@@ -102,6 +104,11 @@ func (c *Cluster) timedOut(last error) error {
 		Fix:   fix + "; to wait longer, pass --timeout",
 		Err:   errors.Join(context.DeadlineExceeded, last),
 	}
+}
+
+// hasOwnFix reports whether a problem knows better than the general advice after a timeout.
+func hasOwnFix(p *problem.Problem) bool {
+	return p.Fix == fixAskController || errors.As(p, new(*localhostError))
 }
 
 // setFix replaces the advice of all problems in err.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"sync"
 	"time"
 
 	"kstorage/internal/health"
@@ -16,9 +14,11 @@ import (
 type Survey struct {
 	Doing string // completes "cannot ..." in errors
 
+	Probes        bool // connect to the voters
 	Registrations bool // through a controller, this reads the metadata log
 	Partitions    bool // implies Registrations
 	Settings      bool // ask the nodes for their releases and for the settings in their files
+	CountsBrokers bool // with Settings: find out of every broker whether it is Kafka
 	Upgrade       bool // find out the release of the leader, also through a broker
 
 	Stopping   *int32 // read min.insync.replicas of the topics on this node
@@ -34,99 +34,132 @@ func (s Survey) checksBrokers() bool { return s.Stopping != nil && !s.MinISRSet 
 
 // Run fetches the view. An error comes with the last view, if there is one. leaderless is set if no leader responds.
 func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
-	wait := s.Pending != nil
 	s.Registrations = s.Registrations || s.Partitions
-	c.options.FullTimeout = c.options.FullTimeout || wait
-	f := &surveyor{Survey: s, Cluster: c, start: time.Now()}
-	reached := false
-	err = c.retry(ctx, s.Doing, func(ctx context.Context) error {
-		first, err := c.askCommitted(ctx)
-		waiting, temporary := errors.AsType[*retriable](retryDisconnect(err))
-		if c.Remaining() > 0 || !reached { // an attempt that the timeout cut short leaves the last verdict
-			leaderless = temporary
-		}
-		switch {
-		case temporary && !wait:
-			return &retriable{err: waiting.err, limit: startupTime}
-		case temporary:
-			return waiting
-		case err != nil:
-			return err
-		}
-		reached = true
-		if err := f.survey(ctx, first); err != nil {
-			return retryDisconnect(err)
-		}
-		if v = f.view; wait {
-			if why := s.Pending(v); why != "" {
-				return &retriable{err: errors.New(why)}
-			}
-		}
-		return nil
-	})
-	if leaderless {
+	if s.Pending != nil {
+		c.options.FullTimeout = true
+	}
+	run := &surveyor{Survey: s, Cluster: c, start: time.Now()}
+	err = c.retry(ctx, s.Doing, run.attempt)
+	if run.leaderless {
 		if c.options.Controllers {
 			err = c.withoutLeader(ctx, err)
 		}
 		return nil, true, err
 	}
-	if v != nil && errors.Is(err, context.DeadlineExceeded) {
-		setFix(err, "start the nodes that are down, or check their logs; to wait longer, pass --timeout")
+	if run.last != nil && errors.Is(err, context.DeadlineExceeded) && issuerFailure(err) == nil {
+		fix := "to wait longer, pass --timeout"
+		if run.last.HasNodeDown() {
+			fix = "start the nodes that are down, or check their logs; " + fix
+		}
+		setFix(err, fix)
 	}
-	return v, false, err
+	return run.last, false, err
 }
 
 // surveyor is one run of a Survey.
 type surveyor struct {
 	Survey
 	*Cluster
+	start time.Time
 
-	start     time.Time
-	view      *health.View       // of the current attempt
+	// These belong to the current attempt.
+	view      *health.View
 	addresses map[int32][]string // at which the client may reach each node of view
-	log       LogReader          // outlives an attempt
-	logErr    error              // why the metadata log cannot be read; once it is set, no attempt reads the log
+
+	// These outlive an attempt.
+	last       *health.View // the newest complete view
+	leaderless bool         // no leader has responded to the last attempt
+	log        LogReader
+	logErr     error // why the metadata log cannot be read; once it is set, no attempt reads the log
+	// A client that has reached such nodes once is not behind a firewall, so their silence later is evidence.
+	reachedLeader, reachedVoters, reachedBrokers bool
+}
+
+// attempt makes one view. Its error is *retriable if the survey goes on.
+func (s *surveyor) attempt(ctx context.Context) error {
+	first, err := s.askCommitted(ctx)
+	waiting, temporary := errors.AsType[*retriable](retryDisconnect(err))
+	if s.Remaining() > 0 || !s.reachedLeader { // an attempt that the timeout cut short leaves the last verdict
+		s.leaderless = temporary && issuerFailure(err) == nil
+	}
+	switch {
+	case temporary && s.Pending == nil:
+		return &retriable{err: waiting.err, limit: startupTime}
+	case temporary:
+		return waiting
+	case err != nil:
+		return err
+	}
+	s.reachedLeader = true
+	if err := s.survey(ctx, first); err != nil {
+		return retryDisconnect(err)
+	}
+	if expired(ctx) { // requests have failed for lack of time, which says nothing about the nodes
+		return retriablef("not all nodes have responded yet: %w", context.DeadlineExceeded)
+	}
+	s.last = s.view
+	if s.Pending == nil {
+		return nil
+	}
+	if why := s.Pending(s.view); why != "" {
+		return &retriable{err: errors.New(why)}
+	}
+	return nil
+}
+
+// timeFor returns how long a step may wait for nodes that need not respond. A short timeout shortens the steps of the
+// first view only. If they shrank towards the end of a wait, the last view would miss the fault that caused the wait.
+func (s *surveyor) timeFor(full time.Duration) time.Duration {
+	if s.last != nil {
+		return full
+	}
+	return min(full, s.Remaining()/2)
 }
 
 func (s *surveyor) unseen(format string, args ...any) {
 	s.view.Unseen = append(s.view.Unseen, fmt.Sprintf(format, args...))
 }
 
-// survey makes one view.
+// survey fills a new view.
 func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
-	s.view, s.addresses = &health.View{Watch: health.NewWatch(first)}, map[int32][]string{}
-	brief := min(health.WatchTime, s.Remaining()/2) // for what must not use up the timeout
+	s.view = &health.View{Watch: health.NewWatch(first)}
+	s.addresses = map[int32][]string{}
+	brief := s.timeFor(health.WatchTime)
 	addressesCtx, cancel := context.WithTimeout(ctx, brief)
 	addresses := askAddresses(addressesCtx, s.Cluster)
-	defer func() { cancel(); addresses() }()
+	defer addresses() // waits for the goroutines
+	defer cancel()
 
 	// The time that the log takes also counts for the watch. Then only its newest records are missing.
 	if err := s.readLog(ctx, first); err != nil {
 		return err
 	}
-	w, start := s.view.Watch, time.Now()
-	err := s.watch(ctx, w, func() bool {
-		if s.ExpectGone != nil {
-			return w.IsUp(*s.ExpectGone) && w.HasMajority(w.Last.Voters)
-		}
-		return w.Settled() || !s.Registrations && w.VotersSettled() && time.Since(start) >= brief
-	})
-	if err != nil {
+	if err := s.watchNodes(ctx, brief); err != nil {
 		return err
 	}
 	s.view.Addresses = addresses()
 	for _, a := range s.view.Addresses {
-		if a.ClusterID == "" {
-			s.unseen("the address %s does not respond, or reports no cluster id", a.Address)
-		} else if a.Quorum == nil {
-			s.unseen("the node at %s reaches no leader", a.Address)
+		if a.ClusterID.IsUnknown() {
+			s.unseen("%s", a.ClusterID.Reason())
+		} else if a.Quorum.IsUnknown() {
+			s.unseen("%s", a.Quorum.Reason())
 		}
 	}
 	return s.addDetails(ctx)
 }
 
-// registrationTime is how long a survey waits for a node to renew its registration.
-const registrationTime = 10 * time.Second
+// watchNodes watches the fetches until the verdict is clear. Observers that do not decide it get only the brief time.
+func (s *surveyor) watchNodes(ctx context.Context, brief time.Duration) error {
+	w := s.view.Watch
+	start := time.Now()
+	return s.watch(ctx, w, func() bool {
+		if s.ExpectGone != nil {
+			return w.IsUp(*s.ExpectGone) && w.HasMajority(w.Last.Voters)
+		}
+		doneWithObservers := !s.Registrations && time.Since(start) >= brief
+		return w.Settled() || (doneWithObservers && w.VotersSettled())
+	})
+}
 
 // addDetails adds what the leader's descriptions do not have.
 func (s *surveyor) addDetails(ctx context.Context) error {
@@ -143,6 +176,11 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	for r := range q.Replicas() {
 		s.view.Node(r.NodeID)
 	}
+	if s.Probes {
+		if err := s.probeVoters(ctx, n); err != nil {
+			return err
+		}
+	}
 	if s.options.Controllers {
 		err = s.throughController(ctx, n)
 	} else {
@@ -152,72 +190,29 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 		return err
 	}
 	if s.Settings {
-		// A node that was just upgraded fetches a moment before it registers. Until then it would hold back the upgrade.
-		if outdated := s.askNodes(ctx); s.Upgrade && outdated != nil {
-			err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
-			if time.Since(s.start) < min(registrationTime, s.Remaining()/2) {
-				return &retriable{err: err}
-			}
-			s.unseen("%v", err)
+		if err := s.awaitRegistrations(s.askNodes(ctx)); err != nil {
+			return err
 		}
 	}
-	if s.Upgrade && s.view.Node(q.LeaderID).Newest == 0 {
+	if s.Upgrade && s.view.Node(q.LeaderID).Newest.IsUnknown() {
 		askLeaderRelease(ctx, s.Cluster, s.view)
 	}
 	return nil
 }
 
-// askAddresses asks every bootstrap address, and every IP address of a name, for its cluster. The result waits for the
-// responses, until ctx ends.
-func askAddresses(ctx context.Context, c *Cluster) (result func() []health.Address) {
-	var all []health.Address
-	var clients []*Cluster
-	for _, address := range c.options.Bootstrap {
-		for _, target := range resolve(ctx, c, address) {
-			o := c.options
-			o.Bootstrap, o.OnWait = []string{address}, func(string) {}
-			o.Dial = func(ctx context.Context, to string) (net.Conn, error) {
-				if to == address { // TLS still verifies the name
-					to = target
-				}
-				return c.options.Dial(ctx, to)
-			}
-			all, clients = append(all, health.Address{Address: target}), append(clients, NewCluster(o))
-		}
-	}
-	if len(all) == 1 {
-		return func() []health.Address { return nil }
-	}
-	var requests sync.WaitGroup
-	for i, own := range clients {
-		requests.Go(func() {
-			defer own.Close()
-			if n, err := own.find(ctx); err == nil {
-				all[i].ClusterID = n.cluster.ClusterID
-				all[i].Quorum, _ = own.askLeader(ctx)
-			}
-		})
-	}
-	return func() []health.Address { requests.Wait(); return all }
-}
+// registrationTime is how long a survey waits for a node to renew its registration.
+const registrationTime = 10 * time.Second
 
-// resolve returns an address for each server behind a name. A name with one IP address of each family, such as
-// localhost, is one server.
-func resolve(ctx context.Context, c *Cluster, address string) []string {
-	if c.countIPs(ctx, address) == 1 {
-		return []string{address}
+// awaitRegistrations asks for another attempt while nodes run a newer release than they have registered. A node that
+// was just upgraded fetches a moment before it registers. Until then it would hold back the upgrade.
+func (s *surveyor) awaitRegistrations(outdated []int32) error {
+	if !s.Upgrade || len(outdated) == 0 {
+		return nil
 	}
-	ips, _ := c.dialer.Resolve(ctx, address)
-	_, port, _ := net.SplitHostPort(address)
-	families := map[bool][]string{}
-	for _, ip := range ips {
-		is4 := ip.Unmap().Is4()
-		families[is4] = append(families[is4], net.JoinHostPort(ip.Unmap().String(), port))
+	err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
+	if time.Since(s.start) < min(registrationTime, s.Remaining()/2) {
+		return &retriable{err: err}
 	}
-	for _, is4 := range []bool{true, false} {
-		if len(families[is4]) > 1 {
-			return families[is4]
-		}
-	}
-	return []string{address}
+	s.unseen("%v", err)
+	return nil
 }

@@ -2,181 +2,151 @@ package client
 
 import (
 	"context"
-	"fmt"
-	"maps"
+	"iter"
 	"slices"
+	"sync"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/evidence"
 	"kstorage/internal/health"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/metadata"
+	"kstorage/internal/wire"
 )
 
 // throughBroker adds the nodes and partitions that a broker knows.
-func (s *surveyor) throughBroker(ctx context.Context, broker Node) error {
+//
+// A broker forwards DescribeQuorum to the leader, but describes brokers and topics from its own copy of the metadata,
+// which may be old. So a broker first has to show that it has caught up, on the connection that then carries the other
+// requests: behind a load balancer, or a name with several addresses, a new connection may lead to another broker.
+func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
+	if !s.Registrations || s.Upgrade { // no guard depends on fencing or on ISRs
+		return s.addBrokers(ctx, asked)
+	}
+	broker, found := s.findCaughtUpBroker(ctx, asked)
+	if !found {
+		for _, m := range asked.members() {
+			s.view.Node(m.ID).Broker = evidence.Yes()
+		}
+		s.missMetadata("the broker at " + asked.Address + " is behind in the metadata log, and this client reaches none " +
+			"that has caught up: check the log of that broker, or pass --bootstrap-controller")
+		return nil
+	}
+	connection := s.connectionCount(broker.Address)
+	if err := s.addBrokers(ctx, broker); err != nil {
+		return err
+	}
+	var topics evidence.Value[[]topic]
+	if s.Partitions {
+		var err error
+		topics, err = s.readTopics(ctx, broker)
+		if err != nil {
+			return err
+		}
+	}
+	if s.connectionCount(broker.Address) != connection {
+		return retriablef("the connection to %v broke while it described the cluster", broker)
+	}
+	if all, known := topics.Get(); known {
+		s.addPartitions(ctx, broker, all)
+	} else if s.Partitions {
+		s.missMetadata(topics.Reason())
+	}
+	return nil
+}
+
+// missMetadata records why the client cannot see the partitions or, if it does not need those, the registrations.
+func (s *surveyor) missMetadata(why string) {
+	if s.Partitions {
+		s.view.Partitions = evidence.Missing[iter.Seq[*health.Partition]]("%s", why)
+	} else {
+		s.unseen("%s", why)
+	}
+}
+
+// findCaughtUpBroker returns a broker that serves all that was committed when the watch ended. It prefers asked.
+func (s *surveyor) findCaughtUpBroker(ctx context.Context, asked Node) (_ Node, found bool) {
+	if broker, found := s.firstCaughtUp(ctx, []string{asked.Address}); found {
+		return broker, true
+	}
+	others := slices.Clone(s.options.Bootstrap)
+	for _, m := range asked.members() {
+		if s.view.Watch.IsCaughtUp(m.ID) {
+			others = append(others, m.Address)
+		}
+	}
+	slices.Sort(others)
+	others = slices.DeleteFunc(slices.Compact(others), func(address string) bool { return address == asked.Address })
+	return s.firstCaughtUp(ctx, others)
+}
+
+// firstCaughtUp asks several addresses at once.
+func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Node, found bool) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeFor(health.WatchTime))
+	defer cancel()
+	caughtUp := make([]bool, len(addresses))
+	var requests sync.WaitGroup
+	for i, address := range addresses {
+		requests.Go(func() {
+			if s.checkKind(ctx, address) != nil {
+				return
+			}
+			caughtUp[i] = s.awaitMetadata(ctx, Node{ID: -1, Address: address}, s.view.Watch.Last.HighWatermark).IsYes()
+			if caughtUp[i] {
+				cancel()
+			}
+		})
+	}
+	requests.Wait()
+	first := slices.Index(caughtUp, true)
+	if first < 0 {
+		return Node{}, false
+	}
+	return Node{ID: -1, Address: addresses[first]}, true
+}
+
+// awaitMetadata waits until a broker serves the metadata up to an end offset, or ctx ends. The feature epoch in a
+// broker's ApiVersions response is the last offset of the image from which it responds. The leader's view would not do:
+// it shows what a node id has fetched, not what this process has applied.
+func (s *surveyor) awaitMetadata(ctx context.Context, broker Node, endOffset int64) evidence.Fact {
+	applied := evidence.Unknown("%v does not respond", broker)
+	for {
+		d, err := s.features(ctx, broker)
+		if err != nil {
+			return applied
+		}
+		applied = evidence.Is(d.Epoch+1 >= endOffset)
+		if applied.IsYes() || !wire.Sleep(ctx, pollTime) {
+			return applied
+		}
+	}
+}
+
+// addBrokers adds the brokers that a broker lists.
+func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeFencedBrokers = true
 	r, err := query[*kmsg.DescribeClusterResponse](ctx, s.Cluster, broker, request)
 	if err != nil {
 		return err
 	}
+	if r.ClusterID != s.view.Watch.Last.ClusterID {
+		s.view.Addresses = append(s.view.Addresses,
+			health.Address{Address: broker.Address, ClusterID: evidence.Of(r.ClusterID)})
+	}
+	for _, n := range s.view.Nodes {
+		n.Unfenced = evidence.No() // every release lists the unfenced brokers
+	}
 	for _, b := range r.Brokers {
 		n := s.view.Node(b.NodeID)
-		n.Broker, n.Fenced = true, b.IsFenced
+		n.Broker = evidence.Yes()
+		n.Unfenced = evidence.Is(!b.IsFenced)
 	}
 	for _, m := range (Node{cluster: r}).members() {
 		s.addresses[m.ID] = []string{m.Address}
 	}
-	s.view.FencedUnlisted = r.Version < 2 // KIP-1073
-	if s.view.FencedUnlisted && s.Registrations && s.Stopping == nil {
+	s.view.HasFencedBrokers = evidence.Is(r.Version >= 2) // KIP-1073
+	if s.view.HasFencedBrokers.IsNo() && s.Registrations && s.Stopping == nil {
 		s.unseen("%v does not list fenced brokers, so one may be missing: --bootstrap-controller shows all", broker)
-	}
-	if !s.Partitions {
-		return nil
-	}
-	return s.addPartitions(ctx, broker)
-}
-
-func (s *surveyor) addPartitions(ctx context.Context, broker Node) error {
-	topics, err := s.askTopics(ctx, broker)
-	if err != nil {
-		return err
-	}
-	if why, err := s.mayHideTopics(ctx, broker, topics); err != nil {
-		return err
-	} else if why != "" {
-		s.unseen("%v may hide topics: %s; give it the DESCRIBE permission on all topics, or pass --bootstrap-controller",
-			broker, why)
-		return nil
-	}
-	minimums := map[string]int{} // of the topics on the node that stops
-	for _, t := range topics {
-		if t.ErrorCode != 0 || t.Topic == nil {
-			return retriablef("%v does not describe every topic: error %d", broker, t.ErrorCode)
-		}
-		for _, p := range t.Partitions {
-			for _, id := range p.Replicas {
-				if n := s.view.Node(id); !n.Broker {
-					n.Broker, n.Fenced = true, true
-				}
-				if s.Stopping != nil && id == *s.Stopping {
-					minimums[*t.Topic] = health.UnknownMinISR
-				}
-			}
-		}
-	}
-	if err := s.askTopicMinimums(ctx, broker, minimums); err != nil {
-		return err
-	}
-	s.view.Partitions = func(yield func(*health.Partition) bool) {
-		var row health.Partition
-		for _, t := range topics {
-			row.Topic, row.MinISR = *t.Topic, minimums[*t.Topic]
-			for _, p := range t.Partitions {
-				row.ID, row.Leader = p.Partition, p.Leader
-				if row.Replicas, row.ISR = metadata.BrokersOf(p.Replicas...), metadata.BrokersOf(p.ISR...); !yield(&row) {
-					return
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// mayHideTopics returns why the visible topics may not be all, or "". A broker silently leaves out the topics that the
-// user may not describe, but refuses one that is named. So this names a topic for each pattern that has ACLs, and one
-// that has none.
-func (s *surveyor) mayHideTopics(
-	ctx context.Context, broker Node, visible []kmsg.MetadataResponseTopic,
-) (why string, err error) {
-	request := kmsg.NewPtrDescribeACLsRequest()
-	request.ResourceType, request.ResourcePatternType = kmsg.ACLResourceTypeTopic, kmsg.ACLResourcePatternTypeAny
-	request.Operation, request.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	response, err := s.ask(ctx, broker, request, true)
-	if err != nil {
-		return "", err
-	}
-	acls := response.(*kmsg.DescribeACLsResponse)
-	if acls.ErrorCode == kerr.SecurityDisabled.Code {
-		return "", nil
-	} else if err := refused(acls.ErrorCode, acls.ErrorMessage); err != nil {
-		return fmt.Sprintf("the user of this client cannot list the ACLs (%v)", err), nil
-	}
-	unused := "kstorage-probe-" + kafkaid.String(s.options.InstanceID)
-	probes := map[string]string{unused: "*"} // the pattern that each name stands for
-	for _, r := range acls.Resources {
-		if r.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed {
-			probes[r.ResourceName+unused] = r.ResourceName + "*"
-		} else if r.ResourceName != "*" {
-			probes[r.ResourceName] = r.ResourceName
-		}
-	}
-	for _, t := range visible {
-		if t.Topic != nil {
-			delete(probes, *t.Topic)
-		}
-	}
-	for names := range slices.Chunk(slices.Sorted(maps.Keys(probes)), topicsPerRequest) {
-		topics, err := s.askTopics(ctx, broker, names...)
-		if err != nil {
-			return "", err
-		}
-		for _, t := range topics {
-			if t.ErrorCode == kerr.TopicAuthorizationFailed.Code && t.Topic != nil {
-				return fmt.Sprintf("the user of this client may not describe %q", probes[*t.Topic]), nil
-			}
-		}
-	}
-	return "", nil
-}
-
-// askTopics describes topics without creating them. Without names, it describes all that the user may see.
-func (s *surveyor) askTopics(ctx context.Context, broker Node, names ...string) ([]kmsg.MetadataResponseTopic, error) {
-	request := kmsg.NewPtrMetadataRequest()
-	request.AllowAutoTopicCreation = false
-	for _, name := range names {
-		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	response, err := s.ask(ctx, broker, request, true)
-	if err != nil {
-		return nil, err
-	}
-	return response.(*kmsg.MetadataResponse).Topics, nil
-}
-
-// topicsPerRequest stays below what a node describes in one response.
-const topicsPerRequest = 2000
-
-// askTopicMinimums replaces each value by the topic's own min.insync.replicas, or by 0 if it has none.
-func (s *surveyor) askTopicMinimums(ctx context.Context, broker Node, minimums map[string]int) error {
-	var failed error
-	for names := range slices.Chunk(slices.Sorted(maps.Keys(minimums)), topicsPerRequest) {
-		request := kmsg.NewPtrDescribeConfigsRequest()
-		for _, name := range names {
-			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minISRKey}})
-		}
-		response, err := s.ask(ctx, broker, request, true)
-		if err != nil {
-			return err
-		}
-		for _, r := range response.(*kmsg.DescribeConfigsResponse).Resources {
-			if err := refused(r.ErrorCode, r.ErrorMessage); err != nil {
-				failed = err
-				continue
-			}
-			minimums[r.ResourceName] = 0
-			for _, c := range r.Configs {
-				if c.Name == minISRKey && c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil {
-					minimums[r.ResourceName] = parseMinISR(*c.Value)
-				}
-			}
-		}
-	}
-	if failed != nil {
-		s.unseen("cannot read %s of every topic: %v", minISRKey, failed)
 	}
 	return nil
 }

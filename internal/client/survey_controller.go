@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"iter"
 	"net"
 	"slices"
 	"strconv"
@@ -10,11 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/internal/config"
+	"kstorage/internal/evidence"
 	"kstorage/internal/health"
 	"kstorage/internal/metadata"
 )
-
-const minISRKey = "min.insync.replicas"
 
 // readLog reads the metadata log, if the survey needs it. A lasting error leaves the view incomplete.
 func (s *surveyor) readLog(ctx context.Context, q *health.Quorum) error {
@@ -25,68 +25,111 @@ func (s *surveyor) readLog(ctx context.Context, q *health.Quorum) error {
 		s.log = LogReader{ClusterID: q.ClusterID}
 	}
 	_, err := s.catchUp(ctx, &s.log, q, nil)
-	if err = retryDisconnect(err); err != nil && !isRetriable(err) && !expired(ctx) {
-		s.logErr, s.log, err = err, LogReader{}, nil
+	err = retryDisconnect(err)
+	if err == nil || isRetriable(err) || expired(ctx) {
+		return err
 	}
-	return err
+	s.logErr = err
+	s.log = LogReader{}
+	return nil
 }
 
 // throughController adds the nodes and partitions. leader is the active controller.
 func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	v := s.view
 	for _, m := range leader.members() {
-		v.Node(m.ID).Controller = true
+		v.Node(m.ID).Controller = evidence.Yes()
 		s.addresses[m.ID] = []string{m.Address} // on a combined node, the controller has the broker's file too
 	}
 	if err := s.readLog(ctx, v.Watch.Last); err != nil {
 		return err
 	}
+	const unreadable = "cannot read the metadata, which has the brokers and partitions: "
 	switch {
 	case errors.Is(s.logErr, kerr.ClusterAuthorizationFailed):
-		s.unseen("cannot read the metadata, which has the brokers and partitions: give the user of this client the " +
-			"CLUSTER_ACTION permission on the cluster, or pass --bootstrap-server")
+		s.missMetadata(unreadable + "give the user of this client the CLUSTER_ACTION permission on the cluster, " +
+			"or pass --bootstrap-server")
 	case s.logErr != nil:
-		s.unseen("cannot read the metadata, which has the brokers and partitions: %s", s.reasons(s.logErr))
+		s.missMetadata(unreadable + s.reasons(s.logErr) + "; try --bootstrap-server")
 	case s.Registrations:
 		s.addImage(s.log.Backup().Image)
 		return nil
 	}
-	for _, r := range v.Watch.Last.Observers { // a controller does not list the brokers
-		n := v.Node(r.NodeID)
-		n.Broker = !n.Controller
+	// A controller does not list the brokers. To take every other observer for one makes no guard more lenient.
+	for _, r := range v.Watch.Last.Observers {
+		if n := v.Node(r.NodeID); !n.Controller.IsYes() {
+			n.Broker = evidence.Yes()
+		}
 	}
 	return nil
 }
 
 func (s *surveyor) addImage(image *metadata.Image) {
 	v := s.view
-	minISR := func(kind int8, resource string) int {
-		text, _ := image.Config(kind, resource, minISRKey)
-		return parseMinISR(text)
-	}
-	v.Complete, v.DefaultMinISR = true, minISR(config.OfServer, "")
+	v.HasAllRegistrations = evidence.Yes()
+	v.HasFencedBrokers = evidence.Yes()
+	v.DefaultMinISR = minISROf(image, config.OfServer, "")
+	v.Partitions = evidence.Of(partitionsOf(image))
 	for _, c := range image.Controllers() {
 		n := v.Node(c.ID)
-		n.Controller = true
+		n.Controller = evidence.Yes()
 		n.Support(c.Features)
 	}
 	for _, b := range image.Brokers() {
-		n := v.Node(b.ID)
-		n.Broker, n.Fenced, n.Stopping = true, b.Fenced, b.InControlledShutdown
-		n.DynamicMinISR = minISR(config.OfServer, strconv.Itoa(int(b.ID)))
-		n.Support(b.Features)
-		if s.checksBrokers() { // the controller of a combined node responds even if its broker does not
-			s.addresses[b.ID] = append(s.usableListeners(b), s.addresses[b.ID]...)
-		} else if s.Upgrade && v.DefaultMinISR == 0 && n.DynamicMinISR == 0 {
-			s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(b)...)
+		s.addBroker(b, minISROf(image, config.OfServer, strconv.Itoa(int(b.ID))))
+	}
+	for _, n := range v.Nodes { // the image has every registration
+		if n.Controller.IsUnknown() {
+			n.Controller = evidence.No()
+		}
+		if n.Broker.IsUnknown() {
+			n.Broker = evidence.No()
+			n.Unfenced = evidence.No()
 		}
 	}
-	v.Partitions = func(yield func(*health.Partition) bool) {
+}
+
+func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[int]) {
+	n := s.view.Node(b.ID)
+	n.Broker = evidence.Yes()
+	n.Unfenced = evidence.Is(!b.Fenced)
+	n.ShuttingDown = evidence.Is(b.InControlledShutdown)
+	n.DynamicMinISR = dynamicMinISR
+	n.Support(b.Features)
+	switch {
+	case s.checksBrokers(): // the controller of a combined node responds even if its broker does not
+		s.addresses[b.ID] = append(s.usableListeners(b), s.addresses[b.ID]...)
+	case s.Upgrade && s.upgradeNeedsFile(n):
+		s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(b)...)
+	}
+}
+
+// upgradeNeedsFile reports whether a plan depends on the file of a broker: for its min.insync.replicas, or because the
+// broker may claim an unstable level that the cluster does not have yet.
+func (s *surveyor) upgradeNeedsFile(n *health.Node) bool {
+	shared, _ := s.view.DefaultMinISR.Get()
+	own, _ := n.DynamicMinISR.Get()
+	return max(shared, own) == health.NotSet || s.view.MayClaimUnstable(n)
+}
+
+// minISROf returns the min.insync.replicas of a resource, or health.NotSet.
+func minISROf(image *metadata.Image, kind int8, resource string) evidence.Value[int] {
+	if text, isSet := image.Config(kind, resource, minISRKey); isSet {
+		return parseMinISR(&text)
+	}
+	return evidence.Of(health.NotSet)
+}
+
+func partitionsOf(image *metadata.Image) iter.Seq[*health.Partition] {
+	return func(yield func(*health.Partition) bool) {
 		var row health.Partition
 		for topic := range image.AllTopics() {
-			row.Topic, row.MinISR = topic.Name, minISR(config.OfTopic, topic.Name)
+			minISR := minISROf(image, config.OfTopic, topic.Name)
 			for p := range image.Partitions(topic.ID) {
-				row.ID, row.Leader, row.Replicas, row.ISR = p.ID, p.Leader, p.Replicas, p.ISR
+				row = health.Partition{
+					Topic: topic.Name, ID: p.ID, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
+					Adding: evidence.Of(p.Adding.Len()), MinISR: minISR,
+				}
 				if !yield(&row) {
 					return
 				}

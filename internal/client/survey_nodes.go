@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/evidence"
 	"kstorage/internal/health"
 )
 
@@ -21,23 +21,27 @@ import (
 const nodeTimeout = 5 * time.Second
 
 const (
+	minISRKey       = "min.insync.replicas"
 	rolesKey        = "process.roles"
 	fetchTimeoutKey = "controller.quorum.fetch.timeout.ms"
 	autoJoinKey     = "controller.quorum.auto.join.enable"
+	unstableKey     = "unstable.feature.versions.enable"
 )
+
+type configs = []kmsg.DescribeConfigsResponseResourceConfig
 
 // nodeReport is what a node reports about itself.
 type nodeReport struct {
-	ranges  []features.Range // nil: it does not respond
-	configs []kmsg.DescribeConfigsResponseResourceConfig
-	err     error
-	serves  bool // it has responded as a broker
+	ranges          evidence.Value[[]features.Range]
+	configs         evidence.Value[configs]
+	asBroker        bool // a broker has responded
+	appliesMetadata evidence.Fact
 }
 
 // askNodes asks the nodes that are up for their ranges and settings, all at once. It returns those that run a
 // newer release than they have registered.
 func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
-	ctx, cancel := context.WithTimeout(ctx, min(nodeTimeout, s.Remaining()/2))
+	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
 	defer cancel()
 	v := s.view
 	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(s.addresses)), func(id int32) bool { return !s.needs(v.Node(id)) })
@@ -47,118 +51,204 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		requests.Go(func() { reports[i] = s.askNode(ctx, id) })
 	}
 	requests.Wait()
-	// A firewall may keep a client of the controllers from all brokers. Then a missing response proves nothing.
-	reachesBrokers := !s.options.Controllers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.serves })
-	unconfirmed := false
 	for i, r := range reports {
 		n := v.Node(ids[i])
-		if r.ranges != nil && n.Ranges == nil {
-			n.Support(r.ranges)
-		}
-		if features.RangeOf(r.ranges, features.MetadataVersionName).Max > int16(n.Newest) {
+		if s.addRanges(n, r) {
 			outdated = append(outdated, n.ID)
 		}
-		overridden := v.Complete && max(v.DefaultMinISR, n.DynamicMinISR) > 0 // so its file does not matter
-		if r.err == nil {
-			s.addSettings(n, r.configs)
-		} else if !n.Fenced && (s.Stopping != nil && !overridden || s.Upgrade) {
-			s.unseen("cannot read the settings of node %d: %s", n.ID, s.reasons(r.err))
-		}
-		// A broker that was killed and restarted fetches long before it serves, and stays in the ISR until it is fenced.
-		silent := s.checksBrokers() && n.Broker && !r.serves
-		n.Unreachable, unconfirmed = silent && reachesBrokers, unconfirmed || silent && !reachesBrokers && !n.Fenced
+		n.AppliesMetadata = r.appliesMetadata
+		s.addSettings(n, r)
 	}
-	if unconfirmed {
-		s.unseen("no broker responds to this client, so one that has crashed and is starting again counts as up " +
-			"until it is fenced: --bootstrap-server shows that")
+	if s.checksBrokers() {
+		s.addResponses(ids, reports)
 	}
 	return outdated
 }
 
 // needs reports whether a verdict can depend on the report of a node.
 func (s *surveyor) needs(n *health.Node) bool {
-	_, votes := s.view.Watch.Last.Voter(n.ID)
-	mayJoin, mayBeKstorage := s.Pending != nil && !votes, s.Partitions && n.Fenced && n.Ranges == nil
-	return s.view.Watch.IsUp(n.ID) && (s.Stopping != nil || s.Upgrade || mayJoin || mayBeKstorage)
+	mayJoin := s.Pending != nil && !s.view.Votes(n.ID)
+	releaseMatters := s.CountsBrokers || (s.Partitions && n.IsFenced()) // it may be a kstorage broker
+	lacksRelease := releaseMatters && n.Ranges.IsUnknown()
+	return s.view.Watch.IsUp(n.ID) && (s.Stopping != nil || s.Upgrade || mayJoin || lacksRelease)
 }
 
-// askNode tries the addresses of a node in turn.
+// addRanges keeps the ranges of a registration, because the leader decides by those. It reports whether the node runs a
+// newer release.
+func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
+	ranges, known := r.ranges.Get()
+	if !known {
+		return false
+	}
+	if n.Ranges.IsUnknown() {
+		n.Support(ranges)
+	}
+	registered, _ := n.Newest.Get()
+	return features.RangeOf(ranges, features.MetadataVersionName).Max > int16(registered)
+}
+
+// addResponses records which brokers respond. A broker that was killed and restarted fetches long before it serves, and
+// stays in the ISR until it is fenced.
+func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
+	// A firewall may keep a client of the controllers from all brokers. Then a missing response proves nothing.
+	if !s.options.Controllers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.asBroker }) {
+		s.reachedBrokers = true
+	}
+	unconfirmed := false
+	for i, r := range reports {
+		n := s.view.Node(ids[i])
+		if s.reachedBrokers {
+			n.Responds = evidence.Is(r.asBroker)
+		} else if n.Unfenced.IsYes() {
+			unconfirmed = true
+		}
+	}
+	if unconfirmed {
+		s.unseen("no broker responds to this client, so one that has crashed and is starting again counts as up " +
+			"until it is fenced: --bootstrap-server shows that")
+	}
+}
+
+// askNode tries the addresses of a node in turn, until one describes its settings.
 func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 	addresses := s.addresses[id]
-	r.err = errors.New("it has no listener with the security.protocol of this client")
+	r.configs = evidence.Missing[configs]("it has no listener with the security.protocol of this client")
 	for i, address := range addresses {
 		deadline, _ := ctx.Deadline()
 		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
-		served := r.serves
-		r = s.askNodeAt(share, Node{ID: id, Address: address})
-		r.serves = r.serves || served
-		if cancel(); r.err == nil {
+		s.askNodeAt(share, Node{ID: id, Address: address}, &r)
+		cancel()
+		if !r.configs.IsUnknown() {
 			break
 		}
 	}
 	return r
 }
 
-func (s *surveyor) askNodeAt(ctx context.Context, n Node) nodeReport {
+// askNodeAt adds to r what the node reports at one address.
+func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 	d, err := s.features(ctx, n)
 	if err != nil {
-		return nodeReport{err: err}
+		r.configs = evidence.Missing[configs]("%s", s.reasons(err))
+		return
 	}
+	r.ranges = evidence.Of(d.Ranges)
 	_, err = s.version(ctx, n.Address, kmsg.Metadata)
-	r := nodeReport{ranges: d.Ranges, serves: err == nil}
+	isBroker := err == nil
+	r.asBroker = r.asBroker || isBroker
+	r.configs = s.askConfigs(ctx, n)
+	if !isBroker || s.Stopping == nil {
+		return
+	}
+	endOffset := s.view.Watch.First.HighWatermark
+	r.appliesMetadata = evidence.Is(d.Epoch+1 >= endOffset)
+	if r.appliesMetadata.IsNo() && s.awaitMetadata(ctx, n, endOffset).IsYes() {
+		r.appliesMetadata = evidence.Yes()
+		r.configs = s.askConfigs(ctx, n) // the first ones may be old
+	}
+}
+
+func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[configs] {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.IncludeSynonyms = true
 	request.Resources = []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(n.ID)),
-		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey},
+		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey},
 	}}
 	response, err := s.ask(ctx, n, request, true)
-	if r.err = err; err != nil {
-		return r
+	r, _ := response.(*kmsg.DescribeConfigsResponse)
+	if err == nil && len(r.Resources) == 0 {
+		err = errors.New("its response is empty")
 	}
-	r.err = errors.New("its response is empty")
-	for _, resource := range response.(*kmsg.DescribeConfigsResponse).Resources {
-		r.configs, r.err = resource.Configs, refused(resource.ErrorCode, resource.ErrorMessage)
+	if err == nil {
+		err = refused(r.Resources[0].ErrorCode, r.Resources[0].ErrorMessage)
 	}
-	return r
+	if err != nil {
+		return evidence.Missing[configs]("%s", s.reasons(err))
+	}
+	return evidence.Of(r.Resources[0].Configs)
 }
 
 // addSettings keeps each source of min.insync.replicas apart: eligible leader replicas change which one applies.
-func (s *surveyor) addSettings(n *health.Node, configs []kmsg.DescribeConfigsResponseResourceConfig) {
-	values, minimums := map[string]string{}, map[kmsg.ConfigSource]int{}
-	for _, c := range configs {
-		if c.Value == nil {
-			continue
+func (s *surveyor) addSettings(n *health.Node, r nodeReport) {
+	all, known := r.configs.Get()
+	if !known {
+		if s.fileMatters(n) {
+			s.unseen("cannot read the settings of node %d: %s", n.ID, r.configs.Reason())
 		}
-		if values[c.Name] = *c.Value; c.Name != minISRKey {
-			continue
-		}
-		minimums[c.Source] = parseMinISR(*c.Value)
-		for _, synonym := range c.ConfigSynonyms {
-			if synonym.Value != nil {
-				minimums[synonym.Source] = parseMinISR(*synonym.Value)
-			}
-		}
-	}
-	if len(minimums) == 0 {
 		return
 	}
-	controller := strings.Contains(values[rolesKey], "controller")
-	fetchTimeout, _ := strconv.Atoi(values[fetchTimeoutKey])
-	n.File = &health.Settings{
-		FetchTimeout: time.Duration(fetchTimeout) * time.Millisecond,
-		MinISR:       cmp.Or(minimums[kmsg.ConfigSourceStaticBrokerConfig], minimums[kmsg.ConfigSourceDefaultConfig], 1),
-		AutoJoin:     controller && strings.EqualFold(values[autoJoinKey], "true"),
+	values := map[string]string{}
+	for _, c := range all {
+		if c.Value != nil {
+			values[c.Name] = strings.TrimSpace(*c.Value)
+		}
 	}
-	if !s.view.Complete {
-		n.Controller = n.Controller || controller
-		n.DynamicMinISR = minimums[kmsg.ConfigSourceDynamicBrokerConfig]
-		s.view.DefaultMinISR = max(s.view.DefaultMinISR, minimums[kmsg.ConfigSourceDynamicDefaultBrokerConfig])
+	fileMinISR, fileKnown := minISRFrom(all, kmsg.ConfigSourceStaticBrokerConfig).Get()
+	if values[minISRKey] == "" || !fileKnown {
+		return
+	}
+	isController := strings.Contains(values[rolesKey], "controller")
+	fetchTimeoutMillis, _ := strconv.Atoi(values[fetchTimeoutKey])
+	n.File = evidence.Of(health.Settings{
+		MinISR:         max(fileMinISR, 1), // Kafka's default
+		AutoJoin:       isController && strings.EqualFold(values[autoJoinKey], "true"),
+		FetchTimeout:   time.Duration(fetchTimeoutMillis) * time.Millisecond,
+		UnstableLevels: strings.EqualFold(values[unstableKey], "true"),
+	})
+	v := s.view
+	if v.HasAllRegistrations.IsYes() { // the metadata log has the rest
+		return
+	}
+	if isController {
+		n.Controller = evidence.Yes()
+	}
+	isCurrent := v.Watch.IsCaughtUp(n.ID) && !n.AppliesMetadata.IsNo()
+	if !r.asBroker || !isCurrent {
+		return
+	}
+	n.DynamicMinISR = minISRFrom(all, kmsg.ConfigSourceDynamicBrokerConfig)
+	if shared, known := minISRFrom(all, kmsg.ConfigSourceDynamicDefaultBrokerConfig).Get(); known {
+		ofOthers, _ := v.DefaultMinISR.Get()
+		v.DefaultMinISR = evidence.Of(max(shared, ofOthers))
 	}
 }
 
-// parseMinISR returns 0 for "". The controller has validated other values.
-func parseMinISR(text string) int {
-	n, _ := strconv.Atoi(strings.TrimSpace(text))
-	return n
+// fileMatters reports whether the verdict needs the settings of a node.
+func (s *surveyor) fileMatters(n *health.Node) bool {
+	shared, _ := s.view.DefaultMinISR.Get()
+	own, ownKnown := n.DynamicMinISR.Get()
+	overridden := ownKnown && max(shared, own) != health.NotSet
+	needsMinISR := s.Stopping != nil && !overridden
+	return !n.IsFenced() && (needsMinISR || s.Upgrade)
+}
+
+// minISRFrom returns the min.insync.replicas that one source sets, or health.NotSet.
+func minISRFrom(all configs, source kmsg.ConfigSource) evidence.Value[int] {
+	for _, c := range all {
+		if c.Name != minISRKey {
+			continue
+		}
+		if c.Source == source {
+			return parseMinISR(c.Value)
+		}
+		for _, synonym := range c.ConfigSynonyms {
+			if synonym.Source == source {
+				return parseMinISR(synonym.Value)
+			}
+		}
+	}
+	return evidence.Of(health.NotSet)
+}
+
+// parseMinISR parses a value that is set. nil is one that the node withholds.
+func parseMinISR(text *string) evidence.Value[int] {
+	if text == nil {
+		return evidence.Missing[int]("the value of %s is hidden", minISRKey)
+	}
+	n, err := strconv.Atoi(strings.TrimSpace(*text))
+	if err != nil || n < 1 {
+		return evidence.Missing[int]("the value of %s is not a number above 0", minISRKey)
+	}
+	return evidence.Of(n)
 }

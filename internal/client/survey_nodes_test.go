@@ -41,6 +41,8 @@ func (s surveyed) controller(changes ...func(*kmsg.ApiVersionsResponse)) server 
 }
 
 func (s surveyed) broker(changes ...func(*kmsg.ApiVersionsResponse)) server {
+	caughtUp := func(r *kmsg.ApiVersionsResponse) { r.FinalizedFeaturesEpoch = int64(len(s.batches())) - 1 }
+	changes = append([]func(*kmsg.ApiVersionsResponse){caughtUp}, changes...)
 	return speaks(s.t, append(slices.Clone(surveyedAPIs), int16(kmsg.Metadata)), s.respond, changes...)
 }
 
@@ -144,12 +146,12 @@ func TestBrokerThatOnlyFetches(t *testing.T) {
 			}
 			v := s.run(Survey{Partitions: true, Settings: true, Stopping: new(int32(4)), MinISRSet: test.minISRSet},
 				nodes, "c1:1")
-			unreachable := slices.DeleteFunc([]int32{1, 4, 5}, func(id int32) bool { return !v.Node(id).Unreachable })
+			unreachable := slices.DeleteFunc([]int32{1, 4, 5}, func(id int32) bool { return !v.Node(id).Responds.IsNo() })
 			if !slices.Equal(unreachable, test.unreachable) ||
 				strings.Contains(fmt.Sprint(v.Unseen), "no broker responds") != test.unconfirmed {
 				t.Errorf("%s: unreachable %v, unseen %q", name, unreachable, v.Unseen)
 			}
-			if f := v.Node(1).File; f == nil || *f != (health.Settings{MinISR: 2, FetchTimeout: 45 * time.Second}) {
+			if f, _ := v.Node(1).File.Get(); f != (health.Settings{MinISR: 2, FetchTimeout: 45 * time.Second}) {
 				t.Errorf("%s: the settings of node 1 are %+v", name, f)
 			}
 		})
@@ -177,8 +179,9 @@ func TestSurveyWaitsForRegistration(t *testing.T) {
 					{Name: features.MetadataVersionName, MinVersion: 7, MaxVersion: int16(upgraded)}}
 			})}, "c1:1")
 			took := time.Since(start)
-			if v.Node(1).Newest != want || (v.Unseen != nil) != (want == old) || took > min(delay, registrationTime)*3/2 {
-				t.Errorf("it registers after %v: %v after %v, unseen %q", delay, v.Node(1).Newest, took, v.Unseen)
+			newest, _ := v.Node(1).Newest.Get()
+			if newest != want || (v.Unseen != nil) != (want == old) || took > min(delay, registrationTime)*3/2 {
+				t.Errorf("it registers after %v: %v after %v, unseen %q", delay, newest, took, v.Unseen)
 			}
 		})
 	}
@@ -205,8 +208,8 @@ func TestTopicsThatBrokerHides(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			test.t = t
 			v := test.run(Survey{Partitions: true}, network{"b4:1": test.broker()}, "b4:1")
-			if (v.Partitions != nil) != (test.why == "") || !strings.Contains(fmt.Sprint(v.Unseen), test.why) {
-				t.Errorf("%s: unseen %q", name, v.Unseen)
+			if v.Partitions.IsUnknown() != (test.why != "") || !strings.Contains(v.Partitions.Reason(), test.why) {
+				t.Errorf("%s: %q", name, v.Partitions.Reason())
 			}
 		})
 	}
@@ -268,7 +271,7 @@ func TestSilentObserverOfUnknownRole(t *testing.T) {
 		if _, p := health.CanUnregister(v, s.silent, true); p == nil {
 			t.Error("the node can be unregistered")
 		}
-		if stop, err := health.CanStop(v, s.silent, 0); err != nil || stop.Allowed {
+		if stop, err := health.CanStop(v, health.StopRequest{NodeID: s.silent}); err != nil || stop.Allowed {
 			t.Errorf("%+v, %v", stop, err)
 		}
 	})

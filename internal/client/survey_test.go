@@ -37,27 +37,15 @@ func leading(t *testing.T, voter fetching) server {
 
 // status is kstorage status.
 func (k *talk) status(ctx context.Context, wait bool) (*health.Status, error) {
-	var s Survey
-	if wait {
-		s.Pending = func(v *health.View) string {
-			if status := health.NewStatus(v, health.Requirements{}); !status.Healthy {
-				return status.Reason
-			}
-			return ""
-		}
-	}
-	v, leaderless, err := s.Run(ctx, k.Cluster)
-	if v == nil && !leaderless {
-		return nil, err
-	}
-	return health.NewStatus(v, health.Requirements{}), err
+	verdict, err := HealthQuestion{Wait: wait}.Ask(ctx, k.Cluster)
+	return verdict.Status, err
 }
 
 // An address that hangs delays the verdict, but does not change it.
 func TestStatusWithSilentAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := leading(t, func(now int64) (int64, int64) { return now, now })
-		k := newTalk(t, network{"c1:1": leader, "c9:1": frozen}, "c1:1,c9:1", true)
+		k := newTalk(t, network{"c1:1": leader, "c2:1": leader, "c9:1": frozen}, "c1:1,c9:1", true)
 		k.within(2 * time.Second)
 		if s, err := k.status(t.Context(), false); err != nil || !s.Healthy {
 			t.Errorf("%+v, %v", s, err)
@@ -101,7 +89,8 @@ func TestStatusOfVoter(t *testing.T) {
 	} {
 		for wait, want := range map[bool]health.NodeState{false: test.once, true: test.waited} {
 			synctest.Test(t, func(t *testing.T) {
-				s, err := newTalk(t, network{"c1:1": leading(t, test.voter)}, "c1:1", true).status(t.Context(), wait)
+				leader := leading(t, test.voter)
+				s, err := newTalk(t, network{"c1:1": leader, "c2:1": leader}, "c1:1", true).status(t.Context(), wait)
 				if s == nil || s.Voters[1].State != want || s.Healthy != (want == health.Up) ||
 					(err != nil) != (wait && want != health.Up) {
 					t.Errorf("%s, wait %t: %+v, %v", name, wait, s, err)
@@ -121,7 +110,7 @@ func TestStatusWaitsThroughClosedConnections(t *testing.T) {
 				}
 				return leader(frame)
 			}
-			s, err := newTalk(t, network{"c1:1": proxy}, "c1:1", true).status(t.Context(), wait)
+			s, err := newTalk(t, network{"c1:1": proxy, "c2:1": leader}, "c1:1", true).status(t.Context(), wait)
 			if s == nil || s.Healthy != wait || (err == nil) != wait {
 				t.Errorf("wait %t: %+v, %v", wait, s, err)
 			}

@@ -18,30 +18,20 @@ import (
 func (c *Cluster) Unregister(
 	ctx context.Context, id int32, force, dryRun bool, warn func(string),
 ) (done health.Registrations, err error) {
-	doing := fmt.Sprintf("unregister node %d", id)
-	survey := Survey{Doing: doing, Partitions: true, ExpectGone: &id}
-	v, _, err := survey.Run(ctx, c)
+	v, has, p, err := c.awaitGone(ctx, id, force)
 	if err != nil {
 		return done, err
-	}
-	has, p := health.CanUnregister(v, id, force)
-	if p != nil && errors.Is(p, health.ErrTooEarly) {
-		survey.Pending = func(v *health.View) string {
-			if has, p = health.CanUnregister(v, id, force); p != nil && errors.Is(p, health.ErrTooEarly) {
-				return p.Where
-			}
-			return ""
-		}
-		if v, _, err = survey.Run(ctx, c); err != nil {
-			setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
-			return done, err
-		}
 	}
 	for _, text := range v.Unseen {
 		warn(text)
 	}
+	if force && v.Partitions.IsUnknown() {
+		warn(v.Partitions.Reason())
+	}
 	seen := v.Node(id)
-	if dryRun && (has.Broker && !seen.Broker || has.Controller && !seen.Controller) {
+	mayBeBroker := has.Broker && seen.Broker.IsUnknown()
+	mayBeController := has.Controller && seen.Controller.IsUnknown()
+	if dryRun && (mayBeBroker || mayBeController) {
 		warn(fmt.Sprintf("only the metadata log shows whether node %d has each of these registrations", id))
 	}
 	if p != nil || dryRun {
@@ -55,22 +45,44 @@ func (c *Cluster) Unregister(
 		if err != nil && !notRegistered(err) {
 			return done, err
 		}
-		done.Broker = err == nil || seen.Broker && v.Complete
+		done.Broker = err == nil || v.HasAllRegistrations.IsYes()
 	}
 	if has.Controller {
 		switch err := c.UnregisterController(ctx, id); {
 		case err == nil || notRegistered(err):
-			done.Controller = err == nil || seen.Controller
-		case cannotUnregister(err) && done.Broker && !seen.Controller:
+			done.Controller = err == nil || !mayBeController
+		case cannotUnregister(err) && done.Broker && mayBeController:
 			warn(fmt.Sprintf("if node %d was also a controller, that registration stays: kfeatures plan shows it", id))
 		default:
 			return done, err
 		}
 	}
 	if done == (health.Registrations{}) {
-		return done, &problem.Problem{What: "cannot " + doing, Where: "it is not registered"}
+		return done, &problem.Problem{What: fmt.Sprintf("cannot unregister node %d", id), Where: "it is not registered"}
 	}
 	return done, nil
+}
+
+// awaitGone returns a view and the result of health.CanUnregister for it. It waits for a broker to be fenced.
+func (c *Cluster) awaitGone(
+	ctx context.Context, id int32, force bool,
+) (v *health.View, has health.Registrations, refusal *problem.Problem, err error) {
+	tooEarly := func(v *health.View) string {
+		has, refusal = health.CanUnregister(v, id, force)
+		if refusal != nil && errors.Is(refusal, health.ErrTooEarly) {
+			return refusal.Where
+		}
+		return ""
+	}
+	survey := Survey{Doing: fmt.Sprintf("unregister node %d", id), Partitions: true, ExpectGone: &id}
+	v, _, err = survey.Run(ctx, c)
+	if err != nil || tooEarly(v) == "" {
+		return v, has, refusal, err
+	}
+	survey.Pending = tooEarly
+	v, _, err = survey.Run(ctx, c)
+	setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
+	return v, has, refusal, err
 }
 
 // UnregisterController deletes the registration of a controller that is not a voter.

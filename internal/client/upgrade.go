@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/features"
+	"kstorage/internal/evidence"
 	"kstorage/internal/health"
 )
 
@@ -31,7 +32,8 @@ func ViewBeforeUpgrade(ctx context.Context, c *Cluster, levels []features.Level)
 	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
 	defer cancel()
 	v := &health.View{}
-	if v.SetLevels(d.Levels, nil); slices.ContainsFunc(levels, v.MakesDynamic) {
+	v.SetLevels(d.Levels, nil)
+	if slices.ContainsFunc(levels, v.MakesDynamic) {
 		q, _ := c.DescribeQuorum(ctx)
 		v.SetLevels(d.Levels, q)
 	}
@@ -63,13 +65,15 @@ func Raise(
 	}
 	if why := v.StaysStatic(levels[i]); why != "" {
 		if others := slices.Concat(levels[:i], levels[i+1:]); len(others) > 0 {
-			if refused, err = c.Update(ctx, others, Upgrade, validateOnly); err != nil {
+			refused, err = c.Update(ctx, others, Upgrade, validateOnly)
+			if err != nil {
 				return nil, err
 			}
 		}
 		return slices.Insert(refused, i, static(why)), nil
 	}
-	if refused, err = c.Update(ctx, levels, Upgrade, validateOnly); err != nil || validateOnly || refused[i] != nil {
+	refused, err = c.Update(ctx, levels, Upgrade, validateOnly)
+	if err != nil || validateOnly || refused[i] != nil {
 		return refused, err
 	}
 	if q, err := c.DescribeQuorum(ctx); err != nil {
@@ -90,7 +94,7 @@ func (s sentence) Error() string { return string(s) }
 // registrations. The error is for a cluster that did not decide, or did not let this user ask.
 func Validate(ctx context.Context, c *Cluster, v *health.View, targets ...*health.Target) error {
 	for _, t := range targets {
-		if v.Complete && !v.Supports(t) {
+		if v.HasAllRegistrations.IsYes() && !v.Supports(t) {
 			continue
 		}
 		// Kafka names only one feature. The range of metadata.version identifies a release, so it goes first.
@@ -101,7 +105,8 @@ func Validate(ctx context.Context, c *Cluster, v *health.View, targets ...*healt
 		if err != nil {
 			return err
 		}
-		if t.Accepted = refusal == nil; !t.Accepted {
+		t.Accepted = refusal == nil
+		if !t.Accepted {
 			t.Refusal = refusal.Error()
 		} else if v.Supports(t) {
 			break
@@ -129,13 +134,16 @@ func validate(ctx context.Context, c *Cluster, v *health.View, levels []features
 	}
 	if b, ok := r.blocker(); ok {
 		n := v.Node(b.id)
-		if n.Newest == 0 || b.newest < n.Newest {
-			n.Newest, n.Ranges = b.newest, nil // the leader decides by this range, whatever the node itself reports
+		if newest, known := n.Newest.Get(); !known || b.newest < newest {
+			// The leader decides by this range, whatever the node itself reports.
+			n.Newest = evidence.Of(b.newest)
+			n.Ranges = evidence.Missing[[]features.Range]("the leader names only that of metadata.version")
 		}
 		if !b.broker {
-			n.Controller = true
-		} else if !n.Broker {
-			n.Broker, n.Fenced = true, true // or it would have been listed
+			n.Controller = evidence.Yes()
+		} else if !n.Broker.IsYes() {
+			n.Broker = evidence.Yes()
+			n.Unfenced = evidence.No() // or it would have been listed
 		}
 	}
 	return r, nil

@@ -8,9 +8,8 @@ import (
 // A controller with auto-join replaces its old entry in two steps: it removes the entry, and adds itself a fetch
 // timeout later. In between, the other voters look like a healthy quorum. These times bound the wait for the addition.
 const (
-	joinTime      = 30 * time.Second // for an observer with auto-join, unless its fetch timeout is long
-	mayJoinTime   = 10 * time.Second // for one whose settings the client could not read
-	mayJoinFactor = 2                // the latter takes at most this part of the timeout: it may be a mere observer
+	joinTime    = 30 * time.Second // for an observer with auto-join, unless its fetch timeout is long
+	mayJoinTime = 10 * time.Second // for an observer whose settings the client could not read
 )
 
 // VoterChanges decides from successive views whether the voter set is still changing.
@@ -27,29 +26,37 @@ func (c *VoterChanges) Pending(v *View, now time.Time) string {
 	if c.last == nil || !sameVoters(c.last, w.Last) {
 		c.since = now
 	}
-	if c.last = w.Last; !sameVoters(w.First, w.Last) {
+	c.last = w.Last
+	if !sameVoters(w.First, w.Last) {
 		return "the voter set has just changed"
 	}
 	for _, n := range v.sortedNodes() {
-		if !w.Last.Dynamic() || v.votes(n.ID) || !w.IsUp(n.ID) {
+		if !w.Last.Dynamic() || v.Votes(n.ID) || !w.IsUp(n.ID) {
 			continue
 		}
+		file, fileKnown := n.File.Get()
 		switch {
-		case n.File != nil && n.File.AutoJoin:
+		case fileKnown && file.AutoJoin:
 			if !w.IsCaughtUp(n.ID) {
 				c.since = now
 			}
-			if now.Sub(c.since) < max(joinTime, 2*n.File.FetchTimeout) {
+			if now.Sub(c.since) < max(joinTime, 2*file.FetchTimeout) {
 				return fmt.Sprintf("controller %d is about to join the voters", n.ID)
 			}
-		case n.File == nil && v.mayBeController(n) && now.Sub(c.since) < min(mayJoinTime, c.Timeout/mayJoinFactor):
-			return fmt.Sprintf("observer %d may be about to join the voters", n.ID)
+		case !fileKnown && n.mayBeController():
+			// Wait at most half the timeout for a node that may never join.
+			if now.Sub(c.since) < min(mayJoinTime, c.Timeout/2) {
+				return fmt.Sprintf("observer %d may be about to join the voters", n.ID)
+			}
 		}
 	}
 	return ""
 }
 
 // mayBeController also holds for a fenced broker, which cannot be asked whether it is a combined node.
-func (v *View) mayBeController(n *Node) bool {
-	return n.Controller || !v.Complete && (!n.Broker || n.Fenced)
+func (n *Node) mayBeController() bool {
+	if n.Controller.IsUnknown() {
+		return n.Broker.IsUnknown() || n.IsFenced()
+	}
+	return n.Controller.IsYes()
 }

@@ -19,12 +19,15 @@ func (v *View) Raises(l features.Level) bool {
 
 // oneWay reports whether a cluster cannot return from l to its present level.
 func (v *View) oneWay(l features.Level) bool {
-	if !v.Raises(l) || l.Name != features.MetadataVersionName {
-		return v.Raises(l) && l.Name == features.KRaftVersionName
+	if !v.Raises(l) {
+		return false
+	}
+	if l.Name != features.MetadataVersionName {
+		return l.Name == features.KRaftVersionName
 	}
 	return slices.ContainsFunc(features.Versions(), func(step features.MetadataVersion) bool {
-		return step.DidMetadataChange() && step != features.KIP1262 && // the cluster id can be dropped again
-			features.MetadataVersion(l.Level).Includes(step) && v.Raises(metadataLevel(step))
+		isPassed := features.MetadataVersion(l.Level).Includes(step) && v.Raises(metadataLevel(step))
+		return isPassed && step.DidMetadataChange() && step != features.KIP1262 // the cluster id can be dropped again
 	})
 }
 
@@ -65,16 +68,16 @@ type minISRLoss struct{ what, fix string }
 func (v *View) minISRLoss() *minISRLoss {
 	const fix = "set it for all brokers: kafka-configs.sh --bootstrap-server BROKER --alter --entity-type brokers " +
 		"--entity-default --add-config min.insync.replicas="
-	described := func(n *Node) bool { return n.Broker && n.File != nil }
-	if !v.Complete && !slices.ContainsFunc(v.sortedNodes(), described) {
+	next, sharedKnown := v.DefaultMinISR.Get()
+	if !sharedKnown {
 		return &minISRLoss{"may weaken acks=all: it replaces the min.insync.replicas of the brokers, which is not known",
 			fix + "N"}
 	}
-	next, known := v.DefaultMinISR, true
-	if next == 0 {
-		if next, known = 1, v.leader().File != nil; known {
-			next = v.leader().File.MinISR
-		}
+	nextKnown := true
+	if next == NotSet {
+		var file Settings
+		file, nextKnown = v.leader().File.Get()
+		next = max(file.MinISR, 1) // at worst, it is Kafka's default
 	}
 	var highest int
 	var falling, unseen []int32
@@ -82,15 +85,18 @@ func (v *View) minISRLoss() *minISRLoss {
 		if !n.storesTopics() {
 			continue
 		}
-		present := v.minISR(n, 0)
-		if highest = max(highest, present); present == 0 {
+		present, known := v.minISR(n, NotSet).Get()
+		if !known {
 			unseen = append(unseen, n.ID)
-		} else if present > next {
+			continue
+		}
+		highest = max(highest, present)
+		if present > next {
 			falling = append(falling, n.ID)
 		}
 	}
 	switch {
-	case falling != nil && known:
+	case falling != nil && nextKnown:
 		return &minISRLoss{fmt.Sprintf("weakens acks=all: min.insync.replicas of brokers %v falls from %d to %d",
 			falling, highest, next), fix + fmt.Sprint(highest)}
 	case falling != nil:
@@ -117,20 +123,52 @@ func (v *View) MakesDynamic(l features.Level) bool {
 
 // StaysStatic returns why the leader would accept l but leave the quorum static, or "".
 func (v *View) StaysStatic(l features.Level) string {
-	if !v.MakesDynamic(l) || v.Watch == nil || v.leader().Newest == 0 || v.leader().Newest >= upgradesQuorum {
+	if !v.MakesDynamic(l) || v.Watch == nil {
+		return ""
+	}
+	// An unknown release passes, because the client checks the voters after the request.
+	if newest, known := v.leader().newestStable(); !known || newest >= upgradesQuorum {
 		return ""
 	}
 	return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic",
 		v.leader().ID, v.leader().release())
 }
 
-// release returns the newest release whose metadata.version the node supports; "": not known.
+// newestStable returns the highest metadata.version of the node's own release. With unstable levels enabled, a node
+// also claims levels of the next release, which it has implemented only in part.
+func (n *Node) newestStable() (version features.MetadataVersion, known bool) {
+	claimed, known := n.Newest.Get()
+	if file, _ := n.File.Get(); !file.UnstableLevels {
+		return claimed, known
+	}
+	return stableBelow(claimed), known
+}
+
+// stableBelow returns the highest stable metadata.version of the release whose highest unstable one is claimed. It
+// returns claimed if there is no such release.
+func stableBelow(claimed features.MetadataVersion) features.MetadataVersion {
+	for _, stable := range releases() {
+		if release, err := features.ParseRelease(stable.Release()); err == nil && release.DefaultVersion(true) == claimed {
+			return stable
+		}
+	}
+	return claimed
+}
+
+// MayClaimUnstable reports whether only the file of a node shows if an upgrade to its highest level is stable.
+func (v *View) MayClaimUnstable(n *Node) bool {
+	claimed, known := n.Newest.Get()
+	return known && v.Raises(metadataLevel(claimed)) && stableBelow(claimed) != claimed
+}
+
+// release returns the newest release whose metadata.version the node supports, or "" if that is not known.
 func (n *Node) release() string {
-	if n.Newest == 0 {
+	newest, known := n.newestStable()
+	if !known {
 		return ""
 	}
 	for _, r := range releases() {
-		if r <= n.Newest {
+		if r <= newest {
 			return r.Release()
 		}
 	}
@@ -140,7 +178,8 @@ func (n *Node) release() string {
 // releases returns the highest stable metadata.version of each Kafka release, the newest first.
 func releases() (all []features.MetadataVersion) {
 	for _, v := range slices.Backward(features.Versions()) {
-		if v.Production() && v != features.KIP1262 && (all == nil || all[len(all)-1].Release() != v.Release()) {
+		isListed := len(all) > 0 && all[len(all)-1].Release() == v.Release()
+		if v.Production() && v != features.KIP1262 && !isListed {
 			all = append(all, v)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/google/uuid"
@@ -76,9 +77,10 @@ func (w *Watch) CheckReplacement(old Replica, directoryID uuid.UUID) *problem.Pr
 	if p != nil {
 		return p
 	}
-	if !slices.ContainsFunc(w.Last.Observers, func(r Replica) bool {
+	successorCaughtUp := slices.ContainsFunc(w.Last.Observers, func(r Replica) bool {
 		return r.NodeID == old.NodeID && r.DirectoryID == directoryID && w.state(r) == Up
-	}) {
+	})
+	if !successorCaughtUp {
 		p = finding(ErrTooEarly, "the controller with directory id %s has not caught up with the leader",
 			kafkaid.String(directoryID))
 		p.Fix = "nothing was changed; start the controller, or check its log"
@@ -102,36 +104,39 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 	refuse := func(kind error, why, fix string) (Registrations, *problem.Problem) {
 		return Registrations{}, &problem.Problem{Where: why, Fix: fix, Err: kind}
 	}
+	registered := n.Broker.IsYes() || n.Controller.IsYes()
 	switch doubt := v.doubt(); {
 	case doubt != nil:
 		return refuse(ErrInvalidChange, doubt.What, doubt.Fix)
 	case v.Watch.IsUp(id):
 		return refuse(ErrInvalidChange, "it is up", "stop it first")
-	case v.votes(id):
+	case v.Votes(id):
 		return refuse(ErrInvalidChange, "it is a voter",
 			fmt.Sprintf("remove it first: kstorage quorum remove-controller --controller-id %d", id))
-	case v.Complete && !n.Broker && !n.Controller:
+	case v.HasAllRegistrations.IsYes() && !registered:
 		return refuse(ErrInvalidChange, "it is not registered", "kfeatures plan lists the registered nodes")
 	}
-	const forceHint = "to unregister it anyway, pass --force"
-	if replicas := v.replicasOn(id); !force && v.Partitions == nil {
-		return refuse(ErrInvalidChange, partitionsUnseen, forceHint)
-	} else if !force && replicas.Count > 0 && n.Broker {
-		return refuse(ErrInvalidChange, "it has replicas of "+replicas.describe("partition"),
-			"reassign these partitions to other brokers\n"+forceHint)
+	if !force {
+		const forceHint = "to unregister it anyway, pass --force"
+		partitions, known := v.Partitions.Get()
+		if !known {
+			return refuse(ErrInvalidChange, v.partitionsUnseen(), forceHint)
+		}
+		if replicas := replicasOn(partitions, id); replicas.Count > 0 && !n.Broker.IsNo() {
+			return refuse(ErrInvalidChange, "it has replicas of "+replicas.describe("partition"),
+				"reassign these partitions to other brokers\n"+forceHint)
+		}
 	}
-	if n.Broker && !n.Fenced {
+	if n.Broker.IsYes() && !n.Unfenced.IsNo() {
 		return refuse(ErrTooEarly, "it does not fetch, but is not fenced yet", "check that the broker has stopped")
 	}
-	return Registrations{Broker: n.Broker || !v.Complete, Controller: n.Controller || !v.Complete}, nil
+	return Registrations{Broker: !n.Broker.IsNo(), Controller: !n.Controller.IsNo()}, nil
 }
 
-func (v *View) replicasOn(id int32) (t Tally) {
-	if v.Partitions != nil {
-		for p := range v.Partitions {
-			if p.Replicas.Contains(id) {
-				t.add(p)
-			}
+func replicasOn(partitions iter.Seq[*Partition], id int32) (t Tally) {
+	for p := range partitions {
+		if p.Replicas.Contains(id) {
+			t.add(p)
 		}
 	}
 	return t

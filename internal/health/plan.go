@@ -47,7 +47,8 @@ func LatestTargets(v *View) (targets []*Target) {
 
 func (v *View) newDefaults(version features.MetadataVersion) (levels []features.Level) {
 	for _, f := range features.All() {
-		old, l := f.DefaultLevel(v.metadataVersion()), features.Level{Name: f.Name(), Level: f.DefaultLevel(version)}
+		old := f.DefaultLevel(v.metadataVersion())
+		l := features.Level{Name: f.Name(), Level: f.DefaultLevel(version)}
 		disabled := old > 0 && v.Level(l.Name).Level == 0
 		if l.Level > old && v.Raises(l) && !disabled && l.Name != features.KRaftVersionName {
 			levels = append(levels, l)
@@ -114,9 +115,11 @@ func (p Planner) Release(t *Target) *Plan {
 // Latest plans upgrade --latest. targets are those of LatestTargets.
 func (p Planner) Latest(targets []*Target) *Plan {
 	chosen := slices.IndexFunc(targets, func(t *Target) bool { return (t.Accepted || t.Failure != "") && p.Supports(t) })
-	target, newer := &Target{}, targets
+	target := &Target{}
+	newer := targets
 	if chosen >= 0 {
-		target, newer = targets[chosen], targets[:chosen]
+		target = targets[chosen]
+		newer = targets[:chosen]
 	}
 	plan := p.newPlan(target)
 	if target.Failure != "" {
@@ -136,13 +139,16 @@ func (p Planner) Latest(targets []*Target) *Plan {
 	return plan
 }
 
-// explainNewer adds why the cluster does not go to one of the newer targets.
+// explainNewer adds why the cluster does not go to one of the newer targets. A release that no node runs needs no
+// explanation.
 func (p Planner) explainNewer(plan *Plan, newer []*Target) {
 	nodes := p.members()
 	inReach := slices.IndexFunc(newer, func(t *Target) bool {
-		return slices.ContainsFunc(nodes, func(n *Node) bool { return n.Newest >= t.Version })
+		return slices.ContainsFunc(nodes, func(n *Node) bool {
+			newest, known := n.newestStable()
+			return known && newest >= t.Version
+		})
 	})
-	before := len(plan.Blockers)
 	if inReach >= 0 {
 		plan.Blockers = append(plan.Blockers, p.blockers(newer[inReach])...)
 	}
@@ -152,16 +158,7 @@ func (p Planner) explainNewer(plan *Plan, newer []*Target) {
 			break
 		}
 	}
-	switch {
-	case len(newer) > 0 && len(plan.Blockers) == before:
-		for _, n := range nodes {
-			if n.Newest > 0 && n.Newest < newer[len(newer)-1].Version {
-				plan.Warnings = append(plan.Warnings, fmt.Sprintf(
-					"node %d supports only Kafka %s, and no node is known to support more", n.ID, n.release()))
-				break
-			}
-		}
-	case len(newer) == 0 && p.leader().Newest > features.DefaultVersion(true, true):
+	if newest, known := p.leader().Newest.Get(); known && len(newer) == 0 && newest > features.DefaultVersion(true, true) {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf(
 			"the cluster runs a newer release than %s, the last that this program knows", features.LatestKafka.Release()))
 	}
@@ -187,7 +184,9 @@ func (p *Plan) block(what, fix string) {
 // members returns the nodes that must support a level. An observer that is down may have been unregistered.
 func (v *View) members() []*Node {
 	return slices.DeleteFunc(v.sortedNodes(), func(n *Node) bool {
-		return !n.Broker && !n.Controller && !v.votes(n.ID) && (v.Complete || !v.Watch.IsUp(n.ID))
+		hasRole := n.Broker.IsYes() || n.Controller.IsYes() || v.Votes(n.ID)
+		mayBeRegistered := !v.HasAllRegistrations.IsYes() && v.Watch.IsUp(n.ID)
+		return !hasRole && !mayBeRegistered
 	})
 }
 
@@ -201,10 +200,10 @@ func (p Planner) newPlan(t *Target) *Plan {
 	}
 	for _, n := range p.members() {
 		roles := []string{}
-		if n.Broker {
+		if n.Broker.IsYes() {
 			roles = append(roles, "broker")
 		}
-		if n.Controller || p.votes(n.ID) {
+		if n.Controller.IsYes() || p.Votes(n.ID) {
 			roles = append(roles, "controller")
 		}
 		plan.Nodes = append(plan.Nodes, PlanNode{n.ID, roles, p.Watch.IsUp(n.ID), n.release()})
@@ -220,7 +219,23 @@ func (p Planner) newPlan(t *Target) *Plan {
 		}
 		plan.Features = append(plan.Features, Change{l.Name, present.Level, next.Level, p.oneWay(next)})
 	}
+	if p.needsSnapshotsToGoBack(t) {
+		plan.Warnings = append(plan.Warnings, wayBack)
+	}
 	return plan
+}
+
+// wayBack applies to levels that can be lowered again. A node replays its log from its newest snapshot, and stops at
+// the record of a level that it does not know, even if a later record lowers the level.
+const wayBack = "to return to an older release after this upgrade, lower the levels, and then wait until every node " +
+	"has a later snapshot, or the older release fails on the log: see docs/upgrade.md"
+
+// needsSnapshotsToGoBack reports whether a target raises levels, and metadata.version can return from it.
+func (v *View) needsSnapshotsToGoBack(t *Target) bool {
+	if t.Version == features.KIP1262 { // its downgrade writes the snapshots
+		return false
+	}
+	return slices.ContainsFunc(t.Levels, v.Raises) && !v.oneWay(metadataLevel(t.Version))
 }
 
 // releaseName returns what --release-version takes for a version.
@@ -242,7 +257,7 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 	for _, n := range p.members() {
 		unsupported := slices.IndexFunc(t.Levels, func(l features.Level) bool { return !n.maySupport(l) })
 		// The leader checks the registrations and itself. It does not check a voter without a registration.
-		unchecked := p.votes(n.ID) && n.ID != p.leader().ID && n.Newest == 0
+		unchecked := p.Votes(n.ID) && n.ID != p.leader().ID && n.Newest.IsUnknown()
 		switch {
 		case unsupported >= 0:
 			all = append(all, &problem.Problem{
@@ -250,7 +265,7 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 					n.ID, t.Levels[unsupported], n.release()),
 				Fix: p.remedy(n, t.Version),
 			})
-		case unchecked && p.Complete:
+		case unchecked && p.HasAllRegistrations.IsYes():
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("voter %d has not registered, so its release is not known", n.ID),
 				Fix:  fmt.Sprintf("start it, or if it is gone: %s", p.removal(n.ID)),
@@ -266,12 +281,20 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 	return all
 }
 
+// maySupport passes what is unknown, because the leader validates each target against the registrations.
 func (n *Node) maySupport(l features.Level) bool {
-	if n.Ranges != nil {
-		return features.Supports(n.Ranges, l)
+	if ranges, known := n.Ranges.Get(); known && !features.Supports(ranges, l) {
+		return false
 	}
 	version := features.MetadataVersion(l.Level)
-	return l.Name != features.MetadataVersionName || n.Newest == 0 || version <= n.Newest || version == features.KIP1262
+	if l.Name != features.MetadataVersionName || version == features.KIP1262 {
+		return true
+	}
+	newest, known := n.newestStable()
+	if !version.Production() { // the operator has asked for an unstable level by name
+		newest, known = n.Newest.Get()
+	}
+	return !known || version <= newest
 }
 
 func (p Planner) removal(id int32) string {
@@ -287,11 +310,11 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 		return fix
 	}
 	fix += "\nif it is gone for good: "
-	if p.votes(n.ID) {
+	if p.Votes(n.ID) {
 		fix += p.removal(n.ID) + " && "
 	}
 	fix += fmt.Sprintf("kstorage unregister %s %d", p.Connection, n.ID)
-	if n.Controller && !p.leader().isKstorage() && !p.metadataVersion().Includes(features.LatestKafka) {
+	if n.Controller.IsYes() && !p.leader().isKstorage() && !p.metadataVersion().Includes(features.LatestKafka) {
 		fix += "\nbut a Kafka leader cannot unregister a controller below 4.4-IV2; instead, " + UnregisterWayOut
 	}
 	return fix

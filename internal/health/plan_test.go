@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"kstorage/features"
+	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 )
 
@@ -26,11 +27,26 @@ func at(v *View, release string, levels ...features.Level) {
 
 // throughBroker hides what only the metadata log shows.
 func throughBroker(v *View) {
-	v.Complete = false
+	v.HasAllRegistrations = evidence.No()
 	for id := int32(1); id <= 3; id++ {
 		*v.Node(id) = Node{ID: id}
 	}
-	v.Node(1).Newest = features.LatestKafka
+	v.Node(1).Newest = evidence.Of(features.LatestKafka)
+}
+
+func allRun(v *View, release string) {
+	for _, n := range v.Nodes {
+		runs(n, release)
+	}
+}
+
+func TestCurrentClusterNeedsNoWarning(t *testing.T) {
+	v := upgradable()
+	at(v, "4.2")
+	allRun(v, "4.2")
+	if p := (Planner{View: v}).Latest(LatestTargets(v)); p.Levels != nil || text(p) != "" {
+		t.Errorf("%v\n%s", p.Levels, text(p))
+	}
 }
 
 func text(p *Plan) string {
@@ -55,11 +71,19 @@ func TestLatest(t *testing.T) {
 		"a broker is behind": {func(v *View) { runs(v.Node(5), "4.0") },
 			"[metadata.version=25 (4.0-IV3) transaction.version=2 group.version=1]", "blocker: node 5 does not support"},
 		"a voter is old": {func(v *View) { runs(v.Node(2), "3.9") }, "[]", "blocker: node 2 does not support"},
-		"every node is old": {func(v *View) {
-			for _, n := range v.Nodes {
-				runs(n, "3.9")
-			}
-		}, "[]", "node 1 supports only Kafka 3.9, and no node"},
+		"every node runs 4.2": {func(v *View) {
+			at(v, "4.1")
+			allRun(v, "4.2")
+		}, "[metadata.version=29 (4.2-IV1) share.version=1 streams.version=1]", "a later snapshot"},
+		"a node of 4.1 claims the levels of 4.2": {func(v *View) {
+			at(v, "4.1")
+			allRun(v, "4.2")
+			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
+		}, "[]", "node 5 does not support metadata.version=29 (4.2-IV1): its newest release is 4.1"},
+		"a node of 4.4 claims an unstable level": {func(v *View) {
+			v.Node(5).Newest = evidence.Of(features.DefaultVersion(true, true))
+			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
+		}, all, ""},
 		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, "[]", "voter 3 has not registered"},
 		"no controller can register": {func(v *View) { throughBroker(v); at(v, "3.6") },
 			"[metadata.version=21 (3.9-IV0)]", "the release of voter 2 is not known"},
@@ -69,18 +93,29 @@ func TestLatest(t *testing.T) {
 		"a level is ahead": {func(v *View) { at(v, "4.1", features.Level{Name: "share.version", Level: 2}) },
 			"[metadata.version=33 (4.4-IV2) streams.version=1]", ""},
 		"kstorage's own level": {func(v *View) { at(v, "4.4-KIP1262") }, "[]", ""},
-		"a level from the future": {func(v *View) { at(v, "4.4", metadataLevel(40)); v.Node(1).Newest = 40 }, "[]",
-			"newer release than 4.4"},
-		"the controller has the default minimum": {func(v *View) { v.Node(1).File.MinISR = 1 }, safe,
+		"a level from the future": {func(v *View) {
+			at(v, "4.4", metadataLevel(40))
+			v.Node(1).Newest = evidence.Of[features.MetadataVersion](40)
+		}, "[]", "newer release than 4.4"},
+		"the controller has the default minimum": {func(v *View) { v.Node(1).File = fileWith(1) }, safe,
 			"brokers [4 5] falls from 2 to 1"},
 		"the controller's minimum is not seen": {throughBroker, safe, "--add-config min.insync.replicas=2, then run"},
-		"no broker has a minimum": {func(v *View) { throughBroker(v); v.Node(4).File.MinISR, v.Node(5).File.MinISR = 1, 1 },
-			all, ""},
-		"a broker's file is not seen": {func(v *View) { v.Node(5).File = nil }, safe, "brokers [5], which is not known"},
-		"the dynamic default stays": {
-			func(v *View) { v.Node(5).File, v.Node(1).File, v.DefaultMinISR = nil, nil, 2 }, all, ""},
-		"a broker's own value is deleted": {func(v *View) { v.DefaultMinISR, v.Node(5).DynamicMinISR = 2, 3 }, safe,
-			"brokers [5] falls from 3 to 2"},
+		"no broker has a minimum": {func(v *View) {
+			throughBroker(v)
+			v.Node(4).File = fileWith(1)
+			v.Node(5).File = fileWith(1)
+		}, all, ""},
+		"a broker's file is not seen": {func(v *View) { v.Node(5).File = unreadFile }, safe,
+			"brokers [5], which is not known"},
+		"the dynamic default stays": {func(v *View) {
+			v.Node(5).File = unreadFile
+			v.Node(1).File = unreadFile
+			v.DefaultMinISR = evidence.Of(2)
+		}, all, ""},
+		"a broker's own value is deleted": {func(v *View) {
+			v.DefaultMinISR = evidence.Of(2)
+			v.Node(5).DynamicMinISR = evidence.Of(3)
+		}, safe, "brokers [5] falls from 3 to 2"},
 	} {
 		v := upgradable()
 		test.change(v)

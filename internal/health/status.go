@@ -12,6 +12,7 @@ import (
 // Requirements are what a healthy cluster needs beside a leader and voters that are all up and caught up.
 type Requirements struct {
 	Voters     int  // at least so many
+	Brokers    int  // at least so many that can lead partitions
 	Partitions bool // no broker is fenced or down, and no partition is offline or under-replicated
 }
 
@@ -29,6 +30,7 @@ type Status struct {
 	Observers     []NodeStatus     `json:"observers"` // that are not known as brokers
 	Features      []features.Level `json:"features"`
 	Partitions    *PartitionStatus `json:"partitions,omitempty"`
+	Warnings      []string         `json:"-"`
 }
 
 // NodeStatus is a node as the leader sees it. Its numbers are -1 if it has not fetched from this leader.
@@ -55,7 +57,8 @@ type Tally struct {
 const tallyNames = 5
 
 func (t *Tally) add(p *Partition) {
-	if t.Count++; t.Count <= tallyNames {
+	t.Count++
+	if t.Count <= tallyNames {
 		t.Names = append(t.Names, fmt.Sprintf("%s-%d", p.Topic, p.ID))
 	}
 }
@@ -69,38 +72,79 @@ func (t Tally) describe(noun string) string {
 	return fmt.Sprintf("%s (%s)", problem.Counted(t.Count, noun), names)
 }
 
-const noLeader = "no leader responds"
+// NoLeader is the reason of a verdict without a view.
+const NoLeader = "no leader responds"
 
 // NewStatus judges the health of a cluster. v is nil if no leader responds.
 func NewStatus(v *View, r Requirements) *Status {
 	s := &Status{
-		Reason: noLeader, Covers: "the quorum", LeaderID: -1, LeaderEpoch: -1, HighWatermark: -1,
+		Reason: NoLeader, Covers: "the quorum", LeaderID: -1, LeaderEpoch: -1, HighWatermark: -1,
 		Voters: []NodeStatus{}, Brokers: []NodeStatus{}, Observers: []NodeStatus{}, Features: []features.Level{},
 	}
 	if v == nil {
 		return s
 	}
 	q := v.Watch.Last
-	s.ClusterID, s.LeaderID, s.LeaderEpoch, s.HighWatermark = q.ClusterID, q.LeaderID, q.LeaderEpoch, q.HighWatermark
+	s.ClusterID = q.ClusterID
+	s.LeaderID = q.LeaderID
+	s.LeaderEpoch = q.LeaderEpoch
+	s.HighWatermark = q.HighWatermark
 	s.Features = append(s.Features, v.Levels...)
+	s.Covers = v.covers(r)
+	s.Warnings = v.probeWarnings()
 	s.addNodes(v)
-	faults := s.quorumFaults(v, r)
-	s.Reason, s.Covers = "every voter is up and caught up", "the quorum of "+problem.Counted(len(q.Voters), "voter")
+
+	faults := v.quorumFaults(r)
+	faults = append(faults, v.brokerFaults(r)...)
 	if r.Partitions {
 		faults = append(faults, s.addPartitions(v)...)
-		which := ""
-		if v.FencedUnlisted {
-			which = " with replicas"
-		}
-		s.Reason += ", every broker" + which + " is up, and every partition is fully replicated"
-		s.Covers += ", the brokers" + which + " and the partitions"
-	} else {
-		s.Covers += ", but no brokers or partitions"
 	}
-	if s.Healthy = faults == nil; !s.Healthy {
-		s.Reason = strings.Join(faults, ", ")
+	s.Healthy = len(faults) == 0
+	s.Reason = strings.Join(faults, ", ")
+	if s.Healthy {
+		s.Reason = s.healthyReason(v, r)
 	}
 	return s
+}
+
+// whichBrokers qualifies the word "broker" in a verdict that cannot cover all of them.
+func (v *View) whichBrokers() string {
+	if v.HasFencedBrokers.IsYes() {
+		return ""
+	}
+	return " with replicas"
+}
+
+func (v *View) covers(r Requirements) string {
+	quorum := "the quorum of " + problem.Counted(len(v.Watch.Last.Voters), "voter")
+	switch {
+	case r.Partitions:
+		return quorum + ", the brokers" + v.whichBrokers() + " and the partitions"
+	case r.Brokers > 0:
+		return quorum + " and the number of brokers, but no partitions"
+	}
+	return quorum + ", but no brokers or partitions"
+}
+
+func (s *Status) healthyReason(v *View, r Requirements) string {
+	reason := "every voter is up and caught up"
+	switch {
+	case r.Partitions && len(s.Brokers) == 0:
+		reason += ", and there is no broker"
+	case r.Partitions:
+		which := v.whichBrokers()
+		if v.brokersDown() != nil { // a kstorage broker
+			which = " with replicas"
+		}
+		reason += ", every broker" + which + " is up, and every partition is fully replicated"
+	}
+	switch down := v.brokersDown(); {
+	case len(down) == 1:
+		reason += fmt.Sprintf(", but broker %d is down", down[0])
+	case len(down) > 1:
+		reason += fmt.Sprintf(", but the brokers %v are down", down)
+	}
+	return reason
 }
 
 func (s *Status) addNodes(v *View) {
@@ -111,89 +155,106 @@ func (s *Status) addNodes(v *View) {
 	for _, n := range v.sortedNodes() {
 		r := w.replica(n.ID)
 		voter, votes := w.Last.Voter(n.ID)
+		isVoter := votes && voter.key() == r.key()
 		switch {
-		case n.Broker:
+		case n.Broker.IsYes():
 			s.Brokers = append(s.Brokers, w.nodeStatus(r, v.state(n)))
-		case r.LastFetch >= 0 && (!votes || voter.key() != r.key()):
+		case r.LastFetch >= 0 && !isVoter:
 			s.Observers = append(s.Observers, w.nodeStatus(r, v.state(n)))
 		}
 	}
 }
 
-// state is Up, Down or Fenced.
-func (v *View) state(n *Node) NodeState {
-	switch {
-	case !v.Watch.IsUp(n.ID):
-		return Down
-	case n.Fenced:
-		return Fenced
-	}
-	return Up
-}
-
 func (w *Watch) nodeStatus(r Replica, state NodeState) NodeStatus {
-	if r.LastFetch < 0 {
-		return NodeStatus{r.NodeID, state, -1, -1}
+	s := NodeStatus{NodeID: r.NodeID, State: state, Lag: -1, FetchAgeMillis: -1}
+	if r.LastFetch >= 0 {
+		s.Lag = max(0, w.Last.HighWatermark-r.LogEndOffset)
+		s.FetchAgeMillis = max(0, w.Last.now()-r.LastFetch)
 	}
-	return NodeStatus{r.NodeID, state, max(0, w.Last.HighWatermark-r.LogEndOffset), max(0, w.Last.now()-r.LastFetch)}
+	return s
 }
 
-func (s *Status) quorumFaults(v *View, r Requirements) (faults []string) {
+func (v *View) quorumFaults(r Requirements) (faults []string) {
 	if split := v.Split(); split != nil {
 		faults = append(faults, split.What)
 	}
-	for _, voter := range s.Voters {
-		if voter.State != Up {
-			faults = append(faults, fmt.Sprintf("voter %d is %s", voter.NodeID, voter.State))
+	for _, d := range v.Watch.Duplicates() {
+		faults = append(faults, d.String())
+	}
+	voters := sortedVoters(v.Watch.Last)
+	for _, voter := range voters {
+		if state := v.Watch.state(voter); state != Up {
+			faults = append(faults, fmt.Sprintf("voter %d is %s", voter.NodeID, state))
+		} else if u := v.unreachable(voter.NodeID); u != nil && u.certain {
+			faults = append(faults, u.describe(voter.NodeID))
 		}
 	}
-	if len(s.Voters) < r.Voters {
-		faults = append(faults, fmt.Sprintf("the quorum has %s, not %d", problem.Counted(len(s.Voters), "voter"), r.Voters))
+	if len(voters) < r.Voters {
+		faults = append(faults, fmt.Sprintf("the quorum has %s, not %d", problem.Counted(len(voters), "voter"), r.Voters))
 	}
 	return faults
 }
 
-// outOfService returns why a broker does not serve its partitions, or "".
-func (v *View) outOfService(n *Node) string {
-	switch state := v.state(n); {
-	case state == Down && n.Fenced:
-		return "is down and fenced"
-	case state != Up:
-		return "is " + string(state)
-	case n.Stopping:
-		return "is shutting down"
-	case n.Unreachable:
-		return "does not respond"
-	}
-	return ""
-}
-
-const partitionsUnseen = "the partitions could not be read"
-
-// addPartitions counts the partitions, and returns the faults of brokers and partitions.
-func (s *Status) addPartitions(v *View) (faults []string) {
+func (v *View) brokerFaults(r Requirements) (faults []string) {
+	var absent []string
+	inService := 0
 	for _, n := range v.sortedNodes() {
-		if why := v.outOfService(n); n.storesTopics() && why != "" {
-			faults = append(faults, fmt.Sprintf("broker %d %s", n.ID, why))
+		if !n.storesTopics() {
+			continue
+		}
+		if why := v.outOfService(n); why == "" {
+			inService++
+		} else if n.Unfenced.IsUnknown() && r.Partitions && v.Watch.IsUp(n.ID) {
+			continue // the partitions are unknown too, and have the reason
+		} else {
+			absent = append(absent, fmt.Sprintf("broker %d %s", n.ID, why))
 		}
 	}
-	if v.Partitions == nil {
-		return append(faults, partitionsUnseen)
+	if inService < r.Brokers {
+		faults = append(faults, fmt.Sprintf("the cluster has %s in service, not %d",
+			problem.Counted(inService, "Kafka broker"), r.Brokers))
+	}
+	if inService < r.Brokers || r.Partitions {
+		faults = append(faults, absent...)
+	}
+	return faults
+}
+
+func (v *View) partitionsUnseen() string {
+	return "the partitions could not be read: " + v.Partitions.Reason()
+}
+
+// addPartitions counts the partitions, and returns their faults.
+func (s *Status) addPartitions(v *View) (faults []string) {
+	partitions, known := v.Partitions.Get()
+	if !known {
+		return []string{v.partitionsUnseen()}
 	}
 	counts := &PartitionStatus{Offline: Tally{Names: []string{}}, UnderReplicated: Tally{Names: []string{}}}
-	for p := range v.Partitions {
-		switch counts.Total++; {
+	for p := range partitions {
+		counts.Total++
+		switch {
 		case p.Leader == metadata.NoLeader:
 			counts.Offline.add(p)
-		case p.ISR.Len() < p.Replicas.Len():
+		case p.ISR.Len() < p.replicationFactor():
 			counts.UnderReplicated.add(p)
 		}
 	}
-	if s.Partitions = counts; counts.Offline.Count > 0 {
+	s.Partitions = counts
+	if counts.Offline.Count > 0 {
 		faults = append(faults, counts.Offline.describe("offline partition"))
 	}
 	if counts.UnderReplicated.Count > 0 {
 		faults = append(faults, counts.UnderReplicated.describe("under-replicated partition"))
 	}
 	return faults
+}
+
+// replicationFactor leaves out the replicas that a reassignment is known to add, as Kafka's UnderReplicatedPartitions
+// does.
+func (p *Partition) replicationFactor() int {
+	if adding, known := p.Adding.Get(); known {
+		return p.Replicas.Len() - adding
+	}
+	return p.Replicas.Len()
 }

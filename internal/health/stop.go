@@ -6,49 +6,69 @@ import (
 	"slices"
 	"strings"
 
+	"kstorage/internal/evidence"
 	"kstorage/internal/problem"
 )
 
+// StopRequest names the node that is to stop, and what the operator adds to the view.
+type StopRequest struct {
+	NodeID        int32
+	MinISR        int  // min.insync.replicas in the files of the brokers, or NotSet
+	AllowDowntime bool // a quorum of one or two voters may be without a leader meanwhile
+}
+
 // Stop says whether a node can stop.
 type Stop struct {
-	NodeID   int32    `json:"nodeId"`
-	Allowed  bool     `json:"allowed"`
-	Reason   string   `json:"reason"`
-	Warnings []string `json:"-"` // about partitions that can never spare a replica
+	NodeID  int32  `json:"nodeId"`
+	Allowed bool   `json:"allowed"`
+	Reason  string `json:"reason"`
+
+	NeedsMoreVoters bool     `json:"-"` // no wait helps, unless another controller joins
+	Warnings        []string `json:"-"`
 }
 
 // CanStop judges whether a majority of caught-up voters remains without a node, and whether each of its partitions
-// keeps a leader and min.insync.replicas. assumedMinISR stands for the value in the files of the brokers, or is 0. v is
-// nil if no leader responds. The error is for an unknown id.
-func CanStop(v *View, id int32, assumedMinISR int) (*Stop, error) {
-	s := &Stop{NodeID: id}
+// keeps a leader and min.insync.replicas. v is nil if no leader responds. The error is for an unknown id.
+func CanStop(v *View, r StopRequest) (*Stop, error) {
+	s := &Stop{NodeID: r.NodeID}
 	if v == nil {
-		s.Reason = noLeader
+		s.Reason = NoLeader
 		return s, nil
 	}
-	n := v.Nodes[id]
-	switch doubt := v.doubt(); {
-	case doubt != nil:
+	if doubt := v.doubt(); doubt != nil {
 		s.Reason = doubt.What
 		return s, nil
-	case v.Partitions == nil:
-		s.Reason = partitionsUnseen
-		return s, nil
-	case n == nil:
-		return nil, v.unknownNode(id)
+	}
+	n := v.Nodes[r.NodeID]
+	partitionsKnown := !v.Partitions.IsUnknown() // then so are the brokers
+	if partitionsKnown && n == nil {
+		return nil, v.unknownNode(r.NodeID)
 	}
 	// A broker that does not fetch may only be cut off from the controllers. It leads partitions until it is fenced.
-	if !v.Watch.IsUp(id) && (!n.Broker || n.Fenced) {
-		s.Allowed, s.Reason = true, "it is down already"
+	if partitionsKnown && !v.Watch.IsUp(r.NodeID) && n.Unfenced.IsNo() {
+		s.Allowed = true
+		s.Reason = "it is down already"
 		return s, nil
 	}
-	obstacles := slices.Concat(v.quorumWithout(id), s.checkPartitions(v, assumedMinISR))
-	if s.Allowed, s.Reason = obstacles == nil, strings.Join(obstacles, "; "); s.Allowed {
-		s.Reason = "a majority of the voters remains, and its partitions have all the replicas that they can keep"
-		if s.Warnings == nil {
-			s.Reason = "a majority of the voters remains, and its partitions keep a leader and min.insync.replicas"
-		}
+
+	obstacles := s.checkQuorum(v, r)
+	partitionObstacles, cannotSpare := v.checkPartitions(r)
+	obstacles = append(obstacles, partitionObstacles...)
+	s.Warnings = append(s.Warnings, cannotSpare...)
+	if len(obstacles) > 0 {
+		s.Reason = strings.Join(obstacles, "; ")
+		return s, nil
 	}
+	quorum := "a majority of the voters remains"
+	if v.needsDowntime(r.NodeID) {
+		quorum = "the quorum has no leader until it is back"
+	}
+	partitions := "its partitions keep a leader and min.insync.replicas"
+	if len(cannotSpare) > 0 {
+		partitions = "its partitions have all the replicas that they can keep"
+	}
+	s.Allowed = true
+	s.Reason = quorum + ", and " + partitions
 	return s, nil
 }
 
@@ -59,44 +79,90 @@ func (v *View) unknownNode(id int32) error {
 	}
 }
 
-func (v *View) quorumWithout(id int32) (obstacles []string) {
-	voters := v.Watch.Last.Voters
-	remaining := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool {
-		return r.NodeID == id || v.Watch.state(r) != Up
-	})
-	if 2*len(remaining) > len(voters) {
-		return nil
-	}
-	return []string{fmt.Sprintf("of the voters %v, only %v would be up and caught up, which is no majority",
-		nodeIDs(voters), nodeIDs(remaining))}
-}
+// needsDowntime reports whether the node is a voter of a quorum that can never spare one.
+func (v *View) needsDowntime(id int32) bool { return v.Votes(id) && len(v.Watch.Last.Voters) <= 2 }
 
-// checkPartitions returns the obstacles among the partitions of the node, and adds the warnings.
-func (s *Stop) checkPartitions(v *View, assumedMinISR int) (obstacles []string) {
-	minimums := map[int32]int{} // of the other brokers that are in service; 0: not known
-	var absent []string
-	for _, n := range v.sortedNodes() {
-		switch why := v.outOfService(n); {
-		case !n.Broker || n.ID == s.NodeID:
-		case why == "":
-			minimums[n.ID] = v.minISR(n, assumedMinISR)
-		case n.storesTopics():
-			absent = append(absent, fmt.Sprintf("broker %d %s", n.ID, why))
+// checkQuorum returns the obstacles among the voters, and adds the warnings.
+func (s *Stop) checkQuorum(v *View, r StopRequest) (obstacles []string) {
+	// Two controllers with one id and auto-join keep removing each other, so the voter set is not the one in the view.
+	for _, d := range v.Watch.Duplicates() {
+		if d.NodeID != r.NodeID {
+			obstacles = append(obstacles, d.String())
 		}
 	}
+	s.Warnings = append(s.Warnings, v.handshakeWarnings()...)
+	voters := v.Watch.Last.Voters
+	remaining, doubts := v.votersWithout(r.NodeID)
+	switch {
+	case v.needsDowntime(r.NodeID) && !r.AllowDowntime:
+		s.NeedsMoreVoters = true
+		return append(obstacles, fmt.Sprintf("a quorum of %s has no majority without it: add voters, or pass "+
+			"--allow-downtime to go without a leader meanwhile", problem.Counted(len(voters), "voter")))
+	case v.needsDowntime(r.NodeID):
+		return slices.Concat(obstacles, v.downtimeObstacles(), doubts)
+	case !isMajority(len(remaining), len(voters)):
+		obstacles = append(obstacles, fmt.Sprintf(
+			"of the voters %v, only %v would be up, caught up and reachable, which is no majority",
+			nodeIDs(voters), remaining))
+		return append(obstacles, doubts...)
+	}
+	return obstacles
+}
+
+// downtimeObstacles is empty if every voter is caught up. A single voter that lags has records that it cannot sync.
+func (v *View) downtimeObstacles() (obstacles []string) {
+	for _, voter := range sortedVoters(v.Watch.Last) {
+		if state := v.Watch.state(voter); state != Up {
+			obstacles = append(obstacles, fmt.Sprintf("voter %d is %s", voter.NodeID, state))
+		}
+	}
+	return obstacles
+}
+
+// votersWithout returns the voters that keep the quorum going when a node stops, and why it leaves out voters that are
+// caught up.
+func (v *View) votersWithout(id int32) (remaining []int32, doubts []string) {
+	// The repair of an unreachable follower needs a restart. That starts no election, so the other followers need only
+	// fetch. Otherwise two unreachable followers would keep each other from being repaired.
+	isRepair := v.Votes(id) && id != v.Watch.Last.LeaderID && v.unreachable(id) != nil
+	for _, voter := range sortedVoters(v.Watch.Last) {
+		if voter.NodeID == id || v.Watch.state(voter) != Up {
+			continue
+		}
+		if u := v.unreachable(voter.NodeID); u != nil && !isRepair {
+			doubts = append(doubts, u.describe(voter.NodeID))
+			continue
+		}
+		remaining = append(remaining, voter.NodeID)
+	}
+	return remaining, doubts
+}
+
+// checkPartitions returns the obstacles among the partitions of the node, and warnings about those that can never spare
+// a replica.
+func (v *View) checkPartitions(r StopRequest) (obstacles, cannotSpare []string) {
+	partitions, known := v.Partitions.Get()
+	if !known {
+		return []string{v.partitionsUnseen()}, nil
+	}
+	minimums, absent := v.otherBrokers(r)
 	var leaderless, short, unknown, single, tight Tally
-	for p := range v.Partitions {
-		if !p.Replicas.Contains(s.NodeID) {
+	for p := range partitions {
+		if !p.Replicas.Contains(r.NodeID) {
 			continue
 		}
 		others := p.Replicas.Len() - 1
-		inSync, minimum := p.remaining(minimums)
+		inSync, needed := p.remaining(minimums)
+		minimum, minimumKnown := needed.Get()
+		// The operator has given a minimum, and no wait could bring more replicas in sync.
+		vouchedFor := r.MinISR != NotSet && inSync == others
 		switch {
 		case others == 0:
 			single.add(p)
 		case inSync == 0:
 			leaderless.add(p)
-		case minimum == 0 && (assumedMinISR == 0 || inSync < others): // all other replicas in sync meet any minimum
+		case !minimumKnown && vouchedFor:
+		case !minimumKnown:
 			unknown.add(p)
 		case inSync < min(minimum, others):
 			short.add(p)
@@ -104,38 +170,72 @@ func (s *Stop) checkPartitions(v *View, assumedMinISR int) (obstacles []string) 
 			tight.add(p)
 		}
 	}
-	report := func(to *[]string, t Tally, text string) {
-		if t.Count > 0 {
-			*to = append(*to, t.describe("partition")+" "+text)
-		}
-	}
-	report(&obstacles, leaderless, "would have no leader")
-	report(&obstacles, short, "would be below min.insync.replicas")
-	if obstacles != nil {
+	obstacles = slices.Concat(
+		leaderless.sentence("would have no leader"),
+		short.sentence("would be below min.insync.replicas"))
+	if len(obstacles) > 0 {
 		obstacles = append(obstacles, absent...)
 	}
-	report(&obstacles, unknown, "would depend on an unknown min.insync.replicas: "+
-		"let the client describe the configurations of brokers and topics, or pass --min-insync-replicas")
-	report(&s.Warnings, single, fmt.Sprintf("with one replica will be offline while node %d is down", s.NodeID))
-	report(&s.Warnings, tight, fmt.Sprintf("with no replica beyond min.insync.replicas will refuse acks=all while "+
-		"node %d is down", s.NodeID))
-	return obstacles
+	wayOut := "let the client describe the configurations of brokers and topics, or pass --min-insync-replicas"
+	if r.MinISR != NotSet {
+		wayOut = "let the client describe the configurations of topics, or wait until all replicas are in sync"
+	}
+	obstacles = append(obstacles, unknown.sentence("would depend on an unknown min.insync.replicas: "+wayOut)...)
+	meanwhile := fmt.Sprintf(" while node %d is down", r.NodeID)
+	return obstacles, slices.Concat(
+		single.sentence("with one replica will be offline"+meanwhile),
+		tight.sentence("with no replica beyond min.insync.replicas will refuse acks=all"+meanwhile))
+}
+
+// sentence returns one sentence about the partitions, or none if there are none.
+func (t Tally) sentence(predicate string) []string {
+	if t.Count == 0 {
+		return nil
+	}
+	return []string{t.describe("partition") + " " + predicate}
+}
+
+// otherBrokers returns the min.insync.replicas of each other broker that is in service, and why the rest are not.
+func (v *View) otherBrokers(r StopRequest) (minimums map[int32]evidence.Value[int], absent []string) {
+	minimums = map[int32]evidence.Value[int]{}
+	for _, n := range v.sortedNodes() {
+		if !n.Broker.IsYes() || n.ID == r.NodeID {
+			continue
+		}
+		if why := v.outOfService(n); why == "" {
+			minimums[n.ID] = v.minISR(n, r.MinISR)
+		} else if n.storesTopics() {
+			absent = append(absent, fmt.Sprintf("broker %d %s", n.ID, why))
+		}
+	}
+	return minimums, absent
 }
 
 // remaining returns how many of these brokers are in the ISR, and the highest minimum that one of them would apply as
-// the leader; 0: not known.
-func (p *Partition) remaining(minimums map[int32]int) (inSync, minimum int) {
-	known := true
+// the leader.
+func (p *Partition) remaining(minimums map[int32]evidence.Value[int]) (inSync int, minimum evidence.Value[int]) {
+	ofBrokers := evidence.Of(NotSet)
 	for i := range p.ISR.Len() {
-		if own, ok := minimums[p.ISR.At(i)]; ok {
-			inSync, minimum, known = inSync+1, max(minimum, own), known && own > 0
+		if own, inService := minimums[p.ISR.At(i)]; inService {
+			inSync++
+			ofBrokers = higher(ofBrokers, own)
 		}
 	}
-	switch {
-	case p.MinISR > 0:
-		return inSync, p.MinISR
-	case p.MinISR == UnknownMinISR || !known:
-		return inSync, 0
+	if ofTopic, known := p.MinISR.Get(); known && ofTopic == NotSet {
+		return inSync, ofBrokers
 	}
-	return inSync, minimum
+	return inSync, p.MinISR
+}
+
+// higher returns the higher of two values, or the one that is unknown.
+func higher(a, b evidence.Value[int]) evidence.Value[int] {
+	x, known := a.Get()
+	if !known {
+		return a
+	}
+	y, known := b.Get()
+	if !known {
+		return b
+	}
+	return evidence.Of(max(x, y))
 }

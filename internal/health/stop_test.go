@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
+
+	"kstorage/internal/evidence"
 )
 
 func TestCanStop(t *testing.T) {
@@ -16,16 +18,35 @@ func TestCanStop(t *testing.T) {
 		return cluster{voters: three, brokers: brokers, down: down, partitions: []Partition{p}}
 	}
 	full := partition(brokers, brokers, 0)
-	unasked := func(v *View) { v.Node(6).File = nil }
+	unasked := func(v *View) { v.Node(6).File = unreadFile }
+	unreadTopic := partition(brokers, ids(4, 5), NotSet)
+	unreadTopic.MinISR = evidence.Value[int]{}
+	unreadFullTopic := full
+	unreadFullTopic.MinISR = evidence.Value[int]{}
 	for name, test := range map[string]struct {
 		cluster
 		change      func(*View)
 		id          int32
 		assumed     int
+		downtime    bool
 		no, warning string // parts of the reason for a no, and of the warning
 	}{
-		"a voter of three":      {cluster: with(full), id: 1},
-		"the only voter":        {cluster: cluster{voters: ids(1)}, id: 1, no: "no majority"},
+		"a voter of three":               {cluster: with(full), id: 1},
+		"the only voter":                 {cluster: cluster{voters: ids(1)}, id: 1, no: "--allow-downtime"},
+		"one of two voters":              {cluster: cluster{voters: ids(1, 2)}, id: 2, no: "--allow-downtime"},
+		"a broker beside the only voter": {cluster: cluster{voters: ids(1), brokers: ids(4)}, id: 4},
+		"half of the voters remain":      {cluster: cluster{voters: ids(1, 2, 3, 4), down: ids(4)}, id: 3, no: "no majority"},
+		"half of the voters follow": {
+			cluster: cluster{voters: ids(1, 2, 3, 4), down: ids(3, 4)}, id: 4, no: "no majority follows"},
+		"downtime of the only voter": {cluster: cluster{voters: ids(1)}, id: 1, downtime: true},
+		"downtime of two voters":     {cluster: cluster{voters: ids(1, 2)}, id: 1, downtime: true},
+		"downtime while the other voter lags": {
+			cluster: cluster{voters: ids(1, 2), lagging: ids(2)}, id: 1, downtime: true, no: "voter 2 is lagging"},
+		"downtime of a voter that lags": {
+			cluster: cluster{voters: ids(1, 2), lagging: ids(2)}, id: 2, downtime: true, no: "voter 2 is lagging"},
+		"downtime is not for three voters": {cluster: with(full, 3), id: 2, downtime: true, no: "no majority"},
+		"downtime waives no partition": {id: 1, downtime: true, no: "no leader",
+			cluster: cluster{voters: ids(1), brokers: ids(1, 4), partitions: []Partition{partition(ids(1, 4), ids(1), 1)}}},
 		"another voter is down": {cluster: with(full, 3), id: 2, no: "no majority"},
 		"another voter lags": {
 			cluster: cluster{voters: three, lagging: ids(3)}, id: 2, no: "no majority"},
@@ -36,13 +57,27 @@ func TestCanStop(t *testing.T) {
 			cluster: with(full, 5), id: 4, no: "below min.insync.replicas; broker 5 is down"},
 		"a silent broker may still lead": {cluster: with(full, 4, 5), id: 4, no: "below min.insync.replicas"},
 		"a fenced broker is down": {
-			cluster: with(full, 4, 5), id: 4, change: func(v *View) { v.Node(4).Fenced = true }},
+			cluster: with(full, 4, 5), id: 4, change: func(v *View) { v.Node(4).Unfenced = evidence.No() }},
 		"another broker shuts down": {cluster: with(full), id: 4, no: "broker 5 is shutting down",
-			change: func(v *View) { v.Node(5).Stopping = true }},
-		"the topic needs less":  {cluster: with(partition(brokers, ids(4, 5), 1)), id: 4},
-		"the last of the ISR":   {cluster: with(partition(brokers, ids(4), 1)), id: 4, no: "no leader"},
-		"a partition of others": {cluster: with(partition(ids(5, 6), nil, 0)), id: 4},
-		"one replica":           {cluster: with(partition(ids(4), ids(4), 0)), id: 4, warning: "offline"},
+			change: func(v *View) { v.Node(5).ShuttingDown = evidence.Yes() }},
+		"another broker does not respond": {cluster: with(full), id: 4, no: "broker 5 does not respond",
+			change: func(v *View) { v.Node(5).Responds = evidence.No() }},
+		"another broker does not apply the metadata": {cluster: with(full), id: 4, no: "broker 5 is behind",
+			change: func(v *View) { v.Node(5).AppliesMetadata = evidence.No() }},
+		"another broker may be fenced": {cluster: with(full), id: 4, no: "broker 5 may be fenced",
+			change: func(v *View) { v.Node(5).Unfenced = evidence.Fact{} }},
+		"a silent node may be an unfenced broker": {cluster: with(full, 4, 5), id: 4, no: "below",
+			change: func(v *View) { v.Node(4).Unfenced = evidence.Fact{} }},
+		"the topic needs more": {cluster: with(partition(brokers, ids(4, 5), 2)), id: 4, no: "below",
+			change: func(v *View) { v.DefaultMinISR = evidence.Of(1) }},
+		"the dynamic values cannot be read": {cluster: with(full), id: 4, no: "unknown min.insync.replicas",
+			change: func(v *View) { v.DefaultMinISR = evidence.Value[int]{} }},
+		"a topic in sync cannot be read":      {cluster: with(unreadFullTopic), id: 4, no: "--min-insync-replicas"},
+		"the operator vouches for that topic": {cluster: with(unreadFullTopic), id: 4, assumed: 1},
+		"the topic needs less":                {cluster: with(partition(brokers, ids(4, 5), 1)), id: 4},
+		"the last of the ISR":                 {cluster: with(partition(brokers, ids(4), 1)), id: 4, no: "no leader"},
+		"a partition of others":               {cluster: with(partition(ids(5, 6), nil, 0)), id: 4},
+		"one replica":                         {cluster: with(partition(ids(4), ids(4), 0)), id: 4, warning: "offline"},
 		"no replica to spare": {
 			cluster: with(partition(ids(4, 5), ids(4, 5), 0)), id: 4, warning: "refuse acks=all"},
 		"none to spare, and one is missing": {cluster: with(partition(brokers, ids(4, 5), 3)), id: 4, no: "below"},
@@ -50,25 +85,30 @@ func TestCanStop(t *testing.T) {
 		"the operator knows its file":       {cluster: with(full), change: unasked, id: 4, assumed: 2},
 		"the operator is wrong":             {cluster: with(full, 5), id: 4, assumed: 1, no: "below"},
 		"the dynamic default overrides the files": {cluster: with(full, 5), id: 4,
-			change: func(v *View) { unasked(v); v.DefaultMinISR = 1 }},
+			change: func(v *View) {
+				unasked(v)
+				v.DefaultMinISR = evidence.Of(1)
+			}},
 		"the next leader has its own minimum": {cluster: with(full, 5), id: 4, no: "below",
-			change: func(v *View) { v.DefaultMinISR, v.Node(6).DynamicMinISR = 1, 2 }},
-		"the topic cannot be read": {cluster: with(partition(brokers, ids(4, 5), UnknownMinISR)), id: 4, assumed: 1,
+			change: func(v *View) {
+				v.DefaultMinISR = evidence.Of(1)
+				v.Node(6).DynamicMinISR = evidence.Of(2)
+			}},
+		"the topic cannot be read": {cluster: with(unreadTopic), id: 4, assumed: 1,
 			no: "unknown min.insync.replicas"},
-		"the partitions are not seen": {cluster: with(full), id: 1, no: partitionsUnseen,
-			change: func(v *View) { v.Partitions = nil }},
+		"the partitions are not seen": {cluster: with(full), id: 1, no: partitionsHidden, change: hidePartitions},
 	} {
 		v := test.view()
 		if test.change != nil {
 			test.change(v)
 		}
-		s, err := CanStop(v, test.id, test.assumed)
+		s, err := CanStop(v, StopRequest{test.id, test.assumed, test.downtime})
 		if err != nil || s.Allowed != (test.no == "") || !strings.Contains(s.Reason, test.no) ||
 			(s.Warnings == nil) != (test.warning == "") || !strings.Contains(strings.Join(s.Warnings, ""), test.warning) {
 			t.Errorf("%s: %+v, %v", name, s, err)
 		}
 	}
-	if s, err := CanStop(with(full).view(), 9, 0); err == nil {
+	if s, err := CanStop(with(full).view(), StopRequest{NodeID: 9}); err == nil {
 		t.Errorf("an unknown id: %+v", s)
 	}
 }
@@ -83,15 +123,17 @@ func TestUnseenNeverCountsAsGood(t *testing.T) {
 		replicas := some(brokers, 1)
 		c := cluster{voters: ids(1), brokers: brokers, down: some(brokers, 0),
 			partitions: []Partition{partition(replicas, some(replicas, 0), rapid.IntRange(0, 3).Draw(t, "topic"))}}
-		seen, _ := CanStop(c.view(), 4, 0)
-		if c.partitions = slices.Clone(c.partitions); rapid.Bool().Draw(t, "hide the topic") {
-			c.partitions[0].MinISR = UnknownMinISR
+		seen, _ := CanStop(c.view(), StopRequest{NodeID: 4})
+		c.partitions = slices.Clone(c.partitions)
+		if rapid.Bool().Draw(t, "hide the topic") {
+			c.partitions[0].MinISR = evidence.Value[int]{}
 		}
 		v := c.view()
 		for _, id := range some(brokers, 0) {
-			v.Node(id).File = nil
+			v.Node(id).File = unreadFile
 		}
-		if hidden, _ := CanStop(v, 4, 2*rapid.IntRange(0, 1).Draw(t, "assumed")); hidden.Allowed && !seen.Allowed {
+		assumed := 2 * rapid.IntRange(0, 1).Draw(t, "assumed")
+		if hidden, _ := CanStop(v, StopRequest{NodeID: 4, MinISR: assumed}); hidden.Allowed && !seen.Allowed {
 			t.Fatal(seen.Reason)
 		}
 	})
@@ -122,7 +164,7 @@ func TestCanUnregister(t *testing.T) {
 		}
 	}
 	v := c.view()
-	v.Partitions = nil
+	hidePartitions(v)
 	if _, p := CanUnregister(v, 5, false); p == nil {
 		t.Error("a broker is unregistered although its replicas are not seen")
 	}

@@ -3,10 +3,12 @@
 //
 //	package client --fetches--> View --pure functions--> Status, Stop, Registrations, Plan
 //
-// Two rules hold for every verdict:
+// Three rules hold for every verdict:
 //
 //   - A node is up if it leads, or if it fetches the metadata log while the command runs. See Watch.
-//   - What the client could not see never counts as good. A View says what is missing from it.
+//   - A voter counts for an election only if it also accepts connections. See Probe.
+//   - What the client could not see is unknown, in the types of package evidence. A guard that passes on an unknown
+//     says why in a comment, and docs/upgrade.md names the case.
 package health
 
 import (
@@ -16,11 +18,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 
 	"kstorage/features"
+	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 )
@@ -29,60 +31,39 @@ import (
 type View struct {
 	Watch     *Watch
 	Addresses []Address        // what each bootstrap address reports, if there are several
+	Probes    []Probe          // of the voters that are up, if there are several voters
 	Levels    []features.Level // the finalized levels above 0, by name
 	Nodes     map[int32]*Node
 
-	// Complete is set if the client has read the metadata log. Nodes then has every registration, and every dynamic
-	// value of min.insync.replicas is known.
-	Complete bool
-	// FencedUnlisted is set if the broker does not list fenced brokers, as in Kafka 3.9. Only replicas reveal one.
-	FencedUnlisted bool
-	// DefaultMinISR is the dynamic min.insync.replicas for all brokers; 0: none, or not seen.
-	DefaultMinISR int
-	// Partitions is nil if the client has not seen all of them. A Partition is valid until the next one.
-	Partitions iter.Seq[*Partition]
-	// Unseen says what the client could not see, and why.
+	// HasAllRegistrations is yes if the client has read the metadata log.
+	HasAllRegistrations evidence.Fact
+	// HasFencedBrokers is no through a broker of Kafka 3.9. Only replicas then reveal a fenced broker.
+	HasFencedBrokers evidence.Fact
+	// DefaultMinISR is the dynamic min.insync.replicas for all brokers, or NotSet.
+	DefaultMinISR evidence.Value[int]
+	// Partitions is known if the client has seen all of them. A Partition is valid until the next one.
+	Partitions evidence.Value[iter.Seq[*Partition]]
+	// Unseen has warnings about what the client could not see, and why.
 	Unseen []string
 }
 
-// Node is a broker, a controller or both. An observer whose role is not known is neither.
-type Node struct {
-	ID                 int32
-	Broker, Controller bool // with View.Complete: it is registered as such
-	Fenced             bool // a broker that is fenced
-	Stopping           bool // a broker in controlled shutdown
-	Unreachable        bool // a broker that does not respond, although this client can reach brokers
-
-	Ranges []features.Range         // the levels that it supports; nil: not seen
-	Newest features.MetadataVersion // the highest one that it supports; 0: not seen
-
-	DynamicMinISR int       // the dynamic min.insync.replicas for this broker alone; 0: none, or not seen
-	File          *Settings // nil: not seen
-}
-
-// Settings are from the server.properties of a node. The metadata does not have them.
-type Settings struct {
-	MinISR       int
-	AutoJoin     bool          // it is a controller that makes itself a voter
-	FetchTimeout time.Duration // also the pause between the steps of auto-join
-}
+// NotSet is the known value of a min.insync.replicas that is not configured.
+const NotSet = 0
 
 // Partition is the state of a partition.
 type Partition struct {
 	Topic         string
 	ID, Leader    int32
 	Replicas, ISR metadata.Brokers
-	MinISR        int // of the topic; 0: the broker's applies; UnknownMinISR: not seen
+	Adding        evidence.Value[int] // how many of the replicas a reassignment is adding
+	MinISR        evidence.Value[int] // of the topic, or NotSet
 }
-
-// UnknownMinISR stands for the configuration of a topic that the client could not read.
-const UnknownMinISR = -1
 
 // Address is what the node at a bootstrap address reports about its cluster.
 type Address struct {
 	Address   string
-	ClusterID string  // "": it does not respond
-	Quorum    *Quorum // nil: it does not respond, or has no leader
+	ClusterID evidence.Value[string]
+	Quorum    evidence.Value[*Quorum]
 }
 
 // Node returns the entry of a node, and adds it if there is none.
@@ -100,24 +81,6 @@ func (v *View) sortedNodes() []*Node {
 	return slices.SortedFunc(maps.Values(v.Nodes), func(a, b *Node) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// Support records the ranges of a registration. A combined node has two, and supports what both do.
-func (n *Node) Support(ranges []features.Range) {
-	merged := append([]features.Range{}, ranges...)
-	if n.Ranges != nil {
-		for i, r := range merged {
-			other := features.RangeOf(n.Ranges, r.Name)
-			merged[i].Min, merged[i].Max = max(r.Min, other.Min), min(r.Max, other.Max)
-		}
-	}
-	n.Ranges = merged
-	n.Newest = features.MetadataVersion(features.RangeOf(merged, features.MetadataVersionName).Max)
-}
-
-func (n *Node) isKstorage() bool { return features.RangeOf(n.Ranges, features.ClusterIDName).Max > 0 }
-
-// storesTopics is false for a kstorage broker, which stays fenced beside Kafka brokers.
-func (n *Node) storesTopics() bool { return n.Broker && !n.isKstorage() }
-
 // Level returns the finalized level of a feature.
 func (v *View) Level(name string) features.Level { return LevelOf(v.Levels, name) }
 
@@ -132,10 +95,15 @@ func LevelOf(levels []features.Level, name string) features.Level {
 // SetLevels records the levels that a node reports, but takes kraft.version from the voters: see Quorum.Dynamic. q is
 // nil if they are not known.
 func (v *View) SetLevels(finalized []features.Level, q *Quorum) {
-	v.Levels = slices.DeleteFunc(append([]features.Level{}, finalized...), func(l features.Level) bool {
-		return l.Level == 0 || l.Name == features.KRaftVersionName && (q == nil || !q.Dynamic())
-	})
-	if q != nil && q.Dynamic() && v.Level(features.KRaftVersionName).Level == 0 {
+	dynamic := q != nil && q.Dynamic()
+	v.Levels = []features.Level{}
+	for _, l := range finalized {
+		withoutEffect := l.Name == features.KRaftVersionName && !dynamic
+		if l.Level != 0 && !withoutEffect {
+			v.Levels = append(v.Levels, l)
+		}
+	}
+	if dynamic && v.Level(features.KRaftVersionName).Level == 0 {
 		v.Levels = append(v.Levels, features.Level{Name: features.KRaftVersionName, Level: 1})
 	}
 	slices.SortFunc(v.Levels, func(a, b features.Level) int { return strings.Compare(a.Name, b.Name) })
@@ -145,40 +113,42 @@ func (v *View) metadataVersion() features.MetadataVersion {
 	return features.MetadataVersion(v.Level(features.MetadataVersionName).Level)
 }
 
-func (v *View) votes(id int32) bool {
+// Votes reports whether a voter has this node id.
+func (v *View) Votes(id int32) bool {
 	_, ok := v.Watch.Last.Voter(id)
 	return ok
 }
 
 func (v *View) leader() *Node { return v.Node(v.Watch.Last.LeaderID) }
 
-// minISR returns the min.insync.replicas of a broker for topics without their own; 0: not known. assumed is the value
-// that the operator gives for the broker's file, or 0.
-func (v *View) minISR(n *Node, assumed int) int {
-	switch {
-	case n.DynamicMinISR > 0:
-		return n.DynamicMinISR
-	case v.DefaultMinISR > 0 && (v.Complete || n.File != nil):
-		return v.DefaultMinISR
-	case n.File != nil:
-		return max(n.File.MinISR, assumed)
-	case assumed > 0:
-		return max(v.DefaultMinISR, assumed)
-	}
-	return 0
+// HasNodeDown reports whether a voter or a broker does not fetch.
+func (v *View) HasNodeDown() bool {
+	return v.Watch.Silent(v.Watch.Last.Voters) != nil || v.brokersDown() != nil
 }
 
-// Split returns a problem if the bootstrap addresses belong to several clusters, else nil.
+func (v *View) brokersDown() (ids []int32) {
+	for _, n := range v.sortedNodes() {
+		if n.Broker.IsYes() && !v.Watch.IsUp(n.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// Split returns a problem if the bootstrap addresses belong to several clusters, else nil. An address that does not
+// respond is only a warning, because a list may have a node that is down.
 func (v *View) Split() *problem.Problem {
 	q := v.Watch.Last
 	var others []string
 	for _, a := range v.Addresses {
+		id, hasID := a.ClusterID.Get()
+		other, hasQuorum := a.Quorum.Get()
 		switch {
-		case a.ClusterID != "" && a.ClusterID != q.ClusterID:
-			others = append(others, fmt.Sprintf("%s belongs to cluster %s", a.Address, a.ClusterID))
-		case a.Quorum != nil && !q.sameQuorum(a.Quorum):
+		case hasID && id != q.ClusterID:
+			others = append(others, fmt.Sprintf("%s belongs to cluster %s", a.Address, id))
+		case hasQuorum && !q.sameQuorum(other):
 			others = append(others, fmt.Sprintf("%s belongs to another quorum with the same cluster id (voters %v)",
-				a.Address, nodeIDs(a.Quorum.Voters)))
+				a.Address, nodeIDs(other.Voters)))
 		}
 	}
 	if others == nil {
@@ -192,21 +162,25 @@ func (v *View) Split() *problem.Problem {
 
 // doubt returns why the leader's report that a node is down cannot be trusted, or nil.
 func (v *View) doubt() *problem.Problem {
-	if split := v.Split(); split != nil || v.Watch.HasMajority(v.Watch.Last.Voters) {
+	if split := v.Split(); split != nil {
 		return split
 	}
+	voters := v.Watch.Last.Voters
+	if v.Watch.HasMajority(voters) {
+		return nil
+	}
 	return &problem.Problem{
-		What: fmt.Sprintf("no majority follows the leader: the voters %v are down", v.Watch.Silent(v.Watch.Last.Voters)),
+		What: fmt.Sprintf("no majority follows the leader: the voters %v are down", v.Watch.Silent(voters)),
 		Fix:  "start these voters",
 	}
 }
 
 // sameQuorum reports whether other describes this quorum, perhaps before or after an election.
 func (q *Quorum) sameQuorum(other *Quorum) bool {
-	leader, _ := other.Leader()
 	if other.LeaderEpoch == q.LeaderEpoch && other.LeaderID != q.LeaderID {
 		return false
 	}
+	leader, _ := other.Leader()
 	own, _ := q.Leader()
 	return slices.ContainsFunc(append(slices.Clone(q.Voters), own), func(v Replica) bool {
 		if v.DirectoryID == uuid.Nil || leader.DirectoryID == uuid.Nil { // only its address identifies a static voter

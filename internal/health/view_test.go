@@ -1,6 +1,8 @@
 package health
 
 import (
+	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/features"
+	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 )
@@ -19,6 +22,7 @@ type cluster struct {
 	observers       []int32 // controllers that are no voters
 	down, lagging   []int32
 	fenced          []int32
+	outcomes        map[int32]Outcome // of the probes; the other voters respond
 	static          bool
 	partitions      []Partition
 }
@@ -26,7 +30,7 @@ type cluster struct {
 func ids(list ...int32) []int32 { return list }
 
 func partition(replicas, isr []int32, minISR int) Partition {
-	p := Partition{Topic: "t", Leader: metadata.NoLeader, MinISR: minISR,
+	p := Partition{Topic: "t", Leader: metadata.NoLeader, MinISR: evidence.Of(minISR),
 		Replicas: metadata.BrokersOf(replicas...), ISR: metadata.BrokersOf(isr...)}
 	if len(isr) > 0 {
 		p.Leader = isr[0]
@@ -58,26 +62,53 @@ func (c cluster) quorum(now int64) *Quorum {
 
 // view returns a complete view at 3.9. Every node runs Kafka 4.4, and has min.insync.replicas=2 in its file.
 func (c cluster) view() *View {
-	v := &View{Watch: NewWatch(c.quorum(1000)), Complete: true}
+	v := &View{
+		Watch: NewWatch(c.quorum(1000)), Probes: c.probes(), DefaultMinISR: evidence.Of(NotSet),
+		HasAllRegistrations: evidence.Yes(), HasFencedBrokers: evidence.Yes(),
+	}
 	v.Watch.Add(c.quorum(1500))
 	v.Watch.Add(c.quorum(2000))
 	v.SetLevels([]features.Level{metadataLevel(21)}, v.Watch.Last)
 	for r := range v.Watch.Last.Replicas() {
 		n := v.Node(r.NodeID)
-		n.Broker, n.Fenced = slices.Contains(c.brokers, n.ID), slices.Contains(c.fenced, n.ID)
-		n.Controller = slices.Contains(c.voters, n.ID) || slices.Contains(c.observers, n.ID)
-		n.File = &Settings{MinISR: 2}
+		n.Broker = evidence.Is(slices.Contains(c.brokers, n.ID))
+		n.Unfenced = evidence.Is(n.Broker.IsYes() && !slices.Contains(c.fenced, n.ID))
+		n.Controller = evidence.Is(slices.Contains(c.voters, n.ID) || slices.Contains(c.observers, n.ID))
+		n.DynamicMinISR = evidence.Of(NotSet)
+		n.File = fileWith(2)
 		runs(n, "4.4")
 	}
-	v.Partitions = func(yield func(*Partition) bool) {
+	v.Partitions = evidence.Of[iter.Seq[*Partition]](func(yield func(*Partition) bool) {
 		for i, p := range c.partitions {
-			if p.ID = int32(i); !yield(&p) {
+			p.ID = int32(i)
+			if !yield(&p) {
 				return
 			}
 		}
-	}
+	})
 	return v
 }
+
+func (c cluster) probes() (probes []Probe) {
+	for _, id := range c.voters {
+		outcome, isSet := c.outcomes[id]
+		if !isSet {
+			outcome = Responded
+		}
+		if !slices.Contains(c.down, id) {
+			probes = append(probes, Probe{id, "CONTROLLER", fmt.Sprintf("c%d:9093", id), outcome, "a reason"})
+		}
+	}
+	return probes
+}
+
+func fileWith(minISR int) evidence.Value[Settings] { return evidence.Of(Settings{MinISR: minISR}) }
+
+var unreadFile evidence.Value[Settings]
+
+func hidePartitions(v *View) { v.Partitions = evidence.Missing[iter.Seq[*Partition]]("a reason") }
+
+const partitionsHidden = "the partitions could not be read: a reason"
 
 // runs gives a node the ranges of a Kafka release.
 func runs(n *Node, release string) {
@@ -86,7 +117,7 @@ func runs(n *Node, release string) {
 	for _, l := range features.Mapping(version) {
 		ranges = append(ranges, features.Range{Name: l.Name, Max: l.Level})
 	}
-	n.Ranges = nil
+	n.Ranges = evidence.Value[[]features.Range]{}
 	n.Support(ranges)
 }
 
@@ -119,16 +150,57 @@ func TestStatus(t *testing.T) {
 			cluster: cluster{voters: three, brokers: ids(4), down: ids(4)}},
 		"a kstorage broker is always fenced": {Requirements: all,
 			cluster: cluster{voters: three, brokers: ids(4), fenced: ids(4)},
-			change:  func(v *View) { v.Node(4).Ranges = features.Claims(false) }},
-		"the partitions are not seen": {Requirements: all, cluster: cluster{voters: three}, fault: partitionsUnseen,
-			change: func(v *View) { v.Partitions = nil }},
+			change:  func(v *View) { v.Node(4).Ranges = evidence.Of(features.Claims(false)) }},
+		"a reassignment adds a replica": {Requirements: all,
+			cluster: cluster{voters: three, brokers: three, partitions: []Partition{moving(three, ids(1, 2), 1)}}},
+		"an old replica is missing during a reassignment": {Requirements: all, fault: "1 under-replicated partition (t-0)",
+			cluster: cluster{voters: three, brokers: three, partitions: []Partition{moving(three, ids(1), 1)}}},
+		"a broker is behind": {Requirements: all, fault: "broker 4 is behind in the metadata log",
+			cluster: cluster{voters: three, brokers: ids(4), lagging: ids(4)}},
+		"enough brokers": {Requirements: Requirements{Brokers: 2},
+			cluster: cluster{voters: three, brokers: ids(4, 5, 6), fenced: ids(6)}},
+		"no broker": {Requirements: Requirements{Brokers: 1, Partitions: true}, cluster: cluster{voters: three},
+			fault: "the cluster has 0 Kafka brokers in service, not 1"},
+		"too few brokers": {Requirements: Requirements{Brokers: 2},
+			cluster: cluster{voters: three, brokers: ids(4, 5), fenced: ids(5)},
+			fault:   "the cluster has 1 Kafka broker in service, not 2, broker 5 is fenced"},
+		"a broker that may be fenced is not counted": {Requirements: Requirements{Brokers: 1},
+			cluster: cluster{voters: three, brokers: ids(4)}, change: func(v *View) { v.Node(4).Unfenced = evidence.Fact{} },
+			fault: "the cluster has 0 Kafka brokers in service, not 1, broker 4 may be fenced"},
+		"a kstorage broker is not counted": {Requirements: Requirements{Brokers: 1},
+			cluster: cluster{voters: three, brokers: ids(4)}, fault: "the cluster has 0 Kafka brokers in service, not 1",
+			change: func(v *View) { v.Node(4).Ranges = evidence.Of(features.Claims(false)) }},
+		"the partitions are not seen": {Requirements: all, cluster: cluster{voters: three}, fault: partitionsHidden,
+			change: hidePartitions},
 	} {
 		v := test.view()
 		if test.change != nil {
 			test.change(v)
 		}
-		if s := NewStatus(v, test.Requirements); s.Healthy != (test.fault == "") || !s.Healthy && s.Reason != test.fault {
+		if s := NewStatus(v, test.Requirements); s.Healthy != (test.fault == "") || (!s.Healthy && s.Reason != test.fault) {
 			t.Errorf("%s: %t, %s", name, s.Healthy, s.Reason)
+		}
+	}
+}
+
+func moving(replicas, isr []int32, adding int) Partition {
+	p := partition(replicas, isr, NotSet)
+	p.Adding = evidence.Of(adding)
+	return p
+}
+
+func TestHealthyNamesWhatIsMissing(t *testing.T) {
+	for want, test := range map[string]struct {
+		cluster
+		Requirements
+	}{
+		", but broker 5 is down":           {cluster: cluster{brokers: ids(4, 5), down: ids(5)}},
+		", but the brokers [4 5] are down": {cluster: cluster{brokers: ids(4, 5), down: ids(4, 5)}},
+		", and there is no broker":         {Requirements: Requirements{Partitions: true}},
+	} {
+		test.voters = ids(1)
+		if s := NewStatus(test.view(), test.Requirements); !s.Healthy || s.Reason != "every voter is up and caught up"+want {
+			t.Errorf("%t, %s", s.Healthy, s.Reason)
 		}
 	}
 }
@@ -159,7 +231,7 @@ func TestSplit(t *testing.T) {
 		c := cluster{voters: ids(1, 2, 3), static: test.static}
 		v, other := c.view(), c.quorum(1000)
 		test.change(other)
-		v.Addresses = []Address{{Address: "silent:1"}, {"other:1", "id", other}}
+		v.Addresses = []Address{{Address: "silent:1"}, {"other:1", evidence.Of("id"), evidence.Of(other)}}
 		if split := v.Split(); (split != nil) != test.split {
 			t.Errorf("%s: %v", name, split)
 		}
@@ -184,7 +256,10 @@ func TestVoterChanges(t *testing.T) {
 			cluster{voters: ids(1, 2), observers: ids(3), lagging: ids(3)}, &Settings{AutoJoin: true}, time.Hour},
 	} {
 		v, changes, waited := test.view(), VoterChanges{Timeout: time.Minute}, time.Duration(0)
-		v.Node(3).File = test.file
+		v.Node(3).File = unreadFile
+		if test.file != nil {
+			v.Node(3).File = evidence.Of(*test.file)
+		}
 		for waited < time.Hour && changes.Pending(v, time.Unix(0, 0).Add(waited)) != "" {
 			waited += time.Second
 		}

@@ -2,9 +2,15 @@ package health
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
 )
 
@@ -19,7 +25,9 @@ const provingFetches = 2
 type Watch struct {
 	First, Last *Quorum // never nil; both are from the same leader and epoch
 
-	fetches map[raft.ReplicaKey]int // how many intervals between two descriptions had a fetch
+	// These outlast a description: while auto-join replaces a voter, the leader forgets a replica for a moment.
+	fetches   map[raft.ReplicaKey]int   // how many intervals between two descriptions had a fetch
+	lastFetch map[raft.ReplicaKey]int64 // the latest time of a fetch in any description
 }
 
 func (r Replica) key() raft.ReplicaKey {
@@ -28,7 +36,18 @@ func (r Replica) key() raft.ReplicaKey {
 
 // NewWatch begins a series.
 func NewWatch(first *Quorum) *Watch {
-	return &Watch{First: first, Last: first, fetches: map[raft.ReplicaKey]int{}}
+	w := &Watch{First: first, fetches: map[raft.ReplicaKey]int{}, lastFetch: map[raft.ReplicaKey]int64{}}
+	w.setLast(first)
+	return w
+}
+
+func (w *Watch) setLast(q *Quorum) {
+	w.Last = q
+	for r := range q.Replicas() {
+		if r.LastFetch >= 0 {
+			w.lastFetch[r.key()] = max(w.lastFetch[r.key()], r.LastFetch)
+		}
+	}
 }
 
 // Add continues the series. It reports false if q is from another leader or epoch, whose clock may differ.
@@ -42,7 +61,7 @@ func (w *Watch) Add(q *Quorum) bool {
 			w.fetches[r.key()]++
 		}
 	}
-	w.Last = q
+	w.setLast(q)
 	return true
 }
 
@@ -53,7 +72,7 @@ type NodeState string
 const (
 	Up      NodeState = "up"
 	Down    NodeState = "down"    // it does not fetch the log
-	Lagging NodeState = "lagging" // a voter that fetches, but lacks records committed before the check
+	Lagging NodeState = "lagging" // it fetches, but lacks records committed before the check
 	Fenced  NodeState = "fenced"
 )
 
@@ -94,13 +113,18 @@ func (w *Watch) VotersSettled() bool {
 	return !slices.ContainsFunc(w.Last.Voters, func(v Replica) bool { return w.state(v) != Up })
 }
 
-// Settled reports whether more descriptions would add nothing: the voters are settled, and each observer is up or has
-// been silent for longer than WatchTime.
+// Settled reports whether more descriptions would add nothing: the voters are settled, and each observer is caught up
+// or has been silent for longer than WatchTime.
 func (w *Watch) Settled() bool {
-	now := w.Last.now()
-	return w.VotersSettled() && !slices.ContainsFunc(w.Last.Observers, func(r Replica) bool {
-		return r.LastFetch >= 0 && now-r.LastFetch <= WatchTime.Milliseconds() && w.state(r) == Down
-	})
+	leader, _ := w.Last.Leader()
+	for key, last := range w.lastFetch {
+		recent := w.Last.now()-last <= WatchTime.Milliseconds()
+		if recent && key != leader.key() && w.fetches[key] < provingFetches {
+			return false
+		}
+	}
+	lags := func(r Replica) bool { return w.state(r) == Lagging }
+	return w.VotersSettled() && !slices.ContainsFunc(w.Last.Observers, lags)
 }
 
 // Silent returns the node ids of those replicas that are down.
@@ -109,7 +133,41 @@ func (w *Watch) Silent(replicas []Replica) []int32 {
 }
 
 // HasMajority reports whether a majority of these voters is up.
-func (w *Watch) HasMajority(voters []Replica) bool { return 2*len(w.Silent(voters)) < len(voters) }
+func (w *Watch) HasMajority(voters []Replica) bool {
+	return isMajority(len(voters)-len(w.Silent(voters)), len(voters))
+}
+
+func isMajority(count, voters int) bool { return 2*count > voters }
+
+// Duplicate is a node id under which several metadata directories fetch.
+type Duplicate struct {
+	NodeID       int32
+	DirectoryIDs []string // sorted
+}
+
+// String describes the fault and its fix.
+func (d Duplicate) String() string {
+	return fmt.Sprintf("%d machines have node.id=%d, with the directory ids %s (stop the machine that has copied the id)",
+		len(d.DirectoryIDs), d.NodeID, strings.Join(d.DirectoryIDs, " and "))
+}
+
+// Duplicates returns the node ids of which several directories are up. Static voters have no directory ids.
+func (w *Watch) Duplicates() (duplicates []Duplicate) {
+	directories := map[int32][]string{}
+	for key, count := range w.fetches {
+		if count >= provingFetches && key.DirectoryID != uuid.Nil {
+			id := int32(key.NodeID)
+			directories[id] = append(directories[id], kafkaid.String(key.DirectoryID))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(directories)) {
+		if len(directories[id]) > 1 {
+			slices.Sort(directories[id])
+			duplicates = append(duplicates, Duplicate{id, directories[id]})
+		}
+	}
+	return duplicates
+}
 
 func sortedVoters(q *Quorum) []Replica {
 	return slices.SortedFunc(slices.Values(q.Voters), func(a, b Replica) int { return cmp.Compare(a.NodeID, b.NodeID) })
