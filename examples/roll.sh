@@ -5,7 +5,8 @@
 #
 # The first argument is a program that takes a node id. It must stop that node, wait until the process has ended, and
 # start it with the new release. The arguments after the ids go to kstorage and kfeatures: the addresses,
-# --command-config, and --timeout for each wait (default: 30m).
+# --command-config, and --timeout for each wait (default: 30m). Two more go only to kstorage status --can-stop:
+# --min-insync-replicas N, and --allow-downtime, which a quorum of one or two voters needs.
 #
 # The script ends at the first failure, and can be run again.
 set -eu
@@ -16,11 +17,33 @@ if [ $# -lt 3 ]; then
 fi
 restart=$1 ids=$2
 shift 2
+
+# Each argument leaves the front of the list. Those for all commands join it again at the end.
+downtime='' minimum=''
+left=$#
+while [ "$left" -gt 0 ]; do
+  case $1 in
+  --allow-downtime) downtime=$1 ;;
+  --min-insync-replicas=*) minimum=$1 ;;
+  --min-insync-replicas)
+    if [ "$left" -lt 2 ]; then
+      echo "roll.sh: the option $1 needs a value" >&2
+      exit 1
+    fi
+    minimum=$1=$2
+    shift
+    left=$((left - 1))
+    ;;
+  *) set -- "$@" "$1" ;;
+  esac
+  shift
+  left=$((left - 1))
+done
 set -- --timeout 30m "$@"
 
 kstorage status "$@" --partitions --wait
 for id in $ids; do
-  kstorage status "$@" --can-stop "$id" --wait
+  kstorage status "$@" --can-stop "$id" --wait ${downtime:+"$downtime"} ${minimum:+"$minimum"}
   "$restart" "$id"
   kstorage status "$@" --partitions --wait
 done

@@ -26,12 +26,16 @@ func (s *session) backupCommand() *urfave.Command {
 		Usage:     "Save the metadata of a running cluster in one file.",
 		UsageText: "kstorage backup --bootstrap-controller ADDRESSES --output FILE",
 		Flags: []urfave.Flag{
-			&urfave.StringFlag{Name: cli.BootstrapController, Required: true,
-				Usage: "The `ADDRESSES` of controllers, as host:port,host:port."},
+			&cli.RequiredFlag{
+				StringFlag: urfave.StringFlag{Name: cli.BootstrapController,
+					Usage: "The `ADDRESSES` of controllers, as host:port,host:port."},
+				Unless: []string{"config", "config-from-env"},
+			},
 			&urfave.StringFlag{Name: "output", Required: true,
 				Usage: "The `FILE` to write. An existing one is replaced when the new one is complete."},
 			&urfave.StringFlag{Name: cli.CommandConfig,
 				Usage: "The client properties `FILE`, with the settings for TLS, SASL and timeouts."},
+			nodeConfigFlag(),
 			cli.TimeoutFlag(),
 		},
 		Description: `The file has all metadata that was committed when the command began, including secrets. check, dump
@@ -45,8 +49,11 @@ Example:
 
 func (s *session) backup(ctx *urfave.Context) error {
 	path := ctx.String("output")
-	if ctx.String(cli.BootstrapController) == "" {
+	if ctx.String(cli.BootstrapController) == "" && !s.usesNodeConfig(ctx) {
 		return cli.Usage("the option --bootstrap-controller is empty")
+	}
+	if err := s.requireCluster(ctx); err != nil {
+		return err
 	}
 	if err := checkOutput(path); err != nil {
 		return unwritable(path, err)
@@ -63,7 +70,7 @@ func (s *session) backup(ctx *urfave.Context) error {
 }
 
 func (s *session) takeBackup(ctx *urfave.Context, path string) (*backup.Backup, error) {
-	cluster, err := s.Cluster(ctx, version)
+	cluster, err := s.namedCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +95,9 @@ func (s *session) takeBackup(ctx *urfave.Context, path string) (*backup.Backup, 
 
 // checkOutput finds a bad path before the cluster is asked. A rename would replace a device or a link itself.
 func checkOutput(path string) error {
-	if info, err := os.Lstat(path); path == "" || path == "-" || err == nil && !info.Mode().IsRegular() {
+	info, err := os.Lstat(path)
+	isSpecial := err == nil && !info.Mode().IsRegular()
+	if path == "" || path == "-" || isSpecial {
 		return errors.New("not a regular file")
 	}
 	return disk.OS.Access(disk.Parent(path))

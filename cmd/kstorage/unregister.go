@@ -15,6 +15,7 @@ func (s *session) unregisterCommand() *urfave.Command {
 		Usage:     "Remove the registration of a broker or controller that is gone.",
 		UsageText: "kstorage unregister --bootstrap-controller ADDRESSES [--force] ID",
 		Flags: append(cli.ClusterFlags(),
+			nodeConfigFlag(),
 			&urfave.BoolFlag{Name: "force", Usage: "Unregister a broker even if it still has replicas."},
 			&urfave.BoolFlag{Name: "dry-run", Usage: "Make all checks, but change nothing."},
 			cli.TimeoutFlag(),
@@ -35,10 +36,10 @@ func (s *session) unregister(ctx *urfave.Context) error {
 		return cli.Usage("name one node id")
 	}
 	id, err := cli.NodeID(ctx.Args().First(), "ID")
-	if err := errors.Join(err, requireBootstrap(ctx)); err != nil {
+	if err := errors.Join(err, s.requireCluster(ctx)); err != nil {
 		return err
 	}
-	cluster, err := s.Cluster(ctx, version)
+	cluster, err := s.namedCluster(ctx)
 	if err != nil {
 		return err
 	}

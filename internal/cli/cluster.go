@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"kstorage/internal/client"
+	"kstorage/internal/config"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
 )
@@ -64,42 +65,76 @@ func NodeID(text, from string) (int32, error) {
 // Cluster returns the cluster that the options name. One of the two lists of addresses must be set. version
 // is that of the program.
 func (s *Session) Cluster(ctx *cli.Context, version string) (*client.Cluster, error) {
-	options := client.Options{
-		Controllers: ctx.String(BootstrapController) != "", Settings: client.DefaultSettings(),
-		Program: s.Program, Version: version, OnWait: s.Note,
-	}
+	options := client.Options{Controllers: ctx.String(BootstrapController) != "", Settings: client.DefaultSettings()}
 	addresses := BootstrapServer
 	if options.Controllers {
 		addresses = BootstrapController
 	}
-	var errs [4]error
-	options.Bootstrap, errs[0] = client.ParseBootstrap(ctx.String(addresses), s.From[addresses])
+	var err error
+	options.Bootstrap, err = client.ParseBootstrap(ctx.String(addresses), s.From[addresses])
+	if err := errors.Join(err, s.complete(ctx, version, &options)); err != nil {
+		return nil, err
+	}
+	return client.NewCluster(options), nil
+}
+
+// ClusterOfNode returns the cluster of a node, which it reaches as the node reaches its controllers. The argument
+// --bootstrap-controller replaces the addresses, and --command-config the settings for TLS and SASL.
+func (s *Session) ClusterOfNode(ctx *cli.Context, version string, conf *config.Config) (*client.Cluster, error) {
+	options := client.Options{
+		Bootstrap: client.ControllerAddresses(conf), Controllers: true, Settings: client.DefaultSettings(),
+	}
+	var addressErr, securityErr error
+	if s.Typed(BootstrapController) {
+		options.Bootstrap, addressErr = client.ParseBootstrap(ctx.String(BootstrapController), s.From[BootstrapController])
+	} else if len(options.Bootstrap) == 0 {
+		addressErr = &problem.Problem{
+			What: "the configuration names no controller",
+			Fix:  "set controller.quorum.bootstrap.servers, or pass --" + BootstrapController,
+		}
+	}
+	if !ctx.IsSet(CommandConfig) {
+		options.Settings.Security, securityErr = client.NodeSecurity(conf)
+	}
+	if err := errors.Join(addressErr, securityErr, s.complete(ctx, version, &options)); err != nil {
+		return nil, err
+	}
+	return client.NewCluster(options), nil
+}
+
+// complete adds what does not depend on the source of the addresses.
+func (s *Session) complete(ctx *cli.Context, version string, options *client.Options) error {
+	options.Program = s.Program
+	options.Version = version
+	options.OnWait = s.Note
+	var settingsErr, timeoutErr, idErr error
 	if ctx.IsSet(CommandConfig) {
-		path := ctx.String(CommandConfig)
-		var unknown []string
-		options.Settings, unknown, errs[1] = client.ReadSettings(path)
-		if options.Settings.OfServer && s.Command != "quorum" { // its add-controller takes such a file
-			s.Warn(path + " is the configuration of a server. " +
-				"A client needs a file of its own, with security.protocol and its other settings")
-		}
-		if len(unknown) > 0 {
-			s.Warn(fmt.Sprintf("%s: unknown client settings are ignored: %s", path, strings.Join(unknown, ", ")))
-		}
-		for _, warning := range problem.All(options.Settings.Warnings) {
-			s.Warn(warning.Error())
-		}
+		options.Settings, settingsErr = s.readSettings(ctx.String(CommandConfig))
 	}
 	if text := ctx.String(timeout); text != "" {
 		duration, err := time.ParseDuration(text)
 		if err != nil || duration <= 0 {
-			errs[2] = Usage("the value of %s is not a duration such as 30s or 1m30s: %q",
-				s.From[timeout], text)
+			timeoutErr = Usage("the value of %s is not a duration such as 30s or 1m30s: %q", s.From[timeout], text)
 		}
-		options.Settings.Timeout, options.FullTimeout = duration, true
+		options.Settings.Timeout = duration
+		options.FullTimeout = true
 	}
-	options.InstanceID, errs[3] = kafkaid.New(s.Random)
-	if err := errors.Join(errs[:]...); err != nil {
-		return nil, err
+	options.InstanceID, idErr = kafkaid.New(s.Random)
+	return errors.Join(settingsErr, timeoutErr, idErr)
+}
+
+// readSettings reads the file of --command-config, and prints its warnings.
+func (s *Session) readSettings(path string) (client.Settings, error) {
+	settings, unknown, err := client.ReadSettings(path)
+	if settings.OfServer && s.Command != "quorum" { // its add-controller takes such a file
+		s.Warn(path + " is the configuration of a server. " +
+			"A client needs a file of its own, with security.protocol and its other settings")
 	}
-	return client.NewCluster(options), nil
+	if len(unknown) > 0 {
+		s.Warn(fmt.Sprintf("%s: unknown client settings are ignored: %s", path, strings.Join(unknown, ", ")))
+	}
+	for _, warning := range problem.All(settings.Warnings) {
+		s.Warn(warning.Error())
+	}
+	return settings, err
 }
