@@ -20,6 +20,7 @@ package raft
 const (
 	electionFsyncs     = 13 // until the first commit
 	announcementFsyncs = 10 // until BeginQuorumEpoch, if a voter writes the new epoch before its vote
+	voteFsyncs         = 6  // until a candidate has the vote of such a voter
 	firstFetchFsyncs   = 6  // from the last vote until the first Fetch; no later Fetch needs more
 )
 
@@ -85,6 +86,10 @@ func (c *Core) handlePersisted(in Persisted) {
 // election timeout.
 func (c *Core) awaitElection(votedAt Millis) {
 	needed := announcementFsyncs * c.disk.expected()
+	if c.role.kind() == Candidate {
+		// A candidate that has not won by then has split the vote, or the voters of the winner refuse its pre-votes.
+		needed = voteFsyncs * c.disk.expected()
+	}
 	if needed <= c.cfg.ElectionTimeoutMillis {
 		return
 	}

@@ -89,6 +89,17 @@ func (l *lone) expect(role Role, epoch Epoch) {
 	}
 }
 
+func TestSlowCandidateWaitsOnlyForVotes(t *testing.T) {
+	l := inRole(t, "unattached")
+	l.waited(600)
+	l.respond(2, true)
+	l.waited(600)
+	l.after(2404) // six fsyncs and the random part, less the two of its own write
+	l.expect(Candidate, 4)
+	l.after(1)
+	l.expect(Prospective, 4)
+}
+
 func TestCandidateAsksAgainForLateVotes(t *testing.T) {
 	resumed := func(t *testing.T) *lone {
 		l := inRole(t, "candidate")
