@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/backup"
+	"kstorage/internal/client"
 	"kstorage/internal/evidence"
 	"kstorage/internal/health"
 	"kstorage/internal/metadata"
@@ -162,7 +163,7 @@ func (n *node) judgeJoin(view clusterView) *problem.Problem {
 		}
 	}
 	if n.Config.IsBroker && !n.AcceptLostReplicas {
-		if p := n.judgeReplicas(view.metadata.Image); p != nil {
+		if p := n.judgeReplicas(view); p != nil {
 			return p
 		}
 	}
@@ -185,6 +186,10 @@ func (n *node) silentLeader(r report, err error) *problem.Problem {
 	p := explain(err)
 	p.What = "a response of the leader"
 	p.Where = r.leader + " " + p.Where
+	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !isDenied(err) {
+		p.Where = local.Where
+		p.Fix = local.Fix
+	}
 	p.Fix = cmp.Or(p.Fix, n.fixNoLeader()) // without a majority, the remaining controllers keep naming their last leader
 	return p
 }

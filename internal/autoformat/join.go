@@ -96,7 +96,7 @@ func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Rel
 	conf := n.Config
 	reason := n.whyNoAutoJoin(server)
 	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
-	command += n.clientOption("--command-config", conf.ControllerListener())
+	command += n.controllerOption()
 	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
 	if i < 0 || voters[i].Key.DirectoryID == uuid.Nil {
 		if reason != "" {
@@ -133,6 +133,11 @@ func (n *node) clientOption(name, listener string) string {
 		return ""
 	}
 	return " " + name + " CLIENT.properties"
+}
+
+// controllerOption is the clientOption of kstorage and kfeatures for the controllers.
+func (n *node) controllerOption() string {
+	return n.clientOption("--command-config", n.Config.ControllerListener())
 }
 
 func kafkaCannotJoin(level features.MetadataVersion, address string) string {

@@ -53,7 +53,8 @@ func abbreviate(replicas []replica) string {
 
 // judgeReplicas returns what a broker must wait for, or nil. As the leader of a partition whose data it has lost, it
 // would make the other replicas truncate theirs.
-func (n *node) judgeReplicas(image *metadata.Image) *problem.Problem {
+func (n *node) judgeReplicas(view clusterView) *problem.Problem {
+	image := view.metadata.Image
 	id := n.Config.NodeID
 	var endangered []replica
 	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
@@ -65,10 +66,15 @@ func (n *node) judgeReplicas(image *metadata.Image) *problem.Problem {
 		return nil
 	}
 	if b := image.Broker(id); b != nil && !b.Fenced {
+		fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
+			"kstorage status --bootstrap-controller " + view.leader + n.controllerOption()
+		if !view.idInUse.IsNo() {
+			fix += fmt.Sprintf("\nif it does, another broker has node.id %d", id)
+		}
 		return &problem.Problem{
 			What:  fmt.Sprintf("the old session of broker %d to expire", id),
 			Where: "its lost disk is still in sync for " + abbreviate(endangered),
-			Fix:   fmt.Sprintf("if that takes longer than broker.session.timeout.ms, another broker has node.id %d", id),
+			Fix:   fix,
 		}
 	}
 	fix := []string{"check that the disk is mounted. If it is lost, start the other replicas, and elect one of them:"}

@@ -73,7 +73,7 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 				must(t, os.Mkdir(filepath.Join(conf.LogDirs[0], "orders-0"), 0o777))
 			}
 			n := &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}
-			p := n.judgeReplicas(image)
+			p := n.judgeReplicas(viewOf(image))
 			if (p != nil) != c.waits {
 				t.Fatalf("waits for %v", p)
 			}
@@ -108,7 +108,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		t.Fatal("the backup has no replicated partition")
 	}
 	for id := range firstReplicas {
-		if p := emptyBroker(id).judgeReplicas(restored.Image); p != nil {
+		if p := emptyBroker(id).judgeReplicas(viewOf(restored.Image)); p != nil {
 			t.Errorf("broker %d waits for %v", id, p)
 		}
 	}
@@ -126,7 +126,7 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 		c.TopicID, c.PartitionID = topic, p.ID
 		edit(c)
 		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
-		return emptyBroker(p.Replicas.At(0)).judgeReplicas(restored.Image) != nil
+		return emptyBroker(p.Replicas.At(0)).judgeReplicas(viewOf(restored.Image)) != nil
 	}
 	directories := p.Directories.IDs()
 	directories[1] = uuid.UUID{1}

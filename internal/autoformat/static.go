@@ -76,8 +76,7 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 	if !q.Dynamic() {
 		fix = "the voters of a static quorum cannot change: put the leader's list back on all nodes\n" +
 			"to add a controller, make the quorum dynamic (docs/dynamic-quorum.md): " +
-			"kfeatures --bootstrap-controller " + view.leader +
-			n.clientOption("--command-config", n.Config.ControllerListener()) + " upgrade --feature kraft.version=1\n" +
+			"kfeatures --bootstrap-controller " + view.leader + n.controllerOption() + " upgrade --feature kraft.version=1\n" +
 			"then, " + fix
 	}
 	return &problem.Problem{

@@ -25,6 +25,7 @@ type survey struct {
 	fixes     []string        // for the requests that have failed
 	awaited   []string        // the peers that are not as far as this node
 	clusters  map[string]bool // the ids of those with a leader
+	silent    bool            // a peer does not respond
 	formatted bool            // a peer is formatted, or runs
 	refused   bool            // a running peer refuses this node, so the quorum may well have a leader
 	noRecords bool            // each peer has shown that its log is empty
@@ -45,6 +46,9 @@ func surveyOf(peers []string, reports map[string]report, own rendezvous.Status) 
 		}
 		if r.Formatted || r.Kind == rendezvous.Running {
 			s.formatted = true
+		}
+		if r.Kind == rendezvous.Silent {
+			s.silent = true
 		}
 		if !r.hasRecords.IsNo() {
 			s.noRecords = false
@@ -118,7 +122,7 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	case len(callers) > 0:
 		p.What = "a leader, because the nodes of an existing cluster call this address"
 		p.Where = strings.Join(append([]string{nameCallers(callers)}, s.states...), "; ")
-		fix = fixCallers
+		fix = m.fixCallers(s.silent)
 	case m.Config.IsController && m.self == "" && m.required == "":
 		fix += "\nif this node is an initial voter, put its entry of the list into advertised.listeners"
 	case m.bootstraps() && len(s.awaited) == 0 && time.Now().Before(m.listenUntil):
@@ -146,10 +150,23 @@ func (n *node) fixLeaderless(noneHasRecords bool) string {
 	return fix
 }
 
-const fixCallers = "if that cluster has other controllers, add them to controller.quorum.bootstrap.servers, " +
-	"and run the command again\n" +
-	"if all of its controllers have lost their disks, check the mounts, or see docs/disaster-recovery.md\n" +
-	"for a new cluster, stop the senders, and run the command again"
+// fixCallers is for an initial voter that hears an existing cluster.
+func (n *node) fixCallers(peerIsSilent bool) string {
+	var lines []string
+	if peerIsSilent {
+		lines = append(lines, "start the other controllers")
+	}
+	if n.Format.StaticVoters {
+		lines = append(lines, "if that cluster has other voters, put its list into controller.quorum.voters, "+
+			"and run the command again")
+	} else {
+		lines = append(lines, "if that cluster has other controllers, add them to controller.quorum.bootstrap.servers, "+
+			"and run the command again")
+	}
+	return strings.Join(append(lines,
+		"if all of its controllers have lost their disks, check the mounts, or see docs/disaster-recovery.md",
+		"for a new cluster, stop the senders, and run the command again"), "\n")
+}
 
 func nameCallers(callers []rendezvous.Caller) string {
 	var names []string

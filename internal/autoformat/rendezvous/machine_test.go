@@ -87,3 +87,36 @@ func TestFormattedNodeGoesOn(t *testing.T) {
 	m.Response("c", m.Status(), Response{Kind: Waiting, Status: status(2)})
 	expect(t, m, 0, Finish)
 }
+
+func TestCallerForbidsOnlyABootstrap(t *testing.T) {
+	id := clusterID(voters)
+	peer := func(i int, clusterID string, formatted bool) Response {
+		return Response{Kind: Waiting, Status: Status{voters[i], clusterID, formatted}}
+	}
+	for _, c := range []struct {
+		name          string
+		proposal      []Voter
+		caller        string // its cluster id
+		b, c          Response
+		early, atLast Action // while the node listens, and afterwards
+	}{
+		{"silence", nil, "", peer(1, "", false), peer(2, "", false), Wait, Propose},
+		{"another cluster", nil, "X", peer(1, "", false), peer(2, "", false), Wait, Wait},
+		{"another cluster, after the proposal", voters, "X", peer(1, id, false), peer(2, id, false), Wait, Wait},
+		{"the proposed cluster", voters, id, peer(1, id, false), peer(2, id, false), Wait, Format},
+		{"a peer is formatted", voters, "X", peer(1, id, true), Response{}, Format, Format},
+		{"a peer has a leader", nil, "X", leaderOf("Y"), Response{}, Join, Join},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cfg := Config{Peers: []string{"b", "c"}, Bootstraps: true, ListenUntil: time.Unix(2, 0)}
+			m := New(cfg, State{Voter: voters[0], Proposal: c.proposal})
+			if c.caller != "" {
+				m.Called(Caller{"node 9", c.caller})
+			}
+			m.Response("b", Status{}, c.b)
+			m.Response("c", Status{}, c.c)
+			expect(t, m, time.Second-1, c.early)
+			expect(t, m, time.Second, c.atLast)
+		})
+	}
+}
