@@ -67,6 +67,10 @@ func (a algorithm) hash() (func() hash.Hash, error) {
 		return sha512.New384, nil
 	case "2.16.840.1.101.3.4.2.3", "1.2.840.113549.2.11":
 		return sha512.New, nil
+	case "2.16.840.1.101.3.4.2.5", "1.2.840.113549.2.12":
+		return sha512.New512_224, nil
+	case "2.16.840.1.101.3.4.2.6", "1.2.840.113549.2.13":
+		return sha512.New512_256, nil
 	}
 	return nil, unsupportedAlgorithm(a.ID.String())
 }

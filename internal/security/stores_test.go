@@ -233,9 +233,11 @@ func FuzzPKCS8(f *testing.F) {
 	})
 }
 
-// The stores are from go-pkcs12's encoder Modern2026, and from openssl pkcs12 -export -legacy.
-func TestPKCS12WithPBMAC1OrEmptyPassword(t *testing.T) {
-	for name, password := range map[string]string{"pbmac1.p12": "pw", "empty-password.p12": ""} {
+// The first two stores are from go-pkcs12's encoder Modern2026, and from openssl pkcs12 -export -legacy.
+func TestPKCS12WithRareMAC(t *testing.T) {
+	for name, password := range map[string]string{
+		"pbmac1.p12": "pw", "empty-password.p12": "", "mac-sha512-224.p12": "changeit", "mac-sha512-256.p12": "changeit",
+	} {
 		entries, err := readPKCS12(read(t, name), password)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)

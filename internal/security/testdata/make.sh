@@ -31,3 +31,6 @@ keytool -importkeystore -noprompt -srckeystore keystore.p12 -srcstoretype PKCS12
   -destkeystore keystore.jks -deststoretype JKS -deststorepass changeit -destkeypass other-secret -srcalias client -srckeypass changeit
 keytool -importkeystore -noprompt -srckeystore keystore.p12 -srcstoretype PKCS12 -srcstorepass changeit \
   -destkeystore keystore-keytool.p12 -deststoretype PKCS12 -deststorepass changeit
+for hash in 224 256; do
+  openssl pkcs12 -export -in server.pem -inkey server-key.pem -macalg sha512-$hash -passout pass:changeit -out mac-sha512-$hash.p12
+done
