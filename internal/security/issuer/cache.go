@@ -17,6 +17,11 @@ const (
 	temporaryPause, refusalPause = time.Second, 30 * time.Second
 )
 
+// RenewalDue returns a time after which Get starts to replace a credential with this lifetime, and does not wait.
+func RenewalDue(lifetime time.Duration) time.Duration {
+	return lifetime / 100 * ((renewPercent + usablePercent) / 2)
+}
+
 // Cache shares one credential among all connections of a process. It is safe for concurrent use.
 type Cache[T any] struct {
 	// Fetch returns a new credential and the time for which it is valid. It must limit its own duration: it outlives

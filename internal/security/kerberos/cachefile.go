@@ -1,0 +1,157 @@
+package kerberos
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+	"kstorage/internal/security/issuer"
+	"kstorage/internal/textfile"
+)
+
+// readCache returns the TGT in a ticket cache. If user has a name, the TGT must be this principal's.
+func readCache(name string, user principal) (*ticket, error) {
+	path, err := cachePath(name)
+	if err != nil {
+		return nil, err
+	}
+	kinit := "run kinit -c FILE:" + problem.ShellWord(path)
+	if user.realm != "" {
+		kinit += " " + problem.ShellWord(user.String())
+	}
+	data, err := textfile.ReadRaw(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, &issuer.Error{
+			What: "there is no Kerberos ticket: the cache " + path + " does not exist",
+			Fix:  kinit + "\nas in Java, a KEYRING or KCM cache is not read, even if klist shows it",
+		}
+	}
+	var tgt *ticket
+	if err == nil {
+		tgt, err = decodeCache(data)
+	}
+	var what string
+	switch {
+	case err != nil:
+		what = fmt.Sprintf("cannot read the ticket cache %s: %s", path, disk.Reason(err))
+	case tgt == nil:
+		what = "the cache " + path + " has no Kerberos ticket"
+	case user.realm != "" && !tgt.client.equal(user):
+		what = fmt.Sprintf("the Kerberos ticket in %s is for %v, not for %v", path, tgt.client, user)
+	default:
+		return tgt, nil
+	}
+	return nil, &issuer.Error{What: what, Fix: kinit}
+}
+
+// cachePath returns the file of a cache, whose name is [TYPE:]PATH.
+func cachePath(name string) (string, error) {
+	kind, path, _ := strings.Cut(name, ":")
+	switch kind = strings.ToUpper(kind); kind {
+	case "FILE":
+		return path, nil
+	case "KEYRING", "KCM", "DIR", "API", "MEMORY":
+		return "", &issuer.Error{
+			What: fmt.Sprintf("the ticket cache is of the type %s, but only a file can be read, as in Java", kind),
+			Fix:  "run export KRB5CCNAME=FILE:$HOME/krb5cc and then kinit, and remove the option ticketCache if it is set",
+		}
+	}
+	return name, nil
+}
+
+// decodeCache returns the last TGT that a cache has for the realm of its principal, nil if there is none. The format is
+// MIT's, in version 3 or 4:
+//
+//	0x05 VERSION [HEADER] PRINCIPAL CREDENTIAL...
+func decodeCache(data []byte) (tgt *ticket, err error) {
+	c := &cursor{rest: data}
+	version := c.number(2)
+	switch version {
+	case 0x0503:
+	case 0x0504:
+		c.take(c.number(2))
+	default:
+		return nil, errors.New("it is not a ticket cache")
+	}
+	owner := c.principal()
+	for len(c.rest) > 0 {
+		t, encoded := c.credential(version)
+		if c.short || !t.client.equal(owner) || !t.server.equal(ticketService(owner.realm, owner.realm)) {
+			continue
+		}
+		if err := decode(t.ticket.Unmarshal, encoded); err != nil {
+			return nil, err
+		}
+		tgt = t
+	}
+	if c.short && tgt == nil { // after the TGT, another program may be appending a service ticket
+		return nil, errCorrupt
+	}
+	return tgt, nil
+}
+
+// cursor reads big-endian data. Beyond the end, it returns zeros.
+type cursor struct {
+	rest  []byte
+	short bool // a read has gone beyond the end
+}
+
+func (c *cursor) take(size int64) []byte {
+	if size > int64(len(c.rest)) {
+		*c = cursor{short: true}
+		return nil
+	}
+	taken := c.rest[:size]
+	c.rest = c.rest[size:]
+	return taken
+}
+
+func (c *cursor) number(sizeBytes int64) (n int64) {
+	for _, b := range c.take(sizeBytes) {
+		n = n<<8 | int64(b)
+	}
+	return n
+}
+
+func (c *cursor) data() []byte    { return c.take(c.number(4)) }
+func (c *cursor) time() time.Time { return time.Unix(c.number(4), 0) }
+
+func (c *cursor) principal() (p principal) {
+	p.name.NameType = int32(c.number(4))
+	count := c.number(4)
+	p.realm = string(c.data())
+	for ; count > 0 && !c.short; count-- {
+		p.name.NameString = append(p.name.NameString, string(c.data()))
+	}
+	return p
+}
+
+// credential reads an entry. The ticket itself stays encoded, because some entries have settings in its place.
+func (c *cursor) credential(version int64) (t *ticket, encoded []byte) {
+	t = &ticket{}
+	t.client = c.principal()
+	t.server = c.principal()
+	if version == 0x0503 {
+		c.take(2) // the type of the key, twice
+	}
+	t.key.KeyType = int32(c.number(2))
+	t.key.KeyValue = slices.Clone(c.data())
+	c.take(4 + 4) // the times of the authentication and of the start
+	t.end = c.time()
+	t.renewable = c.time().After(t.end)
+	c.take(1 + 4) // flags
+	for range 2 { // addresses, authorization data
+		for count := c.number(4); count > 0 && !c.short; count-- {
+			c.take(2)
+			c.data()
+		}
+	}
+	encoded = c.data()
+	c.data() // a second ticket
+	return t, encoded
+}
