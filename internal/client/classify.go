@@ -31,6 +31,7 @@ var ErrNoNode = errors.New("no node responds")
 type refusal struct {
 	code    *kerr.Error
 	message string
+	fix     string // "": that of the code
 }
 
 // refused returns the error for a code that a server sent, nil for 0.
@@ -38,7 +39,7 @@ func refused(code int16, message *string) error {
 	if code == 0 {
 		return nil
 	}
-	return &refusal{kerr.TypedErrorForCode(code), *cmp.Or(message, new(""))}
+	return &refusal{code: kerr.TypedErrorForCode(code), message: *cmp.Or(message, new(""))}
 }
 
 // refusalOf returns the error for the top-level code of a response, nil for 0.
@@ -148,7 +149,7 @@ func classifyAuth(e *wire.AuthError) *failure {
 	case !e.TLS:
 		if e.Code != 0 {
 			f.why = e.Err.Error()
-			f.err = refused(e.Code, &f.why)
+			f.err = &refusal{code: kerr.TypedErrorForCode(e.Code), message: f.why, fix: e.Fix}
 		}
 	case isInvalid && invalid.Reason == x509.Expired:
 		f.fix = "give the server a valid certificate, and check the clocks of both machines"
@@ -180,7 +181,8 @@ func issuerFailure(err error) *issuer.Error {
 func (c *Cluster) explain(n Node, err error) *problem.Problem {
 	p := &problem.Problem{What: "cannot " + c.doing, Err: err}
 	if r, ok := errors.AsType[*refusal](err); ok {
-		p.Where, p.Fix = fmt.Sprintf("%v responded with %s: %v", n, r.code.Message, r), codeFixes[r.code]
+		p.Where = fmt.Sprintf("%v responded with %s: %v", n, r.code.Message, r)
+		p.Fix = cmp.Or(r.fix, codeFixes[r.code])
 		return p
 	}
 	f := classify(err)

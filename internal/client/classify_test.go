@@ -69,7 +69,7 @@ func TestRefusalsOfReleasedServers(t *testing.T) {
 
 		"Invalid update version 2 for feature group.version. Broker 4 only supports versions 0-1": {},
 	} {
-		r := &refusal{kerr.InvalidUpdateVersion, message}
+		r := &refusal{code: kerr.InvalidUpdateVersion, message: message}
 		got, ok := r.blocker()
 		if got != want.blocker || ok != (got != blocker{}) || r.awaitsRegistration() != want.awaitsRegistration {
 			t.Errorf("%q: %+v, %t, awaits a registration: %t", message, got, ok, r.awaitsRegistration())

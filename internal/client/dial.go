@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 
+	"kstorage/internal/security/kerberos"
 	"kstorage/internal/wire"
 )
 
@@ -25,5 +27,16 @@ func (c *Cluster) dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, classifyDial(err)
 	}
+	peer, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	if isTCP && c.needsCanonicalName(address) {
+		name := kerberos.CanonicalName(ctx, net.DefaultResolver, peer.AddrPort().Addr())
+		return wire.WithCanonicalName(conn, name), nil
+	}
 	return conn, nil
+}
+
+// needsCanonicalName reports whether TLS and SASL must know the own name of the node at an address.
+func (c *Cluster) needsCanonicalName(address string) bool {
+	settings := c.options.Settings
+	return settings.CanonicalNames && settings.Security != nil && slices.Contains(c.options.Bootstrap, address)
 }

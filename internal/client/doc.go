@@ -14,9 +14,9 @@
 // idempotent. If a change of the voters ends with an error, the voter set decides whether it was made. classify.go
 // decides what an error means, and retry.go has the retry loop.
 //
-// Settings come from the properties file of a Java client. Package security reads those for TLS. sasl.mechanism can be
-// PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, also with delegation tokens (tokenauth). GSSAPI, OAUTHBEARER, custom classes
-// and config providers are not supported: a file that needs one of them to secure a connection is refused.
+// Settings come from the properties file of a Java client. Package security reads those for TLS and SASL. Other Java
+// classes and config providers than Kafka's own are not supported: a file that needs one to secure a connection is
+// refused.
 //
 // Errors are *problem.Problem, joined with errors.Join if there are several. An error that a server sent wraps the
 // *kerr.Error of its code. No error contains a secret.

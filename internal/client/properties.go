@@ -28,10 +28,11 @@ type properties struct {
 // take returns the value of a key, and its place. ok is false if the file does not have the key. Like Kafka, it removes
 // leading and trailing blanks, even from passwords.
 func (p *properties) take(key string) (value, where string, ok bool) {
-	switch key {
-	case security.KafkaOptsKey:
-		return os.Getenv(key), key, true
-	case security.ListenerKey:
+	switch {
+	case security.IsVariable(key):
+		value, ok = os.LookupEnv(key)
+		return value, key, ok
+	case key == security.ListenerKey:
 		return "", "", false
 	}
 	p.taken[key] = true
@@ -57,10 +58,13 @@ func (p *properties) unsecured() (Settings, error) {
 		p.takeMillis("retry.backoff.ms", &s.RetryBackoff),
 		p.takeMillis("retry.backoff.max.ms", &s.RetryBackoffMax),
 	}
-	var where string
-	if s.ClientID, where, _ = p.take("client.id"); len(s.ClientID) > math.MaxInt16 {
+	id, where, _ := p.take("client.id")
+	s.ClientID = id
+	if len(id) > math.MaxInt16 {
 		errs = append(errs, &problem.Problem{What: "client.id is too long", Where: where})
 	}
+	lookup, _, _ := p.take("client.dns.lookup")
+	s.CanonicalNames = strings.EqualFold(lookup, "resolve_canonical_bootstrap_servers_only")
 	return s, errors.Join(errs...)
 }
 
@@ -105,7 +109,7 @@ func (p *properties) unknown() []string {
 // known has the settings of Kafka 4.4's admin client that the commands here may ignore: they are about connections that
 // live longer than a command, or about security that the file does not turn on.
 var known = []string{
-	"bootstrap.controllers", "bootstrap.resolve.timeout.ms", "bootstrap.servers", "client.dns.lookup", "config.providers",
+	"bootstrap.controllers", "bootstrap.resolve.timeout.ms", "bootstrap.servers", "config.providers",
 	"connections.max.idle.ms", "enable.metrics.push", "metadata.cluster.check.enable", "metadata.max.age.ms",
 	"metadata.recovery.rebootstrap.trigger.ms", "metadata.recovery.strategy", "metric.reporters", "metrics.num.samples",
 	"metrics.recording.level", "metrics.sample.window.ms", "receive.buffer.bytes", "reconnect.backoff.max.ms",
@@ -121,6 +125,6 @@ var known = []string{
 	"ssl.truststore.type",
 }
 
-// knownPrefixes are the prefixes of further such settings: for unsupported mechanisms, JAAS classes and config
+// knownPrefixes are the prefixes of further such settings: for other mechanisms, JAAS classes and config
 // providers.
 var knownPrefixes = []string{"sasl.kerberos.", "sasl.login.", "sasl.oauthbearer.", "config.providers."}

@@ -25,6 +25,7 @@ type Settings struct {
 	ConnectTimeout  time.Duration    // socket.connection.setup.timeout.ms: for each connection
 	RetryBackoff    time.Duration    // retry.backoff.ms: after the first try, then doubled
 	RetryBackoffMax time.Duration    // retry.backoff.max.ms
+	CanonicalNames  bool             // client.dns.lookup: the bootstrap addresses are aliases
 	OfServer        bool             // the file is the configuration of a server: it has process.roles
 	Security        *security.Client // nil: PLAINTEXT
 	Warnings        error            // about Security: *problem.Problem, joined
@@ -32,9 +33,9 @@ type Settings struct {
 
 // SettingsHelp describes the settings, for help texts.
 const SettingsHelp = `--command-config takes the same file as Apache Kafka's tools. These settings have an effect:
-security.protocol, sasl.mechanism (PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512), sasl.jaas.config,
-ssl.truststore.* and ssl.keystore.* (PEM, JKS or PKCS12), request.timeout.ms and
-default.api.timeout.ms.`
+security.protocol, sasl.mechanism (PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI or OAUTHBEARER),
+sasl.jaas.config and the other sasl.* settings, ssl.truststore.* and ssl.keystore.* (PEM, JKS or
+PKCS12), client.dns.lookup, request.timeout.ms and default.api.timeout.ms.`
 
 // DefaultSettings returns Kafka's defaults.
 func DefaultSettings() Settings {
@@ -84,7 +85,7 @@ func parseSettings(path string, b []byte) (s Settings, unknown []string, err err
 	if protocol != "PLAINTEXT" {
 		errs = append(errs, p.refuse(protocol))
 	}
-	s.Security, err = security.ReadClient(protocol, "sasl.mechanism", p.take)
+	s.Security, err = security.ReadCommandClient(protocol, "sasl.mechanism", p.take)
 	errs = append(errs, err)
 	s.Warnings = file.Conceal(s.Security.Warnings())
 	if !s.OfServer {
@@ -109,27 +110,30 @@ func (p *properties) protocol() (string, error) {
 	return name, nil
 }
 
-// javaOnly are settings that name a Java class or provider.
-var javaOnly = []string{
-	"security.providers", "ssl.engine.factory.class", "ssl.provider",
-	"sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class",
-}
-
-// refuse returns an error for each setting that would secure a connection in a way that is not supported.
+// refuse returns an error for each setting that names a Java class or provider which would secure a connection.
 func (p *properties) refuse(protocol string) error {
+	keys := []string{"security.providers"}
+	if strings.HasSuffix(protocol, "SSL") {
+		keys = append(keys, "ssl.engine.factory.class", "ssl.provider")
+	}
+	if strings.HasPrefix(protocol, "SASL_") && !p.hasIssuer() { // with an issuer, package security checks the classes
+		keys = append(keys, "sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class")
+	}
 	var errs []error
-	for _, key := range javaOnly {
-		layer, _, _ := strings.Cut(strings.ToUpper(key), ".")
-		if layer != "SECURITY" && !strings.Contains(protocol, layer) {
-			continue
-		}
+	for _, key := range keys {
 		if value, where, _ := p.take(key); value != "" && !config.IsBuiltIn(key, value) {
 			errs = append(errs, &problem.Problem{
 				What:  key + " is not supported",
 				Where: where,
-				Fix:   "remove it, or use Kafka's own tool",
+				Fix:   "remove it, or use Kafka's kafka-features.sh or kafka-metadata-quorum.sh with this file",
 			})
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// hasIssuer reports whether the SASL mechanism is GSSAPI, which is the default, or OAUTHBEARER.
+func (p *properties) hasIssuer() bool {
+	mechanism, _, ok := p.take("sasl.mechanism")
+	return !ok || security.HasIssuer(mechanism)
 }

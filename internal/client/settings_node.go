@@ -10,7 +10,7 @@ import (
 // NodeSecurity returns the TLS and SASL settings with which a command reaches the controllers in the name of a node.
 func NodeSecurity(conf *config.Config) (*security.Client, error) {
 	listener := conf.ControllerListener()
-	get, unresolved := conf.CheckedSecurity(listener)
-	c, err := security.ReadClient(conf.Protocols[listener], "sasl.mechanism.controller.protocol", get)
-	return c, cmp.Or(unresolved(), conf.Conceal(err))
+	settings := conf.TrackSecurity(listener)
+	c, err := security.ReadCommandClient(conf.Protocols[listener], "sasl.mechanism.controller.protocol", settings.Lookup)
+	return c, cmp.Or(settings.Check(), conf.Conceal(err))
 }

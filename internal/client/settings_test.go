@@ -94,9 +94,11 @@ func TestSecuritySettings(t *testing.T) {
 		"unknown keys": {[]string{"ssl.trustore.location=x", "sasl.username=x", "ssl.protocol=TLS"}, false,
 			"", []string{"ssl.trustore.location", "sasl.username"}, ""},
 		"the default mechanism": {[]string{"security.protocol=SASL_PLAINTEXT"}, false, "", nil,
-			"sasl.mechanism GSSAPI is not supported"},
-		"OAUTHBEARER": {[]string{"security.protocol=SASL_SSL", "sasl.mechanism=OAUTHBEARER"}, false, "",
-			nil, "sasl.mechanism OAUTHBEARER is not supported"},
+			"sasl.jaas.config is not set: needed by sasl.mechanism GSSAPI"},
+		"a mechanism of Java": {[]string{"security.protocol=SASL_SSL", "sasl.mechanism=AWS_MSK_IAM"}, false, "",
+			nil, "sasl.mechanism AWS_MSK_IAM is not supported"},
+		"a handler for PLAIN": {[]string{"security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", plain,
+			"sasl.login.callback.handler.class=a.B"}, false, "", nil, "sasl.login.callback.handler.class is not supported"},
 		"no JAAS configuration": {[]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN"}, false, "",
 			nil, "sasl.jaas.config is not set"},
 		"the module of another": {[]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
@@ -145,11 +147,10 @@ func TestFilesOfClients(t *testing.T) {
 	for file, want := range map[string]struct {
 		encrypted, certificate bool
 		mechanism, clientID    string
-		err                    string // "": none
 	}{
 		"plaintext_windows": {clientID: "caf\u00e9"},
-		"sasl_gssapi":       {err: "GSSAPI"},
-		"sasl_oauthbearer":  {err: "OAUTHBEARER"},
+		"sasl_gssapi":       {encrypted: true, mechanism: "GSSAPI"},
+		"sasl_oauthbearer":  {encrypted: true, mechanism: "OAUTHBEARER"},
 		"sasl_scram":        {mechanism: "SCRAM-SHA-512", clientID: "operator-1"},
 		"sasl_ssl_plain":    {encrypted: true, mechanism: "PLAIN"},
 		"ssl_mutual":        {encrypted: true, certificate: true},
@@ -157,12 +158,6 @@ func TestFilesOfClients(t *testing.T) {
 		"ssl_pem_inline":    {encrypted: true, certificate: true},
 	} {
 		s, unknown, err := ReadSettings(filepath.Join("testdata", "settings", file+".properties"))
-		if want.err != "" {
-			if err == nil || !strings.Contains(err.Error(), want.err) {
-				t.Errorf("%s: error %v, expected %s", file, err, want.err)
-			}
-			continue
-		}
 		if err != nil || len(unknown) > 0 || s.ClientID != want.clientID {
 			t.Errorf("%s: %v, unknown %q, client.id %q", file, err, unknown, s.ClientID)
 		}

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 
 	"kstorage/internal/javatext"
 	"kstorage/internal/problem"
@@ -45,28 +44,6 @@ func (c *Config) securityKey(listener, key string) string {
 		return key
 	}
 	return prefixed
-}
-
-// CheckedSecurity is Security with a check. unresolved returns an error for each setting that get has returned so far,
-// and whose config provider is not supported. Otherwise the reference itself would serve as a password.
-func (c *Config) CheckedSecurity(listener string) (
-	get func(key string) (value, where string, ok bool), unresolved func() error,
-) {
-	var read sync.Map // stores are reloaded on other goroutines
-	get = func(key string) (value, where string, ok bool) {
-		read.Store(c.securityKey(listener, key), true)
-		return c.Security(listener)(key)
-	}
-	unresolved = func() error {
-		var errs []error
-		for _, p := range c.properties {
-			if _, ok := read.Load(p.Key); ok {
-				errs = append(errs, c.checkResolved(p.Key))
-			}
-		}
-		return errors.Join(errs...)
-	}
-	return get, unresolved
 }
 
 // Plugin returns a setting as the file has it, without blanks at its ends, and its place. It is for those that Kafka

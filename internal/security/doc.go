@@ -1,6 +1,6 @@
 // Package security reads Kafka's TLS and SASL settings. A Server authenticates the clients of a listener, and a Client
-// configures outgoing connections. The package opens no connection: it provides TLS configurations, and takes and
-// returns SASL tokens.
+// configures outgoing connections. The package opens no connection to a node: it provides TLS configurations, and takes
+// and returns SASL tokens.
 //
 // # Settings
 //
@@ -11,7 +11,11 @@
 //	sasl.enabled.mechanisms, MECHANISM.sasl.jaas.config, sasl.server.max.receive.size,
 //	connections.max.reauth.ms, connection.failed.authentication.delay.ms           of listeners
 //	ssl.endpoint.identification.algorithm, sasl.mechanism, sasl.jaas.config        of clients
-//	-Djava.security.auth.login.config, -Djavax.net.ssl.trustStore[Password]        in KAFKA_OPTS, as defaults
+//	sasl.kerberos.service.name, sasl.oauthbearer.*, sasl.login.*                   of commands
+//	-Djava.security.auth.login.config, -Djavax.net.ssl.trustStore[Password]        as defaults
+//	-Djava.security.krb5.*, -Dhttp[s].proxy*, Kafka's allowed URLs and files       of commands
+//
+// System properties come from KAFKA_OPTS and JAVA_TOOL_OPTIONS.
 //
 // If Go's TLS cannot follow a setting exactly, the stricter choice applies. Connections do not use TLS 1.3 if
 // ssl.cipher.suites has only some of its suites, because Go would use all. Only if TLS 1.2 is impossible do they use
@@ -31,10 +35,16 @@
 //
 // The mechanisms are PLAIN (RFC 4616), whose users are in the listener's LoginModule (user_alice="PASSWORD"), and
 // SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802), whose users are in the cluster's metadata. Clients get Kafka's error
-// messages. GSSAPI, OAUTHBEARER, delegation tokens and third-party classes are not supported.
+// messages.
+//
+// A command can also use GSSAPI (package kerberos), OAUTHBEARER (package oauth) and delegation tokens. A listener
+// cannot, so that no parser of tickets or tokens runs before a client is authenticated. Of third-party classes, only
+// Strimzi's handler for OAUTHBEARER is supported.
 //
 // Errors are *problem.Problem, joined with errors.Join if there are several. No error contains a secret.
 package security
+
+import "strings"
 
 // Lookup returns the trimmed value of a setting, and its source for error messages. ok is false if the setting is not
 // set; where is then the key that would set it for this listener alone, if there is one.
@@ -43,8 +53,11 @@ package security
 // keys count only with the prefix: those that end in .sasl.jaas.config, and ssl.client.auth on a SASL listener.
 type Lookup func(key string) (value, where string, ok bool)
 
-// A Lookup may also have these keys, which are not settings.
+// A Lookup may also have these keys, which are not settings, and other environment variables.
 const (
 	KafkaOptsKey = "KAFKA_OPTS"    // the environment variable with the options of Kafka's JVM
 	ListenerKey  = "listener.name" // on a node: the listener that the settings are for
 )
+
+// IsVariable reports whether the key of a Lookup is the name of an environment variable.
+func IsVariable(key string) bool { return key == strings.ToUpper(key) }

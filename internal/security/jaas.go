@@ -20,12 +20,23 @@ type loginModule struct {
 	Options map[string]string
 }
 
+// The mechanisms that only commands can use.
+const (
+	gssapi      = "GSSAPI"
+	oauthBearer = "OAUTHBEARER"
+)
+
 // loginModules has the class that Kafka uses for each SASL mechanism.
 var loginModules = map[string]string{
-	"PLAIN":         "org.apache.kafka.common.security.plain.PlainLoginModule",
-	"SCRAM-SHA-256": "org.apache.kafka.common.security.scram.ScramLoginModule",
-	"SCRAM-SHA-512": "org.apache.kafka.common.security.scram.ScramLoginModule",
+	"PLAIN":         kafkaPackage + "plain.PlainLoginModule",
+	"SCRAM-SHA-256": kafkaPackage + "scram.ScramLoginModule",
+	"SCRAM-SHA-512": kafkaPackage + "scram.ScramLoginModule",
+	gssapi:          "com.sun.security.auth.module.Krb5LoginModule",
+	oauthBearer:     kafkaPackage + "oauthbearer.OAuthBearerLoginModule",
 }
+
+// isServed reports whether a listener can have a mechanism.
+func isServed(mechanism string) bool { return mechanism == "PLAIN" || scramHashes[mechanism] != nil }
 
 // jaasLine is a setting whose value is a LoginModule.
 type jaasLine struct {
@@ -50,30 +61,59 @@ func (l jaasLine) form(key string) string {
 	return fmt.Sprintf("write %s=%s required%s;", cmp.Or(key, l.key), loginModules[l.mechanism], l.options)
 }
 
-func (m loginModule) isPlain() bool { return strings.HasSuffix("."+m.Name, ".PlainLoginModule") }
+func (m loginModule) is(class string) bool { return strings.HasSuffix("."+m.Name, "."+class) }
+func (m loginModule) isPlain() bool        { return m.is("PlainLoginModule") }
 
-func (m loginModule) isSupported() bool {
-	return m.isPlain() || strings.HasSuffix("."+m.Name, ".ScramLoginModule")
+// hasPasswords reports whether the module is that of PLAIN or of SCRAM.
+func (m loginModule) hasPasswords() bool { return m.isPlain() || m.is("ScramLoginModule") }
+
+// modules returns the module of the line, else those of the JAAS file.
+func (l jaasLine) modules(get Lookup) (modules []loginModule, where string, err error) {
+	text, where, ok := get(l.key)
+	if !ok {
+		modules, where, err = readJAASFile(get, jaasSections(get)...)
+		if modules == nil {
+			return nil, where, cmp.Or(err, l.missing(get))
+		}
+		return modules, where, nil
+	}
+	module, err := parseJAAS(text)
+	if err != nil {
+		return nil, where, &problem.Problem{What: l.key + " is not valid: " + err.Error(), Where: where, Fix: l.form("")}
+	}
+	return []loginModule{module}, where, nil
 }
 
-// read returns the module of the line, else those of the JAAS file. As in Kafka, both modules serve all mechanisms.
+// read returns the modules for PLAIN or SCRAM. As in Kafka, the module of each serves both.
 func (l jaasLine) read(get Lookup) (modules []loginModule, where string, err error) {
-	text, where, ok := get(l.key)
-	if ok {
-		module, err := parseJAAS(text)
-		if err != nil {
-			return nil, where, &problem.Problem{What: l.key + " is not valid: " + err.Error(), Where: where, Fix: l.form("")}
-		}
-		modules = []loginModule{module}
-	} else if modules, where, err = readJAASFile(get, jaasSections(get)...); modules == nil {
-		return nil, where, cmp.Or(err, l.missing(get))
+	modules, where, err = l.modules(get)
+	if err == nil && !slices.ContainsFunc(modules, loginModule.hasPasswords) {
+		return nil, where, l.mismatch(where)
 	}
-	if !slices.ContainsFunc(modules, loginModule.isSupported) {
-		return nil, where, &problem.Problem{
-			What: fmt.Sprintf("the LoginModule does not match %s %s", l.neededBy, l.mechanism), Where: where, Fix: l.form(""),
-		}
+	return modules, where, err
+}
+
+// readOwn returns the module for GSSAPI or OAUTHBEARER.
+func (l jaasLine) readOwn(get Lookup) (module loginModule, where string, err error) {
+	modules, where, err := l.modules(get)
+	if err != nil {
+		return module, where, err
 	}
-	return modules, where, nil
+	i := slices.IndexFunc(modules, func(m loginModule) bool { return m.Name == loginModules[l.mechanism] })
+	if i >= 0 {
+		return modules[i], where, nil
+	}
+	mismatch := l.mismatch(where)
+	if !slices.ContainsFunc(modules, loginModule.hasPasswords) {
+		mismatch.Fix += "\nfor a LoginModule that exists only in Java, " + useKafkaTool(get)
+	}
+	return module, where, mismatch
+}
+
+func (l jaasLine) mismatch(where string) *problem.Problem {
+	return &problem.Problem{
+		What: fmt.Sprintf("the LoginModule does not match %s %s", l.neededBy, l.mechanism), Where: where, Fix: l.form(""),
+	}
 }
 
 // jaasSections returns the sections of a JAAS file that Kafka tries. A node also uses its listener's as a client.
@@ -98,7 +138,7 @@ func (l jaasLine) missing(get Lookup) error {
 // firstOption returns an option of the first module that has it.
 func firstOption(modules []loginModule, name string) string {
 	for _, m := range modules {
-		if value, ok := m.Options[name]; ok && m.isSupported() {
+		if value, ok := m.Options[name]; ok && m.hasPasswords() {
 			return value
 		}
 	}

@@ -13,25 +13,55 @@ import (
 	"kstorage/internal/textfile"
 )
 
-// systemProperties returns the -DNAME=VALUE of KAFKA_OPTS. Kafka's scripts split it at blanks, whatever the quotes.
-func systemProperties(get Lookup) map[string]string {
-	properties := map[string]string{}
-	options, _, _ := get(KafkaOptsKey)
-	for option := range strings.FieldsSeq(options) {
-		if property, ok := strings.CutPrefix(option, "-D"); ok {
-			name, value, _ := strings.Cut(property, "=")
-			properties[name] = value
+// systemProperty is the value of a -DNAME=VALUE, and the variable that has it.
+type systemProperty struct{ value, variable string }
+
+// systemProperties returns the system properties of Kafka's JVM. Those of KAFKA_OPTS take precedence. Kafka's scripts
+// split that variable at blanks, whatever the quotes.
+func systemProperties(get Lookup) map[string]systemProperty {
+	properties := map[string]systemProperty{}
+	add := func(variable string, split func(string) []string) {
+		options, _, _ := get(variable)
+		for _, option := range split(options) {
+			if property, ok := strings.CutPrefix(option, "-D"); ok {
+				name, value, _ := strings.Cut(property, "=")
+				properties[name] = systemProperty{value, variable}
+			}
 		}
 	}
+	add("JAVA_TOOL_OPTIONS", quotedFields)
+	add(KafkaOptsKey, strings.Fields)
 	return properties
 }
 
-// checkTLSProperties warns of the options in KAFKA_OPTS that can restrict Java's TLS, and have no effect here.
+// quotedFields splits at blanks outside of quotes, and removes the quotes, as the JVM does.
+func quotedFields(text string) (fields []string) {
+	var field []rune
+	var quote rune
+	for _, r := range text {
+		switch {
+		case quote != 0 && r == quote:
+			quote = 0
+		case quote == 0 && (r == '"' || r == '\''):
+			quote = r
+		case quote == 0 && isBlank(r):
+			fields = append(fields, string(field))
+			field = nil
+		default:
+			field = append(field, r)
+		}
+	}
+	return append(fields, string(field))
+}
+
+// checkTLSProperties warns of the system properties that can restrict Java's TLS, and have no effect here.
 func checkTLSProperties(get Lookup, w *warnings) {
-	for _, name := range slices.Sorted(maps.Keys(systemProperties(get))) {
+	properties := systemProperties(get)
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		if name == "java.security.properties" || name == "com.sun.net.ssl.checkRevocation" ||
 			strings.HasPrefix(name, "jdk.tls.") {
-			w.add("-D"+name+" has no effect on kstorage, which may accept connections that Kafka refuses", KafkaOptsKey,
+			w.add("-D"+name+" has no effect on kstorage, which may accept connections that Kafka refuses",
+				properties[name].variable,
 				"restrict TLS with ssl.enabled.protocols and ssl.cipher.suites; revocation of certificates is not checked")
 		}
 	}
@@ -42,18 +72,19 @@ const jaasProperty = "java.security.auth.login.config"
 // readJAASFile returns the modules in the first of these sections that the JAAS file has. nil: there is no file.
 func readJAASFile(get Lookup, sections ...string) (modules []loginModule, where string, err error) {
 	properties := systemProperties(get)
+	file := properties[jaasProperty]
 	// A second = means that Java reads no other file.
-	path := strings.TrimPrefix(strings.TrimPrefix(properties[jaasProperty], "="), "file:")
+	path := strings.TrimPrefix(strings.TrimPrefix(file.value, "="), "file:")
 	if path == "" {
 		return nil, "", nil
 	}
-	where = fmt.Sprintf("%s (-D%s in %s)", path, jaasProperty, KafkaOptsKey)
+	where = fmt.Sprintf("%s (-D%s in %s)", path, jaasProperty, file.variable)
 	fail := func(what, fix string) ([]loginModule, string, error) {
 		return nil, where, &problem.Problem{What: what, Where: where, Fix: fix}
 	}
 	text, err := textfile.Read(path)
 	if err != nil {
-		return fail("cannot read the JAAS file: "+disk.Reason(err), "correct the path in "+KafkaOptsKey)
+		return fail("cannot read the JAAS file: "+disk.Reason(err), "correct the path in "+file.variable)
 	}
 	form := "write " + sections[len(sections)-1] + ` { MODULE required NAME="VALUE"; };`
 	all, err := parseJAASFile(string(text))
@@ -63,7 +94,8 @@ func readJAASFile(get Lookup, sections ...string) (modules []loginModule, where 
 	for _, name := range sections {
 		if !expandProperties(all[name], properties) {
 			return fail("the JAAS file has a ${NAME} without a value in "+name, "add -DNAME=VALUE to "+KafkaOptsKey)
-		} else if len(all[name]) > 0 {
+		}
+		if len(all[name]) > 0 {
 			return all[name], where, nil
 		}
 	}
@@ -71,14 +103,15 @@ func readJAASFile(get Lookup, sections ...string) (modules []loginModule, where 
 }
 
 // expandProperties replaces ${NAME} in the options, as Java does. It reports whether all of them have a value.
-func expandProperties(modules []loginModule, properties map[string]string) bool {
-	reference, complete := regexp.MustCompile(`\$\{[^{}]*\}`), true
+func expandProperties(modules []loginModule, properties map[string]systemProperty) bool {
+	reference := regexp.MustCompile(`\$\{[^{}]*\}`)
+	complete := true
 	for _, m := range modules {
 		for name, value := range m.Options {
 			m.Options[name] = reference.ReplaceAllStringFunc(value, func(match string) string {
-				text, ok := properties[match[2:len(match)-1]]
+				property, ok := properties[match[2:len(match)-1]]
 				complete = complete && ok
-				return text
+				return property.value
 			})
 		}
 	}

@@ -39,7 +39,7 @@ func openStores(get Lookup, w *warnings) (*Stores, error) {
 	s.keys.path, _, _ = get("ssl.keystore.location")
 	s.trust.path, _, _ = get("ssl.truststore.location")
 	if inline, _, _ := get("ssl.truststore.certificates"); s.trust.path == "" && inline == "" {
-		s.trust.path = systemProperties(get)[trustStoreProperty]
+		s.trust.path = systemProperties(get)[trustStoreProperty].value
 	}
 	// The files are checked before they are read, so a change in between causes a reload later.
 	s.trust.changed()

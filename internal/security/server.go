@@ -112,11 +112,9 @@ func clientAuth(get Lookup) (tls.ClientAuthType, error) {
 
 func (s *Server) readMechanisms(get Lookup, users Users) error {
 	const key = "sasl.enabled.mechanisms"
-	list, where, ok := get(key)
-	if !ok {
-		list, where = "GSSAPI", key+" is not set, and this is Kafka's default"
-	}
-	s.users, s.lifetimes = users, map[string]time.Duration{}
+	list, where := defaultMechanism(key, get)
+	s.users = users
+	s.lifetimes = map[string]time.Duration{}
 	var errs, unsupported []error
 	needed := false // an unsupported mechanism would work in Kafka
 	for name := range strings.SplitSeq(list, ",") {
@@ -124,7 +122,7 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 		if slices.Contains(s.mechanisms, name) {
 			continue
 		}
-		if loginModules[name] == "" {
+		if !isServed(name) {
 			unsupported = append(unsupported, &problem.Problem{
 				What:  fmt.Sprintf("%s has %q, which is not supported", key, name),
 				Where: where,
@@ -150,7 +148,7 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 // lacksModule reports whether a mechanism gets only the modules for PLAIN and SCRAM. Kafka then lists it, to no effect.
 func lacksModule(get Lookup, mechanism string) bool {
 	modules, _, err := newJAASLine("sasl.enabled.mechanisms", mechanism, "").read(get)
-	return err == nil && !slices.ContainsFunc(modules, func(m loginModule) bool { return !m.isSupported() })
+	return err == nil && !slices.ContainsFunc(modules, func(m loginModule) bool { return !m.hasPasswords() })
 }
 
 // readMechanism reads the settings of a mechanism. As in Kafka, each needs a LoginModule, though SCRAM's is empty.

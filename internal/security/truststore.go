@@ -58,16 +58,17 @@ func (s *store) pool(entries []entry, w *warnings) (*x509.CertPool, error) {
 
 const trustStoreProperty = "javax.net.ssl.trustStore"
 
-// jvmTrustStore returns the default trust store of KAFKA_OPTS, or nil. Java ignores one that it cannot open.
+// jvmTrustStore returns the default trust store of the JVM, or nil. Java ignores one that it cannot open.
 func jvmTrustStore(get Lookup, w *warnings) *store {
 	properties := systemProperties(get)
-	path := properties[trustStoreProperty]
+	file := properties[trustStoreProperty]
+	path := file.value
 	if path == "" {
 		return nil
 	}
 	s := &store{
-		prefix: trustStoreProperty, where: fmt.Sprintf("%s (-D%s in %s)", path, trustStoreProperty, KafkaOptsKey),
-		password: properties[trustStoreProperty+"Password"], passwordKey: "-D" + trustStoreProperty + "Password",
+		prefix: trustStoreProperty, where: fmt.Sprintf("%s (-D%s in %s)", path, trustStoreProperty, file.variable),
+		password: properties[trustStoreProperty+"Password"].value, passwordKey: "-D" + trustStoreProperty + "Password",
 	}
 	var err error
 	if s.data, err = readStore(path); err != nil {

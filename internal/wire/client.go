@@ -14,6 +14,7 @@ import (
 
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
+	"kstorage/internal/security/issuer"
 )
 
 // Errors of a Client, besides ErrUnsupported and those of the context. They are wrapped, with the address.
@@ -164,7 +165,7 @@ func (c *Client) connect(ctx context.Context) error {
 	conn, err := c.dial(ctx, c.addr)
 	switch {
 	case err == nil:
-	case ctx.Err() != nil && !errors.As(err, new(*net.DNSError)):
+	case ctx.Err() != nil && !namesCause(err):
 		return context.Cause(ctx)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("%w: %w", ErrRefused, err)
@@ -182,6 +183,12 @@ func (c *Client) connect(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrHandshake, err)
 	}
 	return nil
+}
+
+// namesCause reports whether the error of a connection that took too long says what the client has waited for: a DNS
+// server, a KDC or a token server, and not the peer.
+func namesCause(err error) bool {
+	return errors.As(err, new(*net.DNSError)) || errors.As(err, new(*issuer.Error))
 }
 
 // DecodeResponse decodes the response to q, and its correlation id, from a frame without its length. Byte fields of r

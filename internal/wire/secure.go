@@ -27,6 +27,16 @@ type expiring struct {
 	renew time.Time // from then on, a Client reconnects
 }
 
+// canonical is a connection to a server whose own name is known.
+type canonical struct {
+	net.Conn
+	name string
+}
+
+// WithCanonicalName marks a connection for Secure: name is the server's own, and the address has only an alias. The
+// server's Kerberos principal then has this name, and its certificate may.
+func WithCanonicalName(conn net.Conn, name string) net.Conn { return canonical{conn, name} }
+
 // AuthError is a failure of the TLS handshake or of SASL on a new connection.
 type AuthError struct {
 	// TLS is true if the TLS handshake has failed, and false if SASL has.
@@ -34,6 +44,8 @@ type AuthError struct {
 	// Code is the error code in the peer's SASL response, or 0.
 	Code int16
 	Err  error
+	// Fix is the advice for a ticket or a token that the peer has rejected, or "".
+	Fix string
 }
 
 func (e *AuthError) Error() string {
@@ -88,11 +100,16 @@ func Secure(c *security.Client, self Self, dial DialFunc) DialFunc {
 }
 
 func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, addr string) (net.Conn, error) {
-	host, _, err := net.SplitHostPort(addr)
+	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
 	}
-	if config := c.TLS(host); config != nil {
+	name := host
+	if named, ok := conn.(canonical); ok {
+		conn = named.Conn
+		name = named.name
+	}
+	if config := c.TLS(host, name); config != nil {
 		limited, cancel := context.WithTimeout(ctx, DialTimeout)
 		defer cancel()
 		encrypted := tls.Client(conn, config)
@@ -101,16 +118,12 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 		}
 		conn = encrypted
 	}
-	mechanism := c.Mechanism()
-	if mechanism == nil {
+	if c.Mechanism() == nil {
 		return conn, nil
 	}
 	// A deadline in the past interrupts a read or write.
 	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
-	lifetime, err := authenticate(ctx, conn, mechanism, self, addr)
-	if rejected, ok := errors.AsType[*AuthError](err); ok && rejected.Code == kerr.SaslAuthenticationFailed.Code {
-		rejected.Err = c.ExplainRejection(rejected.Err)
-	}
+	lifetime, err := authenticate(ctx, conn, c, self, net.JoinHostPort(name, port))
 	if err != nil || lifetime == 0 {
 		return conn, err
 	}
@@ -120,8 +133,9 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 // authenticate performs SASL on a new connection (KIP-152): SaslHandshake names the mechanism, and then each
 // SaslAuthenticate request and response carries one token. It returns the session's lifetime; 0 means unlimited.
 func authenticate(
-	ctx context.Context, conn net.Conn, mechanism sasl.Mechanism, self Self, addr string,
+	ctx context.Context, conn net.Conn, c *security.Client, self Self, addr string,
 ) (lifetime time.Duration, err error) {
+	mechanism := c.Mechanism()
 	response, err := authStep(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()}, self)
 	if err != nil {
 		return 0, err
@@ -134,7 +148,17 @@ func authenticate(
 	if err != nil {
 		return 0, &AuthError{Err: err}
 	}
-	for done := false; !done; {
+	lifetime, err = exchangeTokens(conn, session, token, self)
+	if rejected, ok := errors.AsType[*AuthError](err); ok && rejected.Code == kerr.SaslAuthenticationFailed.Code {
+		rejected.Fix, rejected.Err = c.ExplainRejection(session, rejected.Err)
+	}
+	return lifetime, err
+}
+
+// exchangeTokens sends a session's tokens, beginning with token, until the session is done.
+func exchangeTokens(conn net.Conn, session sasl.Session, token []byte, self Self) (lifetime time.Duration, err error) {
+	// GSSAPI is done when it returns its last token, which the peer must still accept.
+	for done := false; !done || token != nil; {
 		response, err := authStep(conn, &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: token}, self)
 		if err != nil {
 			return 0, err
@@ -145,7 +169,11 @@ func authenticate(
 			return 0, &AuthError{Code: r.ErrorCode, Err: errors.New(why)}
 		}
 		lifetime = security.Duration(r.SessionLifetimeMillis)
-		if done, token, err = session.Challenge(r.SASLAuthBytes); err != nil {
+		if done {
+			break
+		}
+		done, token, err = session.Challenge(r.SASLAuthBytes)
+		if err != nil {
 			return 0, &AuthError{Err: err}
 		}
 	}
