@@ -42,6 +42,9 @@ func TestRepeatedReassignment(t *testing.T) {
 		!strings.Contains(list, "orders-1: replicas: 2,3. adding: 3.") {
 		t.Fatal(list)
 	}
+	for _, way := range [][]string{c.admin, controllerAdmin(controller)} { // a new replica is not a missing one
+		runThrough(t, way, "kstorage status --partitions --wait").require(t, 0, "Partitions: 2, .*under-replicated: 0")
+	}
 	c.tool(t, partitionsTool, "--cancel --preserve-throttles --reassignment-json-file "+moves)
 	c.waitPartitions(t, "the original replicas", func(p partition) bool { return p.inSync() && len(p.replicas) == 1 })
 	checkRecords(t, c.brokers[0], "orders", 2)
