@@ -37,6 +37,7 @@ func TestCanStopAfterCrash(t *testing.T) {
 	runThrough(t, controllerAdmin(c.brokers...), "kstorage status --wait --timeout 3m").require(t, 0, "^Healthy")
 	c.both(t, 1, `^Node 1 cannot stop: 3 partitions .* below min.insync.replicas; broker 3 does not respond`,
 		"kstorage status --can-stop 1")
+	c.both(t, 1, `^Unhealthy: broker 3 does not respond`, "kstorage status --partitions")
 	c.both(t, 0, `^Node 3 can stop`, "kstorage status --can-stop 3")
 
 	// 4.1 is the first release whose leader can do this. After an election, the voters must first report their ranges.

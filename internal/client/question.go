@@ -27,13 +27,11 @@ type HealthQuestion struct {
 
 // Ask surveys the cluster and judges it.
 func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
-	countsBrokers := q.Brokers > 0
-	coversBrokers := q.Partitions || countsBrokers
+	coversBrokers := q.Partitions || q.Brokers > 0
 	survey := Survey{
 		Doing: "confirm that the quorum is healthy", Probes: true,
-		Registrations: coversBrokers, Partitions: q.Partitions, CountsBrokers: countsBrokers,
-		// Through a broker, only a node's own response shows that it is a kstorage broker, or about to join the voters.
-		Settings: coversBrokers || q.Wait,
+		Registrations: coversBrokers, Partitions: q.Partitions, AsksBrokers: coversBrokers,
+		Settings: coversBrokers || q.Wait, // only its own settings show that a node is about to join the voters
 	}
 	if coversBrokers {
 		survey.Doing = "confirm that the cluster is healthy"
@@ -83,7 +81,8 @@ func (q StopQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	request := health.StopRequest{NodeID: q.NodeID, MinISR: q.MinISR, AllowDowntime: q.AllowDowntime}
 	survey := Survey{
 		Doing:  fmt.Sprintf("confirm that node %d can stop", q.NodeID),
-		Probes: true, Partitions: true, Settings: true, Stopping: &q.NodeID, MinISRSet: q.MinISR != health.NotSet,
+		Probes: true, Partitions: true, Settings: true, Stopping: &q.NodeID,
+		AsksBrokers: q.MinISR == health.NotSet, // the option is the way out for a client that reaches only some
 	}
 	if q.Wait {
 		survey.Pending = pendingStop(request, c.Remaining())

@@ -134,6 +134,35 @@ func TestReassignmentIsHealthy(t *testing.T) {
 	}
 }
 
+// A broker that was killed and started again fetches, and is in the ISR, long before it serves.
+func TestHealthOfBrokerThatOnlyFetches(t *testing.T) {
+	for name, test := range map[string]struct {
+		bootstrap   string
+		closed      []string
+		no, warning string
+	}{
+		"through a controller": {"c1:1", []string{"b5:1"}, "broker 5 does not respond", ""},
+		"through a broker":     {"b4:1", []string{"b5:1"}, "broker 5 does not respond", ""},
+		"behind a firewall":    {"c1:1", []string{"b4:1", "b5:1", "b6:1"}, "", "no broker responds"},
+		"through a tunnel":     {"tunnel:1", []string{"b4:1", "b5:1", "b6:1"}, "", "no broker responds"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			nodes := m.network()
+			nodes["tunnel:1"] = nodes["b4:1"]
+			for _, address := range test.closed {
+				delete(nodes, address)
+			}
+			q := HealthQuestion{Requirements: health.Requirements{Partitions: true}}
+			v, _ := q.Ask(t.Context(), m.client(nodes, test.bootstrap))
+			checkVerdict(t, name, v, test.no)
+			if !strings.Contains(fmt.Sprint(v.Warnings), test.warning) {
+				t.Errorf("%s: warnings %q", name, v.Warnings)
+			}
+		})
+	}
+}
+
 func TestLeaderCannotStopBesideUnreachableVoter(t *testing.T) {
 	closes := func([]byte) []byte { return nil }
 	for name, test := range map[string]struct {

@@ -18,19 +18,15 @@ type Survey struct {
 	Registrations bool // through a controller, this reads the metadata log
 	Partitions    bool // implies Registrations
 	Settings      bool // ask the nodes for their releases and for the settings in their files
-	CountsBrokers bool // with Settings: find out of every broker whether it is Kafka
+	AsksBrokers   bool // with Settings: a broker must respond to count as in service
 	Upgrade       bool // find out the release of the leader, also through a broker
 
 	Stopping   *int32 // read min.insync.replicas of the topics on this node
-	MinISRSet  bool   // the operator gives the value in the brokers' files, so the brokers need not respond
 	ExpectGone *int32 // watch this node for all of health.WatchTime, unless it is up
 
 	// Pending, if set, makes Run wait up to the timeout: for a leader, and for a view for which it returns "".
 	Pending func(*health.View) string
 }
-
-// checksBrokers reports whether a broker must respond to count as in sync.
-func (s Survey) checksBrokers() bool { return s.Stopping != nil && !s.MinISRSet }
 
 // Run fetches the view. An error comes with the last view, if there is one. leaderless is set if no leader responds.
 func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {

@@ -97,7 +97,7 @@ func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[in
 	n.DynamicMinISR = dynamicMinISR
 	n.Support(b.Features)
 	switch {
-	case s.checksBrokers(): // the controller of a combined node responds even if its broker does not
+	case s.AsksBrokers: // the controller of a combined node responds even if its broker does not
 		s.addresses[b.ID] = append(s.usableListeners(b), s.addresses[b.ID]...)
 	case s.Upgrade && s.upgradeNeedsFile(n):
 		s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(b)...)

@@ -59,7 +59,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		n.AppliesMetadata = r.appliesMetadata
 		s.addSettings(n, r)
 	}
-	if s.checksBrokers() {
+	if s.AsksBrokers {
 		s.addResponses(ids, reports)
 	}
 	return outdated
@@ -67,10 +67,13 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 
 // needs reports whether a verdict can depend on the report of a node.
 func (s *surveyor) needs(n *health.Node) bool {
-	mayJoin := s.Pending != nil && !s.view.Votes(n.ID)
-	releaseMatters := s.CountsBrokers || (s.Partitions && n.IsFenced()) // it may be a kstorage broker
-	lacksRelease := releaseMatters && n.Ranges.IsUnknown()
-	return s.view.Watch.IsUp(n.ID) && (s.Stopping != nil || s.Upgrade || mayJoin || lacksRelease)
+	asksBroker := s.AsksBrokers && n.Broker.IsYes() // through a broker, only the response shows that it is kstorage
+	return s.view.Watch.IsUp(n.ID) && (asksBroker || s.needsSettings(n.ID))
+}
+
+func (s *surveyor) needsSettings(id int32) bool {
+	mayJoin := s.Pending != nil && !s.view.Votes(id)
+	return s.Stopping != nil || s.Upgrade || mayJoin
 }
 
 // addRanges keeps the ranges of a registration, because the leader decides by those. It reports whether the node runs a
@@ -91,7 +94,9 @@ func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
 // stays in the ISR until it is fenced.
 func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	// A firewall may keep a client of the controllers from all brokers. Then a missing response proves nothing.
-	if !s.options.Controllers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.asBroker }) {
+	// Neither does it for the health of a cluster that the client reaches only through a tunnel to one broker.
+	mustReachBrokers := !s.options.Controllers && s.Stopping != nil
+	if mustReachBrokers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.asBroker }) {
 		s.reachedBrokers = true
 	}
 	unconfirmed := false
@@ -104,21 +109,22 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 		}
 	}
 	if unconfirmed {
-		s.unseen("no broker responds to this client, so one that has crashed and is starting again counts as up " +
-			"until it is fenced: --bootstrap-server shows that")
+		s.unseen("no broker responds to this client at its advertised address, so one that has crashed and is " +
+			"starting again counts as up until it is fenced: use --bootstrap-server on a machine that reaches all brokers")
 	}
 }
 
-// askNode tries the addresses of a node in turn, until one describes its settings.
+// askNode tries the addresses of a node in turn, until one has given what the survey needs.
 func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 	addresses := s.addresses[id]
+	withSettings := s.needsSettings(id)
 	r.configs = evidence.Missing[configs]("it has no listener with the security.protocol of this client")
 	for i, address := range addresses {
 		deadline, _ := ctx.Deadline()
 		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
 		s.askNodeAt(share, Node{ID: id, Address: address}, &r)
 		cancel()
-		if !r.configs.IsUnknown() {
+		if !r.configs.IsUnknown() || (r.asBroker && !withSettings) {
 			break
 		}
 	}
@@ -136,15 +142,13 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 	_, err = s.version(ctx, n.Address, kmsg.Metadata)
 	isBroker := err == nil
 	r.asBroker = r.asBroker || isBroker
-	r.configs = s.askConfigs(ctx, n)
-	if !isBroker || s.Stopping == nil {
-		return
+	if isBroker && (s.AsksBrokers || s.Stopping != nil) {
+		endOffset := s.view.Watch.First.HighWatermark
+		caughtUp := d.Epoch+1 >= endOffset || s.awaitMetadata(ctx, n, endOffset).IsYes()
+		r.appliesMetadata = evidence.Is(caughtUp)
 	}
-	endOffset := s.view.Watch.First.HighWatermark
-	r.appliesMetadata = evidence.Is(d.Epoch+1 >= endOffset)
-	if r.appliesMetadata.IsNo() && s.awaitMetadata(ctx, n, endOffset).IsYes() {
-		r.appliesMetadata = evidence.Yes()
-		r.configs = s.askConfigs(ctx, n) // the first ones may be old
+	if s.needsSettings(n.ID) {
+		r.configs = s.askConfigs(ctx, n)
 	}
 }
 
@@ -220,7 +224,7 @@ func (s *surveyor) fileMatters(n *health.Node) bool {
 	own, ownKnown := n.DynamicMinISR.Get()
 	overridden := ownKnown && max(shared, own) != health.NotSet
 	needsMinISR := s.Stopping != nil && !overridden
-	return !n.IsFenced() && (needsMinISR || s.Upgrade)
+	return !n.IsFenced() && !n.AppliesMetadata.IsNo() && (needsMinISR || s.Upgrade)
 }
 
 // minISRFrom returns the min.insync.replicas that one source sets, or health.NotSet.

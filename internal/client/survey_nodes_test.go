@@ -144,7 +144,7 @@ func TestBrokerThatOnlyFetches(t *testing.T) {
 			for _, address := range test.serving {
 				nodes[address] = s.broker()
 			}
-			v := s.run(Survey{Partitions: true, Settings: true, Stopping: new(int32(4)), MinISRSet: test.minISRSet},
+			v := s.run(Survey{Partitions: true, Settings: true, Stopping: new(int32(4)), AsksBrokers: !test.minISRSet},
 				nodes, "c1:1")
 			unreachable := slices.DeleteFunc([]int32{1, 4, 5}, func(id int32) bool { return !v.Node(id).Responds.IsNo() })
 			if !slices.Equal(unreachable, test.unreachable) ||

@@ -55,10 +55,15 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 	partitionObstacles, cannotSpare := v.checkPartitions(r)
 	obstacles = append(obstacles, partitionObstacles...)
 	s.Warnings = append(s.Warnings, cannotSpare...)
+	stale := v.staleReplicas(r.NodeID)
+	if len(stale) > 0 && v.outOfService(n) == "" { // of two such brokers, one has to be the first to stop
+		obstacles = append(obstacles, stale...)
+	}
 	if len(obstacles) > 0 {
 		s.Reason = strings.Join(obstacles, "; ")
 		return s, nil
 	}
+	s.Warnings = append(s.Warnings, stale...)
 	quorum := "a majority of the voters remains"
 	if v.needsDowntime(r.NodeID) {
 		quorum = "the quorum has no leader until it is back"
@@ -185,6 +190,43 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, cannotSpare []string) 
 	return obstacles, slices.Concat(
 		single.sentence("with one replica will be offline"+meanwhile),
 		tight.sentence("with no replica beyond min.insync.replicas will refuse acks=all"+meanwhile))
+}
+
+// staleReplicas describes each broker that is out of service, but still unfenced and in an ISR with the stopping
+// node. The controller may elect that broker, which would not learn of it. If it leads already, it would miss the
+// smaller ISR, and acks=all would wait for the node that has stopped.
+func (v *View) staleReplicas(stopping int32) (obstacles []string) {
+	partitions, known := v.Partitions.Get()
+	if !known { // an obstacle of its own
+		return nil
+	}
+	stale := map[int32]*Tally{}
+	for _, n := range v.Nodes {
+		mayBeElected := n.Broker.IsYes() && !n.Unfenced.IsNo() && !n.ShuttingDown.IsYes()
+		if n.ID != stopping && mayBeElected && v.outOfService(n) != "" {
+			stale[n.ID] = new(Tally)
+		}
+	}
+	if len(stale) == 0 {
+		return nil
+	}
+	for p := range partitions {
+		if !p.ISR.Contains(stopping) {
+			continue
+		}
+		for i := range p.ISR.Len() {
+			if shared := stale[p.ISR.At(i)]; shared != nil {
+				shared.add(p)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(stale)) {
+		if shared := stale[id]; shared.Count > 0 {
+			obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair "+
+				"that broker", id, v.outOfService(v.Nodes[id]), shared.describe("partition")))
+		}
+	}
+	return obstacles
 }
 
 // sentence returns one sentence about the partitions, or none if there are none.

@@ -84,7 +84,15 @@ func TestCanStop(t *testing.T) {
 		"a broker cannot be asked":          {cluster: with(full), change: unasked, id: 4, no: "--min-insync-replicas"},
 		"the operator knows its file":       {cluster: with(full), change: unasked, id: 4, assumed: 2},
 		"the operator is wrong":             {cluster: with(full, 5), id: 4, assumed: 1, no: "below"},
-		"the dynamic default overrides the files": {cluster: with(full, 5), id: 4,
+		"a stale broker could be elected": {cluster: with(partition(brokers, brokers, 1), 5), id: 4,
+			no: "broker 5 is down, but is not fenced and may lead 1 partition (t-0): stop or repair"},
+		"the stale broker is in no ISR": {cluster: with(partition(brokers, ids(4, 6), 1), 5), id: 4},
+		"the node is not in its ISR":    {cluster: with(partition(brokers, ids(5, 6), 1), 5), id: 4},
+		"one of two stale brokers": {
+			cluster: with(partition(brokers, brokers, 1), 4, 5), id: 4, warning: "broker 5 is down, but is not fenced"},
+		"a broker in shutdown is not elected": {cluster: with(partition(brokers, brokers, 1)), id: 4,
+			change: func(v *View) { v.Node(5).ShuttingDown = evidence.Yes() }},
+		"the dynamic default overrides the files": {cluster: with(partition(brokers, ids(4, 6), NotSet)), id: 4,
 			change: func(v *View) {
 				unasked(v)
 				v.DefaultMinISR = evidence.Of(1)
