@@ -26,7 +26,7 @@ func (s *session) statusCommand() *urfave.Command {
 		Flags: append(cli.ClusterFlags(),
 			nodeConfigFlag(),
 			&urfave.StringFlag{Name: "voters", Usage: "Also require at least `N` voters."},
-			&urfave.StringFlag{Name: "brokers", Usage: "Also require at least `N` Kafka brokers that are up and not fenced."},
+			&urfave.StringFlag{Name: "brokers", Usage: "Also require at least `N` Kafka brokers in service."},
 			&urfave.BoolFlag{Name: "partitions",
 				Usage: "Also require that no broker is fenced or down, and no partition is offline or under-replicated."},
 			&urfave.StringFlag{Name: "can-stop", Usage: "Exit with 0 only if stopping the node with this `ID` leaves a " +
