@@ -136,6 +136,9 @@ func TestStatus(t *testing.T) {
 			cluster: cluster{voters: three, lagging: ids(1)}, fault: "voter 1 is lagging"},
 		"the fsync of the only voter hangs": {cluster: cluster{voters: ids(1)}, fault: "voter 1 is lagging",
 			change: func(v *View) { v.Watch.Last.Voters[0].LastCaughtUp = 200 }},
+		"a majority fetches, but commits nothing": {
+			cluster: cluster{voters: three, lagging: ids(2, 3)}, fault: "voter 2 is lagging, voter 3 is lagging",
+			change: func(v *View) { v.Watch.First.HighWatermark = 5 }},
 		"too few voters": {cluster: cluster{voters: ids(1, 2)}, Requirements: Requirements{Voters: 3},
 			fault: "the quorum has 2 voters, not 3"},
 		"offline partitions are not asked for": {

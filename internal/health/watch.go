@@ -72,7 +72,7 @@ type NodeState string
 const (
 	Up      NodeState = "up"
 	Down    NodeState = "down"    // it does not fetch the log
-	Lagging NodeState = "lagging" // it fetches, but lacks records committed before the check
+	Lagging NodeState = "lagging" // it fetches, but lacks records from before the check
 	Fenced  NodeState = "fenced"
 )
 
@@ -83,12 +83,23 @@ func (w *Watch) state(r Replica) NodeState {
 	switch {
 	case !leads && w.fetches[r.key()] < provingFetches:
 		return Down
-	case r.LogEndOffset < w.First.HighWatermark: // under load, a healthy node may always trail the newest one
+	case r.LogEndOffset < w.caughtUpOffset(r):
 		return Lagging
 	case leads && r.LastCaughtUp < w.First.now(): // its fsync hangs, and the high watermark may hang with it
 		return Lagging
 	}
 	return Up
+}
+
+// caughtUpOffset returns the log end that a replica must reach. It is from the first description, because under load a
+// healthy node may always trail the newest one. A voter needs the leader's whole log: if a majority gets no further,
+// the high watermark stands still with it.
+func (w *Watch) caughtUpOffset(r Replica) int64 {
+	if voter, votes := w.Last.Voter(r.NodeID); !votes || voter.key() != r.key() {
+		return w.First.HighWatermark
+	}
+	leader, _ := w.First.Leader()
+	return max(w.First.HighWatermark, leader.LogEndOffset)
 }
 
 // replica returns the entry of a node. Of a node whose disk was replaced, that is the one that fetched last.
