@@ -1,0 +1,73 @@
+package guards
+
+import (
+	"context"
+	"net"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
+	"kstorage/internal/wire"
+)
+
+// callOf returns the request that a running node keeps sending to the address of a stopped controller, or nil.
+func (w *world) callOf(from, to *node) raft.Request {
+	if from.power != running || from.stale || to.deaf || !w.routes(from, to) {
+		return nil
+	}
+	clusterID := from.clusterID()
+	voters := w.votersOf(from)
+	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return v.Endpoints[0].Host == to.host })
+	last := from.log().last()
+	switch {
+	case from.leads() && i >= 0:
+		return &raft.BeginQuorumEpochRequest{
+			ClusterID: &clusterID, Voter: voters[i].Key, LeaderID: raft.NodeID(from.id), Epoch: from.leader.epoch,
+			Endpoints: []raft.Endpoint{from.endpoint()},
+		}
+	case from.leader != nil:
+		return nil
+	case from.isAmong(voters) && i >= 0:
+		return &raft.VoteRequest{
+			ClusterID: &clusterID, Voter: voters[i].Key, ReplicaEpoch: from.metadata().epoch, Replica: from.key(),
+			LastEpoch: last.epoch, LastOffset: last.end,
+		}
+	case !from.isAmong(voters) && slices.Contains(from.list, to.id) && to.host == hostOf(to.id):
+		return &raft.FetchRequest{
+			ClusterID: &clusterID, Replica: from.key(), MaxBytes: 1 << 20, Epoch: from.metadata().epoch,
+			FetchOffset: last.end, LastFetchedEpoch: last.epoch, HighWatermark: raft.NoHighWatermark,
+		}
+	}
+	return nil
+}
+
+// callListeners sends these requests to the listeners of the shipping code.
+func (w *world) callListeners() {
+	for to, l := range w.network.listeners {
+		for _, from := range w.nodes {
+			request := w.callOf(from, to)
+			if request == nil {
+				continue
+			}
+			client, server := w.pipe(from, to, controllerPort)
+			l.deliver(server)
+			w.tasks.Go(func() { call(w.ctx, client, request) })
+		}
+	}
+}
+
+// call sends a request, and ignores its result: the listener knows no leader.
+func call(ctx context.Context, c net.Conn, request raft.Request) {
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, tickTime/2)
+	defer cancel()
+	dial := func(context.Context, string) (net.Conn, error) { return c, nil }
+	client := wire.NewClient(c.RemoteAddr().String(), wire.Self{ClientID: "raft-client"}, dial)
+	defer client.Close()
+	key := raftrpc.Key(request)
+	client.Call(ctx, key.Int16(), key.Request().MaxVersion(), func(version int16) (kmsg.Request, error) {
+		return raftrpc.EncodeRequest(request, version)
+	})
+}

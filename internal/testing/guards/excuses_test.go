@@ -1,0 +1,74 @@
+package guards
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// excuse is a bad outcome that no guard can see. The manual must say so.
+type excuse struct {
+	name     string
+	page     string
+	sentence string // a part of it
+}
+
+var (
+	unheardCluster = excuse{"no node of the old cluster calls", "format.md", "A cluster none of whose nodes calls"}
+	loneStatic     = excuse{"a lone static voter does not listen", "format.md", "A lone static voter does not listen"}
+	notInFstab     = excuse{"a volume that /etc/fstab does not list", "format.md", "that `/etc/fstab` does not list"}
+	unseenTwin     = excuse{"a node may not see that its id is up", "format.md", "without DESCRIBE cannot see a live one"}
+	deletedLog     = excuse{"a deleted log before Kafka 4.4", "format.md", "`__cluster_metadata-0` was deleted"}
+	untriedVoters  = excuse{"the command reaches no voter", "upgrade.md", "if the command reaches no voter"}
+	staticTwin     = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
+	splitNetwork   = excuse{"a majority behind a network split", "disaster-recovery.md",
+		"cannot see a majority behind a network split"}
+	uncopiedVoter = excuse{"a stopped controller's copy that recover did not get", "disaster-recovery.md",
+		"cannot see the log of another controller"}
+
+	excuses = []excuse{
+		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
+		uncopiedVoter,
+	}
+)
+
+func TestExcusesStandInTheManual(t *testing.T) {
+	for _, e := range excuses {
+		page, err := os.ReadFile(filepath.Join("../../../docs", e.page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text := strings.Join(strings.Fields(string(page)), " "); !strings.Contains(text, e.sentence) {
+			t.Errorf("%s: docs/%s does not say %q", e.name, e.page, e.sentence)
+		}
+	}
+}
+
+func (w *world) excuse(e excuse) {
+	w.logf("excused: %s", e.name)
+	w.count("excused: " + e.name)
+}
+
+// endWith ends a case that cannot go on after its excuse.
+func (w *world) endWith(e excuse) {
+	w.excuse(e)
+	w.ended = true
+}
+
+// metadataLost judges a new leader that lacks an acknowledged batch, which the disks of the holders have.
+func (w *world) metadataLost(leader *node, holders []*node, b *batch) {
+	for _, holder := range holders {
+		if leader != w.recoveredBy || holder.broker || holder == leader {
+			w.fail("%v leads without the acknowledged metadata before offset %d, which %v has", leader, b.end, holder)
+		}
+	}
+	w.excuse(uncopiedVoter)
+}
+
+// recordsLost judges the leader of a partition that lacks acknowledged records, which the disk of a holder has.
+func (w *world) recordsLost(p partition, holder *node, count int) {
+	if !w.lossAccepted {
+		w.fail("node %d leads %s without %d acknowledged records that %v has", p.Leader, p.name, count, holder)
+	}
+}

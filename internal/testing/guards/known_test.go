@@ -1,0 +1,84 @@
+package guards
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+// TestKnownAccidents runs scenarios that have had a false yes or a dead end. Unlike a seed, each keeps its meaning when
+// the generator changes. It also checks that the verdicts and fixes are the expected ones, so that a scenario cannot
+// pass by missing its point.
+func TestKnownAccidents(t *testing.T) {
+	three := shape{voters: 3, brokers: 2, replicas: 2, dataDisks: 2, minISR: 1, minISRFrom: inFiles}
+	with := func(s shape, change func(*shape)) shape {
+		change(&s)
+		return s
+	}
+	separate := with(three, func(s *shape) { s.separateMetadata = true })
+	combined := with(separate, func(s *shape) { s.combined = true }) // events-0 is on the nodes 3 and 11
+	loneStatic := with(three, func(s *shape) {
+		s.voters = 1
+		s.static = true
+	})
+	threeReplicas := with(three, func(s *shape) {
+		s.brokers = 3
+		s.replicas = 3
+	})
+	after := func(kind accidentKind, node int32) accident { return accident{kind: kind, node: node, settles: true} }
+	ofDataDisks := func(kind accidentKind, node int32) []accident {
+		return []accident{{kind: kind, node: node, disk: 1}, {kind: diskLost, node: node, disk: 1, settles: true}}
+	}
+	stuck := func(node int32) accident { return accident{kind: nodeStale, node: node, variant: true} }
+	boot := question{kind: askBoot}
+	for _, test := range []struct {
+		name     string
+		scenario scenario
+		want     string // an event of the case
+	}{
+		{"the last replica in sync is dropped from log.dirs",
+			scenario{separate, append([]accident{after(hostDead, 12)}, ofDataDisks(diskDropped, 11)...), boot},
+			"fix: unclean election"},
+		{"the same on a combined node",
+			scenario{combined, append([]accident{after(hostDead, 11)}, ofDataDisks(diskDropped, 3)...), boot},
+			"fix: unclean election"},
+		{"the last replica in sync is lost beside a corrupt log",
+			scenario{separate, []accident{
+				after(hostDead, 12), after(logCorrupt, 11), {kind: diskLost, node: 11, disk: 1}, {kind: diskLost, node: 11, disk: 2},
+			}, boot},
+			"fix: unclean election"},
+		{"a static list grows", scenario{loneStatic, []accident{after(listEdited, 1)}, boot}, "fix: correct the list"},
+		{"a voter's id is copied", scenario{three, []accident{after(idCopied, 2)}, boot}, "fix: change node.id"},
+		{"a broker's id is copied", scenario{three, []accident{after(idCopied, 11)}, boot}, "fix: change node.id"},
+		{"a voter that lists only itself loses its disk",
+			scenario{three, []accident{after(listEdited, 1), after(diskLost, 1)}, boot}, "fix: correct the list"},
+		{"all controllers lose their disks", scenario{three, []accident{after(votersLost, 1)}, boot}, "recover: yes"},
+		{"a volume is not mounted", scenario{three, []accident{after(diskUnmounted, 11)}, boot}, "fix: mount"},
+		{"a voter is deaf",
+			scenario{three, []accident{after(nodeDeaf, 3)}, question{kind: askHealth}}, "status: no"},
+		{"a stale broker is asked about itself",
+			scenario{three, []accident{after(nodeStale, 11), after(hostDead, 12)},
+				question{kind: askCanStop, node: 11, throughBroker: true}},
+			"status --can-stop: no"},
+		{"a stale broker would be elected",
+			scenario{threeReplicas, []accident{after(nodeStale, 12)}, question{kind: askCanStop, node: 11}},
+			"status --can-stop: no"},
+		{"the quorum commits nothing",
+			scenario{three, []accident{stuck(1), stuck(2), stuck(3)}, question{kind: askCanStop, node: 11}},
+			"status --can-stop: no"},
+		{"a broker is starting again",
+			scenario{three, []accident{{kind: nodeRestarted, node: 11}}, question{kind: askHealth}}, "status: no"},
+		{"recover has no network",
+			scenario{three, nil, question{kind: askRecover, disaster: noNetwork}}, "recover: no"},
+		{"recover has no name server",
+			scenario{three, nil, question{kind: askRecover, disaster: noNameServer}}, "recover: no"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			for seed := range uint64(3) { // the seed chooses the leader, and the disk of each replica
+				o := run(t, test.scenario, rand.New(rand.NewPCG(seed, 0)))
+				if o.failure != "" || o.counts[test.want] == 0 {
+					t.Fatalf("want %q\n%s", test.want, o.report(test.scenario))
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,150 @@
+package guards
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
+)
+
+const (
+	brokerPort     = 9092
+	controllerPort = 9093
+	noBrokerEpoch  = -1
+)
+
+// volume is the file system of one log directory.
+type volume struct {
+	clusterID   string // "": it is not formatted
+	directoryID uuid.UUID
+
+	log     *metadataLog // nil: it has none
+	epoch   raft.Epoch   // in quorum-state
+	corrupt bool         // its log cannot be read
+
+	records    map[string]int // how many of its acknowledged records each partition has here
+	cleanEpoch int64          // the broker epoch that a clean shutdown has left
+	hasRun     bool           // a server has run on it
+	locked     bool           // a crash has left the lock file
+
+	written bool // the real directory has this state, and perhaps more files from the shipping code
+}
+
+func newVolume() *volume { return &volume{records: map[string]int{}, cleanEpoch: noBrokerEpoch} }
+
+// power is the state of a node's machine and process.
+type power int
+
+const (
+	stopped power = iota // its machine refuses connections
+	running
+	dead // its machine does not respond
+)
+
+// node is a machine with a Kafka server.
+type node struct {
+	id         int32
+	host       string
+	controller bool
+	broker     bool
+	extra      bool // an accident has added it, and the cluster is whole without it
+
+	// Its server.properties.
+	list        []int32 // the controllers
+	logDirs     []string
+	metadataDir string // "": the first of logDirs
+
+	volumes   map[string]*volume // by directory
+	unmounted map[string]*volume // volumes has an empty one at the same place
+	fstab     []string
+
+	power    power
+	nameGone bool // the name server does not know the host
+	deaf     bool // its controller listener refuses connections
+	stale    bool // it does not fetch the metadata log
+	stuck    bool // it fetches, but its log does not grow
+
+	// The options that the operator adds to format --auto.
+	givenClusterID string
+	acceptsLoss    bool
+
+	process
+}
+
+// process is what a node forgets when it stops.
+type process struct {
+	incarnation uuid.UUID
+	leader      *leadership // that it follows or has
+	applied     *batch      // the last one
+	brokerEpoch int64
+	serves      bool // its broker listener is open
+}
+
+func (n *node) String() string { return n.host }
+
+func hostOf(id int32) string { return fmt.Sprint("node", id) }
+
+func (n *node) address(port int) string { return fmt.Sprintf("%s:%d", n.host, port) }
+
+// directories returns the node's log directories, the metadata directory first.
+func (n *node) directories() []string {
+	if n.metadataDir == "" {
+		return n.logDirs
+	}
+	return slices.Concat([]string{n.metadataDir}, n.logDirs)
+}
+
+func (n *node) metadata() *volume { return n.volumes[n.directories()[0]] }
+
+func (n *node) log() *metadataLog { return n.metadata().log }
+
+func (n *node) image() *metadata.Image { return n.applied.image }
+
+func (n *node) clusterID() string { return n.metadata().clusterID }
+
+func (n *node) key() raft.ReplicaKey {
+	return raft.ReplicaKey{NodeID: raft.NodeID(n.id), DirectoryID: n.metadata().directoryID}
+}
+
+func (n *node) endpoint() raft.Endpoint {
+	return raft.Endpoint{Listener: "CONTROLLER", Host: n.host, Port: controllerPort}
+}
+
+func (n *node) voter() raft.Voter {
+	return raft.Voter{Key: n.key(), Endpoints: []raft.Endpoint{n.endpoint()}, MaxKRaftVersion: 1}
+}
+
+// is reports whether the node is the voter with a key. A static voter has no directory id.
+func (n *node) is(key raft.ReplicaKey) bool {
+	return key == n.key() || key == raft.ReplicaKey{NodeID: raft.NodeID(n.id)}
+}
+
+func (n *node) leads() bool { return n.leader != nil && n.leader.node == n }
+
+// replica returns the volume in log.dirs that has a partition, or nil.
+func (n *node) replica(partition string) *volume {
+	for _, dir := range n.logDirs {
+		if _, ok := n.volumes[dir].records[partition]; ok {
+			return n.volumes[dir]
+		}
+	}
+	return nil
+}
+
+// survivingVolumes returns the node's volumes, mounted or not.
+func (n *node) survivingVolumes() (all []*volume) {
+	for _, dir := range n.directories() {
+		all = append(all, n.volumes[dir])
+		if v := n.unmounted[dir]; v != nil {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+func (n *node) isFormatted() bool {
+	return !slices.ContainsFunc(n.directories(), func(dir string) bool { return n.volumes[dir].clusterID == "" })
+}

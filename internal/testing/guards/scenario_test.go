@@ -1,0 +1,186 @@
+package guards
+
+import (
+	"math/rand/v2"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// scenario is one case of the search.
+type scenario struct {
+	shape     shape
+	accidents []accident
+	question  question
+}
+
+// shape is a healthy cluster. Its controllers have the ids from 1, and its other brokers those from firstBroker.
+type shape struct {
+	voters   int
+	brokers  int // that are no controllers
+	static   bool
+	combined bool // the controllers are brokers too
+
+	replicas         int
+	dataDisks        int  // of each broker
+	separateMetadata bool // a broker has a metadata.log.dir of its own
+
+	minISR     int
+	minISRFrom minISRSource
+	elr        bool // eligible leader replicas
+	kafka39    bool // the nodes have the files and responses of Kafka 3.9
+}
+
+const firstBroker = 11
+
+// minISRSource is the place where min.insync.replicas is set.
+type minISRSource string
+
+const (
+	inFiles    minISRSource = "files"
+	forTopic   minISRSource = "topic"
+	forCluster minISRSource = "cluster"
+	forBrokers minISRSource = "each broker"
+)
+
+// accident is something that happens to a node.
+type accident struct {
+	kind    accidentKind
+	node    int32
+	disk    int      // among the node's disks, modulo their number
+	api     kmsg.Key // of a request that is refused or unanswered
+	variant bool     // see accidentKind
+	settles bool     // the sessions expire before the next accident or the question
+}
+
+type accidentKind string
+
+// The comments say what accident.variant means.
+const (
+	diskLost      accidentKind = "disk lost"          // the node had stopped cleanly
+	diskDropped   accidentKind = "disk dropped"       // the node had stopped cleanly
+	diskUnmounted accidentKind = "disk unmounted"     // /etc/fstab does not list it
+	logCorrupt    accidentKind = "log corrupt"        // the node had stopped cleanly
+	logRemoved    accidentKind = "log removed"        // the node had stopped cleanly
+	listEdited    accidentKind = "list edited"        // a static list grows, and a dynamic one has only its node
+	idCopied      accidentKind = "node.id copied"     // to a second machine
+	hostDead      accidentKind = "dead"               // its name is gone too
+	nodeDeaf      accidentKind = "deaf"               // its controller listener has a wrong bind address
+	nodeStale     accidentKind = "stale"              // it still fetches, but gets no further
+	nodeRestarted accidentKind = "restarted"          // it had stopped cleanly
+	powerCut      accidentKind = "power cut"          // all nodes stop
+	votersLost    accidentKind = "voters lost"        // all controllers lose their disks
+	refused       accidentKind = "request refused"    // by all nodes
+	unanswered    accidentKind = "request unanswered" // by all nodes
+)
+
+// question is what the operator asks after the accidents.
+type question struct {
+	kind          questionKind
+	node          int32
+	throughBroker bool
+	firewall      bool     // the operator's machine reaches only the kind of listener that it asks
+	disaster      disaster // of askRecover
+}
+
+type questionKind string
+
+const (
+	askBootstrap questionKind = "format --auto on a new cluster"
+	askBoot      questionKind = "format --auto"
+	askCanStop   questionKind = "status --can-stop"
+	askHealth    questionKind = "status --partitions"
+	askRecover   questionKind = "recover"
+)
+
+// disaster is why the operator of a controller finds no majority.
+type disaster string
+
+const (
+	hostsGone    disaster = "the other controllers' hosts are gone"
+	namesGone    disaster = "the other controllers' names are gone"
+	disksGone    disaster = "the other controllers' disks are gone"
+	noNetwork    disaster = "this machine has no network"
+	noNameServer disaster = "this machine has no name server"
+	networkSplit disaster = "the other controllers are behind a network split"
+)
+
+func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+func oneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
+
+func newScenario(r *rand.Rand) scenario {
+	s := scenario{shape: newShape(r)}
+	ids := s.shape.nodeIDs()
+	s.question = question{
+		kind: pick(r, askBootstrap, askBoot, askBoot, askBoot, askBoot, askCanStop, askCanStop, askCanStop, askHealth,
+			askRecover),
+		node:          pick(r, ids...),
+		throughBroker: oneIn(r, 2),
+		firewall:      oneIn(r, 8),
+		disaster:      pick(r, hostsGone, namesGone, disksGone, noNetwork, noNameServer, networkSplit),
+	}
+	node := pick(r, ids...)
+	for range pick(r, 0, 1, 1, 2, 2, 2, 3, 3, 3, 3) {
+		if !oneIn(r, 3) { // some faults need two accidents on one node
+			node = pick(r, ids...)
+		}
+		s.accidents = append(s.accidents, accident{
+			kind:    pick(r, likelyAccidents[s.question.kind]...),
+			node:    node,
+			disk:    r.IntN(6),
+			api:     pick(r, refusable...),
+			variant: oneIn(r, 3),
+			settles: !oneIn(r, 3),
+		})
+	}
+	return s
+}
+
+func newShape(r *rand.Rand) shape {
+	s := shape{
+		voters:           pick(r, 1, 2, 3, 3, 3, 4, 5),
+		static:           oneIn(r, 2),
+		combined:         oneIn(r, 2),
+		replicas:         pick(r, 1, 2, 2, 3, 3),
+		dataDisks:        pick(r, 1, 2),
+		separateMetadata: oneIn(r, 3),
+		minISRFrom:       pick(r, inFiles, forTopic, forCluster, forBrokers),
+		kafka39:          oneIn(r, 4),
+	}
+	s.minISR = 1 + r.IntN(s.replicas)
+	s.elr = !s.kafka39 && s.minISRFrom != forBrokers && oneIn(r, 2)
+	s.brokers = s.replicas
+	if s.combined {
+		s.brokers = max(s.replicas-s.voters, r.IntN(2))
+	}
+	return s
+}
+
+func (s shape) nodeIDs() (ids []int32) {
+	for i := range int32(s.voters) {
+		ids = append(ids, 1+i)
+	}
+	for i := range int32(s.brokers) {
+		ids = append(ids, firstBroker+i)
+	}
+	return ids
+}
+
+// likelyAccidents has the accidents for each question. One that is listed twice is twice as likely.
+var likelyAccidents = map[questionKind][]accidentKind{
+	askBootstrap: {hostDead, diskUnmounted, refused, unanswered},
+	askBoot: {
+		diskLost, diskLost, diskLost, diskDropped, diskDropped, diskUnmounted, logCorrupt, logRemoved, listEdited,
+		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, unanswered,
+	},
+	askCanStop: {
+		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, unanswered,
+	},
+	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, unanswered},
+	askRecover: {hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted},
+}
+
+var refusable = []kmsg.Key{
+	kmsg.Fetch, kmsg.DescribeQuorum, kmsg.DescribeCluster, kmsg.DescribeConfigs, kmsg.DescribeConfigs, kmsg.DescribeACLs,
+	kmsg.Metadata,
+}

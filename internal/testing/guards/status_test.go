@@ -1,0 +1,189 @@
+package guards
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"kstorage/internal/client"
+	"kstorage/internal/health"
+	"kstorage/internal/metadata"
+)
+
+const (
+	statusTimeout     = 12 * time.Second
+	healthyStatusTime = 4 * time.Second
+)
+
+// asker is a question of package client.
+type asker interface {
+	Ask(context.Context, *client.Cluster) (client.Verdict, error)
+}
+
+// ask runs status on the operator's machine. It returns all that a no has printed.
+func (w *world) ask(q question, command asker) (verdict client.Verdict, text string) {
+	options := client.Options{
+		Controllers: !q.throughBroker, Settings: client.DefaultSettings(), Program: "kstorage",
+		Dial: w.dialer(nil), OnWait: func(string) {},
+	}
+	options.Settings.Timeout = statusTimeout
+	port, otherPort := controllerPort, brokerPort
+	if q.throughBroker {
+		port, otherPort = otherPort, port
+	}
+	if q.firewall {
+		w.network.closedPort = otherPort
+	}
+	for _, n := range w.nodesWhere(func(n *node) bool { return !n.extra }) {
+		address := n.address(port)
+		switch {
+		case q.throughBroker && !n.broker, !q.throughBroker && !n.controller:
+		case n.id == q.node: // a script on a node asks that node first
+			options.Bootstrap = slices.Insert(options.Bootstrap, 0, address)
+		default:
+			options.Bootstrap = append(options.Bootstrap, address)
+		}
+	}
+	var err error
+	w.outside(func() {
+		cluster := client.NewCluster(options)
+		defer cluster.Close()
+		verdict, err = command.Ask(w.ctx, cluster)
+	})
+	lines := append(slices.Clone(verdict.Warnings), textOf(err))
+	if verdict.Stop != nil {
+		lines = append(lines, verdict.Stop.Reason)
+	} else if verdict.Status != nil {
+		lines = append(lines, verdict.Status.Reason)
+	}
+	text = strings.Join(lines, "\n")
+	w.logf("%+v says %t: %s", command, verdict.Good, text)
+	return verdict, text
+}
+
+// askCanStop asks until it gets a yes, and then stops the node.
+func (w *world) askCanStop(q question, healthy bool) {
+	command := client.StopQuestion{NodeID: q.node}
+	repaired := healthy
+	for range maxFixes {
+		start := time.Now()
+		verdict, text := w.ask(q, command)
+		if took := time.Since(start); healthy && !q.firewall && took > healthyStatusTime {
+			w.fail("a healthy cluster gets its verdict after %v", took)
+		}
+		if verdict.Good {
+			w.count("status --can-stop: yes")
+			w.stopAsAllowed(w.node(q.node), command, q)
+			return
+		}
+		w.count("status --can-stop: no")
+		switch {
+		case w.ended:
+			return
+		case strings.Contains(text, "--allow-downtime") && !command.AllowDowntime:
+			command.AllowDowntime = true
+		case strings.Contains(text, "--min-insync-replicas") && command.MinISR == 0:
+			command.MinISR = w.minISRInFiles()
+		case strings.Contains(text, "permission") && w.grantPermissions(nil):
+		case repaired:
+			w.fail("a healthy cluster gets no yes: %s", text)
+			return
+		default:
+			w.grantPermissions(nil)
+			w.repair()
+			repaired = true
+		}
+	}
+}
+
+// stopAsAllowed stops a node after a yes, and checks what is left.
+func (w *world) stopAsAllowed(n *node, command client.StopQuestion, q question) {
+	if n.power != running {
+		return
+	}
+	inService := false
+	if b := w.committed.last().image.Broker(n.id); b != nil {
+		inService = !b.Fenced
+	}
+	w.stopNode(n, true)
+	w.pass(settleTime)
+	w.changeMetadata()
+	if !w.commits() {
+		w.quorumLost(n, command.AllowDowntime && w.voters <= 2, q)
+		return
+	}
+	image := w.committed.last().image
+	for p := range partitionsOf(image) {
+		others := p.Replicas.Len() - 1
+		if !inService || others == 0 || !p.Replicas.Contains(n.id) {
+			continue
+		}
+		if got, want := w.inSync(p), min(w.minimum(image, p), others); got < want {
+			w.fail("without %v, %s has %d working replicas in sync, not %d: leader %d, ISR %v",
+				n, p.name, got, want, p.Leader, p.ISR.IDs())
+		}
+	}
+}
+
+func (w *world) commits() bool {
+	return slices.ContainsFunc(w.leaderships(), (*leadership).hasCommittedAll)
+}
+
+func (w *world) quorumLost(stopped *node, allowed bool, q question) {
+	anyDeaf := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.deaf })
+	switch {
+	case allowed:
+	case anyDeaf && q.throughBroker && q.firewall:
+		w.excuse(untriedVoters)
+	default:
+		w.fail("without %v, the quorum commits nothing", stopped)
+	}
+}
+
+// askHealth asks status --partitions. After a yes, the leader fails.
+func (w *world) askHealth(q question, healthy bool) {
+	for _, twin := range w.nodesWhere(func(n *node) bool { return n.extra }) {
+		w.formatByHand(twin)
+		w.startNode(twin)
+	}
+	w.pass(2 * tickTime)
+	command := client.HealthQuestion{Requirements: health.Requirements{Partitions: true}}
+	verdict, text := w.ask(q, command)
+	if !verdict.Good {
+		w.count("status: no")
+		if healthy {
+			w.fail("a healthy cluster gets no yes: %s", text)
+		}
+		return
+	}
+	w.count("status: yes")
+	w.checkHealthy()
+	if leaders := w.leaderships(); len(leaders) == 1 && w.voters >= 3 {
+		w.stopNode(leaders[0].node, false)
+		w.pass(checkQuorumMillis*time.Millisecond + 2*tickTime)
+		if !w.commits() {
+			w.quorumLost(leaders[0].node, false, q)
+		}
+	}
+}
+
+func (w *world) checkHealthy() {
+	for _, n := range w.nodes {
+		// A broker of Kafka 3.9 does not list fenced brokers. The verdict then says that it covers those with replicas.
+		covered := n.controller || !w.kafka39 || w.committed.last().image.Replicas(n.id) > 0
+		switch {
+		case n.extra && n.controller && w.static:
+			w.endWith(staticTwin)
+		case n.extra && n.isCurrent() && w.hasLiveTwin(n):
+			w.fail("status is healthy, but two machines have the id %d", n.id)
+		case covered && !n.isCurrent() && !w.hasLiveTwin(n):
+			w.fail("status is healthy, but %v does not get the metadata", n)
+		}
+	}
+	for p := range partitionsOf(w.committed.last().image) {
+		if p.Leader == metadata.NoLeader || w.inSync(p) < p.Replicas.Len() {
+			w.fail("status is healthy, but %s has %d working replicas in sync", p.name, w.inSync(p))
+		}
+	}
+}
