@@ -58,7 +58,8 @@ func readGSSAPI(key string, get Lookup) (sasl.Mechanism, error) {
 			What: "only one of -Djava.security.krb5.realm and -Djava.security.krb5.kdc is set", Fix: "set both or neither",
 		}
 	}
-	if config.Service, err = serviceName(module, where, get); err != nil {
+	config.Service, err = serviceName(module, where, get)
+	if err != nil {
 		return nil, err
 	}
 	return kerberos.New(config), nil

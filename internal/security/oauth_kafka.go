@@ -29,7 +29,7 @@ const (
 
 // setting is a Lookup for Kafka's handler. A key with the prefix of the mechanism takes precedence.
 func (r *oauthReader) setting(key string) (value, where string, ok bool) {
-	if value, where, ok = r.get("oauthbearer." + key); ok {
+	if value, where, ok := r.get("oauthbearer." + key); ok {
 		return value, where, ok
 	}
 	return r.get(key)
@@ -126,7 +126,8 @@ func (r *oauthReader) jwtBearer() oauth.Grant {
 
 // file returns the path in a setting, "" if it is not set.
 func (r *oauthReader) file(key string) (path, where string) {
-	if path, where, _ = r.setting(key); path != "" {
+	path, where, _ = r.setting(key)
+	if path != "" {
 		absolute, _ := filepath.Abs(path)
 		r.checkAllowed("files", key, where, path, absolute)
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 	"time"
 
@@ -52,7 +51,8 @@ func readCache(name string, user principal) (*ticket, error) {
 // cachePath returns the file of a cache, whose name is [TYPE:]PATH.
 func cachePath(name string) (string, error) {
 	kind, path, _ := strings.Cut(name, ":")
-	switch kind = strings.ToUpper(kind); kind {
+	kind = strings.ToUpper(kind)
+	switch kind {
 	case "FILE":
 		return path, nil
 	case "KEYRING", "KCM", "DIR", "API", "MEMORY":
@@ -80,14 +80,10 @@ func decodeCache(data []byte) (tgt *ticket, err error) {
 	}
 	owner := c.principal()
 	for len(c.rest) > 0 {
-		t, encoded := c.credential(version)
-		if c.short || !t.client.equal(owner) || !t.server.equal(ticketService(owner.realm, owner.realm)) {
-			continue
+		t := c.credential(version)
+		if !c.short && t.client.equal(owner) && t.server.equal(ticketService(owner.realm, owner.realm)) {
+			tgt = t
 		}
-		if err := decode(t.ticket.Unmarshal, encoded); err != nil {
-			return nil, err
-		}
-		tgt = t
 	}
 	if c.short && tgt == nil { // after the TGT, another program may be appending a service ticket
 		return nil, errCorrupt
@@ -131,16 +127,16 @@ func (c *cursor) principal() (p principal) {
 	return p
 }
 
-// credential reads an entry. The ticket itself stays encoded, because some entries have settings in its place.
-func (c *cursor) credential(version int64) (t *ticket, encoded []byte) {
-	t = &ticket{}
+// credential reads an entry of a ticket cache.
+func (c *cursor) credential(version int64) *ticket {
+	t := &ticket{}
 	t.client = c.principal()
 	t.server = c.principal()
 	if version == 0x0503 {
 		c.take(2) // the type of the key, twice
 	}
 	t.key.KeyType = int32(c.number(2))
-	t.key.KeyValue = slices.Clone(c.data())
+	t.key.KeyValue = c.data()
 	c.take(4 + 4) // the times of the authentication and of the start
 	t.end = c.time()
 	t.renewable = c.time().After(t.end)
@@ -151,7 +147,7 @@ func (c *cursor) credential(version int64) (t *ticket, encoded []byte) {
 			c.data()
 		}
 	}
-	encoded = c.data()
+	t.sealed = c.data()
 	c.data() // a second ticket
-	return t, encoded
+	return t
 }

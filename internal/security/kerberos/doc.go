@@ -10,8 +10,8 @@
 // Of krb5.conf, these apply: include, includedir, default_realm, default_keytab_name, dns_lookup_kdc, dns_fallback,
 // dns_canonicalize_hostname, the three lists of encryption types, the kdc of each realm, [domain_realm] and [capaths].
 //
-// The messages and the cryptography are those of gokrb5, which no other package imports. Its client is not used: that
-// takes no context, trusts the lengths that it reads, reports the KDC's error codes only as text, and can print keys.
+// The cryptography, the basic types and the reader of keytabs are gokrb5's, which no other package imports. Its client
+// is not used: that takes no context, trusts the lengths that it reads, and has the KDC's error codes only as text.
 //
 // Left out: passwords, DES and RC4, FAST, PKINIT, KDC proxies, and ticket caches that are no files.
 //

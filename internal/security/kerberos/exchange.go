@@ -9,52 +9,58 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jcmturner/gofork/encoding/asn1"
 	"github.com/jcmturner/gokrb5/v8/crypto"
 	"github.com/jcmturner/gokrb5/v8/iana"
+	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/iana/flags"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
 	"github.com/jcmturner/gokrb5/v8/iana/patype"
-	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
 // ticket is a TGT or a service ticket, with its session key.
 type ticket struct {
 	client, server principal
-	ticket         messages.Ticket
+	sealed         []byte // as the KDC has encoded it
 	key            types.EncryptionKey
 	end            time.Time // by the local clock
 	renewable      bool      // a renewal would extend it
 }
 
-// kdcClient performs the exchanges of RFC 4120, section 3. A refusal of the KDC is a messages.KRBError.
+// kdcClient performs the exchanges of RFC 4120, section 3. A refusal of the KDC is a kdcError.
 type kdcClient struct {
 	*realms
 	transport *transport
 }
 
 // newRequest returns a request for a ticket that lasts as long as the KDC allows.
-func newRequest(kind int, server principal, encryptionTypes []int32) messages.KDCReqFields {
+func newRequest(kind int, server principal, encryptionTypes []int32) kdcRequest {
 	var nonce [4]byte
 	rand.Read(nonce[:])
-	return messages.KDCReqFields{PVNO: iana.PVNO, MsgType: kind, ReqBody: messages.KDCReqBody{
-		KDCOptions: types.NewKrbFlags(), Realm: server.realm, SName: server.name, Till: time.Unix(0, 0).UTC(),
-		Nonce: int(binary.BigEndian.Uint32(nonce[:]) >> 1), EType: encryptionTypes,
+	return kdcRequest{Version: iana.PVNO, Kind: kind, Body: requestBody{
+		Options: types.NewKrbFlags(), Realm: server.realm, Server: server.name, End: time.Unix(0, 0).UTC(),
+		Nonce: int(binary.BigEndian.Uint32(nonce[:]) >> 1), EncryptionTypes: encryptionTypes,
 	}}
 }
 
-func (c kdcClient) send(realm string, marshal func() ([]byte, error)) ([]byte, error) {
-	request, err := marshal()
+// send sends a request to the KDCs of its realm.
+func (c kdcClient) send(q kdcRequest) (kdcResponse, error) {
+	request, err := marshal(q.Kind, q)
 	if err != nil {
-		return nil, err
+		return kdcResponse{}, err
 	}
-	addresses, err := c.kdcs(context.Background(), realm)
+	addresses, err := c.kdcs(context.Background(), q.Body.Realm)
 	if err != nil {
-		return nil, err
+		return kdcResponse{}, err
 	}
-	return c.transport.send(addresses, request)
+	response, err := c.transport.send(addresses, request)
+	if err != nil {
+		return kdcResponse{}, err
+	}
+	return unmarshal[kdcResponse](response, msgtype.KRB_AS_REP, msgtype.KRB_TGS_REP)
 }
 
 // initialTicket gets a TGT with the keys of a keytab. allowed has the encryption types in the preferred order.
@@ -62,14 +68,15 @@ func (c kdcClient) initialTicket(k *keys, allowed []int32) (*ticket, error) {
 	// The KDC encrypts its response with any of the offered types, so the keytab must have them all.
 	offered := slices.DeleteFunc(slices.Clone(allowed), func(id int32) bool { return k.ofType(id) == nil })
 	realm := k.owner.realm
-	q := messages.ASReq{KDCReqFields: newRequest(msgtype.KRB_AS_REQ, ticketService(realm, realm), offered)}
-	q.ReqBody.CName = k.owner.name
-	response, err := c.send(realm, q.Marshal)
+	q := newRequest(msgtype.KRB_AS_REQ, ticketService(realm, realm), offered)
+	q.Body.Client = k.owner.name
+	r, err := c.send(q)
 	if demand, ok := refusedWith(err, errorcode.KDC_ERR_PREAUTH_REQUIRED); ok {
-		if q.PAData, err = encryptedTimestamp(k.ofType(preferredType(demand, offered))[0]); err != nil {
+		q.Proof, err = encryptedTimestamp(k.ofType(preferredType(demand, offered))[0])
+		if err != nil {
 			return nil, err
 		}
-		response, err = c.send(realm, q.Marshal)
+		r, err = c.send(q)
 	}
 	if _, ok := refusedWith(err, errorcode.KDC_ERR_PREAUTH_FAILED, errorcode.KRB_AP_ERR_BAD_INTEGRITY); ok {
 		return nil, k.outdated()
@@ -77,28 +84,24 @@ func (c kdcClient) initialTicket(k *keys, allowed []int32) (*ticket, error) {
 	if err != nil {
 		return nil, err
 	}
-	var r messages.ASRep
-	if err := decode(r.Unmarshal, response); err != nil {
-		return nil, err
-	}
-	for _, key := range k.ofType(r.EncPart.EType) { // the version may differ from the KDC's for the same key
-		if plain, err := decrypt(r.EncPart, key, keyusage.AS_REP_ENCPART); err == nil {
-			return issued(r.KDCRepFields, plain, q.ReqBody)
+	for _, key := range k.ofType(r.Secret.EType) { // the version may differ from the KDC's for the same key
+		if plain, err := decrypt(r.Secret, key, keyusage.AS_REP_ENCPART); err == nil {
+			return issued(q, r, plain)
 		}
 	}
 	return nil, k.outdated()
 }
 
 // refusedWith returns the KDC's refusal, if it has one of the codes.
-func refusedWith(err error, codes ...int32) (messages.KRBError, bool) {
-	refusal, ok := errors.AsType[messages.KRBError](err)
-	return refusal, ok && slices.Contains(codes, refusal.ErrorCode)
+func refusedWith(err error, codes ...int32) (kdcError, bool) {
+	refusal, ok := errors.AsType[kdcError](err)
+	return refusal, ok && slices.Contains(codes, refusal.Code)
 }
 
 // preferredType returns the offered encryption type that the KDC names first for the pre-authentication.
-func preferredType(demand messages.KRBError, offered []int32) int32 {
+func preferredType(demand kdcError, offered []int32) int32 {
 	var methods types.PADataSequence
-	if decode(methods.Unmarshal, demand.EData) != nil {
+	if decode(methods.Unmarshal, demand.Data) != nil {
 		return offered[0]
 	}
 	for _, method := range methods {
@@ -137,19 +140,22 @@ func decrypt(data types.EncryptedData, key types.EncryptionKey, usage uint32) (p
 }
 
 // issued returns the ticket of a response. plain is its decrypted part.
-func issued(r messages.KDCRepFields, plain []byte, request messages.KDCReqBody) (*ticket, error) {
-	var part messages.EncKDCRepPart
-	if err := decode(part.Unmarshal, plain); err != nil {
+func issued(q kdcRequest, r kdcResponse, plain []byte) (*ticket, error) {
+	secret, err := unmarshal[responseSecret](plain, asnAppTag.EncASRepPart, asnAppTag.EncTGSRepPart)
+	if err != nil {
 		return nil, err
 	}
-	if part.Nonce != request.Nonce {
+	if secret.Nonce != q.Body.Nonce {
 		return nil, errors.New("it belongs to another request")
 	}
-	start := cmp.Or(part.StartTime, part.AuthTime)
+	lifetime := secret.End.Sub(cmp.Or(secret.Start, secret.AuthTime))
 	return &ticket{
-		client: principal{r.CName, r.CRealm}, server: principal{part.SName, part.SRealm},
-		ticket: r.Ticket, key: part.Key,
-		end: time.Now().Add(part.EndTime.Sub(start)), renewable: part.RenewTill.After(part.EndTime),
+		client:    principal{r.Client, r.ClientRealm},
+		server:    principal{secret.Server, secret.ServerRealm},
+		sealed:    r.Ticket.Bytes,
+		key:       secret.Key,
+		end:       time.Now().Add(lifetime),
+		renewable: secret.RenewUntil.After(secret.End),
 	}, nil
 }
 
@@ -159,29 +165,26 @@ func (c kdcClient) grant(tgt *ticket, server principal, options ...int) (*ticket
 	if err != nil {
 		return nil, err
 	}
-	q := messages.TGSReq{KDCReqFields: newRequest(msgtype.KRB_TGS_REQ, server, allowed)}
-	types.SetFlags(&q.ReqBody.KDCOptions, options)
-	if q.PAData, err = tgt.authorize(q.ReqBody); err != nil {
-		return nil, err
-	}
-	response, err := c.send(server.realm, q.Marshal)
+	q := newRequest(msgtype.KRB_TGS_REQ, server, allowed)
+	types.SetFlags(&q.Body.Options, options)
+	q.Proof, err = tgt.authorize(q.Body)
 	if err != nil {
 		return nil, err
 	}
-	var r messages.TGSRep
-	if err := decode(r.Unmarshal, response); err != nil {
-		return nil, err
-	}
-	plain, err := decrypt(r.EncPart, tgt.key, keyusage.TGS_REP_ENCPART_SESSION_KEY)
+	r, err := c.send(q)
 	if err != nil {
 		return nil, err
 	}
-	return issued(r.KDCRepFields, plain, q.ReqBody)
+	plain, err := decrypt(r.Secret, tgt.key, keyusage.TGS_REP_ENCPART_SESSION_KEY)
+	if err != nil {
+		return nil, err
+	}
+	return issued(q, r, plain)
 }
 
 // authorize returns the proof that a request comes from the owner of the TGT.
-func (t *ticket) authorize(body messages.KDCReqBody) (types.PADataSequence, error) {
-	encoded, err := body.Marshal()
+func (t *ticket) authorize(body requestBody) (types.PADataSequence, error) {
+	encoded, err := asn1.Marshal(body)
 	if err != nil {
 		return nil, err
 	}
@@ -209,11 +212,14 @@ func (t *ticket) present(checksum types.Checksum, usage uint32) (request []byte,
 	if err != nil {
 		return nil, 0, err
 	}
-	q := messages.APReq{PVNO: iana.PVNO, MsgType: msgtype.KRB_AP_REQ, APOptions: types.NewKrbFlags(), Ticket: t.ticket}
-	if q.EncryptedAuthenticator, err = crypto.GetEncryptedData(plain, t.key, usage, 0); err != nil {
+	encrypted, err := crypto.GetEncryptedData(plain, t.key, usage, 0)
+	if err != nil {
 		return nil, 0, err
 	}
-	request, err = q.Marshal()
+	request, err = marshal(msgtype.KRB_AP_REQ, apRequest{
+		Version: iana.PVNO, Kind: msgtype.KRB_AP_REQ, Options: types.NewKrbFlags(), Authenticator: encrypted,
+		Ticket: asn1.RawValue{Class: asn1.ClassContextSpecific, Tag: 3, IsCompound: true, Bytes: t.sealed},
+	})
 	return request, uint64(authenticator.SeqNumber), err
 }
 

@@ -49,7 +49,7 @@ func TestTicketCache(t *testing.T) {
 	whole := read(t, "alice.cache")
 	for _, name := range []string{"testdata/alice.cache", "FILE:" + temporary(t, whole[:len(whole)-9])} {
 		tgt, err := readCache(name, principal{})
-		if err != nil || !tgt.client.equal(alice) || tgt.ticket.SName.NameString[0] != "krbtgt" || !tgt.renewable {
+		if err != nil || !tgt.client.equal(alice) || tgt.server.tgtRealm() != alice.realm || !tgt.renewable {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

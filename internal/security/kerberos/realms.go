@@ -31,11 +31,12 @@ func readRealms(c *Config) (*realms, error) {
 	if _, err := os.Stat(c.Profile); errors.Is(err, fs.ErrNotExist) {
 		return r, nil // the principal can name the realm, and DNS its KDCs
 	}
-	var err error
-	if r.file, err = readProfile(c.Profile); err != nil {
+	file, err := readProfile(c.Profile)
+	if err != nil {
 		return nil, &issuer.Error{What: "cannot read the Kerberos configuration: " + err.Error(), Fix: fixProfile}
 	}
-	r.defaults = r.file.block("libdefaults")
+	r.file = file
+	r.defaults = file.block("libdefaults")
 	return r, nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
-	"github.com/jcmturner/gokrb5/v8/messages"
 
 	"kstorage/internal/security/issuer"
 )
@@ -16,14 +15,14 @@ func explain(err error, client, server principal) error {
 	if errors.As(err, new(*issuer.Error)) {
 		return err
 	}
-	refusal, ok := errors.AsType[messages.KRBError](err)
+	refusal, ok := errors.AsType[kdcError](err)
 	if !ok {
 		return &issuer.Error{
 			What: fmt.Sprintf("cannot use the KDC's response for %v: %v", server, err),
 			Fix:  "check the address of the KDC in krb5.conf, and its log",
 		}
 	}
-	switch refusal.ErrorCode {
+	switch refusal.Code {
 	case errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN, errorcode.KDC_ERR_WRONG_REALM:
 		return &issuer.Error{
 			What: fmt.Sprintf("the KDC does not know the principal %v", client),
@@ -37,7 +36,7 @@ func explain(err error, client, server principal) error {
 		}
 	case errorcode.KRB_AP_ERR_SKEW, errorcode.KRB_AP_ERR_TKT_NYV:
 		// Whole minutes keep the text the same from one attempt to the next.
-		skew := time.Since(refusal.STime).Abs().Round(time.Minute)
+		skew := time.Since(refusal.ServerTime).Abs().Round(time.Minute)
 		return &issuer.Error{
 			What: fmt.Sprintf("the clock skew is too great: this host and the KDC differ by about %v", skew),
 			Fix:  "synchronize the clocks of this host, the KDC and the nodes",
@@ -59,7 +58,7 @@ func explain(err error, client, server principal) error {
 		}
 	}
 	return &issuer.Error{
-		What: fmt.Sprintf("the KDC refuses %v a ticket for %v: %s", client, server, errorcode.Lookup(refusal.ErrorCode)),
+		What: fmt.Sprintf("the KDC refuses %v a ticket for %v: %v", client, server, refusal),
 		Fix:  "check the log of the KDC",
 	}
 }

@@ -2,7 +2,6 @@ package kerberos
 
 import (
 	"context"
-	"encoding/asn1"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/jcmturner/gokrb5/v8/gssapi"
+	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
 	"github.com/jcmturner/gokrb5/v8/iana/chksumtype"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/types"
@@ -41,9 +41,7 @@ func (c *Client) Authenticate(ctx context.Context, addr string) (sasl.Session, [
 	if err != nil {
 		return nil, nil, err
 	}
-	token, err := asn1.Marshal(asn1.RawValue{
-		Class: asn1.ClassApplication, IsCompound: true, Bytes: slices.Concat([]byte(tokenPrefix), request),
-	})
+	token, err := wrap(0, slices.Concat([]byte(tokenPrefix), request))
 	return &session{t, sequence}, token, err
 }
 
@@ -84,7 +82,8 @@ func (s *session) Challenge(challenge []byte) (done bool, token []byte, err erro
 // ExplainRejection returns what the node has rejected, and the fix. Kafka sends no reason.
 func (s *session) ExplainRejection() (what, fix string) {
 	t := s.ticket
-	what = fmt.Sprintf("the ticket of %v is for %v with key version %d", t.client, t.server, t.ticket.EncPart.KVNO)
+	sealed, _ := unmarshal[sealedTicket](t.sealed, asnAppTag.Ticket) // the node may have rejected a corrupt one
+	what = fmt.Sprintf("the ticket of %v is for %v with key version %d", t.client, t.server, sealed.Secret.KVNO)
 	return what, "check that the node runs as this principal and that its keytab has this key version (klist -k)\n" +
 		"check the node's clock, and that its sasl.kerberos.principal.to.local.rules match the client"
 }

@@ -1,6 +1,7 @@
 package kerberos
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -14,7 +15,7 @@ import (
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
-	"github.com/jcmturner/gokrb5/v8/messages"
+	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
 
 	"kstorage/internal/security/issuer"
 )
@@ -49,7 +50,7 @@ type attempt struct {
 	err      error
 }
 
-// send returns the first response of the KDCs at these addresses. Errors are messages.KRBError and *issuer.Error.
+// send returns the first response of the KDCs at these addresses. Errors are kdcError and *issuer.Error.
 func (t *transport) send(addresses []string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -84,9 +85,9 @@ func (t *transport) send(addresses []string, request []byte) ([]byte, error) {
 
 // isVerdict reports whether err is a refusal that another route would bring too.
 func isVerdict(err error) bool {
-	refusal, ok := errors.AsType[messages.KRBError](err)
-	return ok && refusal.ErrorCode != errorcode.KRB_ERR_RESPONSE_TOO_BIG &&
-		refusal.ErrorCode != errorcode.KDC_ERR_SVC_UNAVAILABLE
+	refusal, ok := errors.AsType[kdcError](err)
+	return ok && refusal.Code != errorcode.KRB_ERR_RESPONSE_TOO_BIG &&
+		refusal.Code != errorcode.KDC_ERR_SVC_UNAVAILABLE
 }
 
 // reason describes a failed attempt without its local port, so that the text stays the same from one to the next.
@@ -150,13 +151,10 @@ func (t *transport) try(ctx context.Context, r route, request []byte) attempt {
 		roundTrip = overUDP
 	}
 	response, err := roundTrip(conn, request)
-	var refusal messages.KRBError
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return attempt{route: r, err: ctx.Err()}
-	case err != nil:
-		return attempt{route: r, err: err}
-	case decode(refusal.Unmarshal, response) == nil:
+	if err != nil {
+		return attempt{route: r, err: cmp.Or(ctx.Err(), err)}
+	}
+	if refusal, err := unmarshal[kdcError](response, msgtype.KRB_ERROR); err == nil {
 		return attempt{route: r, err: refusal}
 	}
 	return attempt{route: r, response: response}
@@ -186,19 +184,4 @@ func overUDP(conn net.Conn, request []byte) ([]byte, error) {
 	response := make([]byte, 1<<16)
 	size, err := conn.Read(response)
 	return response[:size], err
-}
-
-var errCorrupt = errors.New("it is corrupt")
-
-// decode runs one of gokrb5's parsers. Some of them panic on short input, and some quote the input, with its keys.
-func decode(parse func([]byte) error, data []byte) (err error) {
-	defer func() {
-		if recover() != nil {
-			err = errCorrupt
-		}
-	}()
-	if parse(data) != nil {
-		return errCorrupt
-	}
-	return nil
 }

@@ -12,8 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/jcmturner/gofork/encoding/asn1"
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
-	"github.com/jcmturner/gokrb5/v8/messages"
+	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
+	"github.com/jcmturner/gokrb5/v8/types"
 
 	"kstorage/internal/security/issuer"
 )
@@ -42,8 +44,8 @@ func framed(response string) string {
 }
 
 func refusal(t testing.TB, code int32) string {
-	e := messages.NewKRBError(alice.name, alice.realm, code, "")
-	encoded, err := e.Marshal()
+	e := kdcError{Code: code, ServerTime: time.Unix(0, 0).UTC(), Realm: alice.realm, Server: alice.name}
+	encoded, err := marshal(msgtype.KRB_ERROR, e)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,14 +86,12 @@ func FuzzKDC(f *testing.F) {
 	for _, code := range []int32{errorcode.KDC_ERR_PREAUTH_REQUIRED, errorcode.KRB_AP_ERR_SKEW, 1000} {
 		f.Add(refusal(f, code))
 	}
-	tgt, err := decodeCache(read(f, "alice.cache"))
-	if err != nil {
-		f.Fatal(err)
+	short := kdcResponse{
+		Client: alice.name,
+		Ticket: asn1.RawValue{Class: asn1.ClassContextSpecific, Tag: 5, IsCompound: true, Bytes: []byte{5, 0}},
+		Secret: types.EncryptedData{EType: aesTypes[0], Cipher: []byte{1}}, // gokrb5 panics when it decrypts this
 	}
-	short := messages.ASRep{KDCRepFields: messages.KDCRepFields{PVNO: 5, MsgType: 11, Ticket: tgt.ticket}}
-	short.EncPart.EType = aesTypes[0]
-	short.EncPart.Cipher = []byte{1} // gokrb5 panics when it decrypts this
-	encoded, err := short.Marshal()
+	encoded, err := marshal(msgtype.KRB_AS_REP, short)
 	if err != nil {
 		f.Fatal(err)
 	}
