@@ -43,6 +43,7 @@ var exceptions = []struct {
 	// The names of JAAS, and Kafka's settings and classes for it.
 	{"", regexp.MustCompile(`(?i)login ?module`)},
 	{"", regexp.MustCompile(`(sasl|security\.auth)\\?\.login\b|DefaultLogin\b|LoginManager|LoginCallbackHandler`)},
+	{"", regexp.MustCompile(`unsecuredLogin|KerberosLogin\b|RefreshingLogin\b|module\.login\(`)},
 	// The names and the error of crypto/x509.
 	{"", regexp.MustCompile(`AuthorityKeyId|UnknownAuthorityError|unknown authority`)},
 	// The argument and the files of examples/secured/certificates.sh. Users have CAs under these names.
