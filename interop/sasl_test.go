@@ -1,0 +1,216 @@
+//go:build interop
+
+package interop
+
+import (
+	"cmp"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	harness "kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/tokenserver"
+	"kstorage/interop/kafkajars"
+)
+
+// TestKerberosAndOAuth runs the commands against one Kafka node, a KDC and a token server.
+func TestKerberosAndOAuth(t *testing.T) {
+	t.Parallel()
+	n := startIssuers(t).newSASLNode(t, 1, "broker,controller",
+		"CONTROLLER", "OAUTH_CONTROLLER", "KERBEROS", "ENCRYPTED", "OAUTH", "UNSECURED")
+	n.properties = append(n.properties, "controller.listener.names=CONTROLLER,OAUTH_CONTROLLER")
+	n.write(t, controllersAt("CONTROLLER", n))
+	n.formatWith(t, "--cluster-id", clusterID, "--standalone").require(t, 0, "Formatting")
+	server := n.start(t)
+	kerberos, oauth := n.kerberosCases(t), n.oauthCases(t)
+	tool := newKafkaFeatures(t)
+	server.wait(t, started)
+
+	for mechanism, cases := range map[string][]clientCase{"GSSAPI": kerberos, "OAUTHBEARER": oauth} {
+		for _, c := range cases {
+			t.Run(mechanism+"/"+c.name, func(t *testing.T) { n.compare(t, tool, c) })
+		}
+	}
+	t.Run("environment", n.testEnvironment)
+	t.Run("once for each command", n.testOnce)
+	t.Run("join", n.testJoin)
+	t.Run("hanging", n.testHanging)
+	t.Run("waiting", n.testWaiting)
+}
+
+// newKafkaFeatures returns the arguments of WithOptions up to the system properties. It has Strimzi's handler.
+func newKafkaFeatures(t *testing.T) []string {
+	jars, err := kafkajars.Version("strimzi/pom.xml", "oauth-client-0.17.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	compile := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", lab.classes, "java/WithOptions.java")
+	if out, err := compile.CombinedOutput(); err != nil {
+		t.Fatalf("%q: %v\n%s", compile.Args, err, out)
+	}
+	return []string{jars}
+}
+
+// secrets matches the secrets of the tests, and any JWT.
+var secrets = regexp.MustCompile(`s3cr3t|changeit|eyJ`)
+
+// compare tries a client's file with both tools. They must also send the same request to the token server.
+func (n *saslNode) compare(t *testing.T, tool []string, c clientCase) {
+	address := strings.Replace(n.addresses[c.listener], "localhost", cmp.Or(c.host, "localhost"), 1)
+	file := writeClientFile(t, c.lines...)
+	args := []string{"--bootstrap-server", address, "--command-config", file, "describe"}
+	if strings.HasSuffix(c.listener, "CONTROLLER") {
+		args[0] = "--bootstrap-controller"
+	}
+	options := append([]string{profileOption(n.profile)}, c.options...)
+
+	start := len(n.tokens.Requests())
+	ours := runCommand(t, lab.kfeatures, lab.scratch, []string{"KAFKA_OPTS=" + strings.Join(options, " ")}, args...)
+	middle := len(n.tokens.Requests())
+	if c.failure != "" { // after some refusals of the KDC, Kafka's tool retries until its timeout
+		writeFile(t, file, readFile(t, file)+"default.api.timeout.ms=3000\nrequest.timeout.ms=3000\n")
+	}
+	theirs := kafkaTool(t, "WithOptions", slices.Concat(tool, options, []string{featureTool}, args)...)
+	requests := n.tokens.Requests()
+
+	if got, want := requests[start:middle], slices.Compact(requests[middle:]); !slices.Equal(got, want) {
+		t.Errorf("the token server has got\n%q, and from Kafka\n%q", got, want)
+	}
+	if secrets.MatchString(ours.stdout + ours.stderr) {
+		t.Errorf("the output has a secret: %s", ours)
+	}
+	if c.failure == "" {
+		checkSame(t, ours, theirs)
+		ours.require(t, 0, "metadata.version")
+		return
+	}
+	if theirs.exit == 0 {
+		t.Errorf("Kafka's tool succeeds: %s", theirs)
+	}
+	t.Log(ours.stderr)
+	ours.require(t, 1, c.failure)
+}
+
+// status runs kstorage status through a listener of the broker.
+func (n *saslNode) status(t *testing.T, listener string, env, lines []string, args ...string) result {
+	t.Helper()
+	file := writeClientFile(t, lines...)
+	way := []string{"status", "--bootstrap-server", n.addresses[listener], "--command-config", file}
+	return kstorage(t, lab.scratch, env, append(way, args...)...)
+}
+
+// testEnvironment has the variables that one JVM for all tools cannot change.
+func (n *saslNode) testEnvironment(t *testing.T) {
+	cache := kerberosFile(kerberosModule + "useTicketCache=true;")
+	java := `JAVA_TOOL_OPTIONS=-Xmx1g "` + profileOption(n.profile) + `"`
+	n.status(t, "KERBEROS", []string{java, "KRB5CCNAME=FILE:" + n.kinit(t, "alice")}, cache).require(t, 0, "Healthy")
+	n.status(t, "KERBEROS", []string{java, "KRB5CCNAME=KCM:"}, cache).require(t, 1, "(?s)type KCM.*KRB5CCNAME=FILE:")
+}
+
+// testOnce runs a command with several connections.
+func (n *saslNode) testOnce(t *testing.T) {
+	twice := func(listener string) []string {
+		other := strings.Replace(n.addresses[listener], "localhost", "127.0.0.1", 1)
+		return []string{"status", "--partitions", "--bootstrap-server", n.addresses[listener] + "," + other}
+	}
+	n.addKeytab(t, "once", "once@"+nodeRealm)
+	file := writeClientFile(t, kerberosFile(n.withKeytab("once", "once"))...)
+	r := kstorage(t, lab.scratch, n.kafkaOpts(), append(twice("KERBEROS"), "--command-config", file)...)
+	r.require(t, 0, "Healthy")
+	if count := n.issued(t, "once", "krbtgt/"); count != 1 {
+		t.Errorf("the KDC has issued %d TGTs", count)
+	}
+	for secret, exit := range map[string]int{withSecret("once"): 0, "clientId=once clientSecret=wrong": 1} {
+		before := len(n.tokens.Requests())
+		file = writeClientFile(t, tokenFile(n.tokens.URL+"/token", secret)...)
+		kstorage(t, lab.scratch, nil, append(twice("OAUTH"), "--command-config", file)...).require(t, exit, "")
+		if requests := n.tokens.Requests()[before:]; len(requests) != 1 {
+			t.Errorf("the token server has got %q", requests)
+		}
+	}
+}
+
+// testJoin formats brokers with the settings of their controller listener.
+func (n *saslNode) testJoin(t *testing.T) {
+	const oauth = "listener.name.controller.oauthbearer."
+	for i, option := range []string{"--auto", "--cluster-id-from-quorum"} {
+		kerberos := n.newSASLNode(t, 2+i, "broker", "KERBEROS")
+		kerberos.write(t, controllersAt("CONTROLLER", n))
+		token := n.newSASLNode(t, 4+i, "broker", "KERBEROS")
+		token.properties = append(token.properties, "sasl.mechanism.controller.protocol=OAUTHBEARER",
+			oauth+"sasl.jaas.config="+oauthModule+withSecret("node")+";",
+			oauth+"sasl.login.callback.handler.class="+oauthPackage+"OAuthBearerLoginCallbackHandler",
+			"sasl.oauthbearer.token.endpoint.url="+n.tokens.URL+"/token")
+		token.write(t, controllersAt("OAUTH_CONTROLLER", n))
+		for _, broker := range []*saslNode{kerberos, token} {
+			broker.formatWith(t, option).require(t, 0, "")
+			if meta := readFile(t, filepath.Join(broker.metadata, "meta.properties")); !strings.Contains(meta, clusterID) {
+				t.Errorf("%s has written\n%s", option, meta)
+			}
+		}
+	}
+}
+
+// testHanging has a KDC and a token server that accept connections, and never respond.
+func (n *saslNode) testHanging(t *testing.T) {
+	address := harness.FreshAddress()
+	silent, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	env := []string{"KAFKA_OPTS=" + profileOption(n.writeProfile(t, "silent.conf", address, ""))}
+	for listener, c := range map[string]clientCase{
+		"KERBEROS": {lines: kerberosFile(n.withKeytab("alice", "alice")), failure: "no KDC responds in time.*KDC runs"},
+		"OAUTH":    {lines: tokenFile("http://"+address, withSecret("tools")), failure: "not respond in time.*server runs"},
+	} {
+		r := n.status(t, listener, env, c.lines, "--wait", "--timeout", "3s")
+		t.Log(r.stdout, r.stderr)
+		r.require(t, 1, "(?s)"+c.failure)
+		if strings.Contains(r.stdout+r.stderr, "leader") {
+			t.Errorf("the command blames the cluster: %s", r)
+		}
+	}
+}
+
+// testWaiting waits for a second broker, for longer than a ticket or a token lasts. Each attempt connects again.
+func (n *saslNode) testWaiting(t *testing.T) {
+	wait := func(t *testing.T, listener string, lines []string) {
+		r := n.status(t, listener, n.kafkaOpts(), lines, "--brokers", "2", "--wait", "--timeout", "12s")
+		r.require(t, 1, "within 12s")
+		if regexp.MustCompile("Kerberos|KDC|token|SASL").MatchString(r.stdout + r.stderr) {
+			t.Error(r)
+		}
+	}
+	n.addKeytab(t, "brief", "brief@"+nodeRealm, "-maxlife", "3s")
+	n.addKeytab(t, "renewing", "renewing@"+nodeRealm)
+	var waits sync.WaitGroup
+	defer waits.Wait()
+	run := func(name string, test func(*testing.T)) { // all at once, whatever the limit for parallel tests
+		waits.Go(func() { t.Run(name, test) })
+	}
+	run("keytab", func(t *testing.T) {
+		wait(t, "KERBEROS", kerberosFile(n.withKeytab("brief", "brief")))
+		if count := n.issued(t, "brief", "krbtgt/"); count < 2 || count > 6 {
+			t.Errorf("%d TGTs", count)
+		}
+	})
+	run("renewable ticket", func(t *testing.T) {
+		wait(t, "KERBEROS", kerberosFile(withCache(n.kinit(t, "renewing", "-l", "8s", "-r", "1h"))))
+		if count := n.issued(t, "renewing", "krbtgt/"); count < 2 || count > 3 {
+			t.Errorf("%d TGTs", count)
+		}
+	})
+	run("token", func(t *testing.T) {
+		before := len(n.tokens.Requests())
+		wait(t, "OAUTH", tokenFile(n.tokens.URL+"/token", withSecret(tokenserver.ShortLived)))
+		if count := len(n.tokens.Requests()) - before; count < 2 || count > 8 {
+			t.Errorf("%d tokens", count)
+		}
+	})
+}
