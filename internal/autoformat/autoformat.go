@@ -13,7 +13,7 @@
 //	a formatted broker has its replicas       its directories and its own log      lostdata.go
 //	no other cluster is alive                 the callers of the listener          listener.go, rendezvous
 //	the node id is free                       the fetches that the leader sees     inspect.go
-//	a static voter's empty log harms nothing  the leader's voters and their logs   static.go
+//	a voter's empty log harms nothing         the leader's voters and their logs   static.go
 //	the broker cannot lead a lost replica     the leader's metadata                replicas.go
 //
 // Reading the metadata needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and

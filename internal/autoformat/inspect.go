@@ -29,7 +29,7 @@ type clusterView struct {
 	quorum  evidence.Value[*health.Quorum]
 	denied  bool                    // the node's user may not describe the quorum
 	idInUse evidence.Fact           // another process leads or fetches under this node's id
-	behind  evidence.Value[[]int32] // the other voters that lack records of the leader; only for an empty static voter
+	behind  evidence.Value[[]int32] // the other voters that lack records of the leader; only for a voter without its log
 
 	cutShort bool // the run has ended during the watch
 }
@@ -43,7 +43,7 @@ func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
 		return clusterView{}, err
 	}
 	view := clusterView{leader: r.leader, metadata: cluster}
-	if m.loss != nil && !m.votesWithoutLog() {
+	if m.loss != nil && !m.votesWithoutLog(view) {
 		return view, nil
 	}
 	if r.leaderID == m.Config.NodeID {
@@ -83,7 +83,7 @@ func (m *host) watch(ctx context.Context, leader *wire.Client, first *health.Quo
 	for time.Now().Before(deadline) {
 		behind, known := view.behind.Get()
 		caughtUp := known && len(behind) == 0
-		votersSettled := caughtUp || !m.votesWithoutLog()
+		votersSettled := caughtUp || !m.votesWithoutLog(*view)
 		if view.idInUse.IsNo() && votersSettled {
 			return nil
 		}
@@ -157,7 +157,7 @@ func (n *node) judgeJoin(view clusterView) *problem.Problem {
 				fmt.Sprintf("if this machine replaces the other one, stop node %d there", id),
 		}
 	}
-	if n.votesWithoutLog() {
+	if n.votesWithoutLog(view) {
 		if p := n.judgeVoterList(view); p != nil {
 			return p
 		}
@@ -175,7 +175,7 @@ func (n *node) judgeJoin(view clusterView) *problem.Problem {
 			Where: "another machine may run with this node.id",
 		}
 	}
-	if n.votesWithoutLog() {
+	if n.votesWithoutLog(view) {
 		return n.judgeOtherVoters(view)
 	}
 	return nil

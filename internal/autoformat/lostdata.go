@@ -20,7 +20,8 @@ import (
 // loss is why a formatted broker must ask the leader before it starts.
 type loss struct {
 	hasReplicas evidence.Fact // no, or unknown
-	hasRecords  evidence.Fact // its metadata log has any
+	hasLog      evidence.Fact // any file of a metadata log
+	hasRecords  evidence.Fact // in that log
 }
 
 // verb completes a sentence about the broker.
@@ -43,7 +44,7 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 	log := readOwnLog(n.dirs)
 	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
 	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {
-		n.loss = &loss{hasReplicas: hasReplicas, hasRecords: log.hasRecords()}
+		n.loss = &loss{hasReplicas: hasReplicas, hasLog: log.exists, hasRecords: log.hasRecords()}
 		return n.askLeader(ctx)
 	}
 	if image, known := log.image.Get(); known {
@@ -101,8 +102,16 @@ func (n *node) quorumNeedsNode(stored evidence.Value[[]raft.Voter]) evidence.Fac
 
 // fixLostData is for a broker with lost replicas that finds no quorum.
 func (n *node) fixLostData() string {
-	return "check that the disk is mounted. If it is lost, and the quorum needs this node, run: " + n.acceptCommand() +
+	const noVote = "without its metadata log, this node must not complete a majority: see docs/disaster-recovery.md"
+	if n.Config.IsController && n.loss.hasLog.IsNo() {
+		return "check that the disk is mounted\n" + noVote
+	}
+	fix := "check that the disk is mounted. If it is lost, and the quorum needs this node, run: " + n.acceptCommand() +
 		"\na partition whose last replica in sync was on that disk then loses its data, so first copy its other replicas"
+	if n.Config.IsController && !n.loss.hasRecords.IsYes() {
+		fix += "\n" + noVote
+	}
+	return fix
 }
 
 // hasReplicas finds out whether a formatted broker can start without creating an empty replica in place of a lost one.

@@ -10,7 +10,10 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/features"
+	"kstorage/internal/evidence"
+	"kstorage/internal/health"
 	"kstorage/internal/metadata"
+	"kstorage/internal/raft"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
 )
@@ -210,6 +213,28 @@ func TestCombinedNodeWithLostReplicas(t *testing.T) {
 			b.expect(b.options(), want+"run: kstorage format --auto --config F --accept-lost-replicas\n")
 		})
 	}
+}
+
+// A controller that is formatted for Kafka before 4.4 has no log either until its first start.
+func TestCombinedNodeWithoutItsLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newUsedBroker(t, "broker,controller")
+		b.remove(logName)
+		b.write("m/bootstrap.checkpoint", "")
+		b.expect(b.options(), "error.*check that the disk is mounted\nwithout its metadata log.*disaster-recovery.md")
+
+		n := b.node()
+		n.loss = &loss{hasRecords: evidence.No()}
+		view := viewOf(b.image)
+		view.quorum = evidence.Of(&health.Quorum{})
+		view.behind = evidence.Of([]int32{3})
+		if p := n.judgeJoin(view); p != nil {
+			t.Errorf("an observer waits for %v", p)
+		}
+		own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
+		view.metadata.Header.Voters = []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: own}}}
+		matches(t, fmt.Sprint(n.judgeJoin(view)), `the voters \[3\] to catch up`)
+	})
 }
 
 func TestAcceptedLossHoldsUntilTheBrokerRuns(t *testing.T) {

@@ -45,6 +45,9 @@ func readOwnLog(d directories) ownLog {
 }
 
 func (l ownLog) hasRecords() evidence.Fact {
+	if l.exists.IsNo() {
+		return evidence.No()
+	}
 	end, known := l.end.Get()
 	if !known {
 		return evidence.Unknown("%s", l.image.Reason())

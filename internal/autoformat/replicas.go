@@ -108,13 +108,15 @@ func (n *node) electionCommand(image *metadata.Image, r replica) string {
 			break
 		}
 	}
-	return fmt.Sprintf("kafka-leader-election.sh --bootstrap-server %s%s --election-type unclean --topic %s --partition %d",
-		problem.ShellWord(address), n.clientOption("--admin.config", listener), r.topic, r.ID)
+	connection := "--bootstrap-server " + problem.ShellWord(address) + n.clientOption("--admin.config", listener)
+	return fmt.Sprintf("kafka-leader-election.sh %s --election-type unclean --topic %s --partition %d",
+		connection, r.topic, r.ID)
 }
 
 // isEligibleWithoutData reports whether the controller takes a replica that the broker has lost for complete.
 func isEligibleWithoutData(image *metadata.Image, broker int32, kept map[string]bool) bool {
-	return slices.ContainsFunc(missingReplicas(image, broker, kept), func(r replica) bool { return r.ELR.Contains(broker) })
+	isEligible := func(r replica) bool { return r.ELR.Contains(broker) }
+	return slices.ContainsFunc(missingReplicas(image, broker, kept), isEligible)
 }
 
 // warnOfOtherDisk warns if the cluster knows this broker with a disk that it does not have. The disk may only be

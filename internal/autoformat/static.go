@@ -4,20 +4,29 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
 )
 
-// votesWithoutLog reports whether the node is a static voter that may lack records which it has acknowledged. Such a
-// voter is known by its node id alone, so it gets the vote of its lost disk.
-func (n *node) votesWithoutLog() bool {
-	if !n.Config.IsController || !n.Format.StaticVoters {
+// votesWithoutLog reports whether the node would vote, although it may lack records that it has acknowledged. A static
+// voter is known by its node id alone, so it gets the vote of its lost disk. A dynamic voter keeps its vote as long as
+// it keeps its meta.properties.
+func (n *node) votesWithoutLog(view clusterView) bool {
+	hasRecords := n.loss != nil && n.loss.hasRecords.IsYes()
+	if !n.Config.IsController || hasRecords {
 		return false
 	}
-	return n.loss == nil || !n.loss.hasRecords.IsYes()
+	if n.Format.StaticVoters {
+		return true
+	}
+	own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
+	isOwn := func(v raft.Voter) bool { return v.Key.DirectoryID == own }
+	return n.loss != nil && slices.ContainsFunc(view.metadata.Header.Voters, isOwn)
 }
 
 // voterWatch finds the voters that lack records which the leader had when the watch began.
@@ -61,6 +70,9 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 			Fix:   explain(refusal{kmsg.DescribeQuorum, kerr.ClusterAuthorizationFailed.Code}).Fix,
 		}
 	}
+	if !n.Format.StaticVoters {
+		return nil
+	}
 	var own, theirs []int32
 	for _, v := range n.Config.QuorumVoters {
 		own = append(own, v.NodeID)
@@ -89,9 +101,8 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 // judgeOtherVoters returns an obstacle unless all other voters have the records that the lost disk has acknowledged.
 func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
 	p := &problem.Problem{
-		What: "the other voters to catch up",
-		Where: fmt.Sprintf("node %d is a static voter, and would vote without the records of its lost disk",
-			n.Config.NodeID),
+		What:  "the other voters to catch up",
+		Where: fmt.Sprintf("node %d would vote without the records of its lost disk", n.Config.NodeID),
 	}
 	behind, known := view.behind.Get()
 	if !known {
