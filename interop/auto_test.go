@@ -236,19 +236,10 @@ func TestAutoKeepsOtherReplicas(t *testing.T) {
 			startAll(t, line, other)
 			s := line.start(t, last)
 			s.wait(t, "^Waiting for other leaders: the empty broker 2 .*: orders-0, orders-1$")
-			const advice = "--election-type unclean --topic TOPIC --partition N"
-			eventually(t, "the advice", func() error {
-				if r := byKstorage.run(t, last, "format", "--auto", "--timeout", "1s"); !strings.Contains(r.stderr, advice) {
-					return errors.New(r.String())
-				}
-				return nil
-			})
 			if _, err := os.Stat(filepath.Join(last.metadata, metaprops.FileName)); err == nil {
 				t.Fatal("the empty broker is formatted")
 			}
-			for _, index := range []string{"0", "1"} {
-				c.tool(t, electionTool, strings.NewReplacer("TOPIC", "orders", "N", index).Replace(advice))
-			}
+			electAsAdvised(t, s, 2)
 			s.wait(t, started)
 			c.waitPartitions(t, "all replicas in sync", partition.inSync)
 			checkRecords(t, last, "orders", 2)
