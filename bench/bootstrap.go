@@ -3,7 +3,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
@@ -14,26 +17,65 @@ import (
 	"kstorage/internal/wire"
 )
 
-var bootstrapRounds = []rounds{{ours, 16}, {kafka, 4}} // they take turns
+var (
+	bootstrapRounds = []rounds{{ours, 16}, {kafka, 4}} // they take turns
+	listeningRounds = []rounds{{ours, 4}}
+)
 
 // measureBootstrap measures the time from three empty directories until all three voters have the committed
 // metadata.version. Kafka's nodes get their ids for free, and each runs its tool and then its server.
+//
+// On loopback addresses, --auto bootstraps at once. With a host name, it first listens for the nodes of an existing
+// cluster. Kafka does the same work in both cases, so its samples serve both figures.
 func measureBootstrap(l *lab) ([]*figure, error) {
-	f := &figure{name: "empty disks to a quorum of three", unit: "ms", rivals: []rival{{kafka, 30}}}
-	return []*figure{f}, f.inTurn(bootstrapRounds, l.bootstrapOnce)
+	local := &figure{name: "empty disks to a quorum of three", unit: "ms", rivals: []rival{{kafka, 30}}}
+	err := local.inTurn(bootstrapRounds, func(s system) (time.Duration, error) {
+		return l.bootstrapOnce(s, l.newQuorum())
+	})
+	if err != nil {
+		return []*figure{local}, err
+	}
+	listening := &figure{name: "the same, with 3 s of listening", unit: "ms", rivals: []rival{{kafka, 0}}}
+	for _, sample := range local.samples[kafka] {
+		listening.add(kafka, sample)
+	}
+	return []*figure{local, listening}, listening.inTurn(listeningRounds, l.bootstrapByName)
 }
 
-func (l *lab) bootstrapOnce(s system) (time.Duration, error) {
+func (l *lab) newQuorum() cluster.Quorum {
 	l.clusters++
-	quorum := cluster.NewQuorum(filepath.Join(l.scratch, fmt.Sprint(l.clusters)), quorumSize,
+	return cluster.NewQuorum(filepath.Join(l.scratch, fmt.Sprint(l.clusters)), quorumSize,
 		"listener.security.protocol.map=CONTROLLER:PLAINTEXT")
+}
+
+// bootstrapByName gives the voters the name of this machine.
+func (l *lab) bootstrapByName(s system) (time.Duration, error) {
+	host, err := os.Hostname()
+	if err != nil {
+		return 0, err
+	}
+	if host == "localhost" {
+		return 0, errors.New("this machine needs another name than localhost, for which --auto does not listen")
+	}
+	quorum := l.newQuorum()
+	for _, n := range quorum {
+		n.Address = net.JoinHostPort(host, fmt.Sprint(cluster.SharedPort()))
+	}
+	for _, n := range quorum {
+		n.Settings = append(n.Settings, "listeners=CONTROLLER://"+n.Address, quorum.BootstrapServers())
+	}
+	return l.bootstrapOnce(s, quorum)
+}
+
+func (l *lab) bootstrapOnce(s system, quorum cluster.Quorum) (time.Duration, error) {
 	var nodes []*node
 	for _, member := range quorum {
 		if err := member.Configure(); err != nil {
 			return 0, err
 		}
 		n := &node{Node: member, client: wire.NewClient(member.Address, wire.Self{ClientID: "bench"}, nil)}
-		if n.command = l.commands[s]; s == ours {
+		n.command = l.commands[s]
+		if s == ours {
 			n.command = func(config string) *exec.Cmd { return exec.Command(l.kstorage, "start", "--auto", config) }
 		}
 		nodes = append(nodes, n)

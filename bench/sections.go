@@ -25,7 +25,7 @@ type measurement func(*lab) ([]*figure, error)
 var published = []section{
 	{"producer", 500, measureProducer, nil},
 	{"controller", 125, together(measureStart, measureIdle, measureFailover), []string{"etcd"}},
-	{"bootstrap", 85, measureBootstrap, nil},
+	{"bootstrap", 100, measureBootstrap, nil},
 	{"tools", 45, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
 	{"fencing", 60, measureFencing, nil},
 	{"topics", 65, measureTopics, nil},
