@@ -132,7 +132,8 @@ func (s *session) levels(ctx *urfave.Context) ([]features.Level, error) {
 		out = append(out, features.Level{Name: features.MetadataVersionName, Level: int16(v)})
 	}
 	for _, arg := range ctx.StringSlice(feature) {
-		l, err := features.Level{Name: arg}, error(nil)
+		l := features.Level{Name: arg}
+		var err error
 		if s.Command != disable {
 			l, err = features.ParseLevel(arg)
 		}

@@ -35,7 +35,8 @@ func (s *session) describe(ctx *urfave.Context) error {
 	id := int32(client.AnyNode)
 	if ctx.IsSet(nodeID) {
 		var err error
-		if id, err = cli.NodeID(ctx.String(nodeID), s.From[nodeID]); err != nil {
+		id, err = cli.NodeID(ctx.String(nodeID), s.From[nodeID])
+		if err != nil {
 			return err
 		}
 	}

@@ -51,16 +51,19 @@ func (s *session) update(ctx *urfave.Context) error {
 		return s.explain(err)
 	}
 	sortLevels(wanted)
-	var refused []error
 	if s.Command == upgrade {
-		refused, err = s.raise(ctx, cluster, wanted)
-	} else if wanted, err = s.prepareDowngrade(ctx, cluster, wanted); err == nil {
-		t := client.SafeDowngrade
-		if ctx.Bool(unsafe) {
-			t = client.UnsafeDowngrade
-		}
-		refused, err = cluster.Update(context.Background(), wanted, t, ctx.Bool(dryRun))
+		refused, err := s.raise(ctx, cluster, wanted)
+		return s.report(ctx, cluster, wanted, refused, err)
 	}
+	wanted, err = s.prepareDowngrade(ctx, cluster, wanted)
+	if err != nil {
+		return s.report(ctx, cluster, wanted, nil, err)
+	}
+	t := client.SafeDowngrade
+	if ctx.Bool(unsafe) {
+		t = client.UnsafeDowngrade
+	}
+	refused, err := cluster.Update(context.Background(), wanted, t, ctx.Bool(dryRun))
 	return s.report(ctx, cluster, wanted, refused, err)
 }
 

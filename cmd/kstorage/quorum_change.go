@@ -27,8 +27,10 @@ type changedController struct {
 }
 
 func (s *session) addController(ctx *urfave.Context) error {
-	option, fromEnv := "config", ctx.Bool("config-from-env")
-	if !fromEnv && (ctx.String(option) == "" || !s.Typed(option) && s.Typed("command-config")) {
+	option := "config"
+	fromEnv := ctx.Bool("config-from-env")
+	isOverridden := !s.Typed(option) && s.Typed("command-config")
+	if !fromEnv && (ctx.String(option) == "" || isOverridden) {
 		option = "command-config" // as in Kafka's tool; an argument overrides a variable
 	}
 	if !fromEnv && ctx.String(option) == "" {
@@ -86,7 +88,8 @@ func (s *session) addVoter(
 	case !replace:
 		return nil, cluster.Add(ctx.Context, c)
 	}
-	if old, err = cluster.CheckReplacement(ctx.Context, c); err != nil {
+	old, err = cluster.CheckReplacement(ctx.Context, c)
+	if err != nil {
 		return nil, err
 	}
 	return old, cluster.Replace(ctx.Context, c, old)
@@ -120,19 +123,23 @@ type removal struct {
 }
 
 func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
-	node, directory := ctx.String("controller-id"), ctx.String("controller-directory-id")
+	node := ctx.String("controller-id")
+	directory := ctx.String("controller-directory-id")
 	r.unregister = ctx.Bool("unregister")
 	if node == "" {
 		return r, cli.Usage("remove-controller needs --controller-id")
 	}
-	if r.nodeID, err = cli.NodeID(node, s.From["controller-id"]); err != nil {
+	r.nodeID, err = cli.NodeID(node, s.From["controller-id"])
+	if err != nil {
 		return r, err
 	}
 	// Scripts rely on two refusals: --unregister without a directory id never removes a voter, and an id that they have
 	// failed to look up does not stand for any voter.
 	r.lookUp = !r.unregister && !ctx.IsSet("controller-directory-id")
-	if directory != "" || !r.lookUp && !r.unregister {
-		if r.directoryID, err = kafkaid.Parse(directory); err != nil {
+	mayBeEmpty := r.lookUp || r.unregister
+	if directory != "" || !mayBeEmpty {
+		r.directoryID, err = kafkaid.Parse(directory)
+		if err != nil {
 			return r, cli.Usage("the value of %s is not a directory id: %v", s.From["controller-directory-id"], err)
 		}
 	}
@@ -145,7 +152,8 @@ func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r *r
 	former := false
 	check := func(ctx context.Context) (err error) {
 		r.directoryID, err = cluster.CheckRemoval(ctx, r.nodeID, r.directoryID, r.lookUp)
-		if former = r.unregister && errors.Is(err, health.ErrNotVoter); former {
+		former = r.unregister && errors.Is(err, health.ErrNotVoter)
+		if former {
 			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is affected", r.nodeID))
 			return nil
 		}
@@ -158,8 +166,12 @@ func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r *r
 	}
 	if ctx.Bool("dry-run") {
 		s.warnOfCheck(ctx, check)
-	} else if err = check(ctx.Context); !former && (err == nil || leaderRefuses(err) && !r.lookUp) {
-		err = cluster.Remove(ctx.Context, r.nodeID, r.directoryID)
+	} else {
+		err = check(ctx.Context)
+		wantsLeadersError := leaderRefuses(err) && !r.lookUp
+		if !former && (err == nil || wantsLeadersError) {
+			err = cluster.Remove(ctx.Context, r.nodeID, r.directoryID)
+		}
 	}
 	if former {
 		return "", nil

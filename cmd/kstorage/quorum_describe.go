@@ -32,7 +32,9 @@ func replicaDocuments(replicas []health.Replica) []replica {
 }
 
 func (s *session) describeQuorum(ctx *urfave.Context) error {
-	status, replication, human := ctx.Bool("status"), ctx.Bool("replication"), ctx.Bool("human-readable")
+	status := ctx.Bool("status")
+	replication := ctx.Bool("replication")
+	human := ctx.Bool("human-readable")
 	switch {
 	case !status && !replication:
 		return cli.Usage("describe needs the option --status or --replication")

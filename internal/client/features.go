@@ -158,7 +158,9 @@ func updateRequest(levels []features.Level, t UpgradeType, validateOnly bool, ti
 	q.ValidateOnly = validateOnly
 	for _, l := range levels {
 		u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-		u.Feature, u.MaxVersionLevel, u.UpgradeType = l.Name, l.Level, int8(t)
+		u.Feature = l.Name
+		u.MaxVersionLevel = l.Level
+		u.UpgradeType = int8(t)
 		q.FeatureUpdates = append(q.FeatureUpdates, u)
 	}
 	return q

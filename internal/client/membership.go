@@ -231,7 +231,8 @@ func (c *Cluster) addVoter(ctx context.Context, v Controller) error {
 
 func (c *Cluster) removeVoter(ctx context.Context, id int32, directoryID uuid.UUID) error {
 	q := kmsg.NewPtrRemoveRaftVoterRequest()
-	q.VoterID, q.VoterDirectoryID = id, directoryID
+	q.VoterID = id
+	q.VoterDirectoryID = directoryID
 	return c.change(ctx, fmt.Sprintf("remove controller %d", id), q, voterFixes)
 }
 
