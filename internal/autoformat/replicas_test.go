@@ -118,12 +118,14 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 	var p metadata.Partition
 	for id, partition := range restored.Image.AllPartitions() {
 		if partition.Replicas.Len() > 1 {
-			topic, p = id, *partition
+			topic = id
+			p = *partition
 		}
 	}
 	waitsAfter := func(edit func(c *record.PartitionChange)) bool {
 		c := record.NewPartitionChange(2)
-		c.TopicID, c.PartitionID = topic, p.ID
+		c.TopicID = topic
+		c.PartitionID = p.ID
 		edit(c)
 		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
 		return emptyBroker(p.Replicas.At(0)).judgeReplicas(viewOf(restored.Image)) != nil
@@ -157,7 +159,8 @@ func TestManualOptions(t *testing.T) {
 	if got, want := n.manualOptions(cluster), "--cluster-id ID"; got != want {
 		t.Errorf("an empty broker gets %q, want %q", got, want)
 	}
-	n.Format.Controller, n.dirs.Dirs = true, []metaprops.Dir{{State: metaprops.Formatted}}
+	n.Format.Controller = true
+	n.dirs.Dirs = []metaprops.Dir{{State: metaprops.Formatted}}
 	want := "--cluster-id ID --no-initial-controllers --kafka-version 4.0 --ignore-formatted"
 	if got := n.manualOptions(cluster); got != want {
 		t.Errorf("a combined node with a formatted directory gets %q, want %q", got, want)

@@ -33,7 +33,8 @@ func interruptAutoFormat(t *testing.T, fault error) {
 		d.FailAt(d.Steps()+step, fault)
 		_, err := Write(d, "/d", []File{{Dir: "/d", Properties: properties}}, time.Time{},
 			func(_ string, err *metaprops.DirError) error { return err })
-		if faulted = d.Faulted(); !faulted && err != nil {
+		faulted = d.Faulted()
+		if !faulted && err != nil {
 			t.Fatal(err)
 		}
 		for seed := range uint64(8) {

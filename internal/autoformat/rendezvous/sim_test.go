@@ -82,7 +82,8 @@ func simulate(seed uint64, planted bug) error {
 		case n < losses:
 			h.up, h.machine, h.disk, w.lostDisk = false, nil, &simDisk{}, true
 		case n < losses+kills:
-			h.up, h.machine = false, nil
+			h.up = false
+			h.machine = nil
 		case n < losses+kills+5:
 			w.now = w.now.Add(longLinger)
 		case n < losses+kills+25:
@@ -122,7 +123,8 @@ func (w *world) step() {
 }
 
 func (w *world) start(h *host) {
-	if h.up = true; h.disk.finished {
+	h.up = true
+	if h.disk.finished {
 		return
 	}
 	if h.disk.state.DirectoryID == uuid.Nil {
@@ -207,7 +209,8 @@ func (w *world) forge(h *host) {
 func (w *world) act(h *host) {
 	step := h.machine.Next(w.now)
 	if step.Action == Propose && w.bug == formatsOnProposal {
-		step.Action, step.State.Formatted = Format, true
+		step.Action = Format
+		step.State.Formatted = true
 	}
 	switch step.Action {
 	case Reset:
@@ -228,10 +231,12 @@ func (w *world) act(h *host) {
 		id := h.machine.latest[step.Address].ClusterID
 		if w.isMajority(func(o *host) bool { return o.runs() && o.disk.votes && o.disk.cluster == id }) {
 			w.format(h, id, false)
-			h.disk.finished, h.machine = true, nil
+			h.disk.finished = true
+			h.machine = nil
 		}
 	case Finish:
-		h.disk.finished, h.machine = true, nil
+		h.disk.finished = true
+		h.machine = nil
 	case Fail:
 		w.err = errFailed
 	}
@@ -239,7 +244,8 @@ func (w *world) act(h *host) {
 
 // format checks both rules of safety.
 func (w *world) format(h *host, cluster string, votes bool) {
-	h.disk.cluster, h.disk.votes = cluster, votes
+	h.disk.cluster = cluster
+	h.disk.votes = votes
 	for _, other := range w.hosts {
 		if other.disk.cluster != "" && other.disk.cluster != cluster {
 			w.err = errSecondCluster
@@ -269,7 +275,7 @@ func (w *world) isMajority(is func(*host) bool) bool {
 
 // finished reports whether all nodes run. Unless a disk was lost, all of them must vote.
 func (w *world) finished() bool {
-	return !slices.ContainsFunc(w.hosts, func(h *host) bool { return !h.runs() || !h.disk.votes && !w.lostDisk })
+	return !slices.ContainsFunc(w.hosts, func(h *host) bool { return !h.runs() || (!h.disk.votes && !w.lostDisk) })
 }
 
 // mayHang reports whether a cluster exists that can never have a majority, because its disks were lost.
