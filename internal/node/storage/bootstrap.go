@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 
 	"kstorage/checkpoint"
 	"kstorage/features"
@@ -25,7 +26,7 @@ func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 	if err := errors.Join(zeroErr, oldErr); err != nil {
 		return nil, nil, err
 	}
-	if len(zero) > 0 && len(old) > 0 {
+	if len(zero) > 0 && len(old) > 0 && !reflect.DeepEqual(zero, old) {
 		st.log.Warn("Two files have bootstrap metadata; using the zero checkpoint",
 			"zero checkpoint", zeroName, "ignored", oldName)
 	}
