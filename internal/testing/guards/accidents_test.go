@@ -50,7 +50,7 @@ func (w *world) apply(a accident) {
 		}
 	case refused:
 		w.network.faults[a.api] = requestFault{refuses: true}
-	case unanswered:
+	case ignored:
 		fault := requestFault{only: n}
 		if a.variant {
 			fault.only = nil

@@ -1,6 +1,6 @@
 // Package guards searches for a false yes of format --auto, status and recover, and for a no without a way out.
 //
-// A case is a small cluster, up to three accidents, and one question. The code that ships answers the question: it
+// A case is a small cluster, up to three accidents, and one question. The code that ships gives the verdict: it
 // reads real files, and sends real requests to a model of the cluster, on the fake clock of testing/synctest. The
 // search then does what the verdict has allowed, and compares the outcome with the promise.
 //

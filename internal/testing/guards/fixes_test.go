@@ -11,24 +11,24 @@ import (
 // fix is a way out that a command may print, and what the operator then does.
 type fix struct {
 	name    string
-	printed *regexp.Regexp
+	printed string                                 // a regular expression
 	follow  func(w *world, n *node) (changed bool) // false: its condition does not hold, or there is nothing to do
 }
 
 // bootFixes returns the fixes of format --auto. The operator prefers those that lose nothing.
 func bootFixes() []fix {
 	return []fix{
-		{"mount", regexp.MustCompile(`\bmount(ed)?\b`), (*world).mount},
-		{"permission", regexp.MustCompile(`permission`), (*world).grantPermissions},
-		{"change node.id", regexp.MustCompile(`node\.id`), (*world).removeTwin},
-		{"correct the list", regexp.MustCompile(`controller\.quorum\.(voters|bootstrap\.servers)`), (*world).restoreList},
-		{"start nodes", regexp.MustCompile(`start (the|these)|same command on all|kstorage status`), ignoreNode((*world).repairNodes)},
-		{"restore meta.properties", regexp.MustCompile(`restore meta\.properties`), (*world).giveClusterID},
-		{"move the metadata aside", regexp.MustCompile("move meta.properties and|replace this node's metadata"), (*world).moveMetadataAside},
-		{"unclean election", regexp.MustCompile(`--election-type unclean`), (*world).electOtherReplicas},
-		{"format one static voter", regexp.MustCompile(`run on one of the empty nodes`), (*world).formatStaticVoter},
-		{"disaster-recovery.md", regexp.MustCompile(`docs/disaster-recovery\.md`), ignoreNode((*world).recoverLostMajority)},
-		{"accept the loss", regexp.MustCompile(`--accept-lost-replicas`), (*world).acceptLoss},
+		{"mount", `\bmount(ed)?\b`, (*world).mount},
+		{"permission", `permission`, (*world).grantPermissions},
+		{"change node.id", `node\.id`, (*world).removeTwin},
+		{"correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, (*world).restoreList},
+		{"start nodes", `start (the|these)|same command on all|kstorage status`, ignoreNode((*world).repairNodes)},
+		{"restore meta.properties", `restore meta\.properties`, (*world).giveClusterID},
+		{"move the metadata aside", `move meta\.properties and|replace this node's metadata`, (*world).moveMetadataAside},
+		{"unclean election", `--election-type unclean`, (*world).electOtherReplicas},
+		{"format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter},
+		{"disaster-recovery.md", `docs/disaster-recovery\.md`, ignoreNode((*world).recoverLostMajority)},
+		{"accept the loss", `--accept-lost-replicas`, (*world).acceptLoss},
 	}
 }
 
@@ -38,9 +38,10 @@ func ignoreNode(follow func(*world) bool) func(*world, *node) bool {
 
 // followFix follows the first fix that a refusal names and that applies.
 func (w *world) followFix(refusals []refusal) bool {
-	for _, f := range printedFixes {
+	for _, f := range bootFixes() {
+		printed := regexp.MustCompile(f.printed)
 		for _, r := range refusals {
-			if f.printed.MatchString(r.text) && f.follow(w, r.node) {
+			if printed.MatchString(r.text) && f.follow(w, r.node) {
 				w.logf("the operator has followed the fix of %v: %s", r.node, f.name)
 				w.count("fix: " + f.name)
 				return true
@@ -49,11 +50,6 @@ func (w *world) followFix(refusals []refusal) bool {
 	}
 	return false
 }
-
-// printedFixes is set by init, because the fixes refer to followFix.
-var printedFixes []fix
-
-func init() { printedFixes = bootFixes() }
 
 func (w *world) mount(n *node) bool {
 	if len(n.unmounted) == 0 {

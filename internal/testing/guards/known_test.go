@@ -43,7 +43,8 @@ func TestKnownAccidents(t *testing.T) {
 			"fix: unclean election"},
 		{"the last replica in sync is lost beside a corrupt log",
 			scenario{separate, []accident{
-				after(hostDead, 12), after(logCorrupt, 11), {kind: diskLost, node: 11, disk: 1}, {kind: diskLost, node: 11, disk: 2},
+				after(hostDead, 12), after(logCorrupt, 11),
+				{kind: diskLost, node: 11, disk: 1}, {kind: diskLost, node: 11, disk: 2},
 			}, boot},
 			"fix: unclean election"},
 		{"a static list grows", scenario{loneStatic, []accident{after(listEdited, 1)}, boot}, "fix: correct the list"},

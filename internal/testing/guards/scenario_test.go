@@ -47,7 +47,7 @@ type accident struct {
 	kind    accidentKind
 	node    int32
 	disk    int      // among the node's disks, modulo their number
-	api     kmsg.Key // of a request that is refused or unanswered
+	api     kmsg.Key // of a request that is refused or ignored
 	variant bool     // see accidentKind
 	settles bool     // the sessions expire before the next accident or the question
 }
@@ -56,21 +56,21 @@ type accidentKind string
 
 // The comments say what accident.variant means.
 const (
-	diskLost      accidentKind = "disk lost"          // the node had stopped cleanly
-	diskDropped   accidentKind = "disk dropped"       // the node had stopped cleanly
-	diskUnmounted accidentKind = "disk unmounted"     // /etc/fstab does not list it
-	logCorrupt    accidentKind = "log corrupt"        // the node had stopped cleanly
-	logRemoved    accidentKind = "log removed"        // the node had stopped cleanly
-	listEdited    accidentKind = "list edited"        // a static list grows, and a dynamic one has only its node
-	idCopied      accidentKind = "node.id copied"     // to a second machine
-	hostDead      accidentKind = "dead"               // its name is gone too
-	nodeDeaf      accidentKind = "deaf"               // its controller listener has a wrong bind address
-	nodeStale     accidentKind = "stale"              // it still fetches, but gets no further
-	nodeRestarted accidentKind = "restarted"          // it had stopped cleanly
-	powerCut      accidentKind = "power cut"          // all nodes stop
-	votersLost    accidentKind = "voters lost"        // all controllers lose their disks
-	refused       accidentKind = "request refused"    // by all nodes
-	unanswered    accidentKind = "request unanswered" // by all nodes
+	diskLost      accidentKind = "disk lost"       // the node had stopped cleanly
+	diskDropped   accidentKind = "disk dropped"    // the node had stopped cleanly
+	diskUnmounted accidentKind = "disk unmounted"  // /etc/fstab does not list it
+	logCorrupt    accidentKind = "log corrupt"     // the node had stopped cleanly
+	logRemoved    accidentKind = "log removed"     // the node had stopped cleanly
+	listEdited    accidentKind = "list edited"     // a static list grows, and a dynamic one has only its node
+	idCopied      accidentKind = "node.id copied"  // to a second machine
+	hostDead      accidentKind = "dead"            // its name is gone too
+	nodeDeaf      accidentKind = "deaf"            // its controller listener has a wrong bind address
+	nodeStale     accidentKind = "stale"           // it still fetches, but gets no further
+	nodeRestarted accidentKind = "restarted"       // it had stopped cleanly
+	powerCut      accidentKind = "power cut"       // all nodes stop
+	votersLost    accidentKind = "voters lost"     // all controllers lose their disks
+	refused       accidentKind = "request refused" // by all nodes
+	ignored       accidentKind = "request ignored" // by all nodes
 )
 
 // question is what the operator asks after the accidents.
@@ -168,15 +168,15 @@ func (s shape) nodeIDs() (ids []int32) {
 
 // likelyAccidents has the accidents for each question. One that is listed twice is twice as likely.
 var likelyAccidents = map[questionKind][]accidentKind{
-	askBootstrap: {hostDead, diskUnmounted, refused, unanswered},
+	askBootstrap: {hostDead, diskUnmounted, refused, ignored},
 	askBoot: {
 		diskLost, diskLost, diskLost, diskDropped, diskDropped, diskUnmounted, logCorrupt, logRemoved, listEdited,
-		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, unanswered,
+		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, ignored,
 	},
 	askCanStop: {
-		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, unanswered,
+		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, ignored,
 	},
-	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, unanswered},
+	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, ignored},
 	askRecover: {hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted},
 }
 
