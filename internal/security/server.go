@@ -111,7 +111,7 @@ func clientAuth(get Lookup) (tls.ClientAuthType, error) {
 }
 
 func (s *Server) readMechanisms(get Lookup, users Users) error {
-	const key = "sasl.enabled.mechanisms"
+	const key = enabledKey
 	list, where := defaultMechanism(key, get)
 	s.users = users
 	s.lifetimes = map[string]time.Duration{}
