@@ -56,14 +56,15 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 	obstacles = append(obstacles, partitionObstacles...)
 	s.Warnings = append(s.Warnings, cannotSpare...)
 	stale := v.staleReplicas(r.NodeID)
-	if len(stale) > 0 && v.outOfService(n) == "" { // of two such brokers, one has to be the first to stop
-		obstacles = append(obstacles, stale...)
+	obstacles = append(obstacles, stale...)
+	if len(stale) > 0 && v.outOfService(n) != "" {
+		obstacles = append(obstacles, "this node is out of service too, so neither can stop safely: if that lasts, "+
+			"restart both without this check")
 	}
 	if len(obstacles) > 0 {
 		s.Reason = strings.Join(obstacles, "; ")
 		return s, nil
 	}
-	s.Warnings = append(s.Warnings, stale...)
 	quorum := "a majority of the voters remains"
 	if v.needsDowntime(r.NodeID) {
 		quorum = "the quorum has no leader until it is back"

@@ -89,7 +89,7 @@ func TestCanStop(t *testing.T) {
 		"the stale broker is in no ISR": {cluster: with(partition(brokers, ids(4, 6), 1), 5), id: 4},
 		"the node is not in its ISR":    {cluster: with(partition(brokers, ids(5, 6), 1), 5), id: 4},
 		"one of two stale brokers": {
-			cluster: with(partition(brokers, brokers, 1), 4, 5), id: 4, warning: "broker 5 is down, but is not fenced"},
+			cluster: with(partition(brokers, brokers, 1), 4, 5), id: 4, no: "neither can stop safely"},
 		"a broker in shutdown is not elected": {cluster: with(partition(brokers, brokers, 1)), id: 4,
 			change: func(v *View) { v.Node(5).ShuttingDown = evidence.Yes() }},
 		"the dynamic default overrides the files": {cluster: with(partition(brokers, ids(4, 6), NotSet)), id: 4,
