@@ -48,7 +48,7 @@ func (p *planner) warnClusterID() {
 func (p *planner) warnDirectories() {
 	for _, d := range p.ensemble.In(metaprops.Formatted) {
 		if d.Properties.Version == metaprops.V0 {
-			p.warning("%s has version 0, from before KRaft: a server in KRaft mode does not start with it", d.File())
+			p.warning("%s has version 0, from before KRaft: Kafka starts with it, but kstorage start does not", d.File())
 		}
 	}
 	p.Warnings = append(p.Warnings, logdir.Hazards(p.disk, p.options.LogDirs)...)
