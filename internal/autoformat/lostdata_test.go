@@ -80,6 +80,28 @@ func (b *usedBroker) saveLogAt(end int) {
 	b.write(fmt.Sprintf("%s/%020d-0000000001.checkpoint", logName, end), file.String())
 }
 
+// upgradeKafka appends the records of a later release to the log: its level, and a type that is unknown here. The topic
+// c then gets a replica in d2.
+func (b *usedBroker) upgradeKafka() {
+	partition := record.NewPartition(1)
+	partition.TopicID = uuid.UUID{0xc}
+	partition.Replicas = []int32{1, 2}
+	partition.ISR = partition.Replicas
+	partition.Directories = []uuid.UUID{b.ids[1], {9}}
+	var segment []byte
+	for i, value := range [][]byte{
+		snapshot.FeatureLevel(features.MetadataVersionName, 99),
+		{1, 120, 0, 0},
+		snapshot.Encode(&record.Topic{Name: "c", TopicID: partition.TopicID}),
+		snapshot.Encode(partition),
+	} {
+		header := record.BatchHeader{BaseOffset: int64(100 + i), LeaderEpoch: 1}
+		segment = record.AppendBatch(segment, header, record.Entry{Value: value})
+	}
+	b.write(logName+"/00000000000000000100.log", string(segment))
+	b.mkdir("d2/c-0")
+}
+
 func (b *usedBroker) dropD2() { b.set("log.dirs=$/d1") }
 
 // failD2 makes d2 unreadable, also for root.
@@ -110,6 +132,7 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 		{"restart", func(*usedBroker) {}, passes},
 		{"added disk", func(b *usedBroker) { b.set("log.dirs=$/d1,$/d2,$/d3") }, passes},
 		{"never ran", neverRan, passes},
+		{"newer Kafka", (*usedBroker).upgradeKafka, passes},
 		{"never ran, added disk", func(b *usedBroker) {
 			neverRan(b)
 			b.set("log.dirs=$/d1,$/d2,$/d3")
@@ -135,6 +158,11 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 
 		{"emptied disk", func(b *usedBroker) { b.remove("d2") }, lost},
 		{"dropped disk", (*usedBroker).dropD2, lost},
+		{"dropped disk under a newer Kafka", func(b *usedBroker) {
+			b.drainD2()
+			b.upgradeKafka()
+			b.dropD2()
+		}, lost},
 		{"dropped disk that had failed", func(b *usedBroker) {
 			b.register(b.ids[0])
 			b.dropD2()

@@ -32,6 +32,9 @@ func readOwnLog(d directories) ownLog {
 		return log
 	}
 	stored, err := storedlog.Read(disk.OS, d.MetadataDir)
+	if err == nil && stored.TooNew() { // an upgrade of Kafka must not keep its healthy brokers from starting
+		stored.Image, err = stored.ReadReplicas(disk.OS)
+	}
 	switch {
 	case err != nil:
 		log.image = evidence.Missing[*metadata.Image]("%v", err)
