@@ -21,7 +21,8 @@ func TestReleasedDirectories(t *testing.T) {
 		if filepath.Base(dir) == "formatted" {
 			runReleased(t, dir, "formatted")
 		} else {
-			runReleased(t, dir, "started", releasedVars(t, dir)...)
+			vars := releasedVars(t, dir)
+			runReleased(t, dir, "started", func(e *testscript.Env) { e.Vars = append(e.Vars, vars...) })
 		}
 	})
 }
@@ -40,19 +41,21 @@ func TestReleasedMarkers(t *testing.T) {
 
 // TestReleasedInterruptedAuto finishes the bootstraps in which the `format --auto` of earlier releases was killed.
 func TestReleasedInterruptedAuto(t *testing.T) {
-	forEachReleased(t, "finished", func(t *testing.T, dir string) {
-		lockRecordedAddresses(t)
-		runReleased(t, dir, "auto")
-	})
+	forEachReleased(t, "finished", func(t *testing.T, dir string) { runReleased(t, dir, "auto", lockRecordedAddresses) })
 }
 
-// lockRecordedAddresses keeps other tests, in any process, from the addresses of the recordings until t ends. A cluster
-// id of --auto is a hash of the addresses, so a test cannot choose its own.
-func lockRecordedAddresses(t *testing.T) {
-	file, err := os.OpenFile(filepath.Join(os.TempDir(), "kstorage-released.lock"), os.O_CREATE|os.O_RDONLY, 0o644)
-	must(t, err)
-	t.Cleanup(func() { file.Close() })
-	must(t, unix.Flock(int(file.Fd()), unix.LOCK_EX))
+// lockRecordedAddresses keeps other scripts, in any process, from the addresses of the recordings until this one ends.
+// A cluster id of --auto is a hash of the addresses, so a script cannot choose its own. The script itself must take the
+// lock: its parent test would hold it while the script waits for its turn among the parallel tests.
+func lockRecordedAddresses(e *testscript.Env) {
+	file, err := os.OpenFile(filepath.Join(os.TempDir(), "kstorage-released-auto.lock"), os.O_CREATE|os.O_RDONLY, 0o644)
+	if err != nil {
+		e.T().Fatal(err)
+	}
+	e.Defer(func() { file.Close() })
+	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX); err != nil {
+		e.T().Fatal(err)
+	}
 }
 
 // forEachReleased runs a test for each recorded directory that has a file of this name.
@@ -71,12 +74,14 @@ func forEachReleased(t *testing.T, name string, test func(t *testing.T, dir stri
 }
 
 // runReleased runs scripts on a copy of dir.
-func runReleased(t *testing.T, dir, scripts string, vars ...string) {
+func runReleased(t *testing.T, dir, scripts string, setups ...func(*testscript.Env)) {
 	self, err := os.Executable()
 	must(t, err)
 	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "unchanged": unchanged}
 	nodetest.Run(t, self, "../../testdata/script/released/"+scripts, false, commands, func(e *testscript.Env) {
-		e.Vars = append(e.Vars, vars...)
+		for _, setup := range setups {
+			setup(e)
+		}
 		e.Setenv(nodetest.PowerDropped, "1")
 		if err := os.CopyFS(e.WorkDir, os.DirFS(dir)); err != nil {
 			e.T().Fatal(err)
