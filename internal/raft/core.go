@@ -239,7 +239,8 @@ func (c *Core) handleRequest(in Received) {
 // start restores the state from the disk. The rules are those of Kafka 4.4.0.
 func (c *Core) start(r Recovered) {
 	var err error
-	if c.log, err = newLogState(r); err == nil {
+	c.log, err = newLogState(r)
+	if err == nil {
 		err = c.cfg.check()
 	}
 	if err != nil {
@@ -266,7 +267,8 @@ func (c *Core) start(r Recovered) {
 	if c.unformattedVoter(q) {
 		// Without enter, which writes the quorum-state file of a voter.
 		u := &unformatted{highestEpoch: q.Epoch, voterAt: never}
-		c.role, c.state.epoch = u, q.Epoch
+		c.role = u
+		c.state.epoch = q.Epoch
 		c.emit(AwaitingVoters{nodeIDs(u.missing(c))})
 		return
 	}
@@ -376,7 +378,8 @@ func (c *Core) leaderView(listener string) LeaderView {
 		endpoints = c.cfg.Listeners
 	}
 	var ok bool
-	if v.Endpoint, ok = endpoint(endpoints, listener); !ok {
+	v.Endpoint, ok = endpoint(endpoints, listener)
+	if !ok {
 		// A response brings the leader's address on one listener only.
 		v.Endpoint, _ = endpoint(c.voterEndpoints(v.LeaderID), listener)
 	}

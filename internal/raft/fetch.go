@@ -165,7 +165,8 @@ func (l *leader) fetchResponse(c *Core, f pendingFetch) *FetchResponse {
 	place := f.validate(c) // the log start may have moved since the Fetch arrived
 	r := c.fetchError(f.in, NoError)
 	r.HighWatermark = l.reportedHW(c)
-	r.Diverging, r.SnapshotID = place.diverging, place.snapshot
+	r.Diverging = place.diverging
+	r.SnapshotID = place.snapshot
 	if place.valid() {
 		// Up to the log's end, not the high watermark: followers must have a record before it can be committed. This node's
 		// fsync runs meanwhile.
@@ -189,7 +190,9 @@ func (l *leader) completeFetches(c *Core) {
 		return
 	}
 	voters := l.reportCommitAt <= c.now || l.scannedEnd != c.log.end // every waiting voter gets a response
-	l.scannedEnd, l.scannedHW, l.roundDue = c.log.end, l.reportedHW(c), false
+	l.scannedEnd = c.log.end
+	l.scannedHW = l.reportedHW(c)
+	l.roundDue = false
 	round := false
 	l.fetches.keep(func(f pendingFetch) bool {
 		if !l.canCompleteFetch(c, f) {

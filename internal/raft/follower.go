@@ -89,7 +89,8 @@ func (f *follower) poll(c *Core) {
 			return
 		}
 		if f.earlyAt <= c.now {
-			f.earlyAt, f.earlyTries = never, f.earlyTries+1
+			f.earlyAt = never
+			f.earlyTries++
 			c.toProspective(f)
 			return
 		}
@@ -142,8 +143,11 @@ func (c *Core) fetchRequest() *FetchRequest {
 // fetchSucceeded resets the fetch timer and the signs of a failure: the leader is alive and serves this node.
 func (f *follower) fetchSucceeded(c *Core) {
 	f.fetchDeadline = c.now + c.cfg.FetchTimeoutMillis
-	f.leaderAlive, f.successorBackoff = true, never
-	f.reconnecting, f.earlyTries, f.earlyAt = false, 0, never
+	f.leaderAlive = true
+	f.successorBackoff = never
+	f.reconnecting = false
+	f.earlyTries = 0
+	f.earlyAt = never
 }
 
 // leaderLost notes that the leader doesn't lead any more, or that its process is gone.
@@ -157,7 +161,8 @@ func (f *follower) leaderLost(c *Core) {
 // pending Fetch.
 func (f *follower) applySuccessorBackoff(c *Core) {
 	if !f.leaderAlive && f.successorBackoff != never {
-		f.fetchDeadline, f.successorBackoff = c.now+f.successorBackoff, never
+		f.fetchDeadline = c.now + f.successorBackoff
+		f.successorBackoff = never
 	}
 }
 
@@ -225,7 +230,8 @@ func (c *Core) handleFetchResponse(o outgoing, r *FetchResponse) {
 	case r.SnapshotID != nil:
 		err = f.beginDownload(c, *r.SnapshotID)
 	default:
-		if err = c.appendFetched(r.Batches); err == nil {
+		err = c.appendFetched(r.Batches)
+		if err == nil {
 			c.followHighWatermark(r.HighWatermark)
 		}
 	}
@@ -286,7 +292,8 @@ func (c *Core) appendFetched(batches []Batch) error {
 	// An epoch that this node led without writing a record doesn't count. 1. It is elected with an empty log, writes the
 	// epoch's start and crashes. 2. Another leader has records of an older epoch at offset 0, where it cannot detect a
 	// divergence. 3. This node must accept them.
-	end, epoch := c.log.end, c.log.recordEpoch()
+	end := c.log.end
+	epoch := c.log.recordEpoch()
 	version := c.history.version()
 	for i, b := range batches {
 		if b.Epoch > c.state.epoch {
@@ -321,7 +328,8 @@ func (c *Core) appendFetched(batches []Batch) error {
 				}
 			}
 		}
-		end, epoch = b.LastOffset+1, b.Epoch
+		end = b.LastOffset + 1
+		epoch = b.Epoch
 	}
 	c.append(batches...)
 	return nil

@@ -153,10 +153,12 @@ func (l *leader) poll(c *Core) {
 		}
 		l.resetCheckQuorum(c)
 	}
-	if l.appendChange(c); c.role != l {
+	l.appendChange(c)
+	if c.role != l {
 		return
 	}
-	if l.checkFsync(c); c.role != l {
+	l.checkFsync(c)
+	if c.role != l {
 		return
 	}
 	l.completeHeldUpdates(c)
@@ -241,7 +243,8 @@ func (l *leader) rekeyReplica(key ReplicaKey) {
 // updateProgress records a Fetch from a valid position in the log. Everything before its offset is on that replica's
 // disk.
 func (l *leader) updateProgress(c *Core, request *FetchRequest) {
-	key, offset := request.Replica, request.FetchOffset
+	key := request.Replica
+	offset := request.FetchOffset
 	directory := key.DirectoryID
 	if v := voterOf(c.voters(), key); v != nil {
 		key = v.Key // without the directory id under kraft.version 0

@@ -74,7 +74,8 @@ func (c *Core) setHighWatermark(hw, leaderHW Offset) {
 	if c.hw == Unknown && len(c.log.snapshots) > 0 {
 		c.emit(LoadSnapshot{c.log.latestSnapshot().ID})
 	}
-	c.hw, c.behind = hw, behind
+	c.hw = hw
+	c.behind = behind
 	c.emit(Committed{hw, behind})
 }
 

@@ -89,7 +89,8 @@ func (c *Core) handleFetchSnapshotResponse(o outgoing, q *FetchSnapshotRequest, 
 	}
 	if d.position == d.size {
 		c.installing = d.id
-		f.download, f.lastDownload = nil, d.id
+		f.download = nil
+		f.lastDownload = d.id
 		c.emit(InstallSnapshot{d.id})
 	}
 }
@@ -149,7 +150,9 @@ func (c *Core) resetLog(s Snapshot) {
 	// As in truncate, the epoch starts go first: an old entry must not count in the new log.
 	c.setEpochs(nil)
 	c.emit(ResetLog{s.ID})
-	c.log.start, c.log.end, c.log.synced = s.ID.EndOffset, s.ID.EndOffset, s.ID.EndOffset
+	c.log.start = s.ID.EndOffset
+	c.log.end = s.ID.EndOffset
+	c.log.synced = s.ID.EndOffset
 	c.log.generation++
 	c.log.snapshots = []Snapshot{s}
 	c.history.reset(s)

@@ -52,7 +52,8 @@ func (c *Core) transitionTo(next role, s quorumState) {
 	from, to := c.role.kind(), next.kind()
 	allowed := slices.Contains(legalTransitions[from], to)
 	if s.epoch > c.state.epoch {
-		allowed = to == Unattached || to == Follower || to == Resigned || from == Prospective && to == Candidate
+		campaigns := from == Prospective && to == Candidate
+		allowed = to == Unattached || to == Follower || to == Resigned || campaigns
 	}
 	if s.epoch < c.state.epoch || !allowed {
 		c.panicf("illegal transition from %v to %v of epoch %d", from, to, s.epoch)
@@ -85,7 +86,8 @@ func (c *Core) transitionTo(next role, s quorumState) {
 
 // enter sets the role. Requests in flight are forgotten: their responses belong to the role that sent them.
 func (c *Core) enter(next role, s quorumState) {
-	c.role, c.state = next, s
+	c.role = next
+	c.state = s
 	c.requests.reset()
 	// Before all effects of the new role: a vote or an epoch must be on disk before a peer learns of it.
 	c.writeQuorumState()

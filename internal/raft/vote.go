@@ -55,7 +55,8 @@ func (c *Core) decideVote(r *VoteRequest) (code Code, granted bool) {
 	if c.state.voted.NodeID == None {
 		// The vote is on disk before any later effect: a node that crashed and forgot it could vote twice in one epoch, and
 		// so elect two leaders.
-		c.state.voted, c.leaderlessSince = r.Replica, min(c.leaderlessSince, c.now)
+		c.state.voted = r.Replica
+		c.leaderlessSince = min(c.leaderlessSince, c.now)
 		c.writeQuorumState()
 		switch role := c.role.(type) {
 		case *unattached:
@@ -87,7 +88,7 @@ func (c *Core) acceptsEpoch(r *VoteRequest) (Code, bool) {
 	known := voterByID(c.voters(), id) != nil
 	named := r.Voter == c.ownKey() && c.cfg.CanBeVoter && c.staysLeaderless()
 	voter := c.isVoter() || named
-	mayBeNew := !known && (named || c.history.version() > 0 && c.isOwnKey(r.Voter))
+	mayBeNew := !known && (named || (c.history.version() > 0 && c.isOwnKey(r.Voter)))
 	switch {
 	case voter && (known || mayBeNew) && r.ReplicaEpoch == c.state.epoch+1:
 		return NoError, true

@@ -110,7 +110,8 @@ func barrierFsyncs(e raft.Effect) int {
 // one. The core keeps running, so followers fetch while the disk writes.
 func (c *Consensus) Flush() {
 	if c.appended && !c.syncing {
-		c.appended, c.syncing = false, true
+		c.appended = false
+		c.syncing = true
 		c.host.StartSync()
 	}
 }

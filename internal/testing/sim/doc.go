@@ -57,6 +57,8 @@
 // partition that can have a leader has one. If all machines lost power at once, a majority of the disks would still
 // have everything.
 //
+// On slow disks, the tests also limit the time without a commit. With -v they print it, for -gap-seeds seeds.
+//
 // # Left out
 //
 // Data corruption on disk, disks that lie about fsync, malicious nodes, and monotonic clocks that go back.

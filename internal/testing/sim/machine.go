@@ -90,7 +90,9 @@ func (m *machine) replaceDisk() {
 // others wait for it.
 func (m *machine) reformat() {
 	m.w.logf("%s is formatted", m)
-	m.formatted, m.lost, m.refused = true, false, false
+	m.formatted = true
+	m.lost = false
+	m.refused = false
 	m.replaceDisk()
 }
 
@@ -102,7 +104,7 @@ func (w *world) bootstrapped() bool {
 // away reports whether the voter may be missing from the quorum: it has lost its disk and is no voter again yet, or the
 // formatted voters may bootstrap the cluster while it is still in its pre-vote rounds.
 func (m *machine) away() bool {
-	mayMiss := m.lost || m.refused || !m.formatted && m.w.scenario.unformatted < 1
+	mayMiss := m.lost || m.refused || (!m.formatted && m.w.scenario.unformatted < 1)
 	return mayMiss && !slices.Contains(m.directory.quorum.Voters, m.id)
 }
 
@@ -129,8 +131,12 @@ func (m *machine) voterEntry() raft.Voter {
 func (m *machine) config() raft.Config {
 	w := m.w
 	c := raft.DefaultConfig()
-	c.NodeID, c.DirectoryID, c.ClusterID = m.id, m.directory.key.DirectoryID, m.clusterID
-	c.CanBeVoter, c.AutoJoin, c.OpensElection = m.controller, m.autoJoin, true
+	c.NodeID = m.id
+	c.DirectoryID = m.directory.key.DirectoryID
+	c.ClusterID = m.clusterID
+	c.CanBeVoter = m.controller
+	c.AutoJoin = m.autoJoin
+	c.OpensElection = true
 	c.DefaultListener = m.endpoint.Listener
 	if m.controller {
 		c.Listeners = []raft.Endpoint{m.endpoint}
@@ -139,11 +145,15 @@ func (m *machine) config() raft.Config {
 		c.StaticVoters = w.initialVoters
 	}
 	c.BootstrapServers = w.bootstrapServers
-	c.FetchMaxBytes, c.SnapshotMaxBytes = w.fetchMaxBytes, w.snapshotMaxBytes
-	c.RetentionBytes, c.MinRetentionMillis = w.retentionBytes, raft.Millis(w.minRetention/millisecond)
+	c.FetchMaxBytes = w.fetchMaxBytes
+	c.SnapshotMaxBytes = w.snapshotMaxBytes
+	c.RetentionBytes = w.retentionBytes
+	c.MinRetentionMillis = raft.Millis(w.minRetention / millisecond)
 	if w.quick {
-		c.FetchTimeoutMillis, c.RequestTimeoutMillis = 800, 800 // a Fetch waits 500 ms at the leader
-		c.ElectionTimeoutMillis, c.ElectionBackoffMaxMillis = 100, 100
+		c.FetchTimeoutMillis = 800 // a Fetch waits 500 ms at the leader
+		c.RequestTimeoutMillis = 800
+		c.ElectionTimeoutMillis = 100
+		c.ElectionBackoffMaxMillis = 100
 	}
 	c.Random = rand.New(rand.NewPCG(w.random.Uint64(), 0))
 	return c
@@ -209,7 +219,8 @@ func (m *machine) launch(log *raftlog.Log, recovered raft.Recovered) {
 	m.process = p
 	w.counts.restarts++
 	w.logf("%s starts: %v", p, m.directory)
-	core, above := m.config(), m.metadataConfig(log)
+	core := m.config()
+	above := m.metadataConfig(log)
 	core.Unformatted = w.static && m.voter && m.clusterID == "" && len(recovered.Snapshots) == 0
 	if t := w.tamper.config; t != nil {
 		t(&core, &above)
@@ -217,7 +228,8 @@ func (m *machine) launch(log *raftlog.Log, recovered raft.Recovered) {
 	p.consensus = replica.NewConsensus(core, log, recovered, p)
 	p.metadata = metadataHost{p: p, contacts: map[session]raft.Millis{}}
 	var err error
-	if p.metadata.Metadata, err = replica.NewMetadata(above, &p.metadata, recovered.Snapshots); err != nil {
+	p.metadata.Metadata, err = replica.NewMetadata(above, &p.metadata, recovered.Snapshots)
+	if err != nil {
 		p.stopped(err)
 	}
 	p.input(raft.Tick{})
@@ -260,7 +272,8 @@ func (m *machine) MarkLog()               {}
 func (m *machine) PropertiesFile() string { return "meta.properties" }
 
 func (m *machine) PersistClusterID(id string) error {
-	m.clusterID, m.propertiesV2 = id, true
+	m.clusterID = id
+	m.propertiesV2 = true
 	m.w.counts.idsLearned++
 	return nil
 }
@@ -318,7 +331,8 @@ func (m *machine) crash(power bool) {
 	}
 	m.w.logf("%s ends, power lost: %t", p, power)
 	p.dead = true
-	if m.powerOff = power && m.w.intN(2) == 0; !m.powerOff {
+	m.powerOff = power && m.w.intN(2) == 0
+	if !m.powerOff {
 		m.w.network.failCalls(p)
 	}
 }

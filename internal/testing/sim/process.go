@@ -147,7 +147,8 @@ func (p *process) StartSync() {
 	var result raft.Synced
 	var err error
 	sync := func() {
-		if result, err = p.log.Sync(); err == nil && result.EndOffset > 0 {
+		result, err = p.log.Sync()
+		if err == nil && result.EndOffset > 0 {
 			p.directory.durable = max(p.directory.durable, result.EndOffset)
 		}
 	}
@@ -169,7 +170,8 @@ func (p *process) StartInstall(id raft.SnapshotID) {
 	var s raft.Snapshot
 	var err error
 	install := func() {
-		if s, err = p.log.InstallSnapshot(id); err != nil {
+		s, err = p.log.InstallSnapshot(id)
+		if err != nil {
 			p.w.counts.rejected++
 			return
 		}

@@ -47,7 +47,8 @@ var scenarios = []*scenario{
 		fault{second, killLeader}, fault{second, hangDisk}, fault{2 * second, partition},
 	).with(func(s *scenario) {
 		s.voters = []int{3, 5, 5}
-		s.quick, s.slowDisks = 1, 1
+		s.quick = 1
+		s.slowDisks = 1
 		s.appendEvery = 300 * millisecond
 		s.barrierFaults = 0.1
 		s.loss = 0.06
@@ -142,13 +143,18 @@ var scenarios = []*scenario{
 		fault{second / 4, splitVote}, fault{4 * second, partition}, fault{4 * second, losePower},
 	).with(unformatted).with(func(s *scenario) {
 		s.voters = []int{3}
-		s.quick, s.loss, s.barrierFaults = 0, 0, 0
+		s.quick = 0
+		s.loss = 0
+		s.barrierFaults = 0
 		s.faultsUntil = 6 * second
 	}),
 	base("levels",
 		fault{700 * millisecond, changeLevel}, fault{4 * second, partition}, fault{4 * second, kill},
 		fault{4 * second, losePower}, fault{2 * second, crashDisk}, fault{5 * second, stallMetadata},
-	).with(func(s *scenario) { s.snapshotBytes, s.startFaults = 2000, 0.1 }),
+	).with(func(s *scenario) {
+		s.snapshotBytes = 2000
+		s.startFaults = 0.1
+	}),
 	base("brokers",
 		fault{3 * second, crashBroker}, fault{5 * second, stopBroker}, fault{5 * second, loseDirectory},
 		fault{6 * second, stallMetadata}, fault{6 * second, pause}, fault{15 * second, jump},
@@ -158,13 +164,18 @@ var scenarios = []*scenario{
 		fault{10 * second, killLeader},
 	).with(topics).with(func(s *scenario) { s.splits = 0.02 }),
 	base("split", fault{second, fenceBroker}).with(topics).with(func(s *scenario) {
-		s.splits, s.faultsUntil = 0.2, 8*second
+		s.splits = 0.2
+		s.faultsUntil = 8 * second
 	}),
 	base("topics",
 		fault{4 * second, crashBroker}, fault{6 * second, stopBroker}, fault{6 * second, loseDirectory},
 		fault{5 * second, killLeader}, fault{6 * second, partition}, fault{6 * second, losePower},
 		fault{8 * second, crashDisk}, fault{8 * second, stallMetadata}, fault{5 * second, changeVoters},
-	).with(topics).with(func(s *scenario) { s.splits, s.loss, s.snapshotBytes = 0.05, 0.01, 5000 }),
+	).with(topics).with(func(s *scenario) {
+		s.splits = 0.05
+		s.loss = 0.01
+		s.snapshotBytes = 5000
+	}),
 	base("everything",
 		fault{4 * second, partition}, fault{8 * second, reset}, fault{15 * second, refuse}, fault{5 * second, kill},
 		fault{5 * second, losePower}, fault{40 * second, blackout}, fault{10 * second, failDisk},
@@ -175,7 +186,8 @@ var scenarios = []*scenario{
 		s.loss = 0.02
 		s.observers = 2
 		s.autoJoin = 0.4
-		s.startFaults, s.deleteState = 0.05, 0.05
+		s.startFaults = 0.05
+		s.deleteState = 0.05
 		s.snapshotBytes = 2250
 		s.faultsUntil = 40 * second
 	}),
@@ -206,7 +218,10 @@ func dynamic(s *scenario) {
 }
 
 func topics(s *scenario) {
-	s.voters, s.brokers, s.slowDisks, s.appendEvery = []int{1, 3, 3}, 4, 0.1, second
+	s.voters = []int{1, 3, 3}
+	s.brokers = 4
+	s.slowDisks = 0.1
+	s.appendEvery = second
 	s.faults = append(s.faults, fault{400 * millisecond, changeTopics}, fault{3 * second, changeFeatures})
 }
 
@@ -214,7 +229,8 @@ func unformatted(s *scenario) {
 	s.voters = []int{2, 3, 3, 5}
 	s.static = 1
 	s.quick = 0.6
-	s.barrierFaults, s.lostDisks = 0.05, 0.2
+	s.barrierFaults = 0.05
+	s.lostDisks = 0.2
 	s.loss = 0.03
 	s.faultsUntil = 12 * second
 }

@@ -105,12 +105,15 @@ func run(s *scenario, seed uint64, t tamper, log io.Writer) (r result) {
 		default:
 			r.violation = fmt.Sprintf("panic: %v\n%s", v, debug.Stack())
 		}
-		r.events, r.trace, r.counts = w.events, w.trace, w.counts
+		r.events = w.events
+		r.trace = w.trace
+		r.counts = w.counts
 		if r.violation != "" {
 			w.logf("VIOLATION: %s", r.violation)
 		}
 	}()
-	w.check, w.history = newChecker(w), newHistory(w)
+	w.check = newChecker(w)
+	w.history = newHistory(w)
 	w.build()
 	for !w.finished {
 		e := w.queue.next()
@@ -196,7 +199,8 @@ func (w *world) build() {
 	w.fetchMaxBytes = pick(w, []int32{1, 300, 1 << 20})
 	w.snapshotMaxBytes = pick(w, []int32{150, 600, 1 << 20})
 	if s.brokers > 0 { // small responses could not keep up with them
-		w.fetchMaxBytes, w.snapshotMaxBytes = max(w.fetchMaxBytes, 1000), max(w.snapshotMaxBytes, 2000)
+		w.fetchMaxBytes = max(w.fetchMaxBytes, 1000)
+		w.snapshotMaxBytes = max(w.snapshotMaxBytes, 2000)
 	}
 	w.retentionBytes = pick(w, []int64{1, 4000})
 	w.logConfig = raftlog.Config{
@@ -219,7 +223,7 @@ func (w *world) build() {
 			index:      i,
 			id:         raft.NodeID(i + 1),
 			voter:      i < voters,
-			controller: i < voters || !w.static && w.chance(0.7),
+			controller: i < voters || (!w.static && w.chance(0.7)),
 			old:        w.chance(0.05) && s.lostDisks == 0, // it has no pre-votes to grant
 			formatted:  i >= voters || !w.chance(s.unformatted),
 			clusterID:  clusterID,
@@ -227,7 +231,8 @@ func (w *world) build() {
 			endpoint:   raft.Endpoint{Listener: "CONTROLLER", Host: fmt.Sprintf("node%d", i+1), Port: 9093},
 		}
 		if i >= voters+observers {
-			m.controller, m.kafka = false, true
+			m.controller = false
+			m.kafka = true
 			w.brokers = append(w.brokers, m)
 		}
 		m.autoJoin = m.controller && w.chance(s.autoJoin)
@@ -241,7 +246,8 @@ func (w *world) build() {
 		if m.voter {
 			v := m.voterEntry()
 			if w.static {
-				v.Key.DirectoryID, v.MaxKRaftVersion = uuid.Nil, 0
+				v.Key.DirectoryID = uuid.Nil
+				v.MaxKRaftVersion = 0
 			}
 			w.initialVoters = append(w.initialVoters, v)
 		}
@@ -258,8 +264,10 @@ func (w *world) build() {
 		w.after(w.micros(300*millisecond), m.start)
 	}
 	if s.loss > 0 {
-		w.network.loss, w.network.duplicates = s.loss, s.loss
-		w.network.spikes, w.network.corruption = s.loss/3, s.loss
+		w.network.loss = s.loss
+		w.network.duplicates = s.loss
+		w.network.spikes = s.loss / 3
+		w.network.corruption = s.loss
 	}
 	if s.prepare != nil {
 		s.prepare(w)
@@ -277,17 +285,21 @@ func (w *world) build() {
 // without asking the others.
 func (w *world) mix(voters []*machine) {
 	majority := len(voters)/2 + 1
-	id, kafka := "", 0
+	id := ""
+	kafka := 0
 	if w.chance(0.5) {
-		id, kafka = w.newClusterID(), w.intN(majority+1)
+		id = w.newClusterID()
+		kafka = w.intN(majority + 1)
 	}
 	w.random.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	for i, m := range voters {
-		m.clusterID, m.level = id, features.KIP1262
+		m.clusterID = id
+		m.level = features.KIP1262
 		m.old = m.old && kafka == 0 // without pre-votes, a voter that cannot read the log starts elections forever
 		switch {
 		case i < kafka:
-			m.kafka, m.level = true, features.LatestKafka
+			m.kafka = true
+			m.level = features.LatestKafka
 		case i >= majority:
 			m.clusterID = pick(w, []string{"", id, w.newClusterID()})
 		}
@@ -300,8 +312,8 @@ func (w *world) mix(voters []*machine) {
 // refusedBy reports whether the leader refuses a machine permanently: it has another cluster id, or can't read the log.
 func (m *machine) refusedBy(leader *process) bool {
 	id := leader.machine.clusterID
-	return m.clusterID != "" && id != "" && m.clusterID != id ||
-		m.kafka && !leader.metadata.view.KafkaCanRead()
+	otherCluster := m.clusterID != "" && id != "" && m.clusterID != id
+	return otherCluster || (m.kafka && !leader.metadata.view.KafkaCanRead())
 }
 
 // checkExcluded checks that the voters which have stopped permanently are a minority.
@@ -361,7 +373,8 @@ func (w *world) watch() {
 	case missing != "":
 		w.healthySince = 0
 	case w.healthySince == 0 || w.healthyEpoch != leader.status.Epoch:
-		w.healthySince, w.healthyEpoch = w.now, leader.status.Epoch
+		w.healthySince = w.now
+		w.healthyEpoch = leader.status.Epoch
 	case w.now > w.healthySince+stablePeriod:
 		w.finished = true
 		return
@@ -386,7 +399,8 @@ func (w *world) missing() (leader *process, missing string) {
 	if leader == nil {
 		return nil, "there is no leader"
 	}
-	offset, image := w.history.progress, w.history.loader.Image()
+	offset := w.history.progress
+	image := w.history.loader.Image()
 	if offset == 0 {
 		return nil, "no write is acknowledged"
 	}
@@ -434,7 +448,7 @@ func (w *world) checkEnd() {
 	c := w.check
 	for _, m := range w.machines {
 		p := m.process
-		if p == nil || m.refused && m.away() { // it is excluded, or has lost its disk
+		if p == nil || (m.refused && m.away()) { // it is excluded, or has lost its disk
 			continue
 		}
 		w.history.compare(p, p.metadata.view.Image)
@@ -462,8 +476,9 @@ func (w *world) checkEnd() {
 		}
 		for _, in := range batches {
 			b := batchAt(p.directory.batches, in.LastOffset+1)
-			if before, ok := p.directory.chainAt(in.BaseOffset); b == nil && in.LastOffset >= p.directory.start ||
-				ok && makeBatch(before, in).chain != b.chain {
+			before, ok := p.directory.chainAt(in.BaseOffset)
+			unknown := b == nil && in.LastOffset >= p.directory.start
+			if unknown || (ok && makeBatch(before, in).chain != b.chain) {
 				w.fail("%s has another batch at offset %d on its disk than was appended", p, in.BaseOffset)
 			}
 		}
