@@ -2,11 +2,8 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -17,13 +14,11 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
-	"kstorage/internal/textfile"
 	"kstorage/internal/wire"
 )
 
@@ -35,7 +30,7 @@ func (s *session) checkCommand() *urfave.Command {
 		Args:      true,
 		Description: `PATH is the metadata directory of a node: metadata.log.dir, or the first of log.dirs. The node may
 run. To compare nodes on several machines, save the output of kstorage check --json on each of
-them, and pass these files. PATH may also be a file of kstorage backup.
+them, and pass these files. PATH may also be a file of kstorage backup, or - for a backup on stdin.
 
 It connects to the voters that the logs name. It reports those that do not respond, and a quorum
 without a leader, unless the voters need TLS or SASL. It changes nothing. The exit code is 0 if no
@@ -60,7 +55,7 @@ func (s *session) check(ctx *urfave.Context) error {
 		return cli.Usage("no directory or backup given")
 	}
 	paths := ctx.Args().Slice()
-	copies, err := readCopies(slices.DeleteFunc(slices.Clone(paths), isBackup))
+	copies, err := recovery.ReadCopies(slices.DeleteFunc(slices.Clone(paths), isBackup))
 	if err != nil {
 		return err
 	}
@@ -68,9 +63,11 @@ func (s *session) check(ctx *urfave.Context) error {
 	if survey.LeaderUnknown {
 		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL: run kstorage status")
 	}
-	r, text := checkResult{s.Document(), []*storedlog.Copy{}, survey.Problems, []backupSummary{}}, ""
+	r := checkResult{s.Document(), []*storedlog.Copy{}, survey.Problems, []backupSummary{}}
+	text := ""
 	if len(copies) > 0 {
-		r.Copies, text = survey.Copies, surveyText(survey)
+		r.Copies = survey.Copies
+		text = surveyText(survey, nil)
 	}
 	for _, path := range paths {
 		if isBackup(path) {
@@ -88,57 +85,6 @@ func (s *session) check(ctx *urfave.Context) error {
 	}
 	return problem.Join(r.Problems)
 }
-
-// readCopies reads directories, and the output of check --json. A directory that is given twice is read once.
-func readCopies(paths []string) ([]*storedlog.Copy, error) {
-	var copies []*storedlog.Copy
-	var errs []error
-	var seen []fs.FileInfo
-	for _, path := range paths {
-		info, err := os.Stat(path)
-		switch {
-		case err == nil && slices.ContainsFunc(seen, func(other fs.FileInfo) bool { return os.SameFile(info, other) }):
-			continue
-		case isBackup(path):
-			errs = append(errs, &problem.Problem{What: path + " is a backup, which can only start a new cluster",
-				Fix: "pass the metadata directory of a node; if all disks are lost, see docs/backup.md"})
-		case err == nil && !info.IsDir():
-			found, err := readCheck(path)
-			copies = append(copies, found...)
-			errs = append(errs, err)
-		default:
-			c, err := storedlog.Salvage(disk.OS, path)
-			errs = append(errs, err)
-			if err == nil {
-				copies = append(copies, c)
-				recovery.DropImages(copies)
-			}
-		}
-		seen = append(seen, info)
-	}
-	return copies, errors.Join(errs...)
-}
-
-// readCheck reads what check --json has written.
-func readCheck(path string) ([]*storedlog.Copy, error) {
-	b, err := textfile.Read(path)
-	if err != nil {
-		return nil, &problem.Problem{What: "cannot read " + path, Where: disk.Reason(err), Err: err}
-	}
-	var document checkResult
-	err = json.Unmarshal(b, &document)
-	if err != nil || len(document.Copies) == 0 || slices.ContainsFunc(document.Copies, isMalformed) {
-		return nil, &problem.Problem{What: path + " is neither a backup nor the output of kstorage check --json", Err: err,
-			Fix: "pass such a file, or the metadata directory of a node"}
-	}
-	for _, c := range document.Copies {
-		c.Path = path + ": " + c.Path // this machine may have the same path
-	}
-	return document.Copies, nil
-}
-
-// isMalformed reports whether a decoded copy has a null where check --json never writes one.
-func isMalformed(c *storedlog.Copy) bool { return c == nil || slices.Contains(c.Problems, nil) }
 
 // describeVoter is a recovery.Describe. It has no credentials.
 func describeVoter(address string) (*health.Quorum, error) {
@@ -161,12 +107,16 @@ func describeVoter(address string) (*health.Quorum, error) {
 	return nil, recovery.ErrUndescribed
 }
 
-func surveyText(s *recovery.Survey) string {
+// surveyText has a row for each copy, and for each running node that has reported its position.
+func surveyText(s *recovery.Survey, heard []recovery.Position) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tEPOCH\tEND OFFSET\tSNAPSHOT\tDIRECTORY")
 	for _, c := range s.Copies {
 		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%s\n", c.NodeID, c.Role, c.Epoch, c.EndOffset, c.Snapshot, c.Path)
+	}
+	for _, p := range heard {
+		fmt.Fprintf(w, "%d\tbroker\t%d\t%d\t-\t(running at %s)\n", p.NodeID, p.Epoch, p.EndOffset, p.Host)
 	}
 	w.Flush()
 	if len(s.Voters) == 0 {

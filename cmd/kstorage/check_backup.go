@@ -1,31 +1,13 @@
 package main
 
 import (
-	"encoding/binary"
-	"os"
-
 	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/storedlog"
 )
 
-// isBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It does not read pipes.
-func isBackup(path string) bool {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return false
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	var batch struct {
-		Offset int64
-		Length int32
-	}
-	return binary.Read(f, binary.BigEndian, &batch) == nil && batch.Offset == 0 && batch.Length > 0
-}
+func isBackup(path string) bool { return storedlog.IsBackup(path) }
 
 // checkBackup loads a backup, and adds its summary or its problem to the result.
 func (r *checkResult) checkBackup(path string) {

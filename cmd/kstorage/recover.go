@@ -2,19 +2,22 @@ package main
 
 import (
 	"fmt"
+	"net"
+	"os"
+	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/config"
 	"kstorage/internal/problem"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
 	"kstorage/internal/wire"
+	"kstorage/metaprops"
 )
 
 func (s *session) recoverCommand() *urfave.Command {
@@ -26,7 +29,8 @@ func (s *session) recoverCommand() *urfave.Command {
 			configFlag(),
 			&urfave.StringSliceFlag{Name: "from",
 				Usage: "The `PATH` of the metadata directory of another node, or of a file with the output of " +
-					"kstorage check --json there. Pass one for each broker whose disk can be read."},
+					"kstorage check --json there. - reads a tar stream of that directory from stdin. " +
+					"Needed for a broker that is ahead, or that does not run."},
 			&urfave.StringFlag{Name: "lost",
 				Usage: "The node `ID`s of brokers whose disks are lost, separated by commas. They also count as stopped."},
 			&urfave.StringFlag{Name: "stopped",
@@ -34,14 +38,18 @@ func (s *session) recoverCommand() *urfave.Command {
 			&urfave.StringFlag{Name: "cluster-id",
 				Usage: "The `ID` of the cluster. Without it, the command only prints what it would do."},
 		},
-		Description: `Run it on a controller that is stopped. That controller becomes the only voter, with the newest
-metadata that it finds. The brokers continue without a restart. Then add controllers again.
+		Description: `Run it on a controller that is stopped, and leave the brokers running. The command listens at the
+controller's address, where the brokers report how much metadata they have. If one has more than the
+controller, the command names it. Otherwise the controller becomes the only voter, and the command
+prints the steps that bring back the others.
 
-It adds one file. Until the node starts, removing that file undoes everything. docs/disaster-recovery.md
-has all steps.
+It adds one file. Until the node starts, removing that file undoes everything. On an empty disk, it
+also formats the node. docs/disaster-recovery.md has the details.
 
 Example:
-  kstorage recover --config server.properties --from /mnt/broker4/kafka`,
+  kstorage recover --config server.properties
+  ssh kafka4 tar -C /var/lib/kafka -cf - meta.properties __cluster_metadata-0 |
+    kstorage recover --config server.properties --from -`,
 		Action: s.recover,
 	}
 }
@@ -49,25 +57,21 @@ Example:
 // recoverResult is the JSON document of recover.
 type recoverResult struct {
 	cli.Document
-	From       *storedlog.Copy `json:"from"`
-	File       string          `json:"file"`
-	Complete   bool            `json:"complete"`  // always false: no copy proves that it is current
-	Recovered  bool            `json:"recovered"` // the node is the only voter, by this run or one before
-	Topics     int             `json:"topics"`
-	Partitions int             `json:"partitions"`
-	Unchecked  []int32         `json:"unchecked"` // voters that only --stopped or --lost has declared stopped
+	From       *storedlog.Copy     `json:"from"`
+	File       string              `json:"file"`
+	Complete   bool                `json:"complete"`  // always false: no copy proves that it is current
+	Recovered  bool                `json:"recovered"` // the node is the only voter, by this run or one before
+	Topics     int                 `json:"topics"`
+	Partitions int                 `json:"partitions"`
+	Unchecked  []int32             `json:"unchecked"` // voters that only --stopped or --lost has declared stopped
+	Heard      []recovery.Position `json:"heard"`
+	Formatted  []string            `json:"formatted"` // the directories that the recovery formats
+	Steps      []recovery.Step     `json:"steps"`
 }
 
 func (s *session) recover(ctx *urfave.Context) error {
 	debug.SetGCPercent(65) // less memory for a little more time: the machine that is left may be small
 	conf, err := s.config(ctx, "config")
-	if err != nil {
-		return err
-	}
-	if err := recovery.RequireFormatted(conf); err != nil {
-		return err
-	}
-	controller, err := client.ReadController(conf, s.LocalHostName)
 	if err != nil {
 		return err
 	}
@@ -79,46 +83,39 @@ func (s *session) recover(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	id := ctx.String("cluster-id")
-	paths := ctx.StringSlice("from")
-	o := recovery.NewOptions(conf, controller.Voter())
-	o.ClusterIDs = []string{id, controller.ClusterID}
-	o.Lost = lost
-	o.Stopped = stopped
-	dir, err := recovery.Lock(o.Directory)
+	command := recovery.Command{
+		Config:        conf,
+		From:          ctx.StringSlice("from"),
+		Lost:          lost,
+		Stopped:       stopped,
+		ClusterID:     ctx.String("cluster-id"),
+		Dial:          wire.Dial,
+		Lookup:        net.DefaultResolver.LookupNetIP,
+		Stdin:         os.Stdin,
+		Random:        s.Random,
+		Now:           s.Now,
+		LocalHostName: s.LocalHostName,
+		Progress:      s.Note,
+	}
+	r, err := command.Run(ctx.Context)
 	if err != nil {
 		return err
 	}
-	defer dir.Unlock()
-	if dir.HasLog {
-		paths = append([]string{o.Directory}, paths...)
-	}
-	copies, err := readCopies(paths)
-	if err != nil {
-		return err
-	}
-	survey := recovery.Compare(copies, nil)
-	o.Attempts = survey.Probe(ctx.Context, wire.Dial, o)
-	o.NowMillis = s.Now().UnixMilli()
-	plan, err := survey.Plan(o)
-	if err != nil {
-		return err
-	}
-	text := planText(plan, survey, controller.NodeID)
-	switch {
-	case plan.Recovered:
-	case id == "":
-		text += "Nothing was written. To recover the cluster:\n  " + confirmCommand(ctx, conf, plan.From.ClusterID) + "\n"
-	default:
-		if err := dir.Write(plan); err != nil {
-			return err
-		}
-		text += fmt.Sprintf("Recovered. To undo it before the start: rm %s\n", problem.ShellWord(plan.File))
+	for _, w := range r.Warnings {
+		s.Warn(w)
 	}
 	return s.Result(recoverResult{
-		s.Document(), plan.From, plan.File, false, plan.Recovered || id != "", plan.Topics, plan.Partitions,
-		append([]int32{}, plan.Unchecked...),
-	}, text)
+		Document:   s.Document(),
+		From:       r.From,
+		File:       r.File,
+		Recovered:  r.Recovered || r.Written,
+		Topics:     r.Topics,
+		Partitions: r.Partitions,
+		Unchecked:  append([]int32{}, r.Unchecked...),
+		Heard:      r.Heard,
+		Formatted:  append([]string{}, r.Formatted...),
+		Steps:      r.Steps,
+	}, recoverText(r, conf.NodeID, slices.Contains(command.From, recovery.Stdin)))
 }
 
 // nodeIDs reads a list of node ids.
@@ -134,61 +131,84 @@ func nodeIDs(list string) ([]int32, error) {
 	return ids, nil
 }
 
-// confirmCommand returns the shell command that carries out the plan.
-func confirmCommand(ctx *urfave.Context, conf *config.Config, clusterID string) string {
-	var words []string
-	for _, path := range ctx.StringSlice("from") {
-		words = append(words, "--from", path)
-	}
-	for _, option := range []string{"lost", "stopped"} {
-		if ids := ctx.String(option); ids != "" {
-			words = append(words, "--"+option, ids)
+func recoverText(r *recovery.Result, self int32, piped bool) string {
+	if r.Recovered {
+		text := fmt.Sprintf("Nothing to recover: node %d is the only voter already. Start it.\n", self)
+		if len(r.Steps) > 1 {
+			text += "\n" + stepsText(r.Steps)
 		}
+		return text
 	}
-	words = append(words, "--cluster-id", clusterID)
-	for i, word := range words {
-		words[i] = problem.ShellWord(word)
+	text := planText(r, self) + "\n"
+	switch {
+	case r.Written:
+		return text + "Recovered. To undo it before the start: " + undoCommand(r) + "\n\n" + stepsText(r.Steps)
+	case piped:
+		return text + "Nothing was written. To recover the cluster, pipe the same copy into:\n  " + r.Confirm + "\n"
 	}
-	return program + " recover " + conf.Arguments + " " + strings.Join(words, " ")
+	return text + "Nothing was written. To recover the cluster:\n  " + r.Confirm + "\n"
 }
 
-func planText(p *recovery.Plan, s *recovery.Survey, self int32) string {
-	if p.Recovered {
-		return fmt.Sprintf("Nothing to recover: node %d is the only voter already. Start it.\n", self)
-	}
+func planText(r *recovery.Result, self int32) string {
 	var b strings.Builder
-	b.WriteString(surveyText(s))
+	b.WriteString(surveyText(r.Survey, r.Heard))
 	fmt.Fprintf(&b, "\nNode %d will continue with the metadata of node %d, the newest here. "+
-		"Topics: %d, partitions: %d.\n", self, p.From.NodeID, p.Topics, p.Partitions)
-	var others []int32
-	for _, v := range s.Voters {
-		if v.NodeID != self {
-			others = append(others, v.NodeID)
-		}
-	}
-	fmt.Fprintf(&b, "Records committed after offset %d may be lost.\n", p.From.EndOffset-1)
-	for _, c := range s.Copies {
+		"Topics: %d, partitions: %d.\n", self, r.From.NodeID, r.Topics, r.Partitions)
+	fmt.Fprintf(&b, "Records committed after offset %d may be lost.\n", r.From.EndOffset-1)
+	for _, c := range r.Survey.Copies {
 		if c.Corrupt {
 			fmt.Fprintf(&b, "The copy in %s is corrupt, and is used only up to offset %d.\n", c.Path, c.EndOffset-1)
 		}
 	}
-	if p.From.Unfinished {
+	if r.From.Unfinished {
 		b.WriteString("The last transaction in the newest copy is incomplete and is discarded.\n")
 	}
-	if len(p.Unchecked) > 0 {
+	if len(r.Unchecked) > 0 {
 		fmt.Fprintf(&b, "Voters %s were not checked. If they still run, there will be two clusters.\n",
-			listed(p.Unchecked))
+			listed(r.Unchecked))
 	}
 	b.WriteString("This command cannot see a majority that runs behind a network split. Make sure that there is none.\n")
-	fmt.Fprintf(&b, "New file: %s\n\n", p.File)
-	fmt.Fprintf(&b, "Start node %d first, and leave the brokers running. Then add controllers.\n", self)
-	if len(p.Lost) > 0 {
+	if len(r.Lost) > 0 {
 		fmt.Fprintf(&b, "If one of the brokers %s is still running, restart it before it reaches this controller. "+
-			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(p.Lost))
+			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(r.Lost))
+	}
+	var others []int32
+	for _, v := range r.Survey.Voters {
+		if v.NodeID != self {
+			others = append(others, v.NodeID)
+		}
 	}
 	if len(others) > 0 {
 		fmt.Fprintf(&b, "If an old disk of controllers %s is found, do not start it before node %d runs.\n",
 			listed(others), self)
+	}
+	if len(r.Formatted) > 0 {
+		fmt.Fprintf(&b, "Directories to format: %s\n", strings.Join(r.Formatted, ", "))
+	}
+	fmt.Fprintf(&b, "New file: %s\n", r.File)
+	return b.String()
+}
+
+// undoCommand removes meta.properties first, so that no empty log has the cluster id.
+func undoCommand(r *recovery.Result) string {
+	if len(r.Formatted) == 0 {
+		return "rm " + problem.ShellWord(r.File)
+	}
+	words := []string{"rm -r"}
+	for _, dir := range r.Formatted {
+		words = append(words, problem.ShellWord(filepath.Join(dir, metaprops.FileName)))
+	}
+	return strings.Join(append(words, problem.ShellWord(filepath.Dir(r.File))), " ")
+}
+
+func stepsText(steps []recovery.Step) string {
+	var b strings.Builder
+	b.WriteString("Next steps, one after the other:\n")
+	for i, step := range steps {
+		fmt.Fprintf(&b, "%2d. %s\n", i+1, step.Text)
+		if step.Command != "" {
+			fmt.Fprintf(&b, "      %s\n", step.Command)
+		}
 	}
 	return b.String()
 }

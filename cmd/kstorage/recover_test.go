@@ -11,7 +11,7 @@ import (
 // TestPlanNamesOldControllers: they are in the order of their ids, as numbers.
 func TestPlanNamesOldControllers(t *testing.T) {
 	s := &recovery.Survey{Voters: []storedlog.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 10}}}
-	text := planText(&recovery.Plan{From: &storedlog.Copy{}}, s, 1)
+	text := planText(&recovery.Result{Plan: &recovery.Plan{From: &storedlog.Copy{}}, Survey: s}, 1)
 	if want := "an old disk of controllers 2, 10 is found"; !strings.Contains(text, want) {
 		t.Errorf("want %q in\n%s", want, text)
 	}

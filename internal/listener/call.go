@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/evidence"
@@ -19,6 +20,10 @@ type Call struct {
 	NodeID    evidence.Value[int32]
 	ClusterID evidence.Value[string]
 	LogEnd    evidence.Value[raft.EpochEnd] // of a Fetch: its offset, and the epoch of the sender's last record
+
+	// These come with LogEnd.
+	Epoch       raft.Epoch // the highest one that the sender knows
+	DirectoryID uuid.UUID  // of the sender's metadata directory; uuid.Nil in an old version of Fetch
 }
 
 // Sender names the sender, in the same way for each of its connections.
@@ -82,6 +87,8 @@ func (c *Call) setFetch(q *kmsg.FetchRequest) {
 	}
 	c.setNode(int32(fetch.Replica.NodeID))
 	c.LogEnd = evidence.Of(raft.EpochEnd{Epoch: fetch.LastFetchedEpoch, EndOffset: fetch.FetchOffset})
+	c.Epoch = fetch.Epoch
+	c.DirectoryID = fetch.Replica.DirectoryID
 }
 
 func (c *Call) setCluster(id *string) {

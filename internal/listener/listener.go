@@ -37,6 +37,9 @@ type Options struct {
 	Users  security.Users // of SCRAM; nil: there are none
 	Called func(Call)     // gets each request that Respond leaves to the listener
 
+	// Mute leaves DescribeCluster without a response too. Tools take that response for a node that waits under --auto.
+	Mute bool
+
 	// These may be nil.
 	Respond func(kmsg.Request) kmsg.Response           // serves the owner's own protocol; returns nil for other requests
 	Listen  func(address string) (net.Listener, error) // binds a TCP address
@@ -129,7 +132,7 @@ func (h handler) Handle(_ context.Context, r *wire.Request) kmsg.Response {
 		}
 	}
 	h.Called(callOf(r))
-	if _, ok := r.Body.(*kmsg.DescribeClusterRequest); ok {
+	if _, ok := r.Body.(*kmsg.DescribeClusterRequest); ok && !h.Mute {
 		// Tools wait on this error, as for a controller without a leader.
 		return errorcode.Response(r.Body, kerr.UnsupportedVersion.Code, "The node waits for the other controllers.")
 	}

@@ -9,32 +9,34 @@ import (
 	"syscall"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/metaprops"
 )
 
-// RequireFormatted refuses a controller on an empty disk.
-func RequireFormatted(conf *config.Config) error {
-	dir := metaprops.Load(nil, conf.MetadataLogDir, nil).Dirs[0]
-	if !conf.IsController || dir.State != metaprops.Empty {
-		return nil
-	}
-	return &problem.Problem{
-		What: "the metadata directory of the controller is not formatted", Where: dir.File(),
-		Fix: "format it with the cluster id of the brokers, and do not start it before it is recovered:\n" +
-			"kstorage format " + conf.Arguments + " --cluster-id ID --no-initial-controllers --ignore-formatted",
-	}
-}
-
 // Directory is the locked metadata directory of the controller to recover.
 type Directory struct {
 	HasLog bool
 	Unlock func()
 
-	uid, gid int // of the node's user
+	owner owner
+}
+
+// owner is the node's user.
+type owner struct{ uid, gid int }
+
+func ownerOf(info fs.FileInfo) owner {
+	stat := info.Sys().(*syscall.Stat_t)
+	return owner{int(stat.Uid), int(stat.Gid)}
+}
+
+// become makes a process of root the node's user, for the rest of its life.
+func (o owner) become() error {
+	if os.Geteuid() != 0 || o.uid == 0 {
+		return nil
+	}
+	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(o.gid), syscall.Setuid(o.uid))
 }
 
 // Lock keeps the node from starting. The caller must be the node's user or root: any other user cannot write the node's
@@ -50,28 +52,34 @@ func Lock(dir string) (*Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	owner := info.Sys().(*syscall.Stat_t)
-	if id := os.Geteuid(); id != 0 && id != int(owner.Uid) {
-		return nil, newProblem(fmt.Sprintf("%s belongs to user id %d, and this is user id %d", file, owner.Uid, id), "",
+	owner := ownerOf(info)
+	if id := os.Geteuid(); id != 0 && id != owner.uid {
+		return nil, newProblem(fmt.Sprintf("%s belongs to user id %d, and this is user id %d", file, owner.uid, id), "",
 			"run the command as root, or as the user of the node")
 	}
-	unlock, failed := logdir.Lock(disk.OS, dir)
-	if failed == nil {
-		return &Directory{hasLog, unlock, int(owner.Uid), int(owner.Gid)}, nil
+	unlock, err := lock(disk.OS, dir)
+	if err != nil {
+		return nil, err
 	}
-	p := &problem.Problem{What: "the node is running, or still stopping", Where: failed.Error(), Err: failed,
-		Fix: "stop it, and wait until it has exited. If it has a leader, the cluster needs no recovery"}
-	if !errors.Is(failed, disk.ErrLocked) {
-		p.What, p.Fix = "cannot lock the node's directory", "make the directory writable: a recovery adds a file to it"
-	}
-	return nil, p
+	return &Directory{hasLog, unlock, owner}, nil
 }
 
-// Write carries out a plan. A process of root first becomes the node's user, for the rest of its life.
-func (d *Directory) Write(p *Plan) (err error) {
-	if os.Geteuid() != d.uid {
-		err = errors.Join(syscall.Setgroups(nil), syscall.Setgid(d.gid), syscall.Setuid(d.uid))
+func lock(fsys disk.FS, dir string) (unlock func(), err error) {
+	unlock, failed := logdir.Lock(fsys, dir)
+	switch {
+	case failed == nil:
+		return unlock, nil
+	case errors.Is(failed, disk.ErrLocked):
+		return nil, &problem.Problem{What: "the node is running, or still stopping", Where: failed.Error(), Err: failed,
+			Fix: "stop it, and wait until it has exited. If it has a leader, the cluster needs no recovery"}
 	}
+	return nil, &problem.Problem{What: "cannot lock the node's directory", Where: failed.Error(), Err: failed,
+		Fix: "make the directory writable: a recovery adds a file to it"}
+}
+
+// Write carries out a plan, as the node's user.
+func (d *Directory) Write(p *Plan) error {
+	err := d.owner.become()
 	if err == nil {
 		err = p.write(disk.OS)
 	}

@@ -59,6 +59,9 @@ func (p peer) isStopped(attempts Attempts, w witnesses) (stopped evidence.Fact, 
 	}
 	stopped = evidence.Yes()
 	for _, a := range p.addresses {
+		if p.waitsEmptyAt(a, attempts[a]) {
+			continue
+		}
 		fact := isStopped(a, attempts[a], w)
 		if fact.IsNo() {
 			return fact, a
@@ -68,6 +71,27 @@ func (p peer) isStopped(attempts Attempts, w witnesses) (stopped evidence.Fact, 
 		}
 	}
 	return stopped, ""
+}
+
+// waitsEmptyAt reports whether an empty node has the place of the controller at one of its addresses. Another node may
+// respond through a load balancer, and says nothing about this one.
+func (p peer) waitsEmptyAt(address string, a Attempt) bool {
+	voter, known := a.Empty.Get()
+	return known && (voter.NodeID == p.nodeID || a.isEmptyVoterOf(address))
+}
+
+// waitsEmpty reports whether the controller waits under --auto, with an empty disk.
+func (p peer) waitsEmpty(attempts Attempts) bool {
+	return slices.ContainsFunc(p.addresses, func(address string) bool {
+		voter, known := attempts[address].Empty.Get()
+		return known && voter.NodeID == p.nodeID
+	})
+}
+
+// isEmptyVoterOf reports whether an empty node has responded, and has the address as its own.
+func (a Attempt) isEmptyVoterOf(address string) bool {
+	voter, known := a.Empty.Get()
+	return known && strings.EqualFold(voter.Address, address)
 }
 
 const (
@@ -98,6 +122,9 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.P
 		}
 	}
 	problems = append(problems, refuseBootstrapServers(peers, o)...)
+	if len(problems) == 0 {
+		problems = refuseCallingVoters(peers, o)
+	}
 	switch {
 	case len(problems) > 0: // the advice to pass --stopped would be wrong
 	case len(unconfirmed) > 0:
@@ -126,12 +153,30 @@ func respondsError(p peer, address string, o Options) *problem.Problem {
 func refuseBootstrapServers(peers []peer, o Options) (problems []*problem.Problem) {
 	for _, address := range o.BootstrapServers {
 		named := slices.ContainsFunc(peers, func(p peer) bool { return slices.Contains(p.addresses, address) })
-		if named || o.Attempts[address].Outcome != Accepted {
+		attempt := o.Attempts[address]
+		if named || attempt.Outcome != Accepted || attempt.isEmptyVoterOf(address) {
 			continue
 		}
 		problems = append(problems, newProblem("a controller is still responding: a recovery would create two clusters",
 			"controller.quorum.bootstrap.servers: "+address,
 			fixStop+"\nif only a proxy responds there, take the address out of the setting until the recovery is done"))
+	}
+	return problems
+}
+
+// refuseCallingVoters refuses the voters that have called this address. They run, although this machine may not reach
+// them, and whatever the operator has declared.
+func refuseCallingVoters(peers []peer, o Options) (problems []*problem.Problem) {
+	callers := slices.Clone(o.Heard.Voters)
+	for _, f := range o.Heard.Fetchers {
+		if slices.ContainsFunc(peers, func(p peer) bool { return p.votes && p.nodeID == f.NodeID }) {
+			callers = append(callers, f.Caller)
+		}
+	}
+	slices.SortFunc(callers, compareCallers)
+	for _, c := range slices.Compact(callers) {
+		what := fmt.Sprintf("controller %d is still running: a recovery would create two clusters", c.NodeID)
+		problems = append(problems, newProblem(what, "it calls this node from "+c.Host, fixStop))
 	}
 	return problems
 }

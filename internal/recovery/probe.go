@@ -9,6 +9,9 @@ import (
 	"syscall"
 	"time"
 
+	"kstorage/internal/autoformat"
+	"kstorage/internal/autoformat/rendezvous"
+	"kstorage/internal/evidence"
 	"kstorage/internal/wire"
 )
 
@@ -33,6 +36,9 @@ type Attempt struct {
 	Outcome Outcome
 	Remote  bool  // another machine has accepted the connection
 	Err     error // nil if the outcome is Untried or Accepted
+
+	// Empty is known if all that accepts connections there is one node that waits under --auto, with an empty disk.
+	Empty evidence.Value[rendezvous.Voter]
 }
 
 // Connect connects to an address, and closes the connection.
@@ -112,4 +118,63 @@ func (attempts Attempts) connect(ctx context.Context, dial wire.DialFunc, addres
 	for i, address := range addresses {
 		attempts[address] = results[i]
 	}
+}
+
+// probeBrokers adds attempts to connect to brokers to o.Attempts.
+func (s *Survey) probeBrokers(ctx context.Context, dial wire.DialFunc, o Options, brokers []int32) {
+	var addresses []string
+	for _, id := range brokers {
+		addresses = append(addresses, s.brokerAddresses(id)...)
+	}
+	o.Attempts.connect(ctx, dial, addresses)
+}
+
+// probeControllers is Probe, and also finds out where only an empty node has accepted the connection.
+func (c *Command) probeControllers(ctx context.Context, s *Survey, o Options) Attempts {
+	attempts := s.Probe(ctx, c.Dial, o)
+	addresses := s.controllerAddresses(o)
+	results := make([]Attempt, len(addresses))
+	var running sync.WaitGroup
+	for i, address := range addresses {
+		results[i] = attempts[address]
+		if results[i].Outcome == Accepted {
+			running.Go(func() { results[i].Empty = c.findEmptyVoter(ctx, address) })
+		}
+	}
+	running.Wait()
+	for i, address := range addresses {
+		attempts[address] = results[i]
+	}
+	return attempts
+}
+
+// findEmptyVoter asks each IP address of a name, because a running controller may share the name with an empty one.
+func (c *Command) findEmptyVoter(ctx context.Context, address string) evidence.Value[rendezvous.Voter] {
+	host, port, _ := net.SplitHostPort(address) // a connection has shown that it is well-formed
+	lookupCtx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	ips, err := c.Lookup(lookupCtx, "ip", host)
+	if err != nil {
+		return evidence.Missing[rendezvous.Voter]("%v", err)
+	}
+	if len(ips) == 1 {
+		return autoformat.FindEmptyVoter(ctx, c.Config, c.Dial, address)
+	}
+	var found evidence.Value[rendezvous.Voter]
+	for _, ip := range ips {
+		target := net.JoinHostPort(ip.Unmap().String(), port)
+		if Connect(ctx, c.Dial, target).Outcome != Accepted {
+			continue
+		}
+		dial := func(ctx context.Context, _ string) (net.Conn, error) { return c.Dial(ctx, target) }
+		empty := autoformat.FindEmptyVoter(ctx, c.Config, dial, address) // TLS verifies the name
+		if empty.IsUnknown() {
+			return empty
+		}
+		if !found.IsUnknown() && found != empty {
+			return evidence.Missing[rendezvous.Voter]("several nodes have this name")
+		}
+		found = empty
+	}
+	return found
 }

@@ -24,17 +24,25 @@ import (
 	"kstorage/internal/storedlog"
 )
 
-// Options describe the controller to recover, and what the operator has confirmed.
+// Options describe the controller to recover, what the operator has confirmed, and what the network has shown.
 type Options struct {
 	Controller       raft.Voter        // the node, its directory id, and the addresses of its listeners
 	Directory        string            // the log directory with its metadata log
 	StaticVoters     []storedlog.Voter // controller.quorum.voters; none: the voters are in the metadata
 	BootstrapServers []string          // controller.quorum.bootstrap.servers
-	ClusterIDs       []string          // the furthest copy must have each one that is not ""
-	Lost             []int32           // nodes whose disks will not come back
-	Stopped          []int32           // controllers that the operator knows to be stopped
-	Attempts         Attempts          // from Survey.Probe
-	NowMillis        int64             // since the Unix epoch
+	AutoJoin         bool              // controller.quorum.auto.join.enable
+	Secured          bool              // the controller listener has TLS or SASL
+	Arguments        string            // the options that give a command the node's configuration
+	LacksReplicas    bool              // the recovery formats the node, and no directory has a partition
+
+	From       []string // as the operator has passed them
+	ClusterIDs []string // the furthest copy must have each one that is not ""
+	Lost       []int32  // nodes whose disks will not come back
+	Stopped    []int32  // controllers that the operator knows to be stopped
+
+	Attempts  Attempts // to connect to the controllers, and to the brokers that were not heard
+	Heard     Hearing
+	NowMillis int64 // since the Unix epoch
 }
 
 func (o Options) self() int32 { return int32(o.Controller.Key.NodeID) }
@@ -45,7 +53,13 @@ func (o Options) declaresStopped(id int32) bool {
 
 // NewOptions returns the options that follow from the configuration of a controller.
 func NewOptions(conf *config.Config, controller raft.Voter) Options {
-	o := Options{Controller: controller, Directory: filepath.Clean(conf.MetadataLogDir)}
+	o := Options{
+		Controller: controller,
+		Directory:  filepath.Clean(conf.MetadataLogDir),
+		AutoJoin:   conf.AutoJoin,
+		Secured:    conf.Protocols[conf.ControllerListener()] != "PLAINTEXT",
+		Arguments:  conf.Arguments,
+	}
 	for _, v := range conf.QuorumVoters {
 		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{v.Text()}})
 	}
@@ -53,6 +67,21 @@ func NewOptions(conf *config.Config, controller raft.Voter) Options {
 		o.BootstrapServers = append(o.BootstrapServers, a.Text())
 	}
 	return o
+}
+
+// command returns the command line of recover with these copies, and without the cluster id.
+func (o Options) command(from []string) string {
+	words := []string{"kstorage recover", o.Arguments}
+	for _, path := range from {
+		words = append(words, "--from", problem.ShellWord(path))
+	}
+	if len(o.Lost) > 0 {
+		words = append(words, "--lost", idList(o.Lost))
+	}
+	if len(o.Stopped) > 0 {
+		words = append(words, "--stopped", idList(o.Stopped))
+	}
+	return strings.Join(words, " ")
 }
 
 // Plan is a recovery that has not happened yet.
@@ -64,6 +93,8 @@ type Plan struct {
 	Partitions int
 	Unchecked  []int32 // controllers that could not be checked, and that the operator has declared stopped
 	Lost       []int32 // the brokers that the recovery removes from all partitions
+	Unheard    []int32 // only if Recovered: brokers that may have newer metadata
+	Steps      []Step  // what is left to do afterwards
 
 	logDir string
 	header snapshot.Header
@@ -73,32 +104,21 @@ type Plan struct {
 // Plan plans a recovery from the furthest copy, with the controller of o as the only voter. Errors are joined
 // *problem.Problem values: reasons why the cluster could lose more than it has lost already.
 func (s *Survey) Plan(o Options) (*Plan, error) {
-	for _, c := range s.Copies {
-		if c.Path == o.Directory && c.Corrupt {
-			logDir := filepath.Join(c.Path, checkpoint.MetadataDir)
-			return nil, newProblem("the metadata log of this node is corrupt, so the node cannot start",
-				c.Problems[0].Where,
-				"move "+logDir+" to a new directory outside log.dirs, copy meta.properties there, and pass it with --from\n"+
-					"do not start the node before it is recovered")
-		}
+	unchecked, err := s.judgeControllers(o)
+	if err != nil {
+		return nil, err
 	}
-	if err := s.requireMetadata(o); err != nil {
+	if err := problem.Join(s.refuseBrokers(o)); err != nil {
 		return nil, err
 	}
 	from := s.Copies[0]
-	p := &Plan{From: from, logDir: filepath.Join(o.Directory, checkpoint.MetadataDir)}
-	alone := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
-	notStarted := from.Epoch-int32(from.Recovered.QuorumState.Epoch) > epochJump/2 // since a recovery
-	recoveredStatic := notStarted && !from.Dynamic
-	if from.Path == o.Directory && !from.Backup && (alone || recoveredStatic) {
+	p := &Plan{From: from, Unchecked: unchecked, logDir: filepath.Join(o.Directory, checkpoint.MetadataDir)}
+	if s.isRecovered(o) {
 		p.Recovered = true
-		return p, cmp.Or(problem.Join(s.lostRecords()), requireClusterID(from, o))
+		p.Unheard = s.silentBrokers(o)
+		p.Steps = s.steps(o, from.Image)
+		return p, nil
 	}
-	unchecked, live := s.refuseLive(o)
-	if err := problem.Join(append(live, s.refuse(o)...)); err != nil {
-		return nil, err
-	}
-	p.Unchecked = unchecked
 	for _, id := range o.Lost {
 		if from.Image.Broker(id) != nil {
 			p.Lost = append(p.Lost, id)
@@ -108,16 +128,17 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	for _, c := range s.Copies {
 		epoch = max(epoch, c.HighestEpoch)
 	}
-	if epoch > math.MaxInt32-3*epochJump {
+	for _, f := range o.Heard.Fetchers {
+		epoch = max(epoch, int32(f.Epoch))
+	}
+	if epoch > math.MaxInt32-3*storedlog.EpochJump {
 		return nil, newProblem(fmt.Sprintf("the epoch %d is too high for another recovery", epoch), from.Path,
 			"keep these disks, and bootstrap a new cluster on other ones: see docs/backup.md")
 	}
-	if err := requireClusterID(from, o); err != nil {
-		return nil, err
-	}
 	// The time makes two recoveries of one cluster differ, on two survivors or after an undo: replicas could not
 	// distinguish two leaders of the same epoch.
-	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch + epochJump + int32(o.NowMillis%epochJump)}
+	jump := storedlog.EpochJump + int32(o.NowMillis%storedlog.EpochJump)
+	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch + jump}
 	p.File = filepath.Join(p.logDir, id.String())
 	p.header = snapshot.Header{LeaderEpoch: id.Epoch, AppendTime: o.NowMillis, LastContainedLogTime: from.Image.Timestamp}
 	if from.Dynamic {
@@ -127,7 +148,52 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	// Otherwise the lost brokers would lead until the first controller fences them.
 	p.image = controller.Without(from.Image, p.Lost)
 	p.Topics, p.Partitions = p.image.Topics()
+	p.Steps = s.steps(o, p.image)
 	return p, nil
+}
+
+// judgeControllers returns the reasons against a recovery that do not depend on the brokers. Without one, the furthest
+// copy has an image. unchecked is as in Plan.
+func (s *Survey) judgeControllers(o Options) (unchecked []int32, err error) {
+	if err := cmp.Or(s.requireOwnLog(o), s.requireMetadata(o)); err != nil {
+		return nil, err
+	}
+	if s.isRecovered(o) {
+		return nil, cmp.Or(problem.Join(s.lostRecords()), requireClusterID(s.Copies[0], o))
+	}
+	unchecked, live := s.refuseLive(o)
+	return unchecked, cmp.Or(problem.Join(append(live, s.refuse(o)...)), requireClusterID(s.Copies[0], o))
+}
+
+// isRecovered reports whether the node has the furthest copy, and is its only voter.
+func (s *Survey) isRecovered(o Options) bool {
+	if len(s.Copies) == 0 {
+		return false
+	}
+	from := s.Copies[0]
+	alone := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
+	recoveredStatic := awaitsFirstStart(from) && !from.Dynamic
+	own := from.Path == o.Directory && !from.Backup && from.Image != nil
+	return own && (alone || recoveredStatic)
+}
+
+// awaitsFirstStart reports whether the node of a copy was recovered, and has not run since.
+func awaitsFirstStart(c *storedlog.Copy) bool {
+	return storedlog.RecoveredBetween(int32(c.Recovered.QuorumState.Epoch), c.Epoch)
+}
+
+// requireOwnLog refuses a node whose own log is corrupt.
+func (s *Survey) requireOwnLog(o Options) error {
+	for _, c := range s.Copies {
+		if c.Path == o.Directory && c.Corrupt {
+			logDir := filepath.Join(c.Path, checkpoint.MetadataDir)
+			return newProblem("the metadata log of this node is corrupt, so the node cannot start",
+				c.Problems[0].Where,
+				"move "+logDir+" to a new directory outside log.dirs, copy meta.properties there, and pass it with --from\n"+
+					"do not start the node before it is recovered")
+		}
+	}
+	return nil
 }
 
 // requireClusterID refuses a copy of another cluster. A copy without an id matches no id.
@@ -154,7 +220,8 @@ func (s *Survey) requireMetadata(o Options) error {
 		}
 	}
 	return newProblem("there is no metadata to recover the cluster from", o.Directory,
-		"pass the metadata directory of another node with --from: every broker has one")
+		"check that the node's disk is mounted\n"+
+			"pass the metadata directory of another node with --from: every broker has one\n"+o.pipeCommand("BROKER"))
 }
 
 // refuse returns the problems of the copies that forbid a recovery.
@@ -193,35 +260,29 @@ func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 		problems = append(problems, newProblem(
 			"controller.quorum.voters defines this static quorum, and this node is not its only voter",
 			"controller.quorum.voters: "+idList(voters),
-			"list only this node in its own controller.quorum.voters; other nodes need no change"))
+			"list only this node in its own controller.quorum.voters; other nodes need no change:\n"+
+				"controller.quorum.voters="+o.ownVoterEntry()))
 	}
-	if unseen := s.unseenBrokers(o); len(unseen) > 0 {
-		list := idList(unseen)
-		problems = append(problems, newProblem("brokers "+list+" may have newer metadata than the copies here", from.Path,
-			"pass their metadata with --from: a fresh copy of the directory, "+
-				"or the output of kstorage check --json on it\nif their disks are lost: --lost "+
-				idList(append(unseen, o.Lost...))))
+	if o.LacksReplicas && from.Image.Replicas(o.self()) > 0 && !slices.Contains(o.Lost, o.self()) {
+		problems = append(problems, newProblem(
+			fmt.Sprintf("node %d is also a broker, and its directories have none of its replicas", o.self()), o.Directory,
+			"check that its disks are mounted\nif they are lost: --lost "+idList(append([]int32{o.self()}, o.Lost...))))
 	}
 	return problems
 }
 
-// freshMillis is how much older the copy of a broker in service can be than the newest: it is milliseconds behind it.
-const freshMillis = 60_000
-
-// unseenBrokers returns the other brokers that are not lost, and of which no whole and fresh copy is here. Fenced
-// brokers count too, with a copy of any age: records that all copies here lack may have unfenced them.
-func (s *Survey) unseenBrokers(o Options) (unseen []int32) {
-	for _, b := range s.Copies[0].Image.Brokers() {
-		seen := slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool {
-			fresh := b.Fenced || s.Copies[0].LastMillis-c.LastMillis < freshMillis
-			return c.NodeID == b.ID && !c.Corrupt && !c.Backup && fresh
-		})
-		if !seen && !slices.Contains(o.Lost, b.ID) && b.ID != o.self() {
-			unseen = append(unseen, b.ID)
+// ownVoterEntry returns the node's entry in controller.quorum.voters.
+func (o Options) ownVoterEntry() string {
+	for _, v := range o.StaticVoters {
+		if v.NodeID == o.self() {
+			return fmt.Sprintf("%d@%s", v.NodeID, v.Addresses[0])
 		}
 	}
-	return unseen
+	return fmt.Sprintf("%d@%s", o.self(), o.address())
 }
+
+// address returns the address at which other nodes reach the controller.
+func (o Options) address() string { return o.Controller.Endpoints[0].Address() }
 
 // write carries out the plan. If it is interrupted, the directory is as before, or recovered. If it fails, it is as
 // before. The caller holds the lock of the directory.
@@ -244,7 +305,7 @@ func (p *Plan) write(fsys disk.FS) (err error) {
 	}
 	err = disk.Temp(fsys, temp, 0o400, func(out io.Writer) error {
 		buffered := bufio.NewWriterSize(out, 1<<20)
-		fill := func(w *snapshot.Writer) error { return p.image.WriteSnapshotAhead(w, epochJump) }
+		fill := func(w *snapshot.Writer) error { return p.image.WriteSnapshotAhead(w, storedlog.EpochJump) }
 		return errors.Join(snapshot.Write(buffered, p.header, fill), buffered.Flush())
 	})
 	if err != nil {

@@ -84,14 +84,14 @@ func TestRecovery(t *testing.T) {
 	found, image := openAsNode(t, d, own)
 	// One offset behind the copy: a broker that has all of it loads only what is later.
 	if found.LogStart != broker.next+1 || found.LogEnd != broker.next+1 || len(found.Snapshots) != 1 ||
-		found.Snapshots[0].ID.Epoch != 2+epochJump+99 {
+		found.Snapshots[0].ID.Epoch != 2+storedlog.EpochJump+99 {
 		t.Errorf("the node starts with %+v, and the best copy ended at %d", found, broker.next)
 	}
 	if v := found.Snapshots[0].Voters; len(v) != 1 || v[0].Key != voterWith(1).Key || v[0].Endpoints[0] != endpointOf(1) {
 		t.Errorf("the voters are %+v", v)
 	}
 	part, ok := image.Partition(topicID(9), 0) // which the lost broker has left
-	if !ok || part.LeaderEpoch != 3+epochJump || part.Epoch != 8+1+epochJump || image.NextProducerID() != epochJump {
+	if !ok || part.LeaderEpoch != 3+storedlog.EpochJump || part.Epoch != 8+1+storedlog.EpochJump || image.NextProducerID() != storedlog.EpochJump {
 		t.Errorf("partition %+v, next producer id %d: they must be above all that was given before", part,
 			image.NextProducerID())
 	}

@@ -15,10 +15,6 @@ import (
 	"kstorage/internal/storedlog"
 )
 
-// epochJump is how much the epoch of a recovered cluster is above all that were seen before. The leaders of the old
-// quorum would need a million elections to get there.
-const epochJump = 1_000_000
-
 // Survey is the comparison of copies of the metadata log.
 type Survey struct {
 	Copies   []*storedlog.Copy  // the furthest first
@@ -152,7 +148,7 @@ func (s *Survey) lostRecords() (found []*problem.Problem) {
 	}
 	end-- // the snapshot of a recovery ends one offset after its copy
 	for _, c := range s.Copies[1:] {
-		if first.Epoch-c.Epoch > epochJump/2 && c.EndOffset > end {
+		if storedlog.RecoveredBetween(c.Epoch, first.Epoch) && c.EndOffset > end {
 			found = append(found, newProblem(
 				fmt.Sprintf("node %d has %d records that are missing from the recovered cluster",
 					c.NodeID, c.EndOffset-end),
@@ -173,7 +169,7 @@ func (s *Survey) staleData() (found []*problem.Problem) {
 				fmt.Sprintf("%s: directories that end in -stray: %d", c.Path, c.Strays),
 				"keep them until you know that their topics were deleted or moved: see docs/disaster-recovery.md"))
 		}
-		if epoch-c.HighestEpoch > epochJump/2 && c.Role == "controller" {
+		if storedlog.RecoveredBetween(c.HighestEpoch, epoch) && c.Role == "controller" {
 			found = append(found, newProblem(
 				fmt.Sprintf("node %d is from before a recovery of the cluster, which is in epoch %d now", c.NodeID, epoch), c.Path,
 				"start it only while the recovered controllers run"))
@@ -212,7 +208,8 @@ func (s *Survey) checkVoters(describe Describe) (found []*problem.Problem) {
 			case q != nil && s.isOtherQuorum(q, v):
 				failures = append(failures, address+": a node with another directory id leads another quorum there")
 			default:
-				described, hasLeader = true, hasLeader || q != nil
+				described = true
+				hasLeader = hasLeader || q != nil
 			}
 		}
 		if len(v.Addresses) > 0 && len(failures) == len(v.Addresses) {

@@ -57,6 +57,13 @@ type Copy struct {
 // The epoch of the recovery follows. Kafka ignores the directory.
 const KeptPrefix = "before-recovery-"
 
+// EpochJump is how much the epoch of a recovered cluster is above all that were seen before. The leaders of the old
+// quorum would need a million elections to get there.
+const EpochJump = 1_000_000
+
+// RecoveredBetween reports whether a recovery separates two epochs.
+func RecoveredBetween(earlier, later int32) bool { return int64(later)-int64(earlier) > EpochJump/2 }
+
 // Voter is a voter of the quorum.
 type Voter struct {
 	NodeID      int32    `json:"nodeId"`

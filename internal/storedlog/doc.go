@@ -10,4 +10,5 @@
 //
 // Read opens the log as a starting node would, but on a file system that discards writes. So it has the node's rules
 // for torn tails, epochs and snapshots. Scan has no such rules. Neither knows which records are committed.
+// SalvageArchive reads a log directory from a tar stream.
 package storedlog

@@ -3,10 +3,12 @@ package storedlog
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"os"
 
 	"kstorage/features"
 	"kstorage/internal/disk"
@@ -72,22 +74,45 @@ type Backup struct {
 	Counts map[*record.Message]int // of the records in the file
 }
 
+// IsBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It does not read pipes.
+func IsBackup(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var batch struct {
+		Offset int64
+		Length int32
+	}
+	return binary.Read(f, binary.BigEndian, &batch) == nil && batch.Offset == 0 && batch.Length > 0
+}
+
 // maxAtomicRecords is how many records Kafka's leader writes at once, if the metadata.version has no transactions.
 const maxAtomicRecords = 10_000
 
 // ReadBackup loads a file for format --restore and for check. It refuses the file if no options could restore it.
 // Beside an error, Image is set if the file could be loaded.
-func ReadBackup(fsys disk.FS, path string) (b Backup, err error) {
+func ReadBackup(fsys disk.FS, path string) (Backup, error) {
 	f, err := fsys.Open(path)
 	if err != nil {
-		return b, err
+		return Backup{}, err
 	}
 	defer f.Close()
+	return LoadBackup(io.NewSectionReader(f, 0, math.MaxInt64), path)
+}
+
+// LoadBackup is ReadBackup for a stream. file is its name for errors.
+func LoadBackup(in io.Reader, file string) (b Backup, err error) {
 	b.Counts = map[*record.Message]int{}
 	var tooNew error // the loader accepts a newer version, but a restore would write the record in an older one
-	b.Snapshot, err = readSnapshot(io.NewSectionReader(f, 0, math.MaxInt64), path, func(value []byte) {
+	b.Snapshot, err = readSnapshot(in, file, func(value []byte) {
 		m, version := peek(value)
-		if b.Counts[m]++; version > uint64(m.Latest) {
+		b.Counts[m]++
+		if version > uint64(m.Latest) {
 			tooNew = fmt.Errorf("this release does not know version %d of %s", version, m.Name)
 		}
 	})

@@ -1,0 +1,176 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/config"
+	"kstorage/internal/disk"
+	"kstorage/internal/kafkaid"
+	"kstorage/internal/logdir"
+	"kstorage/internal/problem"
+	"kstorage/internal/raft"
+	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
+	"kstorage/metaprops"
+)
+
+// emptyNode is a controller whose metadata directory is not formatted. The recovery formats it.
+type emptyNode struct {
+	dirs          metaprops.Ensemble
+	files         []logdir.File // for the empty directories; they lack the cluster id
+	hasPartitions bool
+}
+
+// readEmptyNode draws the directory ids of a node. It writes nothing.
+func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyNode, error) {
+	n := &emptyNode{dirs: metaprops.Load(conf.LogDirs, conf.MetadataLogDir, fsys)}
+	if err := n.dirs.Verify(metaprops.Expect{NodeID: conf.NodeID, NodeIDFrom: conf.Source("node.id")}); err != nil {
+		return nil, err
+	}
+	if _, err := n.leftovers(fsys); err != nil {
+		return nil, err
+	}
+	for _, d := range n.dirs.Dirs {
+		entries, _ := fsys.ReadDir(d.Path) // what cannot be seen does not count as kept
+		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return logdir.IsTopicPartition(e.Name()) }) {
+			n.hasPartitions = true
+		}
+		if d.State != metaprops.Empty {
+			continue
+		}
+		id, err := kafkaid.New(random)
+		if err != nil {
+			return nil, err
+		}
+		properties := metaprops.Properties{Version: metaprops.V1, NodeID: conf.NodeID, DirectoryID: metaprops.DirectoryID(id)}
+		n.files = append(n.files, logdir.File{Dir: d.Path, Properties: properties})
+	}
+	return n, nil
+}
+
+// voter returns the voter that the node will be.
+func (n *emptyNode) voter(conf *config.Config, localHostName func() string) (raft.Voter, error) {
+	i := slices.IndexFunc(n.files, func(f logdir.File) bool { return f.Dir == n.dirs.MetadataDir })
+	if i < 0 {
+		return raft.Voter{}, errFormattedMeanwhile
+	}
+	key := raft.ReplicaKey{NodeID: raft.NodeID(conf.NodeID), DirectoryID: uuid.UUID(n.files[i].Properties.DirectoryID)}
+	v := raft.Voter{Key: key, MaxKRaftVersion: 1}
+	for _, l := range conf.AdvertisedControllerListeners {
+		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
+		if l.Port <= 0 || int(e.Port) != l.Port {
+			return v, newProblem(
+				fmt.Sprintf("other nodes cannot connect to port %d of the controller listener %s", l.Port, l.Name), "",
+				"set a port from 1 to 65535 in advertised.listeners")
+		}
+		if e.Host == "" {
+			e.Host = localHostName()
+		}
+		v.Endpoints = append(v.Endpoints, e)
+	}
+	return v, nil
+}
+
+var errFormattedMeanwhile = newProblem("another process has formatted the node", "",
+	"stop the node's service, and run the command again")
+
+// leftovers returns the snapshots of interrupted recoveries. It refuses a log that a server has used.
+func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
+	logDir := filepath.Join(n.dirs.MetadataDir, checkpoint.MetadataDir)
+	entries, err := fsys.ReadDir(logDir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, &problem.Problem{What: "cannot read " + logDir, Where: disk.Reason(err), Err: err,
+			Fix: "run the command as root, or as the user of the node"}
+	}
+	has := func(name string) bool {
+		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
+	}
+	for _, e := range entries {
+		id, isSnapshot := snapshot.ParseName(e.Name())
+		switch {
+		case isSnapshot && has(storedlog.KeptPrefix+fmt.Sprint(id.Epoch)):
+			snapshots = append(snapshots, filepath.Join(logDir, e.Name()))
+		case e.IsDir(), e.Name() == checkpoint.ZeroName, strings.HasSuffix(e.Name(), ".part"):
+		default:
+			return nil, newProblem(n.dirs.MetadataDir+" has a metadata log, but no meta.properties", logDir,
+				logdir.FixLostProperties)
+		}
+	}
+	return snapshots, nil
+}
+
+// owner returns the user of the metadata directory, or of the nearest directory above it.
+func (n *emptyNode) owner() (owner, error) {
+	for dir := filepath.Clean(n.dirs.MetadataDir); ; dir = filepath.Dir(dir) {
+		info, err := os.Stat(dir)
+		if err == nil {
+			return ownerOf(info), nil
+		}
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			return owner{}, err
+		}
+	}
+}
+
+// Write formats the node and carries out a plan, as the node's user.
+func (n *emptyNode) Write(p *Plan) error {
+	user, err := n.owner()
+	if err == nil {
+		err = user.become()
+	}
+	if err == nil {
+		err = n.write(disk.OS, p)
+	}
+	if _, explained := errors.AsType[*problem.Problem](err); err == nil || explained {
+		return err
+	}
+	return &problem.Problem{What: "cannot write the recovery", Where: err.Error(), Err: err,
+		Fix: "fix the cause and run the command again"}
+}
+
+// write gives meta.properties its name last. Until then no server starts, so no empty log ever has the old cluster id.
+func (n *emptyNode) write(fsys disk.FS, p *Plan) error {
+	for _, f := range n.files {
+		if err := logdir.Make(fsys, f.Dir); err != nil {
+			return err
+		}
+	}
+	unlock, err := lock(fsys, n.dirs.MetadataDir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	files := slices.Clone(n.files)
+	for i, f := range files {
+		if metaprops.Load([]string{f.Dir}, f.Dir, fsys).Dirs[0].State != metaprops.Empty {
+			return errFormattedMeanwhile
+		}
+		files[i].Properties.ClusterID = p.From.ClusterID
+	}
+	leftovers, err := n.leftovers(fsys)
+	if err != nil {
+		return err
+	}
+	for _, name := range leftovers { // one may have a higher epoch than the plan, and older records
+		if err := fsys.Remove(name); err != nil {
+			return err
+		}
+	}
+	if err := p.write(fsys); err != nil {
+		return err
+	}
+	failed := func(_ string, err *metaprops.DirError) error { return err }
+	_, err = logdir.Write(fsys, n.dirs.MetadataDir, files, time.UnixMilli(p.header.AppendTime), failed)
+	return err
+}
