@@ -49,7 +49,7 @@ func startKDC(t *testing.T) *kdc {
 			realm, k.path(realm))
 	}
 	if k.root != "" {
-		config += "[dbmodules]\ndb_module_dir = " + k.libraries() + "/krb5/plugins/kdb\n"
+		config += "[dbmodules]\ndb_module_dir = " + k.libraries("/usr/lib") + "/krb5/plugins/kdb\n"
 	}
 	writeFile(t, k.path("realms.conf"), config)
 	k.listenOn(t, k.address)
@@ -103,8 +103,9 @@ func (k *kdc) serve(t *testing.T, options ...string) *process {
 	return p
 }
 
-func (k *kdc) libraries() string {
-	dirs, _ := filepath.Glob(k.root + "/usr/lib/*-linux-*")
+// libraries returns the unpacked directory for this architecture in a directory of libraries.
+func (k *kdc) libraries(dir string) string {
+	dirs, _ := filepath.Glob(k.root + dir + "/*-linux-*")
 	return strings.Join(dirs, ":")
 }
 
@@ -124,7 +125,7 @@ func (k *kdc) command(t *testing.T, program string, args ...string) *exec.Cmd {
 		"KRB5RCACHEDIR=" + k.dir,
 	}
 	if k.root != "" {
-		cmd.Env = append(cmd.Env, "LD_LIBRARY_PATH="+k.libraries())
+		cmd.Env = append(cmd.Env, "LD_LIBRARY_PATH="+k.libraries("/usr/lib")+":"+k.libraries("/lib"))
 	}
 	return cmd
 }

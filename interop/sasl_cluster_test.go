@@ -19,6 +19,7 @@ import (
 const (
 	oauthPackage = "org.apache.kafka.common.security.oauthbearer."
 	oauthModule  = oauthPackage + "OAuthBearerLoginModule required "
+	scramModule  = "org.apache.kafka.common.security.scram.ScramLoginModule required "
 	allowedURLs  = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="
 )
 
@@ -47,8 +48,8 @@ func startIssuers(t *testing.T) issuers {
 	return issuers{startKDC(t), tokens}
 }
 
-// saslNode is a Kafka node on localhost, all of whose listeners have GSSAPI or OAUTHBEARER. The name of a listener
-// says which: see listenerLines. No other name than localhost resolves in both directions without DNS.
+// saslNode is a Kafka node on localhost, the only name that resolves in both directions without DNS. The name of a
+// listener decides its SASL mechanism: see listenerLines.
 type saslNode struct {
 	*node
 	issuers
@@ -64,7 +65,7 @@ func (i issuers) newSASLNode(t *testing.T, id int, roles string, listeners ...st
 		n.addresses[name] = fmt.Sprint("localhost:", harness.SharedPort())
 		endpoints = append(endpoints, name+"://"+n.addresses[name])
 	}
-	for _, name := range append(listeners, "CONTROLLER") {
+	for _, name := range append(listeners, "CONTROLLER", "KERBEROS") {
 		protocol, lines := i.listenerLines(t, name)
 		protocols[name+":"+protocol] = true
 		for _, line := range lines {
@@ -87,6 +88,10 @@ func (i issuers) listenerLines(t *testing.T, name string) (protocol string, line
 		keys := i.path("server.pem")
 		writeFile(t, keys, readFile(t, securityData("server-key.pem"))+readFile(t, securityData("server.pem")))
 		return "SASL_SSL", []string{kerberos, "ssl.keystore.type=PEM", "ssl.keystore.location=" + keys}
+	case "DELEGATED":
+		return "SASL_PLAINTEXT", []string{
+			"sasl.enabled.mechanisms=SCRAM-SHA-256", "scram-sha-256.sasl.jaas.config=" + scramModule + ";",
+		}
 	case "UNSECURED":
 		return "SASL_PLAINTEXT", unsecured
 	case "OAUTH", "OAUTH_CONTROLLER":

@@ -4,6 +4,7 @@ package interop
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -42,6 +43,12 @@ func (n *saslNode) kerberosCases(t *testing.T) []clientCase {
 	n.admin(t, nodeRealm, "ktadd", "-k", n.path("rotated"), "rotated")
 	cache := n.kinit(t, "alice")
 	expired := n.kinit(t, "expired", "-l", "1s")
+	eventually(t, "the end of a ticket", func() error {
+		if n.command(t, "klist", "-s", expired).Run() == nil {
+			return errors.New("it is still valid")
+		}
+		return nil
+	})
 
 	keytab := func(name string, more ...string) []string { return kerberosFile(n.withKeytab(name, name), more...) }
 	alice := n.withKeytab("alice", "alice@"+nodeRealm)

@@ -4,6 +4,7 @@ package interop
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"os/exec"
 	"path/filepath"
@@ -22,12 +23,14 @@ import (
 func TestKerberosAndOAuth(t *testing.T) {
 	t.Parallel()
 	n := startIssuers(t).newSASLNode(t, 1, "broker,controller",
-		"CONTROLLER", "OAUTH_CONTROLLER", "KERBEROS", "ENCRYPTED", "OAUTH", "UNSECURED")
-	n.properties = append(n.properties, "controller.listener.names=CONTROLLER,OAUTH_CONTROLLER")
+		"CONTROLLER", "OAUTH_CONTROLLER", "KERBEROS", "ENCRYPTED", "OAUTH", "UNSECURED", "DELEGATED")
+	n.properties = append(n.properties, "controller.listener.names=CONTROLLER,OAUTH_CONTROLLER",
+		"delegation.token.secret.key=master")
 	n.write(t, controllersAt("CONTROLLER", n))
 	n.formatWith(t, "--cluster-id", clusterID, "--standalone").require(t, 0, "Formatting")
 	server := n.start(t)
-	kerberos, oauth := n.kerberosCases(t), n.oauthCases(t)
+	kerberos := n.kerberosCases(t)
+	oauth := n.oauthCases(t)
 	tool := newKafkaFeatures(t)
 	server.wait(t, started)
 
@@ -36,6 +39,7 @@ func TestKerberosAndOAuth(t *testing.T) {
 			t.Run(mechanism+"/"+c.name, func(t *testing.T) { n.compare(t, tool, c) })
 		}
 	}
+	t.Run("delegation token", func(t *testing.T) { n.testDelegationToken(t, tool) })
 	t.Run("environment", n.testEnvironment)
 	t.Run("once for each command", n.testOnce)
 	t.Run("join", n.testJoin)
@@ -94,6 +98,26 @@ func (n *saslNode) compare(t *testing.T, tool []string, c clientCase) {
 	}
 	t.Log(ours.stderr)
 	ours.require(t, 1, c.failure)
+}
+
+// testDelegationToken uses a token that a client of Kerberos has created.
+func (n *saslNode) testDelegationToken(t *testing.T, tool []string) {
+	created := mustKafkaTool(t, "WithOptions", append(tool, profileOption(n.profile), tokenTool, "--create",
+		"--max-life-time-period", "-1", "--bootstrap-server", n.addresses["KERBEROS"],
+		"--command-config", writeClientFile(t, kerberosFile(n.withKeytab("alice", "alice"))...))...)
+	token := regexp.MustCompile(`(?m)^(\S{22}) +(\S+==) `).FindStringSubmatch(created.stdout)
+	if token == nil {
+		t.Fatal(created)
+	}
+	lines := []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256",
+		"sasl.jaas.config=" + scramModule + `tokenauth=true username="` + token[1] + `" password="` + token[2] + `";`}
+	eventually(t, "the token at the broker", func() error {
+		if r := n.status(t, "DELEGATED", nil, lines); r.exit != 0 {
+			return errors.New(r.String())
+		}
+		return nil
+	})
+	n.compare(t, tool, clientCase{listener: "DELEGATED", lines: lines})
 }
 
 // status runs kstorage status through a listener of the broker.
