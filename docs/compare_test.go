@@ -25,7 +25,7 @@ var chance = []struct {
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`), "TIME"},
 	{regexp.MustCompile(`\bafter offset \d+`), "after offset N"},
 	{regexp.MustCompile(`\b(leader|epoch|high watermark) \d+`), "$1 N"},
-	{regexp.MustCompile(`\d+ \S+ ago$`), "LAG"}, // a row of kstorage status
+	{regexp.MustCompile(`\d+ \S+ ago (\S+)( \(leader\))?$`), "LAG $1"}, // a row of kstorage status
 	// In the plan of kstorage recover, either copy can be the newest.
 	{regexp.MustCompile(`^\d+ (controller|broker)( \d+){3} \S+$`), "COPY"},
 	{regexp.MustCompile(`metadata of node \d+`), "metadata of node N"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -43,6 +44,9 @@ func (s *session) statusCommand() *urfave.Command {
 machines share a node id, and every voter is up, caught up, and does not refuse connections. A node
 is up if it fetches the metadata log while the command runs. Brokers count only with --brokers,
 --partitions or --can-stop. docs/upgrade.md lists what the command cannot see.
+
+Without a leader, it shows each controller as silent, empty or running, and says whether to start
+nodes or to recover. That needs the addresses of controllers.
 
 With --can-stop, nothing else decides the exit code. A node that is down can stop. A partition that
 has no replica beyond its minimum is a warning, if its other replicas are in sync.
@@ -118,6 +122,7 @@ func (s *session) status(ctx *urfave.Context) error {
 		text += s.nodesText(status) + s.featuresText(status) + partitionsText(status)
 		text += fmt.Sprintf("\nThe verdict covers %s.\n", status.Covers)
 	}
+	text += s.controllersText(status)
 	return s.printVerdict(verdict, text, err)
 }
 
@@ -139,7 +144,7 @@ func (s *session) canStop(ctx *urfave.Context, cluster *client.Cluster, o status
 	if !stop.Allowed && verdict.Status.LeaderID >= 0 { // the nodes may explain a no
 		text += s.nodesText(verdict.Status)
 	}
-	text += partitionsText(verdict.Status)
+	text += partitionsText(verdict.Status) + s.controllersText(verdict.Status)
 	return s.printVerdict(verdict, text, err)
 }
 
@@ -164,12 +169,38 @@ func (s *session) nodesText(status *health.Status) string {
 	fmt.Fprintf(&b, "Cluster %s, leader %d, epoch %d, high watermark %d\n\n",
 		s.Field(status.ClusterID), status.LeaderID, status.LeaderEpoch, status.HighWatermark)
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tSTATE\tLAG\tLAST FETCH")
-	printNodes(w, "voter", status.Voters)
-	printNodes(w, "observer", status.Observers)
-	printNodes(w, "broker", status.Brokers)
+	fmt.Fprintln(w, "NODE\tROLE\tSTATE\tLAG\tLAST FETCH\tADDRESS")
+	s.printNodes(w, "voter", status.Voters)
+	s.printNodes(w, "observer", status.Observers)
+	s.printNodes(w, "broker", status.Brokers)
 	w.Flush()
 	return b.String()
+}
+
+// controllersText is the table of a cluster without a leader.
+func (s *session) controllersText(status *health.Status) string {
+	if len(status.Controllers) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "\nNODE\tADDRESS\tEPOCH\tSTATE")
+	for _, c := range status.Controllers {
+		state := string(c.State)
+		if c.Reason != "" {
+			state += " (" + s.Field(c.Reason) + ")"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", numberOrDash(c.NodeID), s.Field(c.Address), numberOrDash(c.Epoch), state)
+	}
+	w.Flush()
+	return b.String()
+}
+
+func numberOrDash(n int32) string {
+	if n < 0 {
+		return "-"
+	}
+	return fmt.Sprint(n)
 }
 
 func (s *session) featuresText(status *health.Status) string {
@@ -196,12 +227,16 @@ func partitionsText(status *health.Status) string {
 		p.Total, p.Offline.Count, p.UnderReplicated.Count)
 }
 
-func printNodes(w io.Writer, role string, nodes []health.NodeStatus) {
+func (s *session) printNodes(w io.Writer, role string, nodes []health.NodeStatus) {
 	for _, n := range nodes {
 		fetched := "-\t-"
 		if n.FetchAgeMillis >= 0 {
 			fetched = fmt.Sprintf("%d\t%v ago", n.Lag, time.Duration(n.FetchAgeMillis)*time.Millisecond)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", n.NodeID, role, n.State, fetched)
+		address := cmp.Or(s.Field(n.Address), "-")
+		if n.Leader {
+			address += " (leader)"
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", n.NodeID, role, n.State, fetched, address)
 	}
 }

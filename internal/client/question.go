@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kstorage/internal/health"
+	"kstorage/internal/problem"
 )
 
 // Verdict is the result of a question about a cluster. Its Status is nil if the client saw too little for any verdict.
@@ -47,14 +48,15 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 			return changing
 		}
 	}
-	v, leaderless, err := survey.Run(ctx, c)
-	if v == nil && !leaderless {
+	v, leaderless, err := survey.run(ctx, c)
+	if leaderless {
+		status, err := c.leaderlessStatus(ctx, err)
+		return Verdict{Status: status}, err
+	}
+	if v == nil {
 		return Verdict{}, err
 	}
 	status := health.NewStatus(v, q.Requirements)
-	if leaderless {
-		status.Reason = whyLeaderless(err)
-	}
 	if status.Healthy && changing != "" {
 		status.Healthy = false
 		status.Reason = changing
@@ -62,7 +64,7 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	return Verdict{
 		Good:     status.Healthy && err == nil,
 		Status:   status,
-		Warnings: slices.Concat(status.Warnings, unseenOf(v)),
+		Warnings: slices.Concat(status.Warnings, v.Unseen),
 	}, err
 }
 
@@ -87,8 +89,14 @@ func (q StopQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	if q.Wait {
 		survey.Pending = pendingStop(request, c.Remaining())
 	}
-	v, leaderless, err := survey.Run(ctx, c)
-	if v == nil && !leaderless {
+	v, leaderless, err := survey.run(ctx, c)
+	if leaderless {
+		status, err := c.leaderlessStatus(ctx, err)
+		stop, _ := health.CanStop(nil, request) // only a view can show that an id is unknown
+		stop.Reason = status.Reason
+		return Verdict{Status: status, Stop: stop}, err
+	}
+	if v == nil {
 		return Verdict{}, err
 	}
 	stop, unknownNode := health.CanStop(v, request)
@@ -96,15 +104,11 @@ func (q StopQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		return Verdict{}, unknownNode
 	}
 	status := health.NewStatus(v, q.Report)
-	if leaderless {
-		status.Reason = whyLeaderless(err)
-		stop.Reason = status.Reason
-	}
 	return Verdict{
 		Good:     stop.Allowed && err == nil,
 		Status:   status,
 		Stop:     stop,
-		Warnings: slices.Concat(stop.Warnings, status.Warnings, unseenOf(v)),
+		Warnings: slices.Concat(stop.Warnings, status.Warnings, v.Unseen),
 	}, err
 }
 
@@ -124,16 +128,21 @@ func pendingStop(request health.StopRequest, timeout time.Duration) func(*health
 	}
 }
 
-func whyLeaderless(err error) string {
-	if localhost, ok := errors.AsType[*localhostError](err); ok {
-		return localhost.text
+// leaderlessStatus returns the status of a cluster in which no leader responds, and the error to report in place of
+// the survey's.
+func (c *Cluster) leaderlessStatus(ctx context.Context, surveyErr error) (*health.Status, error) {
+	status := health.NewStatus(nil, health.Requirements{})
+	if localhost, ok := errors.AsType[*localhostError](surveyErr); ok {
+		status.Reason = localhost.text
+		return status, surveyErr
 	}
-	return health.NoLeader
-}
-
-func unseenOf(v *health.View) []string {
-	if v == nil {
-		return nil
+	if !c.options.Controllers { // a broker does not name the controllers
+		return status, surveyErr
 	}
-	return v.Unseen
+	status.AddCensus(c.takeCensus(ctx))
+	outage := status.Outage
+	if outage.Cause == health.AllSilent || outage.Cause == health.LeaderUnusable { // the survey has the exact reason
+		return status, surveyErr
+	}
+	return status, &problem.Problem{What: outage.What, Fix: outage.Fix, Err: surveyErr}
 }

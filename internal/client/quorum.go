@@ -47,7 +47,7 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 		return err
 	}
 	p := &problem.Problem{What: "cannot describe the quorum: it has no leader", Where: c.reasons(err), Err: err,
-		Fix: "check the logs of the controllers"}
+		Fix: "kstorage status, with the same addresses, shows the state of each controller"}
 	var silent []string
 	unresolved := false
 	for _, m := range n.members() {

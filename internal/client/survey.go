@@ -30,6 +30,15 @@ type Survey struct {
 
 // Run fetches the view. An error comes with the last view, if there is one. leaderless is set if no leader responds.
 func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
+	v, leaderless, err = s.run(ctx, c)
+	if leaderless && c.options.Controllers {
+		err = c.withoutLeader(ctx, err)
+	}
+	return v, leaderless, err
+}
+
+// run is Run for a caller that finds out itself why no leader responds.
+func (s Survey) run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
 	s.Registrations = s.Registrations || s.Partitions
 	if s.Pending != nil {
 		c.options.FullTimeout = true
@@ -37,9 +46,6 @@ func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 	run := &surveyor{Survey: s, Cluster: c, start: time.Now()}
 	err = c.retry(ctx, s.Doing, run.attempt)
 	if run.leaderless {
-		if c.options.Controllers {
-			err = c.withoutLeader(ctx, err)
-		}
 		return nil, true, err
 	}
 	if run.last != nil && errors.Is(err, context.DeadlineExceeded) && issuerFailure(err) == nil {

@@ -39,6 +39,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 	v := s.view
 	for _, m := range leader.members() {
 		v.Node(m.ID).Controller = evidence.Yes()
+		v.Node(m.ID).ControllerAddress = evidence.Of(m.Address)
 		s.addresses[m.ID] = []string{m.Address} // on a combined node, the controller has the broker's file too
 	}
 	if err := s.readLog(ctx, v.Watch.Last); err != nil {
@@ -96,6 +97,10 @@ func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[in
 	n.ShuttingDown = evidence.Is(b.InControlledShutdown)
 	n.DynamicMinISR = dynamicMinISR
 	n.Support(b.Features)
+	if len(b.Endpoints) > 0 {
+		first := b.Endpoints[0]
+		n.BrokerAddress = evidence.Of(net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
+	}
 	switch {
 	case s.AsksBrokers: // the controller of a combined node responds even if its broker does not
 		s.addresses[b.ID] = append(s.usableListeners(b), s.addresses[b.ID]...)

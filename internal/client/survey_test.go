@@ -135,12 +135,3 @@ func TestBackupRefusesIsolatedLeader(t *testing.T) {
 		}
 	})
 }
-
-func TestStatusWithoutLeaderNamesMissingControllers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, err := newTalk(t, network{"c1:1": following(t, -1, time.Hour)}, "c1:1", true).status(t.Context(), false)
-		if s == nil || s.Healthy || err == nil || !strings.Contains(err.Error(), "node 2 at c2:1: connection refused") {
-			t.Errorf("%+v, %v", s, err)
-		}
-	})
-}

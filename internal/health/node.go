@@ -17,6 +17,8 @@ type Node struct {
 	Responds           evidence.Fact // as a broker; no only if this client reaches other brokers
 	AppliesMetadata    evidence.Fact // its broker serves all that was committed when the command began
 
+	ControllerAddress, BrokerAddress evidence.Value[string] // as it has registered them
+
 	Ranges evidence.Value[[]features.Range]         // the levels that it supports
 	Newest evidence.Value[features.MetadataVersion] // the highest one that it supports, which may be unstable
 

@@ -16,7 +16,7 @@ type Requirements struct {
 	Partitions bool // no broker is fenced or down, and no partition is offline or under-replicated
 }
 
-// Status is the health of a cluster. Without a leader, its numbers are -1 and its lists are empty.
+// Status is the health of a cluster. Without a leader, its numbers are -1, and its nodes are in Controllers.
 type Status struct {
 	Healthy       bool             `json:"healthy"`
 	Reason        string           `json:"reason"`
@@ -31,6 +31,10 @@ type Status struct {
 	Features      []features.Level `json:"features"`
 	Partitions    *PartitionStatus `json:"partitions,omitempty"`
 	Warnings      []string         `json:"-"`
+
+	// These are set by AddCensus.
+	Controllers []ControllerStatus `json:"controllers"`
+	Outage      *Outage            `json:"outage,omitempty"`
 }
 
 // NodeStatus is a node as the leader sees it. Its numbers are -1 if it has not fetched from this leader.
@@ -39,6 +43,8 @@ type NodeStatus struct {
 	State          NodeState `json:"state"`
 	Lag            int64     `json:"lag"` // committed records that it lacks
 	FetchAgeMillis int64     `json:"lastFetchAgeMs"`
+	Address        string    `json:"address"` // "" if it is not known
+	Leader         bool      `json:"leader"`  // it leads the quorum; never set for the broker of a combined node
 }
 
 // PartitionStatus counts the partitions. An offline one does not also count as under-replicated.
@@ -80,6 +86,7 @@ func NewStatus(v *View, r Requirements) *Status {
 	s := &Status{
 		Reason: NoLeader, Covers: "the quorum", LeaderID: -1, LeaderEpoch: -1, HighWatermark: -1,
 		Voters: []NodeStatus{}, Brokers: []NodeStatus{}, Observers: []NodeStatus{}, Features: []features.Level{},
+		Controllers: []ControllerStatus{},
 	}
 	if v == nil {
 		return s
@@ -150,7 +157,7 @@ func (s *Status) healthyReason(v *View, r Requirements) string {
 func (s *Status) addNodes(v *View) {
 	w := v.Watch
 	for _, voter := range sortedVoters(w.Last) {
-		s.Voters = append(s.Voters, w.nodeStatus(voter, w.state(voter)))
+		s.Voters = append(s.Voters, v.controllerStatus(voter, w.state(voter)))
 	}
 	for _, n := range v.sortedNodes() {
 		r := w.replica(n.ID)
@@ -158,11 +165,27 @@ func (s *Status) addNodes(v *View) {
 		isVoter := votes && voter.key() == r.key()
 		switch {
 		case n.Broker.IsYes():
-			s.Brokers = append(s.Brokers, w.nodeStatus(r, v.state(n)))
+			broker := w.nodeStatus(r, v.state(n))
+			broker.Address, _ = n.BrokerAddress.Get()
+			s.Brokers = append(s.Brokers, broker)
 		case r.LastFetch >= 0 && !isVoter:
-			s.Observers = append(s.Observers, w.nodeStatus(r, v.state(n)))
+			s.Observers = append(s.Observers, v.controllerStatus(r, v.state(n)))
 		}
 	}
+}
+
+// controllerStatus prefers the registered address, which is that of the listener that the client uses.
+func (v *View) controllerStatus(r Replica, state NodeState) NodeStatus {
+	s := v.Watch.nodeStatus(r, state)
+	leader, _ := v.Watch.Last.Leader()
+	s.Leader = r.key() == leader.key()
+	if len(r.Endpoints) > 0 {
+		s.Address = r.Endpoints[0].Address()
+	}
+	if n := v.Nodes[r.NodeID]; n != nil && !n.ControllerAddress.IsUnknown() {
+		s.Address, _ = n.ControllerAddress.Get()
+	}
+	return s
 }
 
 func (w *Watch) nodeStatus(r Replica, state NodeState) NodeStatus {

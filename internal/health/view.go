@@ -2,6 +2,7 @@
 // the voters can change, and how far the feature levels can be raised.
 //
 //	package client --fetches--> View --pure functions--> Status, Stop, Registrations, Plan
+//	               --without a leader--> Census -------> Outage
 //
 // Three rules hold for every verdict:
 //

@@ -211,8 +211,11 @@ func TestHealthyNamesWhatIsMissing(t *testing.T) {
 func TestStatusOfNodes(t *testing.T) {
 	s := NewStatus(cluster{voters: ids(1), observers: ids(2), brokers: ids(1, 4, 5), fenced: ids(4, 5), down: ids(5),
 		lagging: ids(2)}.view(), Requirements{})
-	if !slices.Equal(s.Brokers, []NodeStatus{{1, Up, 0, 0}, {4, Fenced, 0, 0}, {5, Down, 0, 500}}) ||
-		!slices.Equal(s.Observers, []NodeStatus{{2, Up, 1995, 0}}) {
+	brokers := []NodeStatus{
+		{NodeID: 1, State: Up}, {NodeID: 4, State: Fenced}, {NodeID: 5, State: Down, FetchAgeMillis: 500},
+	}
+	observers := []NodeStatus{{NodeID: 2, State: Up, Lag: 1995}}
+	if !slices.Equal(s.Brokers, brokers) || !slices.Equal(s.Observers, observers) || !s.Voters[0].Leader {
 		t.Errorf("brokers %v, observers %v", s.Brokers, s.Observers)
 	}
 }

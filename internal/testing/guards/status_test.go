@@ -59,6 +59,9 @@ func (w *world) ask(q question, command asker) (verdict client.Verdict, text str
 	}
 	text = strings.Join(lines, "\n")
 	w.logf("%+v says %t: %s", command, verdict.Good, text)
+	if verdict.Status != nil {
+		w.checkCensus(verdict.Status)
+	}
 	return verdict, text
 }
 
@@ -141,8 +144,9 @@ func (w *world) quorumLost(stopped *node, allowed bool, q question) {
 	}
 }
 
-// askHealth asks status --partitions. After a yes, the leader fails.
+// askHealth asks status --partitions. After a yes, the leader fails. At the end, more controllers fail.
 func (w *world) askHealth(q question, healthy bool) {
+	defer w.askInOutage()
 	for _, twin := range w.nodesWhere(func(n *node) bool { return n.extra }) {
 		w.formatByHand(twin)
 		w.startNode(twin)
