@@ -93,6 +93,8 @@ type Options struct {
 	// an id of its own, so that brokers with data of the other cluster do not join it. For a snapshot at
 	// features.KIP1262, Release may be features.LatestKafka, which Kafka nodes can join.
 	Restore string
+	// RestoreFrom, if set, has the content of the snapshot, and Restore only names it in errors. New reads it to its end.
+	RestoreFrom io.Reader
 
 	// For errors: where NodeID and ClusterID come from. ReadOptions sets the first one.
 	NodeIDFrom, ClusterIDFrom string

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -80,7 +81,8 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 					"If it becomes their leader, the other replicas delete their records."},
 			&urfave.StringFlag{Name: "restore", Category: own,
 				Usage: "Start the new cluster with the topics, configurations, ACLs, users, quotas and delegation tokens in this " +
-					"`SNAPSHOT` of another one, a backup or a .checkpoint file. Format each of the first controllers with it."},
+					"`SNAPSHOT` of another one, a backup or a .checkpoint file; - reads stdin. " +
+					"Format each of the first controllers with it."},
 			&urfave.StringFlag{Name: "kafka-version", Category: own,
 				Usage: "Write files for a server of this `VERSION` of Apache Kafka, such as 4.0.1, or of Confluent Platform, " +
 					"such as 8.0.1. The oldest is Kafka 3.9. Default with --auto: the installed one."},
@@ -223,6 +225,9 @@ func (s *session) formatOptions(ctx *urfave.Context, in config.Input) (format.Op
 		o.IgnoreFormatted = ctx.Bool("ignore-formatted")
 		o.Standalone = ctx.Bool("standalone")
 		o.Restore = ctx.String("restore")
+		if o.Restore == "-" {
+			o.RestoreFrom = os.Stdin
+		}
 	}
 	err = s.readChoices(ctx, &o)
 	return o, s.explain(err)
