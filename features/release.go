@@ -99,7 +99,9 @@ func parseServerVersion(text string) (v serverVersion, ok bool) {
 }
 
 // Before reports whether r is older than other.
-func (r *Release) Before(other *Release) bool { return r.metadata.production < other.metadata.production }
+func (r *Release) Before(other *Release) bool {
+	return r.metadata.production < other.metadata.production
+}
 
 // String returns the first two numbers of the release, such as 4.0.
 func (r *Release) String() string { return r.name }

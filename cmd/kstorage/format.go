@@ -292,9 +292,6 @@ func whyRemoved(path string) string {
 // a cluster, which has its own metadata.version.
 func versionNotice(p *format.Plan, o format.Options) string {
 	switch {
-	case len(p.Rewritten) > 0:
-		return "The node was formatted for a newer release, and has not run. It keeps its ids, voters, users and log. " +
-			"Run the same command on the other controllers."
 	case !p.DefaultVersion || len(p.Format) == 0:
 		return ""
 	case o.Server == nil && p.MetadataVersion.SupportsClusterID():

@@ -26,6 +26,7 @@ func (s *session) formatAuto(
 		Config:             conf,
 		Format:             options,
 		Scram:              ctx.StringSlice("add-scram"),
+		Installed:          s.installedServer(ctx),
 		DryRun:             ctx.Bool("dry-run"),
 		Timeout:            timeout,
 		AcceptLostReplicas: ctx.Bool("accept-lost-replicas"),
@@ -39,9 +40,6 @@ func (s *session) formatAuto(
 	}
 	if err := saveConfig(); err != nil {
 		return err
-	}
-	if r.Outcome == autoformat.Bootstrapped {
-		r.Notes = append(r.Notes, versionNotice(r.Plan, options))
 	}
 	notes := join("\n", r.Notes...)
 	document := s.formatResult(r.Plan, strings.ReplaceAll(notes, "\n", " "), ctx.Bool("dry-run"))

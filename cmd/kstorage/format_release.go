@@ -43,6 +43,14 @@ func (s *session) readServer(ctx *urfave.Context) (*features.Release, error) {
 	return found.Release, found.Unsupported
 }
 
+// installedServer is findKafka, unless --kafka-version overrules it.
+func (s *session) installedServer(ctx *urfave.Context) *installed.Kafka {
+	if ctx.IsSet(kafkaVersion) {
+		return nil
+	}
+	return s.findKafka(ctx)
+}
+
 // olderKafka returns a warning for format without --auto, if that does not use an older installed release.
 func olderKafka(found *installed.Kafka, o format.Options) string {
 	if o.Server != nil || found == nil {

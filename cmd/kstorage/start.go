@@ -91,6 +91,9 @@ func (s *session) start(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkVolumes(ctx, conf); err != nil {
+		return err
+	}
 	if w := s.ignoredClusterID(ctx, conf); w != "" {
 		s.logger(level).Warn(w)
 	}

@@ -106,6 +106,7 @@ func (s *session) startAuto(stopped context.Context, ctx *urfave.Context, in con
 	}
 	r, err := autoformat.Run(stopped, autoformat.Options{
 		Config: conf, Format: options, Scram: ctx.StringSlice("add-scram"), Kstorage: true, Log: log,
+		Installed: s.findKafka(ctx),
 		Waits: func(p *problem.Problem) {
 			waits.Store(p.Error())
 			log.Info("Waiting to format the node", "for", p.What, "found", p.Where, "fix", p.Fix)
@@ -139,7 +140,9 @@ func (s *session) previewFormat(ctx *urfave.Context, in config.Input, conf *conf
 		}
 		return newCluster, nil
 	}
-	r, err := autoformat.Run(ctx.Context, autoformat.Options{Config: conf, Format: options, Kstorage: true, DryRun: true})
+	r, err := autoformat.Run(ctx.Context, autoformat.Options{
+		Config: conf, Format: options, Kstorage: true, DryRun: true, Installed: s.findKafka(ctx),
+	})
 	for _, w := range r.Warnings {
 		s.Warn(w)
 	}

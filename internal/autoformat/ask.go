@@ -58,6 +58,8 @@ type report struct {
 	address string // that was asked
 	err     error  // why the response is missing or incomplete
 
+	offer string // of a waiting node: see message
+
 	// These are set if HasLeader is.
 	leader   string // its address
 	leaderID int32
@@ -78,6 +80,7 @@ func ask(ctx context.Context, c *wire.Client, address string, own rendezvous.Sta
 	}
 	if peer != nil {
 		r.Response = rendezvous.Response{Kind: rendezvous.Waiting, Status: peer.Status, Settings: peer.Settings}
+		r.offer = peer.Offer
 		r.hasRecords = evidence.No() // a node on which a server has run does not listen
 		return r
 	}
@@ -120,7 +123,10 @@ func askClusterID(ctx context.Context, c *wire.Client) (string, error) {
 	if err == nil {
 		return cluster.ClusterID, nil
 	}
-	if errors.Is(err, refusedWithoutLevel) && hasOldLevel(ctx, c).IsYes() {
+	if !errors.Is(err, refusedWithoutLevel) {
+		return "", err
+	}
+	if level, known := askLevel(ctx, c).Get(); known && !level.Includes(metadata.ControllerRegistration) {
 		return "", errOldLevel
 	}
 	return "", err
@@ -129,19 +135,19 @@ func askClusterID(ctx context.Context, c *wire.Client) (string, error) {
 // refusedWithoutLevel is the response of a controller below 3.7-IV0, and also of one that has not loaded the metadata.
 var refusedWithoutLevel = refusal{kmsg.DescribeCluster, kerr.UnsupportedVersion.Code}
 
-// hasOldLevel finds out whether a controller's metadata.version is below 3.7-IV0.
-func hasOldLevel(ctx context.Context, c *wire.Client) evidence.Fact {
+// askLevel returns the metadata.version that a controller has loaded.
+func askLevel(ctx context.Context, c *wire.Client) evidence.Value[features.MetadataVersion] {
 	versions, err := describe[*kmsg.ApiVersionsResponse](ctx, c, raftrpc.NewApiVersionsRequest())
 	if err != nil {
-		return evidence.Unknown("%v", err)
+		return evidence.Missing[features.MetadataVersion]("%v", err)
 	}
 	for _, f := range versions.FinalizedFeatures {
 		// Kafka 3.9 reports 3.0-IV1, which is not known here, until it has loaded the metadata.
 		if level := features.MetadataVersion(f.MaxVersionLevel); f.Name == features.MetadataVersionName && level.Known() {
-			return evidence.Is(!level.Includes(metadata.ControllerRegistration))
+			return evidence.Of(level)
 		}
 	}
-	return evidence.Unknown("the controller has not loaded the metadata")
+	return evidence.Missing[features.MetadataVersion]("the controller has not loaded the metadata")
 }
 
 // probe sends a Fetch that gets no records. peer is nil if a running controller has responded.

@@ -16,6 +16,9 @@
 //	a voter's empty log harms nothing         the leader's voters and their logs   static.go
 //	the broker cannot lead a lost replica     the leader's metadata                replicas.go
 //
+// The initial voters agree on the release of Kafka (release.go), and a node that was formatted for a newer one is
+// rewritten (rewrite.go).
+//
 // Reading the metadata needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and
 // seeing the fetches needs DESCRIBE.
 package autoformat
@@ -26,13 +29,16 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"time"
 
+	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
+	"kstorage/internal/installed"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/wire"
@@ -52,12 +58,19 @@ type Options struct {
 	// Waits is called when the reason to wait changes. The problem's What completes the words "waiting for".
 	Waits func(*problem.Problem)
 
+	// Installed is the release on this machine. It is nil if there is none, or if --kafka-version names Format.Server.
+	Installed *installed.Kafka
+
 	AcceptLostReplicas bool // a broker does not wait for other leaders of the replicas that it has lost
 
 	// These reach the machine. nil stands for the real one.
 	Dial   wire.DialFunc                              // connects, without TLS and SASL
 	Listen func(address string) (net.Listener, error) // binds a TCP address
 	Root   fs.FS                                      // the root directory, for etc/fstab and proc/self/mountinfo
+
+	// These only explain a wait. With Dial, nil stands for a machine that does not know.
+	Resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error) // as net.Resolver.LookupNetIP
+	Addresses func() ([]net.Addr, error)                                            // as net.InterfaceAddrs
 }
 
 // Outcome is what a run has done, or what a dry run would do.
@@ -67,8 +80,9 @@ type Outcome string
 const (
 	Bootstrapped Outcome = "bootstrapped"
 	Joined       Outcome = "joined"
-	Nothing      Outcome = "nothing" // the node was formatted before; it may have got new data directories
-	Waiting      Outcome = "waiting" // only in a dry run
+	Nothing      Outcome = "nothing"   // the node was formatted before; it may have got new data directories
+	Rewritten    Outcome = "rewritten" // it was formatted for a newer release, and has never run
+	Waiting      Outcome = "waiting"   // only in a dry run
 )
 
 // Result describes a successful run.
@@ -80,7 +94,7 @@ type Result struct {
 	Warnings []string // in addition to those of Plan
 }
 
-// node is the state of one run. Except for warnings, it is complete before runRendezvous starts.
+// node is the state of one run. Except for warnings and agreed, it is complete before runRendezvous starts.
 type node struct {
 	Options
 	dirs     directories
@@ -91,6 +105,10 @@ type node struct {
 	loss     *loss    // set if a formatted broker must ask the leader
 	store    store
 	warnings []string
+
+	own        choice            // the release that an empty node has by itself
+	agreed     choice            // the release with which it would bootstrap
+	rewriteFor *features.Release // the server of a formatted node, or nil
 }
 
 // Run formats a node as --auto does. Errors are *problem.Problem, those of package format, and that of ctx.
@@ -144,7 +162,7 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 		state = rendezvous.State{}
 	}
 	n.joinOnly = n.whyJoinOnly(oldClusterFile)
-	settings, err := n.checkPlan()
+	settings, err := n.chooseRelease(state)
 	if err != nil {
 		return Result{}, err
 	}
@@ -162,6 +180,9 @@ func (n *node) runFormatted(ctx context.Context, state rendezvous.State) (Result
 		if err := n.dirs.checkLog(alone, marker); err != nil {
 			return Result{}, err
 		}
+	}
+	if err := n.chooseRewrite(ctx); err != nil {
+		return Result{}, err
 	}
 	plan, err := n.plan(n.addOptions())
 	if err != nil {
@@ -196,9 +217,13 @@ func (n *node) whyJoinOnly(oldClusterFile string) string {
 	case oldClusterFile != "":
 		return oldClusterFile + " shows that it has been part of a cluster"
 	case n.self == "":
-		return "controller.quorum.bootstrap.servers does not have its advertised address " + n.advertised() + " exactly once"
+		return n.notListed()
 	}
 	return ""
+}
+
+func (n *node) notListed() string {
+	return listKey + " does not have its advertised address " + n.advertised() + " exactly once"
 }
 
 // advertised returns the address of a controller.

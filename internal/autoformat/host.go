@@ -28,9 +28,10 @@ const (
 // host drives a rendezvous.Machine: it polls the peers, responds to them, and carries out the machine's steps.
 type host struct {
 	*node
-	connect func(address string) *wire.Client
-	changed chan struct{}            // has a token if the machine has got an input since run last woke
-	wake    map[string]chan struct{} // by address; a token ends the pause of its poll
+	connect   func(address string) *wire.Client
+	changed   chan struct{}            // has a token if the machine has got an input since run last woke
+	wake      map[string]chan struct{} // by address; a token ends the pause of its poll
+	ownLevels string                   // the setting for the levels of the node's own release
 
 	// Only the goroutine of run or preview uses these.
 	listenUntil time.Time // the zero time if the node need not listen before a bootstrap
@@ -39,9 +40,12 @@ type host struct {
 	nextJoin    time.Time        // no attempt to join starts before this time
 	result      Result           // Plan is nil until the node is formatted
 
-	mu      sync.Mutex // guards the rest against the polls and the listener
-	machine *rendezvous.Machine
-	reports map[string]report // the latest by address
+	mu        sync.Mutex // guards the rest against the polls and the listener
+	machine   *rendezvous.Machine
+	reports   map[string]report // the latest by address
+	choices   map[string]choice // the latest by address
+	settings  rendezvous.Settings
+	diagnosis diagnosis
 }
 
 // runRendezvous polls the controllers until the node is formatted and its peers need no more responses. A node that is
@@ -60,12 +64,16 @@ func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, 
 		wake:    map[string]chan struct{}{},
 		result:  result,
 		reports: map[string]report{},
+		choices: map[string]choice{},
+
+		ownLevels: settings[levelsSetting],
+		settings:  settings,
 	}
 	for _, address := range n.peers() {
 		m.wake[address] = make(chan struct{}, 1)
 	}
 	state.Address = n.self
-	stop, err := m.start(settings, state)
+	stop, err := m.start(state)
 	if err != nil {
 		return Result{}, err
 	}
@@ -82,6 +90,9 @@ func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, 
 	for _, address := range n.peers() {
 		polls.Go(func() { m.poll(ctx, address) })
 	}
+	if n.Config.IsController && len(n.peers()) > 0 {
+		polls.Go(func() { m.diagnoseAddress(ctx) })
+	}
 	if n.DryRun {
 		polls.Wait()
 		return m.preview(ctx)
@@ -90,7 +101,7 @@ func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, 
 }
 
 // start stores a directory id if the node needs one, starts its listener, and makes the machine.
-func (m *host) start(settings rendezvous.Settings, state rendezvous.State) (stop func(), err error) {
+func (m *host) start(state rendezvous.State) (stop func(), err error) {
 	if m.bootstraps() && state.DirectoryID == uuid.Nil {
 		state, err = m.newState()
 		if err != nil {
@@ -102,7 +113,7 @@ func (m *host) start(settings rendezvous.Settings, state rendezvous.State) (stop
 	}
 	m.mu.Lock() // the first requests wait for the machine
 	defer m.mu.Unlock()
-	stop, err = m.listen(settings, state)
+	stop, err = m.listen(state)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +121,7 @@ func (m *host) start(settings rendezvous.Settings, state rendezvous.State) (stop
 		Peers:       m.peers(),
 		Bootstraps:  m.bootstraps(),
 		ClusterID:   m.required,
-		Settings:    settings,
+		Settings:    m.settings,
 		ListenUntil: m.listenUntil,
 	}, state)
 	return stop, nil
@@ -136,6 +147,7 @@ func (m *host) poll(ctx context.Context, address string) {
 			return // keep the previous report, which explains the wait better than a cancellation
 		}
 		m.mu.Lock()
+		m.noteChoice(&r)
 		m.machine.Response(address, own, r.Response)
 		m.reports[address] = r
 		m.mu.Unlock()
@@ -158,6 +170,7 @@ func (m *host) poll(ctx context.Context, address string) {
 }
 
 func (m *host) next() rendezvous.Step {
+	m.agreeOnRelease()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.machine.Next(time.Now())
@@ -199,6 +212,7 @@ func (m *host) run(ctx context.Context) (Result, error) {
 func (m *host) carryOut(ctx context.Context, step rendezvous.Step) (done bool, err error) {
 	switch step.Action {
 	case rendezvous.Propose:
+		step.State.Release = m.agreed.release.String()
 		return false, m.save(step.State)
 	case rendezvous.Reset:
 		return false, m.reset()
@@ -211,7 +225,7 @@ func (m *host) carryOut(ctx context.Context, step rendezvous.Step) (done bool, e
 	case rendezvous.Join:
 		return m.tryJoin(ctx, step.Address)
 	}
-	return false, nil
+	return false, m.checkNotAlone()
 }
 
 // interrupted ends a run whose context has ended.
@@ -241,6 +255,9 @@ func (m *host) preview(ctx context.Context) (Result, error) {
 		if joined, err := m.tryJoin(ctx, step.Address); joined || err != nil {
 			return m.result, err
 		}
+	}
+	if err := m.checkNotAlone(); err != nil {
+		return Result{}, err
 	}
 	return Result{Outcome: Waiting, Plan: &format.Plan{NodeID: m.Config.NodeID}, Waits: m.waitsFor(step)}, nil
 }
@@ -315,6 +332,7 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 		}
 		return false, nil
 	}
+	m.warnOfDefaults(ctx, r, view.metadata.Image)
 	m.result, err = m.admit(view, address)
 	return err == nil, err
 }

@@ -11,7 +11,6 @@ import (
 	"kstorage/format"
 	"kstorage/internal/backup"
 	"kstorage/internal/kafkaid"
-	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 )
 
@@ -60,9 +59,8 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	if n.Format.ClusterID == nil {
 		o.ClusterIDFrom = "the controller at " + address
 	}
-	if n.Kstorage {
-		o.Server = nil
-	}
+	wasMember := cluster.Image.Broker(o.NodeID) != nil || cluster.Image.Controller(o.NodeID) != nil
+	o.Server = n.joiningServer(level, wasMember)
 	o, err := atLevel(o, level)
 	if err != nil {
 		return Result{}, err
@@ -71,7 +69,7 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	r := Result{Outcome: Joined, Plan: plan}
+	r := Result{Outcome: Joined, Plan: plan, Notes: n.found()}
 	r.Notes = append(r.Notes, fmt.Sprintf("The node joins the cluster %s of the controller at %s.", id, address))
 	if n.Format.ClusterID != nil {
 		r.Notes = append(r.Notes, "With a given cluster id, --auto only joins.")
@@ -83,12 +81,20 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, address))
 	}
 	if o.Controller && !o.StaticVoters {
-		n.adviseOnVote(&r, cluster.Header.Voters, o.Server, address)
+		n.adviseOnVote(&r, cluster.Header.Voters, n.serverAt(level, o.Server), address)
 	}
 	if o.Controller && o.StaticVoters && cluster.Image.Controller(o.NodeID) != nil {
 		n.warn("the cluster knows voter %d with another disk. If that disk is not lost, mount it instead", o.NodeID)
 	}
 	return r, nil
+}
+
+// serverAt returns the installed release if it can run at a level, or else fallback.
+func (n *node) serverAt(level features.MetadataVersion, fallback *features.Release) *features.Release {
+	if guess := n.guess(); guess != nil && !isTooNew(level, guess, n.Format.Unstable) {
+		return guess
+	}
+	return fallback
 }
 
 // adviseOnVote adds to r how a new controller becomes a voter.
@@ -154,11 +160,8 @@ func atLevel(o format.Options, level features.MetadataVersion) (format.Options, 
 	if !level.Production() || level.SupportsClusterID() {
 		return o, nil
 	}
-	if o.Server != nil && !o.Server.DefaultVersion(o.Unstable).Includes(level) {
-		return o, &problem.Problem{
-			What: fmt.Sprintf("the cluster's metadata.version %s is too new for Kafka %s", level, o.Server),
-			Fix:  "run Kafka " + level.Release() + " or newer on this node, and correct or remove --kafka-version",
-		}
+	if o.Server != nil && isTooNew(level, o.Server, o.Unstable) {
+		return o, tooNew(level, o.Server)
 	}
 	oldest, _ := features.ParseRelease("3.9")
 	o.Release = level

@@ -26,6 +26,7 @@ const statusTag = 0x6b73
 type message struct {
 	rendezvous.Status
 	Settings rendezvous.Settings `json:"settings,omitempty"`
+	Offer    string              `json:"offer,omitempty"` // the sender's own release of Kafka, if it also takes another
 }
 
 func (m message) attach(tags *kmsg.Tags) {
@@ -58,7 +59,7 @@ func isLoopback(address string) bool {
 }
 
 // listen starts the listener if the node needs one, and sets m.listenUntil.
-func (m *host) listen(settings rendezvous.Settings, state rendezvous.State) (stop func(), err error) {
+func (m *host) listen(state rendezvous.State) (stop func(), err error) {
 	alone := len(m.peers()) == 0
 	awaitsCallers := m.mustListen() && !state.Formatted
 	needed := m.bootstraps() && (!alone || awaitsCallers)
@@ -73,7 +74,7 @@ func (m *host) listen(settings rendezvous.Settings, state rendezvous.State) (sto
 		Config:  m.Config,
 		Users:   users,
 		Called:  m.called,
-		Respond: func(q kmsg.Request) kmsg.Response { return m.respond(q, settings) },
+		Respond: m.respond,
 		Listen:  m.Listen,
 		Log:     m.Log,
 	})
@@ -101,7 +102,7 @@ func (n *node) warnOfUnheardCalls(cause error) {
 
 // respond serves the probe of a node that runs --auto. It returns nil for other requests. So a probe never counts as a
 // call, not even with the cluster id that its sender expects.
-func (m *host) respond(request kmsg.Request, settings rendezvous.Settings) kmsg.Response {
+func (m *host) respond(request kmsg.Request) kmsg.Response {
 	q, isFetch := request.(*kmsg.FetchRequest)
 	if !isFetch {
 		return nil
@@ -118,7 +119,7 @@ func (m *host) respond(request kmsg.Request, settings rendezvous.Settings) kmsg.
 		signal(m.wake[from.Address])
 	}
 	response := q.ResponseKind().(*kmsg.FetchResponse)
-	message{m.machine.Status(), settings}.attach(&response.UnknownTags)
+	message{m.machine.Status(), m.settings, m.offer()}.attach(&response.UnknownTags)
 	return response
 }
 

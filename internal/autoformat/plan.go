@@ -16,9 +16,9 @@ import (
 )
 
 // checkPlan reports what would stop the formatting, before any peer relies on this node. It returns the settings that
-// the initial voters must share.
-func (n *node) checkPlan() (rendezvous.Settings, error) {
-	o := n.joinOptions(cmp.Or(n.required, kafkaid.String(uuid.UUID{1})))
+// the initial voters must share, for a cluster of this release.
+func (n *node) checkPlan(release *features.Release) (rendezvous.Settings, error) {
+	o := n.forRelease(n.joinOptions(cmp.Or(n.required, kafkaid.String(uuid.UUID{1}))), release)
 	if !n.bootstraps() {
 		o.Release = 0
 		o.Features = nil
@@ -43,15 +43,12 @@ func (n *node) checkPlan() (rendezvous.Settings, error) {
 		}
 	}
 	settings := rendezvous.Settings{
-		"--add-scram":                    cmp.Or(strings.Join(slices.Compact(users), ", "), "no users"),
-		"--release-version or --feature": strings.Join(levels, ", "),
-		"the list of initial voters":     strings.Join(voters, ","),
+		"--add-scram":                cmp.Or(strings.Join(slices.Compact(users), ", "), "no users"),
+		levelsSetting:                strings.Join(levels, ", "),
+		"the list of initial voters": strings.Join(voters, ","),
 	}
 	if !n.Kstorage { // it starts from the files of any release
-		settings["--kafka-version"] = features.LatestKafka.Release()
-		if o.Server != nil {
-			settings["--kafka-version"] = o.Server.String()
-		}
+		settings[releaseSetting] = release.String()
 	}
 	return settings, nil
 }
@@ -74,17 +71,24 @@ func (n *node) addOptions() format.Options {
 	o.IgnoreFormatted = true
 	o.NoInitialControllers = o.Controller
 	o.Scram = nil
+	o.Server = cmp.Or(n.rewriteFor, o.Server)
+	o.Rewrite = n.rewriteFor != nil
 	return o
 }
 
 func (n *node) addDirectories() (Result, error) {
 	plan, err := n.apply(n.addOptions())
-	return Result{Outcome: Nothing, Plan: plan}, err
+	if err != nil || len(plan.Rewritten) == 0 {
+		return Result{Outcome: Nothing, Plan: plan}, err
+	}
+	note := fmt.Sprintf("The node was formatted for a newer release than Kafka %v, and has not run. It keeps its ids, "+
+		"voters, users and log. The other controllers may need the same.", n.rewriteFor)
+	return Result{Outcome: Rewritten, Plan: plan, Notes: append(n.found(), note)}, nil
 }
 
 // bootstrap formats the node as an initial voter.
 func (n *node) bootstrap(state rendezvous.State) (Result, error) {
-	o := n.joinOptions(state.ClusterID())
+	o := n.forRelease(n.joinOptions(state.ClusterID()), n.agreed.release)
 	o.NoInitialControllers = false
 	var list, ids []string
 	for _, v := range state.Proposal {
@@ -95,9 +99,14 @@ func (n *node) bootstrap(state rendezvous.State) (Result, error) {
 		o.InitialControllers = new(strings.Join(list, ","))
 	}
 	plan, err := n.apply(o)
+	if err != nil {
+		return Result{}, err
+	}
 	note := fmt.Sprintf("The initial voters were empty, so the cluster %s is new: %s.",
 		state.ClusterID(), strings.Join(ids, ", "))
-	return Result{Outcome: Bootstrapped, Plan: plan, Notes: []string{note}}, err
+	r := Result{Outcome: Bootstrapped, Plan: plan, Notes: []string{note}}
+	n.explainRelease(&r, o.Server)
+	return r, nil
 }
 
 func (n *node) plan(o format.Options) (*format.Plan, error) {

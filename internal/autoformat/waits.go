@@ -123,6 +123,8 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 		p.What = "a leader, because the nodes of an existing cluster call this address"
 		p.Where = strings.Join(append([]string{nameCallers(callers)}, s.states...), "; ")
 		fix = m.fixCallers(s.silent)
+	case len(m.diagnosis.own) > 0:
+		fix = "if this node only joins, start the other controllers"
 	case m.Config.IsController && m.self == "" && m.required == "":
 		fix += "\nif this node is an initial voter, put its entry of the list into advertised.listeners"
 	case m.bootstraps() && len(s.awaited) == 0 && time.Now().Before(m.listenUntil):
@@ -134,7 +136,7 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	if m.joinOnly != "" {
 		p.What += "; this node only joins, because " + m.joinOnly
 	}
-	p.Fix = strings.TrimSpace(strings.Join(append(s.fixes, fix), "\n"))
+	p.Fix = strings.TrimSpace(strings.Join(slices.Concat(m.diagnosis.fixes, s.fixes, []string{fix}), "\n"))
 	return p
 }
 

@@ -83,6 +83,9 @@ func (m *Machine) Stored(state State) {
 	m.clusterID = state.ClusterID()
 }
 
+// SetSettings replaces Config.Settings.
+func (m *Machine) SetSettings(settings Settings) { m.cfg.Settings = settings }
+
 // Status returns what the node reports.
 func (m *Machine) Status() Status { return Status{m.state.Voter, m.clusterID, m.state.Formatted} }
 

@@ -21,6 +21,8 @@ type State struct {
 	Voter
 	Proposal  []Voter `json:"proposal"` // sorted by address; nil if the node is empty
 	Formatted bool    `json:"-"`
+	// Release is the release of Kafka on which the voters of the proposal have agreed. Only the host uses it.
+	Release string `json:"release,omitempty"`
 }
 
 // ClusterID returns the id of the proposal, or "".

@@ -1,0 +1,99 @@
+package autoformat
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"time"
+
+	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/internal/autoformat/rendezvous"
+	"kstorage/internal/disk"
+	"kstorage/internal/evidence"
+)
+
+// levelCheckTimeout bounds the look at a cluster that has probably never started.
+const levelCheckTimeout = 3 * time.Second
+
+// chooseRewrite sets the release for which a formatted node may be rewritten. Package format has the conditions that
+// the files show. If the rewrite cannot help, a release that is only a guess is ignored.
+func (n *node) chooseRewrite(ctx context.Context) error {
+	server := cmp.Or(n.Format.Server, n.guess())
+	if n.Kstorage || server == nil {
+		return nil
+	}
+	if _, err := n.plan(n.addOptions()); err != nil {
+		return err
+	}
+	n.rewriteFor = server
+	err := n.checkRewrite(ctx)
+	if err == nil || n.Format.Server != nil {
+		return err
+	}
+	n.rewriteFor = nil
+	n.ignoreJar(err)
+	return nil
+}
+
+// checkRewrite refuses a rewrite after which the server would stop at the first record that it fetches. An unknown
+// level allows it, because a cluster whose servers have all stopped reports none, and a needless rewrite does no harm.
+func (n *node) checkRewrite(ctx context.Context) error {
+	plan, err := n.plan(n.addOptions())
+	if err != nil || len(plan.Rewritten) == 0 {
+		return err
+	}
+	level, known := n.clusterLevel(ctx, plan.ClusterID).Get()
+	if !known || !isTooNew(level, n.rewriteFor, n.Format.Unstable) {
+		return nil
+	}
+	p := tooNew(level, n.rewriteFor)
+	p.Fix += "\nonly if the cluster has no data, empty the directories of all its nodes, and format them again"
+	return p
+}
+
+// clusterLevel asks each peer once for the metadata.version of a cluster.
+func (n *node) clusterLevel(ctx context.Context, clusterID string) evidence.Value[features.MetadataVersion] {
+	connect, err := n.connector()
+	if err != nil {
+		return evidence.Missing[features.MetadataVersion]("%v", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, levelCheckTimeout)
+	defer cancel()
+	levels := make(chan evidence.Value[features.MetadataVersion])
+	for _, address := range n.peers() {
+		go func() {
+			c := connect(address)
+			defer c.Close()
+			if r := ask(ctx, c, address, rendezvous.Status{}, clusterID); r.HasLeader && r.ClusterID == clusterID {
+				levels <- askLevel(ctx, c)
+			} else {
+				levels <- evidence.Missing[features.MetadataVersion]("%s %s", address, r.state())
+			}
+		}()
+	}
+	var level evidence.Value[features.MetadataVersion]
+	for range n.peers() {
+		if reported := <-levels; level.IsUnknown() {
+			level = reported
+		}
+	}
+	return level
+}
+
+// isBesideZeroCheckpoint reports whether the bootstrap.checkpoint in a directory is only there to stop older servers:
+// no release that needs the file has its level. A file that cannot be read stops the server anyway.
+func isBesideZeroCheckpoint(dir string) bool {
+	name := disk.Join(dir, checkpoint.BootstrapName)
+	f, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	b, err := checkpoint.Read(f, name)
+	if err != nil || len(b.Features) == 0 {
+		return false
+	}
+	lastReader, _ := features.ParseRelease("4.3")
+	return !lastReader.Supports(b.Features[0], true)
+}
