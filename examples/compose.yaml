@@ -25,7 +25,8 @@ x-controller: &controller
 # A Kafka node is two services. The first formats the volume and writes the settings, and the second starts from them.
 x-format: &format
   image: kstorage
-  command: [format, --auto, --timeout, 5m, --config-from-env, --write-config, /var/lib/kafka/server.properties]
+  command: [format, --auto, --kafka-version, 4.4.0, --timeout, 5m, --config-from-env,
+            --write-config, /var/lib/kafka/server.properties]
 
 x-kafka: &kafka
   image: apache/kafka:4.4.0

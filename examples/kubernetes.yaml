@@ -14,6 +14,7 @@ spec:
   serviceName: controller
   replicas: 3 # before you lower it, read docs/containers.md
   podManagementPolicy: Parallel # a new cluster needs its first three controllers at the same time
+  updateStrategy: {type: OnDelete} # a rolling update would not ask whether a node can stop: see docs/containers.md
   selector: {matchLabels: {app: controller}}
   template:
     metadata: {labels: {app: controller}}
@@ -26,9 +27,14 @@ spec:
         runAsGroup: 1000
         fsGroup: 1000
         seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints: # a machine with two controllers would take the majority with it
+        - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
+           labelSelector: {matchLabels: {app: controller}}}
+        - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway,
+           labelSelector: {matchLabels: {app: controller}}}
       containers:
         - name: controller
-          image: kstorage
+          image: kstorage:0.4.0
           imagePullPolicy: IfNotPresent
           args: [start, --auto, --config-from-env, --metrics-listen, ":9404"]
           env:
@@ -42,11 +48,15 @@ spec:
               value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
             - {name: KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE, value: "true"}
             - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
+            # The active controller decides these for a new topic.
+            - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
+            - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
             - name: KSTORAGE_BOOTSTRAP_CONTROLLER # for kubectl exec
               value: $(KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)
           ports: [{containerPort: 9093}, {containerPort: 9404}]
+          resources: {requests: {cpu: 250m, memory: 256Mi}}
           livenessProbe: {httpGet: {path: /healthz, port: 9404}}
-          # The delay slows rolling updates and drains. The DNS and Java each cache a pod's old address for 30 seconds,
+          # The delay slows updates and drains. The DNS and Java each cache a pod's old address for 30 seconds,
           # and a broker that reaches no controller is fenced. With Parallel, Kubernetes 1.28 ignores minReadySeconds.
           readinessProbe: {httpGet: {path: /readyz, port: 9404}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
@@ -75,6 +85,7 @@ spec:
   serviceName: broker
   replicas: 3 # Kafka's internal topics need three
   podManagementPolicy: Parallel # a broker with a new volume may wait for the others
+  updateStrategy: {type: OnDelete} # a broker is ready before its replicas have caught up
   selector: {matchLabels: {app: broker}}
   template:
     metadata: {labels: {app: broker}}
@@ -88,9 +99,14 @@ spec:
         runAsGroup: 1000
         fsGroup: 1000
         seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints: # a machine with two replicas would stop the writes when it fails
+        - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
+           labelSelector: {matchLabels: {app: broker}}}
+        - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway,
+           labelSelector: {matchLabels: {app: broker}}}
       initContainers:
         - name: format
-          image: kstorage
+          image: kstorage:0.4.0
           imagePullPolicy: IfNotPresent
           args: [format, --auto, --timeout, 1h, --config-from-env, --write-config, /config/server.properties]
           env:
@@ -107,8 +123,10 @@ spec:
               value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
             # Not /var/lib/kafka/data: Kafka's image declares a volume there, which would hide ours.
             - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
+            # As on the controllers. A broker reports them to clients, and can use them for a topic that it creates.
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
             - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
+          resources: {requests: {cpu: 100m, memory: 128Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]
       containers:
@@ -118,6 +136,7 @@ spec:
           env: # The image has an archive of classes, with which the JVM starts faster.
             - {name: KAFKA_JVM_PERFORMANCE_OPTS, value: "-XX:SharedArchiveFile=/opt/kafka/kafka.jsa"}
           ports: [{containerPort: 9092}]
+          resources: {requests: {cpu: 500m, memory: 2Gi}} # a heap of 1 GiB, and the page cache
           # Kafka opens the port when it is unfenced. A liveness probe would kill a broker that recovers its logs.
           # The delay lets clients find the new address before the next broker stops. Replicas may take longer.
           readinessProbe: {tcpSocket: {port: 9092}, initialDelaySeconds: 60, periodSeconds: 2}

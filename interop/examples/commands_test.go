@@ -105,7 +105,11 @@ func (h *host) edit(name, old, new string) {
 	if !strings.Contains(text, old) {
 		h.Fatalf("%s lacks %q", name, old)
 	}
-	h.must(os.WriteFile(h.dir+"/"+name, []byte(strings.Replace(text, old, new, 1)), 0o644))
+	h.write(name, strings.Replace(text, old, new, 1))
+}
+
+func (h *host) write(name, text string) {
+	h.must(os.WriteFile(h.dir+"/"+name, []byte(text), 0o644))
 }
 
 // cut reports whether args begin with the words of prefix, and removes them if so.

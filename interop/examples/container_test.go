@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -15,47 +14,18 @@ import (
 	"time"
 
 	"kstorage/internal/testing/cluster"
-	"kstorage/interop/kafkajars"
 )
-
-// image has the facts of an image that the examples rely on. Both images run as 1000:1000.
-type image struct {
-	entrypoint []string
-	volumes    []string // its VOLUME instructions
-	script     string   // builds it in the current directory, from $1 (kstorage), $2 (the jars) and $3 (log4j2)
-}
-
-var images = map[string]image{
-	// See release/image.go.
-	"kstorage": {
-		entrypoint: []string{"/usr/local/bin/kstorage"},
-		script: `install -d -o 1000 -g 1000 var/lib/kafka data tmp
-			install -D /dev/null usr/local/bin/kstorage; mount --bind -o ro "$1" usr/local/bin/kstorage`,
-	},
-	// See docker/jvm/Dockerfile in Kafka's sources. Java and bash are those of this machine.
-	"apache/kafka:4.4.0": {
-		volumes: []string{"/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"},
-		script: `install -d -o 1000 -g 0 var/lib/kafka var/lib/kafka/data etc/kafka/secrets mnt/shared/config
-			install -d -m 1777 tmp; install -D "$3" opt/kafka/config/log4j2.properties
-			mkdir -p opt/kafka/bin opt/kafka/libs opt/java proc dev
-			mount --bind -o ro "$2" opt/kafka/libs; mount -t proc proc proc
-			for d in null random urandom; do touch dev/$d; mount --bind /dev/$d dev/$d; done
-			java=$(readlink -f "$(command -v java)"); ln -s "$java" opt/java/java
-			for d in /usr /bin /lib /lib64 /etc/java* "${java%/bin/java}"; do
-				if [ -d "$d" ]; then mkdir -p ".$d"; mount --bind -o ro "$d" ".$d"; fi
-			done`,
-	},
-}
 
 // container is the configuration of a container, and its process once it has started.
 type container struct {
-	name, image string
-	entrypoint  []string // nil: that of the image
-	args, env   []string
-	user        string            // UID:GID
-	mounts      map[string]string // directories of the host by their path in the container
-	copyOwner   bool              // as in Docker, an empty volume gets the owner of the image's directory
-	readOnly    bool
+	name, image  string
+	entrypoint   []string // nil: that of the image
+	args, env    []string
+	user         string            // UID:GID
+	mounts       map[string]string // directories of the host by their path in the container
+	copyOwner    bool              // as in Docker, an empty volume gets the owner of the image's directory
+	readOnly     bool
+	withKstorage bool // a Dockerfile or a volume adds /usr/local/bin/kstorage to the image
 
 	sandbox *sandbox
 	root    string
@@ -63,19 +33,15 @@ type container struct {
 }
 
 func (h *host) start(c *container, s *sandbox) error {
-	image, ok := images[c.image]
-	if !ok {
-		return fmt.Errorf("unknown image %q", c.image)
+	image, err := imageOf(c.image)
+	if err != nil {
+		return err
 	}
-	c.sandbox, c.root = s, newDir()
-	wd, _ := os.Getwd()
-	err := shell(`chmod 755 "$4"; mount --bind "$4" "$4"; cd "$4"; umask 022; mkdir etc
-		printf %s "$5" >etc/hosts; printf %s "$6" >etc/resolv.conf; `+image.script,
-		scratch+"/kstorage", jars, wd+"/../java/log4j2.properties", c.root, s.hosts, s.resolv)
-	if image.entrypoint == nil {
-		err = errors.Join(err,
-			kafkajars.WriteScripts(c.root+"/opt/kafka/bin", "/opt/kafka/libs", "/opt/kafka/config/log4j2.properties"))
-	}
+	c.sandbox = s
+	c.root = newDir()
+	err = shell(`chmod 755 "$1"; mount --bind "$1" "$1"; cd "$1"; umask 022; mkdir etc proc; mount -t proc proc proc
+		printf %s "$2" >etc/hosts; printf %s "$3" >etc/resolv.conf`, c.root, s.hosts, s.resolv)
+	err = errors.Join(err, image.build(c.root, c.withKstorage))
 	for path, dir := range c.mounts {
 		if empty, _ := os.ReadDir(dir); c.copyOwner && len(empty) == 0 {
 			err = errors.Join(err, shell(`[ ! -d "$1" ] || chown --reference "$1" "$2"`, c.root+path, dir))
@@ -96,7 +62,12 @@ func (h *host) start(c *container, s *sandbox) error {
 	if c.entrypoint == nil {
 		c.entrypoint = image.entrypoint
 	}
-	if c.process, err = cluster.Start(c.name, c.command(slices.Concat(c.entrypoint, c.args))); err != nil {
+	command := slices.Concat(c.entrypoint, c.args)
+	if len(command) == 0 {
+		command = image.command
+	}
+	c.process, err = cluster.Start(c.name, c.command(command))
+	if err != nil {
 		return err
 	}
 	h.mu.Lock()

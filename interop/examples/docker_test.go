@@ -3,12 +3,15 @@
 package examples
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"maps"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +27,8 @@ type composeFile struct {
 
 type service struct {
 	Image       string
+	Build       string
+	Hostname    string
 	Command     []string
 	Environment map[string]string
 	Volumes     []string
@@ -82,6 +87,8 @@ func (d *docker) run(args []string, stdin []byte, out io.Writer) error {
 		return d.up()
 	case cut(&args, "compose exec -T"), cut(&args, "compose exec"):
 		return d.containers[args[0]].exec(args[1:], stdin, out)
+	case cut(&args, "compose kill"):
+		return d.remove(syscall.SIGKILL, d.names()...)
 	case cut(&args, "compose down --volumes"):
 		clear(d.volumes)
 		return d.remove(syscall.SIGTERM, d.names()...) // the broker first, as its dependencies demand
@@ -172,14 +179,23 @@ func (d *docker) ensureRunning(volumePrefix, name string, s service) (*dockerCon
 	for name, value := range s.Environment {
 		c.env = append(c.env, name+"="+value)
 	}
+	if s.Build != "" {
+		if err := d.build(&c.container, s.Build); err != nil {
+			return nil, err
+		}
+	}
 	for _, mount := range s.Volumes {
+		if mount == programPath+":"+programPath+":ro" {
+			c.withKstorage = true
+			continue
+		}
 		volume, path, _ := strings.Cut(volumePrefix+mount, ":")
 		if d.volumes[volume] == "" {
 			d.volumes[volume] = newDir()
 		}
 		c.mounts[path] = d.volumes[volume]
 	}
-	const id = "0123456789ab" // the default host name is the container's id, which no other container looks up
+	id := cmp.Or(s.Hostname, "0123456789ab") // the default is the container's id, which no other container looks up
 	names := append(s.Networks["default"].Aliases, name)
 	network := &sandbox{hostname: id, hosts: id, resolv: "options ndots:0", names: func() []string { return names }}
 	if err := errors.Join(d.connect(network), d.start(&c.container, network)); err != nil {
@@ -205,6 +221,20 @@ func (d *docker) ensureRunning(volumePrefix, name string, s service) (*dockerCon
 		ports = append(ports, port)
 	}
 	return c, nil
+}
+
+// dockerfile matches the only Dockerfile that the test can build.
+var dockerfile = regexp.MustCompile(`^FROM (\S+)\nCOPY --from=kstorage /usr/local/bin/ /usr/local/bin/\n$`)
+
+func (d *docker) build(c *container, context string) error {
+	text, err := os.ReadFile(filepath.Join(d.dir, context, "Dockerfile"))
+	match := dockerfile.FindSubmatch(text)
+	if match == nil {
+		return errors.Join(err, errors.New("the test does not model this Dockerfile"))
+	}
+	c.image = string(match[1])
+	c.withKstorage = true
+	return nil
 }
 
 func (d *docker) remove(signal syscall.Signal, names ...string) error {

@@ -4,7 +4,9 @@ package examples
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -13,7 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
 
 	"kstorage/internal/testing/cluster"
@@ -62,6 +66,53 @@ func (r *traffic) check(record string) {
 		r.Fatalf("consumed %q, want %q", consumed, r.produced)
 	}
 	r.Logf("consumed %q", consumed)
+}
+
+// requireDefaults checks the replicas and min.insync.replicas of the topic that check has created by producing, and of
+// one that an admin client creates without any choices.
+func (r *traffic) requireDefaults(replicas int, minInSync string) {
+	r.Helper()
+	ctx, cancel := context.WithTimeout(r.Context(), cluster.Timeout)
+	defer cancel()
+	client, err := kgo.NewClient(r.options...)
+	r.must(err)
+	defer client.Close()
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "defaults", NumPartitions: -1, ReplicationFactor: -1}}
+	created, err := create.RequestWith(ctx, client)
+	r.must(err)
+	r.must(kerr.ErrorForCode(created.Topics[0].ErrorCode))
+	for _, topic := range []string{"orders", "defaults"} {
+		got := ""
+		r.must(cluster.Poll(100*time.Millisecond, func(context.Context) (err error) {
+			got, err = describeDefaults(ctx, client, topic)
+			return err
+		}))
+		if want := fmt.Sprintf("%d replicas, at least %s in sync", replicas, minInSync); got != want {
+			r.Errorf("the topic %s has %s, want %s", topic, got, want)
+		}
+	}
+}
+
+func describeDefaults(ctx context.Context, client *kgo.Client, topic string) (string, error) {
+	metadata := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	described, err := metadata.RequestWith(ctx, client)
+	if err != nil {
+		return "", err
+	}
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"min.insync.replicas"}},
+	}}
+	response, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return "", err
+	}
+	partitions := described.Topics[0].Partitions
+	configs := response.Resources[0].Configs
+	if len(partitions) == 0 || len(configs) == 0 {
+		return "", errors.New("the broker does not know the topic yet")
+	}
+	return fmt.Sprintf("%d replicas, at least %s in sync", len(partitions[0].Replicas), *configs[0].Value), nil
 }
 
 // requireVoters checks the output of kstorage status: these nodes are up, and no others are voters.
@@ -151,7 +202,9 @@ func TestKafkaImage(t *testing.T) {
 	d := newDocker(newHost(t))
 	client := newTraffic(d.host, "localhost:9092")
 	for _, record := range []string{"first", "in a new container"} {
-		d.sh(d.blocks("The image apache/kafka")[0])
+		if out := d.sh(d.blocks("Run kstorage in a container of its own")[0]); strings.Contains(out, "WARNING") {
+			t.Errorf("format warns:\n%s", out)
+		}
 		c := d.containers["kafka"]
 		d.must(c.process.Await(regexp.MustCompile("Kafka Server started")))
 		client.check(record)
@@ -180,6 +233,7 @@ func TestKubernetes(t *testing.T) {
 	k.sh(install)
 	k.must(k.awaitReady(""))
 	client.check("first")
+	client.requireDefaults(3, "2")
 
 	k.sh(install)
 	requireVoters(t, k.sh(replace), "0", "1", "2")
@@ -205,7 +259,7 @@ func TestKubernetes(t *testing.T) {
 		}
 	}
 	k.edit("kubernetes.yaml", "replicas: 3 # Kafka", "replicas: 4 # Kafka")
-	k.sh(install)
+	k.sh(strings.Replace(install, "=3", "=4", 1))
 	k.edit("kubernetes.yaml", "replicas: 4", "replicas: 3")
 	k.sh(install + k.blocks("Scale the brokers")[0])
 	client.check("after scaling")
@@ -219,18 +273,30 @@ func TestKubernetes(t *testing.T) {
 	client.check("after a crash of everything")
 }
 
-// Each new pod has a new address, and the broker's JVM caches the old one for 30 seconds.
-func TestKubernetesRollingUpdate(t *testing.T) {
+var expiredSession = regexp.MustCompile(`Broker fenced.*session`)
+
+// Each new pod has a new address, and the JVMs of the brokers cache the old one for 30 seconds.
+func TestKubernetesUpdate(t *testing.T) {
 	needsAll(t)
 	k := newKubernetes(newHost(t))
-	k.edit("kubernetes.yaml", "replicas: 3 # Kafka", "replicas: 1 # Kafka")
+	client := newTraffic(k.host, "broker:9092", kgo.Dialer(k.dialAsPod))
 	k.sh(k.blocks("Kubernetes")[0])
-	k.sh("kubectl rollout restart statefulset/controller")
-	time.Sleep(15 * time.Second) // longer than the broker's session
-	requireVoters(t, k.sh("kubectl exec controller-0 -- kstorage status --wait"), "0", "1", "2")
+	client.check("first")
+	client.requireDefaults(3, "2")
+
+	before := maps.Clone(k.pods)
+	k.delayReadiness = true
+	k.sh(k.blocks("Update the pods")[0])
+	for name, p := range before {
+		if k.pods[name] == p {
+			t.Errorf("%s was not replaced", name)
+		}
+	}
+	requireVoters(t, k.sh("kubectl exec controller-0 -- kstorage status --partitions --wait"), "0", "1", "2")
+	client.check("after the update")
 	for _, p := range k.logs {
-		if log, _ := p.Read(); strings.Contains(string(log), "Broker fenced") {
-			t.Error(p.Fault("has fenced the broker"))
+		if log, _ := p.Read(); expiredSession.Match(log) {
+			t.Error(p.Fault("has fenced a running broker"))
 		}
 	}
 }

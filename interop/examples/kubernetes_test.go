@@ -43,6 +43,7 @@ type object struct {
 		ServiceName              string `yaml:"serviceName"`
 		Replicas                 int
 		PodManagementPolicy      string                        `yaml:"podManagementPolicy"`
+		UpdateStrategy           struct{ Type string }         `yaml:"updateStrategy"`
 		VolumeClaimTemplates     []struct{ Metadata metadata } `yaml:"volumeClaimTemplates"`
 		Template                 struct {
 			Metadata metadata
@@ -80,7 +81,7 @@ type containerSpec struct {
 type probe struct {
 	HTTPGet   struct{ Path, Port string } `yaml:"httpGet"`
 	TCPSocket struct{ Port string }       `yaml:"tcpSocket"`
-	Delay     int                         `yaml:"initialDelaySeconds"` // to save time, only a rolling update waits for it
+	Delay     int                         `yaml:"initialDelaySeconds"`
 }
 
 // check probes the pod's address, as the kubelet does.
@@ -112,6 +113,8 @@ type kubernetes struct {
 	pods    map[string]*pod
 	claims  map[string]string // their directories
 	pending []string          // pods that the scheduler cannot place
+
+	delayReadiness bool // to save time, only an update waits for the initial delay of the readiness probe
 }
 
 type pod struct {
@@ -134,14 +137,14 @@ func (k *kubernetes) sh(script string) string {
 	return k.host.sh("kubectl", k.run, script)
 }
 
+const readyReplicas = "--for=jsonpath={.status.readyReplicas}="
+
 func (k *kubernetes) run(args []string, stdin []byte, out io.Writer) error {
 	switch {
 	case cut(&args, "apply -f"):
 		return k.apply(args[0])
-	case cut(&args, "rollout status"):
-		return k.awaitReady(strings.TrimPrefix(args[0], "statefulset/") + "-")
-	case cut(&args, "rollout restart"):
-		return k.roll(strings.TrimPrefix(args[0], "statefulset/") + "-")
+	case len(args) > 2 && args[0] == "wait" && strings.HasPrefix(args[1], readyReplicas):
+		return k.awaitReplicas(strings.TrimPrefix(args[2], "statefulset/"), strings.TrimPrefix(args[1], readyReplicas))
 	case cut(&args, "exec") && k.pods[args[0]] != nil && args[1] == "--":
 		return k.pods[args[0]].main.Load().exec(args[2:], stdin, out)
 	case cut(&args, "delete pvc") && k.claims[args[0]] != "":
@@ -199,8 +202,8 @@ func (k *kubernetes) create(set object, name string, index int) error {
 		return o.Kind == "Service" && o.Metadata.Name == set.Spec.ServiceName && o.Spec.ClusterIP == "None" &&
 			fmt.Sprint(o.Spec.Selector) == fmt.Sprint(set.Spec.Template.Metadata.Labels)
 	})
-	if i < 0 || set.Spec.PodManagementPolicy != "Parallel" {
-		return errors.New(name + " needs a headless Service that selects it, and the policy Parallel")
+	if i < 0 || set.Spec.PodManagementPolicy != "Parallel" || set.Spec.UpdateStrategy.Type != "OnDelete" {
+		return errors.New(name + " needs a headless Service that selects it, the policy Parallel and the strategy OnDelete")
 	}
 	p := &pod{spec: set.Spec.Template.Spec, stop: make(chan syscall.Signal, 1), ended: make(chan struct{})}
 	domain, always := set.Spec.ServiceName+"."+searchDomains[0], k.objects[i].Spec.PublishNotReadyAddresses
@@ -298,20 +301,24 @@ func (k *kubernetes) delete(signal syscall.Signal, names ...string) {
 
 func (k *kubernetes) killAll() { k.delete(syscall.SIGKILL, slices.Collect(maps.Keys(k.pods))...) }
 
-// roll replaces the pods whose names begin with prefix, from the last to the first, each when the one before is ready.
-func (k *kubernetes) roll(prefix string) error {
-	var next time.Time
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(k.pods))) {
-		if !strings.HasPrefix(name, prefix) {
+// awaitReplicas waits until a StatefulSet has this number of ready pods.
+func (k *kubernetes) awaitReplicas(set, replicas string) error {
+	if err := k.awaitReady(set + "-"); err != nil {
+		return err
+	}
+	ready := 0
+	for name, p := range k.pods {
+		if !strings.HasPrefix(name, set+"-") {
 			continue
 		}
-		time.Sleep(time.Until(next))
-		k.delete(syscall.SIGTERM, name)
-		if err := errors.Join(k.reconcile(), k.awaitReady(name)); err != nil {
-			return err
+		ready++
+		if k.delayReadiness {
+			delay := time.Duration(p.spec.Containers[0].ReadinessProbe.Delay) * time.Second
+			time.Sleep(time.Until(p.created.Add(delay)))
 		}
-		p := k.pods[name]
-		next = p.created.Add(time.Duration(p.spec.Containers[0].ReadinessProbe.Delay) * time.Second)
+	}
+	if fmt.Sprint(ready) != replicas {
+		return fmt.Errorf("%s has %d pods", set, ready)
 	}
 	return nil
 }

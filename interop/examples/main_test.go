@@ -9,7 +9,6 @@
 package examples
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,7 +23,7 @@ import (
 // The outer process passes these to the one in the namespaces.
 var (
 	scratch = os.Getenv("EXAMPLES_SCRATCH") // a temporary directory with the program kstorage
-	jars    = os.Getenv("EXAMPLES_JARS")
+	jars    = os.Getenv("EXAMPLES_JARS")    // the directory with a directory of jars for each version of Kafka
 )
 
 var unavailable error // why the tests cannot run
@@ -60,10 +59,16 @@ func runInNamespaces() error {
 	}
 	// Only this process may remove it. In the namespaces, directories of the machine are mounted below it.
 	defer os.RemoveAll(dir)
-	_, jars, jarsErr := kafkajars.Get("../pom.xml")
-	_, buildErr := cluster.BuildPlain(dir)
-	if err := errors.Join(jarsErr, buildErr); err != nil {
+	if _, err := cluster.BuildPlain(dir); err != nil {
 		return err
+	}
+	var jars string
+	for _, version := range testedVersions() { // the namespaces have no network to fetch them
+		ofVersion, err := kafkajars.Version("../pom.xml", version)
+		if err != nil {
+			return err
+		}
+		jars = filepath.Dir(ofVersion)
 	}
 	cmd := unshare(os.Args...)
 	cmd.Env = append(os.Environ(), "EXAMPLES_SCRATCH="+dir, "EXAMPLES_JARS="+jars)

@@ -1,0 +1,131 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/testing/cluster"
+)
+
+const inKafkasContainer = "Run kstorage in Kafka's container"
+
+var (
+	imageLine     = regexp.MustCompile(`(?m)^    image: (.*)\n`)
+	serverStarted = regexp.MustCompile("Kafka Server started")
+)
+
+// TestConvertedSetUps converts compose files for the images of Apache and Confluent, as docs/containers.md says.
+func TestConvertedSetUps(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		existing bool // the cluster has run with the image's default command before
+		mounted  bool // the program is a volume, not part of the image
+		always   bool
+	}{
+		{name: "apache-one", always: true},
+		{name: "apache-one-defaults"},
+		{name: "apache-one-volume", existing: true, mounted: true},
+		{name: "apache-three"},
+		{name: "apache-three-volumes", existing: true},
+		{name: "apache-separate"},
+		{name: "confluent-one"},
+		{name: "confluent-one-volume", existing: true, always: true},
+		{name: "confluent-three", mounted: true},
+		{name: "confluent-three-volumes", existing: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if !c.always {
+				needsAll(t)
+			}
+			d := newDocker(newHost(t))
+			client := newTraffic(d.host, "localhost:9092")
+			text, err := os.ReadFile("testdata/" + c.name + ".yaml")
+			d.must(err)
+			d.write("compose.yaml", string(text))
+			if c.existing {
+				d.upAndStarted()
+				client.check("before the conversion")
+				d.sh("docker compose kill")
+			}
+
+			d.convert(c.mounted)
+			d.upAndStarted()
+			client.check("after the conversion")
+			if out := d.sh(d.blocks(inKafkasContainer)[4]); !strings.Contains(out, "Found metadata") {
+				t.Errorf("info does not find the node's directory:\n%s", out)
+			}
+			if !c.existing {
+				client.requirePrintedLevels(d.containers["kafka"].process)
+			}
+		})
+	}
+}
+
+// convert follows the page for each service of compose.yaml.
+func (d *docker) convert(mounted bool) {
+	page := d.blocks(inKafkasContainer)
+	dockerfile, lines, confluentStart, volume := page[0], page[1], page[2], page[3]
+	text := d.read("compose.yaml")
+	image := imageLine.FindStringSubmatch(text)[1]
+	if strings.HasPrefix(image, "confluentinc/") {
+		lines = regexp.MustCompile(`exec .*\n$`).ReplaceAllString(lines, strings.TrimLeft(confluentStart, " "))
+	}
+	if mounted {
+		lines = strings.Replace(lines, "build: .", "image: "+image, 1)
+		text = strings.ReplaceAll(text, "    volumes:\n", "    volumes:\n  "+volume)
+	} else {
+		dockerfile = regexp.MustCompile(`FROM .*`).ReplaceAllString(dockerfile, "FROM "+image)
+		d.write("Dockerfile", strings.ReplaceAll(dockerfile, "    ", ""))
+	}
+	d.write("compose.yaml", imageLine.ReplaceAllLiteralString(text, lines))
+}
+
+// upAndStarted waits for the servers of a compose file without health checks.
+func (d *docker) upAndStarted() {
+	d.Helper()
+	d.sh("docker compose up --wait")
+	for _, c := range d.containers {
+		d.must(c.process.Await(serverStarted))
+	}
+}
+
+// requirePrintedLevels compares the levels of the cluster with those that format has printed in a process.
+func (r *traffic) requirePrintedLevels(p *cluster.Process) {
+	r.Helper()
+	log, _ := p.Read()
+	printed := map[string]string{}
+	line := regexp.MustCompile(`Bootstrap metadata: .*`).Find(log)
+	for _, level := range regexp.MustCompile(`([a-z.]+\.version)=(\d+)`).FindAllSubmatch(line, -1) {
+		printed[string(level[1])] = string(level[2])
+	}
+	client, err := kgo.NewClient(r.options...)
+	r.must(err)
+	defer client.Close()
+	var response *kmsg.ApiVersionsResponse
+	r.must(cluster.Poll(100*time.Millisecond, func(ctx context.Context) (err error) {
+		request := kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1"}
+		response, err = request.RequestWith(ctx, client)
+		return err
+	}))
+	finalized := map[string]string{}
+	for _, f := range response.FinalizedFeatures {
+		if f.Name != "kraft.version" { // it is not in the metadata
+			finalized[f.Name] = fmt.Sprint(f.MaxVersionLevel)
+		}
+	}
+	if len(printed) == 0 || !maps.Equal(finalized, printed) {
+		r.Errorf("the cluster has %v, but format has printed %v", finalized, printed)
+	}
+	r.Logf("the cluster has %v", finalized)
+}
