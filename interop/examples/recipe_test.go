@@ -72,6 +72,35 @@ func TestConvertedSetUps(t *testing.T) {
 	}
 }
 
+// In a container of its own, format reports a directory that the server would not see, and a volume that it would not
+// use.
+func TestFormatWithoutVolume(t *testing.T) {
+	d := newDocker(newHost(t))
+	format := func(volume string, variables ...string) (string, error) {
+		args := []string{"-v", volume}
+		for _, v := range append(variables, "KAFKA_PROCESS_ROLES=controller", "KAFKA_NODE_ID=1",
+			"KAFKA_LISTENERS=CONTROLLER://:9093", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
+			"KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093") {
+			args = append(args, "-e", v)
+		}
+		var out strings.Builder
+		err := d.runContainer(append(args, "kstorage", "format", "--auto", "--config-from-env"), &out)
+		return out.String(), err
+	}
+	const unshared = "is on this container's own file system"
+	if out, err := format("kafka:/var/lib/kafka"); err != nil || !strings.Contains(out, "/tmp/kafka-logs "+unshared) {
+		t.Errorf("without log.dirs: %v\n%s", err, out)
+	}
+	out, err := format("kafka:/var/lib/kafka", "KAFKA_LOG_DIRS=/var/lib/kafka")
+	if err != nil || strings.Contains(out, unshared) {
+		t.Errorf("on the volume: %v\n%s", err, out)
+	}
+	out, err = format("kafka:/var/lib/kafka/data")
+	if err == nil || !strings.Contains(out, "--override log.dirs=/var/lib/kafka/data") {
+		t.Errorf("beside the volume of Confluent's image: %v\n%s", err, out)
+	}
+}
+
 // convert follows the page for each service of compose.yaml.
 func (d *docker) convert(mounted bool) {
 	page := d.blocks(inKafkasContainer)
