@@ -273,6 +273,12 @@ func (p *planner) resolveLevels() error {
 		Unstable:     o.Unstable,
 		Server:       o.Server,
 	})
+	if err != nil && p.mayHaveOutdatedServer() {
+		p.warning("the levels in the options are not for Kafka %v; that release is ignored, because the node has run",
+			o.Server)
+		o.Server = nil
+		return p.resolveLevels()
+	}
 	if err != nil {
 		return err
 	}

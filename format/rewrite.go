@@ -81,6 +81,13 @@ func (p *planner) planRewrite() error {
 	return p.chooseRewrite(stored, supported)
 }
 
+// mayHaveOutdatedServer reports whether the node has run, so that its server may have been upgraded since the operator
+// named Options.Server.
+func (p *planner) mayHaveOutdatedServer() bool {
+	o := &p.options
+	return o.Rewrite && o.Server != nil && readHistory(p.disk, p.ensemble, p.NodeID).hasRun.IsYes()
+}
+
 // refuseRewrite refuses a node that has not run, and whose server would not start after a rewrite either.
 func (p *planner) refuseRewrite(what string, stored storedBootstrap, h history) *Refusal {
 	o := &p.options

@@ -23,9 +23,6 @@ func (n *node) chooseRewrite(ctx context.Context) error {
 	if n.Kstorage || server == nil {
 		return nil
 	}
-	if _, err := n.plan(n.addOptions()); err != nil {
-		return err
-	}
 	n.rewriteFor = server
 	err := n.checkRewrite(ctx)
 	if err == nil || n.Format.Server != nil {
