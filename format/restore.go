@@ -48,12 +48,13 @@ func (p *planner) readSnapshot() error {
 		return refuse(RestoreFormatted, "%s belongs to node %d of a cluster: only new directories can be restored to",
 			formatted[0].Path, formatted[0].Properties.NodeID)
 	}
-	b, err := storedlog.ReadBackup(p.disk, o.Restore)
+	b, err := p.loadSnapshot()
 	// resolveLevels reports bad levels, in the terms of the options.
 	if _, badLevels := errors.AsType[*storedlog.LevelsError](err); err != nil && !badLevels {
 		return refuse(BadSnapshot, "cannot restore %s: %s", o.Restore, restoreReason(b, err))
 	}
-	p.snapshot, p.Restored = b.Image, &Restored{
+	p.snapshot = b.Image
+	p.Restored = &Restored{
 		Topics:     b.Counts[record.TopicMessage],
 		Partitions: b.Counts[record.PartitionMessage],
 		Configs:    b.Counts[record.ConfigMessage],
@@ -69,6 +70,13 @@ func (p *planner) readSnapshot() error {
 		return err
 	}
 	return p.checkSnapshot(b.Header.ClusterID)
+}
+
+func (p *planner) loadSnapshot() (storedlog.Backup, error) {
+	if p.options.RestoreFrom != nil {
+		return storedlog.LoadBackup(p.options.RestoreFrom, p.options.Restore)
+	}
+	return storedlog.ReadBackup(p.disk, p.options.Restore)
 }
 
 // restoreReason words an error of storedlog.ReadBackup, without the name of the file.
@@ -147,8 +155,9 @@ func restoreJump(nowMillis, backupMillis int64) int64 {
 
 // checkSnapshot checks that the snapshot can become a cluster of its own. old is the cluster id that it had, or "".
 func (p *planner) checkSnapshot(old string) error {
-	o, level := &p.options, p.snapshot.MetadataVersion()
-	if old == "" { // the file may still be where the node wrote it, in a subdirectory of the log directory
+	o := &p.options
+	level := p.snapshot.MetadataVersion()
+	if old == "" && o.RestoreFrom == nil { // the file may still be where the node wrote it, in a subdirectory of the log directory
 		dir := disk.Join(disk.Parent(o.Restore), "..")
 		old, _ = metaprops.Load([]string{dir}, dir, p.disk).ClusterID()
 	}

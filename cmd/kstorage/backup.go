@@ -20,6 +20,9 @@ import (
 	"kstorage/internal/storedlog"
 )
 
+// standardStream, as the name of a backup, is stdin or stdout.
+const standardStream = "-"
+
 func (s *session) backupCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "backup", Category: own,
@@ -32,14 +35,14 @@ func (s *session) backupCommand() *urfave.Command {
 				Unless: []string{"config", "config-from-env"},
 			},
 			&urfave.StringFlag{Name: "output", Required: true,
-				Usage: "The `FILE` to write. An existing one is replaced when the new one is complete."},
+				Usage: "The `FILE` to write. An existing one is replaced when the new one is complete. - is stdout."},
 			&urfave.StringFlag{Name: cli.CommandConfig,
 				Usage: "The client properties `FILE`, with the settings for TLS, SASL and timeouts."},
 			nodeConfigFlag(),
 			cli.TimeoutFlag(),
 		},
 		Description: `The file has all metadata that was committed when the command began, including secrets. check, dump
-and format --restore read it. See docs/backup.md.
+and format --restore read it. With --output -, the summary goes to stderr. See docs/backup.md.
 
 Example:
   kstorage backup --bootstrap-controller localhost:9093 --output metadata.backup`,
@@ -55,13 +58,51 @@ func (s *session) backup(ctx *urfave.Context) error {
 	if err := s.requireCluster(ctx); err != nil {
 		return err
 	}
+	if path == standardStream {
+		return s.backupToStdout(ctx)
+	}
 	if err := checkOutput(path); err != nil {
 		return unwritable(path, err)
 	}
-	b, err := s.takeBackup(ctx, path)
+	b, err := s.takeBackup(ctx)
 	if err != nil {
 		return err
 	}
+	if err := s.writeBackup(b, path); err != nil {
+		return unwritable(path, err)
+	}
+	return s.printBackup(b, path)
+}
+
+func (s *session) writeBackup(b *backup.Backup, path string) error {
+	s.Progress("Writing and verifying")
+	defer s.Progress("")
+	signal.Ignore(syscall.SIGINT, syscall.SIGTERM) // finish, rather than leave a temporary file with secrets
+	return b.Write(disk.OS, path, s.Now())
+}
+
+func (s *session) backupToStdout(ctx *urfave.Context) error {
+	if s.StdoutIsTerminal() {
+		return &problem.Problem{
+			What: "cannot write the backup", Where: "--output -: stdout is a terminal",
+			Fix: "redirect it to a file or a pipe; pass -T to docker compose exec, and no -t to docker, kubectl or ssh",
+		}
+	}
+	b, err := s.takeBackup(ctx)
+	if err != nil {
+		return err
+	}
+	if err := b.Stream(s.Stdout, s.Now()); err != nil { // also EPIPE: the reader has no whole backup
+		return &problem.Problem{
+			What: "cannot write the backup", Where: "--output -: " + disk.Reason(err), Err: err,
+			Fix: "check the command or the file that stdout leads to, and discard what it has received",
+		}
+	}
+	s.Stdout = s.Stderr // nothing may follow the backup
+	return s.printBackup(b, "stdout")
+}
+
+func (s *session) printBackup(b *backup.Backup, path string) error {
 	summary := summarizeBackup(path, b.Snapshot)
 	return s.Result(struct {
 		cli.Document
@@ -69,7 +110,7 @@ func (s *session) backup(ctx *urfave.Context) error {
 	}{s.Document(), summary}, s.backupText(summary))
 }
 
-func (s *session) takeBackup(ctx *urfave.Context, path string) (*backup.Backup, error) {
+func (s *session) takeBackup(ctx *urfave.Context) (*backup.Backup, error) {
 	cluster, err := s.namedCluster(ctx)
 	if err != nil {
 		return nil, err
@@ -85,11 +126,6 @@ func (s *session) takeBackup(ctx *urfave.Context, path string) (*backup.Backup, 
 	if err := b.Check(); err != nil {
 		return nil, &problem.Problem{What: "a backup could not be restored: " + err.Error(), Fix: "take it later", Err: err}
 	}
-	s.Progress("Writing and verifying")
-	signal.Ignore(syscall.SIGINT, syscall.SIGTERM) // finish, rather than leave a temporary file with secrets
-	if err := b.Write(disk.OS, path, s.Now()); err != nil {
-		return nil, unwritable(path, err)
-	}
 	return b, nil
 }
 
@@ -97,7 +133,7 @@ func (s *session) takeBackup(ctx *urfave.Context, path string) (*backup.Backup, 
 func checkOutput(path string) error {
 	info, err := os.Lstat(path)
 	isSpecial := err == nil && !info.Mode().IsRegular()
-	if path == "" || path == "-" || isSpecial {
+	if path == "" || isSpecial {
 		return errors.New("not a regular file")
 	}
 	return disk.OS.Access(disk.Parent(path))
