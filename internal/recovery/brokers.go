@@ -223,7 +223,7 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 		problems = append(problems, newProblem(fmt.Sprintf(what, idList(others)), s.whySilent(others, o),
 			"if they can run, start them or repair the network, and run this command again\n"+
 				"if their disks can be read, "+fixCopy+"\n"+
-				"only if their disks are lost: --lost "+idList(slices.Concat(others, o.Lost))))
+				"only if their metadata logs are lost: --lost "+idList(slices.Concat(others, o.Lost))))
 	}
 	return problems
 }

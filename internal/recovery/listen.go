@@ -26,7 +26,7 @@ const (
 	// longListenTime outlasts the 30 s for which Java keeps the old address of a name, and an attempt to connect there.
 	longListenTime = 45 * time.Second
 
-	listenPause    = 20 * time.Millisecond
+	listenPause    = 100 * time.Millisecond
 	progressPeriod = 10 * time.Second
 )
 

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -21,6 +22,10 @@ type Step struct {
 // steps returns the way from a recovered controller with this image back to a whole quorum.
 func (s *Survey) steps(o Options, image *metadata.Image) []Step {
 	steps := []Step{{NodeID: o.self(), Text: fmt.Sprintf("Start node %d, and leave the brokers running.", o.self())}}
+	voters := s.formerVoters(o)
+	if len(voters) > 0 && !s.Copies[0].Dynamic {
+		steps[0].Text += " Keep it as the only entry of its controller.quorum.voters for now."
+	}
 	if o.LacksReplicas && image.Replicas(o.self()) > 0 {
 		accept := Step{o.self(), "If its service runs format --auto, accept that this broker has lost its replicas.",
 			"kstorage format --auto " + o.Arguments + " --accept-lost-replicas"}
@@ -30,7 +35,6 @@ func (s *Survey) steps(o Options, image *metadata.Image) []Step {
 		steps = append(steps, Step{NodeID: o.self(), Text: fmt.Sprintf("Partitions without a leader: %d. "+
 			"Before a lost broker starts on an empty disk, see \"After the recovery\" in docs/disaster-recovery.md.", count)})
 	}
-	voters := s.formerVoters(o)
 	if len(voters) == 0 {
 		return steps
 	}
@@ -84,6 +88,12 @@ func (p peer) name() string {
 	return fmt.Sprintf("node %d on %s", p.nodeID, host)
 }
 
+// formatText does not say to empty a directory whose log is intact: the recovery may lack its records.
+func (p peer) formatText() string {
+	return "Give " + p.name() + " an empty metadata directory, unless its log is intact. " +
+		"Format it as the node's user, and start it."
+}
+
 // argumentsOf returns the options that give a command the configuration of another node. Nodes usually have their files
 // at the same path, unless the path has a number.
 func (o Options) argumentsOf(p peer) string {
@@ -111,7 +121,7 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 	case s.hasDisk(p, o):
 		steps = append(steps, Step{NodeID: p.nodeID, Text: "Start " + p.name() + " on its old disk."})
 	default:
-		steps = append(steps, Step{p.nodeID, "Format " + p.name() + " as the node's user, and start it.",
+		steps = append(steps, Step{p.nodeID, p.formatText(),
 			"kstorage format --auto " + o.argumentsOf(p)})
 	}
 	if o.AutoJoin {
@@ -129,7 +139,7 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 // staticSteps brings back one voter. Two that start empty together could elect a leader without any topics.
 func (s *Survey) staticSteps(p peer, o Options) []Step {
 	from := s.Copies[0]
-	start := Step{p.nodeID, "Format " + p.name() + " as the node's user, and start it.",
+	start := Step{p.nodeID, p.formatText(),
 		"kstorage format " + o.argumentsOf(p) + " --cluster-id " + problem.ShellWord(from.ClusterID) +
 			releaseOption(from.Image.MetadataVersion()) + " --ignore-formatted"}
 	if p.waitsEmpty(o.Attempts) {
@@ -138,9 +148,15 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 	if s.hasDisk(p, o) {
 		start = Step{NodeID: p.nodeID, Text: "Start " + p.name() + " on its old disk."}
 	}
-	return []Step{start, {o.self(),
+	steps := []Step{start}
+	if from.Image.Broker(p.nodeID) != nil { // the guard for lost replicas waits for a leader with the same voters
+		steps = append(steps, Step{p.nodeID,
+			fmt.Sprintf("If the service of node %d runs format --auto and still waits, overrule that.", p.nodeID),
+			"kstorage format --auto " + o.argumentsOf(p) + " --accept-lost-replicas"})
+	}
+	return append(steps, Step{o.self(),
 		fmt.Sprintf("Go on only when node %d has the lag 0. Otherwise empty voters could elect a leader.", p.nodeID),
-		"kstorage status " + o.Arguments}}
+		"kstorage status " + o.Arguments})
 }
 
 // releaseOption makes format write files that every server reads which supports the level.
@@ -157,13 +173,17 @@ func releaseOption(level features.MetadataVersion) string {
 
 func restoreListStep(voters []peer, o Options) Step {
 	list := "as the other nodes have it"
-	entries := []string{o.ownVoterEntry()}
+	byID := map[int32]string{o.self(): o.ownVoterEntry()}
 	for _, p := range voters {
 		if addresses := slices.Compact(slices.Clone(p.addresses)); len(addresses) == 1 {
-			entries = append(entries, fmt.Sprintf("%d@%s", p.nodeID, addresses[0]))
+			byID[p.nodeID] = fmt.Sprintf("%d@%s", p.nodeID, addresses[0])
 		}
 	}
-	if len(entries) == len(voters)+1 {
+	if len(byID) == len(voters)+1 {
+		var entries []string
+		for _, id := range slices.Sorted(maps.Keys(byID)) {
+			entries = append(entries, byID[id])
+		}
 		list = "to " + strings.Join(entries, ",")
 	}
 	return Step{NodeID: o.self(),

@@ -1,0 +1,109 @@
+package recovery
+
+import (
+	"crypto/rand"
+	"strings"
+	"testing"
+
+	"kstorage/internal/config"
+	"kstorage/internal/disk"
+	"kstorage/internal/testing/crashdisk"
+	"kstorage/metaprops"
+)
+
+// inputOf returns the configuration of controller 1, with more lines.
+func inputOf(lines ...string) config.Input {
+	text := "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://c1:9093\ncontroller.listener.names=CONTROLLER\n" +
+		"controller.quorum.bootstrap.servers=c1:9093,c2:9093,c3:9093\nlog.dirs=/n1,/data\n" + strings.Join(lines, "\n")
+	return config.Input{File: "server.properties", Content: []byte(text)}
+}
+
+func configOf(t testing.TB, lines ...string) *config.Config {
+	conf, err := config.Parse(inputOf(lines...), nil)
+	must(t, err)
+	return conf
+}
+
+// planEmpty plans the recovery of the empty controller 1 from the copy of broker 4.
+func planEmpty(t *testing.T, d disk.FS, nowMillis int64) (*emptyNode, *Plan) {
+	conf := configOf(t)
+	n, err := readEmptyNode(d, conf, rand.Reader)
+	must(t, err)
+	voter, err := n.voter(conf, nil)
+	must(t, err)
+	o := NewOptions(conf, voter)
+	o.Lost = []int32{5}
+	o.NowMillis = nowMillis
+	return n, mustPlan(t, d, o, "/n4")
+}
+
+// After a power failure at any step, the node is unformatted or recovered. A second run completes it.
+func TestInterruptedFormat(t *testing.T) {
+	for step := 1; ; step++ {
+		d := crashdisk.New()
+		bootstrapped(t).store(d, 4)
+		n, p := planEmpty(t, d, 999)
+		d.CrashAt(d.Steps() + step)
+		err := n.write(d, p)
+		for _, seed := range []uint64{crashdisk.Lost, crashdisk.Kept, 2, 3} {
+			after := d.Restart(seed)
+			want := p
+			if metaprops.Load(nil, "/n1", after).Dirs[0].State == metaprops.Empty {
+				if err == nil {
+					t.Fatalf("seed %d: a finished recovery is lost", seed)
+				}
+				again, second := planEmpty(t, after, 1) // a lower epoch than that of the first run
+				must(t, again.write(after, second))
+				want = second
+			}
+			c := readCopy(t, after, "/n1")
+			alone := len(c.Voters) == 1 && c.Voters[0].DirectoryID == c.DirectoryID
+			if !alone || c.ClusterID != clusterID || c.Epoch != want.header.LeaderEpoch || c.Backup || len(c.Problems) > 0 {
+				t.Fatalf("crash at step %d (%s), seed %d: %+v", step, d.LastStep(), seed, c)
+			}
+			if data := metaprops.Load(nil, "/data", after).Dirs[0]; err == nil && data.Properties.ClusterID != clusterID {
+				t.Errorf("the data directory has %+v", data)
+			}
+		}
+		if err == nil {
+			return
+		}
+	}
+}
+
+func TestLogWithoutPropertiesIsNotFormatted(t *testing.T) {
+	d := crashdisk.New()
+	bootstrapped(t).store(d, 1)
+	must(t, d.Remove("/n1/meta.properties"))
+	_, err := readEmptyNode(d, configOf(t), rand.Reader)
+	if !strings.Contains(printed(err), "has a metadata log, but no meta.properties") {
+		t.Error(err)
+	}
+}
+
+func TestNodeFormattedMeanwhile(t *testing.T) {
+	d := crashdisk.New()
+	bootstrapped(t).store(d, 4)
+	n, p := planEmpty(t, d, 1)
+	bootstrapped(t).store(d, 1)
+	before := tree(t, d, "/n1")
+	if err := n.write(d, p); err != errFormattedMeanwhile || tree(t, d, "/n1") != before {
+		t.Error(err)
+	}
+}
+
+// An empty combined node would lead its partitions without their records.
+func TestEmptyCombinedNodeMustBeLost(t *testing.T) {
+	d := crashdisk.New()
+	source := bootstrapped(t).store(d, 5)
+	o := optionsOf(4)
+	o.LacksReplicas = true
+	if _, err := plan(t, d, o, source); !strings.HasSuffix(printed(err), "if they are lost: --lost 4") {
+		t.Error(printed(err))
+	}
+	o.Lost = []int32{4}
+	p := mustPlan(t, d, o, source)
+	if p.image.Leads(4) != 0 || !strings.HasSuffix(p.Steps[0].Command, "--accept-lost-replicas") {
+		t.Errorf("%+v", p)
+	}
+}
