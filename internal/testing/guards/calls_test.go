@@ -14,7 +14,8 @@ import (
 
 // callOf returns the request that a running node keeps sending to the address of a stopped controller, or nil.
 func (w *world) callOf(from, to *node) raft.Request {
-	if from.power != running || from.stale || to.deaf || !w.routes(from, to) {
+	hidden := from.nameGone // the name server has dropped it, because this side cannot reach it
+	if from.power != running || from.stale || hidden || to.deaf || !w.routes(from, to) {
 		return nil
 	}
 	clusterID := from.clusterID()

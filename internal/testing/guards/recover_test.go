@@ -1,61 +1,28 @@
 package guards
 
 import (
+	"archive/tar"
 	"bytes"
+	"context"
 	"fmt"
+	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/autoformat"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/recovery"
 	"kstorage/internal/snapshot"
 	"kstorage/internal/storedlog"
 )
-
-// askRecover lets the operator of one controller lose sight of the others, and run recover there.
-func (w *world) askRecover(q question) {
-	controllers := w.controllers()
-	survivor := controllers[int(q.node)%len(controllers)]
-	others := w.nodesWhere(func(n *node) bool { return n.controller && n != survivor })
-	if survivor.log() == nil || survivor.metadata().corrupt {
-		w.repair() // the boot line says whether to recover
-		return
-	}
-	w.stopNode(survivor, false)
-	w.logf("on %v: %s", survivor, q.disaster)
-	switch q.disaster {
-	case hostsGone, namesGone, disksGone:
-		for _, n := range others {
-			w.loseAllDisks(n)
-			n.power = dead
-			n.nameGone = q.disaster == namesGone
-			if q.disaster == disksGone {
-				n.power = stopped
-			}
-		}
-	case noNetwork:
-		w.network.cutOff = []*node{survivor}
-	case noNameServer:
-		w.network.noNameServer = survivor
-	case networkSplit:
-		w.network.cutOff = w.nodesWhere(func(n *node) bool { return !slices.Contains(others, n) })
-	}
-	w.pass(4 * tickTime)
-	recovered := w.recoverOn(survivor)
-	w.network.cutOff = nil
-	w.network.noNameServer = nil
-	if recovered {
-		w.addControllers(survivor)
-	}
-	w.repair()
-}
 
 // recoverLostMajority follows disaster-recovery.md, if too few voters have their disks.
 func (w *world) recoverLostMajority() bool {
@@ -75,9 +42,7 @@ func (w *world) recoverLostMajority() bool {
 	for _, n := range w.controllers() {
 		w.stopNode(n, false)
 	}
-	if w.recoverOn(survivor) {
-		w.addControllers(survivor)
-	}
+	w.followSteps(survivor, w.recoverOn(survivor, nil))
 	return true
 }
 
@@ -93,54 +58,104 @@ func (w *world) committedVoters() []raft.Voter {
 // recoverCommand is the command line of recover.
 type recoverCommand struct {
 	from    []*node
+	piped   *node // nil: nothing is on stdin
 	lost    []int32
 	stopped []int32
 }
 
 func (c recoverCommand) String() string {
-	return fmt.Sprintf("--from %v --lost %v --stopped %v", c.from, c.lost, c.stopped)
+	return fmt.Sprintf("--from %v --lost %v --stopped %v", c.sources(), c.lost, c.stopped)
 }
 
-// recoverOn runs recover and follows its fixes. It reports false if the operator finds a controller that runs.
-func (w *world) recoverOn(n *node) bool {
+func (c recoverCommand) sources() []*node {
+	if c.piped == nil {
+		return c.from
+	}
+	return append(slices.Clone(c.from), c.piped)
+}
+
+// recoverOn runs recover and follows its fixes, while some other controllers wait under --auto. It returns nil if the
+// operator finds a controller that runs.
+func (w *world) recoverOn(n *node, waiting []*node) *recovery.Result {
 	n.power = stopped
 	n.nameGone = false
 	w.mount(n)
 	if n.metadata().corrupt {
 		n.metadata().forgetIdentity()
 	}
-	if n.clusterID() == "" { // as the page and recovery.RequireFormatted say
+	if n.clusterID() == "" && oneIn(w.random, 3) {
 		w.formatByHand(n)
 	}
 	if w.static {
 		n.list = []int32{n.id}
 	}
+	defer w.keepWaiting(waiting)()
 	var command recoverCommand
 	for range maxFixes {
-		plan, err := w.runRecover(n, command)
-		if err == nil {
-			w.logf("%v: recover %v says yes", n, command)
-			w.count("recover: yes")
-			w.finishRecovery(n, plan)
-			return !w.ended
-		}
+		result, err := w.runRecover(n, command)
 		text := textOf(err)
-		w.logf("%v: recover %v says no: %s", n, command, text)
-		w.count("recover: no")
+		if err == nil {
+			text = strings.Join(result.Warnings, "\n")
+		}
+		w.logf("%v: recover %v: error: %t\n%s", n, command, err != nil, text)
+		w.checkAdvice(n, text)
 		switch {
-		case strings.Contains(text, "start them instead") && w.otherControllersRun(n):
+		case err == nil && w.extend(&command, n, text): // a warning has asked for copies
+		case err == nil:
+			w.count("recover: yes")
+			return w.finishRecovery(n, command, result)
+		case w.findsController(n, text):
+			w.count("recover: no")
 			n.list = w.fullList()
-			return false
+			return nil
 		case strings.Contains(text, "there is no metadata") && !slices.ContainsFunc(w.nodes, (*node).hasMetadata):
 			w.count("no disk has any metadata")
 			w.ended = true
-			return false
-		case !w.extend(&command, n, text):
+			return nil
+		case w.extend(&command, n, text):
+			w.count("recover: no")
+		default:
 			w.fail("no printed fix helps recover on %v: %s", n, text)
-			return false
+			return nil
 		}
 	}
 	w.fail("the fixes of recover lead in a circle")
+	return nil
+}
+
+// keepWaiting runs format --auto on empty controllers until stop is called. None of them may get a yes meanwhile.
+func (w *world) keepWaiting(nodes []*node) (stop func()) {
+	ctx, cancel := context.WithCancel(w.ctx)
+	var boots sync.WaitGroup
+	for _, n := range nodes {
+		options := w.prepareBoot(n).options
+		options.Timeout = 0
+		boots.Go(func() {
+			if _, err := autoformat.Run(ctx, options); ctx.Err() == nil {
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				w.fail("%v does not keep waiting during a recovery: %v", n, err)
+			}
+		})
+	}
+	w.pass(tickTime)
+	return func() {
+		cancel()
+		w.outside(boots.Wait)
+	}
+}
+
+// findsController reports whether an error leads the operator to a controller that runs.
+func (w *world) findsController(self *node, text string) bool {
+	if strings.Contains(text, "start them instead") && w.otherControllersRun(self) {
+		return true
+	}
+	for _, id := range printedIDs(printedRunning, text) {
+		if l := w.node(id).leader; l != nil && !l.ended {
+			w.count("recover: a broker shows its leader")
+			return true
+		}
+	}
 	return false
 }
 
@@ -156,115 +171,171 @@ func (w *world) otherControllersRun(self *node) bool {
 
 var (
 	printedStopped = regexp.MustCompile(`--stopped ([\d,]+)`)
-	printedBrokers = regexp.MustCompile(`brokers ([\d,]+) may have newer metadata`)
+	printedLost    = regexp.MustCompile(`are lost: --lost ([\d,]+)`)
+	printedSilent  = regexp.MustCompile(`brokers ([\d,]+) (?:may have newer metadata|have not called)`)
+	printedRunning = regexp.MustCompile(`brokers ([\d,]+) may have newer metadata.*\n.*\n.*they may have a leader`)
+	printedAhead   = regexp.MustCompile(`broker (\d+) (has newer metadata|may have another history)(?s:.*)--from -`)
 )
 
+// printedIDs returns the node ids in all matches of a pattern.
 func printedIDs(pattern *regexp.Regexp, text string) (ids []int32) {
-	match := pattern.FindStringSubmatch(text)
-	if match == nil {
-		return nil
-	}
-	for word := range strings.SplitSeq(match[1], ",") {
-		id, err := strconv.Atoi(word)
-		must(err)
-		ids = append(ids, int32(id))
+	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+		for word := range strings.SplitSeq(match[1], ",") {
+			id, err := strconv.Atoi(word)
+			must(err)
+			ids = append(ids, int32(id))
+		}
 	}
 	return ids
 }
 
-// extend adds to a command what its error has asked for.
+// checkAdvice checks that recover never offers --lost for a broker whose port is open.
+func (w *world) checkAdvice(self *node, text string) {
+	for _, id := range printedIDs(printedLost, text) {
+		if n := w.node(id); n.power == running && n.serves && !n.nameGone && w.routes(self, n) {
+			w.fail("recover offers --lost for %v, whose port is open", n)
+		}
+	}
+}
+
+// extend does what an error or a warning has asked for.
 func (w *world) extend(command *recoverCommand, self *node, text string) (changed bool) {
 	if ids := printedIDs(printedStopped, text); len(ids) > len(command.stopped) {
 		command.stopped = ids
 		changed = true
 	}
-	wanted := printedIDs(printedBrokers, text)
+	if match := printedAhead.FindStringSubmatch(text); match != nil {
+		w.count("recover: a broker " + match[2])
+		if command.piped != nil {
+			command.from = append(command.from, command.piped)
+		}
+		command.piped = w.node(printedIDs(printedAhead, text)[0])
+		changed = true
+	}
+	wanted := printedIDs(printedSilent, text)
 	if strings.Contains(text, "there is no metadata") {
 		wanted = w.nodeIDs()
 	}
 	for _, id := range wanted {
 		n := w.node(id)
 		w.mount(n)
+		unreached := n.power == running && (n.nameGone || !w.routes(self, n))
 		switch {
-		case n == self, slices.Contains(command.lost, id):
-			continue
-		case n.log() != nil && !slices.Contains(command.from, n):
+		case unreached && strings.Contains(text, "repair the network") && w.repairNetwork():
+			return true
+		case n != self && n.log() != nil && !slices.Contains(command.sources(), n):
+			w.count("recover: a silent broker is copied")
 			command.from = append(command.from, n)
-		case n.broker: // it has no copy, or none that recover takes
-			command.lost = append(command.lost, id)
-			w.lossAccepted = true
-		default:
-			continue
+			changed = true
 		}
-		changed = true
+	}
+	if lost := printedIDs(printedLost, text); !changed && len(lost) > 0 { // they have no copy, or none that recover takes
+		changed = slices.ContainsFunc(lost, func(id int32) bool { return !slices.Contains(command.lost, id) })
+		command.lost = lost
+		w.lossAccepted = true
 	}
 	return changed
 }
 
-// runRecover takes the steps of the command, with the cluster id.
-func (w *world) runRecover(n *node, command recoverCommand) (plan *recovery.Plan, err error) {
-	o := recovery.NewOptions(w.config(n), n.voter())
-	o.ClusterIDs = []string{w.clusterID}
-	o.Lost = command.lost
-	o.Stopped = command.stopped
-	var copies []*storedlog.Copy
-	for _, source := range slices.Concat([]*node{n}, command.from) {
+// runRecover runs the command with the cluster id.
+func (w *world) runRecover(n *node, command recoverCommand) (result *recovery.Result, err error) {
+	c := recovery.Command{
+		Config:    w.config(n),
+		Lost:      command.lost,
+		Stopped:   command.stopped,
+		ClusterID: w.clusterID,
+		Dial:      w.dialer(n),
+		Listen:    w.binder(n),
+		Lookup: func(context.Context, string, string) ([]netip.Addr, error) {
+			return make([]netip.Addr, 1), nil // each name of the model has one address
+		},
+		Root:          w.systemFiles(n),
+		Random:        w.randomBytes(),
+		Now:           time.Now,
+		LocalHostName: func() string { return n.host },
+		Progress:      func(string) {},
+	}
+	w.writeFiles(n)
+	for _, source := range command.from {
 		w.writeFiles(source)
-		if source.log() == nil {
+		c.From = append(c.From, w.path(source, source.directories()[0]))
+	}
+	if command.piped != nil {
+		c.From = append(c.From, recovery.Stdin)
+		c.Stdin = w.archive(command.piped)
+	}
+	w.outside(func() { result, err = c.Run(w.ctx) })
+	return result, err
+}
+
+// archive returns a tar stream of a node's metadata directory.
+func (w *world) archive(n *node) io.Reader {
+	w.writeFiles(n)
+	var stream bytes.Buffer
+	out := tar.NewWriter(&stream)
+	must(out.AddFS(os.DirFS(w.path(n, n.directories()[0]))))
+	must(out.Close())
+	return &stream
+}
+
+// finishRecovery checks a yes, and gives the model the files that recover has written. It returns the result whose
+// steps the operator follows, which may be that of a second run.
+func (w *world) finishRecovery(n *node, command recoverCommand, result *recovery.Result) *recovery.Result {
+	w.recoveredBy = n
+	if !result.Written {
+		return result
+	}
+	if w.otherControllersRun(n) {
+		w.controllersOverruled(n, command)
+		return nil
+	}
+	w.checkUncopiedBrokers(n, command, result.From)
+	if w.readFormatted(n) != nil {
+		w.count("recover: formats the node")
+	}
+	w.loadRecovery(n, result.Plan)
+	if !oneIn(w.random, 4) {
+		return result
+	}
+	again, err := w.runRecover(n, command)
+	if err != nil || again.Written {
+		w.fail("a second recover on %v does not leave the first alone: %s", n, textOf(err))
+	}
+	return again
+}
+
+// controllersOverruled judges a recovery beside controllers that run. It is excused if nothing shows them to this node.
+func (w *world) controllersOverruled(n *node, command recoverCommand) {
+	reaches := func(other *node) bool {
+		return other != n && other.power == running && !other.nameGone && w.routes(n, other)
+	}
+	hasNetwork := slices.ContainsFunc(w.nodes, reaches)
+	for _, other := range w.runningNodes() {
+		responds := other.controller && reaches(other) && !other.deaf
+		calls := other.controller && w.callOf(other, n) != nil
+		led := other.broker && other.leader != nil && !other.leader.ended
+		if responds || calls || (led && !slices.Contains(command.sources(), other)) {
+			w.fail("recover on %v overrules controllers that run, although %v shows them", n, other)
+		}
+	}
+	if !hasNetwork && slices.ContainsFunc(w.controllers(), func(other *node) bool { return !w.routes(n, other) }) {
+		w.fail("recover on %v has no network, and overrules controllers that run", n)
+	}
+	w.endWith(splitNetwork)
+}
+
+// checkUncopiedBrokers checks that the log of each broker that has only called is the beginning of the chosen one.
+func (w *world) checkUncopiedBrokers(self *node, command recoverCommand, from *storedlog.Copy) {
+	chosen := w.node(from.NodeID).log().upTo(raft.Offset(from.EndOffset))
+	for _, n := range w.runningNodes() {
+		if slices.Contains(command.sources(), n) || w.callOf(n, self) == nil || len(n.log().batches) == 0 {
 			continue
 		}
-		w.outside(func() {
-			c, err := storedlog.Salvage(disk.OS, w.path(source, source.directories()[0]))
-			must(err)
-			copies = append(copies, c)
-		})
-	}
-	w.outside(func() {
-		survey := recovery.Compare(copies, nil)
-		o.Attempts = survey.Probe(w.ctx, w.dialer(n), o)
-		o.NowMillis = time.Now().UnixMilli()
-		plan, err = survey.Plan(o)
-	})
-	if err != nil || plan.Recovered {
-		return plan, err
-	}
-	dir, err := recovery.Lock(o.Directory)
-	must(err)
-	defer dir.Unlock()
-	return plan, dir.Write(plan)
-}
-
-// finishRecovery checks a yes, and starts the node on the file that recover has written.
-func (w *world) finishRecovery(n *node, plan *recovery.Plan) {
-	if !plan.Recovered {
-		if w.otherControllersRun(n) {
-			w.controllersOverruled(n)
-			return
+		if !chosen.has(n.log().last()) {
+			w.fail("recover on %v says yes without a copy of %v, which has other records", self, n)
 		}
-		w.loadRecovery(n, plan)
+		w.count("recover: a broker needs no copy")
 	}
-	w.recoveredBy = n
-	n.deaf = false
-	n.stale = false
-	n.stuck = false
-	refusals := w.bootNodes(n)
-	if refusals != nil && strings.Contains(refusals[0].text, "--accept-lost-replicas") {
-		w.acceptLoss(n)
-		refusals = w.bootNodes(n)
-	}
-	if refusals != nil {
-		w.fail("the recovered %v does not boot: %s", n, refusals[0].text)
-	}
-	w.pass(4 * tickTime)
-}
-
-// controllersOverruled judges a recovery beside controllers that run.
-func (w *world) controllersOverruled(n *node) {
-	reached := w.nodesWhere(func(other *node) bool { return other != n && other.power == running && w.routes(n, other) })
-	if reached != nil && !slices.ContainsFunc(reached, func(other *node) bool { return other.controller }) {
-		w.endWith(splitNetwork)
-	}
-	w.fail("recover on %v overrules controllers that run", n)
 }
 
 func (w *world) loadRecovery(n *node, plan *recovery.Plan) {
@@ -280,31 +351,5 @@ func (w *world) loadRecovery(n *node, plan *recovery.Plan) {
 	n.metadata().log = &metadataLog{
 		start:    batch{end: id.EndOffset, epoch: id.Epoch, bytes: data, voters: header.Voters, image: loader.Image()},
 		replaced: slices.Concat(source.replaced, source.batches),
-	}
-}
-
-// addControllers takes the page's steps after a recovery, one controller at a time. In a dynamic quorum, the next boot
-// takes them for the controllers without a disk.
-func (w *world) addControllers(recovered *node) {
-	w.repairNodes()
-	for _, n := range w.controllers() {
-		hasLog := n.log() != nil && n.isFormatted()
-		if n == recovered || n.power != stopped || (!w.static && !hasLog) {
-			continue
-		}
-		w.mount(n)
-		if n.broker && !hasLog {
-			w.pass(settleTime)
-			w.electOtherReplicas(n)
-			w.lossAccepted = true
-		}
-		w.formatByHand(n)
-		w.startNode(n)
-		w.pass(4 * tickTime)
-	}
-	if w.static {
-		recovered.list = w.fullList()
-		w.restart(recovered, true)
-		w.pass(4 * tickTime)
 	}
 }

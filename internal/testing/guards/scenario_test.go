@@ -1,10 +1,13 @@
 package guards
 
 import (
+	"flag"
 	"math/rand/v2"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+var onlyRecover = flag.Bool("recover", false, "ask no other question than recover")
 
 // scenario is one case of the search.
 type scenario struct {
@@ -78,8 +81,11 @@ type question struct {
 	kind          questionKind
 	node          int32
 	throughBroker bool
-	firewall      bool     // the operator's machine reaches only the kind of listener that it asks
-	disaster      disaster // of askRecover
+	firewall      bool // the operator's machine reaches only the kind of listener that it asks
+
+	// These are for askRecover.
+	disaster disaster
+	twist    twist
 }
 
 type questionKind string
@@ -102,6 +108,23 @@ const (
 	noNetwork    disaster = "this machine has no network"
 	noNameServer disaster = "this machine has no name server"
 	networkSplit disaster = "the other controllers are behind a network split"
+
+	restartedEmpty disaster = "the other controllers wait under --auto, with empty disks"
+	othersDeaf     disaster = "the other controllers run, but refuse connections"
+	hiddenMajority disaster = "only the brokers reach the other controllers"
+	dividedBrokers disaster = "a network split leaves one broker on this side"
+)
+
+// twist is what has happened to the copies of the metadata log before a disaster.
+type twist string
+
+const (
+	noTwist        twist = ""
+	oldDisk        twist = "the survivor's disk is older than those of the brokers"
+	oneBrokerAhead twist = "only one broker has the newest records"
+	aheadAndDead   twist = "that broker's machine is dead"
+	aheadAndStale  twist = "that broker runs, but does not call"
+	brokerDiverged twist = "a broker has records that were never committed"
 )
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -117,7 +140,14 @@ func newScenario(r *rand.Rand) scenario {
 		node:          pick(r, ids...),
 		throughBroker: oneIn(r, 2),
 		firewall:      oneIn(r, 8),
-		disaster:      pick(r, hostsGone, namesGone, disksGone, noNetwork, noNameServer, networkSplit),
+		disaster: pick(r, hostsGone, namesGone, disksGone, restartedEmpty, restartedEmpty, noNetwork, noNameServer,
+			networkSplit, othersDeaf, hiddenMajority, dividedBrokers),
+	}
+	if *onlyRecover {
+		s.question.kind = askRecover
+	}
+	if s.question.kind == askRecover {
+		s.question.twist = pick(r, noTwist, oldDisk, oneBrokerAhead, aheadAndDead, aheadAndStale, brokerDiverged)
 	}
 	node := pick(r, ids...)
 	for range pick(r, 0, 1, 1, 2, 2, 2, 3, 3, 3, 3) {
