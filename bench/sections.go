@@ -32,7 +32,7 @@ var published = []section{
 	{"scale", 60, measureScale, nil},
 	{"logging", 28, measureLogging, nil},
 	{"backup", 75, measureBackup, nil},
-	{"recover", 25, measureRecover, nil},
+	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
 	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
 }
