@@ -46,8 +46,8 @@ func TestWrongRelease(t *testing.T) {
 				mustFormatAuto(t, n, "Rewriting the bootstrap metadata", "--kafka-version", version)
 				c := bootBy(t, older.start, levelOf(t, version), n)
 				c.checkFeatures(t, kraftVersion)
-				login := scramClient(t, "SCRAM-SHA-256", "alice", "wonderland")
-				r := retryKafkaTool(t, clusterTool, "cluster-id", "--bootstrap-server", n.saslAddress(), "--config", login)
+				alice := scramClient(t, "SCRAM-SHA-256", "alice", "wonderland")
+				r := retryKafkaTool(t, clusterTool, "cluster-id", "--bootstrap-server", n.saslAddress(), "--config", alice)
 				if !strings.Contains(r.stdout, ids.ClusterID) || storedIDs(n) != ids {
 					t.Errorf("the node had %+v: %v", ids, r)
 				}
