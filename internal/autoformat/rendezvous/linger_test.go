@@ -4,7 +4,8 @@ import "testing"
 
 // A peer that only proposes the cluster may miss the response to its own request, and must be able to ask again.
 func TestFormattedNodeWaitsForPeersThatOnlyPropose(t *testing.T) {
-	m := New(Config{Peers: []string{"b", "c"}, Bootstraps: true}, State{voters[0], voters, true})
+	formatted := State{Voter: voters[0], Proposal: voters, Formatted: true}
+	m := New(Config{Peers: []string{"b", "c"}, Bootstraps: true}, formatted)
 	for _, peer := range voters[1:] {
 		m.Request(Status{Voter: peer, ClusterID: clusterID(voters)})
 	}

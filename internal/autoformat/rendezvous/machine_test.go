@@ -65,7 +65,8 @@ func TestDisagreement(t *testing.T) {
 
 func TestFormattedNodeGoesOn(t *testing.T) {
 	formatted := func() *Machine {
-		return New(Config{Peers: []string{"b", "c"}, Bootstraps: true}, State{voters[0], voters, true})
+		state := State{Voter: voters[0], Proposal: voters, Formatted: true}
+		return New(Config{Peers: []string{"b", "c"}, Bootstraps: true}, state)
 	}
 	status := func(i int) Status { return Status{voters[i], clusterID(voters), true} }
 
