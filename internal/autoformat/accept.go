@@ -34,6 +34,10 @@ func (n *node) acceptCommand() string {
 // accept formats the new data directories of a formatted broker without asking the leader.
 func (n *node) accept(l *loss) (Result, error) {
 	n.warn("broker %d %s, and starts because of --accept-lost-replicas", n.Config.NodeID, l.verb())
+	if n.Config.IsController && !l.hasRecords.IsYes() {
+		n.warn("if node %d is a voter, it votes without the records of its metadata log: start it only while all other "+
+			"voters are up and caught up", n.Config.NodeID)
+	}
 	if err := n.forgetCleanShutdown(); err != nil {
 		return Result{}, err
 	}

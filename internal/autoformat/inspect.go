@@ -162,6 +162,12 @@ func (n *node) judgeJoin(view clusterView) *problem.Problem {
 			return p
 		}
 	}
+	// On a formatted node, the command that accepts lost replicas skips the check of the voters too.
+	if n.loss != nil && n.votesWithoutLog(view) {
+		if p := n.judgeOtherVoters(view); p != nil {
+			return p
+		}
+	}
 	if n.Config.IsBroker && !n.AcceptLostReplicas {
 		if p := n.judgeReplicas(view); p != nil {
 			return p

@@ -56,7 +56,7 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 		}
 		return n.finishFormatted()
 	}
-	return n.accept(&loss{hasReplicas: hasReplicas})
+	return n.accept(&loss{hasReplicas: hasReplicas, hasRecords: log.hasRecords()})
 }
 
 func (n *node) finishFormatted() (Result, error) {
@@ -137,6 +137,9 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	diskChanged := len(d.In(metaprops.Empty)) > 0 || d.lacksDisk(knownIDs)
 	if diskChanged && len(missing) > 0 {
 		return evidence.No()
+	}
+	if diskChanged && log.partial {
+		return evidence.Unknown("its disks have changed, and this release of kstorage cannot read all of its metadata")
 	}
 	// On unchanged disks, an unknown partition is from the last moments before a power failure.
 	if diskChanged || registration == nil {

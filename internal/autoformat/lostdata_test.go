@@ -133,6 +133,11 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 		{"added disk", func(b *usedBroker) { b.set("log.dirs=$/d1,$/d2,$/d3") }, passes},
 		{"never ran", neverRan, passes},
 		{"newer Kafka", (*usedBroker).upgradeKafka, passes},
+		{"metadata.version 3.3-IV0", func(b *usedBroker) {
+			header := record.BatchHeader{BaseOffset: 100, LeaderEpoch: 1}
+			level := record.Entry{Value: snapshot.FeatureLevel(features.MetadataVersionName, 4)}
+			b.write(logName+"/00000000000000000100.log", string(record.AppendBatch(nil, header, level)))
+		}, passes},
 		{"never ran, added disk", func(b *usedBroker) {
 			neverRan(b)
 			b.set("log.dirs=$/d1,$/d2,$/d3")
@@ -199,6 +204,12 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 			b.remove(logName)
 			b.write(logName, "")
 		}, unknown},
+		{"emptied disk under a newer Kafka, whose records may hide replicas", func(b *usedBroker) {
+			b.drainD2()
+			b.upgradeKafka()
+			must(b.t, os.Rename(b.path("d2/c-0"), b.path("d1/c-0")))
+			b.remove("d2")
+		}, unknown + "its disks have changed"},
 		{"log moved aside", func(b *usedBroker) { b.remove(logName) }, unknown + ".* has no metadata log"},
 		{"log moved aside, and no partition is left", func(b *usedBroker) {
 			b.remove(logName, "d1/a-0")

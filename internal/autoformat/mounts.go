@@ -146,6 +146,7 @@ type mount struct {
 	root     string // the directory of the device that appears at point
 	point    string
 	kind     string
+	options  []string // of the file system
 }
 
 // readMountinfo returns the mount points that have a volume.
@@ -162,8 +163,11 @@ func readMountinfo(root fs.FS) evidence.Value[[]string] {
 		if len(fields) < 5 {
 			return evidence.Missing[[]string]("/proc/self/mountinfo has the line %q", line)
 		}
-		kind, _, _ := strings.Cut(after, " ")
-		m := mount{parentID: fields[1], device: fields[2], root: unescape(fields[3]), point: unescape(fields[4]), kind: kind}
+		m := mount{parentID: fields[1], device: fields[2], root: unescape(fields[3]), point: unescape(fields[4])}
+		kind, rest, _ := strings.Cut(strings.TrimSpace(after), " ")
+		_, options, _ := strings.Cut(rest, " ")
+		m.kind = kind
+		m.options = strings.Split(unescape(options), ",")
 		mounts = append(mounts, m)
 		byID[fields[0]] = m
 	}
@@ -180,6 +184,9 @@ func readMountinfo(root fs.FS) evidence.Value[[]string] {
 // repeats reports whether m shows the very directory that it covers. systemd makes such mounts for ReadWritePaths and
 // StateDirectory, also where the volume is missing.
 func (m mount) repeats(parent mount) bool {
+	if slices.Contains(m.options, "subvol="+m.root) { // a subvolume of btrfs may lie at its own mount point
+		return false
+	}
 	below, err := filepath.Rel(parent.point, m.point)
 	return err == nil && m.device == parent.device && m.root == filepath.Join(parent.root, below)
 }

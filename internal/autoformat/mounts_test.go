@@ -45,6 +45,10 @@ func TestFormatsNothingOnAMissingVolume(t *testing.T) {
 			mountinfo: "2 1 8:1 $/vol/kafka $/vol/kafka rw - ext4 /dev/sda1 rw"},
 		{name: "sandbox of systemd, mounted", fstab: volume, want: passes,
 			mountinfo: mounted + "\n4 2 8:16 /kafka $/vol/kafka rw - ext4 /dev/sdb rw"},
+		{name: "nested subvolume", fstab: "/dev/sda1 $/vol btrfs subvol=$/vol", want: passes,
+			mountinfo: "2 1 8:1 $/vol $/vol rw - btrfs /dev/sda1 rw,subvolid=257,subvol=$/vol"},
+		{name: "sandbox of systemd on btrfs", fstab: volume, want: refused,
+			mountinfo: "2 1 8:1 $/vol/kafka $/vol/kafka rw - btrfs /dev/sda1 rw,subvolid=5,subvol=/"},
 		{name: "corrupt mountinfo", fstab: volume, mountinfo: "2 1", want: "error\ncannot see whether the volume"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

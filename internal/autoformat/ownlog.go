@@ -23,6 +23,8 @@ type ownLog struct {
 	exists evidence.Fact
 	image  evidence.Value[*metadata.Image]
 	end    evidence.Value[int64] // the offset after its last record
+
+	partial bool // the image may lack partitions, whose records this release cannot read
 }
 
 func readOwnLog(d directories) ownLog {
@@ -32,7 +34,8 @@ func readOwnLog(d directories) ownLog {
 		return log
 	}
 	stored, err := storedlog.Read(disk.OS, d.MetadataDir)
-	if err == nil && stored.TooNew() { // an upgrade of Kafka must not keep its healthy brokers from starting
+	if err == nil && stored.Unsupported() { // an upgrade of Kafka must not keep its healthy brokers from starting
+		log.partial = true
 		stored.Image, err = stored.ReadReplicas(disk.OS)
 	}
 	switch {

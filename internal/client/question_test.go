@@ -163,6 +163,22 @@ func TestHealthOfBrokerThatOnlyFetches(t *testing.T) {
 	}
 }
 
+// A client in one zone may have no route to the brokers of another.
+func TestHealthOfBrokerOutOfReach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		nodes := m.network()
+		c := m.client(nodes, "b4:1")
+		c.options.Dial = cutOff(nodes, "b5", time.Time{})
+		q := HealthQuestion{Requirements: health.Requirements{Partitions: true}}
+		v, _ := q.Ask(t.Context(), c)
+		checkVerdict(t, "no route", v, "")
+		if !strings.Contains(fmt.Sprint(v.Warnings), "does not reach broker 5") {
+			t.Errorf("warnings %q", v.Warnings)
+		}
+	})
+}
+
 func TestLeaderCannotStopBesideUnreachableVoter(t *testing.T) {
 	closes := func([]byte) []byte { return nil }
 	for name, test := range map[string]struct {

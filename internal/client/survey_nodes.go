@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +36,7 @@ type nodeReport struct {
 	ranges          evidence.Value[[]features.Range]
 	configs         evidence.Value[configs]
 	asBroker        bool // a broker has responded
+	portClosed      bool // its machine has refused or closed a connection
 	appliesMetadata evidence.Fact
 }
 
@@ -102,16 +104,24 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	unconfirmed := false
 	for i, r := range reports {
 		n := s.view.Node(ids[i])
-		if s.reachedBrokers {
+		switch {
+		case !s.reachedBrokers:
+			unconfirmed = unconfirmed || n.Unfenced.IsYes()
+		case r.asBroker, r.portClosed, s.Stopping != nil:
 			n.Responds = evidence.Is(r.asBroker)
-		} else if n.Unfenced.IsYes() {
-			unconfirmed = true
+		case n.Broker.IsYes() && n.Unfenced.IsYes(): // the cause may be this machine's network
+			s.unseen("this client does not reach broker %d, so it counts as up because it fetches", n.ID)
 		}
 	}
 	if unconfirmed {
 		s.unseen("no broker responds to this client at its advertised address, so one that has crashed and is " +
 			"starting again counts as up until it is fenced: use --bootstrap-server on a machine that reaches all brokers")
 	}
+}
+
+// isOutOfReach reports whether a request has failed without a sign from the node's machine.
+func isOutOfReach(err error) bool {
+	return unresolvedOrSlow(err) || errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH)
 }
 
 // askNode tries the addresses of a node in turn, until one has given what the survey needs.
@@ -136,6 +146,7 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 	d, err := s.features(ctx, n)
 	if err != nil {
 		r.configs = evidence.Missing[configs]("%s", s.reasons(err))
+		r.portClosed = r.portClosed || !isOutOfReach(err)
 		return
 	}
 	r.ranges = evidence.Of(d.Ranges)

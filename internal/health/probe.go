@@ -49,15 +49,15 @@ func (u *unreachable) describe(id int32) string {
 // unreachable compares the probes of a voter with those of the others. It returns nil for a voter that is as reachable
 // as they are. That includes a client that reaches no voter at all, such as one behind a firewall: see probeWarnings.
 func (v *View) unreachable(id int32) *unreachable {
+	probes := slices.DeleteFunc(slices.Clone(v.Probes), func(p Probe) bool { return p.NodeID != id })
+	// A listener that is only for tools may have one address for all voters, as behind a load balancer.
+	own := slices.DeleteFunc(slices.Clone(probes), v.leadsToLeader)
+	if len(own) == 0 && len(probes) > 0 {
+		return &unreachable{"advertises " + probes[0].Address + ", which other nodes resolve to another voter", true}
+	}
 	var doubt *unreachable
 	compared := false
-	for _, p := range v.Probes {
-		if p.NodeID != id {
-			continue
-		}
-		if v.leadsToLeader(p) {
-			return &unreachable{"advertises " + p.Address + ", which other nodes resolve to another voter", true}
-		}
+	for _, p := range own {
 		expected, reachable := v.expectedOutcome(p.Listener)
 		if !reachable {
 			continue

@@ -43,6 +43,11 @@ func TestUnreachableVoters(t *testing.T) {
 			canStop: ids(1, 2, 3)},
 		"it advertises the leader": {change: func(v *View) { v.Probes[2].Address = v.Probes[0].Address },
 			unhealthy: true, canStop: ids(3)},
+		"a second listener is behind a load balancer": {canStop: ids(1, 2, 3), change: func(v *View) {
+			for _, id := range ids(1, 2, 3) {
+				v.Probes = append(v.Probes, Probe{NodeID: id, Listener: "ADMIN", Address: "all:9094", Outcome: Responded})
+			}
+		}},
 		"a second listener is closed to the client": {canStop: ids(1, 2, 3), change: func(v *View) {
 			v.Probes = append(v.Probes, Probe{NodeID: 3, Listener: "OTHER", Address: "c3:9094", Outcome: Refused})
 		}},

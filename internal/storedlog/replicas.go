@@ -10,20 +10,22 @@ import (
 	"kstorage/internal/record"
 )
 
-// TooNew reports whether the log is intact, but has a metadata.version or a record that this release does not know.
-func (c *Copy) TooNew() bool {
+// Unsupported reports whether the log is intact, but has a metadata.version or a record that this release does not
+// know.
+func (c *Copy) Unsupported() bool {
 	if c.Corrupt {
 		return false
 	}
-	if level, ok := errors.AsType[*features.UnknownLevelError](c.ReplayErr); ok {
-		return level.Level.Level > int16(features.LatestKafka)
+	if errors.As(c.ReplayErr, new(*features.UnknownLevelError)) {
+		return true
 	}
 	undecodable, ok := errors.AsType[*record.CorruptError](c.ReplayErr)
 	return ok && undecodable.Unknown
 }
 
-// ReadReplicas returns an image with only the brokers, topics and partitions of a copy that is TooNew. Later releases
-// of Kafka extend their records with tagged fields, so these stay readable. It fails if they contradict each other.
+// ReadReplicas returns an image with only the brokers, topics and partitions of a copy that is Unsupported. The image
+// lacks the records whose layout is unknown, so it cannot prove that a broker has no further replicas. It fails if the
+// records contradict each other.
 func (c *Copy) ReadReplicas(fsys disk.FS) (*metadata.Image, error) {
 	files, err := List(fsys, disk.Join(c.Path, checkpoint.MetadataDir))
 	if err != nil {
