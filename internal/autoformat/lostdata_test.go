@@ -85,6 +85,7 @@ func (b *usedBroker) saveLogAt(end int) {
 func (b *usedBroker) upgradeKafka() {
 	partition := record.NewPartition(1)
 	partition.TopicID = uuid.UUID{0xc}
+	partition.PartitionID = 0
 	partition.Replicas = []int32{1, 2}
 	partition.ISR = partition.Replicas
 	partition.Directories = []uuid.UUID{b.ids[1], {9}}

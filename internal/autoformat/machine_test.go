@@ -14,6 +14,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/config"
 	"kstorage/internal/problem"
@@ -27,6 +28,7 @@ type machine struct {
 	dir      string
 	settings []string // a later one wins
 	root     fs.FS
+	server   *features.Release // --kafka-version, without which a bootstrap warns
 }
 
 // newMachine returns node 1, with the log directory d1.
@@ -77,6 +79,7 @@ func (m *machine) options() Options {
 	o, err := format.ParseOptions(format.Input(in))
 	must(m.t, err)
 	o.Random = rand.Reader
+	o.Server = m.server
 	o.LocalHostName = func() string { return "n1" }
 	return Options{
 		Config:  conf,

@@ -22,6 +22,8 @@ var (
 	deletedLog     = excuse{"a deleted log before Kafka 4.4", "format.md", "`__cluster_metadata-0` was deleted"}
 	untriedVoters  = excuse{"the command reaches no voter", "upgrade.md", "if the command reaches no voter"}
 	staticTwin     = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
+	untriedBrokers = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
+	outdatedISR    = excuse{"no disk has the newest metadata", "disaster-recovery.md", "an outdated replica may lead"}
 	splitNetwork   = excuse{"a majority behind a network split", "disaster-recovery.md",
 		"cannot see a majority behind a network split"}
 	uncopiedVoter = excuse{"a stopped controller's copy that recover did not get", "disaster-recovery.md",
@@ -29,7 +31,7 @@ var (
 
 	excuses = []excuse{
 		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
-		uncopiedVoter,
+		uncopiedVoter, untriedBrokers, outdatedISR,
 	}
 )
 
@@ -68,7 +70,11 @@ func (w *world) metadataLost(leader *node, holders []*node, b *batch) {
 
 // recordsLost judges the leader of a partition that lacks acknowledged records, which the disk of a holder has.
 func (w *world) recordsLost(p partition, holder *node, count int) {
-	if !w.lossAccepted {
+	switch {
+	case w.lossAccepted:
+	case w.metadataGone:
+		w.excuse(outdatedISR)
+	default:
 		w.fail("node %d leads %s without %d acknowledged records that %v has", p.Leader, p.name, count, holder)
 	}
 }

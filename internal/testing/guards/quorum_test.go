@@ -167,6 +167,7 @@ func (w *world) checkNewLeader(n *node) {
 		if b.control || n.log().has(b) {
 			continue
 		}
+		w.metadataGone = true
 		holders := w.nodesWhere(func(other *node) bool {
 			return slices.ContainsFunc(other.survivingVolumes(), func(v *volume) bool { return v.hasBatch(b) })
 		})

@@ -8,7 +8,6 @@ import (
 
 	"kstorage/internal/client"
 	"kstorage/internal/health"
-	"kstorage/internal/metadata"
 )
 
 const (
@@ -109,6 +108,9 @@ func (w *world) stopAsAllowed(n *node, command client.StopQuestion, q question) 
 	if b := w.committed.last().image.Broker(n.id); b != nil {
 		inService = !b.Fenced
 	}
+	if !n.isCurrent() && !inService { // it is down already, and the yes has promised nothing else
+		return
+	}
 	w.stopNode(n, true)
 	w.pass(settleTime)
 	w.changeMetadata()
@@ -162,7 +164,7 @@ func (w *world) askHealth(q question, healthy bool) {
 		return
 	}
 	w.count("status: yes")
-	w.checkHealthy()
+	w.checkHealthy(q)
 	if leaders := w.leaderships(); len(leaders) == 1 && w.voters >= 3 {
 		w.stopNode(leaders[0].node, false)
 		w.pass(checkQuorumMillis*time.Millisecond + 2*tickTime)
@@ -172,7 +174,9 @@ func (w *world) askHealth(q question, healthy bool) {
 	}
 }
 
-func (w *world) checkHealthy() {
+func (w *world) checkHealthy(q question) {
+	hidden := q.firewall && !q.throughBroker
+	reachesNoBroker := hidden || !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.serves })
 	for _, n := range w.nodes {
 		// A broker of Kafka 3.9 does not list fenced brokers. The verdict then says that it covers those with replicas.
 		covered := n.controller || !w.kafka39 || w.committed.last().image.Replicas(n.id) > 0
@@ -186,7 +190,12 @@ func (w *world) checkHealthy() {
 		}
 	}
 	for p := range partitionsOf(w.committed.last().image) {
-		if p.Leader == metadata.NoLeader || w.inSync(p) < p.Replicas.Len() {
+		isStarting := func(id int32) bool { return !w.node(id).serves }
+		switch {
+		case w.inSync(p) == p.Replicas.Len():
+		case reachesNoBroker && slices.ContainsFunc(p.ISR.IDs(), isStarting):
+			w.endWith(untriedBrokers)
+		default:
 			w.fail("status is healthy, but %s has %d working replicas in sync", p.name, w.inSync(p))
 		}
 	}

@@ -40,6 +40,7 @@ type world struct {
 	committed    *metadataLog   // the acknowledged metadata
 	acknowledged map[string]int // the number of acknowledged records, by partition
 	lossAccepted bool           // the operator has given up records of partitions, as a printed fix has said
+	metadataGone bool           // a leader has lacked acknowledged metadata
 	recoveredBy  *node          // the last node on which recover has written its file
 
 	outcome
