@@ -39,7 +39,7 @@ func (n *node) connector() (func(address string) *wire.Client, error) {
 		err = unresolved
 	}
 	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
-	dial := wire.Secure(o.Settings.Security, self, n.Dial)
+	dial := n.meeting.secure(o.Settings.Security, self, n.Dial)
 	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, err
 }
 
@@ -228,6 +228,9 @@ func isDenied(err error) bool {
 // explain describes a failed request. Where completes a sentence that begins with the address, and does not change from
 // one attempt to the next.
 func explain(err error) *problem.Problem {
+	if p := explainCredentials(err); p != nil {
+		return p
+	}
 	const fixSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener"
 	const passID = "pass --cluster-id to format --auto, with the cluster.id in meta.properties of another node"
 	p := &problem.Problem{Err: err}

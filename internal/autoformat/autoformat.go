@@ -103,6 +103,7 @@ type node struct {
 	required string   // the only cluster that it may join, or ""
 	joinOnly string   // why a controller does not bootstrap, or ""
 	loss     *loss    // set if a formatted broker must ask the leader
+	meeting  meeting
 	store    store
 	warnings []string
 
@@ -120,6 +121,10 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	n.warnings = warnings
+	n.meeting, err = n.planMeeting()
+	if err != nil {
+		return Result{}, err
+	}
 
 	run := n.runEmpty
 	if n.dirs.metadata().State == metaprops.Formatted {
@@ -219,7 +224,7 @@ func (n *node) whyJoinOnly(oldClusterFile string) string {
 	case n.self == "":
 		return n.notListed()
 	}
-	return ""
+	return n.meeting.obstacle
 }
 
 func (n *node) notListed() string {

@@ -77,6 +77,8 @@ func (m *host) listen(state rendezvous.State) (stop func(), err error) {
 		Respond: m.respond,
 		Listen:  m.Listen,
 		Log:     m.Log,
+
+		OnlyServed: m.meeting.servesSubset(),
 	})
 	if err != nil && alone {
 		// The command may run outside the server's container, or the server may have plugins for its listener.
@@ -85,6 +87,9 @@ func (m *host) listen(state rendezvous.State) (stop func(), err error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if cause := m.meeting.unheardCalls(); awaitsCallers && cause != nil {
+		m.warnOfUnheardCalls(cause)
 	}
 	if awaitsCallers {
 		m.listenUntil = time.Now().Add(listenTime)

@@ -127,6 +127,8 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 		fix = "if this node only joins, start the other controllers"
 	case m.Config.IsController && m.self == "" && m.required == "":
 		fix += "\nif this node is an initial voter, put its entry of the list into advertised.listeners"
+	case m.meeting.offersBootstrap(m.joinOnly, m.peers(), m.reports):
+		fix += "\n" + m.meeting.wayOut
 	case m.Config.IsController && !m.bootstraps(): // all controllers may be waiting like this one
 		fix = m.fixNoLeader()
 	case m.bootstraps() && len(s.awaited) == 0 && time.Now().Before(m.listenUntil):

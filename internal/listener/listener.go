@@ -40,6 +40,10 @@ type Options struct {
 	// Mute leaves DescribeCluster without a response too. Tools take that response for a node that waits under --auto.
 	Mute bool
 
+	// OnlyServed leaves out the SASL mechanisms that only Kafka serves, if the listener has others too. Their callers
+	// then go unreported.
+	OnlyServed bool
+
 	// These may be nil.
 	Respond func(kmsg.Request) kmsg.Response           // serves the owner's own protocol; returns nil for other requests
 	Listen  func(address string) (net.Listener, error) // binds a TCP address
@@ -93,7 +97,11 @@ func readSecurity(o Options, name string) (*security.Server, error) {
 		users = func(string, string) (security.Credential, bool) { return security.Credential{}, false }
 	}
 	settings := o.Config.TrackSecurity(name)
-	protection, err := security.ReadServer(o.Config.Protocols[name], settings.Lookup, users)
+	get := settings.Lookup
+	if o.OnlyServed {
+		get = security.OnlyServed(get)
+	}
+	protection, err := security.ReadServer(o.Config.Protocols[name], get, users)
 	if unresolved := settings.Check(); unresolved != nil {
 		return nil, unresolved
 	}
