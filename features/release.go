@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Release is a release of Apache Kafka and the levels that its servers support.
@@ -75,7 +76,9 @@ type serverVersion struct {
 
 func (v serverVersion) String() string { return fmt.Sprintf("%d.%d", v.major, v.minor) }
 
-var serverVersionText = regexp.MustCompile(`^([1-9]\d?|0)\.([1-9]\d?|0)(?:\.\d{1,5})?(-ccs|-ce)?$`)
+var serverVersionText = sync.OnceValue(func() *regexp.Regexp { // most commands start without it
+	return regexp.MustCompile(`^([1-9]\d?|0)\.([1-9]\d?|0)(?:\.\d{1,5})?(-ccs|-ce)?$`)
+})
 
 // From Confluent Platform 7.0 on, which has Apache Kafka 3.0, only the major versions differ.
 const (
@@ -84,7 +87,7 @@ const (
 )
 
 func parseServerVersion(text string) (v serverVersion, ok bool) {
-	match := serverVersionText.FindStringSubmatch(text)
+	match := serverVersionText().FindStringSubmatch(text)
 	if match == nil {
 		return serverVersion{}, false
 	}

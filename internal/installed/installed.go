@@ -20,6 +20,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync"
 
 	"kstorage/features"
 )
@@ -142,11 +143,13 @@ func (k *Kafka) isBefore(other *Kafka) bool {
 }
 
 // clientsJar matches the first two numbers of the version, and the suffix of Confluent's builds.
-var clientsJar = regexp.MustCompile(`^kafka-clients-(\d+\.\d+)\..*?(-ccs|-ce)?\.jar$`)
+var clientsJar = sync.OnceValue(func() *regexp.Regexp { // most commands start without it
+	return regexp.MustCompile(`^kafka-clients-(\d+\.\d+)\..*?(-ccs|-ce)?\.jar$`)
+})
 
 // kafkaOf returns the release that a file names, or nil.
 func kafkaOf(file string) *Kafka {
-	match := clientsJar.FindStringSubmatch(path.Base(file))
+	match := clientsJar().FindStringSubmatch(path.Base(file))
 	if match == nil {
 		return nil
 	}
