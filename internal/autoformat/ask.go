@@ -15,14 +15,12 @@ import (
 	"kstorage/internal/apis"
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/client"
-	"kstorage/internal/config"
 	"kstorage/internal/errorcode"
 	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
-	"kstorage/internal/security"
 	"kstorage/internal/wire"
 )
 
@@ -35,21 +33,9 @@ var noReplica = raft.ReplicaKey{NodeID: raft.None}
 // connector returns a function that makes clients with the node's TLS and SASL settings.
 func (n *node) connector() (func(address string) *wire.Client, error) {
 	o, err := client.QuorumOptions(n.Config)
-	if unresolved := checkClientSecurity(n.Config); unresolved != nil {
-		err = unresolved
-	}
 	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
 	dial := n.meeting.secure(o.Settings.Security, self, n.Dial)
 	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, err
-}
-
-// checkClientSecurity reports the settings that a connection to the controllers needs, but that have no value.
-func checkClientSecurity(conf *config.Config) error {
-	name := conf.ControllerListener()
-	settings := conf.TrackSecurity(name)
-	// client.QuorumOptions reports the errors of these settings.
-	_, _ = security.ReadClient(conf.Protocols[name], "sasl.mechanism.controller.protocol", settings.Lookup)
-	return settings.Check()
 }
 
 // report is the result of polling an address once.

@@ -35,23 +35,17 @@ func FromQuorum(conf *config.Config, o format.Options, option string, identify I
 		return o, err
 	}
 	o.Warnings = append(o.Warnings, warnings...)
-	ask := func(limit time.Duration) (client.Identity, error) {
-		if err := checkClientSecurity(conf); err != nil {
-			return client.Identity{}, err
-		}
-		return identify(limit)
-	}
 	if len(dirs.In(metaprops.Formatted)) > 0 {
 		lostMetadata := conf.IsController && dirs.metadata().State == metaprops.Empty
 		if lostMetadata && o.Server == nil && o.IgnoreFormatted {
-			return withLevelOfCluster(o, dirs, ask)
+			return withLevelOfCluster(o, dirs, identify)
 		}
 		return o, nil
 	}
 	if err := dirs.refusePartitions(); err != nil {
 		return o, err
 	}
-	found, err := ask(0)
+	found, err := identify(0)
 	if err != nil {
 		return o, err
 	}

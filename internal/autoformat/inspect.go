@@ -1,9 +1,11 @@
 package autoformat
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -196,6 +198,9 @@ func (n *node) silentLeader(r report, err error) *problem.Problem {
 		p.Where = local.Where
 		p.Fix = local.Fix
 	}
-	p.Fix = cmp.Or(p.Fix, n.fixNoLeader()) // without a majority, the remaining controllers keep naming their last leader
+	// Without a majority, the remaining controllers keep naming their last leader. Its name may have gone with it.
+	if p.Fix == "" || errors.As(err, new(*net.DNSError)) {
+		p.Fix = strings.TrimSpace(p.Fix + "\n" + n.fixNoLeader())
+	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kstorage/internal/autoformat/rendezvous"
+	"kstorage/internal/client"
 	"kstorage/internal/raft"
 	"kstorage/internal/wire"
 )
@@ -133,8 +134,7 @@ func TestUnresolvedPassword(t *testing.T) {
 			"listener.name.c.plain.sasl.jaas.config="+module)
 		const refused = `error\nlistener.name.c.plain.sasl.jaas.config: \$\{vault:password\}: .* is not supported`
 		m.expect(m.options(), refused)
-		o := m.options()
-		_, err := FromQuorum(o.Config, o.Format, "--cluster-id-from-quorum", nil)
+		_, err := client.QuorumOptions(m.options().Config) // as for --cluster-id-from-quorum
 		matches(t, textOf(Result{}, err), refused)
 
 		m.format()
