@@ -87,7 +87,7 @@ func TestControllerWithoutTicket(t *testing.T) {
 		o.Config = withKafkaOpts(m, "-Djava.security.krb5.conf="+m.path("krb5.conf"))
 		o.Dial = acceptMechanism
 		m.expect(o, "error\n.*n2:9093 cannot be asked, because cannot read the keytab .*\nset the option keyTab[^\n]*\n"+
-			"start the controllers first[^\n]*\nto wait longer, pass --timeout$")
+			"start the other controllers[^\n]*\nto wait longer, pass --timeout$")
 	})
 }
 
