@@ -58,7 +58,7 @@ func TestNewerReassignmentExcusesNoReplica(t *testing.T) {
 	})
 }
 
-// A combined node may advertise the port of its broker for its controller. Nobody can ask for its vote there.
+// A combined node may advertise the port of its broker for its controller. No candidate gets its vote there.
 func TestBrokerAtTheAddressOfAVoter(t *testing.T) {
 	for _, bootstrap := range []string{"c1:1", "b4:1"} {
 		synctest.Test(t, func(t *testing.T) {
