@@ -137,11 +137,13 @@ func (n *node) warnOfUnlistedVoters(stored evidence.Value[[]raft.Voter]) {
 		return
 	}
 	key := "controller.quorum.bootstrap.servers"
+	exception := ""
 	if n.Format.StaticVoters {
 		key = "controller.quorum.voters"
+		exception = ". During a recovery, add them only in its last step"
 	}
 	n.warn("%s lacks voters of the metadata log: %s. Add them, or after a lost disk this node may bootstrap a second "+
-		"cluster", key, strings.Join(unlisted, ", "))
+		"cluster%s", key, strings.Join(unlisted, ", "), exception)
 }
 
 // lists reports whether the node's list of initial voters has a voter, or may have it.

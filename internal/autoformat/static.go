@@ -87,6 +87,7 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 	fix := "on this node, remove controller.quorum.voters, and set controller.quorum.bootstrap.servers"
 	if !q.Dynamic() {
 		fix = "the voters of a static quorum cannot change: put the leader's list back on all nodes\n" +
+			"after a recovery, follow its printed steps instead: see \"Static quorums\" in docs/disaster-recovery.md\n" +
 			"to add a controller, make the quorum dynamic (docs/dynamic-quorum.md): " +
 			"kfeatures --bootstrap-controller " + view.leader + n.controllerOption() + " upgrade --feature kraft.version=1\n" +
 			"then, " + fix
