@@ -25,7 +25,7 @@ DIST_GO := go1.26.8
 
 # Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
 SLOW := TestScript/kstorage_(start|quorum) TestScript/kfeatures_(cluster|upgrade|dead) TestPages TestChaos \
-  TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestPlantedBugs TestScenarios TestReleasedNames \
+  TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestSearch$$ TestPlantedBugs TestScenarios TestReleasedNames \
   TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit
 
 help: ## Show this list.
@@ -118,7 +118,7 @@ bench: ## Run the benchmarks, and compare with Apache Kafka; needs Java 17 or ne
 	$(GO) test -tags $(TAGS) -run '^$$' -bench . -benchmem ./...
 	$(GO) run -tags $(TAGS),bench ./bench
 
-interop: ## Test with real Apache Kafka; needs Java 17 or newer and Maven.
+interop: ## Test with real Apache Kafka; needs Java 17 or newer, Maven and MIT Kerberos.
 	$(GO) test -tags $(TAGS),interop -count=1 -timeout 60m -parallel 3 -skip '^TestPages$$' ./interop/... ./docs
 
 e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under traffic on three Kafka brokers.

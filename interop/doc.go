@@ -15,6 +15,7 @@
 //	INTEROP_ALL       1: test every metadata.version from 3.3-IV3 to 4.4-IV2, and every release from 3.9 on
 //	INTEROP_CACHE     the directory for the jars, and for archives with which servers start faster (default: kstorage in
 //	                  the user's cache directory)
+//	INTEROP_KRB5      a directory with Debian's unpacked packages of MIT Kerberos (default: the installed programs)
 //	INTEROP_KSTORAGE  the kstorage binary to test (default: built from cmd/kstorage)
 //	INTEROP_KFEATURES the kfeatures binary to test (default: built from cmd/kfeatures)
 //

@@ -20,6 +20,8 @@ jobs:
               go test -timeout 0 ./internal/testing/sim -run '^TestSim$' -first="$SEED" -duration=1h
               go test -timeout 1h ./internal/raft -run '^TestRandom$' -seed="$SEED" -seeds=2000
               go test -timeout 1h ./internal/autoformat/rendezvous -run '^TestSimulation$' -seed="$SEED" -seeds=100000
+          - name: guards
+            run: go test -timeout 3h ./internal/testing/guards -run '^TestSearch$' -seed="$SEED" -cases=200000
           - name: pairs of failures
             run: go test -timeout 3h ./internal/controller -run '^TestPairsOfFailures$' -pair-stride=1
           - name: bootstrap with kills
@@ -33,6 +35,8 @@ jobs:
           - name: interop
             run: |
               export INTEROP_ALL=1
+              sudo apt-get update -q
+              sudo DEBIAN_FRONTEND=noninteractive apt-get install -q -y krb5-kdc krb5-admin-server krb5-user
               go test -tags "$TAGS" -timeout 5h -parallel 3 -skip '^TestPages$' ./interop/... ./docs ./internal/node
           - name: examples # as root, for the namespaces
             run: |
