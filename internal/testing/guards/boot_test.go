@@ -74,6 +74,7 @@ func (w *world) repair() {
 			return
 		case refusals == nil && w.repairNodes():
 		case refusals == nil && w.replaceCorruptLogs():
+		case refusals == nil && w.recoverLostMajority(): // nodes have joined in the last seconds of a leader
 		case refusals == nil:
 			w.checkRunning()
 			return

@@ -46,6 +46,7 @@ func (w *world) askInOutage() {
 			w.stopNode(n, false)
 		case 1, 2, 3:
 			w.loseAllDisks(n)
+			n.power = stopped // a dead machine is replaced
 			waiting = append(waiting, n)
 		}
 	}
