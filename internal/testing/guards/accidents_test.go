@@ -40,6 +40,9 @@ func (w *world) apply(a accident) {
 		w.changeMetadata()
 	case nodeRestarted:
 		w.restart(n, a.variant)
+	case followersLag:
+		w.followersLag = true
+		w.pass(2 * tickTime)
 	case powerCut:
 		for _, n := range w.nodes {
 			w.stopNode(n, false)

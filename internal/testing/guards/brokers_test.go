@@ -289,6 +289,12 @@ func (w *world) runPartitions(l *leadership) {
 			continue
 		}
 		records := w.checkPartitionLeader(p)
+		if w.followersLag {
+			if p.Recovering || p.ISR.Len() > 1 {
+				w.alterPartition(l, p, []int32{p.Leader})
+			}
+			continue
+		}
 		if w.inSync(p) == p.ISR.Len() && p.ISR.Len() >= w.minimum(image, p) {
 			records++
 			w.acknowledged[p.name] = records

@@ -15,23 +15,25 @@ type excuse struct {
 }
 
 var (
-	unheardCluster = excuse{"no node of the old cluster calls", "format.md", "A cluster none of whose nodes calls"}
-	loneStatic     = excuse{"a lone static voter does not listen", "format.md", "A lone static voter does not listen"}
-	notInFstab     = excuse{"a volume that /etc/fstab does not list", "format.md", "that `/etc/fstab` does not list"}
-	unseenTwin     = excuse{"a node may not see that its id is up", "format.md", "without DESCRIBE cannot see a live one"}
-	deletedLog     = excuse{"a deleted log before Kafka 4.4", "format.md", "`__cluster_metadata-0` was deleted"}
-	untriedVoters  = excuse{"the command reaches no voter", "upgrade.md", "if the command reaches no voter"}
-	staticTwin     = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
-	untriedBrokers = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
-	outdatedISR    = excuse{"no disk has the newest metadata", "disaster-recovery.md", "an outdated replica may lead"}
-	splitNetwork   = excuse{"a majority behind a network split", "disaster-recovery.md",
+	unheardCluster   = excuse{"no node of the old cluster calls", "format.md", "A cluster none of whose nodes calls"}
+	loneStatic       = excuse{"a lone static voter does not listen", "format.md", "A lone static voter does not listen"}
+	notInFstab       = excuse{"a volume that /etc/fstab does not list", "format.md", "that `/etc/fstab` does not list"}
+	unseenTwin       = excuse{"a node may not see that its id is up", "format.md", "without DESCRIBE cannot see a live one"}
+	deletedLog       = excuse{"a deleted log before Kafka 4.4", "format.md", "`__cluster_metadata-0` was deleted"}
+	untriedVoters    = excuse{"the command reaches no voter", "upgrade.md", "if the command reaches no voter"}
+	staticTwin       = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
+	untriedBrokers   = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
+	brokerOutOfReach = excuse{"another machine fetches for a broker without a route", "upgrade.md",
+		"a broker without a route or a name only causes a warning"}
+	outdatedISR  = excuse{"no disk has the newest metadata", "disaster-recovery.md", "an outdated replica may lead"}
+	splitNetwork = excuse{"a majority behind a network split", "disaster-recovery.md",
 		"cannot see a majority behind a network split"}
 	uncopiedVoter = excuse{"a stopped controller's copy that recover did not get", "disaster-recovery.md",
 		"cannot see the log of another controller"}
 
 	excuses = []excuse{
 		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
-		uncopiedVoter, untriedBrokers, outdatedISR,
+		uncopiedVoter, untriedBrokers, brokerOutOfReach, outdatedISR,
 	}
 )
 

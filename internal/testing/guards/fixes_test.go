@@ -96,6 +96,10 @@ func (w *world) restoreList(n *node) bool {
 // repairNodes switches the dead machines on, and restarts the servers that hang or have a wrong setting.
 func (w *world) repairNodes() (changed bool) {
 	changed = w.endFaults(func(f requestFault) bool { return !f.refuses })
+	if w.followersLag {
+		w.followersLag = false
+		changed = true
+	}
 	for _, n := range w.nodes {
 		if n.power == dead && !(n.controller && n.metadata().corrupt) {
 			n.power = stopped

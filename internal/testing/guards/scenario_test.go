@@ -70,6 +70,7 @@ const (
 	nodeDeaf      accidentKind = "deaf"            // its controller listener has a wrong bind address
 	nodeStale     accidentKind = "stale"           // it still fetches, but gets no further
 	nodeRestarted accidentKind = "restarted"       // it had stopped cleanly
+	followersLag  accidentKind = "followers lag"   // in all partitions, so each ISR shrinks to its leader
 	powerCut      accidentKind = "power cut"       // all nodes stop
 	votersLost    accidentKind = "voters lost"     // all controllers lose their disks
 	refused       accidentKind = "request refused" // by all nodes
@@ -205,6 +206,7 @@ var likelyAccidents = map[questionKind][]accidentKind{
 	},
 	askCanStop: {
 		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, ignored,
+		followersLag, followersLag,
 	},
 	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, ignored},
 	askRecover: {hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted},

@@ -191,8 +191,11 @@ func (w *world) checkHealthy(q question) {
 	}
 	for p := range partitionsOf(w.committed.last().image) {
 		isStarting := func(id int32) bool { return !w.node(id).serves }
+		isOutOfReach := func(id int32) bool { return w.node(id).power == dead && w.hasLiveTwin(w.node(id)) }
 		switch {
 		case w.inSync(p) == p.Replicas.Len():
+		case slices.ContainsFunc(p.ISR.IDs(), isOutOfReach):
+			w.endWith(brokerOutOfReach)
 		case reachesNoBroker && slices.ContainsFunc(p.ISR.IDs(), isStarting):
 			w.endWith(untriedBrokers)
 		default:

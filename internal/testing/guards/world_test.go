@@ -39,6 +39,7 @@ type world struct {
 	clusterID    string         // "": there is no cluster yet
 	committed    *metadataLog   // the acknowledged metadata
 	acknowledged map[string]int // the number of acknowledged records, by partition
+	followersLag bool           // no follower of a partition keeps up with its leader
 	lossAccepted bool           // the operator has given up records of partitions, as a printed fix has said
 	metadataGone bool           // a leader has lacked acknowledged metadata
 	recoveredBy  *node          // the last node on which recover has written its file
