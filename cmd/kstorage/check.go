@@ -107,7 +107,7 @@ func describeVoter(address string) (*health.Quorum, error) {
 	return nil, recovery.ErrUndescribed
 }
 
-// surveyText has a row for each copy, and for each running node that has reported its position.
+// surveyText has a row for each copy, and for each other node that has reported its position.
 func surveyText(s *recovery.Survey, heard []recovery.Position) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -116,6 +116,9 @@ func surveyText(s *recovery.Survey, heard []recovery.Position) string {
 		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%s\n", c.NodeID, c.Role, c.Epoch, c.EndOffset, c.Snapshot, c.Path)
 	}
 	for _, p := range heard {
+		if slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool { return c.NodeID == p.NodeID }) {
+			continue
+		}
 		fmt.Fprintf(w, "%d\tbroker\t%d\t%d\t-\t(running at %s)\n", p.NodeID, p.Epoch, p.EndOffset, p.Host)
 	}
 	w.Flush()

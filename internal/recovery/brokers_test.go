@@ -185,6 +185,21 @@ func TestEpochExceedsThoseOfTheBrokers(t *testing.T) {
 	}
 }
 
+// A broker usually lacks the last no-ops of the leader. Only one that lacks a change must restart.
+func TestRestartOfBrokersThatMissedChanges(t *testing.T) {
+	d := crashdisk.New()
+	dir := twoEpochs(t).records(&record.NoOp{}).lead(4).records(&record.NoOp{}).store(d, 1)
+	o := optionsOf(1)
+	o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 3, 9)...))
+	if step := mustPlan(t, d, o, dir).Steps[1]; !strings.HasPrefix(step.Text, "Restart brokers 5 if they run") {
+		t.Errorf("%+v", step)
+	}
+	o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 4, 14)...))
+	if step := mustPlan(t, d, o, dir).Steps[1]; strings.HasPrefix(step.Text, "Restart") {
+		t.Errorf("%+v", step)
+	}
+}
+
 func TestOpenPortIsNeverLost(t *testing.T) {
 	d := crashdisk.New()
 	o := optionsOf(1)

@@ -10,6 +10,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
+	"kstorage/internal/raft"
 )
 
 // Step is something that the operator does after a recovery.
@@ -31,6 +32,10 @@ func (s *Survey) steps(o Options, image *metadata.Image) []Step {
 			"kstorage format --auto " + o.Arguments + " --accept-lost-replicas"}
 		steps = slices.Insert(steps, 0, accept)
 	}
+	if behind := s.brokersBehind(o); len(behind) > 0 {
+		steps = append(steps, Step{NodeID: behind[0], Text: "Restart brokers " + idList(behind) + " if they run, " +
+			"one at a time. They have missed changes, and may keep leading partitions that have moved away."})
+	}
 	if count := offlinePartitions(image); count > 0 && len(o.Lost) > 0 {
 		steps = append(steps, Step{NodeID: o.self(), Text: fmt.Sprintf("Partitions without a leader: %d. "+
 			"Before a lost broker starts on an empty disk, see \"After the recovery\" in docs/disaster-recovery.md.", count)})
@@ -50,6 +55,30 @@ func (s *Survey) steps(o Options, image *metadata.Image) []Step {
 	}
 	return append(steps, Step{o.self(), "Wait for all voters.",
 		fmt.Sprintf("kstorage status %s --voters %d --wait", o.Arguments, len(voters)+1)})
+}
+
+// brokersBehind returns the brokers that lack changes of the furthest copy. A running Kafka broker gets them as a
+// snapshot, from which it does not learn which replicas it has lost.
+func (s *Survey) brokersBehind(o Options) (ids []int32) {
+	if s.isRecovered(o) {
+		return nil // the snapshot does not show its last change
+	}
+	from := s.Copies[0]
+	ends := map[int32]raft.EpochEnd{}
+	for _, c := range slices.Backward(s.Copies) { // the furthest of a node counts
+		ends[c.NodeID] = endOf(c)
+	}
+	for _, f := range o.Heard.furthest() {
+		ends[f.NodeID] = f.End
+	}
+	for _, b := range s.otherBrokers(o) {
+		end, known := ends[b.ID]
+		current := end.EndOffset >= raft.Offset(from.IdleFrom) && isPrefix(end, from)
+		if known && !current && b.StoresTopics() && !slices.Contains(o.Lost, b.ID) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
 }
 
 func offlinePartitions(image *metadata.Image) (count int) {

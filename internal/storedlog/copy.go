@@ -51,6 +51,7 @@ type Copy struct {
 	ReplayErr error           `json:"-"` // the first record that is unknown, or contradicts earlier ones
 	Dynamic   bool            `json:"-"` // the voters are in the metadata log
 	Recovered raft.Recovered  `json:"-"` // what a starting node would find in the log
+	IdleFrom  int64           `json:"-"` // from this offset on, the log has only no-ops and control records
 }
 
 // KeptPrefix begins the name of the directory, in that of the metadata log, to which a recovery links the old files.
@@ -151,7 +152,8 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	c := &Copy{Path: path, NodeID: int32(raft.None), Marks: []Mark{}, Problems: []*problem.Problem{}}
 	d := metaprops.Load([]string{path}, path, fsys).Dirs[0]
 	if d.State == metaprops.Formatted {
-		c.ClusterID, c.NodeID = d.Properties.ClusterID, d.Properties.NodeID // NoNode equals raft.None
+		c.ClusterID = d.Properties.ClusterID
+		c.NodeID = d.Properties.NodeID // NoNode equals raft.None
 		c.DirectoryID = kafkaid.Optional(uuid.UUID(d.Properties.DirectoryID))
 	} else {
 		c.problem("there is no usable meta.properties", d.File(),
@@ -175,7 +177,8 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 		return nil, err
 	}
 	defer log.Close()
-	c.Recovered, c.EndOffset = recovered, int64(recovered.LogEnd)
+	c.Recovered = recovered
+	c.EndOffset = int64(recovered.LogEnd)
 	c.HighestEpoch = int32(recovered.QuorumState.Epoch)
 	for _, e := range recovered.EpochStarts {
 		c.HighestEpoch = max(c.HighestEpoch, int32(e.Epoch))
@@ -210,7 +213,8 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 			c.problem("the metadata log is corrupt: "+corruption.Reason,
 				fmt.Sprintf("%s, byte %d", corruption.File, corruption.Offset), logdir.FixLostLog)
 		}
-		c.Corrupt, reason = true, corruption.Reason
+		c.Corrupt = true
+		reason = corruption.Reason
 		if err := view.hide(corruption); err != nil {
 			return nil, recovered, err
 		}
@@ -225,7 +229,8 @@ func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
 	if n := len(recovered.Snapshots); n > 0 && recovered.Snapshots[n-1].ID.EndOffset > 0 {
 		id := recovered.Snapshots[n-1].ID
-		c.Snapshot, c.Epoch = int64(id.EndOffset), int32(id.Epoch)
+		c.Snapshot = int64(id.EndOffset)
+		c.Epoch = int32(id.Epoch)
 		c.LastMillis = recovered.Snapshots[n-1].LastContainedLogTime
 		in, err := log.OpenSnapshot(id)
 		if err != nil {
@@ -234,6 +239,7 @@ func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 		defer in.Close()
 		c.setReplayErr(loader.LoadSnapshot(in, log.SnapshotPath(id), id, 0))
 	}
+	c.IdleFrom = int64(max(recovered.LogStart, 0))
 	for next := max(recovered.LogStart, 0); next < recovered.LogEnd; {
 		batches, err := log.Read(raft.LogRange{From: next, End: recovered.LogEnd, MaxBytes: readBytes})
 		if err != nil {
@@ -242,6 +248,9 @@ func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 		for rest := batches; len(rest) > 0; {
 			b := record.PeekBatch(rest)
 			c.mark(&b)
+			if !isIdle(&b, rest) {
+				c.IdleFrom = b.LastOffset() + 1
+			}
 			next = raft.Offset(b.LastOffset()) + 1
 			if next <= loader.NextOffset() { // the snapshot has it
 				batches = rest[b.Size:]
@@ -260,6 +269,29 @@ func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
 	return nil
 }
 
+// isIdle reports whether the batch at the start of data changes no metadata. header is its header.
+func isIdle(header *record.Batch, data []byte) bool {
+	if header.Control {
+		return true
+	}
+	if header.LastOffset() != header.BaseOffset { // a leader writes each no-op alone
+		return false
+	}
+	b, err := record.DecodeBatch(data)
+	if err != nil {
+		return false
+	}
+	for e, err := range b.Entries() {
+		if err != nil {
+			return false
+		}
+		if m, _ := peek(e.Value); m != record.NoOpMessage {
+			return false
+		}
+	}
+	return true
+}
+
 func (c *Copy) setReplayErr(err error) {
 	if err == nil {
 		return
@@ -274,7 +306,8 @@ func (c *Copy) mark(b *record.Batch) {
 	if last := b.LastOffset(); b.LeaderEpoch != c.Epoch || b.BaseOffset/markEvery != (last+1)/markEvery {
 		c.Marks = append(c.Marks, Mark{last, b.LeaderEpoch, b.CRC})
 	}
-	c.Epoch, c.LastMillis = b.LeaderEpoch, b.Timestamp
+	c.Epoch = b.LeaderEpoch
+	c.LastMillis = b.Timestamp
 }
 
 // setVoters finds the newest voter set.

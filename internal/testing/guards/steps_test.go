@@ -26,6 +26,7 @@ func printedSteps() []printedStep {
 			}
 		}},
 		{`^Start node \d+, and`, (*world).startRecovered},
+		{`^Restart brokers`, func(*world, *node) {}}, // a broker of the model forgets no replica
 		{`^Partitions without a leader`, func(w *world, n *node) {
 			w.pass(settleTime)
 			w.electOtherReplicas(n)
