@@ -34,8 +34,7 @@ func TestAdviceKeepsTopics(t *testing.T) {
 		topics = append(topics, topic)
 	}
 	recoverFirst := func(args ...string) {
-		recoverOn(t, first, 1, "do not start it before it is recovered")
-		byKstorage.format(t, first, "--no-initial-controllers", "--ignore-formatted")
+		recoverOn(t, first, 1, "there is no metadata to recover the cluster from")
 		// The broker's quorum-state names two voters that have never run, so no copy has their addresses.
 		args = slices.Concat(args, from(broker), []string{"--cluster-id", clusterID})
 		recoverOn(t, first, 1, "--stopped 2,3", args...)
@@ -59,6 +58,7 @@ func TestAdviceKeepsTopics(t *testing.T) {
 		t.Fatal("the broker has lost data")
 	}
 	stray.kill()
+	recoverOn(t, first, 1, "the nodes that call this address belong to the cluster "+clusterID)
 	recoverOn(t, first, 1, "has created a new cluster on an empty disk", from(broker)...)
 	moveMetadataAside(t, first)
 	recoverFirst()
@@ -67,7 +67,9 @@ func TestAdviceKeepsTopics(t *testing.T) {
 	addTopic()
 	c.servers[1].kill()
 	corruptLog(t, first, "start", "only voter, use kstorage recover")
-	recoverFirst("--from", moveMetadataAside(t, first))
+	aside := moveMetadataAside(t, first)
+	byKstorage.format(t, first, "--no-initial-controllers", "--ignore-formatted") // by hand, this time
+	recoverFirst("--from", aside)
 
 	// The recovered voter gets the two others.
 	for _, n := range voters[1:] {

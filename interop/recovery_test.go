@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -114,7 +115,8 @@ func checkRecords(t *testing.T, broker *node, topic string, count int) {
 	defer cancel()
 	for found := 0; found < count; {
 		fetches := client.PollFetches(ctx)
-		if found += fetches.NumRecords(); ctx.Err() != nil {
+		found += fetches.NumRecords()
+		if ctx.Err() != nil {
 			t.Fatalf("topic %s has %d records, not %d: %v", topic, found, count, fetches.Err())
 		}
 	}
@@ -148,7 +150,7 @@ func undoRecovery(t *testing.T, broker, controller *node, copies string) {
 		t.Fatalf("the page has the commands %q", blocks)
 	}
 	for i, n := range []*node{broker, controller} {
-		commands := strings.NewReplacer("/var/lib/kafka", n.metadata, "/var/lib/copies", copies).Replace(blocks[i])
+		commands := strings.NewReplacer("/var/lib/kafka", n.metadata, "/var/lib/saved", copies).Replace(blocks[i])
 		cmd := exec.Command("bash", "-euc", "systemctl() { :; }\n"+commands)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", commands, err, out)
@@ -194,7 +196,7 @@ func TestDisasterRecovery(t *testing.T) {
 	commit := transaction(t, c.brokers[0], "late")
 	killServers(c.servers[2], c.servers[3])
 
-	recoverOn(t, first, 1, "brokers 4,5 may have newer metadata than the copies here")
+	recoverOn(t, first, 1, "has newer metadata than the copies here")
 	recoverOn(t, first, 0, "Recovered.", append(from(c.brokers...), "--cluster-id", clusterID)...)
 	c.start(t, ofKafka, first)
 	waitQuorum(t, "a recovered quorum", controllers[:1], func(q quorumState) bool {
@@ -277,7 +279,10 @@ func TestMistakenRecovery(t *testing.T) {
 	lost := []string{"--lost", "2,4", "--cluster-id", clusterID}
 	recoverOn(t, first, 1, "this node is not its only voter", lost...)
 	first.write(t, staticVoters(first))
+	recoverOn(t, first, 1, "brokers 4 are not lost", lost...)
+	c.servers[4].signal(syscall.SIGSTOP) // as if it were cut off
 	recoverOn(t, first, 0, "restart it before it reaches this controller", lost...)
+	c.servers[4].signal(syscall.SIGCONT)
 	c.servers[1] = startServer(t, first)
 	if log := c.servers[4].endsByItself(t); !strings.Contains(log, "Non-monotonic update of high watermark") {
 		t.Errorf("the broker ended with\n%s", log)
