@@ -37,6 +37,7 @@ func TestMain(m *testing.M) {
 func testWorld() cli.World {
 	w := cli.Machine()
 	w.CalledAs = calledAs
+	w.Root = withoutKafka{w.Root}
 	w.LocalHostName = func() string { return "localhost" }
 	if seed, err := strconv.ParseUint(os.Getenv("KSTORAGE_TEST_SEED"), 10, 8); err == nil {
 		w.Random = rand.NewChaCha8([32]byte{byte(seed)})
