@@ -94,7 +94,7 @@ type Result struct {
 	Warnings []string // in addition to those of Plan
 }
 
-// node is the state of one run. Except for warnings and agreed, it is complete before runRendezvous starts.
+// node is the state of one run. Except for warnings, agreed and own.fixed, it is complete before runRendezvous starts.
 type node struct {
 	Options
 	dirs     directories
@@ -108,6 +108,7 @@ type node struct {
 	warnings []string
 
 	own        choice            // the release that an empty node has by itself
+	usesGuess  bool              // the options fit the installed release, which is only a guess
 	agreed     choice            // the release with which it would bootstrap
 	rewriteFor *features.Release // the server of a formatted node, or nil
 }

@@ -28,10 +28,9 @@ const (
 // host drives a rendezvous.Machine: it polls the peers, responds to them, and carries out the machine's steps.
 type host struct {
 	*node
-	connect   func(address string) *wire.Client
-	changed   chan struct{}            // has a token if the machine has got an input since run last woke
-	wake      map[string]chan struct{} // by address; a token ends the pause of its poll
-	ownLevels string                   // the setting for the levels of the node's own release
+	connect func(address string) *wire.Client
+	changed chan struct{}            // has a token if the machine has got an input since run last woke
+	wake    map[string]chan struct{} // by address; a token ends the pause of its poll
 
 	// Only the goroutine of run or preview uses these.
 	listenUntil time.Time // the zero time if the node need not listen before a bootstrap
@@ -58,16 +57,14 @@ func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, 
 		return Result{}, err
 	}
 	m := &host{
-		node:    n,
-		connect: connect,
-		changed: make(chan struct{}, 1),
-		wake:    map[string]chan struct{}{},
-		result:  result,
-		reports: map[string]report{},
-		choices: map[string]choice{},
-
-		ownLevels: settings[levelsSetting],
-		settings:  settings,
+		node:     n,
+		connect:  connect,
+		changed:  make(chan struct{}, 1),
+		wake:     map[string]chan struct{}{},
+		result:   result,
+		reports:  map[string]report{},
+		choices:  map[string]choice{},
+		settings: settings,
 	}
 	for _, address := range n.peers() {
 		m.wake[address] = make(chan struct{}, 1)

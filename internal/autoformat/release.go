@@ -15,8 +15,8 @@ import (
 // The release of a new cluster. Its files and levels must suit the oldest server among the initial voters. So each
 // voter offers the release that it has found, and takes the oldest offer. The rendezvous then sees equal settings.
 //
-// A voter with --kafka-version makes no offer and takes none. Neither does a voter of an earlier kstorage release. The
-// others follow such a voter, as far as their own servers allow.
+// A voter with --kafka-version makes no offer and takes none. Neither does a voter of an earlier kstorage release, or
+// one whose options do not fit the oldest offer. The others follow such a voter, as far as their own servers allow.
 
 // The names of the settings that depend on the release.
 const (
@@ -63,10 +63,10 @@ func oldest(choices []choice) choice {
 }
 
 // choiceOf returns the release of a peer. ok is false if it needs none that this node knows. ownLevels is the setting
-// that this node has with its own release.
+// that this node has at the moment.
 func choiceOf(r report, ownLevels string) (c choice, ok bool) {
 	name := cmp.Or(r.offer, r.Settings[releaseSetting])
-	if name == "" { // kstorage start of an earlier release, which compares only the levels
+	if name == "" { // kstorage start, which compares only the levels
 		levels := r.Settings[levelsSetting]
 		return choice{newestRelease, r.address, true}, levels != "" && levels != ownLevels
 	}
@@ -107,7 +107,9 @@ func (n *node) chooseRelease(state rendezvous.State) (rendezvous.Settings, error
 		n.ignoreJar(n.Installed.Unsupported)
 	}
 	if guess := n.guess(); guess != nil && n.bootstraps() {
+		n.usesGuess = true
 		if err := lower(guess); err != nil {
+			n.usesGuess = false
 			n.ignoreJar(err)
 		}
 	}
@@ -123,7 +125,8 @@ func (n *node) chooseRelease(state rendezvous.State) (rendezvous.Settings, error
 
 // forRelease returns the options with which an initial voter writes the files of a release.
 func (n *node) forRelease(o format.Options, release *features.Release) format.Options {
-	if release != newestRelease || release == n.guess() {
+	isInstalled := n.usesGuess && release == n.guess()
+	if release != newestRelease || isInstalled {
 		o.Server = release
 	}
 	o.UnknownServer = !n.Kstorage
@@ -139,7 +142,7 @@ func (n *node) offer() string {
 }
 
 // agreeOnRelease takes the release that follows from the latest responses. If the options of this node do not fit it,
-// the settings stay, and the rendezvous reports the disagreement.
+// the settings stay. Unless the peers then follow, the rendezvous reports the disagreement.
 func (m *host) agreeOnRelease() {
 	if !m.bootstraps() || m.result.Plan != nil {
 		return
@@ -155,23 +158,26 @@ func (m *host) agreeOnRelease() {
 		return
 	}
 	settings, err := m.checkPlan(next.release)
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if err != nil {
+		if !next.fixed { // the offer may come from a stray jar
+			m.own.fixed = true
+		}
 		return
 	}
 	m.agreed = next
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.settings = settings
 	m.machine.SetSettings(settings)
 }
 
-// noteChoice keeps the release of a peer, also for the time when that is silent. The caller holds m.mu.
+// noteChoice keeps the release of a peer, also for the time when that is silent, or shows only that its levels are
+// equal. The caller holds m.mu.
 func (m *host) noteChoice(r *report) {
 	if !m.bootstraps() || m.own.release == nil || r.Kind != rendezvous.Waiting || r.Formatted {
 		return
 	}
-	delete(m.choices, r.address)
-	peer, ok := choiceOf(*r, m.ownLevels)
+	peer, ok := choiceOf(*r, m.settings[levelsSetting])
 	if !ok {
 		return
 	}
