@@ -156,7 +156,8 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		}
 	}
 	p.args = append(arguments, p.args...)
-	if bare != "" && len(p.args) == 1 && !p.out.Typed(bare) && !p.mayBePartOfSecret(p.args[0]) {
+	hasBare := bare != "" && len(p.args) == 1 && !p.out.Typed(bare)
+	if hasBare && !p.mayBePartOfSecret(p.args[0]) {
 		if err := p.add(option{long: bare}, p.args[0], "--"+bare); err != nil {
 			return err
 		}
@@ -171,6 +172,9 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 				quote = optionOverride
 			}
 			e.Fix = "put the value of --" + quote + " in single quotes, so that the shell does not split it"
+		}
+		if hasBare {
+			e.Fix += "\nif the argument is the file for --" + bare + ", check its path"
 		}
 		for _, word := range p.args {
 			e.What += " " + p.shown(word)
@@ -189,7 +193,8 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 // mayBePartOfSecret reports whether a word may be the rest of a password that the shell has split. An error about a
 // file by that name would print it.
 func (p *parser) mayBePartOfSecret(word string) bool {
-	if !p.secret {
+	takesSecret := p.out.Typed(optionCredential) || p.out.Typed(optionOverride)
+	if !p.secret || !takesSecret {
 		return false
 	}
 	_, err := os.Stat(word)
