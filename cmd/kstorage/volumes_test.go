@@ -39,6 +39,8 @@ func TestContainers(t *testing.T) {
 			files: files{confluent: "", "tmp/kafka-logs/meta.properties": node1}, want: `"/tmp/kafka-logs"`},
 		{name: "Confluent's volume in another image", files: files{volume: node1}, command: "format --auto --dry-run",
 			exit: 1, want: `/var/lib/kafka/data has the data of a node(.|\n)*--override log.dirs=/var/lib/kafka/data\n`},
+		{name: "the volume of our examples", files: files{"var/lib/kafka/log/meta.properties": node1},
+			command: "format --auto --dry-run", exit: 1, want: `/log has the data of a node(.|\n)*server needs that setting`},
 		{name: "another directory is named", files: files{volume: node1}, environ: []string{logDirs},
 			command: "format --auto --dry-run", want: `WARNING: /var/lib/kafka/data has the data of a node`},
 		{name: "the volume of another node", files: files{volume: strings.Replace(node1, "id=1", "id=2", 1)},

@@ -23,8 +23,10 @@ const (
 	kafkaDefault        = "/tmp/kafka-logs" // of log.dir
 )
 
-// usualDirs are the log directories of the images of Confluent, Bitnami and Apache, and the volume of our own.
-var usualDirs = []string{confluentData, "/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/var/lib/kafka"}
+// usualDirs are the log directories of the images of Confluent, Bitnami and Apache, and those in our own volume.
+var usualDirs = []string{
+	confluentData, "/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/var/lib/kafka", "/var/lib/kafka/log",
+}
 
 func inRoot(absolute string) string { return strings.TrimPrefix(path.Clean(absolute), "/") }
 
@@ -82,7 +84,8 @@ func FindPassedOver(root fs.FS, workingDir string, conf *config.Config) *PassedO
 		return &PassedOver{Certain: sameNode && !named, Problem: problem.Problem{
 			What: fmt.Sprintf("%s has the data of a node, but this node would start empty in %s", dir, logDirs),
 			Fix: fmt.Sprintf("to keep the data, pass --override log.dirs=%s\n"+
-				"to start without it, pass --override log.dirs=%s", dir, logDirs),
+				"to start without it, pass --override log.dirs=%s\n"+
+				"a Kafka server needs that setting too, unless it starts from the file of --write-config", dir, logDirs),
 		}}
 	}
 	return nil
