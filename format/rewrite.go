@@ -52,7 +52,8 @@ func (p *planner) planRewrite() error {
 	case h.hasRun.IsYes() && (supported || !o.Server.Before(skipsZeroCheckpoint)):
 		return nil
 	case h.hasRun.IsYes(): // or its predecessor on a lost disk, whose registration it has fetched
-		p.warning("%s; it stays as it is, because the node has run. If its server is newer, correct --kafka-version. "+
+		p.warning("%s; it stays as it is, because the node has run. "+
+			"If its server is newer, name its release with --kafka-version. "+
 			"If the server does not start, replace the node's metadata: see docs/replace-a-disk.md", what)
 		return nil
 	case h.hasRun.IsUnknown():
