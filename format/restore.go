@@ -157,7 +157,8 @@ func restoreJump(nowMillis, backupMillis int64) int64 {
 func (p *planner) checkSnapshot(old string) error {
 	o := &p.options
 	level := p.snapshot.MetadataVersion()
-	if old == "" && o.RestoreFrom == nil { // the file may still be where the node wrote it, in a subdirectory of the log directory
+	// A file may still be where the node wrote it, in a subdirectory of the log directory.
+	if old == "" && o.RestoreFrom == nil {
 		dir := disk.Join(disk.Parent(o.Restore), "..")
 		old, _ = metaprops.Load([]string{dir}, dir, p.disk).ClusterID()
 	}
