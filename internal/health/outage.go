@@ -132,8 +132,8 @@ func (c *Census) fixRecover() string {
 		return "see " + recoveryPage
 	}
 	newest := slices.MaxFunc(running, func(a, b Contact) int { return cmp.Compare(numberOf(a.Epoch), numberOf(b.Epoch)) })
-	return fmt.Sprintf("stop the controllers that run, and on %v, print a plan (%s): "+
-		"kstorage recover --config server.properties", newest, recoveryPage)
+	return fmt.Sprintf("stop the controllers that run, and on %v, print a plan: "+
+		"kstorage recover --config server.properties\nsee %s, or for containers docs/containers.md", newest, recoveryPage)
 }
 
 func (c *Census) controllersDown(silent []Contact) *Outage {
