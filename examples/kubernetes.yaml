@@ -14,7 +14,10 @@ spec:
   serviceName: controller
   replicas: 3 # before you lower it, read docs/containers.md
   podManagementPolicy: Parallel # a new cluster needs its first three controllers at the same time
-  updateStrategy: {type: OnDelete} # a rolling update would not ask whether a node can stop: see docs/containers.md
+  updateStrategy:
+    type: OnDelete # a rolling update would not ask whether a node can stop: see docs/containers.md
+    rollingUpdate: null # with this line and the next, apply undoes kubernetes-recover.yaml
+  ordinals: {start: 0}
   selector: {matchLabels: {app: controller}}
   template:
     metadata: {labels: {app: controller}}
@@ -85,7 +88,9 @@ spec:
   serviceName: broker
   replicas: 3 # Kafka's internal topics need three
   podManagementPolicy: Parallel # a broker with a new volume may wait for the others
-  updateStrategy: {type: OnDelete} # a broker is ready before its replicas have caught up
+  updateStrategy:
+    type: OnDelete # a broker is ready before its replicas have caught up
+    rollingUpdate: null # otherwise apply fails on a StatefulSet that has the default strategy
   selector: {matchLabels: {app: broker}}
   template:
     metadata: {labels: {app: broker}}

@@ -11,10 +11,16 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"sync/atomic"
 )
 
 // tool is the model of docker or kubectl.
-type tool func(args []string, stdin []byte, out io.Writer) error
+type tool func(args []string, stdin []byte, out output) error
+
+// output is where a command writes.
+type output struct{ stdout, stderr io.Writer }
+
+func combined(w io.Writer) output { return output{w, w} }
 
 // Call is a command line on its way from a script to the test.
 type Call struct {
@@ -23,15 +29,16 @@ type Call struct {
 }
 
 // Result is the outcome of a Call.
-type Result struct{ Output, Error string }
+type Result struct{ Stdout, Stderr, Error string }
 
 // Run serves forwardCommand.
 func (run tool) Run(call Call, result *Result) error {
-	var out strings.Builder
-	if err := run(call.Args, call.Stdin, &out); err != nil {
+	var stdout, stderr strings.Builder
+	if err := run(call.Args, call.Stdin, output{&stdout, &stderr}); err != nil {
 		result.Error = fmt.Sprintf("%q: %v\n", call.Args, err)
 	}
-	result.Output = out.String()
+	result.Stdout = stdout.String()
+	result.Stderr = stderr.String()
 	return nil
 }
 
@@ -46,19 +53,32 @@ func forwardCommand() int {
 	if err != nil {
 		result.Error = err.Error()
 	}
-	fmt.Print(result.Output, result.Error)
+	fmt.Print(result.Stdout)
+	fmt.Fprint(os.Stderr, result.Stderr, result.Error)
 	return min(len(result.Error), 1)
 }
 
 // sh runs a script in which the program name is run. It returns the output, and fails the test if any call has failed.
 func (h *host) sh(name string, run tool, script string) string {
 	h.Helper()
+	out, failed := h.try(name, run, script)
+	if failed || h.Failed() {
+		h.Fatalf("the script has failed:\n%s", out)
+	}
+	return out
+}
+
+// try is sh for a script that may fail.
+func (h *host) try(name string, run tool, script string) (printed string, failed bool) {
+	h.Helper()
 	h.Log(script)
-	server, bin := rpc.NewServer(), newDir()
-	h.must(server.RegisterName("tool", tool(func(args []string, stdin []byte, out io.Writer) error {
+	server := rpc.NewServer()
+	bin := newDir()
+	var callFailed atomic.Bool // bash -e misses a failure before && or |
+	h.must(server.RegisterName("tool", tool(func(args []string, stdin []byte, out output) error {
 		err := run(args, stdin, out)
 		if err != nil {
-			h.Fail() // bash -e misses a failure before && or |
+			callFailed.Store(true)
 		}
 		return err
 	})))
@@ -75,12 +95,9 @@ func (h *host) sh(name string, run tool, script string) string {
 	h.must(os.Symlink(self, bin+"/"+name))
 	cmd := exec.Command("bash", "-ec", script)
 	cmd.Dir = h.dir
-	cmd.Env = []string{"PATH=" + bin, "EXAMPLES_TOOL=" + listener.Addr().String()}
+	cmd.Env = []string{"PATH=" + bin + ":/usr/bin:/bin", "EXAMPLES_TOOL=" + listener.Addr().String()}
 	out, err := cmd.CombinedOutput()
-	if err != nil || h.Failed() {
-		h.Fatalf("%v\n%s", err, out)
-	}
-	return string(out)
+	return string(out), err != nil || callFailed.Load()
 }
 
 // blocks returns the indented blocks of a section of docs/containers.md.

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -21,6 +20,7 @@ type container struct {
 	name, image  string
 	entrypoint   []string // nil: that of the image
 	args, env    []string
+	stdin        []byte
 	user         string            // UID:GID
 	mounts       map[string]string // directories of the host by their path in the container
 	copyOwner    bool              // as in Docker, an empty volume gets the owner of the image's directory
@@ -66,7 +66,9 @@ func (h *host) start(c *container, s *sandbox) error {
 	if len(command) == 0 {
 		command = image.command
 	}
-	c.process, err = cluster.Start(c.name, c.command(command))
+	cmd := c.command(command)
+	cmd.Stdin = bytes.NewReader(c.stdin)
+	c.process, err = cluster.Start(c.name, cmd)
 	if err != nil {
 		return err
 	}
@@ -87,13 +89,15 @@ func (c *container) command(args []string) *exec.Cmd {
 }
 
 // exec runs another program in the container.
-func (c *container) exec(args []string, stdin []byte, out io.Writer) error {
+func (c *container) exec(args []string, stdin []byte, out output) error {
 	if c == nil || c.process.Ended() {
 		return errors.New("the container is not running")
 	}
 	cmd := c.command(args)
 	cmd.Stdin = bytes.NewReader(stdin)
-	p, err := cluster.Start(args[0], cmd, out)
+	cmd.Stdout = out.stdout
+	cmd.Stderr = out.stderr
+	p, err := cluster.Start(args[0], cmd)
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,8 @@ type service struct {
 	Networks    map[string]struct{ Aliases []string }
 	DependsOn   map[string]struct{ Condition string } `yaml:"depends_on"`
 	Healthcheck struct{ Test []string }
+
+	stdin []byte // of compose run
 }
 
 // docker models Docker with Compose. A container's names are in the DNS while it runs.
@@ -64,13 +66,15 @@ func (d *docker) sh(script string) string {
 
 func (d *docker) names() []string { return slices.Sorted(maps.Keys(d.containers)) }
 
-func (d *docker) run(args []string, stdin []byte, out io.Writer) error {
+func (d *docker) run(args []string, stdin []byte, out output) error {
 	switch {
 	case cut(&args, "load -i"):
 		return nil
 	case cut(&args, "run --rm"):
-		return d.runContainer(args, out)
-	case cut(&args, "stop"), cut(&args, "compose rm --stop --force"):
+		return d.runContainer(args, out.stdout)
+	case cut(&args, "compose run --rm"):
+		return d.runService(args, stdin, out.stdout)
+	case cut(&args, "stop"), cut(&args, "compose stop"), cut(&args, "compose rm --stop --force"):
 		return d.remove(syscall.SIGTERM, args...)
 	case cut(&args, "volume rm"):
 		for _, c := range d.containers {
@@ -115,16 +119,58 @@ func (d *docker) runContainer(args []string, out io.Writer) error {
 	if err != nil || *detach {
 		return err
 	}
-	err = completes(c.process)
+	return d.attach(c, out)
+}
+
+// attach waits for a container of run --rm.
+func (d *docker) attach(c *dockerContainer, out io.Writer) error {
+	err := completes(c.process)
 	fmt.Fprintln(out, c.process.Tail())
-	return errors.Join(err, d.remove(syscall.SIGKILL, *name))
+	return errors.Join(err, d.remove(syscall.SIGKILL, c.name))
+}
+
+// runService starts one more container of a service, which has the service's name only with --use-aliases.
+func (d *docker) runService(args []string, stdin []byte, out io.Writer) error {
+	flags := flag.NewFlagSet("compose run", flag.ContinueOnError)
+	useAliases := flags.Bool("use-aliases", false, "")
+	flags.Bool("T", false, "")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	file, err := d.readComposeFile()
+	if err != nil {
+		return err
+	}
+	name := flags.Arg(0)
+	s := file.Services[name]
+	s.Command = flags.Args()[1:]
+	s.stdin = stdin
+	s.Ports = nil
+	aliases := append(s.Networks["default"].Aliases, name)
+	s.Networks = nil
+	if *useAliases {
+		s.Networks = map[string]struct{ Aliases []string }{"default": {aliases}}
+	}
+	c, err := d.ensureRunning(file.Name+"_", name+"-run", s)
+	if err != nil {
+		return err
+	}
+	return d.attach(c, out)
+}
+
+func (d *docker) readComposeFile() (file composeFile, err error) {
+	text, err := os.ReadFile(d.dir + "/compose.yaml")
+	if err != nil {
+		return file, err
+	}
+	err = yaml.Unmarshal(text, &file)
+	return file, err
 }
 
 // up starts each service that does not run, also one that has completed before, when its dependencies allow it.
 func (d *docker) up() error {
-	var file composeFile
-	text, err := os.ReadFile(d.dir + "/compose.yaml")
-	if err := errors.Join(err, yaml.Unmarshal(text, &file)); err != nil {
+	file, err := d.readComposeFile()
+	if err != nil {
 		return err
 	}
 	started, oneShot := map[string]func() (*dockerContainer, error){}, map[string]bool{}
@@ -155,7 +201,7 @@ func (d *docker) up() error {
 		if test := s.Healthcheck.Test; err == nil && !oneShot[name] {
 			err = c.await(func() error {
 				if cut(new(test), "CMD") {
-					return c.exec(test[1:], nil, io.Discard)
+					return c.exec(test[1:], nil, combined(io.Discard))
 				}
 				return nil
 			})
@@ -175,6 +221,7 @@ func (d *docker) ensureRunning(volumePrefix, name string, s service) (*dockerCon
 	}
 	c := &dockerContainer{released: make(chan struct{}), container: container{
 		name: name, image: s.Image, args: s.Command, user: "1000:1000", mounts: map[string]string{}, copyOwner: true,
+		stdin: s.stdin,
 	}}
 	for name, value := range s.Environment {
 		c.env = append(c.env, name+"="+value)

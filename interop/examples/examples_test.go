@@ -34,13 +34,14 @@ func needsAll(t *testing.T) {
 // traffic is a client of one topic.
 type traffic struct {
 	*host
+	topic    string
 	options  []kgo.Opt
 	produced []string // the records that the cluster must have
 	rounds   int
 }
 
 func newTraffic(h *host, address string, options ...kgo.Opt) *traffic {
-	return &traffic{host: h, options: append(options,
+	return &traffic{host: h, topic: "orders", options: append(options,
 		kgo.SeedBrokers(address), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(100*time.Millisecond))}
 }
 
@@ -52,10 +53,10 @@ func (r *traffic) check(record string) {
 	producer, err := kgo.NewClient(append(r.options, kgo.UnknownTopicRetries(-1))...)
 	r.must(err)
 	defer producer.Close()
-	r.must(producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte(record)}).FirstErr())
+	r.must(producer.ProduceSync(ctx, &kgo.Record{Topic: r.topic, Value: []byte(record)}).FirstErr())
 	r.produced, r.rounds = append(r.produced, record), r.rounds+1
-	consumer, err := kgo.NewClient(append(r.options, kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(100*time.Millisecond),
-		kgo.ConsumerGroup(fmt.Sprint("group", r.rounds)))...)
+	consumer, err := kgo.NewClient(append(r.options, kgo.ConsumeTopics(r.topic), kgo.FetchMaxWait(100*time.Millisecond),
+		kgo.ConsumerGroup(fmt.Sprint(r.topic, r.rounds)))...)
 	r.must(err)
 	defer consumer.Close()
 	var consumed []string
@@ -82,7 +83,7 @@ func (r *traffic) requireDefaults(replicas int, minInSync string) {
 	created, err := create.RequestWith(ctx, client)
 	r.must(err)
 	r.must(kerr.ErrorForCode(created.Topics[0].ErrorCode))
-	for _, topic := range []string{"orders", "defaults"} {
+	for _, topic := range []string{r.topic, "defaults"} {
 		got := ""
 		r.must(cluster.Poll(100*time.Millisecond, func(context.Context) (err error) {
 			got, err = describeDefaults(ctx, client, topic)
@@ -149,16 +150,20 @@ func TestCompose(t *testing.T) {
 	}
 }
 
-// The test follows the comment in compose.yaml.
-func TestComposeWithKafkaControllers(t *testing.T) {
-	needsAll(t)
-	d := newDocker(newHost(t))
+// useKafkaControllers follows the comment in compose.yaml.
+func (d *docker) useKafkaControllers() {
 	text := d.read("compose.yaml")
 	comment := regexp.MustCompile(`  # controller-N-format:\n(  # .*\n)+`).FindString(text)
 	for _, n := range []string{"1", "2", "3"} {
 		services := regexp.MustCompile(`\bN\b`).ReplaceAllString(strings.ReplaceAll(comment, "  # ", "  "), n)
 		d.edit("compose.yaml", regexp.MustCompile(`  controller-`+n+`:\n(    .*\n)+`).FindString(text), services)
 	}
+}
+
+func TestComposeWithKafkaControllers(t *testing.T) {
+	needsAll(t)
+	d := newDocker(newHost(t))
+	d.useKafkaControllers()
 	client := newTraffic(d.host, "localhost:9092")
 	d.sh("docker compose up --wait")
 	client.check("first")
@@ -252,7 +257,7 @@ func TestKubernetes(t *testing.T) {
 		requireVoters(t, k.sh("kubectl exec controller-0 -- kstorage status --partitions --wait"), "0", "1", "2")
 		for _, id := range []string{"3", "4"} {
 			var out strings.Builder
-			err := k.run(strings.Fields("exec controller-0 -- kstorage unregister --dry-run "+id), nil, &out)
+			err := k.run(strings.Fields("exec controller-0 -- kstorage unregister --dry-run "+id), nil, combined(&out))
 			if err == nil || !strings.Contains(out.String(), "not registered") {
 				t.Fatalf("controller %s is still registered: %v\n%s", id, err, &out)
 			}

@@ -42,8 +42,9 @@ type object struct {
 		Selector                 map[string]any
 		ServiceName              string `yaml:"serviceName"`
 		Replicas                 int
+		Ordinals                 ordinals
 		PodManagementPolicy      string                        `yaml:"podManagementPolicy"`
-		UpdateStrategy           struct{ Type string }         `yaml:"updateStrategy"`
+		UpdateStrategy           updateStrategy                `yaml:"updateStrategy"`
 		VolumeClaimTemplates     []struct{ Metadata metadata } `yaml:"volumeClaimTemplates"`
 		Template                 struct {
 			Metadata metadata
@@ -51,6 +52,9 @@ type object struct {
 		}
 	}
 }
+
+// ordinals has no start if the manifest has none. apply then leaves that of a patch.
+type ordinals struct{ Start *int }
 
 type podSpec struct {
 	SecurityContext struct {
@@ -86,6 +90,9 @@ type probe struct {
 
 // check probes the pod's address, as the kubelet does.
 func (p probe) check(ip string) error {
+	if p == (probe{}) { // a container without a probe is ready when it runs
+		return nil
+	}
 	if port := p.TCPSocket.Port; port != "" {
 		conn, err := net.DialTimeout("tcp", net.JoinHostPort(ip, port), time.Second)
 		if err != nil {
@@ -112,6 +119,7 @@ type kubernetes struct {
 	objects []object
 	pods    map[string]*pod
 	claims  map[string]string // their directories
+	starts  map[string]int    // the first ordinal of each StatefulSet
 	pending []string          // pods that the scheduler cannot place
 
 	delayReadiness bool // to save time, only an update waits for the initial delay of the readiness probe
@@ -127,7 +135,7 @@ type pod struct {
 }
 
 func newKubernetes(h *host) *kubernetes {
-	k := &kubernetes{host: h, pods: map[string]*pod{}, claims: map[string]string{}}
+	k := &kubernetes{host: h, pods: map[string]*pod{}, claims: map[string]string{}, starts: map[string]int{}}
 	h.Cleanup(k.killAll)
 	return k
 }
@@ -139,14 +147,18 @@ func (k *kubernetes) sh(script string) string {
 
 const readyReplicas = "--for=jsonpath={.status.readyReplicas}="
 
-func (k *kubernetes) run(args []string, stdin []byte, out io.Writer) error {
+func (k *kubernetes) run(args []string, stdin []byte, out output) error {
 	switch {
 	case cut(&args, "apply -f"):
 		return k.apply(args[0])
 	case len(args) > 2 && args[0] == "wait" && strings.HasPrefix(args[1], readyReplicas):
 		return k.awaitReplicas(strings.TrimPrefix(args[2], "statefulset/"), strings.TrimPrefix(args[1], readyReplicas))
-	case cut(&args, "exec") && k.pods[args[0]] != nil && args[1] == "--":
+	case cut(&args, "patch statefulset") && args[1] == "--patch-file":
+		return k.patch(args[0], args[2])
+	case cut(&args, "exec -i") && k.pods[args[0]] != nil && args[1] == "--":
 		return k.pods[args[0]].main.Load().exec(args[2:], stdin, out)
+	case cut(&args, "exec") && k.pods[args[0]] != nil && args[1] == "--":
+		return k.pods[args[0]].main.Load().exec(args[2:], nil, out)
 	case cut(&args, "delete pvc") && k.claims[args[0]] != "":
 		delete(k.claims, args[0]) // a running pod keeps the volume
 		return nil
@@ -176,6 +188,9 @@ func (k *kubernetes) apply(name string) error {
 		} else if err != nil {
 			return err
 		}
+		if o.Kind == "StatefulSet" && !o.Spec.UpdateStrategy.switchesToOnDelete() {
+			return errors.New(o.Metadata.Name + " needs the strategy OnDelete, with rollingUpdate: null")
+		}
 		k.objects = append(k.objects, o)
 	}
 }
@@ -184,9 +199,14 @@ func (k *kubernetes) apply(name string) error {
 func (k *kubernetes) reconcile() error {
 	surplus := maps.Clone(k.pods)
 	for _, set := range k.objects {
-		for index := range set.Spec.Replicas {
+		if start := set.Spec.Ordinals.Start; start != nil {
+			k.starts[set.Metadata.Name] = *start
+		}
+		for i := range set.Spec.Replicas {
+			index := k.starts[set.Metadata.Name] + i
 			name := fmt.Sprintf("%s-%d", set.Metadata.Name, index)
-			if delete(surplus, name); k.pods[name] == nil && !slices.Contains(k.pending, name) {
+			delete(surplus, name)
+			if k.pods[name] == nil && !slices.Contains(k.pending, name) {
 				if err := k.create(set, name, index); err != nil {
 					return err
 				}
@@ -202,8 +222,8 @@ func (k *kubernetes) create(set object, name string, index int) error {
 		return o.Kind == "Service" && o.Metadata.Name == set.Spec.ServiceName && o.Spec.ClusterIP == "None" &&
 			fmt.Sprint(o.Spec.Selector) == fmt.Sprint(set.Spec.Template.Metadata.Labels)
 	})
-	if i < 0 || set.Spec.PodManagementPolicy != "Parallel" || set.Spec.UpdateStrategy.Type != "OnDelete" {
-		return errors.New(name + " needs a headless Service that selects it, the policy Parallel and the strategy OnDelete")
+	if i < 0 || set.Spec.PodManagementPolicy != "Parallel" {
+		return errors.New(name + " needs a headless Service that selects it, and the policy Parallel")
 	}
 	p := &pod{spec: set.Spec.Template.Spec, stop: make(chan syscall.Signal, 1), ended: make(chan struct{})}
 	domain, always := set.Spec.ServiceName+"."+searchDomains[0], k.objects[i].Spec.PublishNotReadyAddresses

@@ -1,0 +1,76 @@
+//go:build interop && linux
+
+package examples
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"syscall"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// setPatch has the fields of a strategic merge patch that the test models.
+type setPatch struct {
+	Spec struct {
+		Ordinals       ordinals
+		Replicas       int
+		UpdateStrategy updateStrategy `yaml:"updateStrategy"`
+		Template       struct {
+			Spec struct {
+				Containers [1]struct {
+					Name           string
+					Args           []string
+					LivenessProbe  yaml.Node `yaml:"livenessProbe"`
+					ReadinessProbe yaml.Node `yaml:"readinessProbe"`
+				}
+			}
+		}
+	}
+}
+
+type updateStrategy struct {
+	Type          string
+	RollingUpdate yaml.Node `yaml:"rollingUpdate"`
+}
+
+// switchesToOnDelete reports whether apply can replace a rolling update. The API server refuses OnDelete beside a
+// rollingUpdate, which apply removes only for a null.
+func (s updateStrategy) switchesToOnDelete() bool {
+	return s.Type == "OnDelete" && s.RollingUpdate.Tag == "!!null"
+}
+
+// patch changes a StatefulSet until the next apply, and replaces its pods as a rolling update of one pod does.
+func (k *kubernetes) patch(name, file string) error {
+	var patch setPatch
+	decoder := yaml.NewDecoder(strings.NewReader(k.read(file)))
+	decoder.KnownFields(true)
+	if err := decoder.Decode(&patch); err != nil {
+		return err
+	}
+	i := slices.IndexFunc(k.objects, func(o object) bool { return o.Kind == "StatefulSet" && o.Metadata.Name == name })
+	if i < 0 {
+		return errors.New("no such StatefulSet")
+	}
+	set := &k.objects[i].Spec
+	main := &set.Template.Spec.Containers[0]
+	change := patch.Spec.Template.Spec.Containers[0]
+	removesProbes := change.LivenessProbe.Tag == "!!null" && change.ReadinessProbe.Tag == "!!null"
+	strategy := patch.Spec.UpdateStrategy
+	rollsOnePod := patch.Spec.Replicas == 1 && strategy.Type == "RollingUpdate" && strategy.RollingUpdate.Tag == "!!map"
+	if change.Name != main.Name || !removesProbes || !rollsOnePod {
+		return errors.New("the test does not model this patch")
+	}
+	set.Ordinals = patch.Spec.Ordinals
+	set.Replicas = patch.Spec.Replicas
+	main.Args = change.Args
+	main.LivenessProbe = probe{}
+	main.ReadinessProbe = probe{}
+	for pod := range k.pods {
+		if strings.HasPrefix(pod, name+"-") {
+			k.delete(syscall.SIGTERM, pod)
+		}
+	}
+	return k.reconcile()
+}
