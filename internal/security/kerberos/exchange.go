@@ -86,7 +86,7 @@ func (c kdcClient) initialTicket(k *keys, allowed []int32) (*ticket, error) {
 	}
 	for _, key := range k.ofType(r.Secret.EType) { // the version may differ from the KDC's for the same key
 		if plain, err := decrypt(r.Secret, key, keyusage.AS_REP_ENCPART); err == nil {
-			return issued(q, r, plain)
+			return issued(q, k.owner, r, plain)
 		}
 	}
 	return nil, k.outdated()
@@ -139,8 +139,10 @@ func decrypt(data types.EncryptedData, key types.EncryptionKey, usage uint32) (p
 	return plain, err
 }
 
-// issued returns the ticket of a response. plain is its decrypted part.
-func issued(q kdcRequest, r kdcResponse, plain []byte) (*ticket, error) {
+var errOtherPrincipal = errors.New("it is for another principal")
+
+// issued returns the ticket of a response to a client's request. plain is the decrypted part of the response.
+func issued(q kdcRequest, client principal, r kdcResponse, plain []byte) (*ticket, error) {
 	secret, err := unmarshal[responseSecret](plain, asnAppTag.EncASRepPart, asnAppTag.EncTGSRepPart)
 	if err != nil {
 		return nil, err
@@ -148,15 +150,26 @@ func issued(q kdcRequest, r kdcResponse, plain []byte) (*ticket, error) {
 	if secret.Nonce != q.Body.Nonce {
 		return nil, errors.New("it belongs to another request")
 	}
+	server := principal{secret.Server, secret.ServerRealm}
+	if !client.equal(principal{r.Client, r.ClientRealm}) || !q.accepts(server) {
+		return nil, errOtherPrincipal
+	}
 	lifetime := secret.End.Sub(cmp.Or(secret.Start, secret.AuthTime))
 	return &ticket{
-		client:    principal{r.Client, r.ClientRealm},
-		server:    principal{secret.Server, secret.ServerRealm},
+		client:    client,
+		server:    server,
 		sealed:    r.Ticket.Bytes,
 		key:       secret.Key,
 		end:       time.Now().Add(lifetime),
 		renewable: secret.RenewUntil.After(secret.End),
 	}, nil
+}
+
+// accepts reports whether a ticket for a server answers the request. Nothing protects an AS-REQ on its way, so the KDC
+// may have seen another name. A TGS may respond with its TGT for a realm on the way to the server.
+func (q kdcRequest) accepts(server principal) bool {
+	refers := q.Kind == msgtype.KRB_TGS_REQ && server.realm == q.Body.Realm && server.tgtRealm() != ""
+	return refers || server.equal(principal{q.Body.Server, q.Body.Realm})
 }
 
 // grant asks the KDC of a server's realm for a ticket. tgt must be a TGT for that realm.
@@ -179,7 +192,7 @@ func (c kdcClient) grant(tgt *ticket, server principal, options ...int) (*ticket
 	if err != nil {
 		return nil, err
 	}
-	return issued(q, r, plain)
+	return issued(q, tgt.client, r, plain)
 }
 
 // authorize returns the proof that a request comes from the owner of the TGT.
@@ -234,7 +247,8 @@ func (c kdcClient) serviceTicket(tgt *ticket, server principal) (*ticket, error)
 	}
 	for range 1 + maxReferrals {
 		t, err := c.grant(tgt, server, flags.Canonicalize)
-		if _, ok := refusedWith(err, errorcode.KDC_ERR_BADOPTION); ok {
+		// A KDC may lack that option, or replace the server's name because of it.
+		if _, lacks := refusedWith(err, errorcode.KDC_ERR_BADOPTION); lacks || errors.Is(err, errOtherPrincipal) {
 			t, err = c.grant(tgt, server)
 		}
 		if err != nil || t.server.tgtRealm() == "" {
