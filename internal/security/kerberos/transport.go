@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
@@ -38,6 +39,8 @@ type route struct{ network, address string }
 type transport struct {
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
 
+	running atomic.Int32 // the number of requests that wait for a response
+
 	mu     sync.Mutex
 	last   route    // of the last response; it goes first, so that a dead KDC delays only one request
 	asking []string // the addresses of the newest request
@@ -55,6 +58,8 @@ func (t *transport) send(addresses []string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	routes := t.routes(addresses)
+	t.running.Add(1)
+	defer t.running.Add(-1)
 	ended := make(chan attempt, len(routes))
 	reasons := map[route]error{}
 	for started, failed := 0, 0; failed < len(routes); {
@@ -128,11 +133,11 @@ func (t *transport) prefer(r route) {
 	t.last = r
 }
 
-// pending describes the wait for a response.
+// pending describes the wait for a ticket. Between its requests, the client waits only for DNS.
 func (t *transport) pending() issuer.Error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.asking == nil {
+	if t.running.Load() == 0 {
 		return issuer.Error{What: "the DNS lookups for Kerberos take too long", Fix: "check the DNS server"}
 	}
 	return issuer.Error{What: "no KDC responds in time (" + strings.Join(t.asking, ", ") + ")", Fix: fixKDC}

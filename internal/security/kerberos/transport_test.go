@@ -81,6 +81,18 @@ func TestTransport(t *testing.T) {
 	}
 }
 
+// The client looks up the node's name after it has got its TGT.
+func TestPendingNamesWhatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kdc := transport{dial: servers{{"tcp", "a"}: ""}.dial}
+		go kdc.send([]string{"a"}, []byte("request"))
+		synctest.Wait()
+		requireOutcome(t, kdc.pending().What, "no KDC responds in time (a)")
+		time.Sleep(2 * attemptTimeout)
+		requireOutcome(t, kdc.pending().What, "DNS")
+	})
+}
+
 // FuzzKDC responds to every request of a client with the same bytes.
 func FuzzKDC(f *testing.F) {
 	for _, code := range []int32{errorcode.KDC_ERR_PREAUTH_REQUIRED, errorcode.KRB_AP_ERR_SKEW, 1000} {

@@ -159,6 +159,11 @@ func (c *tokenClient) explain(err error) *issuer.Error {
 	call, isCall := errors.AsType[*os.SyscallError](err)
 	op, isOp := errors.AsType[*net.OpError](err)
 	switch {
+	case isOp && op.Op == "proxyconnect":
+		e := c.unavailable("cannot be reached: there is no connection to the proxy " + c.Proxy.Host)
+		e.Fix = fmt.Sprintf("check -D%s.proxyHost and -D%[1]s.proxyPort, or add the server to -Dhttp.nonProxyHosts",
+			c.URL.Scheme)
+		return e
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return c.fail("has a certificate that is not trusted",
 			"add its CA to "+c.TrustStore+": the trust store for the nodes does not apply")

@@ -142,6 +142,19 @@ func TestServerHangs(t *testing.T) {
 	})
 }
 
+func TestProxyIsDown(t *testing.T) {
+	_, err := Server{
+		URL:   &url.URL{Scheme: "https", Host: "issuer.test"},
+		Proxy: &url.URL{Scheme: "http", Host: "proxy.test:3128"},
+		Grant: Fixed(Request{}),
+		dial:  func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed },
+	}.Source()(t.Context())
+	e, ok := errors.AsType[*issuer.Error](err)
+	if !ok || !e.Temporary || !strings.Contains(e.What, "proxy.test:3128") || !strings.Contains(e.Fix, "https.proxyPort") {
+		t.Errorf("%#v", err)
+	}
+}
+
 func TestLifetime(t *testing.T) {
 	for _, test := range []struct {
 		expiresIn         float64
