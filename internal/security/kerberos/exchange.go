@@ -165,7 +165,7 @@ func issued(q kdcRequest, client principal, r kdcResponse, plain []byte) (*ticke
 	}, nil
 }
 
-// accepts reports whether a ticket for a server answers the request. Nothing protects an AS-REQ on its way, so the KDC
+// accepts reports whether a ticket for a server matches the request. Nothing protects an AS-REQ on its way, so the KDC
 // may have seen another name. A TGS may respond with its TGT for a realm on the way to the server.
 func (q kdcRequest) accepts(server principal) bool {
 	refers := q.Kind == msgtype.KRB_TGS_REQ && server.realm == q.Body.Realm && server.tgtRealm() != ""
