@@ -22,6 +22,7 @@ import (
 
 const (
 	callingBrokers = 100
+	firstCaller    = 100 // its node id, which node.commit registers too
 	// callPause is between two calls of a broker without a leader at one address. Kafka's calls came within 0.4 s.
 	callPause = 400 * time.Millisecond
 )
@@ -52,7 +53,7 @@ func (l *lab) recoverUnderBrokers() (time.Duration, error) {
 	}
 	for i := range int32(callingBrokers) {
 		err := survivor.until(func(ctx context.Context) error {
-			_, err := register(ctx, survivor.client, firstBroker+i)
+			_, err := register(ctx, survivor.client, firstCaller+i)
 			return err
 		})
 		if err != nil {
@@ -72,7 +73,7 @@ func (l *lab) recoverUnderBrokers() (time.Duration, error) {
 	defer brokers.Wait()
 	defer cancel()
 	for i := range int32(callingBrokers) {
-		brokers.Go(func() { keepCalling(ctx, survivor.Address, firstBroker+i, log) })
+		brokers.Go(func() { keepCalling(ctx, survivor.Address, firstCaller+i, log) })
 	}
 
 	began := time.Now()
