@@ -116,7 +116,11 @@ func (c *outage) addTopic(t *testing.T) {
 func (c *outage) loseTwo(t *testing.T) {
 	c.addTopic(t)
 	c.lose(t, c.controllers[1:]...)
-	stopServers(t, c.servers[1])
+	if c.controllers[0].broker {
+		killServers(c.servers[1]) // as systemd does in the end: its controlled shutdown waits for a leader
+	} else {
+		stopServers(t, c.servers[1])
+	}
 	c.recover(t)
 }
 

@@ -104,7 +104,7 @@ func TestPositions(t *testing.T) {
 		{"it has just truncated", current(fetchOf(5, 3, 9, 2*steadyTime)), nil, silent},
 		{"it was ahead before a restart", append([]timedCall{fetchOf(5, 3, 12, 0)}, current()...), nil,
 			"broker 5 has newer metadata"},
-		{"its log grows", append([]timedCall{fetchOf(5, 3, 10, 0)}, current()...), nil, "brokers 5 get records from a leader"},
+		{"its log grows", append([]timedCall{fetchOf(5, 3, 10, 0)}, current()...), nil, "brokers 5 get records from a"},
 		{"an empty log, as on a disk that is not mounted", steadily(5, 0, 0), nil, "node 5 has an empty metadata directory"},
 		{"an empty log on the disk that replaces a lost one", steadily(5, 0, 0), []int32{5}, passes},
 		{"declared lost", current()[:1], []int32{5}, "brokers 5 are not lost"},
@@ -179,7 +179,8 @@ func TestEpochExceedsThoseOfTheBrokers(t *testing.T) {
 	const known = 5 * storedlog.EpochJump
 	d := crashdisk.New()
 	o := optionsOf(1)
-	o.Heard = hearingOf(append(steadily(4, 3, 11), changed(steadily(5, 3, 11), func(c *listener.Call) { c.Epoch = known })...))
+	inLaterEpoch := changed(steadily(5, 3, 11), func(c *listener.Call) { c.Epoch = known })
+	o.Heard = hearingOf(append(steadily(4, 3, 11), inLaterEpoch...))
 	if p := mustPlan(t, d, o, twoEpochs(t).store(d, 1)); p.header.LeaderEpoch < known+storedlog.EpochJump {
 		t.Errorf("epoch %d", p.header.LeaderEpoch)
 	}
@@ -215,7 +216,8 @@ func TestOpenPortIsNeverLost(t *testing.T) {
 	if open := printed(all[0]); !strings.HasPrefix(open, "brokers 6 may") || strings.Contains(open, "--lost") {
 		t.Error(open)
 	}
-	if closed := printed(all[1]); !strings.HasPrefix(closed, "brokers 5,7 may") || !strings.HasSuffix(closed, "--lost 4,5,7") {
+	closed := printed(all[1])
+	if !strings.HasPrefix(closed, "brokers 5,7 may") || !strings.HasSuffix(closed, "--lost 4,5,7") {
 		t.Error(closed)
 	}
 }

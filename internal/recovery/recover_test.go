@@ -91,7 +91,8 @@ func TestRecovery(t *testing.T) {
 		t.Errorf("the voters are %+v", v)
 	}
 	part, ok := image.Partition(topicID(9), 0) // which the lost broker has left
-	if !ok || part.LeaderEpoch != 3+storedlog.EpochJump || part.Epoch != 8+1+storedlog.EpochJump || image.NextProducerID() != storedlog.EpochJump {
+	const jump = storedlog.EpochJump
+	if !ok || part.LeaderEpoch != 3+jump || part.Epoch != 8+1+jump || image.NextProducerID() != jump {
 		t.Errorf("partition %+v, next producer id %d: they must be above all that was given before", part,
 			image.NextProducerID())
 	}

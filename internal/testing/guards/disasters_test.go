@@ -12,7 +12,7 @@ func (w *world) askRecover(q question) {
 	survivor := controllers[int(q.node)%len(controllers)]
 	others := w.nodesWhere(func(n *node) bool { return n.controller && n != survivor })
 	if survivor.log() == nil || survivor.metadata().corrupt {
-		w.repair() // the boot line tells its operator whether to recover
+		w.repair() // the boot line says whether to recover
 		return
 	}
 	othersAreLost := slices.Contains([]disaster{hostsGone, namesGone, disksGone, restartedEmpty}, q.disaster)
