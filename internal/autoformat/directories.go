@@ -251,7 +251,7 @@ func (d directories) checkLog(alone bool, marker string) error {
 		return nil
 	}
 	// A controller that is formatted for Kafka before 4.4 has no log until its first start.
-	forOlderKafka := has(c.entries, named(checkpoint.BootstrapName)).IsYes() && !isBesideZeroCheckpoint(own.Path)
+	forOlderKafka := has(c.entries, named(checkpoint.BootstrapName)).IsYes() && !logdir.HasBootstrapCopy(disk.OS, own.Path)
 	onlyCopyLost := alone && len(d.partitions()) > 0
 	if forOlderKafka && marker == "" && !onlyCopyLost {
 		return nil

@@ -3,13 +3,10 @@ package autoformat
 import (
 	"cmp"
 	"context"
-	"os"
 	"time"
 
-	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/autoformat/rendezvous"
-	"kstorage/internal/disk"
 	"kstorage/internal/evidence"
 )
 
@@ -76,21 +73,4 @@ func (n *node) clusterLevel(ctx context.Context, clusterID string) evidence.Valu
 		}
 	}
 	return level
-}
-
-// isBesideZeroCheckpoint reports whether the bootstrap.checkpoint in a directory is only there to stop older servers:
-// no release that needs the file has its level. A file that cannot be read stops the server anyway.
-func isBesideZeroCheckpoint(dir string) bool {
-	name := disk.Join(dir, checkpoint.BootstrapName)
-	f, err := os.Open(name)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	b, err := checkpoint.Read(f, name)
-	if err != nil || len(b.Features) == 0 {
-		return false
-	}
-	lastReader, _ := features.ParseRelease("4.3")
-	return !lastReader.Supports(b.Features[0], true)
 }

@@ -64,7 +64,8 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 	case len(voters) == 1 && st.LearnedID() && !neverStarted: // format can add the id before the first start
 		evidence = "the node has learned its cluster id from it"
 	case len(voters) > 0 && len(r.Snapshots) == 0 && st.lacksBootstrapFile():
-		evidence = "a formatted controller has a zero checkpoint there, or " + checkpoint.BootstrapName + " beside it"
+		evidence = "a formatted controller has a zero checkpoint there, or " + checkpoint.BootstrapName +
+			" of Kafka before 4.4 beside it"
 		newCluster = "only if the cluster has never run, and a script wrote meta.properties: delete that file in each " +
 			"log directory, and let the script run\nkstorage format --config " + st.config.File + " --cluster-id " + st.clusterID
 	default:
@@ -77,8 +78,10 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 	}
 }
 
-// lacksBootstrapFile reports whether the metadata directory was formatted with an id, and has no bootstrap.checkpoint.
+// lacksBootstrapFile reports whether the metadata directory was formatted with an id, and has no bootstrap.checkpoint
+// that stands for a zero checkpoint.
 func (st *Storage) lacksBootstrapFile() bool {
 	_, err := st.fs.Stat(disk.Join(st.config.MetadataDir, checkpoint.BootstrapName))
-	return st.metadata().Properties.Version == metaprops.V1 && errors.Is(err, fs.ErrNotExist)
+	lacks := errors.Is(err, fs.ErrNotExist) || logdir.HasBootstrapCopy(st.fs, st.config.MetadataDir)
+	return st.metadata().Properties.Version == metaprops.V1 && lacks
 }
