@@ -219,6 +219,9 @@ func (c *outage) recover(t *testing.T) (refusals string) {
 		checkRecords(t, c.brokers[0], topic, 2)
 	}
 	c.addTopic(t)
+	if lines, _ := c.servers[1].Lines(0); strings.Contains(strings.Join(lines, "\n"), "restart it") {
+		t.Error("the recovered controller advises a restart of a broker")
+	}
 	return refusals
 }
 

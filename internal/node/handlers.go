@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/record"
 	"kstorage/internal/replica"
 	"kstorage/internal/security"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/wire"
 )
 
@@ -103,6 +104,12 @@ func (h *quorumHandler) warnOfSnapshot(v *replica.View, request raft.Request, re
 	q := request.(*raft.FetchRequest)
 	b := v.Image.Broker(int32(q.Replica.NodeID))
 	if b == nil || !b.StoresTopics() || q.FetchOffset == 0 || q.HighWatermark == raft.Unknown {
+		return
+	}
+	// Every broker gets the snapshot of a recovery, and most lack a few no-ops. recover names those that lack more.
+	const recoveryMargin = 100
+	recovered := storedlog.RecoveredBetween(int32(q.LastFetchedEpoch), int32(r.SnapshotID.Epoch))
+	if recovered && q.FetchOffset+recoveryMargin >= r.SnapshotID.EndOffset {
 		return
 	}
 	if last, _ := h.warnedSnapshot.Swap(b.ID, q.FetchOffset); last != q.FetchOffset {
