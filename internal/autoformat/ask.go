@@ -44,7 +44,7 @@ type report struct {
 	address string // that was asked
 	err     error  // why the response is missing or incomplete
 
-	offer string // of a waiting node: see message
+	offer string // of a waiting node: see rendezvous.Message
 
 	// These are set if HasLeader is.
 	leader   string // its address
@@ -138,16 +138,16 @@ func askLevel(ctx context.Context, c *wire.Client) evidence.Value[features.Metad
 
 // probe sends a Fetch that gets no records. peer is nil if a running controller has responded.
 func probe(ctx context.Context, c *wire.Client, own rendezvous.Status, clusterID *string) (
-	peer *message, _ *raft.FetchResponse, _ error,
+	peer *rendezvous.Message, _ *raft.FetchResponse, _ error,
 ) {
 	fetch := &raft.FetchRequest{ClusterID: clusterID, Replica: noReplica, HighWatermark: raft.NoHighWatermark}
 	response, err := send(ctx, c, fetch, func(q kmsg.Request) {
-		message{Status: own}.attach(&q.(*kmsg.FetchRequest).UnknownTags)
+		rendezvous.Message{Status: own}.Attach(&q.(*kmsg.FetchRequest).UnknownTags)
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	if m, ok := findMessage(&response.(*kmsg.FetchResponse).UnknownTags); ok {
+	if m, ok := rendezvous.FindMessage(&response.(*kmsg.FetchResponse).UnknownTags); ok {
 		return &m, nil, nil
 	}
 	decoded, _, err := raftrpc.DecodeResponse(response)

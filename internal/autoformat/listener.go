@@ -1,7 +1,6 @@
 package autoformat
 
 import (
-	"encoding/json"
 	"net"
 	"slices"
 	"time"
@@ -18,30 +17,6 @@ import (
 // listenTime is how long a node listens before it proposes a cluster. Brokers call the address of a missing controller
 // within 0.6 s, and a leader within 2 s.
 const listenTime = 3 * time.Second
-
-// statusTag is the tagged field of Fetch that has a message as JSON. Kafka numbers its fields from 0.
-const statusTag = 0x6b73
-
-// message is what initial voters exchange. Requests have no settings.
-type message struct {
-	rendezvous.Status
-	Settings rendezvous.Settings `json:"settings,omitempty"`
-	Offer    string              `json:"offer,omitempty"` // the sender's own release of Kafka, if it also takes another
-}
-
-func (m message) attach(tags *kmsg.Tags) {
-	text, _ := json.Marshal(m) // it has only strings, numbers and ids
-	tags.Set(statusTag, text)
-}
-
-func findMessage(tags *kmsg.Tags) (m message, found bool) {
-	tags.Each(func(tag uint32, value []byte) {
-		if tag == statusTag {
-			found = json.Unmarshal(value, &m) == nil
-		}
-	})
-	return m, found
-}
 
 // mustListen reports whether the node listens for listenTime before it bootstraps. The quorum of a lone static voter
 // cannot have grown. A cluster on one machine is for development, where a quick start matters more.
@@ -112,7 +87,7 @@ func (m *host) respond(request kmsg.Request) kmsg.Response {
 	if !isFetch {
 		return nil
 	}
-	from, isProbe := findMessage(&q.UnknownTags)
+	from, isProbe := rendezvous.FindMessage(&q.UnknownTags)
 	if !isProbe {
 		return nil
 	}
@@ -124,7 +99,7 @@ func (m *host) respond(request kmsg.Request) kmsg.Response {
 		signal(m.wake[from.Address])
 	}
 	response := q.ResponseKind().(*kmsg.FetchResponse)
-	message{m.machine.Status(), m.settings, m.offer()}.attach(&response.UnknownTags)
+	rendezvous.Message{Status: m.machine.Status(), Settings: m.settings, Offer: m.offer()}.Attach(&response.UnknownTags)
 	return response
 }
 

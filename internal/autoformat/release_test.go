@@ -50,7 +50,7 @@ func TestChoiceOfEarlierKstorage(t *testing.T) {
 		`{"--release-version or --feature":"metadata.version=33 (4.4-IV2)"}`:                         "4.4",
 		`{"--release-version or --feature":"` + ownLevels + `"}`:                                     "",
 	} {
-		var m message
+		var m rendezvous.Message
 		if err := json.Unmarshal([]byte(`{"nodeId":2,"settings":`+settings+`}`), &m); err != nil {
 			t.Fatal(err)
 		}

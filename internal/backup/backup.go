@@ -19,9 +19,7 @@ type Backup struct{ storedlog.Snapshot }
 // read back.
 func (b *Backup) Write(fsys disk.FS, path string, now time.Time) error {
 	temp := disk.Join(disk.Parent(path), ".kstorage-"+rand.Text()+".tmp") // two runs may overlap
-	h := b.Header
-	h.AppendTime = now.UnixMilli()
-	err := disk.Temp(fsys, temp, 0o600, func(w io.Writer) error { return snapshot.Write(w, h, b.Image.WriteSnapshot) })
+	err := disk.Temp(fsys, temp, 0o600, func(w io.Writer) error { return b.Stream(w, now) })
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ const messageTag = 0x6b73
 type Message struct {
 	Status
 	Settings Settings `json:"settings,omitempty"`
+	Offer    string   `json:"offer,omitempty"` // the sender's own release of Kafka, if it also takes another
 }
 
 // Attach adds the message to the tagged fields of a Fetch request or response.
