@@ -25,8 +25,8 @@ DIST_GO := go1.26.8
 
 # Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
 SLOW := TestScript/kstorage_(start|quorum) TestScript/kfeatures_(cluster|upgrade|dead) TestPages TestChaos \
-  TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestSearch$$ TestPlantedBugs TestScenarios TestReleasedNames \
-  TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit
+  TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestSearch$$ TestPlantedBugs TestScenarios \
+  TestReleasedNames TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit
 
 help: ## Show this list.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)

@@ -18,7 +18,7 @@ var (
 	unheardCluster   = excuse{"no node of the old cluster calls", "format.md", "A cluster none of whose nodes calls"}
 	loneStatic       = excuse{"a lone static voter does not listen", "format.md", "A lone static voter does not listen"}
 	notInFstab       = excuse{"a volume that /etc/fstab does not list", "format.md", "that `/etc/fstab` does not list"}
-	unseenTwin       = excuse{"a node may not see that its id is up", "format.md", "without DESCRIBE cannot see a live one"}
+	unseenTwin       = excuse{"a user may not see a live twin", "format.md", "without DESCRIBE cannot see a live one"}
 	deletedLog       = excuse{"a deleted log before Kafka 4.4", "format.md", "`__cluster_metadata-0` was deleted"}
 	untriedVoters    = excuse{"the command reaches no voter", "upgrade.md", "if the command reaches no voter"}
 	staticTwin       = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
