@@ -29,8 +29,11 @@ func (c *Cluster) dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	peer, isTCP := conn.RemoteAddr().(*net.TCPAddr)
 	if isTCP && c.needsCanonicalName(address) {
-		name := kerberos.CanonicalName(ctx, net.DefaultResolver, peer.AddrPort().Addr())
-		return wire.WithCanonicalName(conn, name), nil
+		return wire.WithCanonicalName(conn, func(ctx context.Context) string {
+			ctx, cancel := context.WithTimeout(ctx, c.options.Settings.ConnectTimeout)
+			defer cancel()
+			return kerberos.CanonicalName(ctx, net.DefaultResolver, peer.AddrPort().Addr())
+		}), nil
 	}
 	return conn, nil
 }

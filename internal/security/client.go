@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 	"time"
 
@@ -99,19 +98,23 @@ func anyName(get Lookup) (bool, error) {
 	return ok && value == "", nil
 }
 
-// TLS returns the configuration for a connection to host, a name or an address. nil: it is not encrypted. The server's
-// certificate may also be for one of otherNames.
-func (c *Client) TLS(host string, otherNames ...string) *tls.Config {
+// TLS returns the configuration for a connection to host, a name or an address. nil: it is not encrypted.
+func (c *Client) TLS(host string) *tls.Config {
+	return c.TLSForAlias(host, func() string { return host })
+}
+
+// TLSForAlias is TLS for a server whose certificate may also be for its own name. ownName is called only if the
+// certificate is not for host.
+func (c *Client) TLSForAlias(host string, ownName func() string) *tls.Config {
 	if c == nil || c.tls == nil {
 		return nil
 	}
 	current := c.tls.current()
-	names := append([]string{host}, otherNames...)
 	config := &tls.Config{
 		ServerName: host,
 		// verify checks the certificate instead, because Go's own check ignores common names.
 		InsecureSkipVerify: true,
-		VerifyConnection:   func(state tls.ConnectionState) error { return c.verify(current.roots, names, state) },
+		VerifyConnection:   func(state tls.ConnectionState) error { return c.verify(current.roots, host, ownName, state) },
 		MinVersion:         c.tls.min,
 		MaxVersion:         c.tls.max,
 		CipherSuites:       c.tls.ciphers,
@@ -134,7 +137,7 @@ func (c *Client) Stores() *Stores {
 
 // verify checks the chain and the name of the server's certificate as a Java client does. If the certificate has no DNS
 // names, as in many clusters, the common name counts.
-func (c *Client) verify(roots *x509.CertPool, names []string, state tls.ConnectionState) error {
+func (c *Client) verify(roots *x509.CertPool, host string, ownName func() string, state tls.ConnectionState) error {
 	leaf := state.PeerCertificates[0]
 	if err := verifyChain(roots, state.PeerCertificates, x509.ExtKeyUsageServerAuth); err != nil {
 		return err
@@ -146,10 +149,10 @@ func (c *Client) verify(roots *x509.CertPool, names []string, state tls.Connecti
 		}
 		return leaf.VerifyHostname(host) == nil
 	}
-	if c.anyName || slices.ContainsFunc(names, isFor) {
+	if c.anyName || isFor(host) || isFor(ownName()) {
 		return nil
 	}
-	return leaf.VerifyHostname(names[0])
+	return leaf.VerifyHostname(host)
 }
 
 // verifyChain verifies the first certificate of chain, with the others as intermediates.

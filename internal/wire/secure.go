@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,15 +28,18 @@ type expiring struct {
 	renew time.Time // from then on, a Client reconnects
 }
 
-// canonical is a connection to a server whose own name is known.
+// canonical is a connection to a server whose own name can be looked up.
 type canonical struct {
 	net.Conn
-	name string
+	lookUp func(context.Context) string
 }
 
-// WithCanonicalName marks a connection for Secure: name is the server's own, and the address has only an alias. The
-// server's Kerberos principal then has this name, and its certificate may.
-func WithCanonicalName(conn net.Conn, name string) net.Conn { return canonical{conn, name} }
+// WithCanonicalName marks a connection for Secure: the address has only an alias, and lookUp returns the server's own
+// name. Its Kerberos principal has this name, and its certificate may. Reverse lookups hang in many networks, so Secure
+// calls lookUp only if it needs the name.
+func WithCanonicalName(conn net.Conn, lookUp func(context.Context) string) net.Conn {
+	return canonical{conn, lookUp}
+}
 
 // AuthError is a failure of the TLS handshake or of SASL on a new connection.
 type AuthError struct {
@@ -104,12 +108,12 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 	if err != nil {
 		return nil, err
 	}
-	name := host
+	ownName := func() string { return host }
 	if named, ok := conn.(canonical); ok {
 		conn = named.Conn
-		name = named.name
+		ownName = sync.OnceValue(func() string { return named.lookUp(ctx) })
 	}
-	if config := c.TLS(host, name); config != nil {
+	if config := c.TLSForAlias(host, ownName); config != nil {
 		limited, cancel := context.WithTimeout(ctx, DialTimeout)
 		defer cancel()
 		encrypted := tls.Client(conn, config)
@@ -121,9 +125,12 @@ func secure(ctx context.Context, conn net.Conn, c *security.Client, self Self, a
 	if c.Mechanism() == nil {
 		return conn, nil
 	}
+	if c.Mechanism().Name() == "GSSAPI" {
+		addr = net.JoinHostPort(ownName(), port)
+	}
 	// A deadline in the past interrupts a read or write.
 	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
-	lifetime, err := authenticate(ctx, conn, c, self, net.JoinHostPort(name, port))
+	lifetime, err := authenticate(ctx, conn, c, self, addr)
 	if err != nil || lifetime == 0 {
 		return conn, err
 	}
