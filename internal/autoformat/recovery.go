@@ -9,20 +9,32 @@ import (
 	"kstorage/internal/client"
 	"kstorage/internal/config"
 	"kstorage/internal/evidence"
+	"kstorage/internal/security"
 	"kstorage/internal/wire"
 )
 
-// FindEmptyVoter asks the process at an address whether it is an initial voter that waits with an empty disk. The
-// request has the TLS and SASL settings of conf, and changes nothing there. dial connects without TLS and SASL.
-func FindEmptyVoter(
-	ctx context.Context, conf *config.Config, dial wire.DialFunc, address string,
-) evidence.Value[rendezvous.Voter] {
+// Prober asks other controllers with the TLS and SASL settings of a node. All its requests share one ticket or token.
+type Prober struct {
+	self       wire.Self
+	protection *security.Client
+	err        error // why the settings cannot be used
+}
+
+// NewProber reads the settings of a node, and does not connect yet.
+func NewProber(conf *config.Config) Prober {
 	protection, err := client.NodeSecurity(conf)
-	if err != nil {
-		return evidence.Missing[rendezvous.Voter]("%v", err)
+	return Prober{wire.Self{ClientID: fmt.Sprint("recover-", conf.NodeID)}, protection, err}
+}
+
+// FindEmptyVoter asks the process at an address whether it is an initial voter that waits with an empty disk. The
+// request changes nothing there. dial connects without TLS and SASL.
+func (p Prober) FindEmptyVoter(
+	ctx context.Context, dial wire.DialFunc, address string,
+) evidence.Value[rendezvous.Voter] {
+	if p.err != nil {
+		return evidence.Missing[rendezvous.Voter]("%v", p.err)
 	}
-	self := wire.Self{ClientID: fmt.Sprint("recover-", conf.NodeID)}
-	c := wire.NewClient(address, self, wire.Secure(protection, self, dial))
+	c := wire.NewClient(address, p.self, wire.Secure(p.protection, p.self, dial))
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

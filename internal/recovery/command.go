@@ -44,6 +44,8 @@ type Command struct {
 	Now           func() time.Time
 	LocalHostName func() string
 	Progress      func(line string)
+
+	prober autoformat.Prober // set by Run
 }
 
 // Result is a recovery that is planned, or done.
@@ -67,6 +69,7 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 		return nil, newProblem(fmt.Sprintf("node %d is not a controller", c.Config.NodeID),
 			"process.roles, "+c.Config.Source("process.roles"), "pass the configuration of the controller to recover")
 	}
+	c.prober = autoformat.NewProber(c.Config)
 	if metaprops.Load(nil, c.Config.MetadataLogDir, nil).Dirs[0].State == metaprops.Empty {
 		return c.runEmpty(ctx)
 	}

@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"kstorage/internal/autoformat"
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/evidence"
 	"kstorage/internal/wire"
@@ -158,7 +157,7 @@ func (c *Command) findEmptyVoter(ctx context.Context, address string) evidence.V
 		return evidence.Missing[rendezvous.Voter]("%v", err)
 	}
 	if len(ips) == 1 {
-		return autoformat.FindEmptyVoter(ctx, c.Config, c.Dial, address)
+		return c.prober.FindEmptyVoter(ctx, c.Dial, address)
 	}
 	var found evidence.Value[rendezvous.Voter]
 	for _, ip := range ips {
@@ -167,7 +166,7 @@ func (c *Command) findEmptyVoter(ctx context.Context, address string) evidence.V
 			continue
 		}
 		dial := func(ctx context.Context, _ string) (net.Conn, error) { return c.Dial(ctx, target) }
-		empty := autoformat.FindEmptyVoter(ctx, c.Config, dial, address) // TLS verifies the name
+		empty := c.prober.FindEmptyVoter(ctx, dial, address) // TLS verifies the name
 		if empty.IsUnknown() {
 			return empty
 		}
