@@ -30,14 +30,20 @@ import (
 // aloneIn returns the options of a controller that is the only voter, static, of clusterA, whose files are in dir/d.
 func aloneIn(t *testing.T, dir string) Options {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Join(dir, "d"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, "d", checkpoint.MetadataDir), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	zero := filepath.Join(dir, "d", checkpoint.MetadataDir, checkpoint.ZeroName)
 	properties := filepath.Join(dir, "server.properties")
 	level := snapshot.FeatureLevel(features.MetadataVersionName, int16(features.DefaultVersion(true, false)))
+	var file strings.Builder
+	fill := func(w *snapshot.Writer) error { return w.Append(level) }
+	if err := snapshot.Write(&file, snapshot.Header{}, fill); err != nil {
+		t.Fatal(err)
+	}
 	for name, content := range map[string]string{
-		filepath.Join(dir, "d", metaprops.FileName):       metaProperties(1, clusterA, dirA),
-		filepath.Join(dir, "d", checkpoint.BootstrapName): snapshotFile(t, level),
+		filepath.Join(dir, "d", metaprops.FileName): metaProperties(1, clusterA, dirA),
+		zero: file.String(),
 		properties: "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://127.0.0.1:0\n" +
 			"controller.listener.names=CONTROLLER\n" +
 			"controller.quorum.voters=1@127.0.0.1:1\nlog.dirs=" + filepath.Join(dir, "d") +

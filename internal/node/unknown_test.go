@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/problem"
 	"kstorage/internal/record"
@@ -66,7 +67,7 @@ func TestRunMeetsUnknownSnapshot(t *testing.T) {
 	footer := header + record.PeekBatch(content[header:]).Size
 	content = slices.Concat(content[:header], record.AppendBatch(nil, record.BatchHeader{BaseOffset: 1},
 		record.Entry{Value: level}, record.Entry{Value: []byte{1, 31, 0, 0}}), content[footer:])
-	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o755), os.WriteFile(path, content, 0o600)); err != nil {
+	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	err = Run(t.Context(), options)
@@ -88,7 +89,7 @@ func TestBootstrapOfOldLevel(t *testing.T) {
 			files["__cluster_metadata-0/00000000000000000000.log"] = string(record.AppendBatch(nil,
 				record.BatchHeader{LeaderEpoch: 1}, record.Entry{Value: valueOf(t, finalized(features.MetadataVersionName, 33))}))
 		}
-		if err := os.Mkdir(filepath.Join(d, "__cluster_metadata-0"), 0o755); err != nil {
+		if err := os.Remove(filepath.Join(d, checkpoint.MetadataDir, checkpoint.ZeroName)); err != nil {
 			t.Fatal(err)
 		}
 		for name, content := range files {
