@@ -9,6 +9,7 @@ import (
 
 	"kstorage/internal/disk"
 	"kstorage/internal/problem"
+	"kstorage/metaprops"
 )
 
 // acceptedName is the file in the metadata directory that records --accept-lost-replicas. The operator runs that
@@ -92,7 +93,8 @@ func (n *node) forgetCleanShutdown() error {
 	if n.DryRun {
 		return nil
 	}
-	for _, dir := range n.dirs.usable() {
+	// A directory that has lost only its meta.properties still has the file.
+	for _, dir := range slices.Concat(n.dirs.usable(), n.dirs.In(metaprops.Empty)) {
 		if err := (store{dir.Path}).remove(cleanShutdownName); err != nil {
 			return err
 		}

@@ -47,8 +47,15 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 		n.loss = &loss{hasReplicas: hasReplicas, hasLog: log.exists, hasRecords: log.hasRecords()}
 		return n.askLeader(ctx)
 	}
-	if image, known := log.image.Get(); known {
+	image, known := log.image.Get()
+	if known {
 		n.warnOfOtherDisk(image)
+	}
+	// A log without the broker's registration is newer than its last shutdown, and cannot show a lost replica.
+	if known && image.Broker(n.Config.NodeID) == nil {
+		if err := n.forgetCleanShutdown(); err != nil {
+			return Result{}, err
+		}
 	}
 	if hasReplicas.IsYes() {
 		if err := n.dropAcceptance(); err != nil {

@@ -308,6 +308,23 @@ func TestAcceptedLossHoldsUntilTheBrokerRuns(t *testing.T) {
 	}
 }
 
+// After a manual format of the metadata directory, the log cannot show that a dropped disk had an eligible replica.
+func TestNewLogEndsTheClaimOfACleanShutdown(t *testing.T) {
+	for _, isNew := range []bool{false, true} {
+		b := newUsedBroker(t, "broker")
+		b.write("d1/"+cleanShutdownName, "")
+		if isNew {
+			b.remove("d1/a-0", "d2/b-0")
+			b.image = metadata.NewImage()
+			b.replay(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.LatestKafka)})
+		}
+		b.expect(b.options(), "nothing$")
+		if claims := b.has("d1/" + cleanShutdownName); claims == isNew {
+			t.Errorf("the log is new: %t; the broker claims a clean shutdown: %t", isNew, claims)
+		}
+	}
+}
+
 func TestControllerWithAnUnreadableLogIsRefused(t *testing.T) {
 	m := newMachine(t, "controller")
 	m.format()

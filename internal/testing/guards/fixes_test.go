@@ -159,7 +159,7 @@ func (w *world) formatStaticVoter(n *node) bool {
 		return false
 	}
 	w.formatByHand(n)
-	w.startNode(n)
+	n.metadata().log = emptyLog(nil) // its zero checkpoint
 	return true
 }
 

@@ -16,6 +16,9 @@ func TestKnownAccidents(t *testing.T) {
 	}
 	separate := with(three, func(s *shape) { s.separateMetadata = true })
 	combined := with(separate, func(s *shape) { s.combined = true }) // events-0 is on the nodes 3 and 11
+	eligible := shape{
+		voters: 5, combined: true, replicas: 2, dataDisks: 2, minISR: 2, minISRFrom: forCluster, elr: true,
+	}
 	loneStatic := with(three, func(s *shape) {
 		s.voters = 1
 		s.static = true
@@ -47,6 +50,10 @@ func TestKnownAccidents(t *testing.T) {
 				{kind: diskLost, node: 11, disk: 1}, {kind: diskLost, node: 11, disk: 2},
 			}, boot},
 			"fix: unclean election"},
+		{"an eligible replica is lost after a clean shutdown, with meta.properties",
+			scenario{eligible, []accident{{kind: hostDead, node: 4},
+				{kind: diskDropped, node: 3, variant: true, settles: true}}, boot},
+			"fix: move the metadata aside"},
 		{"a static list grows", scenario{loneStatic, []accident{after(listEdited, 1)}, boot}, "fix: correct the list"},
 		{"a voter's id is copied", scenario{three, []accident{after(idCopied, 2)}, boot}, "fix: change node.id"},
 		{"a broker's id is copied", scenario{three, []accident{after(idCopied, 11)}, boot}, "fix: change node.id"},
@@ -82,7 +89,7 @@ func TestKnownAccidents(t *testing.T) {
 			scenario{three, nil, question{kind: askRecover, disaster: noNameServer}}, "recover: no"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			for seed := range uint64(3) { // the seed chooses the leader, and the disk of each replica
+			for seed := range uint64(4) { // the seed chooses the leader, and the disk of each replica
 				o := run(t, test.scenario, rand.New(rand.NewPCG(seed, 0)))
 				if o.failure != "" || o.counts[test.want] == 0 {
 					t.Fatalf("want %q\n%s", test.want, o.report(test.scenario))

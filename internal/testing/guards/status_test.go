@@ -111,6 +111,7 @@ func (w *world) stopAsAllowed(n *node, command client.StopQuestion, q question) 
 	if !n.isCurrent() && !inService { // it is down already, and the yes has promised nothing else
 		return
 	}
+	startingUnseen := w.reachesNoBroker(q) && slices.ContainsFunc(w.nodes, (*node).isStarting)
 	w.stopNode(n, true)
 	w.pass(settleTime)
 	w.changeMetadata()
@@ -124,7 +125,13 @@ func (w *world) stopAsAllowed(n *node, command client.StopQuestion, q question) 
 		if !inService || others == 0 || !p.Replicas.Contains(n.id) {
 			continue
 		}
-		if got, want := w.inSync(p), min(w.minimum(image, p), others); got < want {
+		got := w.inSync(p)
+		want := min(w.minimum(image, p), others)
+		switch {
+		case got >= want:
+		case startingUnseen:
+			w.endWith(untriedBrokers)
+		default:
 			w.fail("without %v, %s has %d working replicas in sync, not %d: leader %d, ISR %v",
 				n, p.name, got, want, p.Leader, p.ISR.IDs())
 		}
@@ -174,9 +181,15 @@ func (w *world) askHealth(q question, healthy bool) {
 	}
 }
 
-func (w *world) checkHealthy(q question) {
+func (w *world) reachesNoBroker(q question) bool {
 	hidden := q.firewall && !q.throughBroker
-	reachesNoBroker := hidden || !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.serves })
+	return hidden || !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.serves })
+}
+
+// isStarting reports whether a broker runs, but does not serve yet.
+func (n *node) isStarting() bool { return n.broker && n.power == running && !n.serves }
+
+func (w *world) checkHealthy(q question) {
 	for _, n := range w.nodes {
 		// A broker of Kafka 3.9 does not list fenced brokers. The verdict then says that it covers those with replicas.
 		covered := n.controller || !w.kafka39 || w.committed.last().image.Replicas(n.id) > 0
@@ -196,7 +209,7 @@ func (w *world) checkHealthy(q question) {
 		case w.inSync(p) == p.Replicas.Len():
 		case slices.ContainsFunc(p.ISR.IDs(), isOutOfReach):
 			w.endWith(brokerOutOfReach)
-		case reachesNoBroker && slices.ContainsFunc(p.ISR.IDs(), isStarting):
+		case w.reachesNoBroker(q) && slices.ContainsFunc(p.ISR.IDs(), isStarting):
 			w.endWith(untriedBrokers)
 		default:
 			w.fail("status is healthy, but %s has %d working replicas in sync", p.name, w.inSync(p))
