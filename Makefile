@@ -119,7 +119,8 @@ bench: ## Run the benchmarks, and compare with Apache Kafka; needs Java 17 or ne
 	$(GO) run -tags $(TAGS),bench ./bench
 
 interop: ## Test with real Apache Kafka; needs Java 17 or newer, Maven and MIT Kerberos.
-	$(GO) test -tags $(TAGS),interop -count=1 -timeout 60m -parallel 3 -skip '^TestPages$$' ./interop/... ./docs
+	$(GO) test -tags $(TAGS),interop -count=1 -timeout 60m -parallel 3 -skip '^TestPages$$' \
+	  ./interop/... ./internal/testing/pages
 
 e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under traffic on three Kafka brokers.
 	$(GO) test -tags $(TAGS),interop -count=1 -timeout 3h -v -run '^TestClusterOfKafkaBrokers$$' ./interop \
@@ -128,7 +129,7 @@ e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under
 docs: ## Generate the reference pages, the man pages, docs/benchmarks.svg and the output in the pages.
 	$(GO) test -tags $(TAGS) ./cmd/... ./internal/config ./internal/apis -run TestDocs -update
 	$(GO) test -tags $(TAGS) ./internal/status -run TestReference -update
-	$(GO) test -tags $(TAGS) -count=1 ./docs -update
+	$(GO) test -tags $(TAGS) -count=1 ./internal/testing/pages -update
 
 module: ## Change the path of the Go module to MODULE=host/owner/kstorage in all files.
 	@[ -n '$(MODULE)' ] || { echo 'usage: make module MODULE=host/owner/kstorage' >&2; exit 1; }

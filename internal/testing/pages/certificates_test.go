@@ -1,4 +1,4 @@
-package docs
+package pages
 
 import (
 	"crypto/tls"
@@ -12,7 +12,7 @@ import (
 
 // TestCertificates runs examples/secured/certificates.sh as people may run it by mistake.
 func TestCertificates(t *testing.T) {
-	script, err := filepath.Abs("../examples/secured/certificates.sh")
+	script, err := filepath.Abs(root + "examples/secured/certificates.sh")
 	check(t, err)
 	dir := t.TempDir()
 	for _, test := range []struct{ args, problem string }{

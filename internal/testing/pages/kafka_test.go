@@ -1,6 +1,6 @@
 //go:build interop
 
-package docs
+package pages
 
 import (
 	"path/filepath"
@@ -12,9 +12,9 @@ import (
 
 // TestKafkaPages is TestPages for the pages with commands that need Apache Kafka.
 func TestKafkaPages(t *testing.T) {
-	_, jars, err := kafkajars.Get("../interop/pom.xml")
+	_, jars, err := kafkajars.Get(root + "interop/pom.xml")
 	check(t, err)
-	logConfig, err := filepath.Abs("../interop/java/log4j2.properties")
+	logConfig, err := filepath.Abs(root + "interop/java/log4j2.properties")
 	check(t, err)
 	programs := build(t)
 	check(t, kafkajars.WriteScripts(programs, jars, logConfig))

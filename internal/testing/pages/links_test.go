@@ -1,4 +1,4 @@
-package docs
+package pages
 
 import (
 	"io/fs"
@@ -20,24 +20,24 @@ var (
 	pageName = regexp.MustCompile(`(?:\\?"([^"\\\n]+)\\?" in )?\b(docs/[\w-]+\.md)(#[\w-]+)?`)
 )
 
-func TestLinks(t *testing.T) { checkLinks(t, "..") }
+func TestLinks(t *testing.T) { checkLinks(t, root) }
 
 // checkInstalled checks the copy of the manual that make install writes.
 func checkInstalled(t *testing.T, programs string) {
 	prefix := t.TempDir()
-	install := exec.Command("make", "-C", "..", "install", "BIN="+programs, "DESTDIR=", "PREFIX="+prefix)
+	install := exec.Command("make", "-C", root, "install", "BIN="+programs, "DESTDIR=", "PREFIX="+prefix)
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	checkLinks(t, filepath.Join(prefix, "share/doc/kstorage"))
 }
 
-// checkLinks checks the relative links of the manual below root.
-func checkLinks(t *testing.T, root string) {
+// checkLinks checks the relative links of the manual below top.
+func checkLinks(t *testing.T, top string) {
 	for _, pattern := range []string{"*.md", "docs/*.md"} {
-		names, err := filepath.Glob(filepath.Join(root, pattern))
+		names, err := filepath.Glob(filepath.Join(top, pattern))
 		if err != nil || len(names) == 0 {
-			t.Fatalf("%s has no %s: %v", root, pattern, err)
+			t.Fatalf("%s has no %s: %v", top, pattern, err)
 		}
 		for _, name := range names {
 			for _, m := range link.FindAllStringSubmatch(read(t, name), -1) {
@@ -70,7 +70,7 @@ func anchorOf(title string) string {
 // The pages and headings that messages, comments and examples name exist.
 func TestNamedPages(t *testing.T) {
 	for _, dir := range []string{"checkpoint", "cmd", "examples", "features", "format", "internal", "metaprops"} {
-		check(t, filepath.WalkDir("../"+dir, func(file string, d fs.DirEntry, err error) error {
+		check(t, filepath.WalkDir(root+dir, func(file string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || dir != "examples" && filepath.Ext(file) != ".go" {
 				return err
 			}
@@ -90,15 +90,14 @@ func checkNamedPages(t *testing.T, file, line string) {
 		if m[1] != "" {
 			anchor = anchorOf(m[1])
 		}
-		checkTarget(t, file, "../"+m[2], anchor)
+		checkTarget(t, file, root+m[2], anchor)
 	}
 }
 
 // The README is the index of the manual.
 func TestEveryPageIsListed(t *testing.T) {
-	const index = "../README.md"
 	for _, name := range pages(t) {
-		if name != index && !strings.Contains(read(t, index), "](docs/"+name+")") {
+		if name != readme && !strings.Contains(read(t, readme), "](docs/"+filepath.Base(name)+")") {
 			t.Errorf("the README has no link to %s", name)
 		}
 	}

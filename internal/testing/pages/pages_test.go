@@ -1,4 +1,4 @@
-// Package docs tests the README and the pages in this directory. It runs their commands and compares the output with
+// Package pages tests the README and the pages in docs/. It runs their commands and compares the output with
 // the page.
 //
 // The word after ``` says what a block is:
@@ -23,8 +23,9 @@
 //	needs=kafka         the commands need Apache Kafka: only make interop runs them
 //	terminal=own        the commands keep running, as in a terminal of their own
 //
-// To write the output into the pages, run go test ./docs -update. Add -tags interop for the output of Kafka.
-package docs
+// To write the output into the pages, run go test ./internal/testing/pages -update. Add -tags interop for the output of
+// Kafka.
+package pages
 
 import (
 	"flag"
@@ -42,6 +43,12 @@ import (
 	"kstorage/internal/testing/nodetest"
 )
 
+const (
+	root   = "../../../"
+	docs   = root + "docs/"
+	readme = root + "README.md"
+)
+
 var update = flag.Bool("update", false, "write the output of the commands into the pages")
 
 func TestMain(m *testing.M) {
@@ -55,11 +62,11 @@ func TestMain(m *testing.M) {
 // pages returns the paths of all pages with commands to test.
 func pages(t *testing.T) []string {
 	t.Helper()
-	names, err := filepath.Glob("*.md")
+	names, err := filepath.Glob(docs + "*.md")
 	if err != nil || len(names) == 0 {
 		t.Fatal("no pages", err)
 	}
-	return append(names, "../README.md")
+	return append(names, readme)
 }
 
 func read(t *testing.T, file string) string {
@@ -123,7 +130,7 @@ func build(t *testing.T) string {
 // Blocks that are extracts from examples/ are in these files, whatever their indentation.
 func TestExtracts(t *testing.T) {
 	all := ""
-	check(t, filepath.WalkDir("../examples", func(file string, d fs.DirEntry, err error) error {
+	check(t, filepath.WalkDir(root+"examples", func(file string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			all += flush(read(t, file))
 		}
@@ -162,11 +169,11 @@ var (
 // Operators copy from the raw Markdown during an outage. So no page has a comment, an option for the test, or a command
 // that deletes a disk.
 func TestNoScaffolding(t *testing.T) {
-	top, err := filepath.Glob("../*.md")
+	top, err := filepath.Glob(root + "*.md")
 	check(t, err)
-	here, err := filepath.Glob("*.md")
+	manual, err := filepath.Glob(docs + "*.md")
 	check(t, err)
-	for _, name := range append(top, here...) {
+	for _, name := range append(top, manual...) {
 		for _, found := range scaffolding.FindAllString(generatedMarker.ReplaceAllString(read(t, name), "$1"), -1) {
 			t.Errorf("%s has %q. What the test needs belongs in %s", name, found, planFile(name))
 		}
@@ -175,7 +182,7 @@ func TestNoScaffolding(t *testing.T) {
 
 // checkPage runs the steps of a page and compares their output.
 func checkPage(t *testing.T, programs, name string, steps []step) {
-	examples, err := filepath.Abs("../examples")
+	examples, err := filepath.Abs(root + "examples")
 	check(t, err)
 	r := &runner{programs: programs, examples: examples, dir: nodetest.Scratch(t), outputs: t.TempDir()}
 	ended := r.run(t, steps)
@@ -217,7 +224,7 @@ var (
 
 // Each statement in proposals.md that is implemented names the scripts or tests that show it, and these exist.
 func TestProposals(t *testing.T) {
-	rows := statement.FindAllStringSubmatch(read(t, "proposals.md"), -1)
+	rows := statement.FindAllStringSubmatch(read(t, docs+"proposals.md"), -1)
 	if len(rows) == 0 {
 		t.Fatal("no statements")
 	}
@@ -227,9 +234,9 @@ func TestProposals(t *testing.T) {
 			t.Errorf("nothing shows: %s", row[1])
 		}
 		for _, name := range names {
-			files, text := "../testdata/script/"+name[1]+".txtar", ""
+			files, text := root+"testdata/script/"+name[1]+".txtar", ""
 			if dir, test, ok := strings.Cut(name[1], " "); ok {
-				files, text = "../"+dir+"/*_test.go", "\nfunc "+test+"("
+				files, text = root+dir+"/*_test.go", "\nfunc "+test+"("
 			}
 			found, _ := filepath.Glob(files)
 			if !slices.ContainsFunc(found, func(file string) bool { return strings.Contains(read(t, file), text) }) {

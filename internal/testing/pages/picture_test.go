@@ -1,4 +1,4 @@
-package docs
+package pages
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const picture = "benchmarks.svg"
+const picture = docs + "benchmarks.svg"
 
 // pictured are the rows that the picture shows.
 var pictured = []string{
@@ -20,7 +20,7 @@ var pictured = []string{
 
 // benchmarks.svg and the README show figures of benchmarks.md.
 func TestPicture(t *testing.T) {
-	page := read(t, "benchmarks.md")
+	page := read(t, docs+"benchmarks.md")
 	drawn := draw(t, page)
 	if *update {
 		check(t, os.WriteFile(picture, []byte(drawn), 0o644))
@@ -28,7 +28,7 @@ func TestPicture(t *testing.T) {
 	if read(t, picture) != drawn {
 		t.Errorf("%s does not show the figures of benchmarks.md. To draw it again, run make docs", picture)
 	}
-	shown := comparison.FindAllString(read(t, "../README.md"), -1)
+	shown := comparison.FindAllString(read(t, readme), -1)
 	if len(shown) == 0 {
 		t.Error("the README has no figures")
 	}

@@ -1,4 +1,4 @@
-package docs
+package pages
 
 import (
 	"errors"
@@ -94,7 +94,7 @@ func applyPlan(file string, plan []byte, visible []step) ([]step, error) {
 		var s step
 		switch verb {
 		case "continue":
-			earlier, err := loadSteps(options)
+			earlier, err := loadSteps(docs + options)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}

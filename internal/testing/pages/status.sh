@@ -2,7 +2,7 @@
 # Makes docs/status.png: the status page of a cluster that has lost one of its three controllers. It needs Go, curl and
 # chromium.
 set -eu
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../../.."
 dir=$(mktemp -d)
 trap 'kill $pids 2>/dev/null || :; wait; rm -r "$dir"' EXIT
 pids=
