@@ -70,7 +70,7 @@ func TestAutoEditedVoters(t *testing.T) {
 
 // TestAutoHearsKafkaBroker empties the only controller under a running broker, which keeps calling its address.
 func TestAutoHearsKafkaBroker(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	for _, r := range []*release{lab.kafka, kafka39(t)} {
 		dir := t.TempDir()
 		controller := quorumOf(t, dir, 1)[0]

@@ -14,17 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/errorcode"
-	"kstorage/interop/kafkajars"
+	"kstorage/interop/sweep"
 	"kstorage/metaprops"
 )
-
-func onlyWithAll(t *testing.T) {
-	t.Helper()
-	if !all() {
-		t.Skip("it needs INTEROP_ALL=1")
-	}
-	t.Parallel()
-}
 
 // autoKafka is an engine that runs `kstorage format --auto && kafka-server-start.sh`. flags are more options of format.
 func autoKafka(r *release, flags ...string) engine {
@@ -48,12 +40,7 @@ func startAuto(t *testing.T, n *node, flags ...string) *server {
 
 func kafka39(t *testing.T) *release {
 	t.Helper()
-	jars, err := kafkajars.Version("pom.xml", "3.9.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := newRelease("3.9.1", jars)
-	r.jars = withoutLog4j1(t, jars)
+	r, _ := releaseOf(t, "3.9.1")
 	return r
 }
 
@@ -92,7 +79,7 @@ func waitVoters(t *testing.T, nodes ...*node) {
 // TestAutoReplacesEachDisk runs three combined Kafka nodes with one line. An empty node binds its controller listener
 // until its old broker session has expired, so the running nodes connect to it meanwhile.
 func TestAutoReplacesEachDisk(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	dir, line := t.TempDir(), autoKafka(lab.kafka)
 	var nodes []*node
 	for id := 1; id <= 3; id++ {
@@ -121,7 +108,7 @@ func TestAutoReplacesEachDisk(t *testing.T) {
 
 // TestAutoKafka39 bootstraps Kafka 3.9. A later controller gets its files from the cluster's level alone.
 func TestAutoKafka39(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	dir, older := t.TempDir(), kafka39(t)
 	nodes := quorumOf(t, dir, 3)
 	servers := startAll(t, autoKafka(older, "--kafka-version", "3.9.1"), nodes...)
@@ -151,7 +138,7 @@ func TestAutoKafka39(t *testing.T) {
 }
 
 func TestAutoStaticQuorum(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	nodes, line := quorumOf(t, t.TempDir(), 3), autoKafka(lab.kafka)
 	for _, n := range nodes {
 		n.write(t, staticVoters(nodes...))
@@ -163,14 +150,14 @@ func TestAutoStaticQuorum(t *testing.T) {
 	checkOneCluster(t, nodes...)
 }
 
-// TestAutoSecured bootstraps with client certificates and an authorizer. Without INTEROP_ALL, only one controller is
+// TestAutoSecured bootstraps with client certificates and an authorizer. Outside the sweep, only one controller is
 // Kafka. Then a broker joins whose user has only the permission that every broker has.
 func TestAutoSecured(t *testing.T) {
 	t.Parallel()
 	c := newSecuredCluster(t, 3, 3)
 	var servers []*server
 	for i, n := range c.controllers {
-		if i == 0 || all() {
+		if i == 0 || sweep.Enabled(t) {
 			servers = append(servers, autoKafka(lab.kafka).start(t, n))
 		} else {
 			servers = append(servers, startAuto(t, n))
@@ -214,7 +201,7 @@ func TestAutoSecured(t *testing.T) {
 // TestAutoKeepsOtherReplicas loses the disk of the last replica in sync, and follows the advice. Kafka 3.9 has no
 // eligible leader replicas. A broker that keeps its metadata directory is just as empty.
 func TestAutoKeepsOtherReplicas(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t), "data disk": lab.kafka} {
 		t.Run(name, func(t *testing.T) {
 			dir, line := t.TempDir(), autoKafka(r)

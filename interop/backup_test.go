@@ -15,11 +15,7 @@ import (
 // TestStatusAndBackup runs both commands against a leader of each kind, with TLS, SASL and ACLs.
 func TestStatusAndBackup(t *testing.T) {
 	t.Parallel()
-	engines := []engine{ofKstorage, ofKafka}
-	if all() {
-		engines = append(engines, engineOf(t, "3.9.1"))
-	}
-	for _, e := range engines {
+	for _, e := range []engine{ofKstorage, ofKafka, engineOf(t, "3.9.1")} {
 		t.Run(e.name, func(t *testing.T) {
 			c := startOperated(t, e)
 			c.checkBackup(t)

@@ -4,7 +4,6 @@ package interop
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -12,17 +11,15 @@ import (
 	"testing"
 
 	"kstorage/features"
+	"kstorage/interop/sweep"
 )
 
 // levels are tested in each run: the newest, the oldest default of a Kafka 4 release, and one below 4.0.
 var levels = []string{"4.4-IV2", "4.0-IV3", "3.9-IV0"}
 
-// all reports whether every level and every release is tested, which takes half an hour.
-func all() bool { return os.Getenv("INTEROP_ALL") != "" }
-
-// testedLevels returns all levels that Kafka 4.4 reads if INTEROP_ALL is set, else levels.
-func testedLevels() []string {
-	if !all() {
+// testedLevels returns levels, or in a sweep all levels that Kafka 4.4 reads.
+func testedLevels(t *testing.T) []string {
+	if !sweep.Enabled(t) {
 		return levels
 	}
 	var names []string
@@ -57,7 +54,7 @@ var scram = []string{
 // everything that format wrote.
 func TestServersBoot(t *testing.T) {
 	t.Parallel()
-	for _, level := range testedLevels() {
+	for _, level := range testedLevels(t) {
 		t.Run(level, func(t *testing.T) {
 			t.Parallel()
 			t.Run("initial controllers with an observer and a broker", func(t *testing.T) {

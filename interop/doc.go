@@ -1,18 +1,19 @@
 // Package interop tests kstorage and kfeatures against real Apache Kafka. Kafka's tools and servers read what kstorage
 // wrote, and kstorage reads what they wrote. kfeatures and kafka-features send the same requests to clusters of both.
 //
-//	make interop        go test -tags interop -count=1 -timeout 60m ./interop/...
+//	make interop                                        all tests
+//	go test -tags interop ./interop -run TestRoll       one test
 //
 // The build tag keeps these tests out of `go test ./...`, which needs only Go. They need a JDK, version 17 or newer,
 // and Maven until the jars are fetched. If one of them is missing, the tests fail and name it: a skipped interop test
-// proves nothing. A run takes less than ten minutes on two cores, and half an hour with INTEROP_ALL.
+// proves nothing. Each scenario runs by default. Only sweeps need INTEROP_ALL: see package sweep.
 //
 // Maven fetches Kafka's jars with pom.xml, once per version, into the user's cache directory. Environment variables
 // change the defaults:
 //
-//	INTEROP_KAFKA     the version of Kafka (default: the one in pom.xml). The tests expect what 4.4.0 does. The test
-//	                  of older clients always uses 4.0.0 as well.
-//	INTEROP_ALL       1: test every metadata.version from 3.3-IV3 to 4.4-IV2, and every release from 3.9 on
+//	INTEROP_KAFKA     the version of Kafka (default: the one in pom.xml). The tests expect what 4.4.0 does. Tests of
+//	                  older releases choose their own.
+//	INTEROP_ALL       1: also run the sweeps, such as every metadata.version from 3.3-IV3 to 4.4-IV2
 //	INTEROP_CACHE     the directory for the jars, and for archives with which servers start faster (default: kstorage in
 //	                  the user's cache directory)
 //	INTEROP_KRB5      a directory with Debian's unpacked packages of MIT Kerberos (default: the installed programs)
@@ -25,5 +26,6 @@
 // itself. No test sleeps: it waits for a line in a server's log, or polls until the response is right, always with a
 // timeout. A test that fails prints the end of its servers' logs.
 //
-// Package kafkacontroller, in a subdirectory, compares the decisions of active controllers.
+// Package kafkacontroller, in a subdirectory, compares the decisions of active controllers. Package examples runs the
+// deployment examples.
 package interop

@@ -20,8 +20,8 @@ import (
 )
 
 // TestDowngradeToKafka bootstraps a cluster with mTLS and without a cluster id, and leaves 4.4-KIP1262 while a voter is
-// down. A Kafka broker joins and stores a record. Then Kafka runs on all directories of kstorage. With INTEROP_ALL, a
-// dynamic quorum does the same: its zero checkpoints have a ClusterIdRecord too.
+// down. A Kafka broker joins and stores a record. Then Kafka runs on all directories of kstorage. A dynamic quorum
+// does the same: its zero checkpoints have a ClusterIdRecord too.
 func TestDowngradeToKafka(t *testing.T) {
 	t.Parallel()
 	t.Run("unformatted", func(t *testing.T) {
@@ -32,9 +32,6 @@ func TestDowngradeToKafka(t *testing.T) {
 		}
 		c.run(t)
 	})
-	if !all() {
-		return
-	}
 	t.Run("dynamic", func(t *testing.T) {
 		c := newDowngraded(t)
 		for _, n := range c.controllers {

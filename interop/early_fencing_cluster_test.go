@@ -15,12 +15,18 @@ import (
 	harness "kstorage/internal/testing/cluster"
 )
 
-const defaultSessionTimeout = 9 * time.Second
+const (
+	defaultSession = 9 * time.Second
+	// longSession is for tests that depend on the order of failures, or on witnesses. A witness must respond within a
+	// quarter of the session timeout, also on a busy machine.
+	longSession = 16 * time.Second
+)
 
 // watchedCluster has kstorage controllers whose probes reach its Kafka brokers.
 type watchedCluster struct {
 	*testing.T
-	settings    []string // of all nodes
+	session     time.Duration // broker.session.timeout.ms
+	settings    []string      // of all nodes
 	controllers harness.Quorum
 	ports       []int              // of the controllers
 	status      map[int]string     // addresses, by node id
@@ -38,10 +44,10 @@ type watchedBroker struct {
 }
 
 // startWatchedCluster starts controllers whose listeners have a security protocol.
-func startWatchedCluster(t *testing.T, controllers int, protocol string) *watchedCluster {
-	c := &watchedCluster{T: t, status: map[int]string{}}
+func startWatchedCluster(t *testing.T, controllers int, protocol string, session time.Duration) *watchedCluster {
+	c := &watchedCluster{T: t, session: session, status: map[int]string{}}
 	c.settings, _ = mutualTLS(t)
-	c.settings = append(c.settings, noElections,
+	c.settings = append(c.settings, noElections, fmt.Sprint("broker.session.timeout.ms=", session.Milliseconds()),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_PLAINTEXT,CONTROLLER:"+protocol)
 	c.controllers = harness.NewQuorum(t.TempDir(), controllers, c.settings...)
 	for _, n := range c.controllers {
@@ -154,7 +160,7 @@ func (c *watchedCluster) awaitArmed() {
 			c.await(c.controllers[c.active], `%s.* brokerEpoch=%s address=\S+:%d`, portWatched, c.awaitRegistration(b), port)
 		}
 	}
-	time.Sleep(time.Until(c.quiet.Add(defaultSessionTimeout))) // the rule is one of time
+	time.Sleep(time.Until(c.quiet.Add(c.session))) // the rule is one of time
 }
 
 func (c *watchedCluster) awaitEarlyFencing(b *watchedBroker) {

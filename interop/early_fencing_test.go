@@ -23,6 +23,7 @@ import (
 
 	harness "kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
+	"kstorage/interop/sweep"
 )
 
 // Parts of a controller's log.
@@ -34,7 +35,7 @@ const (
 
 func TestEarlyFencingOfKilledBroker(t *testing.T) {
 	t.Parallel()
-	c := startWatchedCluster(t, 1, "SSL")
+	c := startWatchedCluster(t, 1, "SSL", defaultSession)
 	b := c.addBroker()
 	c.startBroker(b)
 	c.awaitArmed()
@@ -115,14 +116,14 @@ func (c *watchedCluster) runLightBroker(done func() bool) {
 
 // TestEarlyFencingUnderFaults causes faults that are no crash, then false evidence, then a crash.
 func TestEarlyFencingUnderFaults(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	for _, protocol := range []string{"PLAINTEXT", "SSL"} {
 		t.Run(protocol, func(t *testing.T) {
+			if protocol == "PLAINTEXT" {
+				sweep.Only(t)
+			}
 			t.Parallel()
-			startWatchedCluster(t, 3, protocol).causeFaults()
+			startWatchedCluster(t, 3, protocol, longSession).causeFaults()
 		})
 	}
 }
@@ -191,14 +192,11 @@ func (c *watchedCluster) causeFaults() {
 // TestEarlyFencingAfterDeadHost fails both replicas of a partition. The first one returns with a new disk, so the
 // second one must stay the last ISR member.
 func TestEarlyFencingAfterDeadHost(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	for name, crashes := range map[string]bool{"crash": true, "sidecar": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			startWatchedCluster(t, 1, "PLAINTEXT").failBothReplicas(crashes)
+			startWatchedCluster(t, 1, "PLAINTEXT", longSession).failBothReplicas(crashes)
 		})
 	}
 }
@@ -218,7 +216,7 @@ func (c *watchedCluster) failBothReplicas(crashes bool) {
 	writes.awaitFullISR()
 
 	c.check(first.Signal(syscall.SIGSTOP)) // like a dead host, it closes no connection
-	time.Sleep(4 * time.Second)            // two heartbeat intervals, so that its session ends first
+	time.Sleep(6 * time.Second)            // three heartbeat intervals, so that its session ends first
 	if crashes {
 		c.check(second.Crash())
 		c.startBroker(second)

@@ -27,7 +27,7 @@ var lightBrokerCount = flag.Int("light-brokers", 0, "brokers in TestFailoverWith
 // TestFailoverWithMutualTLS kills the active controller of many light brokers. None may be fenced.
 func TestFailoverWithMutualTLS(t *testing.T) {
 	if *lightBrokerCount == 0 {
-		t.Skip("needs an idle machine, and -light-brokers=1000")
+		t.Skip("sweep: run this load test alone on an idle machine, with -light-brokers=1000")
 	}
 	check := func(err error) {
 		t.Helper()

@@ -87,7 +87,7 @@ var modes = []struct {
 // info of each tool prints about both, and every entry of the zero checkpoint as DumpLogSegments prints it.
 func TestKafkaReadsFormatted(t *testing.T) {
 	t.Parallel()
-	for _, level := range testedLevels() {
+	for _, level := range testedLevels(t) {
 		for _, mode := range modes {
 			t.Run(level+" "+mode.name, func(t *testing.T) {
 				dir := t.TempDir()

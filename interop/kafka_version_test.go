@@ -9,26 +9,31 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"kstorage/features"
 	"kstorage/interop/kafkajars"
+	"kstorage/interop/sweep"
 )
 
 // olderKafkas are versions of Kafka whose servers read other files than those of 4.4. kstorage writes them when it lies
 // in a distribution of such a version, in place of kafka-storage.sh.
 var olderKafkas = []string{"4.0.0", "3.9.1", "4.1.1", "4.2.0", "4.3.0"}
 
-// testedKafkas returns all of olderKafkas if INTEROP_ALL is set, else the first.
-func testedKafkas() []string {
-	if all() {
+// testedKafkas returns the first of olderKafkas, or in a sweep all of them.
+func testedKafkas(t *testing.T) []string {
+	if sweep.Enabled(t) {
 		return olderKafkas
 	}
 	return olderKafkas[:1]
 }
 
-// engineOf returns the servers of an older Kafka, and kstorage in the distribution of that to format for them.
-func engineOf(t *testing.T, version string) engine {
+// olderReleases has one *release for each version, so that only one test makes its archive.
+var olderReleases sync.Map
+
+// releaseOf returns an older Kafka, and the directory with its jars.
+func releaseOf(t *testing.T, version string) (*release, string) {
 	t.Helper()
 	jars, err := kafkajars.Version("pom.xml", version)
 	if err != nil {
@@ -38,6 +43,14 @@ func engineOf(t *testing.T, version string) engine {
 	if strings.HasPrefix(version, "3.") {
 		r.jars = withoutLog4j1(t, jars)
 	}
+	shared, _ := olderReleases.LoadOrStore(version, r)
+	return shared.(*release), jars
+}
+
+// engineOf returns the servers of an older Kafka, and kstorage in the distribution of that to format for them.
+func engineOf(t *testing.T, version string) engine {
+	t.Helper()
+	r, jars := releaseOf(t, version)
 	return engine{"Kafka " + version, inDistribution(t, jars), r.start}
 }
 
@@ -88,7 +101,7 @@ func withoutLog4j1(t *testing.T, jars string) string {
 // directories and upgrades the cluster to 4.4.
 func TestKafkaVersion(t *testing.T) {
 	t.Parallel()
-	for _, version := range testedKafkas() {
+	for _, version := range testedKafkas(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			older := engineOf(t, version)

@@ -26,6 +26,7 @@ type outage struct {
 // TestLostMajority loses two of three controllers, runs the commands of docs/disaster-recovery.md, and follows what
 // they print. The brokers never restart.
 func TestLostMajority(t *testing.T) {
+	t.Parallel()
 	const autoJoin = "controller.quorum.auto.join.enable=true"
 	ours := engine{name: "kstorage", start: func(t *testing.T, n *node) *server { return startAuto(t, n) }}
 	newest := autoKafka(lab.kafka)
@@ -37,13 +38,13 @@ func TestLostMajority(t *testing.T) {
 		c.loseTwoAfterOldDisk(t)
 	})
 	t.Run("kstorage static", func(t *testing.T) {
-		onlyWithAll(t)
+		t.Parallel()
 		c := &outage{kafka: newest, static: true, waiting: true}
 		c.boot(t, ours, "controller")
 		c.loseTwo(t)
 	})
 	t.Run("kstorage mTLS", func(t *testing.T) {
-		onlyWithAll(t)
+		t.Parallel()
 		settings, _ := mutualTLS(t)
 		c := &outage{kafka: newest, waiting: true, settings: filepath.Join(t.TempDir(), "client.properties")}
 		writeFile(t, c.settings, strings.Join(append(settings, "security.protocol=SSL"), "\n"))
@@ -52,21 +53,21 @@ func TestLostMajority(t *testing.T) {
 		c.loseTwo(t)
 	})
 	t.Run("Kafka dynamic", func(t *testing.T) {
-		onlyWithAll(t)
+		t.Parallel()
 		c := &outage{kafka: newest}
 		c.boot(t, newest, "controller")
 		c.loseTwo(t)
 		c.loseAll(t)
 	})
 	t.Run("Kafka 3.9 static", func(t *testing.T) {
-		onlyWithAll(t)
+		t.Parallel()
 		c := &outage{kafka: autoKafka(kafka39(t), "--kafka-version", "3.9"), static: true}
 		c.boot(t, c.kafka, "controller")
 		c.loseTwo(t)
 		c.loseAll(t)
 	})
 	t.Run("Kafka combined", func(t *testing.T) {
-		onlyWithAll(t)
+		t.Parallel()
 		c := &outage{kafka: newest, waiting: true}
 		c.boot(t, newest, "broker,controller", autoJoin)
 		c.loseTwo(t)

@@ -278,7 +278,7 @@ func appendToLast(t *testing.T, n *node, data []byte) {
 
 // TestRaftlogOpensKafka kills busy Kafka controllers and a broker, and opens their logs with raftlog.
 func TestRaftlogOpensKafka(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	dir := t.TempDir()
 	var nodes []*node
 	for id := 1; id <= 3; id++ {

@@ -11,9 +11,6 @@ import (
 // TestRepeatedReassignment executes a reassignment twice, which is how Kafka's manual changes a throttle, and cancels
 // it. The fetches of the target broker wait for more bytes than there are, so that it never catches up.
 func TestRepeatedReassignment(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	dir := t.TempDir()
 	controller := quorumOf(t, dir, 1)[0]

@@ -254,7 +254,7 @@ func TestDisasterRecovery(t *testing.T) {
 // TestMistakenRecovery recovers a controller without the copy of a broker that lives and knows more. The broker stops
 // and keeps its data, and there is a way back. The voters are in the configuration, and two of them are brokers, too.
 func TestMistakenRecovery(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	dir := t.TempDir()
 	dirs := []string{"d1"}
 	first, second := newNode(t, dir, 1, "broker,controller", dirs), newNode(t, dir, 2, "broker,controller", dirs)

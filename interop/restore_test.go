@@ -83,9 +83,6 @@ func TestRestore(t *testing.T) {
 // TestRestoreUnderRunningConsumer restores a backup while a consumer of Kafka 3.9 runs. The consumer has seen a higher
 // leader epoch than the backup has, and must read the records of the new cluster from the first one.
 func TestRestoreUnderRunningConsumer(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	controller := quorumOf(t, t.TempDir(), 1)[0]
 	broker := newNode(t, t.TempDir(), 2, "broker", []string{"d1"}).write(t, bootstrapServers(controller))

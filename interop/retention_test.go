@@ -16,18 +16,19 @@ import (
 	"kstorage/features"
 	"kstorage/internal/record"
 	harness "kstorage/internal/testing/cluster"
+	"kstorage/interop/sweep"
 )
 
 // TestPausedBrokerLosesPartition moves a partition away from a paused Kafka broker while the log is above its retention
 // size. If the broker is then sent a snapshot instead of the log, it goes on acknowledging writes to that partition.
-// With INTEROP_ALL, retention and snapshots have their default sizes.
+// In the sweep, retention and snapshots have their default sizes.
 func TestPausedBrokerLosesPartition(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	// Broker 3 is only a registration. The timeouts keep it unfenced and in the ISR.
 	c := newNode(t, dir, 1, "controller", []string{"d1"}, "broker.session.timeout.ms=3600000")
 	b := newNode(t, dir, 2, "broker", []string{"d1"}, "replica.lag.time.max.ms=3600000")
-	if !all() {
+	if !sweep.Enabled(t) {
 		c.properties = append(c.properties,
 			"metadata.max.retention.bytes=500000", "metadata.log.max.record.bytes.between.snapshots=100000")
 	}

@@ -11,9 +11,6 @@ import (
 // TestCanStopAfterCrash kills a node of Kafka 4.1 and starts it again. It soon fetches and votes, and its broker is
 // still in every ISR, but that broker cannot register until its old session has expired.
 func TestCanStopAfterCrash(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	c, kafka := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}, engineOf(t, "4.1.1")
 	dir := t.TempDir()

@@ -12,9 +12,6 @@ import (
 
 // TestMembersUnderKafkaLeader replaces and unregisters controllers under a leader of Kafka, below 4.4-IV2 at first.
 func TestMembersUnderKafkaLeader(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	nodes := quorumOf(t, t.TempDir(), 4, noElections)
 	leader, second, third, old := nodes[0], nodes[1], nodes[2], nodes[3]
@@ -67,9 +64,6 @@ func TestMembersUnderKafkaLeader(t *testing.T) {
 // TestPlanSecured asks a Kafka controller and a Kafka broker with TLS, SASL and ACLs. Only the broker's file has
 // min.insync.replicas=2.
 func TestPlanSecured(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	c := newSecuredCluster(t, 1, 1)
 	controller, broker := c.controllers[0], c.brokers[0]

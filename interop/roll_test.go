@@ -23,9 +23,6 @@ import (
 // TestRoll runs examples/roll.sh on three combined nodes of Kafka, from 3.9.1 to the newest release, under traffic. The
 // quorum is static, and min.insync.replicas=2 is only in the files.
 func TestRoll(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	c, old := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}, engineOf(t, "3.9.1")
 	dir := t.TempDir()

@@ -10,9 +10,6 @@ import (
 // TestKerberosBootstrap has controllers that use GSSAPI. Two meet with PLAIN, which their listener also enables. A
 // third one has only GSSAPI, and joins them.
 func TestKerberosBootstrap(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	i := startIssuers(t)
 	var nodes []*saslNode

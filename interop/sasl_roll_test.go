@@ -18,9 +18,6 @@ import (
 // TestKerberosCluster has three combined nodes of Kafka whose listeners are all GSSAPI. A broker joins them with
 // format --auto, and examples/roll.sh restarts all four.
 func TestKerberosCluster(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	i := startIssuers(t)
 	var nodes []*saslNode

@@ -19,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/interop/sweep"
 )
 
 // withACLs are the settings of nodes that use ACLs. Whoever doesn't log in may do everything.
@@ -219,12 +221,11 @@ func checkTraffic(t *testing.T, traffic *server) {
 
 // TestClusterOfKafkaBrokers runs three real brokers on three kstorage controllers, under Kafka's clients and tools,
 // while nodes of both kinds die. Then the leadership moves between kstorage and a Kafka controller. Each acknowledged
-// record must be in its topic exactly once. With INTEROP_ALL, it also begins on Kafka's controllers, to judge the
-// test itself.
+// record must be in its topic exactly once. The sweep also begins on Kafka's controllers, to judge the test itself.
 func TestClusterOfKafkaBrokers(t *testing.T) {
 	t.Parallel()
 	engines := []engine{ofKstorage}
-	if all() {
+	if sweep.Enabled(t) {
 		engines = append(engines, ofKafka)
 	}
 	for _, e := range engines {

@@ -17,6 +17,7 @@ import (
 
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/raft"
+	"kstorage/interop/sweep"
 	"kstorage/metaprops"
 )
 
@@ -162,10 +163,10 @@ func TestMixedQuorum(t *testing.T) {
 		engines      []engine // the second is in the minority
 	}
 	tests := map[string]test{}
-	if all() { // TestClusterOfKafkaBrokers has the same elections
+	if sweep.Enabled(t) { // TestClusterOfKafkaBrokers has the same elections
 		tests["two kstorage and a Kafka"] = test{"4.4-IV2", "1", ofKafka, []engine{ofKstorage, ofKafka, ofKstorage}}
 	}
-	for _, version := range testedKafkas() {
+	for _, version := range testedKafkas(t) {
 		older := engineOf(t, version)
 		tests["a kstorage and two "+older.name] = test{levelOf(t, version), "0", ofKstorage,
 			[]engine{older, ofKstorage, older}}

@@ -8,7 +8,7 @@ import "testing"
 // release. Both go on when the cluster is recovered with a controller of the older release. Then all are upgraded.
 func TestOlderBrokers(t *testing.T) {
 	t.Parallel()
-	for _, version := range testedKafkas() {
+	for _, version := range testedKafkas(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			upgradeBrokers(t, version)

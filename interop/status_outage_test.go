@@ -14,7 +14,7 @@ import (
 
 // TestStatusWithoutKafkaLeader empties two of three Kafka controllers, whose boot lines then wait under --auto.
 func TestStatusWithoutKafkaLeader(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	for _, r := range []*release{lab.kafka, kafka39(t)} {
 		nodes := quorumOf(t, t.TempDir(), 3)
 		for _, n := range nodes {

@@ -57,9 +57,6 @@ func TestUnreachableKafkaVoters(t *testing.T) {
 // TestCanStopThroughStaleBroker asks a Kafka broker that sends heartbeats and forwards requests, but gets no metadata.
 // It has the last replica in sync, and does not know that.
 func TestCanStopThroughStaleBroker(t *testing.T) {
-	if !all() {
-		t.Skip("needs INTEROP_ALL")
-	}
 	t.Parallel()
 	dir := t.TempDir()
 	// Without no-op records, the log ends with the control record of an election, which a broker must also count.

@@ -12,11 +12,7 @@ import (
 // is refused.
 func TestRenamedAndStoppedVoter(t *testing.T) {
 	t.Parallel()
-	pairs := [][2]engine{{ofKstorage, ofKstorage}}
-	if all() {
-		pairs = append(pairs, [2]engine{ofKstorage, ofKafka}, [2]engine{ofKafka, ofKstorage})
-	}
-	for _, p := range pairs {
+	for _, p := range [][2]engine{{ofKstorage, ofKstorage}, {ofKstorage, ofKafka}, {ofKafka, ofKstorage}} {
 		t.Run(p[1].name+" follows "+p[0].name, func(t *testing.T) { renameAndStopVoter(t, p[0], p[1]) })
 	}
 }

@@ -30,12 +30,9 @@ func requireStopsAtLevel(t *testing.T, older engine, n *node) {
 // levels of its release, and the users of the first run.
 func TestWrongRelease(t *testing.T) {
 	t.Parallel()
-	for _, version := range testedKafkas() {
+	for _, version := range testedKafkas(t) {
 		for kraftVersion, quorum := range map[string]func(...*node) string{"0": staticVoters, "1": bootstrapServers} {
 			t.Run(version+" kraft.version "+kraftVersion, func(t *testing.T) {
-				if kraftVersion == "1" && !all() {
-					t.Skip("it needs INTEROP_ALL=1")
-				}
 				older := engineOf(t, version)
 				n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1", "d2"})
 				n.write(t, quorum(n))
@@ -61,7 +58,7 @@ func TestWrongRelease(t *testing.T) {
 // The voters are corrected one after the other, while their servers keep restarting. The last one has then fetched the
 // first records of the others before it stops, and must still be rewritten.
 func TestWrongReleaseOfLastVoter(t *testing.T) {
-	onlyWithAll(t)
+	t.Parallel()
 	const version = "4.1.1"
 	older := engineOf(t, version)
 	nodes := quorumOf(t, t.TempDir(), 3)

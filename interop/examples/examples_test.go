@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,14 +21,6 @@ import (
 
 	"kstorage/internal/testing/cluster"
 )
-
-var all = os.Getenv("INTEROP_ALL") != ""
-
-func needsAll(t *testing.T) {
-	if !all {
-		t.Skip("needs INTEROP_ALL")
-	}
-}
 
 // traffic is a client of one topic.
 type traffic struct {
@@ -129,6 +120,9 @@ func requireVoters(t *testing.T, status string, ids ...string) {
 }
 
 func TestCompose(t *testing.T) {
+	if ranInNamespaces(t) {
+		return
+	}
 	d := newDocker(newHost(t))
 	page, client := d.blocks("Docker Compose"), newTraffic(d.host, "localhost:9092")
 	d.sh(page[0])
@@ -138,16 +132,14 @@ func TestCompose(t *testing.T) {
 	requireVoters(t, d.sh(page[1]), "1", "2", "3")
 	client.check("after a lost controller volume")
 
-	if all {
-		d.must(d.remove(syscall.SIGKILL, d.names()...))
-		d.sh(page[0])
-		client.check("after a crash of everything")
+	d.must(d.remove(syscall.SIGKILL, d.names()...))
+	d.sh(page[0])
+	client.check("after a crash of everything")
 
-		d.sh("docker compose rm --stop --force broker broker-format; docker volume rm kafka_broker")
-		d.sh(page[0])
-		client.produced = nil
-		client.check("after a lost broker volume")
-	}
+	d.sh("docker compose rm --stop --force broker broker-format; docker volume rm kafka_broker")
+	d.sh(page[0])
+	client.produced = nil
+	client.check("after a lost broker volume")
 }
 
 // useKafkaControllers follows the comment in compose.yaml.
@@ -161,7 +153,9 @@ func (d *docker) useKafkaControllers() {
 }
 
 func TestComposeWithKafkaControllers(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	d := newDocker(newHost(t))
 	d.useKafkaControllers()
 	client := newTraffic(d.host, "localhost:9092")
@@ -180,7 +174,9 @@ func TestComposeWithKafkaControllers(t *testing.T) {
 }
 
 func TestGitHubWorkflow(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	d := newDocker(newHost(t))
 	var workflow struct {
 		Jobs map[string]struct{ Steps []struct{ If, Run string } }
@@ -203,7 +199,9 @@ func TestGitHubWorkflow(t *testing.T) {
 }
 
 func TestKafkaImage(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	d := newDocker(newHost(t))
 	client := newTraffic(d.host, "localhost:9092")
 	for _, record := range []string{"first", "in a new container"} {
@@ -218,7 +216,9 @@ func TestKafkaImage(t *testing.T) {
 }
 
 func TestKubernetes(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	k := newKubernetes(newHost(t))
 	install, replace := k.blocks("Kubernetes")[0], k.blocks("Replace a volume")[0]
 	client := newTraffic(k.host, "broker:9092", kgo.Dialer(k.dialAsPod))
@@ -282,7 +282,9 @@ var expiredSession = regexp.MustCompile(`Broker fenced.*session`)
 
 // Each new pod has a new address, and the JVMs of the brokers cache the old one for 30 seconds.
 func TestKubernetesUpdate(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	k := newKubernetes(newHost(t))
 	client := newTraffic(k.host, "broker:9092", kgo.Dialer(k.dialAsPod))
 	k.sh(k.blocks("Kubernetes")[0])

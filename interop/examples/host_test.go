@@ -25,7 +25,7 @@ const gateway = "10.88.0.1"
 // dnsDelay is how long a new name is missing, so that the first lookups fail and Java caches that.
 const dnsDelay = 2 * time.Second
 
-// host is the machine of one test. Hosts share the test process's ports, so tests cannot run in parallel.
+// host is the machine of one test. It takes the whole network of the process: see ranInNamespaces.
 type host struct {
 	*testing.T
 	dir string // a copy of examples/, in which commands run
@@ -47,14 +47,14 @@ type sandbox struct {
 
 var sandboxCount atomic.Int32
 
-var createBridge = sync.OnceValue(func() error {
+func createBridge() error {
 	return shell(`ip link set lo up; ip link add bridge0 type bridge; ip addr add $1/16 dev bridge0
 		ip link set bridge0 address 02:00:00:00:00:01 up`, gateway)
-})
+}
 
 func newHost(t *testing.T) *host {
-	if unavailable != nil {
-		t.Skip(unavailable)
+	if !inNamespaces() {
+		t.Fatal("the test would change this machine's network: begin it with ranInNamespaces")
 	}
 	h := &host{T: t, dir: newDir()}
 	h.must(createBridge())
@@ -74,7 +74,8 @@ func newHost(t *testing.T) *host {
 }
 
 func (h *host) must(err error) {
-	if h.Helper(); err != nil {
+	h.Helper()
+	if err != nil {
 		h.Fatal(err)
 	}
 }

@@ -13,15 +13,8 @@ import (
 	"kstorage/interop/kafkajars"
 )
 
-// kafkaVersions has the versions of Apache Kafka whose images the tests model. The first two are for every run.
-var kafkaVersions = []string{"4.4.0", "4.0.0", "3.9.1", "4.1.1", "4.2.0", "4.3.0"}
-
-func testedVersions() []string {
-	if all {
-		return kafkaVersions
-	}
-	return kafkaVersions[:2]
-}
+// kafkaVersions has the versions of Apache Kafka whose images the tests model.
+var kafkaVersions = []string{"3.9.1", "4.0.0", "4.1.1", "4.2.0", "4.3.0", "4.4.0"}
 
 // confluentVersions has the version of Apache Kafka in a version of Confluent Platform.
 var confluentVersions = map[string]string{"7.9.1": "3.9.1", "8.0.0": "4.0.0", "8.1.1": "4.1.1", "8.2.0": "4.2.0"}
@@ -67,7 +60,7 @@ func buildKstorage(root string, _ bool) error {
 }
 
 func mountProgram(root string) error {
-	return shell(`mount --bind -o ro "$1" "$2"`, scratch+"/kstorage", root+programPath)
+	return shell(`mount --bind -o ro "$1" "$2"`, program, root+programPath)
 }
 
 // layout is where an image has Kafka. Java and the shell are those of this machine.

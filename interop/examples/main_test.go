@@ -4,15 +4,22 @@
 // container engine. It models as much of Docker, Compose and Kubernetes as the examples use, and rewrites no name,
 // address or path. A container is a process with its own network, host name and root directory.
 //
-// The tests need root, for the namespaces. The test program runs itself again in new network, mount and PID
-// namespaces, so it changes nothing on the machine, and all its processes and mounts end with it.
+// For each test, the test program runs itself again in new network, mount and PID namespaces. So tests can run in
+// parallel and change nothing on the machine, and all their processes and mounts end with them. Namespaces need root.
+// Where they cannot be created, the tests are skipped.
 package examples
 
 import (
+	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -20,29 +27,98 @@ import (
 	"kstorage/interop/kafkajars"
 )
 
-// The outer process passes these to the one in the namespaces.
+// The outer process passes these to those in the namespaces.
 var (
-	scratch = os.Getenv("EXAMPLES_SCRATCH") // a temporary directory with the program kstorage
+	program = os.Getenv("EXAMPLES_PROGRAM") // the path of kstorage
 	jars    = os.Getenv("EXAMPLES_JARS")    // the directory with a directory of jars for each version of Kafka
+	scratch = os.Getenv("EXAMPLES_SCRATCH") // the test's temporary directory
 )
 
 var unavailable error // why the tests cannot run
+
+func inNamespaces() bool { return os.Getpid() == 1 && scratch != "" }
 
 func TestMain(m *testing.M) {
 	if name := filepath.Base(os.Args[0]); name == "docker" || name == "kubectl" {
 		os.Exit(forwardCommand())
 	}
-	if os.Getpid() == 1 && scratch != "" {
-		os.Exit(m.Run())
+	if inNamespaces() {
+		m.Run()
+		return
 	}
-	if out, err := unshare("ip", "link", "add", "bridge0", "type", "bridge").CombinedOutput(); err != nil {
-		unavailable = fmt.Errorf("needs root, unshare and ip, to create namespaces: %v: %s", err, out)
-		os.Exit(m.Run())
-	}
-	if err := runInNamespaces(); err != nil {
+	if err := runOuter(m); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
+}
+
+// runOuter prepares what the tests need, and runs them.
+func runOuter(m *testing.M) error {
+	unavailable = checkTools()
+	if unavailable != nil && os.Getenv("CI") == "true" {
+		return unavailable // .ci/run installs them
+	}
+	if unavailable == nil {
+		unavailable = checkNamespaces()
+	}
+	if unavailable != nil {
+		m.Run()
+		return nil
+	}
+
+	dir, err := os.MkdirTemp("", "kstorage-examples-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	program, err = cluster.BuildPlain(dir)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(fetchJars(), limitParallel()); err != nil {
+		return err
+	}
+	m.Run()
+	return nil
+}
+
+func checkTools() error {
+	for _, name := range []string{"unshare", "nsenter", "mount", "ip"} {
+		if _, err := exec.LookPath(name); err != nil {
+			return fmt.Errorf("needs %s (Debian: apt-get install util-linux mount iproute2)", name)
+		}
+	}
+	return nil
+}
+
+// checkNamespaces tries what a container needs from the kernel.
+func checkNamespaces() error {
+	const script = `ip link add bridge0 type bridge; ip link add veth0 type veth peer name veth1
+		mount -t overlay -o lowerdir=/usr:/etc overlay /tmp`
+	if out, err := unshare("sh", "-ec", script).CombinedOutput(); err != nil {
+		return fmt.Errorf("needs root, to create namespaces, a bridge and mounts: %w: %q", err, out)
+	}
+	return nil
+}
+
+// fetchJars fetches all versions in advance, because the namespaces have no route to Maven's repository.
+func fetchJars() error {
+	for _, version := range kafkaVersions {
+		dir, err := kafkajars.Version("../pom.xml", version)
+		if err != nil {
+			return err
+		}
+		jars = filepath.Dir(dir)
+	}
+	return nil
+}
+
+// limitParallel allows one test for each core. The other interop tests run at the same time, and the examples have
+// Kafka's default timeouts.
+func limitParallel() error {
+	flag.Parse()
+	parallel := flag.Lookup("test.parallel").Value.(flag.Getter)
+	return parallel.Set(strconv.Itoa(min(parallel.Get().(int), runtime.NumCPU())))
 }
 
 func unshare(args ...string) *exec.Cmd {
@@ -52,26 +128,28 @@ func unshare(args ...string) *exec.Cmd {
 	return cmd
 }
 
-func runInNamespaces() error {
-	dir, err := os.MkdirTemp("", "kstorage-examples-")
+// ranInNamespaces runs the test in a process with its own namespaces, reports that result, and returns true. In that
+// process it returns false, and the test goes on.
+func ranInNamespaces(t *testing.T) bool {
+	t.Helper()
+	if inNamespaces() {
+		return false
+	}
+	if unavailable != nil {
+		t.Skip(unavailable)
+	}
+	t.Parallel()
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	cmd := unshare(os.Args[0], "-test.v", "-test.run="+pattern)
+	// Only this process may remove the directory. In the namespaces, directories of the machine are mounted below it.
+	cmd.Env = append(os.Environ(), "EXAMPLES_PROGRAM="+program, "EXAMPLES_JARS="+jars, "EXAMPLES_SCRATCH="+t.TempDir())
+	out, err := cmd.CombinedOutput()
+	t.Logf("in the namespaces:\n%s", out)
 	if err != nil {
-		return err
+		t.Fatal(err)
 	}
-	// Only this process may remove it. In the namespaces, directories of the machine are mounted below it.
-	defer os.RemoveAll(dir)
-	if _, err := cluster.BuildPlain(dir); err != nil {
-		return err
+	if !strings.Contains(string(out), "--- PASS: "+t.Name()+" ") {
+		t.Fatal("the test has not run")
 	}
-	var jars string
-	for _, version := range testedVersions() { // the namespaces have no network to fetch them
-		ofVersion, err := kafkajars.Version("../pom.xml", version)
-		if err != nil {
-			return err
-		}
-		jars = filepath.Dir(ofVersion)
-	}
-	cmd := unshare(os.Args...)
-	cmd.Env = append(os.Environ(), "EXAMPLES_SCRATCH="+dir, "EXAMPLES_JARS="+jars)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	return cmd.Run()
+	return true
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/interop/sweep"
 )
 
 const inKafkasContainer = "Run kstorage in Kafka's container"
@@ -27,26 +28,30 @@ var (
 
 // TestConvertedSetUps converts compose files for the images of Apache and Confluent, as docs/containers.md says.
 func TestConvertedSetUps(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name     string
 		existing bool // the cluster has run with the image's default command before
 		mounted  bool // the program is a volume, not part of the image
-		always   bool
+		always   bool // the others are left to the sweep
 	}{
 		{name: "apache-one", always: true},
 		{name: "apache-one-defaults"},
 		{name: "apache-one-volume", existing: true, mounted: true},
 		{name: "apache-three"},
-		{name: "apache-three-volumes", existing: true},
-		{name: "apache-separate"},
+		{name: "apache-three-volumes", existing: true, always: true},
+		{name: "apache-separate", always: true},
 		{name: "confluent-one"},
 		{name: "confluent-one-volume", existing: true, always: true},
-		{name: "confluent-three", mounted: true},
+		{name: "confluent-three", mounted: true, always: true},
 		{name: "confluent-three-volumes", existing: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if !c.always {
-				needsAll(t)
+				sweep.Only(t)
+			}
+			if ranInNamespaces(t) {
+				return
 			}
 			d := newDocker(newHost(t))
 			client := newTraffic(d.host, "localhost:9092")
@@ -75,6 +80,9 @@ func TestConvertedSetUps(t *testing.T) {
 // In a container of its own, format reports a directory that the server would not see, and a volume that it would not
 // use.
 func TestFormatWithoutVolume(t *testing.T) {
+	if ranInNamespaces(t) {
+		return
+	}
 	d := newDocker(newHost(t))
 	format := func(volume string, variables ...string) (string, error) {
 		args := []string{"-v", volume}

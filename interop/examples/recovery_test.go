@@ -74,7 +74,9 @@ func (h *host) recoverFromPipe(sh func(string) string, page []string) string {
 }
 
 func TestComposeRecovery(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	d := newDocker(newHost(t))
 	page := d.blocks("Recover in Compose")
 	client := newTraffic(d.host, "localhost:9092")
@@ -113,7 +115,9 @@ func TestComposeRecovery(t *testing.T) {
 }
 
 func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	d := newDocker(newHost(t))
 	d.useKafkaControllers()
 	page := d.blocks("Recover in Compose")
@@ -135,7 +139,9 @@ func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
 }
 
 func TestKubernetesRecovery(t *testing.T) {
-	needsAll(t)
+	if ranInNamespaces(t) {
+		return
+	}
 	k := newKubernetes(newHost(t))
 	page := k.blocks("Recover in Kubernetes")
 	client := newTraffic(k.host, "broker:9092", kgo.Dialer(k.dialAsPod))

@@ -58,10 +58,11 @@ const (
 
 // With no option but --auto and the file, each release starts with the levels that format has printed.
 func TestEachRelease(t *testing.T) {
+	t.Parallel()
 	for _, version := range kafkaVersions {
 		t.Run(version, func(t *testing.T) {
-			if version != kafkaVersions[1] {
-				needsAll(t)
+			if ranInNamespaces(t) {
+				return
 			}
 			d := newDocker(newHost(t))
 			server := d.runDistribution(version, formatAuto+" && exec "+startServer).process

@@ -9,18 +9,19 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"syscall"
 )
 
 // Get returns the version of Kafka and the directory with its jars and their dependencies. It fetches them if they are
 // not there. pom is the path of the pom.xml that names them. An error says what is missing on this machine.
 func Get(pom string) (version, dir string, err error) {
-	if version, err = versionOf(pom); err != nil {
+	version, err = versionOf(pom)
+	if err != nil {
 		return "", "", err
 	}
 	dir, err = Version(pom, version)
@@ -40,7 +41,8 @@ func Version(pom, version string) (dir string, err error) {
 	dir = filepath.Join(cache, "kafka-"+version)
 	err = checkJava()
 	if _, missing := os.Stat(dir); missing != nil {
-		if err = errors.Join(err, checkMaven()); err == nil {
+		err = errors.Join(err, checkMaven())
+		if err == nil {
 			err = fetch(pom, version, dir)
 		}
 	}
@@ -89,11 +91,33 @@ func checkMaven() error {
 	return nil
 }
 
-// fetch fills dir. Maven first puts the jars into a temporary directory beside it. So dir exists only when
-// it is complete, and two runs at the same time do no harm.
+// lock waits until no other test fetches into cache, because two runs of Maven can corrupt its local repository.
+// Closing the file releases the lock.
+func lock(cache string) (*os.File, error) {
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return nil, err
+	}
+	file, err := os.Open(cache)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX); err != nil {
+		file.Close()
+		return nil, fmt.Errorf("lock %s: %w", cache, err)
+	}
+	return file, nil
+}
+
+// fetch fills dir. Maven first puts the jars into a temporary directory beside it, so dir exists only when it is
+// complete.
 func fetch(pom, version, dir string) error {
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+	locked, err := lock(filepath.Dir(dir))
+	if err != nil {
 		return err
+	}
+	defer locked.Close()
+	if _, err := os.Stat(dir); err == nil { // another test has fetched it meanwhile
+		return nil
 	}
 	partial, err := os.MkdirTemp(filepath.Dir(dir), "partial-")
 	if err != nil {
@@ -109,8 +133,5 @@ func fetch(pom, version, dir string) error {
 	if err := os.Chmod(partial, 0o755); err != nil {
 		return err
 	}
-	if err := os.Rename(partial, dir); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return nil
+	return os.Rename(partial, dir)
 }
