@@ -1,4 +1,5 @@
-# Runs what is too long for .ci/run. The random tests get new seeds each night, and a failure prints how to replay it.
+# Runs the sweeps: what .ci/run tests, with more seeds, releases, levels, set-ups and load. The random tests get new
+# seeds each night, and a failure prints how to replay it.
 name: nightly
 on:
   schedule:
@@ -32,19 +33,21 @@ jobs:
             run: make chaos
           - name: e2e
             run: make e2e
-          - name: interop
+          - name: interop sweeps
             run: |
               export INTEROP_ALL=1
-              sudo apt-get update -q
-              sudo DEBIAN_FRONTEND=noninteractive apt-get install -q -y krb5-kdc krb5-admin-server krb5-user
-              go test -tags "$TAGS" -timeout 5h -parallel 3 -skip '^TestPages$' ./interop/... ./docs ./internal/node
-          - name: examples # as root, for the namespaces
+              sweeps="^($(cut -d ' ' -f 1 interop/sweep/tests.txt | paste -s -d '|'))\$"
+              go run ./interop/runtests -tags "$TAGS" -timeout 3h -parallel 3 -run "$sweeps" ./interop
+              sudo unshare --net ip link add bridge0 type bridge # without namespaces, the examples would be skipped
+              sudo --preserve-env env PATH="$PATH" \
+                go run ./interop/runtests -tags "$TAGS" -timeout 1h -run "$sweeps" ./interop/examples
+          - name: secured quorums
+            run: INTEROP_ALL=1 go test -timeout 1h ./internal/node -run '^TestSecuredQuorums$'
+          - name: syntax of the examples and workflows
             run: |
               docker compose -f examples/compose.yaml config --quiet
               pipx run kubernetes-validate==1.37.0 --strict --kubernetes-version 1.28 examples/kubernetes.yaml
-              go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 examples/github-workflow.yml
-              sudo unshare --net ip link add bridge0 type bridge # without namespaces, the tests would only skip
-              sudo env PATH="$PATH" INTEROP_ALL=1 go test -tags "$TAGS" -timeout 1h -v ./interop/examples
+              go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 examples/github-workflow.yml .github/workflows/*
           - name: interop with new seeds
             run: |
               go test -tags "$TAGS" -timeout 2h ./interop -run '^TestSameAsKafka$' -seed="$SEED" -trials=3000

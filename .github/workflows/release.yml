@@ -9,19 +9,7 @@ jobs:
   test:
     permissions:
       contents: read
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    container: # .ci/run installs Debian's packages, as root
-      image: buildpack-deps:bookworm
-      options: --init
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
-        with:
-          go-version-file: go.mod
-          cache: false
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+    uses: ./.github/workflows/test.yml
   release:
     needs: test
     runs-on: ubuntu-24.04

@@ -1,18 +1,26 @@
-# Runs the linters and the tests after each change.
+# Runs .ci/run after each change. The release workflow calls this one too.
 name: test
 on:
   push:
     branches: ["**"]
   pull_request:
+  workflow_call:
 permissions:
   contents: read
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
+    container: # The runner's user is not root. The tests of the examples need root, and must create namespaces.
+      image: buildpack-deps:bookworm
+      options: --init --privileged
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version-file: go.mod
-      - run: make lint test
+          cache: ${{ github.ref_type != 'tag' }} # a release trusts no cache
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Check that the tests of the examples can create namespaces
+        run: unshare --net --mount --pid --fork --mount-proc true
+      - run: .ci/run
