@@ -105,6 +105,9 @@ func (c *Command) runEmpty(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	o := NewOptions(c.Config, voter)
+	if err := c.requireNotWaiting(ctx, o); err != nil {
+		return nil, err
+	}
 	clusterID, _ := empty.dirs.ClusterID()
 	o.ClusterIDs = []string{clusterID}
 	o.LacksReplicas = c.Config.IsBroker && !empty.hasPartitions
@@ -116,6 +119,22 @@ func (c *Command) runEmpty(ctx context.Context) (*Result, error) {
 		r.Formatted = append(r.Formatted, f.Dir)
 	}
 	return r, nil
+}
+
+// requireNotWaiting refuses an empty node whose service still waits under --auto. That process holds no lock, and would
+// not notice the recovery: it would keep waiting, or bootstrap a new cluster with the other empty controllers.
+//
+// Any other response at the node's address passes, because a proxy may accept connections for a stopped node.
+func (c *Command) requireNotWaiting(ctx context.Context, o Options) error {
+	if Connect(ctx, c.Dial, o.address()).Outcome != Accepted {
+		return nil
+	}
+	waiting, known := c.findEmptyVoter(ctx, o.address()).Get()
+	if !known || waiting.NodeID != o.self() {
+		return nil
+	}
+	return newProblem(fmt.Sprintf("node %d is still running: it waits under --auto", o.self()), o.address(),
+		"stop the node's service, and run the command again")
 }
 
 // run recovers a node from the copies at paths.

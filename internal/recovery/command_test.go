@@ -28,6 +28,7 @@ import (
 	"kstorage/internal/record"
 	"kstorage/internal/scram"
 	"kstorage/internal/wire"
+	"kstorage/metaprops"
 )
 
 // network connects the nodes of a test in memory.
@@ -293,6 +294,34 @@ func TestEmptyControllers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node that waits under --auto holds no lock. It would go on as an empty node, whatever the recovery has written.
+func TestOwnNodeMustNotWaitUnderAuto(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		n.waitEmpty(1, "c1:9093")
+		c := n.command()
+		c.From = []string{n.store(bootstrapped(t), 4), n.store(bootstrapped(t), 5)}
+		c.ClusterID = clusterID
+		if _, err := c.Run(t.Context()); !strings.HasPrefix(printed(err), "node 1 is still running") {
+			t.Errorf("error %v", err)
+		}
+		if dir := metaprops.Load(nil, c.Config.MetadataLogDir, nil).Dirs[0]; dir.State != metaprops.Empty {
+			t.Errorf("the metadata directory is %+v", dir)
+		}
+	})
+}
+
+// A load balancer at the address of the stopped node may forward to another empty controller.
+func TestOtherNodeAtOwnAddress(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		n.waitEmpty(2, "c1:9093")
+		c := n.command()
+		c.From = []string{n.store(bootstrapped(t), 4), n.store(bootstrapped(t), 5)}
+		if _, err := c.Run(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestUnmountedVolumeIsNotFormatted(t *testing.T) {
