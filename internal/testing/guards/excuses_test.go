@@ -15,7 +15,7 @@ type excuse struct {
 }
 
 var (
-	unheardCluster   = excuse{"no node of the old cluster calls", "format.md", "A cluster none of whose nodes calls"}
+	unheardCluster   = excuse{"no node of the old cluster calls", "format.md", "from which no request arrives"}
 	loneStatic       = excuse{"a lone static voter does not listen", "format.md", "A lone static voter does not listen"}
 	notInFstab       = excuse{"a volume that /etc/fstab does not list", "format.md", "that `/etc/fstab` does not list"}
 	unseenTwin       = excuse{"a user may not see a live twin", "format.md", "without DESCRIBE cannot see a live one"}
@@ -24,7 +24,7 @@ var (
 	staticTwin       = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
 	untriedBrokers   = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
 	brokerOutOfReach = excuse{"another machine fetches for a broker without a route", "upgrade.md",
-		"a broker without a route or a name only causes a warning"}
+		"or to which there is no route, only causes a warning"}
 	outdatedISR  = excuse{"no disk has the newest metadata", "disaster-recovery.md", "an outdated replica may lead"}
 	splitNetwork = excuse{"a majority behind a network split", "disaster-recovery.md",
 		"cannot see a majority behind a network split"}
