@@ -5,7 +5,7 @@ name: kafka
 x-node-settings: &node-settings
   KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controller-1:9093,controller-2:9093,controller-3:9093
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
-  # Not /var/lib/kafka/data: Kafka's image mounts an anonymous volume there.
+  # Do not use /var/lib/kafka/data: Kafka's image mounts an anonymous volume there, which would hide the data.
   KAFKA_LOG_DIRS: /var/lib/kafka/log
   # Kafka's image has an archive of classes, with which the JVM starts faster.
   KAFKA_JVM_PERFORMANCE_OPTS: -XX:SharedArchiveFile=/opt/kafka/kafka.jsa
@@ -22,7 +22,8 @@ x-controller: &controller
   command: [start, --auto, --config-from-env]
   restart: unless-stopped
 
-# A Kafka node is two services. The first formats the volume and writes the settings, and the second starts from them.
+# Each Kafka node needs two services. The first formats the volume and writes server.properties to it. The second
+# starts Kafka from that file.
 x-format: &format
   image: kstorage
   command: [format, --auto, --kafka-version, 4.4.0, --timeout, 5m, --config-from-env,
@@ -57,7 +58,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-3:9093
     volumes: [controller-3:/var/lib/kafka]
 
-  # For Kafka's own controllers, replace each service above by these two, with its number for N:
+  # For Kafka's own controllers, replace each service above with these two, and N with the controller's number:
   #
   # controller-N-format:
   #   <<: *format

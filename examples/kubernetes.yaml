@@ -16,21 +16,21 @@ spec:
   podManagementPolicy: Parallel # a new cluster needs its first three controllers at the same time
   updateStrategy:
     type: OnDelete # a rolling update would not ask whether a node can stop: see docs/containers.md
-    rollingUpdate: null # with this line and the next, apply undoes kubernetes-recover.yaml
+    rollingUpdate: null # this line and the next let kubectl apply undo the patch kubernetes-recover.yaml
   ordinals: {start: 0}
   selector: {matchLabels: {app: controller}}
   template:
     metadata: {labels: {app: controller}}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false # the KAFKA_* variables of a service named kafka would become settings
+      enableServiceLinks: false # a Service named kafka would add KAFKA_* variables, which are read as settings
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints: # a machine with two controllers would take the majority with it
+      topologySpreadConstraints: # if one machine had two controllers, its failure would stop the quorum
         - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
            labelSelector: {matchLabels: {app: controller}}}
         - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway,
@@ -51,7 +51,7 @@ spec:
               value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
             - {name: KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE, value: "true"}
             - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
-            # The active controller decides these for a new topic.
+            # The active controller applies these defaults to new topics.
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
             - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
             - name: KSTORAGE_BOOTSTRAP_CONTROLLER # for kubectl exec
@@ -59,8 +59,9 @@ spec:
           ports: [{containerPort: 9093}, {containerPort: 9404}]
           resources: {requests: {cpu: 250m, memory: 256Mi}}
           livenessProbe: {httpGet: {path: /healthz, port: 9404}}
-          # The delay slows updates and drains. The DNS and Java each cache a pod's old address for 30 seconds,
-          # and a broker that reaches no controller is fenced. With Parallel, Kubernetes 1.28 ignores minReadySeconds.
+          # The delay keeps an update or a drain from stopping the next pod too early. The DNS and Java each cache a
+          # pod's old address for 30 seconds, and a broker that reaches no controller is fenced. minReadySeconds cannot
+          # do this, because Kubernetes 1.28 ignores it with podManagementPolicy: Parallel.
           readinessProbe: {httpGet: {path: /readyz, port: 9404}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}]
@@ -89,7 +90,7 @@ spec:
   replicas: 3 # Kafka's internal topics need three
   podManagementPolicy: Parallel # a broker with a new volume may wait for the others
   updateStrategy:
-    type: OnDelete # a broker is ready before its replicas have caught up
+    type: OnDelete # a rolling update would stop the next broker before the replicas of this one have caught up
     rollingUpdate: null # otherwise apply fails on a StatefulSet that has the default strategy
   selector: {matchLabels: {app: broker}}
   template:
@@ -104,7 +105,7 @@ spec:
         runAsGroup: 1000
         fsGroup: 1000
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints: # a machine with two replicas would stop the writes when it fails
+      topologySpreadConstraints: # if one machine had two replicas, its failure would stop writes with acks=all
         - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
            labelSelector: {matchLabels: {app: broker}}}
         - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway,
@@ -126,9 +127,10 @@ spec:
             - {name: KAFKA_CONTROLLER_LISTENER_NAMES, value: CONTROLLER}
             - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
               value: controller-0.controller:9093,controller-1.controller:9093,controller-2.controller:9093
-            # Not /var/lib/kafka/data: Kafka's image declares a volume there, which would hide ours.
+            # Do not use /var/lib/kafka/data: Kafka's image declares a volume there, which would hide the data.
             - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/log}
-            # As on the controllers. A broker reports them to clients, and can use them for a topic that it creates.
+            # Keep these the same as on the controllers. A broker reports its own values to clients, and can use them
+            # for a topic that it creates.
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
             - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
           resources: {requests: {cpu: 100m, memory: 128Mi}}
@@ -142,8 +144,10 @@ spec:
             - {name: KAFKA_JVM_PERFORMANCE_OPTS, value: "-XX:SharedArchiveFile=/opt/kafka/kafka.jsa"}
           ports: [{containerPort: 9092}]
           resources: {requests: {cpu: 500m, memory: 2Gi}} # a heap of 1 GiB, and the page cache
-          # Kafka opens the port when it is unfenced. A liveness probe would kill a broker that recovers its logs.
-          # The delay lets clients find the new address before the next broker stops. Replicas may take longer.
+          # Kafka opens its port when it is unfenced. There is no liveness probe, because that would kill a broker
+          # that is still recovering its logs.
+          # The delay lets clients find the new address before the next broker stops. The broker's replicas may need
+          # longer to catch up.
           readinessProbe: {tcpSocket: {port: 9092}, initialDelaySeconds: 60, periodSeconds: 2}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka}, {name: config, mountPath: /config}]

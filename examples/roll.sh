@@ -4,9 +4,11 @@
 #   roll.sh ./upgrade-node "1 2 3" --bootstrap-controller kafka1:9093,kafka2:9093,kafka3:9093
 #
 # The first argument is a program that takes a node id. It must stop that node, wait until the process has ended, and
-# start it with the new release. The arguments after the ids go to kstorage and kfeatures: the addresses,
-# --command-config, and --timeout for each wait (default: 30m). Two more go only to kstorage status --can-stop:
-# --min-insync-replicas N, and --allow-downtime, which a quorum of one or two voters needs.
+# start the node with the new release. The second argument has the node ids, in the order of their restarts.
+#
+# The script passes the other arguments to kstorage and kfeatures: the addresses, --command-config, and --timeout for
+# each wait (default: 30m). It passes two options only to kstorage status --can-stop: --min-insync-replicas N, and
+# --allow-downtime, which a quorum of one or two voters needs.
 #
 # The script ends at the first failure, and can be run again.
 set -eu
@@ -18,7 +20,8 @@ fi
 restart=$1 ids=$2
 shift 2
 
-# Each argument leaves the front of the list. Those for all commands join it again at the end.
+# Take the options of --can-stop out of the arguments. sh has no arrays, so the loop shifts each argument off the
+# front, and appends it again if all commands need it.
 downtime='' minimum=''
 left=$#
 while [ "$left" -gt 0 ]; do
