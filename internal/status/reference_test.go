@@ -21,8 +21,9 @@ const referenceHead = `# Metrics
 
 <!-- Written by go test ./internal/status -update -->
 
-A node serves these at /metrics; see [monitoring.md](monitoring.md). Names that begin with kafka_ are those that the JMX
-exporter gives to Kafka's metrics. A node leaves out the metrics of roles that it does not have.
+A node that runs with --metrics-listen serves these metrics at /metrics. [Monitoring](monitoring.md) shows how to scrape
+them. A name that begins with kafka_ is the one that Prometheus's JMX exporter gives to the same metric of Kafka. A node
+leaves out the metrics of roles that it does not have.
 
 | name | type | labels | meaning |
 | --- | --- | --- | --- |
