@@ -24,7 +24,8 @@ func electAsAdvised(t *testing.T, s *server, partitions int) {
 // TestAutoDroppedDisk takes the disk of the last replica in sync out of log.dirs. The broker keeps its metadata log.
 func TestAutoDroppedDisk(t *testing.T) {
 	t.Parallel()
-	dir, line := t.TempDir(), autoKafka(lab.kafka)
+	dir := t.TempDir()
+	line := autoKafka(lab.kafka)
 	controller := quorumOf(t, dir, 1)[0]
 	startAuto(t, controller, "--release-version", lab.kafka.version)
 	last := newNode(t, dir, 2, "broker", []string{"d1", "d2"}).write(t, bootstrapServers(controller))

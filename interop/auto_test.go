@@ -26,7 +26,8 @@ func autoKafka(r *release, flags ...string) engine {
 		cmd := r.java("info", "-XX:SharedArchiveFile="+r.archive, "InteropHost", "server", n.config)
 		line := `"$0" format --auto --config "$CONFIG" --timeout 4m ` + strings.Join(flags, " ") + ` && exec "$@"`
 		shell := exec.Command("sh", append([]string{"-c", line, lab.kstorage}, cmd.Args...)...)
-		shell.Dir, shell.Env = cmd.Dir, []string{"PATH=" + os.Getenv("PATH"), "CONFIG=" + n.config}
+		shell.Dir = cmd.Dir
+		shell.Env = []string{"PATH=" + os.Getenv("PATH"), "CONFIG=" + n.config}
 		return runServer(t, n, shell)
 	}}
 }
@@ -34,7 +35,8 @@ func autoKafka(r *release, flags ...string) engine {
 func startAuto(t *testing.T, n *node, flags ...string) *server {
 	t.Helper()
 	cmd := exec.Command(lab.kstorage, append([]string{"start", "--auto", n.config}, flags...)...)
-	cmd.Dir, cmd.Env = lab.scratch, []string{"PATH=" + os.Getenv("PATH")}
+	cmd.Dir = lab.scratch
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 	return runServer(t, n, cmd)
 }
 
@@ -80,7 +82,8 @@ func waitVoters(t *testing.T, nodes ...*node) {
 // until its old broker session has expired, so the running nodes connect to it meanwhile.
 func TestAutoReplacesEachDisk(t *testing.T) {
 	t.Parallel()
-	dir, line := t.TempDir(), autoKafka(lab.kafka)
+	dir := t.TempDir()
+	line := autoKafka(lab.kafka)
 	var nodes []*node
 	for id := 1; id <= 3; id++ {
 		nodes = append(nodes, newNode(t, dir, id, "broker,controller", []string{"d1"},
@@ -109,7 +112,8 @@ func TestAutoReplacesEachDisk(t *testing.T) {
 // TestAutoKafka39 bootstraps Kafka 3.9. A later controller gets its files from the cluster's level alone.
 func TestAutoKafka39(t *testing.T) {
 	t.Parallel()
-	dir, older := t.TempDir(), kafka39(t)
+	dir := t.TempDir()
+	older := kafka39(t)
 	nodes := quorumOf(t, dir, 3)
 	servers := startAll(t, autoKafka(older, "--kafka-version", "3.9.1"), nodes...)
 	waitVoters(t, nodes...)
@@ -139,7 +143,8 @@ func TestAutoKafka39(t *testing.T) {
 
 func TestAutoStaticQuorum(t *testing.T) {
 	t.Parallel()
-	nodes, line := quorumOf(t, t.TempDir(), 3), autoKafka(lab.kafka)
+	nodes := quorumOf(t, t.TempDir(), 3)
+	line := autoKafka(lab.kafka)
 	for _, n := range nodes {
 		n.write(t, staticVoters(nodes...))
 	}
@@ -204,7 +209,8 @@ func TestAutoKeepsOtherReplicas(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t), "data disk": lab.kafka} {
 		t.Run(name, func(t *testing.T) {
-			dir, line := t.TempDir(), autoKafka(r)
+			dir := t.TempDir()
+			line := autoKafka(r)
 			controller := quorumOf(t, dir, 1)[0]
 			startAuto(t, controller, "--release-version", r.version)
 			last := newNode(t, dir, 2, "broker", []string{"d1"})

@@ -100,7 +100,8 @@ func (c *operated) checkBackup(t *testing.T) {
 	admin.create(t, "late", "--partitions 1 --replication-factor 1")
 	c.run(t, "backup --output saved").require(t, 0, "topics=2, partitions=51")
 
-	n, file := newNode(t, t.TempDir(), 1, "controller", []string{"d1"}), filepath.Join(c.dir, "saved")
+	n := newNode(t, t.TempDir(), 1, "controller", []string{"d1"})
+	file := filepath.Join(c.dir, "saved")
 	n.write(t, bootstrapServers(n))
 	byKstorage.run(t, n, "format", "-s", "--restore", file, "-t", clusterID).require(t, 1, "is the id of the cluster")
 	byKstorage.run(t, n, "format", "-s", "--restore", file, "-t", "K1hPz5rNQ3ODiMrn4pLjMA").require(t, 0, "ACLs=2")

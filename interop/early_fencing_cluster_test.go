@@ -80,7 +80,8 @@ func (c *watchedCluster) run(n *harness.Node, cmd *exec.Cmd) {
 	c.check(err)
 	n.Process = p.Process
 	c.Cleanup(func() {
-		if p.kill(); c.Failed() {
+		p.kill()
+		if c.Failed() {
 			c.Logf("log of node %d:\n%s", n.ID, p.Tail())
 		}
 	})
@@ -94,7 +95,8 @@ func (c *watchedCluster) startController(n *harness.Node) {
 func (c *watchedCluster) awaitActive(except int) {
 	active, err := c.controllers.AwaitActive(except)
 	c.check(err)
-	c.active, c.quiet = active, time.Now()
+	c.active = active
+	c.quiet = time.Now()
 }
 
 // addBroker formats a broker with three kinds of listeners.
@@ -128,7 +130,8 @@ func (c *watchedCluster) addSidecar(b *watchedBroker) (inbound, outbound *sideca
 	writeFile(c.T, b.Path("hosts"), host+" localhost "+machine+"\n")
 	b.jvm = []string{"-Djdk.net.hosts.file=" + b.Path("hosts")}
 	c.check(b.Configure("advertised.listeners=" + b.listeners(host)))
-	inbound, outbound = &sidecar{ports: b.ports}, &sidecar{ports: c.ports}
+	inbound = &sidecar{ports: b.ports}
+	outbound = &sidecar{ports: c.ports}
 	inbound.start(c.T)
 	outbound.start(c.T)
 	return inbound, outbound

@@ -82,7 +82,7 @@ func TestEarlyFencingFlag(t *testing.T) {
 		c.run(n, exec.Command(lab.kstorage, append([]string{"start", "-c", n.Config()}, flags...)...))
 		c.awaitActive(-1)
 		probed := func() bool { return strings.Contains(wholeLog(n.Process), portWatched) }
-		c.runLightBroker(func() bool { return probed() || off && time.Since(c.quiet) > time.Second })
+		c.runLightBroker(func() bool { return probed() || (off && time.Since(c.quiet) > time.Second) })
 		if line := c.await(n, `Broker fenced.*`)[0]; off && (probed() || strings.Contains(line, fencedEarly)) {
 			t.Error("the flag has no effect")
 		}
@@ -92,7 +92,8 @@ func TestEarlyFencingFlag(t *testing.T) {
 // runLightBroker listens, sends heartbeats and fetches until done returns true.
 func (c *watchedCluster) runLightBroker(done func() bool) {
 	const id = 10
-	registration, port := lightRegistration(id).(*kmsg.BrokerRegistrationRequest), harness.FreshPort()
+	registration := lightRegistration(id).(*kmsg.BrokerRegistrationRequest)
+	port := harness.FreshPort()
 	registration.Listeners[0].Port = uint16(port)
 	client := wire.NewClient(c.controllers[0].Address, wire.Self{}, dialFromHost)
 	defer client.Close()
@@ -129,7 +130,9 @@ func TestEarlyFencingUnderFaults(t *testing.T) {
 }
 
 func (c *watchedCluster) causeFaults() {
-	direct, proxied, third := c.addBroker(), c.addBroker(), c.addBroker()
+	direct := c.addBroker()
+	proxied := c.addBroker()
+	third := c.addBroker()
 	inbound, outbound := c.addSidecar(proxied)
 	c.startBroker(direct)
 	c.startBroker(proxied)
@@ -202,7 +205,9 @@ func TestEarlyFencingAfterDeadHost(t *testing.T) {
 }
 
 func (c *watchedCluster) failBothReplicas(crashes bool) {
-	controller, first, second := c.controllers[0], c.addBroker(), c.addBroker()
+	controller := c.controllers[0]
+	first := c.addBroker()
+	second := c.addBroker()
 	var sidecars []*sidecar
 	if !crashes {
 		inbound, outbound := c.addSidecar(second)
@@ -309,7 +314,8 @@ func (w *numberWriter) checkNoneLost() {
 	w.client.AddConsumeTopics("numbers")
 	for last := -1; last < len(read)-1 && ctx.Err() == nil; {
 		w.client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-			if last, _ = strconv.Atoi(string(r.Value)); last < len(read) {
+			last, _ = strconv.Atoi(string(r.Value))
+			if last < len(read) {
 				read[last] = true
 			}
 		})

@@ -57,7 +57,8 @@ func TestFailoverWithMutualTLS(t *testing.T) {
 	check(err)
 	fleet.leader.Store(q[active])
 	for int(fleet.moved.Load()) < lightConnections**lightBrokerCount {
-		if time.Sleep(harness.Interval); time.Since(start) > 30*time.Second {
+		time.Sleep(harness.Interval)
+		if time.Since(start) > 30*time.Second {
 			t.Fatalf("only %d connections have moved after 30 s", fleet.moved.Load())
 		}
 	}
@@ -74,7 +75,8 @@ func TestFailoverWithMutualTLS(t *testing.T) {
 // mutualTLS returns the settings of a controller that demands certificates, and a client that has one.
 func mutualTLS(t *testing.T) (settings []string, credentials *security.Client) {
 	const stores = "../internal/security/testdata/"
-	keys, ca := filepath.Join(t.TempDir(), "node.pem"), filepath.Join(t.TempDir(), "ca.pem")
+	keys := filepath.Join(t.TempDir(), "node.pem")
+	ca := filepath.Join(t.TempDir(), "ca.pem")
 	writeFile(t, keys, readFile(t, stores+"server-key.pem")+readFile(t, stores+"server.pem"))
 	writeFile(t, ca, readFile(t, stores+"ca.pem"))
 	values := map[string]string{
@@ -146,7 +148,10 @@ func (f *lightFleet) repeat(ctx context.Context, c *wire.Client, first *harness.
 
 func lightRegistration(id int32) kmsg.Request {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
-	q.BrokerID, q.ClusterID, q.IncarnationID, q.LogDirs = id, harness.ID, uuid.New(), [][16]byte{uuid.New()}
+	q.BrokerID = id
+	q.ClusterID = harness.ID
+	q.IncarnationID = uuid.New()
+	q.LogDirs = [][16]byte{uuid.New()}
 	q.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: host, Port: 9092}}
 	for _, r := range features.Claims(false) {
 		if r.Name != features.ClusterIDName { // it marks a kstorage broker

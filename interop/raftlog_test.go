@@ -57,7 +57,9 @@ func (w *writer) must(errs ...error) {
 
 func (w *writer) append(b raft.Batch) {
 	w.t.Helper()
-	b.BaseOffset, b.LastOffset, b.Epoch = w.end, w.end+b.LastOffset, w.epoch
+	b.BaseOffset = w.end
+	b.LastOffset += w.end
+	b.Epoch = w.epoch
 	w.end = b.LastOffset + 1
 	w.must(w.log.Append(raft.AppendLog{Batches: []raft.Batch{b}, EndOffset: w.end}, logTime))
 	_, err := w.log.Sync()
@@ -228,7 +230,8 @@ func TestKafkaOpensRaftlog(t *testing.T) {
 					appendToLast(t, n, bytes.Repeat([]byte{0}, 300))
 				}
 				w = openLog(t, n)
-				before, end := w.logBytes(), w.found.LogEnd
+				before := w.logBytes()
+				end := w.found.LogEnd
 				w.must(w.log.Close())
 				checkDumped(t, n, before)
 				for _, s := range w.found.Snapshots {

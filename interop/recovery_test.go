@@ -189,7 +189,8 @@ func TestDisasterRecovery(t *testing.T) {
 	checkHealthy(t, append(controllers[:1:1], c.brokers...)...)
 
 	// Controller 1 is not there when the others create a topic. Then they are lost.
-	first, others := controllers[0], controllers[1:]
+	first := controllers[0]
+	others := controllers[1:]
 	c.servers[1].kill()
 	c.create(t, "late", twice)
 	produce(t, c.brokers[0], "late")
@@ -257,8 +258,10 @@ func TestMistakenRecovery(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	dirs := []string{"d1"}
-	first, second := newNode(t, dir, 1, "broker,controller", dirs), newNode(t, dir, 2, "broker,controller", dirs)
-	third, broker := newNode(t, dir, 3, "controller", dirs), newNode(t, dir, 4, "broker", dirs)
+	first := newNode(t, dir, 1, "broker,controller", dirs)
+	second := newNode(t, dir, 2, "broker,controller", dirs)
+	third := newNode(t, dir, 3, "controller", dirs)
+	broker := newNode(t, dir, 4, "broker", dirs)
 	controllers := []*node{first, second, third}
 	for _, n := range []*node{first, second, third, broker} {
 		byKstorage.format(t, n.write(t, staticVoters(controllers...)))

@@ -85,12 +85,16 @@ func (f *logFiller) fill(t *testing.T, count int) {
 func registerIdleBroker(t *testing.T, controller *node, id int32) {
 	t.Helper()
 	q := kmsg.NewPtrBrokerRegistrationRequest()
-	q.BrokerID, q.ClusterID, q.IncarnationID, q.LogDirs = id, clusterID, uuid.New(), [][16]byte{uuid.New()}
+	q.BrokerID = id
+	q.ClusterID = clusterID
+	q.IncarnationID = uuid.New()
+	q.LogDirs = [][16]byte{uuid.New()}
 	q.Listeners = []kmsg.BrokerRegistrationRequestListener{
 		{Name: "PLAINTEXT", Host: host, Port: uint16(harness.FreshPort())},
 	}
 	versions := kmsg.NewPtrApiVersionsRequest()
-	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "interop", "1"
+	versions.ClientSoftwareName = "interop"
+	versions.ClientSoftwareVersion = "1"
 	for _, f := range mustAccept(t, controller, versions).(*kmsg.ApiVersionsResponse).SupportedFeatures {
 		if f.Name != features.ClusterIDName { // it marks a kstorage broker, which gets no replicas
 			q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{

@@ -12,7 +12,8 @@ import (
 // still in every ISR, but that broker cannot register until its old session has expired.
 func TestCanStopAfterCrash(t *testing.T) {
 	t.Parallel()
-	c, kafka := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}, engineOf(t, "4.1.1")
+	c := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}
+	kafka := engineOf(t, "4.1.1")
 	dir := t.TempDir()
 	for id := 1; id <= 3; id++ {
 		c.brokers = append(c.brokers, newNode(t, dir, id, "broker,controller", []string{"d1"}, noElections,

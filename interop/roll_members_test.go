@@ -14,7 +14,10 @@ import (
 func TestMembersUnderKafkaLeader(t *testing.T) {
 	t.Parallel()
 	nodes := quorumOf(t, t.TempDir(), 4, noElections)
-	leader, second, third, old := nodes[0], nodes[1], nodes[2], nodes[3]
+	leader := nodes[0]
+	second := nodes[1]
+	third := nodes[2]
+	old := nodes[3]
 	run := func(command string) result {
 		t.Helper()
 		r := runThrough(t, controllerAdmin(leader), command+" --timeout 2m")
@@ -66,7 +69,8 @@ func TestMembersUnderKafkaLeader(t *testing.T) {
 func TestPlanSecured(t *testing.T) {
 	t.Parallel()
 	c := newSecuredCluster(t, 1, 1)
-	controller, broker := c.controllers[0], c.brokers[0]
+	controller := c.controllers[0]
+	broker := c.brokers[0]
 	broker.properties = append(broker.properties, "min.insync.replicas=2")
 	byKstorage.format(t, controller, "--standalone", "-r", "4.0", "-S", "SCRAM-SHA-512=[name=alice,password=secret]")
 	byKstorage.format(t, broker.write(t, ""))

@@ -24,7 +24,8 @@ import (
 // quorum is static, and min.insync.replicas=2 is only in the files.
 func TestRoll(t *testing.T) {
 	t.Parallel()
-	c, old := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}, engineOf(t, "3.9.1")
+	c := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}
+	old := engineOf(t, "3.9.1")
 	dir := t.TempDir()
 	for id := 1; id <= 3; id++ {
 		c.brokers = append(c.brokers, newNode(t, dir, id, "broker,controller", []string{"d1"},
@@ -48,7 +49,8 @@ func TestRoll(t *testing.T) {
 
 	var restarted []int
 	c.roll(t, controllerAdmin(c.brokers...), func(id int) {
-		if restarted = append(restarted, id); id == 2 {
+		restarted = append(restarted, id)
+		if id == 2 {
 			c.both(t, 0, `(?s)1 .* 4\.4\n.*Blocker: node 2 does not support.*Blocker: node 3 does not`, "kfeatures plan")
 			c.both(t, 0, `(?s)upgrade is blocked.*WARNING: node 2 does not support`, "kfeatures upgrade --latest")
 		}
@@ -139,8 +141,10 @@ func (c *rolled) roll(t *testing.T, options []string, restart func(id int)) resu
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), "../examples/roll.sh",
 		slices.Concat([]string{program, "1 2 3", "--timeout", "3m"}, options)...)
-	cmd.Env, cmd.ExtraFiles = []string{"PATH=" + bin}, []*os.File{request, response} // so it has no tool of Kafka
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Env = []string{"PATH=" + bin} // so it has no tool of Kafka
+	cmd.ExtraFiles = []*os.File{request, response}
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if err := errors.Join(cmd.Start(), request.Close(), response.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +167,8 @@ func (c *rolled) produce(t *testing.T) (finish func()) {
 	}
 	t.Cleanup(client.Close)
 	producing, stop := context.WithCancel(t.Context())
-	written, failed := 0, make(chan error, 1)
+	written := 0
+	failed := make(chan error, 1)
 	go func() {
 		var err error
 		for pace := time.Tick(50 * time.Millisecond); err == nil && producing.Err() == nil; <-pace {
@@ -185,7 +190,8 @@ func (c *rolled) produce(t *testing.T) (finish func()) {
 		for len(read) < written && ctx.Err() == nil {
 			client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { read[string(r.Value)] = true })
 		}
-		if t.Logf("%d records", written); len(read) != written {
+		t.Logf("%d records", written)
+		if len(read) != written {
 			t.Errorf("%d of %d records are left", len(read), written)
 		}
 	}

@@ -18,7 +18,8 @@ func TestKerberosBootstrap(t *testing.T) {
 		n.properties = append(n.properties, "advertised.listeners=CONTROLLER://"+n.addresses["CONTROLLER"])
 		nodes = append(nodes, n)
 	}
-	initial, last := nodes[:2], nodes[2]
+	initial := nodes[:2]
+	last := nodes[2]
 	var formats sync.WaitGroup
 	for _, n := range initial {
 		n.properties = append(n.properties, "listener.name.controller.sasl.enabled.mechanisms=GSSAPI,PLAIN",

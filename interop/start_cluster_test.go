@@ -127,7 +127,9 @@ func createTopics(t *testing.T, broker *node) *creator {
 			q := kmsg.NewPtrCreateTopicsRequest()
 			q.TimeoutMillis = 5000
 			topic := kmsg.NewCreateTopicsRequestTopic()
-			topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, 1, 1
+			topic.Topic = name
+			topic.NumPartitions = 1
+			topic.ReplicationFactor = 1
 			q.Topics = append(q.Topics, topic)
 			r, err := q.RequestWith(ctx, client)
 			if err == nil {

@@ -42,9 +42,11 @@ func startMixed(
 	settings = append(settings, "metadata.max.idle.interval.ms=50")
 	m := &mixed{engines: engines, nodes: quorumOf(t, dir, len(engines), settings...)}
 	m.kafka = engines[slices.IndexFunc(engines, func(e engine) bool { return e.name != ofKstorage.name })]
-	quorum, voters := bootstrapServers(m.nodes...), []string{"-I", initialControllers(m.nodes...)}
+	quorum := bootstrapServers(m.nodes...)
+	voters := []string{"-I", initialControllers(m.nodes...)}
 	if static {
-		quorum, voters = staticVoters(m.nodes...), nil
+		quorum = staticVoters(m.nodes...)
+		voters = nil
 	}
 	for i, n := range m.nodes {
 		engines[i].format(t, n.write(t, quorum), append([]string{"-r", level}, voters...)...)
@@ -126,7 +128,8 @@ func (m *mixed) stopLeader(t *testing.T) {
 func (m *mixed) next(t *testing.T, what string, begin time.Time, before quorumState) string {
 	t.Helper()
 	after := waitQuorum(t, "another leader", m.nodes, func(q quorumState) bool { return q.epoch > before.epoch })
-	from, to := m.engines[before.leader-1], m.engines[after.leader-1]
+	from := m.engines[before.leader-1]
+	to := m.engines[after.leader-1]
 	t.Logf("a leader of %s was %s, one of %s leads %v later",
 		from.name, what, to.name, time.Since(begin).Round(time.Millisecond))
 	again := from.start(t, m.nodes[before.leader-1])
@@ -238,13 +241,15 @@ func checkSameLogs(t *testing.T, nodes ...*node) {
 		w := openLog(t, n)
 		mine := nodeLog{w.found.LogStart, w.found.LogEnd, map[raft.Offset][]byte{}}
 		for all := w.logBytes(); len(all) > 0; {
-			base, size := binary.BigEndian.Uint64(all), 12+binary.BigEndian.Uint32(all[8:])
+			base := binary.BigEndian.Uint64(all)
+			size := 12 + binary.BigEndian.Uint32(all[8:])
 			mine.batches[raft.Offset(base)] = all[:size]
 			all = all[size:]
 		}
 		w.must(w.log.Close())
 		for j, other := range logs {
-			start, end := max(mine.start, other.start), min(mine.end, other.end)
+			start := max(mine.start, other.start)
+			end := min(mine.end, other.end)
 			if start >= end {
 				t.Errorf("the logs of nodes %d and %d have nothing in common", n.id, nodes[j].id)
 			}

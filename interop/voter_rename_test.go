@@ -23,7 +23,8 @@ func renameAndStopVoter(t *testing.T, leads, follows engine) {
 		byKstorage.format(t, n, "-I", initialControllers(nodes...))
 	}
 	const neverCampaigns = "controller.quorum.election.timeout.ms=600000"
-	other, renamed := nodes[1], nodes[2]
+	other := nodes[1]
+	renamed := nodes[2]
 	// Another spelling of the same IP address needs no DNS.
 	address := fmt.Sprintf("[::ffff:%s]:%d", host, renamed.controllerPort)
 	other.write(t, bootstrapServers(nodes...)+"\n"+neverCampaigns)

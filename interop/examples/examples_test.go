@@ -45,7 +45,8 @@ func (r *traffic) check(record string) {
 	r.must(err)
 	defer producer.Close()
 	r.must(producer.ProduceSync(ctx, &kgo.Record{Topic: r.topic, Value: []byte(record)}).FirstErr())
-	r.produced, r.rounds = append(r.produced, record), r.rounds+1
+	r.produced = append(r.produced, record)
+	r.rounds++
 	consumer, err := kgo.NewClient(append(r.options, kgo.ConsumeTopics(r.topic), kgo.FetchMaxWait(100*time.Millisecond),
 		kgo.ConsumerGroup(fmt.Sprint(r.topic, r.rounds)))...)
 	r.must(err)
@@ -114,7 +115,8 @@ func requireVoters(t *testing.T, status string, ids ...string) {
 	for _, row := range regexp.MustCompile(`(?m)^(\d+) +voter +(\w+)`).FindAllStringSubmatch(status, -1) {
 		got = append(got, strings.TrimSuffix(strings.Join(row[1:], " "), " up"))
 	}
-	if slices.Sort(got); !slices.Equal(got, ids) {
+	slices.Sort(got)
+	if !slices.Equal(got, ids) {
 		t.Fatalf("the voters are %q, want %q:\n%s", got, ids, status)
 	}
 }
@@ -124,7 +126,8 @@ func TestCompose(t *testing.T) {
 		return
 	}
 	d := newDocker(newHost(t))
-	page, client := d.blocks("Docker Compose"), newTraffic(d.host, "localhost:9092")
+	page := d.blocks("Docker Compose")
+	client := newTraffic(d.host, "localhost:9092")
 	d.sh(page[0])
 	client.check("first")
 
@@ -220,7 +223,8 @@ func TestKubernetes(t *testing.T) {
 		return
 	}
 	k := newKubernetes(newHost(t))
-	install, replace := k.blocks("Kubernetes")[0], k.blocks("Replace a volume")[0]
+	install := k.blocks("Kubernetes")[0]
+	replace := k.blocks("Replace a volume")[0]
 	client := newTraffic(k.host, "broker:9092", kgo.Dialer(k.dialAsPod))
 
 	// A controller that waits for an unscheduled peer is alive, but not ready.

@@ -100,7 +100,9 @@ func shell(script string, args ...string) error {
 // connect gives s an address that no other sandbox has had, and adds s.hosts after that address to /etc/hosts.
 func (h *host) connect(s *sandbox) error {
 	n := sandboxCount.Add(1)
-	s.ip, s.netns, s.created = fmt.Sprintf("10.88.%d.%d", 1+n/200, 1+n%200), newDir()+"/net", time.Now()
+	s.ip = fmt.Sprintf("10.88.%d.%d", 1+n/200, 1+n%200)
+	s.netns = newDir() + "/net"
+	s.created = time.Now()
 	s.hosts = "127.0.0.1 localhost\n" + s.ip + " " + s.hosts + "\n"
 	s.resolv = "nameserver " + gateway + "\n" + s.resolv + "\n"
 	err := shell(`touch $1; unshare --net=$1 ip link add eth0 type veth peer name $2 netns 1
@@ -146,7 +148,8 @@ func (h *host) serveDNS(conn net.PacketConn) {
 		for ; query[end] != 0; end += 1 + int(query[end]) {
 			labels = append(labels, string(query[end+1:][:query[end]]))
 		}
-		ips, code := h.lookUp(strings.Join(labels, ".")), byte(0)
+		ips := h.lookUp(strings.Join(labels, "."))
+		code := byte(0)
 		if ips == nil {
 			code = 3
 		} else if binary.BigEndian.Uint16(query[end+1:]) != 1 {

@@ -112,7 +112,10 @@ func TestFormatWithoutVolume(t *testing.T) {
 // convert follows the page for each service of compose.yaml.
 func (d *docker) convert(mounted bool) {
 	page := d.blocks(inKafkasContainer)
-	dockerfile, lines, confluentStart, volume := page[0], page[1], page[2], page[3]
+	dockerfile := page[0]
+	lines := page[1]
+	confluentStart := page[2]
+	volume := page[3]
 	text := d.read("compose.yaml")
 	image := imageLine.FindStringSubmatch(text)[1]
 	if strings.HasPrefix(image, "confluentinc/") {
