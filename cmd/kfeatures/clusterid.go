@@ -33,7 +33,7 @@ func (s *session) prepareDowngrade(
 	if s.Command != downgrade || !slices.Contains(wanted, withoutClusterID) {
 		return wanted, nil
 	}
-	d, err := cluster.Describe(context.Background(), client.AnyNode)
+	d, err := cluster.Features().Describe(context.Background(), client.AnyNode)
 	if err != nil {
 		return wanted, err
 	}
@@ -42,7 +42,7 @@ func (s *session) prepareDowngrade(
 		wanted = slices.DeleteFunc(wanted, func(l features.Level) bool { return !d.Finalized(l.Name).Includes(l) })
 	}
 	if current == withClusterID && ctx.Bool(wait) {
-		err = cluster.WaitRegistered(context.Background(), wanted)
+		err = cluster.Features().WaitRegistered(context.Background(), wanted)
 	}
 	return wanted, err
 }
@@ -52,11 +52,11 @@ func (s *session) awaitNodes(
 	ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level,
 ) ([]client.Node, error) {
 	if s.Command == downgrade && slices.Contains(wanted, withoutClusterID) {
-		if err := cluster.WaitDowngraded(context.Background()); err != nil {
+		if err := cluster.Features().WaitDowngraded(context.Background()); err != nil {
 			return nil, err
 		}
 	}
-	nodes, gone, err := cluster.Wait(context.Background(), wanted)
+	nodes, gone, err := cluster.Features().Wait(context.Background(), wanted)
 	for _, n := range gone {
 		s.Warn(fmt.Sprintf("%v is down and no voter, so it was not waited for; if it is gone for good, run: "+
 			"kstorage unregister %s %d", n, cli.Connection(ctx), n.ID))

@@ -45,7 +45,7 @@ func (s *session) describe(ctx *urfave.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	d, err := cluster.Describe(context.Background(), id)
+	d, err := cluster.Features().Describe(context.Background(), id)
 	if err != nil {
 		return s.explain(err)
 	}

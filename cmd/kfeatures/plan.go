@@ -59,7 +59,7 @@ func (s *session) plan(ctx *urfave.Context) error {
 	if !ctx.IsSet(releaseVersion) {
 		targets = health.LatestTargets(v)
 	}
-	if err := client.Validate(ctx.Context, cluster, v, targets...); err != nil {
+	if err := cluster.Features().Validate(ctx.Context, v, targets...); err != nil {
 		for _, t := range targets { // a user that may only read still gets a plan
 			if !t.Accepted && t.Refusal == "" {
 				t.Failure = lineReason(err).Error()

@@ -63,7 +63,7 @@ func (s *session) update(ctx *urfave.Context) error {
 	if ctx.Bool(unsafe) {
 		t = client.UnsafeDowngrade
 	}
-	refused, err := cluster.Update(context.Background(), wanted, t, ctx.Bool(dryRun))
+	refused, err := cluster.Features().Update(context.Background(), wanted, t, ctx.Bool(dryRun))
 	return s.report(ctx, cluster, wanted, refused, err)
 }
 

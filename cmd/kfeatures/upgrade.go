@@ -14,12 +14,12 @@ import (
 
 // raise upgrades to levels that the user has named, after it has warned of the consequences.
 func (s *session) raise(ctx *urfave.Context, cluster *client.Cluster, wanted []features.Level) ([]error, error) {
-	v, err := client.ViewBeforeUpgrade(ctx.Context, cluster, wanted)
+	v, err := cluster.Features().ViewBeforeUpgrade(ctx.Context, wanted)
 	if err != nil {
 		return nil, err
 	}
 	s.warn(v.Unseen, health.Consequences(v, wanted))
-	return client.Raise(ctx.Context, cluster, v, wanted, ctx.Bool(dryRun))
+	return cluster.Features().Raise(ctx.Context, v, wanted, ctx.Bool(dryRun))
 }
 
 func (s *session) upgradeToLatest(ctx *urfave.Context, cluster *client.Cluster) error {
@@ -31,7 +31,7 @@ func (s *session) upgradeToLatest(ctx *urfave.Context, cluster *client.Cluster) 
 		return split
 	}
 	targets := health.LatestTargets(v)
-	if err := client.Validate(ctx.Context, cluster, v, targets...); err != nil {
+	if err := cluster.Features().Validate(ctx.Context, v, targets...); err != nil {
 		return err
 	}
 	plan := health.Planner{View: v, Connection: cli.Connection(ctx)}.Latest(targets)
@@ -49,6 +49,6 @@ func (s *session) upgradeToLatest(ctx *urfave.Context, cluster *client.Cluster) 
 			fmt.Sprintf("%s: %s stays at %s.\n", outcome, present.Name, levelText(present.Name, present.Level)))
 	}
 	sortLevels(plan.Levels)
-	refused, err := cluster.Update(ctx.Context, plan.Levels, client.Upgrade, ctx.Bool(dryRun))
+	refused, err := cluster.Features().Update(ctx.Context, plan.Levels, client.Upgrade, ctx.Bool(dryRun))
 	return s.report(ctx, cluster, plan.Levels, refused, err)
 }

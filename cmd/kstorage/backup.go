@@ -117,7 +117,7 @@ func (s *session) takeBackup(ctx *urfave.Context) (*backup.Backup, error) {
 	}
 	defer cluster.Close()
 	defer s.Progress("")
-	b, err := cluster.Backup(context.Background(), func(part string, done, total int64) {
+	b, err := cluster.Log().Backup(context.Background(), func(part string, done, total int64) {
 		s.Progress(fmt.Sprintf("Fetching the %s: %d%%", part, 100*done/total))
 	})
 	if err != nil {

@@ -33,7 +33,7 @@ func TestBackupSurvivesFailover(t *testing.T) {
 	})
 	defer c.Close()
 	killed := false
-	b, err := c.Backup(t.Context(), func(part string, done, total int64) {
+	b, err := c.Log().Backup(t.Context(), func(part string, done, total int64) {
 		if part == "snapshot" && done < total && !killed {
 			leader, err := quorum.AwaitActive(-1)
 			must(t, err)

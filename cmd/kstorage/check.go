@@ -1,25 +1,17 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/recovery"
 	"kstorage/internal/storedlog"
-	"kstorage/internal/wire"
 )
 
 func (s *session) checkCommand() *urfave.Command {
@@ -59,7 +51,7 @@ func (s *session) check(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	survey := recovery.Compare(copies, describeVoter)
+	survey := recovery.Compare(copies, recovery.DescribeVoter)
 	if survey.LeaderUnknown {
 		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL: run kstorage status")
 	}
@@ -84,27 +76,6 @@ func (s *session) check(ctx *urfave.Context) error {
 		return cli.ErrReported
 	}
 	return problem.Join(r.Problems)
-}
-
-// describeVoter is a recovery.Describe. It has no credentials.
-func describeVoter(address string) (*health.Quorum, error) {
-	if err := recovery.Connect(context.Background(), wire.Dial, address).Err; err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-	defer cancel()
-	c := wire.NewClient(address, wire.Self{ClientID: program}, nil)
-	defer c.Close()
-	r, err := c.Do(ctx, health.QuorumRequest())
-	if err != nil { // the listener of --auto closes the connection, and refuses DescribeCluster
-		r, err = c.Do(ctx, kmsg.NewPtrDescribeClusterRequest())
-		if err == nil && errorcode.Of(r) == kerr.UnsupportedVersion.Code {
-			return nil, errors.New("its controller has not started, because --auto waits for the others")
-		}
-	} else if code := errorcode.Of(r); code == 0 || code == kerr.NotLeaderForPartition.Code {
-		return health.DecodeQuorum(r.(*kmsg.DescribeQuorumResponse)), nil
-	}
-	return nil, recovery.ErrUndescribed
 }
 
 // surveyText has a row for each copy, and for each other node that has reported its position.

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -16,7 +15,6 @@ import (
 	"kstorage/format"
 	"kstorage/internal/autoformat"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/errorcode"
@@ -137,8 +135,7 @@ func (s *session) format(ctx *urfave.Context) error {
 	}
 	unusedRelease := ""
 	if ctx.Bool(fromQuorum) { // the cluster's level decides the files
-		identify := func(limit time.Duration) (client.Identity, error) { return s.identify(ctx, conf, limit) }
-		options, err = autoformat.FromQuorum(conf, options, s.From[fromQuorum], identify)
+		options, err = s.completeFromQuorum(ctx, conf, options)
 		if err != nil {
 			return err
 		}

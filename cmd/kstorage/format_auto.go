@@ -30,7 +30,7 @@ func (s *session) formatAuto(
 		DryRun:             ctx.Bool("dry-run"),
 		Timeout:            timeout,
 		AcceptLostReplicas: ctx.Bool("accept-lost-replicas"),
-		Waits:              func(p *problem.Problem) { s.Note("Waiting for " + withFix(p)) },
+		Waits:              s.noteWait,
 	})
 	if err != nil {
 		return s.explain(err)

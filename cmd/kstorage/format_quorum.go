@@ -5,10 +5,11 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/format"
+	"kstorage/internal/autoformat"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
 	"kstorage/internal/config"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/problem"
 )
 
 const fromQuorum = "cluster-id-from-quorum"
@@ -26,27 +27,23 @@ func (s *session) formatTimeout(ctx *urfave.Context) (time.Duration, error) {
 	return timeout, nil
 }
 
-// identify asks the configured controllers for the cluster id. A positive limit shortens --timeout.
-func (s *session) identify(ctx *urfave.Context, conf *config.Config, limit time.Duration) (client.Identity, error) {
-	o, err := client.QuorumOptions(conf)
+// completeFromQuorum adds the id and the level of the cluster to the options of format.
+func (s *session) completeFromQuorum(
+	ctx *urfave.Context, conf *config.Config, options format.Options,
+) (format.Options, error) {
+	timeout, err := s.formatTimeout(ctx)
 	if err != nil {
-		return client.Identity{}, err
+		return options, err
 	}
-	o.Program = program
-	o.Version = version
-	o.OnWait = s.Note
-	o.Settings.Timeout, err = s.formatTimeout(ctx)
-	if err != nil {
-		return client.Identity{}, err
+	quorum := autoformat.Quorum{
+		Config:   conf,
+		Option:   s.From[fromQuorum],
+		ClientID: program,
+		Random:   s.Random,
+		Timeout:  timeout,
+		Waits:    s.noteWait,
 	}
-	if limit > 0 {
-		o.Settings.Timeout = min(o.Settings.Timeout, limit)
-	}
-	o.InstanceID, err = kafkaid.New(s.Random)
-	if err != nil {
-		return client.Identity{}, err
-	}
-	quorum := client.NewCluster(o)
-	defer quorum.Close()
-	return quorum.Identify(ctx.Context)
+	return quorum.Complete(ctx.Context, options)
 }
+
+func (s *session) noteWait(p *problem.Problem) { s.Note("Waiting for " + withFix(p)) }

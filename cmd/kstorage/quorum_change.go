@@ -77,22 +77,22 @@ func (s *session) addVoter(
 	case ctx.Bool("dry-run"):
 		s.warnOfCheck(ctx, func(ctx context.Context) (err error) {
 			if replace {
-				old, err = cluster.CheckReplacement(ctx, c)
+				old, err = cluster.Voters().CheckReplacement(ctx, c)
 			}
 			if err != nil || old != nil {
 				return err
 			}
-			return cluster.CheckAddition(ctx, c)
+			return cluster.Voters().CheckAddition(ctx, c)
 		})
 		return old, nil
 	case !replace:
-		return nil, cluster.Add(ctx.Context, c)
+		return nil, cluster.Voters().Add(ctx.Context, c)
 	}
-	old, err = cluster.CheckReplacement(ctx.Context, c)
+	old, err = cluster.Voters().CheckReplacement(ctx.Context, c)
 	if err != nil {
 		return nil, err
 	}
-	return old, cluster.Replace(ctx.Context, c, old)
+	return old, cluster.Voters().Replace(ctx.Context, c, old)
 }
 
 // dryRunTimeout bounds the check of a dry run without --timeout. Kafka's dry run needs no cluster.
@@ -151,7 +151,7 @@ func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
 func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r *removal) (text string, err error) {
 	former := false
 	check := func(ctx context.Context) (err error) {
-		r.directoryID, err = cluster.CheckRemoval(ctx, r.nodeID, r.directoryID, r.lookUp)
+		r.directoryID, err = cluster.Voters().CheckRemoval(ctx, r.nodeID, r.directoryID, r.lookUp)
 		former = r.unregister && errors.Is(err, health.ErrNotVoter)
 		if former {
 			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is affected", r.nodeID))
@@ -170,7 +170,7 @@ func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r *r
 		err = check(ctx.Context)
 		wantsLeadersError := leaderRefuses(err) && !r.lookUp
 		if !former && (err == nil || wantsLeadersError) {
-			err = cluster.Remove(ctx.Context, r.nodeID, r.directoryID)
+			err = cluster.Voters().Remove(ctx.Context, r.nodeID, r.directoryID)
 		}
 	}
 	if former {
@@ -203,7 +203,7 @@ func (s *session) removeController(ctx *urfave.Context) error {
 	}
 	if r.unregister {
 		if !document.DryRun {
-			err = cluster.UnregisterController(ctx.Context, r.nodeID)
+			err = cluster.Registrations().UnregisterController(ctx.Context, r.nodeID)
 		}
 		document.Unregistered = new(err == nil && !document.DryRun)
 		if err == nil {

@@ -46,7 +46,7 @@ func (s *session) describeQuorum(ctx *urfave.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	q, err := cluster.DescribeQuorum(context.Background())
+	q, err := cluster.Quorum().Describe(context.Background())
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (s *session) unregister(ctx *urfave.Context) error {
 	}
 	defer cluster.Close()
 	dryRun := ctx.Bool("dry-run")
-	done, err := cluster.Unregister(ctx.Context, id, ctx.Bool("force"), dryRun, s.Warn)
+	done, err := cluster.Registrations().Unregister(ctx.Context, id, ctx.Bool("force"), dryRun, s.Warn)
 	if !done.Broker && !done.Controller {
 		return err
 	}

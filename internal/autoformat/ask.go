@@ -5,37 +5,37 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/apis"
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/client"
-	"kstorage/internal/errorcode"
 	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
-	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
+	"kstorage/internal/remote"
 	"kstorage/internal/wire"
 )
 
 // requestTimeout bounds a request with its connection.
 const requestTimeout = 10 * time.Second
 
-// noReplica is the sender of all fetches. The leader does not list it among its observers.
-var noReplica = raft.ReplicaKey{NodeID: raft.None}
+// connector makes clients with the TLS and SASL settings of a node. The caller closes them.
+type connector func(address string) *remote.Client
 
-// connector returns a function that makes clients with the node's TLS and SASL settings.
-func (n *node) connector() (func(address string) *wire.Client, error) {
-	o, err := client.QuorumOptions(n.Config)
+func newConnector(self wire.Self, dial wire.DialFunc, secure remote.SecureFunc) connector {
+	o := remote.Options{Self: self, Dial: dial, Secure: secure, RequestTimeout: requestTimeout}
+	return func(address string) *remote.Client { return remote.NewClient(address, o) }
+}
+
+func (n *node) connector() (connector, error) {
+	settings, err := client.NodeSecurity(n.Config)
 	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
-	dial := n.meeting.secure(o.Settings.Security, self, n.Dial)
-	return func(address string) *wire.Client { return wire.NewClient(address, self, dial) }, err
+	return newConnector(self, n.Dial, n.meeting.secure(settings)), err
 }
 
 // report is the result of polling an address once.
@@ -55,26 +55,25 @@ type report struct {
 }
 
 // ask asks the node at an address. expected is the cluster id that a running controller is asked to confirm, or "".
-func ask(ctx context.Context, c *wire.Client, address string, own rendezvous.Status, expected string) report {
+func ask(ctx context.Context, c *remote.Client, address string, own rendezvous.Status, expected string) report {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	r := report{address: address}
-	peer, response, err := probe(ctx, c, own, nil)
+	probed, err := probe(ctx, c, own)
 	if err != nil {
 		r.err = err
 		return r
 	}
-	if peer != nil {
+	if peer := probed.Waiting; peer != nil {
 		r.Response = rendezvous.Response{Kind: rendezvous.Waiting, Status: peer.Status, Settings: peer.Settings}
 		r.offer = peer.Offer
 		r.hasRecords = evidence.No() // a node on which a server has run does not listen
 		return r
 	}
 	r.Kind = rendezvous.Running
-	switch code := cmp.Or(response.Code, response.Partition); code {
-	case raft.NoError, raft.NotLeaderOrFollower, raft.FencedLeaderEpoch:
-	default:
-		r.err = refusal{kmsg.Fetch, int16(code)}
+	response := probed.Running
+	r.err = checkProbe(response)
+	if r.err != nil {
 		return r
 	}
 	if response.LeaderID != raft.None {
@@ -100,164 +99,89 @@ func (r *report) setLeader(view raft.LeaderView) {
 	}
 }
 
-// errOldLevel means that the controllers will never report their cluster id.
-var errOldLevel = errors.New("does not report its cluster id")
-
-func askClusterID(ctx context.Context, c *wire.Client) (string, error) {
-	q := &kmsg.DescribeClusterRequest{EndpointType: apis.ControllerEndpoints}
-	cluster, err := describe[*kmsg.DescribeClusterResponse](ctx, c, q)
-	if err == nil {
-		return cluster.ClusterID, nil
+// probe sends a Fetch that gets no records.
+func probe(ctx context.Context, c *remote.Client, own rendezvous.Status) (remote.Probed, error) {
+	probed, err := c.Probe(ctx, own, nil)
+	if errors.Is(err, wire.ErrUnsupported) {
+		return probed, errNotController
 	}
-	if !errors.Is(err, refusedWithoutLevel) {
-		return "", err
-	}
-	if level, known := askLevel(ctx, c).Get(); known && !level.Includes(metadata.ControllerRegistration) {
-		return "", errOldLevel
-	}
-	return "", err
+	return probed, err
 }
 
-// refusedWithoutLevel is the response of a controller below 3.7-IV0, and also of one that has not loaded the metadata.
-var refusedWithoutLevel = refusal{kmsg.DescribeCluster, kerr.UnsupportedVersion.Code}
-
-// askLevel returns the metadata.version that a controller has loaded.
-func askLevel(ctx context.Context, c *wire.Client) evidence.Value[features.MetadataVersion] {
-	versions, err := describe[*kmsg.ApiVersionsResponse](ctx, c, raftrpc.NewApiVersionsRequest())
-	if err != nil {
-		return evidence.Missing[features.MetadataVersion]("%v", err)
+// checkProbe returns an error unless the response to a probe is that of a controller which has let the node in.
+func checkProbe(r *raft.FetchResponse) error {
+	switch cmp.Or(r.Code, r.Partition) {
+	case raft.NoError, raft.NotLeaderOrFollower, raft.FencedLeaderEpoch:
+		return nil
+	case raft.Code(kerr.UnknownTopicID.Code): // a broker does not serve the metadata log
+		return errNotController
 	}
-	for _, f := range versions.FinalizedFeatures {
-		// Kafka 3.9 reports 3.0-IV1, which is not known here, until it has loaded the metadata.
-		if level := features.MetadataVersion(f.MaxVersionLevel); f.Name == features.MetadataVersionName && level.Known() {
-			return evidence.Of(level)
-		}
-	}
-	return evidence.Missing[features.MetadataVersion]("the controller has not loaded the metadata")
-}
-
-// probe sends a Fetch that gets no records. peer is nil if a running controller has responded.
-func probe(ctx context.Context, c *wire.Client, own rendezvous.Status, clusterID *string) (
-	peer *rendezvous.Message, _ *raft.FetchResponse, _ error,
-) {
-	fetch := &raft.FetchRequest{ClusterID: clusterID, Replica: noReplica, HighWatermark: raft.NoHighWatermark}
-	response, err := send(ctx, c, fetch, func(q kmsg.Request) {
-		rendezvous.Message{Status: own}.Attach(&q.(*kmsg.FetchRequest).UnknownTags)
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if m, ok := rendezvous.FindMessage(&response.(*kmsg.FetchResponse).UnknownTags); ok {
-		return &m, nil, nil
-	}
-	decoded, _, err := raftrpc.DecodeResponse(response)
-	if err != nil {
-		return nil, nil, err
-	}
-	return nil, decoded.(*raft.FetchResponse), nil
+	return remote.RaftRefusal(kmsg.Fetch, r.Code, r.Partition)
 }
 
 // confirms reports whether a running controller has a cluster id. It must also refuse another one, because a node that
 // has not learned its id accepts any.
-func confirms(ctx context.Context, c *wire.Client, own rendezvous.Status, clusterID string) bool {
+func confirms(ctx context.Context, c *remote.Client, own rendezvous.Status, clusterID string) bool {
 	responds := func(id string, want raft.Code) bool {
-		_, r, err := probe(ctx, c, own, &id)
-		return err == nil && r != nil && r.Code == want
+		probed, err := c.Probe(ctx, own, &id)
+		return err == nil && probed.Running != nil && probed.Running.Code == want
 	}
 	return responds(clusterID, raft.NoError) && responds("", raft.InconsistentClusterID)
 }
 
-// send sends a request of the consensus core. edit may be nil.
-func send(ctx context.Context, c *wire.Client, r raft.Request, edit func(kmsg.Request)) (kmsg.Response, error) {
-	key := raftrpc.Key(r)
-	return c.Call(ctx, key.Int16(), key.Request().MaxVersion(), func(version int16) (kmsg.Request, error) {
-		q, err := raftrpc.EncodeRequest(r, version)
-		if err == nil && edit != nil {
-			edit(q)
-		}
-		return q, err
-	})
-}
-
-// describe sends a request. An error code in the response is a refusal.
-func describe[R kmsg.Response](ctx context.Context, c *wire.Client, q kmsg.Request) (R, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	response, err := c.Do(ctx, q)
-	if err == nil && errorcode.Of(response) != 0 {
-		err = refusal{kmsg.Key(q.Key()), errorcode.Of(response)}
+// askClusterID returns the cluster id of a controller, which is not empty.
+func askClusterID(ctx context.Context, c *remote.Client) (string, error) {
+	endpointType, err := c.EndpointType(ctx)
+	if err != nil {
+		return "", err
 	}
-	r, _ := response.(R)
-	return r, err
-}
-
-// refusal is the error code of a response.
-type refusal struct {
-	api  kmsg.Key
-	code int16
-}
-
-func (r refusal) Error() string { return "refuses " + r.api.Name() + " with " + errorcode.Name(r.code) }
-
-// permissions has the operation on the cluster that each request needs.
-var permissions = map[kmsg.Key]string{
-	kmsg.Fetch: "CLUSTER_ACTION", kmsg.FetchSnapshot: "CLUSTER_ACTION", kmsg.DescribeQuorum: "DESCRIBE",
-	kmsg.DescribeCluster: "ALTER",
-}
-
-// isDenied reports whether the node's user lacks a permission.
-func isDenied(err error) bool {
-	refused, ok := errors.AsType[refusal](err)
-	return ok && refused.code == kerr.ClusterAuthorizationFailed.Code
-}
-
-// explain describes a failed request. Where completes a sentence that begins with the address, and does not change from
-// one attempt to the next.
-func explain(err error) *problem.Problem {
-	if p := explainCredentials(err); p != nil {
-		return p
+	if endpointType != remote.Controller {
+		return "", errNotController
 	}
-	const fixSecurity = "check that all nodes have the same TLS and SASL settings for the controller listener"
-	const passID = "pass --cluster-id to format --auto, with the cluster.id in meta.properties of another node"
-	p := &problem.Problem{Err: err}
-	refused, isRefusal := errors.AsType[refusal](err)
-	auth, isAuth := errors.AsType[*wire.AuthError](err)
-	authExplained := isAuth && (auth.Code != 0 || !errors.As(err, new(*net.OpError)))
+	cluster, err := c.DescribeCluster(ctx, remote.Controller)
 	switch {
-	case isDenied(err):
-		p.Where = refused.Error()
-		p.Fix = "give this node's user the " + permissions[refused.api] + " permission on the cluster, " +
-			"or add it to super.users of the controllers"
-		if refused.api == kmsg.DescribeCluster {
-			p.Fix += ", or " + passID
-		}
-	case errors.Is(err, errOldLevel):
-		p.Where = errOldLevel.Error()
-		p.Fix = "below metadata.version 3.7-IV0, controllers never report the id: " + passID
-	case refused == refusedWithoutLevel:
-		p.Where = "has not loaded the metadata yet"
-	case errors.Is(err, wire.ErrUnsupported), refused.code == kerr.UnknownTopicID.Code:
-		p.Where = "is not a controller"
-		p.Fix = "correct controller.quorum.bootstrap.servers or controller.quorum.voters"
-	case isRefusal:
-		p.Where = refused.Error()
-	case errors.As(err, new(*net.DNSError)):
-		p.Where = "cannot be resolved"
-		p.Fix = "check the host name; it must resolve before its node is ready"
-	case errors.Is(err, wire.ErrRefused):
-		p.Where = "refuses connections"
-	case errors.Is(err, context.DeadlineExceeded):
-		p.Where = "does not respond"
-	case authExplained:
-		p.Where = "fails with " + auth.Error()
-		p.Fix = fixSecurity
-	case isAuth, errors.Is(err, wire.ErrHandshake):
-		p.Where = "closes the connection"
-		p.Fix = fixSecurity
-	case errors.Is(err, wire.ErrDisconnected):
-		p.Where = "cannot be reached"
-	default:
-		p.Where = "fails with " + err.Error()
+	case errors.Is(err, kerr.UnsupportedVersion):
+		return "", whyNoClusterID(ctx, c)
+	case err != nil:
+		return "", err
+	case cluster.ClusterID == "":
+		return "", errNotLoaded
 	}
-	return p
+	return cluster.ClusterID, nil
+}
+
+// whyNoClusterID explains UNSUPPORTED_VERSION. A controller sends it below 3.7-IV0, and before it has loaded the
+// metadata.
+func whyNoClusterID(ctx context.Context, c *remote.Client) error {
+	level, known := askKnownLevel(ctx, c).Get()
+	if known && !level.Includes(metadata.ControllerRegistration) {
+		return errOldLevel
+	}
+	return errNotLoaded
+}
+
+// askLevel returns the metadata.version that a controller reports, or 0.
+func askLevel(ctx context.Context, c *remote.Client) (features.MetadataVersion, error) {
+	versions, err := remote.Query[*kmsg.ApiVersionsResponse](ctx, c, raftrpc.NewApiVersionsRequest())
+	if err != nil {
+		return 0, err
+	}
+	for _, f := range versions.FinalizedFeatures {
+		if f.Name == features.MetadataVersionName {
+			return features.MetadataVersion(f.MaxVersionLevel), nil
+		}
+	}
+	return 0, nil
+}
+
+// askKnownLevel returns the metadata.version that a controller has loaded.
+func askKnownLevel(ctx context.Context, c *remote.Client) evidence.Value[features.MetadataVersion] {
+	level, err := askLevel(ctx, c)
+	if err != nil {
+		return evidence.Missing[features.MetadataVersion]("%v", err)
+	}
+	if !level.Known() { // Kafka 3.9 reports 3.0-IV1 until it has loaded the metadata
+		return evidence.Missing[features.MetadataVersion]("the controller %v", errNotLoaded)
+	}
+	return evidence.Of(level)
 }

@@ -8,8 +8,8 @@ import (
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
+	"kstorage/internal/remote"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/wire"
 )
 
 // controllerOf starts a controller without a leader. If its cluster id is "", it has not learned one, and accepts any.
@@ -38,7 +38,7 @@ func TestOnlyAControllerWithTheIDConfirmsIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			address := controllerOf(t, test.has)
-			c := wire.NewClient(address, wire.Self{ClientID: "test"}, wire.Dial)
+			c := remote.NewClient(address, remote.Options{})
 			defer c.Close()
 			r := ask(t.Context(), c, address, rendezvous.Status{}, testCluster)
 			if r.err != nil || r.Kind != rendezvous.Running || r.ClusterID != test.want {

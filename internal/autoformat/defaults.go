@@ -11,7 +11,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
-	"kstorage/internal/wire"
+	"kstorage/internal/remote"
 )
 
 // A broker's file can promise more for new topics than the cluster applies, because the controllers decide that.
@@ -72,19 +72,19 @@ func judgeDefault(conf *config.Config, key string, ofLeader evidence.Value[int])
 }
 
 // askSetting returns a number from the configuration of a controller.
-func askSetting(ctx context.Context, c *wire.Client, nodeID int32, key string) evidence.Value[int] {
+func askSetting(ctx context.Context, c *remote.Client, nodeID int32, key string) evidence.Value[int] {
 	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker,
 		ResourceName: strconv.Itoa(int(nodeID)),
 		ConfigNames:  []string{key},
 	}}}
-	r, err := describe[*kmsg.DescribeConfigsResponse](ctx, c, q)
+	r, err := c.Do(ctx, q)
 	if err != nil {
-		return evidence.Missing[int]("the leader %s", explain(err).Where)
+		return evidence.Missing[int]("%s", explain("the leader", err).Where)
 	}
-	for _, resource := range r.Resources {
-		if resource.ErrorCode != 0 {
-			return evidence.Missing[int]("the leader %v", refusal{kmsg.DescribeConfigs, resource.ErrorCode})
+	for _, resource := range r.(*kmsg.DescribeConfigsResponse).Resources {
+		if err := remote.Refuse(kmsg.DescribeConfigs, resource.ErrorCode, nil); err != nil {
+			return evidence.Missing[int]("%s", explain("the leader", err).Where)
 		}
 		for _, entry := range resource.Configs {
 			if entry.Name != key || entry.Value == nil {

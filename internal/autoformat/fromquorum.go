@@ -1,30 +1,59 @@
 package autoformat
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/client"
 	"kstorage/internal/config"
+	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
+	"kstorage/internal/remote"
+	"kstorage/internal/wire"
 	"kstorage/metaprops"
 )
 
 // levelTimeout bounds the wait of a node that has its id, and can be formatted without a response.
 const levelTimeout = 5 * time.Second
 
-// Identify asks the controllers. A positive limit shortens the user's timeout.
-type Identify func(limit time.Duration) (client.Identity, error)
+// Quorum is the controllers in a node's configuration, as --cluster-id-from-quorum asks them. It sends the requests of
+// --auto for the id and the level, but does not read the metadata, so none of the guards that need the leader applies.
+type Quorum struct {
+	Config   *config.Config
+	Option   string // names --cluster-id-from-quorum or its variable
+	ClientID string
+	Random   io.Reader // for the client instance id (KIP-1313)
+	Timeout  time.Duration
+	Waits    func(*problem.Problem) // as in Options
+	Dial     wire.DialFunc          // as in Options
+}
 
-// FromQuorum completes o for --cluster-id-from-quorum, which option names. A formatted node keeps what it has, and does
-// not call identify.
-func FromQuorum(conf *config.Config, o format.Options, option string, identify Identify) (format.Options, error) {
+func (q Quorum) addresses() []string { return client.ControllerAddresses(q.Config) }
+
+func (q Quorum) connector() (connector, error) {
+	settings, err := client.NodeSecurity(q.Config)
+	if err != nil {
+		return nil, err
+	}
+	instanceID, err := kafkaid.New(q.Random)
+	if err != nil {
+		return nil, err
+	}
+	self := wire.Self{ClientID: q.ClientID, InstanceID: instanceID}
+	return newConnector(self, q.Dial, remote.SecuredBy(settings)), nil
+}
+
+// Complete adds the id and the level of the cluster to o. A formatted node keeps what it has.
+func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options, error) {
+	conf := q.Config
 	if conf.IsController && o.StaticVoters {
 		return o, &problem.Problem{
 			What:  fmt.Sprintf("node %d is a static voter: on an empty disk it would vote without its log", conf.NodeID),
-			Where: option + " and controller.quorum.voters, " + conf.Source("controller.quorum.voters"),
+			Where: q.Option + " and controller.quorum.voters, " + conf.Source("controller.quorum.voters"),
 			Fix:   "pass --auto instead, which waits until that is safe",
 		}
 	}
@@ -38,37 +67,37 @@ func FromQuorum(conf *config.Config, o format.Options, option string, identify I
 	if len(dirs.In(metaprops.Formatted)) > 0 {
 		lostMetadata := conf.IsController && dirs.metadata().State == metaprops.Empty
 		if lostMetadata && o.Server == nil && o.IgnoreFormatted {
-			return withLevelOfCluster(o, dirs, identify)
+			return q.withLevel(ctx, o, dirs)
 		}
 		return o, nil
 	}
 	if err := dirs.refusePartitions(); err != nil {
 		return o, err
 	}
-	found, err := identify(0)
+	found, err := q.identify(ctx, q.Timeout)
 	if err != nil {
 		return o, err
 	}
-	if found.MetadataVersion.SupportsClusterID() {
-		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.MetadataVersion, found.Address))
+	if found.level.SupportsClusterID() {
+		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.level, found.address))
 	}
-	o.ClusterID = &found.ClusterID
-	o.ClusterIDFrom = "the controller at " + found.Address
-	return joinAt(o, found.MetadataVersion)
+	o.ClusterID = &found.clusterID
+	o.ClusterIDFrom = "the controller at " + found.address
+	return joinAt(o, found.level)
 }
 
-// withLevelOfCluster completes o for a controller that has lost only its metadata directory. It has its id, but its
-// files depend on the level.
-func withLevelOfCluster(o format.Options, dirs directories, identify Identify) (format.Options, error) {
+// withLevel completes o for a controller that has lost only its metadata directory. It has its id, but its files depend
+// on the level.
+func (q Quorum) withLevel(ctx context.Context, o format.Options, dirs directories) (format.Options, error) {
 	id, _ := dirs.ClusterID()
-	found, err := identify(levelTimeout)
-	otherCluster := id != "" && id != found.ClusterID
+	found, err := q.identify(ctx, min(q.Timeout, levelTimeout))
+	otherCluster := id != "" && id != found.clusterID
 	if err != nil || otherCluster {
 		o.Warnings = append(o.Warnings, "no controller reports the level of this node's cluster, so the files are for "+
 			"Kafka "+features.LatestKafka.Release()+" or newer; for an older server, pass --kafka-version")
 		return o, nil
 	}
-	return joinAt(o, found.MetadataVersion)
+	return joinAt(o, found.level)
 }
 
 // joinAt is atLevel with a warning about the options that it drops.

@@ -11,30 +11,27 @@ import (
 
 	"kstorage/format"
 	"kstorage/internal/autoformat/rendezvous"
-	"kstorage/internal/client"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/problem"
-	"kstorage/internal/wire"
+	"kstorage/internal/remote"
 )
 
+// The pause between two requests to an address doubles from minPause to maxPause. A new status ends it.
 const (
-	// The pause between two requests to an address doubles from minPause to maxPause. A new status ends it.
 	minPause = 10 * time.Millisecond
 	maxPause = 500 * time.Millisecond
-	// reportInterval is the time before the first report of a wait, and between two reports.
-	reportInterval = time.Second
 )
 
 // host drives a rendezvous.Machine: it polls the peers, responds to them, and carries out the machine's steps.
 type host struct {
 	*node
-	connect func(address string) *wire.Client
+	connect connector
 	changed chan struct{}            // has a token if the machine has got an input since run last woke
 	wake    map[string]chan struct{} // by address; a token ends the pause of its poll
 
 	// Only the goroutine of run or preview uses these.
 	listenUntil time.Time // the zero time if the node need not listen before a bootstrap
-	log         client.LogReader
+	log         remote.LogReader
 	obstacle    *problem.Problem // why the last attempt to join has failed
 	nextJoin    time.Time        // no attempt to join starts before this time
 	result      Result           // Plan is nil until the node is formatted
@@ -174,8 +171,7 @@ func (m *host) next() rendezvous.Step {
 }
 
 func (m *host) run(ctx context.Context) (Result, error) {
-	reported := ""
-	nextReport := time.Now().Add(reportInterval)
+	reporter := newWaitReporter(m.Waits)
 	ticks := time.Tick(maxPause / 2)
 	listened := time.After(time.Until(m.listenUntil))
 	for {
@@ -190,11 +186,7 @@ func (m *host) run(ctx context.Context) (Result, error) {
 		if step.Action != rendezvous.Wait && step.Action != rendezvous.Join {
 			continue
 		}
-		if waits := m.waitsFor(step); time.Now().After(nextReport) && waits.Error() != reported {
-			reported = waits.Error()
-			nextReport = time.Now().Add(reportInterval)
-			m.Waits(waits)
-		}
+		reporter.report(m.waitsFor(step))
 		select {
 		case <-m.changed:
 		case <-ticks:

@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/health"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
+	"kstorage/internal/remote"
 	"kstorage/internal/wire"
 )
 
@@ -74,7 +75,7 @@ func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
 
 // watch sets view.idInUse and view.behind. It describes the quorum until both are settled, at most for
 // health.WatchTime.
-func (m *host) watch(ctx context.Context, leader *wire.Client, first *health.Quorum, view *clusterView) error {
+func (m *host) watch(ctx context.Context, leader *remote.Client, first *health.Quorum, view *clusterView) error {
 	id := m.Config.NodeID
 	if !mayBeUp(id, first, view.metadata.Image) {
 		view.idInUse = evidence.No()
@@ -97,7 +98,7 @@ func (m *host) watch(ctx context.Context, leader *wire.Client, first *health.Quo
 			return err
 		}
 		if !replicas.Add(q) {
-			return refusal{kmsg.DescribeQuorum, kerr.FencedLeaderEpoch.Code}
+			return remote.Refuse(kmsg.DescribeQuorum, kerr.FencedLeaderEpoch.Code, nil)
 		}
 		view.behind = evidence.Of(voters.behind(q, id))
 		if replicas.IsUp(id) {
@@ -130,14 +131,10 @@ func mayBeUp(id int32, q *health.Quorum, image *metadata.Image) bool {
 }
 
 // describeQuorum returns a quorum that has its leader.
-func describeQuorum(ctx context.Context, leader *wire.Client) (*health.Quorum, error) {
-	r, err := describe[*kmsg.DescribeQuorumResponse](ctx, leader, health.QuorumRequest())
+func describeQuorum(ctx context.Context, leader *remote.Client) (*health.Quorum, error) {
+	q, err := leader.DescribeQuorum(ctx)
 	if err != nil {
 		return nil, err
-	}
-	q := health.DecodeQuorum(r)
-	if q == nil {
-		return nil, wire.ErrCorrupt
 	}
 	if _, ok := q.Leader(); !ok {
 		return nil, wire.ErrCorrupt
@@ -191,9 +188,8 @@ func (n *node) judgeJoin(view clusterView) *problem.Problem {
 
 // silentLeader returns the obstacle for a request to the leader that has failed.
 func (n *node) silentLeader(r report, err error) *problem.Problem {
-	p := explain(err)
+	p := explain(r.leader, err)
 	p.What = "a response of the leader"
-	p.Where = r.leader + " " + p.Where
 	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !isDenied(err) {
 		p.Where = local.Where
 		p.Fix = local.Fix

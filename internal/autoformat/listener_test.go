@@ -9,9 +9,8 @@ import (
 	"time"
 
 	"kstorage/internal/autoformat/rendezvous"
-	"kstorage/internal/client"
 	"kstorage/internal/raft"
-	"kstorage/internal/wire"
+	"kstorage/internal/remote"
 )
 
 // pipeListener is an address in memory.
@@ -56,17 +55,17 @@ func (l *pipeListener) Close() error {
 func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 func TestLoneVoterListens(t *testing.T) {
-	fetch := func(clusterID *string) func(context.Context, *wire.Client) {
-		return func(ctx context.Context, c *wire.Client) {
-			send(ctx, c, &raft.FetchRequest{ClusterID: clusterID, Replica: raft.ReplicaKey{NodeID: 2}}, nil)
+	fetch := func(clusterID *string) func(context.Context, *remote.Client) {
+		return func(ctx context.Context, c *remote.Client) {
+			c.SendRaft(ctx, &raft.FetchRequest{ClusterID: clusterID, Replica: raft.ReplicaKey{NodeID: 2}})
 		}
 	}
-	joiner := func(ctx context.Context, c *wire.Client) { probe(ctx, c, rendezvous.Status{}, new("X")) }
+	joiner := func(ctx context.Context, c *remote.Client) { c.Probe(ctx, rendezvous.Status{}, new("X")) }
 	const alone = "controller.quorum.bootstrap.servers=n1:9093"
 	for _, c := range []struct {
 		name     string
 		settings []string
-		call     func(context.Context, *wire.Client) // made at the last moment
+		call     func(context.Context, *remote.Client) // made at the last moment
 		takes    time.Duration
 		want     string
 	}{
@@ -92,7 +91,7 @@ func TestLoneVoterListens(t *testing.T) {
 				o.Listen = address.listen
 				if c.call != nil {
 					time.AfterFunc(listenTime-time.Millisecond, func() {
-						client := wire.NewClient("n1:9093", wire.Self{}, address.dial)
+						client := remote.NewClient("n1:9093", remote.Options{Dial: address.dial})
 						defer client.Close()
 						c.call(t.Context(), client)
 					})
@@ -134,7 +133,7 @@ func TestUnresolvedPassword(t *testing.T) {
 			"listener.name.c.plain.sasl.jaas.config="+module)
 		const refused = `error\nlistener.name.c.plain.sasl.jaas.config: \$\{vault:password\}: .* is not supported`
 		m.expect(m.options(), refused)
-		_, err := client.QuorumOptions(m.options().Config) // as for --cluster-id-from-quorum
+		_, err := Quorum{Config: m.options().Config}.identify(t.Context(), time.Minute)
 		matches(t, textOf(Result{}, err), refused)
 
 		m.format()

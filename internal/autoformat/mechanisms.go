@@ -10,9 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/internal/kafkaid"
-	"kstorage/internal/problem"
+	"kstorage/internal/remote"
 	"kstorage/internal/security"
-	"kstorage/internal/security/issuer"
 	"kstorage/internal/wire"
 )
 
@@ -95,21 +94,28 @@ func (m meeting) unheardCalls() error {
 	return fmt.Errorf("they use %s, which only Kafka serves", m.unserved)
 }
 
-// secure returns a function that connects with the node's own settings, and with the alternative if a peer lacks that
-// mechanism. A running controller thus sees the principal that has the node's ACLs.
-func (m meeting) secure(own *security.Client, self wire.Self, dial wire.DialFunc) wire.DialFunc {
-	first := wire.Secure(own, self, dial)
+// secure connects with the node's own settings, and with the alternative if a peer lacks that mechanism. A running
+// controller thus sees the principal that has the node's ACLs.
+func (m meeting) secure(own *security.Client) remote.SecureFunc {
 	if m.alternative == nil {
-		return first
+		return remote.SecuredBy(own)
 	}
-	second := wire.Secure(m.alternative, self, dial)
-	return func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := first(ctx, address)
-		if refused, ok := errors.AsType[*wire.AuthError](err); ok && refused.Code == kerr.UnsupportedSaslMechanism.Code {
-			return second(ctx, address)
+	return func(self wire.Self, dial wire.DialFunc) wire.DialFunc {
+		first := wire.Secure(own, self, dial)
+		second := wire.Secure(m.alternative, self, dial)
+		return func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := first(ctx, address)
+			if lacksMechanism(err) {
+				return second(ctx, address)
+			}
+			return conn, err
 		}
-		return conn, err
 	}
+}
+
+func lacksMechanism(err error) bool {
+	refused, isAuth := errors.AsType[*wire.AuthError](err)
+	return isAuth && refused.Code == kerr.UnsupportedSaslMechanism.Code
 }
 
 // offersBootstrap reports whether the meeting is all that keeps the node from a bootstrap, and no peer seems to run.
@@ -122,15 +128,4 @@ func (m meeting) offersBootstrap(joinOnly string, peers []string, reports map[st
 		}
 	}
 	return m.obstacle != "" && joinOnly == m.obstacle
-}
-
-// explainCredentials is explain for a ticket or a token that is missing or rejected. It returns nil for other errors.
-func explainCredentials(err error) *problem.Problem {
-	if missing, ok := errors.AsType[*issuer.Error](err); ok {
-		return &problem.Problem{Where: "cannot be asked, because " + missing.What, Fix: missing.Fix, Err: err}
-	}
-	if rejected, ok := errors.AsType[*wire.AuthError](err); ok && rejected.Fix != "" {
-		return &problem.Problem{Where: "fails with " + rejected.Error(), Fix: rejected.Fix, Err: err}
-	}
-	return nil
 }

@@ -34,7 +34,7 @@ const (
 
 func TestControllerThatCannotMeet(t *testing.T) {
 	const onlyJoins = "error\n.*this node only joins, because empty controllers cannot meet on the listener C: " +
-		"only Kafka serves GSSAPI: n2:9093 refuses connections.*only for a new cluster, "
+		"only Kafka serves GSSAPI: n2:9093: connection refused.*only for a new cluster, "
 	const command = `kstorage format --config F --cluster-id \S{22}`
 	for name, c := range map[string]struct {
 		settings []string
@@ -86,7 +86,7 @@ func TestControllerWithoutTicket(t *testing.T) {
 		o := m.options()
 		o.Config = withKafkaOpts(m, "-Djava.security.krb5.conf="+m.path("krb5.conf"))
 		o.Dial = acceptMechanism
-		m.expect(o, "error\n.*n2:9093 cannot be asked, because cannot read the keytab .*\nset the option keyTab[^\n]*\n"+
+		m.expect(o, "error\n.*n2:9093: cannot read the keytab .*\nset the option keyTab[^\n]*\n"+
 			"start the other controllers[^\n]*\nto wait longer, pass --timeout$")
 	})
 }

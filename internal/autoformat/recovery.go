@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/client"
 	"kstorage/internal/config"
 	"kstorage/internal/evidence"
+	"kstorage/internal/remote"
 	"kstorage/internal/security"
 	"kstorage/internal/wire"
 )
@@ -23,7 +24,7 @@ type Prober struct {
 // NewProber reads the settings of a node, and does not connect yet.
 func NewProber(conf *config.Config) Prober {
 	protection, err := client.NodeSecurity(conf)
-	return Prober{wire.Self{ClientID: fmt.Sprint("recover-", conf.NodeID)}, protection, err}
+	return Prober{self: wire.Self{ClientID: fmt.Sprint("recover-", conf.NodeID)}, protection: protection, err: err}
 }
 
 // FindEmptyVoter asks the process at an address whether it is an initial voter that waits with an empty disk. The
@@ -34,14 +35,13 @@ func (p Prober) FindEmptyVoter(
 	if p.err != nil {
 		return evidence.Missing[rendezvous.Voter]("%v", p.err)
 	}
-	c := wire.NewClient(address, p.self, wire.Secure(p.protection, p.self, dial))
+	c := newConnector(p.self, dial, remote.SecuredBy(p.protection))(address)
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	peer, _, err := probe(ctx, c, rendezvous.Status{}, nil)
+	probed, err := probe(ctx, c, rendezvous.Status{})
+	peer := probed.Waiting
 	switch {
 	case err != nil:
-		return evidence.Missing[rendezvous.Voter]("it %s", explain(err).Where)
+		return evidence.Missing[rendezvous.Voter]("%s", explain(address, err).Where)
 	case peer == nil:
 		return evidence.Missing[rendezvous.Voter]("a controller runs there")
 	case peer.Formatted:

@@ -60,9 +60,9 @@ func (n *node) clusterLevel(ctx context.Context, clusterID string) evidence.Valu
 			c := connect(address)
 			defer c.Close()
 			if r := ask(ctx, c, address, rendezvous.Status{}, clusterID); r.HasLeader && r.ClusterID == clusterID {
-				levels <- askLevel(ctx, c)
+				levels <- askKnownLevel(ctx, c)
 			} else {
-				levels <- evidence.Missing[features.MetadataVersion]("%s %s", address, r.state())
+				levels <- evidence.Missing[features.MetadataVersion]("%s", r.state())
 			}
 		}()
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/health"
@@ -67,7 +66,7 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 		return &problem.Problem{
 			What:  "the leader's list of voters",
 			Where: view.quorum.Reason(),
-			Fix:   explain(refusal{kmsg.DescribeQuorum, kerr.ClusterAuthorizationFailed.Code}).Fix,
+			Fix:   fixPermission(kmsg.DescribeQuorum),
 		}
 	}
 	if !n.Format.StaticVoters {

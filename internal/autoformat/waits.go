@@ -12,6 +12,28 @@ import (
 	"kstorage/internal/problem"
 )
 
+// reportInterval is the time before the first report of a wait, and between two reports.
+const reportInterval = time.Second
+
+// waitReporter reports the reason for a wait when it changes, but not too often.
+type waitReporter struct {
+	waits    func(*problem.Problem)
+	reported string
+	next     time.Time
+}
+
+func newWaitReporter(waits func(*problem.Problem)) *waitReporter {
+	return &waitReporter{waits: waits, next: time.Now().Add(reportInterval)}
+}
+
+func (w *waitReporter) report(reason *problem.Problem) {
+	if time.Now().After(w.next) && reason.Error() != w.reported {
+		w.reported = reason.Error()
+		w.next = time.Now().Add(reportInterval)
+		w.waits(reason)
+	}
+}
+
 func (n *node) fixNoLeader() string {
 	if n.loss != nil {
 		return "start the other controllers\n" + n.fixLostData()
@@ -36,9 +58,9 @@ func surveyOf(peers []string, reports map[string]report, own rendezvous.Status) 
 	for _, address := range peers {
 		r, responded := reports[address]
 		if !responded {
-			r.err = context.DeadlineExceeded
+			r = report{address: address, err: context.DeadlineExceeded}
 		}
-		s.states = append(s.states, address+" "+r.state())
+		s.states = append(s.states, r.state())
 		if r.err != nil {
 			s.addFailure(r)
 		} else if r.HasLeader {
@@ -63,7 +85,7 @@ func surveyOf(peers []string, reports map[string]report, own rendezvous.Status) 
 }
 
 func (s *survey) addFailure(r report) {
-	fix := explain(r.err).Fix
+	fix := explain(r.address, r.err).Fix
 	if fix == "" {
 		return
 	}
@@ -73,19 +95,19 @@ func (s *survey) addFailure(r report) {
 	}
 }
 
-// state completes a sentence that begins with the address.
+// state returns a sentence about the node that was asked.
 func (r report) state() string {
 	switch {
 	case r.err != nil:
-		return explain(r.err).Where
+		return explain(r.address, r.err).Where
 	case r.HasLeader:
-		return "is in the cluster " + r.ClusterID
+		return r.address + " is in the cluster " + r.ClusterID
 	case r.Kind == rendezvous.Running:
-		return "runs without a leader"
+		return r.address + " runs without a leader"
 	case r.Formatted:
-		return "is formatted, but does not run"
+		return r.address + " is formatted, but does not run"
 	}
-	return "is empty"
+	return r.address + " is empty"
 }
 
 // waitsFor returns what the node waits for, as Options.Waits needs it.

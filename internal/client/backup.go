@@ -13,19 +13,22 @@ import (
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
+	"kstorage/internal/remote"
 )
 
-// Backup fetches from the controllers all metadata that was committed before the call. After a failover it continues
-// with the new leader.
-func (c *Cluster) Backup(ctx context.Context, progress Progress) (*backup.Backup, error) {
-	var log LogReader
-	err := c.retry(ctx, "back up the metadata", func(ctx context.Context) error {
-		return retryDisconnect(c.fetchCommitted(ctx, &log, progress))
+// Log fetches the metadata log from the controllers.
+type Log struct{ cluster *Cluster }
+
+// Backup fetches all metadata that was committed before the call. After a failover it continues with the new leader.
+func (l Log) Backup(ctx context.Context, progress remote.Progress) (*backup.Backup, error) {
+	var reader remote.LogReader
+	t := task{doing: "back up the metadata", outlastsRestarts: true}
+	err := l.cluster.retry(ctx, t, func(ctx context.Context) error {
+		return l.fetchCommitted(ctx, &reader, progress)
 	})
 	switch {
 	case err == nil:
-		return log.Backup(), nil
+		return reader.Backup(), nil
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		setFix(err, "give the user of this client the ALTER and CLUSTER_ACTION permissions on the cluster")
 	case errors.Is(err, kerr.MismatchedEndpointType):
@@ -38,68 +41,56 @@ func (c *Cluster) Backup(ctx context.Context, progress Progress) (*backup.Backup
 }
 
 // fetchCommitted fetches from the current leader, up to its high watermark.
-func (c *Cluster) fetchCommitted(ctx context.Context, log *LogReader, progress Progress) error {
-	q, err := c.askCommitted(ctx)
+func (l Log) fetchCommitted(ctx context.Context, reader *remote.LogReader, progress remote.Progress) error {
+	quorum := l.cluster.Quorum()
+	state, err := quorum.askCommitted(ctx)
 	if err != nil {
 		return err
 	}
-	c.options.FullTimeout = true // the addresses are right, so an outage is worth waiting for
-	log.ClusterID = cmp.Or(log.ClusterID, q.ClusterID)
-	leader, err := c.catchUp(ctx, log, q, progress)
+	l.cluster.options.FullTimeout = true // the addresses are right, so an outage is worth waiting for
+	reader.ClusterID = cmp.Or(reader.ClusterID, state.ClusterID)
+	leader, err := l.catchUp(ctx, reader, state, progress)
 	if err != nil {
 		return err
 	}
 	// A leader that is cut off from the voters may not know yet that its successor has committed more.
-	w := health.NewWatch(q)
-	followed := func() bool { return w.HasMajority(w.Last.Voters) }
-	if err := c.watch(ctx, w, followed); err != nil || followed() {
+	w := health.NewWatch(state)
+	isFollowed := func() bool { return w.HasMajority(w.Last.Voters) }
+	if err := quorum.watch(ctx, w, isFollowed); err != nil {
 		return err
 	}
-	return retriablef("no majority of the voters follows %v", leader)
+	if !isFollowed() {
+		return pendingf("no majority of the voters follows %v", leader)
+	}
+	return nil
 }
 
-// catchUp fetches what log lacks, up to the high watermark of q. It returns the node from which it has fetched.
-func (c *Cluster) catchUp(ctx context.Context, log *LogReader, q *health.Quorum, progress Progress) (Node, error) {
-	leader, err := c.responsible(ctx)
+// catchUp fetches what reader lacks, up to the high watermark of q. It returns the node from which it has fetched.
+func (l Log) catchUp(
+	ctx context.Context, reader *remote.LogReader, q *health.Quorum, progress remote.Progress,
+) (Node, error) {
+	c := l.cluster
+	leader, err := c.discovery.responsible(ctx)
 	if err != nil {
 		return leader, err
 	}
-	err = log.CatchUp(ctx, LogSource{
-		Name: leader.String(), Epoch: raft.Epoch(q.LeaderEpoch), Progress: progress,
-		Send:    func(ctx context.Context, r raft.Request) (kmsg.Response, error) { return c.sendRaft(ctx, leader, r) },
-		Refused: func(_ kmsg.Key, top, partition raft.Code) error { return c.fetchRefused(leader, top, partition) },
-	}, raft.Offset(q.HighWatermark))
+	sendRaft := func(ctx context.Context, r raft.Request) (kmsg.Response, error) {
+		ctx, stop := c.discovery.whileActive(ctx, leader)
+		defer stop()
+		return c.connections.to(leader.Address).SendRaft(ctx, r)
+	}
+	source := remote.LogSource{Name: leader.String(), Epoch: raft.Epoch(q.LeaderEpoch), Send: sendRaft, Progress: progress}
+	err = reader.CatchUp(ctx, source, raft.Offset(q.HighWatermark))
 	switch err.(type) {
-	case StallError:
-		err = &retriable{err: err}
-	case unreadableError:
-		err = &problem.Problem{
-			What: fmt.Sprintf("cannot read the metadata of %v", leader), Where: err.Error(), Err: err,
-			Fix: "if the cluster is newer than this kstorage, upgrade kstorage; otherwise run kstorage check on that node",
+	case nil, remote.StallError:
+		return leader, err
+	case remote.UnreadableError:
+		return leader, &problem.Problem{
+			What:  fmt.Sprintf("cannot read the metadata of %v", leader),
+			Where: err.Error(),
+			Fix:   "if the cluster is newer than this kstorage, upgrade kstorage; otherwise run kstorage check on that node",
+			Err:   err,
 		}
 	}
-	return leader, err
-}
-
-// sendRaft sends a request of the consensus core, in the newest version that the node supports.
-func (c *Cluster) sendRaft(ctx context.Context, n Node, r raft.Request) (kmsg.Response, error) {
-	version, err := c.version(ctx, n.Address, raftrpc.Key(r))
-	if err != nil {
-		return nil, &retriable{err: c.explain(n, err)}
-	}
-	request, err := raftrpc.EncodeRequest(r, version)
-	if err != nil {
-		return nil, c.explain(n, err)
-	}
-	return c.ask(ctx, n, request, true)
-}
-
-// fetchRefused returns the error for the codes of a Fetch or a FetchSnapshot. An error of the partition means that the
-// leader or its snapshot has changed. Kafka 4.4.0 reports those of FetchSnapshot as UNKNOWN_SERVER_ERROR.
-func (c *Cluster) fetchRefused(n Node, top, partition raft.Code) error {
-	err := refused(int16(cmp.Or(top, partition)), nil)
-	if top == raft.NoError || top == raft.UnknownServerError {
-		return &retriable{err: c.explain(n, err)}
-	}
-	return c.failed(n, err)
+	return leader, c.options.explain(leader, idempotentRequest, err)
 }

@@ -6,13 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/evidence"
 	"kstorage/internal/health"
 	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
+	"kstorage/internal/remote"
 )
 
 // lateContactTime is how long a controller may take to respond if the wait for a leader has used up the timeout.
@@ -21,7 +19,7 @@ const lateContactTime = time.Second
 // census asks each controller about itself. Each address is asked as soon as it is known, so that a silent one holds
 // up no other.
 type census struct {
-	*Cluster
+	cluster  *Cluster
 	limit    time.Duration // for one address
 	requests sync.WaitGroup
 
@@ -32,16 +30,16 @@ type census struct {
 }
 
 // takeCensus asks the bootstrap addresses, and the controllers that are registered there.
-func (c *Cluster) takeCensus(ctx context.Context) *health.Census {
+func takeCensus(ctx context.Context, c *Cluster) *health.Census {
 	s := &census{
-		Cluster:    c,
+		cluster:    c,
 		limit:      min(probeTimeout, max(lateContactTime, c.Remaining()/2)),
 		contacts:   map[string]health.Contact{},
 		registered: map[string]int32{},
 	}
 	for _, address := range c.options.Bootstrap {
 		s.requests.Go(func() {
-			for _, target := range resolve(ctx, c, address) {
+			for _, target := range c.connections.resolve(ctx, address) {
 				s.visit(ctx, address, target)
 			}
 		})
@@ -61,9 +59,9 @@ func (s *census) visit(ctx context.Context, address, target string) {
 	s.requests.Go(func() {
 		limited, cancel := context.WithTimeout(ctx, s.limit)
 		defer cancel()
-		own := s.clientOfTarget(address, target)
+		own := clientOfTarget(s.cluster, address, target)
 		defer own.Close()
-		contact, members := own.contact(limited, address)
+		contact, members := askContact(limited, own, address)
 		contact.Address = target
 		s.record(contact, members)
 		for _, m := range members {
@@ -98,31 +96,29 @@ func (s *census) result() *health.Census {
 	return result
 }
 
-// contact asks the node at an address what it is. It also returns the controllers that are registered there.
-func (c *Cluster) contact(ctx context.Context, address string) (health.Contact, []Node) {
-	fetched, err := c.fetchNothing(ctx, address)
+// askContact asks the node at an address what it is. It also returns the controllers that are registered there.
+func askContact(ctx context.Context, c *Cluster, address string) (health.Contact, []Node) {
+	client := c.connections.to(address)
+	probed, err := client.Probe(ctx, rendezvous.Status{}, nil)
 	if err != nil {
-		return health.Contact{Presence: health.Silent, Reason: classify(err).why}, nil
+		return health.Contact{Presence: health.Silent, Reason: remote.Classify(err).Reason}, nil
 	}
-	if waiting, found := rendezvous.FindMessage(&fetched.UnknownTags); found {
+	if waiting := probed.Waiting; waiting != nil {
 		contact := health.Contact{Presence: health.Empty, NodeID: evidence.Of(waiting.NodeID)}
 		if waiting.Formatted {
 			contact.Presence = health.Starting
 		}
 		return contact, nil
 	}
-	contact := health.Contact{Presence: health.Running}
-	if view, known := leaderViewOf(fetched).Get(); known {
-		contact.Epoch = evidence.Of(int32(view.Epoch))
-		if view.LeaderID != raft.None {
-			contact.NamedLeader = evidence.Of(int32(view.LeaderID))
+	contact := health.Contact{Presence: health.Running, Leads: askLeads(ctx, client)}
+	if fetched := probed.Running; namesEpoch(fetched) {
+		contact.Epoch = evidence.Of(int32(fetched.Epoch))
+		if fetched.LeaderID != raft.None {
+			contact.NamedLeader = evidence.Of(int32(fetched.LeaderID))
 		}
 	}
-	if response, err := c.request(ctx, address, health.QuorumRequest()); err == nil {
-		contact.Leads = leads(response.(*kmsg.DescribeQuorumResponse))
-	}
-	n := Node{ID: -1, Address: address}
-	if err := c.describeCluster(ctx, &n); err != nil {
+	n, err := c.discovery.describe(ctx, address)
+	if err != nil {
 		return contact, nil
 	}
 	if n.cluster.ClusterID != "" {
@@ -131,43 +127,21 @@ func (c *Cluster) contact(ctx context.Context, address string) (health.Contact, 
 	return contact, n.members()
 }
 
-// fetchNothing sends the probe of --auto: a Fetch of no replica in epoch 0. A node that waits responds with its status,
-// and a controller with its epoch. Neither changes its state.
-func (c *Cluster) fetchNothing(ctx context.Context, address string) (*kmsg.FetchResponse, error) {
-	fetch := &raft.FetchRequest{Replica: raft.ReplicaKey{NodeID: raft.None}, HighWatermark: raft.NoHighWatermark}
-	key := kmsg.Fetch
-	response, err := c.client(address).Call(ctx, key.Int16(), key.Request().MaxVersion(),
-		func(version int16) (kmsg.Request, error) {
-			q, err := raftrpc.EncodeRequest(fetch, version)
-			if err != nil {
-				return nil, err
-			}
-			rendezvous.Message{}.Attach(&q.(*kmsg.FetchRequest).UnknownTags)
-			return q, nil
-		})
-	if err != nil {
-		return nil, err
-	}
-	return response.(*kmsg.FetchResponse), nil
+// namesEpoch reports whether the response to a probe has the epoch and the leader. It has neither for a user without
+// the CLUSTER_ACTION permission.
+func namesEpoch(r *raft.FetchResponse) bool {
+	redirects := r.Partition == raft.NotLeaderOrFollower || r.Partition == raft.FencedLeaderEpoch
+	return r.Code == raft.NoError && redirects
 }
 
-// leaderViewOf is unknown for a user without the CLUSTER_ACTION permission.
-func leaderViewOf(r *kmsg.FetchResponse) evidence.Value[raft.LeaderView] {
-	decoded, _, err := raftrpc.DecodeResponse(r)
-	if err != nil {
-		return evidence.Missing[raft.LeaderView]("%v", err)
+// askLeads asks a controller whether it is the leader.
+func askLeads(ctx context.Context, client *remote.Client) evidence.Fact {
+	_, err := client.DescribeQuorum(ctx)
+	switch {
+	case err == nil:
+		return evidence.Yes()
+	case remote.IsPartitionRefusal(err):
+		return evidence.No()
 	}
-	fetched := decoded.(*raft.FetchResponse)
-	namesEpoch := fetched.Partition == raft.NotLeaderOrFollower || fetched.Partition == raft.FencedLeaderEpoch
-	if fetched.Code != raft.NoError || !namesEpoch {
-		return evidence.Missing[raft.LeaderView]("the controller refuses the request")
-	}
-	return evidence.Of(fetched.LeaderView)
-}
-
-func leads(r *kmsg.DescribeQuorumResponse) evidence.Fact {
-	if r.ErrorCode != 0 {
-		return evidence.Unknown("%v", refusalOf(r))
-	}
-	return evidence.Is(health.DecodeQuorum(r) != nil)
+	return evidence.Unknown("%v", remote.Classify(err))
 }

@@ -73,7 +73,8 @@ func newTalk(t *testing.T, n network, bootstrap string, controllers bool) *talk 
 
 // within changes the timeout.
 func (k *talk) within(d time.Duration) {
-	k.options.Settings.Timeout, k.deadline = d, time.Now().Add(d)
+	k.options.Settings.Timeout = d
+	k.deadline = time.Now().Add(d)
 }
 
 // The client waits until the cluster is ready.
@@ -120,7 +121,7 @@ func TestNotReady(t *testing.T) {
 					return quorumOf(1, 0), nil
 				})}
 				k := newTalk(t, n, "c1:1", true)
-				q, err := k.DescribeQuorum(t.Context())
+				q, err := k.Quorum().Describe(t.Context())
 				if err != nil || q.LeaderID != 1 || q.ClusterID != "Wq9rPWnzQ4uv0sRyMKXc1w" {
 					t.Fatal(q, err)
 				}
@@ -144,7 +145,7 @@ func TestBootstrapAddressHangs(t *testing.T) {
 		})}
 		k := newTalk(t, n, "a:1,c1:1", true)
 		k.within(8 * time.Second)
-		if q, err := k.DescribeQuorum(t.Context()); err != nil || q.LeaderID != 1 {
+		if q, err := k.Quorum().Describe(t.Context()); err != nil || q.LeaderID != 1 {
 			t.Error(q, err)
 		}
 	})
@@ -155,7 +156,7 @@ func TestBootstrapAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		k := newTalk(t, network{}, "a:1,b:2", true)
-		_, err := k.DescribeQuorum(t.Context())
+		_, err := k.Quorum().Describe(t.Context())
 		joined, ok := err.(interface{ Unwrap() []error })
 		if !ok || len(joined.Unwrap()) != 2 || !errors.Is(err, ErrNoNode) {
 			t.Fatalf("%#v", err)
@@ -177,7 +178,7 @@ func TestBootstrapAddresses(t *testing.T) {
 			}
 			return quorumOf(1, 0), nil
 		})}, "a:1,b:2", false)
-		if q, err := k.DescribeQuorum(t.Context()); err != nil || q.LeaderID != 1 {
+		if q, err := k.Quorum().Describe(t.Context()); err != nil || q.LeaderID != 1 {
 			t.Fatal(q, err)
 		}
 	})
@@ -234,7 +235,7 @@ func TestClusterComesUp(t *testing.T) {
 					}
 					return n.dial(ctx, address)
 				}
-				_, err := k.DescribeQuorum(t.Context())
+				_, err := k.Quorum().Describe(t.Context())
 				if test.where == "" {
 					if err != nil {
 						t.Error(err)
@@ -263,7 +264,7 @@ func TestTimeIsUp(t *testing.T) {
 		start := time.Now()
 		k := newTalk(t, network{"c1:1": speaks(t, quorumAPIs,
 			func(kmsg.Request) (kmsg.Response, error) { return clusterOf(-1), nil })}, "c1:1", true)
-		err := k.removeVoter(t.Context(), 3, uuid.Nil)
+		err := k.Voters().sendRemoval(t.Context(), 3, uuid.Nil)
 		var e *problem.Problem
 		if !errors.As(err, &e) || e.What != "cannot remove controller 3 within 1m0s" ||
 			!strings.Contains(e.Where, "c1:1 knows no active controller") {
@@ -274,7 +275,7 @@ func TestTimeIsUp(t *testing.T) {
 		}
 		// A node that accepts the connection but does not respond.
 		k = newTalk(t, network{"c1:1": func([]byte) []byte { return silence }}, "c1:1", true)
-		_, err = k.DescribeQuorum(t.Context())
+		_, err = k.Quorum().Describe(t.Context())
 		if !errors.As(err, &e) || !errors.Is(err, context.DeadlineExceeded) || len(k.waits) != 1 ||
 			!strings.Contains(e.Fix, "TLS") {
 			t.Errorf("%#v, reported %q", err, k.waits)
@@ -288,7 +289,7 @@ func TestNoLeader(t *testing.T) {
 		start := time.Now()
 		k := newTalk(t, network{"c1:1": speaks(t, quorumAPIs,
 			func(kmsg.Request) (kmsg.Response, error) { return clusterOf(-1), nil })}, "c1:1", true)
-		_, err := k.DescribeQuorum(t.Context())
+		_, err := k.Quorum().Describe(t.Context())
 		var e *problem.Problem
 		if !errors.As(err, &e) || e.What != "cannot describe the quorum: it has no leader" ||
 			e.Where != "node 2 at c2:1: connection refused" || !strings.Contains(e.Fix, "kstorage check") {
@@ -306,7 +307,7 @@ func TestCanceled(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		k := newTalk(t, network{"c1:1": func([]byte) []byte { return silence }}, "c1:1", true)
-		if _, err := k.DescribeQuorum(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := k.Quorum().Describe(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 	})
@@ -324,8 +325,7 @@ func TestChangesAreMadeOnce(t *testing.T) {
 		sent    int
 		fix     string // "": it works out
 	}{
-		"done": {func() (kmsg.Response,
-			error) {
+		"done": {func() (kmsg.Response, error) {
 			return kmsg.NewPtrRemoveRaftVoterResponse(), nil
 		}, 1, ""},
 		"the connection breaks": {func() (kmsg.Response, error) { return nil, errClosed }, 1, "may have been made"},
@@ -336,13 +336,11 @@ func TestChangesAreMadeOnce(t *testing.T) {
 			"describe --status"},
 		"static voters": {func() (kmsg.Response, error) { return removed(kerr.UnsupportedVersion), nil }, 1,
 			"--feature kraft.version=1"},
-		"the user may not": {func() (kmsg.Response,
-			error) {
+		"the user may not": {func() (kmsg.Response, error) {
 			return removed(kerr.ClusterAuthorizationFailed), nil
 		}, 1, "ALTER"},
 		"another leader for ever": {func() (kmsg.Response, error) {
-			return removed(kerr.NotLeaderForPartition),
-				nil
+			return removed(kerr.NotLeaderForPartition), nil
 		}, -1, "--timeout"},
 	} {
 		t.Run(reason, func(t *testing.T) {
@@ -355,8 +353,9 @@ func TestChangesAreMadeOnce(t *testing.T) {
 					sent.Add(1)
 					return test.respond()
 				})}, "c1:1", true)
-				err := k.removeVoter(t.Context(), 2, id)
-				if times := int(sent.Load()); test.sent >= 0 && times != test.sent || test.sent < 0 && times < 50 {
+				err := k.Voters().sendRemoval(t.Context(), 2, id)
+				times := int(sent.Load())
+				if (test.sent >= 0 && times != test.sent) || (test.sent < 0 && times < 50) {
 					t.Errorf("sent %d times", times)
 				}
 				if test.fix == "" && err == nil {
@@ -376,7 +375,7 @@ func TestUpdateThatWasNotSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newTalk(t, network{"c1:1": speaks(t, quorumAPIs,
 			func(kmsg.Request) (kmsg.Response, error) { return clusterOf(2), nil })}, "c1:1", true)
-		_, err := k.Update(t.Context(), []features.Level{{Name: "group.version", Level: 1}}, Upgrade, false)
+		_, err := k.Features().Update(t.Context(), []features.Level{{Name: "group.version", Level: 1}}, Upgrade, false)
 		var e *problem.Problem
 		if !errors.As(err, &e) || !strings.Contains(e.Where, "c2:1: connection refused") ||
 			strings.Contains(e.Fix, "may have been made") {
@@ -397,7 +396,7 @@ func TestBrokerThatDoesNotPassOn(t *testing.T) {
 		k := newTalk(t, network{"b:1": speaks(t, append(quorumAPIs[:3:3], int16(kmsg.Metadata)),
 			func(kmsg.Request) (kmsg.Response, error) { return clusterOf(-1), nil })}, "b:1", false)
 		var e *problem.Problem
-		if err := k.addVoter(t.Context(), Controller{NodeID: 2}); !errors.As(err, &e) ||
+		if err := k.Voters().sendAddition(t.Context(), Controller{NodeID: 2}); !errors.As(err, &e) ||
 			!strings.Contains(e.Fix, "--bootstrap-controller") {
 			t.Errorf("%#v", err)
 		}
@@ -419,7 +418,7 @@ func TestAddControllerNamesCluster(t *testing.T) {
 			return r, nil
 		})}, "c1:1", true)
 		var e *problem.Problem
-		if err := k.addVoter(t.Context(), Controller{NodeID: 2, ClusterID: "other"}); !errors.As(err, &e) ||
+		if err := k.Voters().sendAddition(t.Context(), Controller{NodeID: 2, ClusterID: "other"}); !errors.As(err, &e) ||
 			!errors.Is(err, kerr.InconsistentClusterID) || e.Fix == "" {
 			t.Errorf("%#v", err)
 		}
@@ -449,7 +448,7 @@ func TestVersionOfBuild(t *testing.T) {
 			"(1.2)": "1.2", "": "unknown",
 		} {
 			k.options.Version = version
-			if _, err := k.Describe(t.Context(), AnyNode); err != nil || sent != want {
+			if _, err := k.Features().Describe(t.Context(), AnyNode); err != nil || sent != want {
 				t.Errorf("sent %q for %q: %v", sent, version, err)
 			}
 		}

@@ -21,7 +21,7 @@ type Controller struct {
 	Endpoints   []raft.Endpoint
 }
 
-// ReadController reads what AddController needs to know about a controller on this machine. localHostName returns the
+// ReadController reads what Voters.Add needs to know about a controller on this machine. localHostName returns the
 // host that it advertises if its configuration has none.
 //
 // Unlike Kafka: its tool reads five keys only. Here the server must be able to start with the file, node.id must match

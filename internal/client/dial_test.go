@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -11,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/problem"
-	"kstorage/internal/wire"
 )
 
 // The client does not continue with a server that does not know the password either.
@@ -38,17 +36,10 @@ func TestServerProvesItself(t *testing.T) {
 			t.Fatal(err)
 		}
 		k.options.Settings.Security = secured.Security
-		_, err = k.DescribeQuorum(t.Context())
+		_, err = k.Quorum().Describe(t.Context())
 		var p *problem.Problem
 		if !errors.As(err, &p) || !strings.Contains(p.Where, "c1:1: SASL: server signature mismatch") {
 			t.Errorf("%v", err)
 		}
 	})
-}
-
-func TestTLSTimeout(t *testing.T) {
-	err := classifyAuth(&wire.AuthError{TLS: true, Err: context.DeadlineExceeded})
-	if got := err.Error(); got != "TLS: no response in time" {
-		t.Error(got)
-	}
 }

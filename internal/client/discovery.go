@@ -5,162 +5,210 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/health"
 	"kstorage/internal/problem"
+	"kstorage/internal/remote"
 	"kstorage/internal/wire"
 )
 
 // slowAfter is how long the client waits for a node before it asks others.
 const slowAfter = time.Second
 
+// discovery finds the node that a request goes to.
+type discovery struct {
+	options     *Options
+	connections *connections
+	remaining   func() time.Duration // of the timeout
+
+	bootstrap []string // in the order in which find tries them
+	found     bool     // bootstrap[0] is the address that find has returned last
+}
+
 // find returns the first node at the bootstrap addresses that responds. It waits for a slow node only if no other
 // responds at once.
-func (c *Cluster) find(ctx context.Context) (Node, error) {
-	if len(c.bootstrap) > 1 || c.countIPs(ctx, c.bootstrap[0]) > 1 {
-		if n, err := c.findWithin(ctx, slowAfter); !errors.Is(err, context.DeadlineExceeded) || expired(ctx) {
+func (d *discovery) find(ctx context.Context) (Node, error) {
+	hasChoice := len(d.bootstrap) > 1 || d.connections.countIPs(ctx, d.bootstrap[0]) > 1
+	if hasChoice {
+		n, err := d.findWithin(ctx, slowAfter)
+		if !errors.Is(err, context.DeadlineExceeded) || expired(ctx) {
 			return n, err
 		}
 	}
-	return c.findWithin(ctx, c.options.Settings.Timeout)
+	return d.findWithin(ctx, d.options.Settings.Timeout)
 }
 
 // findWithin asks the bootstrap addresses in turn, each for at most limit.
-func (c *Cluster) findWithin(ctx context.Context, limit time.Duration) (Node, error) {
+func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, error) {
 	var errs []error
-	starting := false
-	for i, address := range c.bootstrap {
+	for i, address := range d.bootstrap {
 		// A node that hangs must leave time for the others.
-		share := time.Until(c.deadline) / time.Duration(len(c.bootstrap)-i)
-		n, err := c.describeAnyIP(ctx, address, limit, share)
+		share := d.remaining() / time.Duration(len(d.bootstrap)-i)
+		n, err := d.describeAnyIP(ctx, address, limit, share)
 		if err == nil {
-			c.bootstrap = rotate(c.bootstrap, i)
-			c.found = true
+			d.bootstrap = rotate(d.bootstrap, i)
+			d.found = true
 			return n, nil
 		}
-		failed := c.explain(n, err)
-		r, responded := errors.AsType[*refusal](err)
-		switch {
-		case errors.As(err, new(*problem.Problem)): // the node is of the wrong kind
+		if errors.As(err, new(*problem.Problem)) { // the node is of the wrong kind
 			return Node{}, err
-		case responded && r.code == kerr.UnsupportedVersion && c.options.Controllers:
-			// A node that does not know its metadata.version yet sends this code too.
+		}
+		failed := d.options.explain(n, bootstrapRequest, err)
+		isRefused := errors.As(err, new(*remote.Refusal))
+		if isRefused && !refusesWhileLoading(err, d.options.Controllers) { // the other nodes would refuse too
+			return Node{}, failed
+		}
+		if errors.Is(err, kerr.UnsupportedVersion) {
 			failed.Fix = "if the quorum has no leader yet, start its controllers and check their logs\n" +
 				"if metadata.version is below 3.7-IV0, ask a broker with --bootstrap-server"
-			starting = true
-		case responded && r.code == kerr.UnknownServerError: // it has not loaded the ACLs yet
-			starting = true
-		case responded: // the other nodes would refuse too
-			return Node{}, failed
-		case !classify(err).final:
-			failed.Err = errors.Join(ErrNoNode, failed.Err)
-			worthWaiting := c.options.FullTimeout && unresolvedOrSlow(err)
-			starting = starting || classify(err).down || worthWaiting
 		}
 		errs = append(errs, failed)
 	}
-	err := errors.Join(errs...)
-	if starting {
-		err = &retriable{err: err, limit: startupTime}
-	}
-	return Node{}, err
+	return Node{}, errors.Join(errs...)
 }
 
 // describeAnyIP asks the nodes behind one name in turn, until one describes the cluster.
-func (c *Cluster) describeAnyIP(ctx context.Context, address string, each, total time.Duration) (Node, error) {
-	n := Node{ID: -1, Address: address}
-	count := c.countIPs(ctx, address)
+func (d *discovery) describeAnyIP(ctx context.Context, address string, each, total time.Duration) (Node, error) {
+	count := d.connections.countIPs(ctx, address)
+	var n Node
 	var err error
 	for range count {
 		limited, cancel := context.WithTimeout(ctx, min(each, total/time.Duration(count)))
-		err = c.describeCluster(limited, &n)
+		n, err = d.describe(limited, address)
 		cancel()
 		if err == nil {
 			break
 		}
-		c.disconnect(address)
+		d.connections.disconnect(address)
 	}
 	return n, err
 }
 
-// countIPs returns how many IP addresses a name has, or 1 if that is unknown. Connecting reports a failed lookup.
-func (c *Cluster) countIPs(ctx context.Context, address string) int {
-	if c.dialer == nil {
-		return 1
+// describe asks the node at an address about its cluster.
+func (d *discovery) describe(ctx context.Context, address string) (Node, error) {
+	n := nodeAt(address)
+	endpointType, err := d.checkEndpointType(ctx, address)
+	if err != nil {
+		return n, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(slowAfter, c.options.Settings.Timeout/10))
-	defer cancel()
-	ips, _ := c.dialer.Resolve(ctx, address)
-	return max(1, len(ips))
+	n.cluster, err = d.connections.to(address).DescribeCluster(ctx, endpointType)
+	return n, err
+}
+
+// checkEndpointType returns an error if a broker is at the address of a controller, or a controller at that of a
+// broker.
+func (d *discovery) checkEndpointType(ctx context.Context, address string) (remote.EndpointType, error) {
+	endpointType, err := d.connections.to(address).EndpointType(ctx)
+	switch {
+	case endpointType == remote.Controller && !d.options.Controllers:
+		err = &problem.Problem{
+			What:  address + " is a controller, not a broker",
+			Where: "--bootstrap-server " + address,
+			Err:   kerr.UnsupportedVersion,
+			Fix:   "pass its address with --bootstrap-controller, or that of a broker with --bootstrap-server",
+		}
+	case endpointType == remote.Broker && d.options.Controllers:
+		err = &problem.Problem{
+			What:  address + " is a broker, not a controller",
+			Where: "--bootstrap-controller " + address,
+			Err:   kerr.MismatchedEndpointType,
+			Fix:   "pass its address with --bootstrap-server, or that of a controller with --bootstrap-controller",
+		}
+	}
+	return endpointType, err
 }
 
 // skipFound makes find begin with the next address. The node that it returned last may be cut off from the leader.
-func (c *Cluster) skipFound() {
-	if c.found {
-		c.disconnect(c.bootstrap[0])
-		c.bootstrap = rotate(c.bootstrap, 1)
-		c.found = false
+func (d *discovery) skipFound() {
+	if d.found {
+		d.connections.disconnect(d.bootstrap[0])
+		d.bootstrap = rotate(d.bootstrap, 1)
+		d.found = false
 	}
 }
 
 func rotate(list []string, first int) []string { return slices.Concat(list[first:], list[:first]) }
 
-// responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards
-// them to it.
-func (c *Cluster) responsible(ctx context.Context) (Node, error) {
-	n, err := c.find(ctx)
-	if err != nil || !c.options.Controllers {
-		return n, err
+// named returns the node with this id, or for AnyNode the responsible one.
+func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
+	if id == AnyNode {
+		return d.responsible(ctx)
 	}
-	leader := n.cluster.ControllerID
-	nodes := n.members()
-	i := slices.IndexFunc(nodes, func(m Node) bool { return m.ID == leader })
-	switch {
-	case i >= 0:
-		nodes[i].active = true
-		return nodes[i], c.reach(ctx, nodes[i], n)
-	case leader >= 0: // the controller has not registered yet
-		err = fmt.Errorf("%v does not know the address of the active controller, node %d", n, leader)
-	default:
-		err = fmt.Errorf("%v knows no active controller", n)
+	n, err := d.find(ctx)
+	if err != nil {
+		return Node{}, err
 	}
-	return Node{}, &retriable{err: err}
+	var known []string
+	for _, m := range n.members() {
+		if m.ID == id {
+			return m, nil
+		}
+		known = append(known, fmt.Sprintf("%d at %s", m.ID, m.Address))
+	}
+	kind := "brokers"
+	if d.options.Controllers {
+		kind = "controllers"
+	}
+	return Node{}, &problem.Problem{
+		What:  fmt.Sprintf("there is no node %d", id),
+		Where: fmt.Sprintf("the %s that %v knows: %s", kind, n, strings.Join(known, ", ")),
+	}
 }
 
-// reach connects to the active controller, which another node has named. If that fails, no change has been sent, so the
-// caller may retry.
-func (c *Cluster) reach(ctx context.Context, n, namedBy Node) error {
-	if p := LocalhostLeader(n.ID, n.Address, namedBy.Address); p != nil && !c.leadsCluster(ctx, n) && !expired(ctx) {
-		p.What = "cannot " + c.doing
-		return &retriable{err: p}
+// responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards
+// them to it.
+func (d *discovery) responsible(ctx context.Context) (Node, error) {
+	n, err := d.find(ctx)
+	if err != nil || !d.options.Controllers {
+		return n, err
 	}
-	ctx, stop := c.whileActive(ctx, n)
-	defer stop()
-	_, err := c.version(ctx, n.Address, kmsg.DescribeCluster)
-	return c.failed(n, err)
+	leaderID := n.cluster.ControllerID
+	for _, m := range n.members() {
+		if m.ID == leaderID {
+			m.active = true
+			return m, d.reach(ctx, m, n)
+		}
+	}
+	if leaderID >= 0 { // the controller has not registered yet
+		return Node{}, pendingf("%v does not know the address of the active controller, node %d", n, leaderID)
+	}
+	return Node{}, pendingf("%v knows no active controller", n)
+}
+
+// reach connects to the active controller, which another node has named. If that fails, no change has been sent.
+func (d *discovery) reach(ctx context.Context, leader, namedBy Node) error {
+	localhost := LocalhostLeader(leader.ID, leader.Address, namedBy.Address)
+	if localhost != nil && !d.leadsCluster(ctx, leader) && !expired(ctx) {
+		return localhost
+	}
+	_, err := send(ctx, d, leader, idempotentRequest, func(ctx context.Context, client *remote.Client) (int16, error) {
+		return client.Version(ctx, kmsg.DescribeCluster)
+	})
+	return err
 }
 
 // whileActive returns a context that ends when another controller has replaced n, if n is the active one. A frozen
 // leader keeps its connections open.
-func (c *Cluster) whileActive(ctx context.Context, n Node) (_ context.Context, stop func()) {
+func (d *discovery) whileActive(ctx context.Context, n Node) (_ context.Context, stop func()) {
 	if !n.active {
 		return ctx, func() {}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watchers sync.WaitGroup
 	for _, m := range n.members() {
-		if m.ID != n.ID {
-			watchers.Go(func() {
-				if c.awaitActive(ctx, m) {
-					cancel(&failure{why: fmt.Sprintf("no response, and %v has become the active controller", m)})
-				}
-			})
+		if m.ID == n.ID {
+			continue
 		}
+		watchers.Go(func() {
+			if d.awaitActive(ctx, m) {
+				cancel(&remote.Failure{Reason: fmt.Sprintf("no response, and %v has become the active controller", m)})
+			}
+		})
 	}
 	return ctx, func() {
 		cancel(nil)
@@ -170,14 +218,15 @@ func (c *Cluster) whileActive(ctx context.Context, n Node) (_ context.Context, s
 
 // awaitActive waits until a controller leads. It returns false if ctx ends first. DescribeCluster would not do: in that
 // response, a leader that has resigned still names itself.
-func (c *Cluster) awaitActive(ctx context.Context, n Node) bool {
-	client := wire.NewClient(n.Address, c.self(), c.connect)
+func (d *discovery) awaitActive(ctx context.Context, n Node) bool {
+	client := d.connections.open(n.Address)
 	defer client.Close()
-	for wait := slowAfter; wire.Sleep(ctx, wait); wait = slowAfter / 4 {
-		response, err := client.Do(ctx, health.QuorumRequest())
-		if r, ok := response.(*kmsg.DescribeQuorumResponse); err == nil && ok && health.DecodeQuorum(r) != nil {
+	pause := slowAfter
+	for wire.Sleep(ctx, pause) {
+		if _, err := client.DescribeQuorum(ctx); err == nil {
 			return true
 		}
+		pause = slowAfter / 4
 	}
 	return false
 }

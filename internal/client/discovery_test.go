@@ -38,8 +38,8 @@ func following(t *testing.T, before int32, delay time.Duration) server {
 
 func TestFrozenLeaderIsLeft(t *testing.T) {
 	for name, command := range map[string]func(context.Context, *talk) error{
-		"describe": func(ctx context.Context, k *talk) error { _, err := k.Describe(ctx, AnyNode); return err },
-		"remove":   func(ctx context.Context, k *talk) error { return k.removeVoter(ctx, 1, uuid.Nil) },
+		"describe": func(ctx context.Context, k *talk) error { _, err := k.Features().Describe(ctx, AnyNode); return err },
+		"remove":   func(ctx context.Context, k *talk) error { return k.Voters().sendRemoval(ctx, 1, uuid.Nil) },
 	} {
 		for _, bootstrap := range []string{"c2:1", "c1:1,c2:1"} {
 			synctest.Test(t, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestUselessFirstAddress(t *testing.T) {
 				}
 				k := newTalk(t, n, bootstrap, true)
 				k.resolveAfter(0)
-				if _, err := k.DescribeQuorum(t.Context()); err != nil || time.Since(start) > 2*time.Second {
+				if _, err := k.Quorum().Describe(t.Context()); err != nil || time.Since(start) > 2*time.Second {
 					t.Errorf("%s, frozen %t: %v after %v", bootstrap, freezes, err, time.Since(start))
 				}
 			})
@@ -83,8 +83,8 @@ func (k *talk) resolveAfter(delay time.Duration) {
 		}
 		return ips, nil
 	}
-	k.dialer = &wire.Dialer{Lookup: lookup, Connect: k.options.Dial}
-	k.options.Dial = k.dialer.Dial
+	k.connections.dialer = &wire.Dialer{Lookup: lookup, Connect: k.options.Dial}
+	k.options.Dial = k.connections.dialer.Dial
 }
 
 // A timeout that the user has given is neither cut short nor exceeded.
@@ -106,7 +106,7 @@ func TestGivenTimeoutHolds(t *testing.T) {
 				k.resolveAfter(map[string]time.Duration{"unresolved": outage}[fault])
 				k.within(timeout)
 				k.options.FullTimeout = true
-				_, err := k.DescribeQuorum(t.Context())
+				_, err := k.Quorum().Describe(t.Context())
 				took := time.Since(start)
 				if (err == nil) != (timeout > outage) || took > timeout || took < min(timeout, outage)-time.Second {
 					t.Errorf("%s, timeout %v: %v after %v", fault, timeout, err, took)
@@ -136,21 +136,8 @@ func TestFormerLeaderDoesNotInterrupt(t *testing.T) {
 			return q.ResponseKind(), nil
 		})
 		k := newTalk(t, network{"c1:1": former, "c2:1": slow}, "c2:1", true)
-		if err := k.removeVoter(t.Context(), 1, uuid.Nil); err != nil {
+		if err := k.Voters().sendRemoval(t.Context(), 1, uuid.Nil); err != nil {
 			t.Error(err)
-		}
-	})
-}
-
-func TestIdentifyWithUselessFirstAddress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		empty := speaks(t, quorumAPIs, func(kmsg.Request) (kmsg.Response, error) {
-			return &kmsg.DescribeClusterResponse{ErrorCode: kerr.UnsupportedVersion.Code}, nil
-		})
-		k := newTalk(t, network{"127.0.0.1:1": empty, "127.0.0.2:1": following(t, 2, 0)}, "controllers:1", true)
-		k.resolveAfter(0)
-		if id, err := k.Identify(t.Context()); id.ClusterID != clusterOf(2).ClusterID {
-			t.Errorf("%+v, %v", id, err)
 		}
 	})
 }

@@ -10,20 +10,22 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/controller"
+	"kstorage/internal/remote"
 )
 
 var errDowngradePending = errors.New("not finished")
 
 // WaitRegistered waits while the cluster would refuse a downgrade because a voter has not registered. The voters of a
 // new cluster register a moment after they are ready. Other refusals are left for Update to report.
-func (c *Cluster) WaitRegistered(ctx context.Context, levels []features.Level) error {
-	return c.retry(ctx, "update the features", func(ctx context.Context) error {
-		_, err := c.validateDowngrade(ctx, levels)
-		switch r, ok := errors.AsType[*refusal](err); {
-		case !ok || isRetriable(err):
+func (f Features) WaitRegistered(ctx context.Context, levels []features.Level) error {
+	return f.cluster.retry(ctx, updateTask, func(ctx context.Context) error {
+		_, err := f.validateDowngrade(ctx, levels)
+		refusal, isRefusal := errors.AsType[*remote.Refusal](err)
+		switch {
+		case !isRefusal || f.cluster.policy(updateTask).retries(err):
 			return err
-		case r.awaitsRegistration():
-			return &retriable{err: r}
+		case awaitsRegistration(refusal):
+			return pendingError{refusal}
 		}
 		return nil
 	})
@@ -31,8 +33,8 @@ func (c *Cluster) WaitRegistered(ctx context.Context, levels []features.Level) e
 
 // WaitDowngraded waits until every registered controller and broker has rewritten its files after a downgrade from
 // 4.4-KIP1262. It asks the active controller, because any other node may not have seen the downgrade yet.
-func (c *Cluster) WaitDowngraded(ctx context.Context) error {
-	err := c.retry(ctx, "confirm the downgrade on every node", c.checkDowngraded)
+func (f Features) WaitDowngraded(ctx context.Context) error {
+	err := f.cluster.retry(ctx, task{doing: "confirm the downgrade on every node"}, f.checkDowngraded)
 	if errors.Is(err, errDowngradePending) {
 		setFix(err, "run kstorage start on these nodes, or unregister those that are gone, then repeat this command\n"+
 			"until then, Kafka cannot start on their directories")
@@ -40,8 +42,8 @@ func (c *Cluster) WaitDowngraded(ctx context.Context) error {
 	return err
 }
 
-func (c *Cluster) checkDowngraded(ctx context.Context) error {
-	r, err := c.validateDowngrade(ctx, nil)
+func (f Features) checkDowngraded(ctx context.Context) error {
+	r, err := f.validateDowngrade(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -50,14 +52,15 @@ func (c *Cluster) checkDowngraded(ctx context.Context) error {
 		nodes = append(nodes, fmt.Sprint("node ", id))
 	}
 	if nodes != nil {
-		return retriablef("%w: %s", errDowngradePending, strings.Join(nodes, ", "))
+		return pendingf("%w: %s", errDowngradePending, strings.Join(nodes, ", "))
 	}
 	return nil
 }
 
 // validateDowngrade sends a downgrade that changes nothing.
-func (c *Cluster) validateDowngrade(ctx context.Context, to []features.Level) (*kmsg.UpdateFeaturesResponse, error) {
-	n, err := c.responsible(ctx)
+func (f Features) validateDowngrade(ctx context.Context, to []features.Level) (*kmsg.UpdateFeaturesResponse, error) {
+	c := f.cluster
+	n, err := c.discovery.responsible(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kstorage/internal/remote"
 )
 
 // ExceptionName returns the Java exception that Kafka's tools print for err, without its package; "" if there is none.
@@ -14,7 +16,7 @@ func ExceptionName(err error) string {
 	if errors.Is(err, ErrNoNode) || errors.Is(err, context.DeadlineExceeded) {
 		return "TimeoutException"
 	}
-	if f, ok := errors.AsType[*failure](err); ok && f.tls {
+	if f, ok := errors.AsType[*remote.Failure](err); ok && f.Cause == remote.TLSFailure {
 		return "SslAuthenticationException"
 	}
 	code, ok := errors.AsType[*kerr.Error](err)

@@ -7,6 +7,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/remote"
 )
 
 // TestExceptionNames compares the names with Kafka's classes for the error codes.
@@ -23,7 +27,7 @@ func TestExceptionNames(t *testing.T) {
 			t.Fatal(line, err)
 		}
 		codes++
-		if got := ExceptionName(fmt.Errorf("wrapped: %w", refused(code, nil))); got != want {
+		if got := ExceptionName(fmt.Errorf("wrapped: %w", remote.Refuse(kmsg.Metadata, code, nil))); got != want {
 			t.Errorf("code %d: %s, Kafka has %s", code, got, want)
 		}
 	}

@@ -2,12 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
+	"kstorage/internal/remote"
 )
 
 // localhostError is the cause of a problem from LocalhostLeader.
@@ -16,7 +16,7 @@ type localhostError struct{ text string }
 func (e *localhostError) Error() string { return e.text }
 
 // LocalhostLeader explains why a leader cannot be reached, if it advertises localhost and the controller that names it
-// was asked at another address. Otherwise it returns nil. The addresses are host:port.
+// was asked at another address. Otherwise it returns nil. The addresses are host:port. The caller sets What.
 func LocalhostLeader(leaderID int32, advertised, askedAt string) *problem.Problem {
 	if !health.IsLocalhost(advertised) || health.IsLocalhost(askedAt) {
 		return nil
@@ -24,7 +24,6 @@ func LocalhostLeader(leaderID int32, advertised, askedAt string) *problem.Proble
 	cause := &localhostError{fmt.Sprintf("node %d leads, but advertises %s, where this machine does not reach it",
 		leaderID, advertised)}
 	return &problem.Problem{
-		What:  "cannot reach the leader",
 		Where: cause.text,
 		Fix: fmt.Sprintf("in advertised.listeners of node %d, give the controller listener a host that other machines "+
 			"reach, and restart the node", leaderID),
@@ -34,18 +33,15 @@ func LocalhostLeader(leaderID int32, advertised, askedAt string) *problem.Proble
 
 // leadsCluster reports whether the node at an address is the leader of the cluster that has named it. On this machine,
 // localhost may be a follower, or a controller of another cluster.
-func (c *Cluster) leadsCluster(ctx context.Context, leader Node) bool {
-	ctx, stop := c.whileActive(ctx, leader)
+func (d *discovery) leadsCluster(ctx context.Context, leader Node) bool {
+	ctx, stop := d.whileActive(ctx, leader)
 	defer stop()
-	local := Node{ID: -1, Address: leader.Address}
-	if err := c.describeCluster(ctx, &local); err != nil || local.cluster.ClusterID != leader.cluster.ClusterID {
+	local, err := d.describe(ctx, leader.Address)
+	if err != nil || local.cluster.ClusterID != leader.cluster.ClusterID {
 		return false
 	}
-	response, err := c.request(ctx, leader.Address, health.QuorumRequest())
-	if err != nil {
-		return false
-	}
+	_, err = d.connections.to(leader.Address).DescribeQuorum(ctx)
 	// A user may lack the permission for this request, and have that for the next one.
-	r := response.(*kmsg.DescribeQuorumResponse)
-	return r.ErrorCode != 0 || health.DecodeQuorum(r) != nil
+	isDenied := errors.As(err, new(*remote.Refusal)) && !remote.IsPartitionRefusal(err)
+	return err == nil || isDenied
 }

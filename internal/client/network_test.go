@@ -105,9 +105,13 @@ func speaks(
 				change(versions)
 			}
 			r = versions
-		} else if r, err = respond(q); err == errSilent {
+		} else {
+			r, err = respond(q)
+		}
+		switch err {
+		case errSilent:
 			return silence
-		} else if err == errClosed {
+		case errClosed:
 			return nil
 		}
 		r.SetVersion(header.Version)

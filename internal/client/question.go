@@ -30,9 +30,12 @@ type HealthQuestion struct {
 func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	coversBrokers := q.Partitions || q.Brokers > 0
 	survey := Survey{
-		Doing: "confirm that the quorum is healthy", Probes: true,
-		Registrations: coversBrokers, Partitions: q.Partitions, AsksBrokers: coversBrokers,
-		Settings: coversBrokers || q.Wait, // only its own settings show that a node is about to join the voters
+		Doing:         "confirm that the quorum is healthy",
+		Probes:        true,
+		Registrations: coversBrokers,
+		Partitions:    q.Partitions,
+		AsksBrokers:   coversBrokers,
+		Settings:      coversBrokers || q.Wait, // only its own settings show that a node is about to join the voters
 	}
 	if coversBrokers {
 		survey.Doing = "confirm that the cluster is healthy"
@@ -50,7 +53,7 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	}
 	v, leaderless, err := survey.run(ctx, c)
 	if leaderless {
-		status, err := c.leaderlessStatus(ctx, err)
+		status, err := leaderlessStatus(ctx, c, err)
 		return Verdict{Status: status}, err
 	}
 	if v == nil {
@@ -82,8 +85,11 @@ type StopQuestion struct {
 func (q StopQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	request := health.StopRequest{NodeID: q.NodeID, MinISR: q.MinISR, AllowDowntime: q.AllowDowntime}
 	survey := Survey{
-		Doing:  fmt.Sprintf("confirm that node %d can stop", q.NodeID),
-		Probes: true, Partitions: true, Settings: true, Stopping: &q.NodeID,
+		Doing:       fmt.Sprintf("confirm that node %d can stop", q.NodeID),
+		Probes:      true,
+		Partitions:  true,
+		Settings:    true,
+		Stopping:    &q.NodeID,
 		AsksBrokers: q.MinISR == health.NotSet, // the option is the way out for a client that reaches only some
 	}
 	if q.Wait {
@@ -91,7 +97,7 @@ func (q StopQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	}
 	v, leaderless, err := survey.run(ctx, c)
 	if leaderless {
-		status, err := c.leaderlessStatus(ctx, err)
+		status, err := leaderlessStatus(ctx, c, err)
 		stop, _ := health.CanStop(nil, request) // only a view can show that an id is unknown
 		stop.Reason = status.Reason
 		return Verdict{Status: status, Stop: stop}, err
@@ -130,7 +136,7 @@ func pendingStop(request health.StopRequest, timeout time.Duration) func(*health
 
 // leaderlessStatus returns the status of a cluster in which no leader responds, and the error to report in place of
 // the survey's.
-func (c *Cluster) leaderlessStatus(ctx context.Context, surveyErr error) (*health.Status, error) {
+func leaderlessStatus(ctx context.Context, c *Cluster, surveyErr error) (*health.Status, error) {
 	status := health.NewStatus(nil, health.Requirements{})
 	if localhost, ok := errors.AsType[*localhostError](surveyErr); ok {
 		status.Reason = localhost.text
@@ -139,7 +145,7 @@ func (c *Cluster) leaderlessStatus(ctx context.Context, surveyErr error) (*healt
 	if !c.options.Controllers { // a broker does not name the controllers
 		return status, surveyErr
 	}
-	status.AddCensus(c.takeCensus(ctx))
+	status.AddCensus(takeCensus(ctx, c))
 	outage := status.Outage
 	if outage.Cause == health.AllSilent || outage.Cause == health.LeaderUnusable { // the survey has the exact reason
 		return status, surveyErr

@@ -3,63 +3,74 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
+	"kstorage/internal/remote"
 	"kstorage/internal/wire"
 )
 
-// DescribeQuorum returns the state of the quorum. Without a leader it fails after startupTime, unless
-// Options.FullTimeout is set.
-func (c *Cluster) DescribeQuorum(ctx context.Context) (quorum *health.Quorum, err error) {
+// Quorum describes the quorum of a cluster (KIP-836).
+type Quorum struct{ cluster *Cluster }
+
+// Describe returns the state of the quorum. Without a leader it fails after startupTime, unless Options.FullTimeout is
+// set.
+func (q Quorum) Describe(ctx context.Context) (state *health.Quorum, err error) {
+	c := q.cluster
+	t := task{doing: "describe the quorum"}
 	leaderless := false
-	err = c.retry(ctx, "describe the quorum", func(ctx context.Context) (err error) {
-		quorum, err = c.askLeader(ctx)
-		waiting, ok := errors.AsType[*retriable](err)
-		f, noResponse := errors.AsType[*failure](err) // a slow leader is still a leader, but one that is down is not
-		leaderless = ok && waiting.limit == 0 && (!noResponse || f.down) && issuerFailure(err) == nil
+	err = c.retry(ctx, t, func(ctx context.Context) (err error) {
+		state, err = q.askLeader(ctx)
+		nodeResponds := c.policy(t).limit(err) == untilTimeout
+		leaderless = nodeResponds && !mayHaveLeader(err)
 		if leaderless {
-			waiting.limit = startupTime
+			return noLeaderError{err}
 		}
 		return err
 	})
 	if leaderless && c.options.Controllers {
-		err = c.withoutLeader(ctx, err)
+		err = q.withoutLeader(ctx, err)
 	}
-	return quorum, err
+	return state, err
+}
+
+// mayHaveLeader reports whether an error of askLeader leaves open if the node leads. A slow leader is still a leader,
+// but one that is down, or refuses, is not.
+func mayHaveLeader(err error) bool {
+	request, isRequest := errors.AsType[*requestError](err)
+	return isRequest && request.Cause != remote.Refused && !request.IsDown()
 }
 
 // withoutLeader adds to err which of the registered controllers are down, if any node responds.
-func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
+func (q Quorum) withoutLeader(ctx context.Context, err error) error {
 	if errors.As(err, new(*localhostError)) { // there is a leader
 		return err
 	}
-	ctx, cancel := context.WithDeadline(ctx, c.deadline)
+	ctx, cancel := context.WithDeadline(ctx, q.cluster.deadline)
 	defer cancel()
-	n, failed := c.find(ctx)
-	if failed != nil {
+	n, findErr := q.cluster.discovery.find(ctx)
+	if findErr != nil {
 		return err
 	}
-	p := &problem.Problem{What: "cannot describe the quorum: it has no leader", Where: c.reasons(err), Err: err,
-		Fix: "kstorage status, with the same addresses, shows the state of each controller"}
+	p := &problem.Problem{
+		What:  "cannot describe the quorum: it has no leader",
+		Where: reasons(err),
+		Fix:   "kstorage status, with the same addresses, shows the state of each controller",
+		Err:   err,
+	}
 	var silent []string
 	unresolved := false
 	for _, m := range n.members() {
-		limited, cancel := context.WithTimeout(ctx, time.Second)
-		conn, err := c.options.Dial(limited, m.Address)
-		cancel()
-		if err != nil {
-			silent = append(silent, fmt.Sprintf("%v: %s", m, classifyDial(err).why))
-			unresolved = unresolved || errors.As(err, new(*net.DNSError))
-			continue
+		dialErr := q.tryConnection(ctx, m.Address)
+		if dialErr != nil {
+			silent = append(silent, remote.ClassifyDial(dialErr).At(m.String()))
 		}
-		conn.Close()
+		if errors.As(dialErr, new(*net.DNSError)) {
+			unresolved = true
+		}
 	}
 	if silent != nil {
 		p.Where = strings.Join(silent, ", ")
@@ -67,62 +78,73 @@ func (c *Cluster) withoutLeader(ctx context.Context, err error) error {
 			"if their disks are lost, run kstorage check on the metadata directories that remain"
 	}
 	if unresolved {
-		p.Fix = fixDNS
+		p.Fix = remote.FixDNS.Client
 	}
 	return p
 }
 
+func (q Quorum) tryConnection(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, slowAfter)
+	defer cancel()
+	conn, err := q.cluster.options.Dial(ctx, address)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
 // askLeader sends one DescribeQuorum to the leader, or to a broker that forwards it.
-func (c *Cluster) askLeader(ctx context.Context) (*health.Quorum, error) {
-	n, err := c.responsible(ctx)
+func (q Quorum) askLeader(ctx context.Context) (*health.Quorum, error) {
+	c := q.cluster
+	n, err := c.discovery.responsible(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r, err := query[*kmsg.DescribeQuorumResponse](ctx, c, n, health.QuorumRequest())
-	if err != nil {
-		if !c.options.Controllers && errors.Is(err, context.DeadlineExceeded) && !classify(err).unsent {
-			setFix(err, fixAskController)
-		}
-		return nil, err
+	state, err := send(ctx, c.discovery, n, idempotentRequest, describeQuorum)
+	if err == nil {
+		state.ClusterID = n.cluster.ClusterID
+		return state, nil
 	}
-	if q := health.DecodeQuorum(r); q != nil {
-		q.ClusterID = n.cluster.ClusterID
-		return q, nil
+	f := remote.Classify(err)
+	forwardedInVain := !c.options.Controllers && f.Cause == remote.TimedOut && !f.Unsent
+	if forwardedInVain {
+		setFix(err, fixAskController)
 	}
-	if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
-		p := r.Topics[0].Partitions[0]
-		return nil, c.failed(n, refused(p.ErrorCode, p.ErrorMessage))
-	}
-	return nil, fmt.Errorf("%v sent no response for the metadata partition", n)
+	return nil, err
+}
+
+func describeQuorum(ctx context.Context, client *remote.Client) (*health.Quorum, error) {
+	return client.DescribeQuorum(ctx)
 }
 
 // askCommitted is askLeader for a leader that knows its high watermark.
-func (c *Cluster) askCommitted(ctx context.Context) (*health.Quorum, error) {
-	q, err := c.askLeader(ctx)
+func (q Quorum) askCommitted(ctx context.Context) (*health.Quorum, error) {
+	state, err := q.askLeader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if _, listed := q.Leader(); !listed || q.HighWatermark < 0 {
-		return nil, retriablef("node %d has not committed a record as the leader", q.LeaderID)
+	if _, listed := state.Leader(); !listed || state.HighWatermark < 0 {
+		return nil, pendingf("node %d has not committed a record as the leader", state.LeaderID)
 	}
-	return q, nil
+	return state, nil
 }
 
 // pollTime is the pause between two descriptions of a watch.
 const pollTime = 100 * time.Millisecond
 
 // watch adds descriptions to w until done reports true, or for health.WatchTime.
-func (c *Cluster) watch(ctx context.Context, w *health.Watch, done func() bool) error {
-	for start := time.Now(); !done() && time.Since(start) < health.WatchTime; {
+func (q Quorum) watch(ctx context.Context, w *health.Watch, done func() bool) error {
+	start := time.Now()
+	for !done() && time.Since(start) < health.WatchTime {
 		if !wire.Sleep(ctx, pollTime) {
-			return retriablef("not all nodes have fetched yet: %w", ctx.Err())
+			return pendingf("not all nodes have fetched yet: %w", ctx.Err())
 		}
-		q, err := c.askCommitted(ctx)
+		state, err := q.askCommitted(ctx)
 		if err != nil {
 			return err
 		}
-		if !w.Add(q) {
-			return retriablef("the leader has changed")
+		if sameLeader := w.Add(state); !sameLeader {
+			return pendingf("the leader has changed")
 		}
 	}
 	return nil

@@ -45,7 +45,8 @@ func replay(t *testing.T, file string) {
 	args := strings.Fields(string(archive.Comment))[1:]
 	o := Options{Controllers: args[0] == "--bootstrap-controller", Settings: DefaultSettings(),
 		OnWait: func(text string) { t.Log(text) }}
-	if o.Bootstrap, err = ParseBootstrap(args[1], args[0]); err != nil {
+	o.Bootstrap, err = ParseBootstrap(args[1], args[0])
+	if err != nil {
 		t.Fatal(err)
 	}
 	tape := newTape(t, parts["wire"])
@@ -81,13 +82,13 @@ func replay(t *testing.T, file string) {
 func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string, error) {
 	switch strings.Join(args, " ") {
 	case "describe --status":
-		q, err := cluster.DescribeQuorum(t.Context())
+		q, err := cluster.Quorum().Describe(t.Context())
 		if err != nil {
 			return "", err
 		}
 		return StatusText(q), nil
 	case "describe --replication":
-		q, err := cluster.DescribeQuorum(t.Context())
+		q, err := cluster.Quorum().Describe(t.Context())
 		if err != nil {
 			return "", err
 		}
@@ -98,7 +99,7 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 		for _, l := range q.Listeners {
 			v.Endpoints = append(v.Endpoints, raft.Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
 		}
-		if err := cluster.addVoter(t.Context(), v); err != nil {
+		if err := cluster.Voters().sendAddition(t.Context(), v); err != nil {
 			return "", err
 		}
 		return v.AddedText(false), nil
@@ -112,12 +113,12 @@ func perform(t *testing.T, cluster *Cluster, tape *tape, args []string) (string,
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.removeVoter(t.Context(), id, directoryID); err != nil {
+	if err := cluster.Voters().sendRemoval(t.Context(), id, directoryID); err != nil {
 		return "", err
 	}
 	text := RemovedText(id, directoryID, false)
 	if args[len(args)-1] == "--unregister" {
-		err = cluster.UnregisterController(t.Context(), id)
+		err = cluster.Registrations().UnregisterController(t.Context(), id)
 		text += UnregisteredText("KRaft controller", id, false)
 	}
 	return text, err

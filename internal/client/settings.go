@@ -77,7 +77,7 @@ func parseSettings(path string, b []byte) (s Settings, unknown []string, err err
 	if err != nil {
 		return s, nil, err
 	}
-	p := &properties{file, all, map[string]bool{}}
+	p := &properties{file: file, lines: all, taken: map[string]bool{}}
 	s, err = p.unsecured()
 	_, _, s.OfServer = p.take("process.roles")
 	protocol, protocolErr := p.protocol()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kstorage/internal/health"
+	"kstorage/internal/remote"
 )
 
 // Survey selects what a view of the cluster has. Every view has the quorum, the nodes that fetch from its leader, the
@@ -32,23 +33,25 @@ type Survey struct {
 func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
 	v, leaderless, err = s.run(ctx, c)
 	if leaderless && c.options.Controllers {
-		err = c.withoutLeader(ctx, err)
+		err = c.Quorum().withoutLeader(ctx, err)
 	}
 	return v, leaderless, err
 }
 
 // run is Run for a caller that finds out itself why no leader responds.
 func (s Survey) run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
-	s.Registrations = s.Registrations || s.Partitions
+	if s.Partitions {
+		s.Registrations = true
+	}
 	if s.Pending != nil {
 		c.options.FullTimeout = true
 	}
-	run := &surveyor{Survey: s, Cluster: c, start: time.Now()}
-	err = c.retry(ctx, s.Doing, run.attempt)
+	run := &surveyor{Survey: s, cluster: c, task: task{doing: s.Doing, outlastsRestarts: true}, start: time.Now()}
+	err = c.retry(ctx, run.task, run.attempt)
 	if run.leaderless {
 		return nil, true, err
 	}
-	if run.last != nil && errors.Is(err, context.DeadlineExceeded) && issuerFailure(err) == nil {
+	if run.last != nil && errors.Is(err, context.DeadlineExceeded) && remote.MissingCredential(err) == nil {
 		fix := "to wait longer, pass --timeout"
 		if run.last.HasNodeDown() {
 			fix = "start the nodes that are down, or check their logs; " + fix
@@ -61,8 +64,9 @@ func (s Survey) run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 // surveyor is one run of a Survey.
 type surveyor struct {
 	Survey
-	*Cluster
-	start time.Time
+	cluster *Cluster
+	task    task
+	start   time.Time
 
 	// These belong to the current attempt.
 	view      *health.View
@@ -71,43 +75,44 @@ type surveyor struct {
 	// These outlive an attempt.
 	last       *health.View // the newest complete view
 	leaderless bool         // no leader has responded to the last attempt
-	log        LogReader
+	log        remote.LogReader
 	logErr     error // why the metadata log cannot be read; once it is set, no attempt reads the log
 	// A client that has reached such nodes once is not behind a firewall, so their silence later is evidence.
 	reachedLeader, reachedVoters, reachedBrokers bool
 }
 
-// attempt makes one view. Its error is *retriable if the survey goes on.
+// attempt makes one view.
 func (s *surveyor) attempt(ctx context.Context) error {
-	first, err := s.askCommitted(ctx)
-	waiting, temporary := errors.AsType[*retriable](retryDisconnect(err))
-	if s.Remaining() > 0 || !s.reachedLeader { // an attempt that the timeout cut short leaves the last verdict
-		s.leaderless = temporary && issuerFailure(err) == nil
+	first, err := s.cluster.Quorum().askCommitted(ctx)
+	isOutage := s.retries(err)
+	if s.cluster.Remaining() > 0 || !s.reachedLeader { // an attempt that the timeout cut short leaves the last verdict
+		s.leaderless = isOutage && remote.MissingCredential(err) == nil
 	}
-	switch {
-	case temporary && s.Pending == nil:
-		return &retriable{err: waiting.err, limit: startupTime}
-	case temporary:
-		return waiting
-	case err != nil:
+	if isOutage && s.Pending == nil {
+		return noLeaderError{err}
+	}
+	if err != nil {
 		return err
 	}
 	s.reachedLeader = true
 	if err := s.survey(ctx, first); err != nil {
-		return retryDisconnect(err)
+		return err
 	}
 	if expired(ctx) { // requests have failed for lack of time, which says nothing about the nodes
-		return retriablef("not all nodes have responded yet: %w", context.DeadlineExceeded)
+		return pendingf("not all nodes have responded yet: %w", context.DeadlineExceeded)
 	}
 	s.last = s.view
 	if s.Pending == nil {
 		return nil
 	}
 	if why := s.Pending(s.view); why != "" {
-		return &retriable{err: errors.New(why)}
+		return pendingError{errors.New(why)}
 	}
 	return nil
 }
+
+// retries reports whether the survey makes another attempt after an error.
+func (s *surveyor) retries(err error) bool { return s.cluster.policy(s.task).retries(err) }
 
 // timeFor returns how long a step may wait for nodes that need not respond. A short timeout shortens the steps of the
 // first view only. If they shrank towards the end of a wait, the last view would miss the fault that caused the wait.
@@ -115,7 +120,7 @@ func (s *surveyor) timeFor(full time.Duration) time.Duration {
 	if s.last != nil {
 		return full
 	}
-	return min(full, s.Remaining()/2)
+	return min(full, s.cluster.Remaining()/2)
 }
 
 func (s *surveyor) unseen(format string, args ...any) {
@@ -128,7 +133,7 @@ func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
 	s.addresses = map[int32][]string{}
 	brief := s.timeFor(health.WatchTime)
 	addressesCtx, cancel := context.WithTimeout(ctx, brief)
-	addresses := askAddresses(addressesCtx, s.Cluster)
+	addresses := askAddresses(addressesCtx, s.cluster)
 	defer addresses() // waits for the goroutines
 	defer cancel()
 
@@ -154,7 +159,7 @@ func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
 func (s *surveyor) watchNodes(ctx context.Context, brief time.Duration) error {
 	w := s.view.Watch
 	start := time.Now()
-	return s.watch(ctx, w, func() bool {
+	return s.cluster.Quorum().watch(ctx, w, func() bool {
 		if s.ExpectGone != nil {
 			return w.IsUp(*s.ExpectGone) && w.HasMajority(w.Last.Voters)
 		}
@@ -166,11 +171,11 @@ func (s *surveyor) watchNodes(ctx context.Context, brief time.Duration) error {
 // addDetails adds what the leader's descriptions do not have.
 func (s *surveyor) addDetails(ctx context.Context) error {
 	q := s.view.Watch.Last
-	n, err := s.responsible(ctx)
+	n, err := s.cluster.discovery.responsible(ctx)
 	if err != nil {
 		return err
 	}
-	d, err := s.features(ctx, n)
+	d, err := s.cluster.Features().askNode(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -183,7 +188,7 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.options.Controllers {
+	if s.cluster.options.Controllers {
 		err = s.throughController(ctx, n)
 	} else {
 		err = s.throughBroker(ctx, n)
@@ -192,12 +197,13 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 		return err
 	}
 	if s.Settings {
-		if err := s.awaitRegistrations(s.askNodes(ctx)); err != nil {
+		outdated := s.askNodes(ctx)
+		if err := s.awaitRegistrations(outdated); err != nil {
 			return err
 		}
 	}
 	if s.Upgrade && s.view.Node(q.LeaderID).Newest.IsUnknown() {
-		askLeaderRelease(ctx, s.Cluster, s.view)
+		s.cluster.Features().askLeaderRelease(ctx, s.view)
 	}
 	return nil
 }
@@ -212,8 +218,8 @@ func (s *surveyor) awaitRegistrations(outdated []int32) error {
 		return nil
 	}
 	err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
-	if time.Since(s.start) < min(registrationTime, s.Remaining()/2) {
-		return &retriable{err: err}
+	if time.Since(s.start) < min(registrationTime, s.cluster.Remaining()/2) {
+		return pendingError{err}
 	}
 	s.unseen("%v", err)
 	return nil

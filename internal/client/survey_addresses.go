@@ -15,9 +15,9 @@ func askAddresses(ctx context.Context, c *Cluster) (result func() []health.Addre
 	var all []health.Address
 	var clients []*Cluster
 	for _, address := range c.options.Bootstrap {
-		for _, target := range resolve(ctx, c, address) {
+		for _, target := range c.connections.resolve(ctx, address) {
 			all = append(all, health.Address{Address: target})
-			clients = append(clients, c.clientOfTarget(address, target))
+			clients = append(clients, clientOfTarget(c, address, target))
 		}
 	}
 	if len(all) == 1 {
@@ -27,7 +27,7 @@ func askAddresses(ctx context.Context, c *Cluster) (result func() []health.Addre
 	for i, own := range clients {
 		requests.Go(func() {
 			defer own.Close()
-			all[i] = own.describeAddress(ctx, all[i].Address)
+			all[i] = describeAddress(ctx, own, all[i].Address)
 		})
 	}
 	return func() []health.Address {
@@ -37,7 +37,7 @@ func askAddresses(ctx context.Context, c *Cluster) (result func() []health.Addre
 }
 
 // clientOfTarget returns a client whose only bootstrap address leads to one server. TLS still verifies the name.
-func (c *Cluster) clientOfTarget(address, target string) *Cluster {
+func clientOfTarget(c *Cluster, address, target string) *Cluster {
 	o := c.options
 	o.Bootstrap = []string{address}
 	o.OnWait = func(string) {}
@@ -50,42 +50,22 @@ func (c *Cluster) clientOfTarget(address, target string) *Cluster {
 	return NewCluster(o)
 }
 
-func (c *Cluster) describeAddress(ctx context.Context, target string) health.Address {
+// describeAddress asks the one bootstrap address of c, which leads to target.
+func describeAddress(ctx context.Context, c *Cluster, target string) health.Address {
 	a := health.Address{
 		Address:   target,
 		ClusterID: evidence.Missing[string]("the address %s does not respond, or reports no cluster id", target),
 		Quorum:    evidence.Missing[*health.Quorum]("the node at %s reaches no leader", target),
 	}
-	n, err := c.find(ctx)
+	n, err := c.discovery.find(ctx)
 	if err != nil {
 		return a
 	}
 	if n.cluster.ClusterID != "" {
 		a.ClusterID = evidence.Of(n.cluster.ClusterID)
 	}
-	if q, err := c.askLeader(ctx); err == nil {
+	if q, err := c.Quorum().askLeader(ctx); err == nil {
 		a.Quorum = evidence.Of(q)
 	}
 	return a
-}
-
-// resolve returns an address for each server behind a name. A name with one IP address of each family, such as
-// localhost, is one server.
-func resolve(ctx context.Context, c *Cluster, address string) []string {
-	if c.countIPs(ctx, address) == 1 {
-		return []string{address}
-	}
-	ips, _ := c.dialer.Resolve(ctx, address)
-	_, port, _ := net.SplitHostPort(address)
-	families := map[bool][]string{}
-	for _, ip := range ips {
-		is4 := ip.Unmap().Is4()
-		families[is4] = append(families[is4], net.JoinHostPort(ip.Unmap().String(), port))
-	}
-	for _, is4 := range []bool{true, false} {
-		if len(families[is4]) > 1 {
-			return families[is4]
-		}
-	}
-	return []string{address}
 }

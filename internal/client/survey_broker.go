@@ -31,7 +31,7 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 			"that has caught up: check the log of that broker, or pass --bootstrap-controller")
 		return nil
 	}
-	connection := s.connectionCount(broker.Address)
+	connection := s.cluster.connections.count(broker.Address)
 	if err := s.addBrokers(ctx, broker); err != nil {
 		return err
 	}
@@ -43,12 +43,14 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 			return err
 		}
 	}
-	if s.connectionCount(broker.Address) != connection {
-		return retriablef("the connection to %v broke while it described the cluster", broker)
+	if s.cluster.connections.count(broker.Address) != connection {
+		return pendingf("the connection to %v broke while it described the cluster", broker)
 	}
-	if all, known := topics.Get(); known {
+	all, known := topics.Get()
+	switch {
+	case known:
 		s.addPartitions(ctx, broker, all)
-	} else if s.Partitions {
+	case s.Partitions:
 		s.missMetadata(topics.Reason())
 	}
 	return nil
@@ -68,7 +70,7 @@ func (s *surveyor) findCaughtUpBroker(ctx context.Context, asked Node) (_ Node, 
 	if broker, found := s.firstCaughtUp(ctx, []string{asked.Address}); found {
 		return broker, true
 	}
-	others := slices.Clone(s.options.Bootstrap)
+	others := slices.Clone(s.cluster.options.Bootstrap)
 	for _, m := range asked.members() {
 		if s.view.Watch.IsCaughtUp(m.ID) {
 			others = append(others, m.Address)
@@ -87,10 +89,10 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Nod
 	var requests sync.WaitGroup
 	for i, address := range addresses {
 		requests.Go(func() {
-			if s.checkKind(ctx, address) != nil {
+			if _, err := s.cluster.discovery.checkEndpointType(ctx, address); err != nil {
 				return
 			}
-			caughtUp[i] = s.awaitMetadata(ctx, Node{ID: -1, Address: address}, s.view.Watch.Last.HighWatermark).IsYes()
+			caughtUp[i] = s.awaitMetadata(ctx, nodeAt(address), s.view.Watch.Last.HighWatermark).IsYes()
 			if caughtUp[i] {
 				cancel()
 			}
@@ -101,7 +103,7 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Nod
 	if first < 0 {
 		return Node{}, false
 	}
-	return Node{ID: -1, Address: addresses[first]}, true
+	return nodeAt(addresses[first]), true
 }
 
 // awaitMetadata waits until a broker serves the metadata up to an end offset, or ctx ends. The feature epoch in a
@@ -110,7 +112,7 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Nod
 func (s *surveyor) awaitMetadata(ctx context.Context, broker Node, endOffset int64) evidence.Fact {
 	applied := evidence.Unknown("%v does not respond", broker)
 	for {
-		d, err := s.features(ctx, broker)
+		d, err := s.cluster.Features().askNode(ctx, broker)
 		if err != nil {
 			return applied
 		}
@@ -125,7 +127,7 @@ func (s *surveyor) awaitMetadata(ctx context.Context, broker Node, endOffset int
 func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeFencedBrokers = true
-	r, err := query[*kmsg.DescribeClusterResponse](ctx, s.Cluster, broker, request)
+	r, err := query[*kmsg.DescribeClusterResponse](ctx, s.cluster, broker, request)
 	if err != nil {
 		return err
 	}

@@ -14,23 +14,23 @@ import (
 	"kstorage/internal/evidence"
 	"kstorage/internal/health"
 	"kstorage/internal/metadata"
+	"kstorage/internal/remote"
 )
 
 // readLog reads the metadata log, if the survey needs it. A lasting error leaves the view incomplete.
 func (s *surveyor) readLog(ctx context.Context, q *health.Quorum) error {
-	if !s.options.Controllers || !s.Registrations || s.logErr != nil {
+	if !s.cluster.options.Controllers || !s.Registrations || s.logErr != nil {
 		return nil
 	}
 	if s.log.ClusterID != q.ClusterID { // also if the addresses are of several clusters
-		s.log = LogReader{ClusterID: q.ClusterID}
+		s.log = remote.LogReader{ClusterID: q.ClusterID}
 	}
-	_, err := s.catchUp(ctx, &s.log, q, nil)
-	err = retryDisconnect(err)
-	if err == nil || isRetriable(err) || expired(ctx) {
+	_, err := s.cluster.Log().catchUp(ctx, &s.log, q, nil)
+	if err == nil || s.retries(err) || expired(ctx) {
 		return err
 	}
 	s.logErr = err
-	s.log = LogReader{}
+	s.log = remote.LogReader{}
 	return nil
 }
 
@@ -51,7 +51,7 @@ func (s *surveyor) throughController(ctx context.Context, leader Node) error {
 		s.missMetadata(unreadable + "give the user of this client the CLUSTER_ACTION permission on the cluster, " +
 			"or pass --bootstrap-server")
 	case s.logErr != nil:
-		s.missMetadata(unreadable + s.reasons(s.logErr) + "; try --bootstrap-server")
+		s.missMetadata(unreadable + reasons(s.logErr) + "; try --bootstrap-server")
 	case s.Registrations:
 		s.addImage(s.log.Backup().Image)
 		return nil
@@ -146,12 +146,15 @@ func partitionsOf(image *metadata.Image) iter.Seq[*health.Partition] {
 // usableListeners returns the addresses of a broker that have the security protocol of this client. So credentials
 // that are meant for TLS never go over a connection without it.
 func (s *surveyor) usableListeners(b *metadata.Broker) (addresses []string) {
-	const ssl, sasl = 1, 2 // the bits of Kafka's ids of the security protocols
+	const ( // the bits of Kafka's ids of the security protocols
+		ssl  = 1
+		sasl = 2
+	)
 	var protocol int16
-	if s.options.Settings.Security.TLS("") != nil {
+	if s.cluster.options.Settings.Security.TLS("") != nil {
 		protocol |= ssl
 	}
-	if s.options.Settings.Security.Mechanism() != nil {
+	if s.cluster.options.Settings.Security.Mechanism() != nil {
 		protocol |= sasl
 	}
 	for _, e := range b.Endpoints {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/remote"
 	"kstorage/internal/wire"
 )
 
@@ -24,7 +25,7 @@ func (s *surveyor) mayHideTopics(
 	if err != nil || errors.Is(refusal, kerr.SecurityDisabled) {
 		return "", err
 	}
-	unused := "kstorage-probe-" + kafkaid.String(s.options.InstanceID)
+	unused := "kstorage-probe-" + kafkaid.String(s.cluster.options.InstanceID)
 	suspects := map[string]string{unused: "*"} // the pattern that each name stands for
 	for _, r := range acls {
 		if r.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed {
@@ -37,7 +38,7 @@ func (s *surveyor) mayHideTopics(
 		stored, err := s.askStoredTopics(ctx)
 		if err != nil {
 			return fmt.Sprintf("this client cannot list the ACLs (%s), and %v; give its user DESCRIBE on the cluster, "+
-				"and access to every broker", s.reasons(refusal), err), nil
+				"and access to every broker", reasons(refusal), err), nil
 		}
 		for _, name := range stored {
 			suspects[name] = name
@@ -72,15 +73,14 @@ func (s *surveyor) askTopicACLs(
 	request.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
 	request.Operation = kmsg.ACLOperationAny
 	request.PermissionType = kmsg.ACLPermissionTypeAny
-	response, err := s.ask(ctx, broker, request, true)
+	r, err := ask[*kmsg.DescribeACLsResponse](ctx, s.cluster, broker, request)
 	if errors.Is(err, wire.ErrUnsupported) {
 		return nil, err, nil
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	r := response.(*kmsg.DescribeACLsResponse)
-	return r.Resources, refused(r.ErrorCode, r.ErrorMessage), nil
+	return r.Resources, remote.RefusalOf(r), nil
 }
 
 // askStoredTopics returns the topics in the log directories of the brokers that the verdict is about. DescribeLogDirs
@@ -107,7 +107,7 @@ func (s *surveyor) askStoredTopics(ctx context.Context) ([]string, error) {
 	requests.Wait()
 	for i, err := range errs {
 		if err != nil {
-			return nil, fmt.Errorf("broker %d does not list its log directories (%s)", brokers[i].ID, s.reasons(err))
+			return nil, fmt.Errorf("broker %d does not list its log directories (%s)", brokers[i].ID, reasons(err))
 		}
 	}
 	return slices.Concat(names...), nil
@@ -115,21 +115,17 @@ func (s *surveyor) askStoredTopics(ctx context.Context) ([]string, error) {
 
 func (s *surveyor) askLogDirs(ctx context.Context, broker Node) (topics []string, err error) {
 	// A connection of its own: a timeout must not break the one on which a broker has shown that it has caught up.
-	client := wire.NewClient(broker.Address, s.self(), s.connect)
+	client := s.cluster.connections.open(broker.Address)
 	defer client.Close()
-	response, err := client.Do(ctx, kmsg.NewPtrDescribeLogDirsRequest())
+	r, err := remote.Query[*kmsg.DescribeLogDirsResponse](ctx, client, kmsg.NewPtrDescribeLogDirsRequest())
 	if err != nil {
-		return nil, classify(err)
+		return nil, remote.Classify(err)
 	}
-	r := response.(*kmsg.DescribeLogDirsResponse)
-	if err := refused(r.ErrorCode, nil); err != nil {
-		return nil, err
-	}
-	if len(r.Dirs) == 0 { // so do the versions without an error code refuse
+	if len(r.Dirs) == 0 { // this is how a broker refuses in the versions that have no error code
 		return nil, errors.New("the response is empty")
 	}
 	for _, dir := range r.Dirs {
-		if err := refused(dir.ErrorCode, nil); err != nil {
+		if err := remote.Refuse(kmsg.DescribeLogDirs, dir.ErrorCode, nil); err != nil {
 			return nil, fmt.Errorf("%s: %w", dir.Dir, err)
 		}
 		for _, t := range dir.Topics {

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +15,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/evidence"
 	"kstorage/internal/health"
+	"kstorage/internal/remote"
 )
 
 // nodeTimeout is how long a node may take to describe itself. Its listener may be closed to this machine.
@@ -55,7 +55,7 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	requests.Wait()
 	for i, r := range reports {
 		n := v.Node(ids[i])
-		if s.addRanges(n, r) {
+		if isOutdated := s.addRanges(n, r); isOutdated {
 			outdated = append(outdated, n.ID)
 		}
 		n.AppliesMetadata = r.appliesMetadata
@@ -97,7 +97,7 @@ func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
 func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	// A firewall may keep a client of the controllers from all brokers. Then a missing response proves nothing.
 	// Neither does it for the health of a cluster that the client reaches only through a tunnel to one broker.
-	mustReachBrokers := !s.options.Controllers && s.Stopping != nil
+	mustReachBrokers := !s.cluster.options.Controllers && s.Stopping != nil
 	if mustReachBrokers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.asBroker }) {
 		s.reachedBrokers = true
 	}
@@ -106,7 +106,9 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 		n := s.view.Node(ids[i])
 		switch {
 		case !s.reachedBrokers:
-			unconfirmed = unconfirmed || n.Unfenced.IsYes()
+			if n.Unfenced.IsYes() {
+				unconfirmed = true
+			}
 		case r.asBroker, r.portClosed, s.Stopping != nil:
 			n.Responds = evidence.Is(r.asBroker)
 		case n.Broker.IsYes() && n.Unfenced.IsYes(): // the cause may be this machine's network
@@ -119,11 +121,6 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	}
 }
 
-// isOutOfReach reports whether a request has failed without a sign from the node's machine.
-func isOutOfReach(err error) bool {
-	return unresolvedOrSlow(err) || errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH)
-}
-
 // askNode tries the addresses of a node in turn, until one has given what the survey needs.
 func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 	addresses := s.addresses[id]
@@ -134,7 +131,8 @@ func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
 		s.askNodeAt(share, Node{ID: id, Address: address}, &r)
 		cancel()
-		if !r.configs.IsUnknown() || (r.asBroker && !withSettings) {
+		isComplete := !r.configs.IsUnknown() || (r.asBroker && !withSettings)
+		if isComplete {
 			break
 		}
 	}
@@ -143,16 +141,20 @@ func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
 
 // askNodeAt adds to r what the node reports at one address.
 func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
-	d, err := s.features(ctx, n)
+	d, err := s.cluster.Features().askNode(ctx, n)
 	if err != nil {
-		r.configs = evidence.Missing[configs]("%s", s.reasons(err))
-		r.portClosed = r.portClosed || !isOutOfReach(err)
+		r.configs = evidence.Missing[configs]("%s", reasons(err))
+		if !remote.Classify(err).IsOutOfReach() {
+			r.portClosed = true
+		}
 		return
 	}
 	r.ranges = evidence.Of(d.Ranges)
-	_, err = s.version(ctx, n.Address, kmsg.Metadata)
-	isBroker := err == nil
-	r.asBroker = r.asBroker || isBroker
+	endpointType, _ := s.cluster.connections.to(n.Address).EndpointType(ctx)
+	isBroker := endpointType == remote.Broker
+	if isBroker {
+		r.asBroker = true
+	}
 	if isBroker && (s.AsksBrokers || s.Stopping != nil) {
 		endOffset := s.view.Watch.First.HighWatermark
 		caughtUp := d.Epoch+1 >= endOffset || s.awaitMetadata(ctx, n, endOffset).IsYes()
@@ -170,16 +172,15 @@ func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[config
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(n.ID)),
 		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey},
 	}}
-	response, err := s.ask(ctx, n, request, true)
-	r, _ := response.(*kmsg.DescribeConfigsResponse)
+	r, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, n, request)
 	if err == nil && len(r.Resources) == 0 {
 		err = errors.New("its response is empty")
 	}
 	if err == nil {
-		err = refused(r.Resources[0].ErrorCode, r.Resources[0].ErrorMessage)
+		err = remote.Refuse(kmsg.DescribeConfigs, r.Resources[0].ErrorCode, r.Resources[0].ErrorMessage)
 	}
 	if err != nil {
-		return evidence.Missing[configs]("%s", s.reasons(err))
+		return evidence.Missing[configs]("%s", reasons(err))
 	}
 	return evidence.Of(r.Resources[0].Configs)
 }

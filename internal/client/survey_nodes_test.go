@@ -64,7 +64,8 @@ func (s surveyed) respond(request kmsg.Request) (kmsg.Response, error) {
 	switch q := request.(type) {
 	case *kmsg.DescribeClusterRequest:
 		r := clusterOf(1)
-		if r.Brokers = r.Brokers[:1]; q.EndpointType == 1 {
+		r.Brokers = r.Brokers[:1]
+		if q.EndpointType == 1 {
 			r.Brokers = []kmsg.DescribeClusterResponseBroker{{NodeID: 4, Host: "b4", Port: 1}}
 		}
 		return r, nil
@@ -247,7 +248,7 @@ func TestSurveyThroughBrokerWithoutLeader(t *testing.T) {
 		connect := func() *Cluster { return newTalk(t, network{"b4:1": broker}, "b4:1", false).Cluster }
 		_, _, once := Survey{}.Run(t.Context(), connect())
 		_, _, waiting := Survey{Pending: func(*health.View) string { return "" }}.Run(t.Context(), connect())
-		_, described := connect().DescribeQuorum(t.Context())
+		_, described := connect().Quorum().Describe(t.Context())
 		for i, err := range []error{once, waiting, described} {
 			if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.Contains(p.Fix, "--bootstrap-controller") {
 				t.Errorf("error %d: %#v", i, p)

@@ -64,10 +64,11 @@ func TestEveryServerOfNameIsAsked(t *testing.T) {
 		})
 	}
 	k := newTalk(t, nodes, "service:1", true)
-	k.dialer = &wire.Dialer{Connect: nodes.dial, Lookup: func(context.Context, string, string) ([]netip.Addr, error) {
+	lookup := func(context.Context, string, string) ([]netip.Addr, error) {
 		return []netip.Addr{netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")}, nil
-	}}
-	k.options.Dial = k.dialer.Dial
+	}
+	k.connections.dialer = &wire.Dialer{Connect: nodes.dial, Lookup: lookup}
+	k.options.Dial = k.connections.dialer.Dial
 	if got := askAddresses(t.Context(), k.Cluster)(); len(got) != 2 || got[0].ClusterID == got[1].ClusterID {
 		t.Errorf("%+v", got)
 	}
@@ -129,7 +130,7 @@ func TestBackupRefusesIsolatedLeader(t *testing.T) {
 			p.CurrentVoters = append(p.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: 2})
 			return r, nil
 		})
-		_, err := newTalk(t, network{"c1:1": isolated}, "c1:1", true).Backup(t.Context(), nil)
+		_, err := newTalk(t, network{"c1:1": isolated}, "c1:1", true).Log().Backup(t.Context(), nil)
 		if err == nil || !strings.Contains(err.Error(), "no majority") {
 			t.Error(err)
 		}

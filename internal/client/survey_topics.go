@@ -11,6 +11,7 @@ import (
 	"kstorage/internal/evidence"
 	"kstorage/internal/health"
 	"kstorage/internal/metadata"
+	"kstorage/internal/remote"
 )
 
 // topic is a topic as a broker describes it.
@@ -39,7 +40,7 @@ func (s *surveyor) readTopics(ctx context.Context, broker Node) (topics evidence
 	var all []topic
 	for _, t := range visible {
 		if t.ErrorCode != 0 || t.Topic == nil {
-			return topics, retriablef("%v does not describe every topic: error %d", broker, t.ErrorCode)
+			return topics, pendingf("%v does not describe every topic: error %d", broker, t.ErrorCode)
 		}
 		all = append(all, topic{name: *t.Topic, partitions: t.Partitions})
 	}
@@ -56,11 +57,11 @@ func (s *surveyor) askTopics(ctx context.Context, broker Node, names ...string) 
 	for _, name := range names {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	response, err := s.ask(ctx, broker, request, true)
+	response, err := ask[*kmsg.MetadataResponse](ctx, s.cluster, broker, request)
 	if err != nil {
 		return nil, err
 	}
-	return response.(*kmsg.MetadataResponse).Topics, nil
+	return response.Topics, nil
 }
 
 // askTopicMinimums reads the min.insync.replicas of the topics that have a replica on a node.
@@ -79,14 +80,16 @@ func (s *surveyor) askTopicMinimums(ctx context.Context, broker Node, topics []t
 			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
 				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minISRKey}})
 		}
-		response, err := s.ask(ctx, broker, request, true)
+		response, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, broker, request)
 		if err != nil {
 			return err
 		}
-		for _, r := range response.(*kmsg.DescribeConfigsResponse).Resources {
-			if err := refused(r.ErrorCode, r.ErrorMessage); err != nil {
+		for _, r := range response.Resources {
+			if err := remote.Refuse(kmsg.DescribeConfigs, r.ErrorCode, r.ErrorMessage); err != nil {
 				failed = err
-			} else if t := wanted[r.ResourceName]; t != nil {
+				continue
+			}
+			if t := wanted[r.ResourceName]; t != nil {
 				t.minISR = minISRFrom(r.Configs, kmsg.ConfigSourceDynamicTopicConfig)
 			}
 		}
@@ -102,7 +105,9 @@ func (s *surveyor) addPartitions(ctx context.Context, broker Node, topics []topi
 	hasShortISR := false
 	for _, t := range topics {
 		for _, p := range t.partitions {
-			hasShortISR = hasShortISR || len(p.ISR) < len(p.Replicas)
+			if len(p.ISR) < len(p.Replicas) {
+				hasShortISR = true
+			}
 			for _, id := range p.Replicas {
 				if n := s.view.Node(id); !n.Broker.IsYes() { // an unfenced broker would have been listed
 					n.Broker = evidence.Yes()
@@ -152,15 +157,14 @@ func (s *surveyor) askReassignments(ctx context.Context, broker Node) reassignme
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
 	defer cancel()
 	request := kmsg.NewPtrListPartitionReassignmentsRequest()
-	response, err := s.ask(ctx, broker, request, true)
-	r, _ := response.(*kmsg.ListPartitionReassignmentsResponse)
+	r, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, s.cluster, broker, request)
 	if err == nil {
-		err = refused(r.ErrorCode, r.ErrorMessage)
+		err = remote.RefusalOf(r)
 	}
 	if err != nil {
 		if s.Stopping == nil {
 			s.unseen("cannot list the reassignments, so a partition that is being moved counts as under-replicated: %s",
-				s.reasons(err))
+				reasons(err))
 		}
 		return nil
 	}

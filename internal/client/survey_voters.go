@@ -7,12 +7,10 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"kstorage/internal/health"
+	"kstorage/internal/remote"
 	"kstorage/internal/wire"
 )
 
@@ -29,7 +27,7 @@ func (s *surveyor) probeVoters(ctx context.Context, asked Node) error {
 		requests.Go(func() {
 			p := &probes[i]
 			if p.Listener == ownListener {
-				p.Outcome, p.Reason = s.probe(limited, p.Address, s.withCredentials)
+				p.Outcome, p.Reason = s.probe(limited, p.Address, remote.SecuredBy(s.cluster.options.Settings.Security))
 			} else {
 				p.Outcome, p.Reason = s.probeWithoutCredentials(limited, p.Address)
 			}
@@ -39,9 +37,11 @@ func (s *surveyor) probeVoters(ctx context.Context, asked Node) error {
 	s.view.Probes = probes
 	connected := slices.ContainsFunc(probes, health.Probe.Connected)
 	if s.reachedVoters && len(probes) > 0 && !connected {
-		return retriablef("this client has lost its connections to all voters")
+		return pendingf("this client has lost its connections to all voters")
 	}
-	s.reachedVoters = s.reachedVoters || connected
+	if connected {
+		s.reachedVoters = true
+	}
 	return nil
 }
 
@@ -65,12 +65,12 @@ func (s *surveyor) voterAddresses(asked Node) (probes []health.Probe, ownListene
 		}
 		for _, e := range voter.Endpoints {
 			probes = append(probes, health.Probe{NodeID: voter.NodeID, Listener: e.Listener, Address: e.Address()})
-			if s.options.Controllers && voter.NodeID == asked.ID && samePort(e.Address(), asked.Address) {
+			if s.cluster.options.Controllers && voter.NodeID == asked.ID && samePort(e.Address(), asked.Address) {
 				ownListener = e.Listener
 			}
 		}
 	}
-	if len(probes) > 0 || !s.options.Controllers {
+	if len(probes) > 0 || !s.cluster.options.Controllers {
 		return probes, ownListener
 	}
 	// Before Kafka 3.9, DescribeQuorum has no addresses. The registrations have those of the listener in use.
@@ -92,9 +92,8 @@ func samePort(a, b string) bool {
 // ApiVersions before SASL, so no password is sent. Plain text goes first: a listener without TLS would take a TLS
 // handshake for a request of 369 MB.
 func (s *surveyor) probeWithoutCredentials(ctx context.Context, address string) (health.Outcome, string) {
-	plain := func(dial wire.DialFunc) wire.DialFunc { return dial }
-	outcome, reason := s.probe(ctx, address, plain)
-	if outcome != health.Rejected || s.options.Settings.Security.TLS("") == nil {
+	outcome, reason := s.probe(ctx, address, nil)
+	if outcome != health.Rejected || s.cluster.options.Settings.Security.TLS("") == nil {
 		return outcome, reason
 	}
 	if withTLS, reason := s.probe(ctx, address, s.withTLS); withTLS >= health.Rejected {
@@ -103,18 +102,15 @@ func (s *surveyor) probeWithoutCredentials(ctx context.Context, address string) 
 	return outcome, reason
 }
 
-func (s *surveyor) withCredentials(dial wire.DialFunc) wire.DialFunc {
-	return wire.Secure(s.options.Settings.Security, s.self(), dial)
-}
-
-func (s *surveyor) withTLS(dial wire.DialFunc) wire.DialFunc {
+// withTLS is a remote.SecureFunc without SASL.
+func (s *surveyor) withTLS(_ wire.Self, dial wire.DialFunc) wire.DialFunc {
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dial(ctx, address)
 		if err != nil {
 			return nil, err
 		}
 		host, _, _ := net.SplitHostPort(address)
-		encrypted := tls.Client(conn, s.options.Settings.Security.TLS(host))
+		encrypted := tls.Client(conn, s.cluster.options.Settings.Security.TLS(host))
 		if err := encrypted.HandshakeContext(ctx); err != nil {
 			conn.Close()
 			return nil, &wire.AuthError{TLS: true, Err: err}
@@ -125,31 +121,41 @@ func (s *surveyor) withTLS(dial wire.DialFunc) wire.DialFunc {
 
 // probe makes a new connection, because an old one may have outlived the listener.
 func (s *surveyor) probe(
-	ctx context.Context, address string, secure func(wire.DialFunc) wire.DialFunc,
+	ctx context.Context, address string, secure remote.SecureFunc,
 ) (_ health.Outcome, reason string) {
 	var dialErr error = context.DeadlineExceeded // if ctx ends before the client dials
-	client := wire.NewClient(address, s.self(), secure(func(ctx context.Context, to string) (conn net.Conn, err error) {
-		conn, dialErr = s.options.Dial(ctx, to)
+	o := s.cluster.connections.remoteOptions()
+	o.Secure = secure
+	o.Dial = func(ctx context.Context, to string) (conn net.Conn, err error) {
+		conn, dialErr = s.cluster.options.Dial(ctx, to)
 		return conn, dialErr
-	}))
+	}
+	client := remote.NewClient(address, o)
 	defer client.Close()
-	_, err := client.Version(ctx, kmsg.Metadata.Int16())
-	auth, isAuth := errors.AsType[*wire.AuthError](err)
+	endpointType, err := client.EndpointType(ctx)
 	switch {
-	case errors.Is(dialErr, syscall.ECONNREFUSED):
-		return health.Refused, classifyDial(dialErr).why
 	case dialErr != nil:
-		return health.NoConnection, classifyDial(dialErr).why
-	case errors.Is(err, wire.ErrUnsupported): // only brokers serve Metadata
+		return dialOutcome(remote.ClassifyDial(dialErr))
+	case endpointType == remote.Controller:
 		return health.Responded, ""
-	case err == nil:
+	case endpointType == remote.Broker:
 		return health.Rejected, "a broker listens there"
 	case expired(ctx):
 		return health.NoResponse, "no response in time"
-	case issuerFailure(err) != nil: // not the voter's fault
-		return health.NoResponse, err.Error()
-	case isAuth:
+	}
+	f := remote.Classify(err)
+	if f.Cause == remote.NoCredential { // not the voter's fault
+		return health.NoResponse, f.Reason
+	}
+	if auth, isAuth := errors.AsType[*wire.AuthError](err); isAuth { // its text names TLS or SASL
 		return health.Rejected, auth.Error()
 	}
-	return health.Rejected, classify(err).why
+	return health.Rejected, f.Reason
+}
+
+func dialOutcome(f *remote.Failure) (_ health.Outcome, reason string) {
+	if f.Cause == remote.ConnectionRefused {
+		return health.Refused, f.Reason
+	}
+	return health.NoConnection, f.Reason
 }

@@ -13,12 +13,16 @@ import (
 	"kstorage/internal/wire"
 )
 
+// Registrations unregisters the nodes that are gone.
+type Registrations struct{ cluster *Cluster }
+
 // Unregister deletes the registrations of a node that is gone, and returns which. A broker does not show them all, so
 // then it tries both kinds. It calls warn with what it could not see.
-func (c *Cluster) Unregister(
+func (r Registrations) Unregister(
 	ctx context.Context, id int32, force, dryRun bool, warn func(string),
 ) (done health.Registrations, err error) {
-	v, has, p, err := c.awaitGone(ctx, id, force)
+	t := task{doing: fmt.Sprintf("unregister node %d", id)}
+	v, err := r.awaitGone(ctx, t, id, force)
 	if err != nil {
 		return done, err
 	}
@@ -28,27 +32,27 @@ func (c *Cluster) Unregister(
 	if force && v.Partitions.IsUnknown() {
 		warn(v.Partitions.Reason())
 	}
+	has, refusal := health.CanUnregister(v, id, force)
 	seen := v.Node(id)
 	mayBeBroker := has.Broker && seen.Broker.IsUnknown()
 	mayBeController := has.Controller && seen.Controller.IsUnknown()
 	if dryRun && (mayBeBroker || mayBeController) {
 		warn(fmt.Sprintf("only the metadata log shows whether node %d has each of these registrations", id))
 	}
-	if p != nil || dryRun {
-		return has, c.finding(p)
+	if refusal != nil || dryRun {
+		return has, t.failed(finding(refusal))
 	}
 	// A registration that the view has shown may be gone because a broker has repeated the request for a new leader.
 	if has.Broker {
-		q := kmsg.NewPtrUnregisterBrokerRequest()
-		q.BrokerID = id
-		err := c.change(ctx, fmt.Sprintf("unregister broker %d", id), q, nil)
+		err := r.unregisterBroker(ctx, id)
 		if err != nil && !notRegistered(err) {
 			return done, err
 		}
 		done.Broker = err == nil || v.HasAllRegistrations.IsYes()
 	}
 	if has.Controller {
-		switch err := c.UnregisterController(ctx, id); {
+		err := r.UnregisterController(ctx, id)
+		switch {
 		case err == nil || notRegistered(err):
 			done.Controller = err == nil || !mayBeController
 		case cannotUnregister(err) && done.Broker && mayBeController:
@@ -58,44 +62,53 @@ func (c *Cluster) Unregister(
 		}
 	}
 	if done == (health.Registrations{}) {
-		return done, &problem.Problem{What: fmt.Sprintf("cannot unregister node %d", id), Where: "it is not registered"}
+		return done, t.failed(&problem.Problem{Where: "it is not registered"})
 	}
 	return done, nil
 }
 
-// awaitGone returns a view and the result of health.CanUnregister for it. It waits for a broker to be fenced.
-func (c *Cluster) awaitGone(
-	ctx context.Context, id int32, force bool,
-) (v *health.View, has health.Registrations, refusal *problem.Problem, err error) {
+// awaitGone returns the view for health.CanUnregister. It waits for a broker to be fenced.
+func (r Registrations) awaitGone(ctx context.Context, t task, id int32, force bool) (*health.View, error) {
 	tooEarly := func(v *health.View) string {
-		has, refusal = health.CanUnregister(v, id, force)
+		_, refusal := health.CanUnregister(v, id, force)
 		if refusal != nil && errors.Is(refusal, health.ErrTooEarly) {
 			return refusal.Where
 		}
 		return ""
 	}
-	survey := Survey{Doing: fmt.Sprintf("unregister node %d", id), Partitions: true, ExpectGone: &id}
-	v, _, err = survey.Run(ctx, c)
+	survey := Survey{Doing: t.doing, Partitions: true, ExpectGone: &id}
+	v, _, err := survey.Run(ctx, r.cluster)
 	if err != nil || tooEarly(v) == "" {
-		return v, has, refusal, err
+		return v, err
 	}
 	survey.Pending = tooEarly
-	v, _, err = survey.Run(ctx, c)
+	v, _, err = survey.Run(ctx, r.cluster)
 	setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
-	return v, has, refusal, err
+	return v, err
+}
+
+func (r Registrations) unregisterBroker(ctx context.Context, id int32) error {
+	q := kmsg.NewPtrUnregisterBrokerRequest()
+	q.BrokerID = id
+	return r.send(ctx, fmt.Sprintf("unregister broker %d", id), q)
 }
 
 // UnregisterController deletes the registration of a controller that is not a voter.
-func (c *Cluster) UnregisterController(ctx context.Context, id int32) error {
+func (r Registrations) UnregisterController(ctx context.Context, id int32) error {
 	q := kmsg.NewPtrUnregisterControllerRequest()
 	q.ControllerID = id
-	err := c.change(ctx, fmt.Sprintf("unregister controller %d", id), q, nil)
+	err := r.send(ctx, fmt.Sprintf("unregister controller %d", id), q)
 	if cannotUnregister(err) {
 		setFix(err, "check that the id is that of a registered controller that is not a voter\n"+
 			"Kafka cannot unregister a controller below metadata.version 4.4-IV2; if it holds back an upgrade,\n"+
 			health.UnregisterWayOut)
 	}
 	return err
+}
+
+func (r Registrations) send(ctx context.Context, doing string, q kmsg.Request) error {
+	ch := change{task: task{doing: doing}, request: q, check: "check the registered nodes with kfeatures plan"}
+	return ch.send(ctx, r.cluster)
 }
 
 // cannotUnregister reports whether an error of UnregisterController means that the cluster is too old for the request.

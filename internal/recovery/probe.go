@@ -2,15 +2,14 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"sync"
-	"syscall"
 	"time"
 
 	"kstorage/internal/autoformat/rendezvous"
 	"kstorage/internal/evidence"
+	"kstorage/internal/remote"
 	"kstorage/internal/wire"
 )
 
@@ -53,36 +52,27 @@ func Connect(ctx context.Context, dial wire.DialFunc, address string) Attempt {
 }
 
 func failedAttempt(err error) Attempt {
-	if dns, ok := errors.AsType[*net.DNSError](err); ok {
-		if dns.IsNotFound {
-			return Attempt{Outcome: UnknownName, Err: errors.New("no such host")}
-		}
-		return Attempt{Outcome: Failed, Err: errors.New("the name server does not resolve the name")}
+	f := remote.ClassifyDial(err)
+	switch f.Cause {
+	case remote.ConnectionRefused:
+		return Attempt{Outcome: Refused, Err: f}
+	case remote.HostSilent:
+		return Attempt{Outcome: Silent, Err: f}
+	case remote.UnknownName:
+		return Attempt{Outcome: UnknownName, Err: f}
 	}
-	code, hasCode := errors.AsType[syscall.Errno](err)
-	switch {
-	case code == syscall.ECONNREFUSED:
-		return Attempt{Outcome: Refused, Err: code}
-	case code == syscall.EHOSTUNREACH, code == syscall.EHOSTDOWN, code == syscall.ETIMEDOUT:
-		return Attempt{Outcome: Silent, Err: code}
-	case hasCode:
-		return Attempt{Outcome: Failed, Err: code}
-	}
-	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-		return Attempt{Outcome: Silent, Err: errors.New("no connection in time")}
-	}
-	return Attempt{Outcome: Failed, Err: err}
+	return Attempt{Outcome: Failed, Err: f}
 }
 
 // leavesMachine reports whether a connection is known to end at another machine. For an address of its own, the kernel
 // chooses that same address as the source.
 func leavesMachine(conn net.Conn) bool {
 	local, localErr := netip.ParseAddrPort(conn.LocalAddr().String())
-	remote, remoteErr := netip.ParseAddrPort(conn.RemoteAddr().String())
-	if localErr != nil || remoteErr != nil {
+	far, farErr := netip.ParseAddrPort(conn.RemoteAddr().String())
+	if localErr != nil || farErr != nil {
 		return false
 	}
-	return !remote.Addr().IsLoopback() && remote.Addr() != local.Addr()
+	return !far.Addr().IsLoopback() && far.Addr() != local.Addr()
 }
 
 // Attempts has the attempts to connect, by address.

@@ -219,7 +219,8 @@ func (w *world) act(h *host) {
 			h.machine.Stored(h.disk.state)
 		}
 	case Propose:
-		if h.machine.Stored(step.State); w.bug != volatileProposal {
+		h.machine.Stored(step.State)
+		if w.bug != volatileProposal {
 			h.disk.state = step.State
 		}
 	case Format:

@@ -1,4 +1,4 @@
-package client
+package remote
 
 import (
 	"context"
@@ -28,8 +28,7 @@ type LogSource struct {
 	Name     string // in errors
 	Epoch    raft.Epoch
 	Send     func(context.Context, raft.Request) (kmsg.Response, error)
-	Refused  func(api kmsg.Key, top, partition raft.Code) error // returns the error for the codes of a response
-	Progress Progress                                           // may be nil
+	Progress Progress // may be nil
 }
 
 // StallError means that the leader has responded without the next records. A later read may succeed.
@@ -37,19 +36,16 @@ type StallError string
 
 func (e StallError) Error() string { return string(e) }
 
-// unreadableError means that the fetched records cannot be decoded or applied.
-type unreadableError struct{ error }
+// UnreadableError means that the fetched records cannot be decoded or applied.
+type UnreadableError struct{ error }
 
-func (e unreadableError) Unwrap() error { return e.error }
-
-// noReplica is replica -1, which the leader does not list among its observers.
-var noReplica = raft.ReplicaKey{NodeID: raft.None}
+func (e UnreadableError) Unwrap() error { return e.error }
 
 // Backup returns what has been read. The last CatchUp must have succeeded.
 func (l *LogReader) Backup() *backup.Backup { return l.builder.Backup() }
 
 // CatchUp fetches up to the offset end. For raft.Unknown, that is the high watermark that the leader reports first.
-// Errors are those of the source, StallError, and those of corrupt records.
+// Errors are those of the source, *Refusal, StallError and UnreadableError.
 func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offset) error {
 	if l.builder == nil {
 		l.builder = backup.NewBuilder(l.ClusterID)
@@ -64,7 +60,8 @@ func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offs
 		if err != nil {
 			return err
 		}
-		switch r := response.(*raft.FetchResponse); {
+		r := response.(*raft.FetchResponse)
+		switch {
 		case r.SnapshotID != nil:
 			err = l.loadSnapshot(ctx, source, *r.SnapshotID)
 		case r.Diverging != nil:
@@ -75,7 +72,7 @@ func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offs
 			}
 			err = l.builder.Replay(records, end)
 			if err != nil {
-				err = unreadableError{err}
+				err = UnreadableError{err}
 			}
 			source.report("log", int64(l.builder.End().EndOffset), int64(end))
 		}
@@ -96,7 +93,7 @@ func (l *LogReader) loadSnapshot(ctx context.Context, source LogSource, id raft.
 		ClusterID: &l.ClusterID, Replica: noReplica, MaxBytes: chunkBytes, Epoch: source.Epoch, SnapshotID: id,
 	}}
 	if err := l.builder.LoadSnapshot(in, "the leader's snapshot", id); err != nil && in.err == nil {
-		return unreadableError{err}
+		return UnreadableError{err}
 	}
 	return in.err
 }
@@ -108,15 +105,14 @@ func (s LogSource) fetch(ctx context.Context, q raft.Request) (raft.Response, []
 		return nil, nil, err
 	}
 	response, records, err := raftrpc.DecodeResponse(encoded)
-	var top, partition raft.Code
+	if err != nil {
+		return nil, nil, UnreadableError{err}
+	}
 	switch r := response.(type) {
 	case *raft.FetchResponse:
-		top, partition = r.Code, r.Partition
+		err = RaftRefusal(kmsg.Fetch, r.Code, r.Partition)
 	case *raft.FetchSnapshotResponse:
-		top, partition = r.Code, r.Partition
-	}
-	if top != raft.NoError || partition != raft.NoError {
-		err = s.Refused(raftrpc.Key(q), top, partition)
+		err = RaftRefusal(kmsg.FetchSnapshot, r.Code, r.Partition)
 	}
 	return response, records, err
 }

@@ -49,18 +49,21 @@ func TestChangeIsJudgedByVoterSet(t *testing.T) {
 						return r, nil
 					}
 					code := test.codes[sent]
-					if made, sent = test.after, sent+1; code < 0 {
+					made = test.after
+					sent++
+					if code < 0 {
 						return nil, errClosed
-					} else if add {
+					}
+					if add {
 						return &kmsg.AddRaftVoterResponse{ErrorCode: code}, nil
 					}
 					return &kmsg.RemoveRaftVoterResponse{ErrorCode: code}, nil
 				})}, "c1:1", true)
 				var err error
 				if add {
-					err = k.Add(t.Context(), Controller{NodeID: 2, DirectoryID: uuid.UUID{2}})
+					err = k.Voters().Add(t.Context(), Controller{NodeID: 2, DirectoryID: uuid.UUID{2}})
 				} else {
-					err = k.Remove(t.Context(), 2, uuid.UUID{2})
+					err = k.Voters().Remove(t.Context(), 2, uuid.UUID{2})
 				}
 				if (err == nil) != test.ok {
 					t.Errorf("%s, add %t: %v", name, add, err)
@@ -81,7 +84,8 @@ func TestRepeatedUnregistrationIsNoRefusal(t *testing.T) {
 			r, codes = &kmsg.UnregisterControllerResponse{ErrorCode: codes[0].Code}, codes[1:]
 			return r, nil
 		})}, "c1:1", true)
-		first, second := m.UnregisterController(t.Context(), 2), m.UnregisterController(t.Context(), 2)
+		first := m.Registrations().UnregisterController(t.Context(), 2)
+		second := m.Registrations().UnregisterController(t.Context(), 2)
 		if first != nil || !errors.Is(second, kerr.ControllerIDNotRegistered) {
 			t.Errorf("first %v, second %v", first, second)
 		}
@@ -102,7 +106,7 @@ func TestQuorumThatStaysStatic(t *testing.T) {
 			return q.ResponseKind(), nil
 		})}, "c1:1", true)
 		levels := []features.Level{{Name: "group.version", Level: 1}, {Name: features.KRaftVersionName, Level: 1}}
-		refused, err := Raise(t.Context(), k.Cluster, &health.View{}, levels, false)
+		refused, err := k.Features().Raise(t.Context(), &health.View{}, levels, false)
 		if err != nil || refused[0] != nil || refused[1] == nil || !strings.Contains(refused[1].Error(), "Kafka 4.1") {
 			t.Error(refused, err)
 		}

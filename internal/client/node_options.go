@@ -2,10 +2,22 @@ package client
 
 import (
 	"cmp"
+	"net"
+	"slices"
+	"strconv"
 
 	"kstorage/internal/config"
 	"kstorage/internal/security"
 )
+
+// ControllerAddresses returns the addresses at which a node looks for its controllers.
+func ControllerAddresses(conf *config.Config) (addresses []string) {
+	for _, a := range conf.Controllers() {
+		addresses = append(addresses, net.JoinHostPort(cmp.Or(a.Host, "localhost"), strconv.Itoa(int(a.Port))))
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
+}
 
 // NodeSecurity returns the TLS and SASL settings with which a command reaches the controllers in the name of a node.
 func NodeSecurity(conf *config.Config) (*security.Client, error) {
