@@ -107,6 +107,7 @@ func (s *Session) complete(ctx *cli.Context, version string, options *client.Opt
 	options.Program = s.Program
 	options.Version = version
 	options.OnWait = s.Note
+	options.Dial = s.Dial
 	var settingsErr, timeoutErr, idErr error
 	if ctx.IsSet(CommandConfig) {
 		options.Settings, settingsErr = s.readSettings(ctx.String(CommandConfig))

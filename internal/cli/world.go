@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kstorage/internal/config"
+	"kstorage/internal/wire"
 )
 
 // Main is the main function of a program: it ends the process with the exit code of run.
@@ -30,6 +31,7 @@ type World struct {
 	LocalHostName  func() string // see config.LocalHostName
 	Root           fs.FS         // the root directory, to find an installed Kafka and mounted volumes; nil: none
 	WorkingDir     string
+	Dial           wire.DialFunc // connects to the nodes of a running cluster; nil: TCP
 }
 
 // Machine returns the real World.
