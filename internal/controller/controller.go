@@ -220,10 +220,10 @@ func (c *Controller) updateSession(r *record.BrokerRegistrationChange, end raft.
 		return
 	}
 	s.metadataOffset, s.changedAt = -1, end
-	if r.InControlledShutdown == 1 {
+	if r.InControlledShutdown == record.BeginControlledShutdown {
 		s.shutdownOffset = int64(end)
 	}
-	if r.Fenced != 0 {
+	if r.Fenced != record.FencingUnchanged {
 		s.shutdownOffset = -1
 	}
 	c.sessions[id] = s

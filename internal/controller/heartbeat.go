@@ -130,7 +130,7 @@ func (d *Draft) fence(id int32) {
 }
 
 func (d *Draft) markFenced(b *metadata.Broker) {
-	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeFenced, Fenced: 1})
+	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeFenced, Fenced: record.Fence})
 }
 
 // Without returns the image after the simultaneous failure of brokers. Fencing them one by one would take a pass over
@@ -163,7 +163,7 @@ func Without(image *metadata.Image, brokers []int32) *metadata.Image {
 
 // unfence unfences a broker, which may then lead offline partitions.
 func (d *Draft) unfence(id int32) {
-	d.changeBroker(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeFenced, Fenced: -1})
+	d.changeBroker(d.image.Broker(id), record.BrokerRegistrationChange{Version: changeFenced, Fenced: record.Unfence})
 	d.electMissingLeaders(usual)
 }
 
@@ -185,7 +185,10 @@ func (d *Draft) electMissingLeaders(how election) {
 // shutdown began under another controller, the record is written again, because this controller needs its offset.
 func (d *Draft) shutDown(id int32) {
 	b := d.image.Broker(id)
-	d.changeBroker(b, record.BrokerRegistrationChange{Version: changeShuttingDown, InControlledShutdown: 1})
+	d.changeBroker(b, record.BrokerRegistrationChange{
+		Version:              changeShuttingDown,
+		InControlledShutdown: record.BeginControlledShutdown,
+	})
 	d.removeFromISRs(id, false, inSync(id))
 }
 

@@ -105,7 +105,7 @@ func texts(records []record.Record) []string {
 // fences reports whether r fences a broker that is fenced already: Kafka writes such records, we don't.
 func fencesAgain(image *metadata.Image, next record.Record) bool {
 	r, ok := next.(*record.BrokerRegistrationChange)
-	return ok && r.Fenced == 1 && image.Broker(r.BrokerID) != nil && image.Broker(r.BrokerID).Fenced
+	return ok && r.Fenced == record.Fence && image.Broker(r.BrokerID) != nil && image.Broker(r.BrokerID).Fenced
 }
 
 // TestKafka sends a Controller what a real one was sent, and compares responses and records.

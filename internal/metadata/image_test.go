@@ -77,15 +77,15 @@ func TestBrokerRegistration(t *testing.T) {
 	was := *registered
 	change(record.BrokerRegistrationChange{})
 	want.Fenced = false
-	change(record.BrokerRegistrationChange{Fenced: -1})
+	change(record.BrokerRegistrationChange{Fenced: record.Unfence})
 	want.InControlledShutdown = true
-	change(record.BrokerRegistrationChange{InControlledShutdown: 1})
+	change(record.BrokerRegistrationChange{InControlledShutdown: record.BeginControlledShutdown})
 	want.CordonedLogDirs = []uuid.UUID{}
 	change(record.BrokerRegistrationChange{CordonedLogDirs: []uuid.UUID{}})
 	want.LogDirs = []uuid.UUID{dir(1)}
 	change(record.BrokerRegistrationChange{LogDirs: want.LogDirs})
 	want.Fenced = true
-	change(record.BrokerRegistrationChange{Fenced: 1})
+	change(record.BrokerRegistrationChange{Fenced: record.Fence})
 	if !reflect.DeepEqual(*registered, was) {
 		t.Error("a registration that was handed out has changed")
 	}

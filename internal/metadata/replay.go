@@ -45,9 +45,11 @@ func (i *Image) apply(r record.Record) error {
 	case *record.BrokerRegistrationChange:
 		return i.changeBroker(r)
 	case *record.FenceBroker:
-		return i.changeBroker(&record.BrokerRegistrationChange{BrokerID: r.ID, BrokerEpoch: r.Epoch, Fenced: 1})
+		change := &record.BrokerRegistrationChange{BrokerID: r.ID, BrokerEpoch: r.Epoch, Fenced: record.Fence}
+		return i.changeBroker(change)
 	case *record.UnfenceBroker:
-		return i.changeBroker(&record.BrokerRegistrationChange{BrokerID: r.ID, BrokerEpoch: r.Epoch, Fenced: -1})
+		change := &record.BrokerRegistrationChange{BrokerID: r.ID, BrokerEpoch: r.Epoch, Fenced: record.Unfence}
+		return i.changeBroker(change)
 	case *record.RegisterController:
 		c := controllerOf(r)
 		i.controllers.Set(c.ID, c)
@@ -151,19 +153,21 @@ func (i *Image) changeBroker(r *record.BrokerRegistrationChange) error {
 		return err
 	}
 	b := *old
-	switch change := r.Fenced; change {
-	case 0:
-	case 1, -1:
-		b.Fenced = change == 1
+	switch r.Fenced {
+	case record.FencingUnchanged:
+	case record.Fence:
+		b.Fenced = true
+	case record.Unfence:
+		b.Fenced = false
 	default:
-		return fmt.Errorf("invalid value %d for Fenced", change)
+		return fmt.Errorf("invalid value %d for Fenced", r.Fenced)
 	}
-	switch change := r.InControlledShutdown; change {
-	case 0:
-	case 1:
+	switch r.InControlledShutdown {
+	case record.ShutdownUnchanged:
+	case record.BeginControlledShutdown:
 		b.InControlledShutdown = true
 	default:
-		return fmt.Errorf("invalid value %d for InControlledShutdown", change)
+		return fmt.Errorf("invalid value %d for InControlledShutdown", r.InControlledShutdown)
 	}
 	if dirs := r.LogDirs; len(dirs) > 0 {
 		b.LogDirs = sortedIDs(dirs)

@@ -1420,8 +1420,8 @@ type BrokerRegistrationChange struct {
 	Version              int16
 	BrokerID             int32
 	BrokerEpoch          int64
-	Fenced               int8        // -1: unfence, 1: fence
-	InControlledShutdown int8        // since version 1; 1: yes; never unset
+	Fenced               int8        // Fence or Unfence
+	InControlledShutdown int8        // since version 1; BeginControlledShutdown
 	LogDirs              []uuid.UUID // since version 2
 	CordonedLogDirs      []uuid.UUID // since version 3; nil is null
 	Tags                 Tags

@@ -137,8 +137,8 @@ var metadataMessages = []Message{
 		Fields: []Field{
 			{Name: "BrokerId", Type: Int32},
 			{Name: "BrokerEpoch", Type: Int64},
-			{Name: "Fenced", Type: Int8, Tag: tag(0), Doc: "-1: unfence, 1: fence"},
-			{Name: "InControlledShutdown", Type: Int8, Since: 1, Tag: tag(1), Doc: "1: yes; never unset"},
+			{Name: "Fenced", Type: Int8, Tag: tag(0), Doc: "Fence or Unfence"},
+			{Name: "InControlledShutdown", Type: Int8, Since: 1, Tag: tag(1), Doc: "BeginControlledShutdown"},
 			{Name: "LogDirs", Type: UUIDs, Since: 2, Tag: tag(2)},
 			{Name: "CordonedLogDirs", Type: UUIDs, Since: 3, Tag: tag(3), Nullable: true, Null: true},
 		}},

@@ -86,9 +86,10 @@ func (d *Difference) places(t *Twin) bool {
 		if b.InControlledShutdown && !b.Fenced {
 			r := &record.BrokerRegistrationChange{Version: 1, BrokerID: b.ID, BrokerEpoch: b.Epoch}
 			if t.shuttingDown[b.ID] {
-				r.InControlledShutdown = 1
+				r.InControlledShutdown = record.BeginControlledShutdown
 			} else {
-				r.Fenced, fenced = 1, true
+				r.Fenced = record.Fence
+				fenced = true
 			}
 			changes = append(changes, r)
 		}

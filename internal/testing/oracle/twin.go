@@ -122,9 +122,9 @@ func (t *Twin) Follow(s Step) error {
 		case *record.RegisterBroker:
 			delete(t.shuttingDown, r.BrokerID)
 		case *record.BrokerRegistrationChange:
-			if r.Fenced != 0 {
+			if r.Fenced != record.FencingUnchanged {
 				delete(t.shuttingDown, r.BrokerID)
-			} else if r.InControlledShutdown == 1 {
+			} else if r.InControlledShutdown == record.BeginControlledShutdown {
 				t.shuttingDown[r.BrokerID] = true
 			}
 		}

@@ -107,7 +107,7 @@ func (h *history) checkFencing(p *process, batch []byte) {
 			h.w.fail("%s elects an unclean leader on mere evidence of a crash", p)
 		}
 		r, ok := r.(*record.BrokerRegistrationChange)
-		if !ok || r.Fenced != 1 {
+		if !ok || r.Fenced != record.Fence {
 			continue
 		}
 		s := session{r.BrokerID, r.BrokerEpoch}
