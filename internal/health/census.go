@@ -13,7 +13,8 @@ import (
 type Census struct {
 	// Contacts has each bootstrap address, and the address of each registered controller.
 	Contacts []Contact
-	// Registered has the ids of the controllers in the metadata, sorted. If it is known, the cluster has had a leader.
+	// Registered has the ids of the controllers in the metadata, sorted. Only a cluster that has had a
+	// leader has registrations.
 	Registered evidence.Value[[]int32]
 }
 
@@ -22,7 +23,7 @@ type Presence string
 
 // The presences.
 const (
-	Silent   Presence = "silent"   // nothing, or nothing that this client can ask; the disk may be intact
+	Silent   Presence = "silent"   // this client gets no usable response; the node's disk may be intact
 	Empty    Presence = "empty"    // an initial voter that waits under --auto, and has no metadata
 	Starting Presence = "starting" // --auto has formatted it for a new cluster, and its server does not run yet
 	Running  Presence = "running"  // a controller
@@ -32,13 +33,13 @@ const (
 type Contact struct {
 	Address  string
 	Presence Presence
-	Reason   string                // why it is silent
-	NodeID   evidence.Value[int32] // from a waiting node itself, else from the registration with this address
+	Reason   string                // why the address is silent
+	NodeID   evidence.Value[int32] // a waiting node reports it; otherwise from the registration with this address
 
 	// Only a running controller has these.
 	Epoch       evidence.Value[int32]
 	ClusterID   evidence.Value[string]
-	NamedLeader evidence.Value[int32] // the last leader that it knows of, which may be gone
+	NamedLeader evidence.Value[int32] // the last leader that the controller knows of, which may be gone
 	Leads       evidence.Fact
 }
 
@@ -60,30 +61,52 @@ type ControllerStatus struct {
 
 func (c Contact) status() ControllerStatus {
 	return ControllerStatus{
-		NodeID: numberOf(c.NodeID), Address: c.Address, State: c.Presence, Epoch: numberOf(c.Epoch), Reason: c.Reason,
+		NodeID:  numberOf(c.NodeID),
+		Address: c.Address,
+		State:   c.Presence,
+		Epoch:   numberOf(c.Epoch),
+		Reason:  c.Reason,
 	}
 }
 
-// numberOf returns a number for a report, with -1 for an unknown one.
+// numberOf returns a known number, or else unknownNumber.
 func numberOf(v evidence.Value[int32]) int32 {
 	if number, known := v.Get(); known {
 		return number
 	}
-	return -1
+	return unknownNumber
 }
 
-// sorted returns the contacts by node id, and then those without one by address.
+// sorted returns the contacts in the order of their node ids. Those without a node id come last.
 func (c *Census) sorted() []Contact {
-	return slices.SortedFunc(slices.Values(c.Contacts), func(a, b Contact) int {
-		if a.NodeID.IsUnknown() != b.NodeID.IsUnknown() {
-			return cmp.Compare(numberOf(b.NodeID), numberOf(a.NodeID))
-		}
-		return cmp.Or(cmp.Compare(numberOf(a.NodeID), numberOf(b.NodeID)), cmp.Compare(a.Address, b.Address))
-	})
+	return slices.SortedFunc(slices.Values(c.Contacts), compareContacts)
 }
 
+func compareContacts(a, b Contact) int {
+	idA, knownA := a.NodeID.Get()
+	idB, knownB := b.NodeID.Get()
+	switch {
+	case knownA && !knownB:
+		return -1
+	case knownB && !knownA:
+		return +1
+	}
+	return cmp.Or(cmp.Compare(idA, idB), cmp.Compare(a.Address, b.Address))
+}
+
+// with returns the sorted contacts that have a presence.
 func (c *Census) with(p Presence) []Contact {
 	return slices.DeleteFunc(c.sorted(), func(contact Contact) bool { return contact.Presence != p })
+}
+
+// ofNode returns the contacts that have a node id. A node may have several addresses, or a copy on another machine.
+func (c *Census) ofNode(id int32) (contacts []Contact) {
+	for _, contact := range c.Contacts {
+		if own, known := contact.NodeID.Get(); known && own == id {
+			contacts = append(contacts, contact)
+		}
+	}
+	return contacts
 }
 
 // AddCensus adds the controllers, and the verdict on them, to the status of a cluster without a leader.

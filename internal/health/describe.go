@@ -31,18 +31,28 @@ func DecodeQuorum(r *kmsg.DescribeQuorumResponse) *Quorum {
 			endpoints[n.NodeID] = append(endpoints[n.NodeID], raft.Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
 		}
 	}
-	replicas := func(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) []Replica {
-		out := []Replica{}
-		for _, s := range states {
-			out = append(out, Replica{
-				NodeID: s.ReplicaID, DirectoryID: s.ReplicaDirectoryID, LogEndOffset: s.LogEndOffset,
-				LastFetch: s.LastFetchTimestamp, LastCaughtUp: s.LastCaughtUpTimestamp, Endpoints: endpoints[s.ReplicaID],
-			})
-		}
-		return out
-	}
 	return &Quorum{
-		LeaderID: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark,
-		Voters: replicas(p.CurrentVoters), Observers: replicas(p.Observers),
+		LeaderID:      p.LeaderID,
+		LeaderEpoch:   p.LeaderEpoch,
+		HighWatermark: p.HighWatermark,
+		Voters:        decodeReplicas(p.CurrentVoters, endpoints),
+		Observers:     decodeReplicas(p.Observers, endpoints),
 	}
+}
+
+type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
+
+func decodeReplicas(states []replicaState, endpoints map[int32][]raft.Endpoint) []Replica {
+	replicas := []Replica{}
+	for _, s := range states {
+		replicas = append(replicas, Replica{
+			NodeID:       s.ReplicaID,
+			DirectoryID:  s.ReplicaDirectoryID,
+			LogEndOffset: s.LogEndOffset,
+			LastFetch:    s.LastFetchTimestamp,
+			LastCaughtUp: s.LastCaughtUpTimestamp,
+			Endpoints:    endpoints[s.ReplicaID],
+		})
+	}
+	return replicas
 }

@@ -12,7 +12,7 @@ import (
 func (v *View) Raises(l features.Level) bool {
 	present := v.Level(l.Name)
 	if l.Name == features.MetadataVersionName && !v.metadataVersion().Known() {
-		return l.Level > present.Level // it is older or newer than all that have a name here
+		return l.Level > present.Level // this program does not know the present level, so it can only compare numbers
 	}
 	return !present.Includes(l)
 }
@@ -25,10 +25,15 @@ func (v *View) oneWay(l features.Level) bool {
 	if l.Name != features.MetadataVersionName {
 		return l.Name == features.KRaftVersionName
 	}
-	return slices.ContainsFunc(features.Versions(), func(step features.MetadataVersion) bool {
-		isPassed := features.MetadataVersion(l.Level).Includes(step) && v.Raises(metadataLevel(step))
-		return isPassed && step.DidMetadataChange() && step != features.KIP1262 // the cluster id can be dropped again
-	})
+	target := features.MetadataVersion(l.Level)
+	for _, step := range features.Versions() {
+		isOnTheWay := target.Includes(step) && v.Raises(metadataLevel(step))
+		changesFormatForGood := step.DidMetadataChange() && step != features.KIP1262 // a downgrade drops the cluster id
+		if isOnTheWay && changesFormatForGood {
+			return true
+		}
+	}
+	return false
 }
 
 func metadataLevel(v features.MetadataVersion) features.Level {
@@ -36,7 +41,7 @@ func metadataLevel(v features.MetadataVersion) features.Level {
 }
 
 // Consequences returns what an operator must know before an upgrade to these levels: what cannot be undone, and what
-// weakens acks=all. v needs only its Levels, unless EnablesELR.
+// weakens acks=all. v needs only its Levels, unless one of the levels enables eligible leader replicas.
 func Consequences(v *View, levels []features.Level) (warnings []string) {
 	for _, l := range levels {
 		switch {
@@ -44,7 +49,10 @@ func Consequences(v *View, levels []features.Level) (warnings []string) {
 			if loss := v.minISRLoss(); loss != nil {
 				warnings = append(warnings, fmt.Sprintf("%v %s; to prevent that, first %s", l, loss.what, loss.fix))
 			}
-		case !v.oneWay(l) || v.StaysStatic(l) != "":
+		case !v.oneWay(l):
+			continue
+		case v.StaysStatic(l) != "": // the upgrade has no effect, so there is nothing to undo
+			continue
 		case l.Name == features.KRaftVersionName:
 			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: it makes the static quorum dynamic", l))
 		default:
@@ -60,24 +68,31 @@ func (v *View) EnablesELR(l features.Level) bool {
 	return l.Name == metadata.EligibleReplicasFeature && l.Level > 0 && v.Level(l.Name).Level == 0
 }
 
-type minISRLoss struct{ what, fix string }
+// minISRLoss says how enabling eligible leader replicas weakens acks=all.
+type minISRLoss struct {
+	what string // completes a sentence that begins with the feature level
+	fix  string // completes "first ..."
+}
 
 // minISRLoss returns nil if it is known that enabling eligible leader replicas lowers no broker's min.insync.replicas.
-// The active controller then deletes the dynamic values of single brokers. Unless there is a dynamic value for all
-// brokers, it also sets one from its own file, which overrides theirs.
+//
+// When the feature is enabled, the active controller deletes the dynamic values of single brokers. If there is no
+// dynamic value for all brokers, the controller also sets one from its own file, and that overrides the brokers' files.
 func (v *View) minISRLoss() *minISRLoss {
 	const fix = "set it for all brokers: kafka-configs.sh --bootstrap-server BROKER --alter --entity-type brokers " +
 		"--entity-default --add-config min.insync.replicas="
-	next, sharedKnown := v.DefaultMinISR.Get()
+	next, sharedKnown := v.DefaultMinISR.Get() // next is the value that all brokers will have
 	if !sharedKnown {
-		return &minISRLoss{"may weaken acks=all: it replaces the min.insync.replicas of the brokers, which is not known",
-			fix + "N"}
+		return &minISRLoss{
+			what: "may weaken acks=all: it replaces the min.insync.replicas of the brokers, which is not known",
+			fix:  fix + "N",
+		}
 	}
 	nextKnown := true
 	if next == NotSet {
-		var file Settings
-		file, nextKnown = v.leader().File.Get()
-		next = max(file.MinISR, 1) // at worst, it is Kafka's default
+		file, fileKnown := v.leader().File.Get()
+		next = max(file.MinISR, 1) // if the file is not known, assume Kafka's default, which is the lowest value
+		nextKnown = fileKnown
 	}
 	var highest int
 	var falling, unseen []int32
@@ -96,21 +111,30 @@ func (v *View) minISRLoss() *minISRLoss {
 		}
 	}
 	switch {
-	case falling != nil && nextKnown:
-		return &minISRLoss{fmt.Sprintf("weakens acks=all: min.insync.replicas of brokers %v falls from %d to %d",
-			falling, highest, next), fix + fmt.Sprint(highest)}
-	case falling != nil:
-		return &minISRLoss{fmt.Sprintf("may weaken acks=all: it replaces min.insync.replicas=%d of brokers %v by the "+
-			"controller's value, which is 1 by default", highest, falling), fix + fmt.Sprint(highest)}
-	case unseen != nil:
-		return &minISRLoss{fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of brokers %v, "+
-			"which is not known", unseen), fix + "N"}
+	case len(falling) > 0 && nextKnown:
+		return &minISRLoss{
+			what: fmt.Sprintf("weakens acks=all: min.insync.replicas of brokers %v falls from %d to %d",
+				falling, highest, next),
+			fix: fix + fmt.Sprint(highest),
+		}
+	case len(falling) > 0:
+		return &minISRLoss{
+			what: fmt.Sprintf("may weaken acks=all: it replaces min.insync.replicas=%d of brokers %v by the "+
+				"controller's value, which is 1 by default", highest, falling),
+			fix: fix + fmt.Sprint(highest),
+		}
+	case len(unseen) > 0:
+		return &minISRLoss{
+			what: fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of brokers %v, "+
+				"which is not known", unseen),
+			fix: fix + "N",
+		}
 	}
 	return nil
 }
 
-// upgradesQuorum is the first metadata.version of a release whose leader can make a static quorum dynamic. Older ones
-// accept the request, and change only the level that they report.
+// upgradesQuorum is the first metadata.version of a release whose leader can make a static quorum dynamic. Older
+// leaders accept the request, and change only the level that they report.
 const upgradesQuorum features.MetadataVersion = 27 // 4.1-IV1
 
 // LeaderNeeded says which leader can raise kraft.version.
@@ -127,7 +151,8 @@ func (v *View) StaysStatic(l features.Level) string {
 		return ""
 	}
 	// An unknown release passes, because the client checks the voters after the request.
-	if newest, known := v.leader().newestStable(); !known || newest >= upgradesQuorum {
+	newest, known := v.leader().newestStable()
+	if !known || newest >= upgradesQuorum {
 		return ""
 	}
 	return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic",
@@ -144,18 +169,20 @@ func (n *Node) newestStable() (version features.MetadataVersion, known bool) {
 	return stableBelow(claimed), known
 }
 
-// stableBelow returns the highest stable metadata.version of the release whose highest unstable one is claimed. It
-// returns claimed if there is no such release.
+// stableBelow finds the release that claims this metadata.version when unstable levels are enabled, and returns the
+// highest stable one of that release. It returns claimed if there is no such release.
 func stableBelow(claimed features.MetadataVersion) features.MetadataVersion {
 	for _, stable := range releases() {
-		if release, err := features.ParseRelease(stable.Release()); err == nil && release.DefaultVersion(true) == claimed {
+		release, err := features.ParseRelease(stable.Release())
+		if err == nil && release.DefaultVersion(true) == claimed {
 			return stable
 		}
 	}
 	return claimed
 }
 
-// MayClaimUnstable reports whether only the file of a node shows if an upgrade to its highest level is stable.
+// MayClaimUnstable reports whether a node claims a higher metadata.version than the present one, which an older release
+// also claims if unstable levels are enabled. Only the node's settings then show which release it runs.
 func (v *View) MayClaimUnstable(n *Node) bool {
 	claimed, known := n.Newest.Get()
 	return known && v.Raises(metadataLevel(claimed)) && stableBelow(claimed) != claimed

@@ -13,7 +13,7 @@ import (
 	"kstorage/internal/problem"
 )
 
-// The findings about a change of the members. A *problem.Problem wraps them.
+// The kinds of refusal of a change to the voters or the registrations. A *problem.Problem wraps them.
 var (
 	ErrNotVoter      = errors.New("not a voter")      // no voter has the node id
 	ErrInvalidChange = errors.New("invalid change")   // the leader would refuse it for another reason
@@ -21,6 +21,7 @@ var (
 	ErrTooEarly      = errors.New("too early")        // the obstacle ends by itself, or when a node has started
 )
 
+// finding returns a refusal without What, which the caller sets to the change that it has tried.
 func finding(kind error, format string, args ...any) *problem.Problem {
 	return &problem.Problem{Where: fmt.Sprintf(format, args...), Err: kind}
 }
@@ -34,8 +35,9 @@ func (r Replica) directoryText() string {
 
 // Without returns the voters after a removal, or why the leader would refuse it.
 func (q *Quorum) Without(id int32, directoryID uuid.UUID) ([]Replica, *problem.Problem) {
-	switch voter, ok := q.Voter(id); {
-	case !ok:
+	voter, found := q.Voter(id)
+	switch {
+	case !found:
 		return nil, finding(ErrNotVoter, "it is not a voter; the voters are %v", nodeIDs(q.Voters))
 	case voter.DirectoryID != directoryID || !q.Dynamic():
 		return nil, finding(ErrInvalidChange, "it is a voter %s", voter.directoryText())
@@ -48,7 +50,8 @@ func (q *Quorum) Without(id int32, directoryID uuid.UUID) ([]Replica, *problem.P
 // With returns the voters after an addition, or why the leader would refuse it.
 func (q *Quorum) With(id int32, directoryID uuid.UUID) ([]Replica, *problem.Problem) {
 	for _, old := range q.Voters {
-		if old.NodeID == id || old.DirectoryID == uuid.Nil {
+		isStatic := old.DirectoryID == uuid.Nil
+		if old.NodeID == id || isStatic {
 			return nil, finding(ErrInvalidChange, "node %d is a voter %s", old.NodeID, old.directoryText())
 		}
 	}
@@ -69,11 +72,12 @@ func (w *Watch) CheckMajority(voters []Replica) *problem.Problem {
 // CheckReplacement returns why the voter old must not be removed in favour of its successor with a new directory. The
 // watch must have lasted all of WatchTime, unless old is up.
 func (w *Watch) CheckReplacement(old Replica, directoryID uuid.UUID) *problem.Problem {
-	remaining, p := w.Last.Without(old.NodeID, old.DirectoryID)
 	if w.state(old) != Down {
-		p = finding(ErrInvalidChange, "the voter %s is up, so its disk is not lost", old.directoryText())
+		p := finding(ErrInvalidChange, "the voter %s is up, so its disk is not lost", old.directoryText())
 		p.Fix = "nothing was changed; stop that controller, or give the new one another node.id"
+		return p
 	}
+	remaining, p := w.Last.Without(old.NodeID, old.DirectoryID)
 	if p != nil {
 		return p
 	}
@@ -81,7 +85,7 @@ func (w *Watch) CheckReplacement(old Replica, directoryID uuid.UUID) *problem.Pr
 		return r.NodeID == old.NodeID && r.DirectoryID == directoryID && w.state(r) == Up
 	})
 	if !successorCaughtUp {
-		p = finding(ErrTooEarly, "the controller with directory id %s has not caught up with the leader",
+		p := finding(ErrTooEarly, "the controller with directory id %s has not caught up with the leader",
 			kafkaid.String(directoryID))
 		p.Fix = "nothing was changed; start the controller, or check its log"
 		return p
@@ -89,7 +93,7 @@ func (w *Watch) CheckReplacement(old Replica, directoryID uuid.UUID) *problem.Pr
 	return w.CheckMajority(remaining)
 }
 
-// Registrations are those that a node has, or may have.
+// Registrations says in which roles a node is registered, or may be.
 type Registrations struct{ Broker, Controller bool }
 
 // UnregisterWayOut is the advice for a controller that a Kafka leader cannot unregister.
@@ -98,16 +102,17 @@ const UnregisterWayOut = "start a controller of the new release with this node.i
 	"then stop it; once metadata.version is 4.4-IV2, it can be unregistered"
 
 // CanUnregister returns the registrations of a node that is gone, or why they must stay. The watch must have lasted all
-// of WatchTime, unless the node is up. force overrules only the replicas of a broker.
+// of WatchTime, unless the node is up. force skips only the check that the broker has no replicas.
 func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Problem) {
 	n := cmp.Or(v.Nodes[id], &Node{ID: id})
 	refuse := func(kind error, why, fix string) (Registrations, *problem.Problem) {
 		return Registrations{}, &problem.Problem{Where: why, Fix: fix, Err: kind}
 	}
+	if p := v.distrustLeader(); p != nil {
+		return refuse(ErrInvalidChange, p.What, p.Fix)
+	}
 	registered := n.Broker.IsYes() || n.Controller.IsYes()
-	switch doubt := v.doubt(); {
-	case doubt != nil:
-		return refuse(ErrInvalidChange, doubt.What, doubt.Fix)
+	switch {
 	case v.Watch.IsUp(id):
 		return refuse(ErrInvalidChange, "it is up", "stop it first")
 	case v.Votes(id):
@@ -122,7 +127,9 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 		if !known {
 			return refuse(ErrInvalidChange, v.partitionsUnseen(), forceHint)
 		}
-		if replicas := replicasOn(partitions, id); replicas.Count > 0 && !n.Broker.IsNo() {
+		replicas := replicasOn(partitions, id)
+		mayBeBroker := !n.Broker.IsNo()
+		if mayBeBroker && replicas.Count > 0 {
 			return refuse(ErrInvalidChange, "it has replicas of "+replicas.describe("partition"),
 				"reassign these partitions to other brokers\n"+forceHint)
 		}

@@ -10,17 +10,18 @@ import (
 
 // Node is a broker, a controller or both.
 type Node struct {
-	ID                 int32
-	Broker, Controller evidence.Fact // it is registered as such
-	Unfenced           evidence.Fact // no for a fenced broker, and for a node that is no broker
-	ShuttingDown       evidence.Fact // it is in controlled shutdown
-	Responds           evidence.Fact // as a broker; no only if this client reaches other brokers
-	AppliesMetadata    evidence.Fact // its broker serves all that was committed when the command began
+	ID              int32
+	Broker          evidence.Fact // it is registered as a broker
+	Controller      evidence.Fact // it is registered as a controller
+	Unfenced        evidence.Fact // no for a fenced broker, and for a node that is no broker
+	ShuttingDown    evidence.Fact // it is in controlled shutdown
+	Responds        evidence.Fact // its broker responds; unknown if this client reaches no broker at all
+	AppliesMetadata evidence.Fact // its broker has applied all that was committed when the command began
 
-	ControllerAddress, BrokerAddress evidence.Value[string] // as it has registered them
+	ControllerAddress, BrokerAddress evidence.Value[string] // from its registrations
 
-	Ranges evidence.Value[[]features.Range]         // the levels that it supports
-	Newest evidence.Value[features.MetadataVersion] // the highest one that it supports, which may be unstable
+	Ranges evidence.Value[[]features.Range]         // the feature levels that it supports
+	Newest evidence.Value[features.MetadataVersion] // its highest metadata.version, which may be unstable
 
 	DynamicMinISR evidence.Value[int] // the dynamic min.insync.replicas for this broker alone, or NotSet
 	File          evidence.Value[Settings]
@@ -34,7 +35,8 @@ type Settings struct {
 	UnstableLevels bool          // unstable.feature.versions.enable
 }
 
-// Support records the ranges of a registration. A combined node has two, and supports what both do.
+// Support records the ranges of a registration. A combined node has two registrations, and supports only the
+// levels that both have.
 func (n *Node) Support(ranges []features.Range) {
 	merged := slices.Clone(ranges)
 	if earlier, known := n.Ranges.Get(); known {
@@ -55,7 +57,8 @@ func (n *Node) isKstorage() bool {
 	return known && features.RangeOf(ranges, features.ClusterIDName).Max > 0
 }
 
-// storesTopics is false for a kstorage broker, which stays fenced beside Kafka brokers.
+// storesTopics reports whether the node is a Kafka broker. A kstorage broker stores no topics, and stays fenced beside
+// Kafka brokers.
 func (n *Node) storesTopics() bool { return n.Broker.IsYes() && !n.isKstorage() }
 
 // IsFenced reports whether the node is known to be a fenced broker.
@@ -72,12 +75,17 @@ func (v *View) state(n *Node) NodeState {
 	return Up
 }
 
-// outOfService returns why a broker cannot be counted on to lead partitions, or "".
+// outOfService returns why a broker cannot be counted on to lead partitions, or "". The text completes "broker N ...".
 //
-// Two facts pass while they are unknown. A broker does not show a controlled shutdown, but that takes the broker out of
-// the ISRs at once. A client that reaches no broker, or is given the minimum, does not know which brokers respond.
+// A broker passes although these facts are unknown:
+//
+//   - ShuttingDown, which a client cannot learn from a broker. A controlled shutdown takes the broker out of the ISRs
+//     at once, so the partitions show it.
+//   - Responds and AppliesMetadata, if the client cannot reach the broker, or has not asked it. The client asks no
+//     broker if the operator has given min.insync.replicas.
 func (v *View) outOfService(n *Node) string {
-	switch state := v.state(n); {
+	state := v.state(n)
+	switch {
 	case state == Down && n.IsFenced():
 		return "is down and fenced"
 	case state != Up:
@@ -88,14 +96,15 @@ func (v *View) outOfService(n *Node) string {
 		return "is shutting down"
 	case n.Responds.IsNo():
 		return "does not respond"
-	case !v.Watch.IsCaughtUp(n.ID) || n.AppliesMetadata.IsNo(): // it would not learn that it leads
+	case !v.Watch.IsCaughtUp(n.ID) || n.AppliesMetadata.IsNo(): // it would not learn of its election in time
 		return "is behind in the metadata log"
 	}
 	return ""
 }
 
-// minISR returns the min.insync.replicas of a broker for topics without their own. assumed is the value that the
-// operator gives for the broker's file, or NotSet.
+// minISR returns the min.insync.replicas that a broker applies to topics without their own. As in Kafka, the broker's
+// dynamic value comes first, then the dynamic value for all brokers, then the broker's file. assumed is the value that
+// the operator gives for that file, or NotSet.
 func (v *View) minISR(n *Node, assumed int) evidence.Value[int] {
 	own, ownKnown := n.DynamicMinISR.Get()
 	shared, sharedKnown := v.DefaultMinISR.Get()
@@ -107,7 +116,7 @@ func (v *View) minISR(n *Node, assumed int) evidence.Value[int] {
 		return evidence.Of(shared)
 	case ownKnown && sharedKnown && fileKnown:
 		return evidence.Of(max(file.MinISR, assumed))
-	case assumed != NotSet:
+	case assumed != NotSet: // it is not known which value applies, so the highest one counts; an unknown one is 0
 		return evidence.Of(max(shared, file.MinISR, assumed))
 	}
 	return evidence.Missing[int]("the settings of broker %d could not be read", n.ID)

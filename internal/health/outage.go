@@ -15,10 +15,10 @@ type Cause string
 // The causes.
 const (
 	AllSilent        Cause = "allSilent"        // all addresses are silent
-	ControllersDown  Cause = "controllersDown"  // some are silent
+	ControllersDown  Cause = "controllersDown"  // some addresses are silent
 	MajorityLost     Cause = "majorityLost"     // the controllers that have their disks can never be a majority
-	ControllersEmpty Cause = "controllersEmpty" // too many are empty, but the cluster may be new, or have other voters
-	NoElection       Cause = "noElection"       // enough controllers run
+	ControllersEmpty Cause = "controllersEmpty" // too many are empty, but the cluster may be new or have other voters
+	NoElection       Cause = "noElection"       // enough controllers run, but none leads
 	LeaderUnusable   Cause = "leaderUnusable"   // a node leads, or may lead, but does not describe the quorum
 )
 
@@ -34,42 +34,60 @@ const (
 	fixMounts    = "if their volumes are only unmounted, mount them, and restart these nodes"
 )
 
+// judge names the cause of the outage. The first case that applies decides.
 func (c *Census) judge() *Outage {
-	leader := slices.IndexFunc(c.Contacts, func(contact Contact) bool { return contact.Leads.IsYes() })
+	for _, contact := range c.Contacts {
+		if contact.Leads.IsYes() {
+			return &Outage{
+				Cause: LeaderUnusable,
+				What:  fmt.Sprintf("%v leads, but does not describe the quorum to this client", contact),
+				Fix:   "check its log, and that this machine reaches its address in advertised.listeners",
+			}
+		}
+	}
 	silent := c.with(Silent)
 	empty := c.with(Empty)
+	majorityHasDisks := isMajority(len(c.Contacts)-len(empty), len(c.Contacts))
 	switch {
-	case leader >= 0:
-		return &Outage{LeaderUnusable, fmt.Sprintf("%v leads, but does not serve this client", c.Contacts[leader]),
-			"check its log, and that this machine reaches its address in advertised.listeners"}
 	case len(silent) == len(c.Contacts):
-		return &Outage{AllSilent, "no controller responds",
-			"start the controllers, or check the addresses and the settings for TLS and SASL"}
-	case len(silent) > 0: // a silent node may have its disk, and any node may be a voter
+		return &Outage{
+			Cause: AllSilent,
+			What:  "no controller responds",
+			Fix:   "start the controllers, or check the addresses and the settings for TLS and SASL",
+		}
+	case len(silent) > 0: // this proves no loss, because a silent node may be a voter that has its disk
 		return c.controllersDown(silent)
 	case c.provesLoss():
 		return c.majorityLost()
 	case len(empty) == len(c.Contacts):
 		return allEmpty(empty)
-	case !isMajority(len(c.Contacts)-len(empty), len(c.Contacts)):
+	case !majorityHasDisks:
 		return c.tooManyEmpty(empty)
 	case c.mayHaveLeader():
-		return &Outage{LeaderUnusable, "a controller does not report whether it leads", "check the logs of the controllers"}
+		return &Outage{
+			Cause: LeaderUnusable,
+			What:  "a controller does not report whether it is the leader",
+			Fix:   "check the logs of the controllers",
+		}
 	}
-	return &Outage{NoElection, "the controllers that run elect no leader",
-		"check their logs, and that they reach each other\n" +
-			"if the quorum has other voters, start them, and add their addresses to --bootstrap-controller"}
+	return &Outage{
+		Cause: NoElection,
+		What:  "the running controllers have not elected a leader",
+		Fix: "check their logs, and that they reach each other\n" +
+			"if the quorum has other voters, start them, and add their addresses to --bootstrap-controller",
+	}
 }
 
+// mayHaveLeader reports whether a running controller has not denied that it leads.
 func (c *Census) mayHaveLeader() bool {
 	return slices.ContainsFunc(c.with(Running), func(contact Contact) bool { return !contact.Leads.IsNo() })
 }
 
-// provesLoss reports whether too few disks are left for a majority. No contact is silent.
+// provesLoss reports whether too few disks are left for a majority. The caller has checked that no contact is silent.
 //
-// The registrations stand in for the voter set. They show that the cluster is not new, and they have every voter,
-// because a controller registers when it starts. They may also have observers. But if the running controllers were a
-// majority of the real voters, they would have elected a leader.
+// Only a leader reports the voter set, so the registered controllers stand in for it. They show that the cluster is not
+// new. They include every voter, because a controller registers when it starts. They may also include observers, but
+// that gives no false proof: if the running controllers were a majority of the voters, they would have a leader.
 func (c *Census) provesLoss() bool {
 	registered, known := c.Registered.Get()
 	if !known || c.mayHaveLeader() || c.hasSeveralClusters() {
@@ -77,11 +95,13 @@ func (c *Census) provesLoss() bool {
 	}
 	for _, contact := range c.Contacts {
 		leader, named := contact.NamedLeader.Get()
-		if named && !slices.Contains(registered, leader) { // the registrations are older than the voter set
+		registrationsOutdated := named && !slices.Contains(registered, leader)
+		if registrationsOutdated {
 			return false
 		}
 	}
-	return !isMajority(len(registered)-len(c.lost()), len(registered))
+	withDisks := len(registered) - len(c.lost())
+	return !isMajority(withDisks, len(registered))
 }
 
 func (c *Census) hasSeveralClusters() bool {
@@ -98,7 +118,7 @@ func (c *Census) hasSeveralClusters() bool {
 func (c *Census) lost() (ids []int32) {
 	registered, _ := c.Registered.Get()
 	for _, id := range registered {
-		own := slices.DeleteFunc(c.sorted(), func(contact Contact) bool { return numberOf(contact.NodeID) != id })
+		own := c.ofNode(id)
 		hasDisk := slices.ContainsFunc(own, func(contact Contact) bool { return contact.Presence != Empty })
 		if len(own) > 0 && !hasDisk {
 			ids = append(ids, id)
@@ -112,10 +132,10 @@ func (c *Census) majorityLost() *Outage {
 	lost := c.lost()
 	what := "a majority has lost its disks"
 	if !isMajority(len(lost), len(registered)) {
-		what = "too few disks are left for a majority"
+		what = "too few controllers still have their disks to form a majority"
 	}
 	what += fmt.Sprintf(": of %s, %s empty", problem.Counted(len(registered), "controller"), nodesAre(lost))
-	return &Outage{MajorityLost, what, fixMounts + "\notherwise " + c.fixRecover()}
+	return &Outage{Cause: MajorityLost, What: what, Fix: fixMounts + "\notherwise " + c.fixRecover()}
 }
 
 func nodesAre(ids []int32) string {
@@ -131,55 +151,67 @@ func (c *Census) fixRecover() string {
 	if len(running) == 0 {
 		return "see " + recoveryPage
 	}
-	newest := slices.MaxFunc(running, func(a, b Contact) int { return cmp.Compare(numberOf(a.Epoch), numberOf(b.Epoch)) })
-	return fmt.Sprintf("stop the controllers that run, and on %v, print a plan: "+
+	byEpoch := func(a, b Contact) int { return cmp.Compare(numberOf(a.Epoch), numberOf(b.Epoch)) }
+	newest := slices.MaxFunc(running, byEpoch)
+	return fmt.Sprintf("stop the running controllers, and on %v, print a recovery plan: "+
 		"kstorage recover --config server.properties\nsee %s, or for containers docs/containers.md", newest, recoveryPage)
 }
 
 func (c *Census) controllersDown(silent []Contact) *Outage {
 	o := &Outage{
 		Cause: ControllersDown,
-		What:  fmt.Sprintf("no leader responds, and %s silent", counted(silent, c.Contacts)),
+		What:  fmt.Sprintf("no leader responds, and %s silent", c.addressesAre(silent)),
 		Fix:   "start " + names(silent) + ", or check the network; then run: kstorage status --wait",
 	}
 	running := c.with(Running)
 	switch {
 	case isMajority(len(running), len(c.Contacts)):
-		o.Fix += "\nthe others may be enough for an election: check their logs, and that they reach each other"
+		o.Fix += "\nthe running controllers may be a majority already: check their logs, and that they reach each other"
 	case len(running) == 0:
 		o.Fix += "\nthe initial voters of a new cluster wait for each other; " +
 			"if the cluster had data, and all disks are lost for good, see " + recoveryPage
 	default:
-		o.Fix += "\nonly if too many disks are lost for good, " + c.fixRecover()
+		o.Fix += "\nonly if no majority can start because disks are lost for good, " + c.fixRecover()
 	}
 	return o
 }
 
 func allEmpty(empty []Contact) *Outage {
-	return &Outage{ControllersEmpty, "every controller that was asked is empty",
-		"a new cluster starts when all initial voters run; the log of " + empty[0].String() + " says what it waits for\n" +
-			"if the cluster had data, check the mounts and its other controllers, or see " + recoveryPage}
+	return &Outage{
+		Cause: ControllersEmpty,
+		What:  "every controller that this command has asked has an empty metadata directory",
+		Fix: "a new cluster starts when all initial voters run; " + whereToSeeTheWait(empty) + "\n" +
+			"if the cluster had data, check the mounts and its other controllers, or see " + recoveryPage,
+	}
 }
 
-// tooManyEmpty is for controllers that do not prove a loss. One that has restarted without a leader does not load its
-// metadata, and so looks like the first node of a new cluster.
+// tooManyEmpty is the verdict if too many controllers are empty, but provesLoss does not hold. A controller that has
+// restarted without a leader does not load its metadata, and so looks like the first node of a new cluster.
 func (c *Census) tooManyEmpty(empty []Contact) *Outage {
-	return &Outage{ControllersEmpty, fmt.Sprintf("no leader responds, and %s empty", counted(empty, c.Contacts)),
-		strings.Join([]string{
-			fixMounts,
-			"if the quorum has other voters, start them",
-			"if the cluster is new, the log of " + empty[0].String() + " says what it waits for",
-			"otherwise " + c.fixRecover(),
-		}, "\n")}
+	fixes := []string{
+		fixMounts,
+		"if the quorum has other voters, start them",
+		"if the cluster is new, " + whereToSeeTheWait(empty),
+		"otherwise " + c.fixRecover(),
+	}
+	return &Outage{
+		Cause: ControllersEmpty,
+		What:  fmt.Sprintf("no leader responds, and %s empty", c.addressesAre(empty)),
+		Fix:   strings.Join(fixes, "\n"),
+	}
 }
 
-// counted begins a sentence about some of the contacts.
-func counted(some, all []Contact) string {
+func whereToSeeTheWait(empty []Contact) string {
+	return fmt.Sprintf("the output of %v says what that node waits for", empty[0])
+}
+
+// addressesAre begins a sentence about some of the contacts, as in "2 of 3 addresses are".
+func (c *Census) addressesAre(some []Contact) string {
 	verb := "are"
 	if len(some) == 1 {
 		verb = "is"
 	}
-	return fmt.Sprintf("%d of %d addresses %s", len(some), len(all), verb)
+	return fmt.Sprintf("%d of %d addresses %s", len(some), len(c.Contacts), verb)
 }
 
 func names(contacts []Contact) string {

@@ -46,8 +46,8 @@ func TestOutage(t *testing.T) {
 	}{
 		{"two of three are empty", censusOf("ree", 1, 2, 3), MajorityLost,
 			"a majority has lost its disks: of 3 controllers, the nodes [2 3] are empty"},
-		{"one of two is empty", censusOf("re", 1, 2), MajorityLost, "too few disks are left for a majority"},
-		{"the highest epoch recovers", censusOf("rreee", 1, 2, 3, 4, 5), MajorityLost, "on node 2 at c2:1, print a plan"},
+		{"one of two is empty", censusOf("re", 1, 2), MajorityLost, "too few controllers still have their disks"},
+		{"the highest epoch recovers", censusOf("rreee", 1, 2, 3, 4, 5), MajorityLost, "on node 2 at c2:1, print a"},
 		{"a silent node may have its disk", censusOf("res", 1, 2, 3), ControllersDown, "start node 3 at c3:1,"},
 		{"the empty ones may be observers", censusOf("rseee", 1, 2, 3, 4, 5), ControllersDown, "start node 2 at c2:1,"},
 		{"a new cluster lacks a voter", censusOf("ees"), ControllersDown, "a new cluster wait for each other"},

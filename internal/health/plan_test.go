@@ -85,8 +85,10 @@ func TestLatest(t *testing.T) {
 			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
 		}, all, ""},
 		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, "[]", "voter 3 has not registered"},
-		"no controller can register": {func(v *View) { throughBroker(v); at(v, "3.6") },
-			"[metadata.version=21 (3.9-IV0)]", "the release of voter 2 is not known"},
+		"no controller can register": {func(v *View) {
+			throughBroker(v)
+			at(v, "3.6")
+		}, "[metadata.version=21 (3.9-IV0)]", "the release of voter 2 is not known"},
 		"disabled features stay off": {func(v *View) {
 			at(v, "4.2", features.Level{Name: "share.version"}, features.Level{Name: "group.version"})
 		}, "[metadata.version=33 (4.4-IV2)]", ""},
@@ -144,16 +146,15 @@ func TestLatestNeedsValidation(t *testing.T) {
 func TestPlanOfRelease(t *testing.T) {
 	v := cluster{voters: ids(1, 2, 3), brokers: ids(4), static: true, down: ids(3, 4)}.view()
 	at(v, "3.9", features.Level{Name: "share.version", Level: 2})
-	for id := int32(1); id <= 4; id++ {
-		runs(v.Node(id), map[bool]string{true: "4.4", false: "4.0"}[id == 2])
-	}
-	p := Planner{v, "CLUSTER"}.Release(ReleaseTarget(29))
+	allRun(v, "4.0")
+	runs(v.Node(2), "4.4")
+	p := Planner{View: v, Connection: "CLUSTER"}.Release(ReleaseTarget(29))
 	for _, want := range []string{
 		"node 1 does not support metadata.version=29 (4.2-IV1): its newest release is 4.0\nrun it with Kafka 4.2 or newer\nb",
 		"kstorage quorum CLUSTER remove-controller --controller-id 3 && kstorage unregister CLUSTER 3\nbut a Kafka leader",
 		"if it is gone for good: kstorage unregister CLUSTER 4\nb",
 		"node 1 leads with Kafka 4.0, which cannot make a static quorum dynamic",
-		"share.version=2 is above the level of this release",
+		"share.version=2 is above the level of the requested release",
 	} {
 		if !strings.Contains(text(p), want) || len(p.Blockers) != 5 || p.Levels != nil {
 			t.Errorf("want %q in\n%s", want, text(p))
@@ -173,7 +174,8 @@ func TestOneWay(t *testing.T) {
 		{"4.0", features.Level{Name: metadata.EligibleReplicasFeature, Level: 1}, false},
 	} {
 		v := upgradable()
-		if at(v, test.from); v.oneWay(test.to) != test.want {
+		at(v, test.from)
+		if v.oneWay(test.to) != test.want {
 			t.Errorf("from %s to %v: want %t", test.from, test.to, test.want)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Probe is the attempt to connect to a voter at an address that it advertises. A voter fetches over a connection of its
-// own, so a fetch does not show that the others can ask for its vote, or follow it.
+// Probe is the attempt to connect to a voter at an address that it advertises. A voter fetches over a connection that
+// it has opened itself. So a fetch does not show that the other voters can connect to it, which an election needs.
 type Probe struct {
 	NodeID   int32
 	Listener string
@@ -35,7 +35,7 @@ func (p Probe) Connected() bool { return p.Outcome >= NoResponse }
 // unreachable says why a voter cannot be counted on in an election.
 type unreachable struct {
 	why     string // completes "voter N ..."
-	certain bool   // otherwise the cause may be this machine's network
+	certain bool   // the fault is the voter's; if false, it may also be in this machine's network
 }
 
 func (u *unreachable) describe(id int32) string {
@@ -50,12 +50,14 @@ func (u *unreachable) describe(id int32) string {
 // as they are. That includes a client that reaches no voter at all, such as one behind a firewall: see probeWarnings.
 func (v *View) unreachable(id int32) *unreachable {
 	probes := slices.DeleteFunc(slices.Clone(v.Probes), func(p Probe) bool { return p.NodeID != id })
-	// A listener that is only for tools may have one address for all voters, as behind a load balancer.
-	own := slices.DeleteFunc(slices.Clone(probes), v.leadsToLeader)
+	// One address that reaches the voter itself is enough. A listener for tools may have the same address on all voters,
+	// as behind a load balancer.
+	own := slices.DeleteFunc(slices.Clone(probes), v.pointsAtLeader)
 	if len(own) == 0 && len(probes) > 0 {
-		return &unreachable{"advertises " + probes[0].Address + ", which other nodes resolve to another voter", true}
+		why := "advertises " + probes[0].Address + ", at which the other nodes reach a different voter"
+		return &unreachable{why: why, certain: true}
 	}
-	var doubt *unreachable
+	var suspected *unreachable
 	compared := false
 	for _, p := range own {
 		expected, reachable := v.expectedOutcome(p.Listener)
@@ -63,20 +65,24 @@ func (v *View) unreachable(id int32) *unreachable {
 			continue
 		}
 		compared = true
-		failure := fmt.Sprintf("fetches, but does not respond at %s: %s", p.Address, p.Reason)
-		switch {
-		case p.Outcome == Responded || p.Outcome == expected:
-		case p.Outcome == Refused, p.Outcome == Rejected && expected == Responded:
-			return &unreachable{failure, true}
-		default:
-			doubt = &unreachable{failure, false}
+		if p.Outcome == Responded || p.Outcome == expected {
+			continue
 		}
+		why := fmt.Sprintf("fetches, but does not respond at %s: %s", p.Address, p.Reason)
+		rejectsValidClient := p.Outcome == Rejected && expected == Responded
+		if p.Outcome == Refused || rejectsValidClient {
+			return &unreachable{why: why, certain: true}
+		}
+		suspected = &unreachable{why: why}
 	}
-	if !compared && slices.ContainsFunc(v.Probes, Probe.Connected) {
-		return &unreachable{"advertises no address on a listener where the other voters respond", false}
+	if !compared && v.reachesAnyVoter() {
+		return &unreachable{why: "advertises no address on a listener where the other voters respond"}
 	}
-	return doubt
+	return suspected
 }
+
+// reachesAnyVoter reports whether a voter has accepted a connection of this client.
+func (v *View) reachesAnyVoter() bool { return slices.ContainsFunc(v.Probes, Probe.Connected) }
 
 // expectedOutcome returns the outcome of a good voter on a listener, and whether any voter accepts connections there.
 // The leader sets the standard, because the followers reach it: a handshake that fails there is this client's fault.
@@ -94,23 +100,31 @@ func (v *View) expectedOutcome(listener string) (best Outcome, reachable bool) {
 	return best, reachable
 }
 
-// leadsToLeader reports whether the address of a follower is the leader's, on the leader's machine. The probe may
-// succeed all the same, and says nothing about the follower.
-func (v *View) leadsToLeader(follower Probe) bool {
+// pointsAtLeader reports whether the leader would reach itself at the address of a follower. The probe of such an
+// address may succeed, but says nothing about the follower.
+func (v *View) pointsAtLeader(follower Probe) bool {
 	leaderID := v.Watch.Last.LeaderID
 	if follower.NodeID == leaderID {
 		return false
 	}
 	_, port, _ := net.SplitHostPort(follower.Address)
-	return slices.ContainsFunc(v.Probes, func(leader Probe) bool {
+	for _, leader := range v.Probes {
+		if leader.NodeID != leaderID {
+			continue
+		}
 		_, leaderPort, _ := net.SplitHostPort(leader.Address)
-		isLocal := IsLocalhost(follower.Address) && !isLoopback(leader.Address) && port == leaderPort
-		return leader.NodeID == leaderID && (leader.Address == follower.Address || isLocal)
-	})
+		// If the leader has a loopback address too, the whole cluster runs on one machine.
+		isLeadersLocalPort := IsLocalhost(follower.Address) && port == leaderPort && !isLoopback(leader.Address)
+		if leader.Address == follower.Address || isLeadersLocalPort {
+			return true
+		}
+	}
+	return false
 }
 
-// IsLocalhost reports whether host:port means another machine on each machine. Debian resolves the machine's own name
-// to 127.0.1.1. Other loopback addresses are chosen on purpose, for several nodes on one machine.
+// IsLocalhost reports whether the host of host:port is a usual name or address for "this machine". That includes
+// 127.0.1.1, to which Debian resolves the machine's own name. Other loopback addresses do not count, because operators
+// choose them on purpose, for several nodes on one machine.
 func IsLocalhost(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return slices.Contains([]string{"localhost", "127.0.0.1", "127.0.1.1", "::1"}, strings.ToLower(host))
@@ -121,10 +135,10 @@ func isLoopback(address string) bool {
 	return IsLocalhost(address) || net.ParseIP(host).IsLoopback()
 }
 
-// probeWarnings says what the probes leave open.
+// probeWarnings says what the probes could not check, and names the voters that may be unreachable.
 func (v *View) probeWarnings() (warnings []string) {
 	voters := sortedVoters(v.Watch.Last)
-	if len(voters) < 2 { // no election needs a connection
+	if len(voters) < 2 { // a single voter elects itself without any connection
 		return nil
 	}
 	const unchecked = ", so it has not checked that they reach each other: run it on a controller's machine"
@@ -132,25 +146,28 @@ func (v *View) probeWarnings() (warnings []string) {
 	case len(v.Probes) == 0:
 		return []string{"the cluster does not show this client the addresses of the voters" + unchecked +
 			", with --bootstrap-controller"}
-	case !slices.ContainsFunc(v.Probes, Probe.Connected):
+	case !v.reachesAnyVoter():
 		first := v.Probes[0]
 		return []string{fmt.Sprintf("this client reaches none of the voters (%s: %s)%s",
 			first.Address, first.Reason, unchecked)}
 	}
 	for _, voter := range voters {
-		if u := v.unreachable(voter.NodeID); u != nil && !u.certain && v.Watch.state(voter) != Down {
+		if v.Watch.state(voter) == Down {
+			continue
+		}
+		if u := v.unreachable(voter.NodeID); u != nil && !u.certain {
 			warnings = append(warnings, u.describe(voter.NodeID))
 		}
 	}
 	return warnings
 }
 
-// handshakeWarnings is not empty if the probes show only that the voters accept connections.
+// handshakeWarnings returns a warning if the voters accept connections, but no handshake has succeeded.
 func (v *View) handshakeWarnings() []string {
 	responded := slices.ContainsFunc(v.Probes, func(p Probe) bool { return p.Outcome == Responded })
-	if responded || !slices.ContainsFunc(v.Probes, Probe.Connected) {
+	if responded || !v.reachesAnyVoter() {
 		return nil
 	}
-	return []string{"the settings of this client do not fit the controller listener, so it has checked only that the " +
-		"voters accept connections: --bootstrap-controller also checks TLS and SASL"}
+	return []string{"the TLS or SASL settings of this client do not fit the controller listener, so it has checked " +
+		"only that the voters accept connections: for a full check, use --bootstrap-controller with that listener's settings"}
 }

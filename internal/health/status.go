@@ -11,8 +11,8 @@ import (
 
 // Requirements are what a healthy cluster needs beside a leader and voters that are all up and caught up.
 type Requirements struct {
-	Voters     int  // at least so many
-	Brokers    int  // at least so many that can lead partitions
+	Voters     int  // the minimum number of voters
+	Brokers    int  // the minimum number of brokers that can lead partitions
 	Partitions bool // no broker is fenced or down, and no partition is offline or under-replicated
 }
 
@@ -60,6 +60,7 @@ type Tally struct {
 	Names []string `json:"names"`
 }
 
+// tallyNames is how many names a Tally keeps.
 const tallyNames = 5
 
 func (t *Tally) add(p *Partition) {
@@ -78,15 +79,30 @@ func (t Tally) describe(noun string) string {
 	return fmt.Sprintf("%s (%s)", problem.Counted(t.Count, noun), names)
 }
 
+// sentence returns one sentence about the partitions, or none if there are none.
+func (t Tally) sentence(predicate string) []string {
+	if t.Count == 0 {
+		return nil
+	}
+	return []string{t.describe("partition") + " " + predicate}
+}
+
 // NoLeader is the reason of a verdict without a view.
 const NoLeader = "no leader responds"
 
 // NewStatus judges the health of a cluster. v is nil if no leader responds.
 func NewStatus(v *View, r Requirements) *Status {
 	s := &Status{
-		Reason: NoLeader, Covers: "the quorum", LeaderID: -1, LeaderEpoch: -1, HighWatermark: -1,
-		Voters: []NodeStatus{}, Brokers: []NodeStatus{}, Observers: []NodeStatus{}, Features: []features.Level{},
-		Controllers: []ControllerStatus{},
+		Reason:        NoLeader,
+		Covers:        "the quorum",
+		LeaderID:      unknownNumber,
+		LeaderEpoch:   unknownNumber,
+		HighWatermark: unknownNumber,
+		Voters:        []NodeStatus{},
+		Brokers:       []NodeStatus{},
+		Observers:     []NodeStatus{},
+		Features:      []features.Level{},
+		Controllers:   []ControllerStatus{},
 	}
 	if v == nil {
 		return s
@@ -107,14 +123,16 @@ func NewStatus(v *View, r Requirements) *Status {
 		faults = append(faults, s.addPartitions(v)...)
 	}
 	s.Healthy = len(faults) == 0
-	s.Reason = strings.Join(faults, ", ")
 	if s.Healthy {
 		s.Reason = s.healthyReason(v, r)
+	} else {
+		s.Reason = strings.Join(faults, ", ")
 	}
 	return s
 }
 
-// whichBrokers qualifies the word "broker" in a verdict that cannot cover all of them.
+// whichBrokers returns what follows the word "broker" in a verdict. If the view may lack fenced brokers, the verdict
+// covers only the brokers with replicas.
 func (v *View) whichBrokers() string {
 	if v.HasFencedBrokers.IsYes() {
 		return ""
@@ -135,17 +153,18 @@ func (v *View) covers(r Requirements) string {
 
 func (s *Status) healthyReason(v *View, r Requirements) string {
 	reason := "every voter is up and caught up"
+	down := v.brokersDown()
 	switch {
 	case r.Partitions && len(s.Brokers) == 0:
 		reason += ", and there is no broker"
 	case r.Partitions:
 		which := v.whichBrokers()
-		if v.brokersDown() != nil { // a kstorage broker
+		if len(down) > 0 { // only kstorage brokers can be down here, and they have no replicas
 			which = " with replicas"
 		}
 		reason += ", every broker" + which + " is up, and every partition is fully replicated"
 	}
-	switch down := v.brokersDown(); {
+	switch {
 	case len(down) == 1:
 		reason += fmt.Sprintf(", but broker %d is down", down[0])
 	case len(down) > 1:
@@ -161,24 +180,22 @@ func (s *Status) addNodes(v *View) {
 	}
 	for _, n := range v.sortedNodes() {
 		r := w.replica(n.ID)
-		voter, votes := w.Last.Voter(n.ID)
-		isVoter := votes && voter.key() == r.key()
 		switch {
 		case n.Broker.IsYes():
 			broker := w.nodeStatus(r, v.state(n))
 			broker.Address, _ = n.BrokerAddress.Get()
 			s.Brokers = append(s.Brokers, broker)
-		case r.LastFetch >= 0 && !isVoter:
+		case r.hasFetched() && !w.Last.isVoter(r):
 			s.Observers = append(s.Observers, v.controllerStatus(r, v.state(n)))
 		}
 	}
 }
 
-// controllerStatus prefers the registered address, which is that of the listener that the client uses.
+// controllerStatus returns the status of a voter or an observer. It prefers the registered address to the one in the
+// voter set, because the registered one belongs to the listener that the client uses.
 func (v *View) controllerStatus(r Replica, state NodeState) NodeStatus {
 	s := v.Watch.nodeStatus(r, state)
-	leader, _ := v.Watch.Last.Leader()
-	s.Leader = r.key() == leader.key()
+	s.Leader = v.Watch.Last.isLeader(r)
 	if len(r.Endpoints) > 0 {
 		s.Address = r.Endpoints[0].Address()
 	}
@@ -189,8 +206,8 @@ func (v *View) controllerStatus(r Replica, state NodeState) NodeStatus {
 }
 
 func (w *Watch) nodeStatus(r Replica, state NodeState) NodeStatus {
-	s := NodeStatus{NodeID: r.NodeID, State: state, Lag: -1, FetchAgeMillis: -1}
-	if r.LastFetch >= 0 {
+	s := NodeStatus{NodeID: r.NodeID, State: state, Lag: unknownNumber, FetchAgeMillis: unknownNumber}
+	if r.hasFetched() {
 		s.Lag = max(0, w.Last.HighWatermark-r.LogEndOffset)
 		s.FetchAgeMillis = max(0, w.Last.now()-r.LastFetch)
 	}
@@ -225,11 +242,13 @@ func (v *View) brokerFaults(r Requirements) (faults []string) {
 		if !n.storesTopics() {
 			continue
 		}
-		if why := v.outOfService(n); why == "" {
+		why := v.outOfService(n)
+		// A client that cannot see whether a broker is fenced cannot see the partitions either. That fault has the cause.
+		reportedWithPartitions := r.Partitions && n.Unfenced.IsUnknown() && v.Watch.IsUp(n.ID)
+		switch {
+		case why == "":
 			inService++
-		} else if n.Unfenced.IsUnknown() && r.Partitions && v.Watch.IsUp(n.ID) {
-			continue // the partitions are unknown too, and have the reason
-		} else {
+		case !reportedWithPartitions:
 			absent = append(absent, fmt.Sprintf("broker %d %s", n.ID, why))
 		}
 	}

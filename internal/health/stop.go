@@ -10,11 +10,11 @@ import (
 	"kstorage/internal/problem"
 )
 
-// StopRequest names the node that is to stop, and what the operator adds to the view.
+// StopRequest names the node that is to stop, and has the operator's options.
 type StopRequest struct {
 	NodeID        int32
 	MinISR        int  // min.insync.replicas in the files of the brokers, or NotSet
-	AllowDowntime bool // a quorum of one or two voters may be without a leader meanwhile
+	AllowDowntime bool // a quorum of one or two voters may have no leader while the node is down
 }
 
 // Stop says whether a node can stop.
@@ -23,7 +23,7 @@ type Stop struct {
 	Allowed bool   `json:"allowed"`
 	Reason  string `json:"reason"`
 
-	NeedsMoreVoters bool     `json:"-"` // no wait helps, unless another controller joins
+	NeedsMoreVoters bool     `json:"-"` // waiting does not help, unless another controller becomes a voter
 	Warnings        []string `json:"-"`
 }
 
@@ -35,46 +35,46 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 		s.Reason = NoLeader
 		return s, nil
 	}
-	if doubt := v.doubt(); doubt != nil {
-		s.Reason = doubt.What
+	if p := v.distrustLeader(); p != nil {
+		s.Reason = p.What
 		return s, nil
 	}
 	n := v.Nodes[r.NodeID]
-	partitionsKnown := !v.Partitions.IsUnknown() // then so are the brokers
-	if partitionsKnown && n == nil {
+	brokersKnown := !v.Partitions.IsUnknown() // a client that sees the partitions also sees the brokers
+	if brokersKnown && n == nil {
 		return nil, v.unknownNode(r.NodeID)
 	}
 	// A broker that does not fetch may only be cut off from the controllers. It leads partitions until it is fenced.
-	if partitionsKnown && !v.Watch.IsUp(r.NodeID) && n.Unfenced.IsNo() {
+	if brokersKnown && !v.Watch.IsUp(r.NodeID) && n.Unfenced.IsNo() {
 		s.Allowed = true
 		s.Reason = "it is down already"
 		return s, nil
 	}
 
-	obstacles := s.checkQuorum(v, r)
-	partitionObstacles, cannotSpare := v.checkPartitions(r)
-	obstacles = append(obstacles, partitionObstacles...)
-	s.Warnings = append(s.Warnings, cannotSpare...)
-	stale := v.staleReplicas(r.NodeID)
-	obstacles = append(obstacles, stale...)
-	if len(stale) > 0 && v.outOfService(n) != "" {
-		obstacles = append(obstacles, "this node is out of service too, so neither can stop safely: if that lasts, "+
-			"restart both without this check")
-	}
+	partitionObstacles, unavailable := v.checkPartitions(r)
+	s.NeedsMoreVoters = v.needsDowntime(r.NodeID) && !r.AllowDowntime
+	s.Warnings = slices.Concat(v.handshakeWarnings(), unavailable)
+	obstacles := slices.Concat(
+		v.duplicateObstacles(r.NodeID),
+		v.quorumObstacles(r),
+		partitionObstacles,
+		v.staleBrokerObstacles(r.NodeID),
+	)
 	if len(obstacles) > 0 {
 		s.Reason = strings.Join(obstacles, "; ")
 		return s, nil
 	}
-	quorum := "a majority of the voters remains"
-	if v.needsDowntime(r.NodeID) {
-		quorum = "the quorum has no leader until it is back"
-	}
-	partitions := "its partitions keep a leader and min.insync.replicas"
-	if len(cannotSpare) > 0 {
-		partitions = "its partitions have all the replicas that they can keep"
-	}
+
 	s.Allowed = true
-	s.Reason = quorum + ", and " + partitions
+	s.Reason = "a majority of the voters remains"
+	if v.needsDowntime(r.NodeID) {
+		s.Reason = "the quorum has no leader until it is back"
+	}
+	if len(unavailable) > 0 {
+		s.Reason += ", but some of its partitions will be offline or refuse acks=all while it is down"
+	} else {
+		s.Reason += ", and its partitions keep a leader and min.insync.replicas"
+	}
 	return s, nil
 }
 
@@ -85,37 +85,40 @@ func (v *View) unknownNode(id int32) error {
 	}
 }
 
-// needsDowntime reports whether the node is a voter of a quorum that can never spare one.
+// needsDowntime reports whether the node is a voter of a quorum that is too small to have a majority without it.
 func (v *View) needsDowntime(id int32) bool { return v.Votes(id) && len(v.Watch.Last.Voters) <= 2 }
 
-// checkQuorum returns the obstacles among the voters, and adds the warnings.
-func (s *Stop) checkQuorum(v *View, r StopRequest) (obstacles []string) {
-	// Two controllers with one id and auto-join keep removing each other, so the voter set is not the one in the view.
+// duplicateObstacles describes the other node ids that several machines have. Two controllers with one id and auto-join
+// keep removing each other, so the voter set in the view does not last.
+func (v *View) duplicateObstacles(stopping int32) (obstacles []string) {
 	for _, d := range v.Watch.Duplicates() {
-		if d.NodeID != r.NodeID {
+		if d.NodeID != stopping {
 			obstacles = append(obstacles, d.String())
 		}
-	}
-	s.Warnings = append(s.Warnings, v.handshakeWarnings()...)
-	voters := v.Watch.Last.Voters
-	remaining, doubts := v.votersWithout(r.NodeID)
-	switch {
-	case v.needsDowntime(r.NodeID) && !r.AllowDowntime:
-		s.NeedsMoreVoters = true
-		return append(obstacles, fmt.Sprintf("a quorum of %s has no majority without it: add voters, or pass "+
-			"--allow-downtime to go without a leader meanwhile", problem.Counted(len(voters), "voter")))
-	case v.needsDowntime(r.NodeID):
-		return slices.Concat(obstacles, v.downtimeObstacles(), doubts)
-	case !isMajority(len(remaining), len(voters)):
-		obstacles = append(obstacles, fmt.Sprintf(
-			"of the voters %v, only %v would be up, caught up and reachable, which is no majority",
-			nodeIDs(voters), remaining))
-		return append(obstacles, doubts...)
 	}
 	return obstacles
 }
 
-// downtimeObstacles is empty if every voter is caught up. A single voter that lags has records that it cannot sync.
+// quorumObstacles returns why the quorum cannot do without the node.
+func (v *View) quorumObstacles(r StopRequest) []string {
+	voters := v.Watch.Last.Voters
+	remaining, unreachable := v.votersWithout(r.NodeID)
+	switch {
+	case v.needsDowntime(r.NodeID) && !r.AllowDowntime:
+		return []string{fmt.Sprintf("a quorum of %s has no majority without it: add voters, or pass "+
+			"--allow-downtime to go without a leader meanwhile", problem.Counted(len(voters), "voter"))}
+	case v.needsDowntime(r.NodeID):
+		return slices.Concat(v.downtimeObstacles(), unreachable)
+	case !isMajority(len(remaining), len(voters)):
+		noMajority := fmt.Sprintf("of the voters %v, only %v would be up, caught up and reachable, which is no majority",
+			nodeIDs(voters), remaining)
+		return slices.Concat([]string{noMajority}, unreachable)
+	}
+	return nil
+}
+
+// downtimeObstacles describes each voter that is not caught up. That can also be the only voter: it then has records
+// that it cannot sync to its disk.
 func (v *View) downtimeObstacles() (obstacles []string) {
 	for _, voter := range sortedVoters(v.Watch.Last) {
 		if state := v.Watch.state(voter); state != Up {
@@ -125,90 +128,133 @@ func (v *View) downtimeObstacles() (obstacles []string) {
 	return obstacles
 }
 
-// votersWithout returns the voters that keep the quorum going when a node stops, and why it leaves out voters that are
-// caught up.
-func (v *View) votersWithout(id int32) (remaining []int32, doubts []string) {
-	// The repair of an unreachable follower needs a restart. That starts no election, so the other followers need only
-	// fetch. Otherwise two unreachable followers would keep each other from being repaired.
-	isRepair := v.Votes(id) && id != v.Watch.Last.LeaderID && v.unreachable(id) != nil
+// votersWithout returns the voters that keep the quorum going when a node stops. unreachable describes the voters that
+// are caught up, but do not count because they accept no connections.
+func (v *View) votersWithout(id int32) (remaining []int32, unreachable []string) {
+	// An unreachable follower must restart to be repaired. That starts no election, so the other followers count if they
+	// fetch. Otherwise two unreachable followers would each block the repair of the other.
+	isFollower := v.Votes(id) && id != v.Watch.Last.LeaderID
+	isRepair := isFollower && v.unreachable(id) != nil
 	for _, voter := range sortedVoters(v.Watch.Last) {
 		if voter.NodeID == id || v.Watch.state(voter) != Up {
 			continue
 		}
 		if u := v.unreachable(voter.NodeID); u != nil && !isRepair {
-			doubts = append(doubts, u.describe(voter.NodeID))
+			unreachable = append(unreachable, u.describe(voter.NodeID))
 			continue
 		}
 		remaining = append(remaining, voter.NodeID)
 	}
-	return remaining, doubts
+	return remaining, unreachable
 }
 
-// checkPartitions returns the obstacles among the partitions of the node, and warnings about those that can never spare
-// a replica.
-func (v *View) checkPartitions(r StopRequest) (obstacles, cannotSpare []string) {
+// stopEffects counts the partitions of a stopping node by what would happen to them.
+type stopEffects struct {
+	// These forbid the stop.
+	leaderless     Tally // no other replica is in sync
+	belowMinimum   Tally // too few other replicas are in sync
+	unknownMinimum Tally // min.insync.replicas is not known
+
+	// These have too few replicas to ever spare one. Waiting would not help, so they only get a warning.
+	singleReplica  Tally
+	noSpareReplica Tally // they have at most min.insync.replicas replicas
+}
+
+// add counts a partition of the stopping node. minimums is from otherBrokers.
+func (e *stopEffects) add(p *Partition, minimums map[int32]evidence.Value[int], r StopRequest) {
+	others := p.Replicas.Len() - 1
+	inSync, needed := p.remaining(minimums)
+	minimum, minimumKnown := needed.Get()
+	switch {
+	case others == 0:
+		e.singleReplica.add(p)
+	case inSync == 0:
+		e.leaderless.add(p)
+	case !minimumKnown:
+		// The partition passes if the operator has given a minimum, and waiting could bring no more replicas in sync.
+		passes := r.MinISR != NotSet && inSync == others
+		if !passes {
+			e.unknownMinimum.add(p)
+		}
+	case inSync < min(minimum, others):
+		e.belowMinimum.add(p)
+	case others < minimum:
+		e.noSpareReplica.add(p)
+	}
+}
+
+// checkPartitions returns the obstacles among the partitions of the node. unavailable has warnings about the partitions
+// that will be offline or refuse acks=all, whenever the node stops.
+func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) {
 	partitions, known := v.Partitions.Get()
 	if !known {
 		return []string{v.partitionsUnseen()}, nil
 	}
 	minimums, absent := v.otherBrokers(r)
-	var leaderless, short, unknown, single, tight Tally
+	var effects stopEffects
 	for p := range partitions {
-		if !p.Replicas.Contains(r.NodeID) {
-			continue
-		}
-		others := p.Replicas.Len() - 1
-		inSync, needed := p.remaining(minimums)
-		minimum, minimumKnown := needed.Get()
-		// The operator has given a minimum, and no wait could bring more replicas in sync.
-		vouchedFor := r.MinISR != NotSet && inSync == others
-		switch {
-		case others == 0:
-			single.add(p)
-		case inSync == 0:
-			leaderless.add(p)
-		case !minimumKnown && vouchedFor:
-		case !minimumKnown:
-			unknown.add(p)
-		case inSync < min(minimum, others):
-			short.add(p)
-		case others < minimum:
-			tight.add(p)
+		if p.Replicas.Contains(r.NodeID) {
+			effects.add(p, minimums, r)
 		}
 	}
+
 	obstacles = slices.Concat(
-		leaderless.sentence("would have no leader"),
-		short.sentence("would be below min.insync.replicas"))
-	if len(obstacles) > 0 {
+		effects.leaderless.sentence("would have no leader"),
+		effects.belowMinimum.sentence("would be below min.insync.replicas"),
+	)
+	if len(obstacles) > 0 { // the absent brokers are the likely cause
 		obstacles = append(obstacles, absent...)
 	}
-	wayOut := "let the client describe the configurations of brokers and topics, or pass --min-insync-replicas"
+	wayOut := "allow this client to describe the configurations of brokers and topics, or pass --min-insync-replicas"
 	if r.MinISR != NotSet {
-		wayOut = "let the client describe the configurations of topics, or wait until all replicas are in sync"
+		wayOut = "allow this client to describe the configurations of topics, or wait until all replicas are in sync"
 	}
-	obstacles = append(obstacles, unknown.sentence("would depend on an unknown min.insync.replicas: "+wayOut)...)
+	unknown := effects.unknownMinimum.sentence("would depend on an unknown min.insync.replicas: " + wayOut)
+	obstacles = append(obstacles, unknown...)
+
 	meanwhile := fmt.Sprintf(" while node %d is down", r.NodeID)
-	return obstacles, slices.Concat(
-		single.sentence("with one replica will be offline"+meanwhile),
-		tight.sentence("with no replica beyond min.insync.replicas will refuse acks=all"+meanwhile))
+	unavailable = slices.Concat(
+		effects.singleReplica.sentence("with one replica will be offline"+meanwhile),
+		effects.noSpareReplica.sentence("with no more replicas than min.insync.replicas will refuse acks=all"+meanwhile),
+	)
+	return obstacles, unavailable
 }
 
-// staleReplicas describes each broker that is out of service, but still unfenced and in an ISR with the stopping
-// node. The controller may elect that broker, which would not learn of it. If it leads already, it would miss the
-// smaller ISR, and acks=all would wait for the node that has stopped.
-func (v *View) staleReplicas(stopping int32) (obstacles []string) {
+// staleBrokerObstacles describes each stale broker that shares an ISR with the stopping node. A stale broker is out of
+// service, but not fenced yet.
+//
+// The controller may elect a stale broker, which would not learn that it leads. If that broker leads already, it would
+// not learn that the ISR has shrunk, and acks=all would wait for the node that has stopped.
+func (v *View) staleBrokerObstacles(stopping int32) (obstacles []string) {
+	shared := v.sharedWithStaleBrokers(stopping)
+	for _, id := range slices.Sorted(maps.Keys(shared)) {
+		if shared[id].Count > 0 {
+			obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair "+
+				"that broker", id, v.outOfService(v.Nodes[id]), shared[id].describe("partition")))
+		}
+	}
+	if len(obstacles) > 0 && v.outOfService(v.Nodes[stopping]) != "" {
+		obstacles = append(obstacles, "this node is out of service too, so neither can stop safely: if that lasts, "+
+			"restart both without this check")
+	}
+	return obstacles
+}
+
+// sharedWithStaleBrokers returns, for each other stale broker, the partitions whose ISR has both that broker and the
+// stopping node.
+func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 	partitions, known := v.Partitions.Get()
-	if !known { // an obstacle of its own
+	if !known { // checkPartitions reports that
 		return nil
 	}
-	stale := map[int32]*Tally{}
+	shared := map[int32]*Tally{}
 	for _, n := range v.Nodes {
 		mayBeElected := n.Broker.IsYes() && !n.Unfenced.IsNo() && !n.ShuttingDown.IsYes()
 		if n.ID != stopping && mayBeElected && v.outOfService(n) != "" {
-			stale[n.ID] = new(Tally)
+			shared[n.ID] = new(Tally)
 		}
 	}
-	if len(stale) == 0 {
+	if len(shared) == 0 {
 		return nil
 	}
 	for p := range partitions {
@@ -216,46 +262,35 @@ func (v *View) staleReplicas(stopping int32) (obstacles []string) {
 			continue
 		}
 		for i := range p.ISR.Len() {
-			if shared := stale[p.ISR.At(i)]; shared != nil {
-				shared.add(p)
+			if tally, isStale := shared[p.ISR.At(i)]; isStale {
+				tally.add(p)
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(stale)) {
-		if shared := stale[id]; shared.Count > 0 {
-			obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair "+
-				"that broker", id, v.outOfService(v.Nodes[id]), shared.describe("partition")))
-		}
-	}
-	return obstacles
+	return shared
 }
 
-// sentence returns one sentence about the partitions, or none if there are none.
-func (t Tally) sentence(predicate string) []string {
-	if t.Count == 0 {
-		return nil
-	}
-	return []string{t.describe("partition") + " " + predicate}
-}
-
-// otherBrokers returns the min.insync.replicas of each other broker that is in service, and why the rest are not.
+// otherBrokers returns the min.insync.replicas of each other broker that is in service. absent describes the Kafka
+// brokers that are out of service.
 func (v *View) otherBrokers(r StopRequest) (minimums map[int32]evidence.Value[int], absent []string) {
 	minimums = map[int32]evidence.Value[int]{}
 	for _, n := range v.sortedNodes() {
 		if !n.Broker.IsYes() || n.ID == r.NodeID {
 			continue
 		}
-		if why := v.outOfService(n); why == "" {
+		why := v.outOfService(n)
+		switch {
+		case why == "":
 			minimums[n.ID] = v.minISR(n, r.MinISR)
-		} else if n.storesTopics() {
+		case n.storesTopics():
 			absent = append(absent, fmt.Sprintf("broker %d %s", n.ID, why))
 		}
 	}
 	return minimums, absent
 }
 
-// remaining returns how many of these brokers are in the ISR, and the highest minimum that one of them would apply as
-// the leader.
+// remaining returns how many of the brokers in minimums are in the ISR. minimum is the topic's min.insync.replicas,
+// or else the highest one among these brokers, because any of them may become the leader.
 func (p *Partition) remaining(minimums map[int32]evidence.Value[int]) (inSync int, minimum evidence.Value[int]) {
 	ofBrokers := evidence.Of(NotSet)
 	for i := range p.ISR.Len() {

@@ -13,7 +13,8 @@ import (
 )
 
 func TestCanStop(t *testing.T) {
-	three, brokers := ids(1, 2, 3), ids(4, 5, 6)
+	three := ids(1, 2, 3)
+	brokers := ids(4, 5, 6)
 	with := func(p Partition, down ...int32) cluster {
 		return cluster{voters: three, brokers: brokers, down: down, partitions: []Partition{p}}
 	}
@@ -110,10 +111,21 @@ func TestCanStop(t *testing.T) {
 		if test.change != nil {
 			test.change(v)
 		}
-		s, err := CanStop(v, StopRequest{test.id, test.assumed, test.downtime})
-		if err != nil || s.Allowed != (test.no == "") || !strings.Contains(s.Reason, test.no) ||
-			(s.Warnings == nil) != (test.warning == "") || !strings.Contains(strings.Join(s.Warnings, ""), test.warning) {
-			t.Errorf("%s: %+v, %v", name, s, err)
+		s, err := CanStop(v, StopRequest{NodeID: test.id, MinISR: test.assumed, AllowDowntime: test.downtime})
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		if s.Allowed != (test.no == "") || !strings.Contains(s.Reason, test.no) {
+			t.Errorf("%s: %+v, want the refusal %q", name, s, test.no)
+		}
+		warnings := strings.Join(s.Warnings, "")
+		if (warnings == "") != (test.warning == "") || !strings.Contains(warnings, test.warning) {
+			t.Errorf("%s: %+v, want the warning %q", name, s, test.warning)
+		}
+		admitsOutage := strings.Contains(s.Reason, "will be offline or refuse acks=all")
+		if admitsOutage != (test.warning != "") {
+			t.Errorf("%s: the reason %q does not match the warning %q", name, s.Reason, warnings)
 		}
 	}
 	if s, err := CanStop(with(full).view(), StopRequest{NodeID: 9}); err == nil {
@@ -158,7 +170,7 @@ func TestCanUnregister(t *testing.T) {
 	}{
 		"a controller":         {id: 4, want: Registrations{Controller: true}},
 		"a broker":             {id: 5, want: Registrations{Broker: true}},
-		"a combined node":      {id: 7, want: Registrations{true, true}},
+		"a combined node":      {id: 7, want: Registrations{Broker: true, Controller: true}},
 		"replicas":             {id: 6, refusal: "replicas of 1 partition (t-0)"},
 		"replicas, with force": {id: 6, force: true, want: Registrations{Broker: true}},
 		"a voter":              {id: 3, force: true, refusal: "it is a voter"},
@@ -167,7 +179,8 @@ func TestCanUnregister(t *testing.T) {
 		"an unknown id":        {id: 10, refusal: "not registered"},
 	} {
 		got, p := CanUnregister(c.view(), test.id, test.force)
-		if got != test.want || p != nil && !strings.Contains(p.Where, test.refusal) {
+		wrongRefusal := p != nil && !strings.Contains(p.Where, test.refusal)
+		if got != test.want || wrongRefusal {
 			t.Errorf("%s: %+v, %v", name, got, p)
 		}
 	}
@@ -189,17 +202,20 @@ func TestCheckReplacement(t *testing.T) {
 		"the successor is behind":   {cluster{down: ids(3), lagging: ids(9)}, ErrTooEarly},
 		"another voter is down too": {cluster{down: ids(2, 3)}, ErrNoMajority},
 	} {
-		test.voters, test.observers = ids(1, 2, 3), ids(9)
+		test.voters = ids(1, 2, 3)
+		test.observers = ids(9)
 		var w *Watch
 		for now := int64(1000); now <= 2000; now += 500 {
 			q := test.quorum(now)
-			if q.Observers[0].NodeID = 3; w == nil {
+			q.Observers[0].NodeID = 3
+			if w == nil {
 				w = NewWatch(q)
 			}
 			w.Add(q)
 		}
 		p := w.CheckReplacement(w.Last.Voters[2], uuid.UUID{9})
-		if (p == nil) != (test.want == nil) || p != nil && !errors.Is(p, test.want) {
+		wrongKind := p != nil && !errors.Is(p, test.want)
+		if (p == nil) != (test.want == nil) || wrongKind {
 			t.Errorf("%s: %v", name, p)
 		}
 	}

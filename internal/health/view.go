@@ -1,15 +1,17 @@
 // Package health judges a running cluster: whether it is healthy, whether a node can stop or be unregistered, whether
-// the voters can change, and how far the feature levels can be raised.
+// the voters can change, and how far the feature levels can be raised. Package client gathers the evidence, and this
+// package does no IO.
 //
-//	package client --fetches--> View --pure functions--> Status, Stop, Registrations, Plan
-//	               --without a leader--> Census -------> Outage
+//	evidence                           verdicts
+//	View, if a leader responds         Status, Stop, Registrations, Plan
+//	Census, if no leader responds      Outage
 //
 // Three rules hold for every verdict:
 //
 //   - A node is up if it leads, or if it fetches the metadata log while the command runs. See Watch.
 //   - A voter counts for an election only if it also accepts connections. See Probe.
-//   - What the client could not see is unknown, in the types of package evidence. A guard that passes on an unknown
-//     says why in a comment, and docs/upgrade.md names the case.
+//   - What the client could not see is unknown, in the types of package evidence. Where a guard passes although
+//     something is unknown, a comment says why, and docs/upgrade.md names the case.
 package health
 
 import (
@@ -36,13 +38,14 @@ type View struct {
 	Levels    []features.Level // the finalized levels above 0, by name
 	Nodes     map[int32]*Node
 
-	// HasAllRegistrations is yes if the client has read the metadata log.
+	// HasAllRegistrations says whether Nodes includes all registered nodes. That needs the metadata log.
 	HasAllRegistrations evidence.Fact
-	// HasFencedBrokers is no through a broker of Kafka 3.9. Only replicas then reveal a fenced broker.
+	// HasFencedBrokers says whether Nodes includes all fenced brokers. A broker of Kafka 3.9 does not list them, so its
+	// client sees only those that are replicas of a partition.
 	HasFencedBrokers evidence.Fact
 	// DefaultMinISR is the dynamic min.insync.replicas for all brokers, or NotSet.
 	DefaultMinISR evidence.Value[int]
-	// Partitions is known if the client has seen all of them. A Partition is valid until the next one.
+	// Partitions is known if the client has seen all partitions. The iterator may reuse the Partition that it yields.
 	Partitions evidence.Value[iter.Seq[*Partition]]
 	// Unseen has warnings about what the client could not see, and why.
 	Unseen []string
@@ -85,7 +88,7 @@ func (v *View) sortedNodes() []*Node {
 // Level returns the finalized level of a feature.
 func (v *View) Level(name string) features.Level { return LevelOf(v.Levels, name) }
 
-// LevelOf returns the level of a feature, or level 0 if it is not among these.
+// LevelOf returns the level of a feature, or level 0 if levels lacks the feature.
 func LevelOf(levels []features.Level, name string) features.Level {
 	if i := slices.IndexFunc(levels, func(l features.Level) bool { return l.Name == name }); i >= 0 {
 		return levels[i]
@@ -93,8 +96,8 @@ func LevelOf(levels []features.Level, name string) features.Level {
 	return features.Level{Name: name}
 }
 
-// SetLevels records the levels that a node reports, but takes kraft.version from the voters: see Quorum.Dynamic. q is
-// nil if they are not known.
+// SetLevels records the levels that a node reports. It takes kraft.version from the voters in q, because the reported
+// level may be wrong: see Quorum.Dynamic. q is nil if the voters are not known.
 func (v *View) SetLevels(finalized []features.Level, q *Quorum) {
 	dynamic := q != nil && q.Dynamic()
 	v.Levels = []features.Level{}
@@ -124,7 +127,8 @@ func (v *View) leader() *Node { return v.Node(v.Watch.Last.LeaderID) }
 
 // HasNodeDown reports whether a voter or a broker does not fetch.
 func (v *View) HasNodeDown() bool {
-	return v.Watch.Silent(v.Watch.Last.Voters) != nil || v.brokersDown() != nil
+	votersDown := v.Watch.Silent(v.Watch.Last.Voters)
+	return len(votersDown) > 0 || len(v.brokersDown()) > 0
 }
 
 func (v *View) brokersDown() (ids []int32) {
@@ -137,7 +141,7 @@ func (v *View) brokersDown() (ids []int32) {
 }
 
 // Split returns a problem if the bootstrap addresses belong to several clusters, else nil. An address that does not
-// respond is only a warning, because a list may have a node that is down.
+// respond is no problem here, because its node may just be down.
 func (v *View) Split() *problem.Problem {
 	q := v.Watch.Last
 	var others []string
@@ -161,8 +165,9 @@ func (v *View) Split() *problem.Problem {
 	}
 }
 
-// doubt returns why the leader's report that a node is down cannot be trusted, or nil.
-func (v *View) doubt() *problem.Problem {
+// distrustLeader returns a problem if a node that the leader reports as down may be up, else nil. Such a node may
+// follow another leader.
+func (v *View) distrustLeader() *problem.Problem {
 	if split := v.Split(); split != nil {
 		return split
 	}
@@ -176,17 +181,22 @@ func (v *View) doubt() *problem.Problem {
 	}
 }
 
-// sameQuorum reports whether other describes this quorum, perhaps before or after an election.
+// sameQuorum reports whether other describes this quorum, perhaps before or after an election. That holds if the leader
+// of other is a voter or the leader of q.
 func (q *Quorum) sameQuorum(other *Quorum) bool {
-	if other.LeaderEpoch == q.LeaderEpoch && other.LeaderID != q.LeaderID {
+	twoLeadersInOneEpoch := other.LeaderEpoch == q.LeaderEpoch && other.LeaderID != q.LeaderID
+	if twoLeadersInOneEpoch {
 		return false
 	}
-	leader, _ := other.Leader()
-	own, _ := q.Leader()
-	return slices.ContainsFunc(append(slices.Clone(q.Voters), own), func(v Replica) bool {
-		if v.DirectoryID == uuid.Nil || leader.DirectoryID == uuid.Nil { // only its address identifies a static voter
-			return v.NodeID == leader.NodeID && slices.Equal(v.Endpoints, leader.Endpoints)
-		}
-		return v.key() == leader.key()
-	})
+	ownLeader, _ := q.Leader()
+	otherLeader, _ := other.Leader()
+	return otherLeader.sameNode(ownLeader) || slices.ContainsFunc(q.Voters, otherLeader.sameNode)
+}
+
+// sameNode reports whether two replicas are one node. A static voter has no directory id, so its address stands in.
+func (r Replica) sameNode(other Replica) bool {
+	if r.DirectoryID == uuid.Nil || other.DirectoryID == uuid.Nil {
+		return r.NodeID == other.NodeID && slices.Equal(r.Endpoints, other.Endpoints)
+	}
+	return r.key() == other.key()
 }

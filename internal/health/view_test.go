@@ -96,7 +96,9 @@ func (c cluster) probes() (probes []Probe) {
 			outcome = Responded
 		}
 		if !slices.Contains(c.down, id) {
-			probes = append(probes, Probe{id, "CONTROLLER", fmt.Sprintf("c%d:9093", id), outcome, "a reason"})
+			address := fmt.Sprintf("c%d:9093", id)
+			probe := Probe{NodeID: id, Listener: "CONTROLLER", Address: address, Outcome: outcome, Reason: "a reason"}
+			probes = append(probes, probe)
 		}
 	}
 	return probes
@@ -122,7 +124,8 @@ func runs(n *Node, release string) {
 }
 
 func TestStatus(t *testing.T) {
-	three, all := ids(1, 2, 3), Requirements{Partitions: true}
+	three := ids(1, 2, 3)
+	all := Requirements{Partitions: true}
 	for name, test := range map[string]struct {
 		cluster
 		Requirements
@@ -180,7 +183,9 @@ func TestStatus(t *testing.T) {
 		if test.change != nil {
 			test.change(v)
 		}
-		if s := NewStatus(v, test.Requirements); s.Healthy != (test.fault == "") || (!s.Healthy && s.Reason != test.fault) {
+		s := NewStatus(v, test.Requirements)
+		wrongFault := !s.Healthy && s.Reason != test.fault
+		if s.Healthy != (test.fault == "") || wrongFault {
 			t.Errorf("%s: %t, %s", name, s.Healthy, s.Reason)
 		}
 	}
@@ -231,13 +236,17 @@ func TestSplit(t *testing.T) {
 		"two leaders in one epoch":      {change: func(q *Quorum) { q.LeaderID = 2 }, split: true},
 		"the node id with another disk": {change: func(q *Quorum) { q.Voters[0].DirectoryID[1] = 9 }, split: true},
 		"the same static leader":        {static: true, change: func(*Quorum) {}},
-		"a static node id somewhere else": {true,
-			func(q *Quorum) { q.Voters[0].Endpoints = []raft.Endpoint{{Host: "x"}} }, true},
+		"a static node id somewhere else": {static: true, split: true,
+			change: func(q *Quorum) { q.Voters[0].Endpoints = []raft.Endpoint{{Host: "x"}} }},
 	} {
 		c := cluster{voters: ids(1, 2, 3), static: test.static}
-		v, other := c.view(), c.quorum(1000)
+		v := c.view()
+		other := c.quorum(1000)
 		test.change(other)
-		v.Addresses = []Address{{Address: "silent:1"}, {"other:1", evidence.Of("id"), evidence.Of(other)}}
+		v.Addresses = []Address{
+			{Address: "silent:1"},
+			{Address: "other:1", ClusterID: evidence.Of("id"), Quorum: evidence.Of(other)},
+		}
 		if split := v.Split(); (split != nil) != test.split {
 			t.Errorf("%s: %v", name, split)
 		}
@@ -261,11 +270,13 @@ func TestVoterChanges(t *testing.T) {
 		"it takes an hour to catch up": {
 			cluster{voters: ids(1, 2), observers: ids(3), lagging: ids(3)}, &Settings{AutoJoin: true}, time.Hour},
 	} {
-		v, changes, waited := test.view(), VoterChanges{Timeout: time.Minute}, time.Duration(0)
+		v := test.view()
 		v.Node(3).File = unreadFile
 		if test.file != nil {
 			v.Node(3).File = evidence.Of(*test.file)
 		}
+		changes := VoterChanges{Timeout: time.Minute}
+		var waited time.Duration
 		for waited < time.Hour && changes.Pending(v, time.Unix(0, 0).Add(waited)) != "" {
 			waited += time.Second
 		}

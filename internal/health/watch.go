@@ -14,24 +14,22 @@ import (
 	"kstorage/internal/raft"
 )
 
-// WatchTime is how long a client watches a node before it counts as down. An idle node fetches twice a second.
+// WatchTime is how long a node must be silent before it counts as down. An idle node fetches twice a second.
 const WatchTime = 3 * time.Second
 
 // provingFetches is how many new fetches show that a node is up. One is too few: a Kafka leader records a waiting
 // Fetch again when it responds, even if the node was killed meanwhile.
 const provingFetches = 2
 
-// Watch decides which nodes are up, from a series of descriptions by one leader. It uses only that leader's clock.
+// Watch decides which nodes are up, from a series of descriptions, which are the DescribeQuorum responses of one
+// leader. It uses only that leader's clock.
 type Watch struct {
 	First, Last *Quorum // never nil; both are from the same leader and epoch
 
-	// These outlast a description: while auto-join replaces a voter, the leader forgets a replica for a moment.
+	// These keep a replica that is missing from a description. While auto-join replaces a voter, the leader forgets a
+	// replica for a moment.
 	fetches   map[raft.ReplicaKey]int   // how many intervals between two descriptions had a fetch
 	lastFetch map[raft.ReplicaKey]int64 // the latest time of a fetch in any description
-}
-
-func (r Replica) key() raft.ReplicaKey {
-	return raft.ReplicaKey{NodeID: raft.NodeID(r.NodeID), DirectoryID: r.DirectoryID}
 }
 
 // NewWatch begins a series.
@@ -44,7 +42,7 @@ func NewWatch(first *Quorum) *Watch {
 func (w *Watch) setLast(q *Quorum) {
 	w.Last = q
 	for r := range q.Replicas() {
-		if r.LastFetch >= 0 {
+		if r.hasFetched() {
 			w.lastFetch[r.key()] = max(w.lastFetch[r.key()], r.LastFetch)
 		}
 	}
@@ -78,33 +76,33 @@ const (
 
 // state judges a replica of the last description.
 func (w *Watch) state(r Replica) NodeState {
-	leader, _ := w.Last.Leader()
-	leads := r.key() == leader.key()
+	leads := w.Last.isLeader(r)
 	switch {
 	case !leads && w.fetches[r.key()] < provingFetches:
 		return Down
 	case r.LogEndOffset < w.caughtUpOffset(r):
 		return Lagging
-	case leads && r.LastCaughtUp < w.First.now(): // its fsync hangs, and the high watermark may hang with it
+	case leads && r.LastCaughtUp < w.First.now(): // the leader's fsync hangs, which may also stop commits
 		return Lagging
 	}
 	return Up
 }
 
-// caughtUpOffset returns the log end that a replica must reach. It is from the first description, because under load a
-// healthy node may always trail the newest one. A voter needs the leader's whole log: if a majority gets no further,
-// the high watermark stands still with it.
+// caughtUpOffset returns the log end that a replica must reach. That offset is from the first description, because
+// under load a healthy node may always trail the newest one. For a voter, the high watermark is not enough: if a
+// majority is stuck, so is the high watermark, and these voters would seem caught up.
 func (w *Watch) caughtUpOffset(r Replica) int64 {
-	if voter, votes := w.Last.Voter(r.NodeID); !votes || voter.key() != r.key() {
+	if !w.Last.isVoter(r) {
 		return w.First.HighWatermark
 	}
 	leader, _ := w.First.Leader()
 	return max(w.First.HighWatermark, leader.LogEndOffset)
 }
 
-// replica returns the entry of a node. Of a node whose disk was replaced, that is the one that fetched last.
+// replica returns the entry of a node. A node whose disk was replaced has two, of which the one that fetched last
+// counts. A node that has never fetched gets an entry with unknown numbers.
 func (w *Watch) replica(id int32) Replica {
-	last := Replica{NodeID: id, LogEndOffset: -1, LastFetch: -1, LastCaughtUp: -1}
+	last := Replica{NodeID: id, LogEndOffset: unknownNumber, LastFetch: unknownNumber, LastCaughtUp: unknownNumber}
 	for r := range w.Last.Replicas() {
 		if r.NodeID == id && r.LastFetch > last.LastFetch {
 			last = r
@@ -129,8 +127,9 @@ func (w *Watch) VotersSettled() bool {
 func (w *Watch) Settled() bool {
 	leader, _ := w.Last.Leader()
 	for key, last := range w.lastFetch {
-		recent := w.Last.now()-last <= WatchTime.Milliseconds()
-		if recent && key != leader.key() && w.fetches[key] < provingFetches {
+		fetchedRecently := w.Last.now()-last <= WatchTime.Milliseconds()
+		provedUp := key == leader.key() || w.fetches[key] >= provingFetches
+		if fetchedRecently && !provedUp {
 			return false
 		}
 	}
@@ -162,7 +161,8 @@ func (d Duplicate) String() string {
 		len(d.DirectoryIDs), d.NodeID, strings.Join(d.DirectoryIDs, " and "))
 }
 
-// Duplicates returns the node ids of which several directories are up. Static voters have no directory ids.
+// Duplicates returns the node ids under which several directories are up. It cannot see a duplicate of a static voter,
+// which has no directory id.
 func (w *Watch) Duplicates() (duplicates []Duplicate) {
 	directories := map[int32][]string{}
 	for key, count := range w.fetches {
@@ -174,7 +174,7 @@ func (w *Watch) Duplicates() (duplicates []Duplicate) {
 	for _, id := range slices.Sorted(maps.Keys(directories)) {
 		if len(directories[id]) > 1 {
 			slices.Sort(directories[id])
-			duplicates = append(duplicates, Duplicate{id, directories[id]})
+			duplicates = append(duplicates, Duplicate{NodeID: id, DirectoryIDs: directories[id]})
 		}
 	}
 	return duplicates
