@@ -1,9 +1,9 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/metadata"
@@ -13,25 +13,29 @@ import (
 	"kstorage/metaprops"
 )
 
-// freshMillis is how much older the copy of a broker in service can be than the newest: it is milliseconds behind it.
+// freshMillis is the age at which the copy of an unfenced broker counts as outdated, compared with the furthest copy.
+// A running broker is only milliseconds behind the leader.
 const freshMillis = 60_000
 
 // otherBrokers returns the brokers of the furthest copy, except this node.
 func (s *Survey) otherBrokers(o Options) []*metadata.Broker {
-	return slices.DeleteFunc(s.Copies[0].Image.Brokers(), func(b *metadata.Broker) bool { return b.ID == o.self() })
+	return slices.DeleteFunc(s.furthest().Image.Brokers(), func(b *metadata.Broker) bool { return b.ID == o.self() })
 }
 
-// isCopied reports whether a whole and fresh copy of a broker is here. That of a fenced broker may have any age.
+// isCopied reports whether the survey has a whole and fresh copy of a broker. A fenced broker may have been down for
+// long, so its copy may have any age.
 func (s *Survey) isCopied(b *metadata.Broker) bool {
 	return slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool {
-		fresh := b.Fenced || s.Copies[0].LastMillis-c.LastMillis < freshMillis
+		fresh := b.Fenced || s.furthest().LastMillis-c.LastMillis < freshMillis
 		return c.NodeID == b.ID && isWhole(c) && fresh
 	})
 }
 
+// isWhole reports whether a copy has all records that its node has.
 func isWhole(c *storedlog.Copy) bool { return !c.Corrupt && !c.Backup }
 
-// hasAllCopies reports whether the copies say all that the brokers could. A log without brokers may predate them.
+// hasAllCopies reports whether the survey has a copy of every other broker. It is false for a log without brokers,
+// because that log may be older than their registrations.
 func (s *Survey) hasAllCopies(o Options) bool {
 	brokers := s.otherBrokers(o)
 	return len(brokers) > 0 && !slices.ContainsFunc(brokers, func(b *metadata.Broker) bool { return !s.isCopied(b) })
@@ -46,10 +50,10 @@ func (s *Survey) silentBrokers(o Options) (silent []int32) {
 	}
 	for _, b := range s.otherBrokers(o) {
 		f := heard[b.ID]
-		// A broker in service has had records. Its empty log may be on a new disk, while the old one is not mounted.
-		hasItsLog := f.End.EndOffset > 0 || b.Fenced
+		// An unfenced broker has had records. If its log is empty, the disk with these records may just be unmounted.
+		hasItsLog := !f.isEmpty() || b.Fenced
 		reported := o.Heard.Err == nil && f.Steady && hasItsLog
-		if !reported && !s.isCopied(b) && !slices.Contains(o.Lost, b.ID) {
+		if !reported && !s.isCopied(b) && !o.declaresLost(b.ID) {
 			silent = append(silent, b.ID)
 		}
 	}
@@ -59,7 +63,7 @@ func (s *Survey) silentBrokers(o Options) (silent []int32) {
 // refuseBrokers returns the reasons why a broker may have records that the furthest copy lacks.
 func (s *Survey) refuseBrokers(o Options) []*problem.Problem {
 	if p := refuseLedBrokers(o); p != nil {
-		return []*problem.Problem{p} // a copy would be the wrong way out
+		return []*problem.Problem{p} // the other refusals advise to pass copies, which is wrong beside a leader
 	}
 	problems := []*problem.Problem{s.refuseOtherCluster(o), refuseFoundBrokers(o), s.refusePositions(o)}
 	if !s.isRecovered(o) {
@@ -78,61 +82,62 @@ func fetcherIDs(o Options, matches func(Fetcher) bool) (ids []int32) {
 	return ids
 }
 
-// refuseLedBrokers refuses brokers whose logs grow. Only a leader has records to give.
+// refuseLedBrokers refuses a recovery if the log of a broker grows. That broker still has a leader.
 func refuseLedBrokers(o Options) *problem.Problem {
 	led := fetcherIDs(o, func(f Fetcher) bool { return f.Advanced })
-	if led == nil {
+	if len(led) == 0 {
 		return nil
 	}
-	return newProblem("brokers "+idList(led)+" get records from a leader: a recovery would create two clusters",
-		"their logs have grown while this command listened",
-		"find that leader in their logs. If it has a majority, start this node instead. Otherwise stop it")
+	return newProblem("brokers "+idList(led)+" still get records from a leader: a recovery would create two clusters",
+		"their metadata logs have grown while this command was running",
+		"their server logs name that leader. If it has a majority of the voters, start this node instead of recovering it\n"+
+			"otherwise stop that leader, and run this command again")
 }
 
-// refuseOtherCluster refuses a log that no broker shares, while the brokers at this address have another cluster id.
+// refuseOtherCluster refuses a recovery if only nodes of another cluster call, and no broker has the cluster id of the
+// copies. This controller may then have bootstrapped a new cluster, which is not the one to recover.
 func (s *Survey) refuseOtherCluster(o Options) *problem.Problem {
 	shared := len(o.Heard.Fetchers) > 0 || slices.ContainsFunc(s.otherBrokers(o), s.isCopied)
 	if len(o.Heard.Foreign) == 0 || shared {
 		return nil
 	}
 	c := slices.MinFunc(o.Heard.Foreign, compareCallers)
+	own := s.furthest().ClusterID
 	return newProblem(
-		fmt.Sprintf("the nodes that call this address belong to the cluster %s, not %s", c.ClusterID, s.Copies[0].ClusterID),
+		fmt.Sprintf("the nodes that call this address belong to the cluster %s, not %s", c.ClusterID, own),
 		fmt.Sprintf("node %d at %s", c.NodeID, c.Host),
 		"if this controller has created a new cluster on an empty disk, see docs/disaster-recovery.md\n"+
 			"otherwise stop those nodes, or correct their controller addresses")
 }
 
-// refuseFoundBrokers refuses brokers that are declared lost, but still have a log. One with a new disk is lost indeed.
+// refuseFoundBrokers refuses a recovery if a broker in --lost calls with records. A broker that calls with an empty log
+// has a new disk, and is lost indeed.
 func refuseFoundBrokers(o Options) *problem.Problem {
-	found := fetcherIDs(o, func(f Fetcher) bool { return slices.Contains(o.Lost, f.NodeID) && f.End.EndOffset > 0 })
-	if found == nil {
+	found := fetcherIDs(o, func(f Fetcher) bool { return o.declaresLost(f.NodeID) && !f.isEmpty() })
+	if len(found) == 0 {
 		return nil
 	}
 	o.Lost = slices.DeleteFunc(slices.Clone(o.Lost), func(id int32) bool { return slices.Contains(found, id) })
-	return newProblem("brokers "+idList(found)+" are not lost: they call this address, and have their metadata", "--lost",
+	return newProblem("brokers "+idList(found)+" are not lost: they are running, and have their metadata", "--lost",
 		"take them out of --lost: "+o.command(o.From))
 }
 
-// refusePositions refuses the furthest position that is not known to be part of the furthest copy. The copy of that one
-// broker usually settles the other positions too.
+// refusePositions refuses a recovery if a broker may have records that the furthest copy lacks. It names only the broker
+// with the furthest position, because the copy of that broker usually includes the other positions.
 func (s *Survey) refusePositions(o Options) *problem.Problem {
-	from := s.Copies[0]
-	// A log that was begun again under the old cluster id has the same epochs as the old one, but not its brokers.
-	related := slices.ContainsFunc(s.otherBrokers(o), s.isCopied) ||
-		fetcherIDs(o, func(f Fetcher) bool { return from.Image.Broker(f.NodeID) != nil }) != nil
+	from := s.furthest()
+	// A log that was begun again under the old cluster id has the same epochs as the old one, so positions seem to fit
+	// it. But it lacks the old brokers.
+	sameHistory := s.knowsAnyBroker(o)
 	doubtful := slices.DeleteFunc(slices.Clone(o.Heard.Fetchers), func(f Fetcher) bool {
-		fits := related && isPrefix(f.End, from)
-		return f.End.EndOffset == 0 || fits || s.hasCopyOf(f)
+		fits := sameHistory && isPrefix(f.End, from)
+		return f.isEmpty() || fits || s.hasCopyOf(f)
 	})
 	if len(doubtful) == 0 {
 		return nil
 	}
 	f := slices.MinFunc(doubtful, func(a, b Fetcher) int {
-		if order := -compareEnds(a.End, b.End); order != 0 {
-			return order
-		}
-		return compareCallers(a.Caller, b.Caller)
+		return cmp.Or(compareEnds(b.End, a.End), compareCallers(a.Caller, b.Caller))
 	})
 	what := fmt.Sprintf("broker %d may have another history than the copies here", f.NodeID)
 	if compareEnds(f.End, endOf(from)) > 0 {
@@ -141,14 +146,21 @@ func (s *Survey) refusePositions(o Options) *problem.Problem {
 	return newProblem(what,
 		fmt.Sprintf("its log at %s ends at offset %d in epoch %d, and %s at offset %d in epoch %d",
 			f.Host, f.End.EndOffset, f.End.Epoch, from.Path, from.EndOffset, from.Epoch),
-		"pass its copy:\n"+o.pipeCommand(s.hostOf(f, o)))
+		"pass a copy of its metadata:\n"+o.pipeCommand(s.hostOf(f, o)))
+}
+
+// knowsAnyBroker reports whether the furthest copy has the registration of a broker that has called, or was copied.
+func (s *Survey) knowsAnyBroker(o Options) bool {
+	isRegistered := func(f Fetcher) bool { return s.furthest().Image.Broker(f.NodeID) != nil }
+	return slices.ContainsFunc(o.Heard.Fetchers, isRegistered) || slices.ContainsFunc(s.otherBrokers(o), s.isCopied)
 }
 
 func endOf(c *storedlog.Copy) raft.EpochEnd {
 	return raft.EpochEnd{Epoch: raft.Epoch(c.Epoch), EndOffset: raft.Offset(c.EndOffset)}
 }
 
-// hasCopyOf reports whether a copy has all records of a fetcher. The checksums of the copy then decide.
+// hasCopyOf reports whether a copy from a fetcher's node has all records of that fetcher. Its position then needs no
+// check, because otherHistories compares the checksums of the copies.
 func (s *Survey) hasCopyOf(f Fetcher) bool {
 	return slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool {
 		return c.NodeID == f.NodeID && isWhole(c) && compareEnds(endOf(c), f.End) >= 0
@@ -160,19 +172,21 @@ func isPrefix(end raft.EpochEnd, c *storedlog.Copy) bool {
 	if end.EndOffset > raft.Offset(c.EndOffset) {
 		return false
 	}
-	next := raft.Epoch(c.Epoch)
+	oldest := raft.Epoch(c.Epoch)
 	for _, e := range slices.Backward(c.Recovered.EpochStarts) {
 		if e.Start < end.EndOffset {
 			return e.Epoch == end.Epoch
 		}
-		next = min(next, e.Epoch)
+		oldest = min(oldest, e.Epoch)
 	}
-	return end.Epoch <= next // a snapshot has replaced that part of the copy
+	// A snapshot has replaced that part of the copy, so its epochs are unknown. None can be higher than a later one.
+	return end.Epoch <= oldest
 }
 
-// hostOf returns the name under which the operator knows the machine of a fetcher.
+// hostOf returns the registered host name of a fetcher. It returns the IP address if there is no such name, or if
+// several machines have the node id.
 func (s *Survey) hostOf(f Fetcher, o Options) string {
-	b := s.Copies[0].Image.Broker(f.NodeID)
+	b := s.furthest().Image.Broker(f.NodeID)
 	hasTwin := slices.ContainsFunc(o.Heard.Fetchers, func(other Fetcher) bool {
 		return other.NodeID == f.NodeID && other.Host != f.Host
 	})
@@ -182,14 +196,15 @@ func (s *Survey) hostOf(f Fetcher, o Options) string {
 	return b.Endpoints[0].Host
 }
 
-// pipeCommand returns the lines of a fix that pass the copy of one broker.
+// pipeCommand returns the lines of a fix that pipe the copy of one broker into recover.
 func (o Options) pipeCommand(host string) string {
 	from := slices.DeleteFunc(slices.Clone(o.From), func(path string) bool { return path == Stdin })
-	text := fmt.Sprintf("ssh %s tar -C %s -cf - %s %s | %s\n(after -C comes the metadata directory of that broker)",
+	text := fmt.Sprintf("ssh %s tar -C %s -cf - %s %s | %s",
 		problem.ShellWord(host), problem.ShellWord(o.Directory), metaprops.FileName, checkpoint.MetadataDir,
 		o.command(append(from, Stdin)))
-	if len(from) < len(o.From) {
-		text += "\nto keep the copy on stdin as well, unpack it into a directory, and pass that with --from"
+	text += "\n(change the path after -C if that broker has another metadata directory)"
+	if slices.Contains(o.From, Stdin) {
+		text += "\nonly one copy can come from stdin: unpack the earlier one into a directory, and pass that with --from"
 	}
 	return text
 }
@@ -197,7 +212,8 @@ func (o Options) pipeCommand(host string) string {
 const fixCopy = "pass their metadata with --from: a fresh copy of the directory, " +
 	"or the output of kstorage check --json on it"
 
-// refuseSilent refuses the brokers whose logs are unknown. One that runs may have a leader, so it never counts as lost.
+// refuseSilent refuses a recovery while the log of a broker is unknown. A silent broker that runs may have a leader, so
+// the fix never offers --lost for it.
 func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 	var running, others []int32
 	for _, id := range s.silentBrokers(o) {
@@ -208,62 +224,66 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 		}
 	}
 	const what = "brokers %s may have newer metadata than the copies here"
-	if running != nil {
-		where := "they run, but do not keep calling " + o.address()
-		fix := "they may have a leader: see their logs. If it has a majority, start this node instead\n" +
+	if len(running) > 0 {
+		where := "they are running, but have not kept sending Fetch requests to " + o.address()
+		fix := "they may have a leader: see their server logs. If that leader has a majority, start this node instead\n" +
 			"if they cannot reach this address, or do not have it in their configuration, repair that\n" +
 			"if they have no leader, you can also " + fixCopy
 		if o.Heard.Err != nil {
-			where = "they run, and this command cannot hear them: " + o.Heard.Err.Error()
-			fix = "they may have a leader: see their logs. If they have none, " + fixCopy
+			where = "they are running, but this command cannot receive their Fetch requests: " + o.Heard.Err.Error()
+			fix = "they may have a leader: see their server logs. If they have none, " + fixCopy
 		}
 		problems = append(problems, newProblem(fmt.Sprintf(what, idList(running)), where, fix))
 	}
-	if others != nil {
-		problems = append(problems, newProblem(fmt.Sprintf(what, idList(others)), s.whySilent(others, o),
-			"if they can run, start them or repair the network, and run this command again\n"+
-				"if their disks can be read, "+fixCopy+"\n"+
-				"only if their metadata logs are lost: --lost "+idList(slices.Concat(others, o.Lost))))
+	if len(others) > 0 {
+		fix := "if they can run, start them or repair the network, and run this command again\n" +
+			"if their disks can be read, " + fixCopy + "\n" +
+			"only if their metadata logs are lost: " + o.lostOption(others...)
+		problems = append(problems, newProblem(fmt.Sprintf(what, idList(others)), s.whySilent(others, o), fix))
 	}
 	return problems
 }
 
-// brokerRuns reports whether a broker is known to run on the disk that has its log.
+// brokerRuns reports whether a broker has called with records, or accepts connections.
 func (s *Survey) brokerRuns(id int32, o Options) bool {
-	fetchers := fetcherIDs(o, func(f Fetcher) bool { return f.End.EndOffset > 0 })
-	return slices.Contains(fetchers, id) || slices.ContainsFunc(s.brokerAddresses(id), func(address string) bool {
-		return o.Attempts[address].Outcome == Accepted
-	})
+	callsWithRecords := func(f Fetcher) bool { return f.NodeID == id && !f.isEmpty() }
+	accepts := func(address string) bool { return o.Attempts[address].Outcome == Accepted }
+	return slices.ContainsFunc(o.Heard.Fetchers, callsWithRecords) || slices.ContainsFunc(s.brokerAddresses(id), accepts)
 }
 
 func (s *Survey) brokerAddresses(id int32) []string {
-	return addressesOf(s.Copies[0].Image.Broker(id).Endpoints)
+	return addressesOf(s.furthest().Image.Broker(id).Endpoints)
 }
 
 // hasEmptyDisk reports whether a node has shown that its metadata directory is empty.
 func (s *Survey) hasEmptyDisk(id int32, o Options) bool {
 	peers, _ := s.peers(o)
-	waits := slices.ContainsFunc(peers, func(p peer) bool { return p.nodeID == id && p.waitsEmpty(o.Attempts) })
-	return waits || slices.ContainsFunc(o.Heard.furthest(), func(f Fetcher) bool {
-		return f.NodeID == id && f.Steady && f.End.EndOffset == 0
-	})
+	waitsEmpty := func(p peer) bool { return p.nodeID == id && p.waitsEmpty(o.Attempts) }
+	fetchesEmpty := func(f Fetcher) bool { return f.NodeID == id && f.Steady && f.isEmpty() }
+	return slices.ContainsFunc(peers, waitsEmpty) || slices.ContainsFunc(o.Heard.furthest(), fetchesEmpty)
 }
 
 // whySilent says what is known about brokers that do not run.
 func (s *Survey) whySilent(ids []int32, o Options) string {
 	var reasons []string
 	for _, id := range ids {
-		reason := fmt.Sprintf("node %d does not call", id)
-		if s.hasEmptyDisk(id, o) {
-			reason = fmt.Sprintf("node %d has an empty metadata directory", id)
-		} else if addresses := s.brokerAddresses(id); len(addresses) > 0 && o.Attempts[addresses[0]].Err != nil {
-			reason = fmt.Sprintf("node %d at %s: %v", id, addresses[0], o.Attempts[addresses[0]].Err)
-		}
-		reasons = append(reasons, reason)
+		reasons = append(reasons, s.silenceOf(id, o))
 	}
-	parts := []string{problem.Abbreviate(reasons, 5)}
+	text := problem.Abbreviate(reasons, 5)
 	if o.Heard.Err != nil {
-		parts = append(parts, "this command cannot hear brokers: "+o.Heard.Err.Error())
+		text += "; this command cannot receive the Fetch requests of brokers: " + o.Heard.Err.Error()
 	}
-	return strings.Join(parts, "; ")
+	return text
+}
+
+func (s *Survey) silenceOf(id int32, o Options) string {
+	if s.hasEmptyDisk(id, o) {
+		return fmt.Sprintf("node %d has an empty metadata directory", id)
+	}
+	if addresses := s.brokerAddresses(id); len(addresses) > 0 {
+		if err := o.Attempts[addresses[0]].Err; err != nil {
+			return fmt.Sprintf("node %d at %s: %v", id, addresses[0], err)
+		}
+	}
+	return fmt.Sprintf("node %d has not reported where its metadata log ends", id)
 }

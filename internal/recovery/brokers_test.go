@@ -104,7 +104,7 @@ func TestPositions(t *testing.T) {
 		{"it has just truncated", current(fetchOf(5, 3, 9, 2*steadyTime)), nil, silent},
 		{"it was ahead before a restart", append([]timedCall{fetchOf(5, 3, 12, 0)}, current()...), nil,
 			"broker 5 has newer metadata"},
-		{"its log grows", append([]timedCall{fetchOf(5, 3, 10, 0)}, current()...), nil, "brokers 5 get records from a"},
+		{"its log grows", append([]timedCall{fetchOf(5, 3, 10, 0)}, current()...), nil, "brokers 5 still get records"},
 		{"an empty log, as on a disk that is not mounted", steadily(5, 0, 0), nil, "node 5 has an empty metadata directory"},
 		{"an empty log on the disk that replaces a lost one", steadily(5, 0, 0), []int32{5}, passes},
 		{"declared lost", current()[:1], []int32{5}, "brokers 5 are not lost"},

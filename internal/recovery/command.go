@@ -34,7 +34,7 @@ type Command struct {
 	Stopped   []int32        // controllers that the operator knows to be stopped
 	ClusterID string         // confirms the plan; "": write nothing
 
-	// These reach the machine.
+	// These are the command's access to the network, the machine and the operator.
 	Dial          wire.DialFunc                              // connects, without TLS and SASL
 	Listen        func(address string) (net.Listener, error) // binds a TCP address; nil: the real one
 	Lookup        func(ctx context.Context, network, host string) ([]netip.Addr, error)
@@ -59,7 +59,7 @@ type Result struct {
 	Warnings  []string
 }
 
-// target is the files of the controller to recover.
+// target is the disk of the controller to recover: a *Directory if it is formatted, else an *emptyNode.
 type target interface{ Write(*Plan) error }
 
 // Run gathers the evidence, judges it, and carries out the plan if it is confirmed. Errors are joined *problem.Problem
@@ -190,11 +190,13 @@ func (c *Command) readCopies(paths []string) ([]*storedlog.Copy, error) {
 	return copies, nil
 }
 
-// gather returns o with what the network shows.
+// gather returns o with the evidence from the network. It listens for brokers only if that can change the verdict.
 func (c *Command) gather(ctx context.Context, s *Survey, o Options) Options {
 	o.Attempts = c.probeControllers(ctx, s, o)
-	if _, err := s.judgeControllers(o); err == nil && !s.hasAllCopies(o) {
-		// No probe runs meanwhile: under another name of this machine, it would take the listener for a controller.
+	_, refusal := s.judgeControllers(o)
+	if refusal == nil && !s.hasAllCopies(o) {
+		// No probe runs while the command listens. An address of another controller may resolve to this machine, and the
+		// probe would take the listener for that controller.
 		o.Heard = c.listen(ctx, s, o)
 		o.Attempts = c.probeControllers(ctx, s, o) // a controller may have started
 		s.probeBrokers(ctx, c.Dial, o, s.silentBrokers(o))
@@ -203,10 +205,11 @@ func (c *Command) gather(ctx context.Context, s *Survey, o Options) Options {
 	return o
 }
 
-// warnings names what a plan has not seen.
+// warnings says which brokers the plan could not check.
 func warnings(p *Plan, o Options) (texts []string) {
 	if o.Heard.Err != nil {
-		texts = append(texts, "cannot hear whether brokers run that the copies do not show: "+o.Heard.Err.Error())
+		texts = append(texts, "this command could not listen for brokers, so it has checked only those that the copies "+
+			"list: "+o.Heard.Err.Error())
 	}
 	if len(p.Unheard) > 0 {
 		texts = append(texts, "brokers "+idList(p.Unheard)+" have not called. "+

@@ -221,7 +221,7 @@ func TestListeningTime(t *testing.T) {
 			if (err == nil) != test.passes || took < test.took || took > test.took+time.Second {
 				t.Errorf("%s: after %v: %v", test.reason, took, err)
 			}
-			if waited := took > minListenTime; waited != strings.Contains(fmt.Sprint(progress), "brokers 6 to call") {
+			if waited := took > minListenTime; waited != strings.Contains(fmt.Sprint(progress), "from brokers 6 at") {
 				t.Errorf("%s: progress %q", test.reason, progress)
 			}
 		})
@@ -245,7 +245,7 @@ func TestListenerThatCannotBeServed(t *testing.T) {
 		c := n.command()
 		c.Listen = func(string) (net.Listener, error) { return nil, syscall.EADDRNOTAVAIL }
 		c.Lost = []int32{5}
-		if _, err := c.Run(t.Context()); !strings.Contains(printed(err), "cannot hear brokers: cannot listen on c1:9093") {
+		if _, err := c.Run(t.Context()); !strings.Contains(printed(err), "of brokers: cannot listen on c1:9093") {
 			t.Error(printed(err))
 		}
 		c.From = []string{n.store(bootstrapped(t), 4)}

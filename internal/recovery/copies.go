@@ -21,13 +21,15 @@ func ReadCopies(paths []string) ([]*storedlog.Copy, error) {
 	var seen []fs.FileInfo
 	for _, path := range paths {
 		info, err := os.Stat(path)
+		exists := err == nil // if it does not, Salvage explains that
+		isSame := func(other fs.FileInfo) bool { return os.SameFile(info, other) }
 		switch {
-		case err == nil && slices.ContainsFunc(seen, func(other fs.FileInfo) bool { return os.SameFile(info, other) }):
+		case exists && slices.ContainsFunc(seen, isSame):
 			continue
 		case storedlog.IsBackup(path):
-			errs = append(errs, &problem.Problem{What: path + " is a backup, which can only start a new cluster",
-				Fix: "pass the metadata directory of a node; if all disks are lost, see docs/backup.md"})
-		case err == nil && !info.IsDir():
+			errs = append(errs, newProblem(path+" is a backup, which can only start a new cluster", "",
+				"pass the metadata directory of a node; if all disks are lost, see docs/backup.md"))
+		case exists && !info.IsDir():
 			found, err := readReport(path)
 			copies = append(copies, found...)
 			errs = append(errs, err)
@@ -55,11 +57,14 @@ func readReport(path string) ([]*storedlog.Copy, error) {
 	}
 	err = json.Unmarshal(b, &report)
 	if err != nil || len(report.Copies) == 0 || slices.ContainsFunc(report.Copies, isMalformed) {
-		return nil, &problem.Problem{What: path + " is neither a backup nor the output of kstorage check --json", Err: err,
-			Fix: "pass such a file, or the metadata directory of a node"}
+		return nil, &problem.Problem{
+			What: path + " is neither a backup nor the output of kstorage check --json",
+			Fix:  "pass such a file, or the metadata directory of a node",
+			Err:  err,
+		}
 	}
 	for _, c := range report.Copies {
-		c.Path = path + ": " + c.Path // this machine may have the same path
+		c.Path = path + ": " + c.Path // otherwise it could pass for the directory with that path on this machine
 	}
 	return report.Copies, nil
 }

@@ -17,7 +17,7 @@ import (
 
 // Directory is the locked metadata directory of the controller to recover.
 type Directory struct {
-	HasLog bool
+	HasLog bool // it has the subdirectory of the metadata log
 	Unlock func()
 
 	owner owner
@@ -28,10 +28,11 @@ type owner struct{ uid, gid int }
 
 func ownerOf(info fs.FileInfo) owner {
 	stat := info.Sys().(*syscall.Stat_t)
-	return owner{int(stat.Uid), int(stat.Gid)}
+	return owner{uid: int(stat.Uid), gid: int(stat.Gid)}
 }
 
-// become makes a process of root the node's user, for the rest of its life.
+// become switches a process that runs as root to the node's user, so that new files belong to that user. There is no
+// way back.
 func (o owner) become() error {
 	if os.Geteuid() != 0 || o.uid == 0 {
 		return nil
@@ -39,8 +40,8 @@ func (o owner) become() error {
 	return errors.Join(syscall.Setgroups(nil), syscall.Setgid(o.gid), syscall.Setuid(o.uid))
 }
 
-// Lock keeps the node from starting. The caller must be the node's user or root: any other user cannot write the node's
-// files, or writes files that the node cannot read.
+// Lock locks a metadata directory, which keeps its node from starting. The caller must be the node's user or root.
+// Another user could not write the node's files, or would write files that the node cannot read.
 func Lock(dir string) (*Directory, error) {
 	file := filepath.Join(dir, checkpoint.MetadataDir)
 	info, err := os.Stat(file)
@@ -54,14 +55,14 @@ func Lock(dir string) (*Directory, error) {
 	}
 	owner := ownerOf(info)
 	if id := os.Geteuid(); id != 0 && id != owner.uid {
-		return nil, newProblem(fmt.Sprintf("%s belongs to user id %d, and this is user id %d", file, owner.uid, id), "",
-			"run the command as root, or as the user of the node")
+		what := fmt.Sprintf("%s belongs to user id %d, but this command runs as user id %d", file, owner.uid, id)
+		return nil, newProblem(what, "", "run the command as root, or as the user of the node")
 	}
 	unlock, err := lock(disk.OS, dir)
 	if err != nil {
 		return nil, err
 	}
-	return &Directory{hasLog, unlock, owner}, nil
+	return &Directory{HasLog: hasLog, Unlock: unlock, owner: owner}, nil
 }
 
 func lock(fsys disk.FS, dir string) (unlock func(), err error) {
@@ -70,22 +71,37 @@ func lock(fsys disk.FS, dir string) (unlock func(), err error) {
 	case failed == nil:
 		return unlock, nil
 	case errors.Is(failed, disk.ErrLocked):
-		return nil, &problem.Problem{What: "the node is running, or still stopping", Where: failed.Error(), Err: failed,
-			Fix: "stop it, and wait until it has exited. If it has a leader, the cluster needs no recovery"}
+		return nil, &problem.Problem{
+			What:  "the node is running, or still stopping",
+			Where: failed.Error(),
+			Fix:   "stop it, and wait until it has exited. If it has a leader, the cluster needs no recovery",
+			Err:   failed,
+		}
 	}
-	return nil, &problem.Problem{What: "cannot lock the node's directory", Where: failed.Error(), Err: failed,
-		Fix: "make the directory writable: a recovery adds a file to it"}
+	return nil, &problem.Problem{
+		What:  "cannot lock the node's directory",
+		Where: failed.Error(),
+		Fix:   "make the directory writable: a recovery adds a file to it",
+		Err:   failed,
+	}
 }
 
 // Write carries out a plan, as the node's user.
 func (d *Directory) Write(p *Plan) error {
-	err := d.owner.become()
-	if err == nil {
-		err = p.write(disk.OS)
+	const fix = "the node's files are unchanged: fix the cause and run the command again"
+	if err := d.owner.become(); err != nil {
+		return writeError(err, fix)
 	}
-	if err != nil {
-		return &problem.Problem{What: "cannot write the recovery", Where: err.Error(), Err: err,
-			Fix: "the node's files are unchanged: fix the cause and run the command again"}
+	if err := p.write(disk.OS); err != nil {
+		return writeError(err, fix)
 	}
 	return nil
+}
+
+// writeError explains why a plan could not be carried out, unless err does that already.
+func writeError(err error, fix string) error {
+	if _, explained := errors.AsType[*problem.Problem](err); explained {
+		return err
+	}
+	return &problem.Problem{What: "cannot write the recovery", Where: err.Error(), Fix: fix, Err: err}
 }

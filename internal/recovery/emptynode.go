@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,18 +22,17 @@ import (
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/snapshot"
-	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
 // emptyNode is a controller whose metadata directory is not formatted. The recovery formats it.
 type emptyNode struct {
 	dirs          metaprops.Ensemble
-	files         []logdir.File // for the empty directories; they lack the cluster id
-	hasPartitions bool
+	files         []logdir.File // the meta.properties of the empty directories, still without the cluster id
+	hasPartitions bool          // a directory has the replica of a topic
 }
 
-// readEmptyNode draws the directory ids of a node. It writes nothing.
+// readEmptyNode checks the directories of a node, and generates ids for the empty ones. It writes nothing.
 func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyNode, error) {
 	n := &emptyNode{dirs: metaprops.Load(conf.LogDirs, conf.MetadataLogDir, fsys)}
 	if err := n.dirs.Verify(metaprops.Expect{NodeID: conf.NodeID, NodeIDFrom: conf.Source("node.id")}); err != nil {
@@ -42,7 +42,7 @@ func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyN
 		return nil, err
 	}
 	for _, d := range n.dirs.Dirs {
-		entries, _ := fsys.ReadDir(d.Path) // what cannot be seen does not count as kept
+		entries, _ := fsys.ReadDir(d.Path) // an unreadable directory counts as one without replicas
 		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return logdir.IsTopicPartition(e.Name()) }) {
 			n.hasPartitions = true
 		}
@@ -68,12 +68,12 @@ func (n *emptyNode) voter(conf *config.Config, localHostName func() string) (raf
 	key := raft.ReplicaKey{NodeID: raft.NodeID(conf.NodeID), DirectoryID: uuid.UUID(n.files[i].Properties.DirectoryID)}
 	v := raft.Voter{Key: key, MaxKRaftVersion: 1}
 	for _, l := range conf.AdvertisedControllerListeners {
-		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
-		if l.Port <= 0 || int(e.Port) != l.Port {
-			return v, newProblem(
+		if l.Port < 1 || l.Port > math.MaxUint16 {
+			return raft.Voter{}, newProblem(
 				fmt.Sprintf("other nodes cannot connect to port %d of the controller listener %s", l.Port, l.Name), "",
 				"set a port from 1 to 65535 in advertised.listeners")
 		}
+		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
 		if e.Host == "" {
 			e.Host = localHostName()
 		}
@@ -85,24 +85,30 @@ func (n *emptyNode) voter(conf *config.Config, localHostName func() string) (raf
 var errFormattedMeanwhile = newProblem("another process has formatted the node", "",
 	"stop the node's service, and run the command again")
 
-// leftovers returns the snapshots of interrupted recoveries. It refuses a log that a server has used.
+// leftovers returns the snapshots that interrupted recoveries have written. It refuses a log that a server has used:
+// that node has only lost its meta.properties.
 func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
 	logDir := filepath.Join(n.dirs.MetadataDir, checkpoint.MetadataDir)
 	entries, err := fsys.ReadDir(logDir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, &problem.Problem{What: "cannot read " + logDir, Where: disk.Reason(err), Err: err,
-			Fix: "run the command as root, or as the user of the node"}
+		return nil, &problem.Problem{
+			What:  "cannot read " + logDir,
+			Where: disk.Reason(err),
+			Fix:   "run the command as root, or as the user of the node",
+			Err:   err,
+		}
 	}
 	has := func(name string) bool {
 		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
 	}
 	for _, e := range entries {
 		id, isSnapshot := snapshot.ParseName(e.Name())
+		isOfRecovery := isSnapshot && has(keptName(id.Epoch))
+		harmless := e.IsDir() || e.Name() == checkpoint.ZeroName || strings.HasSuffix(e.Name(), partSuffix)
 		switch {
-		case isSnapshot && has(storedlog.KeptPrefix+fmt.Sprint(id.Epoch)):
+		case isOfRecovery:
 			snapshots = append(snapshots, filepath.Join(logDir, e.Name()))
-		case e.IsDir(), e.Name() == checkpoint.ZeroName, strings.HasSuffix(e.Name(), ".part"):
-		default:
+		case !harmless:
 			return nil, newProblem(n.dirs.MetadataDir+" has a metadata log, but no meta.properties", logDir,
 				logdir.FixLostProperties)
 		}
@@ -110,7 +116,7 @@ func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
 	return snapshots, nil
 }
 
-// owner returns the user of the metadata directory, or of the nearest directory above it.
+// owner returns the owner of the metadata directory. If that does not exist yet, the nearest directory above it counts.
 func (n *emptyNode) owner() (owner, error) {
 	for dir := filepath.Clean(n.dirs.MetadataDir); ; dir = filepath.Dir(dir) {
 		info, err := os.Stat(dir)
@@ -125,21 +131,22 @@ func (n *emptyNode) owner() (owner, error) {
 
 // Write formats the node and carries out a plan, as the node's user.
 func (n *emptyNode) Write(p *Plan) error {
+	const fix = "fix the cause and run the command again"
 	user, err := n.owner()
-	if err == nil {
-		err = user.become()
+	if err != nil {
+		return writeError(err, fix)
 	}
-	if err == nil {
-		err = n.write(disk.OS, p)
+	if err := user.become(); err != nil {
+		return writeError(err, fix)
 	}
-	if _, explained := errors.AsType[*problem.Problem](err); err == nil || explained {
-		return err
+	if err := n.write(disk.OS, p); err != nil {
+		return writeError(err, fix)
 	}
-	return &problem.Problem{What: "cannot write the recovery", Where: err.Error(), Err: err,
-		Fix: "fix the cause and run the command again"}
+	return nil
 }
 
-// write gives meta.properties its name last. Until then no server starts, so no empty log ever has the old cluster id.
+// write writes the snapshot first, and meta.properties last. No server starts without that file, so a crash never
+// leaves an empty log with the old cluster id.
 func (n *emptyNode) write(fsys disk.FS, p *Plan) error {
 	for _, f := range n.files {
 		if err := logdir.Make(fsys, f.Dir); err != nil {
@@ -162,7 +169,7 @@ func (n *emptyNode) write(fsys disk.FS, p *Plan) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range leftovers { // one may have a higher epoch than the plan, and older records
+	for _, name := range leftovers { // the node would prefer one with a higher epoch, even if its records are older
 		if err := fsys.Remove(name); err != nil {
 			return err
 		}
@@ -170,7 +177,7 @@ func (n *emptyNode) write(fsys disk.FS, p *Plan) error {
 	if err := p.write(fsys); err != nil {
 		return err
 	}
-	failed := func(_ string, err *metaprops.DirError) error { return err }
-	_, err = logdir.Write(fsys, n.dirs.MetadataDir, files, time.UnixMilli(p.header.AppendTime), failed)
+	stopAtFirstError := func(_ string, err *metaprops.DirError) error { return err }
+	_, err = logdir.Write(fsys, n.dirs.MetadataDir, files, time.UnixMilli(p.header.AppendTime), stopAtFirstError)
 	return err
 }

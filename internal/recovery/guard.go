@@ -10,10 +10,10 @@ import (
 	"kstorage/internal/problem"
 )
 
-// witnesses says what the connections to brokers on other machines show about this machine.
+// witnesses says what works on this machine. The evidence is that a broker on another machine accepts a connection.
 type witnesses struct {
-	network    bool // it reaches a broker
-	nameServer bool // it reaches a broker by name
+	network    bool // this machine reaches a broker
+	nameServer bool // this machine reaches a broker by its host name
 }
 
 func (s *Survey) witnesses(o Options) (w witnesses) {
@@ -22,7 +22,7 @@ func (s *Survey) witnesses(o Options) (w witnesses) {
 			continue
 		}
 		w.network = true
-		if _, err := netip.ParseAddrPort(address); err != nil {
+		if _, err := netip.ParseAddrPort(address); err != nil { // the address has a name instead of an IP address
 			w.nameServer = true
 		}
 	}
@@ -30,7 +30,8 @@ func (s *Survey) witnesses(o Options) (w witnesses) {
 }
 
 // isStopped judges one attempt to connect. A machine without a network finds every host silent, and one with the wrong
-// name server finds every name unknown. So these outcomes count only beside a witness.
+// name server finds every name unknown. So these two outcomes show a stopped node only if a witness shows that
+// this machine is not the cause.
 func isStopped(address string, a Attempt, w witnesses) evidence.Fact {
 	switch {
 	case a.Outcome == Accepted:
@@ -51,8 +52,8 @@ func isStopped(address string, a Attempt, w witnesses) evidence.Fact {
 	return evidence.Unknown("%s was not tried", address)
 }
 
-// isStopped judges a controller by all its addresses, of which some may be outdated. It also returns the address that
-// decides.
+// isStopped judges a controller by all its addresses, of which some may be outdated. If the controller is not stopped,
+// address is where it responds.
 func (p peer) isStopped(attempts Attempts, w witnesses) (stopped evidence.Fact, address string) {
 	if len(p.addresses) == 0 {
 		return evidence.Unknown("neither the copies nor the configuration have the address of node %d", p.nodeID), ""
@@ -73,8 +74,9 @@ func (p peer) isStopped(attempts Attempts, w witnesses) (stopped evidence.Fact, 
 	return stopped, ""
 }
 
-// waitsEmptyAt reports whether an empty node has the place of the controller at one of its addresses. Another node may
-// respond through a load balancer, and says nothing about this one.
+// waitsEmptyAt reports whether an empty node has replaced the controller at one of its addresses. That node must have
+// the controller's id, or advertise this address. Any other node has responded through a load balancer, and says
+// nothing about this controller.
 func (p peer) waitsEmptyAt(address string, a Attempt) bool {
 	voter, known := a.Empty.Get()
 	return known && (voter.NodeID == p.nodeID || a.isEmptyVoterOf(address))
@@ -88,7 +90,7 @@ func (p peer) waitsEmpty(attempts Attempts) bool {
 	})
 }
 
-// isEmptyVoterOf reports whether an empty node has responded, and has the address as its own.
+// isEmptyVoterOf reports whether an empty node has responded, and advertises this address.
 func (a Attempt) isEmptyVoterOf(address string) bool {
 	voter, known := a.Empty.Get()
 	return known && strings.EqualFold(voter.Address, address)
@@ -101,19 +103,20 @@ const (
 
 // refuseLive refuses a recovery beside another controller that runs or may run: there would be two clusters. A
 // controller that cannot be checked counts as running, unless the operator has declared it stopped. unchecked has the
-// controllers that pass for this reason.
+// controllers that pass only because of that declaration.
 func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.Problem) {
-	peers, known := s.peers(o)
+	peers, votersKnown := s.peers(o)
 	w := s.witnesses(o)
 	var unconfirmed []int32
 	var reasons []string
 	for _, p := range peers {
 		stopped, address := p.isStopped(o.Attempts, w)
+		hasLeftQuorum := !p.votes && len(p.addresses) == 0 // only an older copy lists it
 		switch {
-		case stopped.IsYes():
+		case stopped.IsYes(), hasLeftQuorum:
+			continue
 		case stopped.IsNo():
 			problems = append(problems, respondsError(p, address, o))
-		case !p.votes && len(p.addresses) == 0: // only an older copy lists it, so it has left the quorum
 		case o.declaresStopped(p.nodeID):
 			unchecked = append(unchecked, p.nodeID)
 		default:
@@ -126,35 +129,36 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.P
 		problems = refuseCallingVoters(peers, o)
 	}
 	switch {
-	case len(problems) > 0: // the advice to pass --stopped would be wrong
+	case len(problems) > 0: // a controller runs, so the advice to pass --stopped would be wrong
+		return unchecked, problems
 	case len(unconfirmed) > 0:
 		problems = append(problems, newProblem("voters "+idList(unconfirmed)+" were not checked, and may still be running",
 			strings.Join(reasons, "; "),
-			fixConfirm+"then pass --stopped "+idList(slices.Concat(unconfirmed, o.Stopped))))
-	case !known && !o.declaresStopped(o.self()):
+			fixConfirm+"then pass "+o.stoppedOption(unconfirmed...)))
+	case !votersKnown && !o.declaresStopped(o.self()):
 		problems = append(problems, newProblem("the other voters were not checked, and may still be running",
 			"no copy names the voters of this static quorum",
-			fixConfirm+"then confirm that with this node's id: --stopped "+idList(append([]int32{o.self()}, o.Stopped...))))
+			fixConfirm+"then confirm that with this node's id: "+o.stoppedOption(o.self())))
 	}
 	return unchecked, problems
 }
 
+// respondsError refuses a recovery because of a controller that accepts connections at an address.
 func respondsError(p peer, address string, o Options) *problem.Problem {
 	fix := fixStop
 	if !p.votes {
-		fix += "\nif another program has this address now, add the controller to --lost: --lost " +
-			idList(append([]int32{p.nodeID}, o.Lost...))
+		fix += "\nif the controller is gone, and another program uses this address, pass " + o.lostOption(p.nodeID)
 	}
 	what := fmt.Sprintf("controller %d is still responding: a recovery would create two clusters", p.nodeID)
 	return newProblem(what, address, fix)
 }
 
-// refuseBootstrapServers refuses the bootstrap servers that respond, and that belong to no known controller.
+// refuseBootstrapServers refuses a recovery if a bootstrap server responds that belongs to no known controller.
 func refuseBootstrapServers(peers []peer, o Options) (problems []*problem.Problem) {
 	for _, address := range o.BootstrapServers {
-		named := slices.ContainsFunc(peers, func(p peer) bool { return slices.Contains(p.addresses, address) })
+		isOfPeer := slices.ContainsFunc(peers, func(p peer) bool { return slices.Contains(p.addresses, address) })
 		attempt := o.Attempts[address]
-		if named || attempt.Outcome != Accepted || attempt.isEmptyVoterOf(address) {
+		if isOfPeer || attempt.Outcome != Accepted || attempt.isEmptyVoterOf(address) {
 			continue
 		}
 		problems = append(problems, newProblem("a controller is still responding: a recovery would create two clusters",
@@ -164,8 +168,8 @@ func refuseBootstrapServers(peers []peer, o Options) (problems []*problem.Proble
 	return problems
 }
 
-// refuseCallingVoters refuses the voters that have called this address. They run, although this machine may not reach
-// them, and whatever the operator has declared.
+// refuseCallingVoters refuses a recovery if a voter has called this address. That voter runs, even if this machine does
+// not reach it, or the operator has declared it stopped.
 func refuseCallingVoters(peers []peer, o Options) (problems []*problem.Problem) {
 	callers := slices.Clone(o.Heard.Voters)
 	for _, f := range o.Heard.Fetchers {
@@ -176,7 +180,7 @@ func refuseCallingVoters(peers []peer, o Options) (problems []*problem.Problem) 
 	slices.SortFunc(callers, compareCallers)
 	for _, c := range slices.Compact(callers) {
 		what := fmt.Sprintf("controller %d is still running: a recovery would create two clusters", c.NodeID)
-		problems = append(problems, newProblem(what, "it calls this node from "+c.Host, fixStop))
+		problems = append(problems, newProblem(what, "it sends requests to this node from "+c.Host, fixStop))
 	}
 	return problems
 }

@@ -54,7 +54,8 @@ func withVoters(t testing.TB, fsys disk.FS, dir string, voters ...raft.NodeID) s
 	log, _, err := raftlog.Open(fsys, path.Join(dir, checkpoint.MetadataDir), raftlog.Config{SegmentBytes: 1 << 30})
 	must(t, err)
 	state := raft.NoQuorumState()
-	state.Epoch, state.Voters = 1, voters
+	state.Epoch = 1
+	state.Voters = voters
 	must(t, log.WriteQuorumState(state), log.Close())
 	return dir
 }
@@ -112,14 +113,17 @@ func TestLiveControllers(t *testing.T) {
 		{"no information, confirmed", own(static(t)), Options{Stopped: []int32{1}}, "", passes},
 		{"no information, confirmed with --lost", own(static(t)), Options{Lost: []int32{1}}, "", passes},
 	} {
-		d, o := crashdisk.New(), test.options
-		o.Controller, o.Directory = voterWith(1), "/n1"
+		d := crashdisk.New()
+		o := test.options
+		o.Controller = voterWith(1)
+		o.Directory = "/n1"
 		o.Attempts = ended(Accepted, test.responds)
 		if o.StaticVoters == nil {
 			o.StaticVoters = configured(1)
 		}
 		_, err := plan(t, d, o, test.copies(d)...)
-		if (err == nil) != (test.want == passes) || err != nil && !strings.Contains(problem.All(err)[0].Error(), test.want) {
+		wrongRefusal := err != nil && !strings.Contains(problem.All(err)[0].Error(), test.want)
+		if (err == nil) != (test.want == passes) || wrongRefusal {
 			t.Errorf("%s: %v, want %q", test.reason, err, test.want)
 		}
 	}
@@ -127,7 +131,8 @@ func TestLiveControllers(t *testing.T) {
 
 // An address that the caller has not tried is not a silent one.
 func TestUntriedAddresses(t *testing.T) {
-	d, o := crashdisk.New(), optionsOf(1)
+	d := crashdisk.New()
+	o := optionsOf(1)
 	lostBoth(&o)
 	_, err := Compare([]*storedlog.Copy{readCopy(t, d, bootstrapped(t).store(d, 1))}, nil).Plan(o)
 	if err == nil || !strings.Contains(err.Error(), "voters 2,3 were not checked") {
@@ -147,12 +152,16 @@ func TestClusterIDMustMatch(t *testing.T) {
 		{clusterID, []string{clusterID, "other"}, false},
 		{"", []string{clusterID, ""}, false}, // no information
 	} {
-		d, o := crashdisk.New(), optionsOf(1)
+		d := crashdisk.New()
+		o := optionsOf(1)
 		c := readCopy(t, d, bootstrapped(t).store(d, 1))
 		lostBoth(&o)
-		c.ClusterID, o.ClusterIDs, o.Attempts = test.stored, test.given, ended(Refused, "c2:9093", "c3:9093")
+		c.ClusterID = test.stored
+		o.ClusterIDs = test.given
+		o.Attempts = ended(Refused, "c2:9093", "c3:9093")
 		_, err := Compare([]*storedlog.Copy{c}, nil).Plan(o)
-		if (err == nil) != test.passes || err != nil && !strings.HasPrefix(err.Error(), "the cluster id is") {
+		wrongRefusal := err != nil && !strings.HasPrefix(err.Error(), "the cluster id is")
+		if (err == nil) != test.passes || wrongRefusal {
 			t.Errorf("%+v: %v", test, err)
 		}
 	}
@@ -160,8 +169,10 @@ func TestClusterIDMustMatch(t *testing.T) {
 
 // A voter in Lost is no lost broker.
 func TestUncheckedVotersAreNamed(t *testing.T) {
-	d, o := crashdisk.New(), optionsOf(1)
-	o.StaticVoters, o.Lost = configured(1), []int32{2, 3, 4}
+	d := crashdisk.New()
+	o := optionsOf(1)
+	o.StaticVoters = configured(1)
+	o.Lost = []int32{2, 3, 4}
 	p := mustPlan(t, d, o, static(t, 1, 2, 3).broker(4).store(d, 1))
 	if !slices.Equal(p.Unchecked, []int32{2, 3}) || !slices.Equal(p.Lost, []int32{4}) {
 		t.Errorf("plan %+v", p)
@@ -170,8 +181,10 @@ func TestUncheckedVotersAreNamed(t *testing.T) {
 
 // A controller stays registered after its removal, and its address may be in use again. The fix names the way out.
 func TestAddressOfFormerController(t *testing.T) {
-	d, o := crashdisk.New(), optionsOf(1)
-	o.Lost, o.Attempts = []int32{4, 5}, ended(Accepted, "c6:9093")
+	d := crashdisk.New()
+	o := optionsOf(1)
+	o.Lost = []int32{4, 5}
+	o.Attempts = ended(Accepted, "c6:9093")
 	_, err := plan(t, d, o, bootstrapped(t).controller(6).store(d, 1))
 	if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasSuffix(p.Fix, "--lost 4,5,6") {
 		t.Errorf("%#v", err)

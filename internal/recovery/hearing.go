@@ -13,19 +13,20 @@ import (
 	"kstorage/internal/raft"
 )
 
-// steadyTime is how long a position must stay the same. A leader appends a record every half second, so a broker that
-// has one moves on meanwhile.
+// steadyTime is how long the position of a broker must stay the same. A leader appends a record every half second, so
+// the position of a broker with a leader changes within this time.
 const steadyTime = time.Second
 
 // maxCallers bounds the memory that clients can use up.
 const maxCallers = 10_000
 
-// Hearing is what the callers of the controller's address have said. In the zero value, no node has called.
+// Hearing is what the calls to the controller's address have shown. A call is a request of another node. In the zero
+// value, no node has called.
 type Hearing struct {
 	Fetchers []Fetcher
 	Voters   []Caller // they have asked for a vote, or announced an epoch
 	Foreign  []Caller // they belong to another cluster
-	// Err says why calls may have been missed. The positions then count only against a recovery.
+	// Err says why calls may have been missed. The positions can then still forbid a recovery, but not permit one.
 	Err error
 }
 
@@ -40,25 +41,30 @@ func compareCallers(a, b Caller) int {
 	return cmp.Or(cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.Host, b.Host))
 }
 
-// Fetcher is one disk that has sent Fetch. Several may have the same node id.
+// Fetcher is a node that has sent Fetch. Nodes on different machines or disks are different fetchers, even if they have
+// the same node id.
 type Fetcher struct {
 	Caller
 	End      raft.EpochEnd // the furthest position that it has sent
-	Epoch    raft.Epoch    // the highest one that it knows
+	Epoch    raft.Epoch    // the highest epoch that it knows of
 	Steady   bool          // its last position was the same for steadyTime
-	Advanced bool          // it has got records between two calls
+	Advanced bool          // its log has grown between two calls
 
 	directoryID uuid.UUID
-	last        raft.EpochEnd
-	since       time.Time // when it first sent last
+	last        raft.EpochEnd // the position in its latest call
+	since       time.Time     // of the first call with that position
 }
+
+// isEmpty reports whether the log of the fetcher has no records.
+func (f Fetcher) isEmpty() bool { return f.End.EndOffset == 0 }
 
 // compareEnds orders logs as an election does.
 func compareEnds(a, b raft.EpochEnd) int {
 	return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.EndOffset, b.EndOffset))
 }
 
-// add takes a call that has arrived at the time now. Tools and empty nodes lack a node id or a cluster id.
+// add records a call that has arrived at the time now. It ignores tools and unformatted nodes, which send no node id or
+// no cluster id.
 func (h *Hearing) add(call listener.Call, clusterID string, now time.Time) {
 	nodeID, hasNode := call.NodeID.Get()
 	id, hasCluster := call.ClusterID.Get()
@@ -66,10 +72,10 @@ func (h *Hearing) add(call listener.Call, clusterID string, now time.Time) {
 		return
 	}
 	if len(h.Fetchers)+len(h.Voters)+len(h.Foreign) >= maxCallers {
-		h.Err = errors.New("too many nodes call this address")
+		h.Err = errors.New("too many different nodes send requests to this address")
 		return
 	}
-	caller := Caller{nodeID, call.Host, id}
+	caller := Caller{NodeID: nodeID, Host: call.Host, ClusterID: id}
 	end, isFetch := call.LogEnd.Get()
 	switch {
 	case id != clusterID:
@@ -77,10 +83,12 @@ func (h *Hearing) add(call listener.Call, clusterID string, now time.Time) {
 	case isOfVoter(call.API):
 		h.Voters = withCaller(h.Voters, caller)
 	case isFetch:
-		h.fetcher(caller, call.DirectoryID, end, now).add(end, call.Epoch, now)
+		f := h.fetcher(caller, call.DirectoryID, end, now)
+		f.add(end, call.Epoch, now)
 	}
 }
 
+// isOfVoter reports whether only a voter sends requests of this API.
 func isOfVoter(api kmsg.Key) bool {
 	return api == kmsg.Vote || api == kmsg.BeginQuorumEpoch || api == kmsg.EndQuorumEpoch
 }
@@ -92,7 +100,7 @@ func withCaller(callers []Caller, c Caller) []Caller {
 	return append(callers, c)
 }
 
-// fetcher returns the entry of a disk. A new entry begins with end.
+// fetcher returns the entry of a caller with a directory id. If there is none, it adds one at the position end.
 func (h *Hearing) fetcher(c Caller, directoryID uuid.UUID, end raft.EpochEnd, now time.Time) *Fetcher {
 	i := slices.IndexFunc(h.Fetchers, func(f Fetcher) bool { return f.Caller == c && f.directoryID == directoryID })
 	if i < 0 {
@@ -102,6 +110,7 @@ func (h *Hearing) fetcher(c Caller, directoryID uuid.UUID, end raft.EpochEnd, no
 	return &h.Fetchers[i]
 }
 
+// add records a Fetch with a position and the sender's epoch.
 func (f *Fetcher) add(end raft.EpochEnd, epoch raft.Epoch, now time.Time) {
 	if compareEnds(end, f.last) > 0 {
 		f.Advanced = true
@@ -109,7 +118,7 @@ func (f *Fetcher) add(end raft.EpochEnd, epoch raft.Epoch, now time.Time) {
 	if compareEnds(end, f.End) > 0 {
 		f.End = end
 	}
-	if end != f.last { // a broker that restarts may have lost its tail
+	if end != f.last { // it may also move back: a broker that restarts can lose the end of its log
 		f.last = end
 		f.since = now
 	}
@@ -121,7 +130,7 @@ func (f *Fetcher) add(end raft.EpochEnd, epoch raft.Epoch, now time.Time) {
 func (h Hearing) furthest() []Fetcher {
 	fetchers := slices.Clone(h.Fetchers)
 	slices.SortFunc(fetchers, func(a, b Fetcher) int {
-		return cmp.Or(cmp.Compare(a.NodeID, b.NodeID), -compareEnds(a.End, b.End), cmp.Compare(a.Host, b.Host))
+		return cmp.Or(cmp.Compare(a.NodeID, b.NodeID), compareEnds(b.End, a.End), cmp.Compare(a.Host, b.Host))
 	})
 	return slices.CompactFunc(fetchers, func(a, b Fetcher) bool { return a.NodeID == b.NodeID })
 }
@@ -138,7 +147,12 @@ type Position struct {
 func (h Hearing) Positions() []Position {
 	positions := []Position{}
 	for _, f := range h.furthest() {
-		positions = append(positions, Position{f.NodeID, f.Host, int32(f.End.Epoch), int64(f.End.EndOffset)})
+		positions = append(positions, Position{
+			NodeID:    f.NodeID,
+			Host:      f.Host,
+			Epoch:     int32(f.End.Epoch),
+			EndOffset: int64(f.End.EndOffset),
+		})
 	}
 	return positions
 }

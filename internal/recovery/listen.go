@@ -18,12 +18,13 @@ import (
 )
 
 const (
-	// minListenTime gives the nodes that the log does not know the time to call: brokers call the address of a missing
-	// controller within 0.6 s, and a leader within 2 s.
+	// minListenTime is the wait for nodes that the log does not know. A broker calls the address of a missing controller
+	// within 0.6 s, and a leader calls it within 2 s.
 	minListenTime = 2 * time.Second
-	// shortListenTime is the wait for a broker that nothing can hold up.
+	// shortListenTime is the wait for a silent broker, if nothing could delay its call. See mayCallLater.
 	shortListenTime = 5 * time.Second
-	// longListenTime outlasts the 30 s for which Java keeps the old address of a name, and an attempt to connect there.
+	// longListenTime is the wait otherwise. Java caches the old address of a name for 30 s, and may then still be trying
+	// to connect there.
 	longListenTime = 45 * time.Second
 
 	listenPause    = 100 * time.Millisecond
@@ -53,12 +54,12 @@ func (r *recorder) heard() Hearing {
 	return h
 }
 
-// listen serves the controller's address until the brokers have called, or have had the time to.
+// listen serves the controller's address until all brokers have called, or the wait for them has ended.
 func (c *Command) listen(ctx context.Context, s *Survey, o Options) Hearing {
-	r := &recorder{clusterID: s.Copies[0].ClusterID}
+	r := &recorder{clusterID: s.furthest().ClusterID}
 	l, err := listener.Start(listener.Options{
 		Config: c.Config,
-		Users:  usersOf(s.Copies[0].Image),
+		Users:  usersOf(s.furthest().Image),
 		Called: r.called,
 		Mute:   true,
 		Listen: c.Listen,
@@ -67,15 +68,19 @@ func (c *Command) listen(ctx context.Context, s *Survey, o Options) Hearing {
 		return Hearing{Err: problem.All(err)[0]}
 	}
 	c.awaitBrokers(ctx, s, o, r)
-	closed := l.Close()
+	listenerErr := l.Close()
 	h := r.heard()
-	h.Err = cmp.Or(h.Err, closed, ctx.Err())
+	h.Err = cmp.Or(h.Err, listenerErr, ctx.Err())
 	return h
 }
 
+// awaitBrokers returns when no broker is awaited any more, or the time is up. It reports its progress meanwhile.
 func (c *Command) awaitBrokers(ctx context.Context, s *Survey, o Options, r *recorder) {
 	began := time.Now()
-	if !wire.Sleep(ctx, minListenTime) || s.isRecovered(o) {
+	if !wire.Sleep(ctx, minListenTime) {
+		return
+	}
+	if s.isRecovered(o) { // nothing will be written, so a silent broker only gets a warning
 		return
 	}
 	limit := shortListenTime
@@ -86,7 +91,8 @@ func (c *Command) awaitBrokers(ctx context.Context, s *Survey, o Options, r *rec
 		if len(awaited) == 0 {
 			return
 		}
-		if limit == shortListenTime && time.Since(began) >= limit && c.mayBeHeldUp(ctx, s, o, awaited) {
+		shortWaitIsOver := limit == shortListenTime && time.Since(began) >= shortListenTime
+		if shortWaitIsOver && c.mayCallLater(ctx, s, o, awaited) {
 			limit = longListenTime
 		}
 		waited := time.Since(began)
@@ -95,7 +101,7 @@ func (c *Command) awaitBrokers(ctx context.Context, s *Survey, o Options, r *rec
 		}
 		if waited >= nextProgress {
 			nextProgress += progressPeriod
-			c.Progress(fmt.Sprintf("Waiting for brokers %s to call %s, for at most %v more.",
+			c.Progress(fmt.Sprintf("Waiting for Fetch requests from brokers %s at %s, for at most %v more.",
 				idList(awaited), o.address(), (longListenTime - waited).Round(time.Second)))
 		}
 		if !wire.Sleep(ctx, listenPause) {
@@ -106,25 +112,28 @@ func (c *Command) awaitBrokers(ctx context.Context, s *Survey, o Options, r *rec
 
 // awaitedBrokers returns the brokers whose calls can still change the verdict.
 func (s *Survey) awaitedBrokers(o Options) []int32 {
-	if len(o.Heard.Voters) > 0 || refuseLedBrokers(o) != nil || o.Heard.Err != nil {
+	clusterIsAlive := len(o.Heard.Voters) > 0 || refuseLedBrokers(o) != nil
+	if clusterIsAlive || o.Heard.Err != nil {
 		return nil
 	}
 	return slices.DeleteFunc(s.silentBrokers(o), func(id int32) bool { return s.hasEmptyDisk(id, o) })
 }
 
-// mayBeHeldUp reports whether brokers may call later: they may know an old address of this node's name, spend their
-// time on controllers that do not respond, or be slow.
-func (c *Command) mayBeHeldUp(ctx context.Context, s *Survey, o Options, brokers []int32) bool {
+// mayCallLater reports whether something may have delayed the calls of these brokers.
+func (c *Command) mayCallLater(ctx context.Context, s *Survey, o Options, brokers []int32) bool {
+	// They may have cached an old address for the name of this node.
 	host := o.Controller.Endpoints[0].Host
 	if _, err := netip.ParseAddr(host); err != nil && host != "localhost" {
 		return true
 	}
+	// They may be waiting for a connection to another controller to time out.
 	for _, address := range s.controllerAddresses(o) {
 		if outcome := o.Attempts[address].Outcome; outcome != Accepted && outcome != Refused {
 			return true
 		}
 	}
-	o.Attempts = Attempts{}
+	// They may be running, and just be slow.
+	o.Attempts = Attempts{} // a new map, so that these early attempts do not reach the caller
 	s.probeBrokers(ctx, c.Dial, o, brokers)
 	return slices.ContainsFunc(brokers, func(id int32) bool { return s.brokerRuns(id, o) })
 }
@@ -137,7 +146,9 @@ func usersOf(image *metadata.Image) security.Users {
 			return security.Credential{}, false
 		}
 		return security.Credential{
-			Salt: slices.Clone(r.Salt), StoredKey: slices.Clone(r.StoredKey), ServerKey: slices.Clone(r.ServerKey),
+			Salt:       slices.Clone(r.Salt),
+			StoredKey:  slices.Clone(r.StoredKey),
+			ServerKey:  slices.Clone(r.ServerKey),
 			Iterations: int(r.Iterations),
 		}, true
 	}

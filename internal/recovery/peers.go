@@ -13,26 +13,28 @@ import (
 // peer is another controller, with all that the copies and the configuration know about it.
 type peer struct {
 	nodeID    int32
-	votes     bool // in the quorum that the recovery replaces
+	votes     bool // it is a voter of the quorum that the recovery replaces
 	addresses []string
 }
 
 // peers returns the other controllers by node id. They include observers, which the lost records may have made voters.
-// known is false if no copy names any controller, not even this one.
-func (s *Survey) peers(o Options) (peers []peer, known bool) {
+// votersKnown is false if no copy names any controller, not even this one.
+func (s *Survey) peers(o Options) (peers []peer, votersKnown bool) {
 	if len(s.Copies) == 0 {
 		return nil, false
 	}
-	from := s.Copies[0]
+	from := s.furthest()
 	byID := map[int32]peer{}
 	add := func(id int32, votes bool, addresses []string) {
 		p := byID[id]
-		byID[id] = peer{id, p.votes || votes, append(p.addresses, addresses...)}
+		byID[id] = peer{nodeID: id, votes: p.votes || votes, addresses: append(p.addresses, addresses...)}
 	}
-	// No copy of a static quorum is sure to have all voters, because they are in the configuration of each node.
 	for _, c := range s.Copies {
+		// The furthest copy has the voters of a dynamic quorum. Those of a static quorum are in the configuration of each
+		// node, so a single copy may lack some, and all copies count.
+		namesPresentVoters := c == from || !from.Dynamic
 		for _, v := range c.Voters {
-			add(v.NodeID, c == from || !from.Dynamic, v.Addresses)
+			add(v.NodeID, namesPresentVoters, v.Addresses)
 		}
 	}
 	if from.Image != nil {
@@ -40,22 +42,24 @@ func (s *Survey) peers(o Options) (peers []peer, known bool) {
 			add(r.ID, false, addressesOf(r.Endpoints))
 		}
 	}
-	known = len(byID) > 0
+	votersKnown = len(byID) > 0
 	for _, v := range o.StaticVoters {
 		add(v.NodeID, !from.Dynamic, v.Addresses)
 	}
 	delete(byID, o.self())
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		p := byID[id]
-		// Controllers register from 3.7-IV0 on. Before that, the broker of a combined node shows the same process.
-		if p.votes && len(p.addresses) == 0 && from.Image != nil && from.Image.Broker(id) != nil {
-			p.addresses = addressesOf(from.Image.Broker(id).Endpoints)
+		// Below 3.7-IV0, controllers do not register. The broker port of a combined node shows whether its process runs.
+		isCombined := from.Image != nil && from.Image.Broker(id) != nil
+		if p.votes && len(p.addresses) == 0 && isCombined {
+			p.addresses = s.brokerAddresses(id)
 		}
-		if p.votes || !slices.Contains(o.Lost, id) { // another program may have the address of a former controller
+		// --lost excludes a former controller, because another program may use its address. It never excludes a voter.
+		if p.votes || !o.declaresLost(id) {
 			peers = append(peers, p)
 		}
 	}
-	return peers, known
+	return peers, votersKnown
 }
 
 func addressesOf(endpoints []metadata.Endpoint) (addresses []string) {
@@ -80,22 +84,23 @@ func (s *Survey) controllerAddresses(o Options) []string {
 // maxWitnesses keeps the connections of a large cluster far below the usual limit of open files.
 const maxWitnesses = 64
 
-// witnessAddresses returns addresses of other brokers, those in service first. One that accepts a connection shows
+// witnessAddresses returns addresses of other brokers, the unfenced ones first. One that accepts a connection shows
 // that this machine reaches the cluster's network.
 func (s *Survey) witnessAddresses(o Options) []string {
-	if len(s.Copies) == 0 || s.Copies[0].Image == nil {
+	if len(s.Copies) == 0 || s.furthest().Image == nil {
 		return nil
 	}
-	var inService, fenced []string
-	for _, b := range s.Copies[0].Image.Brokers() {
+	var unfenced, fenced []string
+	for _, b := range s.furthest().Image.Brokers() {
 		switch {
-		case b.ID == o.self(), slices.Contains(o.Lost, b.ID):
+		case b.ID == o.self(), o.declaresLost(b.ID):
+			continue
 		case b.Fenced:
 			fenced = append(fenced, addressesOf(b.Endpoints)...)
 		default:
-			inService = append(inService, addressesOf(b.Endpoints)...)
+			unfenced = append(unfenced, addressesOf(b.Endpoints)...)
 		}
 	}
-	addresses := append(inService, fenced...)
+	addresses := append(unfenced, fenced...)
 	return addresses[:min(len(addresses), maxWitnesses)]
 }

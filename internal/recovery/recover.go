@@ -1,12 +1,9 @@
 package recovery
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"math"
 	"path/filepath"
 	"reflect"
@@ -16,7 +13,6 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/config"
 	"kstorage/internal/controller"
-	"kstorage/internal/disk"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
@@ -35,8 +31,8 @@ type Options struct {
 	Arguments        string            // the options that give a command the node's configuration
 	LacksReplicas    bool              // the recovery formats the node, and no directory has a partition
 
-	From       []string // as the operator has passed them
-	ClusterIDs []string // the furthest copy must have each one that is not ""
+	From       []string // the values of --from
+	ClusterIDs []string // each must be "", or the cluster id of the furthest copy
 	Lost       []int32  // nodes whose disks will not come back
 	Stopped    []int32  // controllers that the operator knows to be stopped
 
@@ -47,8 +43,20 @@ type Options struct {
 
 func (o Options) self() int32 { return int32(o.Controller.Key.NodeID) }
 
+func (o Options) declaresLost(id int32) bool { return slices.Contains(o.Lost, id) }
+
 func (o Options) declaresStopped(id int32) bool {
-	return slices.Contains(o.Stopped, id) || slices.Contains(o.Lost, id)
+	return slices.Contains(o.Stopped, id) || o.declaresLost(id)
+}
+
+// lostOption returns --lost with the ids that the operator has passed, and more.
+func (o Options) lostOption(more ...int32) string {
+	return "--lost " + idList(slices.Concat(o.Lost, more))
+}
+
+// stoppedOption returns --stopped with the ids that the operator has passed, and more.
+func (o Options) stoppedOption(more ...int32) string {
+	return "--stopped " + idList(slices.Concat(o.Stopped, more))
 }
 
 // NewOptions returns the options that follow from the configuration of a controller.
@@ -76,10 +84,10 @@ func (o Options) command(from []string) string {
 		words = append(words, "--from", problem.ShellWord(path))
 	}
 	if len(o.Lost) > 0 {
-		words = append(words, "--lost", idList(o.Lost))
+		words = append(words, o.lostOption())
 	}
 	if len(o.Stopped) > 0 {
-		words = append(words, "--stopped", idList(o.Stopped))
+		words = append(words, o.stoppedOption())
 	}
 	return strings.Join(words, " ")
 }
@@ -87,7 +95,7 @@ func (o Options) command(from []string) string {
 // Plan is a recovery that has not happened yet.
 type Plan struct {
 	From       *storedlog.Copy
-	File       string // that will be added
+	File       string // the snapshot that the recovery adds
 	Recovered  bool   // there is nothing to do: the node is the only voter already
 	Topics     int
 	Partitions int
@@ -102,7 +110,7 @@ type Plan struct {
 }
 
 // Plan plans a recovery from the furthest copy, with the controller of o as the only voter. Errors are joined
-// *problem.Problem values: reasons why the cluster could lose more than it has lost already.
+// *problem.Problem values: the reasons why a recovery could make the loss worse.
 func (s *Survey) Plan(o Options) (*Plan, error) {
 	unchecked, err := s.judgeControllers(o)
 	if err != nil {
@@ -111,7 +119,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	if err := problem.Join(s.refuseBrokers(o)); err != nil {
 		return nil, err
 	}
-	from := s.Copies[0]
+	from := s.furthest()
 	p := &Plan{From: from, Unchecked: unchecked, logDir: filepath.Join(o.Directory, checkpoint.MetadataDir)}
 	if s.isRecovered(o) {
 		p.Recovered = true
@@ -124,45 +132,60 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 			p.Lost = append(p.Lost, id)
 		}
 	}
-	epoch := int32(0)
-	for _, c := range s.Copies {
-		epoch = max(epoch, c.HighestEpoch)
+	epoch, err := s.recoveryEpoch(o)
+	if err != nil {
+		return nil, err
 	}
-	for _, f := range o.Heard.Fetchers {
-		epoch = max(epoch, int32(f.Epoch))
-	}
-	if epoch > math.MaxInt32-3*storedlog.EpochJump {
-		return nil, newProblem(fmt.Sprintf("the epoch %d is too high for another recovery", epoch), from.Path,
-			"keep these disks, and bootstrap a new cluster on other ones: see docs/backup.md")
-	}
-	// The time makes two recoveries of one cluster differ, on two survivors or after an undo: replicas could not
-	// distinguish two leaders of the same epoch.
-	jump := storedlog.EpochJump + int32(o.NowMillis%storedlog.EpochJump)
-	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch + jump}
+	id := snapshot.ID{EndOffset: from.EndOffset + 1, Epoch: epoch} // the package comment explains the offset
 	p.File = filepath.Join(p.logDir, id.String())
 	p.header = snapshot.Header{LeaderEpoch: id.Epoch, AppendTime: o.NowMillis, LastContainedLogTime: from.Image.Timestamp}
 	if from.Dynamic {
 		p.header.KRaftVersion = 1
 		p.header.Voters = []raft.Voter{o.Controller}
 	}
-	// Otherwise the lost brokers would lead until the first controller fences them.
+	// The snapshot fences the lost brokers. Otherwise they would lead partitions until their sessions expire.
 	p.image = controller.Without(from.Image, p.Lost)
 	p.Topics, p.Partitions = p.image.Topics()
 	p.Steps = s.steps(o, p.image)
 	return p, nil
 }
 
-// judgeControllers returns the reasons against a recovery that do not depend on the brokers. Without one, the furthest
-// copy has an image. unchecked is as in Plan.
+// recoveryEpoch returns the epoch of the recovered log. It is far above every epoch that a copy or a broker knows, so
+// that no old leader can overtake it.
+func (s *Survey) recoveryEpoch(o Options) (int32, error) {
+	var highest int32
+	for _, c := range s.Copies {
+		highest = max(highest, c.HighestEpoch)
+	}
+	for _, f := range o.Heard.Fetchers {
+		highest = max(highest, int32(f.Epoch))
+	}
+	if highest > math.MaxInt32-3*storedlog.EpochJump {
+		return 0, newProblem(fmt.Sprintf("the epoch %d is too high for another recovery", highest), s.furthest().Path,
+			"keep these disks, and bootstrap a new cluster on other ones: see docs/backup.md")
+	}
+	// A cluster may be recovered twice, on two survivors or after an undo. The time gives these recoveries different
+	// epochs, because replicas could not distinguish two leaders of the same epoch.
+	return highest + storedlog.EpochJump + int32(o.NowMillis%storedlog.EpochJump), nil
+}
+
+// judgeControllers returns the reasons against a recovery that do not depend on the brokers. If there is none, the
+// furthest copy has an image. unchecked is as in Plan.
 func (s *Survey) judgeControllers(o Options) (unchecked []int32, err error) {
 	if err := cmp.Or(s.requireOwnLog(o), s.requireMetadata(o)); err != nil {
 		return nil, err
 	}
+	var problems []*problem.Problem
 	if s.isRecovered(o) {
-		return nil, cmp.Or(problem.Join(s.lostRecords()), requireClusterID(s.Copies[0], o))
+		problems = s.lostRecords()
+	} else {
+		unchecked, problems = s.refuseLive(o)
+		problems = append(problems, s.refuseCopies(o)...)
 	}
-	unchecked, live := s.refuseLive(o)
-	return unchecked, cmp.Or(problem.Join(append(live, s.refuse(o)...)), requireClusterID(s.Copies[0], o))
+	if len(problems) > 0 {
+		return nil, problem.Join(problems)
+	}
+	return unchecked, requireClusterID(s.furthest(), o)
 }
 
 // isRecovered reports whether the node has the furthest copy, and is its only voter.
@@ -170,11 +193,11 @@ func (s *Survey) isRecovered(o Options) bool {
 	if len(s.Copies) == 0 {
 		return false
 	}
-	from := s.Copies[0]
-	alone := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
-	recoveredStatic := awaitsFirstStart(from) && !from.Dynamic
-	own := from.Path == o.Directory && !from.Backup && from.Image != nil
-	return own && (alone || recoveredStatic)
+	from := s.furthest()
+	isOwnLog := from.Path == o.Directory && !from.Backup && from.Image != nil
+	isOnlyVoter := reflect.DeepEqual(from.Voters, []storedlog.Voter{storedlog.VoterOf(o.Controller)})
+	recoveredStatic := !from.Dynamic && awaitsFirstStart(from) // the snapshot of a static quorum has no voters
+	return isOwnLog && (isOnlyVoter || recoveredStatic)
 }
 
 // awaitsFirstStart reports whether the node of a copy was recovered, and has not run since.
@@ -209,33 +232,43 @@ func requireClusterID(from *storedlog.Copy, o Options) error {
 
 // requireMetadata refuses copies of which even the furthest has no metadata.version.
 func (s *Survey) requireMetadata(o Options) error {
-	if len(s.Copies) > 0 {
-		from := s.Copies[0]
-		if from.Image == nil || from.Image.MetadataVersion() != 0 {
-			return nil
-		}
-		if p, ok := errors.AsType[*problem.Problem](from.Image.CheckVersion()); ok {
-			return newProblem(p.What, from.Path, "keep all copies: kstorage cannot recover a cluster at this level\n"+
-				"if a majority of the controllers can start, "+metadata.FixOldVersion)
-		}
+	if len(s.Copies) == 0 {
+		return noMetadataError(o)
 	}
+	from := s.furthest()
+	if from.Image == nil { // refuseCopies explains why
+		return nil
+	}
+	if from.Image.MetadataVersion() != 0 {
+		return nil
+	}
+	if p, ok := errors.AsType[*problem.Problem](from.Image.CheckVersion()); ok {
+		return newProblem(p.What, from.Path, "keep all copies: kstorage cannot recover a cluster at this level\n"+
+			"if a majority of the controllers can start, "+metadata.FixOldVersion)
+	}
+	return noMetadataError(o)
+}
+
+func noMetadataError(o Options) error {
 	return newProblem("there is no metadata to recover the cluster from", o.Directory,
 		"check that the node's disk is mounted\n"+
 			"pass the metadata directory of another node with --from: every broker has one\n"+o.pipeCommand("BROKER"))
 }
 
-// refuse returns the problems of the copies that forbid a recovery.
-func (s *Survey) refuse(o Options) []*problem.Problem {
-	from := s.Copies[0]
+// refuseCopies returns the problems of the copies that forbid a recovery.
+func (s *Survey) refuseCopies(o Options) []*problem.Problem {
+	from := s.furthest()
 	problems := slices.Concat(s.otherClusters(), s.otherHistories())
 	for _, c := range s.Copies {
-		if c.NodeID < 0 || (c == from && c.ReplayErr != nil) {
+		isUnreadableSource := c == from && c.ReplayErr != nil
+		if isUnreadableSource || !hasNodeID(c) { // a copy without meta.properties may be of any cluster
 			problems = append(problems, c.Problems...)
 		}
 	}
 	switch {
 	case from.ReplayErr != nil: // its state is unknown, and the loop has added that problem
-	case from.Image == nil:
+		return problems
+	case from.Image == nil: // it is the output of check --json
 		problems = append(problems, newProblem("the newest copy is not on this machine", from.Path, fmt.Sprintf(
 			"copy meta.properties and the directory %s of node %d to a local directory, and pass that with --from",
 			checkpoint.MetadataDir, from.NodeID)))
@@ -247,7 +280,7 @@ func (s *Survey) refuse(o Options) []*problem.Problem {
 
 // refuseState returns the problems in the image of the furthest copy that forbid a recovery.
 func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
-	from := s.Copies[0]
+	from := s.furthest()
 	if p, ok := errors.AsType[*problem.Problem](from.Image.CheckMigration()); ok {
 		problems = append(problems, newProblem(p.What, from.Path,
 			"ZooKeeper still has the metadata: revert the brokers to ZooKeeper mode, as Kafka 3.9 documents it"))
@@ -263,12 +296,17 @@ func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 			"list only this node in its own controller.quorum.voters; other nodes need no change:\n"+
 				"controller.quorum.voters="+o.ownVoterEntry()))
 	}
-	if o.LacksReplicas && from.Image.Replicas(o.self()) > 0 && !slices.Contains(o.Lost, o.self()) {
+	if o.hasLostReplicas(from.Image) && !o.declaresLost(o.self()) {
 		problems = append(problems, newProblem(
 			fmt.Sprintf("node %d is also a broker, and its directories have none of its replicas", o.self()), o.Directory,
-			"check that its disks are mounted\nif they are lost: --lost "+idList(append([]int32{o.self()}, o.Lost...))))
+			"check that its disks are mounted\nif they are lost: "+o.lostOption(o.self())))
 	}
 	return problems
+}
+
+// hasLostReplicas reports whether the metadata assigns replicas to this node, although its directories have none.
+func (o Options) hasLostReplicas(image *metadata.Image) bool {
+	return o.LacksReplicas && image.Replicas(o.self()) > 0
 }
 
 // ownVoterEntry returns the node's entry in controller.quorum.voters.
@@ -283,55 +321,3 @@ func (o Options) ownVoterEntry() string {
 
 // address returns the address at which other nodes reach the controller.
 func (o Options) address() string { return o.Controller.Endpoints[0].Address() }
-
-// write carries out the plan. If it is interrupted, the directory is as before, or recovered. If it fails, it is as
-// before. The caller holds the lock of the directory.
-func (p *Plan) write(fsys disk.FS) (err error) {
-	kept := filepath.Join(p.logDir, storedlog.KeptPrefix+fmt.Sprint(p.header.LeaderEpoch))
-	temp := p.File + ".part"
-	defer func() {
-		if err != nil { // files that cannot be removed do no harm
-			fsys.Remove(p.File)
-			fsys.Remove(temp)
-			entries, _ := fsys.ReadDir(kept)
-			for _, e := range entries {
-				fsys.Remove(filepath.Join(kept, e.Name()))
-			}
-			fsys.Remove(kept)
-		}
-	}()
-	if err := fsys.MkdirAll(kept, 0o755); err != nil {
-		return err
-	}
-	err = disk.Temp(fsys, temp, 0o400, func(out io.Writer) error {
-		buffered := bufio.NewWriterSize(out, 1<<20)
-		fill := func(w *snapshot.Writer) error { return p.image.WriteSnapshotAhead(w, storedlog.EpochJump) }
-		return errors.Join(snapshot.Write(buffered, p.header, fill), buffered.Flush())
-	})
-	if err != nil {
-		return err
-	}
-	if err := p.keepOld(fsys, kept); err != nil {
-		return err
-	}
-	return disk.Replace(fsys, temp, p.File)
-}
-
-// keepOld links the files of the log into the directory kept, because the first start removes them.
-func (p *Plan) keepOld(fsys disk.FS, kept string) error {
-	entries, err := fsys.ReadDir(p.logDir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if e.IsDir() || strings.HasSuffix(e.Name(), ".part") {
-			continue
-		}
-		err := fsys.Link(filepath.Join(p.logDir, e.Name()), filepath.Join(kept, e.Name()))
-		if err != nil && !errors.Is(err, fs.ErrExist) { // an interrupted recovery has done it
-			return err
-		}
-	}
-	// The directory of the log may be new.
-	return errors.Join(fsys.SyncDir(kept), fsys.SyncDir(p.logDir), fsys.SyncDir(filepath.Dir(p.logDir)))
-}

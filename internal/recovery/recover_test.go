@@ -108,7 +108,8 @@ func TestStaticVoters(t *testing.T) {
 	d := crashdisk.New()
 	own := newHistory(t, 1).level().topic(3).store(d, 1)
 	o := optionsOf(1)
-	o.StaticVoters, o.Lost = configured(1), []int32{1}
+	o.StaticVoters = configured(1)
+	o.Lost = []int32{1}
 	must(t, mustPlan(t, d, o, own).write(d))
 	if found, image := openAsNode(t, d, own); found.Snapshots[0].KRaftVersion != 0 || image == nil {
 		t.Errorf("the node starts with %+v", found)
@@ -126,7 +127,8 @@ func TestNewDisks(t *testing.T) {
 	must(t, err)
 	must(t, log.WriteQuorumState(raft.QuorumState{LeaderID: 1, Epoch: 1, Voted: raft.ReplicaKey{NodeID: raft.None},
 		Voters: []raft.NodeID{1, 2, 3}}), log.Close())
-	old, empty := readCopy(t, d, dir), readCopy(t, d, newHistory(t, 0).store(d, 2))
+	old := readCopy(t, d, dir)
+	empty := readCopy(t, d, newHistory(t, 0).store(d, 2))
 	if s := Compare([]*storedlog.Copy{old, empty}, nil); len(s.Voters) != 3 || s.Seen(s.Voters[1]) {
 		t.Errorf("voters %+v", s.Voters)
 	}
@@ -144,7 +146,8 @@ func TestLostRecords(t *testing.T) {
 	o := optionsOf(1)
 	lostBoth(&o)
 	must(t, mustPlan(t, d, o, own).write(d))
-	same, more := bootstrapped(t).store(d, 4), bootstrapped(t).topic(8).store(d, 5)
+	same := bootstrapped(t).store(d, 4)
+	more := bootstrapped(t).topic(8).store(d, 5)
 	check := func() {
 		t.Helper()
 		if p := mustPlan(t, d, o, own, same); !p.Recovered {
@@ -161,7 +164,8 @@ func TestLostRecords(t *testing.T) {
 	// It stays so while the recovered cluster goes on.
 	log, found, err := raftlog.Open(d, path.Join(own, checkpoint.MetadataDir), raftlog.Config{SegmentBytes: 1 << 30})
 	must(t, err)
-	h.next, h.batches = found.LogEnd, nil
+	h.next = found.LogEnd
+	h.batches = nil
 	h.lead(found.Snapshots[0].ID.Epoch + 1).topic(9).topic(10)
 	must(t, log.Append(raft.AppendLog{Batches: h.batches, EndOffset: h.next, Generation: 1}, 1))
 	_, err = log.Sync()
@@ -172,7 +176,8 @@ func TestLostRecords(t *testing.T) {
 // TestLostBrokersLeadNothing: a broker that is left leads at once, as if the others had failed before it.
 func TestLostBrokersLeadNothing(t *testing.T) {
 	d := crashdisk.New()
-	own, left := bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 5)
+	own := bootstrapped(t).store(d, 1)
+	left := bootstrapped(t).store(d, 5)
 	o := optionsOf(1)
 	o.Lost = []int32{4}
 	must(t, mustPlan(t, d, o, own, left).write(d))
@@ -189,7 +194,8 @@ func backup(t testing.TB, fsys disk.FS, node int, voters ...raft.Voter) string {
 		voters = []raft.Voter{voterWith(1), voterWith(2), voterWith(3)}
 	}
 	dir := bootstrapped(t).store(fsys, node)
-	c, log := readCopy(t, fsys, dir), path.Join(dir, checkpoint.MetadataDir)
+	c := readCopy(t, fsys, dir)
+	log := path.Join(dir, checkpoint.MetadataDir)
 	var file bytes.Buffer
 	w, err := snapshot.NewWriter(&file, snapshot.Header{LeaderEpoch: c.Epoch, KRaftVersion: 1, Voters: voters})
 	must(t, err)
@@ -244,7 +250,8 @@ func TestInterruptedRecovery(t *testing.T) {
 			if recovered {
 				end++
 			}
-			if found.LogEnd != end || recovered != (found.LogStart == end) || err == nil && !recovered {
+			finishedButLost := err == nil && !recovered
+			if found.LogEnd != end || recovered != (found.LogStart == end) || finishedButLost {
 				t.Errorf("crash at step %d (%s), seed %d: %+v", step, d.LastStep(), seed, found)
 			}
 			if !recovered { // it can be done again
@@ -339,8 +346,10 @@ func TestRefusals(t *testing.T) {
 		}, lostBoth, "different histories"},
 		{"voters that only the configuration knows", func(d disk.FS) []string {
 			return []string{newHistory(t, 1).level().topic(3).store(d, 1)}
-		}, func(o *Options) { o.StaticVoters, o.Lost = configured(1, 2, 3), []int32{1} },
-			"voters defines this static quorum"},
+		}, func(o *Options) {
+			o.StaticVoters = configured(1, 2, 3)
+			o.Lost = []int32{1}
+		}, "voters defines this static quorum"},
 		{"a corrupt log of its own", func(d disk.FS) []string {
 			dir := bootstrapped(t).topic(8).topic(9).store(d, 1)
 			corrupt(t, d, dir, 300)
@@ -423,7 +432,7 @@ func BenchmarkMillion(b *testing.B) {
 	lostBoth(&o)
 	for b.Loop() {
 		p := mustPlan(b, disk.OS, o, dir)
-		kept := path.Join(dir, checkpoint.MetadataDir, fmt.Sprint(storedlog.KeptPrefix, p.header.LeaderEpoch))
+		kept := path.Join(dir, checkpoint.MetadataDir, keptName(p.header.LeaderEpoch))
 		must(b, p.write(disk.OS), os.Remove(p.File), os.RemoveAll(kept))
 	}
 }

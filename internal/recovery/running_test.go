@@ -15,8 +15,7 @@ import (
 	"kstorage/internal/testing/crashdisk"
 )
 
-// busy is the disk of a node that does something each time that the file system was used every times. It rests after
-// the third time.
+// busy is the disk of a running node. It calls do after each period of so many uses as every says, three times in all.
 type busy struct {
 	disk.FS
 	every, uses int
@@ -24,17 +23,26 @@ type busy struct {
 }
 
 func (b *busy) step() {
-	if b.uses++; b.uses%b.every == 0 && b.uses <= 3*b.every {
+	b.uses++
+	if b.uses%b.every == 0 && b.uses <= 3*b.every {
 		b.do()
 	}
 }
 
-func (b *busy) ReadFile(name string) ([]byte, error) { b.step(); return b.FS.ReadFile(name) }
+func (b *busy) ReadFile(name string) ([]byte, error) {
+	b.step()
+	return b.FS.ReadFile(name)
+}
+
 func (b *busy) ReadDir(name string) ([]fs.DirEntry, error) {
 	b.step()
 	return b.FS.ReadDir(name)
 }
-func (b *busy) Stat(name string) (fs.FileInfo, error) { b.step(); return b.FS.Stat(name) }
+
+func (b *busy) Stat(name string) (fs.FileInfo, error) {
+	b.step()
+	return b.FS.Stat(name)
+}
 
 // Open opens a file so that later changes can be seen.
 func (b *busy) Open(name string) (disk.Reader, error) {
@@ -43,7 +51,7 @@ func (b *busy) Open(name string) (disk.Reader, error) {
 	if err != nil { // a snapshot, which never changes
 		return b.FS.Open(name)
 	}
-	return &busyFile{f, b, 0}, nil
+	return &busyFile{File: f, disk: b}, nil
 }
 
 type busyFile struct {
@@ -127,7 +135,8 @@ func TestRunningNode(t *testing.T) {
 		{"it gives up a branch", 1 << 20, func(_ disk.FS, n *node) {
 			common := bootstrapped(n.t)
 			must(n.t, n.log.Truncate(common.next))
-			n.next, n.batches = common.next, common.batches
+			n.next = common.next
+			n.batches = common.batches
 			n.lead(n.epoch + 1)
 			n.write(n.batches[len(common.batches):])
 		}},

@@ -11,39 +11,58 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
+	"kstorage/internal/storedlog"
 )
 
 // Step is something that the operator does after a recovery.
 type Step struct {
-	NodeID  int32  `json:"nodeId"`  // on the machine of this node
+	NodeID  int32  `json:"nodeId"`  // the node on whose machine the step runs
 	Text    string `json:"text"`    // whole sentences
 	Command string `json:"command"` // "" if the text says all
 }
 
-// steps returns the way from a recovered controller with this image back to a whole quorum.
+// steps returns what the operator does to get from the recovered controller back to a whole quorum. image is the
+// recovered metadata.
 func (s *Survey) steps(o Options, image *metadata.Image) []Step {
-	steps := []Step{{NodeID: o.self(), Text: fmt.Sprintf("Start node %d, and leave the brokers running.", o.self())}}
 	voters := s.formerVoters(o)
-	if len(voters) > 0 && !s.Copies[0].Dynamic {
-		steps[0].Text += " Keep it as the only entry of its controller.quorum.voters for now."
+	var steps []Step
+	if o.hasLostReplicas(image) {
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "If its service runs format --auto, accept that this broker has lost its replicas.",
+			Command: acceptLossCommand(o.Arguments),
+		})
 	}
-	if o.LacksReplicas && image.Replicas(o.self()) > 0 {
-		accept := Step{o.self(), "If its service runs format --auto, accept that this broker has lost its replicas.",
-			"kstorage format --auto " + o.Arguments + " --accept-lost-replicas"}
-		steps = slices.Insert(steps, 0, accept)
+
+	start := fmt.Sprintf("Start node %d, and leave the brokers running.", o.self())
+	if len(voters) > 0 && !s.furthest().Dynamic {
+		start += " Until a later step, its controller.quorum.voters must list only the node itself."
 	}
+	steps = append(steps, Step{NodeID: o.self(), Text: start})
+
 	if behind := s.brokersBehind(o); len(behind) > 0 {
-		steps = append(steps, Step{NodeID: behind[0], Text: "Restart brokers " + idList(behind) + " if they run, " +
-			"one at a time. They have missed changes, and may keep leading partitions that have moved away."})
+		steps = append(steps, Step{
+			NodeID: behind[0],
+			Text: "Restart brokers " + idList(behind) + " if they run, one at a time. " +
+				"They have missed changes, and may keep leading partitions that have moved away.",
+		})
 	}
 	if count := offlinePartitions(image); count > 0 && len(o.Lost) > 0 {
-		steps = append(steps, Step{NodeID: o.self(), Text: fmt.Sprintf("Partitions without a leader: %d. "+
-			"Before a lost broker starts on an empty disk, see \"After the recovery\" in docs/disaster-recovery.md.", count)})
+		steps = append(steps, Step{
+			NodeID: o.self(),
+			Text: fmt.Sprintf("Partitions without a leader: %d. "+
+				"Before a lost broker starts on an empty disk, see \"After the recovery\" in docs/disaster-recovery.md.", count),
+		})
 	}
+	return append(steps, s.voterSteps(voters, o)...)
+}
+
+// voterSteps returns the steps that bring back the other voters.
+func (s *Survey) voterSteps(voters []peer, o Options) (steps []Step) {
 	if len(voters) == 0 {
-		return steps
+		return nil
 	}
-	if s.Copies[0].Dynamic {
+	if s.furthest().Dynamic {
 		for _, p := range voters {
 			steps = append(steps, s.dynamicSteps(p, o)...)
 		}
@@ -53,19 +72,26 @@ func (s *Survey) steps(o Options, image *metadata.Image) []Step {
 		}
 		steps = append(steps, restoreListStep(voters, o))
 	}
-	return append(steps, Step{o.self(), "Wait for all voters.",
-		fmt.Sprintf("kstorage status %s --voters %d --wait", o.Arguments, len(voters)+1)})
+	return append(steps, Step{
+		NodeID:  o.self(),
+		Text:    "Wait for all voters.",
+		Command: fmt.Sprintf("kstorage status %s --voters %d --wait", o.Arguments, len(voters)+1),
+	})
 }
 
-// brokersBehind returns the brokers that lack changes of the furthest copy. A running Kafka broker gets them as a
-// snapshot, from which it does not learn which replicas it has lost.
+func acceptLossCommand(arguments string) string {
+	return "kstorage format --auto " + arguments + " --accept-lost-replicas"
+}
+
+// brokersBehind returns the brokers that lack changes of the furthest copy. A running Kafka broker gets these changes
+// as a snapshot, and does not notice in it which replicas have moved away. So it must restart.
 func (s *Survey) brokersBehind(o Options) (ids []int32) {
 	if s.isRecovered(o) {
-		return nil // the snapshot does not show its last change
+		return nil // a snapshot does not show at which offset the metadata last changed
 	}
-	from := s.Copies[0]
+	from := s.furthest()
 	ends := map[int32]raft.EpochEnd{}
-	for _, c := range slices.Backward(s.Copies) { // the furthest of a node counts
+	for _, c := range slices.Backward(s.Copies) { // the furthest copy of a node comes last, and counts
 		ends[c.NodeID] = endOf(c)
 	}
 	for _, f := range o.Heard.furthest() {
@@ -73,8 +99,11 @@ func (s *Survey) brokersBehind(o Options) (ids []int32) {
 	}
 	for _, b := range s.otherBrokers(o) {
 		end, known := ends[b.ID]
-		current := end.EndOffset >= raft.Offset(from.IdleFrom) && isPrefix(end, from)
-		if known && !current && b.StoresTopics() && !slices.Contains(o.Lost, b.ID) {
+		if !known || !b.StoresTopics() || o.declaresLost(b.ID) {
+			continue
+		}
+		hasAllChanges := end.EndOffset >= raft.Offset(from.IdleFrom) && isPrefix(end, from)
+		if !hasAllChanges {
 			ids = append(ids, b.ID)
 		}
 	}
@@ -83,29 +112,32 @@ func (s *Survey) brokersBehind(o Options) (ids []int32) {
 
 func offlinePartitions(image *metadata.Image) (count int) {
 	for _, p := range image.AllPartitions() {
-		if p.Leader < 0 {
+		if p.Leader == metadata.NoLeader {
 			count++
 		}
 	}
 	return count
 }
 
-// formerVoters returns the other voters of the quorum that the recovery replaces. The snapshot of a recovery does not
-// name them, so a repeated run takes the controllers that the configuration or a registration shows.
+// formerVoters returns the other voters of the quorum that the recovery replaces.
 func (s *Survey) formerVoters(o Options) []peer {
-	from := s.Copies[0]
 	peers, _ := s.peers(o)
-	return slices.DeleteFunc(peers, func(p peer) bool {
-		switch {
-		case !s.isRecovered(o):
-			return !p.votes
-		case !awaitsFirstStart(from):
-			return true
-		case from.Dynamic:
-			return !slices.ContainsFunc(p.addresses, func(a string) bool { return slices.Contains(o.BootstrapServers, a) })
-		}
+	return slices.DeleteFunc(peers, func(p peer) bool { return !s.wasVoter(p, o) })
+}
+
+// wasVoter reports whether a controller must become a voter again. The snapshot of a recovery does not name the former
+// voters. So a repeated run takes the bootstrap servers for them, or in a static quorum all known controllers.
+func (s *Survey) wasVoter(p peer, o Options) bool {
+	from := s.furthest()
+	switch {
+	case !s.isRecovered(o):
+		return p.votes
+	case !awaitsFirstStart(from): // the node has run as the only voter, which may be what the operator wants
 		return false
-	})
+	case from.Dynamic:
+		return slices.ContainsFunc(p.addresses, func(a string) bool { return slices.Contains(o.BootstrapServers, a) })
+	}
+	return true
 }
 
 // name returns the node id, with the host if that is known.
@@ -117,14 +149,19 @@ func (p peer) name() string {
 	return fmt.Sprintf("node %d on %s", p.nodeID, host)
 }
 
-// formatText does not say to empty a directory whose log is intact: the recovery may lack its records.
+// formatText says how to bring back a controller whose disk is unknown. It never says to delete an intact log, because
+// that log may have records which the recovery lacks.
 func (p peer) formatText() string {
-	return "Give " + p.name() + " an empty metadata directory, unless its log is intact. " +
-		"Format it as the node's user, and start it."
+	return "Give " + p.name() + " an empty metadata directory, unless its log is intact. " + formatAndStart
 }
 
+const formatAndStart = "Run this command there as the user of its service, and then start the node."
+
+func (p peer) oldDiskText() string { return "Start " + p.name() + " on its old disk." }
+
 // argumentsOf returns the options that give a command the configuration of another node. Nodes usually have their files
-// at the same path, unless the path has a number.
+// at the same path. But a digit in the path may be the node id, and an override may be for this node only. In these
+// cases, the result has a placeholder.
 func (o Options) argumentsOf(p peer) string {
 	if strings.ContainsAny(o.Arguments, "0123456789") || strings.Contains(o.Arguments, "--override") {
 		return fmt.Sprintf("--config NODE%d.properties", p.nodeID)
@@ -132,89 +169,117 @@ func (o Options) argumentsOf(p peer) string {
 	return o.Arguments
 }
 
-// hasDisk reports whether a copy shows that a controller still has its log.
+// hasDisk reports whether a controller still has its log: the survey has a copy, and no empty node has replaced it.
 func (s *Survey) hasDisk(p peer, o Options) bool {
-	for _, c := range s.Copies {
-		if c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0 {
-			return !p.waitsEmpty(o.Attempts)
-		}
-	}
-	return false
+	isItsLog := func(c *storedlog.Copy) bool { return c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0 }
+	return slices.ContainsFunc(s.Copies, isItsLog) && !p.waitsEmpty(o.Attempts)
 }
 
+// dynamicSteps brings back one voter of a dynamic quorum.
 func (s *Survey) dynamicSteps(p peer, o Options) []Step {
-	var steps []Step
+	start := Step{NodeID: p.nodeID}
 	switch {
 	case p.waitsEmpty(o.Attempts):
-		steps = append(steps, Step{NodeID: p.nodeID, Text: "Leave " + p.name() + " running. It is empty, and joins."})
+		start.Text = "Leave " + p.name() + " running. It is empty, and joins."
 	case s.hasDisk(p, o):
-		steps = append(steps, Step{NodeID: p.nodeID, Text: "Start " + p.name() + " on its old disk."})
+		start.Text = p.oldDiskText()
 	default:
-		steps = append(steps, Step{p.nodeID, p.formatText(),
-			"kstorage format --auto " + o.argumentsOf(p)})
+		start.Text = p.formatText()
+		start.Command = "kstorage format --auto " + o.argumentsOf(p)
 	}
 	if o.AutoJoin {
-		steps[0].Text += " Auto-join makes it a voter, except on Kafka before 4.2."
-		return steps
+		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
+		return []Step{start}
 	}
-	command := "kstorage quorum --bootstrap-controller " + o.address()
+
+	connection := "--bootstrap-controller " + o.address()
 	if o.Secured {
-		command += " --command-config CLIENT.properties"
+		connection += " --command-config CLIENT.properties"
 	}
-	command += " add-controller " + o.argumentsOf(p) + " --replace"
-	return append(steps, Step{p.nodeID, fmt.Sprintf("On the machine of node %d, make it a voter.", p.nodeID), command})
+	add := Step{
+		NodeID:  p.nodeID,
+		Text:    fmt.Sprintf("On the machine of node %d, make it a voter.", p.nodeID),
+		Command: fmt.Sprintf("kstorage quorum %s add-controller %s --replace", connection, o.argumentsOf(p)),
+	}
+	return []Step{start, add}
 }
 
-// staticSteps brings back one voter. Two that start empty together could elect a leader without any topics.
+// staticSteps brings back one voter of a static quorum. The last step waits for that voter, because two voters that
+// start empty together could elect a leader without any topics.
 func (s *Survey) staticSteps(p peer, o Options) []Step {
-	from := s.Copies[0]
-	start := Step{p.nodeID, p.formatText(),
-		"kstorage format " + o.argumentsOf(p) + " --cluster-id " + problem.ShellWord(from.ClusterID) +
-			releaseOption(from.Image.MetadataVersion()) + " --ignore-formatted"}
-	if p.waitsEmpty(o.Attempts) {
-		start.Text = "Stop " + p.name() + ", which would keep waiting. Format it as the node's user, and start it."
-	}
-	if s.hasDisk(p, o) {
-		start = Step{NodeID: p.nodeID, Text: "Start " + p.name() + " on its old disk."}
+	from := s.furthest()
+	formatCommand := "kstorage format " + o.argumentsOf(p) + " --cluster-id " + problem.ShellWord(from.ClusterID) +
+		releaseOption(from.Image.MetadataVersion()) + " --ignore-formatted"
+	start := Step{NodeID: p.nodeID}
+	switch {
+	case p.waitsEmpty(o.Attempts):
+		start.Text = "Stop " + p.name() + ", because --auto would keep waiting there. " + formatAndStart
+		start.Command = formatCommand
+	case s.hasDisk(p, o):
+		start.Text = p.oldDiskText()
+	default:
+		start.Text = p.formatText()
+		start.Command = formatCommand
 	}
 	steps := []Step{start}
-	if from.Image.Broker(p.nodeID) != nil { // the guard for lost replicas waits for a leader with the same voters
-		steps = append(steps, Step{p.nodeID,
-			fmt.Sprintf("If the service of node %d runs format --auto and still waits, overrule that.", p.nodeID),
-			"kstorage format --auto " + o.argumentsOf(p) + " --accept-lost-replicas"})
+
+	// On a combined node, --auto asks the leader about lost replicas. It accepts only a leader with the node's own list
+	// of voters, and the recovered controller has another list.
+	isCombined := from.Image.Broker(p.nodeID) != nil
+	if isCombined {
+		steps = append(steps, Step{
+			NodeID: p.nodeID,
+			Text: fmt.Sprintf("If the service of node %d runs format --auto and still waits, "+
+				"accept that this broker has lost its replicas.", p.nodeID),
+			Command: acceptLossCommand(o.argumentsOf(p)),
+		})
 	}
-	return append(steps, Step{o.self(),
-		fmt.Sprintf("Go on only when node %d has the lag 0. Otherwise empty voters could elect a leader.", p.nodeID),
-		"kstorage status " + o.Arguments})
+	return append(steps, Step{
+		NodeID:  o.self(),
+		Text:    fmt.Sprintf("Go on only when node %d has the lag 0. Otherwise empty voters could elect a leader.", p.nodeID),
+		Command: "kstorage status " + o.Arguments,
+	})
 }
 
-// releaseOption makes format write files that every server reads which supports the level.
+// releaseOption returns the --kafka-version for format, or "" if its default fits. It names the oldest release that
+// supports the level, because the node may run that release, and newer ones read its files too.
 func releaseOption(level features.MetadataVersion) string {
 	if !level.Production() || level.SupportsZeroCheckpoint() {
 		return ""
 	}
-	release := "3.9"
+	release := "3.9" // the oldest one that the option takes
 	if _, err := features.ParseRelease(level.Release()); err == nil {
 		release = level.Release()
 	}
 	return " --kafka-version " + release
 }
 
+// restoreListStep undoes the change of controller.quorum.voters that the recovery of a static quorum needs.
 func restoreListStep(voters []peer, o Options) Step {
-	list := "as the other nodes have it"
+	value := "as the other nodes have it"
+	if list, known := staticVoterList(voters, o); known {
+		value = "to " + list
+	}
+	return Step{
+		NodeID: o.self(),
+		Text:   fmt.Sprintf("On node %d, set controller.quorum.voters back %s, and restart the node.", o.self(), value),
+	}
+}
+
+// staticVoterList returns controller.quorum.voters with this node and the other voters. The list is known only if each
+// of these voters has exactly one address.
+func staticVoterList(voters []peer, o Options) (list string, known bool) {
 	byID := map[int32]string{o.self(): o.ownVoterEntry()}
 	for _, p := range voters {
-		if addresses := slices.Compact(slices.Clone(p.addresses)); len(addresses) == 1 {
-			byID[p.nodeID] = fmt.Sprintf("%d@%s", p.nodeID, addresses[0])
+		addresses := slices.Compact(slices.Clone(p.addresses))
+		if len(addresses) != 1 {
+			return "", false
 		}
+		byID[p.nodeID] = fmt.Sprintf("%d@%s", p.nodeID, addresses[0])
 	}
-	if len(byID) == len(voters)+1 {
-		var entries []string
-		for _, id := range slices.Sorted(maps.Keys(byID)) {
-			entries = append(entries, byID[id])
-		}
-		list = "to " + strings.Join(entries, ",")
+	var entries []string
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		entries = append(entries, byID[id])
 	}
-	return Step{NodeID: o.self(),
-		Text: fmt.Sprintf("On node %d, set controller.quorum.voters back %s, and restart the node.", o.self(), list)}
+	return strings.Join(entries, ","), true
 }

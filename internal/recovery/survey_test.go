@@ -116,7 +116,8 @@ func TestFindings(t *testing.T) {
 // TestFurthest: the highest epoch counts first. A longer log of an older epoch is a branch that was given up.
 func TestFurthest(t *testing.T) {
 	d := crashdisk.New()
-	long, short := bootstrapped(t).topic(8).topic(9).store(d, 1), bootstrapped(t).lead(2).store(d, 2)
+	long := bootstrapped(t).topic(8).topic(9).store(d, 1)
+	short := bootstrapped(t).lead(2).store(d, 2)
 	s := Compare([]*storedlog.Copy{readCopy(t, d, long), readCopy(t, d, short)}, nil)
 	if s.Copies[0].Path != short {
 		t.Errorf("the furthest is %+v", s.Copies[0])
@@ -127,7 +128,8 @@ func TestFurthest(t *testing.T) {
 func TestCorruptCopyEndsBeforeTheCorruption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := crashdisk.New()
-		own, h := newHistory(t, 0).store(d, 1), bootstrapped(t)
+		own := newHistory(t, 0).store(d, 1)
+		h := bootstrapped(t)
 		end := h.next
 		dir := h.topic(8).topic(9).store(d, 2)
 		corrupt(t, d, dir, len(encoded(bootstrapped(t)))+70)
@@ -172,7 +174,9 @@ func encoded(h *history) (data []byte) {
 // A quorum without a majority is reported, with a fix.
 func TestUnreachableVoters(t *testing.T) {
 	d := crashdisk.New()
-	one, two, ahead := bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2), bootstrapped(t).topic(8).store(d, 4)
+	one := bootstrapped(t).store(d, 1)
+	two := bootstrapped(t).store(d, 2)
+	ahead := bootstrapped(t).topic(8).store(d, 4)
 	silent := func(addresses ...string) Describe {
 		return func(address string) (*health.Quorum, error) {
 			if strings.Contains(strings.Join(addresses, " "), address) {
@@ -235,8 +239,10 @@ func TestLeaderOfSecuredVoters(t *testing.T) {
 // TestCopyOfAnotherMachine: what check --json says is enough to compare, but not to recover from.
 func TestCopyOfAnotherMachine(t *testing.T) {
 	d := crashdisk.New()
-	own, there := bootstrapped(t).store(d, 1), bootstrapped(t).topic(8).store(d, 4)
-	here, copied := readCopy(t, d, own), readCopy(t, d, there)
+	own := bootstrapped(t).store(d, 1)
+	there := bootstrapped(t).topic(8).store(d, 4)
+	here := readCopy(t, d, own)
+	copied := readCopy(t, d, there)
 	text, err := json.Marshal(copied)
 	must(t, err)
 	var sent storedlog.Copy
@@ -246,7 +252,8 @@ func TestCopyOfAnotherMachine(t *testing.T) {
 		t.Errorf("problems %v, want %v", s.Problems, want)
 	}
 	o := optionsOf(1)
-	o.Lost, o.Attempts = []int32{5}, ended(Refused, "c2:9093", "c3:9093")
+	o.Lost = []int32{5}
+	o.Attempts = ended(Refused, "c2:9093", "c3:9093")
 	if _, err := s.Plan(o); err == nil || strings.Contains(err.Error(), "\n") ||
 		!strings.HasPrefix(err.Error(), "the newest copy is not on this machine") {
 		t.Errorf("a recovery from a description: %v", err)
