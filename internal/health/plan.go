@@ -189,7 +189,7 @@ func (v *View) anyMemberRuns(version features.MetadataVersion) bool {
 func refusal(t *Target) *problem.Problem {
 	if t.Failure != "" {
 		return &problem.Problem{
-			What: fmt.Sprintf("the cluster could not validate the upgrade to %v: %s", t.Version, t.Failure),
+			What: fmt.Sprintf("the cluster has not validated the upgrade to %v: %s", t.Version, t.Failure),
 			Fix:  "a validate-only request needs a leader, and the ALTER permission on the cluster",
 		}
 	}

@@ -122,8 +122,8 @@ func refuseFoundBrokers(o Options) *problem.Problem {
 		"take them out of --lost: "+o.command(o.From))
 }
 
-// refusePositions refuses a recovery if a broker may have records that the furthest copy lacks. It names only the broker
-// with the furthest position, because the copy of that broker usually includes the other positions.
+// refusePositions refuses a recovery if a broker may have records that the furthest copy lacks. It names only the
+// broker with the furthest position, because the copy of that broker usually includes the other positions.
 func (s *Survey) refusePositions(o Options) *problem.Problem {
 	from := s.furthest()
 	// A log that was begun again under the old cluster id has the same epochs as the old one, so positions seem to fit
