@@ -38,7 +38,7 @@ type content struct {
 }
 
 func readDirectories(conf *config.Config) directories {
-	d := directories{logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS), map[string]content{}}
+	d := directories{Ensemble: logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS), contents: map[string]content{}}
 	for _, dir := range d.Dirs {
 		d.contents[dir.Path] = content{
 			forData: slices.Contains(conf.LogDirs, dir.Path),
@@ -69,7 +69,8 @@ func readHeld(path string) evidence.Value[map[string]bool] {
 	if len(words) == 0 {
 		return evidence.Of(held)
 	}
-	const headerWords, lineWords = 2, 3
+	const headerWords = 2
+	const lineWords = 3
 	if len(words)%lineWords != headerWords || words[1] != fmt.Sprint(len(words)/lineWords) {
 		return evidence.Missing[map[string]bool]("%s is corrupt", path)
 	}
@@ -165,7 +166,9 @@ func (d directories) hasHeld(replicas []replica) evidence.Fact {
 		held, known := c.held.Get()
 		if !known {
 			result = evidence.Unknown("%s", c.held.Reason())
-		} else if slices.ContainsFunc(replicas, func(r replica) bool { return held[r.name()] }) {
+			continue
+		}
+		if slices.ContainsFunc(replicas, func(r replica) bool { return held[r.name()] }) {
 			return evidence.Yes()
 		}
 	}

@@ -230,8 +230,8 @@ func (m *host) interrupted(cause error, step rendezvous.Step) (Result, error) {
 
 // preview ends a dry run. Its peers cannot see it, so none of them would propose a cluster.
 func (m *host) preview(ctx context.Context) (Result, error) {
-	m.next()
-	step := m.machine.Next(time.Now().Add(time.Hour)) // after all grace periods
+	m.next()                                          // starts the grace periods
+	step := m.machine.Next(time.Now().Add(time.Hour)) // after their end
 	switch step.Action {
 	case rendezvous.Propose, rendezvous.Format:
 		if m.mustListen() {
@@ -241,7 +241,8 @@ func (m *host) preview(ctx context.Context) (Result, error) {
 	case rendezvous.Fail:
 		return Result{}, m.disagreement(step.Disagreement)
 	case rendezvous.Join:
-		if joined, err := m.tryJoin(ctx, step.Address); joined || err != nil {
+		joined, err := m.tryJoin(ctx, step.Address)
+		if joined || err != nil {
 			return m.result, err
 		}
 	}
@@ -254,7 +255,8 @@ func (m *host) preview(ctx context.Context) (Result, error) {
 // newState returns the state of an empty node with a new directory id.
 func (m *host) newState() (rendezvous.State, error) {
 	id, err := kafkaid.New(m.Format.Random)
-	return rendezvous.State{Voter: rendezvous.Voter{Address: m.self, NodeID: m.Config.NodeID, DirectoryID: id}}, err
+	voter := rendezvous.Voter{Address: m.self, NodeID: m.Config.NodeID, DirectoryID: id}
+	return rendezvous.State{Voter: voter}, err
 }
 
 func (m *host) reset() error {

@@ -97,7 +97,8 @@ func (m *host) watch(ctx context.Context, leader *remote.Client, first *health.Q
 		if err != nil {
 			return err
 		}
-		if !replicas.Add(q) {
+		sameLeader := replicas.Add(q)
+		if !sameLeader {
 			return remote.Refuse(kmsg.DescribeQuorum, kerr.FencedLeaderEpoch.Code, nil)
 		}
 		view.behind = evidence.Of(voters.behind(q, id))

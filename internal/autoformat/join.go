@@ -54,7 +54,8 @@ func (n *node) manualOptions(cluster *backup.Backup) string {
 
 // join formats the node with the id of a cluster that the controller at address has reported.
 func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
-	id, level := cluster.Header.ClusterID, cluster.Image.MetadataVersion()
+	id := cluster.Header.ClusterID
+	level := cluster.Image.MetadataVersion()
 	o := n.joinOptions(id)
 	if n.Format.ClusterID == nil {
 		o.ClusterIDFrom = "the controller at " + address

@@ -99,7 +99,8 @@ func (m *host) respond(request kmsg.Request) kmsg.Response {
 		signal(m.wake[from.Address])
 	}
 	response := q.ResponseKind().(*kmsg.FetchResponse)
-	rendezvous.Message{Status: m.machine.Status(), Settings: m.settings, Offer: m.offer()}.Attach(&response.UnknownTags)
+	own := rendezvous.Message{Status: m.machine.Status(), Settings: m.settings, Offer: m.offer()}
+	own.Attach(&response.UnknownTags)
 	return response
 }
 

@@ -115,7 +115,9 @@ func readFstab(root fs.FS) evidence.Value[[]string] {
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
-		source, point, kind := unescape(fields[0]), unescape(fields[1]), fields[2]
+		source := unescape(fields[0])
+		point := unescape(fields[1])
+		kind := fields[2]
 		isVolume := filepath.IsAbs(point) && kind != "swap" && kind != "ignore"
 		boundToItself := filepath.Clean(source) == filepath.Clean(point)
 		if isVolume && !boundToItself {

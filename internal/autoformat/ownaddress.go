@@ -123,12 +123,13 @@ func (v addressView) leadsTo(address string, l config.Listener) bool {
 	bound, _ := v.resolved[l.Host].Get()
 	machine, _ := v.machine.Get()
 	bindsAll := slices.ContainsFunc(bound, netip.Addr.IsUnspecified)
-	return port == strconv.Itoa(l.Port) && v.resolvesOnlyTo(host, func(ip netip.Addr) bool {
+	isBound := func(ip netip.Addr) bool {
 		if bindsAll {
 			return ip.IsLoopback() || slices.Contains(machine, ip)
 		}
 		return slices.Contains(bound, ip)
-	})
+	}
+	return port == strconv.Itoa(l.Port) && v.resolvesOnlyTo(host, isBound)
 }
 
 // diagnose judges the view of a controller.
@@ -141,10 +142,11 @@ func (n *node) diagnose(v addressView) diagnosis {
 	}
 	if len(d.own) > 0 {
 		d.fixes = n.fixOwnEntries(d.own)
-		d.final = !slices.ContainsFunc(d.own, func(entry string) bool {
+		mayMove := func(entry string) bool {
 			isName := net.ParseIP(hostOf(entry)) == nil
 			return isName && !v.resolvesOnlyTo(hostOf(entry), netip.Addr.IsLoopback)
-		})
+		}
+		d.final = !slices.ContainsFunc(d.own, mayMove)
 	}
 	if cause := n.loopbackCause(v); cause != "" {
 		d.fixes = append(d.fixes, cause)
@@ -187,12 +189,14 @@ func (n *node) loopbackCause(v addressView) string {
 	}
 	bound := n.boundListener()
 	isName := !isLoopback(net.JoinHostPort(bound.Host, "0"))
-	if cause := mapped(bound.Host); isName && cause != "" {
+	cause := mapped(bound.Host)
+	if isName && cause != "" {
 		return fmt.Sprintf("no other machine reaches this node, because it listens on %s; in listeners, write %s://:%d",
 			cause, bound.Name, bound.Port)
 	}
 	advertisesHostName := n.Config.AdvertisedControllerListeners[0].Host == ""
-	if cause := mapped(hostOf(n.advertised())); n.self == "" && advertisesHostName && cause != "" {
+	cause = mapped(hostOf(n.advertised()))
+	if n.self == "" && advertisesHostName && cause != "" {
 		return "without a host in advertised.listeners, this node advertises the machine's name " + cause
 	}
 	return ""
@@ -200,7 +204,8 @@ func (n *node) loopbackCause(v addressView) string {
 
 // diagnoseAddress sets m.diagnosis.
 func (m *host) diagnoseAddress(ctx context.Context) {
-	d := m.diagnose(m.lookUpAddresses(ctx))
+	view := m.lookUpAddresses(ctx)
+	d := m.diagnose(view)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.diagnosis = d

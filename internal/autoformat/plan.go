@@ -18,7 +18,8 @@ import (
 // checkPlan reports what would stop the formatting, before any peer relies on this node. It returns the settings that
 // the initial voters must share, for a cluster of this release.
 func (n *node) checkPlan(release *features.Release) (rendezvous.Settings, error) {
-	o := n.forRelease(n.joinOptions(cmp.Or(n.required, kafkaid.String(uuid.UUID{1}))), release)
+	clusterID := cmp.Or(n.required, kafkaid.String(uuid.UUID{1})) // any id will do for a plan that is not applied
+	o := n.forRelease(n.joinOptions(clusterID), release)
 	if !n.bootstraps() {
 		o.Release = 0
 		o.Features = nil

@@ -68,10 +68,11 @@ func choiceOf(r report, ownLevels string) (c choice, ok bool) {
 	name := cmp.Or(r.offer, r.Settings[releaseSetting])
 	if name == "" { // kstorage start, which compares only the levels
 		levels := r.Settings[levelsSetting]
-		return choice{newestRelease, r.address, true}, levels != "" && levels != ownLevels
+		differs := levels != "" && levels != ownLevels
+		return choice{release: newestRelease, address: r.address, fixed: true}, differs
 	}
 	release, err := features.ParseRelease(name)
-	return choice{release, r.address, r.offer == ""}, err == nil
+	return choice{release: release, address: r.address, fixed: r.offer == ""}, err == nil
 }
 
 // guess returns the installed release if nothing shows that it is the server's, or nil.
@@ -107,14 +108,15 @@ func (n *node) chooseRelease(state rendezvous.State) (rendezvous.Settings, error
 		n.ignoreJar(n.Installed.Unsupported)
 	}
 	if guess := n.guess(); guess != nil && n.bootstraps() {
-		n.usesGuess = true
+		n.usesGuess = true // checkPlan reads it
 		if err := lower(guess); err != nil {
 			n.usesGuess = false
 			n.ignoreJar(err)
 		}
 	}
 	// The peers that have agreed to an interrupted proposal may be formatted by now, and then offer nothing.
-	if agreed, err := features.ParseRelease(state.Release); err == nil && !isGiven && agreed.Before(n.own.release) {
+	agreed, err := features.ParseRelease(state.Release)
+	if err == nil && !isGiven && agreed.Before(n.own.release) {
 		if err := lower(agreed); err != nil {
 			n.warn("the initial voters have agreed on Kafka %v, but %v", agreed, problem.All(err)[0])
 		}
@@ -171,8 +173,8 @@ func (m *host) agreeOnRelease() {
 	m.machine.SetSettings(settings)
 }
 
-// noteChoice keeps the release of a peer, also for the time when that is silent, or shows only that its levels are
-// equal. The caller holds m.mu.
+// noteChoice remembers the release of a peer. A later report may not show it, because the peer is silent, or has the
+// same levels by then. The caller holds m.mu.
 func (m *host) noteChoice(r *report) {
 	if !m.bootstraps() || m.own.release == nil || r.Kind != rendezvous.Waiting || r.Formatted {
 		return
@@ -182,7 +184,8 @@ func (m *host) noteChoice(r *report) {
 		return
 	}
 	m.choices[r.address] = peer
-	if m.DryRun && agreeOn(peer, true, []choice{m.own}) != peer { // the peer would follow this node if it could see it
+	wouldFollow := agreeOn(peer, true, []choice{m.own}) != peer
+	if m.DryRun && wouldFollow { // the peer cannot see a dry run
 		delete(r.Settings, releaseSetting)
 		delete(r.Settings, levelsSetting)
 	}

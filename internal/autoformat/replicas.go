@@ -31,7 +31,7 @@ func replicasOf(image *metadata.Image, broker int32) (replicas []replica) {
 	for topic := range image.AllTopics() {
 		for p := range image.Partitions(topic.ID) {
 			if p.Replicas.Contains(broker) {
-				replicas = append(replicas, replica{topic.Name, *p})
+				replicas = append(replicas, replica{topic: topic.Name, Partition: *p})
 			}
 		}
 	}
@@ -58,7 +58,8 @@ func (n *node) judgeReplicas(view clusterView) *problem.Problem {
 	id := n.Config.NodeID
 	var endangered []replica
 	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
-		if couldLead(&r.Partition, id, func() bool { return electsUncleanly(image, r.topic, n.Config) }) {
+		isUnclean := func() bool { return electsUncleanly(image, r.topic, n.Config) }
+		if couldLead(&r.Partition, id, isUnclean) {
 			endangered = append(endangered, r)
 		}
 	}

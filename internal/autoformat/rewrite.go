@@ -59,7 +59,8 @@ func (n *node) clusterLevel(ctx context.Context, clusterID string) evidence.Valu
 		go func() {
 			c := connect(address)
 			defer c.Close()
-			if r := ask(ctx, c, address, rendezvous.Status{}, clusterID); r.HasLeader && r.ClusterID == clusterID {
+			r := ask(ctx, c, address, rendezvous.Status{}, clusterID)
+			if r.HasLeader && r.ClusterID == clusterID {
 				levels <- askKnownLevel(ctx, c)
 			} else {
 				levels <- evidence.Missing[features.MetadataVersion]("%s", r.state())
@@ -68,7 +69,8 @@ func (n *node) clusterLevel(ctx context.Context, clusterID string) evidence.Valu
 	}
 	var level evidence.Value[features.MetadataVersion]
 	for range n.peers() {
-		if reported := <-levels; level.IsUnknown() {
+		reported := <-levels
+		if level.IsUnknown() {
 			level = reported
 		}
 	}

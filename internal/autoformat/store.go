@@ -34,7 +34,11 @@ func (s store) load(nodeID int32) rendezvous.State {
 	for _, name := range []string{formattedName, pendingName} {
 		state := rendezvous.State{Formatted: name == formattedName}
 		text, err := disk.OS.ReadFile(s.path(name))
-		if err == nil && json.Unmarshal(text, &state) == nil && state.NodeID == nodeID {
+		if err != nil {
+			continue
+		}
+		err = json.Unmarshal(text, &state)
+		if err == nil && state.NodeID == nodeID {
 			return state
 		}
 	}

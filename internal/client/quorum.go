@@ -143,7 +143,8 @@ func (q Quorum) watch(ctx context.Context, w *health.Watch, done func() bool) er
 		if err != nil {
 			return err
 		}
-		if sameLeader := w.Add(state); !sameLeader {
+		sameLeader := w.Add(state)
+		if !sameLeader {
 			return pendingf("the leader has changed")
 		}
 	}

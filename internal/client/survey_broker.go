@@ -92,7 +92,8 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Nod
 			if _, err := s.cluster.discovery.checkEndpointType(ctx, address); err != nil {
 				return
 			}
-			caughtUp[i] = s.awaitMetadata(ctx, nodeAt(address), s.view.Watch.Last.HighWatermark).IsYes()
+			applied := s.awaitMetadata(ctx, nodeAt(address), s.view.Watch.Last.HighWatermark)
+			caughtUp[i] = applied.IsYes()
 			if caughtUp[i] {
 				cancel()
 			}

@@ -46,7 +46,8 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
 	defer cancel()
 	v := s.view
-	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(s.addresses)), func(id int32) bool { return !s.needs(v.Node(id)) })
+	ids := slices.Sorted(maps.Keys(s.addresses))
+	ids = slices.DeleteFunc(ids, func(id int32) bool { return !s.needs(v.Node(id)) })
 	reports := make([]nodeReport, len(ids))
 	var requests sync.WaitGroup
 	for i, id := range ids {
@@ -55,7 +56,8 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	requests.Wait()
 	for i, r := range reports {
 		n := v.Node(ids[i])
-		if isOutdated := s.addRanges(n, r); isOutdated {
+		isOutdated := s.addRanges(n, r)
+		if isOutdated {
 			outdated = append(outdated, n.ID)
 		}
 		n.AppliesMetadata = r.appliesMetadata

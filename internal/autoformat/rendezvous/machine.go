@@ -87,7 +87,9 @@ func (m *Machine) Stored(state State) {
 func (m *Machine) SetSettings(settings Settings) { m.cfg.Settings = settings }
 
 // Status returns what the node reports.
-func (m *Machine) Status() Status { return Status{m.state.Voter, m.clusterID, m.state.Formatted} }
+func (m *Machine) Status() Status {
+	return Status{Voter: m.state.Voter, ClusterID: m.clusterID, Formatted: m.state.Formatted}
+}
 
 // Response takes the outcome of a request with the status sent. The host has one request in flight for each address.
 func (m *Machine) Response(address string, sent Status, r Response) {
@@ -141,7 +143,10 @@ func (m *Machine) Next(now time.Time) Step {
 		return m.join(now)
 	case !m.cfg.Bootstraps:
 		return Step{}
-	case !m.disagrees(now):
+	}
+	m.updateDisagreement(now)
+	switch {
+	case m.failAt.IsZero():
 		return m.bootstrap(now)
 	case now.Before(m.failAt):
 		return Step{}
@@ -196,15 +201,15 @@ func (m *Machine) bootstrap(now time.Time) Step {
 	return Step{}
 }
 
-// disagrees looks for a disagreement. One stays while its peer is silent, because that peer has failed on it too.
-func (m *Machine) disagrees(now time.Time) bool {
+// updateDisagreement sets failAt while a peer disagrees. A disagreement stays while its peer is silent, because that
+// peer has failed on it too.
+func (m *Machine) updateDisagreement(now time.Time) {
 	if d, found := m.findDisagreement(); found {
 		m.disagreement = d
 		m.failAt = cmp.Or(m.failAt, now.Add(grace))
 	} else if m.latest[m.disagreement.Address].Kind != Silent {
 		m.failAt = time.Time{}
 	}
-	return !m.failAt.IsZero()
 }
 
 func (m *Machine) findDisagreement() (Disagreement, bool) {
@@ -216,14 +221,15 @@ func (m *Machine) findDisagreement() (Disagreement, bool) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(m.cfg.Settings)) {
 			if theirs, ok := r.Settings[name]; ok && theirs != m.cfg.Settings[name] {
-				return Disagreement{address, name, m.cfg.Settings[name], theirs}, true
+				return Disagreement{Address: address, Setting: name, Own: m.cfg.Settings[name], Theirs: theirs}, true
 			}
 		}
 		if r.Address != address {
-			return Disagreement{address, "the address of that voter", address, r.Address}, true
+			return Disagreement{Address: address, Setting: "the address of that voter", Own: address, Theirs: r.Address}, true
 		}
 		if other, taken := nodes[r.NodeID]; taken {
-			return Disagreement{address, "the address of node.id " + strconv.Itoa(int(r.NodeID)), other, address}, true
+			setting := "the address of node.id " + strconv.Itoa(int(r.NodeID))
+			return Disagreement{Address: address, Setting: setting, Own: other, Theirs: address}, true
 		}
 		nodes[r.NodeID] = address
 	}
@@ -247,7 +253,9 @@ func (m *Machine) join(now time.Time) Step {
 			step = Step{Action: Join, Address: address}
 		}
 	}
-	if step.Action != Join || m.cfg.ClusterID != "" || len(m.latest) == len(m.cfg.Peers) {
+	askedAll := len(m.latest) == len(m.cfg.Peers)
+	mayDisagree := m.cfg.ClusterID == "" && !askedAll
+	if step.Action != Join || !mayDisagree {
 		return step
 	}
 	m.joinAt = cmp.Or(m.joinAt, now.Add(grace))
