@@ -189,7 +189,7 @@ func (r *settingsReader) fail(key, reason, fix string) {
 func (r *settingsReader) refuseUnsupported() {
 	keys, _ := r.Unsupported()
 	for _, key := range keys {
-		r.fail(key, "this protection is not supported yet",
+		r.fail(key, "kstorage does not implement this protection",
 			"run Apache Kafka on this node, or protect it in another way and remove the setting")
 	}
 	r.errs = errors.Join(r.errs, r.CheckSecurity())

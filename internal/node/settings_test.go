@@ -58,7 +58,7 @@ func TestSettingsAreRefused(t *testing.T) {
 	broker := strings.NewReplacer("broker,controller", "broker", ",CONTROLLER://0.0.0.0:9093", "").Replace(combined)
 	tls := controller + "ssl.keystore.location=../security/testdata/keystore.p12\nssl.keystore.password=changeit\n" +
 		"ssl.truststore.location=../security/testdata/truststore.p12\nssl.truststore.password=changeit\n"
-	const refused = ": this protection is not supported yet"
+	const refused = ": kstorage does not implement this protection"
 	tests := []struct {
 		reason, text string
 		want         []string // one error each
