@@ -18,6 +18,8 @@ DOC  = $(DESTDIR)$(PREFIX)/share/doc/kstorage
 
 # The release of Go for `make dist`. It is fixed, so that everybody gets the same checksums.
 DIST_GO := go1.26.8
+# Only the command line chooses a platform: build systems often have a PLATFORM in the environment.
+PLATFORM :=
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run check test service sim chaos gofmt lint vuln fuzz cover bench interop docs module \
@@ -53,9 +55,9 @@ install: ## After make build: install all below PREFIX (/usr/local), with DESTDI
 	done
 
 dist: export GOTOOLCHAIN := $(DIST_GO)
-dist: ## Build the files of a release in dist/: archives, packages, container images and SHA256SUMS.
+dist: ## Build a release's archives, packages and images in dist/; PLATFORM=linux/amd64 builds only one platform.
 	$(GO) -C release test ./...
-	$(GO) -C release run . $(TAGS)
+	$(GO) -C release run . $(TAGS) '$(PLATFORM)'
 
 run: build ## Start a standalone controller in ./data.
 	@exec bin/kstorage start --standalone --metrics-listen localhost:9404

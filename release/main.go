@@ -1,5 +1,5 @@
 // Command release builds the files of a release in dist/: for each platform an archive, for Linux also packages and
-// container images, and the checksums of all. `make dist` runs it.
+// container images, and the checksums of all. `make dist` runs it, for all platforms or for the one in PLATFORM.
 //
 // The files depend only on the commit and on the release of Go: all times are that of the commit, and names, owners and
 // settings of the machine are left out.
@@ -39,17 +39,47 @@ type release struct {
 // platform is a platform whose programs are installed in tree, as below /usr/local.
 type platform struct{ os, arch, tree string }
 
+func (p platform) String() string { return p.os + "/" + p.arch }
+
+// allPlatforms are the platforms of a release.
+var allPlatforms = []platform{
+	{os: "linux", arch: "amd64"},
+	{os: "linux", arch: "arm64"},
+	{os: "darwin", arch: "amd64"},
+	{os: "darwin", arch: "arm64"},
+}
+
+// choosePlatforms returns the platform with this name, or all platforms if the name is empty.
+func choosePlatforms(name string) ([]platform, error) {
+	if name == "" {
+		return allPlatforms, nil
+	}
+	var known []string
+	for _, p := range allPlatforms {
+		if p.String() == name {
+			return []platform{p}, nil
+		}
+		known = append(known, p.String())
+	}
+	return nil, fmt.Errorf("unknown PLATFORM %q: choose one of %s, or leave it out to build all",
+		name, strings.Join(known, ", "))
+}
+
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 2 {
-		log.Fatal("usage: make dist")
+	if len(os.Args) != 3 {
+		log.Fatal("usage: make dist [PLATFORM=OS/ARCH]")
 	}
-	if err := run(os.Args[1]); err != nil {
+	if err := run(os.Args[1], os.Args[2]); err != nil {
 		log.Fatal("make dist: ", err)
 	}
 }
 
-func run(tags string) error {
+func run(tags, platformName string) error {
+	platforms, err := choosePlatforms(platformName)
+	if err != nil {
+		return err
+	}
 	syscall.Umask(0o022)
 	if err := os.Chdir(".."); err != nil {
 		return err
@@ -91,10 +121,9 @@ func run(tags string) error {
 	if err := r.make("build", "BIN="+r.host()); err != nil {
 		return err
 	}
-	for _, p := range []platform{{os: "linux", arch: "amd64"}, {os: "linux", arch: "arm64"},
-		{os: "darwin", arch: "amd64"}, {os: "darwin", arch: "arm64"}} {
+	for _, p := range platforms {
 		if err := r.platform(p); err != nil {
-			return fmt.Errorf("%s/%s: %w", p.os, p.arch, err)
+			return fmt.Errorf("%s: %w", p, err)
 		}
 	}
 	return writeSums()

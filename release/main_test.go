@@ -1,6 +1,29 @@
 package main
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestChoosePlatforms(t *testing.T) {
+	for name, want := range map[string]string{
+		"":             "[linux/amd64 linux/arm64 darwin/amd64 darwin/arm64]",
+		"linux/amd64":  "[linux/amd64]",
+		"darwin/arm64": "[darwin/arm64]",
+	} {
+		got, err := choosePlatforms(name)
+		if err != nil || fmt.Sprint(got) != want {
+			t.Errorf("%q: %v, %v, want %s", name, got, err, want)
+		}
+	}
+	for _, name := range []string{"linux", "linux/386", "linux-amd64", "linux/amd64 linux/arm64"} {
+		got, err := choosePlatforms(name)
+		if err == nil || !strings.Contains(err.Error(), "linux/amd64, linux/arm64, darwin/amd64, darwin/arm64") {
+			t.Errorf("%q: %v, %v, want an error that lists the platforms", name, got, err)
+		}
+	}
+}
 
 func TestVersion(t *testing.T) {
 	for description, want := range map[string]string{
