@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
@@ -50,8 +51,10 @@ func TestCheckMigration(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := checkMigration(disk.OS, dir); (err != nil) != test.refused {
-			t.Errorf("%s: %v", test.reason, err)
-		}
+		synctest.Test(t, func(t *testing.T) { // storedlog.Read pauses before it reads a faulty log again
+			if err := checkMigration(disk.OS, dir); (err != nil) != test.refused {
+				t.Errorf("%s: %v", test.reason, err)
+			}
+		})
 	}
 }

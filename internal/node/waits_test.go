@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kstorage/internal/acl"
@@ -69,32 +70,34 @@ func TestWaitForAuthorization(t *testing.T) {
 
 // TestWaitForCertificate: a node whose certificate is refused says by whom, and which one it is.
 func TestWaitForCertificate(t *testing.T) {
-	for alert, want := range map[string]string{
-		"tls: expired certificate": "other nodes to accept its certificate. It is refused by h:9 (TLS: " +
-			"expired certificate). The certificate is ../security/testdata/keystore.p12 (",
-		"x509: that of the other node has expired": "Check that a majority of the controllers is running",
-	} {
-		tried := make(chan raft.Input)
-		dial := func(context.Context, string) (net.Conn, error) {
-			return nil, &wire.AuthError{TLS: true, Err: errors.New(alert)}
-		}
-		n := &node{raftLoop: &raftLoop{}}
-		n.peers = wire.NewPeers(wire.Self{}, dial, slog.New(slog.DiscardHandler), func(in raft.Input) { tried <- in })
-		n.settings = mustLoadSettings(t, combined+`listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL
+	synctest.Test(t, func(t *testing.T) {
+		for alert, want := range map[string]string{
+			"tls: expired certificate": "other nodes to accept its certificate. It is refused by h:9 (TLS: " +
+				"expired certificate). The certificate is ../security/testdata/keystore.p12 (",
+			"x509: that of the other node has expired": "Check that a majority of the controllers is running",
+		} {
+			tried := make(chan raft.Input)
+			dial := func(context.Context, string) (net.Conn, error) {
+				return nil, &wire.AuthError{TLS: true, Err: errors.New(alert)}
+			}
+			n := &node{raftLoop: &raftLoop{}}
+			n.peers = wire.NewPeers(wire.Self{}, dial, slog.New(slog.DiscardHandler), func(in raft.Input) { tried <- in })
+			n.settings = mustLoadSettings(t, combined+`listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL
 ssl.keystore.location=../security/testdata/keystore.p12
 ssl.keystore.password=changeit
 `)
-		n.peers.Send(raft.Send{
-			To:      raft.Destination{NodeID: raft.None - 1, Endpoint: raft.Endpoint{Host: "h", Port: 9}},
-			Request: &raft.VoteRequest{}, TimeoutMillis: 1000,
-		})
-		<-tried
-		got := n.waitsFor(&replica.View{Leader: raft.LeaderChanged{LeaderID: raft.None}, Image: metadata.NewImage()})
-		if !strings.Contains(got, want) {
-			t.Errorf("after %q it waits for %q", alert, got)
+			n.peers.Send(raft.Send{
+				To:      raft.Destination{NodeID: raft.None - 1, Endpoint: raft.Endpoint{Host: "h", Port: 9}},
+				Request: &raft.VoteRequest{}, TimeoutMillis: 1000,
+			})
+			<-tried
+			got := n.waitsFor(&replica.View{Leader: raft.LeaderChanged{LeaderID: raft.None}, Image: metadata.NewImage()})
+			if !strings.Contains(got, want) {
+				t.Errorf("after %q it waits for %q", alert, got)
+			}
+			n.peers.Close()
 		}
-		n.peers.Close()
-	}
+	})
 }
 
 // TestWaitForLeader: only a node that has no metadata yet can be one of a new cluster.
