@@ -58,6 +58,9 @@ func TestAlertsUseKnownMetrics(t *testing.T) {
 
 func TestAlertsFire(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
+		if os.Getenv("CI") == "true" {
+			t.Fatal(err) // .ci/run provides it
+		}
 		t.Skip("needs promtool, which comes with Prometheus")
 	}
 	if out, err := exec.Command("promtool", "test", "rules", "testdata/alerts_test.yml").CombinedOutput(); err != nil {
