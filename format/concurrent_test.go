@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -25,6 +26,7 @@ const otherProcess = "FORMAT_TEST_OTHER_PROCESS"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(otherProcess) == "" {
+		debug.SetGCPercent(400) // the heap is small, and the crash tests take half the time
 		os.Exit(m.Run())
 	}
 	for in := json.NewDecoder(os.Stdin); ; {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +30,7 @@ var total struct{ seeds, events, violations atomic.Int64 }
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	debug.SetGCPercent(400) // the heap is small, and a run takes a third less time
 	// All scenarios run in parallel, so that they end together.
 	must(flag.Set("test.parallel", strconv.Itoa(len(scenarios))))
 	if *durationFlag > 0 {
