@@ -75,7 +75,8 @@ func (q *quorum) respond(id int32, r kmsg.Request) kmsg.Response {
 	case *kmsg.UpdateFeaturesRequest:
 		out := kmsg.NewPtrUpdateFeaturesResponse()
 		out.ErrorMessage = kmsg.StringPtr("")
-		if q.refuse.Add(-1) >= 0 || !q.brokers && id != q.leader.Load() {
+		isStandby := !q.brokers && id != q.leader.Load()
+		if q.refuse.Add(-1) >= 0 || isStandby {
 			out.ErrorCode = kerr.NotController.Code
 			return out
 		}
@@ -243,6 +244,7 @@ func TestJSON(t *testing.T) {
 
 // A wrong address is reported within seconds, not after the timeout of a minute, and named.
 func TestAddresses(t *testing.T) {
+	t.Parallel()
 	q := startQuorum(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

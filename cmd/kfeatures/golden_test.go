@@ -37,6 +37,7 @@ const (
 // recorded output, and the test compares the request with that. DIFFERENCES.md lists the intended differences: a case
 // must differ in exactly these parts.
 func TestGolden(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob(filepath.Join(goldenDir, "*.txtar"))
 	if err != nil || len(files) != 247 {
 		t.Fatalf("%d recordings: %v", len(files), err)

@@ -31,12 +31,14 @@ import (
 // be repeated.
 func TestKill(t *testing.T) {
 	const rounds, quorums = 50, 3 // quorums at a time
+	t.Parallel()
+	program := kstorage(t)
 	var counts killCounts
 	t.Run("quorums", func(t *testing.T) {
 		for i := range quorums {
 			t.Run(strconv.Itoa(i), func(t *testing.T) {
 				t.Parallel()
-				q := newKillQuorum(t, &counts)
+				q := newKillQuorum(t, program, &counts)
 				random := rand.New(rand.NewPCG(uint64(i), 1)) // all else is up to the machine
 				for round := i; round < rounds && !t.Failed(); round += quorums {
 					q.round(round, random)
@@ -66,10 +68,8 @@ type killQuorum struct {
 	counts  *killCounts
 }
 
-func newKillQuorum(t *testing.T, counts *killCounts) *killQuorum {
+func newKillQuorum(t *testing.T, program string, counts *killCounts) *killQuorum {
 	t.Helper()
-	program, err := kstorage()
-	must(t, err)
 	q := &killQuorum{t, program, cluster.NewQuorum(nodetest.Scratch(t), 3, cluster.FastElections...), counts}
 	t.Cleanup(q.nodes.Kill)
 	must(t, q.nodes.Format(program, "-t", cluster.ID, "-r", features.LatestKafka.String()))
@@ -261,7 +261,8 @@ func (q *killQuorum) pairs(i int, torn bool) (pairs int) {
 			features.MetadataVersion(d.Data.FeatureLevel).SupportsClusterID():
 			levels++
 		case d.Type == "CLUSTER_ID_RECORD":
-			if pairs++; levels != 1 || d.Data.ClusterID != cluster.ID {
+			pairs++
+			if levels != 1 || d.Data.ClusterID != cluster.ID {
 				q.t.Errorf("node %d has the cluster id without the level:\n%s", i+1, out.String())
 			}
 		}

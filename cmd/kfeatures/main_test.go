@@ -7,43 +7,30 @@ import (
 	"os"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/programs"
 )
 
 func TestMain(m *testing.M) {
 	os.Setenv("GORACE", "atexit_sleep_ms=0") // else a program with the race detector sleeps a second before it ends
 	nodetest.DropPowerOverFiles()
-	flag.Set("test.parallel", "16") // they wait for timeouts, most of the time
-	testscript.Main(programs{m}, map[string]func(){program: main})
+	flag.Set("test.parallel", "8") // they wait for timeouts, most of the time
+	testscript.Main(m, map[string]func(){program: main})
 }
 
-// programs runs the tests, and then removes the program that they have built.
-type programs struct{ tests *testing.M }
-
-func (p programs) Run() int {
-	defer func() { os.RemoveAll(built) }()
-	return p.tests.Run()
+// kstorage returns the path of that program, which is alone in its directory.
+func kstorage(t *testing.T) string {
+	t.Helper()
+	path, err := programs.Build(t.TempDir(), "kstorage")
+	must(t, err)
+	return path
 }
-
-// built is the directory of the kstorage program, once it has been built.
-var built string
-
-// kstorage builds that program and returns its path.
-var kstorage = sync.OnceValues(func() (string, error) {
-	var err error
-	if built, err = os.MkdirTemp("", "kfeatures-test-"); err != nil {
-		return "", err
-	}
-	return cluster.Build(built)
-})
 
 // waiting matches what the program also prints when the machine is busy.
 var waiting = regexp.MustCompile(`(?m)^waiting (for|up to) .*\n`)

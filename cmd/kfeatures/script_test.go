@@ -30,8 +30,8 @@ var update = flag.Bool("update", false, "rewrite the texts that scripts compare 
 // and those of nodetest, for the cluster. CID is a cluster id, and LIST are three voters at P1 to P3 for kstorage
 // format.
 func TestScript(t *testing.T) {
-	node, err := kstorage()
-	must(t, err)
+	t.Parallel()
+	node := kstorage(t)
 	commands := map[string]func(*testscript.TestScript, bool, []string){
 		"exits": exits,
 		"refuses": func(ts *testscript.TestScript, neg bool, args []string) {
@@ -73,7 +73,8 @@ func records(ts *testscript.TestScript, neg bool, args []string) {
 			}
 		}
 		// Registrations can come at any time, so one log may end with some that the others lack.
-		if i > 0 && (!strings.HasPrefix(list, have) && !strings.HasPrefix(have, list) || lasting(list) != lasting(have)) {
+		diverges := !strings.HasPrefix(list, have) && !strings.HasPrefix(have, list)
+		if i > 0 && (diverges || lasting(list) != lasting(have)) {
 			ts.Fatalf("%s has other records than the directories before:\n%s\nthere are:\n%s", dir, list, have)
 		}
 		have = list

@@ -132,8 +132,8 @@ func TestSecurity(t *testing.T) {
 				}
 				return
 			}
-			if got.exit != 1 || got.stdout != "" || !strings.Contains(got.stderr, tt.err) ||
-				!strings.Contains(tt.err, "no such file") && !strings.Contains(got.stderr, address) {
+			lacksAddress := !strings.Contains(tt.err, "no such file") && !strings.Contains(got.stderr, address)
+			if got.exit != 1 || got.stdout != "" || !strings.Contains(got.stderr, tt.err) || lacksAddress {
 				t.Errorf("%+v", got)
 			}
 			for _, secret := range []string{"geheim", "changeit", "other-secret"} {

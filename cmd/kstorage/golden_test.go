@@ -32,6 +32,7 @@ const (
 // The program is called as kafka-storage.sh, and for an older release it lies in a distribution of that.
 // DIFFERENCES.md lists the intended differences: a case must differ in exactly these parts.
 func TestGolden(t *testing.T) {
+	t.Parallel()
 	latest, err := filepath.Glob(filepath.Join(goldenDir, "storage", "*.txtar"))
 	older, err2 := filepath.Glob(filepath.Join(goldenDir, "storage-*", "*.txtar"))
 	if err := errors.Join(err, err2); err != nil || len(latest) == 0 || len(older) == 0 {

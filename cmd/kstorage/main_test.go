@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"math/rand/v2"
 	"os"
 	"strconv"
@@ -22,6 +23,7 @@ func TestMain(m *testing.M) {
 	os.Setenv("GORACE", "atexit_sleep_ms=0")
 	nodetest.DropPowerOverFiles()
 	syscall.Umask(0o022)
+	flag.Set("test.parallel", "8") // the scripts wait for their nodes, most of the time
 	program := func() { os.Exit(run(os.Args[1:], testWorld())) }
 	testscript.Main(m, map[string]func(){
 		"kstorage":                 program,

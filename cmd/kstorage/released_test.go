@@ -58,8 +58,9 @@ func lockRecordedAddresses(e *testscript.Env) {
 	}
 }
 
-// forEachReleased runs a test for each recorded directory that has a file of this name.
+// forEachReleased runs a test for each recorded directory that has a file of this name, beside the other tests.
 func forEachReleased(t *testing.T, name string, test func(t *testing.T, dir string)) {
+	t.Parallel()
 	files, err := filepath.Glob("../../testdata/released/*/*/" + name)
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no recordings: %v", err)

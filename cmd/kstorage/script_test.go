@@ -35,6 +35,7 @@ var update = flag.Bool("update", false, "rewrite the texts that scripts compare 
 // and those of nodetest. CID is a cluster id, SNAPSHOT a file that Kafka 4.4.0 wrote, and KAFKA32 a directory with
 // the files of a cluster that Kafka 3.2 created.
 func TestScript(t *testing.T) {
+	t.Parallel()
 	self, err := os.Executable()
 	must(t, err)
 	commands := map[string]func(*testscript.TestScript, bool, []string){

@@ -44,7 +44,8 @@ func checkPassword(t *testing.T, choices []byte) {
 		must(t, os.WriteFile("args", []byte(c.file), 0o600))
 	}
 	out, rc := runInProcess(c.argv, c.env)
-	if strings.Contains(strings.ToLower(out), marker) || rc != 0 && out == "" {
+	failsSilently := rc != 0 && out == ""
+	if strings.Contains(strings.ToLower(out), marker) || failsSilently {
 		t.Errorf("kstorage %q with %q and the file %q exits %d and prints\n%s", c.argv, c.env, c.file, rc, out)
 	}
 }

@@ -64,7 +64,8 @@ func TestAutoSurvivesKills(t *testing.T) {
 				t.Errorf("round %d: %v\n%v", round, err, n.Fault("has the cluster id %q", id))
 			}
 		}
-		if q.Kill(); t.Failed() {
+		q.Kill()
+		if t.Failed() {
 			return
 		}
 	}

@@ -99,7 +99,7 @@ func TestStdout(t *testing.T) {
 				formattedNode(t)
 				script := strings.ReplaceAll(s.script, "X", command)
 				_, stderr, rc := shell(t, script)
-				if rc != s.rc || strings.Contains(stderr, "goroutine ") || s.stderr != "" && !strings.Contains(stderr, s.stderr) {
+				if rc != s.rc || strings.Contains(stderr, "goroutine ") || !strings.Contains(stderr, s.stderr) {
 					t.Errorf("%s exits %d, want %d, and says %s", script, rc, s.rc, stderr)
 				}
 				_, err := os.Stat("d3/meta.properties")
@@ -134,8 +134,8 @@ func TestStderr(t *testing.T) {
 			t.Run(tt.command+redirect, func(t *testing.T) {
 				formattedNode(t)
 				stdout, stderr, rc := shell(t, tt.command+redirect)
-				if rc != tt.rc || stderr != "" || !strings.Contains(stdout, tt.stdout) && tt.stdout != "-" ||
-					(stdout == "") != (tt.stdout == "") {
+				lacksText := !strings.Contains(stdout, tt.stdout) && tt.stdout != "-"
+				if rc != tt.rc || stderr != "" || lacksText || (stdout == "") != (tt.stdout == "") {
 					t.Errorf("exits %d, want %d, stdout %q, stderr %q", rc, tt.rc, stdout, stderr)
 				}
 				for _, dir := range []string{"d2", "d3"} {

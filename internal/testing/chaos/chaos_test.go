@@ -37,7 +37,7 @@ import (
 	"testing"
 	"time"
 
-	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/programs"
 )
 
 var (
@@ -50,6 +50,9 @@ func TestMain(m *testing.M) {
 	if code, ran := withOwnMounts(); ran {
 		os.Exit(code)
 	}
+	// The attacks mostly wait. They must not run beside TestChaos: the attackers would starve its proxies, which are in
+	// the same process.
+	flag.Set("test.parallel", "4")
 	var err error
 	if built, err = os.MkdirTemp("", "kstorage-chaos-"); err != nil {
 		panic(err)
@@ -66,7 +69,7 @@ var built string
 // this test has it. plain is the program as it is shipped.
 var (
 	kstorage = builder(buildFaulty)
-	plain    = builder(cluster.BuildPlain)
+	plain    = builder(func(dir string) (string, error) { return programs.BuildStatic(dir, "kstorage") })
 )
 
 func builder(build func(dir string) (string, error)) func() (string, error) {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/programs"
 )
 
 // buildFaulty builds the program with the main function of testdata/faulty, and without the minimum retention: hardly a
@@ -38,7 +39,7 @@ func buildFaulty(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return cluster.Build(dir, "-overlay="+overlay)
+	return programs.Build(dir, "kstorage", "-overlay="+overlay)
 }
 
 // TestLaggingNodeFetchesSnapshot shows that the nodes of TestChaos cut their logs under a node that has a fault.

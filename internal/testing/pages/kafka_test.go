@@ -16,9 +16,9 @@ func TestKafkaPages(t *testing.T) {
 	check(t, err)
 	logConfig, err := filepath.Abs(root + "interop/java/log4j2.properties")
 	check(t, err)
-	programs := build(t)
-	check(t, kafkajars.WriteScripts(programs, jars, logConfig))
-	checkPages(t, programs, func(steps []step) []step {
+	bin := build(t)
+	check(t, kafkajars.WriteScripts(bin, jars, logConfig))
+	checkPages(t, bin, func(steps []step) []step {
 		if !slices.ContainsFunc(steps, needsKafka) {
 			return nil
 		}

@@ -34,13 +34,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/programs"
 )
 
 const (
@@ -84,18 +84,19 @@ func TestPages(t *testing.T) {
 			t.Fatalf("the pages need %s: %v", program, err)
 		}
 	}
-	programs := build(t)
-	self, err := os.Executable()
-	check(t, err)
-	check(t, os.Symlink(self, filepath.Join(programs, "systemctl")))
-	t.Run("installed", func(t *testing.T) { checkInstalled(t, programs) })
-	checkPages(t, programs, func(steps []step) []step { return slices.DeleteFunc(steps, needsKafka) })
+	bin := build(t)
+	t.Run("installed", func(t *testing.T) { checkInstalled(t, bin) })
+	checkPages(t, bin, func(steps []step) []step { return slices.DeleteFunc(steps, needsKafka) })
 }
 
 func needsKafka(s step) bool { return s.needsKafka }
 
 // checkPages runs the steps that choose takes from each page.
-func checkPages(t *testing.T, programs string, choose func([]step) []step) {
+func checkPages(t *testing.T, bin string, choose func([]step) []step) {
+	self, err := os.Executable()
+	check(t, err)
+	check(t, os.Symlink(self, filepath.Join(bin, "systemctl")))
+
 	var all sync.WaitGroup // t.Parallel would run only as many pages as there are cores, but they mostly wait
 	for _, name := range pages(t) {
 		steps, err := loadSteps(name)
@@ -103,26 +104,19 @@ func checkPages(t *testing.T, programs string, choose func([]step) []step) {
 			t.Error(err)
 		} else if steps = choose(steps); len(steps) > 0 {
 			all.Go(func() {
-				t.Run(filepath.Base(name), func(t *testing.T) { checkPage(t, programs, name, steps) })
+				t.Run(filepath.Base(name), func(t *testing.T) { checkPage(t, bin, name, steps) })
 			})
 		}
 	}
 	all.Wait()
 }
 
-// build builds the programs with the flags of this test, so that most packages are in the build cache.
+// build returns a directory with the programs.
 func build(t *testing.T) string {
 	dir := t.TempDir()
-	args := []string{"build", "-o", dir + "/"}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			if s.Key == "-tags" || s.Key == "-race" {
-				args = append(args, s.Key+"="+s.Value)
-			}
-		}
-	}
-	if out, err := exec.Command("go", append(args, "kstorage/cmd/...")...).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	for _, name := range []string{"kstorage", "kfeatures"} {
+		_, err := programs.Build(dir, name)
+		check(t, err)
 	}
 	return dir
 }
@@ -181,10 +175,10 @@ func TestNoScaffolding(t *testing.T) {
 }
 
 // checkPage runs the steps of a page and compares their output.
-func checkPage(t *testing.T, programs, name string, steps []step) {
+func checkPage(t *testing.T, bin, name string, steps []step) {
 	examples, err := filepath.Abs(root + "examples")
 	check(t, err)
-	r := &runner{programs: programs, examples: examples, dir: nodetest.Scratch(t), outputs: t.TempDir()}
+	r := &runner{programs: bin, examples: examples, dir: nodetest.Scratch(t), outputs: t.TempDir()}
 	ended := r.run(t, steps)
 	page := read(t, name)
 	said, printed := ids{}, ids{}

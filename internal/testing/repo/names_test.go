@@ -4,12 +4,13 @@ import (
 	"flag"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
+
+	"kstorage/internal/testing/programs"
 )
 
 var record = flag.String("record", "", "record the names of this built `checkout`, which is named after its version")
@@ -24,9 +25,9 @@ func TestReleasedNames(t *testing.T) {
 		return
 	}
 	bin := t.TempDir()
-	build := exec.Command("go", "build", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w", "-o", bin, "./cmd/...")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	for _, name := range []string{"kstorage", "kfeatures"} {
+		_, err := programs.Build(bin, name)
+		must(t, err)
 	}
 	current := probeNames(t, bin)
 	files, err := filepath.Glob("testdata/released/*/names.txt")
