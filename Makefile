@@ -1,15 +1,19 @@
 # `make help` lists the targets.
 GO      ?= go
 TAGS    := urfave_cli_no_docs
-PKG     ?= ./...
 FUZZTIME ?= 10s
 SEEDS   ?= 500
 PREFIX  ?= /usr/local
 ROUNDS  ?= 200
 CHANGES ?= 50
-# Many tests wait for timers, so even two cores can run four at a time.
-JOBS    ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
+
+# go test starts packages in the order of its arguments. The longest come first, so that the others run while they wait.
+LONG := ./internal/testing/chaos ./internal/testing/pages ./cmd/kstorage ./cmd/kfeatures ./internal/node \
+  ./internal/testing/sim ./internal/testing/guards ./format
+PKG  ?= $(LONG) ./...
+# The first five of them wait for real nodes most of the time, so even two cores can test seven packages at a time.
+JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n + 5)))
 
 # Where `make build` puts the programs, and where there are some that run on this machine, to print the completions.
 BIN  = bin
@@ -68,8 +72,7 @@ check: gofmt ## Run gofmt, vet, staticcheck and the quick tests, in less than a 
 	$(GO) test -short -p 4 -skip "$$(echo '$(SLOW)' | tr ' ' '|')" -tags $(TAGS) $(PKG)
 
 test: ## Run all tests that need only Go, bash, curl and OpenSSL; RACE=1 with the race detector (needs a C compiler).
-	$(if $(RACE),CGO_ENABLED=1) $(GO) test $(if $(RACE),-race) -p $(JOBS) -parallel $(JOBS) -timeout 30m \
-	  -tags $(TAGS) $(PKG)
+	$(if $(RACE),CGO_ENABLED=1) $(GO) test $(if $(RACE),-race) -p $(JOBS) -timeout 30m -tags $(TAGS) $(PKG)
 
 service: build ## Run the systemd unit in a container; needs root and systemd-nspawn (Debian: systemd-container).
 	timeout 60 systemd-nspawn $(if $(wildcard /run/systemd/system),,--register=no --keep-unit) --quiet --directory=/ \
@@ -80,7 +83,7 @@ service: build ## Run the systemd unit in a container; needs root and systemd-ns
 
 sim: ## Simulate SEEDS (500) runs of clusters with faults, or as many as fit into DURATION.
 	$(GO) test -c -o bin/sim.test ./internal/testing/sim
-	cd internal/testing/sim && GOGC=400 ../../../bin/sim.test -test.run '^TestSim$$' \
+	cd internal/testing/sim && ../../../bin/sim.test -test.run '^TestSim$$' \
 	  $(if $(DURATION),-test.v -duration=$(DURATION),-seeds=$(SEEDS))
 
 chaos: ## Run clusters of real controllers with ROUNDS (200) faults each; SEED=n repeats the faults of another run.
@@ -120,8 +123,8 @@ bench: ## Run the benchmarks, and compare with Apache Kafka; needs Java 17 or ne
 	$(GO) test -tags $(TAGS) -run '^$$' -bench . -benchmem ./...
 	$(GO) run -tags $(TAGS),bench ./bench
 
-interop: ## Test with real Apache Kafka; needs Java 17 or newer, Maven and MIT Kerberos.
-	$(GO) test -tags $(TAGS),interop -count=1 -timeout 60m -parallel 3 -skip '^TestPages$$' \
+interop: ## Test with real Apache Kafka; needs Java 17 or newer, Maven, MIT Kerberos and root.
+	$(GO) run ./interop/runtests -tags $(TAGS),interop -count=1 -timeout 60m -parallel 3 -skip '^TestPages$$' \
 	  ./interop/... ./internal/testing/pages
 
 e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under traffic on three Kafka brokers.
