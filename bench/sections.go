@@ -30,6 +30,7 @@ var published = []section{
 	{"fencing", 60, measureFencing, nil},
 	{"topics", 65, measureTopics, nil},
 	{"scale", 60, measureScale, nil},
+	{"sizing", 100, measureSizing, nil},
 	{"logging", 28, measureLogging, nil},
 	{"backup", 75, measureBackup, nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
