@@ -35,7 +35,7 @@ type Attempt struct {
 	Remote  bool  // another machine has accepted the connection
 	Err     error // nil if the outcome is Untried or Accepted
 
-	// Empty is known if all that accepts connections there is one node that waits under --auto, with an empty disk.
+	// Empty is known if the only server at the address is a node that waits under --auto, with an empty disk.
 	Empty evidence.Value[rendezvous.Voter]
 }
 
@@ -92,7 +92,7 @@ func (s *Survey) Probe(ctx context.Context, dial wire.DialFunc, o Options) Attem
 	return attempts
 }
 
-// connect tries all addresses at once, because a dead host takes seconds.
+// connect adds an attempt for each address that has none yet. It tries all at once, because a dead host takes seconds.
 func (attempts Attempts) connect(ctx context.Context, dial wire.DialFunc, addresses []string) {
 	results := make([]Attempt, len(addresses))
 	var running sync.WaitGroup
@@ -118,7 +118,7 @@ func (s *Survey) probeBrokers(ctx context.Context, dial wire.DialFunc, o Options
 	o.Attempts.connect(ctx, dial, addresses)
 }
 
-// probeControllers is Probe, and also finds out where only an empty node has accepted the connection.
+// probeControllers is Probe, and also sets Empty for each controller address that has accepted the connection.
 func (c *Command) probeControllers(ctx context.Context, s *Survey, o Options) Attempts {
 	attempts := s.Probe(ctx, c.Dial, o)
 	addresses := s.controllerAddresses(o)
@@ -137,7 +137,8 @@ func (c *Command) probeControllers(ctx context.Context, s *Survey, o Options) At
 	return attempts
 }
 
-// findEmptyVoter asks each IP address of a name, because a running controller may share the name with an empty one.
+// findEmptyVoter returns the node that waits under --auto at an address, if no other server is there. It asks each IP
+// address of the name, because a running controller may share the name with an empty one.
 func (c *Command) findEmptyVoter(ctx context.Context, address string) evidence.Value[rendezvous.Voter] {
 	host, port, _ := net.SplitHostPort(address) // a connection has shown that it is well-formed
 	lookupCtx, cancel := context.WithTimeout(ctx, connectTimeout)
