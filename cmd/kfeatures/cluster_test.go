@@ -3,18 +3,22 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/cli"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/wire"
 )
 
 // quorum is three controllers, one of them active. group.version is at level 1 until an update.
@@ -29,18 +33,43 @@ type quorum struct {
 	late    atomic.Int32
 	silent  map[int32]*atomic.Int32 // nodes that say what they serve only so often
 	ctx     context.Context         // of the test
+	dial    wire.DialFunc           // nil: TCP
 }
 
-func startQuorum(t *testing.T) *quorum {
+func startQuorum(t *testing.T) *quorum { return newQuorum(t, nodetest.StartFake) }
+
+// onFakeTime runs a test with a quorum in memory, where a timeout passes at once. The test must use q.call and q.line.
+func onFakeTime(t *testing.T, test func(t *testing.T, q *quorum)) {
+	synctest.Test(t, func(t *testing.T) {
+		var network nodetest.Network
+		q := newQuorum(t, network.StartFake)
+		q.dial = network.Dial
+		test(t, q)
+	})
+}
+
+func newQuorum(t *testing.T, start func(testing.TB, *nodetest.Fake) *nodetest.Fake) *quorum {
 	q := &quorum{nodes: map[int32]*nodetest.Fake{}, lag: map[int32]*atomic.Int32{},
 		silent: map[int32]*atomic.Int32{}, ctx: t.Context()}
 	q.leader.Store(2)
 	for id := int32(1); id <= 3; id++ {
 		q.level[id].Store(1)
-		q.nodes[id] = nodetest.StartFake(t,
-			&nodetest.Fake{Respond: func(r kmsg.Request) kmsg.Response { return q.respond(id, r) }})
+		q.nodes[id] = start(t, &nodetest.Fake{Respond: func(r kmsg.Request) kmsg.Response { return q.respond(id, r) }})
 	}
 	return q
+}
+
+// call runs the program in the network of the quorum.
+func (q *quorum) call(env map[string]string, args ...string) outcome {
+	w := cli.Machine()
+	w.CalledAs = program
+	w.Dial = q.dial
+	return callIn(w, env, args...)
+}
+
+// line is call with all arguments in one string.
+func (q *quorum) line(format string, args ...any) outcome {
+	return q.call(nil, strings.Fields(fmt.Sprintf(format, args...))...)
 }
 
 func (q *quorum) addresses(ids ...int32) string {
@@ -112,7 +141,7 @@ func TestControllers(t *testing.T) {
 	}
 }
 
-// enough is a --timeout that passes in a test. All that comes before it must be done by then, also on a busy machine.
+// enough is a --timeout that passes on fake time.
 const enough = 10 * time.Second
 
 // once returns the file of a client configuration whose backoff leaves no time for a second try.
@@ -162,48 +191,50 @@ func TestNodeID(t *testing.T) {
 func TestWait(t *testing.T) {
 	for _, option := range []string{"--bootstrap-controller", "--bootstrap-server"} {
 		t.Run(option, func(t *testing.T) {
-			t.Parallel()
-			q := startQuorum(t)
-			q.brokers = option == "--bootstrap-server"
-			q.lag[3] = new(atomic.Int32)
-			q.lag[3].Store(5)
-			q.late.Store(2)
-			got := line("%s %s upgrade --feature group.version=2 --wait", option, q.addresses(1))
-			want := "group.version was upgraded to 2.\nReported by every node: 1 at " + q.addresses(1) + ", 2 at " +
-				q.addresses(2) + ", 3 at " + q.addresses(3) + ".\n"
-			if got.exit != 0 || got.stdout != want {
-				t.Errorf("%+v", got)
-			}
-			got = line("%s %s upgrade --feature group.version=3 --wait --timeout %v", option, q.addresses(1), enough)
-			if got.exit != 1 || got.stdout != "group.version was upgraded to 3.\n" ||
-				!strings.Contains(got.stderr, "node 3 at "+q.addresses(3)+" reports group.version=2") ||
-				strings.Contains(got.stderr, "node 2") {
-				t.Errorf("%+v", got)
-			}
-			got = line("%s %s upgrade --feature group.version=3 --wait --dry-run", option, q.addresses(1))
-			if got.exit != 1 || got.stdout != "" || !strings.Contains(got.stderr, "--dry-run") {
-				t.Errorf("%+v", got)
-			}
-			got = call(map[string]string{"KFEATURES_WAIT": "true"},
-				strings.Fields(option+" "+q.addresses(1)+" upgrade --feature group.version=3 --dry-run")...)
-			if got.exit != 0 || got.stdout != "group.version can be upgraded to 3.\n" {
-				t.Errorf("%+v", got)
-			}
+			onFakeTime(t, func(t *testing.T, q *quorum) {
+				q.brokers = option == "--bootstrap-server"
+				q.lag[3] = new(atomic.Int32)
+				q.lag[3].Store(5)
+				q.late.Store(2)
+				got := q.line("%s %s upgrade --feature group.version=2 --wait", option, q.addresses(1))
+				want := "group.version was upgraded to 2.\nReported by every node: 1 at " + q.addresses(1) + ", 2 at " +
+					q.addresses(2) + ", 3 at " + q.addresses(3) + ".\n"
+				if got.exit != 0 || got.stdout != want {
+					t.Errorf("%+v", got)
+				}
+				got = q.line("%s %s upgrade --feature group.version=3 --wait --timeout %v", option,
+					q.addresses(1), enough)
+				if got.exit != 1 || got.stdout != "group.version was upgraded to 3.\n" ||
+					!strings.Contains(got.stderr, "node 3 at "+q.addresses(3)+" reports group.version=2") ||
+					strings.Contains(got.stderr, "node 2") {
+					t.Errorf("%+v", got)
+				}
+				got = q.line("%s %s upgrade --feature group.version=3 --wait --dry-run", option, q.addresses(1))
+				if got.exit != 1 || got.stdout != "" || !strings.Contains(got.stderr, "--dry-run") {
+					t.Errorf("%+v", got)
+				}
+				got = q.call(map[string]string{"KFEATURES_WAIT": "true"},
+					strings.Fields(option+" "+q.addresses(1)+" upgrade --feature group.version=3 --dry-run")...)
+				if got.exit != 0 || got.stdout != "group.version can be upgraded to 3.\n" {
+					t.Errorf("%+v", got)
+				}
+			})
 		})
 	}
 }
 
 // If the timeout interrupts a query, the error has the result of the previous one.
 func TestWaitCutShort(t *testing.T) {
-	t.Parallel()
-	q := startQuorum(t)
-	q.lag[3], q.silent[3] = new(atomic.Int32), new(atomic.Int32)
-	q.silent[3].Store(2)
-	got := line("--bootstrap-controller %s upgrade --feature group.version=2 --wait --timeout %v", q.addresses(1), enough)
-	want := "last error: node 3 at " + q.addresses(3) + " reports group.version=1\n"
-	if got.exit != 1 || !strings.Contains(got.stderr, want) || q.silent[3].Load() >= 0 {
-		t.Errorf("%+v", got)
-	}
+	onFakeTime(t, func(t *testing.T, q *quorum) {
+		q.lag[3], q.silent[3] = new(atomic.Int32), new(atomic.Int32)
+		q.silent[3].Store(2)
+		got := q.line("--bootstrap-controller %s upgrade --feature group.version=2 --wait --timeout %v",
+			q.addresses(1), enough)
+		want := "last error: node 3 at " + q.addresses(3) + " reports group.version=1\n"
+		if got.exit != 1 || !strings.Contains(got.stderr, want) || q.silent[3].Load() >= 0 {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 func TestJSON(t *testing.T) {
@@ -285,48 +316,49 @@ func TestAddresses(t *testing.T) {
 // A node that hangs does not use up the time of the others, neither of the next addresses nor of those that --wait
 // asks.
 func TestNodeThatHangs(t *testing.T) {
-	t.Parallel()
-	q := startQuorum(t)
-	release := make(chan struct{})
-	t.Cleanup(func() { close(release) })
-	q.nodes[1].Respond = func(kmsg.Request) kmsg.Response { <-release; return nil }
-	got := line("--bootstrap-controller %s describe --timeout %v", q.addresses(1, 2), enough)
-	if got.exit != 0 {
-		t.Errorf("%+v", got)
-	}
-	got = line("--bootstrap-controller %s upgrade --feature group.version=2 --wait --timeout %v", q.addresses(2), enough)
-	if got.exit != 1 || got.stdout != "group.version was upgraded to 2.\n" ||
-		!strings.Contains(got.stderr, "node 1 at ") || strings.Contains(got.stderr, "node 2") ||
-		strings.Contains(got.stderr, "node 3") {
-		t.Errorf("%+v", got)
-	}
+	onFakeTime(t, func(t *testing.T, q *quorum) {
+		release := make(chan struct{})
+		t.Cleanup(func() { close(release) })
+		q.nodes[1].Respond = func(kmsg.Request) kmsg.Response { <-release; return nil }
+		got := q.line("--bootstrap-controller %s describe --timeout %v", q.addresses(1, 2), enough)
+		if got.exit != 0 {
+			t.Errorf("%+v", got)
+		}
+		got = q.line("--bootstrap-controller %s upgrade --feature group.version=2 --wait --timeout %v",
+			q.addresses(2), enough)
+		if got.exit != 1 || got.stdout != "group.version was upgraded to 2.\n" ||
+			!strings.Contains(got.stderr, "node 1 at ") || strings.Contains(got.stderr, "node 2") ||
+			strings.Contains(got.stderr, "node 3") {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 // If a response is lost, the request is repeated, because an update is idempotent.
 func TestLostResponse(t *testing.T) {
-	t.Parallel()
-	q := startQuorum(t)
-	var lost atomic.Bool
-	respond := q.nodes[2].Respond
-	q.nodes[2].Respond = func(r kmsg.Request) kmsg.Response {
-		a := respond(r)
-		if r.Key() == kmsg.UpdateFeatures.Int16() && !lost.Swap(true) {
-			return nil
+	onFakeTime(t, func(t *testing.T, q *quorum) {
+		var lost atomic.Bool
+		respond := q.nodes[2].Respond
+		q.nodes[2].Respond = func(r kmsg.Request) kmsg.Response {
+			a := respond(r)
+			if r.Key() == kmsg.UpdateFeatures.Int16() && !lost.Swap(true) {
+				return nil
+			}
+			return a
 		}
-		return a
-	}
-	got := line("--bootstrap-controller %s upgrade --feature group.version=2", q.addresses(2))
-	if got.exit != 0 || got.stdout != "group.version was upgraded to 2.\n" {
-		t.Errorf("%+v", got)
-	}
-	q.refuse.Store(1000) // its record may be there, and win over the loss of the leadership
-	for option, warns := range map[string]bool{"": true, " --dry-run": false} {
-		got = line("--bootstrap-controller %s upgrade --feature group.version=3%s --timeout %v",
-			q.addresses(2), option, enough)
-		if got.exit != 1 || strings.Contains(got.stderr, "may have been made anyway") != warns {
+		got := q.line("--bootstrap-controller %s upgrade --feature group.version=2", q.addresses(2))
+		if got.exit != 0 || got.stdout != "group.version was upgraded to 2.\n" {
 			t.Errorf("%+v", got)
 		}
-	}
+		q.refuse.Store(1000) // its record may be there, and win over the loss of the leadership
+		for option, warns := range map[string]bool{"": true, " --dry-run": false} {
+			got = q.line("--bootstrap-controller %s upgrade --feature group.version=3%s --timeout %v",
+				q.addresses(2), option, enough)
+			if got.exit != 1 || strings.Contains(got.stderr, "may have been made anyway") != warns {
+				t.Errorf("%+v", got)
+			}
+		}
+	})
 }
 
 // Version 1 of the response has a result for each feature.

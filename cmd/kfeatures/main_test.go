@@ -47,9 +47,15 @@ func call(env map[string]string, args ...string) outcome { return callAs(program
 
 // callAs is call by another name.
 func callAs(name string, env map[string]string, args ...string) outcome {
-	var stdout, stderr bytes.Buffer
 	w := cli.Machine()
-	w.CalledAs, w.Stdout, w.Stderr = name, &stdout, &stderr
+	w.CalledAs = name
+	return callIn(w, env, args...)
+}
+
+// callIn is call in another world.
+func callIn(w cli.World, env map[string]string, args ...string) outcome {
+	var stdout, stderr bytes.Buffer
+	w.Stdout, w.Stderr = &stdout, &stderr
 	w.Env = func(name string) (string, bool) { v, ok := env[name]; return v, ok }
 	start := time.Now()
 	exit := run(args, w)

@@ -23,7 +23,7 @@ type Fake struct {
 	SASL    *SASLUser   // nil: no authentication
 	Respond func(q kmsg.Request) kmsg.Response
 
-	listener    net.Listener
+	address     *net.TCPAddr
 	mu          sync.Mutex
 	requests    []kmsg.Request     // all so far, in order
 	instances   map[uuid.UUID]bool // the client instance ids of all flexible request headers so far
@@ -34,27 +34,32 @@ type Fake struct {
 // StartFake makes n listen until the end of the test.
 func StartFake(t testing.TB, n *Fake) *Fake {
 	t.Helper()
-	var err error
-	n.listener, err = net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	n.open, n.instances = map[net.Conn]bool{}, map[uuid.UUID]bool{}
-	n.connections.Add(1)
-	go func() {
-		defer n.connections.Done()
+	n.start(t, listener.Addr().(*net.TCPAddr))
+	var accepting sync.WaitGroup
+	accepting.Go(func() {
 		for {
-			conn, err := n.listener.Accept()
+			conn, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			n.mu.Lock()
-			n.open[conn] = true
-			n.connections.Add(1)
-			n.mu.Unlock()
-			go n.serve(conn)
+			n.accept(conn)
 		}
-	}()
+	})
 	t.Cleanup(func() {
-		n.listener.Close()
+		listener.Close()
+		accepting.Wait()
+	})
+	return n
+}
+
+// start prepares n for connections, and closes them at the end of the test.
+func (n *Fake) start(t testing.TB, address *net.TCPAddr) {
+	n.address = address
+	n.open = map[net.Conn]bool{}
+	n.instances = map[uuid.UUID]bool{}
+	t.Cleanup(func() {
 		n.mu.Lock()
 		for conn := range n.open {
 			conn.Close()
@@ -62,17 +67,22 @@ func StartFake(t testing.TB, n *Fake) *Fake {
 		n.mu.Unlock()
 		n.connections.Wait()
 	})
-	return n
+}
+
+func (n *Fake) accept(conn net.Conn) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.open[conn] = true
+	n.connections.Go(func() { n.serve(conn) })
 }
 
 // Address returns the listener's address.
-func (n *Fake) Address() string { return n.listener.Addr().String() }
+func (n *Fake) Address() string { return n.address.String() }
 
 // Port returns the listener's port.
-func (n *Fake) Port() int32 { return int32(n.listener.Addr().(*net.TCPAddr).Port) }
+func (n *Fake) Port() int32 { return int32(n.address.Port) }
 
 func (n *Fake) serve(conn net.Conn) {
-	defer n.connections.Done()
 	defer func() {
 		n.mu.Lock()
 		delete(n.open, conn)
