@@ -10,6 +10,13 @@ import (
 	"kstorage/internal/raft"
 )
 
+// firstSeeds has the seed at which the search for a rare bug begins: one that has caught it. If a change of the
+// simulation outdates it, the search only takes longer.
+var firstSeeds = map[string]uint64{
+	"votes requested with an unsynced log":              99,
+	"an unformatted voter asks only some of the others": 364,
+}
+
 // Each bug is caught within the given number of seeds of a scenario, by a violation that names it.
 func TestPlantedBugs(t *testing.T) {
 	tests := []struct {
@@ -67,7 +74,8 @@ func TestPlantedBugs(t *testing.T) {
 		t.Run(tt.bug, func(t *testing.T) {
 			t.Parallel()
 			i := slices.IndexFunc(scenarios, func(s *scenario) bool { return s.name == tt.scenario })
-			for seed := range tt.seeds {
+			for n := range tt.seeds {
+				seed := (firstSeeds[tt.bug] + n) % tt.seeds
 				r := run(scenarios[i], seed, tt.plant(), nil)
 				if r.violation == "" {
 					continue
