@@ -1,8 +1,8 @@
 // Package interop tests kstorage and kfeatures against real Apache Kafka. Kafka's tools and servers read what kstorage
 // wrote, and kstorage reads what they wrote. kfeatures and kafka-features send the same requests to clusters of both.
 //
-//	make interop                                        all tests
-//	go test -tags interop ./interop -run TestRoll       one test
+//	make interop                                              all tests
+//	go test -count=1 -tags interop ./interop -run TestRoll    one test
 //
 // The build tag keeps these tests out of `go test ./...`, which needs only Go. They need a JDK, version 17 or newer,
 // and Maven until the jars are fetched. If one of them is missing, the tests fail and name it: a skipped interop test

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/internal/testing/programs"
 	"kstorage/interop/kafkajars"
 )
 
@@ -26,7 +27,8 @@ var lab struct {
 
 func TestMain(m *testing.M) {
 	var err error
-	if lab.scratch, err = os.MkdirTemp("", "kstorage-interop-"); err == nil {
+	lab.scratch, err = os.MkdirTemp("", "kstorage-interop-")
+	if err == nil {
 		err = fillLab()
 	}
 	code := 1
@@ -45,7 +47,8 @@ func fillLab() error {
 	if err != nil {
 		return err
 	}
-	if lab.logConfig, err = filepath.Abs("java/log4j2.properties"); err != nil {
+	lab.logConfig, err = filepath.Abs("java/log4j2.properties")
+	if err != nil {
 		return err
 	}
 	lab.classes = filepath.Join(lab.scratch, "classes")
@@ -57,16 +60,18 @@ func fillLab() error {
 	lab.kafka = newRelease(version, jars)
 	lab.tools = &toolHost{}
 
-	for name, path := range map[string]*string{"kstorage": &lab.kstorage, "kfeatures": &lab.kfeatures} {
-		if *path = os.Getenv("INTEROP_" + strings.ToUpper(name)); *path != "" {
-			continue
-		}
-		*path = filepath.Join(lab.scratch, name)
-		build := exec.Command("go", "build", "-ldflags=-w", "-tags", "urfave_cli_no_docs", "-o", *path, "./cmd/"+name)
-		build.Dir = ".."
-		if out, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w\n%s", name, err, out)
-		}
+	lab.kstorage, err = programUnderTest("kstorage")
+	if err != nil {
+		return err
 	}
-	return nil
+	lab.kfeatures, err = programUnderTest("kfeatures")
+	return err
+}
+
+// programUnderTest builds a program, unless the environment names one.
+func programUnderTest(name string) (string, error) {
+	if path := os.Getenv("INTEROP_" + strings.ToUpper(name)); path != "" {
+		return path, nil
+	}
+	return programs.Build(lab.scratch, name)
 }

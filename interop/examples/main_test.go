@@ -23,7 +23,7 @@ import (
 	"syscall"
 	"testing"
 
-	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/programs"
 	"kstorage/interop/kafkajars"
 )
 
@@ -71,7 +71,7 @@ func runOuter(m *testing.M) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	program, err = cluster.BuildPlain(dir)
+	program, err = programs.BuildStatic(dir, "kstorage")
 	if err != nil {
 		return err
 	}
