@@ -31,25 +31,21 @@ func run(args []string, world cli.World) int {
 	return s.Run(s.grammar(), args)
 }
 
-// Names of options.
+// Names of the options that the grammar refers to. Package cli has more of them.
 const (
-	nodeID         = "node-id"
-	feature        = "feature"
-	metadata       = "metadata"
-	releaseVersion = "release-version"
-	unsafe         = "unsafe"
-	dryRun         = "dry-run"
-	wait           = "wait"
-	latest         = "latest"
+	optionLatest = "latest"
+	optionUnsafe = "unsafe"
+	optionWait   = "wait"
 )
 
 func (s *session) grammar() *cli.Grammar {
+	cluster := new(cli.ClusterOptions) // these options stand before the command
 	return &cli.Grammar{
 		App: cli.NewApp(&urfave.App{
 			Name:      program,
 			Usage:     "kfeatures shows and changes the feature levels of an Apache Kafka cluster.",
 			UsageText: "kfeatures --bootstrap-server ADDRESSES COMMAND [OPTIONS]",
-			Flags:     cli.ClusterFlags(),
+			Flags:     s.ClusterFlags(cluster),
 			Description: `Run kfeatures COMMAND --help for the options of a command. An option can also be set by the
 environment variable named beside it.
 
@@ -60,48 +56,47 @@ Example:
   kfeatures --bootstrap-controller localhost:9093 plan
   kfeatures --bootstrap-controller localhost:9093 upgrade --latest --wait`,
 			Commands: []*urfave.Command{
-				s.describeCommand(),
-				s.upgradeCommand(),
-				s.downgradeCommand(),
-				s.disableCommand(),
+				s.describeCommand(cluster),
+				s.upgradeCommand(cluster),
+				s.downgradeCommand(cluster),
+				s.disableCommand(cluster),
 				cli.VersionMapping(s.Session, s.explain),
 				cli.FeatureDependencies(s.Session, s.explain),
-				s.planCommand(),
+				s.planCommand(cluster),
 				cli.Completion(s.Session, nil),
 				cli.Version(s.Session, version),
 			},
 		}),
 		Exclusive: [][]string{
-			{cli.BootstrapServer, cli.BootstrapController}, {dryRun, wait},
-			{latest, releaseVersion}, {latest, feature}, {latest, metadata},
+			{cli.BootstrapServer, cli.BootstrapController},
+			{cli.DryRun, optionWait},
+			{optionLatest, cli.ReleaseVersion},
+			{optionLatest, cli.Feature},
+			{optionLatest, cli.Metadata},
 		},
 		// The environment never decides what a command changes.
 		ArgumentsOnly: map[string][]string{
-			"upgrade":              {feature, metadata, releaseVersion, latest},
-			"plan":                 {releaseVersion},
-			"downgrade":            {feature, metadata, releaseVersion, unsafe},
-			"disable":              {feature, unsafe},
-			"feature-dependencies": {feature},
+			upgrade:                {cli.Feature, cli.Metadata, cli.ReleaseVersion, optionLatest},
+			downgrade:              {cli.Feature, cli.Metadata, cli.ReleaseVersion, optionUnsafe},
+			disable:                {cli.Feature, optionUnsafe},
+			"plan":                 {cli.ReleaseVersion},
+			"feature-dependencies": {cli.Feature},
 		},
 	}
 }
 
-func text(name, usage string) urfave.Flag { return &urfave.StringFlag{Name: name, Usage: usage} }
-
-func onOff(name, usage string) urfave.Flag { return &urfave.BoolFlag{Name: name, Usage: usage} }
-
 // cluster returns the cluster that the options name.
-func (s *session) cluster(ctx *urfave.Context) (*client.Cluster, error) {
-	if ctx.String(cli.BootstrapServer) == "" && ctx.String(cli.BootstrapController) == "" {
+func (s *session) cluster(o *cli.ClusterOptions) (*client.Cluster, error) {
+	if !o.HasBootstrap() {
 		return nil, &problem.Problem{
 			Verbatim: true,
 			What: "Command line error: You must specify either --bootstrap-controller or --bootstrap-server.. " +
 				"Type --help for help.",
 			Fix: fmt.Sprintf("pass it before the command: %s --%s localhost:9092 %s",
-				program, cli.BootstrapServer, ctx.Command.Name),
+				program, cli.BootstrapServer, s.Command),
 		}
 	}
-	return s.Cluster(ctx, version)
+	return s.Cluster(o, version)
 }
 
 // explain replaces the errors of package features by problems that a person can act on.
@@ -112,11 +107,12 @@ func (s *session) explain(err error) error {
 func (s *session) explainOne(err error) error {
 	switch e := err.(type) {
 	case *features.UnknownVersionError:
-		return &problem.Problem{Verbatim: true, What: e.Error(), Where: cmp.Or(s.From[metadata], s.From[releaseVersion])}
+		from := cmp.Or(s.From[cli.Metadata], s.From[cli.ReleaseVersion])
+		return &problem.Problem{Verbatim: true, What: e.Error(), Where: from}
 	case *features.UnsupportedFeatureError:
-		return &problem.Problem{Verbatim: true, What: e.Error(), Where: "--" + feature}
+		return &problem.Problem{Verbatim: true, What: e.Error(), Where: "--" + cli.Feature}
 	case *features.SyntaxError, *features.UnknownLevelError:
-		return &problem.Problem{What: e.Error(), Where: "--" + feature}
+		return &problem.Problem{What: e.Error(), Where: "--" + cli.Feature}
 	}
 	return err
 }

@@ -13,39 +13,47 @@ import (
 	"kstorage/internal/client"
 )
 
-func (s *session) describeCommand() *urfave.Command {
+// describeOptions are the options of describe.
+type describeOptions struct {
+	*cli.ClusterOptions
+	nodeID cli.Text
+}
+
+func (s *session) describeCommand(cluster *cli.ClusterOptions) *urfave.Command {
+	o := &describeOptions{ClusterOptions: cluster}
 	return &urfave.Command{
 		Name:      "describe",
 		Usage:     "Show the feature levels of the cluster.",
 		UsageText: "kfeatures --bootstrap-server ADDRESSES describe [--node-id ID]",
 		Flags: []urfave.Flag{
-			text(nodeID, "Ask the node with this `ID`. Default: any node."),
-			cli.TimeoutFlag(),
+			s.Text(&o.nodeID, urfave.StringFlag{Name: "node-id",
+				Usage: "Ask the node with this `ID`. Default: any node."}),
+			s.TimeoutFlag(cluster),
 		},
 		Description: `It prints the lowest and the highest level of each feature that the node supports, and the
 finalized level, which the cluster uses.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 describe`,
-		Action: s.describe,
+		Action: func(ctx *urfave.Context) error { return s.describe(ctx.Context, o) },
 	}
 }
 
-func (s *session) describe(ctx *urfave.Context) error {
+func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	id := int32(client.AnyNode)
-	if ctx.IsSet(nodeID) {
+	if o.nodeID.IsSet() {
 		var err error
-		id, err = cli.NodeID(ctx.String(nodeID), s.From[nodeID])
+		id, err = cli.NodeID(o.nodeID.Value, o.nodeID.From)
 		if err != nil {
 			return err
 		}
 	}
-	cluster, err := s.cluster(ctx)
+	cluster, err := s.cluster(o.ClusterOptions)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	d, err := cluster.Features().Describe(context.Background(), id)
+	d, err := cluster.Features().Describe(ctx, id)
 	if err != nil {
 		return s.explain(err)
 	}
@@ -77,22 +85,31 @@ func levelText(feature string, level int16) string {
 	return fmt.Sprintf("UNKNOWN %d", level)
 }
 
-func (s *session) descriptionDocument(d client.Description) any {
-	type row struct {
-		Name      string `json:"name"`
-		Min       int16  `json:"supportedMinVersion"`
-		Max       int16  `json:"supportedMaxVersion"`
-		Finalized int16  `json:"finalizedVersionLevel"`
-		// The names of the levels, for metadata.version only.
-		MinName       string `json:"supportedMinName,omitempty"`
-		MaxName       string `json:"supportedMaxName,omitempty"`
-		FinalizedName string `json:"finalizedName,omitempty"`
-	}
-	rows := []row{}
+// describeResult is the JSON document of describe.
+type describeResult struct {
+	cli.Document
+	Epoch    *int64         `json:"epoch"`
+	Features []featureRange `json:"features"`
+}
+
+type featureRange struct {
+	Name      string `json:"name"`
+	Min       int16  `json:"supportedMinVersion"`
+	Max       int16  `json:"supportedMaxVersion"`
+	Finalized int16  `json:"finalizedVersionLevel"`
+	// The names of the levels, for metadata.version only.
+	MinName       string `json:"supportedMinName,omitempty"`
+	MaxName       string `json:"supportedMaxName,omitempty"`
+	FinalizedName string `json:"finalizedName,omitempty"`
+}
+
+func (s *session) descriptionDocument(d client.Description) describeResult {
+	rows := []featureRange{}
 	for _, f := range d.Ranges {
-		r := row{Name: f.Name, Min: f.Min, Max: f.Max, Finalized: d.Finalized(f.Name).Level}
+		r := featureRange{Name: f.Name, Min: f.Min, Max: f.Max, Finalized: d.Finalized(f.Name).Level}
 		if f.Name == features.MetadataVersionName {
-			r.MinName, r.MaxName = levelText(f.Name, f.Min), levelText(f.Name, f.Max)
+			r.MinName = levelText(f.Name, f.Min)
+			r.MaxName = levelText(f.Name, f.Max)
 			r.FinalizedName = levelText(f.Name, r.Finalized)
 		}
 		rows = append(rows, r)
@@ -101,9 +118,5 @@ func (s *session) descriptionDocument(d client.Description) any {
 	if d.Epoch >= 0 {
 		epoch = &d.Epoch
 	}
-	return struct {
-		cli.Document
-		Epoch    *int64 `json:"epoch"`
-		Features []row  `json:"features"`
-	}{s.Document(), epoch, rows}
+	return describeResult{Document: s.Document(), Epoch: epoch, Features: rows}
 }

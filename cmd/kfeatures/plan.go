@@ -2,8 +2,8 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -15,14 +15,22 @@ import (
 	"kstorage/internal/health"
 )
 
-func (s *session) planCommand() *urfave.Command {
+// planOptions are the options of plan.
+type planOptions struct {
+	*cli.ClusterOptions
+	releaseVersion cli.Text
+}
+
+func (s *session) planCommand(cluster *cli.ClusterOptions) *urfave.Command {
+	o := &planOptions{ClusterOptions: cluster}
 	return &urfave.Command{
 		Name: "plan", Category: own,
 		Usage:     "Show what an upgrade would change, and what is in its way.",
 		UsageText: "kfeatures --bootstrap-controller ADDRESSES plan [--release-version RELEASE]",
 		Flags: []urfave.Flag{
-			text(releaseVersion, "Plan upgrade --release-version with this `RELEASE`. Default: plan upgrade --latest."),
-			cli.TimeoutFlag(),
+			s.Text(&o.releaseVersion, urfave.StringFlag{Name: cli.ReleaseVersion,
+				Usage: "Plan upgrade --release-version with this `RELEASE`. Default: plan upgrade --latest."}),
+			s.TimeoutFlag(cluster),
 		},
 		Description: `It prints the nodes with the newest release that each supports, the present and the new levels, the
 blockers with their remedies, and the command to run. It changes nothing. The exit code is 0 if it
@@ -34,63 +42,51 @@ Validate-only requests then find the first node that is in the way.
 
 Example:
   kfeatures --bootstrap-controller localhost:9093 plan`,
-		Action: s.plan,
+		Action: func(ctx *urfave.Context) error { return s.plan(ctx.Context, o) },
 	}
 }
 
-func (s *session) plan(ctx *urfave.Context) error {
-	cluster, err := s.cluster(ctx)
+// planResult is the JSON document of plan.
+type planResult struct {
+	cli.Document
+	*health.Plan
+	Command string `json:"command"`
+}
+
+func (s *session) plan(ctx context.Context, o *planOptions) error {
+	cluster, err := s.cluster(o.ClusterOptions)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	var targets []*health.Target
-	if ctx.IsSet(releaseVersion) {
-		version, err := features.ParseVersion(ctx.String(releaseVersion), true)
+	var release *health.Target
+	if o.releaseVersion.IsSet() {
+		version, err := features.ParseVersion(o.releaseVersion.Value, true)
 		if err != nil {
 			return s.explain(err)
 		}
-		targets = append(targets, health.ReleaseTarget(version))
+		release = health.ReleaseTarget(version)
 	}
-	v, _, err := client.UpgradeSurvey("plan the upgrade").Run(ctx.Context, cluster)
+	plan, v, err := client.PreviewUpgrade(ctx, cluster, release, o.Connection())
 	if err != nil {
 		return err
 	}
-	if !ctx.IsSet(releaseVersion) {
-		targets = health.LatestTargets(v)
-	}
-	if err := cluster.Features().Validate(ctx.Context, v, targets...); err != nil {
-		for _, t := range targets { // a user that may only read still gets a plan
-			if !t.Accepted && t.Refusal == "" {
-				t.Failure = lineReason(err).Error()
-			}
-		}
-	}
-	planner := health.Planner{View: v, Connection: cli.Connection(ctx)}
-	var plan *health.Plan
-	command := fmt.Sprintf("%s %s %s --", s.Program, planner.Connection, upgrade)
-	if ctx.IsSet(releaseVersion) {
-		plan = planner.Release(targets[0])
-		command += releaseVersion + " " + plan.Release
-	} else {
-		plan = planner.Latest(targets)
-		command += latest
-	}
-	if plan.Levels == nil {
-		command = ""
-	}
-	s.warn(v.Unseen, plan.Warnings)
-	return s.Result(struct {
-		cli.Document
-		*health.Plan
-		Command string `json:"command"`
-	}{s.Document(), plan, command}, s.planText(plan, command))
+	s.WarnAll(v.Unseen)
+	s.WarnAll(plan.Warnings)
+	command := s.nextCommand(o, plan)
+	return s.Result(planResult{Document: s.Document(), Plan: plan, Command: command}, s.planText(plan, command))
 }
 
-func (s *session) warn(lists ...[]string) {
-	for _, text := range slices.Concat(lists...) {
-		s.Warn(text)
+// nextCommand returns the command line that carries out a plan, or "" if there is nothing to run.
+func (s *session) nextCommand(o *planOptions, plan *health.Plan) string {
+	if plan.Levels == nil {
+		return ""
 	}
+	target := "--" + optionLatest
+	if o.releaseVersion.IsSet() {
+		target = "--" + cli.ReleaseVersion + " " + plan.Release
+	}
+	return strings.Join([]string{s.Program, o.Connection(), upgrade, target}, " ")
 }
 
 func (s *session) planText(plan *health.Plan, command string) string {
@@ -98,16 +94,22 @@ func (s *session) planText(plan *health.Plan, command string) string {
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tSTATE\tNEWEST RELEASE")
 	for _, n := range plan.Nodes {
-		state := map[bool]health.NodeState{true: health.Up, false: health.Down}[n.Up]
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n",
-			n.NodeID, cmp.Or(strings.Join(n.Roles, ","), "observer"), state, cmp.Or(n.Release, "not seen"))
+		state := health.Down
+		if n.Up {
+			state = health.Up
+		}
+		roles := cmp.Or(strings.Join(n.Roles, ","), "observer")
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", n.NodeID, roles, state, cmp.Or(n.Release, "not seen"))
 	}
 	fmt.Fprintln(w, "\nFEATURE\tPRESENT\tNEW\tONE-WAY")
 	for _, c := range plan.Features {
 		next := levelText(c.Name, c.NewLevel)
-		oneWay := map[bool]string{true: "yes", false: "no"}[c.OneWay]
-		if c.NewLevel == c.Level {
+		oneWay := "no"
+		switch {
+		case c.NewLevel == c.Level:
 			oneWay = "-"
+		case c.OneWay:
+			oneWay = "yes"
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Field(c.Name), levelText(c.Name, c.Level), next, oneWay)
 	}

@@ -18,6 +18,28 @@ func init() { version = cli.BuildVersion(version) }
 // own is the category of the commands and options that kafka-storage does not have.
 const own = cli.Own
 
+// Names of the options that the grammar or an error message refers to. Package cli has more of them.
+const (
+	optionAcceptLostReplicas   = "accept-lost-replicas"
+	optionAllowDowntime        = "allow-downtime"
+	optionAuto                 = "auto"
+	optionCanStop              = "can-stop"
+	optionConfig               = "config"
+	optionConfigFromEnv        = "config-from-env"
+	optionDirectoryID          = "controller-directory-id"
+	optionForce                = "force"
+	optionFromQuorum           = "cluster-id-from-quorum"
+	optionInitialControllers   = "initial-controllers"
+	optionLogLevel             = "log-level"
+	optionNoInitialControllers = "no-initial-controllers"
+	optionReplace              = "replace"
+	optionReplication          = "replication"
+	optionRestore              = "restore"
+	optionStandalone           = "standalone"
+	optionStatus               = "status"
+	optionStopped              = "stopped"
+)
+
 // session is one call of the program.
 type session struct{ *cli.Session }
 
@@ -25,8 +47,8 @@ type session struct{ *cli.Session }
 func run(args []string, world cli.World) int {
 	s := &session{cli.NewSession(world, program)}
 	g := s.grammar()
-	if slices.Contains(args, "--auto") { // without it, format takes the arguments of Kafka's tool
-		g.Bare["format"] = "config"
+	if slices.Contains(args, "--"+optionAuto) { // without it, format takes only the arguments of Kafka's tool
+		g.Bare["format"] = optionConfig
 	}
 	return s.Run(g, args)
 }
@@ -47,7 +69,7 @@ Pages that a message names, such as docs/disaster-recovery.md, are in /usr/share
 Example:
   kstorage format --auto server.properties && kafka-server-start.sh server.properties
   kstorage info --config server.properties`,
-			Commands: withConfigOptions([]*urfave.Command{
+			Commands: []*urfave.Command{
 				s.infoCommand(),
 				s.formatCommand(),
 				cli.VersionMapping(s.Session, s.explain, "r"),
@@ -62,32 +84,36 @@ Example:
 				s.recoverCommand(),
 				s.dumpCommand(),
 				cli.Completion(s.Session, cli.Choices{
-					"quorum": quorumActionNames(), "--log-level": {"debug", "info", "warn", "error"},
+					"quorum":              quorumActionNames(),
+					"--" + optionLogLevel: {"debug", "info", "warn", "error"},
 				}),
 				cli.Version(s.Session, version),
-			}),
+			},
 		}),
 		ArgumentFiles: true,
 		Exclusive: [][]string{
-			{"standalone", "no-initial-controllers", "initial-controllers", "auto"},
-			{"auto", "cluster-id-from-quorum"},
-			{"auto", "restore"},
-			{"cluster-id-from-quorum", "cluster-id"},
-			{"cluster-id-from-quorum", "standalone"},
-			{"cluster-id-from-quorum", "initial-controllers"},
-			{"cluster-id-from-quorum", "restore"},
-			{"bootstrap-server", "bootstrap-controller"},
-			{"status", "replication"},
+			{optionStandalone, optionNoInitialControllers, optionInitialControllers, optionAuto},
+			{optionAuto, optionFromQuorum},
+			{optionAuto, optionRestore},
+			{optionFromQuorum, cli.ClusterID},
+			{optionFromQuorum, optionStandalone},
+			{optionFromQuorum, optionInitialControllers},
+			{optionFromQuorum, optionRestore},
+			{cli.BootstrapServer, cli.BootstrapController},
+			{optionStatus, optionReplication},
 		},
-		EmptyCounts: []string{"cluster-id", "controller-directory-id"},
+		EmptyCounts: []string{cli.ClusterID, optionDirectoryID},
 		ArgumentsOnly: map[string][]string{
 			// These variables may be set for format. They must not change what recover or start does.
-			"recover": {"cluster-id", "stopped"}, "start": {"standalone", "dry-run", "release-version", "add-scram"},
+			"recover": {cli.ClusterID, optionStopped},
+			"start":   {optionStandalone, cli.DryRun, cli.ReleaseVersion, cli.AddScram},
 			// A forgotten variable must not overrule a guard, or change what the exit code means.
-			"quorum": {"replace"}, "unregister": {"force"}, "status": {"can-stop", "allow-downtime"},
-			"format": {"accept-lost-replicas"},
+			"format":     {optionAcceptLostReplicas},
+			"quorum":     {optionReplace},
+			"status":     {optionCanStop, optionAllowDowntime},
+			"unregister": {optionForce},
 		},
-		Bare:    map[string]string{"start": "config"},
+		Bare:    map[string]string{"start": optionConfig},
 		Logging: []string{"start"},
 	}
 }

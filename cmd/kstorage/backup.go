@@ -1,70 +1,69 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/backup"
 	"kstorage/internal/cli"
 	"kstorage/internal/disk"
-	"kstorage/internal/errorcode"
 	"kstorage/internal/problem"
-	"kstorage/internal/storedlog"
 )
 
 // standardStream, as the name of a backup, is stdin or stdout.
 const standardStream = "-"
 
+// backupOptions are the options of backup. It has no --bootstrap-server, because only controllers serve the log.
+type backupOptions struct {
+	clusterOptions
+	output cli.Text
+}
+
 func (s *session) backupCommand() *urfave.Command {
+	o := new(backupOptions)
+	controllers := s.Text(&o.BootstrapController, urfave.StringFlag{Name: cli.BootstrapController,
+		Usage: "The `ADDRESSES` of controllers, as host:port,host:port."})
+	flags := []urfave.Flag{
+		&cli.RequiredFlag{StringFlag: *controllers, Unless: []string{optionConfig, optionConfigFromEnv}},
+		s.Text(&o.output, urfave.StringFlag{Name: "output", Required: true,
+			Usage: "The `FILE` to write. An existing one is replaced when the new one is complete. - is stdout."}),
+		s.CommandConfigFlag(&o.ClusterOptions),
+	}
+	flags = append(flags, s.nodeConfigFlags(&o.clusterOptions)...)
+	flags = append(flags, s.TimeoutFlag(&o.ClusterOptions))
 	return &urfave.Command{
 		Name: "backup", Category: own,
 		Usage:     "Save the metadata of a running cluster in one file.",
 		UsageText: "kstorage backup --bootstrap-controller ADDRESSES --output FILE",
-		Flags: []urfave.Flag{
-			&cli.RequiredFlag{
-				StringFlag: urfave.StringFlag{Name: cli.BootstrapController,
-					Usage: "The `ADDRESSES` of controllers, as host:port,host:port."},
-				Unless: []string{"config", "config-from-env"},
-			},
-			&urfave.StringFlag{Name: "output", Required: true,
-				Usage: "The `FILE` to write. An existing one is replaced when the new one is complete. - is stdout."},
-			&urfave.StringFlag{Name: cli.CommandConfig,
-				Usage: "The client properties `FILE`, with the settings for TLS, SASL and timeouts."},
-			nodeConfigFlag(),
-			cli.TimeoutFlag(),
-		},
+		Flags:     flags,
 		Description: `The file has all metadata that was committed when the command began, including secrets. check, dump
 and format --restore read it. With --output -, the summary goes to stderr. See docs/backup.md.
 
 Example:
   kstorage backup --bootstrap-controller localhost:9093 --output metadata.backup`,
-		Action: s.backup,
+		Action: func(ctx *urfave.Context) error { return s.backup(ctx.Context, o) },
 	}
 }
 
-func (s *session) backup(ctx *urfave.Context) error {
-	path := ctx.String("output")
-	if ctx.String(cli.BootstrapController) == "" && !s.usesNodeConfig(ctx) {
+func (s *session) backup(ctx context.Context, o *backupOptions) error {
+	path := o.output.Value
+	if !o.HasBootstrap() && !o.usesNodeConfig() {
 		return cli.Usage("the option --bootstrap-controller is empty")
 	}
-	if err := s.requireCluster(ctx); err != nil {
+	if err := o.requireCluster(); err != nil {
 		return err
 	}
 	if path == standardStream {
-		return s.backupToStdout(ctx)
+		return s.backupToStdout(ctx, o)
 	}
-	if err := checkOutput(path); err != nil {
+	if err := backup.CheckPath(path); err != nil {
 		return unwritable(path, err)
 	}
-	b, err := s.takeBackup(ctx)
+	b, err := s.takeBackup(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -81,43 +80,49 @@ func (s *session) writeBackup(b *backup.Backup, path string) error {
 	return b.Write(disk.OS, path, s.Now())
 }
 
-func (s *session) backupToStdout(ctx *urfave.Context) error {
+func (s *session) backupToStdout(ctx context.Context, o *backupOptions) error {
 	if s.StdoutIsTerminal() {
 		return &problem.Problem{
-			What: "cannot write the backup", Where: "--output -: stdout is a terminal",
-			Fix: "redirect it to a file or a pipe; pass -T to docker compose exec, and no -t to docker, kubectl or ssh",
+			What:  "cannot write the backup",
+			Where: "--output -: stdout is a terminal",
+			Fix:   "redirect it to a file or a pipe; pass -T to docker compose exec, and no -t to docker, kubectl or ssh",
 		}
 	}
-	b, err := s.takeBackup(ctx)
+	b, err := s.takeBackup(ctx, o)
 	if err != nil {
 		return err
 	}
-	if err := b.Stream(s.Stdout, s.Now()); err != nil { // also EPIPE: the reader has no whole backup
+	if err := b.Stream(s.Stdout, s.Now()); err != nil { // EPIPE counts too, because the reader lacks a part
 		return &problem.Problem{
-			What: "cannot write the backup", Where: "--output -: " + disk.Reason(err), Err: err,
-			Fix: "check the command or the file that stdout leads to, and discard what it has received",
+			What:  "cannot write the backup",
+			Where: "--output -: " + disk.Reason(err),
+			Err:   err,
+			Fix:   "check the command or the file that stdout leads to, and discard what it has received",
 		}
 	}
 	s.Stdout = s.Stderr // nothing may follow the backup
 	return s.printBackup(b, "stdout")
 }
 
-func (s *session) printBackup(b *backup.Backup, path string) error {
-	summary := summarizeBackup(path, b.Snapshot)
-	return s.Result(struct {
-		cli.Document
-		backupSummary
-	}{s.Document(), summary}, s.backupText(summary))
+// backupResult is the JSON document of backup.
+type backupResult struct {
+	cli.Document
+	backupSummary
 }
 
-func (s *session) takeBackup(ctx *urfave.Context) (*backup.Backup, error) {
-	cluster, err := s.namedCluster(ctx)
+func (s *session) printBackup(b *backup.Backup, path string) error {
+	summary := summarizeBackup(path, b.Snapshot)
+	return s.Result(backupResult{Document: s.Document(), backupSummary: summary}, s.backupText(summary))
+}
+
+func (s *session) takeBackup(ctx context.Context, o *backupOptions) (*backup.Backup, error) {
+	cluster, err := s.namedCluster(&o.clusterOptions)
 	if err != nil {
 		return nil, err
 	}
 	defer cluster.Close()
 	defer s.Progress("")
-	b, err := cluster.Log().Backup(context.Background(), func(part string, done, total int64) {
+	b, err := cluster.Log().Backup(ctx, func(part string, done, total int64) {
 		s.Progress(fmt.Sprintf("Fetching the %s: %d%%", part, 100*done/total))
 	})
 	if err != nil {
@@ -129,43 +134,11 @@ func (s *session) takeBackup(ctx *urfave.Context) (*backup.Backup, error) {
 	return b, nil
 }
 
-// checkOutput finds a bad path before the cluster is asked. A rename would replace a device or a link itself.
-func checkOutput(path string) error {
-	info, err := os.Lstat(path)
-	isSpecial := err == nil && !info.Mode().IsRegular()
-	if path == "" || isSpecial {
-		return errors.New("not a regular file")
-	}
-	return disk.OS.Access(disk.Parent(path))
-}
-
 func unwritable(path string, err error) error {
 	return &problem.Problem{
-		What: "cannot write the backup", Where: "--output " + path + ": " + disk.Reason(err), Err: err,
-		Fix: "pass the name of a file in a writable directory with free space",
+		What:  "cannot write the backup",
+		Where: "--output " + path + ": " + disk.Reason(err),
+		Err:   err,
+		Fix:   "pass the name of a file in a writable directory with free space",
 	}
-}
-
-// backupSummary is what backup and check report about a file.
-type backupSummary struct {
-	File            string  `json:"file"`
-	ClusterID       *string `json:"clusterId"`
-	LastMillis      int64   `json:"lastMillis"` // when the last record was written, since the Unix epoch
-	MetadataVersion string  `json:"metadataVersion"`
-	Topics          int     `json:"topics"`
-	Partitions      int     `json:"partitions"`
-}
-
-func summarizeBackup(path string, b storedlog.Snapshot) backupSummary {
-	topics, partitions := b.Image.Topics()
-	return backupSummary{
-		path, errorcode.NullIfEmpty(b.Header.ClusterID), b.Header.LastContainedLogTime, b.Image.MetadataVersion().String(),
-		topics, partitions,
-	}
-}
-
-func (s *session) backupText(b backupSummary) string {
-	return s.Field(fmt.Sprintf("%s: cluster %s as of %s, metadata.version=%s, topics=%d, partitions=%d",
-		b.File, *cmp.Or(b.ClusterID, new("unknown")), time.UnixMilli(b.LastMillis).UTC().Format(time.RFC3339),
-		b.MetadataVersion, b.Topics, b.Partitions)) + "\n"
 }

@@ -30,7 +30,7 @@ problem is found, else 1.
 
 Example:
   kstorage check /var/lib/kafka`,
-		Action: s.check,
+		Action: func(ctx *urfave.Context) error { return s.check(ctx.Args().Slice()) },
 	}
 }
 
@@ -42,11 +42,10 @@ type checkResult struct {
 	Backups  []backupSummary    `json:"backups"`
 }
 
-func (s *session) check(ctx *urfave.Context) error {
-	if ctx.NArg() == 0 {
+func (s *session) check(paths []string) error {
+	if len(paths) == 0 {
 		return cli.Usage("no directory or backup given")
 	}
-	paths := ctx.Args().Slice()
 	copies, err := recovery.ReadCopies(slices.DeleteFunc(slices.Clone(paths), isBackup))
 	if err != nil {
 		return err
@@ -55,7 +54,12 @@ func (s *session) check(ctx *urfave.Context) error {
 	if survey.LeaderUnknown {
 		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL: run kstorage status")
 	}
-	r := checkResult{s.Document(), []*storedlog.Copy{}, survey.Problems, []backupSummary{}}
+	r := checkResult{
+		Document: s.Document(),
+		Copies:   []*storedlog.Copy{},
+		Problems: survey.Problems,
+		Backups:  []backupSummary{},
+	}
 	text := ""
 	if len(copies) > 0 {
 		r.Copies = survey.Copies

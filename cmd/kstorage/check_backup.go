@@ -3,15 +3,14 @@ package main
 import (
 	"os"
 
+	"kstorage/internal/backup"
 	"kstorage/internal/disk"
-	"kstorage/internal/metadata"
-	"kstorage/internal/problem"
 	"kstorage/internal/storedlog"
 )
 
 func isBackup(path string) bool { return path == standardStream || storedlog.IsBackup(path) }
 
-// readBackup also returns the name of the backup in results.
+// readBackup loads a file or stdin. It also returns the name by which results refer to the backup.
 func readBackup(path string) (b storedlog.Backup, name string, err error) {
 	if path == standardStream {
 		b, err = storedlog.LoadBackup(os.Stdin, "stdin")
@@ -24,15 +23,9 @@ func readBackup(path string) (b storedlog.Backup, name string, err error) {
 // checkBackup loads a backup, and adds its summary or its problem to the result.
 func (r *checkResult) checkBackup(path string) {
 	b, name, err := readBackup(path)
-	if err == nil {
-		r.Backups = append(r.Backups, summarizeBackup(name, b.Snapshot))
+	if err != nil {
+		r.Problems = append(r.Problems, backup.Unrestorable(name, b, err))
 		return
 	}
-	fix := "take a new backup with kstorage backup"
-	if b.Image != nil && b.Image.CheckVersion() != nil {
-		err = b.Image.CheckVersion()
-		fix = metadata.FixOldVersion + "\nthen " + fix
-	}
-	r.Problems = append(r.Problems,
-		&problem.Problem{What: name + " cannot be restored", Where: disk.Reason(err), Err: err, Fix: fix})
+	r.Backups = append(r.Backups, summarizeBackup(name, b.Snapshot))
 }

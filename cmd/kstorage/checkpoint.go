@@ -1,19 +1,11 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
-	"slices"
-
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/disk"
+	"kstorage/internal/cli"
 	"kstorage/internal/errorcode"
-	"kstorage/internal/problem"
-	"kstorage/internal/raftlog"
-	"kstorage/metaprops"
+	"kstorage/internal/storedlog"
 )
 
 // oldBootstrap is a bootstrap.checkpoint in a JSON document.
@@ -31,8 +23,6 @@ type zeroCheckpoint struct {
 	Features          []features.Level `json:"features"`
 	ClusterIDProposal *string          `json:"clusterIdProposal"`
 	Records           int              `json:"records"`
-
-	logBegun bool // the log has records, so the proposal no longer counts
 }
 
 type voter struct {
@@ -54,57 +44,28 @@ func voters(from []checkpoint.Voter) []voter {
 		for _, e := range v.Endpoints {
 			endpoints = append(endpoints, endpoint(e))
 		}
-		out = append(out, voter{v.NodeID, v.DirectoryID.String(), endpoints})
+		out = append(out, voter{NodeID: v.NodeID, DirectoryID: v.DirectoryID.String(), Endpoints: endpoints})
 	}
 	return out
 }
 
-// readZeroCheckpoint reads the whole zero checkpoint of a formatted metadata directory. Both results are nil if there
-// is none, as on brokers. Errors: *checkpoint.CorruptError, *problem.Problem.
-func readZeroCheckpoint(e metaprops.Ensemble) (*zeroCheckpoint, error) {
-	dir := disk.Join(e.MetadataDir, checkpoint.MetadataDir)
-	path := disk.Join(dir, checkpoint.ZeroName)
-	b, err := readBootstrap(e, path)
-	if b == nil {
-		return nil, err
-	}
-	begun, err := raftlog.HasRecords(disk.OS, dir)
-	if err != nil {
-		return nil, &problem.Problem{What: fmt.Sprintf("cannot read %s: %s", dir, disk.Reason(err))}
+func zeroCheckpointDocument(file *storedlog.BootstrapFile) *zeroCheckpoint {
+	if file == nil {
+		return nil
 	}
 	return &zeroCheckpoint{
-		Path: path, KRaftVersion: b.KRaftVersion, Voters: voters(b.Voters),
-		Features:          append([]features.Level{}, b.Features...),
-		ClusterIDProposal: errorcode.NullIfEmpty(b.ClusterID), Records: b.Records, logBegun: begun,
-	}, nil
+		Path:              file.Path,
+		KRaftVersion:      file.KRaftVersion,
+		Voters:            voters(file.Voters),
+		Features:          cli.NotNull(file.Features),
+		ClusterIDProposal: errorcode.NullIfEmpty(file.ClusterID),
+		Records:           file.Records,
+	}
 }
 
-// readOldBootstrap is readZeroCheckpoint for the bootstrap.checkpoint, which servers before 4.4 read.
-func readOldBootstrap(e metaprops.Ensemble) (*oldBootstrap, error) {
-	path := disk.Join(e.MetadataDir, checkpoint.BootstrapName)
-	b, err := readBootstrap(e, path)
-	if b == nil {
-		return nil, err
+func oldBootstrapDocument(file *storedlog.BootstrapFile) *oldBootstrap {
+	if file == nil {
+		return nil
 	}
-	return &oldBootstrap{path, append([]features.Level{}, b.Features...), b.Records}, nil
-}
-
-func readBootstrap(e metaprops.Ensemble, path string) (*checkpoint.Bootstrap, error) {
-	formatted := func(d metaprops.Dir) bool { return d.Path == e.MetadataDir && d.State == metaprops.Formatted }
-	if !slices.ContainsFunc(e.Dirs, formatted) {
-		return nil, nil
-	}
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, &problem.Problem{What: fmt.Sprintf("cannot read %s: %s", path, disk.Reason(err))}
-	}
-	defer f.Close()
-	b, err := checkpoint.Read(f, path)
-	if err != nil {
-		return nil, err
-	}
-	return &b, nil
+	return &oldBootstrap{Path: file.Path, Features: cli.NotNull(file.Features), Records: file.Records}
 }

@@ -7,59 +7,60 @@ import (
 	"kstorage/internal/client"
 )
 
-// nodeConfigFlag returns the option --config of the commands that can reach a cluster in the name of a node.
-func nodeConfigFlag() urfave.Flag {
-	return &urfave.StringFlag{Name: "config", Aliases: []string{"c"}, Category: own,
+// clusterOptions name a running cluster, by its addresses or by the configuration of one of its nodes.
+type clusterOptions struct {
+	cli.ClusterOptions
+	configOptions
+}
+
+// nodeConfigFlags returns the options that name the cluster by the configuration of a node.
+func (s *session) nodeConfigFlags(o *clusterOptions) []urfave.Flag {
+	file := s.Text(&o.configFile, urfave.StringFlag{Name: optionConfig, Aliases: []string{"c"}, Category: own,
 		Usage: "Take the addresses of the controllers, and the settings for TLS and SASL, from a node's configuration " +
-			"`FILE`. --bootstrap-controller and --command-config replace their parts."}
+			"`FILE`. --bootstrap-controller and --command-config replace their parts."})
+	return s.withSettingFlags(&o.configOptions, file)
 }
 
-func hasBootstrap(ctx *urfave.Context) bool {
-	return ctx.String(cli.BootstrapController) != "" || ctx.String(cli.BootstrapServer) != ""
+// clusterFlags returns all of clusterOptions, except for --timeout.
+func (s *session) clusterFlags(o *clusterOptions) []urfave.Flag {
+	return append(s.ClusterFlags(&o.ClusterOptions), s.nodeConfigFlags(o)...)
 }
 
-func requireBootstrap(ctx *urfave.Context) error {
-	if !hasBootstrap(ctx) {
-		return cli.Usage("the option --bootstrap-controller or --bootstrap-server is required " +
-			"(or KSTORAGE_BOOTSTRAP_CONTROLLER or KSTORAGE_BOOTSTRAP_SERVER)")
-	}
-	return nil
+const bootstrapRequired = "the option --bootstrap-controller or --bootstrap-server is required " +
+	"(or KSTORAGE_BOOTSTRAP_CONTROLLER or KSTORAGE_BOOTSTRAP_SERVER)"
+
+// usesNodeConfig reports whether a node's configuration says how to reach the cluster. Variables that name a
+// configuration may be set for format or start, so they count only if no addresses are given.
+func (o *clusterOptions) usesNodeConfig() bool {
+	isTyped := o.configFile.Typed() || o.configFromEnv.Typed() || o.overrides.Typed()
+	return o.hasConfig() && (isTyped || !o.HasBootstrap())
 }
 
-// usesNodeConfig reports whether a node's configuration says how to reach the cluster. Variables that name one may be
-// set for format or start, so they count only if no addresses are given.
-func (s *session) usesNodeConfig(ctx *urfave.Context) bool {
-	isTyped := s.Typed("config") || s.Typed("config-from-env") || s.Typed("override")
-	isSet := ctx.IsSet("config") || ctx.Bool("config-from-env")
-	return isSet && (isTyped || !hasBootstrap(ctx))
-}
-
-// requireCluster checks the options of a command with nodeConfigFlag.
-func (s *session) requireCluster(ctx *urfave.Context) error {
-	switch usesConfig := s.usesNodeConfig(ctx); {
-	case usesConfig && s.Typed(cli.BootstrapServer):
+// requireCluster returns an error unless the options name a cluster in exactly one way.
+func (o *clusterOptions) requireCluster() error {
+	switch {
+	case o.usesNodeConfig() && o.BootstrapServer.Typed():
 		e := cli.Usage("the option --bootstrap-server is not allowed with a node's configuration")
 		e.Fix = "that has the settings for the controllers; for brokers, pass a client's file with --command-config"
 		return e
-	case usesConfig:
+	case o.usesNodeConfig():
 		return nil
-	case s.Typed("override"):
+	case o.overrides.Typed():
 		return cli.Usage("the option --override needs --config or --config-from-env")
-	case !hasBootstrap(ctx):
-		return cli.Usage("the option --bootstrap-controller or --bootstrap-server is required " +
-			"(or KSTORAGE_BOOTSTRAP_CONTROLLER or KSTORAGE_BOOTSTRAP_SERVER), or --config with a node's file")
+	case !o.HasBootstrap():
+		return cli.Usage(bootstrapRequired + ", or --config with a node's file")
 	}
 	return nil
 }
 
-// namedCluster returns the cluster of a command with nodeConfigFlag.
-func (s *session) namedCluster(ctx *urfave.Context) (*client.Cluster, error) {
-	if !s.usesNodeConfig(ctx) {
-		return s.Cluster(ctx, version)
+// namedCluster returns the cluster of options that have passed requireCluster.
+func (s *session) namedCluster(o *clusterOptions) (*client.Cluster, error) {
+	if !o.usesNodeConfig() {
+		return s.Cluster(&o.ClusterOptions, version)
 	}
-	conf, err := s.config(ctx, "config")
+	conf, err := s.config(&o.configOptions)
 	if err != nil {
 		return nil, err
 	}
-	return s.ClusterOfNode(ctx, version, conf)
+	return s.ClusterOfNode(&o.ClusterOptions, version, conf)
 }

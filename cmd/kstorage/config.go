@@ -1,8 +1,6 @@
 package main
 
 import (
-	"slices"
-
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
@@ -11,50 +9,58 @@ import (
 	"kstorage/internal/problem"
 )
 
-// configFlag returns the option --config. It is required unless --config-from-env or one of these options is set.
-func configFlag(unless ...string) urfave.Flag {
-	return &cli.RequiredFlag{
-		StringFlag: urfave.StringFlag{Name: "config", Aliases: []string{"c"},
-			Usage: "The node's configuration `FILE`, its server.properties."},
-		Unless: append([]string{"config-from-env"}, unless...),
+// configOptions say where the configuration of a node comes from.
+type configOptions struct {
+	configFile    cli.Text
+	configFromEnv cli.Switch
+	overrides     cli.List
+}
+
+// configFlags returns --config, --config-from-env and --override. --config is required, unless --config-from-env or
+// one of the named options is set.
+func (s *session) configFlags(o *configOptions, unless ...string) []urfave.Flag {
+	file := s.Text(&o.configFile, urfave.StringFlag{Name: optionConfig, Aliases: []string{"c"},
+		Usage: "The node's configuration `FILE`, its server.properties."})
+	required := &cli.RequiredFlag{StringFlag: *file, Unless: append([]string{optionConfigFromEnv}, unless...)}
+	return s.withSettingFlags(o, required)
+}
+
+// withSettingFlags returns a command's own form of --config, and after it --config-from-env and --override.
+func (s *session) withSettingFlags(o *configOptions, file urfave.Flag) []urfave.Flag {
+	return []urfave.Flag{
+		file,
+		s.Switch(&o.configFromEnv, urfave.BoolFlag{Name: optionConfigFromEnv, Category: own,
+			Usage: "Read settings from variables such as KAFKA_NODE_ID, as Kafka's container image does. " +
+				"They override the file."}),
+		s.List(&o.overrides, urfave.StringSliceFlag{Name: cli.Override, Category: own,
+			Usage: "Use `KEY=VALUE` instead of the setting in the file or the environment."}),
 	}
 }
 
-// withConfigOptions completes the commands that have --config, so that all of them read the same configuration.
-func withConfigOptions(commands []*urfave.Command) []*urfave.Command {
-	for _, c := range commands {
-		if i := slices.IndexFunc(c.Flags, func(f urfave.Flag) bool { return f.Names()[0] == "config" }); i >= 0 {
-			c.Flags = slices.Insert[[]urfave.Flag, urfave.Flag](c.Flags, i+1,
-				&urfave.BoolFlag{Name: "config-from-env", Category: own, Usage: "Read settings from variables such as " +
-					"KAFKA_NODE_ID, as Kafka's container image does. They override the file."},
-				&urfave.StringSliceFlag{Name: "override", Category: own,
-					Usage: "Use `KEY=VALUE` instead of the setting in the file or the environment."})
-		}
-	}
-	return commands
-}
+// hasConfig reports whether the options name a file or the variables.
+func (o *configOptions) hasConfig() bool { return o.configFile.IsSet() || o.configFromEnv.On }
 
-// configInput reads the file that an option names, if it is set, and adds the variables and the overrides.
-func (s *session) configInput(ctx *urfave.Context, option string) (in config.Input, err error) {
-	if ctx.IsSet(option) {
-		in, err = config.ReadInput(ctx.String(option))
+// configInput reads the configuration file, if there is one, and adds the variables and the overrides.
+func (s *session) configInput(o *configOptions) (in config.Input, err error) {
+	if o.configFile.IsSet() {
+		in, err = config.ReadInput(o.configFile.Value)
 		if err != nil {
-			return in, s.unreadable(ctx, option, err)
+			return in, unreadable(o.configFile, err)
 		}
 	}
-	if ctx.Bool("config-from-env") {
+	if o.configFromEnv.On {
 		in.Variables = s.Environ
-		if !ctx.IsSet(option) && s.Root != nil {
+		if !o.configFile.IsSet() && s.Root != nil {
 			in.Variables = container.WithDefaults(s.Root, s.Environ)
 		}
 	}
-	in.Overrides = ctx.StringSlice("override")
+	in.Overrides = o.overrides.Values
 	return in, nil
 }
 
-// config reads the configuration with the file that an option names, and prints its warnings.
-func (s *session) config(ctx *urfave.Context, option string) (*config.Config, error) {
-	in, err := s.configInput(ctx, option)
+// config reads the configuration, and prints its warnings.
+func (s *session) config(o *configOptions) (*config.Config, error) {
+	in, err := s.configInput(o)
 	if err != nil {
 		return nil, err
 	}
@@ -66,18 +72,16 @@ func (s *session) parseConfig(in config.Input) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, w := range conf.Warnings {
-		s.Warn(w)
-	}
+	s.WarnAll(conf.Warnings)
 	return conf, nil
 }
 
 // unreadable adds the option to the error about a file that cannot be read, and returns other errors unchanged.
-func (s *session) unreadable(ctx *urfave.Context, option string, err error) error {
+func unreadable(file cli.Text, err error) error {
 	if p, ok := err.(*problem.Problem); ok && p.Err != nil {
-		p.Where = "--" + option + " " + ctx.String(option)
-		if !s.Typed(option) {
-			p.Where += " (from " + s.From[option] + ")"
+		p.Where = "--" + file.Name + " " + file.Value
+		if !file.Typed() {
+			p.Where += " (from " + file.From + ")"
 		}
 	}
 	return err

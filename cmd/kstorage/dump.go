@@ -17,16 +17,24 @@ import (
 	"kstorage/internal/problem"
 )
 
+// dumpOptions are the options of dump.
+type dumpOptions struct {
+	state cli.Switch
+	topic cli.Text
+}
+
 func (s *session) dumpCommand() *urfave.Command {
+	o := new(dumpOptions)
 	return &urfave.Command{
 		Name: "dump", Category: own,
 		Usage:     "Print the contents of snapshots, log segments and other files.",
 		UsageText: "kstorage dump [--state] [--topic NAME] [--json] PATH...",
 		Args:      true,
 		Flags: []urfave.Flag{
-			&urfave.BoolFlag{Name: "state",
-				Usage: "Print the metadata that one directory or snapshot holds, instead of its records. Secrets are hidden."},
-			&urfave.StringFlag{Name: "topic", Usage: "Print only what concerns the topic `NAME`."},
+			s.Switch(&o.state, urfave.BoolFlag{Name: "state",
+				Usage: "Print the metadata that one directory or snapshot holds, instead of its records. Secrets are hidden."}),
+			s.Text(&o.topic, urfave.StringFlag{Name: "topic",
+				Usage: "Print only what concerns the topic `NAME`."}),
 		},
 		Description: `PATH is the metadata directory of a node, or a file: a snapshot, a log segment, quorum-state or
 meta.properties. A corrupt file is printed up to the corruption. With --json, each line is a JSON document.
@@ -35,36 +43,37 @@ Without --state, the output has passwords and the keys of SCRAM credentials, as 
 
 Example:
   kstorage dump --state data/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint`,
-		Action: s.dump,
+		Action: func(ctx *urfave.Context) error { return s.dump(o, ctx.Args().Slice()) },
 	}
 }
 
-func (s *session) dump(ctx *urfave.Context) error {
+func (s *session) dump(o *dumpOptions, paths []string) error {
 	switch {
-	case ctx.NArg() == 0:
+	case len(paths) == 0:
 		return cli.Usage("no file given")
-	case ctx.NArg() > 1 && ctx.Bool("state"):
+	case len(paths) > 1 && o.state.On:
 		return cli.Usage("--state takes one directory or snapshot")
 	}
-	o := dump.Options{JSON: s.JSON}
-	if ctx.IsSet("topic") {
-		o.Topic = dump.NewTopic(ctx.String("topic"))
+	options := dump.Options{JSON: s.JSON}
+	if o.topic.IsSet() {
+		options.Topic = dump.NewTopic(o.topic.Value)
 	}
 	w := bufio.NewWriterSize(s.Stdout, 1<<16)
 	var err error
-	if ctx.Bool("state") {
+	if o.state.On {
 		debug.SetGCPercent(50) // reading the log would otherwise double the memory of the image
-		err = s.dumpError(dump.State(w, ctx.Args().First(), o))
+		err = s.dumpError(dump.State(w, paths[0], options))
 	} else {
-		err = s.dumpRecords(w, ctx.Args().Slice(), o)
+		err = s.dumpRecords(w, paths, options)
 	}
-	if failed := w.Flush(); failed != nil { // also that of an earlier write
+	if failed := w.Flush(); failed != nil { // Flush also returns the error of an earlier write
 		return cli.Written(0, failed)
 	}
-	if err == nil && o.Topic != nil && !o.Topic.Found() {
+	if err == nil && options.Topic != nil && !options.Topic.Found() {
 		return &problem.Problem{
-			What: fmt.Sprintf("there is no topic %q", ctx.String("topic")), Where: strings.Join(ctx.Args().Slice(), ", "),
-			Fix: "list the topics with kstorage dump --state DIRECTORY; the records of a deleted topic show without --state",
+			What:  fmt.Sprintf("there is no topic %q", o.topic.Value),
+			Where: strings.Join(paths, ", "),
+			Fix:   "list the topics with kstorage dump --state DIRECTORY; the records of a deleted topic show without --state",
 		}
 	}
 	return err

@@ -1,48 +1,54 @@
 package main
 
 import (
+	"context"
 	"strings"
-
-	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/format"
 	"kstorage/internal/autoformat"
 	"kstorage/internal/config"
+	"kstorage/internal/installed"
 	"kstorage/internal/problem"
 )
 
-// formatAuto is format --auto. It calls saveConfig when the node is formatted.
+// imageClusterID is the variable from which Kafka's container image takes the cluster id.
+const imageClusterID = "CLUSTER_ID"
+
+// formatAuto is format --auto. found is the installed Kafka, or nil. It calls saveConfig when the node is formatted.
 func (s *session) formatAuto(
-	ctx *urfave.Context, conf *config.Config, options format.Options, saveConfig func() error,
+	ctx context.Context, o *formatOptions, conf *config.Config, options format.Options, found *installed.Kafka,
+	saveConfig func() error,
 ) error {
-	timeout, err := s.formatTimeout(ctx)
+	timeout, err := o.parseTimeout()
 	if err != nil {
 		return err
 	}
-	if w := s.ignoredClusterID(ctx, conf); w != "" && options.ClusterID == nil {
-		s.Warn(w)
+	if o.configFromEnv.On && !o.clusterID.IsSet() {
+		s.WarnAll(autoformat.IgnoredClusterID(conf, s.Env, imageClusterID))
 	}
-	r, err := autoformat.Run(ctx.Context, autoformat.Options{
+	if o.kafkaVersion.IsSet() {
+		found = nil // the option overrules the installed release
+	}
+	r, err := autoformat.Run(ctx, autoformat.Options{
 		Config:             conf,
 		Format:             options,
-		Scram:              ctx.StringSlice("add-scram"),
-		Installed:          s.installedServer(ctx),
-		DryRun:             ctx.Bool("dry-run"),
+		Scram:              o.scram.Values,
+		Installed:          found,
+		DryRun:             o.dryRun.On,
 		Timeout:            timeout,
-		AcceptLostReplicas: ctx.Bool("accept-lost-replicas"),
+		AcceptLostReplicas: o.acceptLostReplicas.On,
 		Waits:              s.noteWait,
 	})
 	if err != nil {
 		return s.explain(err)
 	}
-	for _, w := range append(r.Plan.Warnings, r.Warnings...) {
-		s.Warn(w)
-	}
+	s.WarnAll(r.Plan.Warnings)
+	s.WarnAll(r.Warnings)
 	if err := saveConfig(); err != nil {
 		return err
 	}
 	notes := join("\n", r.Notes...)
-	document := s.formatResult(r.Plan, strings.ReplaceAll(notes, "\n", " "), ctx.Bool("dry-run"))
+	document := s.formatResult(r.Plan, strings.ReplaceAll(notes, "\n", " "), o.dryRun.On)
 	document.Auto = r.Outcome
 	if r.Outcome == autoformat.Waiting {
 		document.Notice = "Would wait for " + r.Waits.Error()

@@ -13,21 +13,23 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/logdir"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
 func (s *session) infoCommand() *urfave.Command {
+	o := new(configOptions)
 	return &urfave.Command{
 		Name:      "info",
 		Usage:     "Show how the log directories of a node are formatted.",
 		UsageText: "kstorage info --config FILE",
-		Flags:     []urfave.Flag{configFlag()},
+		Flags:     s.configFlags(o),
 		Description: `The exit code is 0 if all directories are formatted and belong together, else 1.
 A controller that was started but has not joined a quorum is not formatted.
 
 Example:
   kstorage info --config server.properties`,
-		Action: s.info,
+		Action: func(*urfave.Context) error { return s.info(o) },
 	}
 }
 
@@ -38,7 +40,7 @@ type infoResult struct {
 	Directories    []infoDirectory `json:"directories"`
 	Problems       []string        `json:"problems"`
 	ZeroCheckpoint *zeroCheckpoint `json:"zeroCheckpoint"`
-	OldBootstrap   *oldBootstrap   `json:"bootstrapCheckpoint"` // only if it counts: the zero checkpoint has no metadata
+	OldBootstrap   *oldBootstrap   `json:"bootstrapCheckpoint"` // only if the zero checkpoint has no metadata
 }
 
 type infoDirectory struct {
@@ -52,46 +54,44 @@ type infoDirectory struct {
 	Reason      string  `json:"reason,omitempty"`
 }
 
-func (s *session) info(ctx *urfave.Context) error {
-	conf, err := s.config(ctx, "config")
+func (s *session) info(o *configOptions) error {
+	conf, err := s.config(o)
 	if err != nil {
 		return err
 	}
-	dirs, metadataDir := conf.LogDirs, conf.MetadataLogDir
-	ensemble := metaprops.Load(dirs, metadataDir, disk.OS)
+	ensemble := metaprops.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
 	if conf.IsController { // a broker that was only started has the same files as one that was formatted before
-		ensemble = logdir.Load(dirs, metadataDir, disk.OS)
+		ensemble = logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
 	}
 	report := ensemble.Report(conf.NodeID)
 	if report.Unreadable != nil {
 		return s.explain(report.Unreadable)
 	}
-	for _, w := range append(report.Warnings, logdir.Hazards(disk.OS, dirs)...) {
-		s.Warn(w)
-	}
-	var zero *zeroCheckpoint
+	s.WarnAll(report.Warnings)
+	s.WarnAll(logdir.Hazards(disk.OS, conf.LogDirs))
+	var bootstrap storedlog.BootstrapFiles
 	var unreadable error
-	if conf.IsController { // a broker does not read it
-		zero, unreadable = readZeroCheckpoint(ensemble)
-	}
-	var old *oldBootstrap
-	if conf.IsController && unreadable == nil && (zero == nil || zero.Records == 0) {
-		old, unreadable = readOldBootstrap(ensemble)
+	if conf.IsController { // a broker does not read these files
+		bootstrap, unreadable = storedlog.ReadBootstrapFiles(ensemble)
 	}
 	result := infoResult{
-		Document: s.Document(), NodeID: conf.NodeID, Directories: infoDirectories(ensemble),
-		Problems: append([]string{}, report.Problems...), ZeroCheckpoint: zero, OldBootstrap: old,
+		Document:       s.Document(),
+		NodeID:         conf.NodeID,
+		Directories:    infoDirectories(ensemble),
+		Problems:       cli.NotNull(report.Problems),
+		ZeroCheckpoint: zeroCheckpointDocument(bootstrap.Zero),
+		OldBootstrap:   oldBootstrapDocument(bootstrap.Old),
 	}
 	if unreadable != nil && s.JSON {
 		result.Problems = append(result.Problems, unreadable.Error())
 	}
 	report.Metadata = s.Field(report.Metadata)
-	if err := s.Result(result, infoText(report, ensemble, zero)); err != nil {
+	if err := s.Result(result, infoText(report, ensemble, bootstrap)); err != nil {
 		return err
 	}
 	switch {
 	case unreadable != nil && !s.JSON:
-		// On stderr: stdout has Kafka's report, which does not read the file.
+		// The error goes to stderr, because stdout has the report of Kafka's tool, which does not read these files.
 		return s.explain(unreadable)
 	case unreadable != nil || len(report.Problems) > 0:
 		return cli.ErrReported
@@ -100,16 +100,17 @@ func (s *session) info(ctx *urfave.Context) error {
 }
 
 // infoText has the lines of Kafka's tool, which scripts read, and then what is particular to this project's files.
-func infoText(report metaprops.Report, ensemble metaprops.Ensemble, zero *zeroCheckpoint) string {
+func infoText(report metaprops.Report, ensemble metaprops.Ensemble, bootstrap storedlog.BootstrapFiles) string {
 	var b strings.Builder
 	section := func(one, many string, lines []string) {
 		if len(lines) == 0 {
 			return
 		}
+		title := one
 		if len(lines) > 1 {
-			one = many
+			title = many
 		}
-		fmt.Fprintf(&b, "%s\n", one)
+		fmt.Fprintln(&b, title)
 		for _, line := range lines {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}
@@ -129,20 +130,30 @@ func infoText(report metaprops.Report, ensemble metaprops.Ensemble, zero *zeroCh
 			fmt.Fprintf(&b, "%s has no cluster id yet. The node learns it from the quorum.\n", d.Path)
 		}
 	}
-	if id, _ := ensemble.ClusterID(); id != "" || zero == nil || zero.ClusterIDProposal == nil {
-		return b.String() // a node that knows its cluster ignores the proposal
+	b.WriteString(proposalText(ensemble, bootstrap))
+	return b.String()
+}
+
+// proposalText is the line about the cluster id that the zero checkpoint proposes, or "".
+func proposalText(ensemble metaprops.Ensemble, bootstrap storedlog.BootstrapFiles) string {
+	if id, _ := ensemble.ClusterID(); id != "" {
+		return "" // a node that knows its cluster ignores the proposal
+	}
+	if bootstrap.Zero == nil || bootstrap.Zero.ClusterID == "" {
+		return ""
 	}
 	meaning := "It takes effect only if this node becomes the first leader of a new cluster."
-	if zero.logBegun {
+	if bootstrap.LogHasRecords {
 		meaning = "It no longer matters: the metadata log has records, and the id committed there applies."
 	}
-	fmt.Fprintf(&b, "The zero checkpoint proposes the cluster id %s. %s\n", *zero.ClusterIDProposal, meaning)
-	return b.String()
+	return fmt.Sprintf("The zero checkpoint proposes the cluster id %s. %s\n", bootstrap.Zero.ClusterID, meaning)
 }
 
 func infoDirectories(e metaprops.Ensemble) []infoDirectory {
 	states := map[metaprops.State]string{
-		metaprops.Formatted: "formatted", metaprops.Empty: "not formatted", metaprops.Failed: "failed",
+		metaprops.Formatted: "formatted",
+		metaprops.Empty:     "not formatted",
+		metaprops.Failed:    "failed",
 	}
 	out := []infoDirectory{}
 	for _, d := range e.Dirs {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -11,33 +12,54 @@ import (
 	"kstorage/internal/problem"
 )
 
+// quorumOptions are the options of all actions of quorum.
+type quorumOptions struct {
+	cli.ClusterOptions
+	configOptions // of the controller that is added
+	status        cli.Switch
+	replication   cli.Switch
+	humanReadable cli.Switch
+	replace       cli.Switch
+	controllerID  cli.Text
+	directoryID   cli.Text
+	unregister    cli.Switch
+	dryRun        cli.Switch
+}
+
 func (s *session) quorumCommand() *urfave.Command {
+	o := new(quorumOptions)
+	describeFlags := []urfave.Flag{
+		s.Switch(&o.status, urfave.BoolFlag{Name: optionStatus,
+			Usage: "describe: Print a summary."}),
+		s.Switch(&o.replication, urfave.BoolFlag{Name: optionReplication,
+			Usage: "describe: Print a table of all nodes that replicate the metadata log."}),
+		s.Switch(&o.humanReadable, urfave.BoolFlag{Name: "human-readable",
+			Usage: "describe --replication: Print times as an age, not as a timestamp."}),
+	}
+	configFile := s.Text(&o.configFile, urfave.StringFlag{Name: optionConfig, Aliases: []string{"c"}, Category: own,
+		Usage: "add-controller: The configuration `FILE` of the new controller, its server.properties. " +
+			"Default: the file of --command-config."})
+	configFlags := s.withSettingFlags(&o.configOptions, configFile)
+	changeFlags := []urfave.Flag{
+		s.Switch(&o.replace, urfave.BoolFlag{Name: optionReplace, Category: own,
+			Usage: "add-controller: Take the place of the voter with " +
+				"this node id, whose disk is lost. Succeed if the controller already votes."}),
+		s.Text(&o.controllerID, urfave.StringFlag{Name: "controller-id", Aliases: []string{"i"},
+			Usage: "remove-controller: The node `ID` of the controller."}),
+		s.Text(&o.directoryID, urfave.StringFlag{Name: optionDirectoryID, Aliases: []string{"d"},
+			Usage: "remove-controller: The `ID` of its metadata directory. Default: that of the voter."}),
+		s.Switch(&o.unregister, urfave.BoolFlag{Name: "unregister",
+			Usage: "remove-controller: Also delete the controller's registration. Without a directory id, it accepts " +
+				"only a former voter."}),
+		s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
+			Usage: "add-controller, remove-controller: Print what would be done, and warn if it would be refused."}),
+		s.TimeoutFlag(&o.ClusterOptions),
+	}
 	return &urfave.Command{
 		Name: "quorum", Category: own, Args: true,
 		Usage:     "Show the metadata quorum of a running cluster, or add or remove a controller.",
 		UsageText: "kstorage quorum --bootstrap-controller ADDRESSES describe|add-controller|remove-controller [OPTIONS]",
-		Flags: append(cli.ClusterFlags(),
-			&urfave.BoolFlag{Name: "status", Usage: "describe: Print a summary."},
-			&urfave.BoolFlag{Name: "replication",
-				Usage: "describe: Print a table of all nodes that replicate the metadata log."},
-			&urfave.BoolFlag{Name: "human-readable",
-				Usage: "describe --replication: Print times as an age, not as a timestamp."},
-			&urfave.StringFlag{Name: "config", Aliases: []string{"c"}, Category: own,
-				Usage: "add-controller: The configuration `FILE` of the new controller, its server.properties. " +
-					"Default: the file of --command-config."},
-			&urfave.BoolFlag{Name: "replace", Category: own, Usage: "add-controller: Take the place of the voter with " +
-				"this node id, whose disk is lost. Succeed if the controller already votes."},
-			&urfave.StringFlag{Name: "controller-id", Aliases: []string{"i"},
-				Usage: "remove-controller: The node `ID` of the controller."},
-			&urfave.StringFlag{Name: "controller-directory-id", Aliases: []string{"d"},
-				Usage: "remove-controller: The `ID` of its metadata directory. Default: that of the voter."},
-			&urfave.BoolFlag{Name: "unregister",
-				Usage: "remove-controller: Also delete the controller's registration. Without a directory id, it accepts " +
-					"only a former voter."},
-			&urfave.BoolFlag{Name: "dry-run",
-				Usage: "add-controller, remove-controller: Print what would be done, and warn if it would be refused."},
-			cli.TimeoutFlag(),
-		),
+		Flags:     slices.Concat(s.ClusterFlags(&o.ClusterOptions), describeFlags, configFlags, changeFlags),
 		Description: `This command is a drop-in replacement for kafka-metadata-quorum: a copy of the program by
 that name, with or without .sh, runs it. Options may appear before or after the action.
 
@@ -52,58 +74,77 @@ Actions:
 Example:
   kstorage quorum --bootstrap-controller localhost:9093 describe --status
   kstorage quorum --bootstrap-controller localhost:9093 add-controller --config server.properties`,
-		Action: s.quorum,
+		Action: func(ctx *urfave.Context) error { return s.quorum(ctx.Context, o, ctx.Args().Slice()) },
 	}
 }
 
 // quorumAction is an action of the command quorum.
 type quorumAction struct {
 	name    string
-	options []string // those that not every action has
-	run     func(*session, *urfave.Context) error
+	options []cli.Option // those that not every action has
+	run     func(*session, context.Context, *quorumOptions) error
 }
 
-var quorumActions = []quorumAction{
-	{"describe", []string{"status", "replication", "human-readable"}, (*session).describeQuorum},
-	{"add-controller", []string{"config", "config-from-env", "override", "replace", "dry-run"},
-		(*session).addController},
-	{"remove-controller", []string{"controller-id", "controller-directory-id", "unregister", "dry-run"},
-		(*session).removeController},
+func (o *quorumOptions) actions() []quorumAction {
+	return []quorumAction{{
+		name:    "describe",
+		options: []cli.Option{o.status.Option, o.replication.Option, o.humanReadable.Option},
+		run:     (*session).describeQuorum,
+	}, {
+		name: "add-controller",
+		options: []cli.Option{
+			o.configFile.Option, o.configFromEnv.Option, o.overrides.Option, o.replace.Option, o.dryRun.Option,
+		},
+		run: (*session).addController,
+	}, {
+		name:    "remove-controller",
+		options: []cli.Option{o.controllerID.Option, o.directoryID.Option, o.unregister.Option, o.dryRun.Option},
+		run:     (*session).removeController,
+	}}
 }
 
 func quorumActionNames() (names []string) {
-	for _, a := range quorumActions {
+	for _, a := range new(quorumOptions).actions() {
 		names = append(names, a.name)
 	}
 	return names
 }
 
-func (s *session) quorum(ctx *urfave.Context) error {
-	actions := strings.Join(quorumActionNames(), ", ")
-	word := ctx.Args().First()
-	i := slices.IndexFunc(quorumActions, func(a quorumAction) bool { return strings.HasPrefix(a.name, word) })
-	switch {
-	case ctx.NArg() == 0:
-		return cli.Usage("no action given; the actions are %s", actions)
-	case i < 0 || word == "":
-		e := cli.Usage("there is no action %q; the actions are %s", word, actions)
-		e.Fix = problem.DidYouMean(word, quorumActionNames())
-		return e
-	case ctx.NArg() > 1:
-		return cli.Usage("unrecognized arguments: %q", ctx.Args().Get(1))
+func (s *session) quorum(ctx context.Context, o *quorumOptions, args []string) error {
+	action, err := o.findAction(args)
+	if err != nil {
+		return err
 	}
-	action := quorumActions[i]
-	for _, other := range quorumActions {
+	for _, other := range o.actions() {
 		for _, option := range other.options {
-			if s.Typed(option) && !slices.Contains(action.options, option) {
-				return cli.Usage("%s does not take the option --%s", action.name, option)
+			if option.Typed() && !slices.Contains(action.options, option) {
+				return cli.Usage("%s does not take the option --%s", action.name, option.Name)
 			}
 		}
 	}
-	if err := requireBootstrap(ctx); err != nil {
-		return err
+	if !o.HasBootstrap() {
+		return cli.Usage(bootstrapRequired)
 	}
-	return problem.Explain(action.run(s, ctx), nameException)
+	return problem.Explain(action.run(s, ctx, o), nameException)
+}
+
+// findAction returns the action that the only argument names, in full or by a prefix.
+func (o *quorumOptions) findAction(args []string) (*quorumAction, error) {
+	names := quorumActionNames()
+	if len(args) == 0 {
+		return nil, cli.Usage("no action given; the actions are %s", strings.Join(names, ", "))
+	}
+	word := args[0]
+	i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, word) })
+	if i < 0 || word == "" {
+		e := cli.Usage("there is no action %q; the actions are %s", word, strings.Join(names, ", "))
+		e.Fix = problem.DidYouMean(word, names)
+		return nil, e
+	}
+	if len(args) > 1 {
+		return nil, cli.Usage("unrecognized arguments: %q", args[1])
+	}
+	return &o.actions()[i], nil
 }
 
 // nameException adds the exception that kafka-metadata-quorum would print.

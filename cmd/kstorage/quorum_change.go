@@ -4,14 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
-
-	"github.com/google/uuid"
-	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
-	"kstorage/internal/health"
 	"kstorage/internal/kafkaid"
 )
 
@@ -26,18 +21,35 @@ type changedController struct {
 	Replaced     string   `json:"replacedDirectoryId,omitempty"`
 }
 
-func (s *session) addController(ctx *urfave.Context) error {
-	option := "config"
-	fromEnv := ctx.Bool("config-from-env")
-	isOverridden := !s.Typed(option) && s.Typed("command-config")
-	if !fromEnv && (ctx.String(option) == "" || isOverridden) {
-		option = "command-config" // as in Kafka's tool; an argument overrides a variable
+// voterChange returns what add-controller and remove-controller have in common.
+func (s *session) voterChange(o *quorumOptions) client.VoterChange {
+	return client.VoterChange{DryRun: o.dryRun.On, HasTimeout: o.Timeout.Value != "", Warn: s.Warn}
+}
+
+// newControllerConfig returns the options that name the configuration of the controller to add.
+func (o *quorumOptions) newControllerConfig() (*configOptions, error) {
+	named := o.configOptions
+	if named.configFromEnv.On {
+		return &named, nil
 	}
-	if !fromEnv && ctx.String(option) == "" {
-		return cli.Usage("add-controller needs the option --config (or KSTORAGE_CONFIG), " +
+	// Kafka's tool reads the file of --command-config. That argument also overrides the variable of --config.
+	isOverridden := !named.configFile.Typed() && o.CommandConfig.Typed()
+	if named.configFile.Value == "" || isOverridden {
+		named.configFile = o.CommandConfig
+	}
+	if named.configFile.Value == "" {
+		return nil, cli.Usage("add-controller needs the option --config (or KSTORAGE_CONFIG), " +
 			"the configuration of the new controller")
 	}
-	conf, err := s.config(ctx, option)
+	return &named, nil
+}
+
+func (s *session) addController(ctx context.Context, o *quorumOptions) error {
+	named, err := o.newControllerConfig()
+	if err != nil {
+		return err
+	}
+	conf, err := s.config(named)
 	if err != nil {
 		return err
 	}
@@ -45,171 +57,93 @@ func (s *session) addController(ctx *urfave.Context) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := s.Cluster(ctx, version)
+	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	document := changedController{
-		NodeID: controller.NodeID, DirectoryID: kafkaid.String(controller.DirectoryID),
-		Endpoints: client.EndpointTexts(controller.Endpoints), DryRun: ctx.Bool("dry-run"),
-	}
-	old, err := s.addVoter(ctx, cluster, controller)
+	addition := client.Addition{VoterChange: s.voterChange(o), Controller: controller, Replace: o.replace.On}
+	old, err := addition.Run(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	text := controller.AddedText(document.DryRun)
-	if old != nil && old.DirectoryID == controller.DirectoryID {
-		text = fmt.Sprintf("Controller %d with directory id %s is already a voter\n", old.NodeID, document.DirectoryID)
-	} else if old != nil {
-		document.Replaced = kafkaid.String(old.DirectoryID)
-		text = client.RemovedText(old.NodeID, old.DirectoryID, document.DryRun) + text
+	document := changedController{
+		Document:    s.Document(),
+		NodeID:      controller.NodeID,
+		DirectoryID: kafkaid.String(controller.DirectoryID),
+		Endpoints:   client.EndpointTexts(controller.Endpoints),
+		DryRun:      o.dryRun.On,
 	}
-	document.Document = s.Document()
+	text := controller.AddedText(o.dryRun.On)
+	switch {
+	case old == nil:
+	case old.DirectoryID == controller.DirectoryID:
+		text = fmt.Sprintf("Controller %d with directory id %s is already a voter\n", old.NodeID, document.DirectoryID)
+	default:
+		document.Replaced = kafkaid.String(old.DirectoryID)
+		text = client.RemovedText(old.NodeID, old.DirectoryID, o.dryRun.On) + text
+	}
 	return s.Result(document, text)
 }
 
-// addVoter makes the controller a voter. With --replace, it returns the voter that had its node id.
-func (s *session) addVoter(
-	ctx *urfave.Context, cluster *client.Cluster, c client.Controller,
-) (old *health.Replica, err error) {
-	switch replace := ctx.Bool("replace"); {
-	case ctx.Bool("dry-run"):
-		s.warnOfCheck(ctx, func(ctx context.Context) (err error) {
-			if replace {
-				old, err = cluster.Voters().CheckReplacement(ctx, c)
-			}
-			if err != nil || old != nil {
-				return err
-			}
-			return cluster.Voters().CheckAddition(ctx, c)
-		})
-		return old, nil
-	case !replace:
-		return nil, cluster.Voters().Add(ctx.Context, c)
-	}
-	old, err = cluster.Voters().CheckReplacement(ctx.Context, c)
-	if err != nil {
-		return nil, err
-	}
-	return old, cluster.Voters().Replace(ctx.Context, c, old)
-}
-
-// dryRunTimeout bounds the check of a dry run without --timeout. Kafka's dry run needs no cluster.
-const dryRunTimeout = 10 * time.Second
-
-// warnOfCheck runs the check of a dry run. Its outcome changes neither the result nor the exit code.
-func (s *session) warnOfCheck(ctx *urfave.Context, check func(context.Context) error) {
-	limited, cancel := context.WithTimeout(ctx.Context, dryRunTimeout)
-	defer cancel()
-	if ctx.String("timeout") != "" {
-		limited = ctx.Context
-	}
-	switch err := check(limited); {
-	case err == nil:
-	case errors.Is(err, context.DeadlineExceeded):
-		s.Warn("the change was not checked: no leader has responded in time")
-	default:
-		s.Warn(err.Error())
-	}
-}
-
-// removal is what remove-controller is asked to do.
-type removal struct {
-	nodeID      int32
-	directoryID uuid.UUID // zero if it is left out
-	lookUp      bool      // take the directory id from the voter set
-	unregister  bool
-}
-
-func (s *session) parseRemoval(ctx *urfave.Context) (r removal, err error) {
-	node := ctx.String("controller-id")
-	directory := ctx.String("controller-directory-id")
-	r.unregister = ctx.Bool("unregister")
-	if node == "" {
+func (s *session) parseRemoval(o *quorumOptions) (r client.Removal, err error) {
+	if o.controllerID.Value == "" {
 		return r, cli.Usage("remove-controller needs --controller-id")
 	}
-	r.nodeID, err = cli.NodeID(node, s.From["controller-id"])
+	r.VoterChange = s.voterChange(o)
+	r.Unregister = o.unregister.On
+	r.NodeID, err = cli.NodeID(o.controllerID.Value, o.controllerID.From)
 	if err != nil {
 		return r, err
 	}
-	// Scripts rely on two refusals: --unregister without a directory id never removes a voter, and an id that they have
-	// failed to look up does not stand for any voter.
-	r.lookUp = !r.unregister && !ctx.IsSet("controller-directory-id")
-	mayBeEmpty := r.lookUp || r.unregister
-	if directory != "" || !mayBeEmpty {
-		r.directoryID, err = kafkaid.Parse(directory)
-		if err != nil {
-			return r, cli.Usage("the value of %s is not a directory id: %v", s.From["controller-directory-id"], err)
-		}
+	// An empty id comes from a script that has failed to look it up, and must not stand for any voter. With
+	// --unregister it cannot, because that removes no voter without an id.
+	isLeftOut := !o.directoryID.IsSet() || (o.directoryID.Value == "" && r.Unregister)
+	if isLeftOut {
+		return r, nil
 	}
+	id, err := kafkaid.Parse(o.directoryID.Value)
+	if err != nil {
+		return r, cli.Usage("the value of %s is not a directory id: %v", o.directoryID.From, err)
+	}
+	r.DirectoryID = &id
 	return r, nil
 }
 
-// removeVoter takes the controller out of the voter set, fills in its directory id, and returns the line to print. A
-// former voter that is to be unregistered needs none of that.
-func (s *session) removeVoter(ctx *urfave.Context, cluster *client.Cluster, r *removal) (text string, err error) {
-	former := false
-	check := func(ctx context.Context) (err error) {
-		r.directoryID, err = cluster.Voters().CheckRemoval(ctx, r.nodeID, r.directoryID, r.lookUp)
-		former = r.unregister && errors.Is(err, health.ErrNotVoter)
-		if former {
-			s.Warn(fmt.Sprintf("controller %d is not a voter, so only its registration is affected", r.nodeID))
-			return nil
-		}
-		if r.unregister && r.directoryID == uuid.Nil && errors.Is(err, health.ErrInvalidChange) {
-			e := cli.Usage("%v; with --unregister, a voter needs --controller-directory-id", err)
-			e.Fix = "or run the command without --unregister first"
-			return e
-		}
-		return err
-	}
-	if ctx.Bool("dry-run") {
-		s.warnOfCheck(ctx, check)
-	} else {
-		err = check(ctx.Context)
-		wantsLeadersError := leaderRefuses(err) && !r.lookUp
-		if !former && (err == nil || wantsLeadersError) {
-			err = cluster.Voters().Remove(ctx.Context, r.nodeID, r.directoryID)
-		}
-	}
-	if former {
-		return "", nil
-	}
-	return client.RemovedText(r.nodeID, r.directoryID, ctx.Bool("dry-run")), err
-}
-
-// leaderRefuses reports whether the leader would refuse the change too. Scripts expect its error, as from Kafka's tool.
-func leaderRefuses(err error) bool {
-	return errors.Is(err, health.ErrInvalidChange) || errors.Is(err, health.ErrNotVoter)
-}
-
-func (s *session) removeController(ctx *urfave.Context) error {
-	r, err := s.parseRemoval(ctx)
+func (s *session) removeController(ctx context.Context, o *quorumOptions) error {
+	removal, err := s.parseRemoval(o)
 	if err != nil {
 		return err
 	}
-	cluster, err := s.Cluster(ctx, version)
+	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	text, err := s.removeVoter(ctx, cluster, &r)
-	if err != nil {
+	removed, err := removal.Run(ctx, cluster)
+	if errors.Is(err, client.ErrNeedsDirectoryID) {
+		e := cli.Usage("%v", err)
+		e.Fix = "or run the command without --unregister first"
+		return e
+	}
+	if removed == nil {
 		return err
 	}
 	document := changedController{
-		NodeID: r.nodeID, DirectoryID: kafkaid.String(r.directoryID), DryRun: ctx.Bool("dry-run"),
+		Document:    s.Document(),
+		NodeID:      removal.NodeID,
+		DirectoryID: kafkaid.String(removed.DirectoryID),
+		DryRun:      o.dryRun.On,
 	}
-	if r.unregister {
-		if !document.DryRun {
-			err = cluster.Registrations().UnregisterController(ctx.Context, r.nodeID)
-		}
-		document.Unregistered = new(err == nil && !document.DryRun)
+	text := ""
+	if !removed.FormerVoter {
+		text = client.RemovedText(removal.NodeID, removed.DirectoryID, o.dryRun.On)
+	}
+	if removal.Unregister {
+		document.Unregistered = new(err == nil && !o.dryRun.On)
 		if err == nil {
-			text += client.UnregisteredText("KRaft controller", r.nodeID, document.DryRun)
+			text += client.UnregisteredText("KRaft controller", removal.NodeID, o.dryRun.On)
 		}
 	}
-	document.Document = s.Document()
 	return errors.Join(s.Result(document, text), err)
 }

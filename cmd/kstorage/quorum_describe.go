@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 
-	urfave "github.com/urfave/cli/v2"
-
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
 	"kstorage/internal/errorcode"
@@ -20,7 +18,11 @@ type replica struct {
 }
 
 func replicaDocument(r health.Replica) replica {
-	return replica{r.NodeID, errorcode.NullIfEmpty(kafkaid.Optional(r.DirectoryID)), client.EndpointTexts(r.Endpoints)}
+	return replica{
+		NodeID:      r.NodeID,
+		DirectoryID: errorcode.NullIfEmpty(kafkaid.Optional(r.DirectoryID)),
+		Endpoints:   client.EndpointTexts(r.Endpoints),
+	}
 }
 
 func replicaDocuments(replicas []health.Replica) []replica {
@@ -31,66 +33,86 @@ func replicaDocuments(replicas []health.Replica) []replica {
 	return out
 }
 
-func (s *session) describeQuorum(ctx *urfave.Context) error {
-	status := ctx.Bool("status")
-	replication := ctx.Bool("replication")
-	human := ctx.Bool("human-readable")
+func (s *session) describeQuorum(ctx context.Context, o *quorumOptions) error {
 	switch {
-	case !status && !replication:
+	case !o.status.On && !o.replication.On:
 		return cli.Usage("describe needs the option --status or --replication")
-	case human && status:
+	case o.humanReadable.On && o.status.On:
 		return cli.Usage("the option --human-readable needs --replication")
 	}
-	cluster, err := s.Cluster(ctx, version)
+	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	q, err := cluster.Quorum().Describe(context.Background())
+	q, err := cluster.Quorum().Describe(ctx)
 	if err != nil {
 		return err
 	}
 	if !s.JSON {
 		q.ClusterID = s.Field(q.ClusterID)
 	}
-	if status {
+	if o.status.On {
 		return s.Result(s.statusDocument(q), client.StatusText(q))
 	}
-	return s.Result(s.replicationDocument(q), client.ReplicationText(q, human, s.Now()))
+	return s.Result(s.replicationDocument(q), client.ReplicationText(q, o.humanReadable.On, s.Now()))
 }
 
-func (s *session) statusDocument(q *health.Quorum) any {
+// quorumStatus is the JSON document of describe --status.
+type quorumStatus struct {
+	cli.Document
+	ClusterID            string    `json:"clusterId"`
+	LeaderID             int32     `json:"leaderId"`
+	LeaderEpoch          int32     `json:"leaderEpoch"`
+	HighWatermark        int64     `json:"highWatermark"`
+	MaxFollowerLag       int64     `json:"maxFollowerLag"`
+	MaxFollowerLagTimeMs int64     `json:"maxFollowerLagTimeMs"`
+	Voters               []replica `json:"currentVoters"`
+	Observers            []replica `json:"currentObservers"`
+}
+
+func (s *session) statusDocument(q *health.Quorum) quorumStatus {
 	records, millis := q.MaxFollowerLag()
-	return struct {
-		cli.Document
-		ClusterID            string    `json:"clusterId"`
-		LeaderID             int32     `json:"leaderId"`
-		LeaderEpoch          int32     `json:"leaderEpoch"`
-		HighWatermark        int64     `json:"highWatermark"`
-		MaxFollowerLag       int64     `json:"maxFollowerLag"`
-		MaxFollowerLagTimeMs int64     `json:"maxFollowerLagTimeMs"`
-		Voters               []replica `json:"currentVoters"`
-		Observers            []replica `json:"currentObservers"`
-	}{s.Document(), q.ClusterID, q.LeaderID, q.LeaderEpoch, q.HighWatermark, records, millis,
-		replicaDocuments(q.Voters), replicaDocuments(q.Observers)}
+	return quorumStatus{
+		Document:             s.Document(),
+		ClusterID:            q.ClusterID,
+		LeaderID:             q.LeaderID,
+		LeaderEpoch:          q.LeaderEpoch,
+		HighWatermark:        q.HighWatermark,
+		MaxFollowerLag:       records,
+		MaxFollowerLagTimeMs: millis,
+		Voters:               replicaDocuments(q.Voters),
+		Observers:            replicaDocuments(q.Observers),
+	}
 }
 
-func (s *session) replicationDocument(q *health.Quorum) any {
-	type row struct {
-		replica
-		LogEndOffset int64  `json:"logEndOffset"`
-		Lag          int64  `json:"lag"`
-		LastFetch    int64  `json:"lastFetchTimestamp"`
-		LastCaughtUp int64  `json:"lastCaughtUpTimestamp"`
-		Status       string `json:"status"`
-	}
-	rows := []row{}
+// quorumReplication is the JSON document of describe --replication.
+type quorumReplication struct {
+	cli.Document
+	ClusterID string            `json:"clusterId"`
+	Replicas  []replicaProgress `json:"replicas"`
+}
+
+type replicaProgress struct {
+	replica
+	LogEndOffset int64  `json:"logEndOffset"`
+	Lag          int64  `json:"lag"`
+	LastFetch    int64  `json:"lastFetchTimestamp"`
+	LastCaughtUp int64  `json:"lastCaughtUpTimestamp"`
+	Status       string `json:"status"`
+}
+
+func (s *session) replicationDocument(q *health.Quorum) quorumReplication {
+	rows := []replicaProgress{}
 	for _, r := range q.Rows() {
-		rows = append(rows, row{replicaDocument(r.Replica), r.LogEndOffset, r.Lag, r.LastFetch, r.LastCaughtUp, r.Status})
+		rows = append(rows, replicaProgress{
+			replica:      replicaDocument(r.Replica),
+			LogEndOffset: r.LogEndOffset,
+			Lag:          r.Lag,
+			LastFetch:    r.LastFetch,
+			LastCaughtUp: r.LastCaughtUp,
+			Status:       r.Status,
+		})
 	}
-	return struct {
-		cli.Document
-		ClusterID string `json:"clusterId"`
-		Replicas  []row  `json:"replicas"`
-	}{s.Document(), q.ClusterID, rows}
+	return quorumReplication{Document: s.Document(), ClusterID: q.ClusterID, Replicas: rows}
 }

@@ -20,14 +20,17 @@ Example:
 	}
 }
 
+// uuidResult is the JSON document of random-uuid.
+type uuidResult struct {
+	cli.Document
+	UUID string `json:"uuid"`
+}
+
 func (s *session) randomUUID(*urfave.Context) error {
 	id, err := kafkaid.New(s.Random)
 	if err != nil {
 		return err
 	}
 	text := kafkaid.String(id)
-	return s.Result(struct {
-		cli.Document
-		UUID string `json:"uuid"`
-	}{s.Document(), text}, text+"\n")
+	return s.Result(uuidResult{Document: s.Document(), UUID: text}, text+"\n")
 }

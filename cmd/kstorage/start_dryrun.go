@@ -1,11 +1,11 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
-	urfave "github.com/urfave/cli/v2"
-
+	"kstorage/internal/autoformat"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
 	"kstorage/internal/node"
@@ -19,28 +19,68 @@ type dryRunResult struct {
 }
 
 // dryRun reports all obstacles to a start.
-func (s *session) dryRun(ctx *urfave.Context, in config.Input) error {
+func (s *session) dryRun(ctx context.Context, o *startOptions, in config.Input) error {
 	conf, invalid := config.ParsePartly(in, s.Env)
-	_, err := s.statusAccess(ctx)
+	_, err := o.statusAccess()
 	obstacles := errors.Join(invalid, err)
 	if conf == nil {
 		return obstacles
 	}
-	check, formatting := node.Check, ""
+	formatting := ""
 	if invalid == nil {
-		formatting, err = s.previewFormat(ctx, in, conf)
+		formatting, err = s.previewFormat(ctx, o, in, conf)
 		obstacles = errors.Join(obstacles, err)
-		if formatting != "" {
-			check = node.CheckSettings
-		}
+	}
+	check := node.Check
+	if formatting != "" { // the directories are still empty, so only the settings can be checked
+		check = node.CheckSettings
 	}
 	warnings, err := check(conf, s.LocalHostName)
-	for _, w := range append(conf.Warnings, warnings...) {
-		s.Warn(w)
-	}
+	s.WarnAll(conf.Warnings)
+	s.WarnAll(warnings)
 	if err := errors.Join(obstacles, err); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("Found no obstacle to starting node %d with kstorage.\n", conf.NodeID)
-	return s.Result(dryRunResult{s.Document(), conf.NodeID, formatting != ""}, text+formatting)
+	document := dryRunResult{Document: s.Document(), NodeID: conf.NodeID, Formats: formatting != ""}
+	return s.Result(document, text+formatting)
+}
+
+// previewFormat returns the line that says how a start would format the node, or "" if it would not.
+func (s *session) previewFormat(
+	ctx context.Context, o *startOptions, in config.Input, conf *config.Config,
+) (string, error) {
+	const newCluster = "The start would format the log directories as a new cluster.\n"
+	s.WarnAll(s.ignoredClusterID(o, conf))
+	if !o.mayFormat() {
+		return "", nil
+	}
+	options, err := s.planOptions(in, &o.bootstrapOptions, s.ownKafka(o))
+	if err != nil {
+		return "", err
+	}
+	if o.standalone.On {
+		plan, err := autoformat.PlanStandalone(conf, options)
+		if plan == nil {
+			return "", s.explain(err)
+		}
+		return newCluster, nil
+	}
+	r, err := autoformat.Run(ctx, autoformat.Options{
+		Config:    conf,
+		Format:    options,
+		Kstorage:  true,
+		DryRun:    true,
+		Installed: s.ownKafka(o),
+	})
+	s.WarnAll(r.Warnings)
+	switch {
+	case err != nil || r.Outcome == autoformat.Nothing:
+		return "", s.explain(err)
+	case r.Outcome == autoformat.Joined:
+		return fmt.Sprintf("The start would format the log directories to join the cluster %s.\n", r.Plan.ClusterID), nil
+	case r.Outcome == autoformat.Waiting:
+		return fmt.Sprintf("The start would wait for %v.\n", r.Waits), nil
+	}
+	return newCluster, nil
 }

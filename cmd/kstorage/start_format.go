@@ -3,37 +3,28 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"strings"
 	"sync/atomic"
 
-	urfave "github.com/urfave/cli/v2"
-
 	"kstorage/internal/autoformat"
-	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/logdir"
+	"kstorage/internal/installed"
 	"kstorage/internal/node"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/status"
 )
 
-// checkFormatOptions refuses the options for a new cluster if the start would never format one.
-func (s *session) checkFormatOptions(ctx *urfave.Context) error {
-	if given := s.given("release-version", "add-scram"); given != "" && !ctx.Bool("standalone") && !ctx.Bool("auto") {
-		return cli.Usage("without --auto or --standalone, start formats nothing, so it cannot use %s", given)
-	}
-	return nil
+// ownKafka returns the Kafka distribution that contains this program, or nil. The node runs no Kafka server, so other
+// installations do not matter.
+func (s *session) ownKafka(o *startOptions) *installed.Kafka {
+	return s.findKafka(installed.Beside, o.configFile)
 }
 
 // formatStandalone formats the node as a new cluster if its directories are empty.
-func (s *session) formatStandalone(ctx *urfave.Context, in config.Input, conf *config.Config, log *slog.Logger) error {
-	options, err := s.formatOptions(ctx, in)
+func (s *session) formatStandalone(o *startOptions, in config.Input, conf *config.Config, log *slog.Logger) error {
+	options, err := s.planOptions(in, &o.bootstrapOptions, s.ownKafka(o))
 	if err != nil {
 		return err
 	}
@@ -52,9 +43,7 @@ func (s *session) formatStandalone(ctx *urfave.Context, in config.Input, conf *c
 }
 
 func logFormatted(log *slog.Logger, r autoformat.Result) {
-	for _, w := range r.Warnings {
-		log.Warn(w)
-	}
+	logWarnings(log, r.Warnings)
 	switch {
 	case len(r.Plan.Format) == 0:
 		return
@@ -69,44 +58,51 @@ func logFormatted(log *slog.Logger, r autoformat.Result) {
 	for _, note := range r.Notes {
 		log.Info(note)
 	}
-	for _, w := range r.Plan.Warnings {
-		log.Warn(w)
-	}
+	logWarnings(log, r.Plan.Warnings)
 }
 
-// startAuto formats the node as --auto does. It waits until stopped ends, and serves the status page meanwhile, because
+// startAuto formats the node as --auto does. It waits until ctx ends, and serves the status page meanwhile, because
 // a liveness probe must not restart a node that waits for its peers.
-func (s *session) startAuto(stopped context.Context, ctx *urfave.Context, in config.Input, conf *config.Config,
-	log *slog.Logger,
+func (s *session) startAuto(
+	ctx context.Context, o *startOptions, in config.Input, conf *config.Config, log *slog.Logger,
 ) error {
-	options, err := s.formatOptions(ctx, in)
+	options, err := s.planOptions(in, &o.bootstrapOptions, s.ownKafka(o))
 	if err != nil {
 		return err
 	}
 	if _, err := node.CheckSettings(conf, s.LocalHostName); err != nil {
 		return err
 	}
-	page, access, err := s.statusPage(ctx)
+	page, access, err := o.statusPage()
 	if err != nil {
 		return err
 	}
 	var waits atomic.Value
 	waits.Store("the other controllers")
-	if started := s.Now(); page != nil {
+	started := s.Now()
+	if page != nil {
 		server := status.NewServer(func(context.Context, bool) *status.State {
 			return &status.State{
-				Now: s.Now(), Started: started, Version: version, NodeID: raft.NodeID(conf.NodeID),
-				Roles: strings.Join(conf.List("process.roles"), ","),
-				Waits: waits.Load().(string), Operations: &status.Operations{},
+				Now:        s.Now(),
+				Started:    started,
+				Version:    version,
+				NodeID:     raft.NodeID(conf.NodeID),
+				Roles:      strings.Join(conf.List("process.roles"), ","),
+				Waits:      waits.Load().(string),
+				Operations: &status.Operations{},
 			}
 		}, access, log)
 		go server.Serve(page) // the node binds the address again, and reports a failure
 		defer page.Close()
 		defer server.Close()
 	}
-	r, err := autoformat.Run(stopped, autoformat.Options{
-		Config: conf, Format: options, Scram: ctx.StringSlice("add-scram"), Kstorage: true, Log: log,
-		Installed: s.findKafka(ctx),
+	r, err := autoformat.Run(ctx, autoformat.Options{
+		Config:    conf,
+		Format:    options,
+		Scram:     o.scram.Values,
+		Kstorage:  true,
+		Log:       log,
+		Installed: s.ownKafka(o),
 		Waits: func(p *problem.Problem) {
 			waits.Store(p.Error())
 			log.Info("Waiting to format the node", "for", p.What, "found", p.Where, "fix", p.Fix)
@@ -114,66 +110,22 @@ func (s *session) startAuto(stopped context.Context, ctx *urfave.Context, in con
 	})
 	if errors.Is(err, context.Canceled) {
 		return err
-	} else if err != nil {
+	}
+	if err != nil {
 		return s.explain(err)
 	}
 	logFormatted(log, r)
 	return nil
 }
 
-// previewFormat returns the line that says how a start would format the node, or "" if it would not.
-func (s *session) previewFormat(ctx *urfave.Context, in config.Input, conf *config.Config) (string, error) {
-	const newCluster = "The start would format the log directories as a new cluster.\n"
-	if w := s.ignoredClusterID(ctx, conf); w != "" {
-		s.Warn(w)
+// ignoredClusterID returns a warning if a variable has a cluster id that start does not use.
+func (s *session) ignoredClusterID(o *startOptions, conf *config.Config) (warnings []string) {
+	var variables []string
+	if o.configFromEnv.On {
+		variables = append(variables, imageClusterID)
 	}
-	if !ctx.Bool("standalone") && !ctx.Bool("auto") {
-		return "", nil
+	if o.auto.On {
+		variables = append(variables, "KSTORAGE_CLUSTER_ID") // it reaches format --auto, but not start --auto
 	}
-	options, err := s.formatOptions(ctx, in)
-	if err != nil {
-		return "", err
-	}
-	if ctx.Bool("standalone") {
-		if plan, err := autoformat.PlanStandalone(conf, options); plan == nil {
-			return "", s.explain(err)
-		}
-		return newCluster, nil
-	}
-	r, err := autoformat.Run(ctx.Context, autoformat.Options{
-		Config: conf, Format: options, Kstorage: true, DryRun: true, Installed: s.findKafka(ctx),
-	})
-	for _, w := range r.Warnings {
-		s.Warn(w)
-	}
-	switch {
-	case err != nil || r.Outcome == autoformat.Nothing:
-		return "", s.explain(err)
-	case r.Outcome == autoformat.Joined:
-		return fmt.Sprintf("The start would format the log directories to join the cluster %s.\n", r.Plan.ClusterID), nil
-	case r.Outcome == autoformat.Waiting:
-		return fmt.Sprintf("The start would wait for %v.\n", r.Waits), nil
-	}
-	return newCluster, nil
-}
-
-// ignoredClusterID returns a warning if the variables of Kafka's image have an id that the node does not have. That
-// image formats with it at each start, which gives an old id an empty log after a lost disk. The variable of
-// format --cluster-id does not reach start --auto either.
-func (s *session) ignoredClusterID(ctx *urfave.Context, conf *config.Config) string {
-	ignored := map[string]bool{
-		"CLUSTER_ID": ctx.Bool("config-from-env"), "KSTORAGE_CLUSTER_ID": ctx.Command.Name == "start" && ctx.Bool("auto"),
-	}
-	for _, name := range slices.Sorted(maps.Keys(ignored)) {
-		id, _ := s.Env(name)
-		if id == "" || !ignored[name] {
-			continue
-		}
-		if stored, _ := logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS).ClusterID(); stored != id {
-			return fmt.Sprintf("%s=%s is ignored: a new cluster gets another id, and brokers that are formatted with "+
-				"this one can never join it. To use the id, run kstorage format --cluster-id once on the empty directories of "+
-				"each controller. Otherwise remove the variable, and use --auto on all nodes", name, id)
-		}
-	}
-	return ""
+	return autoformat.IgnoredClusterID(conf, s.Env, variables...)
 }

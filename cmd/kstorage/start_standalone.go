@@ -20,14 +20,16 @@ controller.listener.names=CONTROLLER
 log.dirs=data
 `
 
-// useBuiltIn gives in the built-in configuration. If an override moves the listener, the bootstrap server follows it.
+// useBuiltIn makes builtInConfig the content of in. If an override moves the listener, the bootstrap server follows it.
 func (s *session) useBuiltIn(in *config.Input) {
 	in.Content = []byte(builtInConfig)
-	if conf, err := config.Parse(*in, s.Env); err == nil && conf.IsController { // the caller reports an error
-		l := conf.AdvertisedControllerListeners[0]
-		address := config.Address{Host: l.Host, Port: uint16(l.Port)}.HostPort()
-		in.Content = []byte(strings.Replace(builtInConfig, "servers=localhost:9093", "servers="+address, 1))
+	conf, err := config.Parse(*in, s.Env)
+	if err != nil || !conf.IsController {
+		return // the caller parses the configuration again, and reports the error
 	}
+	l := conf.AdvertisedControllerListeners[0]
+	address := config.Address{Host: l.Host, Port: uint16(l.Port)}.HostPort()
+	in.Content = []byte(strings.Replace(builtInConfig, "servers=localhost:9093", "servers="+address, 1))
 }
 
 // nextSteps says what to try with a node that has the built-in configuration.
@@ -36,6 +38,7 @@ func (s *session) nextSteps(conf *config.Config, release string) string {
 	if conf.IsController {
 		l = conf.AdvertisedControllerListeners[0]
 	}
+	address := net.JoinHostPort(cmp.Or(l.Host, "localhost"), strconv.Itoa(l.Port))
 	return fmt.Sprintf(`
 The controller is running at %[2]s. Try it from another terminal:
   %[1]s status --bootstrap-controller %[2]s
@@ -45,6 +48,5 @@ Topics need a Kafka %[4]s broker. Copy Kafka's config/broker.properties or our e
   kafka-server-start.sh broker.properties
 
 Stop the controller with Ctrl-C. To start over, remove the directory %[3]s and the broker's log.dirs.
-`, s.CalledAs, net.JoinHostPort(cmp.Or(l.Host, "localhost"), strconv.Itoa(l.Port)), conf.MetadataLogDir,
-		cmp.Or(release, "4.4"))
+`, s.CalledAs, address, conf.MetadataLogDir, cmp.Or(release, "4.4"))
 }

@@ -1,44 +1,56 @@
 package main
 
 import (
-	"cmp"
+	"context"
 	"errors"
-	"fmt"
-	"io"
 	"strconv"
-	"strings"
-	"text/tabwriter"
-	"time"
 
 	urfave "github.com/urfave/cli/v2"
 
-	"kstorage/features"
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
 	"kstorage/internal/health"
 )
 
+// statusOptions are the options of status.
+type statusOptions struct {
+	clusterOptions
+	voters        cli.Text
+	brokers       cli.Text
+	partitions    cli.Switch
+	canStop       cli.Text
+	minISR        cli.Text
+	allowDowntime cli.Switch
+	wait          cli.Switch
+}
+
 func (s *session) statusCommand() *urfave.Command {
+	o := new(statusOptions)
 	return &urfave.Command{
 		Name: "status", Category: own,
 		Usage: "Check the health of a running cluster, or whether a node can stop.",
 		UsageText: "kstorage status --bootstrap-controller ADDRESSES [--voters N] [--brokers N] [--partitions] [--wait]\n" +
 			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]",
-		Flags: append(cli.ClusterFlags(),
-			nodeConfigFlag(),
-			&urfave.StringFlag{Name: "voters", Usage: "Also require at least `N` voters."},
-			&urfave.StringFlag{Name: "brokers", Usage: "Also require at least `N` Kafka brokers in service."},
-			&urfave.BoolFlag{Name: "partitions",
-				Usage: "Also require that no broker is fenced or down, and no partition is offline or under-replicated."},
-			&urfave.StringFlag{Name: "can-stop", Usage: "Exit with 0 only if stopping the node with this `ID` leaves a " +
-				"majority of caught-up voters, and leaves each of its partitions a leader and min.insync.replicas."},
-			&urfave.StringFlag{Name: "min-insync-replicas", Usage: "For --can-stop: `N` is min.insync.replicas in the " +
-				"files of the brokers. Default: ask the brokers."},
-			&urfave.BoolFlag{Name: "allow-downtime", Usage: "For --can-stop: let the only voter stop, or one of two " +
-				"that are caught up. The cluster has no leader until that voter is back."},
-			&urfave.BoolFlag{Name: "wait", Usage: "Wait for the exit code 0, up to --timeout. " +
-				"Without --can-stop, also wait while the voter set is changing."},
-			cli.TimeoutFlag(),
+		Flags: append(s.clusterFlags(&o.clusterOptions),
+			s.Text(&o.voters, urfave.StringFlag{Name: "voters",
+				Usage: "Also require at least `N` voters."}),
+			s.Text(&o.brokers, urfave.StringFlag{Name: "brokers",
+				Usage: "Also require at least `N` Kafka brokers in service."}),
+			s.Switch(&o.partitions, urfave.BoolFlag{Name: "partitions",
+				Usage: "Also require that no broker is fenced or down, and no partition is offline or under-replicated."}),
+			s.Text(&o.canStop, urfave.StringFlag{Name: optionCanStop,
+				Usage: "Exit with 0 only if stopping the node with this `ID` leaves a " +
+					"majority of caught-up voters, and leaves each of its partitions a leader and min.insync.replicas."}),
+			s.Text(&o.minISR, urfave.StringFlag{Name: "min-insync-replicas",
+				Usage: "For --can-stop: `N` is min.insync.replicas in the " +
+					"files of the brokers. Default: ask the brokers."}),
+			s.Switch(&o.allowDowntime, urfave.BoolFlag{Name: optionAllowDowntime,
+				Usage: "For --can-stop: let the only voter stop, or one of two " +
+					"that are caught up. The cluster has no leader until that voter is back."}),
+			s.Switch(&o.wait, urfave.BoolFlag{Name: "wait",
+				Usage: "Wait for the exit code 0, up to --timeout. " +
+					"Without --can-stop, also wait while the voter set is changing."}),
+			s.TimeoutFlag(&o.ClusterOptions),
 		),
 		Description: `The exit code is 0 only if all addresses that respond are one cluster, it has a leader, no two
 machines share a node id, and every voter is up, caught up, and does not refuse connections. A node
@@ -59,184 +71,99 @@ Example:
   kstorage status --bootstrap-controller localhost:9093 --wait
   kstorage status --config server.properties --partitions --brokers 3
   kstorage status --bootstrap-server localhost:9092 --can-stop 2 --wait --timeout 10m`,
-		Action: s.status,
+		Action: func(ctx *urfave.Context) error { return s.status(ctx.Context, o) },
 	}
 }
 
-// statusOptions are the parsed options of status.
-type statusOptions struct {
+// statusValues are the numbers in statusOptions.
+type statusValues struct {
 	health.Requirements
-	stopping *int32 // --can-stop
-	minISR   int    // 0: not given
+	stopping int32 // the node id of --can-stop
+	minISR   int   // 0 if it is not given
 }
 
-func (s *session) parseStatus(ctx *urfave.Context) (statusOptions, error) {
+// parse reports all mistakes in the options at once.
+func (o *statusOptions) parse() (statusValues, error) {
 	var errs []error
-	count := func(option string) int {
-		n, err := strconv.Atoi(ctx.String(option))
-		if ctx.IsSet(option) && (err != nil || n < 1) {
-			errs = append(errs, cli.Usage("the value of %s is not a number above 0: %q", s.From[option], ctx.String(option)))
+	count := func(option cli.Text) int {
+		n, err := strconv.Atoi(option.Value)
+		if option.IsSet() && (err != nil || n < 1) {
+			errs = append(errs, cli.Usage("the value of %s is not a number above 0: %q", option.From, option.Value))
 		}
 		return n
 	}
-	var o statusOptions
-	o.Partitions = ctx.Bool("partitions")
-	o.Voters = count("voters")
-	o.Brokers = count("brokers")
-	o.minISR = count("min-insync-replicas")
-	if ctx.IsSet("can-stop") {
-		id, err := cli.NodeID(ctx.String("can-stop"), s.From["can-stop"])
+	var values statusValues
+	values.Partitions = o.partitions.On
+	values.Voters = count(o.voters)
+	values.Brokers = count(o.brokers)
+	values.minISR = count(o.minISR)
+	if o.canStop.IsSet() {
+		id, err := cli.NodeID(o.canStop.Value, o.canStop.From)
 		errs = append(errs, err)
-		o.stopping = &id
+		values.stopping = id
 	}
-	for _, option := range []string{"min-insync-replicas", "allow-downtime"} {
-		if s.Typed(option) && o.stopping == nil {
-			errs = append(errs, cli.Usage("the option --%s needs --can-stop", option))
+	for _, option := range []cli.Option{o.minISR.Option, o.allowDowntime.Option} {
+		if option.Typed() && !o.canStop.IsSet() {
+			errs = append(errs, cli.Usage("the option --%s needs --can-stop", option.Name))
 		}
 	}
-	return o, errors.Join(append(errs, s.requireCluster(ctx))...)
+	errs = append(errs, o.requireCluster())
+	return values, errors.Join(errs...)
 }
 
-func (s *session) status(ctx *urfave.Context) error {
-	o, err := s.parseStatus(ctx)
+func (s *session) status(ctx context.Context, o *statusOptions) error {
+	values, err := o.parse()
 	if err != nil {
 		return err
 	}
-	cluster, err := s.namedCluster(ctx)
+	cluster, err := s.namedCluster(&o.clusterOptions)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	if o.stopping != nil {
-		return s.canStop(ctx, cluster, o)
+	if o.canStop.IsSet() {
+		return s.canStop(ctx, o, values, cluster)
 	}
-	question := client.HealthQuestion{Requirements: o.Requirements, Wait: ctx.Bool("wait")}
-	verdict, err := question.Ask(ctx.Context, cluster)
+	question := client.HealthQuestion{Requirements: values.Requirements, Wait: o.wait.On}
+	verdict, err := question.Ask(ctx, cluster)
 	if verdict.Status == nil {
 		return err
 	}
-	status := verdict.Status
-	word := map[bool]string{true: "Healthy", false: "Unhealthy"}[status.Healthy]
-	text := fmt.Sprintf("%s: %s.\n", word, s.Field(status.Reason))
-	if status.LeaderID >= 0 {
-		text += s.nodesText(status) + s.featuresText(status) + partitionsText(status)
-		text += fmt.Sprintf("\nThe verdict covers %s.\n", status.Covers)
-	}
-	text += s.controllersText(status)
-	return s.printVerdict(verdict, text, err)
+	return s.printVerdict(verdict, s.healthText(verdict.Status), err)
 }
 
-func (s *session) canStop(ctx *urfave.Context, cluster *client.Cluster, o statusOptions) error {
-	if s.Typed("voters") || s.Typed("brokers") || s.Typed("partitions") {
+func (s *session) canStop(ctx context.Context, o *statusOptions, values statusValues, cluster *client.Cluster) error {
+	if o.voters.Typed() || o.brokers.Typed() || o.partitions.Typed() {
 		s.Warn("with --can-stop, --voters, --brokers and --partitions do not change the exit code")
 	}
 	question := client.StopQuestion{
-		NodeID: *o.stopping, MinISR: o.minISR, AllowDowntime: ctx.Bool("allow-downtime"), Wait: ctx.Bool("wait"),
-		Report: o.Requirements,
+		NodeID:        values.stopping,
+		MinISR:        values.minISR,
+		AllowDowntime: o.allowDowntime.On,
+		Wait:          o.wait.On,
+		Report:        values.Requirements,
 	}
-	verdict, err := question.Ask(ctx.Context, cluster)
+	verdict, err := question.Ask(ctx, cluster)
 	if verdict.Status == nil {
 		return err
 	}
-	stop := verdict.Stop
-	word := map[bool]string{true: "can", false: "cannot"}[stop.Allowed]
-	text := fmt.Sprintf("Node %d %s stop: %s.\n", stop.NodeID, word, s.Field(stop.Reason))
-	if !stop.Allowed && verdict.Status.LeaderID >= 0 { // the nodes may explain a no
-		text += s.nodesText(verdict.Status)
-	}
-	text += partitionsText(verdict.Status) + s.controllersText(verdict.Status)
-	return s.printVerdict(verdict, text, err)
+	return s.printVerdict(verdict, s.stopText(verdict.Stop, verdict.Status), err)
 }
 
-// printVerdict prints a verdict. err is why the survey has ended, if it has failed.
+// statusResult is the JSON document of status.
+type statusResult struct {
+	cli.Document
+	*health.Status
+	Stop *health.Stop `json:"canStop,omitempty"`
+}
+
+// printVerdict prints a verdict. err is the error that has ended the survey, or nil.
 func (s *session) printVerdict(verdict client.Verdict, text string, err error) error {
-	for _, warning := range verdict.Warnings {
-		s.Warn(warning)
-	}
-	err = errors.Join(err, s.Result(struct {
-		cli.Document
-		*health.Status
-		Stop *health.Stop `json:"canStop,omitempty"`
-	}{s.Document(), verdict.Status, verdict.Stop}, text))
+	s.WarnAll(verdict.Warnings)
+	document := statusResult{Document: s.Document(), Status: verdict.Status, Stop: verdict.Stop}
+	err = errors.Join(err, s.Result(document, text))
 	if err == nil && !verdict.Good {
 		return cli.ErrReported
 	}
 	return err
-}
-
-func (s *session) nodesText(status *health.Status) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Cluster %s, leader %d, epoch %d, high watermark %d\n\n",
-		s.Field(status.ClusterID), status.LeaderID, status.LeaderEpoch, status.HighWatermark)
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tSTATE\tLAG\tLAST FETCH\tADDRESS")
-	s.printNodes(w, "voter", status.Voters)
-	s.printNodes(w, "observer", status.Observers)
-	s.printNodes(w, "broker", status.Brokers)
-	w.Flush()
-	return b.String()
-}
-
-// controllersText is the table of a cluster without a leader.
-func (s *session) controllersText(status *health.Status) string {
-	if len(status.Controllers) == 0 {
-		return ""
-	}
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "\nNODE\tADDRESS\tEPOCH\tSTATE")
-	for _, c := range status.Controllers {
-		state := string(c.State)
-		if c.Reason != "" {
-			state += " (" + s.Field(c.Reason) + ")"
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", numberOrDash(c.NodeID), s.Field(c.Address), numberOrDash(c.Epoch), state)
-	}
-	w.Flush()
-	return b.String()
-}
-
-func numberOrDash(n int32) string {
-	if n < 0 {
-		return "-"
-	}
-	return fmt.Sprint(n)
-}
-
-func (s *session) featuresText(status *health.Status) string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "\nFEATURE\tLEVEL")
-	for _, f := range status.Features {
-		level := fmt.Sprint(f.Level)
-		if f.Name == features.MetadataVersionName {
-			level = features.MetadataVersion(f.Level).String()
-		}
-		fmt.Fprintf(w, "%s\t%s\n", s.Field(f.Name), level)
-	}
-	w.Flush()
-	return b.String()
-}
-
-func partitionsText(status *health.Status) string {
-	p := status.Partitions
-	if p == nil {
-		return ""
-	}
-	return fmt.Sprintf("\nPartitions: %d, offline: %d, under-replicated: %d\n",
-		p.Total, p.Offline.Count, p.UnderReplicated.Count)
-}
-
-func (s *session) printNodes(w io.Writer, role string, nodes []health.NodeStatus) {
-	for _, n := range nodes {
-		fetched := "-\t-"
-		if n.FetchAgeMillis >= 0 {
-			fetched = fmt.Sprintf("%d\t%v ago", n.Lag, time.Duration(n.FetchAgeMillis)*time.Millisecond)
-		}
-		address := cmp.Or(s.Field(n.Address), "-")
-		if n.Leader {
-			address += " (leader)"
-		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", n.NodeID, role, n.State, fetched, address)
-	}
 }

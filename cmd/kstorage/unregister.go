@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 
 	urfave "github.com/urfave/cli/v2"
@@ -9,16 +10,25 @@ import (
 	"kstorage/internal/client"
 )
 
+// unregisterOptions are the options of unregister.
+type unregisterOptions struct {
+	clusterOptions
+	force  cli.Switch
+	dryRun cli.Switch
+}
+
 func (s *session) unregisterCommand() *urfave.Command {
+	o := new(unregisterOptions)
 	return &urfave.Command{
 		Name: "unregister", Category: own, Args: true,
 		Usage:     "Remove the registration of a broker or controller that is gone.",
 		UsageText: "kstorage unregister --bootstrap-controller ADDRESSES [--force] ID",
-		Flags: append(cli.ClusterFlags(),
-			nodeConfigFlag(),
-			&urfave.BoolFlag{Name: "force", Usage: "Unregister a broker even if it still has replicas."},
-			&urfave.BoolFlag{Name: "dry-run", Usage: "Make all checks, but change nothing."},
-			cli.TimeoutFlag(),
+		Flags: append(s.clusterFlags(&o.clusterOptions),
+			s.Switch(&o.force, urfave.BoolFlag{Name: optionForce,
+				Usage: "Unregister a broker even if it still has replicas."}),
+			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
+				Usage: "Make all checks, but change nothing."}),
+			s.TimeoutFlag(&o.ClusterOptions),
 		),
 		Description: `A registered node holds back upgrades that it does not support, also when it is gone. The command
 refuses a node that is up or votes, and waits until a broker that has just stopped is fenced.
@@ -27,25 +37,34 @@ A Kafka leader can unregister a controller only from metadata.version 4.4-IV2 on
 
 Example:
   kstorage unregister --bootstrap-controller localhost:9093 7`,
-		Action: s.unregister,
+		Action: func(ctx *urfave.Context) error { return s.unregister(ctx.Context, o, ctx.Args().Slice()) },
 	}
 }
 
-func (s *session) unregister(ctx *urfave.Context) error {
-	if ctx.NArg() != 1 {
+// unregisterResult is the JSON document of unregister.
+type unregisterResult struct {
+	cli.Document
+	NodeID     int32 `json:"nodeId"`
+	DryRun     bool  `json:"dryRun"`
+	Broker     bool  `json:"broker"`
+	Controller bool  `json:"controller"`
+}
+
+func (s *session) unregister(ctx context.Context, o *unregisterOptions, args []string) error {
+	if len(args) != 1 {
 		return cli.Usage("name one node id")
 	}
-	id, err := cli.NodeID(ctx.Args().First(), "ID")
-	if err := errors.Join(err, s.requireCluster(ctx)); err != nil {
+	id, err := cli.NodeID(args[0], "ID")
+	if err := errors.Join(err, o.requireCluster()); err != nil {
 		return err
 	}
-	cluster, err := s.namedCluster(ctx)
+	cluster, err := s.namedCluster(&o.clusterOptions)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	dryRun := ctx.Bool("dry-run")
-	done, err := cluster.Registrations().Unregister(ctx.Context, id, ctx.Bool("force"), dryRun, s.Warn)
+	dryRun := o.dryRun.On
+	done, err := cluster.Registrations().Unregister(ctx, id, o.force.On, dryRun, s.Warn)
 	if !done.Broker && !done.Controller {
 		return err
 	}
@@ -56,11 +75,12 @@ func (s *session) unregister(ctx *urfave.Context) error {
 	if done.Controller {
 		text += client.UnregisteredText("KRaft controller", id, dryRun)
 	}
-	return errors.Join(s.Result(struct {
-		cli.Document
-		NodeID     int32 `json:"nodeId"`
-		DryRun     bool  `json:"dryRun"`
-		Broker     bool  `json:"broker"`
-		Controller bool  `json:"controller"`
-	}{s.Document(), id, dryRun, done.Broker, done.Controller}, text), err)
+	document := unregisterResult{
+		Document:   s.Document(),
+		NodeID:     id,
+		DryRun:     dryRun,
+		Broker:     done.Broker,
+		Controller: done.Controller,
+	}
+	return errors.Join(s.Result(document, text), err)
 }

@@ -2,39 +2,30 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
-	urfave "github.com/urfave/cli/v2"
-
+	"kstorage/internal/cli"
 	"kstorage/internal/config"
 	"kstorage/internal/container"
 )
 
-// checkVolumes reports a node that would start empty beside an existing volume. Kafka's tool formats regardless, so
-// format refuses only with --auto.
-func (s *session) checkVolumes(ctx *urfave.Context, conf *config.Config) error {
+// checkVolumes reports a node that would start empty beside an existing volume.
+func (s *session) checkVolumes(conf *config.Config, auto bool) error {
 	if s.Root == nil {
 		return nil
 	}
-	unused := container.FindPassedOver(s.Root, s.WorkingDir, conf)
-	switch {
-	case unused == nil:
-	case unused.Certain && ctx.Bool("auto"):
-		return &unused.Problem
-	default:
-		s.Warn(unused.What + "; " + strings.ReplaceAll(unused.Fix, "\n", "; "))
-	}
-	return nil
+	warnings, err := container.CheckVolumes(s.Root, s.WorkingDir, conf, auto)
+	s.WarnAll(warnings)
+	return err
 }
 
 // warnUnshared reports what format writes in a container of its own, where the server's container cannot see it.
-func (s *session) warnUnshared(ctx *urfave.Context, conf *config.Config) {
+func (s *session) warnUnshared(conf *config.Config, writeConfig cli.Text) {
 	if s.Root == nil {
 		return
 	}
 	paths := append([]string{conf.MetadataLogDir}, conf.LogDirs...)
-	if ctx.IsSet(writeConfig) {
-		paths = append(paths, ctx.String(writeConfig))
+	if writeConfig.IsSet() {
+		paths = append(paths, writeConfig.Value)
 	}
 	for _, path := range container.Unshared(s.Root, s.WorkingDir, paths) {
 		s.Warn(fmt.Sprintf("%s is on this container's own file system, so the server's container does not see it; "+

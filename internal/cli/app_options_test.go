@@ -86,7 +86,7 @@ func TestOptionsOfTheApplication(t *testing.T) {
 func TestRestOfSecretIsNoFile(t *testing.T) {
 	g := &Grammar{Bare: map[string]string{"start": "config"}, App: NewApp(&cli.App{Name: "tool",
 		Commands: []*cli.Command{{Name: "start", Flags: []cli.Flag{
-			&cli.StringFlag{Name: "config"}, &cli.StringSliceFlag{Name: optionCredential}}}}})}
+			&cli.StringFlag{Name: "config"}, &cli.StringSliceFlag{Name: AddScram}}}}})}
 	for word, isFile := range map[string]bool{"rest]": false, "parse.go": true} {
 		a, err := g.Canonical([]string{"start", "--add-scram", "SCRAM-SHA-256=[name=a,password=x", word}, noEnv)
 		if (err == nil) != isFile || a.Typed("config") != isFile || (err != nil && strings.Contains(err.Error(), word)) {

@@ -8,7 +8,7 @@
 //	form, rand                                 a command by a unique prefix
 //
 // into `command --name=value … -- argument …`, and adds the values of environment variables.
-// The option table is the application itself.
+// The option table is the application itself. Each option is bound to a field of its command's struct: see Option.
 package cli
 
 import (
@@ -23,14 +23,23 @@ import (
 // of Kafka's begins with it. Such an option may also stand before the command.
 const Own = "own"
 
-// Names of options that this package knows.
+// Names of the options that this package treats in a special way, and that the programs declare.
 const (
-	optionJSON       = "json"
-	optionHelp       = "help"
-	optionVersion    = "version"
-	optionDryRun     = "dry-run"
-	optionOverride   = "override"  // its values may be passwords
-	optionCredential = "add-scram" // its values are secret
+	AddScram       = "add-scram" // its values are secret
+	ClusterID      = "cluster-id"
+	DryRun         = "dry-run"
+	Feature        = "feature"
+	KafkaVersion   = "kafka-version"
+	Metadata       = "metadata"
+	Override       = "override" // its values may be passwords
+	ReleaseVersion = "release-version"
+)
+
+// Names of the options that NewApp adds.
+const (
+	optionJSON    = "json"
+	optionHelp    = "help"
+	optionVersion = "version"
 )
 
 // NewApp completes an application: it adds the options that all programs and commands have.

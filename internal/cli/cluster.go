@@ -16,38 +16,54 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Names of the options that say which cluster is meant and how to reach it.
+// Names of the two options that have the addresses of a cluster. They exclude each other.
 const (
 	BootstrapServer     = "bootstrap-server"
 	BootstrapController = "bootstrap-controller"
-	CommandConfig       = "command-config"
-	timeout             = "timeout"
 )
 
+// ClusterOptions say which cluster is meant, and how to reach it.
+type ClusterOptions struct {
+	BootstrapServer     Text
+	BootstrapController Text
+	CommandConfig       Text
+	Timeout             Text
+}
+
 // ClusterFlags returns these options, except for --timeout.
-func ClusterFlags() []cli.Flag {
+func (s *Session) ClusterFlags(o *ClusterOptions) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: BootstrapServer,
-			Usage: "The `ADDRESSES` of brokers, as host:port,host:port. The first that responds is used."},
-		&cli.StringFlag{Name: BootstrapController,
-			Usage: "The `ADDRESSES` of controllers, to ask them instead of brokers."},
-		&cli.StringFlag{Name: CommandConfig,
-			Usage: "The client properties `FILE`, with the settings for TLS, SASL and timeouts."},
+		s.Text(&o.BootstrapServer, cli.StringFlag{Name: BootstrapServer,
+			Usage: "The `ADDRESSES` of brokers, as host:port,host:port. The first that responds is used."}),
+		s.Text(&o.BootstrapController, cli.StringFlag{Name: BootstrapController,
+			Usage: "The `ADDRESSES` of controllers, to ask them instead of brokers."}),
+		s.CommandConfigFlag(o),
 	}
 }
 
+// CommandConfigFlag returns the option --command-config.
+func (s *Session) CommandConfigFlag(o *ClusterOptions) cli.Flag {
+	return s.Text(&o.CommandConfig, cli.StringFlag{Name: "command-config",
+		Usage: "The client properties `FILE`, with the settings for TLS, SASL and timeouts."})
+}
+
 // TimeoutFlag returns the option --timeout.
-func TimeoutFlag() cli.Flag {
-	return &cli.StringFlag{Name: timeout, Category: Own,
-		Usage: "Give up after this `DURATION`, such as 30s. Default: default.api.timeout.ms of --command-config, else 1m."}
+func (s *Session) TimeoutFlag(o *ClusterOptions) cli.Flag {
+	return s.Text(&o.Timeout, cli.StringFlag{Name: "timeout", Category: Own,
+		Usage: "Give up after this `DURATION`, such as 30s. Default: default.api.timeout.ms of --command-config, else 1m."})
+}
+
+// HasBootstrap reports whether the options have the addresses of brokers or of controllers.
+func (o *ClusterOptions) HasBootstrap() bool {
+	return o.BootstrapServer.Value != "" || o.BootstrapController.Value != ""
 }
 
 // Connection returns the options with which the cluster was named, for a command that the user is to run next.
-func Connection(ctx *cli.Context) string {
+func (o *ClusterOptions) Connection() string {
 	var words []string
-	for _, option := range []string{BootstrapServer, BootstrapController, CommandConfig} {
-		if value := ctx.String(option); value != "" {
-			words = append(words, "--"+option, problem.ShellWord(value))
+	for _, option := range []Text{o.BootstrapServer, o.BootstrapController, o.CommandConfig} {
+		if option.Value != "" {
+			words = append(words, "--"+option.Name, problem.ShellWord(option.Value))
 		}
 	}
 	return strings.Join(words, " ")
@@ -64,15 +80,15 @@ func NodeID(text, from string) (int32, error) {
 
 // Cluster returns the cluster that the options name. One of the two lists of addresses must be set. version
 // is that of the program.
-func (s *Session) Cluster(ctx *cli.Context, version string) (*client.Cluster, error) {
-	options := client.Options{Controllers: ctx.String(BootstrapController) != "", Settings: client.DefaultSettings()}
-	addresses := BootstrapServer
+func (s *Session) Cluster(o *ClusterOptions, version string) (*client.Cluster, error) {
+	options := client.Options{Controllers: o.BootstrapController.Value != "", Settings: client.DefaultSettings()}
+	addresses := o.BootstrapServer
 	if options.Controllers {
-		addresses = BootstrapController
+		addresses = o.BootstrapController
 	}
 	var err error
-	options.Bootstrap, err = client.ParseBootstrap(ctx.String(addresses), s.From[addresses])
-	if err := errors.Join(err, s.complete(ctx, version, &options)); err != nil {
+	options.Bootstrap, err = client.ParseBootstrap(addresses.Value, addresses.From)
+	if err := errors.Join(err, s.complete(o, version, &options)); err != nil {
 		return nil, err
 	}
 	return client.NewCluster(options), nil
@@ -80,42 +96,44 @@ func (s *Session) Cluster(ctx *cli.Context, version string) (*client.Cluster, er
 
 // ClusterOfNode returns the cluster of a node, which it reaches as the node reaches its controllers. The argument
 // --bootstrap-controller replaces the addresses, and --command-config the settings for TLS and SASL.
-func (s *Session) ClusterOfNode(ctx *cli.Context, version string, conf *config.Config) (*client.Cluster, error) {
+func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.Config) (*client.Cluster, error) {
 	options := client.Options{
-		Bootstrap: client.ControllerAddresses(conf), Controllers: true, Settings: client.DefaultSettings(),
+		Bootstrap:   client.ControllerAddresses(conf),
+		Controllers: true,
+		Settings:    client.DefaultSettings(),
 	}
 	var addressErr, securityErr error
-	if s.Typed(BootstrapController) {
-		options.Bootstrap, addressErr = client.ParseBootstrap(ctx.String(BootstrapController), s.From[BootstrapController])
+	if o.BootstrapController.Typed() {
+		options.Bootstrap, addressErr = client.ParseBootstrap(o.BootstrapController.Value, o.BootstrapController.From)
 	} else if len(options.Bootstrap) == 0 {
 		addressErr = &problem.Problem{
 			What: "the configuration names no controller",
 			Fix:  "set controller.quorum.bootstrap.servers, or pass --" + BootstrapController,
 		}
 	}
-	if !ctx.IsSet(CommandConfig) {
+	if !o.CommandConfig.IsSet() {
 		options.Settings.Security, securityErr = client.NodeSecurity(conf)
 	}
-	if err := errors.Join(addressErr, securityErr, s.complete(ctx, version, &options)); err != nil {
+	if err := errors.Join(addressErr, securityErr, s.complete(o, version, &options)); err != nil {
 		return nil, err
 	}
 	return client.NewCluster(options), nil
 }
 
 // complete adds what does not depend on the source of the addresses.
-func (s *Session) complete(ctx *cli.Context, version string, options *client.Options) error {
+func (s *Session) complete(o *ClusterOptions, version string, options *client.Options) error {
 	options.Program = s.Program
 	options.Version = version
 	options.OnWait = s.Note
 	options.Dial = s.Dial
 	var settingsErr, timeoutErr, idErr error
-	if ctx.IsSet(CommandConfig) {
-		options.Settings, settingsErr = s.readSettings(ctx.String(CommandConfig))
+	if o.CommandConfig.IsSet() {
+		options.Settings, settingsErr = s.readSettings(o.CommandConfig.Value)
 	}
-	if text := ctx.String(timeout); text != "" {
+	if text := o.Timeout.Value; text != "" {
 		duration, err := time.ParseDuration(text)
 		if err != nil || duration <= 0 {
-			timeoutErr = Usage("the value of %s is not a duration such as 30s or 1m30s: %q", s.From[timeout], text)
+			timeoutErr = Usage("the value of %s is not a duration such as 30s or 1m30s: %q", o.Timeout.From, text)
 		}
 		options.Settings.Timeout = duration
 		options.FullTimeout = true

@@ -61,14 +61,14 @@ autoload -U +X bashcompinit && bashcompinit
 // ofOption returns the words for the value of an option; nil: file names.
 func (c Choices) ofOption(f cli.Flag) (words []string) {
 	switch long := f.Names()[0]; long {
-	case "release-version", "metadata", "kafka-version":
+	case ReleaseVersion, Metadata, KafkaVersion:
 		for _, v := range features.Versions() {
 			_, unknown := features.ParseRelease(v.Release())
-			if v.Production() && !slices.Contains(words, v.Release()) && (unknown == nil || long != "kafka-version") {
+			if v.Production() && !slices.Contains(words, v.Release()) && (unknown == nil || long != KafkaVersion) {
 				words = append(words, v.Release())
 			}
 		}
-	case "feature":
+	case Feature:
 		suffix := ""
 		if strings.Contains(f.(cli.DocGenerationFlag).GetUsage(), "=LEVEL") {
 			suffix = "="

@@ -50,7 +50,7 @@ func (p *parser) environment(table []option) *problem.Problem {
 			continue
 		}
 		rivals := p.rivals(o.long)
-		isExcluded := o.long != optionDryRun && slices.ContainsFunc(rivals, p.out.Typed)
+		isExcluded := o.long != DryRun && slices.ContainsFunc(rivals, p.out.Typed)
 		if p.out.Typed(o.long) || isExcluded {
 			continue
 		}

@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -15,108 +14,114 @@ import (
 
 // VersionMapping returns the command version-mapping. aliases are those of --release-version.
 func VersionMapping(s *Session, explain func(error) error, aliases ...string) *cli.Command {
+	var release Text
 	return &cli.Command{
 		Name:      "version-mapping",
 		Usage:     "Show the feature levels of a release.",
 		UsageText: s.Program + " version-mapping [--release-version RELEASE]",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "release-version", Aliases: aliases, Usage: fmt.Sprintf(
-			"The `RELEASE` or metadata.version, %s or newer. Default: %s.", features.Minimum, features.LatestKafka)}},
-		Description: "Example:\n  " + s.Program + " version-mapping --release-version 4.0",
-		Action: func(ctx *cli.Context) error {
-			version := features.LatestKafka
-			release := version.String()
-			if ctx.IsSet("release-version") {
-				var err error
-				release = ctx.String("release-version")
-				if version, err = features.ParseVersion(release, true); err != nil {
-					return explain(err)
-				}
-			}
-			mapping := features.Mapping(version)
-			var text strings.Builder
-			for _, l := range mapping {
-				if l.Name == features.MetadataVersionName {
-					fmt.Fprintf(&text, "%s=%d (%s)\n", l.Name, l.Level, release)
-				} else {
-					fmt.Fprintln(&text, l)
-				}
-			}
-			return s.Result(struct {
-				Document
-				Release  string           `json:"release"`
-				Features []features.Level `json:"features"`
-			}{s.Document(), release, mapping}, text.String())
+		Flags: []cli.Flag{
+			s.Text(&release, cli.StringFlag{Name: ReleaseVersion, Aliases: aliases,
+				Usage: fmt.Sprintf("The `RELEASE` or metadata.version, %s or newer. Default: %s.",
+					features.Minimum, features.LatestKafka)}),
 		},
+		Description: "Example:\n  " + s.Program + " version-mapping --release-version 4.0",
+		Action:      func(*cli.Context) error { return s.versionMapping(release, explain) },
 	}
+}
+
+// mappingResult is the JSON document of version-mapping.
+type mappingResult struct {
+	Document
+	Release  string           `json:"release"`
+	Features []features.Level `json:"features"`
+}
+
+func (s *Session) versionMapping(option Text, explain func(error) error) error {
+	release := features.LatestKafka.String()
+	if option.IsSet() {
+		release = option.Value
+	}
+	version, err := features.ParseVersion(release, true)
+	if err != nil {
+		return explain(err)
+	}
+	mapping := features.Mapping(version)
+	var text strings.Builder
+	for _, l := range mapping {
+		if l.Name == features.MetadataVersionName {
+			fmt.Fprintf(&text, "%s=%d (%s)\n", l.Name, l.Level, release)
+		} else {
+			fmt.Fprintln(&text, l)
+		}
+	}
+	return s.Result(mappingResult{Document: s.Document(), Release: release, Features: mapping}, text.String())
 }
 
 // FeatureDependencies returns the command feature-dependencies. aliases are those of --feature.
 func FeatureDependencies(s *Session, explain func(error) error, aliases ...string) *cli.Command {
+	var levels List
 	return &cli.Command{
 		Name:      "feature-dependencies",
 		Usage:     "Show what a feature level requires of other features.",
 		UsageText: s.Program + " feature-dependencies --feature FEATURE=LEVEL...",
-		Flags: []cli.Flag{&cli.StringSliceFlag{Name: "feature", Aliases: aliases, Required: true,
-			Usage: "The `FEATURE=LEVEL` to look up."}},
-		Description: "Example:\n  " + s.Program + " feature-dependencies --feature eligible.leader.replicas.version=1",
-		Action: func(ctx *cli.Context) error {
-			type row struct {
-				features.Level
-				Requires []features.Level `json:"requires"`
-			}
-			var rows []row
-			var text strings.Builder
-			var errs []error
-			for _, arg := range ctx.StringSlice("feature") {
-				l, err := features.ParseLevel(arg)
-				var required []features.Level
-				if err == nil {
-					required, err = features.Requirements(l)
-				}
-				if err != nil {
-					errs = append(errs, err)
-					continue
-				}
-				rows = append(rows, row{l, append([]features.Level{}, required...)})
-				if len(required) == 0 {
-					fmt.Fprintf(&text, "%v has no dependencies.\n", l)
-					continue
-				}
-				fmt.Fprintf(&text, "%v requires:\n", l)
-				for _, r := range required {
-					fmt.Fprintf(&text, "    %v\n", r)
-				}
-			}
-			var err error
-			if len(rows) > 0 { // as in Kafka's tools, a mistake does not hide the other results
-				err = s.Result(struct {
-					Document
-					Features []row `json:"features"`
-				}{s.Document(), rows}, text.String())
-			}
-			return errors.Join(err, explain(errors.Join(errs...)))
+		Flags: []cli.Flag{
+			s.List(&levels, cli.StringSliceFlag{Name: Feature, Aliases: aliases, Required: true,
+				Usage: "The `FEATURE=LEVEL` to look up."}),
 		},
+		Description: "Example:\n  " + s.Program + " feature-dependencies --feature eligible.leader.replicas.version=1",
+		Action:      func(*cli.Context) error { return s.featureDependencies(levels.Values, explain) },
 	}
 }
 
-// Version returns the command version. number is the version of the program.
-func Version(s *Session, number string) *cli.Command {
-	return &cli.Command{
-		Name: "version", Category: Own,
-		Usage:       "Print the version of this program.",
-		UsageText:   s.Program + " version",
-		Description: "Example:\n  " + s.Program + " version --json",
-		Action: func(ctx *cli.Context) error {
-			name := ctx.App.Name // not that of Kafka's tool
-			newest := features.LatestKafka.String()
-			return s.Result(struct {
-				Document
-				Program         string `json:"program"`
-				ProgramVersion  string `json:"programVersion"`
-				Go              string `json:"go"`
-				MetadataVersion string `json:"latestMetadataVersion"`
-			}{s.Document(), name, number, runtime.Version(), newest},
-				fmt.Sprintf("%s %s (metadata.version up to %s, %s)\n", name, number, newest, runtime.Version()))
-		},
+// dependenciesResult is the JSON document of feature-dependencies.
+type dependenciesResult struct {
+	Document
+	Features []dependencies `json:"features"`
+}
+
+// dependencies are the levels that one level requires.
+type dependencies struct {
+	features.Level
+	Requires []features.Level `json:"requires"`
+}
+
+// featureDependencies prints what it finds. As in Kafka's tools, a mistake in one level does not hide the others.
+func (s *Session) featureDependencies(levels []string, explain func(error) error) error {
+	var found []dependencies
+	var text strings.Builder
+	var mistakes []error
+	for _, level := range levels {
+		d, err := lookUpDependencies(level)
+		if err != nil {
+			mistakes = append(mistakes, explain(err))
+			continue
+		}
+		found = append(found, d)
+		text.WriteString(d.text())
 	}
+	var err error
+	if len(found) > 0 {
+		err = s.Result(dependenciesResult{Document: s.Document(), Features: found}, text.String())
+	}
+	return errors.Join(err, errors.Join(mistakes...))
+}
+
+func lookUpDependencies(text string) (dependencies, error) {
+	level, err := features.ParseLevel(text)
+	if err != nil {
+		return dependencies{}, err
+	}
+	required, err := features.Requirements(level)
+	return dependencies{Level: level, Requires: NotNull(required)}, err
+}
+
+func (d dependencies) text() string {
+	if len(d.Requires) == 0 {
+		return fmt.Sprintf("%v has no dependencies.\n", d.Level)
+	}
+	text := fmt.Sprintf("%v requires:\n", d.Level)
+	for _, required := range d.Requires {
+		text += fmt.Sprintf("    %v\n", required)
+	}
+	return text
 }

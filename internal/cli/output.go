@@ -20,6 +20,13 @@ func (s *Session) Warn(text string) {
 	}
 }
 
+// WarnAll calls Warn for each of the texts.
+func (s *Session) WarnAll(texts []string) {
+	for _, text := range texts {
+		s.Warn(text)
+	}
+}
+
 // Note prints a progress message to stderr, unless the result is JSON.
 func (s *Session) Note(text string) {
 	if !s.JSON {
@@ -41,8 +48,11 @@ type Document struct {
 
 // Document returns the beginning of a JSON document, with the warnings so far.
 func (s *Session) Document() Document {
-	return Document{Version: 1, Warnings: append([]string{}, s.warnings...)}
+	return Document{Version: 1, Warnings: NotNull(s.warnings)}
 }
+
+// NotNull returns a copy of a list for a JSON document, where an empty list is [] and never null.
+func NotNull[T any](list []T) []T { return append([]T{}, list...) }
 
 // Result prints the result: document with --json, else text. It fails only if stdout does.
 func (s *Session) Result(document any, text string) error {

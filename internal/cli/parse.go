@@ -167,9 +167,9 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		e := Usage("unrecognized arguments:")
 		e.Fix = p.missing(own) // perhaps a file name without its option
 		if p.secret {
-			quote := optionCredential
-			if p.out.Typed(optionOverride) && !p.out.Typed(optionCredential) {
-				quote = optionOverride
+			quote := AddScram
+			if p.out.Typed(Override) && !p.out.Typed(AddScram) {
+				quote = Override
 			}
 			e.Fix = "put the value of --" + quote + " in single quotes, so that the shell does not split it"
 		}
@@ -193,7 +193,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 // mayBePartOfSecret reports whether a word may be the rest of a password that the shell has split. An error about a
 // file by that name would print it.
 func (p *parser) mayBePartOfSecret(word string) bool {
-	takesSecret := p.out.Typed(optionCredential) || p.out.Typed(optionOverride)
+	takesSecret := p.out.Typed(AddScram) || p.out.Typed(Override)
 	if !p.secret || !takesSecret {
 		return false
 	}
@@ -339,10 +339,10 @@ func (p *parser) noValue(o option) *problem.Problem {
 // can repeat it.
 func (p *parser) add(o option, value, from string) *problem.Problem {
 	key, _, _ := strings.Cut(value, "=")
-	isSetting := o.long == optionOverride && strings.Contains(key, ".")
-	if o.long != optionCredential && !isSetting && credential.MatchString(value) {
+	isSetting := o.long == Override && strings.Contains(key, ".")
+	if o.long != AddScram && !isSetting && credential.MatchString(value) {
 		return Usage("the value of the option %s looks like a credential, which belongs to --%s",
-			o.name(), optionCredential)
+			o.name(), AddScram)
 	}
 	if !o.list { // the last one counts
 		p.remove(o.long)
@@ -380,5 +380,5 @@ func looksLikeOption(word string) bool {
 // Unlike Kafka: a cluster id that begins with a dash, as one in 64 does, may be a word of its own. No option has 22
 // such characters.
 func isValue(o option, word string) bool {
-	return !looksLikeOption(word) || (o.long == "cluster-id" && uuidText.MatchString(word))
+	return !looksLikeOption(word) || (o.long == ClusterID && uuidText.MatchString(word))
 }

@@ -1,6 +1,44 @@
 package cli
 
-import "runtime/debug"
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+
+	"github.com/urfave/cli/v2"
+
+	"kstorage/features"
+)
+
+// Version returns the command version. number is the version of the program.
+func Version(s *Session, number string) *cli.Command {
+	return &cli.Command{
+		Name: "version", Category: Own,
+		Usage:       "Print the version of this program.",
+		UsageText:   s.Program + " version",
+		Description: "Example:\n  " + s.Program + " version --json",
+		Action: func(ctx *cli.Context) error {
+			r := versionResult{
+				Document:        s.Document(),
+				Program:         ctx.App.Name, // also if the program was called by the name of Kafka's tool
+				ProgramVersion:  number,
+				Go:              runtime.Version(),
+				MetadataVersion: features.LatestKafka.String(),
+			}
+			text := fmt.Sprintf("%s %s (metadata.version up to %s, %s)\n", r.Program, number, r.MetadataVersion, r.Go)
+			return s.Result(r, text)
+		},
+	}
+}
+
+// versionResult is the JSON document of version.
+type versionResult struct {
+	Document
+	Program         string `json:"program"`
+	ProgramVersion  string `json:"programVersion"`
+	Go              string `json:"go"`
+	MetadataVersion string `json:"latestMetadataVersion"`
+}
 
 // BuildVersion returns the version of this program. linked is what the linker has set, or "".
 func BuildVersion(linked string) string {
@@ -28,7 +66,8 @@ func versionOf(info *debug.BuildInfo) string {
 	if revision == "" {
 		return "devel"
 	}
-	if revision = revision[:min(len(revision), 12)]; settings["vcs.modified"] == "true" {
+	revision = revision[:min(len(revision), 12)]
+	if settings["vcs.modified"] == "true" {
 		revision += "-dirty"
 	}
 	return revision

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"kstorage/features"
+	"kstorage/internal/cli"
+	"kstorage/internal/client"
+)
+
+// outcomeLine is the result of a command for one feature. Scripts know the beginning of the line from Kafka's tool.
+func outcomeLine(command string, l features.Level, dryRun bool, refused error) string {
+	to := ""
+	if command != disable {
+		to = fmt.Sprintf(" to %d", l.Level)
+	}
+	switch {
+	case refused != nil && dryRun:
+		return fmt.Sprintf("Can not %s %s%s. %s\n", command, l.Name, to, refused)
+	case refused != nil:
+		return fmt.Sprintf("Could not %s %s%s. %s\n", command, l.Name, to, refused)
+	case dryRun:
+		return fmt.Sprintf("%s can be %sd%s.\n", l.Name, command, to)
+	}
+	return fmt.Sprintf("%s was %sd%s.\n", l.Name, command, to)
+}
+
+func reportedText(nodes []client.Node) string {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, fmt.Sprintf("%d at %s", n.ID, n.Address))
+	}
+	return "Reported by every node: " + strings.Join(names, ", ") + ".\n"
+}
+
+// updateResult is the JSON document of upgrade, downgrade and disable.
+type updateResult struct {
+	cli.Document
+	Operation string          `json:"operation"`
+	DryRun    bool            `json:"dryRun"`
+	Features  []featureResult `json:"features"`
+	Nodes     []client.Node   `json:"reportedBy,omitempty"` // all nodes, if they were waited for
+}
+
+type featureResult struct {
+	Name  string `json:"name"`
+	Level int16  `json:"level"`
+	Error string `json:"error,omitempty"`
+}
+
+func (s *session) updateDocument(
+	o *changeOptions, wanted []features.Level, refused []error, nodes []client.Node,
+) updateResult {
+	rows := []featureResult{}
+	for i, l := range wanted {
+		r := featureResult{Name: l.Name, Level: l.Level}
+		if refused[i] != nil {
+			r.Error = refused[i].Error()
+		}
+		rows = append(rows, r)
+	}
+	return updateResult{Document: s.Document(), Operation: s.Command, DryRun: o.dryRun.On, Features: rows, Nodes: nodes}
+}

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/cli"
+	"kstorage/internal/logdir"
+)
+
+// advice is what a person reads about a broken rule of format, besides the reason.
+type advice struct {
+	verbatim bool     // the reason is one of Kafka's sentences, which scripts look for
+	options  []string // the options that may have caused it
+	fix      string
+}
+
+const passClusterID = "pass --cluster-id with the id of the cluster; for a new cluster, kstorage random-uuid prints one"
+
+var rules = map[format.Rule]advice{
+	format.StaticQuorum: {
+		verbatim: true,
+		options:  []string{optionStandalone, optionInitialControllers},
+		fix:      "remove the option to keep the static voters",
+	},
+	format.StandaloneBroker: {
+		verbatim: true,
+		options:  []string{optionStandalone},
+		fix:      "format a broker without this option",
+	},
+	format.NoFirstVoters: {
+		verbatim: true,
+		fix: "--standalone starts a new cluster with this controller alone\n" +
+			"--initial-controllers starts a new cluster with several controllers\n" +
+			"--no-initial-controllers joins an existing cluster",
+	},
+	format.BadVoter: {options: []string{optionInitialControllers}},
+	format.ScramUnsupported: {
+		verbatim: true,
+		options:  []string{cli.AddScram, cli.ReleaseVersion, cli.Feature},
+		fix:      "choose a newer release, or add the users once the cluster is running",
+	},
+	format.BadCredential: {
+		options: []string{cli.AddScram},
+		fix:     "put the value in single quotes: 'SCRAM-SHA-256=[name=alice,password=alice-secret]'",
+	},
+	format.ClusterIDRequired: {
+		options: []string{cli.ReleaseVersion, cli.Feature},
+		fix: passClusterID + "\nor pass --release-version " + features.KIP1262.String() +
+			", with which the cluster chooses an id itself",
+	},
+	format.EmptyClusterID: {
+		options: []string{cli.ClusterID},
+		fix: "pass the id of the cluster, or remove the option and its variable: " +
+			"the node then learns the id from the quorum",
+	},
+	format.BadClusterID: {
+		options: []string{cli.ClusterID},
+		fix:     "pass exactly the id that the cluster has",
+	},
+	format.ClusterIDNotStored: {
+		options: []string{cli.ClusterID},
+		fix:     "remove the option; if the node is not a voter and cannot learn the id, empty its directories first",
+	},
+	format.EmptyProperties: {fix: logdir.FixEmptyProperties},
+	format.OneDirectory:    {fix: "remove one of them from the configuration"},
+	format.LostProperties:  {fix: logdir.FixLostProperties},
+	format.LostMetadata: {
+		options: []string{optionStandalone},
+		fix:     "check that the disk is mounted. If it is lost:\n" + logdir.FixLostLog,
+	},
+	format.DirectoryIDTaken: {
+		options: []string{optionInitialControllers},
+		fix:     "use another id: each log directory needs its own, and kstorage random-uuid prints one",
+	},
+	format.ReplacedMeanwhile: {fix: "run kstorage info to see the current state"},
+	format.ServerNeedsClusterID: {
+		options: []string{cli.KafkaVersion},
+		fix:     passClusterID,
+	},
+	format.NoDirectory: {fix: "set log.dirs"},
+	format.NoControllerListener: {
+		fix: "set the port that other nodes connect to, from 1 to 65535, in listeners or advertised.listeners",
+	},
+	format.RestoreJoins: {
+		options: []string{optionRestore, optionNoInitialControllers},
+		fix:     "pass --standalone or --initial-controllers; other nodes of the new cluster are formatted without --restore",
+	},
+	format.RestoreChanged: {
+		options: []string{cli.ReleaseVersion, cli.Feature, cli.AddScram},
+		fix:     "remove the option; once the cluster is running, change levels with kfeatures, and users with kafka-configs",
+	},
+	format.RestoreOldServer: {
+		options: []string{cli.KafkaVersion},
+		fix:     "use servers of Kafka 4.4 or newer",
+	},
+	format.RestoreFormatted: {
+		options: []string{optionRestore},
+		fix: "keep these directories, and give the new cluster other ones\n" +
+			"if a run with --restore was interrupted, finish it with --ignore-formatted in its place",
+	},
+	format.RestoreClusterID: {
+		options: []string{cli.ClusterID},
+		fix: "pass --cluster-id with a new id, such as kstorage random-uuid prints: with the old one, " +
+			"brokers of the old cluster would join and delete their data",
+	},
+	format.RestoreMinInSync: {options: []string{optionRestore}},
+	format.WrongServer:      {options: []string{cli.KafkaVersion}},
+	format.BadSnapshot: {
+		options: []string{optionRestore},
+		fix:     "pass a file of kstorage backup, or the newest .checkpoint file of any node of the old cluster",
+	},
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+)
+
+// printFormatted prints the result of a plan, after the notes.
+func (s *session) printFormatted(plan *format.Plan, notes string, document formatDocument) error {
+	for _, d := range plan.Format {
+		path, err := filepath.Abs(d.Path)
+		if err == nil && !filepath.IsAbs(d.Path) {
+			s.Note(fmt.Sprintf("%s is relative to the current directory: %s. "+
+				"A node that is started in another directory does not find it.", d.Path, path))
+		}
+	}
+	if notes != "" {
+		s.Note(notes)
+	}
+	err := s.Result(document, formatText(plan, document.DryRun))
+	if err != nil && !document.DryRun && len(plan.Format) > 0 {
+		var paths []string
+		for _, d := range plan.Format {
+			paths = append(paths, d.Path)
+		}
+		return &problem.Problem{
+			What:  "cannot print the result: " + disk.Reason(err),
+			Where: "formatted: " + strings.Join(paths, ", "),
+			Fix:   "nothing to do: the directories are formatted",
+		}
+	}
+	return err
+}
+
+// whyRemoved says why format has removed a file.
+func whyRemoved(path string) string {
+	if filepath.Base(path) == checkpoint.BootstrapName {
+		return "the zero checkpoint replaces it"
+	}
+	return "a server before 4.4 would start from it"
+}
+
+// versionNotice says which servers can read the files. It is "" if the user has chosen a version, or if the node joins
+// a cluster, which has its own metadata.version.
+func versionNotice(p *format.Plan, o format.Options) string {
+	switch {
+	case !p.DefaultVersion || len(p.Format) == 0:
+		return ""
+	case o.Server == nil && p.MetadataVersion.SupportsClusterID():
+		return "Without a cluster id, the cluster chooses one itself. Kafka nodes can join it only after " +
+			"kfeatures downgrade --release-version 4.4 --wait."
+	case len(p.Features) == 0 || o.NoInitialControllers:
+		return ""
+	case o.Server != nil:
+		return fmt.Sprintf("The files are for Apache Kafka %v.", o.Server)
+	}
+	return fmt.Sprintf("The files are for Apache Kafka %s and newer. For an older server, pass --kafka-version.",
+		features.LatestKafka.Release())
+}
+
+// formatText is the result as Kafka's tool prints it. Scripts read its lines.
+func formatText(p *format.Plan, dryRun bool) string {
+	verb := func(does, would string) string {
+		if dryRun {
+			return would
+		}
+		return does
+	}
+	var b strings.Builder
+	b.WriteString(skippedText(p.Skipped))
+	for _, dir := range p.Identified {
+		fmt.Fprintf(&b, "%s %s the cluster id %s.\n", verb("Gave", "Would give"), dir, p.ClusterID)
+	}
+	if len(p.Format) == 0 && len(p.Rewritten) == 0 {
+		b.WriteString("All of the log directories are already formatted.\n")
+		return b.String()
+	}
+	fmt.Fprintf(&b, "Bootstrap metadata: %s\n", bootstrapText(p))
+	for _, dir := range p.Rewritten {
+		fmt.Fprintf(&b, "%s the bootstrap metadata in %s with metadata.version %s.\n",
+			verb("Rewriting", "Would rewrite"), dir, p.MetadataVersion)
+	}
+	for _, d := range p.Format {
+		fmt.Fprintf(&b, "%s %s %s with metadata.version %s.\n",
+			verb("Formatting", "Would format"), d.Kind, d.Path, p.MetadataVersion)
+	}
+	return b.String()
+}
+
+// bootstrapText summarizes the bootstrap metadata.
+func bootstrapText(p *format.Plan) string {
+	var records []string
+	for _, f := range p.Features {
+		records = append(records, f.String())
+	}
+	if p.ClusterIDProposal != "" {
+		records = append(records, "cluster.id="+p.ClusterIDProposal)
+	}
+	for _, u := range p.Users {
+		records = append(records, fmt.Sprintf("%s=[name=%s,iterations=%d]", u.Mechanism, u.Name, u.Iterations))
+	}
+	if r := p.Restored; r != nil {
+		records = append(records, fmt.Sprintf("topics=%d, partitions=%d, configurations=%d, ACLs=%d, users=%d, quotas=%d, "+
+			"delegation tokens=%d", r.Topics, r.Partitions, r.Configs, r.ACLs, r.Users, r.Quotas, r.Tokens))
+	}
+	if len(records) == 0 {
+		return "none, the controllers have it"
+	}
+	return strings.Join(records, ", ")
+}
+
+func skippedText(dirs []*format.DirError) string {
+	var b strings.Builder
+	for _, d := range dirs {
+		fmt.Fprintf(&b, "I/O error trying to read log directory %s. Ignoring...\n", d.Dir)
+	}
+	return b.String()
+}

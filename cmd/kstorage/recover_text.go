@@ -1,0 +1,88 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"kstorage/internal/recovery"
+)
+
+// recoverText is the result of recover. piped is set if a copy has come from stdin.
+func recoverText(r *recovery.Result, self int32, piped bool) string {
+	if r.Recovered {
+		text := fmt.Sprintf("Nothing to recover: node %d is the only voter already. Start it.\n", self)
+		if len(r.Steps) > 1 {
+			text += "\n" + stepsText(r.Steps)
+		}
+		return text
+	}
+	text := planText(r, self) + "\n"
+	switch {
+	case r.Written:
+		return text + "Recovered. To undo it before the start: " + r.UndoCommand() + "\n\n" + stepsText(r.Steps)
+	case piped:
+		return text + "Nothing was written. To recover the cluster, pipe the same copy into:\n  " + r.Confirm + "\n"
+	}
+	return text + "Nothing was written. To recover the cluster:\n  " + r.Confirm + "\n"
+}
+
+func planText(r *recovery.Result, self int32) string {
+	var b strings.Builder
+	b.WriteString(surveyText(r.Survey, r.Heard))
+	fmt.Fprintf(&b, "\nNode %d will continue with the metadata of node %d, the newest here. "+
+		"Topics: %d, partitions: %d.\n", self, r.From.NodeID, r.Topics, r.Partitions)
+	fmt.Fprintf(&b, "Records committed after offset %d may be lost.\n", r.From.EndOffset-1)
+	for _, c := range r.Survey.Copies {
+		if c.Corrupt {
+			fmt.Fprintf(&b, "The copy in %s is corrupt, and is used only up to offset %d.\n", c.Path, c.EndOffset-1)
+		}
+	}
+	if r.From.Unfinished {
+		b.WriteString("The last transaction in the newest copy is incomplete and is discarded.\n")
+	}
+	if len(r.Unchecked) > 0 {
+		fmt.Fprintf(&b, "Voters %s were not checked. If they still run, there will be two clusters.\n",
+			listed(r.Unchecked))
+	}
+	b.WriteString("This command cannot see a majority that runs behind a network split. Make sure that there is none.\n")
+	if len(r.Lost) > 0 {
+		fmt.Fprintf(&b, "If one of the brokers %s is still running, restart it before it reaches this controller. "+
+			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(r.Lost))
+	}
+	var others []int32
+	for _, v := range r.Survey.Voters {
+		if v.NodeID != self {
+			others = append(others, v.NodeID)
+		}
+	}
+	if len(others) > 0 {
+		fmt.Fprintf(&b, "If an old disk of controllers %s is found, do not start it before node %d runs.\n",
+			listed(others), self)
+	}
+	if len(r.Formatted) > 0 {
+		fmt.Fprintf(&b, "Directories to format: %s\n", strings.Join(r.Formatted, ", "))
+	}
+	fmt.Fprintf(&b, "New file: %s\n", r.File)
+	return b.String()
+}
+
+func stepsText(steps []recovery.Step) string {
+	var b strings.Builder
+	b.WriteString("Next steps, one after the other:\n")
+	for i, step := range steps {
+		fmt.Fprintf(&b, "%2d. %s\n", i+1, step.Text)
+		if step.Command != "" {
+			fmt.Fprintf(&b, "      %s\n", step.Command)
+		}
+	}
+	return b.String()
+}
+
+// listed writes node ids with commas between them.
+func listed(ids []int32) string {
+	var texts []string
+	for _, id := range ids {
+		texts = append(texts, fmt.Sprint(id))
+	}
+	return strings.Join(texts, ", ")
+}

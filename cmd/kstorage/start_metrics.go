@@ -1,0 +1,76 @@
+package main
+
+import (
+	"errors"
+	"net"
+	"syscall"
+
+	"kstorage/internal/cli"
+	"kstorage/internal/disk"
+	"kstorage/internal/problem"
+	"kstorage/internal/status"
+	"kstorage/internal/textfile"
+)
+
+// metricsOptions are the options of start for the status server.
+type metricsOptions struct {
+	metricsListen cli.Text
+	metricsConfig cli.Text
+}
+
+// statusPage returns the listener of the status server and its access rules. Both are nil without --metrics-listen.
+func (o *metricsOptions) statusPage() (net.Listener, *status.Access, error) {
+	address := o.metricsListen.Value
+	access, err := o.statusAccess()
+	if err != nil || address == "" {
+		return nil, nil, err
+	}
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, nil, o.addressError(err)
+	}
+	return listener, access, nil
+}
+
+func (o *metricsOptions) addressError(err error) error {
+	fix := "pass a free address of this host, such as localhost:9404"
+	if errors.Is(err, syscall.EADDRINUSE) {
+		fix = "check whether this node is already running; if another program uses the address, " + fix
+	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok {
+		err = failed.Err // without the address, which Where has already
+	}
+	return &problem.Problem{
+		What:  "cannot serve metrics",
+		Where: o.metricsListen.From + " " + o.metricsListen.Value + ": " + disk.Reason(err),
+		Fix:   fix,
+	}
+}
+
+// statusAccess checks the options for metrics without binding the address. It returns nil without --metrics-config.
+func (o *metricsOptions) statusAccess() (*status.Access, error) {
+	listen := o.metricsListen.Value
+	file := o.metricsConfig.Value
+	address, err := net.ResolveTCPAddr("tcp", listen)
+	switch {
+	case err != nil:
+		return nil, o.addressError(err)
+	case file == "":
+		return nil, nil
+	case listen == "":
+		return nil, &problem.Problem{
+			What:  "there are no metrics to protect",
+			Where: o.metricsConfig.From + " " + file,
+			Fix:   "pass --metrics-listen too, for example --metrics-listen localhost:9404",
+		}
+	}
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, &problem.Problem{
+			What:  "cannot read the access settings for the metrics",
+			Where: o.metricsConfig.From + " " + file + ": " + disk.Reason(err),
+			Fix:   "pass a properties file that this user can read",
+		}
+	}
+	return status.ParseAccess(file, string(text), address)
+}
