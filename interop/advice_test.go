@@ -58,7 +58,7 @@ func TestAdviceKeepsTopics(t *testing.T) {
 		t.Fatal("the broker has lost data")
 	}
 	stray.kill()
-	recoverOn(t, first, 1, "the nodes that call this address belong to the cluster "+clusterID)
+	recoverOn(t, first, 1, "the nodes that fetch from this address belong to the cluster "+clusterID)
 	recoverOn(t, first, 1, "has created a new cluster on an empty disk", from(broker)...)
 	moveMetadataAside(t, first)
 	recoverFirst()

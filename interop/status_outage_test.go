@@ -41,7 +41,7 @@ func TestStatusWithoutKafkaLeader(t *testing.T) {
 
 		loseDisk(t, servers[1])
 		loseDisk(t, servers[2])
-		await("2 of 3 addresses are silent")
+		await("no controller responds at 2 of 3 addresses")
 		servers[1] = line.start(t, nodes[1])
 		servers[2] = line.start(t, nodes[2])
 		await("a majority has lost its disks: of 3 controllers, the nodes [2 3] are empty")
@@ -49,7 +49,7 @@ func TestStatusWithoutKafkaLeader(t *testing.T) {
 		// Without a leader, a Kafka controller does not load its metadata, and looks like one of a new cluster.
 		servers[0].kill()
 		servers[0] = line.start(t, nodes[0])
-		await("2 of 3 addresses are empty")
+		await("empty disk waits at 2 of 3 addresses")
 		killServers(servers...)
 	}
 }

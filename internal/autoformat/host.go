@@ -235,7 +235,7 @@ func (m *host) preview(ctx context.Context) (Result, error) {
 	switch step.Action {
 	case rendezvous.Propose, rendezvous.Format:
 		if m.mustListen() {
-			m.warn("a dry run does not listen, so it cannot see whether the nodes of a running cluster call this address")
+			m.warn("a dry run does not listen, so it cannot see whether the nodes of a running cluster use this address")
 		}
 		return m.bootstrap(step.State)
 	case rendezvous.Fail:

@@ -77,7 +77,7 @@ func (m *host) listen(state rendezvous.State) (stop func(), err error) {
 }
 
 func (n *node) warnOfUnheardCalls(cause error) {
-	n.warn("cannot see whether the nodes of a running cluster call this address: %v", cause)
+	n.warn("cannot see whether the nodes of a running cluster use this address: %v", cause)
 }
 
 // respond serves the probe of a node that runs --auto. It returns nil for other requests. So a probe never counts as a

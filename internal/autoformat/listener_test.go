@@ -71,7 +71,7 @@ func TestLoneVoterListens(t *testing.T) {
 	}{
 		{name: "silence", settings: []string{alone}, takes: listenTime, want: "bootstrapped$"},
 		{name: "node of a cluster", settings: []string{alone}, call: fetch(new("X")), takes: time.Minute,
-			want: "error.*call this address: node 2 at pipe has the cluster id X\n.*bootstrap.servers.*stop the senders"},
+			want: "error.*use this address: node 2 at pipe has the cluster id X\n.*bootstrap.servers.*stop the nodes"},
 		{name: "node without a cluster", settings: []string{alone}, call: fetch(nil), takes: listenTime,
 			want: "bootstrapped$"},
 		{name: "node that only joins", settings: []string{alone}, call: joiner, takes: listenTime, want: "bootstrapped$"},
@@ -80,7 +80,7 @@ func TestLoneVoterListens(t *testing.T) {
 			want: "bootstrapped$"},
 		{name: "listener with a plugin",
 			settings: []string{alone, "listener.security.protocol.map=C:SASL_PLAINTEXT", "sasl.enabled.mechanisms=GSSAPI"},
-			want:     "bootstrapped\ncannot see whether the nodes of a running cluster call this address: .*GSSAPI"},
+			want:     "bootstrapped\ncannot see whether the nodes of a running cluster use this address: .*GSSAPI"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

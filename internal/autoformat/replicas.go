@@ -74,7 +74,7 @@ func (n *node) judgeReplicas(view clusterView) *problem.Problem {
 		}
 		return &problem.Problem{
 			What:  fmt.Sprintf("the old session of broker %d to expire", id),
-			Where: "its lost disk is still in sync for " + abbreviate(endangered),
+			Where: "the controller still counts its lost replicas as in sync: " + abbreviate(endangered),
 			Fix:   fix,
 		}
 	}

@@ -142,7 +142,7 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 		// Only an empty initial voter knows the whole list, and that it has no records itself.
 		fix = m.fixLeaderless(s.noRecords && m.bootstraps() && len(callers) == 0)
 	case len(callers) > 0:
-		p.What = "a leader, because the nodes of an existing cluster call this address"
+		p.What = "a leader, because the nodes of an existing cluster use this address"
 		p.Where = strings.Join(append([]string{nameCallers(callers)}, s.states...), "; ")
 		fix = m.fixCallers(s.silent)
 	case len(m.diagnosis.own) > 0:
@@ -154,7 +154,7 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	case m.Config.IsController && !m.bootstraps(): // all controllers may be waiting like this one
 		fix = m.fixNoLeader()
 	case m.bootstraps() && len(s.awaited) == 0 && time.Now().Before(m.listenUntil):
-		return &problem.Problem{What: fmt.Sprintf("%v without a call from an existing cluster", listenTime)}
+		return &problem.Problem{What: fmt.Sprintf("%v without a request from an existing cluster", listenTime)}
 	case m.bootstraps():
 		p.What = "the initial voters " + cmp.Or(strings.Join(s.awaited, ", "), "to agree")
 		fix = "run the same command on all initial voters at the same time: a silent one may have the cluster's data"
@@ -193,7 +193,7 @@ func (n *node) fixCallers(peerIsSilent bool) string {
 	}
 	return strings.Join(append(lines,
 		"if all of its controllers have lost their disks, check the mounts, or see docs/disaster-recovery.md",
-		"for a new cluster, stop the senders, and run the command again"), "\n")
+		"for a new cluster, stop the nodes that are named above, and run the command again"), "\n")
 }
 
 func nameCallers(callers []rendezvous.Caller) string {

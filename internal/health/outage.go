@@ -160,7 +160,7 @@ func (c *Census) fixRecover() string {
 func (c *Census) controllersDown(silent []Contact) *Outage {
 	o := &Outage{
 		Cause: ControllersDown,
-		What:  fmt.Sprintf("no leader responds, and %s silent", c.addressesAre(silent)),
+		What:  fmt.Sprintf("no leader responds, and no controller responds at %s", c.someAddresses(silent)),
 		Fix:   "start " + names(silent) + ", or check the network; then run: kstorage status --wait",
 	}
 	running := c.with(Running)
@@ -196,7 +196,7 @@ func (c *Census) tooManyEmpty(empty []Contact) *Outage {
 	}
 	return &Outage{
 		Cause: ControllersEmpty,
-		What:  fmt.Sprintf("no leader responds, and %s empty", c.addressesAre(empty)),
+		What:  fmt.Sprintf("no leader responds, and a node with an empty disk waits at %s", c.someAddresses(empty)),
 		Fix:   strings.Join(fixes, "\n"),
 	}
 }
@@ -205,13 +205,9 @@ func whereToSeeTheWait(empty []Contact) string {
 	return fmt.Sprintf("the output of %v says what that node waits for", empty[0])
 }
 
-// addressesAre begins a sentence about some of the contacts, as in "2 of 3 addresses are".
-func (c *Census) addressesAre(some []Contact) string {
-	verb := "are"
-	if len(some) == 1 {
-		verb = "is"
-	}
-	return fmt.Sprintf("%d of %d addresses %s", len(some), len(c.Contacts), verb)
+// someAddresses counts some of the contacts, as in "2 of 3 addresses".
+func (c *Census) someAddresses(some []Contact) string {
+	return fmt.Sprintf("%d of %d addresses", len(some), len(c.Contacts))
 }
 
 func names(contacts []Contact) string {

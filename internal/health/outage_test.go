@@ -54,7 +54,7 @@ func TestOutage(t *testing.T) {
 		{"a new cluster listens", censusOf("eee"), ControllersEmpty, "a new cluster starts when"},
 		{"a new cluster is half formatted", censusOf("fee"), ControllersEmpty, "if the cluster is new"},
 		{"the survivor has restarted", censusOf("ree"), ControllersEmpty, "kstorage recover --config"},
-		{"new nodes wait to join", censusOf("rreee", 1, 2, 3), ControllersEmpty, "3 of 5 addresses are empty"},
+		{"new nodes wait to join", censusOf("rreee", 1, 2, 3), ControllersEmpty, "waits at 3 of 5 addresses"},
 		{"an empty machine has copied an id", copiedID, ControllersEmpty, ""},
 		{"the addresses are two clusters", twoClusters, ControllersEmpty, ""},
 		{"the survivor has missed a new voter",

@@ -70,9 +70,12 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 	if v.needsDowntime(r.NodeID) {
 		s.Reason = "the quorum has no leader until it is back"
 	}
-	if len(unavailable) > 0 {
+	switch {
+	case n != nil && n.Broker.IsNo():
+		s.Reason += ", and the node is not a broker"
+	case len(unavailable) > 0:
 		s.Reason += ", but some of its partitions will be offline or refuse acks=all while it is down"
-	} else {
+	default:
 		s.Reason += ", and its partitions keep a leader and min.insync.replicas"
 	}
 	return s, nil
@@ -106,7 +109,8 @@ func (v *View) quorumObstacles(r StopRequest) []string {
 	switch {
 	case v.needsDowntime(r.NodeID) && !r.AllowDowntime:
 		return []string{fmt.Sprintf("a quorum of %s has no majority without it: add voters, or pass "+
-			"--allow-downtime to go without a leader meanwhile", problem.Counted(len(voters), "voter"))}
+			"--allow-downtime to accept that the quorum has no leader while the node is down",
+			problem.Counted(len(voters), "voter"))}
 	case v.needsDowntime(r.NodeID):
 		return slices.Concat(v.downtimeObstacles(), unreachable)
 	case !isMajority(len(remaining), len(voters)):

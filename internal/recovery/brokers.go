@@ -104,7 +104,7 @@ func (s *Survey) refuseOtherCluster(o Options) *problem.Problem {
 	c := slices.MinFunc(o.Heard.Foreign, compareCallers)
 	own := s.furthest().ClusterID
 	return newProblem(
-		fmt.Sprintf("the nodes that call this address belong to the cluster %s, not %s", c.ClusterID, own),
+		fmt.Sprintf("the nodes that fetch from this address belong to the cluster %s, not %s", c.ClusterID, own),
 		fmt.Sprintf("node %d at %s", c.NodeID, c.Host),
 		"if this controller has created a new cluster on an empty disk, see docs/disaster-recovery.md\n"+
 			"otherwise stop those nodes, or correct their controller addresses")

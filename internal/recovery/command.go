@@ -212,7 +212,7 @@ func warnings(p *Plan, o Options) (texts []string) {
 			"list: "+o.Heard.Err.Error())
 	}
 	if len(p.Unheard) > 0 {
-		texts = append(texts, "brokers "+idList(p.Unheard)+" have not called. "+
+		texts = append(texts, "brokers "+idList(p.Unheard)+" have not reported where their metadata logs end. "+
 			"If this node's disk may be older than theirs, pass their copies with --from")
 	}
 	return texts

@@ -180,7 +180,7 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 	start := Step{NodeID: p.nodeID}
 	switch {
 	case p.waitsEmpty(o.Attempts):
-		start.Text = "Leave " + p.name() + " running. It is empty, and joins."
+		start.Text = "Leave " + p.name() + " running. Its disk is empty, and it joins the cluster by itself."
 	case s.hasDisk(p, o):
 		start.Text = p.oldDiskText()
 	default:
@@ -235,8 +235,9 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 		})
 	}
 	return append(steps, Step{
-		NodeID:  o.self(),
-		Text:    fmt.Sprintf("Go on only when node %d has the lag 0. Otherwise empty voters could elect a leader.", p.nodeID),
+		NodeID: o.self(),
+		Text: fmt.Sprintf("Go on only when node %d has a lag of 0. ", p.nodeID) +
+			"Otherwise empty voters could elect a leader.",
 		Command: "kstorage status " + o.Arguments,
 	})
 }

@@ -172,7 +172,7 @@ func (w *world) otherControllersRun(self *node) bool {
 var (
 	printedStopped = regexp.MustCompile(`--stopped ([\d,]+)`)
 	printedLost    = regexp.MustCompile(`are lost: --lost ([\d,]+)`)
-	printedSilent  = regexp.MustCompile(`brokers ([\d,]+) (?:may have newer metadata|have not called)`)
+	printedSilent  = regexp.MustCompile(`brokers ([\d,]+) (?:may have newer metadata|have not reported)`)
 	printedRunning = regexp.MustCompile(`brokers ([\d,]+) may have newer metadata.*\n.*\n.*they may have a leader`)
 	printedAhead   = regexp.MustCompile(`broker (\d+) (has newer metadata|may have another history)(?s:.*)--from -`)
 )
