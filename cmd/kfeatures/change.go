@@ -37,22 +37,24 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 			"kfeatures --bootstrap-server ADDRESSES upgrade --release-version RELEASE",
 		Flags: append(s.levelFlags(o, "raise"),
 			s.Switch(&o.latest, urfave.BoolFlag{Name: optionLatest, Category: own,
-				Usage: "Go to the newest Kafka release that every registered node supports. plan shows what that changes."}),
+				Usage: "Upgrade to the newest Kafka release that every registered node supports. The command plan " +
+					"shows what that would change."}),
 			s.waitFlag(o),
 			s.TimeoutFlag(cluster),
 		),
-		Description: fmt.Sprintf(`Every node of the cluster must support the levels.
-A warning names what cannot be undone.
-After a failure some levels may be raised: kraft.version is raised before the others, and Kafka 3.9
-decides on each feature alone.
+		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. The command warns about changes
+that cannot be undone. If it fails, some levels may have been raised anyway: kraft.version is raised before
+the others, and Kafka 3.9 accepts or refuses each feature separately.
 
---latest raises metadata.version, and the features whose default the new release changes. It leaves
-kraft.version and disabled features as they are, and leaves out eligible leader replicas if they
-may lower min.insync.replicas. The exit code is 0 also if there is nothing to raise, or if a node
-with an older release blocks the upgrade: the output says which.
+--latest raises metadata.version, and each feature that has a higher default in the new release. It does not
+change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can
+see that this lowers min.insync.replicas on no broker.
 
-Apache Kafka cannot join a cluster at metadata.version %s. To revert, run
-downgrade --release-version 4.4 --wait.
+With --latest, the exit code is also 0 if there is nothing to raise, or if a node with an older release blocks
+the upgrade. The output says which of the two it is.
+
+Apache Kafka cannot join a cluster at metadata.version %s. To leave that level, run kfeatures downgrade
+--release-version 4.4 --wait.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run`,
@@ -68,11 +70,12 @@ func (s *session) downgradeCommand(cluster *cli.ClusterOptions) *urfave.Command 
 		Usage:     "Lower feature levels.",
 		UsageText: "kfeatures --bootstrap-server ADDRESSES downgrade --feature FEATURE=LEVEL",
 		Flags:     append(s.levelFlags(o, "lower"), s.unsafeFlag(o), s.waitFlag(o), s.TimeoutFlag(cluster)),
-		Description: `The cluster refuses a lower metadata.version if the metadata format changed in between. Kafka 3.9
-decides on each feature alone; newer controllers lower all levels or none.
+		Description: `The cluster refuses to lower metadata.version if the format of the metadata differs
+between the two levels. Kafka 3.9 accepts or refuses each feature separately. Newer controllers lower all
+levels or none.
 
-From 4.4-KIP1262, --release-version 4.4 returns to a level that Apache Kafka can join.
---wait then also waits until every registered node has rewritten its files.
+At 4.4-KIP1262, pass --release-version 4.4 to return to a level that Apache Kafka can join. With --wait, the
+command then also waits until every registered node has rewritten its files for Kafka.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 downgrade --feature transaction.version=1`,
@@ -103,7 +106,8 @@ func (s *session) disableCommand(cluster *cli.ClusterOptions) *urfave.Command {
 func (s *session) levelFlags(o *changeOptions, verb string) []urfave.Flag {
 	return []urfave.Flag{
 		s.Text(&o.releaseVersion, urfave.StringFlag{Name: cli.ReleaseVersion,
-			Usage: "Use the feature levels of this `RELEASE` or metadata.version. version-mapping shows them."}),
+			Usage: "Use the feature levels of this `RELEASE` or metadata.version. The command version-mapping " +
+				"shows them."}),
 		s.List(&o.features, urfave.StringSliceFlag{Name: cli.Feature,
 			Usage: "The feature to " + verb + " and its new level, as `FEATURE=LEVEL`."}),
 		s.Text(&o.metadata, urfave.StringFlag{Name: cli.Metadata,
@@ -119,8 +123,8 @@ func (s *session) dryRunFlag(o *changeOptions) urfave.Flag {
 
 func (s *session) waitFlag(o *changeOptions) urfave.Flag {
 	return s.Switch(&o.wait, urfave.BoolFlag{Name: optionWait, Category: own,
-		Usage: "Return when every broker reports the new levels, or with --bootstrap-controller every " +
-			"controller that votes or is up."})
+		Usage: "Wait until every broker reports the new levels. With --bootstrap-controller, wait for the " +
+			"controllers instead: for all voters, and for the other controllers that are up."})
 }
 
 func (s *session) unsafeFlag(o *changeOptions) urfave.Flag {

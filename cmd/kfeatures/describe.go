@@ -30,8 +30,8 @@ func (s *session) describeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 				Usage: "Ask the node with this `ID`. Default: any node."}),
 			s.TimeoutFlag(cluster),
 		},
-		Description: `It prints the lowest and the highest level of each feature that the node supports, and the
-finalized level, which the cluster uses.
+		Description: `For each feature, the command prints the lowest and the highest level that one node
+supports. It also prints the finalized level, which is the one that the cluster uses.
 
 Example:
   kfeatures --bootstrap-server localhost:9092 describe`,

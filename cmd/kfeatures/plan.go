@@ -25,20 +25,20 @@ func (s *session) planCommand(cluster *cli.ClusterOptions) *urfave.Command {
 	o := &planOptions{ClusterOptions: cluster}
 	return &urfave.Command{
 		Name: "plan", Category: own,
-		Usage:     "Show what an upgrade would change, and what is in its way.",
+		Usage:     "Show what an upgrade would change, and what blocks it.",
 		UsageText: "kfeatures --bootstrap-controller ADDRESSES plan [--release-version RELEASE]",
 		Flags: []urfave.Flag{
 			s.Text(&o.releaseVersion, urfave.StringFlag{Name: cli.ReleaseVersion,
-				Usage: "Plan upgrade --release-version with this `RELEASE`. Default: plan upgrade --latest."}),
+				Usage: "Plan an upgrade to this `RELEASE`. Default: plan what upgrade --latest would do."}),
 			s.TimeoutFlag(cluster),
 		},
-		Description: `It prints the nodes with the newest release that each supports, the present and the new levels, the
-blockers with their remedies, and the command to run. It changes nothing. The exit code is 0 if it
-could make a plan, also one with blockers.
+		Description: `The command prints the newest release that each node supports, the present and the new
+levels, what blocks the upgrade and how to fix that, and the command to run. It changes nothing. The exit code
+is 0 if it could make a plan, even if the upgrade is blocked.
 
-Through a controller, it reads every registration from the metadata log, which needs the
-CLUSTER_ACTION permission. A broker does not show the releases of controllers and stopped brokers.
-Validate-only requests then find the first node that is in the way.
+Through a controller, the command reads the registrations of all nodes from the metadata log, which needs the
+CLUSTER_ACTION permission. Through a broker, it cannot see the releases of controllers and of stopped brokers.
+It then asks the cluster to validate the upgrade, which reveals only the first node that blocks it.
 
 Example:
   kfeatures --bootstrap-controller localhost:9093 plan`,

@@ -63,8 +63,8 @@ func (s *session) grammar() *cli.Grammar {
 			Description: `Run kstorage COMMAND --help for the options of a command. An option can also be set by the
 environment variable named beside it.
 
-Pages that a message names, such as docs/disaster-recovery.md, are in /usr/share/doc/kstorage or
-/usr/local/share/doc/kstorage.
+Some messages name a page of the manual, such as docs/disaster-recovery.md. The manual is installed in
+/usr/share/doc/kstorage or /usr/local/share/doc/kstorage.
 
 Example:
   kstorage format --auto server.properties && kafka-server-start.sh server.properties

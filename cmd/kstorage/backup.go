@@ -26,11 +26,12 @@ type backupOptions struct {
 func (s *session) backupCommand() *urfave.Command {
 	o := new(backupOptions)
 	controllers := s.Text(&o.BootstrapController, urfave.StringFlag{Name: cli.BootstrapController,
-		Usage: "The `ADDRESSES` of controllers, as host:port,host:port."})
+		Usage: "Connect to the controllers at these `ADDRESSES`, as host:port,host:port."})
 	flags := []urfave.Flag{
 		&cli.RequiredFlag{StringFlag: *controllers, Unless: []string{optionConfig, optionConfigFromEnv}},
 		s.Text(&o.output, urfave.StringFlag{Name: "output", Required: true,
-			Usage: "The `FILE` to write. An existing one is replaced when the new one is complete. - is stdout."}),
+			Usage: "Write the backup to this `FILE`, or to stdout if it is -. An existing file is replaced only " +
+				"when the new one is complete."}),
 		s.CommandConfigFlag(&o.ClusterOptions),
 	}
 	flags = append(flags, s.nodeConfigFlags(&o.clusterOptions)...)
@@ -40,8 +41,9 @@ func (s *session) backupCommand() *urfave.Command {
 		Usage:     "Save the metadata of a running cluster in one file.",
 		UsageText: "kstorage backup --bootstrap-controller ADDRESSES --output FILE",
 		Flags:     flags,
-		Description: `The file has all metadata that was committed when the command began, including secrets. check, dump
-and format --restore read it. With --output -, the summary goes to stderr. See docs/backup.md.
+		Description: `The backup has all metadata that was committed when the command began, including
+secrets. The commands check, dump and format --restore can read it. With --output -, the summary goes to
+stderr. See docs/backup.md.
 
 Example:
   kstorage backup --bootstrap-controller localhost:9093 --output metadata.backup`,

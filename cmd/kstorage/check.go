@@ -20,13 +20,14 @@ func (s *session) checkCommand() *urfave.Command {
 		Usage:     "Check the metadata logs of nodes for corruption and other problems, or verify a backup.",
 		UsageText: "kstorage check [--json] PATH...",
 		Args:      true,
-		Description: `PATH is the metadata directory of a node: metadata.log.dir, or the first of log.dirs. The node may
-run. To compare nodes on several machines, save the output of kstorage check --json on each of
-them, and pass these files. PATH may also be a file of kstorage backup, or - for a backup on stdin.
+		Description: `PATH is the metadata directory of a node: metadata.log.dir, or the first of log.dirs.
+The node may be running. To compare nodes on several machines, save the output of kstorage check --json on
+each of them, and pass these files. To verify a backup, pass its file, or - to read it from stdin.
 
-It connects to the voters that the logs name. It reports those that do not respond, and a quorum
-without a leader, unless the voters need TLS or SASL. It changes nothing. The exit code is 0 if no
-problem is found, else 1.
+The command also connects to the voters that the logs name. It reports voters that do not respond, and a
+quorum that has no leader. If the voters require TLS or SASL, it cannot see the leader: use kstorage status.
+
+The command changes nothing. The exit code is 0 if it finds no problem. Otherwise it is 1.
 
 Example:
   kstorage check /var/lib/kafka`,

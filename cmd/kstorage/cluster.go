@@ -16,8 +16,9 @@ type clusterOptions struct {
 // nodeConfigFlags returns the options that name the cluster by the configuration of a node.
 func (s *session) nodeConfigFlags(o *clusterOptions) []urfave.Flag {
 	file := s.Text(&o.configFile, urfave.StringFlag{Name: optionConfig, Aliases: []string{"c"}, Category: own,
-		Usage: "Take the addresses of the controllers, and the settings for TLS and SASL, from a node's configuration " +
-			"`FILE`. --bootstrap-controller and --command-config replace their parts."})
+		Usage: "Connect to the controllers as the node with this configuration `FILE` does, with its TLS and SASL " +
+			"settings. --bootstrap-controller overrides the addresses, and --command-config overrides the TLS " +
+			"and SASL settings."})
 	return s.withSettingFlags(&o.configOptions, file)
 }
 

@@ -30,8 +30,8 @@ func (s *session) withSettingFlags(o *configOptions, file urfave.Flag) []urfave.
 	return []urfave.Flag{
 		file,
 		s.Switch(&o.configFromEnv, urfave.BoolFlag{Name: optionConfigFromEnv, Category: own,
-			Usage: "Read settings from variables such as KAFKA_NODE_ID, as Kafka's container image does. " +
-				"They override the file."}),
+			Usage: "Read settings from environment variables such as KAFKA_NODE_ID, as Kafka's container image " +
+				"does. The variables override the file of --config."}),
 		s.List(&o.overrides, urfave.StringSliceFlag{Name: cli.Override, Category: own,
 			Usage: "Use `KEY=VALUE` instead of the setting in the file or the environment."}),
 	}

@@ -32,14 +32,16 @@ func (s *session) dumpCommand() *urfave.Command {
 		Args:      true,
 		Flags: []urfave.Flag{
 			s.Switch(&o.state, urfave.BoolFlag{Name: "state",
-				Usage: "Print the metadata that one directory or snapshot holds, instead of its records. Secrets are hidden."}),
+				Usage: "Print the metadata that results from the records, instead of the records. It takes one " +
+					"directory or snapshot, and hides secrets."}),
 			s.Text(&o.topic, urfave.StringFlag{Name: "topic",
 				Usage: "Print only what concerns the topic `NAME`."}),
 		},
-		Description: `PATH is the metadata directory of a node, or a file: a snapshot, a log segment, quorum-state or
-meta.properties. A corrupt file is printed up to the corruption. With --json, each line is a JSON document.
+		Description: `PATH is the metadata directory of a node, or a file: a snapshot, a log segment,
+quorum-state or meta.properties. A corrupt file is printed up to the corruption. With --json, each line is a
+JSON document.
 
-Without --state, the output has passwords and the keys of SCRAM credentials, as that of kafka-dump-log does.
+Without --state, the output contains passwords and the keys of SCRAM credentials, like that of kafka-dump-log.
 
 Example:
   kstorage dump --state data/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint`,

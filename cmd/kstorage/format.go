@@ -36,11 +36,12 @@ type formatOptions struct {
 func (s *session) formatCommand() *urfave.Command {
 	o := new(formatOptions)
 	clusterID := s.Text(&o.clusterID, urfave.StringFlag{Name: cli.ClusterID, Aliases: []string{"t"},
-		Usage: "The cluster `ID`. Without it, the cluster chooses one itself, at a level that Kafka nodes cannot join."})
-	optionalID := `Otherwise, format the first controllers of a new cluster alike, all with the same --cluster-id or
-all without one. Without one, the first leader chooses the id and all nodes learn it. That needs
-metadata.version ` + features.KIP1262.String() + `, which Apache Kafka cannot read. To let Kafka nodes join later, run
-kfeatures downgrade --release-version 4.4 --wait.
+		Usage: "The `ID` of the cluster. --auto and --cluster-id-from-quorum find it themselves. Without any of " +
+			"these three options, you get a cluster that Kafka nodes cannot join: see below."})
+	optionalID := `Without --auto, format the first controllers of a new cluster in the same way: all with the same
+--cluster-id or all without one. If they have none, the first leader chooses the id, and all nodes learn it. Such
+a cluster has metadata.version ` + features.KIP1262.String() + `, which Apache Kafka cannot read. To let Kafka
+nodes join later, run kfeatures downgrade --release-version 4.4 --wait.
 
 `
 	if s.ForKafka() {
@@ -61,54 +62,59 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 			s.Switch(&o.ignoreFormatted, urfave.BoolFlag{Name: "ignore-formatted", Aliases: []string{"g"},
 				Usage: "Skip directories that are formatted already, instead of failing."}),
 			s.Switch(&o.standalone, urfave.BoolFlag{Name: optionStandalone, Aliases: []string{"s"},
-				Usage: "Start a new cluster with this node as its only controller."}),
+				Usage: "Format this node as the only controller of a new cluster."}),
 			s.Text(&o.initialControllers, urfave.StringFlag{Name: optionInitialControllers, Aliases: []string{"I"},
-				Usage: "Start a new cluster with the controllers in this `LIST`, as id@host:port:directory-id,... " +
-					"Format each of them with the same list."}),
+				Usage: "Format this node for a new cluster that has the controllers in this `LIST`, as " +
+					"id@host:port:directory-id,... Pass the same list on each of these controllers."}),
 			s.Switch(&o.noInitialControllers, urfave.BoolFlag{Name: optionNoInitialControllers, Aliases: []string{"N"},
-				Usage: "Prepare a controller that joins an existing cluster."}),
+				Usage: "Format this node as a controller that joins an existing cluster."}),
 			s.Text(&o.releaseVersion, urfave.StringFlag{Name: cli.ReleaseVersion, Aliases: []string{"r"},
-				Usage: fmt.Sprintf("Give the new cluster the feature levels of this `RELEASE` or metadata.version, %s or newer. "+
-					"Default: %s with a cluster id, %s without.",
+				Usage: fmt.Sprintf("Give a new cluster the feature levels of this `RELEASE` or metadata.version, %s or newer. "+
+					"Default: the newest levels of the Kafka release that the files are for, which is at most %s. "+
+					"A cluster that is formatted without an id gets %s.",
 					features.Minimum, features.DefaultVersion(true, false), features.DefaultVersion(false, false))}),
 			s.List(&o.features, urfave.StringSliceFlag{Name: cli.Feature, Aliases: []string{"f"},
-				Usage: "Use `FEATURE=LEVEL` instead of the level that the release has."}),
+				Usage: "Give a new cluster this `FEATURE=LEVEL`, instead of the level that its release has."}),
 			s.List(&o.scram, urfave.StringSliceFlag{Name: cli.AddScram, Aliases: []string{"S"},
-				Usage: "Add a user to the new cluster by a SCRAM `CREDENTIAL`, such as " +
-					"'SCRAM-SHA-256=[name=alice,password=alice-secret]'. " +
-					"In place of the password it can have salt=\"BASE64\" and saltedpassword=\"BASE64\"."}),
+				Usage: "Add a user to a new cluster. The SCRAM `CREDENTIAL` looks like " +
+					"'SCRAM-SHA-256=[name=alice,password=alice-secret]'. Instead of the password, you can pass " +
+					"salt=\"BASE64\" and saltedpassword=\"BASE64\"."}),
 			s.Switch(&o.auto, urfave.BoolFlag{Name: optionAuto, Category: own,
-				Usage: "Do what this node needs, on any node and before every start: nothing if it is formatted, join the " +
-					"cluster if that has a leader, or bootstrap one if all controllers in the configuration are empty. " +
-					"With a cluster id, it only joins."}),
+				Usage: "Format this node only if it needs it, and find out how. An empty node joins the cluster if " +
+					"that has a leader. If all controllers in the configuration are empty, they bootstrap a new " +
+					"cluster. With --cluster-id, the node joins that cluster and never bootstraps one."}),
 			s.Switch(&o.fromQuorum, urfave.BoolFlag{Name: optionFromQuorum, Category: own,
-				Usage: "Ask the controllers in the configuration for the cluster id, with its TLS and SASL settings. " +
-					"For brokers, and for controllers that join an existing cluster."}),
+				Usage: "Get the cluster id from the running controllers. The node's configuration has their " +
+					"addresses and the TLS and SASL settings. Use it for a broker or controller that joins an " +
+					"existing cluster."}),
 			s.Text(&o.timeout, urfave.StringFlag{Name: "timeout", Category: own,
 				Usage: "With --auto or --cluster-id-from-quorum, wait for the controllers up to this `DURATION`. Default: 1m."}),
 			s.Switch(&o.acceptLostReplicas, urfave.BoolFlag{Name: optionAcceptLostReplicas, Category: own,
-				Usage: "With --auto, do not wait for other leaders of the partitions that this broker has lost. " +
-					"If it becomes their leader, the other replicas delete their records."}),
+				Usage: "With --auto, go on although this broker has lost replicas, and do not wait until other " +
+					"brokers lead those partitions. This can lose data: if this broker becomes the leader, the " +
+					"other replicas delete their records."}),
 			s.Text(&o.restore, urfave.StringFlag{Name: optionRestore, Category: own,
-				Usage: "Start the new cluster with the topics, configurations, ACLs, users, quotas and delegation tokens in this " +
-					"`SNAPSHOT` of another one, a backup or a .checkpoint file; - reads stdin. " +
-					"Format each of the first controllers with it."}),
+				Usage: "Give a new cluster the topics, configurations, ACLs, users, quotas and delegation tokens " +
+					"of another cluster. `SNAPSHOT` is a backup, a .checkpoint file, or - for stdin. Pass the " +
+					"same file on each of the first controllers."}),
 			s.Text(&o.kafkaVersion, urfave.StringFlag{Name: cli.KafkaVersion, Category: own,
-				Usage: "Write files for a server of this `VERSION` of Apache Kafka, such as 4.0.1, or of Confluent Platform, " +
-					"such as 8.0.1. The oldest is Kafka 3.9. Default with --auto: the installed one."}),
+				Usage: "Write files for a server of this `VERSION` of Apache Kafka, such as 4.0.1, or of Confluent " +
+					"Platform, such as 8.0.1. The oldest supported release is Kafka 3.9. With --auto, the " +
+					"default is the installed release."}),
 			s.Text(&o.writeConfig, urfave.StringFlag{Name: "write-config", Category: own,
-				Usage: "After formatting, or if there is nothing to format, write the settings of --config, --config-from-env " +
-					"and --override to this `FILE` for Kafka. Only its owner can read it."}),
+				Usage: "Merge the settings of --config, --config-from-env and --override, and write them to this " +
+					"`FILE`, from which Kafka can start. The command writes it last, also if there was nothing " +
+					"to format. Only its owner can read it."}),
 			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun, Category: own,
 				Usage: "Check everything and print what would be done, but change nothing."}),
 		),
-		Description: `With --auto, every node runs the same line before every start. It joins or bootstraps the
-cluster, with files for the release of Kafka that it finds on the machine.
+		Description: `With --auto, you run the same command on every node, before every start. The command
+writes files for the Kafka release that it finds on the machine.
 
 ` + optionalID +
-			`Without --auto, the files are for Apache Kafka 4.4 or newer, whatever the metadata.version. For an older
-server, pass --kafka-version and a cluster id. The default is then the newest metadata.version of that
-release. If kstorage is in the bin directory of a Kafka distribution, the files are for its release.
+			`Without --auto, the files need a server of Apache Kafka 4.4 or newer, even if you
+choose an older metadata.version. For an older server, pass --kafka-version and --cluster-id. If kstorage is
+in the bin directory of a Kafka distribution, it writes files for that release.
 
 Example:
   kstorage format --auto server.properties && kafka-server-start.sh server.properties

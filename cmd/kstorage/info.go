@@ -24,8 +24,9 @@ func (s *session) infoCommand() *urfave.Command {
 		Usage:     "Show how the log directories of a node are formatted.",
 		UsageText: "kstorage info --config FILE",
 		Flags:     s.configFlags(o),
-		Description: `The exit code is 0 if all directories are formatted and belong together, else 1.
-A controller that was started but has not joined a quorum is not formatted.
+		Description: `The exit code is 0 if all directories are formatted, and belong to this node and to
+one cluster. Otherwise it is 1. A controller that was started without being formatted counts as unformatted
+until it has joined a quorum.
 
 Example:
   kstorage info --config server.properties`,

@@ -42,17 +42,19 @@ func (s *session) quorumCommand() *urfave.Command {
 	configFlags := s.withSettingFlags(&o.configOptions, configFile)
 	changeFlags := []urfave.Flag{
 		s.Switch(&o.replace, urfave.BoolFlag{Name: optionReplace, Category: own,
-			Usage: "add-controller: Take the place of the voter with " +
-				"this node id, whose disk is lost. Succeed if the controller already votes."}),
+			Usage: "add-controller: Replace the voter that has the same node id, after its disk was lost. The " +
+				"command also succeeds if the controller is a voter already."}),
 		s.Text(&o.controllerID, urfave.StringFlag{Name: "controller-id", Aliases: []string{"i"},
 			Usage: "remove-controller: The node `ID` of the controller."}),
 		s.Text(&o.directoryID, urfave.StringFlag{Name: optionDirectoryID, Aliases: []string{"d"},
-			Usage: "remove-controller: The `ID` of its metadata directory. Default: that of the voter."}),
+			Usage: "remove-controller: The directory `ID` of the controller. Default: the one that the voter set " +
+				"has for its node id."}),
 		s.Switch(&o.unregister, urfave.BoolFlag{Name: "unregister",
-			Usage: "remove-controller: Also delete the controller's registration. Without a directory id, it accepts " +
-				"only a former voter."}),
+			Usage: "remove-controller: Also delete the controller's registration. If the controller is still a " +
+				"voter, you must pass --controller-directory-id too."}),
 		s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
-			Usage: "add-controller, remove-controller: Print what would be done, and warn if it would be refused."}),
+			Usage: "add-controller, remove-controller: Print what would be done, but change nothing. If the change " +
+				"would be refused, print a warning; the exit code is still 0."}),
 		s.TimeoutFlag(&o.ClusterOptions),
 	}
 	return &urfave.Command{
@@ -60,13 +62,14 @@ func (s *session) quorumCommand() *urfave.Command {
 		Usage:     "Show the metadata quorum of a running cluster, or add or remove a controller.",
 		UsageText: "kstorage quorum --bootstrap-controller ADDRESSES describe|add-controller|remove-controller [OPTIONS]",
 		Flags:     slices.Concat(s.ClusterFlags(&o.ClusterOptions), describeFlags, configFlags, changeFlags),
-		Description: `This command is a drop-in replacement for kafka-metadata-quorum: a copy of the program by
-that name, with or without .sh, runs it. Options may appear before or after the action.
+		Description: `This command is a drop-in replacement for kafka-metadata-quorum. If you copy the
+program to that name, with or without .sh, the copy runs this command. Options may appear before or after the
+action.
 
 Actions:
   describe           Show the state of the quorum, with --status or --replication.
-  add-controller     Make a running controller a voter. Run this on its machine: it reads
-                     the controller's metadata directory.
+  add-controller     Make a running controller a voter. Run this on the controller's machine,
+                     because the command reads its metadata directory.
   remove-controller  Remove a voter. Stop the controller first, or it may join again.
 
 ` + client.SettingsHelp + `

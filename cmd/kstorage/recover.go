@@ -31,26 +31,31 @@ func (s *session) recoverCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "recover", Category: own,
 		Usage:     "Recover a cluster that has permanently lost a majority of its controllers.",
-		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost ID,...] [--stopped ID,...] [--cluster-id ID]",
+		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost LIST] [--stopped LIST] [--cluster-id ID]",
 		Flags: append(s.configFlags(&o.configOptions),
 			s.List(&o.from, urfave.StringSliceFlag{Name: "from",
-				Usage: "The `PATH` of the metadata directory of another node, or of a file with the output of " +
-					"kstorage check --json there. - reads a tar stream of that directory from stdin. " +
-					"Needed for a broker that is ahead, or that does not run."}),
+				Usage: "Also use the metadata of another node. You need this for a broker that has newer metadata " +
+					"than this controller, or that is not running. `PATH` is that node's metadata directory, a " +
+					"file with the output of kstorage check --json for it, or - for a tar stream of the " +
+					"directory on stdin."}),
 			s.Text(&o.lost, urfave.StringFlag{Name: "lost",
-				Usage: "The node `ID`s of brokers whose disks are lost, separated by commas. They also count as stopped."}),
+				Usage: "Declare that the brokers in this `LIST` of node ids, such as 4,5, have lost their disks. " +
+					"If such a node is also a controller, it counts as stopped."}),
 			s.Text(&o.stopped, urfave.StringFlag{Name: optionStopped,
-				Usage: "The node `ID`s of controllers that you know to be stopped, if the command cannot check that."}),
+				Usage: "Declare that the controllers in this `LIST` of node ids, such as 2,3, are stopped. You " +
+					"need this if the command cannot check it. If one of them still runs, there will be two " +
+					"clusters."}),
 			s.Text(&o.clusterID, urfave.StringFlag{Name: cli.ClusterID,
-				Usage: "The `ID` of the cluster. Without it, the command only prints what it would do."}),
+				Usage: "Confirm the recovery with the `ID` of the cluster. Without this option, the command only " +
+					"prints what it would do."}),
 		),
-		Description: `Run it on a controller that is stopped, and leave the brokers running. The command listens at the
-controller's address, where the brokers report how much metadata they have. If one has more than the
-controller, the command names it. Otherwise the controller becomes the only voter, and the command
-prints the steps that bring back the others.
+		Description: `Run the command on a controller that is stopped, and leave the brokers running. The
+command listens at the controller's address, where the brokers report how much metadata they have. If a broker
+has more than the controller, the command refuses and names that broker. Otherwise it makes the controller the
+only voter, and prints the steps that bring back the other nodes.
 
-It adds one file. Until the node starts, removing that file undoes everything. On an empty disk, it
-also formats the node. docs/disaster-recovery.md has the details.
+A recovery adds one file to the metadata directory, and formats the node if its disk is empty. You can undo it
+until the node starts. See docs/disaster-recovery.md.
 
 Example:
   kstorage recover --config server.properties

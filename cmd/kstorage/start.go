@@ -40,23 +40,24 @@ func (s *session) startCommand() *urfave.Command {
 			"kstorage start --standalone [OPTIONS]",
 		Flags: append(s.configFlags(&o.configOptions, optionStandalone),
 			s.Switch(&o.auto, urfave.BoolFlag{Name: optionAuto,
-				Usage: "If the node is empty, first format it as format --auto does, " +
-					"and wait for the other controllers as long as that takes."}),
+				Usage: "If the node is empty, first format it as format --auto does. Wait for the other " +
+					"controllers without a timeout."}),
 			s.Switch(&o.standalone, urfave.BoolFlag{Name: optionStandalone,
-				Usage: "If all log directories are empty, format them as a new cluster " +
-					"with a random id and this node as its only controller. Without a configuration, listen on " +
-					"localhost:9093 and use ./data."}),
+				Usage: "If all log directories are empty, first format them for a new cluster, with a random id " +
+					"and this node as its only controller. Without a configuration, listen on localhost:9093 " +
+					"and store the data in ./data."}),
 			s.Text(&o.releaseVersion, urfave.StringFlag{Name: cli.ReleaseVersion,
-				Usage: "With --auto or --standalone, give a new cluster the " +
-					"feature levels of this `RELEASE`, so that its brokers can join. Default: 4.4."}),
+				Usage: "With --auto or --standalone, give a new cluster the feature levels of this Kafka " +
+					"`RELEASE`. Brokers of an older release cannot join. Default: 4.4."}),
 			s.List(&o.scram, urfave.StringSliceFlag{Name: cli.AddScram,
-				Usage: "With --auto or --standalone, add a user to a new cluster " +
-					"by a SCRAM `CREDENTIAL`, as for format."}),
+				Usage: "With --auto or --standalone, add a user to a new cluster. The SCRAM `CREDENTIAL` has the " +
+					"same form as for format."}),
 			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
-				Usage: "Report all obstacles to a start, and exit with 1 if there are any. " +
-					"It locks, binds and writes nothing, so Kafka may still run on this node."}),
+				Usage: "Report everything that would prevent a start, and exit with 1 if there is anything. A dry " +
+					"run takes no lock, binds no port and writes no file, so Kafka may still be running on this " +
+					"node."}),
 			s.Text(&o.logLevel, urfave.StringFlag{Name: optionLogLevel,
-				Usage: "Log from this `LEVEL` on: debug, info (the default), warn or error."}),
+				Usage: "Log the messages of this `LEVEL` and above: debug, info, warn or error. Default: info."}),
 			s.Text(&o.requestLog, urfave.StringFlag{Name: "request-log",
 				Usage: "Append a line of JSON to this `FILE` for each request. " +
 					"SIGHUP reopens the file."}),
@@ -64,22 +65,23 @@ func (s *session) startCommand() *urfave.Command {
 				Usage: "Serve HTTP at this `ADDRESS`, such as localhost:9404: " +
 					"/metrics for Prometheus, /healthz, /readyz, and a status page at /."}),
 			s.Text(&o.metricsConfig, urfave.StringFlag{Name: "metrics-config",
-				Usage: "The properties `FILE` that controls access to " +
-					"/metrics and the status page: username and password, " +
-					"and for TLS the ssl.* settings of a Kafka listener."}),
+				Usage: "Protect /metrics and the status page with the settings in this properties `FILE`. username " +
+					"and password require basic authentication. The ssl.* settings of a Kafka listener turn on " +
+					"TLS."}),
 			s.Switch(&o.mixedInstanceIDs, urfave.BoolFlag{Name: "allow-mixed-client-instance-ids",
-				Usage: "Serve and log requests whose client " +
-					"instance id does not match that of their connection, instead of refusing them with INVALID_REQUEST."}),
+				Usage: "Serve a request even if its client instance id differs from that of its connection " +
+					"(KIP-1313), and log it. By default, the node refuses such a request with INVALID_REQUEST."}),
 			s.Switch(&o.noEarlyFencing, urfave.BoolFlag{Name: "no-early-fencing",
 				Usage: "Fence a crashed broker only when its session expires, as " +
 					"Kafka does, and never probe the ports of brokers."}),
 		),
-		Description: `The node runs in the foreground and logs to stderr; with --json, each line is a JSON document.
-SIGTERM or SIGINT stops it cleanly. It works in one cluster with nodes of Apache Kafka, which store
-the topics.
+		Description: `The node runs in the foreground and logs to stderr. With --json, each line of the log
+is a JSON document. SIGTERM or SIGINT stops the node cleanly. It stores no topics, so a cluster also needs
+Kafka brokers.
 
-Pass --auto or --standalone, or format the node before its first start. If the cluster started without
-a cluster id, this is not needed for brokers and later controllers: they learn the id from the quorum.
+Pass --auto or --standalone, or format the node before its first start. In a cluster that was formatted
+without a cluster id, a kstorage node that joins later needs neither, because it learns the id from the
+quorum.
 
 Example:
   kstorage start --auto server.properties

@@ -33,39 +33,42 @@ func (s *session) statusCommand() *urfave.Command {
 			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]",
 		Flags: append(s.clusterFlags(&o.clusterOptions),
 			s.Text(&o.voters, urfave.StringFlag{Name: "voters",
-				Usage: "Also require at least `N` voters."}),
+				Usage: "Also require that the quorum has at least `N` voters."}),
 			s.Text(&o.brokers, urfave.StringFlag{Name: "brokers",
-				Usage: "Also require at least `N` Kafka brokers in service."}),
+				Usage: "Also require that at least `N` Kafka brokers are in service: up, caught up and not fenced."}),
 			s.Switch(&o.partitions, urfave.BoolFlag{Name: "partitions",
 				Usage: "Also require that no broker is fenced or down, and no partition is offline or under-replicated."}),
 			s.Text(&o.canStop, urfave.StringFlag{Name: optionCanStop,
-				Usage: "Exit with 0 only if stopping the node with this `ID` leaves a " +
-					"majority of caught-up voters, and leaves each of its partitions a leader and min.insync.replicas."}),
+				Usage: "Check whether the node with this `ID` can stop safely, instead of checking the health of " +
+					"the cluster."}),
 			s.Text(&o.minISR, urfave.StringFlag{Name: "min-insync-replicas",
-				Usage: "For --can-stop: `N` is min.insync.replicas in the " +
-					"files of the brokers. Default: ask the brokers."}),
+				Usage: "With --can-stop, assume that the brokers have min.insync.replicas=`N` in their " +
+					"configuration files. Default: ask the brokers."}),
 			s.Switch(&o.allowDowntime, urfave.BoolFlag{Name: optionAllowDowntime,
-				Usage: "For --can-stop: let the only voter stop, or one of two " +
-					"that are caught up. The cluster has no leader until that voter is back."}),
+				Usage: "With --can-stop, let a voter stop although the quorum has only one or two voters. All " +
+					"voters must be caught up. The cluster has no leader until that voter is back."}),
 			s.Switch(&o.wait, urfave.BoolFlag{Name: "wait",
-				Usage: "Wait for the exit code 0, up to --timeout. " +
-					"Without --can-stop, also wait while the voter set is changing."}),
+				Usage: "Repeat the check until it passes, or until --timeout ends. Without --can-stop, also wait " +
+					"while the voter set is changing."}),
 			s.TimeoutFlag(&o.ClusterOptions),
 		),
-		Description: `The exit code is 0 only if all addresses that respond are one cluster, it has a leader, no two
-machines share a node id, and every voter is up, caught up, and does not refuse connections. A node
-is up if it fetches the metadata log while the command runs. Brokers count only with --brokers,
---partitions or --can-stop. docs/upgrade.md lists what the command cannot see.
+		Description: `The exit code is 0 if the cluster is healthy: it has a leader, and every voter is up,
+is caught up, and does not refuse connections. A node is up if it fetches the metadata log while the command
+runs. The check also fails if the addresses belong to several clusters, or if two machines use one node id.
+Brokers are checked only with --brokers or --partitions.
 
-Without a leader, it shows each controller as silent, empty or running, and says whether to start
-nodes or to recover. That needs the addresses of controllers.
+With --can-stop, the exit code is 0 if a majority of caught-up voters remains without the node, and if each of
+its partitions keeps a leader and min.insync.replicas. A node that is down already can stop. Some partitions
+cannot spare a replica, because they have only one, or no more than min.insync.replicas. They go offline or
+refuse acks=all while the node is down. If their other replicas are in sync, they only cause a warning.
+docs/upgrade.md lists what the command cannot see.
 
-With --can-stop, nothing else decides the exit code. A node that is down can stop. A partition that
-has no replica beyond its minimum is a warning, if its other replicas are in sync.
+If the cluster has no leader, pass the addresses of the controllers. The command then shows the state of each
+one, and says whether you should start nodes or run recover.
 
-Through a controller, these three options read the metadata log, which needs the CLUSTER_ACTION
-permission. Through a broker, --partitions and --can-stop need DESCRIBE on all topics, and
---can-stop also DESCRIBE_CONFIGS on them and on the cluster.
+Through a controller, --brokers, --partitions and --can-stop read the metadata log, which needs the
+CLUSTER_ACTION permission. Through a broker, --partitions and --can-stop need DESCRIBE on all topics.
+--can-stop then also needs DESCRIBE_CONFIGS on all topics and on the cluster.
 
 Example:
   kstorage status --bootstrap-controller localhost:9093 --wait

@@ -30,10 +30,11 @@ func (s *session) unregisterCommand() *urfave.Command {
 				Usage: "Make all checks, but change nothing."}),
 			s.TimeoutFlag(&o.ClusterOptions),
 		),
-		Description: `A registered node holds back upgrades that it does not support, also when it is gone. The command
-refuses a node that is up or votes, and waits until a broker that has just stopped is fenced.
+		Description: `A node that is gone stays registered, and blocks every upgrade to a feature level that
+it does not support. The command refuses to unregister a voter, or a node that is up. If a broker has just
+stopped, the command waits until it is fenced.
 
-A Kafka leader can unregister a controller only from metadata.version 4.4-IV2 on.
+If the leader is a Kafka controller, unregistering a controller needs metadata.version 4.4-IV2 or newer.
 
 Example:
   kstorage unregister --bootstrap-controller localhost:9093 7`,

@@ -34,9 +34,11 @@ type ClusterOptions struct {
 func (s *Session) ClusterFlags(o *ClusterOptions) []cli.Flag {
 	return []cli.Flag{
 		s.Text(&o.BootstrapServer, cli.StringFlag{Name: BootstrapServer,
-			Usage: "The `ADDRESSES` of brokers, as host:port,host:port. The first that responds is used."}),
+			Usage: "Connect to the brokers at these `ADDRESSES`, as host:port,host:port. The command uses the " +
+				"first one that responds."}),
 		s.Text(&o.BootstrapController, cli.StringFlag{Name: BootstrapController,
-			Usage: "The `ADDRESSES` of controllers, to ask them instead of brokers."}),
+			Usage: "Connect to the controllers at these `ADDRESSES`, as host:port,host:port, instead of to " +
+				"brokers."}),
 		s.CommandConfigFlag(o),
 	}
 }
@@ -50,7 +52,8 @@ func (s *Session) CommandConfigFlag(o *ClusterOptions) cli.Flag {
 // TimeoutFlag returns the option --timeout.
 func (s *Session) TimeoutFlag(o *ClusterOptions) cli.Flag {
 	return s.Text(&o.Timeout, cli.StringFlag{Name: "timeout", Category: Own,
-		Usage: "Give up after this `DURATION`, such as 30s. Default: default.api.timeout.ms of --command-config, else 1m."})
+		Usage: "Give up after this `DURATION`, such as 30s. Default: default.api.timeout.ms in the file of " +
+			"--command-config, or 1m."})
 }
 
 // HasBootstrap reports whether the options have the addresses of brokers or of controllers.

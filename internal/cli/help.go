@@ -75,7 +75,7 @@ func (g *Grammar) OptionText(command string, f cli.Flag) (name, usage string) {
 		usage = strings.ReplaceAll(usage, "`", "")
 	}
 	if o.unless != nil {
-		usage += " Required without --" + strings.Join(o.unless, " or --") + "."
+		usage += " Required unless --" + strings.Join(o.unless, " or --") + " is given."
 	} else if o.required {
 		usage += " Required."
 	}
