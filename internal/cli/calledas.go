@@ -38,17 +38,19 @@ func (s *Session) impliedCommand() string {
 var programName = regexp.MustCompile(`(^|[^\w/.-])(kstorage quorum|kstorage|kfeatures) `)
 
 // renamed replaces the names of the programs in a text by Kafka's names, if the program was called by such a name. The
-// machine may not have the others.
+// machine may then have the programs only under Kafka's names.
 func (s *Session) renamed(text string) string {
 	if !s.ForKafka() {
 		return text
 	}
 	return programName.ReplaceAllStringFunc(text, func(found string) string {
 		m := programName.FindStringSubmatch(found)
+		before := m[1]
 		program, command, _ := strings.Cut(m[2], " ")
 		if command != "" && command == s.impliedCommand() {
-			return m[1] + s.Program + " "
+			return before + s.Program + " "
 		}
-		return m[1] + strings.TrimSpace(kafkaTools[program]+filepath.Ext(s.Program)+" "+command) + " "
+		tool := kafkaTools[program] + filepath.Ext(s.Program)
+		return before + strings.TrimSpace(tool+" "+command) + " "
 	})
 }

@@ -62,11 +62,11 @@ func NewApp(app *cli.App) *cli.App {
 type Session struct {
 	World
 	Args
-	Program   string // in messages: the name of the program, or that of Kafka's tool if it was called by that
+	Program   string // the name in messages: that of the program, or of Kafka's tool if it was called so
 	JSONLines bool   // a JSON document is one line, because it is part of a log
 
 	noting   sync.Mutex // orders the notes, which come from several goroutines
-	warnings []string   // so far, for the JSON document; only the command's goroutine adds to them
+	warnings []string   // for the JSON document; only the command's goroutine adds to them
 }
 
 // NewSession returns a session whose arguments are not known yet.
@@ -76,11 +76,13 @@ func NewSession(world World, program string) *Session {
 
 // Run executes the command that argv names and returns the exit code.
 func (s *Session) Run(g *Grammar, argv []string) int {
-	var err error
-	words, implied := argv, s.impliedCommand()
-	if implied != "" && !slices.Equal(argv, []string{"--" + optionVersion}) {
+	implied := s.impliedCommand()
+	wantsVersion := slices.Equal(argv, []string{"--" + optionVersion})
+	words := argv
+	if implied != "" && !wantsVersion {
 		words = slices.Concat([]string{implied}, argv)
 	}
+	var err error
 	s.Args, err = g.Canonical(words, s.Env)
 	s.JSONLines = slices.Contains(g.Logging, s.Command)
 	if s.Command != "" && !s.Help {
@@ -92,6 +94,7 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 		s.Note(s.renamed(strings.TrimSuffix(g.Help(implied), "\n")))
 		return 1
 	case err != nil:
+		return s.Fail(err)
 	case s.Help:
 		s.JSON = false
 		err = s.Result(nil, s.renamed(g.Help(s.Command)))

@@ -17,8 +17,8 @@ var shells = []string{"bash", "zsh", "fish"}
 // Other values and arguments are completed as file names.
 type Choices map[string][]string
 
-// Completion is the command completion. It prints a script that completes the commands and options of the application,
-// and their values. It knows releases and features itself.
+// Completion returns the command completion. It prints a script that completes the commands and options of the
+// application, and their values. choices need not have the releases and features.
 func Completion(s *Session, choices Choices) *cli.Command {
 	return &cli.Command{
 		Name: "completion", Category: Own, Args: true,
@@ -33,15 +33,18 @@ func Completion(s *Session, choices Choices) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return s.Result(struct {
-				Document
-				Script string `json:"script"`
-			}{s.Document(), script}, script)
+			return s.Result(completionResult{Document: s.Document(), Script: script}, script)
 		},
 	}
 }
 
-// completion is the script for a shell.
+// completionResult is the JSON document of completion.
+type completionResult struct {
+	Document
+	Script string `json:"script"`
+}
+
+// completion returns the script for a shell.
 func completion(app *cli.App, choices Choices, shell string) (string, error) {
 	switch shell {
 	case "bash":
@@ -58,31 +61,47 @@ autoload -U +X bashcompinit && bashcompinit
 	return "", Usage("there is no completion for %s, only for %s", new(parser).shown(shell), strings.Join(shells, ", "))
 }
 
-// ofOption returns the words for the value of an option; nil: file names.
-func (c Choices) ofOption(f cli.Flag) (words []string) {
-	switch long := f.Names()[0]; long {
-	case ReleaseVersion, Metadata, KafkaVersion:
-		for _, v := range features.Versions() {
-			_, unknown := features.ParseRelease(v.Release())
-			if v.Production() && !slices.Contains(words, v.Release()) && (unknown == nil || long != KafkaVersion) {
-				words = append(words, v.Release())
-			}
-		}
+// ofOption returns the words for the value of an option, or nil if the value is a file name.
+func (c Choices) ofOption(f cli.Flag) []string {
+	long := f.Names()[0]
+	switch long {
+	case ReleaseVersion, Metadata:
+		return releases()
+	case KafkaVersion:
+		return slices.DeleteFunc(releases(), func(release string) bool {
+			_, err := features.ParseRelease(release)
+			return err != nil // format cannot write files for it
+		})
 	case Feature:
-		suffix := ""
-		if strings.Contains(f.(cli.DocGenerationFlag).GetUsage(), "=LEVEL") {
-			suffix = "="
+		takesLevel := strings.Contains(f.(cli.DocGenerationFlag).GetUsage(), "=LEVEL")
+		return featureNames(takesLevel)
+	}
+	return c["--"+long]
+}
+
+// releases returns the releases that have a metadata.version for production.
+func releases() (words []string) {
+	for _, v := range features.Versions() {
+		if v.Production() && !slices.Contains(words, v.Release()) {
+			words = append(words, v.Release())
 		}
-		for _, l := range features.Mapping(features.LatestKafka) {
-			words = append(words, l.Name+suffix)
-		}
-	default:
-		return c["--"+long]
 	}
 	return words
 }
 
-// ofCommand returns the words for the argument of a command; nil: file names.
+// featureNames returns the names of the features, each with an equals sign if a level follows.
+func featureNames(takesLevel bool) (words []string) {
+	suffix := ""
+	if takesLevel {
+		suffix = "="
+	}
+	for _, l := range features.Mapping(features.LatestKafka) {
+		words = append(words, l.Name+suffix)
+	}
+	return words
+}
+
+// ofCommand returns the words for the argument of a command, or nil if the argument is a file name.
 func (c Choices) ofCommand(name string) []string {
 	if name == "completion" {
 		return shells
@@ -96,7 +115,7 @@ func bash(app *cli.App, choices Choices) string {
 		words, values := completed(c.Flags)
 		actions := choices.ofCommand(c.Name)
 		if c.Args && actions == nil {
-			values = append(values, c.Name) // its first argument
+			values = append(values, c.Name) // a file name follows the command, as it follows an option
 		}
 		fmt.Fprintf(&cases, "    %s) words=%q values=%q actions=%q ;;\n",
 			c.Name, strings.Join(words, " "), strings.Join(values, " "), strings.Join(actions, " "))

@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"kstorage/internal/problem"
 )
 
@@ -21,7 +19,10 @@ func (g *Grammar) Variable(command, long string) string {
 // warnOfVariables names the variables that are set, but misspelt.
 func (s *Session) warnOfVariables(g *Grammar) {
 	var known []string
-	for _, c := range slices.Concat([]*cli.Command{{Flags: g.App.Flags}}, g.App.Commands) {
+	for _, o := range table(g.App.Flags) {
+		known = append(known, g.Variable("", o.long))
+	}
+	for _, c := range g.App.Commands {
 		for _, o := range table(c.Flags) {
 			known = append(known, g.Variable(c.Name, o.long))
 		}
@@ -63,17 +64,8 @@ func (p *parser) environment(table []option) *problem.Problem {
 				continue
 			}
 		}
-		for _, other := range rivals {
-			switch from := p.out.From[other]; {
-			case p.out.Typed(other):
-				e := Usage("the option %s is not allowed with %s", from, name)
-				e.Fix = "omit " + from + " for a dry run, or unset the variable to make the change"
-				return e
-			case from != "":
-				e := Usage("the variables %s and %s cannot both be set", from, name)
-				e.Fix = "unset one of them"
-				return e
-			}
+		if err := p.checkRivalsOfVariable(rivals, name); err != nil {
+			return err
 		}
 		values := []string{value}
 		if o.list {
@@ -83,6 +75,24 @@ func (p *parser) environment(table []option) *problem.Problem {
 			if err := p.add(o, v, name); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// checkRivalsOfVariable refuses a variable if one of the options that exclude it is set.
+func (p *parser) checkRivalsOfVariable(rivals []string, variable string) *problem.Problem {
+	for _, other := range rivals {
+		from := p.out.From[other]
+		switch {
+		case p.out.Typed(other): // an argument overrides every variable but that of --dry-run
+			e := Usage("the option %s is not allowed with %s", from, variable)
+			e.Fix = "omit " + from + " for a dry run, or unset the variable to make the change"
+			return e
+		case from != "":
+			e := Usage("the variables %s and %s cannot both be set", from, variable)
+			e.Fix = "unset one of them"
+			return e
 		}
 	}
 	return nil

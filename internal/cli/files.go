@@ -9,7 +9,7 @@ import (
 	"kstorage/internal/textfile"
 )
 
-// maxFileLines limits the lines of all argument files together, since one file can include another many times.
+// maxFileLines limits the lines of all argument files together, because one file can include another many times.
 const maxFileLines = 100_000
 
 // expand replaces each argument @FILE by the lines of FILE, which may contain @FILE again. open has the files that are
@@ -36,7 +36,8 @@ func (p *parser) expand(args, open []string) ([]string, *problem.Problem) {
 		}
 		text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(b))
 		lines := strings.SplitN(strings.TrimSuffix(text, "\n"), "\n", maxFileLines+1)
-		if p.lines += len(lines); p.lines > maxFileLines {
+		p.lines += len(lines)
+		if p.lines > maxFileLines {
 			return args, Usage("the argument file %s exceeds the limit of %d lines for all files", p.shown(name), maxFileLines)
 		}
 		p.secret = p.secret || slices.ContainsFunc(lines, mayHoldSecret)

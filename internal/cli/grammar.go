@@ -34,8 +34,13 @@ type RequiredFlag struct {
 func (g *Grammar) rivals(long string) []string {
 	var out []string
 	for _, group := range g.Exclusive {
-		if slices.Contains(group, long) {
-			out = append(out, slices.DeleteFunc(slices.Clone(group), func(other string) bool { return other == long })...)
+		if !slices.Contains(group, long) {
+			continue
+		}
+		for _, other := range group {
+			if other != long {
+				out = append(out, other)
+			}
 		}
 	}
 	return out
@@ -48,9 +53,9 @@ type option struct {
 	list        bool // may be repeated; of other options the last value counts
 	required    bool
 	unless      []string // see RequiredFlag
-	own         bool
-	movable     bool // stands before the command to which it belongs
-	trailing    bool // belongs to the application, but stands after the command
+	own         bool     // Kafka's tool does not have it
+	movable     bool     // stands before the command to which it belongs
+	trailing    bool     // belongs to the application, but stands after the command
 }
 
 // name is the name of the option in messages: --config/-c.
@@ -69,6 +74,7 @@ func (o option) word(value string) string {
 	return "--" + o.long + "=" + value
 }
 
+// table returns what the parser knows of each flag.
 func table(flags []cli.Flag) []option {
 	var out []option
 	for _, f := range flags {
@@ -150,8 +156,8 @@ func (g *Grammar) trailing(command string) []option {
 	return out
 }
 
-// match returns the element with the name word. If there is none, it returns those of Kafka's whose names begin with
-// word, and if there is none of these either, those of our own.
+// match returns the element with the name word. If there is none, it returns the elements whose names begin with word.
+// Among these, the ones that Kafka's tools have hide our own.
 func match[T any](all []T, word string, name func(T) string, own func(T) bool) []T {
 	var found []T
 	for _, x := range all {

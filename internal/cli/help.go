@@ -12,15 +12,16 @@ const helpWidth = 80
 // Help returns the help text of a command, or of the application if command is empty.
 func (g *Grammar) Help(command string) string {
 	var b strings.Builder
-	usage, call, description := g.App.Usage, g.App.UsageText, g.App.Description
 	c := g.App.Command(command)
-	if c != nil {
-		usage, call, description = c.Usage, c.UsageText, c.Description
+	about := c
+	if c == nil {
+		about = &cli.Command{Usage: g.App.Usage, UsageText: g.App.UsageText, Description: g.App.Description}
 	}
-	fmt.Fprintf(&b, "%s\nUsage:\n  %s\n", wrap(usage, 0), strings.ReplaceAll(call, "\n", "\n  "))
+	fmt.Fprintf(&b, "%s\nUsage:\n  %s\n", wrap(about.Usage, 0), strings.ReplaceAll(about.UsageText, "\n", "\n  "))
 	if c == nil {
 		kafka, own := split(g.App.Commands, ownCommand)
-		b.WriteString(commandList("Commands", kafka) + commandList("Commands added by "+g.App.Name, own))
+		b.WriteString(commandList("Commands", kafka))
+		b.WriteString(commandList("Commands added by "+g.App.Name, own))
 	}
 	for _, l := range g.OptionLists(command) {
 		fmt.Fprintf(&b, "\n%s:\n", l.Title)
@@ -29,7 +30,7 @@ func (g *Grammar) Help(command string) string {
 			fmt.Fprintf(&b, "  %s\n%s", name, wrap(usage, 6))
 		}
 	}
-	return b.String() + "\n" + fill(description)
+	return b.String() + "\n" + fill(about.Description)
 }
 
 func commandList(title string, commands []*cli.Command) string {
@@ -52,15 +53,16 @@ func (g *Grammar) OptionLists(command string) []OptionList {
 	c := g.App.Command(command)
 	switch {
 	case c == nil:
-		return []OptionList{{"Options before the command", g.App.Flags}}
+		return []OptionList{{Title: "Options before the command", Flags: g.App.Flags}}
 	case ownCommand(c):
-		return []OptionList{{"Options", c.Flags}}
+		return []OptionList{{Title: "Options", Flags: c.Flags}}
 	}
 	kafka, own := split(c.Flags, ownFlag)
-	return []OptionList{{"Options", kafka}, {"Options added by " + g.App.Name, own}}
+	return []OptionList{{Title: "Options", Flags: kafka}, {Title: "Options added by " + g.App.Name, Flags: own}}
 }
 
-// OptionText returns an option with the name of its value, which its usage has in backquotes, and the completed usage.
+// OptionText returns the heading of an option and its completed usage. The heading has the name of the value, which is
+// the word that the usage has in backquotes.
 func (g *Grammar) OptionText(command string, f cli.Flag) (name, usage string) {
 	o := row(f)
 	name = "--" + o.long
@@ -96,7 +98,8 @@ func fill(text string) string {
 			paragraph += line + " "
 			continue
 		}
-		out, paragraph = out+wrap(paragraph, 0)+line+"\n", ""
+		out += wrap(paragraph, 0) + line + "\n"
+		paragraph = ""
 	}
 	return out + wrap(paragraph, 0)
 }
@@ -105,7 +108,9 @@ func fill(text string) string {
 func wrap(text string, indent int) string {
 	var lines []string
 	for word := range strings.FieldsSeq(text) {
-		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= helpWidth {
+		last := len(lines) - 1
+		fits := last >= 0 && len(lines[last])+1+len(word) <= helpWidth
+		if fits {
 			lines[last] += " " + word
 		} else {
 			lines = append(lines, strings.Repeat(" ", indent)+word)

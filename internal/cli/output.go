@@ -86,6 +86,12 @@ func (s *Session) encode(w io.Writer, document any) error {
 // ErrReported is the error of a command whose result already says what is wrong.
 var ErrReported = errors.New("the result says what is wrong")
 
+// failure is the JSON document of a command that has failed.
+type failure struct {
+	Document
+	Errors []*problem.Problem `json:"errors"`
+}
+
 // Fail prints err, or each of the errors that it joins, and returns the exit code.
 func (s *Session) Fail(err error) int {
 	if errors.Is(err, ErrReported) {
@@ -96,10 +102,7 @@ func (s *Session) Fail(err error) int {
 		problems = append(problems, s.problem(e))
 	}
 	if s.JSON {
-		s.encode(s.Stderr, struct {
-			Document
-			Errors []*problem.Problem `json:"errors"`
-		}{s.Document(), problems})
+		s.encode(s.Stderr, failure{Document: s.Document(), Errors: problems})
 		return 1
 	}
 	for _, p := range problems {
@@ -144,7 +147,8 @@ func (s *Session) problem(err error) *problem.Problem {
 	shown := *p
 	shown.Fix = s.renamed(p.Fix)
 	if p.Err == errUsage {
-		call := strings.TrimSpace(s.Program + " " + strings.TrimPrefix(s.Command, s.impliedCommand()))
+		command := strings.TrimPrefix(s.Command, s.impliedCommand())
+		call := strings.TrimSpace(s.Program + " " + command)
 		shown.Fix = strings.TrimPrefix(shown.Fix+"\nsee "+call+" --help", "\n")
 	}
 	return &shown

@@ -48,8 +48,8 @@ type parser struct {
 	out    Args     // the result so far
 }
 
-// Canonical rewrites argv, the arguments without the program's name. Errors are of Usage. The result
-// then still has Command, if that is known, and JSON.
+// Canonical rewrites argv, the arguments without the program's name. Its errors come from Usage. Beside an
+// error, the result still has JSON, and Command if that is known.
 func (g *Grammar) Canonical(argv []string, env func(string) (string, bool)) (Args, error) {
 	p := parser{Grammar: g, env: env, args: argv, out: Args{From: map[string]string{}}}
 	p.secret = slices.ContainsFunc(argv, mayHoldSecret)
@@ -67,12 +67,15 @@ func (g *Grammar) Canonical(argv []string, env func(string) (string, bool)) (Arg
 	// Nothing is parsed after a mistake, but the error must be JSON if the user wants JSON.
 	value, _ := env(g.Variable("", optionJSON))
 	on, _ := strconv.ParseBool(value)
-	p.out.JSON = on || p.out.From[optionJSON] != "" || slices.Contains(slices.Concat(p.moved, p.args), "--"+optionJSON)
+	isParsed := p.out.From[optionJSON] != ""
+	isUnparsed := slices.Contains(slices.Concat(p.moved, p.args), "--"+optionJSON)
+	p.out.JSON = on || isParsed || isUnparsed
 	return p.out, err
 }
 
 const separator = "--"
 
+// application parses all arguments: the options before the command, the command, and its options.
 func (p *parser) application() *problem.Problem {
 	if err := p.options(p.App.Flags, false); err != nil || p.out.Help {
 		return err
@@ -100,7 +103,7 @@ func (p *parser) application() *problem.Problem {
 	if err := p.options(c.Flags, c.Args); err != nil || p.out.Help {
 		return err
 	}
-	p.out.Argv = append(append(p.out.Argv, separator), p.args...)
+	p.out.Argv = slices.Concat(p.out.Argv, []string{separator}, p.args)
 	return nil
 }
 
@@ -122,9 +125,9 @@ func (p *parser) command(word string) (*cli.Command, *problem.Problem) {
 // environment. In p.args it leaves the command and all that follows, or the arguments of the command.
 func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 	own := table(flags)
-	before := p.out.Command == ""
+	beforeCommand := p.out.Command == ""
 	var known []option
-	if before {
+	if beforeCommand {
 		known = slices.Concat(own, p.movable())
 	} else {
 		known = slices.Concat(own, p.trailing(p.out.Command))
@@ -133,7 +136,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 	var arguments []string
 	for len(p.args) > 0 {
 		word := p.args[0]
-		if word == separator && !before {
+		if word == separator && !beforeCommand {
 			arguments = append(arguments, p.args[1:]...)
 			p.args = nil
 			break
@@ -163,23 +166,8 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		}
 		p.args = nil
 	}
-	if !before && !takesArgs && len(p.args) > 0 {
-		e := Usage("unrecognized arguments:")
-		e.Fix = p.missing(own) // perhaps a file name without its option
-		if p.secret {
-			quote := AddScram
-			if p.out.Typed(Override) && !p.out.Typed(AddScram) {
-				quote = Override
-			}
-			e.Fix = "put the value of --" + quote + " in single quotes, so that the shell does not split it"
-		}
-		if hasBare {
-			e.Fix += "\nif the argument is the file for --" + bare + ", check its path"
-		}
-		for _, word := range p.args {
-			e.What += " " + p.shown(word)
-		}
-		return e
+	if !beforeCommand && !takesArgs && len(p.args) > 0 {
+		return p.leftOver(own, hasBare)
 	}
 	if err := p.environment(own); err != nil {
 		return err
@@ -188,6 +176,27 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		return Usage("%s", missing)
 	}
 	return nil
+}
+
+// leftOver returns the error for the words in p.args, which the command does not take. hasBare is set if the only word
+// could have been the value of the option in Grammar.Bare.
+func (p *parser) leftOver(own []option, hasBare bool) *problem.Problem {
+	e := Usage("unrecognized arguments:")
+	e.Fix = p.missing(own) // the word may be a file name that lacks its option
+	if p.secret {
+		quote := AddScram
+		if p.out.Typed(Override) && !p.out.Typed(AddScram) {
+			quote = Override
+		}
+		e.Fix = "put the value of --" + quote + " in single quotes, so that the shell does not split it"
+	}
+	if hasBare {
+		e.Fix += "\nif the argument is the file for --" + p.Bare[p.out.Command] + ", check its path"
+	}
+	for _, word := range p.args {
+		e.What += " " + p.shown(word)
+	}
+	return e
 }
 
 // mayBePartOfSecret reports whether a word may be the rest of a password that the shell has split. An error about a
@@ -217,17 +226,19 @@ func (p *parser) missing(table []option) string {
 	return ""
 }
 
+// long parses a word that begins with two dashes. It has the name of an option or a prefix of it, and maybe a value.
 func (p *parser) long(known []option, word string) *problem.Problem {
 	name, value, hasValue := strings.Cut(strings.TrimPrefix(word, "--"), "=")
 	found := match(known, name, func(o option) string { return o.long }, func(o option) bool { return o.own })
-	if len(found) == 2 && found[1].long == found[0].long+"-from-env" { // --conf is --config
+	if len(found) == 2 && found[1].long == found[0].long+"-from-env" { // --conf means --config, as in Kafka's tool
 		found = found[:1]
 	}
 	switch len(found) {
 	case 0:
 		return p.unrecognized(known, word)
 	case 1:
-		if found[0].movable && found[0].long != name && p.hasOption(name) { // --config is not --config-from-env
+		// Before the command, --config must not pass for a prefix of --config-from-env.
+		if found[0].movable && found[0].long != name && p.hasOption(name) {
 			return p.unrecognized(known, word)
 		}
 		return p.take(found[0], value, hasValue)
@@ -266,19 +277,22 @@ func (p *parser) short(known []option, word string) *problem.Problem {
 // unrecognized returns the error for an unknown option. It says where the option belongs, or which name is similar.
 func (p *parser) unrecognized(known []option, word string) *problem.Problem {
 	name, _, _ := strings.Cut(word, "=")
-	in := func(flags []cli.Flag) bool {
+	kafkaHasItIn := func(flags []cli.Flag) bool {
 		return slices.ContainsFunc(table(flags), func(o option) bool {
-			return !o.own && (name == "--"+o.long || (o.short != "" && name == "-"+o.short))
+			isLong := name == "--"+o.long
+			isShort := o.short != "" && name == "-"+o.short
+			return !o.own && (isLong || isShort)
 		})
 	}
+	ofCommand := func(c *cli.Command) bool { return kafkaHasItIn(c.Flags) }
 	e := Usage("unrecognized arguments: %s", p.shown(word))
 	switch {
-	case p.out.Command != "" && in(p.App.Flags):
+	case p.out.Command != "" && kafkaHasItIn(p.App.Flags):
 		// Many guides get this wrong. The sentence is that of kafka-features.
 		e.Verbatim = true
 		e.What = fmt.Sprintf("Command line error: unrecognized arguments: '%s'. Type --help for help.", name)
 		e.Fix = fmt.Sprintf("%s belongs before the command: %s %s … %s", name, p.App.Name, name, p.out.Command)
-	case p.out.Command == "" && slices.ContainsFunc(p.App.Commands, func(c *cli.Command) bool { return in(c.Flags) }):
+	case p.out.Command == "" && slices.ContainsFunc(p.App.Commands, ofCommand):
 		e.Fix = fmt.Sprintf("%s belongs after the command: %s COMMAND %s …", name, p.App.Name, name)
 	default:
 		for _, o := range known {
@@ -344,7 +358,7 @@ func (p *parser) add(o option, value, from string) *problem.Problem {
 		return Usage("the value of the option %s looks like a credential, which belongs to --%s",
 			o.name(), AddScram)
 	}
-	if !o.list { // the last one counts
+	if !o.list { // the last value counts
 		p.remove(o.long)
 	}
 	at := len(p.out.Argv)
@@ -377,8 +391,11 @@ func looksLikeOption(word string) bool {
 
 // isValue reports whether word can be the value of o.
 //
-// Unlike Kafka: a cluster id that begins with a dash, as one in 64 does, may be a word of its own. No option has 22
-// such characters.
+// Unlike Kafka: a cluster id that begins with a dash, as one in 64 does, may be a word of its own. It cannot be
+// mistaken, because no option looks like an id of 22 characters.
 func isValue(o option, word string) bool {
-	return !looksLikeOption(word) || (o.long == ClusterID && uuidText.MatchString(word))
+	if !looksLikeOption(word) {
+		return true
+	}
+	return o.long == ClusterID && uuidText.MatchString(word)
 }

@@ -36,7 +36,9 @@ func (w *escapingWriter) Write(p []byte) (int, error) {
 	for utf8.FullRune(rest) {
 		r, size := utf8.DecodeRune(rest)
 		rest = rest[size:]
-		if r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) {
+		isLayout := r == '\n' || r == '\t'
+		isControl := unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
+		if isControl && !isLayout {
 			escaped = fmt.Appendf(escaped, `\u%04x`, r)
 		} else {
 			escaped = utf8.AppendRune(escaped, r)
