@@ -11,9 +11,11 @@ import (
 // ignored are the entries of the root that git ignores.
 var ignored = []string{".git", ".cache", "bin", "data", "data2", "data3", "dist", "tutorial"}
 
-// allFiles returns the paths of the repository's files. It needs no git, so it also works in a source archive.
+// allFiles changes to the root of the repository, and returns the paths of its files. It needs no git, so it also works
+// in a source archive.
 func allFiles(t *testing.T) (paths []string) {
 	t.Helper()
+	inRoot(t)
 	must(t, filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		switch skip := slices.Contains(ignored, path); {
 		case err != nil:

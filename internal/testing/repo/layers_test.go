@@ -44,6 +44,7 @@ func layers(t *testing.T) map[string]int {
 
 // A package imports only packages of its own layer and of those below.
 func TestLayers(t *testing.T) {
+	inRoot(t)
 	layer := layers(t)
 	seen := map[string]bool{}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
@@ -87,6 +88,7 @@ func TestLayers(t *testing.T) {
 
 // docs/design.md lists each module that go.mod requires, and what it is for.
 func TestDependencies(t *testing.T) {
+	inRoot(t)
 	text, err := os.ReadFile("go.mod")
 	if err != nil {
 		t.Fatal(err)

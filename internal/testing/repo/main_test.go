@@ -3,15 +3,16 @@
 package repo
 
 import (
-	"log"
-	"os"
+	"path/filepath"
 	"testing"
 )
 
-// TestMain runs the tests in the root of the repository.
-func TestMain(m *testing.M) {
-	if err := os.Chdir("../../.."); err != nil {
-		log.Fatal(err)
-	}
-	os.Exit(m.Run())
+var root, rootErr = filepath.Abs("../../..")
+
+// inRoot makes the root of the repository the working directory of a test. TestMain must not do this: go test would
+// look for the files that the tests have read in the wrong directory, and keep their results when the files change.
+func inRoot(t *testing.T) {
+	t.Helper()
+	must(t, rootErr)
+	t.Chdir(root)
 }

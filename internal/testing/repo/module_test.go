@@ -12,6 +12,7 @@ import (
 // TestMakeModule changes the module path in a copy of the repository. No import may still use the old path,
 // and the user's backup files must stay.
 func TestMakeModule(t *testing.T) {
+	inRoot(t)
 	dir := t.TempDir()
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

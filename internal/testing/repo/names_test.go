@@ -18,6 +18,7 @@ var record = flag.String("record", "", "record the names of this built `checkout
 // TestReleasedNames checks that the programs still have the commands, flags, variables, routes, metrics and JSON keys
 // of each release.
 func TestReleasedNames(t *testing.T) {
+	inRoot(t)
 	if *record != "" {
 		names := slices.Sorted(maps.Keys(probeNames(t, filepath.Join(*record, "bin"))))
 		file := filepath.Join("testdata/released", filepath.Base(*record), "names.txt")

@@ -15,6 +15,7 @@ var releaseRow = regexp.MustCompile(`(?m)^\| (\S+) \| ([0-9a-f]{7})[0-9a-f]* \|$
 // TestReleasesAreNamedByVersion refuses the commit ids of releases outside CHANGELOG.md and testdata. A user knows the
 // version, not the commit.
 func TestReleasesAreNamedByVersion(t *testing.T) {
+	inRoot(t)
 	commits := map[string]string{} // by version
 	for _, row := range releaseRow.FindAllStringSubmatch(readFile(t, releasesPage), -1) {
 		commits[row[1]] = row[2]
