@@ -30,9 +30,11 @@ PLATFORM :=
   e2e clean
 
 # Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
-SLOW := TestScript/kstorage_(start|quorum) TestScript/kfeatures_(cluster|upgrade|dead) TestPages TestChaos \
-  TestAttacks TestFalseNodes TestKill Anywhere$$ TestSim$$ TestSearch$$ TestPlantedBugs TestScenarios \
-  TestReleasedNames TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit
+SLOW := TestScript/kstorage_(advice|check_leader|format_auto|quorum|recover|start|status|unregister) \
+  TestScript/kfeatures_(cluster|dead|upgrade) TestReleased(Directories|Names) Survives(Failover|Kills) TestPages \
+  TestChaos Attacks$$ TestFalseNodes TestLaggingNode TestKill Anywhere$$ TestSearch$$ \
+  TestSim$$ TestPlantedBugs TestScenarios TestElectionsFinish TestACrashedLeader \
+  TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit
 
 help: ## Show this list.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -69,7 +71,7 @@ run: build ## Start a standalone controller in ./data.
 check: gofmt ## Run gofmt, vet, staticcheck and the quick tests, in less than a minute.
 	$(GO) vet -tags $(TAGS) ./...
 	$(GO) tool staticcheck -tags $(TAGS) ./...
-	$(GO) test -short -p 4 -skip "$$(echo '$(SLOW)' | tr ' ' '|')" -tags $(TAGS) $(PKG)
+	$(GO) test -short -p $(JOBS) -skip "$$(echo '$(SLOW)' | tr ' ' '|')" -tags $(TAGS) $(PKG)
 
 test: ## Run all tests that need only Go, bash, curl and OpenSSL; RACE=1 with the race detector (needs a C compiler).
 	$(if $(RACE),CGO_ENABLED=1) $(GO) test $(if $(RACE),-race) -p $(JOBS) -timeout 30m -tags $(TAGS) $(PKG)

@@ -3,6 +3,7 @@ package main
 import (
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ const marker = "geheimmarker"
 
 // No mistake in the arguments or the environment makes the program print a password from a SCRAM argument.
 func TestPasswords(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and the collector would run all the time
 	chdirToNode(t)
 	random := rand.NewChaCha8([32]byte{1})
 	for range 4000 {
