@@ -72,7 +72,10 @@ func (s *session) report(
 		}
 	}
 	if failed > 0 {
-		total := &problem.Problem{Verbatim: true, What: fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted))}
+		total := &problem.Problem{
+			Verbatim: true,
+			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
+		}
 		printErr := s.Result(s.updateDocument(o, wanted, refused, nil), out.String())
 		return errors.Join(printErr, total, s.explain(err))
 	}
@@ -99,7 +102,8 @@ func (s *session) wait(
 		nodes = nil
 	}
 	if s.JSON {
-		err = s.Result(s.updateDocument(o, wanted, make([]error, len(wanted)), nodes), "")
+		noneRefused := make([]error, len(wanted))
+		err = s.Result(s.updateDocument(o, wanted, noneRefused, nodes), "")
 	} else if waitErr == nil {
 		err = errors.Join(err, s.Result(nil, reportedText(nodes)))
 	}

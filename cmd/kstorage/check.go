@@ -1,10 +1,7 @@
 package main
 
 import (
-	"fmt"
 	"slices"
-	"strings"
-	"text/tabwriter"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -47,7 +44,8 @@ func (s *session) check(paths []string) error {
 	if len(paths) == 0 {
 		return cli.Usage("no directory or backup given")
 	}
-	copies, err := recovery.ReadCopies(slices.DeleteFunc(slices.Clone(paths), isBackup))
+	copyPaths := slices.DeleteFunc(slices.Clone(paths), isBackup)
+	copies, err := recovery.ReadCopies(copyPaths)
 	if err != nil {
 		return err
 	}
@@ -81,35 +79,4 @@ func (s *session) check(paths []string) error {
 		return cli.ErrReported
 	}
 	return problem.Join(r.Problems)
-}
-
-// surveyText has a row for each copy, and for each other node that has reported its position.
-func surveyText(s *recovery.Survey, heard []recovery.Position) string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tROLE\tEPOCH\tEND OFFSET\tSNAPSHOT\tDIRECTORY")
-	for _, c := range s.Copies {
-		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%s\n", c.NodeID, c.Role, c.Epoch, c.EndOffset, c.Snapshot, c.Path)
-	}
-	for _, p := range heard {
-		if slices.ContainsFunc(s.Copies, func(c *storedlog.Copy) bool { return c.NodeID == p.NodeID }) {
-			continue
-		}
-		fmt.Fprintf(w, "%d\tbroker\t%d\t%d\t-\t(running at %s)\n", p.NodeID, p.Epoch, p.EndOffset, p.Host)
-	}
-	w.Flush()
-	if len(s.Voters) == 0 {
-		b.WriteString("Voters: as in controller.quorum.voters\n")
-		return b.String()
-	}
-	var voters []string
-	for _, v := range s.Voters {
-		name := fmt.Sprint(v.NodeID)
-		if !s.Seen(v) {
-			name += " (no copy here)"
-		}
-		voters = append(voters, name)
-	}
-	fmt.Fprintf(&b, "Voters: %s\n", strings.Join(voters, ", "))
-	return b.String()
 }

@@ -79,19 +79,8 @@ func (s *session) startAuto(
 	}
 	var waits atomic.Value
 	waits.Store("the other controllers")
-	started := s.Now()
 	if page != nil {
-		server := status.NewServer(func(context.Context, bool) *status.State {
-			return &status.State{
-				Now:        s.Now(),
-				Started:    started,
-				Version:    version,
-				NodeID:     raft.NodeID(conf.NodeID),
-				Roles:      strings.Join(conf.List("process.roles"), ","),
-				Waits:      waits.Load().(string),
-				Operations: &status.Operations{},
-			}
-		}, access, log)
+		server := status.NewServer(s.waitingState(conf, &waits), access, log)
 		go server.Serve(page) // the node binds the address again, and reports a failure
 		defer page.Close()
 		defer server.Close()
@@ -116,6 +105,23 @@ func (s *session) startAuto(
 	}
 	logFormatted(log, r)
 	return nil
+}
+
+// waitingState returns the state that the status server shows until the node is formatted. waits has the reason to
+// wait, as a string.
+func (s *session) waitingState(conf *config.Config, waits *atomic.Value) func(context.Context, bool) *status.State {
+	started := s.Now()
+	return func(context.Context, bool) *status.State {
+		return &status.State{
+			Now:        s.Now(),
+			Started:    started,
+			Version:    version,
+			NodeID:     raft.NodeID(conf.NodeID),
+			Roles:      strings.Join(conf.List("process.roles"), ","),
+			Waits:      waits.Load().(string),
+			Operations: &status.Operations{},
+		}
+	}
 }
 
 // ignoredClusterID returns a warning if a variable has a cluster id that start does not use.
