@@ -121,7 +121,8 @@ func (s *session) awaitNodes(
 	}
 	nodes, gone, err := cluster.Features().Wait(ctx, wanted)
 	for _, n := range gone {
-		s.Warn(fmt.Sprintf("%v is down and no voter, so it was not waited for; if it is gone for good, run: "+
+		s.Warn(fmt.Sprintf("%v is down and is not a voter, so the command did not wait for it; "+
+			"if it is gone for good, run: "+
 			"kstorage unregister %s %d", n, o.Connection(), n.ID))
 	}
 	return nodes, err

@@ -67,7 +67,7 @@ func (s *session) serverRelease(kafkaVersion cli.Text, found *installed.Kafka) (
 	if kafkaVersion.IsSet() {
 		server, err := features.ParseRelease(kafkaVersion.Value)
 		if err == nil && found != nil && found.Release != server {
-			s.Warn(fmt.Sprintf("%s names Kafka %v, and wins over %s", kafkaVersion.From, server, found.Jar))
+			s.Warn(fmt.Sprintf("%s names Kafka %v, so %s is ignored", kafkaVersion.From, server, found.Jar))
 		}
 		return server, err
 	}

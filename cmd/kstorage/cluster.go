@@ -42,7 +42,8 @@ func (o *clusterOptions) requireCluster() error {
 	switch {
 	case o.usesNodeConfig() && o.BootstrapServer.Typed():
 		e := cli.Usage("the option --bootstrap-server is not allowed with a node's configuration")
-		e.Fix = "that has the settings for the controllers; for brokers, pass a client's file with --command-config"
+		e.Fix = "a node's configuration only says how to reach the controllers; " +
+			"for brokers, pass a client's file with --command-config"
 		return e
 	case o.usesNodeConfig():
 		return nil
