@@ -146,7 +146,18 @@ func (s *Survey) refusePositions(o Options) *problem.Problem {
 	return newProblem(what,
 		fmt.Sprintf("its log at %s ends at offset %d in epoch %d, and %s at offset %d in epoch %d",
 			f.Host, f.End.EndOffset, f.End.Epoch, from.Path, from.EndOffset, from.Epoch),
-		"pass a copy of its metadata:\n"+o.pipeCommand(s.hostOf(f, o)))
+		s.fixPosition(f, o))
+}
+
+// fixPosition returns the way out if the copies may lack records of a running broker.
+func (s *Survey) fixPosition(f Fetcher, o Options) string {
+	pipe := o.pipeCommand(s.hostOf(f, o))
+	isCorruptCopy := func(c *storedlog.Copy) bool { return c.NodeID == f.NodeID && c.Corrupt }
+	if !slices.ContainsFunc(s.Copies, isCorruptCopy) {
+		return "pass a copy of its metadata:\n" + pipe
+	}
+	return "the copy that you have passed is corrupt, so take another one:\n" + pipe + "\n" +
+		"only if each copy is corrupt, give up its newest records: stop that broker, and add " + o.lostOption(f.NodeID)
 }
 
 // knowsAnyBroker reports whether the furthest copy has the registration of a broker that has called, or was copied.

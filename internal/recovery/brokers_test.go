@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -151,6 +152,27 @@ func TestCopySettlesAPosition(t *testing.T) {
 			t.Errorf("%s: %v", test.reason, err)
 		}
 	}
+}
+
+// If the broker's own log is corrupt, another copy cannot help.
+func TestCorruptCopyOfBrokerThatIsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // a corrupt copy is read twice
+		d := crashdisk.New()
+		own := twoEpochs(t).store(d, 1)
+		copied := twoEpochs(t).topic(9).store(d, 5)
+		corrupt(t, d, copied, len(encoded(bootstrapped(t)))+30)
+		o := optionsOf(1)
+		o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 3, 13)...))
+		_, err := plan(t, d, o, own, copied)
+		if text := printed(err); !strings.Contains(text, "stop that broker, and add --lost 5") {
+			t.Fatal(text)
+		}
+		o.Heard = hearingOf(steadily(4, 3, 11))
+		o.Lost = []int32{5}
+		if _, err := plan(t, d, o, own, copied); err != nil {
+			t.Error(printed(err))
+		}
+	})
 }
 
 func TestPositionBeforeTheLogStart(t *testing.T) {
