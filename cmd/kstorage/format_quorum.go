@@ -39,6 +39,7 @@ func (s *session) completeFromQuorum(
 		Random:   s.Random,
 		Timeout:  timeout,
 		Waits:    s.noteWait,
+		OnSlow:   s.Note,
 	}
 	return quorum.Complete(ctx, options)
 }

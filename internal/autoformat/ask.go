@@ -27,15 +27,15 @@ const requestTimeout = 10 * time.Second
 // connector makes clients with the TLS and SASL settings of a node. The caller closes them.
 type connector func(address string) *remote.Client
 
-func newConnector(self wire.Self, dial wire.DialFunc, secure remote.SecureFunc) connector {
-	o := remote.Options{Self: self, Dial: dial, Secure: secure, RequestTimeout: requestTimeout}
+func newConnector(o remote.Options) connector {
+	o.RequestTimeout = requestTimeout
 	return func(address string) *remote.Client { return remote.NewClient(address, o) }
 }
 
 func (n *node) connector() (connector, error) {
 	settings, err := client.NodeSecurity(n.Config)
 	self := wire.Self{ClientID: fmt.Sprint("auto-format-", n.Config.NodeID)}
-	return newConnector(self, n.Dial, n.meeting.secure(settings)), err
+	return newConnector(remote.Options{Self: self, Dial: n.Dial, Secure: n.meeting.secure(settings)}), err
 }
 
 // report is the result of polling an address once.

@@ -1,8 +1,10 @@
 package autoformat
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,6 +59,8 @@ func explain(node string, err error) *problem.Problem {
 	case errors.Is(err, errOldLevel):
 		p.Where = fmt.Sprintf("%s %v", node, err)
 		p.Fix = "below metadata.version 3.7-IV0, controllers never report the id: " + fixPassID
+	case errors.Is(err, os.ErrDeadlineExceeded): // the timeouts of the connection and of the request race
+		p.Where = remote.Classify(context.DeadlineExceeded).At(node)
 	case f.Cause == remote.Refused: // without the message, in which Kafka names the port of each connection
 		p.Where = fmt.Sprintf("%s refuses %s with %s", node, refusal.API.Name(), errorcode.Name(refusal.Code.Code))
 		if isDenied(err) {

@@ -29,6 +29,7 @@ type Quorum struct {
 	Random   io.Reader // for the client instance id (KIP-1313)
 	Timeout  time.Duration
 	Waits    func(*problem.Problem) // as in Options
+	OnSlow   func(text string)      // is called, from several goroutines, if a controller is slow to respond
 	Dial     wire.DialFunc          // as in Options
 }
 
@@ -43,8 +44,13 @@ func (q Quorum) connector() (connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	self := wire.Self{ClientID: q.ClientID, InstanceID: instanceID}
-	return newConnector(self, q.Dial, remote.SecuredBy(settings)), nil
+	o := remote.Options{
+		Self:   wire.Self{ClientID: q.ClientID, InstanceID: instanceID},
+		Dial:   q.Dial,
+		Secure: remote.SecuredBy(settings),
+		OnWait: q.OnSlow,
+	}
+	return newConnector(o), nil
 }
 
 // Complete adds the id and the level of the cluster to o. A formatted node keeps what it has.

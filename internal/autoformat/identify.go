@@ -53,7 +53,9 @@ func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, 
 		if ctx.Err() == nil || waits == nil { // the last round explains the wait better than a cancellation
 			waits = waitsForID(all)
 		}
-		reporter.report(waits)
+		if ctx.Err() == nil {
+			reporter.report(waits)
+		}
 		if !wire.Sleep(ctx, pause) {
 			return identity{}, noIDWithin(timeout, waits)
 		}
@@ -120,13 +122,17 @@ func hopeless(all []identity) error {
 	return nil
 }
 
+// fixNoID is for a failure that may have any cause. A listener with SASL only closes the connection of a node without.
+const fixNoID = "check that the controllers run and have a leader, " +
+	"and this node's TLS and SASL settings for the controller listener"
+
 // waitsForID describes a round without an id, as Options.Waits needs it.
 func waitsForID(all []identity) *problem.Problem {
 	var states, fixes []string
 	for _, id := range all {
 		p := explain(id.address, id.err)
 		states = append(states, p.Where)
-		fixes = append(fixes, cmp.Or(p.Fix, "check that the controllers run and have a leader"))
+		fixes = append(fixes, cmp.Or(p.Fix, fixNoID))
 	}
 	slices.Sort(fixes)
 	return &problem.Problem{

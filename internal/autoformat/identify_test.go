@@ -57,6 +57,7 @@ func describing(clusterID string, code *kerr.Error, otherAPIs ...kmsg.Key) func(
 func TestIdentify(t *testing.T) {
 	running := describing(testCluster, nil)
 	loading := describing("", kerr.UnsupportedVersion)
+	closes := func(conn net.Conn) { conn.Close() }
 	broker := describing(testCluster, nil, kmsg.Metadata)
 	frozen := func(net.Conn) {}
 	const both = "127.0.0.1:1,127.0.0.2:1"
@@ -75,6 +76,7 @@ func TestIdentify(t *testing.T) {
 		"a broker":                   {both, nil, broker, "error\n.*not a controller", 0},
 		"no metadata before the end": {both, nil, loading, "error\n.*within 1m0s.*refused; .*not loaded", time.Minute},
 		"no ACLs before the end":     {both, nil, describing("", kerr.UnknownServerError), "error\n.*within", time.Minute},
+		"a closed connection":        {both, closes, closes, "error\n.*within.*TLS and SASL settings", time.Minute},
 		"no response before the end": {both, frozen, frozen, "error\n.*within 1m0s.*no response in time", time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {

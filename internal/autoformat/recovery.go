@@ -35,7 +35,8 @@ func (p Prober) FindEmptyVoter(
 	if p.err != nil {
 		return evidence.Missing[rendezvous.Voter]("%v", p.err)
 	}
-	c := newConnector(p.self, dial, remote.SecuredBy(p.protection))(address)
+	connect := newConnector(remote.Options{Self: p.self, Dial: dial, Secure: remote.SecuredBy(p.protection)})
+	c := connect(address)
 	defer c.Close()
 	probed, err := probe(ctx, c, rendezvous.Status{})
 	peer := probed.Waiting

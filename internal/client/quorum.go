@@ -24,8 +24,8 @@ func (q Quorum) Describe(ctx context.Context) (state *health.Quorum, err error) 
 	leaderless := false
 	err = c.retry(ctx, t, func(ctx context.Context) (err error) {
 		state, err = q.askLeader(ctx)
-		nodeResponds := c.policy(t).limit(err) == untilTimeout
-		leaderless = nodeResponds && !mayHaveLeader(err)
+		mayPass := c.policy(t).limit(err) == untilTimeout
+		leaderless = mayPass && !mayHaveLeader(err)
 		if leaderless {
 			return noLeaderError{err}
 		}

@@ -17,7 +17,6 @@ func finding(p *problem.Problem) error {
 	if p == nil {
 		return nil
 	}
-	p.What = ""
 	return p
 }
 

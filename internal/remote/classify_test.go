@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"syscall"
 	"testing"
 
@@ -60,6 +61,18 @@ func TestReasonOfDNSFailure(t *testing.T) {
 	err := &net.DNSError{Name: "c1", Err: "read udp 10.0.0.1:40312->10.0.0.2:53: i/o timeout", IsTimeout: true}
 	if got := ClassifyDial(err).At("c1:1"); got != "c1:1: the DNS server does not resolve the name" {
 		t.Error(got)
+	}
+}
+
+// The timer of the socket may fire before that of the context. Both mean the same.
+func TestHostThatDropsPacketsIsOutOfReach(t *testing.T) {
+	for _, cause := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ETIMEDOUT} {
+		if f := ClassifyDial(&net.OpError{Op: "dial", Err: cause}); !f.IsOutOfReach() {
+			t.Errorf("%v: %+v", cause, *f)
+		}
+	}
+	if ClassifyDial(syscall.ECONNREFUSED).IsOutOfReach() {
+		t.Error("a host that refuses the connection is out of reach")
 	}
 }
 

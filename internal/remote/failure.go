@@ -80,7 +80,7 @@ func (f *Failure) IsUnresolvedOrSlow() bool {
 
 // IsOutOfReach reports whether the request has failed without a sign from the node's machine.
 func (f *Failure) IsOutOfReach() bool {
-	return f.IsUnresolvedOrSlow() || errors.Is(f, syscall.ENETUNREACH) || errors.Is(f, syscall.EHOSTUNREACH)
+	return f.Cause == HostSilent || f.IsUnresolvedOrSlow() || errors.Is(f, syscall.ENETUNREACH)
 }
 
 // MissingCredential returns why this machine has no Kerberos ticket or OAuth token, if err is about that, else nil.
