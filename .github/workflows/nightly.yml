@@ -38,7 +38,6 @@ jobs:
               export INTEROP_ALL=1
               sweeps="^($(cut -d ' ' -f 1 interop/sweep/tests.txt | paste -s -d '|'))\$"
               go run ./interop/runtests -tags "$TAGS" -timeout 3h -parallel 3 -run "$sweeps" ./interop
-              sudo unshare --net ip link add bridge0 type bridge # without namespaces, the examples would be skipped
               sudo --preserve-env env PATH="$PATH" \
                 go run ./interop/runtests -tags "$TAGS" -timeout 1h -run "$sweeps" ./interop/examples
           - name: secured quorums

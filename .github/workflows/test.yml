@@ -21,6 +21,4 @@ jobs:
           go-version-file: go.mod
           cache: ${{ github.ref_type != 'tag' }} # a release trusts no cache
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Check that the tests of the examples can create namespaces
-        run: unshare --net --mount --pid --fork --mount-proc true
       - run: .ci/run

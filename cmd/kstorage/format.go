@@ -112,7 +112,7 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 writes files for the Kafka release that it finds on the machine.
 
 ` + optionalID +
-			`Without --auto, the files need a server of Apache Kafka 4.4 or newer, even if you
+			`Without --auto or --cluster-id-from-quorum, the files need Apache Kafka 4.4 or newer, even if you
 choose an older metadata.version. For an older server, pass --kafka-version and --cluster-id. If kstorage is
 in the bin directory of a Kafka distribution, it writes files for that release.
 

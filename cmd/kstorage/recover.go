@@ -35,9 +35,9 @@ func (s *session) recoverCommand() *urfave.Command {
 		Flags: append(s.configFlags(&o.configOptions),
 			s.List(&o.from, urfave.StringSliceFlag{Name: "from",
 				Usage: "Also use the metadata of another node. You need this for a broker that has newer metadata " +
-					"than this controller, or that is not running. `PATH` is that node's metadata directory, a " +
-					"file with the output of kstorage check --json for it, or - for a tar stream of the " +
-					"directory on stdin."}),
+					"than this controller, or that is not running. `PATH` is that node's metadata directory, or " +
+					"- for a tar stream of the directory on stdin. Unless the node has the newest metadata, a file " +
+					"with the output of kstorage check --json is enough."}),
 			s.Text(&o.lost, urfave.StringFlag{Name: "lost",
 				Usage: "Declare that the brokers in this `LIST` of node ids, such as 4,5, have lost their disks. " +
 					"If such a node is also a controller, it counts as stopped."}),
@@ -54,8 +54,8 @@ command listens at the controller's address, where the brokers report how much m
 has more than the controller, the command refuses and names that broker. Otherwise it makes the controller the
 only voter, and prints the steps that bring back the other nodes.
 
-A recovery adds one file to the metadata directory, and formats the node if its disk is empty. You can undo it
-until the node starts. See docs/disaster-recovery.md.
+A recovery adds a snapshot to the metadata directory, keeps the old log in a directory beside it, and formats
+the node if its disk is empty. You can undo it until the node starts. See docs/disaster-recovery.md.
 
 Example:
   kstorage recover --config server.properties

@@ -66,7 +66,7 @@ func (s *session) startCommand() *urfave.Command {
 					"/metrics for Prometheus, /healthz, /readyz, and a status page at /."}),
 			s.Text(&o.metricsConfig, urfave.StringFlag{Name: "metrics-config",
 				Usage: "Protect /metrics and the status page with the settings in this properties `FILE`. username " +
-					"and password require basic authentication. The ssl.* settings of a Kafka listener turn on " +
+					"and password turn on basic authentication. The ssl.* settings of a Kafka listener turn on " +
 					"TLS."}),
 			s.Switch(&o.mixedInstanceIDs, urfave.BoolFlag{Name: "allow-mixed-client-instance-ids",
 				Usage: "Serve a request even if its client instance id differs from that of its connection " +

@@ -48,8 +48,8 @@ func (s *session) statusCommand() *urfave.Command {
 				Usage: "With --can-stop, let a voter stop although the quorum has only one or two voters. All " +
 					"voters must be caught up. The cluster has no leader until that voter is back."}),
 			s.Switch(&o.wait, urfave.BoolFlag{Name: "wait",
-				Usage: "Repeat the check until it passes, or until --timeout ends. Without --can-stop, also wait " +
-					"while the voter set is changing."}),
+				Usage: "Repeat the check until it passes, or until --timeout ends. The command ends earlier if " +
+					"waiting cannot help. Without --can-stop, also wait while the voter set is changing."}),
 			s.TimeoutFlag(&o.ClusterOptions),
 		),
 		Description: `The exit code is 0 if the cluster is healthy: it has a leader, and every voter is up,
@@ -57,7 +57,7 @@ is caught up, and does not refuse connections. A node is up if it fetches the me
 runs. The check also fails if the addresses belong to several clusters, or if two machines use one node id.
 Brokers are checked only with --brokers or --partitions.
 
-With --can-stop, the exit code is 0 if a majority of caught-up voters remains without the node, and if each of
+With --can-stop, the exit code is 0 only if a majority of caught-up voters remains without the node, and if each of
 its partitions keeps a leader and min.insync.replicas. A node that is down already can stop. Some partitions
 cannot spare a replica, because they have only one, or no more than min.insync.replicas. They go offline or
 refuse acks=all while the node is down. If their other replicas are in sync, they only cause a warning.

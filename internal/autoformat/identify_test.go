@@ -71,6 +71,7 @@ func TestIdentify(t *testing.T) {
 		"one controller is enough":   {both, nil, running, found, 0},
 		"a frozen one delays little": {both, frozen, running, found, disagreementTimeout},
 		"one name for both":          {"controllers:1", describing("", nil), running, found, maxPause},
+		"the first behind it loads":  {"controllers:1", loading, running, found, maxPause},
 		"two clusters":               {both, running, describing("other", nil), "error\n.*different clusters", 0},
 		"no permission":              {both, nil, describing("", kerr.ClusterAuthorizationFailed), "error\n.*ALTER", 0},
 		"a broker":                   {both, nil, broker, "error\n.*not a controller", 0},

@@ -61,6 +61,9 @@ func runOuter(m *testing.M) error {
 	if unavailable == nil {
 		unavailable = checkNamespaces()
 	}
+	if unavailable != nil && os.Getenv("GITHUB_ACTIONS") == "true" {
+		return unavailable // the workflows provide the privileges
+	}
 	if unavailable != nil {
 		m.Run()
 		return nil

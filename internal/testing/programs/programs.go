@@ -17,7 +17,8 @@ import (
 // Build puts the program kstorage or kfeatures into dir, and returns its path. The program has the build tags of the
 // running test, and the race detector if the test has it. flags are more options of go build.
 //
-// Call it during a test, not in TestMain: only then does go test run the test again when the program has changed.
+// Call it during a test: only then does go test run the test again when the program has changed. A package that calls
+// it in TestMain, as interop does, needs -count=1.
 func Build(dir, name string, flags ...string) (string, error) {
 	b := builder{flags: append(inherited("-tags", "-trimpath", "-race"), flags...)}
 	return b.build(dir, name)
