@@ -13,7 +13,8 @@ LONG := ./internal/testing/chaos ./internal/testing/pages ./cmd/kstorage ./cmd/k
   ./internal/testing/sim ./internal/testing/guards ./format
 PKG  ?= $(LONG) ./...
 # The first five of them wait for real nodes most of the time, so even two cores can test seven packages at a time.
-JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n + 5)))
+# With the race detector they compute more, and would starve each other.
+JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n + $(if $(RACE),2,5))))
 
 # Where `make build` puts the programs, and where there are some that run on this machine, to print the completions.
 BIN  = bin
