@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
 
+	"kstorage/internal/errorcode"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -59,6 +60,22 @@ func (r *traffic) check(record string) {
 		r.Fatalf("consumed %q, want %q", consumed, r.produced)
 	}
 	r.Logf("consumed %q", consumed)
+}
+
+// electPreferredLeaders follows docs/replace-a-disk.md. A partition whose only replica was on a lost disk may stay
+// without a leader until an election.
+func (r *traffic) electPreferredLeaders() {
+	r.Helper()
+	client, err := kgo.NewClient(r.options...)
+	r.must(err)
+	defer client.Close()
+	r.must(cluster.Poll(200*time.Millisecond, func(ctx context.Context) error {
+		response, err := kmsg.NewPtrElectLeadersRequest().RequestWith(ctx, client)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(errorcode.Of(response)) // it leaves out the partitions that need no election
+	}))
 }
 
 // requireDefaults checks the replicas and min.insync.replicas of the topic that check has created by producing, and of
@@ -141,6 +158,7 @@ func TestCompose(t *testing.T) {
 
 	d.sh("docker compose rm --stop --force broker broker-format; docker volume rm kafka_broker")
 	d.sh(page[0])
+	client.electPreferredLeaders()
 	client.produced = nil
 	client.check("after a lost broker volume")
 }
