@@ -137,7 +137,9 @@ func (b *loneBroker) report(disk byte) {
 	})
 }
 
-func (b *loneBroker) electPreferred() { b.ask(&kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 60_000}) }
+func (b *loneBroker) electPreferred() {
+	b.ask(&kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 60_000})
+}
 
 // awaitRebalance keeps the session alive for longer than leader.imbalance.check.interval.seconds of the oracle.
 func (b *loneBroker) awaitRebalance() {
