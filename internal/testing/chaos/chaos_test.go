@@ -138,13 +138,7 @@ func run(t *testing.T, controllers int) {
 		}
 	}
 	c.shutDown()
-	for _, n := range c.nodes {
-		own := ledger.check(c, n, 0, false)
-		if !ledger.commit(c, own, mark) {
-			t.Errorf("%s lacks the last committed records", n.Name())
-		}
-		ledger.compareSnapshots(c, n)
-	}
+	ledger.checkFinal(c, mark)
 	if id := c.sameID(); id != c.id {
 		t.Errorf("cluster id changed to %s from %s", id, c.id)
 	}

@@ -202,6 +202,34 @@ func (l *ledger) read(c *testbed, own *nodeLog, file string, runs, last bool) {
 	}
 }
 
+// checkFinal checks that every stopped node has the committed log up to a marked record.
+func (l *ledger) checkFinal(c *testbed, mark operation) {
+	c.t.Helper()
+	// A node that has returned after the last round may have fetched a snapshot from after that round. Its log then joins
+	// the committed one only after another node has filled the gap.
+	var logs []*nodeLog
+	for _, n := range c.nodes {
+		own := l.check(c, n, 0, false)
+		l.commit(c, own, mark)
+		logs = append(logs, own)
+	}
+	for i, n := range c.nodes {
+		if !l.commit(c, logs[i], mark) {
+			c.t.Errorf("%s lacks the last committed records, up to offset %d: it has %s, and the ledger has %s",
+				n.Name(), mark.epoch, logs[i].span(), l.committed.span())
+		}
+		l.compareSnapshots(c, n)
+	}
+}
+
+// span names the offsets of a log.
+func (l *nodeLog) span() string {
+	if len(l.batches) == 0 {
+		return "no offsets"
+	}
+	return fmt.Sprintf("the offsets %d to %d", l.batches[0].BaseOffset, l.batches[len(l.batches)-1].LastOffset)
+}
+
 // commit adds to the committed log from a log that has a marked record: this record is committed, and so is everything
 // before it. It returns false if the log does not have the record, or begins after the end of the committed log.
 func (l *ledger) commit(c *testbed, own *nodeLog, mark operation) bool {
