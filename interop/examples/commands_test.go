@@ -69,7 +69,23 @@ func (h *host) sh(name string, run tool, script string) string {
 }
 
 // try is sh for a script that may fail.
+//
+// It follows the advice of recover to run again if the brokers still use the address of an earlier container. Whether
+// they call in time depends on Java's cache and on their backoff.
 func (h *host) try(name string, run tool, script string) (printed string, failed bool) {
+	h.Helper()
+	const attempts = 4
+	for range attempts {
+		printed, failed = h.tryOnce(name, run, script)
+		if !failed || !strings.Contains(printed, "they may still use the old one") {
+			break
+		}
+		h.Log(printed)
+	}
+	return printed, failed
+}
+
+func (h *host) tryOnce(name string, run tool, script string) (printed string, failed bool) {
 	h.Helper()
 	h.Log(script)
 	server := rpc.NewServer()
