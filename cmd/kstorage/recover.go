@@ -24,6 +24,7 @@ type recoverOptions struct {
 	lost      cli.Text
 	stopped   cli.Text
 	clusterID cli.Text
+	timeout   cli.Text
 }
 
 func (s *session) recoverCommand() *urfave.Command {
@@ -48,6 +49,9 @@ func (s *session) recoverCommand() *urfave.Command {
 			s.Text(&o.clusterID, urfave.StringFlag{Name: cli.ClusterID,
 				Usage: "Confirm the recovery with the `ID` of the cluster. Without this option, the command only " +
 					"prints what it would do."}),
+			s.Text(&o.timeout, urfave.StringFlag{Name: "timeout",
+				Usage: "Wait up to this `DURATION` for a running broker to report how much metadata it has. " +
+					"Default: 5m."}),
 		),
 		Description: `Run the command on a controller that is stopped, and leave the brokers running. The
 command listens at the controller's address, where the brokers report how much metadata they have. If a broker
@@ -94,12 +98,17 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 	if err != nil {
 		return err
 	}
+	timeout, err := o.timeout.Duration()
+	if err != nil {
+		return err
+	}
 	command := recovery.Command{
 		Config:        conf,
 		From:          o.from.Values,
 		Lost:          lost,
 		Stopped:       stopped,
 		ClusterID:     o.clusterID.Value,
+		Timeout:       timeout,
 		Dial:          wire.Dial,
 		Lookup:        net.DefaultResolver.LookupNetIP,
 		Stdin:         os.Stdin,

@@ -6,7 +6,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -133,12 +132,8 @@ func (s *Session) complete(o *ClusterOptions, version string, options *client.Op
 	if o.CommandConfig.IsSet() {
 		options.Settings, settingsErr = s.readSettings(o.CommandConfig.Value)
 	}
-	if text := o.Timeout.Value; text != "" {
-		duration, err := time.ParseDuration(text)
-		if err != nil || duration <= 0 {
-			timeoutErr = Usage("the value of %s is not a duration such as 30s or 1m30s: %q", o.Timeout.From, text)
-		}
-		options.Settings.Timeout = duration
+	if o.Timeout.Value != "" {
+		options.Settings.Timeout, timeoutErr = o.Timeout.Duration()
 		options.FullTimeout = true
 	}
 	options.InstanceID, idErr = kafkaid.New(s.Random)

@@ -240,6 +240,7 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 		fix := "they may have a leader: see their server logs. If that leader has a majority, start this node instead\n" +
 			"if they cannot reach this address, or do not have it in their configuration, repair that\n" +
 			"if this node has a new IP address, they may still use the old one: run this command again\n" +
+			"if the machines of other controllers are silent, the requests are rare: pass a longer --timeout\n" +
 			"if they have no leader, you can also " + fixCopy
 		if o.Heard.Err != nil {
 			where = "they are running, but this command cannot receive their Fetch requests: " + o.Heard.Err.Error()

@@ -33,6 +33,7 @@ type Command struct {
 	Lost      []int32        // nodes whose disks will not come back
 	Stopped   []int32        // controllers that the operator knows to be stopped
 	ClusterID string         // confirms the plan; "": write nothing
+	Timeout   time.Duration  // of the wait for the calls of a running broker; 0: the default
 
 	// These are the command's access to the network, the machine and the operator.
 	Dial          wire.DialFunc                              // connects, without TLS and SASL
@@ -142,6 +143,7 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 	o.From = c.From
 	o.Lost = c.Lost
 	o.Stopped = c.Stopped
+	o.Timeout = c.Timeout
 	o.ClusterIDs = slices.Insert(o.ClusterIDs, 0, c.ClusterID)
 	copies, err := c.readCopies(paths)
 	if err != nil {

@@ -193,6 +193,7 @@ func TestListeningTime(t *testing.T) {
 		setting  string
 		portOpen bool
 		lost     []int32
+		timeout  time.Duration
 		took     time.Duration // or up to a second more
 		passes   bool
 	}{
@@ -201,7 +202,12 @@ func TestListeningTime(t *testing.T) {
 		{reason: "a silent broker", delay: never, took: longListenTime},
 		{reason: "a lost broker", delay: never, lost: []int32{6}, took: minListenTime, passes: true},
 		{reason: "no name, and a closed port", delay: never, setting: byAddress, took: shortListenTime},
-		{reason: "no name, and an open port", delay: never, setting: byAddress, portOpen: true, took: longListenTime},
+		{reason: "no name, and an open port", delay: never, setting: byAddress, portOpen: true, took: defaultTimeout},
+		{reason: "a running broker calls late", delay: 2 * time.Minute, portOpen: true, took: 121 * time.Second, passes: true},
+		{reason: "its first call shows that it runs", delay: 44500 * time.Millisecond, took: 45 * time.Second, passes: true},
+		{reason: "a short timeout", delay: never, portOpen: true, timeout: 7 * time.Second, took: 7 * time.Second},
+		{reason: "a long timeout", delay: never, portOpen: true, timeout: 9 * time.Minute, took: 9 * time.Minute},
+		{reason: "a long timeout, and a closed port", delay: never, timeout: 9 * time.Minute, took: longListenTime},
 	} {
 		inNetwork(t, func(t *testing.T, n *network) {
 			n.store(bootstrapped(t).broker(6), 1)
@@ -213,6 +219,7 @@ func TestListeningTime(t *testing.T) {
 			}
 			c := n.command(test.setting)
 			c.Lost = test.lost
+			c.Timeout = test.timeout
 			var progress []string
 			c.Progress = func(line string) { progress = append(progress, line) }
 			began := time.Now()
@@ -221,7 +228,7 @@ func TestListeningTime(t *testing.T) {
 			if (err == nil) != test.passes || took < test.took || took > test.took+time.Second {
 				t.Errorf("%s: after %v: %v", test.reason, took, err)
 			}
-			if waited := took > minListenTime; waited != strings.Contains(fmt.Sprint(progress), "from brokers 6 at") {
+			if waited := took > minListenTime; waited != strings.Contains(fmt.Sprint(progress), "from broker 6 at") {
 				t.Errorf("%s: progress %q", test.reason, progress)
 			}
 		})

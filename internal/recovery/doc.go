@@ -25,7 +25,8 @@
 // controller. It never responds to these requests, and so changes nothing in a broker.
 //
 // One Fetch is enough to forbid a recovery. To permit one, a broker must send the same position for a second, which
-// shows that it has no leader.
+// shows that it has no leader. Beside silent machines its calls are far apart, so the command waits for a broker that
+// runs until the timeout.
 //
 // # Recovery
 //

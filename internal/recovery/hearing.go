@@ -15,6 +15,10 @@ import (
 
 // steadyTime is how long the position of a broker must stay the same. A leader appends a record every half second, so
 // the position of a broker with a leader changes within this time.
+//
+// Two calls are enough, however far apart they are: a leader in between would have moved the position. A steady
+// position does not expire while the command waits for other brokers, because a large cluster would never have all
+// calls fresh at once. The wait ends with a call, which shows that at least one broker still has no leader.
 const steadyTime = time.Second
 
 // maxCallers bounds the memory that clients can use up.

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,12 +25,16 @@ const (
 	minListenTime = 2 * time.Second
 	// shortListenTime is the wait for a silent broker, if nothing could delay its call. See mayCallLater.
 	shortListenTime = 5 * time.Second
-	// longListenTime is the wait otherwise. Java caches the old address of a name for 30 s, and may then still be trying
-	// to connect there.
+	// longListenTime is the wait otherwise, for a broker that is not known to run. Java caches the old address of a name
+	// for 30 s, and may then still be trying to connect there.
 	longListenTime = 45 * time.Second
+	// defaultTimeout is the wait for a broker that runs. A broker sends each Fetch to a random controller, and a silent
+	// machine holds it up for seconds. So its calls can be a minute apart, and the slowest broker decides.
+	defaultTimeout = 5 * time.Minute
 
 	listenPause    = 100 * time.Millisecond
 	progressPeriod = 10 * time.Second
+	checkPeriod    = 10 * time.Second // between two checks of whether the awaited brokers run
 )
 
 // recorder collects the calls of a listener.
@@ -83,31 +89,40 @@ func (c *Command) awaitBrokers(ctx context.Context, s *Survey, o Options, r *rec
 	if s.isRecovered(o) { // nothing will be written, so a silent broker only gets a warning
 		return
 	}
-	limit := shortListenTime
+	timeout := cmp.Or(o.Timeout, defaultTimeout)
 	nextProgress := minListenTime
+	nextCheck := shortListenTime
 	for {
 		o.Heard = r.heard()
 		awaited := s.awaitedBrokers(o)
-		if len(awaited) == 0 {
-			return
-		}
-		shortWaitIsOver := limit == shortListenTime && time.Since(began) >= shortListenTime
-		if shortWaitIsOver && c.mayCallLater(ctx, s, o, awaited) {
-			limit = longListenTime
-		}
 		waited := time.Since(began)
-		if waited >= limit {
+		if len(awaited) == 0 || waited >= timeout {
 			return
 		}
 		if waited >= nextProgress {
 			nextProgress += progressPeriod
-			c.Progress(fmt.Sprintf("Waiting for Fetch requests from brokers %s at %s, for at most %v more.",
-				idList(awaited), o.address(), (longListenTime - waited).Round(time.Second)))
+			c.Progress(fmt.Sprintf("Waiting for Fetch requests from %s at %s, for at most %v more.",
+				someBrokers(awaited), o.address(), (timeout - waited).Round(time.Second)))
+		}
+		if waited >= nextCheck {
+			nextCheck += checkPeriod
+			mayBeDelayed := waited < longListenTime && s.mayCallLater(o)
+			if !mayBeDelayed && !c.awaitsRunningBroker(ctx, s, o, r) {
+				return
+			}
 		}
 		if !wire.Sleep(ctx, listenPause) {
 			return
 		}
 	}
+}
+
+// someBrokers names the first few brokers, for a line that is repeated.
+func someBrokers(ids []int32) string {
+	if len(ids) == 1 {
+		return fmt.Sprint("broker ", ids[0])
+	}
+	return "brokers " + problem.Abbreviate(strings.Split(idList(ids), ","), 10)
 }
 
 // awaitedBrokers returns the brokers whose calls can still change the verdict.
@@ -119,23 +134,33 @@ func (s *Survey) awaitedBrokers(o Options) []int32 {
 	return slices.DeleteFunc(s.silentBrokers(o), func(id int32) bool { return s.hasEmptyDisk(id, o) })
 }
 
-// mayCallLater reports whether something may have delayed the calls of these brokers.
-func (c *Command) mayCallLater(ctx context.Context, s *Survey, o Options, brokers []int32) bool {
-	// They may have cached an old address for the name of this node.
+// mayCallLater reports whether something may have delayed the first call of a broker.
+func (s *Survey) mayCallLater(o Options) bool {
+	// It may have cached an old address for the name of this node.
 	host := o.Controller.Endpoints[0].Host
 	if _, err := netip.ParseAddr(host); err != nil && host != "localhost" {
 		return true
 	}
-	// They may be waiting for a connection to another controller to time out.
+	// It may be waiting for a connection to another controller to time out.
 	for _, address := range s.controllerAddresses(o) {
 		if outcome := o.Attempts[address].Outcome; outcome != Accepted && outcome != Refused {
 			return true
 		}
 	}
-	// They may be running, and just be slow.
-	o.Attempts = Attempts{} // a new map, so that these early attempts do not reach the caller
-	s.probeBrokers(ctx, c.Dial, o, brokers)
-	return slices.ContainsFunc(brokers, func(id int32) bool { return s.brokerRuns(id, o) })
+	return false
+}
+
+// awaitsRunningBroker reports whether one of the awaited brokers runs.
+func (c *Command) awaitsRunningBroker(ctx context.Context, s *Survey, o Options, r *recorder) bool {
+	o.Attempts = maps.Clone(o.Attempts) // these early attempts must not reach the caller, or the next check
+	for _, id := range s.awaitedBrokers(o) {
+		for _, address := range s.brokerAddresses(id) {
+			delete(o.Attempts, address) // the broker may have been tried as a witness, and have started or stopped since
+		}
+	}
+	s.probeBrokers(ctx, c.Dial, o, s.awaitedBrokers(o))
+	o.Heard = r.heard() // a silent host makes the attempts take seconds
+	return slices.ContainsFunc(s.awaitedBrokers(o), func(id int32) bool { return s.brokerRuns(id, o) })
 }
 
 // usersOf returns the SCRAM users of a cluster.

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/config"
@@ -35,6 +36,8 @@ type Options struct {
 	ClusterIDs []string // each must be "", or the cluster id of the furthest copy
 	Lost       []int32  // nodes whose disks will not come back
 	Stopped    []int32  // controllers that the operator knows to be stopped
+
+	Timeout time.Duration // the value of --timeout; 0: defaultTimeout
 
 	Attempts  Attempts // to connect to the controllers, and to the brokers that were not heard
 	Heard     Hearing
@@ -88,6 +91,9 @@ func (o Options) command(from []string) string {
 	}
 	if len(o.Stopped) > 0 {
 		words = append(words, o.stoppedOption())
+	}
+	if o.Timeout != 0 {
+		words = append(words, "--timeout", o.Timeout.String())
 	}
 	return strings.Join(words, " ")
 }
