@@ -54,8 +54,7 @@ func (n *node) storeAcceptance() error {
 	if n.DryRun || !n.Config.IsBroker {
 		return nil
 	}
-	dirs := readDirectories(n.Config)
-	log := readOwnLog(dirs)
+	dirs, log := readBroker(readDirectories(n.Config), n.Config.NodeID)
 	if dirs.hasReplicas(log, n.Config.NodeID).IsYes() {
 		return nil
 	}

@@ -19,10 +19,6 @@ import (
 	"kstorage/metaprops"
 )
 
-// highWatermarksName is the file in which a Kafka broker lists the partitions of a log directory. The broker creates it
-// at its start, and rewrites it every few seconds.
-const highWatermarksName = "replication-offset-checkpoint"
-
 // directories is the log directories of a node, as they were when the run began. Its methods read no files.
 type directories struct {
 	metaprops.Ensemble
@@ -31,20 +27,23 @@ type directories struct {
 
 // content is what a log directory has. A directory that does not exist is known to have nothing.
 type content struct {
-	forData bool                            // it is one of log.dirs
-	entries evidence.Value[[]fs.DirEntry]   // of the directory
-	log     evidence.Value[[]fs.DirEntry]   // of its metadata log
-	held    evidence.Value[map[string]bool] // the partitions in highWatermarksName
+	forData bool                          // it is one of log.dirs
+	entries evidence.Value[[]fs.DirEntry] // of the directory
+	log     evidence.Value[[]fs.DirEntry] // of its metadata log
+
+	held           evidence.Value[offsetCheckpoint] // highWatermarksName
+	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
 }
 
 func readDirectories(conf *config.Config) directories {
 	d := directories{Ensemble: logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS), contents: map[string]content{}}
 	for _, dir := range d.Dirs {
 		d.contents[dir.Path] = content{
-			forData: slices.Contains(conf.LogDirs, dir.Path),
-			entries: list(dir.Path),
-			log:     list(disk.Join(dir.Path, checkpoint.MetadataDir)),
-			held:    readHeld(disk.Join(dir.Path, highWatermarksName)),
+			forData:        slices.Contains(conf.LogDirs, dir.Path),
+			entries:        list(dir.Path),
+			log:            list(disk.Join(dir.Path, checkpoint.MetadataDir)),
+			held:           readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName)),
+			recoveryPoints: readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName)),
 		}
 	}
 	return d
@@ -56,28 +55,6 @@ func list(path string) evidence.Value[[]fs.DirEntry] {
 		return evidence.Missing[[]fs.DirEntry]("%s: %s", path, disk.Reason(err))
 	}
 	return evidence.Of(entries)
-}
-
-// readHeld reads a file that is empty, or has a version, a count, and a line TOPIC PARTITION OFFSET for each partition.
-func readHeld(path string) evidence.Value[map[string]bool] {
-	text, err := disk.OS.ReadFile(path)
-	if err != nil {
-		return evidence.Missing[map[string]bool]("%s: %s", path, disk.Reason(err))
-	}
-	held := map[string]bool{}
-	words := strings.Fields(string(text))
-	if len(words) == 0 {
-		return evidence.Of(held)
-	}
-	const headerWords = 2
-	const lineWords = 3
-	if len(words)%lineWords != headerWords || words[1] != fmt.Sprint(len(words)/lineWords) {
-		return evidence.Missing[map[string]bool]("%s is corrupt", path)
-	}
-	for line := range slices.Chunk(words[headerWords:], lineWords) {
-		held[line[0]+"-"+line[1]] = true
-	}
-	return evidence.Of(held)
 }
 
 // has reports whether a listing has a matching entry.
@@ -149,30 +126,6 @@ func (d directories) partitions() map[string]bool {
 		}
 	}
 	return kept
-}
-
-// hasHeld finds out whether a usable data directory has had one of these replicas. If none has, the broker has stopped
-// before it created them.
-func (d directories) hasHeld(replicas []replica) evidence.Fact {
-	result := evidence.No()
-	if len(replicas) == 0 {
-		return result
-	}
-	for _, dir := range d.usable() {
-		c := d.contents[dir.Path]
-		if !c.forData {
-			continue
-		}
-		held, known := c.held.Get()
-		if !known {
-			result = evidence.Unknown("%s", c.held.Reason())
-			continue
-		}
-		if slices.ContainsFunc(replicas, func(r replica) bool { return held[r.name()] }) {
-			return evidence.Yes()
-		}
-	}
-	return result
 }
 
 // checkEmpty checks a node whose metadata directory is not formatted.

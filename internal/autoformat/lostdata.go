@@ -41,7 +41,8 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 	if !n.Config.IsBroker || exempt {
 		return n.finishFormatted()
 	}
-	log := readOwnLog(n.dirs)
+	var log ownLog
+	n.dirs, log = readBroker(n.dirs, n.Config.NodeID)
 	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
 	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {
 		n.loss = &loss{hasReplicas: hasReplicas, hasLog: log.exists, hasRecords: log.hasRecords()}

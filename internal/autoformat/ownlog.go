@@ -27,6 +27,21 @@ type ownLog struct {
 	partial bool // the image may lack partitions, whose records this release cannot read
 }
 
+// readBroker reads the log of a formatted broker. It also returns the directories, without what the log shows to be
+// stale.
+func readBroker(d directories, broker int32) (directories, ownLog) {
+	log := readOwnLog(d)
+	image, known := log.image.Get()
+	if !known {
+		return d, log
+	}
+	missing := missingReplicas(image, broker, d.partitions())
+	if d.hasHeld(missing).IsYes() { // only then is it worth reading the whole log
+		d = d.withoutStaleLines(missing, broker, storedlog.ReadTenures(disk.OS, d.MetadataDir, broker))
+	}
+	return d, log
+}
+
 func readOwnLog(d directories) ownLog {
 	log := ownLog{exists: d.contents[d.MetadataDir].hasLog()}
 	if log.exists.IsNo() {

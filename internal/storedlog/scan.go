@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -44,6 +45,12 @@ func List(fsys disk.FS, dir string) (f Files, err error) {
 	return f, err
 }
 
+// snapshotEnd returns the end offset of one of Files.Snapshots.
+func snapshotEnd(path string) int64 {
+	id, _ := snapshot.ParseName(filepath.Base(path))
+	return id.EndOffset
+}
+
 // Skip says which failures a Scan ignores. Any other failure is its last element.
 type Skip int
 
@@ -58,6 +65,8 @@ type Scan struct {
 	Skip  Skip
 	Types []*record.Message // either control records or metadata records; nil selects all metadata records
 	From  int64             // batches that end below this offset are left out
+
+	onBatch func(*record.Batch) // if set, it is called before the records of each batch
 }
 
 // Files returns the records of segments or snapshots.
@@ -127,6 +136,9 @@ func (s *scanner) file(fsys disk.FS, path string) bool {
 }
 
 func (s *scanner) batch(b *record.Batch) bool {
+	if s.onBatch != nil {
+		s.onBatch(b)
+	}
 	if control := s.Types != nil && s.Types[0].Control; b.Control != control || b.LastOffset() < s.From {
 		return true
 	}

@@ -1,0 +1,136 @@
+package autoformat
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/disk"
+	"kstorage/internal/evidence"
+	"kstorage/internal/kafkaid"
+	"kstorage/internal/storedlog"
+	"kstorage/metaprops"
+)
+
+// The files in which a Kafka broker lists the partitions of a log directory. It creates both at its start.
+const (
+	highWatermarksName = "replication-offset-checkpoint"    // rewritten every few seconds, if there is a partition
+	recoveryPointsName = "recovery-point-offset-checkpoint" // rewritten every minute, and after each deletion
+)
+
+// offsetCheckpoint is one of those files. It has no topic ids.
+type offsetCheckpoint struct {
+	partitions map[string]bool
+	written    time.Time // zero if the broker has only created the file
+}
+
+// readOffsetCheckpoint reads a file that is empty, or has a version, a count, and a line TOPIC PARTITION OFFSET for
+// each partition.
+func readOffsetCheckpoint(path string) evidence.Value[offsetCheckpoint] {
+	info, err := disk.OS.Stat(path)
+	if err != nil {
+		return evidence.Missing[offsetCheckpoint]("%s: %s", path, disk.Reason(err))
+	}
+	text, err := disk.OS.ReadFile(path)
+	if err != nil {
+		return evidence.Missing[offsetCheckpoint]("%s: %s", path, disk.Reason(err))
+	}
+	words := strings.Fields(string(text))
+	if len(words) == 0 {
+		return evidence.Of(offsetCheckpoint{})
+	}
+	const headerWords = 2
+	const lineWords = 3
+	if len(words)%lineWords != headerWords || words[1] != fmt.Sprint(len(words)/lineWords) {
+		return evidence.Missing[offsetCheckpoint]("%s is corrupt", path)
+	}
+	file := offsetCheckpoint{partitions: map[string]bool{}, written: info.ModTime()}
+	for line := range slices.Chunk(words[headerWords:], lineWords) {
+		file.partitions[line[0]+"-"+line[1]] = true
+	}
+	return evidence.Of(file)
+}
+
+// hasHeld finds out whether a usable data directory has had one of these replicas. If none has, the broker has stopped
+// before it created them.
+func (d directories) hasHeld(replicas []replica) evidence.Fact {
+	result := evidence.No()
+	if len(replicas) == 0 {
+		return result
+	}
+	for _, dir := range d.usable() {
+		c := d.contents[dir.Path]
+		if !c.forData {
+			continue
+		}
+		held, known := c.held.Get()
+		if !known {
+			result = evidence.Unknown("%s", c.held.Reason())
+			continue
+		}
+		if slices.ContainsFunc(replicas, func(r replica) bool { return held.partitions[r.name()] }) {
+			return evidence.Yes()
+		}
+	}
+	return result
+}
+
+// withoutStaleLines returns the directories without those lines of highWatermarksName that name a missing replica, but
+// are of an earlier one, which the broker has deleted itself.
+func (d directories) withoutStaleLines(
+	missing []replica, broker int32, tenures map[storedlog.TopicPartition]storedlog.Tenure,
+) directories {
+	d.contents = maps.Clone(d.contents)
+	for _, dir := range d.usable() {
+		c := d.contents[dir.Path]
+		held, known := c.held.Get()
+		if !known {
+			continue
+		}
+		held.partitions = maps.Clone(held.partitions)
+		for _, r := range missing {
+			tenure := tenures[storedlog.TopicPartition{Topic: r.topic, ID: r.ID}]
+			if held.partitions[r.name()] && c.isStale(dir, r, broker, tenure) {
+				delete(held.partitions, r.name())
+			}
+		}
+		c.held = evidence.Of(held)
+		d.contents[dir.Path] = c
+	}
+	return d
+}
+
+// isStale reports whether a directory's line for a missing replica is of an earlier replica with that name. It compares
+// times, because an earlier deletion alone does not show which of the two replicas the line is of. tenure is zero if
+// the log shows no earlier replica.
+func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure storedlog.Tenure) bool {
+	held, _ := c.held.Get()
+	if held.written.Before(tenure.Assigned) {
+		// A broker that gets a replica back joins the ISR only after it has created the replica.
+		hasCaughtUp := tenure.Reassigned && r.ISR.Contains(broker)
+		return !hasCaughtUp
+	}
+	// The line may be newer than the assignment, because a broker acts on a record some time after it has stored it.
+	// After a power failure, the log may also lack the record of the deletion.
+	recoveryPoints, known := c.recoveryPoints.Get()
+	assignedTo := r.Directory(broker)
+	hasMoved := !kafkaid.Reserved(assignedTo) && assignedTo != uuid.UUID(dir.Properties.DirectoryID)
+	if !known || hasMoved {
+		return false
+	}
+	deletedSince := recoveryPoints.written.After(held.written) && !recoveryPoints.partitions[r.name()]
+	stillDeleting := recoveryPoints.written.Before(tenure.Removed) && has(c.entries, isDeleted(r)).IsYes()
+	return deletedSince || stillDeleting
+}
+
+// isDeleted matches the directory of a replica between its deletion and the removal of its files, a minute later.
+func isDeleted(r replica) func(fs.DirEntry) bool {
+	return func(e fs.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), r.name()+".") && strings.HasSuffix(e.Name(), "-delete")
+	}
+}
