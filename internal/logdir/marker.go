@@ -20,7 +20,7 @@ const markerComment = "# This node has had a metadata log. As a voter, kstorage 
 // WriteMarker durably writes the marker of a formatted directory, unless it is up to date.
 func WriteMarker(fsys disk.FS, d metaprops.Dir, date time.Time) error {
 	name := disk.Join(d.Path, MarkerName)
-	if p, err := readMarker(fsys, name); err == nil && p == d.Properties {
+	if p, err := ReadMarker(fsys, d.Path); err == nil && p == d.Properties {
 		return nil
 	}
 	content := append([]byte(markerComment), d.Properties.Encode(date)...)
@@ -30,8 +30,9 @@ func WriteMarker(fsys disk.FS, d metaprops.Dir, date time.Time) error {
 	return disk.Replace(fsys, name+".tmp", name)
 }
 
-func readMarker(fsys disk.FS, name string) (metaprops.Properties, error) {
-	data, err := fsys.ReadFile(name)
+// ReadMarker returns the ids in the marker of a log directory.
+func ReadMarker(fsys disk.FS, dir string) (metaprops.Properties, error) {
+	data, err := fsys.ReadFile(disk.Join(dir, MarkerName))
 	if err != nil {
 		return metaprops.Properties{}, err
 	}
@@ -53,7 +54,7 @@ func MarkerEvidence(fsys disk.FS, e metaprops.Ensemble, onlyVoter bool) string {
 			continue
 		}
 		name := disk.Join(d.Path, MarkerName)
-		switch p, err := readMarker(fsys, name); {
+		switch p, err := ReadMarker(fsys, d.Path); {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil, p.ClusterID == "":
 			return name + " may show that it had some. That file is unreadable: delete it when you format the node again"

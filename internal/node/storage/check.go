@@ -16,7 +16,9 @@ import (
 // log. stored is what the caller has read of the metadata log, or nil. Check takes no lock, so the node may be running.
 func Check(fsys disk.FS, s Config, stored *raft.Recovered, log *slog.Logger) error {
 	st := &Storage{fs: fsys, config: &s, log: log}
-	steps := []func() error{st.list, st.checkAccess, st.read, st.verify, st.checkContents, st.checkDeletedLog}
+	steps := []func() error{
+		st.list, st.checkAccess, st.read, st.verify, st.checkContents, st.checkDeletedLog, st.checkVoterID,
+	}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err

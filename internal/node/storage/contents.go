@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/raftlog"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -166,8 +167,14 @@ func (st *Storage) chooseMissing() ([]*logDir, error) {
 	return empty, errors.Join(errs...)
 }
 
-const fixVoterProperties = logdir.FixLostProperties +
-	"\nkstorage format --dry-run reports which directory.id the voters have for this node"
+// fixLostProperties returns the fix for a directory that has data, but no meta.properties.
+func (st *Storage) fixLostProperties(d *logDir) string {
+	all := metaprops.Ensemble{MetadataDir: st.config.MetadataDir}
+	for _, other := range st.dirs {
+		all.Dirs = append(all.Dirs, other.Dir)
+	}
+	return storedlog.FixLostProperties(st.fs, all, d.Path, st.config.NodeID)
+}
 
 // checkFirstStart refuses a node without a formatted directory if the node may have run before.
 func (st *Storage) checkFirstStart(empty []*logDir) error {
@@ -194,8 +201,7 @@ func (st *Storage) checkFirstStart(empty []*logDir) error {
 			Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", "),
 			What: fmt.Sprintf("%s But %s exists: this controller was formatted before, or its format was interrupted.",
 				metaprops.ErrNotFormatted, metadata.contents.metadata),
-			Fix: "if kstorage format was interrupted, run it again; if the node has run:\n" +
-				fixVoterProperties,
+			Fix: "if kstorage format was interrupted, run it again\n" + st.fixLostProperties(metadata),
 		}
 	}
 	var errs []error
@@ -219,7 +225,7 @@ func (st *Storage) lostProperties(d *logDir) error {
 		Verbatim: true,
 		What:     fmt.Sprintf("No `meta.properties` found in %s, and the directory is not empty", d.Path),
 		Where:    where,
-		Fix:      logdir.FixLostProperties + "\nif this node is new, give it an empty directory",
+		Fix:      st.fixLostProperties(d),
 	}
 }
 
@@ -235,7 +241,7 @@ func (st *Storage) lostMetadata(d *logDir) error {
 	}
 	if d.contents.hasLog {
 		e.Where = d.contents.metadata
-		e.Fix = fixVoterProperties
+		e.Fix = st.fixLostProperties(d)
 	}
 	return e
 }

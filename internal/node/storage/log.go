@@ -32,6 +32,7 @@ func (st *Storage) OpenLog() (MetadataLog, error) {
 		m.Log.Close()
 		return MetadataLog{}, err
 	}
+	st.warnOfLostVote(m.Recovered)
 	// The node's removal from the voters may be uncommitted.
 	wasVoter := slices.ContainsFunc(st.config.voterSets(m.Recovered), func(set []raft.Voter) bool {
 		return st.config.isVoter(set, st.DirectoryID())

@@ -89,7 +89,8 @@ func (d *logDir) attrs() []any {
 func Open(fsys disk.FS, s Config, random io.Reader, now func() time.Time, log *slog.Logger) (*Storage, error) {
 	st := &Storage{fs: fsys, config: &s, random: random, now: now, log: log}
 	steps := []func() error{
-		st.list, st.lockAll, st.read, st.verify, st.syncFormatted, st.checkContents, st.checkDeletedLog, st.complete,
+		st.list, st.lockAll, st.read, st.verify, st.syncFormatted, st.checkContents, st.checkDeletedLog,
+		st.checkVoterID, st.complete,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {

@@ -188,7 +188,7 @@ func TestStorageIsRefused(t *testing.T) {
 			[]string{noFile + "/d1", "only voter, use kstorage recover"}},
 		{"a controller with its log, but without the file", controllerOn("/d1", "/d2"),
 			files{"/d2/meta.properties": formatted, "/d1" + zero: "x"}, nil,
-			[]string{noFile + "/d1", "/d1/__cluster_metadata-0", "directory.id"}},
+			[]string{noFile + "/d1", "/d1/__cluster_metadata-0", "cluster.id=" + clusterA}},
 		{"a data directory with partitions, but without the file", brokerOn("/d1", "/d2"),
 			files{"/d1/meta.properties": formatted, "/d2/topic-0/": ""}, nil, []string{noFile + "/d2", "/d2/topic-0"}},
 		{"the metadata log elsewhere", controllerOn("/d1", "/d2"),

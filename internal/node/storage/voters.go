@@ -9,6 +9,7 @@ import (
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/storedlog"
+	"kstorage/metaprops"
 )
 
 // CheckVoters refuses a static voter whose controller.quorum.voters was removed before the upgrade to kraft.version 1.
@@ -25,6 +26,30 @@ func CheckVoters(s *Config, r raft.Recovered) error {
 		Where: s.File + ": controller.quorum.voters is missing",
 		Fix: "restore controller.quorum.voters on all controllers. To remove it, first upgrade the running cluster:\n" +
 			"kfeatures --bootstrap-controller HOST:PORT upgrade --feature kraft.version=1",
+	}
+}
+
+// checkVoterID refuses a voter whose meta.properties has no directory id. Unlike Kafka, which generates another id, and
+// so turns the voter into an observer.
+func (st *Storage) checkVoterID() error {
+	d := st.metadata()
+	if !st.config.IsController || d.State != metaprops.Formatted || !d.Properties.DirectoryID.IsZero() {
+		return nil
+	}
+	files, _ := storedlog.List(st.fs, st.PartitionDir()) // OpenLog reports a log that cannot be read
+	p := storedlog.LostVote(d.Dir, storedlog.NewestVoters(st.fs, files))
+	if p == nil {
+		return nil
+	}
+	p.Fix += "\na new disk needs a directory.id too: kstorage random-uuid prints one"
+	return p
+}
+
+// warnOfLostVote warns a controller that the voters have it with another directory id.
+func (st *Storage) warnOfLostVote(r raft.Recovered) {
+	_, voters := r.Quorum()
+	if p := storedlog.LostVote(st.metadata().Dir, voters); p != nil && st.config.IsController {
+		st.log.Warn("This controller runs as an observer", "reason", p.Error(), "fix", p.Fix)
 	}
 }
 
