@@ -297,7 +297,7 @@ func (st *Storage) verify() error {
 		case p.Version == metaprops.V1 && p.ClusterID == "":
 			errs = append(errs, &problem.Problem{
 				What: d.File() + " has an empty cluster.id",
-				Fix:  "set cluster.id to the id that the other nodes of the cluster have",
+				Fix:  "set cluster.id to the id of the cluster in which this directory was used",
 			})
 		}
 	}
@@ -310,7 +310,8 @@ func (st *Storage) verify() error {
 		switch err := err.(type) {
 		case *metaprops.ClusterIDError:
 			out.Verbatim = true
-			out.Fix = "the directories belong to two clusters: list only those of one cluster in " + st.config.File
+			out.Fix = "the directories belong to two clusters: list only those of one cluster in " + st.config.File +
+"\n" + logdir.KeepClusterID
 		case *metaprops.NodeIDError:
 			out.Verbatim, out.Fix = true, "set node.id to the id on disk; for a new node, use empty directories"
 		case *metaprops.DirectoryIDError:
