@@ -92,3 +92,15 @@ func Counted[N ~int | ~int32 | ~int64](n N, noun string) string {
 	}
 	return fmt.Sprintf("%d %s", n, noun)
 }
+
+// Named returns a noun with the ids of what it names, such as "broker 5" or "brokers 4, 5".
+func Named(noun string, ids []int32) string {
+	var texts []string
+	for _, id := range ids {
+		texts = append(texts, fmt.Sprint(id))
+	}
+	if len(ids) != 1 {
+		noun += "s"
+	}
+	return noun + " " + strings.Join(texts, ", ")
+}

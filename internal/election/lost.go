@@ -1,0 +1,113 @@
+package election
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Lost is the replicas that the operator declares lost, with --lost-disks of status. Its text is a list with commas.
+// An entry is a broker, or some partitions of one topic on a broker:
+//
+//	2,3:orders:0:4
+//
+// The second form is for a broker that has lost one of several disks. Its other disks may have the best log of other
+// partitions. The zero value declares nothing.
+type Lost struct {
+	brokers  []int32
+	replicas map[lostReplica]bool
+}
+
+type lostReplica struct {
+	broker    int32
+	topic     string
+	partition int32
+}
+
+// ParseLost reads the text of a Lost.
+func ParseLost(list string) (Lost, error) {
+	var lost Lost
+	for entry := range strings.SplitSeq(list, ",") {
+		if err := lost.addEntry(strings.TrimSpace(entry)); err != nil {
+			return Lost{}, err
+		}
+	}
+	return lost, nil
+}
+
+func (l *Lost) addEntry(entry string) error {
+	if entry == "" {
+		return nil
+	}
+	invalid := fmt.Errorf("%q is neither a node id nor ID:TOPIC:PARTITION", entry)
+	fields := strings.Split(entry, ":")
+	broker, err := strconv.ParseUint(fields[0], 10, 31)
+	if err != nil {
+		return invalid
+	}
+	if len(fields) == 1 {
+		l.AddBrokers(int32(broker))
+		return nil
+	}
+	if len(fields) == 2 || fields[1] == "" {
+		return invalid
+	}
+	for _, field := range fields[2:] {
+		partition, err := strconv.ParseUint(field, 10, 31)
+		if err != nil {
+			return invalid
+		}
+		l.AddReplica(int32(broker), fields[1], int32(partition))
+	}
+	return nil
+}
+
+// AddBrokers declares all replicas of these brokers lost.
+func (l *Lost) AddBrokers(ids ...int32) {
+	l.brokers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.brokers, ids))))
+}
+
+// AddReplica declares one replica lost.
+func (l *Lost) AddReplica(broker int32, topic string, partition int32) {
+	if l.replicas == nil {
+		l.replicas = map[lostReplica]bool{}
+	}
+	l.replicas[lostReplica{broker, topic, partition}] = true
+}
+
+func (l Lost) has(broker int32, topic string, partition int32) bool {
+	return slices.Contains(l.brokers, broker) || l.replicas[lostReplica{broker, topic, partition}]
+}
+
+// namesPartitionsOf reports whether only some replicas of a broker are declared lost.
+func (l Lost) namesPartitionsOf(broker int32) bool {
+	for r := range l.replicas {
+		if r.broker == broker {
+			return !slices.Contains(l.brokers, broker)
+		}
+	}
+	return false
+}
+
+func (l Lost) String() string {
+	var entries []string
+	for _, id := range l.brokers {
+		entries = append(entries, fmt.Sprint(id))
+	}
+	var previous lostReplica
+	for _, r := range slices.SortedFunc(maps.Keys(l.replicas), compareLostReplicas) {
+		if r.broker != previous.broker || r.topic != previous.topic {
+			entries = append(entries, fmt.Sprintf("%d:%s", r.broker, r.topic))
+		}
+		entries[len(entries)-1] += fmt.Sprintf(":%d", r.partition)
+		previous = r
+	}
+	return strings.Join(entries, ",")
+}
+
+func compareLostReplicas(a, b lostReplica) int {
+	return cmp.Or(cmp.Compare(a.broker, b.broker), cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
+}
