@@ -72,8 +72,7 @@ func (c *Controller) registerBroker(
 		if old != nil && q.PreviousBrokerEpoch == old.Epoch {
 			d.removeFromISRs(b.ID, false, inSync(b.ID))
 		} else {
-			affected := inSyncOrEligible(b.ID)
-			d.removeFromISRs(b.ID, true, func(p *metadata.Partition) bool { return affected(p) && !p.NeverLed() })
+			d.distrust(b.ID)
 		}
 	}
 	d.add(b.Record(d.level))
