@@ -37,6 +37,8 @@ const (
 	optionRestore              = "restore"
 	optionStandalone           = "standalone"
 	optionStatus               = "status"
+	optionLostDisks            = "lost-disks"
+	optionPlanElections        = "plan-elections"
 	optionStopped              = "stopped"
 )
 
@@ -105,12 +107,12 @@ Example:
 		EmptyCounts: []string{cli.ClusterID, optionDirectoryID},
 		ArgumentsOnly: map[string][]string{
 			// These variables may be set for format. They must not change what recover or start does.
-			"recover": {cli.ClusterID, optionStopped},
+			"recover": {cli.ClusterID, optionStopped, optionLostDisks},
 			"start":   {optionStandalone, cli.DryRun, cli.ReleaseVersion, cli.AddScram},
 			// A forgotten variable must not overrule a guard, or change what the exit code means.
 			"format":     {optionAcceptLostReplicas},
 			"quorum":     {optionReplace},
-			"status":     {optionCanStop, optionAllowDowntime},
+			"status":     {optionCanStop, optionAllowDowntime, optionPlanElections, optionLostDisks},
 			"unregister": {optionForce},
 		},
 		Bare:    map[string]string{"start": optionConfig},

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"strings"
+
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
@@ -11,6 +13,8 @@ import (
 type clusterOptions struct {
 	cli.ClusterOptions
 	configOptions
+
+	nodeArguments string // set by namedCluster if it has read a configuration
 }
 
 // nodeConfigFlags returns the options that name the cluster by the configuration of a node.
@@ -64,5 +68,11 @@ func (s *session) namedCluster(o *clusterOptions) (*client.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.nodeArguments = conf.Arguments
 	return s.ClusterOfNode(&o.ClusterOptions, version, conf)
+}
+
+// connection returns the options that name the cluster, for a command that the operator is to run next.
+func (o *clusterOptions) connection() string {
+	return strings.TrimSpace(o.nodeArguments + " " + o.Connection())
 }

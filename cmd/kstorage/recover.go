@@ -22,6 +22,7 @@ type recoverOptions struct {
 	configOptions
 	from      cli.List
 	lost      cli.Text
+	lostDisks cli.Text
 	stopped   cli.Text
 	clusterID cli.Text
 	timeout   cli.Text
@@ -32,16 +33,20 @@ func (s *session) recoverCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "recover", Category: own,
 		Usage:     "Recover a cluster that has permanently lost a majority of its controllers.",
-		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost LIST] [--stopped LIST] [--cluster-id ID]",
+		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost-disks LIST] [--lost LIST] [--stopped LIST] [--cluster-id ID]",
 		Flags: append(s.configFlags(&o.configOptions),
 			s.List(&o.from, urfave.StringSliceFlag{Name: "from",
 				Usage: "Also use the metadata of another node. You need this for a broker that has newer metadata " +
 					"than this controller, or that is not running. `PATH` is that node's metadata directory, or " +
 					"- for a tar stream of the directory on stdin. Unless the node has the newest metadata, a file " +
 					"with the output of kstorage check --json is enough."}),
+			s.Text(&o.lostDisks, urfave.StringFlag{Name: optionLostDisks,
+				Usage: "Declare that the brokers in this `LIST` of node ids, such as 4,5, have lost all their disks. " +
+					"The controller then prefers them in no election. If such a node is also a controller, it " +
+					"counts as stopped."}),
 			s.Text(&o.lost, urfave.StringFlag{Name: "lost",
-				Usage: "Declare that the brokers in this `LIST` of node ids, such as 4,5, have lost their disks. " +
-					"If such a node is also a controller, it counts as stopped."}),
+				Usage: "Declare that the brokers in this `LIST` of node ids have lost their metadata logs. Unlike with " +
+					"--lost-disks, they may still have their partitions."}),
 			s.Text(&o.stopped, urfave.StringFlag{Name: optionStopped,
 				Usage: "Declare that the controllers in this `LIST` of node ids, such as 2,3, are stopped. You " +
 					"need this if the command cannot check it. If one of them still runs, there will be two " +
@@ -78,6 +83,7 @@ type recoverResult struct {
 	Recovered  bool                `json:"recovered"` // the node is the only voter, by this run or one before
 	Topics     int                 `json:"topics"`
 	Partitions int                 `json:"partitions"`
+	Offline    []string            `json:"offline"`   // the partitions that have no leader once the node runs
 	Unchecked  []int32             `json:"unchecked"` // voters that only --stopped or --lost has declared stopped
 	Heard      []recovery.Position `json:"heard"`
 	Formatted  []string            `json:"formatted"` // the directories that the recovery formats
@@ -94,6 +100,10 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 	if err != nil {
 		return err
 	}
+	lostDisks, err := nodeIDs(o.lostDisks.Value)
+	if err != nil {
+		return err
+	}
 	stopped, err := nodeIDs(o.stopped.Value)
 	if err != nil {
 		return err
@@ -106,6 +116,7 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 		Config:        conf,
 		From:          o.from.Values,
 		Lost:          lost,
+		LostDisks:     lostDisks,
 		Stopped:       stopped,
 		ClusterID:     o.clusterID.Value,
 		Timeout:       timeout,
@@ -130,6 +141,7 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 		Recovered:  r.Recovered || r.Written,
 		Topics:     r.Topics,
 		Partitions: r.Partitions,
+		Offline:    cli.NotNull(r.Offline),
 		Unchecked:  cli.NotNull(r.Unchecked),
 		Heard:      r.Heard,
 		Formatted:  cli.NotNull(r.Formatted),

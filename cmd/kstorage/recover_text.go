@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"kstorage/internal/problem"
 	"kstorage/internal/recovery"
 )
 
@@ -49,6 +51,7 @@ func planText(r *recovery.Result, self int32) string {
 		fmt.Fprintf(&b, "If one of the brokers %s is still running, restart it before it reaches this controller. "+
 			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(r.Lost))
 	}
+	b.WriteString(offlineText(r, self))
 	var others []int32
 	for _, v := range r.Survey.Voters {
 		if v.NodeID != self {
@@ -58,6 +61,7 @@ func planText(r *recovery.Result, self int32) string {
 	if len(others) > 0 {
 		fmt.Fprintf(&b, "If an old disk of controllers %s is found, do not start it before node %d runs.\n",
 			listed(others), self)
+		b.WriteString("If several controllers are left, recover only one of them.\n")
 	}
 	if len(r.Formatted) > 0 {
 		fmt.Fprintf(&b, "Directories to format: %s\n", strings.Join(r.Formatted, ", "))
@@ -66,16 +70,43 @@ func planText(r *recovery.Result, self int32) string {
 	return b.String()
 }
 
-func stepsText(steps []recovery.Step) string {
+// offlineText says what the recovery means for the partitions.
+func offlineText(r *recovery.Result, self int32) string {
 	var b strings.Builder
-	b.WriteString("Next steps, one after the other:\n")
-	for i, step := range steps {
-		fmt.Fprintf(&b, "%2d. %s\n", i+1, step.Text)
-		if step.Command != "" {
-			fmt.Fprintf(&b, "      %s\n", step.Command)
-		}
+	if len(r.LostDisks) > 0 {
+		fmt.Fprintf(&b, "The replicas of %s count as lost. If these disks may still have partitions, use --lost instead.\n",
+			problem.Named("broker", r.LostDisks))
+	}
+	trusted := slices.DeleteFunc(slices.Clone(r.Lost), func(id int32) bool { return slices.Contains(r.LostDisks, id) })
+	if len(trusted) > 0 {
+		fmt.Fprintf(&b, "Partitions may wait for the replicas of %s. If these are lost too, use --lost-disks instead.\n",
+			problem.Named("broker", trusted))
+	}
+	if len(r.Offline) > 0 {
+		fmt.Fprintf(&b, "After the start of node %d, %s will be offline: %s.\n",
+			self, problem.Counted(len(r.Offline), "partition"), problem.Abbreviate(r.Offline, shownPartitions))
 	}
 	return b.String()
+}
+
+func stepsText(steps []recovery.Step) string {
+	var b strings.Builder
+	b.WriteString(stepsHeading)
+	for i, step := range steps {
+		b.WriteString(stepText(i, step.Text, step.Command))
+	}
+	return b.String()
+}
+
+const stepsHeading = "Next steps, one after the other:\n"
+
+// stepText returns the step with this index. command may be "".
+func stepText(index int, text, command string) string {
+	lines := fmt.Sprintf("%2d. %s\n", index+1, text)
+	if command != "" {
+		lines += "      " + command + "\n"
+	}
+	return lines
 }
 
 // listed writes node ids with commas between them.

@@ -9,6 +9,7 @@ import (
 
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
+	"kstorage/internal/election"
 	"kstorage/internal/health"
 )
 
@@ -18,6 +19,8 @@ type statusOptions struct {
 	voters        cli.Text
 	brokers       cli.Text
 	partitions    cli.Switch
+	planElections cli.Text
+	lostDisks     cli.Text
 	canStop       cli.Text
 	minISR        cli.Text
 	allowDowntime cli.Switch
@@ -30,7 +33,8 @@ func (s *session) statusCommand() *urfave.Command {
 		Name: "status", Category: own,
 		Usage: "Check the health of a running cluster, or whether a node can stop.",
 		UsageText: "kstorage status --bootstrap-controller ADDRESSES [--voters N] [--brokers N] [--partitions] [--wait]\n" +
-			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]",
+			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]\n" +
+			"kstorage status --bootstrap-server ADDRESSES --partitions --plan-elections DIR [--lost-disks LIST]",
 		Flags: append(s.clusterFlags(&o.clusterOptions),
 			s.Text(&o.voters, urfave.StringFlag{Name: "voters",
 				Usage: "Also require that the quorum has at least `N` voters."}),
@@ -38,6 +42,12 @@ func (s *session) statusCommand() *urfave.Command {
 				Usage: "Also require that at least `N` Kafka brokers are in service: up, caught up and not fenced."}),
 			s.Switch(&o.partitions, urfave.BoolFlag{Name: "partitions",
 				Usage: "Also require that no broker is fenced or down, and no partition is offline or under-replicated."}),
+			s.Text(&o.planElections, urfave.StringFlag{Name: optionPlanElections,
+				Usage: "With --partitions, compare the logs of the offline partitions, and print the commands that " +
+					"elect the longest ones. The files for these commands are written to `DIR`."}),
+			s.Text(&o.lostDisks, urfave.StringFlag{Name: optionLostDisks,
+				Usage: "With --plan-elections, declare that the brokers in this `LIST` of node ids, such as 4,5, have " +
+					"lost their data disks. An entry such as 4:orders:0:2 declares only these partitions lost."}),
 			s.Text(&o.canStop, urfave.StringFlag{Name: optionCanStop,
 				Usage: "Check whether the node with this `ID` can stop safely, instead of checking the health of " +
 					"the cluster."}),
@@ -63,6 +73,10 @@ cannot spare a replica, because they have only one, or no more than min.insync.r
 refuse acks=all while the node is down. If their other replicas are in sync, they only cause a warning.
 docs/upgrade.md lists what the command cannot see.
 
+With --plan-elections, the command changes nothing in the cluster, and the exit code is that of --partitions. It
+plans no election for a partition with a replica that is down, unless --lost-disks names that replica. It needs
+DESCRIBE and READ on the offline topics, but reads no records. See docs/offline-partitions.md.
+
 If the cluster has no leader, pass the addresses of the controllers. The command then shows the state of each
 one, and says whether you should start nodes or run recover.
 
@@ -78,11 +92,12 @@ Example:
 	}
 }
 
-// statusValues are the numbers in statusOptions.
+// statusValues are the parsed values of statusOptions.
 type statusValues struct {
 	health.Requirements
 	stopping int32 // the node id of --can-stop
 	minISR   int   // 0 if it is not given
+	lost     election.Lost
 }
 
 // parse reports all mistakes in the options at once.
@@ -110,8 +125,30 @@ func (o *statusOptions) parse() (statusValues, error) {
 			errs = append(errs, cli.Usage("the option --%s needs --can-stop", option.Name))
 		}
 	}
-	errs = append(errs, o.requireCluster())
+	lost, err := o.parseElections()
+	values.lost = lost
+	errs = append(errs, err, o.requireCluster())
 	return values, errors.Join(errs...)
+}
+
+func (o *statusOptions) plansElections() bool { return o.planElections.IsSet() && o.partitions.On }
+
+func (o *statusOptions) parseElections() (election.Lost, error) {
+	switch {
+	case o.planElections.Typed() && o.canStop.IsSet():
+		return election.Lost{}, cli.Usage("the option --%s is not allowed with --can-stop", optionPlanElections)
+	case o.planElections.Typed() && !o.partitions.On:
+		return election.Lost{}, cli.Usage("the option --%s needs --partitions", optionPlanElections)
+	case o.planElections.Typed() && o.planElections.Value == "":
+		return election.Lost{}, cli.Usage("the option --%s needs a directory", optionPlanElections)
+	case o.lostDisks.Typed() && !o.planElections.IsSet():
+		return election.Lost{}, cli.Usage("the option --%s needs --%s", optionLostDisks, optionPlanElections)
+	}
+	lost, err := election.ParseLost(o.lostDisks.Value)
+	if err != nil {
+		return election.Lost{}, cli.Usage("in %s, %v", o.lostDisks.From, err)
+	}
+	return lost, nil
 }
 
 func (s *session) status(ctx context.Context, o *statusOptions) error {
@@ -127,12 +164,20 @@ func (s *session) status(ctx context.Context, o *statusOptions) error {
 	if o.canStop.IsSet() {
 		return s.canStop(ctx, o, values, cluster)
 	}
-	question := client.HealthQuestion{Requirements: values.Requirements, Wait: o.wait.On}
+	question := client.HealthQuestion{Requirements: values.Requirements, Logs: o.plansElections(), Wait: o.wait.On}
 	verdict, err := question.Ask(ctx, cluster)
 	if verdict.Status == nil {
 		return err
 	}
-	return s.printVerdict(verdict, s.healthText(verdict.Status), err)
+	text := s.healthText(verdict.Status)
+	if verdict.Offline == nil {
+		return s.printVerdict(verdict, nil, text+o.partitionsHint(verdict.Status), err)
+	}
+	elections, planErr := planElections(o, values.lost, verdict.Offline)
+	if planErr != nil {
+		return planErr
+	}
+	return s.printVerdict(verdict, elections, text+s.electionsText(elections), err)
 }
 
 func (s *session) canStop(ctx context.Context, o *statusOptions, values statusValues, cluster *client.Cluster) error {
@@ -150,20 +195,21 @@ func (s *session) canStop(ctx context.Context, o *statusOptions, values statusVa
 	if verdict.Status == nil {
 		return err
 	}
-	return s.printVerdict(verdict, s.stopText(verdict.Stop, verdict.Status), err)
+	return s.printVerdict(verdict, nil, s.stopText(verdict.Stop, verdict.Status), err)
 }
 
 // statusResult is the JSON document of status.
 type statusResult struct {
 	cli.Document
 	*health.Status
-	Stop *health.Stop `json:"canStop,omitempty"`
+	Stop      *health.Stop     `json:"canStop,omitempty"`
+	Elections *electionsResult `json:"elections,omitempty"`
 }
 
 // printVerdict prints a verdict. err is the error that has ended the survey, or nil.
-func (s *session) printVerdict(verdict client.Verdict, text string, err error) error {
+func (s *session) printVerdict(verdict client.Verdict, elections *electionsResult, text string, err error) error {
 	s.WarnAll(verdict.Warnings)
-	document := statusResult{Document: s.Document(), Status: verdict.Status, Stop: verdict.Stop}
+	document := statusResult{Document: s.Document(), Status: verdict.Status, Stop: verdict.Stop, Elections: elections}
 	err = errors.Join(err, s.Result(document, text))
 	if err == nil && !verdict.Good {
 		return cli.ErrReported

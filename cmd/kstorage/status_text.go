@@ -26,6 +26,19 @@ func (s *session) healthText(status *health.Status) string {
 	return text + s.controllersText(status)
 }
 
+// partitionsHint returns the line that says how to learn more about the partitions, or "".
+func (o *statusOptions) partitionsHint(status *health.Status) string {
+	switch {
+	case status.LeaderID < 0:
+		return ""
+	case !o.partitions.On:
+		return "This command has not looked at the partitions. To check them too, add --partitions.\n"
+	case status.Partitions != nil && status.Partitions.Offline.Count > 0:
+		return "To see how the offline partitions can get a leader, add --plan-elections DIR.\n"
+	}
+	return ""
+}
+
 // stopText is the result of status --can-stop.
 func (s *session) stopText(stop *health.Stop, status *health.Status) string {
 	word := "cannot"

@@ -21,6 +21,9 @@ func (n *node) admit(view clusterView, address string) (Result, error) {
 		n.warn("cannot see whether another machine runs as node %d: %s", n.Config.NodeID, view.idInUse.Reason())
 	}
 	n.warnOfOtherDisk(image)
+	if n.Config.IsBroker && !n.AcceptLostReplicas {
+		n.warnOfOfflinePartitions(image)
+	}
 	if n.Config.IsBroker && isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions()) {
 		if err := n.forgetCleanShutdown(); err != nil {
 			return Result{}, err

@@ -2,9 +2,7 @@ package autoformat
 
 import (
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"kstorage/internal/config"
@@ -78,40 +76,11 @@ func (n *node) judgeReplicas(view clusterView) *problem.Problem {
 			Fix:   fix,
 		}
 	}
-	fix := []string{"check that the disk is mounted. If it is lost, start the other replicas, and elect one of them:"}
-	for _, r := range endangered[:min(len(endangered), shown)] {
-		fix = append(fix, n.electionCommand(image, r))
-	}
-	fix = append(fix, "only if no replica has the data, run: "+n.acceptCommand())
 	return &problem.Problem{
 		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
 		Where: abbreviate(endangered),
-		Fix:   strings.Join(fix, "\n"),
+		Fix:   n.fixEndangered(image, endangered),
 	}
-}
-
-// electionCommand returns the command that makes another replica the leader. It goes to such a replica, because one
-// must run for the election.
-func (n *node) electionCommand(image *metadata.Image, r replica) string {
-	listener := n.Config.BrokerListener
-	address := "HOST:PORT"
-	for i := range r.Replicas.Len() {
-		b := image.Broker(r.Replicas.At(i))
-		if b == nil || b.ID == n.Config.NodeID {
-			continue
-		}
-		e, ok := b.Endpoint(listener)
-		if !ok {
-			continue
-		}
-		address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
-		if !b.Fenced {
-			break
-		}
-	}
-	connection := "--bootstrap-server " + problem.ShellWord(address) + n.clientOption("--admin.config", listener)
-	return fmt.Sprintf("kafka-leader-election.sh %s --election-type unclean --topic %s --partition %d",
-		connection, r.topic, r.ID)
 }
 
 // isEligibleWithoutData reports whether the controller takes a replica that the broker has lost for complete.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"kstorage/internal/election"
 	"kstorage/internal/health"
 	"kstorage/internal/problem"
 )
@@ -17,12 +18,21 @@ type Verdict struct {
 	Good     bool // the cluster is healthy, or the node can stop
 	Status   *health.Status
 	Stop     *health.Stop // only for a StopQuestion
+	Offline  *Offline     // only for a HealthQuestion with Logs, if the client has seen the partitions
 	Warnings []string
+}
+
+// Offline is the partitions without a leader.
+type Offline struct {
+	Partitions []election.Partition
+	Addresses  map[int32]string // of the brokers; the client has reached those whose logs are known
+	Secured    bool             // it has used TLS or SASL for that
 }
 
 // HealthQuestion asks whether a cluster is healthy.
 type HealthQuestion struct {
 	health.Requirements
+	Logs bool // with Partitions: also ask the brokers for their logs of offline partitions
 	Wait bool // wait for a good verdict and a final voter set, up to the timeout
 }
 
@@ -34,6 +44,7 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		Probes:        true,
 		Registrations: coversBrokers,
 		Partitions:    q.Partitions,
+		Logs:          q.Logs,
 		AsksBrokers:   coversBrokers,
 		Settings:      coversBrokers || q.Wait, // only its own settings show that a node is about to join the voters
 	}
@@ -64,11 +75,29 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		status.Healthy = false
 		status.Reason = changing
 	}
-	return Verdict{
+	verdict := Verdict{
 		Good:     status.Healthy && err == nil,
 		Status:   status,
 		Warnings: slices.Concat(status.Warnings, v.Unseen),
-	}, err
+	}
+	if q.Logs && !v.Partitions.IsUnknown() {
+		verdict.Offline = c.offlineIn(v)
+		verdict.Warnings = append(verdict.Warnings, v.FailedLeaders()...)
+	}
+	return verdict, err
+}
+
+func (c *Cluster) offlineIn(v *health.View) *Offline {
+	security := c.options.Settings.Security
+	offline := &Offline{
+		Partitions: v.Offline,
+		Addresses:  map[int32]string{},
+		Secured:    security.TLS("") != nil || security.Mechanism() != nil,
+	}
+	for id, n := range v.Nodes {
+		offline.Addresses[id], _ = n.BrokerAddress.Get()
+	}
+	return offline
 }
 
 // StopQuestion asks whether a node can stop.

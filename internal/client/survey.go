@@ -18,6 +18,7 @@ type Survey struct {
 	Probes        bool // connect to the voters
 	Registrations bool // through a controller, this reads the metadata log
 	Partitions    bool // implies Registrations
+	Logs          bool // with Partitions and AsksBrokers: ask the brokers for their logs of offline partitions
 	Settings      bool // ask the nodes for their releases and for the settings in their files
 	AsksBrokers   bool // with Settings: a broker must respond to count as in service
 	Upgrade       bool // find out the release of the leader, also through a broker
@@ -201,6 +202,9 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 		if err := s.awaitRegistrations(outdated); err != nil {
 			return err
 		}
+	}
+	if s.Logs {
+		s.addLogs(ctx)
 	}
 	if s.Upgrade && s.view.Node(q.LeaderID).Newest.IsUnknown() {
 		s.cluster.Features().askLeaderRelease(ctx, s.view)

@@ -43,10 +43,17 @@ func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
 			return err
 		}
 	}
+	all, known := topics.Get()
+	if known && s.Logs {
+		offline, err := s.askOffline(ctx, broker, all)
+		if err != nil {
+			return err
+		}
+		s.view.Offline = offline
+	}
 	if s.cluster.connections.count(broker.Address) != connection {
 		return pendingf("the connection to %v broke while it described the cluster", broker)
 	}
-	all, known := topics.Get()
 	switch {
 	case known:
 		s.addPartitions(ctx, broker, all)

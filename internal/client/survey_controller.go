@@ -71,6 +71,9 @@ func (s *surveyor) addImage(image *metadata.Image) {
 	v.HasFencedBrokers = evidence.Yes()
 	v.DefaultMinISR = minISROf(image, config.OfServer, "")
 	v.Partitions = evidence.Of(partitionsOf(image))
+	if s.Logs {
+		v.Offline = offlineOf(image)
+	}
 	for _, c := range image.Controllers() {
 		n := v.Node(c.ID)
 		n.Controller = evidence.Yes()

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -120,4 +121,17 @@ func (v *View) minISR(n *Node, assumed int) evidence.Value[int] {
 		return evidence.Of(max(shared, file.MinISR, assumed))
 	}
 	return evidence.Missing[int]("the settings of broker %d could not be read", n.ID)
+}
+
+// FailedLeaders returns a warning for each broker that has failed, but is not fenced yet. The partitions that it leads
+// do not count as offline until then.
+func (v *View) FailedLeaders() (warnings []string) {
+	for _, n := range v.sortedNodes() {
+		hasFailed := !v.Watch.IsUp(n.ID) || n.Responds.IsNo()
+		if n.storesTopics() && n.Unfenced.IsYes() && hasFailed {
+			warnings = append(warnings, fmt.Sprintf("broker %d %s, but is not fenced yet, so more partitions may go "+
+				"offline: run this command again in a few seconds", n.ID, v.outOfService(n)))
+		}
+	}
+	return warnings
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/features"
+	"kstorage/internal/election"
 	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
@@ -47,6 +48,8 @@ type View struct {
 	DefaultMinISR evidence.Value[int]
 	// Partitions is known if the client has seen all partitions. The iterator may reuse the Partition that it yields.
 	Partitions evidence.Value[iter.Seq[*Partition]]
+	// Offline has the partitions without a leader, with their logs, if the survey has asked for them.
+	Offline []election.Partition
 	// Unseen has warnings about what the client could not see, and why.
 	Unseen []string
 }

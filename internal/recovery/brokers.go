@@ -117,9 +117,15 @@ func refuseFoundBrokers(o Options) *problem.Problem {
 	if len(found) == 0 {
 		return nil
 	}
-	o.Lost = slices.DeleteFunc(slices.Clone(o.Lost), func(id int32) bool { return slices.Contains(found, id) })
-	return newProblem("brokers "+idList(found)+" are not lost: they are running, and have their metadata", "--lost",
-		"take them out of --lost: "+o.command(o.From))
+	isFound := func(id int32) bool { return slices.Contains(found, id) }
+	option := "--lost"
+	if slices.ContainsFunc(o.LostDisks, isFound) {
+		option = "--lost-disks"
+	}
+	o.Lost = slices.DeleteFunc(slices.Clone(o.Lost), isFound)
+	o.LostDisks = slices.DeleteFunc(slices.Clone(o.LostDisks), isFound)
+	return newProblem("brokers "+idList(found)+" are not lost: they are running, and have their metadata", option,
+		"take them out of "+option+": "+o.command(o.From))
 }
 
 // refusePositions refuses a recovery if a broker may have records that the furthest copy lacks. It names only the
@@ -251,7 +257,8 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 	if len(others) > 0 {
 		fix := "if they can run, start them or repair the network, and run this command again\n" +
 			"if their disks can be read, " + fixCopy + "\n" +
-			"only if their metadata logs are lost: " + o.lostOption(others...)
+			"only if all their disks are lost: " + o.lostDisksOption(others...) + "\n" +
+			"only if their metadata logs are lost, but they may still have partitions: " + o.lostOption(others...)
 		problems = append(problems, newProblem(fmt.Sprintf(what, idList(others)), s.whySilent(others, o), fix))
 	}
 	return problems

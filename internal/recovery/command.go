@@ -30,7 +30,8 @@ const Stdin = "-"
 type Command struct {
 	Config    *config.Config // of the controller to recover
 	From      []string       // metadata directories, reports of check --json, or Stdin
-	Lost      []int32        // nodes whose disks will not come back
+	Lost      []int32        // nodes whose metadata logs will not come back
+	LostDisks []int32        // nodes whose partitions will not come back either
 	Stopped   []int32        // controllers that the operator knows to be stopped
 	ClusterID string         // confirms the plan; "": write nothing
 	Timeout   time.Duration  // of the wait for the calls of a running broker; 0: the default
@@ -142,6 +143,8 @@ func (c *Command) requireNotWaiting(ctx context.Context, o Options) error {
 func (c *Command) run(ctx context.Context, files target, o Options, paths []string) (*Result, error) {
 	o.From = c.From
 	o.Lost = c.Lost
+	o.LostDisks = c.LostDisks
+	o.CleanShutdown = readCleanShutdown(c.Config)
 	o.Stopped = c.Stopped
 	o.Timeout = c.Timeout
 	o.ClusterIDs = slices.Insert(o.ClusterIDs, 0, c.ClusterID)

@@ -98,7 +98,7 @@ func TestEmptyCombinedNodeMustBeLost(t *testing.T) {
 	source := bootstrapped(t).store(d, 5)
 	o := optionsOf(4)
 	o.LacksReplicas = true
-	if _, err := plan(t, d, o, source); !strings.HasSuffix(printed(err), "if they are lost: --lost 4") {
+	if _, err := plan(t, d, o, source); !strings.HasSuffix(printed(err), "if they are lost: --lost-disks 4") {
 		t.Error(printed(err))
 	}
 	o.Lost = []int32{4}

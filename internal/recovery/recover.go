@@ -14,6 +14,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/config"
 	"kstorage/internal/controller"
+	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
@@ -30,14 +31,19 @@ type Options struct {
 	AutoJoin         bool              // controller.quorum.auto.join.enable
 	Secured          bool              // the controller listener has TLS or SASL
 	Arguments        string            // the options that give a command the node's configuration
+	IsBroker         bool              // it is a combined node
+	BrokerListener   string            // its inter.broker.listener.name, or ""
 	LacksReplicas    bool              // the recovery formats the node, and no directory has a partition
 
 	From       []string // the values of --from
 	ClusterIDs []string // each must be "", or the cluster id of the furthest copy
-	Lost       []int32  // nodes whose disks will not come back
+	Lost       []int32  // nodes whose metadata logs will not come back
+	LostDisks  []int32  // nodes whose partitions will not come back either
 	Stopped    []int32  // controllers that the operator knows to be stopped
 
 	Timeout time.Duration // the value of --timeout; 0: defaultTimeout
+
+	CleanShutdown evidence.Value[int64] // the epoch in which the node's broker has shut down cleanly
 
 	Attempts  Attempts // to connect to the controllers, and to the brokers that were not heard
 	Heard     Hearing
@@ -46,7 +52,9 @@ type Options struct {
 
 func (o Options) self() int32 { return int32(o.Controller.Key.NodeID) }
 
-func (o Options) declaresLost(id int32) bool { return slices.Contains(o.Lost, id) }
+func (o Options) declaredLost() []int32 { return slices.Concat(o.Lost, o.LostDisks) }
+
+func (o Options) declaresLost(id int32) bool { return slices.Contains(o.declaredLost(), id) }
 
 func (o Options) declaresStopped(id int32) bool {
 	return slices.Contains(o.Stopped, id) || o.declaresLost(id)
@@ -55,6 +63,11 @@ func (o Options) declaresStopped(id int32) bool {
 // lostOption returns --lost with the ids that the operator has passed, and more.
 func (o Options) lostOption(more ...int32) string {
 	return "--lost " + idList(slices.Concat(o.Lost, more))
+}
+
+// lostDisksOption returns --lost-disks with the ids that the operator has passed, and more.
+func (o Options) lostDisksOption(more ...int32) string {
+	return "--lost-disks " + idList(slices.Concat(o.LostDisks, more))
 }
 
 // stoppedOption returns --stopped with the ids that the operator has passed, and more.
@@ -70,6 +83,10 @@ func NewOptions(conf *config.Config, controller raft.Voter) Options {
 		AutoJoin:   conf.AutoJoin,
 		Secured:    conf.Protocols[conf.ControllerListener()] != "PLAINTEXT",
 		Arguments:  conf.Arguments,
+		IsBroker:   conf.IsBroker,
+	}
+	if conf.IsBroker {
+		o.BrokerListener = conf.BrokerListener
 	}
 	for _, v := range conf.QuorumVoters {
 		o.StaticVoters = append(o.StaticVoters, storedlog.Voter{NodeID: v.NodeID, Addresses: []string{v.Text()}})
@@ -89,6 +106,9 @@ func (o Options) command(from []string) string {
 	if len(o.Lost) > 0 {
 		words = append(words, o.lostOption())
 	}
+	if len(o.LostDisks) > 0 {
+		words = append(words, o.lostDisksOption())
+	}
 	if len(o.Stopped) > 0 {
 		words = append(words, o.stoppedOption())
 	}
@@ -105,10 +125,12 @@ type Plan struct {
 	Recovered  bool   // there is nothing to do: the node is the only voter already
 	Topics     int
 	Partitions int
-	Unchecked  []int32 // controllers that could not be checked, and that the operator has declared stopped
-	Lost       []int32 // the brokers that the recovery removes from all partitions
-	Unheard    []int32 // only if Recovered: brokers that may have newer metadata
-	Steps      []Step  // what is left to do afterwards
+	Unchecked  []int32  // controllers that could not be checked, and that the operator has declared stopped
+	Lost       []int32  // the brokers that the recovery fences
+	LostDisks  []int32  // those of them that no election prefers any more
+	Offline    []string // the partitions that have no leader once the node runs
+	Unheard    []int32  // only if Recovered: brokers that may have newer metadata
+	Steps      []Step   // what is left to do afterwards
 
 	logDir string
 	header snapshot.Header
@@ -130,14 +152,12 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	if s.isRecovered(o) {
 		p.Recovered = true
 		p.Unheard = s.silentBrokers(o)
-		p.Steps = s.steps(o, from.Image)
+		p.Offline = offlineAfterStart(from.Image, o)
+		p.Steps = s.steps(o, from.Image, p.Offline)
 		return p, nil
 	}
-	for _, id := range o.Lost {
-		if from.Image.Broker(id) != nil {
-			p.Lost = append(p.Lost, id)
-		}
-	}
+	p.Lost = registered(o.declaredLost(), from.Image)
+	p.LostDisks = o.lostDisks(from.Image)
 	epoch, err := s.recoveryEpoch(o)
 	if err != nil {
 		return nil, err
@@ -151,8 +171,10 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	}
 	// The snapshot fences the lost brokers. Otherwise they would lead partitions until their sessions expire.
 	p.image = controller.Without(from.Image, p.Lost)
+	p.image = controller.WithoutDisks(p.image, p.LostDisks)
 	p.Topics, p.Partitions = p.image.Topics()
-	p.Steps = s.steps(o, p.image)
+	p.Offline = offlineAfterStart(p.image, o)
+	p.Steps = s.steps(o, p.image, p.Offline)
 	return p, nil
 }
 
@@ -305,7 +327,7 @@ func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 	if o.hasLostReplicas(from.Image) && !o.declaresLost(o.self()) {
 		problems = append(problems, newProblem(
 			fmt.Sprintf("node %d is also a broker, and its directories have none of its replicas", o.self()), o.Directory,
-			"check that its disks are mounted\nif they are lost: "+o.lostOption(o.self())))
+			"check that its disks are mounted\nif they are lost: "+o.lostDisksOption(o.self())))
 	}
 	return problems
 }

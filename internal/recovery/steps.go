@@ -22,8 +22,8 @@ type Step struct {
 }
 
 // steps returns what the operator does to get from the recovered controller back to a whole quorum. image is the
-// recovered metadata.
-func (s *Survey) steps(o Options, image *metadata.Image) []Step {
+// recovered metadata, and offline is as in Plan.
+func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Step {
 	voters := s.formerVoters(o)
 	var steps []Step
 	if o.hasLostReplicas(image) {
@@ -38,7 +38,13 @@ func (s *Survey) steps(o Options, image *metadata.Image) []Step {
 	if len(voters) > 0 && !s.furthest().Dynamic {
 		start += " Until a later step, its controller.quorum.voters must list only the node itself."
 	}
+	if len(voters) > 0 {
+		start += " Run recover on no other controller, or there will be two clusters."
+	}
 	steps = append(steps, Step{NodeID: o.self(), Text: start})
+	if s.isRecovered(o) && !awaitsFirstStart(s.furthest()) {
+		return steps
+	}
 
 	if behind := s.brokersBehind(o); len(behind) > 0 {
 		steps = append(steps, Step{
@@ -47,29 +53,37 @@ func (s *Survey) steps(o Options, image *metadata.Image) []Step {
 				"They have missed changes, and may keep leading partitions that have moved away.",
 		})
 	}
-	if count := offlinePartitions(image); count > 0 && len(o.Lost) > 0 {
-		steps = append(steps, Step{
-			NodeID: o.self(),
-			Text: fmt.Sprintf("Partitions without a leader: %d. "+
-				"Before a lost broker starts on an empty disk, see \"After the recovery\" in docs/disaster-recovery.md.", count),
-		})
+	// A voter that has its disk may have replicas too, so it returns before the elections.
+	var empty []peer
+	for _, p := range voters {
+		if s.hasDisk(p, o) {
+			steps = append(steps, s.voterSteps(p, o)...)
+		} else {
+			empty = append(empty, p)
+		}
 	}
-	return append(steps, s.voterSteps(voters, o)...)
+	steps = append(steps, s.electionSteps(o, image, offline)...)
+	for _, p := range empty {
+		steps = append(steps, s.voterSteps(p, o)...)
+	}
+	steps = append(steps, s.quorumSteps(voters, o)...)
+	return append(steps, checkPartitionsStep(o, image, voters))
 }
 
-// voterSteps returns the steps that bring back the other voters.
-func (s *Survey) voterSteps(voters []peer, o Options) (steps []Step) {
+// voterSteps returns the steps that bring back another voter.
+func (s *Survey) voterSteps(p peer, o Options) []Step {
+	if s.furthest().Dynamic {
+		return s.dynamicSteps(p, o)
+	}
+	return s.staticSteps(p, o)
+}
+
+// quorumSteps returns the steps that follow when all other voters run.
+func (s *Survey) quorumSteps(voters []peer, o Options) (steps []Step) {
 	if len(voters) == 0 {
 		return nil
 	}
-	if s.furthest().Dynamic {
-		for _, p := range voters {
-			steps = append(steps, s.dynamicSteps(p, o)...)
-		}
-	} else {
-		for _, p := range voters {
-			steps = append(steps, s.staticSteps(p, o)...)
-		}
+	if !s.furthest().Dynamic {
 		steps = append(steps, restoreListStep(voters, o))
 	}
 	return append(steps, Step{
@@ -108,15 +122,6 @@ func (s *Survey) brokersBehind(o Options) (ids []int32) {
 		}
 	}
 	return ids
-}
-
-func offlinePartitions(image *metadata.Image) (count int) {
-	for _, p := range image.AllPartitions() {
-		if p.Leader == metadata.NoLeader {
-			count++
-		}
-	}
-	return count
 }
 
 // formerVoters returns the other voters of the quorum that the recovery replaces.

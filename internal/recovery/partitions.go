@@ -1,0 +1,129 @@
+package recovery
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"kstorage/internal/config"
+	"kstorage/internal/controller"
+	"kstorage/internal/disk"
+	"kstorage/internal/election"
+	"kstorage/internal/evidence"
+	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
+)
+
+// This file has what a recovery means for the partitions.
+
+// readCleanShutdown returns the epoch in which the node's broker has shut down cleanly. As in Kafka, all data
+// directories must agree on it.
+func readCleanShutdown(conf *config.Config) evidence.Value[int64] {
+	var epochs []int64
+	for _, dir := range conf.LogDirs {
+		var file struct {
+			BrokerEpoch *int64 `json:"brokerEpoch"`
+		}
+		content, err := disk.OS.ReadFile(disk.Join(dir, ".kafka_cleanshutdown"))
+		if err != nil || json.Unmarshal(content, &file) != nil || file.BrokerEpoch == nil {
+			return evidence.Missing[int64]("%s shows no clean shutdown", dir)
+		}
+		epochs = append(epochs, *file.BrokerEpoch)
+	}
+	if len(slices.Compact(epochs)) != 1 {
+		return evidence.Missing[int64]("the data directories show different shutdowns")
+	}
+	return evidence.Of(epochs[0])
+}
+
+// lostDisks returns the brokers that are known to have no replicas any more.
+func (o Options) lostDisks(image *metadata.Image) []int32 {
+	ids := slices.Clone(o.LostDisks)
+	if o.hasLostReplicas(image) {
+		ids = append(ids, o.self())
+	}
+	return registered(ids, image)
+}
+
+func registered(ids []int32, image *metadata.Image) []int32 {
+	brokers := slices.Compact(slices.Sorted(slices.Values(ids)))
+	return slices.DeleteFunc(brokers, func(id int32) bool { return image.Broker(id) == nil })
+}
+
+// offlineAfterStart returns the names of the partitions that have no leader once the recovered node runs again. A
+// combined node that was killed is no longer trusted, so partitions that it leads in the image may be among them.
+func offlineAfterStart(image *metadata.Image, o Options) (names []string) {
+	if b := image.Broker(o.self()); b != nil && o.IsBroker {
+		epoch, isClean := o.CleanShutdown.Get()
+		image = controller.Restarted(image, b.ID, !isClean || epoch != b.Epoch)
+	}
+	for topic := range image.AllTopics() {
+		for p := range image.Partitions(topic.ID) {
+			if p.Leader == metadata.NoLeader {
+				names = append(names, fmt.Sprintf("%s-%d", topic.Name, p.ID))
+			}
+		}
+	}
+	return names
+}
+
+// electionSteps gives the partitions with a surviving replica a leader. These steps come before any empty broker
+// starts, because that broker could become the leader, and the other replicas would truncate their logs.
+func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []string) (steps []Step) {
+	lost := registered(o.declaredLost(), image)
+	if len(lost) == 0 && len(offline) == 0 {
+		return nil
+	}
+	if count := s.survivingBrokers(o); count > 0 {
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "Start the other brokers that have their disks, and wait until they are in service.",
+			Command: fmt.Sprintf("kstorage status %s --brokers %d --wait --timeout 5m", o.Arguments, count),
+		})
+	}
+
+	text := "Before any empty broker starts, give each partition with a surviving replica a leader: " +
+		"follow the steps that this command prints."
+	lostDisks := o.lostDisks(image)
+	mayHaveData := slices.DeleteFunc(lost, func(id int32) bool { return slices.Contains(lostDisks, id) })
+	if len(mayHaveData) > 0 {
+		text += fmt.Sprintf(" If it waits for %s, first bring back each of them that still has its partitions, "+
+			"with its steps below.", problem.Named("broker", mayHaveData))
+	}
+	var declared election.Lost
+	declared.AddBrokers(lostDisks...)
+	return append(steps, Step{
+		NodeID:  o.self(),
+		Text:    text,
+		Command: election.PlanCommand(image, o.BrokerListener, declared),
+	})
+}
+
+// survivingBrokers counts the Kafka brokers that will be in service before any lost one is replaced. It leaves out a
+// fenced broker that has not called, which may have been down for long.
+func (s *Survey) survivingBrokers(o Options) (count int) {
+	for _, b := range s.furthest().Image.Brokers() {
+		hasCalled := slices.ContainsFunc(o.Heard.Fetchers, func(f Fetcher) bool { return f.NodeID == b.ID })
+		survives := (!b.Fenced || hasCalled) && !o.declaresLost(b.ID)
+		if b.ID == o.self() {
+			survives = o.IsBroker
+		}
+		if survives && b.StoresTopics() {
+			count++
+		}
+	}
+	return count
+}
+
+// checkPartitionsStep is the last step of a recovery.
+func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
+	text := "Wait until all partitions are in sync."
+	isVoter := func(id int32) bool {
+		return id == o.self() || slices.ContainsFunc(voters, func(p peer) bool { return p.nodeID == id })
+	}
+	if brokers := slices.DeleteFunc(registered(o.declaredLost(), image), isVoter); len(brokers) > 0 {
+		text = fmt.Sprintf("Format the new disks of %s with --auto, and start these nodes. ",
+			problem.Named("broker", brokers)) + text
+	}
+	return Step{NodeID: o.self(), Text: text, Command: "kstorage status " + o.Arguments + " --partitions --wait"}
+}
