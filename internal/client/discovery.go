@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,7 @@ type discovery struct {
 
 	bootstrap []string // in the order in which find tries them
 	found     bool     // bootstrap[0] is the address that find has returned last
+	accepted  bool     // a node has accepted the credentials of this client
 }
 
 // find returns the first node at the bootstrap addresses that responds. It waits for a slow node only if no other
@@ -46,6 +48,7 @@ func (d *discovery) find(ctx context.Context) (Node, error) {
 // findWithin asks the bootstrap addresses in turn, each for at most limit.
 func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, error) {
 	var errs []error
+	var unknownUser error // of the first node that may only lack the user
 	for i, address := range d.bootstrap {
 		// A node that hangs must leave time for the others.
 		share := d.remaining() / time.Duration(len(d.bootstrap)-i)
@@ -53,12 +56,17 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 		if err == nil {
 			d.bootstrap = rotate(d.bootstrap, i)
 			d.found = true
+			d.accepted = true
 			return n, nil
 		}
 		if errors.As(err, new(*problem.Problem)) { // the node is of the wrong kind
 			return Node{}, err
 		}
 		failed := d.options.explain(n, bootstrapRequest, err)
+		if d.mayLackUser(err) {
+			unknownUser = cmp.Or(unknownUser, error(failed))
+			continue
+		}
 		isRefused := errors.As(err, new(*remote.Refusal))
 		if isRefused && !refusesWhileLoading(err, d.options.Controllers) { // the other nodes would refuse too
 			return Node{}, failed
@@ -69,7 +77,31 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 		}
 		errs = append(errs, failed)
 	}
-	return Node{}, errors.Join(errs...)
+	isSlow := slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, context.DeadlineExceeded) })
+	switch {
+	case unknownUser == nil:
+		return Node{}, errors.Join(errs...)
+	case isSlow && limit == slowAfter: // find gives the slow node more time
+		return Node{}, errors.Join(append(errs, unknownUser)...)
+	}
+	return Node{}, d.awaitUser(unknownUser)
+}
+
+// mayLackUser reports whether a node has refused a SCRAM user. These users are in the metadata, so a new controller has
+// none until it has caught up.
+func (d *discovery) mayLackUser(err error) bool {
+	mechanism := d.options.Settings.Security.Mechanism()
+	usesSCRAM := mechanism != nil && strings.HasPrefix(mechanism.Name(), "SCRAM-")
+	return usesSCRAM && errors.Is(err, kerr.SaslAuthenticationFailed)
+}
+
+// awaitUser marks the refusal of a user as one that should pass, if the caller waits and another node has accepted that
+// user. Otherwise the password may be wrong, and the refusal is final.
+func (d *discovery) awaitUser(refusal error) error {
+	if d.options.FullTimeout && d.accepted {
+		return pendingError{refusal}
+	}
+	return refusal
 }
 
 // describeAnyIP asks the nodes behind one name in turn, until one describes the cluster.
@@ -189,6 +221,9 @@ func (d *discovery) reach(ctx context.Context, leader, namedBy Node) error {
 	_, err := send(ctx, d, leader, idempotentRequest, func(ctx context.Context, client *remote.Client) (int16, error) {
 		return client.Version(ctx, kmsg.DescribeCluster)
 	})
+	if d.mayLackUser(err) {
+		return d.awaitUser(err)
+	}
 	return err
 }
 

@@ -1,0 +1,60 @@
+package client
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// withoutUsers returns a controller that refuses every SASL user.
+func withoutUsers(t *testing.T) server {
+	apis := []int16{int16(kmsg.ApiVersions), int16(kmsg.SASLHandshake), int16(kmsg.SASLAuthenticate)}
+	return speaks(t, apis, func(q kmsg.Request) (kmsg.Response, error) {
+		r := q.ResponseKind()
+		if refusal, ok := r.(*kmsg.SASLAuthenticateResponse); ok {
+			refusal.ErrorCode = kerr.SaslAuthenticationFailed.Code
+		}
+		return r, nil
+	})
+}
+
+func TestRefusedUserIsAwaited(t *testing.T) {
+	for _, test := range []struct {
+		reason            string
+		mechanism, module string
+		waits, accepted   bool
+		want              retryLimit
+	}{
+		{"another node knows the user", "SCRAM-SHA-512", "scram.ScramLoginModule", true, true, untilTimeout},
+		{"the password may be wrong", "SCRAM-SHA-512", "scram.ScramLoginModule", true, false, noRetry},
+		{"the command does not wait", "SCRAM-SHA-512", "scram.ScramLoginModule", false, true, noRetry},
+		{"the users are in a file", "PLAIN", "plain.PlainLoginModule", true, true, noRetry},
+	} {
+		file := filepath.Join(t.TempDir(), "client.properties")
+		text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=" + test.mechanism +
+			"\nsasl.jaas.config=org.apache.kafka.common.security." + test.module + ` required username="u" password="p";`
+		writeErr := os.WriteFile(file, []byte(text), 0o600)
+		settings, _, readErr := ReadSettings(file)
+		if err := errors.Join(writeErr, readErr); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			k := newTalk(t, network{"c2:1": withoutUsers(t)}, "c2:1", true)
+			k.options.Settings = settings
+			k.options.FullTimeout = test.waits
+			k.discovery.accepted = test.accepted
+			_, atBootstrap := k.discovery.find(t.Context())
+			atLeader := k.discovery.reach(t.Context(), nodeAt("c2:1"), nodeAt("c1:1"))
+			for _, err := range []error{atBootstrap, atLeader} {
+				if !errors.Is(err, kerr.SaslAuthenticationFailed) || k.policy(task{}).limit(err) != test.want {
+					t.Errorf("%s: limit %d: %v", test.reason, k.policy(task{}).limit(err), err)
+				}
+			}
+		})
+	}
+}
