@@ -94,7 +94,7 @@ func TestNotReady(t *testing.T) {
 				return quorumOf(1, kerr.NotLeaderForPartition.Code), nil
 			}
 			return clusterOf(1), nil
-		}, "node 1 at c1:1 responded with NOT_LEADER_FOR_PARTITION"},
+		}, "node 1 at c1:1 responded with NOT_LEADER_FOR_PARTITION: The node does not lead the metadata quorum."},
 		"a connection that breaks": {func(q kmsg.Request) (kmsg.Response, error) {
 			if _, ok := q.(*kmsg.DescribeQuorumRequest); ok {
 				return nil, errClosed

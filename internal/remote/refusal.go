@@ -20,7 +20,13 @@ type Refusal struct {
 }
 
 // Error returns the node's message, or else the meaning of the code.
-func (r *Refusal) Error() string { return cmp.Or(r.Message, r.Code.Description) }
+func (r *Refusal) Error() string {
+	if r.OfPartition && r.Code == kerr.NotLeaderForPartition { // the usual texts are about the partitions of topics
+		return "The node does not lead the metadata quorum."
+	}
+	return cmp.Or(r.Message, r.Code.Description)
+}
+
 func (r *Refusal) Unwrap() error { return r.Code }
 
 // Refuse returns the *Refusal for an error code, and nil for 0. message may be nil.
