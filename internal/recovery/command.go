@@ -112,11 +112,12 @@ func (c *Command) runEmpty(ctx context.Context) (*Result, error) {
 	}
 	clusterID, _ := empty.dirs.ClusterID()
 	o.ClusterIDs = []string{clusterID}
-	o.LacksReplicas = c.Config.IsBroker && !empty.hasPartitions
+	ownerWarnings := empty.ownerWarnings() // before the directories exist
 	r, err := c.run(ctx, empty, o, c.From)
 	if err != nil {
 		return nil, err
 	}
+	r.Warnings = append(r.Warnings, ownerWarnings...)
 	for _, f := range empty.files {
 		r.Formatted = append(r.Formatted, f.Dir)
 	}
@@ -147,6 +148,7 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 	o.CleanShutdown = readCleanShutdown(c.Config)
 	o.Stopped = c.Stopped
 	o.Timeout = c.Timeout
+	o.LacksReplicas = lacksReplicas(disk.OS, c.Config)
 	o.ClusterIDs = slices.Insert(o.ClusterIDs, 0, c.ClusterID)
 	copies, err := c.readCopies(paths)
 	if err != nil {

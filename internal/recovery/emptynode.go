@@ -27,9 +27,8 @@ import (
 
 // emptyNode is a controller whose metadata directory is not formatted. The recovery formats it.
 type emptyNode struct {
-	dirs          metaprops.Ensemble
-	files         []logdir.File // the meta.properties of the empty directories, still without the cluster id
-	hasPartitions bool          // a directory has the replica of a topic
+	dirs  metaprops.Ensemble
+	files []logdir.File // the meta.properties of the empty directories, still without the cluster id
 }
 
 // readEmptyNode checks the directories of a node, and generates ids for the empty ones. It writes nothing.
@@ -42,10 +41,6 @@ func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyN
 		return nil, err
 	}
 	for _, d := range n.dirs.Dirs {
-		entries, _ := fsys.ReadDir(d.Path) // an unreadable directory counts as one without replicas
-		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return logdir.IsTopicPartition(e.Name()) }) {
-			n.hasPartitions = true
-		}
 		if d.State != metaprops.Empty {
 			continue
 		}
@@ -127,6 +122,22 @@ func (n *emptyNode) owner() (owner, error) {
 			return owner{}, err
 		}
 	}
+}
+
+// ownerWarnings warns of the directories that the recovery creates for root. It cannot know the user of the service,
+// unless that user owns the metadata directory or its parent.
+func (n *emptyNode) ownerWarnings() (texts []string) {
+	user, err := n.owner()
+	if err != nil || user.uid != 0 || os.Geteuid() != 0 { // Write reports the error
+		return nil
+	}
+	for _, f := range n.files {
+		if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) {
+			texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
+				"run this after the recovery: chown -R USER: %s", f.Dir, problem.ShellWord(f.Dir)))
+		}
+	}
+	return texts
 }
 
 // Write formats the node and carries out a plan, as the node's user.

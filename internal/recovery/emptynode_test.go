@@ -2,11 +2,17 @@ package recovery
 
 import (
 	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
+	"kstorage/internal/raft"
+	"kstorage/internal/record"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )
@@ -106,4 +112,65 @@ func TestEmptyCombinedNodeMustBeLost(t *testing.T) {
 	if p.image.Leads(4) != 0 || !strings.HasSuffix(p.Steps[0].Command, "--accept-lost-replicas") {
 		t.Errorf("%+v", p)
 	}
+}
+
+// A node that format has given the old cluster id is as empty as one that the recovery formats.
+func TestFormattedCombinedNodeWithoutReplicas(t *testing.T) {
+	inNetwork(t, func(t *testing.T, n *network) {
+		dir := n.store(bootstrapped(t), 4)
+		must(t, os.RemoveAll(filepath.Join(dir, checkpoint.MetadataDir)))
+		c := n.command(append(n.settings(4),
+			"process.roles=broker,controller", "listeners=CONTROLLER://c4:9093,PLAINTEXT://c4:9092")...)
+		c.From = []string{n.store(bootstrapped(t), 5)}
+		if _, err := c.Run(t.Context()); !strings.HasPrefix(printed(err), "node 4 is also a broker, and its directories") {
+			t.Errorf("without its replica: %v", err)
+		}
+		must(t, os.Mkdir(filepath.Join(dir, "t7-0"), 0o755))
+		if _, err := c.Run(t.Context()); err != nil {
+			t.Errorf("with its replica: %v", err)
+		}
+	})
+}
+
+// The only voter needs no recovery. Its data disk may just be unmounted, so no step may give up its replicas.
+func TestOnlyVoterWithoutReplicas(t *testing.T) {
+	d := crashdisk.New()
+	o := optionsOf(4)
+	o.LacksReplicas = true
+	log := bootstrapped(t)
+	entry, err := record.ControlEntry(raft.Voters{Voters: []raft.Voter{voterWith(4)}}.Record())
+	must(t, err)
+	p := mustPlan(t, d, o, log.add(true, entry).store(d, 4))
+	if !p.Recovered || strings.Contains(fmt.Sprint(p.Steps), "--accept-lost-replicas") {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestWarnsOfDirectoryForRoot(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	inNetwork(t, func(t *testing.T, n *network) {
+		c := n.command()
+		c.From = []string{n.store(bootstrapped(t), 4), n.store(bootstrapped(t), 5)}
+		warnings := func() string {
+			r, err := c.Run(t.Context())
+			must(t, err)
+			return strings.Join(r.Warnings, "\n")
+		}
+		dir := c.Config.MetadataLogDir
+		want := "chown -R USER: " + dir
+		if got := warnings(); !strings.HasSuffix(got, want) {
+			t.Errorf("the plan warns: %q", got)
+		}
+		must(t, os.Mkdir(dir, 0o755))
+		if got := warnings(); got != "" {
+			t.Errorf("with the directory: %q", got)
+		}
+		must(t, os.Remove(dir))
+		c.ClusterID = clusterID
+		if got := warnings(); !strings.HasSuffix(got, want) {
+			t.Errorf("the recovery warns: %q", got)
+		}
+	})
 }

@@ -33,7 +33,7 @@ type Options struct {
 	Arguments        string            // the options that give a command the node's configuration
 	IsBroker         bool              // it is a combined node
 	BrokerListener   string            // its inter.broker.listener.name, or ""
-	LacksReplicas    bool              // the recovery formats the node, and no directory has a partition
+	LacksReplicas    bool              // the node is a broker, and no directory has a partition
 
 	From       []string // the values of --from
 	ClusterIDs []string // each must be "", or the cluster id of the furthest copy

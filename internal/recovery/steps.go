@@ -26,7 +26,7 @@ type Step struct {
 func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Step {
 	voters := s.formerVoters(o)
 	var steps []Step
-	if o.hasLostReplicas(image) {
+	if o.hasLostReplicas(image) && o.declaresLost(o.self()) { // an only voter is not refused, and may lack a mount
 		steps = append(steps, Step{
 			NodeID:  o.self(),
 			Text:    "If its service runs format --auto, accept that this broker has lost its replicas.",
