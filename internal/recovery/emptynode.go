@@ -22,18 +22,20 @@ import (
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
 // emptyNode is a controller whose metadata directory is not formatted. The recovery formats it.
 type emptyNode struct {
-	dirs  metaprops.Ensemble
-	files []logdir.File // the meta.properties of the empty directories, still without the cluster id
+	nodeID int32
+	dirs   metaprops.Ensemble
+	files  []logdir.File // the meta.properties of the empty directories, still without the cluster id
 }
 
 // readEmptyNode checks the directories of a node, and generates ids for the empty ones. It writes nothing.
 func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyNode, error) {
-	n := &emptyNode{dirs: metaprops.Load(conf.LogDirs, conf.MetadataLogDir, fsys)}
+	n := &emptyNode{nodeID: conf.NodeID, dirs: metaprops.Load(conf.LogDirs, conf.MetadataLogDir, fsys)}
 	if err := n.dirs.Verify(metaprops.Expect{NodeID: conf.NodeID, NodeIDFrom: conf.Source("node.id")}); err != nil {
 		return nil, err
 	}
@@ -105,7 +107,7 @@ func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
 			snapshots = append(snapshots, filepath.Join(logDir, e.Name()))
 		case !harmless:
 			return nil, newProblem(n.dirs.MetadataDir+" has a metadata log, but no meta.properties", logDir,
-				logdir.FixLostProperties)
+				storedlog.FixLostProperties(fsys, n.dirs, n.dirs.MetadataDir, n.nodeID))
 		}
 	}
 	return snapshots, nil
