@@ -30,6 +30,14 @@ func (w *world) apply(a accident) {
 		w.stopNode(n, false)
 		n.power = dead
 		n.nameGone = a.variant
+	case machineLost:
+		w.loseAllDisks(n)
+		n.power = dead
+		n.nameGone = a.variant
+	case nodeKilled:
+		w.stopNode(n, false)
+	case nameFails:
+		n.nameFails = true
 	case nodeDeaf:
 		w.restart(n, true)
 		n.deaf = n.controller
@@ -44,9 +52,9 @@ func (w *world) apply(a accident) {
 		w.followersLag = true
 		w.pass(2 * tickTime)
 	case powerCut:
-		for _, n := range w.nodes {
-			w.stopNode(n, false)
-		}
+		w.cutPower()
+	case topicRecreated, reassignedAndBack, replicaRemoved:
+		w.applyToPartition(a, n)
 	case votersLost:
 		for _, n := range w.controllers() {
 			w.loseAllDisks(n)
@@ -59,6 +67,26 @@ func (w *world) apply(a accident) {
 			fault.only = nil
 		}
 		w.network.faults[a.api] = fault
+	}
+}
+
+func (w *world) applyToPartition(a accident, n *node) {
+	p, found := w.partitionOn(n, a.disk)
+	switch {
+	case !found:
+	case a.kind == topicRecreated:
+		w.recreateTopic(p, !a.variant)
+	case a.kind == reassignedAndBack:
+		w.reassignAndBack(p, n, !a.variant)
+	default:
+		w.stopNode(n, a.variant)
+		w.removeReplica(p, n)
+	}
+}
+
+func (w *world) cutPower() {
+	for _, n := range w.nodes {
+		w.stopNode(n, false)
 	}
 }
 

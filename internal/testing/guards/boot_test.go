@@ -43,14 +43,14 @@ func textOf(err error) string {
 	return strings.Join(lines, "\n")
 }
 
-// askBoot boots the nodes that are stopped. In a cluster without accidents, all of them are.
+// askBoot boots the nodes that are stopped. In a healthy cluster, all of them are.
 func (w *world) askBoot(healthy bool) {
 	if healthy {
 		limit := time.Duration(0) // a formatted node needs no other node
 		if w.clusterID == "" {
 			limit = healthyBootTime
 		}
-		w.apply(accident{kind: powerCut, node: 1})
+		w.cutPower()
 		start := time.Now()
 		if refusals := w.bootStoppedNodes(); refusals != nil {
 			w.fail("%v of a healthy cluster is refused: %s", refusals[0].node, refusals[0].text)
@@ -67,6 +67,7 @@ func (w *world) repair() {
 	stalled := false
 	for range maxFixes {
 		before := len(w.runningNodes())
+		w.bootSomeFirst()
 		refusals := w.bootStoppedNodes()
 		w.pass(4 * tickTime)
 		switch {
@@ -98,7 +99,21 @@ type boot struct {
 }
 
 func (w *world) bootStoppedNodes() []refusal {
-	return w.bootNodes(w.nodesWhere(func(n *node) bool { return n.power == stopped && !w.ended })...)
+	return w.bootNodes(w.stoppedNodes()...)
+}
+
+func (w *world) stoppedNodes() []*node {
+	return w.nodesWhere(func(n *node) bool { return n.power == stopped && !w.ended })
+}
+
+// bootSomeFirst boots brokers one after the other, so that a later one meets the state that the earlier ones have left.
+func (w *world) bootSomeFirst() {
+	for _, n := range w.stoppedNodes() {
+		if n.broker && !n.extra && !n.wasRefused && w.commits() && oneIn(w.random, 3) {
+			w.bootNodes(n)
+			w.pass(4 * tickTime)
+		}
+	}
 }
 
 // bootNodes runs the boot line on some nodes at once, and returns the refusals.
@@ -116,6 +131,7 @@ func (w *world) bootNodes(nodes ...*node) (refusals []refusal) {
 			if err != nil {
 				w.logf("%v: format --auto says no: %s", b.node, textOf(err))
 				w.count("format --auto: no")
+				b.node.wasRefused = true
 				refusals = append(refusals, refusal{b.node, textOf(err)})
 				w.checkNothingFormatted(b.node)
 				return
@@ -170,8 +186,11 @@ func (w *world) hasLiveTwin(n *node) bool {
 	return twins != nil
 }
 
+// isCalled reports whether calls arrive at a node all the time.
 func (w *world) isCalled(n *node) bool {
-	return slices.ContainsFunc(w.nodes, func(from *node) bool { return from != n && w.callOf(from, n) != nil })
+	return slices.ContainsFunc(w.nodes, func(from *node) bool {
+		return from != n && w.callOf(from, n) != nil && len(w.silentContacts(from)) == 0
+	})
 }
 
 func (w *world) checkNothingFormatted(n *node) {
@@ -251,10 +270,28 @@ func (w *world) checkRunning() {
 		w.fail("all nodes run, but the quorum has %d leaders, or does not commit", len(leaders))
 		return
 	}
-	for p := range partitionsOf(leaders[0].committed.last().image) {
-		if p.Leader == metadata.NoLeader && !w.lossAccepted {
-			w.fail("all nodes run, but %s has no leader", p.name)
+	if w.offlinePartition() != "" { // status --partitions points to --plan-elections
+		(&planRun{world: w, connection: "--config server.properties"}).follow()
+		w.pass(4 * tickTime)
+	}
+	if name := w.offlinePartition(); name != "" {
+		w.fail("all nodes run, but %s has no leader", name)
+	}
+	w.restoreAssignments()
+	for p := range w.committedPartitions() {
+		if w.inSync(p) != w.replicas {
+			w.fail("all nodes run, but %s has the ISR %v of %v", p.name, p.ISR.IDs(), p.Replicas.IDs())
 		}
 	}
 	w.count("running at the end")
+}
+
+// offlinePartition returns the name of a partition without a leader, or "".
+func (w *world) offlinePartition() string {
+	for p := range w.committedPartitions() {
+		if p.Leader == metadata.NoLeader {
+			return p.name
+		}
+	}
+	return ""
 }

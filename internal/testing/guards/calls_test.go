@@ -12,6 +12,45 @@ import (
 	"kstorage/internal/wire"
 )
 
+const (
+	requestMillis = 2000   // controller.quorum.request.timeout.ms
+	longestSearch = 24_000 // milliseconds between two calls at one controller; the most that Kafka was seen to need
+)
+
+// search is how a node without a vote looks for a leader. It has one Fetch in flight, and picks each controller at
+// random. A silent machine holds it up until the request times out.
+type search struct {
+	heldUntil raft.Millis
+	lastRound raft.Millis // when it last had time for all controllers
+	held      bool        // it gets to no running controller in this tick
+}
+
+// silentContacts returns the controllers that hold up the search of a node.
+func (w *world) silentContacts(n *node) []*node {
+	if n.power != running || n.leader != nil || n.isAmong(w.votersOf(n)) {
+		return nil
+	}
+	return slices.DeleteFunc(w.contactsOf(n), func(other *node) bool { return other.nameGone || w.routes(n, other) })
+}
+
+// chooseContacts advances the search of each node by one tick.
+func (w *world) chooseContacts() {
+	for _, n := range w.nodes {
+		silent := len(w.silentContacts(n))
+		switch {
+		case silent == 0:
+			n.search = search{lastRound: w.now()}
+		case w.now() < n.heldUntil:
+			n.held = true
+		case oneIn(w.random, 1+silent), w.now()-n.lastRound >= longestSearch:
+			n.search = search{lastRound: w.now(), heldUntil: w.now() + requestMillis}
+		default:
+			n.held = true
+			n.heldUntil = w.now() + requestMillis
+		}
+	}
+}
+
 // callOf returns the request that a running node keeps sending to the address of a stopped controller, or nil.
 func (w *world) callOf(from, to *node) raft.Request {
 	hidden := from.nameGone // the name server has dropped it, because this side cannot reach it
@@ -49,7 +88,7 @@ func (w *world) callListeners() {
 	for to, l := range w.network.listeners {
 		for _, from := range w.nodes {
 			request := w.callOf(from, to)
-			if request == nil {
+			if request == nil || from.held {
 				continue
 			}
 			client, server := w.pipe(from, to, controllerPort)

@@ -49,6 +49,8 @@ func (w *world) strike(n *node, d disaster) {
 		n.nameGone = false
 	case othersDeaf:
 		n.deaf = true
+	case namesFail:
+		n.nameFails = true
 	case hiddenMajority:
 		n.nameGone = true
 	}
@@ -74,6 +76,10 @@ func (w *world) repairNetwork() (changed bool) {
 	w.network.noNameServer = nil
 	for _, n := range w.nodesWhere(func(n *node) bool { return n.power != dead && n.nameGone }) {
 		n.nameGone = false
+		changed = true
+	}
+	for _, n := range w.nodesWhere(func(n *node) bool { return n.nameFails }) {
+		n.nameFails = false
 		changed = true
 	}
 	return changed

@@ -12,7 +12,12 @@
 //
 // Package controller makes the decisions about brokers and partitions. The rest is a model of Kafka that takes the
 // worst legal turn: a node that starts campaigns before it looks for a leader, and a broker without its replica creates
-// an empty one before it is unfenced. Package interop checks the model's main outcomes against Kafka.
+// an empty one before it is unfenced. Each record of a partition has an offset and an epoch, so replicas can lag and
+// diverge. A silent machine delays the brokers' search for a leader. Package interop checks the model's main outcomes
+// against Kafka.
+//
+// The operator does only what a message says, and checks each "only if". Printed commands of Kafka's tools run with
+// their files, and package controller picks the winner of an election as Kafka does, without a look at the logs.
 //
 // # What must hold
 //
@@ -20,15 +25,17 @@
 //   - There is one cluster with one leader, and one machine for each node id.
 //   - After a yes of --can-stop, the quorum commits, and each partition of the node has a leader and its minimum.
 //   - A cluster that status calls healthy survives the loss of its leader.
-//   - A healthy cluster gets its yes in bounded time.
+//   - A healthy cluster gets its yes in bounded time, and a node with whole disks at once.
 //   - Each no names a way out, and these ways lead to a running cluster.
 //
-// What no guard can see is an excuse, with a name and a sentence in the manual. See excuses_test.go.
+// What no guard can see is an excuse, with a name and a sentence in the manual. See excuses_test.go. A loss
+// through a printed election has no excuse, and --accept-lost-replicas excuses only the partitions that it was for.
 //
 // # Running it
 //
 //	go test ./internal/testing/guards -run TestSearch -cases 100000
 //	go test ./internal/testing/guards -run TestSearch -seed 8123 -cases 1 -v
+//	go test ./internal/testing/guards -run TestSearch -production
 //
 // A seed fixes the scenario and all choices of the model. It does not fix the order of goroutines within one instant.
 package guards

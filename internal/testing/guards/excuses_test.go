@@ -25,6 +25,8 @@ var (
 	untriedBrokers   = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
 	brokerOutOfReach = excuse{"another machine fetches for a broker without a route", "upgrade.md",
 		"or to which there is no route, only causes a warning"}
+	voterOutOfReach = excuse{"a deaf voter whose name the command cannot resolve", "upgrade.md",
+		"whose name does not resolve, or to which"}
 	outdatedISR  = excuse{"no disk has the newest metadata", "disaster-recovery.md", "an outdated replica may lead"}
 	splitNetwork = excuse{"a majority behind a network split", "disaster-recovery.md",
 		"cannot see a majority behind a network split"}
@@ -33,7 +35,7 @@ var (
 
 	excuses = []excuse{
 		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
-		uncopiedVoter, untriedBrokers, brokerOutOfReach, outdatedISR,
+		uncopiedVoter, untriedBrokers, brokerOutOfReach, voterOutOfReach, outdatedISR,
 	}
 )
 
@@ -73,8 +75,12 @@ func (w *world) metadataLost(leader *node, holders []*node, b *batch) {
 // recordsLost judges the leader of a partition that lacks acknowledged records, which the disk of a holder has.
 func (w *world) recordsLost(p partition, holder *node, count int) {
 	switch {
-	case w.lossAccepted:
-	case w.metadataGone:
+	case w.elected[p.name]:
+		w.fail("a printed election makes node %d lead %s without %d acknowledged records that %v has",
+			p.Leader, p.name, count, holder)
+	case w.lossAccepted[p.name]:
+		w.count("an accepted loss")
+	case w.outdated[p.name] && !w.node(p.Leader).replica(p).refills:
 		w.excuse(outdatedISR)
 	default:
 		w.fail("node %d leads %s without %d acknowledged records that %v has", p.Leader, p.name, count, holder)

@@ -3,6 +3,7 @@ package guards
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -65,7 +66,7 @@ func (w *world) properties(n *node) config.Input {
 		"controller.listener.names=CONTROLLER",
 		listKey + "=" + strings.Join(controllers, ","),
 		"log.dirs=" + strings.Join(dirs, ","),
-		fmt.Sprint(minISRKey, "=", w.minISRInFiles()),
+		fmt.Sprint(minISRKey, "=", w.minISRInFile(n.id)),
 	}
 	if n.metadataDir != "" {
 		lines = append(lines, "metadata.log.dir="+w.path(n, n.metadataDir))
@@ -121,13 +122,12 @@ func (w *world) writeVolume(n *node, v *volume, path string) {
 	if v.cleanEpoch != noBrokerEpoch {
 		writeFile(path, cleanShutdownName, fmt.Appendf(nil, `{"version":0,"brokerEpoch":%d}`, v.cleanEpoch))
 	}
-	highWatermarks := fmt.Appendf(nil, "0\n%d\n", len(v.records))
-	for name, records := range v.records {
+	for _, name := range slices.AppendSeq(slices.Clone(v.deleted), maps.Keys(v.replicas)) {
 		must(os.Mkdir(filepath.Join(path, name), 0o755))
-		highWatermarks = fmt.Appendf(highWatermarks, "%s %d\n", strings.Replace(name, "-", " ", 1), records)
 	}
 	if v.hasRun && n.broker && v != n.volumes[n.metadataDir] {
-		writeFile(path, "replication-offset-checkpoint", highWatermarks)
+		v.highWatermarks.write(path, "replication-offset-checkpoint")
+		v.recoveryPoints.write(path, "recovery-point-offset-checkpoint")
 	}
 	if v.log != nil {
 		w.writeLog(n, v, filepath.Join(path, checkpoint.MetadataDir))

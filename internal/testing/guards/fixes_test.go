@@ -4,44 +4,69 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/client"
+	"kstorage/internal/health"
 )
 
 // fix is a way out that a command may print, and what the operator then does.
 type fix struct {
 	name    string
-	printed string                                 // a regular expression
-	follow  func(w *world, n *node) (changed bool) // false: its condition does not hold, or there is nothing to do
+	printed *regexp.Regexp
+	follow  func(*world, refusal) (changed bool) // false: its condition does not hold, or there is nothing to do
 }
 
-// bootFixes returns the fixes of format --auto. The operator prefers those that lose nothing.
-func bootFixes() []fix {
-	return []fix{
-		{"mount", `\bmount(ed)?\b`, (*world).mount},
-		{"permission", `permission`, (*world).grantPermissions},
-		{"change node.id", `node\.id`, (*world).removeTwin},
-		{"correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, (*world).restoreList},
-		{"start nodes", `start (the|these)|same command on all|kstorage status`, ignoreNode((*world).repairNodes)},
-		{"restore meta.properties", `restore meta\.properties`, (*world).giveClusterID},
-		{"move the metadata aside", `move meta\.properties and|replace this node's metadata`, (*world).moveMetadataAside},
-		{"unclean election", `--election-type unclean`, (*world).electOtherReplicas},
-		{"format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter},
-		{"disaster-recovery.md", `docs/disaster-recovery\.md`, ignoreNode((*world).recoverLostMajority)},
-		{"accept the loss", `--accept-lost-replicas`, (*world).acceptLoss},
+func newFix(name, printed string, follow func(*world, refusal) bool) fix {
+	return fix{name, regexp.MustCompile(printed), follow}
+}
+
+// The fixes of format --auto, in the operator's order. The harmless ones give up nothing, and decide no leader.
+var harmlessFixes, lastFixes []fix
+
+func init() { // some fixes refer to the tables
+	harmlessFixes = []fix{
+		newFix("mount", `\bmount(ed)?\b`, onNode((*world).mount)),
+		newFix("permission", `permission`, onNode((*world).grantPermissions)),
+		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
+		newFix("correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, onNode((*world).restoreList)),
+		newFix("start nodes", `start (the|these)|same command on all`, (*world).startNamedNodes),
+		newFix("name server", `check the host name`, onCluster((*world).repairNetwork)),
+		newFix("status", `quorum commits: kstorage status`, (*world).repairWhatStatusShows),
+		newFix("restore meta.properties", `restore meta\.properties`, onNode((*world).giveClusterID)),
+		newFix("move the metadata aside", `move meta\.properties and|replace this node's metadata`,
+			onNode((*world).moveMetadataAside)),
+	}
+	lastFixes = []fix{
+		newFix("give up hastily", `give up the records`, (*world).giveUpHastily),
+		newFix("trust the last leader", printedLastLeader.String(), (*world).trustLastLeader),
+		newFix("plan elections", `--plan-elections`, (*world).followPrintedPlan),
+		newFix("format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter),
+		newFix("disaster-recovery.md", `docs/disaster-recovery\.md`, onCluster((*world).recoverLostMajority)),
+		newFix("give up what no replica has", `only if no other replica has the data`, (*world).giveUpIfNoData),
+		newFix("accept the loss for the quorum", printedForQuorum.String(), (*world).acceptForQuorum),
 	}
 }
 
-func ignoreNode(follow func(*world) bool) func(*world, *node) bool {
-	return func(w *world, _ *node) bool { return follow(w) }
+func onNode(follow func(*world, *node) bool) func(*world, refusal) bool {
+	return func(w *world, r refusal) bool { return follow(w, r.node) }
 }
 
-// followFix follows the first fix that a refusal names and that applies.
+func onCluster(follow func(*world) bool) func(*world, refusal) bool {
+	return func(w *world, _ refusal) bool { return follow(w) }
+}
+
 func (w *world) followFix(refusals []refusal) bool {
-	for _, f := range bootFixes() {
-		printed := regexp.MustCompile(f.printed)
+	return w.followFirst(harmlessFixes, refusals) || w.followFirst(lastFixes, refusals)
+}
+
+// followFirst follows the first fix that a refusal names and that applies.
+func (w *world) followFirst(fixes []fix, refusals []refusal) bool {
+	for _, f := range fixes {
 		for _, r := range refusals {
-			if printed.MatchString(r.text) && f.follow(w, r.node) {
+			if f.printed.MatchString(r.text) && f.follow(w, r) {
 				w.logf("the operator has followed the fix of %v: %s", r.node, f.name)
 				w.count("fix: " + f.name)
 				return true
@@ -93,14 +118,22 @@ func (w *world) restoreList(n *node) bool {
 	return true
 }
 
-// repairNodes switches the dead machines on, and restarts the servers that hang or have a wrong setting.
-func (w *world) repairNodes() (changed bool) {
-	changed = w.endFaults(func(f requestFault) bool { return !f.refuses })
+// repairNodes is the operator who goes through all machines without being told to.
+func (w *world) repairNodes() bool {
+	changed := w.repairEach(w.nodes)
 	if w.followersLag {
 		w.followersLag = false
 		changed = true
 	}
-	for _, n := range w.nodes {
+	return w.repairNetwork() || changed
+}
+
+// repairEach switches dead machines on, and restarts the servers that hang or have a wrong setting.
+func (w *world) repairEach(nodes []*node) (changed bool) {
+	for _, n := range nodes {
+		if w.endFaults(func(f requestFault) bool { return !f.refuses && (f.only == nil || f.only == n) }) {
+			changed = true
+		}
 		if n.power == dead && !(n.controller && n.metadata().corrupt) {
 			n.power = stopped
 			n.nameGone = false
@@ -114,6 +147,36 @@ func (w *world) repairNodes() (changed bool) {
 		}
 	}
 	return changed || w.replaceCorruptLogs()
+}
+
+var printedVoters = regexp.MustCompile(`voters \[([\d ]+)\]`)
+
+// startNamedNodes repairs the nodes that a refusal says to start.
+func (w *world) startNamedNodes(r refusal) bool {
+	voters := printedIDs(printedVoters, r.text)
+	brokers := strings.Contains(r.text, "start the other brokers")
+	hasSpares := oneIn(w.random, 2) // machines for the brokers that have lost everything
+	controllers := strings.Contains(r.text, " controllers") || strings.Contains(r.text, "all initial voters")
+	return w.repairEach(w.nodesWhere(func(n *node) bool {
+		canServe := n.broker && (hasSpares || w.hasRecords(n))
+		return slices.Contains(voters, n.id) || (brokers && canServe) || (controllers && n.controller)
+	}))
+}
+
+// repairWhatStatusShows runs status, and repairs the nodes of which it complains.
+func (w *world) repairWhatStatusShows(r refusal) bool {
+	command := printedCommands(r.text, "kstorage status")[0]
+	verdict, _ := w.askAt(w.bootstrapOf(command), statusTimeout, client.HealthQuestion{})
+	if verdict.Status == nil {
+		return false
+	}
+	var ids []int32
+	for _, row := range slices.Concat(verdict.Status.Voters, verdict.Status.Brokers) {
+		if row.State != health.Up {
+			ids = append(ids, row.NodeID)
+		}
+	}
+	return w.repairEach(w.nodesWhere(func(n *node) bool { return slices.Contains(ids, n.id) }))
 }
 
 // replaceCorruptLogs follows replace-a-disk.md on the controllers whose servers have refused to start.
@@ -147,25 +210,20 @@ func (w *world) moveMetadataAside(n *node) bool {
 	return true
 }
 
-func (w *world) electOtherReplicas(*node) bool {
-	elected := w.electUncleanly()
-	w.lossAccepted = w.lossAccepted || elected
-	return elected
+func (w *world) followPrintedPlan(r refusal) bool {
+	return !printedLastLeader.MatchString(r.text) && w.printedPlan(r.text).follow()
 }
 
 // formatStaticVoter is for two static voters that wait for each other, beside a leader.
-func (w *world) formatStaticVoter(n *node) bool {
+func (w *world) formatStaticVoter(r refusal) bool {
+	n := r.node
+	if strings.Contains(r.text, "--accept-lost-replicas") {
+		return n.acceptLoss()
+	}
 	if n.extra || n.isFormatted() {
 		return false
 	}
 	w.formatByHand(n)
 	n.metadata().log = emptyLog(nil) // its zero checkpoint
 	return true
-}
-
-func (w *world) acceptLoss(n *node) bool {
-	changed := !n.acceptsLoss
-	n.acceptsLoss = true
-	w.lossAccepted = true
-	return changed
 }

@@ -27,11 +27,26 @@ func TestKnownAccidents(t *testing.T) {
 		s.brokers = 3
 		s.replicas = 3
 	})
+	production := shape{
+		voters: 3, combined: true, replicas: 3, dataDisks: 1, minISR: 2, minISRFrom: inFiles, elr: true,
+	}
+	sixMachines := with(production, func(s *shape) {
+		s.combined = false
+		s.brokers = 3
+	})
+	withoutELR := with(sixMachines, func(s *shape) {
+		s.elr = false
+		s.kafka39 = true
+	})
+	strictFirst := shape{
+		voters: 1, brokers: 4, replicas: 4, dataDisks: 1, minISR: 3, minISRFrom: forBrokers, strictBroker: 11,
+	}
 	after := func(kind accidentKind, node int32) accident { return accident{kind: kind, node: node, settles: true} }
 	ofDataDisks := func(kind accidentKind, node int32) []accident {
 		return []accident{{kind: kind, node: node, disk: 1}, {kind: diskLost, node: node, disk: 1, settles: true}}
 	}
 	stuck := func(node int32) accident { return accident{kind: nodeStale, node: node, variant: true} }
+	twoDisksAndACrash := []accident{after(nodeKilled, 13), after(machineLost, 12), after(machineLost, 11)}
 	boot := question{kind: askBoot}
 	for _, test := range []struct {
 		name     string
@@ -40,20 +55,41 @@ func TestKnownAccidents(t *testing.T) {
 	}{
 		{"the last replica in sync is dropped from log.dirs",
 			scenario{separate, append([]accident{after(hostDead, 12)}, ofDataDisks(diskDropped, 11)...), boot},
-			"fix: unclean election"},
+			"plan: an election is run"},
 		{"the same on a combined node",
 			scenario{combined, append([]accident{after(hostDead, 11)}, ofDataDisks(diskDropped, 3)...), boot},
-			"fix: unclean election"},
+			"plan: an election is run"},
 		{"the last replica in sync is lost beside a corrupt log",
 			scenario{separate, []accident{
 				after(hostDead, 12), after(logCorrupt, 11),
 				{kind: diskLost, node: 11, disk: 1}, {kind: diskLost, node: 11, disk: 2},
 			}, boot},
-			"fix: unclean election"},
+			"plan: an election is run"},
 		{"an eligible replica is lost after a clean shutdown, with meta.properties",
 			scenario{eligible, []accident{{kind: hostDead, node: 4},
 				{kind: diskDropped, node: 3, variant: true, settles: true}}, boot},
 			"fix: move the metadata aside"},
+		{"two of three combined nodes are lost, and the survivor is killed",
+			scenario{production, nil, question{kind: askRecover, disaster: hostsGone}}, "running at the end"},
+		{"two brokers lose their disks after the third has crashed",
+			scenario{sixMachines, twoDisksAndACrash, boot}, "plan: an election is run"},
+		{"the same without ELR", scenario{withoutELR, twoDisksAndACrash, boot}, "plan: an election is run"},
+		{"a topic is created again just before a power cut",
+			scenario{production, []accident{{kind: topicRecreated, node: 1}}, question{kind: askRestart}},
+			"running at the end"},
+		{"a replica is reassigned and back just before a power cut",
+			scenario{production, []accident{{kind: reassignedAndBack, node: 1}}, question{kind: askRestart}},
+			"running at the end"},
+		{"the last replica in sync of a topic that was created again is removed",
+			scenario{three, []accident{
+				{kind: topicRecreated, node: 11, variant: true, settles: true}, after(hostDead, 12), after(replicaRemoved, 11),
+			}, boot},
+			"plan: an election is run"},
+		{"one broker in the ISR has a higher minimum",
+			scenario{strictFirst, []accident{after(hostDead, 14)}, question{kind: askCanStop, node: 13}},
+			"status --can-stop: no"},
+		{"the name server fails for the other controllers",
+			scenario{three, nil, question{kind: askRecover, disaster: namesFail}}, "recover: no"},
 		{"a static list grows", scenario{loneStatic, []accident{after(listEdited, 1)}, boot}, "fix: correct the list"},
 		{"a voter's id is copied", scenario{three, []accident{after(idCopied, 2)}, boot}, "fix: change node.id"},
 		{"a broker's id is copied", scenario{three, []accident{after(idCopied, 11)}, boot}, "fix: change node.id"},

@@ -53,6 +53,11 @@ func (w *world) routes(from, to *node) bool {
 	return sameSide && resolves && to.power != dead
 }
 
+// reaches reports whether a command on one machine gets to another by its name.
+func (w *world) reaches(from, to *node) bool {
+	return !to.nameGone && !w.lookupFails(from, to) && w.routes(from, to)
+}
+
 // connects reports whether a node reaches the controller of another.
 func (w *world) connects(from, to *node) bool {
 	return w.routes(from, to) && to.power == running && to.controller && !to.deaf
@@ -97,6 +102,12 @@ func (w *world) dialer(from *node) wire.DialFunc {
 	}
 }
 
+// lookupFails reports whether the name server fails for a command. to is nil for a name that does not exist.
+func (w *world) lookupFails(from, to *node) bool {
+	hasNoServer := from != nil && from == w.network.noNameServer
+	return from != to && (hasNoServer || (to != nil && to.nameFails))
+}
+
 // connect returns nil, nil if no packet comes back.
 func (w *world) connect(from *node, address string) (net.Conn, error) {
 	host, portText, err := net.SplitHostPort(address)
@@ -106,7 +117,7 @@ func (w *world) connect(from *node, address string) (net.Conn, error) {
 	port, _ := strconv.Atoi(portText)
 	to := w.nodeAt(host)
 	switch {
-	case from != nil && from != to && from == w.network.noNameServer:
+	case w.lookupFails(from, to):
 		return nil, dialError(&net.DNSError{Name: host, Err: "server misbehaving", IsTemporary: true})
 	case to == nil || to.nameGone:
 		return nil, dialError(&net.DNSError{Name: host, Err: "no such host", IsNotFound: true})

@@ -25,15 +25,19 @@ type volume struct {
 	epoch   raft.Epoch   // in quorum-state
 	corrupt bool         // its log cannot be read
 
-	records    map[string]int // how many of its acknowledged records each partition has here
-	cleanEpoch int64          // the broker epoch that a clean shutdown has left
-	hasRun     bool           // a server has run on it
-	locked     bool           // a crash has left the lock file
+	replicas       map[string]*replica // by the name of the partition
+	deleted        []string            // the directories of replicas that Kafka has renamed
+	highWatermarks offsetCheckpoint
+	recoveryPoints offsetCheckpoint
+
+	cleanEpoch int64 // the broker epoch that a clean shutdown has left
+	hasRun     bool  // a server has run on it
+	locked     bool  // a crash has left the lock file
 
 	written bool // the real directory has this state, and perhaps more files from the shipping code
 }
 
-func newVolume() *volume { return &volume{records: map[string]int{}, cleanEpoch: noBrokerEpoch} }
+func newVolume() *volume { return &volume{replicas: map[string]*replica{}, cleanEpoch: noBrokerEpoch} }
 
 // power is the state of a node's machine and process.
 type power int
@@ -61,15 +65,18 @@ type node struct {
 	unmounted map[string]*volume // volumes has an empty one at the same place
 	fstab     []string
 
-	power    power
-	nameGone bool // the name server does not know the host
-	deaf     bool // its controller listener refuses connections
-	stale    bool // it does not fetch the metadata log
-	stuck    bool // it fetches, but its log does not grow
+	power     power
+	nameGone  bool // the name server does not know the host
+	nameFails bool // the name server fails if a command asks for the host; the servers have its address
+	deaf      bool // its controller listener refuses connections
+	stale     bool // it does not fetch the metadata log
+	stuck     bool // it fetches, but its log does not grow
 
 	// The options that the operator adds to format --auto.
 	givenClusterID string
 	acceptsLoss    bool
+
+	wasRefused bool // by format --auto
 
 	process
 }
@@ -80,7 +87,10 @@ type process struct {
 	leader      *leadership // that it follows or has
 	applied     *batch      // the last one
 	brokerEpoch int64
-	serves      bool // its broker listener is open
+	serves      bool            // its broker listener is open
+	updatedTo   *metadata.Image // its replicas are those of this image
+
+	search
 }
 
 func (n *node) String() string { return n.host }
@@ -123,16 +133,6 @@ func (n *node) is(key raft.ReplicaKey) bool {
 }
 
 func (n *node) leads() bool { return n.leader != nil && n.leader.node == n }
-
-// replica returns the volume in log.dirs that has a partition, or nil.
-func (n *node) replica(partition string) *volume {
-	for _, dir := range n.logDirs {
-		if _, ok := n.volumes[dir].records[partition]; ok {
-			return n.volumes[dir]
-		}
-	}
-	return nil
-}
 
 // survivingVolumes returns the node's volumes, mounted or not.
 func (n *node) survivingVolumes() (all []*volume) {

@@ -92,7 +92,7 @@ func (w *world) lossIsVisible() bool {
 	hasMetadata := false
 	for _, n := range w.nodesWhere(func(n *node) bool { return n.controller }) {
 		responds := n.power == running || w.network.listeners[n] != nil
-		if !responds || n.deaf || n.extra || n.nameGone {
+		if !responds || n.deaf || n.extra || n.nameGone || n.nameFails {
 			return false
 		}
 		if n.power == running && len(n.image().Controllers()) == w.voters {

@@ -163,16 +163,28 @@ func (w *world) checkNewLeader(n *node) {
 	if w.committed == nil {
 		return
 	}
+	previous := &w.committed.start
 	for _, b := range w.committed.batches {
+		before := previous.image
+		previous = b
 		if b.control || n.log().has(b) {
 			continue
 		}
-		w.metadataGone = true
+		w.markOutdated(before, b.image)
 		holders := w.nodesWhere(func(other *node) bool {
 			return slices.ContainsFunc(other.survivingVolumes(), func(v *volume) bool { return v.hasBatch(b) })
 		})
 		if holders != nil {
 			w.metadataLost(n, holders, b)
+		}
+	}
+}
+
+// markOutdated notes the partitions whose ISR or leader a lost batch has changed.
+func (w *world) markOutdated(before, after *metadata.Image) {
+	for p := range w.partitionsOf(after) {
+		if old, ok := before.Partition(p.topic.ID, p.ID); !ok || old.ISR != p.ISR || old.Leader != p.Leader {
+			w.outdated[p.name] = true
 		}
 	}
 }
@@ -298,7 +310,7 @@ func (w *world) findLeader(n *node) *leadership {
 		return n.leader
 	}
 	for _, contact := range w.contactsOf(n) {
-		if w.connects(n, contact) && accepts(contact.leader) {
+		if !n.held && w.connects(n, contact) && accepts(contact.leader) {
 			return contact.leader
 		}
 	}

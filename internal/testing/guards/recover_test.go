@@ -57,14 +57,15 @@ func (w *world) committedVoters() []raft.Voter {
 
 // recoverCommand is the command line of recover.
 type recoverCommand struct {
-	from    []*node
-	piped   *node // nil: nothing is on stdin
-	lost    []int32
-	stopped []int32
+	from      []*node
+	piped     *node // nil: nothing is on stdin
+	lost      []int32
+	lostDisks []int32
+	stopped   []int32
 }
 
 func (c recoverCommand) String() string {
-	return fmt.Sprintf("--from %v --lost %v --stopped %v", c.sources(), c.lost, c.stopped)
+	return fmt.Sprintf("--from %v --lost %v --lost-disks %v --stopped %v", c.sources(), c.lost, c.lostDisks, c.stopped)
 }
 
 func (c recoverCommand) sources() []*node {
@@ -171,16 +172,16 @@ func (w *world) otherControllersRun(self *node) bool {
 
 var (
 	printedStopped = regexp.MustCompile(`--stopped ([\d,]+)`)
-	printedLost    = regexp.MustCompile(`are lost: --lost ([\d,]+)`)
-	printedSilent  = regexp.MustCompile(`brokers ([\d,]+) (?:may have newer metadata|have not reported)`)
-	printedRunning = regexp.MustCompile(`brokers ([\d,]+) may have newer metadata.*\n.*\n.*they may have a leader`)
+	printedLost    = regexp.MustCompile(`are lost.*: --lost(?:-disks)? ([\d,]+)`)
+	printedSilent  = regexp.MustCompile(`brokers? (\d+(?:, ?\d+)*) (?:may have newer metadata|ha(?:ve|s) not reported)`)
+	printedRunning = regexp.MustCompile(`brokers? (\d+(?:, ?\d+)*) may have newer metadata.*\n.*\n.* may have a leader`)
 	printedAhead   = regexp.MustCompile(`broker (\d+) (has newer metadata|may have another history)(?s:.*)--from -`)
 )
 
 // printedIDs returns the node ids in all matches of a pattern.
 func printedIDs(pattern *regexp.Regexp, text string) (ids []int32) {
 	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
-		for word := range strings.SplitSeq(match[1], ",") {
+		for word := range strings.FieldsSeq(strings.ReplaceAll(match[1], ",", " ")) {
 			id, err := strconv.Atoi(word)
 			must(err)
 			ids = append(ids, int32(id))
@@ -189,10 +190,16 @@ func printedIDs(pattern *regexp.Regexp, text string) (ids []int32) {
 	return ids
 }
 
-// checkAdvice checks that recover never offers --lost for a broker whose port is open.
+// checkAdvice checks that recover never offers --lost for a broker whose port is open, and never gives up on a broker
+// that is merely held up by silent machines.
 func (w *world) checkAdvice(self *node, text string) {
+	for _, id := range printedIDs(printedRunning, text) {
+		if n := w.node(id); w.callOf(n, self) != nil {
+			w.fail("recover does not wait for the calls of %v", n)
+		}
+	}
 	for _, id := range printedIDs(printedLost, text) {
-		if n := w.node(id); n.power == running && n.serves && !n.nameGone && w.routes(self, n) {
+		if n := w.node(id); n.power == running && n.serves && w.reaches(self, n) {
 			w.fail("recover offers --lost for %v, whose port is open", n)
 		}
 	}
@@ -219,7 +226,7 @@ func (w *world) extend(command *recoverCommand, self *node, text string) (change
 	for _, id := range wanted {
 		n := w.node(id)
 		w.mount(n)
-		unreached := n.power == running && (n.nameGone || !w.routes(self, n))
+		unreached := n.power == running && !w.reaches(self, n)
 		switch {
 		case unreached && strings.Contains(text, "repair the network") && w.repairNetwork():
 			return true
@@ -229,10 +236,24 @@ func (w *world) extend(command *recoverCommand, self *node, text string) (change
 			changed = true
 		}
 	}
-	if lost := printedIDs(printedLost, text); !changed && len(lost) > 0 { // they have no copy, or none that recover takes
-		changed = slices.ContainsFunc(lost, func(id int32) bool { return !slices.Contains(command.lost, id) })
-		command.lost = lost
-		w.lossAccepted = true
+	return changed || w.declareLost(command, text) // they have no copy, or none that recover takes
+}
+
+// declareLost adds the offered brokers to the option that fits. --lost is true of a broker without any disk too, so
+// its steps must be safe for that broker as well.
+func (w *world) declareLost(command *recoverCommand, text string) (changed bool) {
+	offersBoth := strings.Contains(text, ": --lost ")
+	cautious := offersBoth && oneIn(w.random, 3)
+	for _, id := range printedIDs(printedLost, text) {
+		switch {
+		case slices.Contains(command.lost, id), slices.Contains(command.lostDisks, id):
+			continue
+		case cautious, offersBoth && w.hasRecords(w.node(id)):
+			command.lost = append(command.lost, id)
+		default:
+			command.lostDisks = append(command.lostDisks, id)
+		}
+		changed = true
 	}
 	return changed
 }
@@ -242,6 +263,7 @@ func (w *world) runRecover(n *node, command recoverCommand) (result *recovery.Re
 	c := recovery.Command{
 		Config:    w.config(n),
 		Lost:      command.lost,
+		LostDisks: command.lostDisks,
 		Stopped:   command.stopped,
 		ClusterID: w.clusterID,
 		Dial:      w.dialer(n),
@@ -285,6 +307,7 @@ func (w *world) finishRecovery(n *node, command recoverCommand, result *recovery
 	if !result.Written {
 		return result
 	}
+	w.checkFailedNames(n, command)
 	if w.otherControllersRun(n) {
 		w.controllersOverruled(n, command)
 		return nil
@@ -304,10 +327,20 @@ func (w *world) finishRecovery(n *node, command recoverCommand, result *recovery
 	return again
 }
 
+// checkFailedNames checks that recover has taken no failure of the name server for a stopped voter.
+func (w *world) checkFailedNames(self *node, command recoverCommand) {
+	declared := slices.Concat(command.stopped, command.lost, command.lostDisks)
+	for _, n := range w.controllers() {
+		if w.lookupFails(self, n) && !slices.Contains(declared, n.id) {
+			w.fail("recover on %v takes %v for stopped, but only the name server has failed", self, n)
+		}
+	}
+}
+
 // controllersOverruled judges a recovery beside controllers that run. It is excused if nothing shows them to this node.
 func (w *world) controllersOverruled(n *node, command recoverCommand) {
 	reaches := func(other *node) bool {
-		return other != n && other.power == running && !other.nameGone && w.routes(n, other)
+		return other != n && other.power == running && w.reaches(n, other)
 	}
 	hasNetwork := slices.ContainsFunc(w.nodes, reaches)
 	for _, other := range w.runningNodes() {

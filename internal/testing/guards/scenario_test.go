@@ -7,7 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var onlyRecover = flag.Bool("recover", false, "ask no other question than recover")
+var (
+	onlyRecover    = flag.Bool("recover", false, "ask no other question than recover")
+	onlyProduction = flag.Bool("production", false, "let only clusters with the settings of production lose machines")
+)
 
 // scenario is one case of the search.
 type scenario struct {
@@ -27,10 +30,11 @@ type shape struct {
 	dataDisks        int  // of each broker
 	separateMetadata bool // a broker has a metadata.log.dir of its own
 
-	minISR     int
-	minISRFrom minISRSource
-	elr        bool // eligible leader replicas
-	kafka39    bool // the nodes have the files and responses of Kafka 3.9
+	minISR       int
+	minISRFrom   minISRSource
+	strictBroker int32 // only this broker has minISR, in its file or for itself, and the others have 1; 0: all have it
+	elr          bool  // eligible leader replicas
+	kafka39      bool  // the nodes have the files and responses of Kafka 3.9
 }
 
 const firstBroker = 11
@@ -59,14 +63,17 @@ type accidentKind string
 
 // The comments say what accident.variant means.
 const (
-	diskLost      accidentKind = "disk lost"       // the node had stopped cleanly
-	diskDropped   accidentKind = "disk dropped"    // the node had stopped cleanly
-	diskUnmounted accidentKind = "disk unmounted"  // /etc/fstab does not list it
-	logCorrupt    accidentKind = "log corrupt"     // the node had stopped cleanly
-	logRemoved    accidentKind = "log removed"     // the node had stopped cleanly
-	listEdited    accidentKind = "list edited"     // a static list grows, and a dynamic one has only its node
-	idCopied      accidentKind = "node.id copied"  // to a second machine
-	hostDead      accidentKind = "dead"            // its name is gone too
+	diskLost      accidentKind = "disk lost"      // the node had stopped cleanly
+	diskDropped   accidentKind = "disk dropped"   // the node had stopped cleanly
+	diskUnmounted accidentKind = "disk unmounted" // /etc/fstab does not list it
+	logCorrupt    accidentKind = "log corrupt"    // the node had stopped cleanly
+	logRemoved    accidentKind = "log removed"    // the node had stopped cleanly
+	listEdited    accidentKind = "list edited"    // a static list grows, and a dynamic one has only its node
+	idCopied      accidentKind = "node.id copied" // to a second machine
+	hostDead      accidentKind = "dead"           // its name is gone too
+	machineLost   accidentKind = "machine lost"   // its name is gone too
+	nodeKilled    accidentKind = "killed"
+	nameFails     accidentKind = "name fails"      // the name server fails for this name alone
 	nodeDeaf      accidentKind = "deaf"            // its controller listener has a wrong bind address
 	nodeStale     accidentKind = "stale"           // it still fetches, but gets no further
 	nodeRestarted accidentKind = "restarted"       // it had stopped cleanly
@@ -75,6 +82,10 @@ const (
 	votersLost    accidentKind = "voters lost"     // all controllers lose their disks
 	refused       accidentKind = "request refused" // by all nodes
 	ignored       accidentKind = "request ignored" // by all nodes
+
+	replicaRemoved    accidentKind = "replica removed"                 // the node had stopped cleanly
+	topicRecreated    accidentKind = "topic deleted and created again" // no power cut follows
+	reassignedAndBack accidentKind = "replica reassigned and back"     // no power cut follows
 )
 
 // question is what the operator asks after the accidents.
@@ -83,6 +94,7 @@ type question struct {
 	node          int32
 	throughBroker bool
 	firewall      bool // the operator's machine reaches only the kind of listener that it asks
+	hasty         bool // the operator gives up records where a message offers that, without a look for other replicas
 
 	// These are for askRecover.
 	disaster disaster
@@ -94,6 +106,7 @@ type questionKind string
 const (
 	askBootstrap questionKind = "format --auto on a new cluster"
 	askBoot      questionKind = "format --auto"
+	askRestart   questionKind = "format --auto on whole disks"
 	askCanStop   questionKind = "status --can-stop"
 	askHealth    questionKind = "status --partitions"
 	askRecover   questionKind = "recover"
@@ -110,6 +123,7 @@ const (
 	noNameServer disaster = "this machine has no name server"
 	networkSplit disaster = "the other controllers are behind a network split"
 
+	namesFail      disaster = "the name server fails for the other controllers' names"
 	restartedEmpty disaster = "the other controllers wait under --auto, with empty disks"
 	othersDeaf     disaster = "the other controllers run, but refuse connections"
 	hiddenMajority disaster = "only the brokers reach the other controllers"
@@ -133,16 +147,26 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 func oneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
 
 func newScenario(r *rand.Rand) scenario {
+	generate := newRandomScenario
+	if oneIn(r, 4) || *onlyProduction {
+		generate = newProductionScenario
+	}
+	s := generate(r)
+	s.question.hasty = oneIn(r, 12)
+	return s
+}
+
+func newRandomScenario(r *rand.Rand) scenario {
 	s := scenario{shape: newShape(r)}
 	ids := s.shape.nodeIDs()
 	s.question = question{
 		kind: pick(r, askBootstrap, askBoot, askBoot, askBoot, askBoot, askCanStop, askCanStop, askCanStop, askHealth,
-			askRecover),
+			askRecover, askRestart),
 		node:          pick(r, ids...),
 		throughBroker: oneIn(r, 2),
 		firewall:      oneIn(r, 8),
 		disaster: pick(r, hostsGone, namesGone, disksGone, restartedEmpty, restartedEmpty, noNetwork, noNameServer,
-			networkSplit, othersDeaf, hiddenMajority, dividedBrokers),
+			networkSplit, othersDeaf, hiddenMajority, dividedBrokers, namesFail),
 	}
 	if *onlyRecover {
 		s.question.kind = askRecover
@@ -167,12 +191,40 @@ func newScenario(r *rand.Rand) scenario {
 	return s
 }
 
+// newProductionScenario hits all brokers of a common cluster, in any order. Random accidents would seldom do that.
+func newProductionScenario(r *rand.Rand) scenario {
+	s := scenario{question: question{kind: askBoot}, shape: shape{
+		voters: 3, static: oneIn(r, 2), combined: oneIn(r, 2), replicas: 3, dataDisks: pick(r, 1, 1, 2),
+		separateMetadata: oneIn(r, 4), minISR: 2, minISRFrom: pick(r, inFiles, forCluster), kafka39: oneIn(r, 3),
+	}}
+	s.shape.elr = !s.shape.kafka39 && !oneIn(r, 4)
+	if !s.shape.combined {
+		s.shape.brokers = 3
+	}
+	brokers := s.shape.brokerIDs()
+	r.Shuffle(len(brokers), func(i, j int) { brokers[i], brokers[j] = brokers[j], brokers[i] })
+	if oneIn(r, 3) || *onlyRecover {
+		s.question = question{
+			kind: askRecover, node: int32(r.IntN(3)), disaster: pick(r, hostsGone, hostsGone, disksGone, restartedEmpty),
+		}
+		brokers = brokers[:r.IntN(4)]
+	}
+	for _, id := range brokers {
+		s.accidents = append(s.accidents, accident{
+			kind: pick(r, machineLost, machineLost, diskLost, diskLost, diskUnmounted, hostDead, nodeKilled, nodeRestarted,
+				nodeRestarted),
+			node: id, disk: r.IntN(6), variant: oneIn(r, 4), settles: oneIn(r, 2),
+		})
+	}
+	return s
+}
+
 func newShape(r *rand.Rand) shape {
 	s := shape{
 		voters:           pick(r, 1, 2, 3, 3, 3, 4, 5),
 		static:           oneIn(r, 2),
 		combined:         oneIn(r, 2),
-		replicas:         pick(r, 1, 2, 2, 3, 3),
+		replicas:         pick(r, 1, 2, 2, 3, 3, 4),
 		dataDisks:        pick(r, 1, 2),
 		separateMetadata: oneIn(r, 3),
 		minISRFrom:       pick(r, inFiles, forTopic, forCluster, forBrokers),
@@ -184,7 +236,17 @@ func newShape(r *rand.Rand) shape {
 	if s.combined {
 		s.brokers = max(s.replicas-s.voters, r.IntN(2))
 	}
+	if oneIn(r, 2) {
+		s.strictBroker = pick(r, s.brokerIDs()...)
+	}
 	return s
+}
+
+func (s shape) brokerIDs() []int32 {
+	if s.combined {
+		return s.nodeIDs()
+	}
+	return s.nodeIDs()[s.voters:]
 }
 
 func (s shape) nodeIDs() (ids []int32) {
@@ -199,16 +261,18 @@ func (s shape) nodeIDs() (ids []int32) {
 
 // likelyAccidents has the accidents for each question. One that is listed twice is twice as likely.
 var likelyAccidents = map[questionKind][]accidentKind{
-	askBootstrap: {hostDead, diskUnmounted, refused, ignored},
+	askBootstrap: {hostDead, diskUnmounted, refused, ignored, nameFails},
 	askBoot: {
 		diskLost, diskLost, diskLost, diskDropped, diskDropped, diskUnmounted, logCorrupt, logRemoved, listEdited,
 		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, ignored,
+		machineLost, nameFails, replicaRemoved, replicaRemoved, topicRecreated, reassignedAndBack,
 	},
+	askRestart: {topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled},
 	askCanStop: {
 		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, ignored,
-		followersLag, followersLag,
+		followersLag, followersLag, nameFails,
 	},
-	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, ignored},
+	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, ignored, nameFails},
 	askRecover: {hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted},
 }
 

@@ -59,11 +59,23 @@ func runSeed(t *testing.T, seed uint64) outcome {
 	s := newScenario(random)
 	o := run(t, s, random)
 	if o.failure != "" {
-		t.Errorf("replay: go test ./internal/testing/guards -run TestSearch -cases 1 -seed %d\n%s", seed, o.report(s))
+		t.Errorf("replay: %s\n%s", replayCommand(seed), o.report(s))
 	} else if *cases == 1 {
 		t.Log(o.report(s))
 	}
 	return o
+}
+
+// replayCommand has the flags that change the meaning of a seed.
+func replayCommand(seed uint64) string {
+	command := fmt.Sprint("go test ./internal/testing/guards -run 'TestSearch$' -cases=1 -seed=", seed)
+	if *onlyRecover {
+		command += " -recover"
+	}
+	if *onlyProduction {
+		command += " -production"
+	}
+	return command
 }
 
 func (o outcome) report(s scenario) string {

@@ -71,8 +71,19 @@ func (s server) respond(q kmsg.Request) kmsg.Response {
 		return s.describeCluster(q, faulty)
 	case *kmsg.DescribeQuorumRequest:
 		return s.describeQuorum(q, faulty)
-	case *kmsg.FetchRequest, *kmsg.FetchSnapshotRequest:
+	case *kmsg.FetchRequest:
+		if s.isBroker {
+			return s.fetchPartitions(q, faulty)
+		}
 		return s.raftRequest(q, faulty)
+	case *kmsg.FetchSnapshotRequest:
+		return s.raftRequest(q, faulty)
+	case *kmsg.ListPartitionReassignmentsRequest:
+		return s.listReassignments()
+	case *kmsg.ListOffsetsRequest:
+		return s.listOffsets(q, faulty)
+	case *kmsg.DescribeTopicPartitionsRequest:
+		return s.describePartitions(q)
 	case *kmsg.DescribeConfigsRequest:
 		return s.describeConfigs(q, faulty)
 	case *kmsg.DescribeACLsRequest:
@@ -97,6 +108,9 @@ func (s server) apiVersions() kmsg.Response {
 	if s.isBroker {
 		versions[kmsg.Metadata] = 12
 		versions[kmsg.DescribeACLs] = 3
+		versions[kmsg.ListOffsets] = 9
+		versions[kmsg.ListPartitionReassignments] = 0
+		versions[kmsg.DescribeTopicPartitions] = 0
 	} else {
 		versions[kmsg.FetchSnapshot] = 1
 	}
@@ -305,7 +319,7 @@ func (s server) describeMinISR(topic string) kmsg.DescribeConfigsResponseResourc
 	if value, ok := s.n.image().Config(config.OfServer, "", minISRKey); ok {
 		add(kmsg.ConfigSourceDynamicDefaultBrokerConfig, value)
 	}
-	add(kmsg.ConfigSourceStaticBrokerConfig, fmt.Sprint(s.minISRInFiles()))
+	add(kmsg.ConfigSourceStaticBrokerConfig, fmt.Sprint(s.minISRInFile(s.n.id)))
 	return kmsg.DescribeConfigsResponseResourceConfig{
 		Name: minISRKey, Value: sources[0].Value, Source: sources[0].Source, ConfigSynonyms: sources,
 	}

@@ -20,30 +20,59 @@ type asker interface {
 	Ask(context.Context, *client.Cluster) (client.Verdict, error)
 }
 
-// ask runs status on the operator's machine. It returns all that a no has printed.
-func (w *world) ask(q question, command asker) (verdict client.Verdict, text string) {
-	options := client.Options{
-		Controllers: !q.throughBroker, Settings: client.DefaultSettings(), Program: "kstorage",
-		Dial: w.dialer(nil), OnWait: func(string) {},
-	}
-	options.Settings.Timeout = statusTimeout
-	port, otherPort := controllerPort, brokerPort
+// bootstrap is the addresses that status is given.
+type bootstrap struct {
+	controllers bool
+	addresses   []string
+}
+
+// bootstrapFor returns all addresses of the kind that a question asks for.
+func (w *world) bootstrapFor(q question) bootstrap {
+	b := bootstrap{controllers: !q.throughBroker}
+	port := controllerPort
 	if q.throughBroker {
-		port, otherPort = otherPort, port
-	}
-	if q.firewall {
-		w.network.closedPort = otherPort
+		port = brokerPort
 	}
 	for _, n := range w.nodesWhere(func(n *node) bool { return !n.extra }) {
-		address := n.address(port)
 		switch {
 		case q.throughBroker && !n.broker, !q.throughBroker && !n.controller:
 		case n.id == q.node: // a script on a node asks that node first
-			options.Bootstrap = slices.Insert(options.Bootstrap, 0, address)
+			b.addresses = slices.Insert(b.addresses, 0, n.address(port))
 		default:
-			options.Bootstrap = append(options.Bootstrap, address)
+			b.addresses = append(b.addresses, n.address(port))
 		}
 	}
+	return b
+}
+
+// bootstrapOf returns the addresses in a printed command. A node's file names all controllers.
+func (w *world) bootstrapOf(c commandLine) bootstrap {
+	switch {
+	case c.has("--bootstrap-server"):
+		return bootstrap{addresses: strings.Split(c.value("--bootstrap-server"), ",")}
+	case c.has("--bootstrap-controller"):
+		return bootstrap{controllers: true, addresses: strings.Split(c.value("--bootstrap-controller"), ",")}
+	}
+	return w.bootstrapFor(question{})
+}
+
+func (w *world) ask(q question, command asker) (verdict client.Verdict, text string) {
+	switch {
+	case q.firewall && q.throughBroker:
+		w.network.closedPort = controllerPort
+	case q.firewall:
+		w.network.closedPort = brokerPort
+	}
+	return w.askAt(w.bootstrapFor(q), statusTimeout, command)
+}
+
+// askAt runs status on the operator's machine. It returns all that a no has printed.
+func (w *world) askAt(b bootstrap, timeout time.Duration, command asker) (verdict client.Verdict, text string) {
+	options := client.Options{
+		Bootstrap: b.addresses, Controllers: b.controllers, Settings: client.DefaultSettings(), Program: "kstorage",
+		Dial: w.dialer(nil), OnWait: func(string) {},
+	}
+	options.Settings.Timeout = timeout
 	var err error
 	w.outside(func() {
 		cluster := client.NewCluster(options)
@@ -58,7 +87,7 @@ func (w *world) ask(q question, command asker) (verdict client.Verdict, text str
 	}
 	text = strings.Join(lines, "\n")
 	w.logf("%+v says %t: %s", command, verdict.Good, text)
-	if verdict.Status != nil {
+	if verdict.Status != nil && len(b.addresses) >= w.voters {
 		w.checkCensus(verdict.Status)
 	}
 	return verdict, text
@@ -86,13 +115,14 @@ func (w *world) askCanStop(q question, healthy bool) {
 		case strings.Contains(text, "--allow-downtime") && !command.AllowDowntime:
 			command.AllowDowntime = true
 		case strings.Contains(text, "--min-insync-replicas") && command.MinISR == 0:
-			command.MinISR = w.minISRInFiles()
+			command.MinISR = w.minISRInFile(w.strictBroker) // the highest
 		case strings.Contains(text, "permission") && w.grantPermissions(nil):
 		case repaired:
 			w.fail("a healthy cluster gets no yes: %s", text)
 			return
 		default:
 			w.grantPermissions(nil)
+			w.network.closedPort = 0
 			w.repair()
 			repaired = true
 		}
@@ -120,7 +150,7 @@ func (w *world) stopAsAllowed(n *node, command client.StopQuestion, q question) 
 		return
 	}
 	image := w.committed.last().image
-	for p := range partitionsOf(image) {
+	for p := range w.partitionsOf(image) {
 		others := p.Replicas.Len() - 1
 		if !inService || others == 0 || !p.Replicas.Contains(n.id) {
 			continue
@@ -144,8 +174,11 @@ func (w *world) commits() bool {
 
 func (w *world) quorumLost(stopped *node, allowed bool, q question) {
 	anyDeaf := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.deaf })
+	deafAndUnseen := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.deaf && n.nameFails })
 	switch {
 	case allowed:
+	case deafAndUnseen && q.kind == askHealth:
+		w.excuse(voterOutOfReach)
 	case anyDeaf && q.throughBroker && q.firewall:
 		w.excuse(untriedVoters)
 	default:
@@ -202,7 +235,7 @@ func (w *world) checkHealthy(q question) {
 			w.fail("status is healthy, but %v does not get the metadata", n)
 		}
 	}
-	for p := range partitionsOf(w.committed.last().image) {
+	for p := range w.committedPartitions() {
 		isStarting := func(id int32) bool { return !w.node(id).serves }
 		isOutOfReach := func(id int32) bool { return w.node(id).power == dead && w.hasLiveTwin(w.node(id)) }
 		switch {

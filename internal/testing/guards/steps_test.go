@@ -4,41 +4,45 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
+	"kstorage/internal/client"
+	"kstorage/internal/health"
 	"kstorage/internal/recovery"
 )
 
 // printedStep is a step that recover may print, and what the operator then does with the node that it names.
 type printedStep struct {
-	printed string // a regular expression, for the text and the command
-	follow  func(w *world, n *node)
+	printed *regexp.Regexp // for the text and the command
+	follow  func(w *world, n *node, step recovery.Step)
 }
 
-var printedSubject = regexp.MustCompile(`node (\d+)`)
+var (
+	printedSubject = regexp.MustCompile(`node (\d+)`)
+	printedSteps   []printedStep
+)
 
-func printedSteps() []printedStep {
-	return []printedStep{
-		{`^If its service .*--accept-lost-replicas$`, func(w *world, n *node) { w.acceptLoss(n) }},
-		{`still waits.*--accept-lost-replicas$`, func(w *world, n *node) {
-			if n.power == stopped {
-				w.acceptLoss(n)
-				w.bootNodes(n)
-			}
-		}},
-		{`^Start node \d+, and`, (*world).startRecovered},
-		{`^Restart brokers`, func(*world, *node) {}}, // a broker of the model forgets no replica
-		{`^Partitions without a leader`, func(w *world, n *node) {
-			w.pass(settleTime)
-			w.electOtherReplicas(n)
-		}},
-		{`^Leave node|on its old disk|format --auto`, (*world).bootController},
-		{`kstorage format .*--cluster-id`, (*world).formatController},
-		{`Go on only when node`, (*world).checkCaughtUp},
-		{`add-controller|^Wait for all voters`, func(*world, *node) {}}, // the model does that by itself
-		{`set controller\.quorum\.voters back`, func(w *world, n *node) {
+func init() { // some steps refer to the table
+	onSubject := func(printed string, follow func(*world, *node)) printedStep {
+		return printedStep{regexp.MustCompile(printed), func(w *world, n *node, _ recovery.Step) { follow(w, n) }}
+	}
+	nothing := func(*world, *node) {}
+	printedSteps = []printedStep{
+		onSubject(`^If its service .*--accept-lost-replicas$`, func(_ *world, n *node) { n.acceptLoss() }),
+		onSubject(`still waits.*--accept-lost-replicas$`, (*world).acceptIfWaiting),
+		onSubject(`^Start node \d+, and`, (*world).startRecovered),
+		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
+		{regexp.MustCompile(`--brokers \d+ --wait`), (*world).startSurvivors},
+		{regexp.MustCompile(`--plan-elections`), (*world).electSurvivors},
+		onSubject(`--partitions --wait$`, nothing), // each case ends with the boot of all nodes, and with this check
+		onSubject(`^Leave node|on its old disk|format --auto`, (*world).bootController),
+		onSubject(`kstorage format .*--cluster-id`, (*world).formatController),
+		onSubject(`Go on only when node`, (*world).checkCaughtUp),
+		onSubject(`add-controller|^Wait for all voters`, nothing), // the model does that by itself
+		onSubject(`set controller\.quorum\.voters back`, func(w *world, n *node) {
 			n.list = w.fullList()
 			w.restart(n, true)
-		}},
+		}),
 	}
 }
 
@@ -47,23 +51,52 @@ func (w *world) followSteps(recovered *node, result *recovery.Result) {
 	if result == nil {
 		return
 	}
-	for _, step := range result.Steps {
-		text := strings.TrimSpace(step.Text + " " + step.Command)
-		w.logf("step on node %d: %s", step.NodeID, text)
-		known := printedSteps()
-		i := slices.IndexFunc(known, func(s printedStep) bool { return regexp.MustCompile(s.printed).MatchString(text) })
-		if i < 0 {
-			w.fail("the operator does not understand the step %q", text)
-		}
-		if w.ended {
-			return
-		}
-		subject := append(printedIDs(printedSubject, text), step.NodeID)[0]
-		known[i].follow(w, w.node(subject))
-		w.pass(4 * tickTime)
+	w.recoverySteps = slices.Clone(result.Steps)
+	for len(w.recoverySteps) > 0 {
+		w.takeStep(0)
 	}
 	if result.Written && !slices.Equal(recovered.list, w.fullList()) && w.static {
 		w.fail("the steps leave %v with the voters %v", recovered, recovered.list)
+	}
+}
+
+func (w *world) subjectOf(step recovery.Step) *node {
+	return w.node(append(printedIDs(printedSubject, step.Text), step.NodeID)[0])
+}
+
+// takeStep takes one of the steps that are left.
+func (w *world) takeStep(index int) {
+	step := w.recoverySteps[index]
+	w.recoverySteps = slices.Delete(w.recoverySteps, index, index+1)
+	text := strings.TrimSpace(step.Text + " " + step.Command)
+	w.logf("step on node %d: %s", step.NodeID, text)
+	i := slices.IndexFunc(printedSteps, func(s printedStep) bool { return s.printed.MatchString(text) })
+	if i < 0 {
+		w.fail("the operator does not understand the step %q", text)
+	}
+	if !w.ended {
+		printedSteps[i].follow(w, w.subjectOf(step), step)
+		w.pass(4 * tickTime)
+	}
+}
+
+// takeStepsOf brings a voter back before its turn. It reports whether there were steps for that.
+func (w *world) takeStepsOf(n *node) (taken bool) {
+	for n != w.recoveredBy {
+		i := slices.IndexFunc(w.recoverySteps, func(step recovery.Step) bool { return w.subjectOf(step) == n })
+		if i < 0 {
+			break
+		}
+		w.takeStep(i)
+		taken = true
+	}
+	return taken
+}
+
+func (w *world) acceptIfWaiting(n *node) {
+	if n.power == stopped {
+		n.acceptLoss()
+		w.bootNodes(n)
 	}
 }
 
@@ -72,19 +105,35 @@ func (w *world) startRecovered(n *node) {
 	n.stale = false
 	n.stuck = false
 	refusals := w.bootNodes(n)
-	if refusals != nil && strings.Contains(refusals[0].text, "--accept-lost-replicas") {
-		w.acceptLoss(n)
+	if refusals != nil && printedForQuorum.MatchString(refusals[0].text) && w.acceptForQuorum(refusals[0]) {
 		refusals = w.bootNodes(n)
 	}
 	if refusals != nil {
 		w.fail("the recovered %v does not boot: %s", n, refusals[0].text)
 	}
 	w.pass(4 * tickTime)
-	w.repairNodes()
+	if oneIn(w.random, 2) { // otherwise the lost machines stay silent until their steps
+		w.repairNodes()
+	}
 }
+
+// startSurvivors starts the brokers that have their disks, and runs the command that waits for them.
+func (w *world) startSurvivors(_ *node, step recovery.Step) {
+	survivors := w.nodesWhere(func(n *node) bool { return !n.controller && !n.extra && w.hasRecords(n) })
+	w.repairEach(survivors)
+	refusals := w.bootNodes(slices.DeleteFunc(survivors, func(n *node) bool { return n.power != stopped })...)
+	c := commandLine(strings.Fields(step.Command))
+	wait := client.HealthQuestion{Requirements: health.Requirements{Brokers: c.number("--brokers")}, Wait: true}
+	if verdict, _ := w.askAt(w.bootstrapOf(c), time.Minute, wait); !verdict.Good && refusals == nil {
+		w.count("recover: the wait for the brokers times out")
+	}
+}
+
+func (w *world) electSurvivors(_ *node, step recovery.Step) { w.printedPlan(step.Command).follow() }
 
 // bootController leaves a refusal to the operator's next round of repairs.
 func (w *world) bootController(n *node) {
+	w.repairEach([]*node{n})
 	if n.power == stopped {
 		w.bootNodes(n)
 	}

@@ -11,7 +11,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
+	"kstorage/internal/recovery"
 	"kstorage/internal/wire"
 )
 
@@ -26,6 +28,7 @@ const (
 // world is the model cluster of one case. The operator's goroutine holds mu, except while it waits or runs a command.
 type world struct {
 	shape
+	hasty  bool // see question
 	mu     sync.Mutex
 	ctx    context.Context // ends with the case
 	tasks  sync.WaitGroup
@@ -36,13 +39,21 @@ type world struct {
 	nodes   []*node
 	network network
 
-	clusterID    string         // "": there is no cluster yet
-	committed    *metadataLog   // the acknowledged metadata
-	acknowledged map[string]int // the number of acknowledged records, by partition
-	followersLag bool           // no follower of a partition keeps up with its leader
-	lossAccepted bool           // the operator has given up records of partitions, as a printed fix has said
-	metadataGone bool           // a leader has lacked acknowledged metadata
-	recoveredBy  *node          // the last node on which recover has written its file
+	clusterID    string       // "": there is no cluster yet
+	committed    *metadataLog // the acknowledged metadata
+	followersLag bool         // no follower of a partition keeps up with its leader
+	recoveredBy  *node        // the last node on which recover has written its file
+
+	// These have names of partitions.
+	lossAccepted map[string]bool // a message has said that they lose records, and the operator has accepted that
+	elected      map[string]bool // the next leader comes from a printed election
+	outdated     map[string]bool // a recovery has lost an acknowledged change of their ISR or leader
+
+	// These are printed, and not yet taken.
+	recoverySteps []recovery.Step
+	restorations  []string // commands
+
+	partitions map[*metadata.Image][]partition // a cache
 
 	outcome
 }
@@ -59,8 +70,10 @@ type outcome struct {
 func runCase(s scenario, random *rand.Rand, root string) outcome {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &world{
-		shape: s.shape, ctx: ctx, random: random, root: root, start: time.Now(),
-		network: newNetwork(), acknowledged: map[string]int{}, outcome: outcome{counts: map[string]int{}},
+		shape: s.shape, hasty: s.question.hasty, ctx: ctx, random: random, root: root, start: time.Now(),
+		network: newNetwork(), outcome: outcome{counts: map[string]int{}},
+		lossAccepted: map[string]bool{}, elected: map[string]bool{}, outdated: map[string]bool{},
+		partitions: map[*metadata.Image][]partition{},
 	}
 	w.mu.Lock()
 	w.tasks.Go(w.runClock)
@@ -90,6 +103,8 @@ func (w *world) play(s scenario) {
 	switch s.question.kind {
 	case askBootstrap, askBoot:
 		w.askBoot(healthy)
+	case askRestart:
+		w.askBoot(true)
 	case askCanStop:
 		w.askCanStop(s.question, healthy)
 	case askHealth:
@@ -113,6 +128,7 @@ func (w *world) runClock() {
 func (w *world) tick() {
 	w.endLeaderships()
 	w.holdElections()
+	w.chooseContacts()
 	w.fetch()
 	for _, l := range w.leaderships() {
 		w.serveNodes(l)
@@ -300,7 +316,16 @@ func (w *world) stopNode(n *node, clean bool) {
 		w.fetch()
 		cleanEpoch = n.brokerEpoch
 	}
+	if !clean && n.serves {
+		w.writeInFlight(n)
+	}
 	for _, dir := range n.directories() {
+		if n.serves {
+			n.volumes[dir].checkpointAtStop(clean)
+		}
+		for _, r := range n.volumes[dir].replicas {
+			r.ledEpoch = noEpoch
+		}
 		n.volumes[dir].cleanEpoch = cleanEpoch
 		n.volumes[dir].locked = !clean
 		n.volumes[dir].written = false

@@ -1,0 +1,259 @@
+package guards
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kstorage/internal/client"
+	"kstorage/internal/election"
+	"kstorage/internal/health"
+)
+
+// planRun is the operator at one status --partitions --plan-elections, which the steps may ask to run again.
+type planRun struct {
+	*world
+	connection string
+	lost       string // the list of --lost-disks
+	plan       election.Plan
+	steps      []election.Step
+
+	changed bool // the operator has changed something in the cluster
+	again   bool
+}
+
+// printedPlan returns the first such command in a text, or nil.
+func (w *world) printedPlan(text string) *planRun {
+	for _, c := range printedCommands(text, "kstorage status") {
+		if c.has("--plan-elections") {
+			return &planRun{world: w, connection: c.connection(), lost: c.value("--lost-disks")}
+		}
+	}
+	return nil
+}
+
+// run is the command. It reports whether there is a plan.
+func (r *planRun) run() bool {
+	lost, err := election.ParseLost(r.lost)
+	must(err)
+	command := client.HealthQuestion{Requirements: health.Requirements{Partitions: true}, Logs: true}
+	verdict, text := r.askAt(r.bootstrapOf(strings.Fields(r.connection)), statusTimeout, command)
+	if verdict.Offline == nil && r.followStatusFix(text) {
+		r.changed = true
+		return r.run()
+	}
+	if verdict.Offline == nil {
+		return false
+	}
+	r.plan = election.NewPlan(verdict.Offline.Partitions, lost)
+	in := election.Invocation{Connection: r.connection, Dir: filepath.Join(r.root, "elections"), Lost: lost}
+	in.Files, err = r.plan.WriteFiles(in.Dir)
+	must(err)
+	if leaders := r.plan.Leaders(); len(leaders) > 0 {
+		in.Broker = verdict.Offline.Addresses[leaders[0]]
+	}
+	r.steps = r.plan.Steps(in)
+	for _, d := range r.plan {
+		r.logf("with --lost-disks %q, the plan for %s-%d is: %s %d %v", r.lost, d.Topic, d.Partition, d.Action, d.Leader,
+			d.Brokers)
+		r.count(fmt.Sprint("plan: ", d.Action))
+	}
+	return true
+}
+
+// followStatusFix follows the fix of a status that has not seen the partitions.
+func (w *world) followStatusFix(text string) bool {
+	switch {
+	case strings.Contains(text, "check the host name") && w.repairNetwork():
+		return true
+	case strings.Contains(text, "permission") || strings.Contains(text, " ACL"):
+		return w.grantPermissions(nil)
+	}
+	return false
+}
+
+// follow runs the command and takes its steps, as often as they say. It reports whether the operator has done anything.
+func (r *planRun) follow() bool {
+	for range maxFixes {
+		if r.ended || !r.run() {
+			return r.changed
+		}
+		r.again = false
+		for _, step := range r.steps {
+			r.take(step)
+		}
+		if !r.again {
+			return r.changed
+		}
+	}
+	r.fail("the steps of --plan-elections lead in a circle")
+	return false
+}
+
+var printedBrokers = regexp.MustCompile(`brokers? (\d+(?:, \d+)*)`)
+
+// brokersIn returns the first list of brokers in a text.
+func (w *world) brokersIn(text string) (nodes []*node) {
+	for _, id := range printedIDs(printedBrokers, printedBrokers.FindString(text)) {
+		nodes = append(nodes, w.node(id))
+	}
+	return nodes
+}
+
+func (r *planRun) take(step election.Step) {
+	r.logf("step of the plan: %s %s", step.Text, step.Command)
+	begins := func(words string) bool { return strings.HasPrefix(step.Text, words) }
+	switch {
+	case begins("Stop broker"):
+		r.stop(r.brokersIn(step.Text))
+	case begins("Elect broker"):
+		r.elect(step.Command)
+	case begins("Start broker"):
+		r.start(r.brokersIn(step.Text))
+	case begins("If the held brokers wait for each other"):
+		r.copyBetweenHeldBrokers()
+	case begins("Only if all data disks"):
+		r.declareLost(r.brokersIn(step.Text), step.Command)
+	case begins("Do not elect"):
+		r.readAgain()
+	case begins("No replica of"): // the operator boots all nodes in the end
+	case strings.Contains(step.Text, "restore the assignment"):
+		r.restorations = append(r.restorations, step.Command)
+	default:
+		r.fail("the operator does not understand the step %q", step.Text)
+	}
+}
+
+func (r *planRun) stop(brokers []*node) {
+	for _, n := range brokers {
+		r.stopNode(n, true)
+	}
+	r.pass(settleTime)
+	r.changed = true
+	r.again = true
+}
+
+// elect checks that the replicas win which the plan has named.
+func (r *planRun) elect(commands string) {
+	if !r.runTools(commands) {
+		return
+	}
+	r.changed = true
+	r.count("plan: an election is run")
+	for p := range r.committedPartitions() {
+		for _, d := range r.plan.With(election.Elect, election.Reorder) {
+			if d.Topic == p.topic.Name && d.Partition == p.ID && r.elected[p.name] && d.Leader != p.Leader {
+				r.fail("the plan names broker %d for %s, but %d wins", d.Leader, p.name, p.Leader)
+			}
+		}
+	}
+}
+
+// start boots the brokers that have records. In a recovery, the empty ones must wait. Otherwise the operator may well
+// try them too.
+func (r *planRun) start(brokers []*node) {
+	for _, n := range brokers {
+		if !r.hasRecords(n) && (len(r.recoverySteps) > 0 || oneIn(r.random, 2)) {
+			continue
+		}
+		if r.repairEach([]*node{n}) || r.takeStepsOf(n) {
+			r.changed = true
+			r.again = true
+		}
+		if n.power == stopped {
+			r.boot(n)
+		}
+		if n.power == running {
+			r.pass(settleTime)
+			r.again = r.again || n.serves
+		}
+	}
+}
+
+func (r *planRun) boot(n *node) {
+	refusals := r.bootNodes(n)
+	if refusals == nil || r.followFirst(harmlessFixes, refusals) {
+		r.changed = true
+		r.again = true
+		return
+	}
+	if held := r.printedPlan(refusals[0].text); held != nil {
+		r.addLost(held.lost)
+	}
+}
+
+func (r *planRun) addLost(list string) {
+	before, err := election.ParseLost(r.lost)
+	must(err)
+	after, err := election.ParseLost(r.lost + "," + list)
+	must(err)
+	r.lost = after.String()
+	r.again = r.again || after.String() != before.String()
+}
+
+func (r *planRun) declareLost(brokers []*node, command string) {
+	if !slices.ContainsFunc(brokers, r.hasRecords) {
+		r.addLost(r.printedPlan(command).lost)
+	}
+}
+
+func (r *planRun) readAgain() {
+	if r.grantPermissions(nil) || r.repairNetwork() || r.repairEach(r.runningNodes()) {
+		r.changed = true
+	}
+	r.pass(settleTime) // a broker that has crashed is fenced by then
+	r.again = true
+}
+
+// copyBetweenHeldBrokers is the last resort, if no other step has led anywhere.
+func (r *planRun) copyBetweenHeldBrokers() {
+	if r.again {
+		return
+	}
+	for p := range r.committedPartitions() {
+		for _, d := range r.plan.With(election.StartBroker) {
+			if d.Topic == p.topic.Name && d.Partition == p.ID && r.copyReplica(p) {
+				r.count("plan: a replica is copied")
+				r.changed = true
+			}
+		}
+	}
+}
+
+// copyReplica copies a partition from a stopped broker to those that have lost it.
+func (w *world) copyReplica(p partition) (copied bool) {
+	held := w.nodesWhere(func(n *node) bool { return n.power == stopped && !n.extra && p.Replicas.Contains(n.id) })
+	sources := slices.DeleteFunc(slices.Clone(held), func(n *node) bool { return n.replica(p) == nil })
+	if len(sources) == 0 {
+		return false
+	}
+	source := pick(w.random, sources...)
+	for _, n := range held {
+		if n.replica(p) == nil {
+			w.logf("the operator copies %s from %v to %v", p.name, source, n)
+			v := n.volumes[pick(w.random, n.logDirs...)]
+			v.replicas[p.name] = new(*source.replica(p))
+			v.written = false
+			copied = true
+		}
+	}
+	return copied
+}
+
+// hasRecords reports whether a disk of a node, mounted or not, has records of any partition.
+func (w *world) hasRecords(n *node) bool {
+	return slices.ContainsFunc(slices.Collect(w.committedPartitions()), n.keepsRecords)
+}
+
+// restoreAssignments runs the commands that the plans have left for the time when all brokers are back.
+func (w *world) restoreAssignments() {
+	for _, command := range w.restorations {
+		if !w.runTools(command) {
+			w.fail("all brokers are back, but this fails: %s", command)
+		}
+		w.pass(4 * tickTime)
+	}
+	w.restorations = nil
+}
