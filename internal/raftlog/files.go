@@ -18,13 +18,26 @@ import (
 
 // Names of the small files.
 const (
-	quorumStateName       = "quorum-state"
-	epochStartsName       = "leader-epoch-checkpoint"
+	QuorumStateName       = "quorum-state"
+	EpochStartsName       = "leader-epoch-checkpoint"
 	partitionMetadataName = "partition.metadata"
 )
 
 // partitionMetadata is the content of partition.metadata.
 const partitionMetadata = "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ"
+
+// isNewer reports whether a small file names a version that only a newer Kafka writes.
+func isNewer(name string, data []byte) bool {
+	if name == QuorumStateName {
+		var file struct {
+			DataVersion int `json:"data_version"`
+		}
+		return json.Unmarshal(data, &file) == nil && file.DataVersion > 1
+	}
+	line, _, _ := strings.Cut(string(data), "\n")
+	version, err := strconv.Atoi(strings.TrimPrefix(line, "version: "))
+	return err == nil && version > 0
+}
 
 // AppendQuorumState appends the content of a quorum-state file, byte for byte as Kafka writes it. s.Version selects
 // version 0 (KIP-595) or 1 (KIP-853).

@@ -67,6 +67,10 @@ import (
 type Config struct {
 	SegmentBytes  int64 // the size at which a new segment begins
 	SegmentMillis int64 // a batch this much younger than the first begins a new segment
+
+	// Tolerant is for a reader of a log that a newer Kafka may have written, on a file system that discards writes. Open
+	// then reads no snapshots, decodes no control records, and ignores small files of a newer version.
+	Tolerant bool
 }
 
 // maxGroupBytes is the most that one write of several batches has. A single batch may be larger.
@@ -96,6 +100,8 @@ type Log struct {
 
 	// Repaired describes what Open changed, one line for each change.
 	Repaired []string
+	// Ignored names a file of a newer version that Open has not read. See Config.Tolerant.
+	Ignored string
 
 	parts    atomic.Uint64 // the number of temporary snapshot files created; makes their names unique
 	purgeDue atomic.Bool   // mirrors the purge marker on disk; changes only under writing
@@ -195,7 +201,7 @@ func (l *Log) SizeBytes() int64 {
 
 // WriteQuorumState carries out a WriteQuorumState.
 func (l *Log) WriteQuorumState(s raft.QuorumState) error {
-	return l.change(func() error { return l.replaceFile(quorumStateName, AppendQuorumState(nil, s)) })
+	return l.change(func() error { return l.replaceFile(QuorumStateName, AppendQuorumState(nil, s)) })
 }
 
 // WriteEpochStarts carries out a WriteEpochStarts. It first syncs everything appended before, so an entry that we write
@@ -204,7 +210,7 @@ func (l *Log) WriteEpochStarts(entries []raft.EpochStart) error {
 	if _, err := l.Sync(); err != nil {
 		return err
 	}
-	return l.change(func() error { return l.replaceFile(epochStartsName, AppendEpochStarts(nil, entries)) })
+	return l.change(func() error { return l.replaceFile(EpochStartsName, AppendEpochStarts(nil, entries)) })
 }
 
 // change changes files, unless the log is unusable. If do fails, it becomes unusable.

@@ -85,14 +85,14 @@ func (l *Log) recoverDir(r *recovery) error {
 // recoverFiles reads the small files.
 func (l *Log) recoverFiles(r *recovery) error {
 	r.QuorumState = raft.NoQuorumState()
-	err := l.decodeFile(quorumStateName, func(data []byte) (err error) {
+	err := l.decodeFile(QuorumStateName, func(data []byte) (err error) {
 		r.QuorumState, err = DecodeQuorumState(data)
 		return err
 	})
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	err = l.decodeFile(epochStartsName, func(data []byte) (err error) {
+	err = l.decodeFile(EpochStartsName, func(data []byte) (err error) {
 		r.epochsFile, err = DecodeEpochStarts(data)
 		return err
 	})
@@ -112,6 +112,10 @@ func (l *Log) decodeFile(name string, decode func([]byte) error) error {
 	if err != nil {
 		return err
 	}
+	if l.config.Tolerant && isNewer(name, data) {
+		l.Ignored = "a newer version of " + name
+		return nil
+	}
 	if err := decode(data); err != nil {
 		if corrupt, ok := errors.AsType[*CorruptError](err); ok {
 			return &CorruptError{File: l.path(name), Offset: corrupt.Offset, Reason: corrupt.Reason}
@@ -125,6 +129,10 @@ func (l *Log) decodeFile(name string, decode func([]byte) error) error {
 // because a start uses them. It decodes no records: the metadata loader does that.
 func (l *Log) recoverSnapshots(r *recovery) error {
 	for i, id := range l.snapshots {
+		if l.config.Tolerant {
+			r.Snapshots = append(r.Snapshots, raft.Snapshot{ID: id})
+			continue
+		}
 		check := func(*snapshot.Reader) error { return nil }
 		if i == len(l.snapshots)-1 || id.EndOffset == 0 {
 			check = (*snapshot.Reader).Verify
@@ -199,13 +207,14 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 			r.EpochStarts = append(r.EpochStarts, raft.EpochStart{Epoch: epoch, Start: s.end})
 		}
 		var data []byte
-		if b.Control || !r.BootstrapState.Bootstrapped() { // the core needs the records, so read the batch again
+		coreNeedsRecords := b.Control || !r.BootstrapState.Bootstrapped()
+		if coreNeedsRecords && !l.config.Tolerant { // so read the batch again
 			data = make([]byte, b.Size)
 			if _, err := s.file.ReadAt(data, b.Position); err != nil {
 				return err
 			}
 		}
-		if b.Control {
+		if b.Control && data != nil {
 			control, err := raft.DecodeBatch(data)
 			if err != nil {
 				return corrupt("%s", err)
@@ -256,7 +265,7 @@ func (l *Log) repair(r *recovery) error {
 			r.LogStart, newest.EndOffset)}
 	}
 	if why := r.lostLog(newest); why != "" {
-		return &CorruptError{File: l.path(epochStartsName), Reason: why}
+		return &CorruptError{File: l.path(EpochStartsName), Reason: why}
 	}
 	reason := r.restartReason(newest)
 	highest := r.lastEpoch
@@ -273,8 +282,8 @@ func (l *Log) repair(r *recovery) error {
 		return err
 	}
 	if !slices.Equal(r.epochsFile, r.EpochStarts) {
-		l.repaired("%s: changed from %v to %v, to match the log", epochStartsName, r.epochsFile, r.EpochStarts)
-		if err := l.replaceFile(epochStartsName, AppendEpochStarts(nil, r.EpochStarts)); err != nil {
+		l.repaired("%s: changed from %v to %v, to match the log", EpochStartsName, r.epochsFile, r.EpochStarts)
+		if err := l.replaceFile(EpochStartsName, AppendEpochStarts(nil, r.EpochStarts)); err != nil {
 			return err
 		}
 	}
@@ -369,11 +378,11 @@ func (l *Log) raiseEpoch(r *recovery, highest raft.Epoch) error {
 		return nil
 	}
 	l.repaired("%s: epoch changed from %d to %d, the highest in the log and in %s",
-		quorumStateName, r.QuorumState.Epoch, highest, epochStartsName)
+		QuorumStateName, r.QuorumState.Epoch, highest, EpochStartsName)
 	state := raft.NoQuorumState()
 	state.Version, state.Epoch, state.Voters = r.QuorumState.Version, highest, r.QuorumState.Voters
 	r.QuorumState = state
-	return l.replaceFile(quorumStateName, AppendQuorumState(nil, state))
+	return l.replaceFile(QuorumStateName, AppendQuorumState(nil, state))
 }
 
 // syncAll makes everything found or repaired durable. Until then some of it may only be in the page cache.

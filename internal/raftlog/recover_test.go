@@ -196,14 +196,14 @@ func TestLostLog(t *testing.T) {
 			put(t, d, testDir+"/"+snapshotID(raft.SnapshotID{EndOffset: test.snapshot, Epoch: 1}).String(), snapshotBytes(1, 1))
 		}
 		if test.epochs != nil {
-			put(t, d, testDir+"/"+epochStartsName, AppendEpochStarts(nil, test.epochs))
+			put(t, d, testDir+"/"+EpochStartsName, AppendEpochStarts(nil, test.epochs))
 		}
 		put(t, d, testDir+"/"+partitionMetadataName, []byte(partitionMetadata))
 		before := files(t, d)
 		for range 2 { // the error is permanent
 			_, _, err := Open(d, testDir, small)
 			corrupt, ok := errors.AsType[*CorruptError](err)
-			if ok != test.lost || !ok && err != nil || ok && corrupt.File != testDir+"/"+epochStartsName {
+			if ok != test.lost || !ok && err != nil || ok && corrupt.File != testDir+"/"+EpochStartsName {
 				t.Errorf("%s: %v", test.why, err)
 			}
 			if after := files(t, d); test.lost && !slices.Equal(after, before) {

@@ -47,7 +47,7 @@ func Unused(fsys disk.FS, dir string, id raft.NodeID) (bool, error) {
 		_, isSegment := parseSegmentName(name)
 		switch {
 		case isSegment || name == partitionMetadataName || isTemporary(name):
-		case name == epochStartsName:
+		case name == EpochStartsName:
 			data, err := fsys.ReadFile(filepath.Join(dir, name))
 			if err != nil {
 				return false, err
@@ -55,7 +55,7 @@ func Unused(fsys disk.FS, dir string, id raft.NodeID) (bool, error) {
 			if starts, err := DecodeEpochStarts(data); err != nil || len(starts) > 0 {
 				return false, nil
 			}
-		case name == quorumStateName:
+		case name == QuorumStateName:
 			data, err := fsys.ReadFile(filepath.Join(dir, name))
 			if err != nil {
 				return false, err

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/backup"
+	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
 	"kstorage/internal/record"
@@ -20,7 +21,23 @@ type Progress func(part string, done, total int64)
 // what is new. It sends only Fetch and FetchSnapshot, which need the CLUSTER_ACTION permission.
 type LogReader struct {
 	ClusterID string
-	builder   *backup.Builder // nil: the next read starts at offset 0
+	Tolerant  bool // skip the records that this release cannot read; the result is then Outline, not Backup
+
+	builder builder // nil: the next read starts at offset 0
+}
+
+// builder is a *backup.Builder or a *metadata.TolerantLoader.
+type builder interface {
+	End() raft.EpochEnd
+	LoadSnapshot(in io.Reader, file string, id raft.SnapshotID) error
+	Replay(records []byte, highWatermark raft.Offset) error
+}
+
+func (l *LogReader) newBuilder() builder {
+	if l.Tolerant {
+		return metadata.NewTolerantLoader()
+	}
+	return backup.NewBuilder(l.ClusterID)
 }
 
 // LogSource is the leader from which a LogReader fetches.
@@ -42,13 +59,16 @@ type UnreadableError struct{ error }
 func (e UnreadableError) Unwrap() error { return e.error }
 
 // Backup returns what has been read. The last CatchUp must have succeeded.
-func (l *LogReader) Backup() *backup.Backup { return l.builder.Backup() }
+func (l *LogReader) Backup() *backup.Backup { return l.builder.(*backup.Builder).Backup() }
+
+// Outline is Backup for a Tolerant reader. The result is valid until the next CatchUp.
+func (l *LogReader) Outline() metadata.Outline { return l.builder.(*metadata.TolerantLoader).Outline() }
 
 // CatchUp fetches up to the offset end. For raft.Unknown, that is the high watermark that the leader reports first.
 // Errors are those of the source, *Refusal, StallError and UnreadableError.
 func (l *LogReader) CatchUp(ctx context.Context, source LogSource, end raft.Offset) error {
 	if l.builder == nil {
-		l.builder = backup.NewBuilder(l.ClusterID)
+		l.builder = l.newBuilder()
 	}
 	behind := func() bool { return end == raft.Unknown || l.builder.End().EndOffset < end }
 	for behind() {
