@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/kafkaid"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
+	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -23,6 +24,7 @@ import (
 type directories struct {
 	metaprops.Ensemble
 	contents map[string]content // by path
+	nodeID   int32
 }
 
 // content is what a log directory has. A directory that does not exist is known to have nothing.
@@ -33,28 +35,30 @@ type content struct {
 
 	held           evidence.Value[offsetCheckpoint] // highWatermarksName
 	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
+
+	logErr, heldErr error // why the disk has not returned log or held
 }
 
 func readDirectories(conf *config.Config) directories {
 	d := directories{Ensemble: logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS), contents: map[string]content{}}
+	d.nodeID = conf.NodeID
 	for _, dir := range d.Dirs {
-		d.contents[dir.Path] = content{
-			forData:        slices.Contains(conf.LogDirs, dir.Path),
-			entries:        list(dir.Path),
-			log:            list(disk.Join(dir.Path, checkpoint.MetadataDir)),
-			held:           readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName)),
-			recoveryPoints: readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName)),
-		}
+		c := content{forData: slices.Contains(conf.LogDirs, dir.Path)}
+		c.entries, _ = list(dir.Path)
+		c.log, c.logErr = list(disk.Join(dir.Path, checkpoint.MetadataDir))
+		c.held, c.heldErr = readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName))
+		c.recoveryPoints, _ = readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName))
+		d.contents[dir.Path] = c
 	}
 	return d
 }
 
-func list(path string) evidence.Value[[]fs.DirEntry] {
+func list(path string) (evidence.Value[[]fs.DirEntry], error) {
 	entries, err := disk.OS.ReadDir(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return evidence.Missing[[]fs.DirEntry]("%s: %s", path, disk.Reason(err))
+		return evidence.Missing[[]fs.DirEntry]("%s: %s", path, disk.Reason(err)), err
 	}
-	return evidence.Of(entries)
+	return evidence.Of(entries), nil
 }
 
 // has reports whether a listing has a matching entry.
@@ -158,7 +162,7 @@ func (d directories) refusePartitions() error {
 			return &problem.Problem{
 				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",
 				Where: disk.Join(dir.Path, entries[i].Name()),
-				Fix:   logdir.FixLostProperties,
+				Fix:   storedlog.FixLostProperties(disk.OS, d.Ensemble, dir.Path, d.nodeID),
 			}
 		}
 	}
@@ -197,11 +201,7 @@ func (d directories) checkLog(alone bool, marker string) error {
 	c := d.contents[own.Path]
 	hasLog := c.hasLog()
 	if hasLog.IsUnknown() {
-		return &problem.Problem{
-			What:  "cannot read the metadata log of this controller",
-			Where: hasLog.Reason(),
-			Fix:   "run the command as the server's user; if the disk has failed, see docs/replace-a-disk.md",
-		}
+		return unreadable("the metadata log of this controller", own.Path, c.logErr)
 	}
 	if hasLog.IsYes() || own.Properties.Version != metaprops.V1 {
 		return nil

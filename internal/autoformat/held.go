@@ -1,6 +1,7 @@
 package autoformat
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -30,30 +31,27 @@ type offsetCheckpoint struct {
 }
 
 // readOffsetCheckpoint reads a file that is empty, or has a version, a count, and a line TOPIC PARTITION OFFSET for
-// each partition.
-func readOffsetCheckpoint(path string) evidence.Value[offsetCheckpoint] {
-	info, err := disk.OS.Stat(path)
-	if err != nil {
-		return evidence.Missing[offsetCheckpoint]("%s: %s", path, disk.Reason(err))
-	}
-	text, err := disk.OS.ReadFile(path)
-	if err != nil {
-		return evidence.Missing[offsetCheckpoint]("%s: %s", path, disk.Reason(err))
+// each partition. The error is that of the disk.
+func readOffsetCheckpoint(path string) (evidence.Value[offsetCheckpoint], error) {
+	info, statErr := disk.OS.Stat(path)
+	text, readErr := disk.OS.ReadFile(path)
+	if err := cmp.Or(statErr, readErr); err != nil {
+		return evidence.Missing[offsetCheckpoint]("%s: %s", path, disk.Reason(err)), err
 	}
 	words := strings.Fields(string(text))
 	if len(words) == 0 {
-		return evidence.Of(offsetCheckpoint{})
+		return evidence.Of(offsetCheckpoint{}), nil
 	}
 	const headerWords = 2
 	const lineWords = 3
 	if len(words)%lineWords != headerWords || words[1] != fmt.Sprint(len(words)/lineWords) {
-		return evidence.Missing[offsetCheckpoint]("%s is corrupt", path)
+		return evidence.Missing[offsetCheckpoint]("%s is corrupt", path), nil
 	}
 	file := offsetCheckpoint{partitions: map[string]bool{}, written: info.ModTime()}
 	for line := range slices.Chunk(words[headerWords:], lineWords) {
 		file.partitions[line[0]+"-"+line[1]] = true
 	}
-	return evidence.Of(file)
+	return evidence.Of(file), nil
 }
 
 // hasHeld finds out whether a usable data directory has had one of these replicas. If none has, the broker has stopped
@@ -123,14 +121,22 @@ func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure stor
 	if !known || hasMoved {
 		return false
 	}
-	deletedSince := recoveryPoints.written.After(held.written) && !recoveryPoints.partitions[r.name()]
-	stillDeleting := recoveryPoints.written.Before(tenure.Removed) && has(c.entries, isDeleted(r)).IsYes()
-	return deletedSince || stillDeleting
+	stillDeleting := recoveryPoints.written.Before(tenure.Removed) && c.hasRenamed(r.name(), "-delete")
+	return c.hasDeletedSince(r.name()) || stillDeleting
 }
 
-// isDeleted matches the directory of a replica between its deletion and the removal of its files, a minute later.
-func isDeleted(r replica) func(fs.DirEntry) bool {
-	return func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), r.name()+".") && strings.HasSuffix(e.Name(), "-delete")
-	}
+// hasDeletedSince reports whether the broker has removed a partition from the directory after it wrote
+// highWatermarksName. A broker still lists a partition that something else has deleted.
+func (c content) hasDeletedSince(partition string) bool {
+	held, _ := c.held.Get()
+	recoveryPoints, known := c.recoveryPoints.Get()
+	return known && recoveryPoints.written.After(held.written) && !recoveryPoints.partitions[partition]
+}
+
+// hasRenamed reports whether the directory has a replica that the broker has given up. The files of one that ends in
+// -delete stay for a minute.
+func (c content) hasRenamed(partition, suffix string) bool {
+	return has(c.entries, func(e fs.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), partition+".") && strings.HasSuffix(e.Name(), suffix)
+	}).IsYes()
 }

@@ -18,6 +18,8 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/remote"
+	"kstorage/internal/snapshot"
+	"kstorage/internal/storedlog"
 	"kstorage/internal/wire"
 )
 
@@ -29,6 +31,9 @@ type clusterView struct {
 	leader   string         // its address
 	metadata *backup.Backup // the committed metadata; never nil
 
+	skipped     metadata.Skipped // what metadata lacks
+	isNewBroker bool             // in spite of that, it shows that no broker has had this node's id
+
 	quorum  evidence.Value[*health.Quorum]
 	denied  bool                    // the node's user may not describe the quorum
 	idInUse evidence.Fact           // another process leads or fetches under this node's id
@@ -37,15 +42,25 @@ type clusterView struct {
 	cutShort bool // the run has ended during the watch
 }
 
+func newClusterView(r report, log metadata.Outline, nodeID int32) clusterView {
+	header := snapshot.Header{ClusterID: r.ClusterID, Voters: log.Voters}
+	return clusterView{
+		leader:      r.leader,
+		metadata:    &backup.Backup{Snapshot: storedlog.Snapshot{Header: header, Image: log.Image}},
+		skipped:     log.Skipped,
+		isNewBroker: log.IsNewBroker(nodeID),
+	}
+}
+
 // inspect gathers the view of a cluster with a leader. An error is that of a request.
 func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
 	leader := m.connect(r.leader)
 	defer leader.Close()
-	cluster, err := m.readMetadata(ctx, leader, r)
+	log, err := m.readMetadata(ctx, leader, r)
 	if err != nil {
 		return clusterView{}, err
 	}
-	view := clusterView{leader: r.leader, metadata: cluster}
+	view := newClusterView(r, log, m.Config.NodeID)
 	if m.loss != nil && !m.votesWithoutLog(view) {
 		return view, nil
 	}
@@ -77,7 +92,7 @@ func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
 // health.WatchTime.
 func (m *host) watch(ctx context.Context, leader *remote.Client, first *health.Quorum, view *clusterView) error {
 	id := m.Config.NodeID
-	if !mayBeUp(id, first, view.metadata.Image) {
+	if view.skipped.What == "" && !mayBeUp(id, first, view.metadata.Image) {
 		view.idInUse = evidence.No()
 	}
 	replicas := health.NewWatch(first)
@@ -146,7 +161,7 @@ func describeQuorum(ctx context.Context, leader *remote.Client) (*health.Quorum,
 // judgeJoin returns what the node must wait for before it joins, or nil. The obstacles that last come first.
 func (n *node) judgeJoin(view clusterView) *problem.Problem {
 	id := n.Config.NodeID
-	if view.metadata.Image.MetadataVersion() == 0 {
+	if view.metadata.Image.MetadataVersion() == 0 && view.skipped.What == "" {
 		return &problem.Problem{What: "the first records of the cluster", Where: view.leader + " has not committed them"}
 	}
 	if view.idInUse.IsYes() {
@@ -169,6 +184,9 @@ func (n *node) judgeJoin(view clusterView) *problem.Problem {
 		}
 	}
 	if n.Config.IsBroker && !n.AcceptLostReplicas {
+		if p := n.judgeSkipped(view); p != nil {
+			return p
+		}
 		if p := n.judgeReplicas(view); p != nil {
 			return p
 		}

@@ -20,11 +20,15 @@ func (n *node) admit(view clusterView, address string) (Result, error) {
 	if view.idInUse.IsUnknown() && n.loss == nil {
 		n.warn("cannot see whether another machine runs as node %d: %s", n.Config.NodeID, view.idInUse.Reason())
 	}
+	if n.loss == nil { // a formatted broker has warned of its own log
+		n.warnOfSkipped("the leader's metadata log", view.skipped)
+	}
 	n.warnOfOtherDisk(image)
 	if n.Config.IsBroker && !n.AcceptLostReplicas {
 		n.warnOfOfflinePartitions(image)
 	}
-	if n.Config.IsBroker && isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions()) {
+	mayBeEligible := view.skipped.Replicas || isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions())
+	if n.Config.IsBroker && mayBeEligible {
 		if err := n.forgetCleanShutdown(); err != nil {
 			return Result{}, err
 		}
@@ -39,9 +43,18 @@ func (n *node) admit(view clusterView, address string) (Result, error) {
 	return result, n.storeAcceptance()
 }
 
+// levelOf returns the level for the files of a node that joins. Those of the lowest known level also suit older ones.
+func levelOf(cluster *backup.Backup) features.MetadataVersion {
+	level := cluster.Image.MetadataVersion()
+	if level == 0 { // its record was skipped
+		return 0
+	}
+	return max(level, features.Minimum)
+}
+
 // manualOptions returns the options of format with which the node joins without the guards.
 func (n *node) manualOptions(cluster *backup.Backup) string {
-	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), cluster.Image.MetadataVersion())
+	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), levelOf(cluster))
 	text := "--cluster-id " + cluster.Header.ClusterID
 	if o.Controller {
 		text += " --no-initial-controllers"
@@ -58,7 +71,7 @@ func (n *node) manualOptions(cluster *backup.Backup) string {
 // join formats the node with the id of a cluster that the controller at address has reported.
 func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	id := cluster.Header.ClusterID
-	level := cluster.Image.MetadataVersion()
+	level := levelOf(cluster)
 	o := n.joinOptions(id)
 	if n.Format.ClusterID == nil {
 		o.ClusterIDFrom = "the controller at " + address

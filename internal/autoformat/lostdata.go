@@ -22,6 +22,19 @@ type loss struct {
 	hasReplicas evidence.Fact // no, or unknown
 	hasLog      evidence.Fact // any file of a metadata log
 	hasRecords  evidence.Fact // in that log
+
+	corrupt bool // records of that log are lost, so it shows nothing
+	tooNew  bool // this release has skipped records of it that may show more
+}
+
+func newLoss(hasReplicas evidence.Fact, log ownLog) *loss {
+	return &loss{
+		hasReplicas: hasReplicas,
+		hasLog:      log.exists,
+		hasRecords:  log.hasRecords(),
+		corrupt:     log.hasLostRecords(),
+		tooNew:      log.skipped.Replicas,
+	}
 }
 
 // verb completes a sentence about the broker.
@@ -29,26 +42,45 @@ func (l *loss) verb() string {
 	if l.hasReplicas.IsNo() {
 		return "has lost replicas"
 	}
+	if l.corrupt {
+		return "has a corrupt metadata log (" + l.hasReplicas.Reason() + ") that cannot vouch for its replicas"
+	}
 	return "may have lost replicas (" + l.hasReplicas.Reason() + ")"
 }
 
 // checkData formats the new data directories of a formatted node. A broker that has lost replicas first waits until it
 // could lead none of them.
 func (n *node) checkData(ctx context.Context) (Result, error) {
+	if !n.Config.IsBroker {
+		n.warnOfLostBrokerRole()
+		return n.finishFormatted()
+	}
 	// A kstorage broker stores no topics. The guard only keeps it from formatting the disk of a Kafka broker.
 	formatsNothing := len(n.dirs.In(metaprops.Empty)) == 0
-	exempt := n.Kstorage && formatsNothing
-	if !n.Config.IsBroker || exempt {
+	if n.Kstorage && formatsNothing {
 		return n.finishFormatted()
 	}
 	var log ownLog
 	n.dirs, log = readBroker(n.dirs, n.Config.NodeID)
+	if err := n.refuseUnreadable(log); err != nil {
+		return Result{}, err
+	}
+	n.warnOfSkipped("the metadata log", log.skipped)
+	image, known := log.image.Get()
+	if known && !log.skipped.Replicas {
+		if err := n.refuseCopiedDisks(image); err != nil {
+			return Result{}, err
+		}
+	}
 	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
 	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {
-		n.loss = &loss{hasReplicas: hasReplicas, hasLog: log.exists, hasRecords: log.hasRecords()}
+		if err := n.dirs.refuseForbidden(); err != nil {
+			return Result{}, err
+		}
+		n.loss = newLoss(hasReplicas, log)
 		return n.askLeader(ctx)
 	}
-	image, known := log.image.Get()
+	image, known = log.current()
 	if known {
 		n.warnOfOtherDisk(image)
 	}
@@ -64,7 +96,7 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 		}
 		return n.finishFormatted()
 	}
-	return n.accept(&loss{hasReplicas: hasReplicas, hasRecords: log.hasRecords()})
+	return n.accept(newLoss(hasReplicas, log))
 }
 
 func (n *node) finishFormatted() (Result, error) {
@@ -91,7 +123,26 @@ func (n *node) askLeader(ctx context.Context) (Result, error) {
 			Fix:   "if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" + n.fixLostData(),
 		}
 	}
+	if _, err := n.connector(); err != nil {
+		return Result{}, n.cannotAsk(err)
+	}
 	return n.runRendezvous(ctx, nil, rendezvous.State{}, Result{})
+}
+
+// cannotAsk is the error of a formatted broker whose TLS or SASL settings the command cannot use. The fixes of cause
+// are for an empty node, which can be formatted by hand.
+func (n *node) cannotAsk(cause error) error {
+	condition := "once the controller has fenced this broker, kafka-topics.sh --describe --unavailable-partitions " +
+		"must list none of its partitions"
+	if n.Config.IsController {
+		condition += ", and all other voters must be up and caught up"
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("broker %d %s, and cannot ask the leader whether it may start", n.Config.NodeID, n.loss.verb()),
+		Where: problem.All(cause)[0].Error(),
+		Fix: "check that the disks are mounted, and correct that setting if it is wrong\n" +
+			"if it works only in Java, check the cluster yourself: " + condition + ". Only then run: " + n.acceptCommand(),
+	}
 }
 
 // quorumNeedsNode finds out whether the other voters are no majority.
@@ -114,6 +165,15 @@ func (n *node) fixLostData() string {
 	if n.Config.IsController && n.loss.hasLog.IsNo() {
 		return "check that the disk is mounted\n" + noVote
 	}
+	switch {
+	case n.loss.corrupt && n.Config.IsController:
+		return "without all records of its metadata log, this node must not complete a majority: " +
+			"see docs/disaster-recovery.md"
+	case n.loss.corrupt:
+		return "keep the metadata log: once the controllers have a leader, the broker fetches the lost records again"
+	case n.loss.tooNew && n.loss.hasReplicas.IsUnknown():
+		return "check that the disks are mounted\n" + fixUpgrade
+	}
 	fix := "check that the disk is mounted. If it is lost, and the quorum needs this node, run: " + n.acceptCommand() +
 		"\na partition whose last replica in sync was on that disk then loses its data, so first copy its other replicas"
 	if n.Config.IsController && !n.loss.hasRecords.IsYes() {
@@ -132,11 +192,18 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	if !known {
 		return evidence.Unknown("%s", log.image.Reason())
 	}
+	registration := image.Broker(broker)
+	cannotJudge := evidence.Unknown("its disks have changed, and this release of kstorage cannot read all of its metadata")
+	if log.skipped.Partitions && d.hasChangedDisks(log, broker) {
+		return cannotJudge
+	}
+	if log.skipped.Partitions {
+		return d.hasListedPartitions(registration)
+	}
 	kept := d.partitions()
 	missing := slices.DeleteFunc(missingReplicas(image, broker, kept), replica.isOnlyOne)
-	registration := image.Broker(broker)
 	var knownIDs []uuid.UUID
-	if registration != nil {
+	if registration != nil && !log.skipped.Registrations {
 		knownIDs = slices.Clone(registration.LogDirs)
 	}
 	for _, r := range missing { // a directory leaves the registration when it fails
@@ -146,11 +213,12 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 	if diskChanged && len(missing) > 0 {
 		return evidence.No()
 	}
-	if diskChanged && log.partial {
-		return evidence.Unknown("its disks have changed, and this release of kstorage cannot read all of its metadata")
+	if diskChanged && log.skipped.Replicas {
+		return cannotJudge
 	}
 	// On unchanged disks, an unknown partition is from the last moments before a power failure.
-	if diskChanged || registration == nil {
+	logIsNew := registration == nil && !log.skipped.Registrations
+	if diskChanged || logIsNew {
 		if name := unknownPartition(image, broker, kept); name != "" {
 			return evidence.Unknown("its metadata log does not know its partition %s", name)
 		}

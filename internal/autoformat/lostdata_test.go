@@ -133,7 +133,7 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 		{"restart", func(*usedBroker) {}, passes},
 		{"added disk", func(b *usedBroker) { b.set("log.dirs=$/d1,$/d2,$/d3") }, passes},
 		{"never ran", neverRan, passes},
-		{"newer Kafka", (*usedBroker).upgradeKafka, passes},
+		{"newer Kafka", (*usedBroker).upgradeKafka, `nothing\nthe metadata log has a record of an unknown type`},
 		{"metadata.version 3.3-IV0", func(b *usedBroker) {
 			header := record.BatchHeader{BaseOffset: 100, LeaderEpoch: 1}
 			level := record.Entry{Value: snapshot.FeatureLevel(features.MetadataVersionName, 4)}
@@ -198,13 +198,6 @@ func TestBrokerAsksTheLeaderUnlessItHasItsReplicas(t *testing.T) {
 			b.remove("d2/b-0")
 			b.write("d2/"+highWatermarksName, "0\n1\n")
 		}, unknown + "it lacks b-0"},
-		{"corrupt log", func(b *usedBroker) {
-			b.write(logName+"/00000000000000000100-0000000001.checkpoint", "garbage")
-		}, unknown},
-		{"unreadable log", func(b *usedBroker) {
-			b.remove(logName)
-			b.write(logName, "")
-		}, unknown},
 		{"emptied disk under a newer Kafka, whose records may hide replicas", func(b *usedBroker) {
 			b.drainD2()
 			b.upgradeKafka()

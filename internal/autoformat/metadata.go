@@ -4,24 +4,24 @@ import (
 	"context"
 	"errors"
 
-	"kstorage/internal/backup"
+	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/remote"
 )
 
 // readMetadata fetches the committed metadata, up to the high watermark that the leader reports first. Unlike a backup,
 // it sends only the requests of a replica, which every node may send. Each read continues where the last one has ended.
-func (m *host) readMetadata(ctx context.Context, leader *remote.Client, r report) (*backup.Backup, error) {
+func (m *host) readMetadata(ctx context.Context, leader *remote.Client, r report) (metadata.Outline, error) {
 	if m.log.ClusterID != r.ClusterID {
-		m.log = remote.LogReader{ClusterID: r.ClusterID}
+		m.log = remote.LogReader{ClusterID: r.ClusterID, Tolerant: true}
 	}
 	err := m.log.CatchUp(ctx, remote.LogSource{Epoch: r.epoch, Send: leader.SendRaft}, raft.Unknown)
 	if err == nil {
-		return m.log.Backup(), nil
+		return m.log.Outline(), nil
 	}
 	m.log = remote.LogReader{}
 	if errors.As(err, new(remote.StallError)) { // without its offset, so that the text is the same for each attempt
 		err = errors.New("no committed records")
 	}
-	return nil, err
+	return metadata.Outline{}, err
 }

@@ -24,7 +24,8 @@ type ownLog struct {
 	image  evidence.Value[*metadata.Image]
 	end    evidence.Value[int64] // the offset after its last record
 
-	partial bool // the image may lack partitions, whose records this release cannot read
+	skipped metadata.Skipped // what the image lacks
+	err     error            // why the log cannot be read; see storedlog.ReadOutline
 }
 
 // readBroker reads the log of a formatted broker. It also returns the directories, without what the log shows to be
@@ -32,7 +33,7 @@ type ownLog struct {
 func readBroker(d directories, broker int32) (directories, ownLog) {
 	log := readOwnLog(d)
 	image, known := log.image.Get()
-	if !known {
+	if !known || log.skipped.Partitions {
 		return d, log
 	}
 	missing := missingReplicas(image, broker, d.partitions())
@@ -48,21 +49,22 @@ func readOwnLog(d directories) ownLog {
 		log.image = evidence.Missing[*metadata.Image]("%s has no metadata log", d.MetadataDir)
 		return log
 	}
-	stored, err := storedlog.Read(disk.OS, d.MetadataDir)
-	if err == nil && stored.Unsupported() { // an upgrade of Kafka must not keep its healthy brokers from starting
-		log.partial = true
-		stored.Image, err = stored.ReadReplicas(disk.OS)
-	}
-	switch {
-	case err != nil:
+	stored, err := storedlog.ReadOutline(disk.OS, d.MetadataDir)
+	if err != nil {
+		log.err = err
 		log.image = evidence.Missing[*metadata.Image]("%v", err)
-	case stored.Image == nil:
-		log.image = evidence.Missing[*metadata.Image]("%v", stored.Problems[0])
-	default:
-		log.image = evidence.Of(stored.Image)
-		log.end = evidence.Of(stored.EndOffset)
+		return log
 	}
+	log.image = evidence.Of(stored.Image)
+	log.end = evidence.Of(stored.EndOffset)
+	log.skipped = stored.Skipped
 	return log
+}
+
+// current returns the image if it has the newest registrations and partitions of the log.
+func (l ownLog) current() (*metadata.Image, bool) {
+	image, known := l.image.Get()
+	return image, known && !l.skipped.Registrations && !l.skipped.Partitions
 }
 
 func (l ownLog) hasRecords() evidence.Fact {

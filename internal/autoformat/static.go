@@ -25,7 +25,8 @@ func (n *node) votesWithoutLog(view clusterView) bool {
 	}
 	own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
 	isOwn := func(v raft.Voter) bool { return v.Key.DirectoryID == own }
-	return n.loss != nil && slices.ContainsFunc(view.metadata.Header.Voters, isOwn)
+	mayBeVoter := view.skipped.Voters || slices.ContainsFunc(view.metadata.Header.Voters, isOwn)
+	return n.loss != nil && mayBeVoter
 }
 
 // voterWatch finds the voters that lack records which the leader had when the watch began.

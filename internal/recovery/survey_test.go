@@ -60,7 +60,7 @@ func TestFindings(t *testing.T) {
 			put(t, d, path.Join(dir, "meta.properties"), []byte("version=1\nnode.id=1\ncluster.id="+clusterID+
 				"\ndirectory.id=AAAAAAAAAAAAAAAAAAAAEA\n"))
 			return []string{dir}
-		}, []string{"node 1 votes with directory id"}},
+		}, []string{"node 1 can neither vote nor lead"}},
 		{"a disk that was copied", func(d disk.FS) []string {
 			h := bootstrapped(t)
 			dirs := []string{h.store(d, 1)}

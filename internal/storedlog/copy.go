@@ -128,24 +128,30 @@ func Salvage(fsys disk.FS, path string) (*Copy, error) {
 	return c, nil
 }
 
-// readStable repeats a failed read until it fails twice in the same way. A running node changes its files during a
-// read, which can look like corruption.
 func readStable(fsys disk.FS, path string) (c *Copy, err error) {
+	untilStable(func() error {
+		c, err = read(fsys, path)
+		if err != nil {
+			return err
+		}
+		return problem.Join(c.Problems)
+	})
+	return c, err
+}
+
+// untilStable repeats a failed read until it fails twice in the same way. A running node changes its files during a
+// read, which can look like corruption.
+func untilStable(read func() error) {
 	const attempts = 10
 	before := ""
 	for range attempts {
-		c, err = read(fsys, path)
-		failure := err
-		if err == nil {
-			failure = problem.Join(c.Problems)
-		}
+		failure := read()
 		if failure == nil || failure.Error() == before {
-			break
+			return
 		}
 		before = failure.Error()
 		time.Sleep(time.Second)
 	}
-	return c, err
 }
 
 func read(fsys disk.FS, path string) (*Copy, error) {
@@ -192,6 +198,9 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	})
 	c.setVoters(recovered)
 	c.setRole()
+	if d.State == metaprops.Formatted {
+		c.checkDirectoryID(d)
+	}
 	return c, nil
 }
 
@@ -285,7 +294,7 @@ func isIdle(header *record.Batch, data []byte) bool {
 		if err != nil {
 			return false
 		}
-		if m, _ := peek(e.Value); m != record.NoOpMessage {
+		if m, _ := record.Peek(e.Value); m != record.NoOpMessage {
 			return false
 		}
 	}
@@ -338,9 +347,19 @@ func (c *Copy) setVoters(recovered raft.Recovered) {
 		c.Voters = append(c.Voters, VoterOf(v))
 	}
 	slices.SortFunc(c.Voters, func(a, b Voter) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	if v, ok := c.voter(); ok && c.DirectoryID != "" && v.DirectoryID != "" && v.DirectoryID != c.DirectoryID {
-		c.problem(fmt.Sprintf("node %d votes with directory id %s, but this directory has %s", c.NodeID, v.DirectoryID,
-			c.DirectoryID), c.Path, "remove the old voter and add this one: kstorage quorum remove-controller, add-controller")
+}
+
+// checkDirectoryID compares the id of a formatted directory with what its log says.
+func (c *Copy) checkDirectoryID(d metaprops.Dir) {
+	_, voters := c.Recovered.Quorum()
+	if p := LostVote(d, voters); p != nil {
+		c.Problems = append(c.Problems, p)
+	}
+	if c.Image == nil {
+		return
+	}
+	if p := CopiedDisk(d, c.Image); p != nil {
+		c.Problems = append(c.Problems, p)
 	}
 }
 

@@ -5,6 +5,8 @@
 //	Scan          records of some types         one batch  is skipped or is an error, as the caller chooses with Skip
 //	Read          a node's image and positions  the image  is reported in Copy.Problems, and there is no image
 //	Salvage       the same                      the image  is reported in Copy.Problems, and left out of the image
+//	ReadOutline   what we know of a newer log   the image  is an error that says whether the file can be deleted
+//	ReadTenures   when replicas came back       one batch  is skipped
 //	ReadSnapshot  the image in one file         the image  is an error
 //	ReadBackup    a restorable image            the image  is an error
 //

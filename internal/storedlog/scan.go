@@ -1,8 +1,8 @@
 package storedlog
 
 import (
-	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"path/filepath"
@@ -45,10 +45,10 @@ func List(fsys disk.FS, dir string) (f Files, err error) {
 	return f, err
 }
 
-// snapshotEnd returns the end offset of one of Files.Snapshots.
-func snapshotEnd(path string) int64 {
-	id, _ := snapshot.ParseName(filepath.Base(path))
-	return id.EndOffset
+// baseOffset returns the offset in the name of a file: the first one of a segment, or the end of a snapshot.
+func baseOffset(path string) (offset int64) {
+	fmt.Sscanf(filepath.Base(path), "%d", &offset) // a name without one gives 0
+	return offset
 }
 
 // Skip says which failures a Scan ignores. Any other failure is its last element.
@@ -147,8 +147,11 @@ func (s *scanner) batch(b *record.Batch) bool {
 			return s.fail(err, SkipAll)
 		}
 		var r record.Record
-		switch m, _ := peek(e.Value); {
+		switch m, _ := record.Peek(e.Value); {
 		case b.Control:
+			if m, _ := record.PeekControl(e.Key, e.Value); !s.selects(m) {
+				continue
+			}
 			r, err = s.decoder.DecodeControl(e.Key, e.Value)
 		case s.selects(m) || s.Skip == SkipCorruptTail: // only decoding finds a malformed record
 			r, err = s.decoder.Decode(e.Value)
@@ -163,13 +166,3 @@ func (s *scanner) batch(b *record.Batch) bool {
 }
 
 func (s Scan) selects(m *record.Message) bool { return s.Types == nil || slices.Contains(s.Types, m) }
-
-// peek returns the type and the version of a metadata record without decoding it. The type is nil if it is unknown.
-func peek(value []byte) (m *record.Message, version uint64) {
-	key, n := binary.Uvarint(value[1:]) // a batch has no empty values
-	if n <= 0 || key != uint64(int16(key)) {
-		return nil, 0
-	}
-	version, _ = binary.Uvarint(value[1+n:])
-	return record.Lookup(int16(key)), version
-}

@@ -110,7 +110,7 @@ func LoadBackup(in io.Reader, file string) (b Backup, err error) {
 	b.Counts = map[*record.Message]int{}
 	var tooNew error // the loader accepts a newer version, but a restore would write the record in an older one
 	b.Snapshot, err = readSnapshot(in, file, func(value []byte) {
-		m, version := peek(value)
+		m, version := record.Peek(value)
 		b.Counts[m]++
 		if version > uint64(m.Latest) {
 			tooNew = fmt.Errorf("this release does not know version %d of %s", version, m.Name)

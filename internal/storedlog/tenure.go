@@ -1,9 +1,7 @@
 package storedlog
 
 import (
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -47,12 +45,11 @@ func ReadTenures(fsys disk.FS, path string, broker int32) map[TopicPartition]Ten
 		record.TopicMessage, record.RemoveTopicMessage, record.PartitionMessage, record.PartitionChangeMessage,
 	}}
 	scan.onBatch = func(b *record.Batch) { h.now = time.UnixMilli(b.Timestamp) }
-	beginsAtZero := strings.Trim(filepath.Base(files.Segments[0]), "0") == ".log"
-	if !beginsAtZero && len(files.Snapshots) > 0 {
+	if baseOffset(files.Segments[0]) > 0 && len(files.Snapshots) > 0 {
 		for r := range scan.Files(fsys, files.Snapshots[0]) {
 			h.add(r)
 		}
-		scan.From = snapshotEnd(files.Snapshots[0])
+		scan.From = baseOffset(files.Snapshots[0])
 	}
 	for r := range scan.Files(fsys, files.Segments...) {
 		h.add(r)

@@ -1,0 +1,17 @@
+package autoformat
+
+import "testing"
+
+func TestNodeWithReplicasLosesTheBrokerRole(t *testing.T) {
+	const warns = `nothing\nprocess.roles lacks broker, but node 1 still has replicas, which stay offline: a-0, b-0\. `
+	b := newUsedBroker(t, "broker,controller")
+	b.set("process.roles=controller", "listeners=C://n1:9093")
+	b.expect(b.options(), warns+".*kstorage unregister --bootstrap-controller n1:9093 --broker-only 1$")
+
+	b.set("log.dirs=$/m")
+	b.expect(b.options(), warns)
+
+	b.assign("a", b.ids[0], 2)
+	b.assign("b", b.ids[0], 2)
+	b.expect(b.options(), "nothing$")
+}
