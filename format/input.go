@@ -12,6 +12,9 @@ type Input struct {
 	Content   []byte   // of the file
 	Variables []string // NAME=VALUE; the KAFKA_* ones are settings, as in Kafka's container image
 	Overrides []string // key=value, as for Kafka's server
+	// Lenient accepts the file of a server of any supported release. Only the settings that describe the node, such as
+	// its directories and its quorum, must be usable. What Kafka 4.4 refuses in other settings causes a warning.
+	Lenient bool
 }
 
 // ParseOptions is like ReadOptions, for a node whose settings are not all in a file.

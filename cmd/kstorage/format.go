@@ -133,6 +133,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	if err != nil {
 		return err
 	}
+	in.Lenient = o.auto.On // it runs before every start, so it must pass what an older or newer server accepts
 	conf, err := s.parseConfig(in)
 	if err != nil {
 		return err

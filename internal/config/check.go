@@ -40,7 +40,7 @@ func (l *loader) identity() {
 
 func (l *loader) directories() {
 	key := l.dirsKey()
-	if !l.usable(key, "log.dirs", "metadata.log.dir", "cordoned.log.dirs") {
+	if !l.usable(key, "log.dirs", "metadata.log.dir") {
 		return
 	}
 	l.LogDirs = l.List(key)
@@ -54,7 +54,7 @@ func (l *loader) directories() {
 		return
 	}
 	l.checkSpellings(key)
-	if l.IsBroker {
+	if l.IsBroker && l.usable("cordoned.log.dirs") {
 		l.checkCordoned(key)
 	}
 }

@@ -15,9 +15,9 @@ import (
 	"kstorage/internal/problem"
 )
 
-// Config is a configuration that Kafka 4.4.0 accepts. Its fields are derived from the settings. Its typed methods
-// return a single setting, or Kafka's default if the file does not set it. It does not change after Parse. Only
-// Security and Plugin return passwords.
+// Config is a configuration that Kafka 4.4.0 accepts, unless its Input is lenient. Its fields are derived from the
+// settings. Its typed methods return a single setting, or Kafka's default if the file does not set it. It does not
+// change after Parse. Only Security and Plugin return passwords.
 type Config struct {
 	File      string // its path, or what stands in for it in messages
 	Arguments string // the options that give another command this configuration, except for secrets
@@ -74,7 +74,8 @@ func newLoader(in Input, env func(string) (string, bool)) *loader {
 		Config: &Config{
 			File: in.name(), Arguments: in.arguments(), index: map[string]int{}, values: map[string]value{},
 		},
-		failed: map[string]bool{},
+		failed:  map[string]bool{},
+		lenient: in.Lenient,
 	}
 	l.variable = env
 	if env == nil {
@@ -141,6 +142,7 @@ type loader struct {
 	problems []finding[error]
 	warnings []finding[string]
 	failed   map[string]bool // the keys without a usable value, which later checks skip
+	lenient  bool            // see Input
 }
 
 // finding is a problem or a warning about a line of the file, or about no line if that is 0.
@@ -209,6 +211,11 @@ func (l *loader) parseValue(s *setting, p property) {
 		l.values[s.name] = v
 		return
 	}
+	if older, ok := s.parseAsOlderRelease(p.resolved); ok && l.lenient {
+		l.values[s.name] = older
+		l.tolerate(p.Key, bad.What)
+		return
+	}
 	if !l.failed[p.Key] {
 		l.report(p.Key, &bad.Problem)
 	}
@@ -228,6 +235,10 @@ func (l *loader) fail(key, what, fix string) {
 
 // report completes p, which is about the value of key, with the key and its place.
 func (l *loader) report(key string, p *problem.Problem) {
+	if l.canIgnore(key) {
+		l.tolerate(key, p.What)
+		return
+	}
 	p.What, p.Fix = l.conceal(key, p.What), l.conceal(key, p.Fix)
 	if !p.Verbatim {
 		p.What = key + ": " + p.What

@@ -13,7 +13,8 @@
 // subscriptions, whose keys are in keys.go, and of servers. Node puts them on top of the file, and checks them like
 // Kafka's controllers.
 //
-// Every command checks the whole file, so a node that could be formatted can also be started.
+// The whole file is checked, so a node that could be formatted can also be started. The exception is a lenient Input,
+// for the commands that run beside a server of any release: see lenient.go.
 //
 // The differences from Kafka are marked with "Unlike Kafka" in the code:
 //   - An empty metadata.log.dir is refused, and so is one directory in two spellings.

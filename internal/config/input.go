@@ -17,6 +17,7 @@ type Input struct {
 	Content   []byte   // of the file, or the built-in configuration
 	Variables []string // NAME=VALUE; the KAFKA_* ones are settings, as in Kafka's container image
 	Overrides []string // key=value, as for Kafka's server
+	Lenient   bool     // only the settings that the tools need must be valid: see lenient.go
 }
 
 // fromOverride is the source of a property that the command line sets.

@@ -48,6 +48,8 @@ func (l *loader) resolve(env func(string) (string, bool)) {
 		}
 		if p := l.newProvider(class, "config.providers."+name+".param.", env); p != nil {
 			providers[name] = p
+		} else if l.lenient { // the problem was only a warning, so a reference must not pass for a value
+			providers[name] = failing(fmt.Errorf("config provider %q has an invalid parameter", name))
 		}
 	}
 	for i := range l.properties {
@@ -99,7 +101,12 @@ func (l *loader) newProvider(class property, params string, env func(string) (st
 	if strings.HasPrefix(class.Value, "io.strimzi.kafka.Kubernetes") {
 		unsupported = fmt.Errorf("%w; mount the resource as a volume, and read it with DirectoryConfigProvider", unsupported)
 	}
-	return func(string, string) (text, from string, ok bool, err error) { return "", "", false, unsupported }
+	return failing(unsupported)
+}
+
+// failing returns a provider that has no values.
+func failing(cause error) provider {
+	return func(string, string) (text, from string, ok bool, err error) { return "", "", false, cause }
 }
 
 // allowedPaths returns nil if all paths are allowed.
@@ -127,6 +134,8 @@ func (l *loader) allowedPaths(key string) (paths []string, ok bool) {
 // with the path between them.
 var reference = regexp.MustCompile(`\$\{([^:}]*):?([^}]*)\}`)
 
+const fixReference = "correct the reference, or what it refers to"
+
 const otherProviders = "write the value, or use " + envProviderClass + ", " + fileProviderClass + " or " +
 	directoryProviderClass
 
@@ -147,14 +156,16 @@ func (l *loader) expand(p *property, providers map[string]provider) {
 		}
 		text, from, ok, err := get(path, key)
 		switch {
-		case errors.Is(err, errNotSupported) && (l.useOf(*p) != honoured || secures(p.Key)):
+		case errors.Is(err, errNotSupported) && l.canStayUnknown(*p):
 			// Unlike Kafka: only a running node needs this value, such as a key for TLS, so it stays unknown until then.
 			l.failed[p.Key], p.missing = true, fmt.Errorf("%s: %w", match, err)
+		case err != nil && l.canIgnore(p.Key):
+			l.failed[p.Key], p.missing = true, fmt.Errorf("%s: %w", match, err)
+			l.warning(p.Key, p.missing.Error())
 		case errors.Is(err, errNotSupported):
-			l.fail(p.Key, fmt.Sprintf("%s: %s", match, err),
-				otherProviders)
+			l.fail(p.Key, fmt.Sprintf("%s: %s", match, err), otherProviders)
 		case err != nil:
-			l.fail(p.Key, fmt.Sprintf("%s: %s", match, err), "correct the reference, or what it refers to")
+			l.fail(p.Key, fmt.Sprintf("%s: %s", match, err), fixReference)
 		}
 		if !ok {
 			return match
@@ -166,6 +177,14 @@ func (l *loader) expand(p *property, providers map[string]provider) {
 		return text
 	})
 	p.from = strings.Join(sources, ", ")
+}
+
+// canStayUnknown reports whether only a running node needs the value of p.
+func (l *loader) canStayUnknown(p property) bool {
+	if l.lenient && !l.canIgnore(p.Key) {
+		return false
+	}
+	return l.useOf(p) != honoured || secures(p.Key)
 }
 
 // unresolved says why a reference is still in the value of p, or returns "" if there is none.

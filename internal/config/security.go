@@ -109,7 +109,11 @@ func (c *Config) CheckSecurity() error {
 
 func (c *Config) checkResolved(key string) error {
 	if p, _ := c.given(key); p.missing != nil {
-		return &problem.Problem{What: key + ": " + p.missing.Error(), Where: c.Source(key), Fix: otherProviders}
+		fix := otherProviders
+		if !errors.Is(p.missing, errNotSupported) {
+			fix = fixReference
+		}
+		return &problem.Problem{What: key + ": " + p.missing.Error(), Where: c.Source(key), Fix: fix}
 	}
 	return nil
 }

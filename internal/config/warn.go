@@ -44,7 +44,7 @@ func (l *loader) warn() {
 		}
 	}
 	const heartbeat, session = "broker.heartbeat.interval.ms", "broker.session.timeout.ms"
-	if l.number(heartbeat)*2 > l.number(session) {
+	if l.usable(heartbeat, session) && l.number(heartbeat)*2 > l.number(session) {
 		l.warning(l.firstSet(heartbeat, session), fmt.Sprintf(
 			"%s is more than half of %s: one late heartbeat fences the broker", l.describe(heartbeat), l.describe(session)))
 	}
