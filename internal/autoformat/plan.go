@@ -23,6 +23,8 @@ func (n *node) checkPlan(release *features.Release) (rendezvous.Settings, error)
 	if !n.bootstraps() {
 		o.Release = 0
 		o.Features = nil
+	} else if o.StaticVoters {
+		o.NoInitialControllers = false // as in bootstrap: for Kafka 4.0, the option would allow another kraft.version
 	}
 	plan, err := format.New(o)
 	if err != nil {
@@ -44,9 +46,9 @@ func (n *node) checkPlan(release *features.Release) (rendezvous.Settings, error)
 		}
 	}
 	settings := rendezvous.Settings{
-		"--add-scram":                cmp.Or(strings.Join(slices.Compact(users), ", "), "no users"),
-		levelsSetting:                strings.Join(levels, ", "),
-		"the list of initial voters": strings.Join(voters, ","),
+		"--add-scram":            cmp.Or(strings.Join(slices.Compact(users), ", "), "no users"),
+		levelsSetting:            strings.Join(levels, ", "),
+		rendezvous.VotersSetting: strings.Join(voters, ","),
 	}
 	if !n.Kstorage { // it starts from the files of any release
 		settings[releaseSetting] = release.String()

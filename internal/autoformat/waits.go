@@ -45,6 +45,7 @@ func (n *node) fixNoLeader() string {
 type survey struct {
 	states    []string        // a sentence about each peer
 	fixes     []string        // for the requests that have failed
+	alone     []string        // the peers that bootstrap a cluster by themselves
 	awaited   []string        // the peers that are not as far as this node
 	clusters  map[string]bool // the ids of those with a leader
 	silent    bool            // a peer does not respond
@@ -68,6 +69,9 @@ func surveyOf(peers []string, reports map[string]report, own rendezvous.Status) 
 		}
 		if r.Formatted || r.Kind == rendezvous.Running {
 			s.formatted = true
+		}
+		if r.BootstrapsAlone() {
+			s.alone = append(s.alone, address)
 		}
 		if r.Kind == rendezvous.Silent {
 			s.silent = true
@@ -106,6 +110,8 @@ func (r report) state() string {
 		return r.address + " runs without a leader"
 	case r.Formatted:
 		return r.address + " is formatted, but does not run"
+	case r.BootstrapsAlone():
+		return r.address + " lists only itself as an initial voter"
 	}
 	return r.address + " is empty"
 }
@@ -145,6 +151,9 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 		p.What = "a leader, because the nodes of an existing cluster use this address"
 		p.Where = strings.Join(append([]string{nameCallers(callers)}, s.states...), "; ")
 		fix = m.fixCallers(s.silent)
+	case len(s.alone) > 0:
+		p.What = "a leader, because " + s.alone[0] + " bootstraps a cluster alone"
+		fix = "start the server of that node; this node then joins its cluster"
 	case len(m.diagnosis.own) > 0:
 		fix = "if this node only joins, start the other controllers"
 	case m.Config.IsController && m.self == "" && m.required == "":

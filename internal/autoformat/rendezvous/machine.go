@@ -178,7 +178,7 @@ func (m *Machine) bootstrap(now time.Time) Step {
 	voters := []Voter{m.state.Voter}
 	for _, address := range m.cfg.Peers {
 		r := m.latest[address]
-		if r.Kind != Waiting || r.Formatted {
+		if !r.mayPropose() {
 			return Step{}
 		}
 		voters = append(voters, r.Voter)
@@ -216,7 +216,7 @@ func (m *Machine) findDisagreement() (Disagreement, bool) {
 	nodes := map[int32]string{m.state.NodeID: m.state.Address}
 	for _, address := range m.cfg.Peers {
 		r := m.latest[address]
-		if r.Kind != Waiting || r.Formatted {
+		if !r.mayPropose() {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(m.cfg.Settings)) {

@@ -121,3 +121,27 @@ func TestCallerForbidsOnlyABootstrap(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitsForAPeerThatListsOnlyItself(t *testing.T) {
+	all := Settings{VotersSetting: "a,b,c", "level": "1"}
+	for _, c := range []struct {
+		name, list string
+		want       Action
+	}{
+		{"only itself", "b", Wait},
+		{"some of the others", "a,b", Fail},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := New(Config{Peers: []string{"b", "c"}, Bootstraps: true, Settings: all}, State{Voter: voters[0]})
+			own := Settings{VotersSetting: c.list, "level": "2"}
+			m.Response("b", Status{}, Response{Kind: Waiting, Status: Status{Voter: voters[1]}, Settings: own})
+			m.Response("c", Status{}, Response{Kind: Waiting, Status: Status{Voter: voters[2]}, Settings: all})
+			expect(t, m, 0, Wait)
+			expect(t, m, time.Hour, c.want)
+			m.Response("b", Status{}, Response{}) // between its format and its start
+			expect(t, m, 2*time.Hour, c.want)
+			m.Response("b", Status{}, leaderOf("X"))
+			expect(t, m, 2*time.Hour, Join)
+		})
+	}
+}

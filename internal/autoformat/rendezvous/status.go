@@ -56,6 +56,9 @@ type Status struct {
 // Settings has the values by name that all initial voters must share. A value that only one side has is not compared.
 type Settings map[string]string
 
+// VotersSetting names the setting with a node's list of initial voters.
+const VotersSetting = "the list of initial voters"
+
 // Kind is the kind of node that responds at an address.
 type Kind int
 
@@ -74,6 +77,15 @@ type Response struct {
 	Settings  Settings // of a waiting node
 	HasLeader bool     // a running controller knows a leader
 }
+
+// BootstrapsAlone reports whether a waiting node lists only itself as an initial voter.
+func (r Response) BootstrapsAlone() bool {
+	voters, ok := r.Settings[VotersSetting]
+	return ok && r.Kind == Waiting && voters == r.Address
+}
+
+// mayPropose reports whether a peer can still take part in a bootstrap with this node.
+func (r Response) mayPropose() bool { return r.Kind == Waiting && !r.Formatted && !r.BootstrapsAlone() }
 
 // Caller is a node or a client that takes this node for a controller of its cluster.
 type Caller struct {
