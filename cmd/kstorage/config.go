@@ -14,6 +14,7 @@ type configOptions struct {
 	configFile    cli.Text
 	configFromEnv cli.Switch
 	overrides     cli.List
+	lenient       bool // no option: the command sets it, see config.Input
 }
 
 // configFlags returns --config, --config-from-env and --override. --config is required, unless --config-from-env or
@@ -55,6 +56,7 @@ func (s *session) configInput(o *configOptions) (in config.Input, err error) {
 		}
 	}
 	in.Overrides = o.overrides.Values
+	in.Lenient = o.lenient
 	return in, nil
 }
 

@@ -129,11 +129,11 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	if s.ForKafka() && !hasIDSource {
 		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", o.fromQuorum.Name)
 	}
+	o.lenient = o.auto.On // it runs before every start, so it must pass what an older or newer server accepts
 	in, err := s.configInput(&o.configOptions)
 	if err != nil {
 		return err
 	}
-	in.Lenient = o.auto.On // it runs before every start, so it must pass what an older or newer server accepts
 	conf, err := s.parseConfig(in)
 	if err != nil {
 		return err
