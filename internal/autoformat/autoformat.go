@@ -145,6 +145,9 @@ func (n *node) warn(format string, args ...any) {
 
 // runEmpty formats a node whose metadata directory is not formatted.
 func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, error) {
+	if err := n.checkImage(); err != nil {
+		return Result{}, err
+	}
 	n.required, _ = n.dirs.ClusterID()
 	if n.Format.ClusterID != nil {
 		n.required = *n.Format.ClusterID

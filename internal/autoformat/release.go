@@ -88,6 +88,19 @@ func (n *node) ignoreJar(cause error) {
 	n.warn("%s is ignored: %v", n.Installed.Jar, problem.All(cause)[0])
 }
 
+// checkImage refuses to format a node whose server would crash at the files.
+func (n *node) checkImage() error {
+	if n.Installed == nil || !n.Installed.OldImage {
+		return nil
+	}
+	return &problem.Problem{
+		What:  "the Kafka of this image is too old: " + n.Installed.Unsupported.Error(),
+		Where: n.Installed.Jar,
+		Fix: "use an image of Kafka 3.9 or newer\n" +
+			"if the server runs in another container, pass its release with --kafka-version",
+	}
+}
+
 // chooseRelease sets the release of an empty node, and returns the settings that follow from it.
 func (n *node) chooseRelease(state rendezvous.State) (rendezvous.Settings, error) {
 	isGiven := n.Format.Server != nil && n.Installed == nil

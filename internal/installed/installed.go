@@ -9,7 +9,8 @@
 //  5. the directories of the images and packages of Apache, Strimzi, Confluent and Bitnami
 //
 // Among the jars of one place it takes the oldest, because newer servers read the files of older ones. Only the first
-// place shows which server will run. A jar in any other may be left from an earlier installation.
+// place shows which server will run. A jar in any other may be left from an earlier installation. But in an image of
+// Kafka whose jars are all too old, the server is too old as well.
 //
 // The package reads nothing but an fs.FS and the given variables. A directory that it cannot read has no jar.
 package installed
@@ -19,6 +20,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -44,6 +46,8 @@ type Kafka struct {
 	Unsupported error
 	// BesideProgram is set if this program is part of the distribution.
 	BesideProgram bool
+	// OldImage is set if the machine is a container of a Kafka image, and none of the places has a supported release.
+	OldImage bool
 }
 
 // jarDirs are the directories of the jars, below the home directories of Apache's and of Confluent's distribution.
@@ -53,6 +57,11 @@ var jarDirs = []string{"libs", "share/java/kafka"}
 // and in the image of Bitnami.
 var usualHomes = []string{"/opt/kafka", "/usr", "/opt/bitnami/kafka"}
 
+// imageScripts start the server in the images of Apache, Confluent, Bitnami and Strimzi. No package has them.
+var imageScripts = []string{
+	"/etc/kafka/docker/run", "/etc/confluent/docker/run", "/opt/bitnami/scripts/kafka/run.sh", "/opt/kafka/kafka_run.sh",
+}
+
 // configDepth is how far a configuration file can be below the home directory, as in etc/kafka/kraft.
 const configDepth = 3
 
@@ -61,13 +70,31 @@ func Find(m Machine) *Kafka {
 	if k := Beside(m); k != nil {
 		return k
 	}
-	places := []func() []string{m.configHomes, m.variableHomes, m.pathHomes, func() []string { return usualHomes }}
-	for _, homes := range places {
+	for _, homes := range m.places() {
 		if k := m.oldest(homes()); k != nil {
+			k.OldImage = k.Release == nil && m.isImage() && !m.hasSupportedRelease()
 			return k
 		}
 	}
 	return nil
+}
+
+// places returns the places after the first. Each is a function, so that Find reads only those that it reaches.
+func (m Machine) places() []func() []string {
+	return []func() []string{m.configHomes, m.variableHomes, m.pathHomes, func() []string { return usualHomes }}
+}
+
+func (m Machine) isImage() bool {
+	return slices.ContainsFunc(imageScripts, func(script string) bool {
+		_, err := fs.Stat(m.Root, inRoot(m.resolve(script)))
+		return err == nil
+	})
+}
+
+func (m Machine) hasSupportedRelease() bool {
+	return slices.ContainsFunc(m.places(), func(homes func() []string) bool {
+		return slices.ContainsFunc(m.releases(homes()), func(k *Kafka) bool { return k.Release != nil })
+	})
 }
 
 // Beside is Find for the first place alone.
@@ -116,19 +143,28 @@ func (m Machine) pathHomes() []string {
 
 // oldest returns the oldest release in these home directories, or nil.
 func (m Machine) oldest(homes []string) (oldest *Kafka) {
+	for _, k := range m.releases(homes) {
+		if k.isBefore(oldest) {
+			oldest = k
+		}
+	}
+	return oldest
+}
+
+// releases returns one release for each jar in these home directories.
+func (m Machine) releases(homes []string) (all []*Kafka) {
 	for _, home := range homes {
 		for _, jarDir := range jarDirs {
 			dir := path.Join(home, jarDir)
 			entries, _ := fs.ReadDir(m.Root, inRoot(m.resolve(dir)))
 			for _, e := range entries {
-				k := kafkaOf(path.Join(dir, e.Name()))
-				if k != nil && k.isBefore(oldest) {
-					oldest = k
+				if k := kafkaOf(path.Join(dir, e.Name())); k != nil {
+					all = append(all, k)
 				}
 			}
 		}
 	}
-	return oldest
+	return all
 }
 
 // isBefore reports whether k is older than other, which may be nil.
