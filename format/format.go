@@ -64,6 +64,7 @@ type Options struct {
 	// host is empty or a wildcard, it is the name of this host.
 	ControllerListener checkpoint.Endpoint
 	Warnings           []string // about the file; New copies them to Plan.Warnings
+	OnlyStaticVoter    bool     // controller.quorum.voters has this node and no other
 
 	// ClusterID is the id of the cluster (--cluster-id), or nil if it is not known. New refuses an empty id: a program
 	// that has lost the id must not create a second cluster.
@@ -121,6 +122,7 @@ func optionsOf(conf *config.Config, err error) (Options, error) {
 		Controller:         conf.IsController,
 		LogDirs:            conf.LogDirs,
 		StaticVoters:       len(conf.QuorumVoters) > 0,
+		OnlyStaticVoter:    conf.IsController && len(conf.QuorumVoters) == 1,
 		Unstable:           conf.UnstableFeatureVersions,
 		MinInSyncReplicas:  conf.Int("min.insync.replicas"),
 		ControllerListener: checkpoint.Endpoint{Name: conf.ControllerListenerNames[0]},

@@ -40,7 +40,7 @@ func TestReadOptions(t *testing.T) {
 			Options{NodeID: 1, NodeIDFrom: "node.id (F line 4)", Controller: true, Unstable: true,
 				LogDirs: []string{"d1", "d2"}, MetadataLogDir: "d3", ControllerListener: listener, MinInSyncReplicas: 1}},
 		{"static quorum", append(controller, "controller.quorum.voters=1@c1:9093", "broker.id=1", "log.dirs=d1"),
-			Options{NodeID: 1, NodeIDFrom: "broker.id (F line 5)", Controller: true, StaticVoters: true,
+			Options{NodeID: 1, NodeIDFrom: "broker.id (F line 5)", Controller: true, StaticVoters: true, OnlyStaticVoter: true,
 				LogDirs: []string{"d1"}, ControllerListener: listener, MinInSyncReplicas: 1}},
 		{"port that is none", []string{"process.roles=controller", "controller.listener.names=CONTROLLER", "node.id=1",
 			"listeners=CONTROLLER://c1:65536", bootstrap, "log.dirs=d1"},

@@ -116,7 +116,8 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	// In the order in which Kafka's tool checks, so that the first error is the same.
 	steps := []func() error{
 		p.checkQuorum, p.checkClusterID, p.readDirectories, p.readSnapshot, p.resolveLevels, p.checkCredentials,
-		p.checkFiles, p.chooseDirectories, p.planRewrite, p.requireClusterID, p.assignIDs, p.checkLocks,
+		p.checkFiles, p.chooseDirectories, p.checkMixedQuorums, p.planRewrite, p.requireClusterID, p.assignIDs,
+		p.checkLocks,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -152,10 +153,8 @@ func (p *planner) checkQuorum() error {
 	if (o.Standalone && hasList) || (p.bootstrapsQuorum() && o.NoInitialControllers) {
 		return errors.New("only one of Standalone, InitialControllers and NoInitialControllers can be set")
 	}
-	if o.StaticVoters && (o.Standalone || o.InitialControllers != nil) {
-		return refuse(StaticQuorum, "You cannot specify controller.quorum.voters and format the node with "+
-			"--initial-controllers or --standalone. If you want to use dynamic quorum, please remove "+
-			"controller.quorum.voters and specify controller.quorum.bootstrap.servers instead.")
+	if o.StaticVoters && p.bootstrapsQuorum() && !p.mixesQuorums() {
+		return refuseStaticQuorum()
 	}
 	if o.Standalone && !o.Controller {
 		return refuse(StandaloneBroker, "You can only use --standalone on a controller.")
@@ -265,11 +264,12 @@ func (p *planner) resolveLevels() error {
 	if p.snapshot != nil {
 		levels = storedlog.Snapshot{Image: p.snapshot}.Levels()
 	}
+	staticVoters, levels := p.quorumOfLevels(levels)
 	resolved, err := features.Resolve(features.Choice{
 		Release:      o.Release,
 		Default:      defaultVersion,
 		Features:     levels,
-		StaticVoters: o.StaticVoters,
+		StaticVoters: staticVoters,
 		Unstable:     o.Unstable,
 		Server:       o.Server,
 	})
