@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kstorage/features"
+	"kstorage/internal/health"
 	"kstorage/internal/problem"
 )
 
@@ -19,22 +20,23 @@ var (
 // ExcludesKafka reports whether the levels have the metadata.version at which Apache Kafka cannot join.
 func ExcludesKafka(levels []features.Level) bool { return slices.Contains(levels, withClusterID) }
 
-// Downgrade is what kfeatures downgrade is asked to do. Its methods add the steps that a downgrade from 4.4-KIP1262
-// needs, and do nothing for any other.
+// Downgrade is what kfeatures downgrade is asked to do. Its methods add the steps that a downgrade to a release, or from
+// 4.4-KIP1262, needs.
 type Downgrade struct {
 	Levels    []features.Level
 	OfRelease bool // the levels are all those of a release, and the user has not named them one by one
 	Wait      bool
 }
 
-// Prepare returns the levels to send, also beside an error. With Wait, it first waits until the voters have registered.
+// Prepare returns the levels to send, also beside an error. With Wait, a downgrade from 4.4-KIP1262 first waits until
+// the voters have registered.
 //
-// It leaves out the levels of the release that the cluster has not reached, such as kraft.version=1 with a static
-// quorum. The cluster would refuse the whole request for them. With Wait this also holds after the downgrade, so that
-// the command can be repeated.
+// Unlike Kafka, it leaves out the levels of a release that the cluster has not reached, such as kraft.version=1 with a
+// static quorum. The cluster would refuse the whole request for them. It keeps them if the release itself is too new.
 func (d Downgrade) Prepare(ctx context.Context, c *Cluster) ([]features.Level, error) {
 	levels := slices.Clone(d.Levels)
-	if !slices.Contains(levels, withoutClusterID) {
+	mayDropClusterID := slices.Contains(levels, withoutClusterID)
+	if !d.OfRelease && !mayDropClusterID {
 		return levels, nil
 	}
 	present, err := c.Features().Describe(ctx, AnyNode)
@@ -42,12 +44,10 @@ func (d Downgrade) Prepare(ctx context.Context, c *Cluster) ([]features.Level, e
 		return levels, err
 	}
 	current := present.Finalized(features.MetadataVersionName)
-	dropsClusterID := current == withClusterID
-	isRepeated := current == withoutClusterID && d.Wait
-	if d.OfRelease && (dropsClusterID || isRepeated) {
+	if d.OfRelease && current.Includes(health.LevelOf(levels, features.MetadataVersionName)) {
 		levels = slices.DeleteFunc(levels, func(l features.Level) bool { return !present.Finalized(l.Name).Includes(l) })
 	}
-	if dropsClusterID && d.Wait {
+	if mayDropClusterID && current == withClusterID && d.Wait {
 		err = c.Features().WaitRegistered(ctx, levels)
 	}
 	return levels, err
