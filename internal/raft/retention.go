@@ -1,6 +1,9 @@
 package raft
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // Retention (KIP-630) deletes the oldest snapshot, and the log up to the next one, when they are too large or too old.
 //
@@ -28,7 +31,7 @@ const (
 // handleClean makes at most one deletion.
 func (c *Core) handleClean(in Clean) {
 	snapshots := c.log.snapshots
-	if len(snapshots) < 2 || !c.exceedsRetention(in) {
+	if len(snapshots) < 2 || !c.exceedsRetention(in, snapshots[0]) {
 		return
 	}
 	next := snapshots[1]
@@ -39,20 +42,26 @@ func (c *Core) handleClean(in Clean) {
 	case c.now-next.since >= c.cfg.MinRetentionMillis, in.LogSizeBytes > maxRetainedLogBytes, in.LowOnSpace:
 		c.emit(DeletePrefix{next.ID.EndOffset})
 		c.startLogAt(1)
-	case len(snapshots) > maxRetainedSnapshots:
+	case len(snapshots) > maxRetainedSnapshots && c.exceedsRetention(in, snapshots[2]):
+		// The oldest snapshot has to stay for now. That is no reason to delete one that Kafka would keep.
+		text := fmt.Sprintf("deleting the snapshot at offset %d for retention; an older one stays with the recent log",
+			snapshots[2].ID.EndOffset)
+		c.emit(Notice{text, None, NoError}) // emitNotice would drop some of many
 		c.emit(DeleteSnapshot{snapshots[2].ID})
 		c.log.snapshots = slices.Delete(snapshots, 2, 3)
 	}
 }
 
-func (c *Core) exceedsRetention(in Clean) bool {
+// exceedsRetention reports whether a snapshot is too old, or the log and all snapshots are too large.
+func (c *Core) exceedsRetention(in Clean, snapshot Snapshot) bool {
 	size := in.LogSizeBytes
 	for _, s := range c.log.snapshots {
 		size += s.SizeBytes
 	}
-	age := in.WallMillis - c.log.snapshots[0].LastContainedLogTime
-	return c.cfg.RetentionBytes >= 0 && size > c.cfg.RetentionBytes ||
-		c.cfg.RetentionMillis >= 0 && age > c.cfg.RetentionMillis
+	age := in.WallMillis - snapshot.LastContainedLogTime
+	tooLarge := c.cfg.RetentionBytes >= 0 && size > c.cfg.RetentionBytes
+	tooOld := c.cfg.RetentionMillis >= 0 && age > c.cfg.RetentionMillis
+	return tooLarge || tooOld
 }
 
 func (c *Core) handlePurge() {
