@@ -67,7 +67,7 @@ func protocolParts(protocol string) (encrypted, hasSASL bool) {
 func (c *Client) readTLS(get Lookup) error {
 	var errs [3]error
 	var limit uint16
-	c.tls, errs[0] = readSettings(get, &c.warnings)
+	c.tls, errs[0] = readSettings(get, clientSide, &c.warnings)
 	c.anyName, errs[1] = anyName(get)
 	limit, errs[2] = maxVersion(get)
 	if err := errors.Join(errs[:]...); err != nil {

@@ -13,6 +13,8 @@ import (
 	"kstorage/internal/textfile"
 )
 
+const javaToolOptions = "JAVA_TOOL_OPTIONS"
+
 // systemProperty is the value of a -DNAME=VALUE, and the variable that has it.
 type systemProperty struct{ value, variable string }
 
@@ -29,7 +31,7 @@ func systemProperties(get Lookup) map[string]systemProperty {
 			}
 		}
 	}
-	add("JAVA_TOOL_OPTIONS", quotedFields)
+	add(javaToolOptions, quotedFields)
 	add(KafkaOptsKey, strings.Fields)
 	return properties
 }

@@ -54,6 +54,28 @@ func TestJVMTrustStoreStays(t *testing.T) {
 	}
 }
 
+// A machine's default for all Java programs stops no client. A store that was named for Kafka does.
+func TestUndecodableJVMTrustStore(t *testing.T) {
+	garbage := filepath.Join(t.TempDir(), "garbage")
+	if err := os.WriteFile(garbage, []byte("no store"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range []string{garbage, "testdata/truststore.p12"} { // the second one lacks its password
+		option := "=-D" + trustStoreProperty + "=" + file
+		c := newClient(t, javaToolOptions+option)
+		checkProblem(t, c.Warnings(), "so the system's CAs are trusted")
+		if c.Stores().current().roots != nil {
+			t.Errorf("%s: the system's CAs are not trusted", file)
+		}
+		_, err := readSettings(properties(t, javaToolOptions+option), serverSide, new(warnings))
+		checkProblem(t, err, "cannot use "+trustStoreProperty)
+		_, err = ReadClient("SSL", "sasl.mechanism", properties(t, KafkaOptsKey+option))
+		checkProblem(t, err, "cannot use "+trustStoreProperty)
+		_, err = ReadClient("SSL", "sasl.mechanism", properties(t, javaToolOptions+option, "ssl.truststore.location="+file))
+		checkProblem(t, err, "cannot use ssl.truststore")
+	}
+}
+
 func TestIgnoredTLSProperties(t *testing.T) {
 	c := newClient(t, "KAFKA_OPTS=-Xmx1g -Da=b -Dcom.sun.net.ssl.checkRevocation=true")
 	checkProblem(t, c.Warnings(), "-Dcom.sun.net.ssl.checkRevocation has no effect")

@@ -33,18 +33,27 @@ type certificates struct {
 	keys        []tls.Certificate // the preferred one, then those for peers that do not accept it
 }
 
-func openStores(get Lookup, w *warnings) (*Stores, error) {
+func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 	s := &Stores{get: get}
 	s.allowDNChanges, s.allowSANChanges = isTrue(get, "ssl.allow.dn.changes"), isTrue(get, "ssl.allow.san.changes")
 	s.keys.path, _, _ = get("ssl.keystore.location")
 	s.trust.path, _, _ = get("ssl.truststore.location")
+	var ofJVM systemProperty
 	if inline, _, _ := get("ssl.truststore.certificates"); s.trust.path == "" && inline == "" {
-		s.trust.path = systemProperties(get)[trustStoreProperty].value
+		ofJVM = systemProperties(get)[trustStoreProperty]
+		s.trust.path = ofJVM.value
 	}
 	// The files are checked before they are read, so a change in between causes a reload later.
 	s.trust.changed()
 	s.keys.changed()
 	roots, trustErr := trustStore(get, w)
+	// That variable is often set for all Java programs of a machine, so its store must not stop a client that did not
+	// ask for it. A listener gets no such fallback, because it would then accept the clients of every public CA.
+	isOptional := of == clientSide && ofJVM.variable == javaToolOptions
+	if unusable, ok := errors.AsType[*problem.Problem](trustErr); ok && isOptional {
+		w.add(unusable.What+", so the system's CAs are trusted", unusable.Where, unusable.Fix)
+		trustErr = nil
+	}
 	keys, keysErr := keyStore(get, w)
 	s.newest = certificates{roots: roots}.withKeys(keys)
 	return s, errors.Join(trustErr, keysErr)

@@ -55,7 +55,7 @@ func ReadServer(protocol string, get Lookup, users Users) (*Server, error) {
 
 func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	var errs [6]error
-	s.tls, errs[0] = readSettings(get, &s.warnings)
+	s.tls, errs[0] = readSettings(get, serverSide, &s.warnings)
 	s.clientAuth, errs[1] = clientAuth(get)
 	if s.rules, errs[2] = readRules(get); hasSASL || s.clientAuth == tls.NoClientCert && errs[1] == nil {
 		s.warnings, errs[2] = append(s.warnings, errs[2]), nil // the listener takes no principal from a certificate

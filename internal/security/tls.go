@@ -18,13 +18,21 @@ type settings struct {
 	ciphers  []uint16 // of TLS 1.2; nil: Go's
 }
 
+// side is an end of a connection.
+type side int
+
+const (
+	clientSide side = iota
+	serverSide
+)
+
 // readSettings reads the settings and the stores that they name. Errors are *problem.Problem, joined if there are
 // several.
-func readSettings(get Lookup, w *warnings) (*settings, error) {
+func readSettings(get Lookup, of side, w *warnings) (*settings, error) {
 	s := &settings{}
 	var errs [3]error
 	checkTLSProperties(get, w)
-	s.Stores, errs[0] = openStores(get, w)
+	s.Stores, errs[0] = openStores(get, of, w)
 	if errs[1] = s.readVersions(get, w); errs[1] == nil {
 		errs[2] = s.readCiphers(get, w)
 	}

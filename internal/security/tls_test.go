@@ -32,7 +32,7 @@ func TestVersionsAndSuites(t *testing.T) {
 		"of the other version": {"TLSv1.3", old, 0, 0, nil, "no supported suite"},
 	} {
 		get := properties(t, "ssl.enabled.protocols="+test.versions, "ssl.cipher.suites="+test.suites)
-		s, err := readSettings(get, new(warnings))
+		s, err := readSettings(get, serverSide, new(warnings))
 		if test.err != "" {
 			checkProblem(t, err, test.err)
 		} else if err != nil || s.min != test.min || s.max != test.max || !slices.Equal(s.ciphers, test.ciphers) {
