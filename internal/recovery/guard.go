@@ -134,13 +134,27 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.P
 	case len(unconfirmed) > 0:
 		problems = append(problems, newProblem("voters "+idList(unconfirmed)+" were not checked, and may still be running",
 			strings.Join(reasons, "; "),
-			fixConfirm+"then pass "+o.stoppedOption(unconfirmed...)))
+			s.fixUnconfirmed(unconfirmed, o)))
 	case !votersKnown && !o.declaresStopped(o.self()):
 		problems = append(problems, newProblem("the other voters were not checked, and may still be running",
 			"no copy names the voters of this static quorum",
 			fixConfirm+"then confirm that with this node's id: "+o.stoppedOption(o.self())))
 	}
 	return unchecked, problems
+}
+
+// fixUnconfirmed also names the option for combined nodes. The next run would ask for it, after a long wait.
+func (s *Survey) fixUnconfirmed(voters []int32, o Options) string {
+	fix := fixConfirm + "then pass " + o.stoppedOption(voters...)
+	image := s.furthest().Image
+	if image == nil {
+		return fix
+	}
+	if brokers := registered(voters, image); len(brokers) > 0 {
+		fix += "\nonly if all disks of " + problem.Named("broker", brokers) + " are lost, also pass " +
+			o.lostDisksOption(brokers...)
+	}
+	return fix
 }
 
 // respondsError refuses a recovery because of a controller that accepts connections at an address.
