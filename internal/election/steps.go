@@ -94,13 +94,15 @@ func (p Plan) startSteps(in Invocation) []Step {
 		return nil
 	}
 	down := p.Brokers()
-	steps := []Step{{Text: fmt.Sprintf("Start %s, and run this command again. A replica that is down may have the "+
-		"longest log of %s. If format --auto holds a broker, add the --lost-disks list that it prints instead.",
-		problem.Named("broker", down), p.counted())}}
-
 	// A broker with a list of lost partitions is known to have others.
 	mayBeLost := slices.DeleteFunc(slices.Clone(down), in.Lost.namesPartitionsOf)
-	if len(mayBeLost) < len(down) {
+	start := fmt.Sprintf("Start %s, and run this command again. A replica that is down may have the longest log of %s.",
+		problem.Named("broker", down), p.counted())
+	if len(mayBeLost) > 0 {
+		start += " If format --auto holds a broker, add the --lost-disks list that it prints instead."
+	}
+	steps := []Step{{Text: start}}
+	if held := len(down) - len(mayBeLost); held > 1 {
 		steps = append(steps, Step{Text: "If the held brokers wait for each other, copy the directory of each of these " +
 			"partitions to the broker that has lost it, while both are stopped."})
 	}
