@@ -11,16 +11,6 @@ import (
 	"kstorage/metaprops"
 )
 
-// electAsAdvised runs the elections that a waiting `format --auto` prints next.
-func electAsAdvised(t *testing.T, s *server, partitions int) {
-	t.Helper()
-	const tool = "kafka-leader-election.sh "
-	for range partitions {
-		_, args, _ := strings.Cut(s.wait(t, tool), tool)
-		retryKafkaTool(t, electionTool, strings.Fields(args)...)
-	}
-}
-
 // TestAutoDroppedDisk takes the disk of the last replica in sync out of log.dirs. The broker keeps its metadata log.
 func TestAutoDroppedDisk(t *testing.T) {
 	t.Parallel()
@@ -45,7 +35,7 @@ func TestAutoDroppedDisk(t *testing.T) {
 	startAll(t, line, other)
 	s := line.start(t, last)
 	s.wait(t, "^Waiting for other leaders: the empty broker 2 .*: orders-[01]$")
-	electAsAdvised(t, s, 1)
+	electAsAdvised(t, s)
 	s.wait(t, "^WARNING: the cluster knows broker 2 with another disk")
 	s.wait(t, started)
 	c.waitPartitions(t, "all replicas in sync", partition.inSync)

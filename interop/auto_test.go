@@ -232,7 +232,7 @@ func TestAutoKeepsOtherReplicas(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(last.metadata, metaprops.FileName)); err == nil {
 				t.Fatal("the empty broker is formatted")
 			}
-			electAsAdvised(t, s, 2)
+			electAsAdvised(t, s)
 			s.wait(t, started)
 			c.waitPartitions(t, "all replicas in sync", partition.inSync)
 			checkRecords(t, last, "orders", 2)

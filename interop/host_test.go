@@ -37,6 +37,7 @@ const (
 	groupsTool       = "org.apache.kafka.tools.GroupsCommand"
 	consumerTool     = "org.apache.kafka.tools.consumer.ConsoleConsumer"
 	electionTool     = "org.apache.kafka.tools.LeaderElectionCommand"
+	offsetsTool      = "org.apache.kafka.tools.GetOffsetShell"
 	keyTool          = "sun.security.tools.keytool.Main"
 	toolLimit        = 3 * time.Minute // the tools give up earlier
 	maxToolTextBytes = 64 << 20
