@@ -24,6 +24,7 @@ const (
 	optionAllowDowntime        = "allow-downtime"
 	optionAuto                 = "auto"
 	optionCanStop              = "can-stop"
+	optionBrokerOnly           = "broker-only"
 	optionConfig               = "config"
 	optionConfigFromEnv        = "config-from-env"
 	optionDirectoryID          = "controller-directory-id"
@@ -103,6 +104,7 @@ Example:
 			{optionFromQuorum, optionRestore},
 			{cli.BootstrapServer, cli.BootstrapController},
 			{optionStatus, optionReplication},
+			{optionForce, optionBrokerOnly},
 		},
 		EmptyCounts: []string{cli.ClusterID, optionDirectoryID},
 		ArgumentsOnly: map[string][]string{
@@ -113,7 +115,7 @@ Example:
 			"format":     {optionAcceptLostReplicas},
 			"quorum":     {optionReplace},
 			"status":     {optionCanStop, optionAllowDowntime, optionPlanElections, optionLostDisks},
-			"unregister": {optionForce},
+			"unregister": {optionForce, optionBrokerOnly},
 		},
 		Bare:    map[string]string{"start": optionConfig},
 		Logging: []string{"start"},

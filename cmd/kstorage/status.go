@@ -169,6 +169,7 @@ func (s *session) status(ctx context.Context, o *statusOptions) error {
 	if verdict.Status == nil {
 		return err
 	}
+	s.warnOfFormerBrokers(verdict.Status, &o.clusterOptions)
 	text := s.healthText(verdict.Status)
 	if verdict.Offline == nil {
 		return s.printVerdict(verdict, nil, text+o.partitionsHint(verdict.Status), err)

@@ -3,18 +3,21 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
 	"kstorage/internal/client"
+	"kstorage/internal/health"
 )
 
 // unregisterOptions are the options of unregister.
 type unregisterOptions struct {
 	clusterOptions
-	force  cli.Switch
-	dryRun cli.Switch
+	force      cli.Switch
+	brokerOnly cli.Switch
+	dryRun     cli.Switch
 }
 
 func (s *session) unregisterCommand() *urfave.Command {
@@ -22,10 +25,13 @@ func (s *session) unregisterCommand() *urfave.Command {
 	return &urfave.Command{
 		Name: "unregister", Category: own, Args: true,
 		Usage:     "Remove the registration of a broker or controller that is gone.",
-		UsageText: "kstorage unregister --bootstrap-controller ADDRESSES [--force] ID",
+		UsageText: "kstorage unregister --bootstrap-controller ADDRESSES [--force | --broker-only] ID",
 		Flags: append(s.clusterFlags(&o.clusterOptions),
 			s.Switch(&o.force, urfave.BoolFlag{Name: optionForce,
 				Usage: "Unregister a broker even if it still has replicas."}),
+			s.Switch(&o.brokerOnly, urfave.BoolFlag{Name: optionBrokerOnly,
+				Usage: "Unregister only the broker of a combined node that has given up the broker role. Its " +
+					"controller may run, and may be a voter."}),
 			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
 				Usage: "Make all checks, but change nothing."}),
 			s.TimeoutFlag(&o.ClusterOptions),
@@ -33,6 +39,8 @@ func (s *session) unregisterCommand() *urfave.Command {
 		Description: `A node that is gone stays registered, and blocks every upgrade to a feature level that
 it does not support. The command refuses to unregister a voter, or a node that is up. If a broker has just
 stopped, the command waits until it is fenced.
+
+With --broker-only, the broker must have no replicas and stay fenced, and its port must refuse connections.
 
 If the leader is a Kafka controller, unregistering a controller needs metadata.version 4.4-IV2 or newer.
 
@@ -65,7 +73,13 @@ func (s *session) unregister(ctx context.Context, o *unregisterOptions, args []s
 	}
 	defer cluster.Close()
 	dryRun := o.dryRun.On
-	done, err := cluster.Registrations().Unregister(ctx, id, o.force.On, dryRun, s.Warn)
+	var done health.Registrations
+	if o.brokerOnly.On {
+		err = cluster.Registrations().UnregisterBrokerOnly(ctx, id, dryRun, s.Warn)
+		done.Broker = err == nil
+	} else {
+		done, err = cluster.Registrations().Unregister(ctx, id, o.force.On, dryRun, s.Warn)
+	}
 	if !done.Broker && !done.Controller {
 		return err
 	}
@@ -84,4 +98,12 @@ func (s *session) unregister(ctx context.Context, o *unregisterOptions, args []s
 		Controller: done.Controller,
 	}
 	return errors.Join(s.Result(document, text), err)
+}
+
+// warnOfFormerBrokers names the way out for the fenced brokers of a status that will never come back.
+func (s *session) warnOfFormerBrokers(status *health.Status, o *clusterOptions) {
+	for _, id := range status.FormerBrokers {
+		s.Warn(fmt.Sprintf("node %d runs as a controller, and its broker is fenced and has no replicas. "+
+			"If it has given up the broker role, run: %s", id, health.BrokerOnlyCommand(o.connection(), id)))
+	}
 }

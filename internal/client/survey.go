@@ -25,6 +25,8 @@ type Survey struct {
 
 	Stopping   *int32 // read min.insync.replicas of the topics on this node
 	ExpectGone *int32 // watch this node for all of health.WatchTime, unless it is up
+	// FormerBroker, with Settings, is a node whose broker should be gone: connect to its ports, and ask for its roles.
+	FormerBroker *int32
 
 	// Pending, if set, makes Run wait up to the timeout: for a leader, and for a view for which it returns "".
 	Pending func(*health.View) string
@@ -196,6 +198,9 @@ func (s *surveyor) addDetails(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+	if s.FormerBroker != nil {
+		s.probeBroker(ctx, s.view.Node(*s.FormerBroker))
 	}
 	if s.Settings {
 		outdated := s.askNodes(ctx)

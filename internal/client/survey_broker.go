@@ -153,6 +153,7 @@ func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
 	}
 	for _, m := range (Node{cluster: r}).members() {
 		s.view.Node(m.ID).BrokerAddress = evidence.Of(m.Address)
+		s.view.Node(m.ID).BrokerListeners = []string{m.Address}
 		s.addresses[m.ID] = []string{m.Address}
 	}
 	s.view.HasFencedBrokers = evidence.Is(r.Version >= 2) // KIP-1073

@@ -100,9 +100,11 @@ func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[in
 	n.ShuttingDown = evidence.Is(b.InControlledShutdown)
 	n.DynamicMinISR = dynamicMinISR
 	n.Support(b.Features)
-	if len(b.Endpoints) > 0 {
-		first := b.Endpoints[0]
-		n.BrokerAddress = evidence.Of(net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port))))
+	for _, e := range b.Endpoints {
+		n.BrokerListeners = append(n.BrokerListeners, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+	}
+	if len(n.BrokerListeners) > 0 {
+		n.BrokerAddress = evidence.Of(n.BrokerListeners[0])
 	}
 	switch {
 	case s.AsksBrokers: // the controller of a combined node responds even if its broker does not

@@ -57,11 +57,12 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 	for i, r := range reports {
 		n := v.Node(ids[i])
 		isOutdated := s.addRanges(n, r)
-		if isOutdated {
-			outdated = append(outdated, n.ID)
-		}
 		n.AppliesMetadata = r.appliesMetadata
 		s.addSettings(n, r)
+		neverRenews := n.Broker.IsYes() && n.HasBrokerRole.IsNo()
+		if isOutdated && !neverRenews {
+			outdated = append(outdated, n.ID)
+		}
 	}
 	if s.AsksBrokers {
 		s.addResponses(ids, reports)
@@ -77,7 +78,8 @@ func (s *surveyor) needs(n *health.Node) bool {
 
 func (s *surveyor) needsSettings(id int32) bool {
 	mayJoin := s.Pending != nil && !s.view.Votes(id)
-	return s.Stopping != nil || s.Upgrade || mayJoin
+	asksRoles := s.FormerBroker != nil && *s.FormerBroker == id
+	return s.Stopping != nil || s.Upgrade || mayJoin || asksRoles
 }
 
 // addRanges keeps the ranges of a registration, because the leader decides by those. It reports whether the node runs a
@@ -201,6 +203,9 @@ func (s *surveyor) addSettings(n *health.Node, r nodeReport) {
 		if c.Value != nil {
 			values[c.Name] = strings.TrimSpace(*c.Value)
 		}
+	}
+	if roles := values[rolesKey]; roles != "" {
+		n.HasBrokerRole = evidence.Is(strings.Contains(roles, "broker"))
 	}
 	fileMinISR, fileKnown := minISRFrom(all, kmsg.ConfigSourceStaticBrokerConfig).Get()
 	if values[minISRKey] == "" || !fileKnown {

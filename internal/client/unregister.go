@@ -22,7 +22,12 @@ func (r Registrations) Unregister(
 	ctx context.Context, id int32, force, dryRun bool, warn func(string),
 ) (done health.Registrations, err error) {
 	t := task{doing: fmt.Sprintf("unregister node %d", id)}
-	v, err := r.awaitGone(ctx, t, id, force)
+	var has health.Registrations
+	survey := Survey{Doing: t.doing, Partitions: true, ExpectGone: &id}
+	v, refusal, err := r.awaitVerdict(ctx, survey, func(v *health.View) (refusal *problem.Problem) {
+		has, refusal = health.CanUnregister(v, id, force)
+		return refusal
+	})
 	if err != nil {
 		return done, err
 	}
@@ -32,7 +37,6 @@ func (r Registrations) Unregister(
 	if force && v.Partitions.IsUnknown() {
 		warn(v.Partitions.Reason())
 	}
-	has, refusal := health.CanUnregister(v, id, force)
 	seen := v.Node(id)
 	mayBeBroker := has.Broker && seen.Broker.IsUnknown()
 	mayBeController := has.Controller && seen.Controller.IsUnknown()
@@ -67,24 +71,31 @@ func (r Registrations) Unregister(
 	return done, nil
 }
 
-// awaitGone returns the view for health.CanUnregister. It waits for a broker to be fenced.
-func (r Registrations) awaitGone(ctx context.Context, t task, id int32, force bool) (*health.View, error) {
+// unregisterJudge returns why a registration must stay, or nil.
+type unregisterJudge func(*health.View) *problem.Problem
+
+// awaitVerdict returns a view and the verdict on it. It waits while the verdict is health.ErrTooEarly, as for a broker
+// that is not fenced yet.
+func (r Registrations) awaitVerdict(
+	ctx context.Context, survey Survey, judge unregisterJudge,
+) (v *health.View, refusal *problem.Problem, err error) {
 	tooEarly := func(v *health.View) string {
-		_, refusal := health.CanUnregister(v, id, force)
+		refusal = judge(v)
 		if refusal != nil && errors.Is(refusal, health.ErrTooEarly) {
 			return refusal.Where
 		}
 		return ""
 	}
-	survey := Survey{Doing: t.doing, Partitions: true, ExpectGone: &id}
-	v, _, err := survey.Run(ctx, r.cluster)
-	if err != nil || tooEarly(v) == "" {
-		return v, err
-	}
-	survey.Pending = tooEarly
 	v, _, err = survey.Run(ctx, r.cluster)
-	setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
-	return v, err
+	if err != nil {
+		return nil, nil, err
+	}
+	if tooEarly(v) != "" {
+		survey.Pending = tooEarly
+		v, _, err = survey.Run(ctx, r.cluster)
+		setFix(err, "check that the broker has stopped; to wait longer, pass --timeout")
+	}
+	return v, refusal, err
 }
 
 func (r Registrations) unregisterBroker(ctx context.Context, id int32) error {

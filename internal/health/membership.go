@@ -114,10 +114,10 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 	registered := n.Broker.IsYes() || n.Controller.IsYes()
 	switch {
 	case v.Watch.IsUp(id):
-		return refuse(ErrInvalidChange, "it is up", "stop it first")
+		return refuse(ErrInvalidChange, "it is up", v.brokerOnlyHint(n)+"stop it first")
 	case v.Votes(id):
 		return refuse(ErrInvalidChange, "it is a voter",
-			fmt.Sprintf("remove it first: kstorage quorum remove-controller --controller-id %d", id))
+			v.brokerOnlyHint(n)+fmt.Sprintf("remove it first: kstorage quorum remove-controller --controller-id %d", id))
 	case v.HasAllRegistrations.IsYes() && !registered:
 		return refuse(ErrInvalidChange, "it is not registered", "kfeatures plan lists the registered nodes")
 	}

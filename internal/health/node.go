@@ -14,12 +14,16 @@ type Node struct {
 	ID              int32
 	Broker          evidence.Fact // it is registered as a broker
 	Controller      evidence.Fact // it is registered as a controller
+	HasBrokerRole   evidence.Fact // its running process has reported that role
 	Unfenced        evidence.Fact // no for a fenced broker, and for a node that is no broker
 	ShuttingDown    evidence.Fact // it is in controlled shutdown
 	Responds        evidence.Fact // its broker responds; unknown if this client reaches no broker at all
 	AppliesMetadata evidence.Fact // its broker has applied all that was committed when the command began
 
 	ControllerAddress, BrokerAddress evidence.Value[string] // from its registrations
+
+	BrokerListeners []string // all addresses of its broker that the client has seen
+	BrokerProbes    []Probe  // of these addresses; only for CanUnregisterBroker
 
 	Ranges evidence.Value[[]features.Range]         // the feature levels that it supports
 	Newest evidence.Value[features.MetadataVersion] // its highest metadata.version, which may be unstable

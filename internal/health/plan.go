@@ -112,7 +112,7 @@ func (p Planner) Release(t *Target) *Plan {
 		}
 	}
 	if len(plan.Blockers) == 0 && !t.Accepted {
-		plan.Blockers = append(plan.Blockers, refusal(t))
+		plan.Blockers = append(plan.Blockers, p.refusal(t))
 	}
 	if len(plan.Blockers) == 0 && slices.ContainsFunc(t.Levels, p.Raises) {
 		plan.Levels = t.Levels
@@ -125,7 +125,7 @@ func (p Planner) Latest(targets []*Target) *Plan {
 	target, newer := p.choose(targets)
 	plan := p.newPlan(target)
 	if target.Failure != "" {
-		plan.Blockers = append(plan.Blockers, refusal(target))
+		plan.Blockers = append(plan.Blockers, p.refusal(target))
 	}
 	if len(plan.Blockers) == 0 {
 		plan.Levels = target.Levels
@@ -165,7 +165,7 @@ func (p Planner) explainNewer(plan *Plan, newer []*Target) {
 	}
 	for _, t := range slices.Backward(newer) {
 		if p.Supports(t) { // the leader has refused it for a reason that the view does not show
-			plan.Blockers = append(plan.Blockers, refusal(t))
+			plan.Blockers = append(plan.Blockers, p.refusal(t))
 			break
 		}
 	}
@@ -186,16 +186,22 @@ func (v *View) anyMemberRuns(version features.MetadataVersion) bool {
 }
 
 // refusal explains why the leader has not accepted the validate-only request of a target.
-func refusal(t *Target) *problem.Problem {
+func (p Planner) refusal(t *Target) *problem.Problem {
 	if t.Failure != "" {
 		return &problem.Problem{
 			What: fmt.Sprintf("the cluster has not validated the upgrade to %v: %s", t.Version, t.Failure),
 			Fix:  "a validate-only request needs a leader, and the ALTER permission on the cluster",
 		}
 	}
+	fix := "if that reason names a node, start or upgrade the node; then try again"
+	for _, n := range p.sortedNodes() {
+		if p.mayBeFormerBroker(n) {
+			fix += "\n" + p.formerBrokerFix(n)
+		}
+	}
 	return &problem.Problem{
 		What: fmt.Sprintf("the cluster has not accepted the upgrade to %v: %s", t.Version, t.Refusal),
-		Fix:  "if that reason names a node, start or upgrade the node; then try again",
+		Fix:  fix,
 	}
 }
 
@@ -236,7 +242,7 @@ func (v *View) planNode(n *Node) PlanNode {
 	if n.Broker.IsYes() {
 		roles = append(roles, "broker")
 	}
-	if n.Controller.IsYes() || v.Votes(n.ID) {
+	if v.isController(n) {
 		roles = append(roles, "controller")
 	}
 	return PlanNode{NodeID: n.ID, Roles: roles, Up: v.Watch.IsUp(n.ID), Release: n.release()}
@@ -296,6 +302,12 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 		// The leader checks the registrations and itself. It does not check a voter without a registration.
 		unchecked := p.Votes(n.ID) && n.ID != p.leader().ID && n.Newest.IsUnknown()
 		switch {
+		case hasUnsupported && p.mayBeFormerBroker(n) && n.HasBrokerRole.IsNo():
+			all = append(all, &problem.Problem{
+				What: fmt.Sprintf("node %d has given up the broker role, and its old registration does not support %v",
+					n.ID, unsupported),
+				Fix: BrokerOnlyCommand(p.Connection, n.ID),
+			})
 		case hasUnsupported:
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("node %d does not support %v: its newest release is %s",
@@ -355,6 +367,9 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 	fix := fmt.Sprintf("run it with Kafka %s or newer", version.Release())
 	if version == features.KIP1262 || n.isKstorage() {
 		fix = "run it with a release of kstorage that supports this level"
+	}
+	if p.mayBeFormerBroker(n) {
+		return p.formerBrokerFix(n) + "\notherwise " + fix
 	}
 	if p.Watch.IsUp(n.ID) {
 		return fix

@@ -31,6 +31,7 @@ type Status struct {
 	Features      []features.Level `json:"features"`
 	Partitions    *PartitionStatus `json:"partitions,omitempty"`
 	Warnings      []string         `json:"-"`
+	FormerBrokers []int32          `json:"-"` // fenced brokers that may have given up that role
 
 	// These are set by AddCensus.
 	Controllers []ControllerStatus `json:"controllers"`
@@ -121,6 +122,7 @@ func NewStatus(v *View, r Requirements) *Status {
 	faults = append(faults, v.brokerFaults(r)...)
 	if r.Partitions {
 		faults = append(faults, s.addPartitions(v)...)
+		s.FormerBrokers = v.formerBrokers()
 	}
 	s.Healthy = len(faults) == 0
 	if s.Healthy {
