@@ -37,7 +37,7 @@ spec:
            labelSelector: {matchLabels: {app: controller}}}
       containers:
         - name: controller
-          image: kstorage:0.5.0
+          image: kstorage:0.6.0
           imagePullPolicy: IfNotPresent
           args: [start, --auto, --config-from-env, --metrics-listen, ":9404"]
           env:
@@ -112,7 +112,7 @@ spec:
            labelSelector: {matchLabels: {app: broker}}}
       initContainers:
         - name: format
-          image: kstorage:0.5.0
+          image: kstorage:0.6.0
           imagePullPolicy: IfNotPresent
           args: [format, --auto, --timeout, 1h, --config-from-env, --write-config, /config/server.properties]
           env:

@@ -39,6 +39,13 @@ func TestReleasedMarkers(t *testing.T) {
 	})
 }
 
+// TestReleasedAcceptance checks that the --accept-lost-replicas of earlier releases still lets a broker start.
+func TestReleasedAcceptance(t *testing.T) {
+	forEachReleased(t, "kept/auto-format.accepted", func(t *testing.T, kept string) {
+		runReleased(t, filepath.Dir(kept), "accepted")
+	})
+}
+
 // TestReleasedInterruptedAuto finishes the bootstraps in which the `format --auto` of earlier releases was killed.
 func TestReleasedInterruptedAuto(t *testing.T) {
 	forEachReleased(t, "finished", func(t *testing.T, dir string) { runReleased(t, dir, "auto", lockRecordedAddresses) })
