@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/disk"
 	"kstorage/internal/evidence"
 	"kstorage/internal/kafkaid"
+	"kstorage/internal/metadata"
 	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
@@ -103,26 +104,28 @@ func (d directories) withoutStaleLines(
 	return d
 }
 
-// isStale reports whether a directory's line for a missing replica is of an earlier replica with that name. It compares
-// times, because an earlier deletion alone does not show which of the two replicas the line is of. tenure is zero if
-// the log shows no earlier replica.
+// isStale reports whether a directory's line for a missing replica is of one that the broker has deleted itself. It
+// compares times, because an earlier deletion alone does not show which of the two replicas the line is of.
 func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure storedlog.Tenure) bool {
 	held, _ := c.held.Get()
-	if held.written.Before(tenure.Assigned) {
-		// A broker that gets a replica back joins the ISR only after it has created the replica.
-		hasCaughtUp := tenure.Reassigned && r.ISR.Contains(broker)
-		return !hasCaughtUp
-	}
-	// The line may be newer than the assignment, because a broker acts on a record some time after it has stored it.
-	// After a power failure, the log may also lack the record of the deletion.
-	recoveryPoints, known := c.recoveryPoints.Get()
-	assignedTo := r.Directory(broker)
-	hasMoved := !kafkaid.Reserved(assignedTo) && assignedTo != uuid.UUID(dir.Properties.DirectoryID)
-	if !known || hasMoved {
+	mayBeHere := func(id uuid.UUID) bool { return kafkaid.Reserved(id) || id == uuid.UUID(dir.Properties.DirectoryID) }
+	switch {
+	case held.written.Before(tenure.Assigned):
+		// After a reassignment the line is still of this topic, so it counts once the broker is in sync again.
+		return !tenure.Reassigned || !tenure.CaughtUp
+	case c.hasDeletedSince(r.name()):
+		// A broker acts on a record some time after it has stored it, and a power failure may take the record from the
+		// log. But a move to another disk looks like a deletion too.
+		return mayBeHere(r.Directory(broker)) && tenure.Reported.Before(held.written)
+	case tenure.Assigned.IsZero() || tenure.WasCreated() || !mayBeHere(tenure.OldDirectory):
 		return false
 	}
-	stillDeleting := recoveryPoints.written.Before(tenure.Removed) && c.hasRenamed(r.name(), "-delete")
-	return c.hasDeletedSince(r.name()) || stillDeleting
+	// The broker may have stopped within the deletion: it renames the replica, and then rewrites the recovery points.
+	recoveryPoints, known := c.recoveryPoints.Get()
+	creationWouldShow := tenure.Reassigned || r.Directory(broker) == metadata.UnassignedDirectory
+	stillListed := creationWouldShow && recoveryPoints.partitions[r.name()]
+	notRewritten := stillListed || recoveryPoints.written.Before(tenure.Removed)
+	return known && notRewritten && c.hasRenamed(r.name(), "-delete")
 }
 
 // hasDeletedSince reports whether the broker has removed a partition from the directory after it wrote

@@ -110,6 +110,12 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 			l.highWatermarks(21)
 			l.rename()
 		}, passes},
+		{"the broker lags behind several deletions, and stops within this one", func(l *timeline) {
+			l.awayAndBack()
+			l.highWatermarks(21)
+			l.recoveryPoints(22, withB)
+			l.rename()
+		}, passes},
 		{"a power failure takes the deletion from the log", func(l *timeline) {
 			l.highWatermarks(9)
 			l.recoveryPoints(10, withoutB)
@@ -155,8 +161,22 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 		{"created again, and then a clean shutdown", func(l *timeline) {
 			l.recreate()
 			l.rename()
+			l.change(21, l.ids[1], nil, 1, 2)
 			l.highWatermarks(21)
 			l.recoveryPoints(22, withB)
+		}, lost},
+		{"created again after a move, whose source is still there", func(l *timeline) {
+			l.change(4, l.ids[0], nil, 1, 2)
+			l.rename()
+			l.recoveryPoints(5, withoutB)
+			l.recreate()
+			l.highWatermarks(21)
+		}, lost},
+		{"moved to another disk after the checkpoint, and about to move back", func(l *timeline) {
+			l.change(8, l.ids[0], nil, 1, 2)
+			l.highWatermarks(9)
+			l.recoveryPoints(10, withoutB)
+			l.change(11, l.ids[1], nil, 1, 2)
 		}, lost},
 		{"moved to another disk after the checkpoint", func(l *timeline) {
 			l.highWatermarks(9)
