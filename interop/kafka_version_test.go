@@ -40,8 +40,9 @@ func releaseOf(t *testing.T, version string) (*release, string) {
 		t.Fatal(err)
 	}
 	r := newRelease(version, jars)
-	if strings.HasPrefix(version, "3.") {
-		r.jars = withoutLog4j1(t, jars)
+	r.jars, err = kafkajars.ClassPath(jars)
+	if err != nil {
+		t.Fatal(err)
 	}
 	shared, _ := olderReleases.LoadOrStore(version, r)
 	return shared.(*release), jars
@@ -78,23 +79,6 @@ func inDistribution(t *testing.T, jars string) formatter {
 		t.Helper()
 		return runCommand(t, tool, n.dir(), nil, append([]string{command, "-c", n.config}, args...)...)
 	}}
-}
-
-// withoutLog4j1 returns a class path with which Kafka 3.9 logs as newer versions do. It leaves out only the binding of
-// slf4j to Log4j 1, because Kafka 3.9 itself needs Log4j 1 for its log levels.
-func withoutLog4j1(t *testing.T, jars string) string {
-	t.Helper()
-	entries, err := os.ReadDir(jars)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var paths []string
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), "slf4j-reload4j") {
-			paths = append(paths, filepath.Join(jars, e.Name()))
-		}
-	}
-	return strings.Join(paths, string(filepath.ListSeparator))
 }
 
 // TestKafkaVersion formats for servers of older releases and starts them. Then it starts servers of 4.4 on the same
