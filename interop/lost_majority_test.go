@@ -210,7 +210,7 @@ func (c *outage) recover(t *testing.T) (refusals string) {
 	}
 	r := c.shell(t, plan+confirmation, source)
 	steps := printedStep.FindAllStringSubmatch(r.stdout, -1)
-	if r.exit != 0 || len(steps) == 0 || !strings.Contains(steps[len(steps)-1][2], "--voters 3 --wait") {
+	if r.exit != 0 || len(steps) == 0 || !strings.Contains(steps[len(steps)-1][2], "--partitions --wait") {
 		t.Fatal(r)
 	}
 	for _, step := range steps {
@@ -263,6 +263,15 @@ func (c *outage) follow(t *testing.T, text, command string) {
 		_, list, _ := strings.Cut(strings.TrimSuffix(text, ", and restart the node."), " back to ")
 		stopServers(t, c.servers[n.id])
 		c.start(t, c.engine, n.write(t, "controller.quorum.voters="+list))
+	case strings.HasPrefix(text, "Start the other brokers"):
+		mustRun(command)
+	case strings.Contains(command, "--plan-elections"): // with a minimum of 1, the survivor leads again by itself
+		eventually(t, text, func() error {
+			if r := c.shell(t, command, c.brokers[0]); !strings.Contains(r.stdout, "No partition needs an election") {
+				return fmt.Errorf("%s", r)
+			}
+			return nil
+		})
 	case strings.Contains(command, "add-controller"), strings.HasSuffix(command, "--wait"):
 		mustRun(command + " --timeout 3m")
 	default:
