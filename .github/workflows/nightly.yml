@@ -40,6 +40,10 @@ jobs:
               go run ./interop/runtests -tags "$TAGS" -timeout 3h -parallel 3 -run "$sweeps" ./interop
               sudo --preserve-env env PATH="$PATH" \
                 go run ./interop/runtests -tags "$TAGS" -timeout 1h -run "$sweeps" ./interop/examples
+          - name: drills # 84 seeds have each shape with each accident
+            run: |
+              sudo --preserve-env env PATH="$PATH" INTEROP_ALL=1 \
+                go run ./interop/runtests -tags "$TAGS" -timeout 5h -parallel 3 ./interop/drill -seed="$SEED" -seeds=84
           - name: secured quorums
             run: INTEROP_ALL=1 go test -timeout 1h ./internal/node -run '^TestSecuredQuorums$'
           - name: syntax of the examples and workflows
