@@ -6,7 +6,6 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/disk"
-	"kstorage/internal/kafkaid"
 	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
 )
@@ -123,11 +122,7 @@ func (p *planner) refuseEmpty(d *directory, formatted []*directory) error {
 func (p *planner) lostProperties(d *directory) error {
 	logDir := disk.Join(d.Path, checkpoint.MetadataDir)
 	r := refuse(LostProperties, "%s has a metadata log, but %s has no meta.properties", logDir, d.Path)
-	files, _ := storedlog.List(p.disk, logDir) // only for the hint
-	if id, ok := storedVoter(p.disk, files, p.NodeID); ok {
-		r.Hint = fmt.Sprintf("%s needs version=1, node.id=%d, the cluster.id of the cluster, and directory.id=%s, "+
-			"which the stored voters have", d.File(), p.NodeID, kafkaid.String(id))
-	}
+	r.Hint = storedlog.FixLostProperties(p.disk, p.ensemble, d.Path, p.NodeID)
 	return r
 }
 

@@ -43,13 +43,14 @@ func (p *Plan) checkLogCanTakeID(e metaprops.Ensemble) (obstacle string) {
 		return "its metadata log cannot be read: " + err.Error()
 	}
 	id, err := loggedClusterID(p.disk, files)
-	voter, known := storedVoter(p.disk, files, p.NodeID)
+	voter := storedlog.VoterDirectoryID(storedlog.NewestVoters(p.disk, files), p.NodeID)
+	votes := voter != uuid.Nil && voter == uuid.UUID(e.Dirs[i].Properties.DirectoryID)
 	switch {
 	case err != nil:
 		return "its metadata log cannot be read: " + err.Error()
 	case id != "":
 		return "its metadata log has the cluster id " + id + ", which the node takes when it starts"
-	case !p.options.StaticVoters && !(known && voter == uuid.UUID(e.Dirs[i].Properties.DirectoryID)):
+	case !p.options.StaticVoters && !votes:
 		return "it is not a voter, and its metadata log may be of another cluster"
 	}
 	return ""
@@ -66,24 +67,4 @@ func loggedClusterID(fsys disk.FS, files storedlog.Files) (string, error) {
 		return r.(*record.ClusterID).ClusterID, nil
 	}
 	return "", nil
-}
-
-// storedVoter returns the directory id that the newest voter set in a metadata log has for a node. It skips what it
-// cannot read: without a result, its callers refuse to format.
-func storedVoter(fsys disk.FS, files storedlog.Files, nodeID int32) (id uuid.UUID, ok bool) {
-	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.KRaftVotersMessage}}
-	for _, path := range slices.Backward(slices.Concat(files.Zero, files.Snapshots, files.Segments)) {
-		var ids map[int32]uuid.UUID
-		for r := range scan.Files(fsys, path) {
-			ids = map[int32]uuid.UUID{}
-			for _, v := range r.(*record.KRaftVoters).Voters {
-				ids[v.VoterID] = v.VoterDirectoryID
-			}
-		}
-		if ids != nil {
-			id, ok = ids[nodeID]
-			break
-		}
-	}
-	return id, ok
 }

@@ -71,7 +71,8 @@ func (s *session) explainOne(err error) error {
 		return s.explainOne((*checkpoint.CorruptError)(e))
 	case *metaprops.ClusterIDError:
 		p.Verbatim = true
-		p.Fix = "pass the id that is on disk, or none; a node of another cluster needs other directories"
+		p.Fix = "pass the id that is on disk, or none; a node of another cluster needs other directories\n" +
+			logdir.KeepClusterID
 	case *metaprops.NodeIDError:
 		p.Verbatim = true
 		p.Fix = "set node.id to the id on disk; a new node needs empty directories"

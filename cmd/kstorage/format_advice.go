@@ -63,7 +63,7 @@ var rules = map[format.Rule]advice{
 	},
 	format.EmptyProperties: {fix: logdir.FixEmptyProperties},
 	format.OneDirectory:    {fix: "remove one of them from the configuration"},
-	format.LostProperties:  {fix: logdir.FixLostProperties},
+	format.LostProperties:  {}, // its hint is the fix
 	format.LostMetadata: {
 		options: []string{optionStandalone},
 		fix:     "check that the disk is mounted. If it is lost:\n" + logdir.FixLostLog,

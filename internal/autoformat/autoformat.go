@@ -197,8 +197,12 @@ func (n *node) runFormatted(ctx context.Context, state rendezvous.State) (Result
 	if err != nil {
 		return Result{}, err
 	}
-	if n.self != "" {
-		n.warnOfUnlistedVoters(readVoters(n.dirs.MetadataDir))
+	if n.Config.IsController {
+		voters := readVoters(n.dirs.MetadataDir)
+		n.warnOfLostVote(voters)
+		if n.self != "" {
+			n.warnOfUnlistedVoters(voters)
+		}
 	}
 	proposedThisCluster := state.Proposal != nil && state.ClusterID() == plan.ClusterID
 	bootstrapping := proposedThisCluster && n.self != "" && n.dirs.hasRun().IsNo()
