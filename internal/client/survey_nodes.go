@@ -92,8 +92,10 @@ func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
 	if n.Ranges.IsUnknown() {
 		n.Support(ranges)
 	}
+	running := features.MetadataVersion(features.RangeOf(ranges, features.MetadataVersionName).Max)
+	n.Running = evidence.Of(running)
 	registered, _ := n.Newest.Get()
-	return features.RangeOf(ranges, features.MetadataVersionName).Max > int16(registered)
+	return running > registered
 }
 
 // addResponses records which brokers respond. A broker that was killed and restarted fetches long before it serves, and

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/features"
 	"kstorage/internal/evidence"
 )
 
@@ -123,5 +124,17 @@ func TestPlanNamesBrokerOnly(t *testing.T) {
 	}
 	if got := text(Planner{View: v, Connection: "CONNECTION"}.Latest(targets)); !strings.Contains(got, command) {
 		t.Error(got)
+	}
+}
+
+// If every node has given up the broker role, no registration shows the new release.
+func TestPlanSeesTheReleaseBehindAnOldRegistration(t *testing.T) {
+	v := withFormerBroker()
+	at(v, "4.0")
+	allRun(v, "4.0")
+	v.Node(3).HasBrokerRole = evidence.No()
+	v.Node(3).Running = evidence.Of(features.LatestKafka)
+	if got := text(Planner{View: v}.Latest(LatestTargets(v))); !strings.Contains(got, "--broker-only 3") {
+		t.Errorf("%q", got)
 	}
 }

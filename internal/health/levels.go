@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kstorage/features"
+	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 )
 
@@ -162,7 +163,12 @@ func (v *View) StaysStatic(l features.Level) string {
 // newestStable returns the highest metadata.version of the node's own release. With unstable levels enabled, a node
 // also claims levels of the next release, which it has implemented only in part.
 func (n *Node) newestStable() (version features.MetadataVersion, known bool) {
-	claimed, known := n.Newest.Get()
+	return n.stable(n.Newest)
+}
+
+// stable is newestStable for any claim of the node.
+func (n *Node) stable(claim evidence.Value[features.MetadataVersion]) (version features.MetadataVersion, known bool) {
+	claimed, known := claim.Get()
 	if file, _ := n.File.Get(); !file.UnstableLevels {
 		return claimed, known
 	}

@@ -27,6 +27,8 @@ type Node struct {
 
 	Ranges evidence.Value[[]features.Range]         // the feature levels that it supports
 	Newest evidence.Value[features.MetadataVersion] // its highest metadata.version, which may be unstable
+	// Running is the highest metadata.version that its process has reported. It is above Newest if a registration is old.
+	Running evidence.Value[features.MetadataVersion]
 
 	DynamicMinISR evidence.Value[int] // the dynamic min.insync.replicas for this broker alone, or NotSet
 	File          evidence.Value[Settings]

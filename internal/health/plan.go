@@ -181,6 +181,9 @@ func (p Planner) explainNewer(plan *Plan, newer []*Target) {
 func (v *View) anyMemberRuns(version features.MetadataVersion) bool {
 	return slices.ContainsFunc(v.members(), func(n *Node) bool {
 		newest, known := n.newestStable()
+		if v.mayBeFormerBroker(n) && !n.Running.IsUnknown() { // its old registration hides the release that it runs
+			newest, known = n.stable(n.Running)
+		}
 		return known && newest >= version
 	})
 }
