@@ -27,7 +27,7 @@ const (
 	KeepClusterID = "do not edit cluster.id in meta.properties: in another cluster, a broker gives up all its partitions"
 
 	// FixCopiedDirectory is for two log directories with one id.
-	FixCopiedDirectory = "take the copy out of log.dirs"
+	FixCopiedDirectory = "take the copy out of log.dirs, and keep the directory that the node has used last"
 
 	// FixReservedID is for a directory id that Kafka reserves.
 	FixReservedID = "set directory.id to the id by which the cluster knows the directory; " +

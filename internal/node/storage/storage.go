@@ -311,7 +311,7 @@ func (st *Storage) verify() error {
 		case *metaprops.ClusterIDError:
 			out.Verbatim = true
 			out.Fix = "the directories belong to two clusters: list only those of one cluster in " + st.config.File +
-"\n" + logdir.KeepClusterID
+				"\n" + logdir.KeepClusterID
 		case *metaprops.NodeIDError:
 			out.Verbatim, out.Fix = true, "set node.id to the id on disk; for a new node, use empty directories"
 		case *metaprops.DirectoryIDError:
