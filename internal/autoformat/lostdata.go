@@ -43,7 +43,7 @@ func (l *loss) verb() string {
 		return "has lost replicas"
 	}
 	if l.corrupt {
-		return "has a corrupt metadata log (" + l.hasReplicas.Reason() + ") that cannot vouch for its replicas"
+		return "has a corrupt metadata log (" + l.hasReplicas.Reason() + ") that does not show its replicas"
 	}
 	return "may have lost replicas (" + l.hasReplicas.Reason() + ")"
 }
