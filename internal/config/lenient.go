@@ -12,7 +12,7 @@ import (
 //
 //   - A problem of a setting that the tools do not need is a warning. The typed methods must not be asked for it.
 //   - A setting that they need is read as the releases that accept it read it. If none does, it is an error.
-//   - TLS and SASL settings keep their text. Package security judges those that a login uses.
+//   - TLS and SASL settings keep their text. Package security judges those that a connection uses.
 
 // neededSettings are those that the tools read on every node, through the fields or the typed methods of Config.
 var neededSettings = []string{

@@ -23,7 +23,7 @@ func (c kafkaCase) loadLeniently(t testing.TB) (*Config, error) {
 	})
 }
 
-// unusable are the last lines of files that an older release accepts, but from which no tool can tell the node.
+// unusable are the last lines of files that an older release accepts, but that do not define the node.
 var unusable = map[string]string{
 	"metadata.log.dir=": "the value names no directory",
 	"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,plaintext:SSL,CONTROLLER:PLAINTEXT": "a hash table decides",
@@ -104,7 +104,7 @@ func TestLenientNeverTakesTheDefaultOfANeededSetting(t *testing.T) {
 	}
 }
 
-func TestLenientFailsOnlyTheLoginThatNeedsAnUnreadableSecret(t *testing.T) {
+func TestLenientFailsOnlyTheListenerThatNeedsAnUnreadableSecret(t *testing.T) {
 	for _, provider := range []string{otherProvider, fileProvider, brokenProvider} {
 		lines := provider + "listener.name.controller.ssl.key.password=${p:$WORK/missing:key}"
 		conf, err := kafkaCase{Base: "combined", Lines: lines}.loadLeniently(t)
