@@ -20,8 +20,8 @@ var (
 // ExcludesKafka reports whether the levels have the metadata.version at which Apache Kafka cannot join.
 func ExcludesKafka(levels []features.Level) bool { return slices.Contains(levels, withClusterID) }
 
-// Downgrade is what kfeatures downgrade is asked to do. Its methods add the steps that a downgrade to a release, or from
-// 4.4-KIP1262, needs.
+// Downgrade is what kfeatures downgrade is asked to do. Its methods add the steps that a downgrade to a release, or
+// from 4.4-KIP1262, needs.
 type Downgrade struct {
 	Levels    []features.Level
 	OfRelease bool // the levels are all those of a release, and the user has not named them one by one

@@ -203,7 +203,7 @@ func TestListeningTime(t *testing.T) {
 		{reason: "a lost broker", delay: never, lost: []int32{6}, took: minListenTime, passes: true},
 		{reason: "no name, and a closed port", delay: never, setting: byAddress, took: shortListenTime},
 		{reason: "no name, and an open port", delay: never, setting: byAddress, portOpen: true, took: defaultTimeout},
-		{reason: "a running broker calls late", delay: 2 * time.Minute, portOpen: true, took: 121 * time.Second, passes: true},
+		{reason: "a late call, an open port", delay: 2 * time.Minute, portOpen: true, took: 121 * time.Second, passes: true},
 		{reason: "its first call shows that it runs", delay: 44500 * time.Millisecond, took: 45 * time.Second, passes: true},
 		{reason: "a short timeout", delay: never, portOpen: true, timeout: 7 * time.Second, took: 7 * time.Second},
 		{reason: "a long timeout", delay: never, portOpen: true, timeout: 9 * time.Minute, took: 9 * time.Minute},
