@@ -64,7 +64,7 @@ func (s *session) namedCluster(o *clusterOptions) (*client.Cluster, error) {
 	if !o.usesNodeConfig() {
 		return s.Cluster(&o.ClusterOptions, version)
 	}
-	conf, err := s.config(&o.configOptions)
+	conf, err := s.nodeConfig(&o.configOptions)
 	if err != nil {
 		return nil, err
 	}

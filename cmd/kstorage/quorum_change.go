@@ -49,7 +49,7 @@ func (s *session) addController(ctx context.Context, o *quorumOptions) error {
 	if err != nil {
 		return err
 	}
-	conf, err := s.config(named)
+	conf, err := s.nodeConfig(named)
 	if err != nil {
 		return err
 	}

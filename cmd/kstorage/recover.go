@@ -92,7 +92,7 @@ type recoverResult struct {
 
 func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 	debug.SetGCPercent(65) // less memory for a little more time: the machine that is left may be small
-	conf, err := s.config(&o.configOptions)
+	conf, err := s.nodeConfig(&o.configOptions)
 	if err != nil {
 		return err
 	}
