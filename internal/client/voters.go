@@ -12,6 +12,7 @@ import (
 
 	"kstorage/internal/errorcode"
 	"kstorage/internal/health"
+	"kstorage/internal/logdir"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
 )
@@ -159,7 +160,7 @@ var voterFixes = map[*kerr.Error]string{
 	kerr.UnsupportedVersion: "this quorum has static voters, set by controller.quorum.voters\n" +
 		"to make them dynamic, run kfeatures upgrade --feature kraft.version=1",
 	kerr.InconsistentClusterID: "the controller's directory belongs to a different cluster " +
-		"than the bootstrap addresses",
+		"than the bootstrap addresses\n" + logdir.KeepClusterID,
 	kerr.DuplicateVoter: "describe --status shows the voters\n" +
 		"if the disk of the controller was replaced, pass --replace",
 	kerr.VoterNotFound: "describe --status shows the voters and their directory ids; the last voter cannot be removed",

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/apis"
-	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/replica"
@@ -100,6 +99,6 @@ func (n *node) wrongCluster(theirs, address string) error {
 		What: fmt.Sprintf("this node has cluster id %s, but all controllers that respond have %s, such as %s",
 			n.storage.ClusterID(), other, address),
 		Where: n.storage.PropertiesFile(),
-		Fix:   ownControllersFix + "\n" + replica.OtherClusterFix + "\n" + logdir.KeepClusterID,
+		Fix:   ownControllersFix + "\n" + replica.OtherClusterFix,
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"kstorage/features"
+	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 	"kstorage/internal/raft"
@@ -13,7 +14,8 @@ import (
 
 // OtherClusterFix is the way out for a node that meets another cluster. Its log may be the last copy of its own.
 const OtherClusterFix = "if the controllers have lost their disks, keep this node's directories and see " +
-	"docs/disaster-recovery.md\nto move this node to the other cluster, give it other log directories"
+	"docs/disaster-recovery.md\nto move this node to the other cluster, give it other log directories\n" +
+	logdir.KeepClusterID
 
 // identity is the cluster id of a node, which it may have to learn from the metadata (KIP-1262).
 type identity struct {
