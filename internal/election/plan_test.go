@@ -123,7 +123,8 @@ func TestStepsAndFiles(t *testing.T) {
 			"The reassignment keeps Kafka from electing a shorter log.",
 		reassign + "e/reorder-1.json && kafka-leader-election.sh --bootstrap-server b:1 --admin.config 'my client' " +
 			"--election-type unclean --path-to-json-file e/elect-1.json",
-		"Start broker 4, and run this command again. A replica that is down may have the longest log of 1 partition. " +
+		"Start broker 4 on the old disks, and run this command again. " +
+			"A replica that is down may have the longest log of 1 partition. " +
 			"If format --auto holds a broker, add the --lost-disks list that it prints instead.",
 		"Only if all data disks of broker 4 are lost, run this instead.",
 		"kstorage status -c F --partitions --plan-elections e --lost-disks 3,4",

@@ -96,7 +96,8 @@ func (p Plan) startSteps(in Invocation) []Step {
 	down := p.Brokers()
 	// A broker with a list of lost partitions is known to have others.
 	mayBeLost := slices.DeleteFunc(slices.Clone(down), in.Lost.namesPartitionsOf)
-	start := fmt.Sprintf("Start %s, and run this command again. A replica that is down may have the longest log of %s.",
+	start := fmt.Sprintf("Start %s on the old disks, and run this command again. "+
+		"A replica that is down may have the longest log of %s.",
 		problem.Named("broker", down), p.counted())
 	if len(mayBeLost) > 0 {
 		start += " If format --auto holds a broker, add the --lost-disks list that it prints instead."

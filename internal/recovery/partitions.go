@@ -100,8 +100,9 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 }
 
 // survivingBrokers counts the Kafka brokers that will be in service before any lost one is replaced. It leaves out a
-// fenced broker that has not called, which may have been down for long.
+// fenced broker that has not called, which may have been down for long, but counts one if only such brokers are left.
 func (s *Survey) survivingBrokers(o Options) (count int) {
+	fewest := 0
 	for _, b := range s.furthest().Image.Brokers() {
 		hasCalled := slices.ContainsFunc(o.Heard.Fetchers, func(f Fetcher) bool { return f.NodeID == b.ID })
 		survives := (!b.Fenced || hasCalled) && !o.declaresLost(b.ID)
@@ -111,8 +112,11 @@ func (s *Survey) survivingBrokers(o Options) (count int) {
 		if survives && b.StoresTopics() {
 			count++
 		}
+		if !o.declaresLost(b.ID) && b.ID != o.self() && b.StoresTopics() {
+			fewest = 1
+		}
 	}
-	return count
+	return max(count, fewest)
 }
 
 // checkPartitionsStep is the last step of a recovery.
