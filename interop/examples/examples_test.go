@@ -128,8 +128,9 @@ func describeDefaults(ctx context.Context, client *kgo.Client, topic string) (st
 // requireVoters checks the output of kstorage status: these nodes are up, and no others are voters.
 func requireVoters(t *testing.T, status string, ids ...string) {
 	t.Helper()
+	lastTable := status[max(strings.LastIndex(status, "\nNODE "), 0):]
 	var got []string
-	for _, row := range regexp.MustCompile(`(?m)^(\d+) +voter +(\w+)`).FindAllStringSubmatch(status, -1) {
+	for _, row := range regexp.MustCompile(`(?m)^(\d+) +voter +(\w+)`).FindAllStringSubmatch(lastTable, -1) {
 		got = append(got, strings.TrimSuffix(strings.Join(row[1:], " "), " up"))
 	}
 	slices.Sort(got)
