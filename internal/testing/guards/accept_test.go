@@ -34,8 +34,14 @@ func (n *node) acceptLoss() (changed bool) {
 // trustLastLeader follows the advice that the option loses nothing.
 func (w *world) trustLastLeader(r refusal) bool {
 	comparison := w.printedPlan(r.text)
-	if comparison == nil {
+	accept := func() bool {
+		for _, p := range w.namedPartitions(r) {
+			w.elected[p.name] = true
+		}
 		return r.node.acceptLoss()
+	}
+	if comparison == nil {
+		return accept()
 	}
 	if !comparison.run() {
 		return false
@@ -44,7 +50,7 @@ func (w *world) trustLastLeader(r refusal) bool {
 	if slices.ContainsFunc(comparison.plan, func(d election.Decision) bool { return d.Leader != leader }) {
 		return comparison.follow()
 	}
-	return r.node.acceptLoss()
+	return accept()
 }
 
 // giveUpIfNoData is for partitions of which no replica is left.

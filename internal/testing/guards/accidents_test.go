@@ -19,9 +19,18 @@ func (w *world) apply(a accident) {
 	case logCorrupt:
 		w.stopNode(n, a.variant)
 		n.metadata().corrupt = n.log() != nil
+		n.metadata().endDamage()
 	case logRemoved:
 		w.stopNode(n, a.variant)
 		n.metadata().removeLog()
+	case oldSnapshotLost:
+		w.stopNode(n, a.variant)
+		n.metadata().suffer(oldSnapshotZeroed)
+	case fileDamaged:
+		w.stopNode(n, a.variant)
+		n.metadata().suffer(pick(w.random, newSnapshotZeroed, epochsZeroed, ownedByRoot, onlySnapshotZeroed))
+	case kafkaUpgraded:
+		w.upgradeKafka(novelty(a.disk) % novelties)
 	case listEdited:
 		w.editList(n)
 	case idCopied:
@@ -35,7 +44,11 @@ func (w *world) apply(a accident) {
 		n.power = dead
 		n.nameGone = a.variant
 	case nodeKilled:
+		wasRunning := n.power == running
 		w.stopNode(n, false)
+		if wasRunning && a.variant {
+			w.loseUnflushed(n)
+		}
 	case nameFails:
 		n.nameFails = true
 	case nodeDeaf:
@@ -113,6 +126,7 @@ func (w *world) loseAllDisks(n *node) {
 // dropDisk takes a dead disk out of log.dirs. The only disk is replaced instead.
 func (n *node) dropDisk(dir string) {
 	n.loseDisk(dir)
+	n.wasWorking = false
 	if len(n.logDirs) > 1 {
 		n.logDirs = slices.DeleteFunc(slices.Clone(n.logDirs), func(other string) bool { return other == dir })
 	}
@@ -132,6 +146,7 @@ func (v *volume) removeLog() {
 	v.log = nil
 	v.epoch = 0
 	v.corrupt = false
+	v.damage = undamaged
 	v.written = false
 }
 

@@ -134,6 +134,7 @@ func (w *world) bootNodes(nodes ...*node) (refusals []refusal) {
 				b.node.wasRefused = true
 				refusals = append(refusals, refusal{b.node, textOf(err)})
 				w.checkNothingFormatted(b.node)
+				w.checkNeeded(b.node, textOf(err))
 				return
 			}
 			w.logf("%v: format --auto says yes: %s %q", b.node, result.Outcome, result.Warnings)
@@ -199,6 +200,18 @@ func (w *world) checkNothingFormatted(n *node) {
 	}
 }
 
+// checkNeeded checks that a node with whole disks is refused only if its server would stop, and that the fix is then
+// for that cause.
+func (w *world) checkNeeded(n *node, text string) {
+	switch {
+	case !n.hasWholeDisks():
+	case !n.metadata().damage.needsOneCommand():
+		w.fail("%v has whole disks, but is refused: %s", n, text)
+	case strings.Contains(text, "lost replicas"), strings.Contains(text, "--accept-lost-replicas"):
+		w.fail("%v has only a damaged file, but is told of a loss: %s", n, text)
+	}
+}
+
 // finishBoot checks a yes, and starts the server.
 func (w *world) finishBoot(b boot, result autoformat.Result) {
 	n := b.node
@@ -225,6 +238,10 @@ func (w *world) finishBoot(b boot, result autoformat.Result) {
 		w.logf("%v: the server does not start on a corrupt log", n)
 		n.power = dead
 	default:
+		if n.metadata().damage.needsOneCommand() {
+			w.logf("%v: the server names a damaged file, and the operator repairs that", n)
+			n.metadata().endDamage()
+		}
 		w.startNode(n)
 	}
 }

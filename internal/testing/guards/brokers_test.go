@@ -44,6 +44,7 @@ func (s shape) supported() []features.Range {
 		{Name: features.MetadataVersionName, Min: int16(features.Minimum), Max: int16(s.metadataVersion())},
 		{Name: features.KRaftVersionName, Max: 1},
 		{Name: metadata.EligibleReplicasFeature, Max: 1},
+		{Name: futureFeature, Max: 1},
 	}
 }
 

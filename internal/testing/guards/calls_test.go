@@ -2,7 +2,6 @@ package guards
 
 import (
 	"context"
-	"net"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -83,29 +82,26 @@ func (w *world) callOf(from, to *node) raft.Request {
 	return nil
 }
 
-// callListeners sends these requests to the listeners of the shipping code.
+// callListeners sends these requests to the listeners of the shipping code. As in Kafka, the connections stay open.
 func (w *world) callListeners() {
-	for to, l := range w.network.listeners {
+	for _, to := range w.nodes {
+		l := w.network.listeners[to]
+		if l == nil {
+			continue
+		}
 		for _, from := range w.nodes {
-			request := w.callOf(from, to)
-			if request == nil || from.held {
-				continue
+			if request := w.callOf(from, to); request != nil && !from.held {
+				client := l.clientOf(from)
+				w.tasks.Go(func() { call(w.ctx, client, request) })
 			}
-			client, server := w.pipe(from, to, controllerPort)
-			l.deliver(server)
-			w.tasks.Go(func() { call(w.ctx, client, request) })
 		}
 	}
 }
 
 // call sends a request, and ignores its result: the listener knows no leader.
-func call(ctx context.Context, c net.Conn, request raft.Request) {
-	defer c.Close()
+func call(ctx context.Context, client *wire.Client, request raft.Request) {
 	ctx, cancel := context.WithTimeout(ctx, tickTime/2)
 	defer cancel()
-	dial := func(context.Context, string) (net.Conn, error) { return c, nil }
-	client := wire.NewClient(c.RemoteAddr().String(), wire.Self{ClientID: "raft-client"}, dial)
-	defer client.Close()
 	key := raftrpc.Key(request)
 	client.Call(ctx, key.Int16(), key.Request().MaxVersion(), func(version int16) (kmsg.Request, error) {
 		return raftrpc.EncodeRequest(request, version)

@@ -139,6 +139,7 @@ func (w *world) reassignAndBack(p partition, n *node, crash bool) {
 func (w *world) removeReplica(p partition, n *node) {
 	if v := n.volumeOf(p); v != nil && v.highWatermarks.replicas[p.name] == v.replica(p) {
 		delete(v.replicas, p.name)
+		n.wasWorking = false
 		v.written = false
 	}
 }

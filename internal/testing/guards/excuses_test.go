@@ -76,10 +76,12 @@ func (w *world) metadataLost(leader *node, holders []*node, b *batch) {
 func (w *world) recordsLost(p partition, holder *node, count int) {
 	switch {
 	case w.elected[p.name]:
-		w.fail("a printed election makes node %d lead %s without %d acknowledged records that %v has",
+		w.fail("printed advice makes node %d lead %s without %d acknowledged records that %v has",
 			p.Leader, p.name, count, holder)
 	case w.lossAccepted[p.name]:
 		w.count("an accepted loss")
+	case w.node(p.Leader).replica(p).cut: // no disk has changed, and no message has had a say
+		w.count("Kafka by itself elects a replica that has lost its page cache")
 	case w.outdated[p.name] && !w.node(p.Leader).replica(p).refills:
 		w.excuse(outdatedISR)
 	default:

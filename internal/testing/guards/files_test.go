@@ -74,10 +74,19 @@ func (w *world) properties(n *node) config.Input {
 	return config.Input{File: "server.properties", Content: []byte(strings.Join(lines, "\n"))}
 }
 
+// parsedFile spares a node the parser, as long as its server.properties stays the same.
+type parsedFile struct {
+	content []byte
+	config  *config.Config
+}
+
 func (w *world) config(n *node) *config.Config {
-	conf, err := config.Parse(w.properties(n), func(string) (string, bool) { return "", false })
-	must(err)
-	return conf
+	if in := w.properties(n); !bytes.Equal(in.Content, n.parsed.content) {
+		conf, err := config.Parse(in, func(string) (string, bool) { return "", false })
+		must(err)
+		n.parsed = parsedFile{in.Content, conf}
+	}
+	return n.parsed.config
 }
 
 // systemFiles returns what a node's machine says about its mounts.
@@ -141,17 +150,19 @@ func writeFile(dir, name string, data []byte) {
 func (w *world) writeLog(n *node, v *volume, path string) {
 	must(os.Mkdir(path, 0o755))
 	start := v.log.start
-	name := snapshot.ID{EndOffset: int64(start.end), Epoch: int32(start.epoch)}.String()
+	name := snapshotName(&start)
 	if start.end > 0 {
 		writeFile(path, name, start.bytes)
 	} else if n.controller && (!w.kafka39 || start.voters != nil) {
 		writeFile(path, name, w.zeroCheckpoint(start.voters))
 	}
 	segment := v.log.bytesFrom(0)
-	if v.corrupt && len(v.log.batches) > 1 { // in the first half, so that it cannot pass for a torn tail
+	if v.corrupt && v.damage == undamaged && len(v.log.batches) > 1 {
+		// In the first half, so that it cannot pass for a torn tail.
 		segment[v.log.corruptByte()] ^= 0xff
 	}
-	writeFile(path, fmt.Sprintf("%020d.log", start.end), segment)
+	writeFile(path, segmentName(start.end), segment)
+	v.writeDamage(path)
 	state := raft.NoQuorumState()
 	state.Epoch = v.epoch
 	state.Version = 1
@@ -163,6 +174,8 @@ func (w *world) writeLog(n *node, v *volume, path string) {
 	}
 	writeFile(path, "quorum-state", raftlog.AppendQuorumState(nil, state))
 }
+
+func segmentName(base raft.Offset) string { return fmt.Sprintf("%020d.log", base) }
 
 // corruptByte returns the position of the last byte of an early batch.
 func (l *metadataLog) corruptByte() int {

@@ -29,6 +29,8 @@ var harmlessFixes, lastFixes []fix
 func init() { // some fixes refer to the tables
 	harmlessFixes = []fix{
 		newFix("mount", `\bmount(ed)?\b`, onNode((*world).mount)),
+		newFix("change the owner", `chown -R`, (*world).changeOwner),
+		newFix("delete a file", `rm -f`, (*world).deleteFile),
 		newFix("permission", `permission`, onNode((*world).grantPermissions)),
 		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
 		newFix("correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, onNode((*world).restoreList)),
@@ -38,6 +40,8 @@ func init() { // some fixes refer to the tables
 		newFix("restore meta.properties", `restore meta\.properties`, onNode((*world).giveClusterID)),
 		newFix("move the metadata aside", `move meta\.properties and|replace this node's metadata`,
 			onNode((*world).moveMetadataAside)),
+		newFix("fetch the log again", `out of the log directories and restart`, onNode((*world).moveLogAside)),
+		newFix("upgrade kstorage", `upgrade kstorage`, onCluster((*world).upgradeKstorage)),
 	}
 	lastFixes = []fix{
 		newFix("give up hastily", `give up the records`, (*world).giveUpHastily),
@@ -139,14 +143,20 @@ func (w *world) repairEach(nodes []*node) (changed bool) {
 			n.nameGone = false
 			changed = true
 		}
-		if n.deaf || n.stale || n.stuck {
-			n.deaf = false
-			n.stale = false
-			n.stuck = false
+		if n.endHang() {
 			changed = true
 		}
 	}
 	return changed || w.replaceCorruptLogs()
+}
+
+// endHang corrects what keeps a server from working. It reports whether there was anything.
+func (n *node) endHang() bool {
+	hung := n.deaf || n.stale || n.stuck
+	n.deaf = false
+	n.stale = false
+	n.stuck = false
+	return hung
 }
 
 var printedVoters = regexp.MustCompile(`voters \[([\d ]+)\]`)
@@ -207,6 +217,14 @@ func (w *world) moveMetadataAside(n *node) bool {
 		return false
 	}
 	n.metadata().forgetIdentity()
+	return true
+}
+
+func (w *world) moveLogAside(n *node) bool {
+	if len(w.leaderships()) == 0 {
+		return false
+	}
+	n.metadata().removeLog()
 	return true
 }
 

@@ -47,6 +47,10 @@ func TestKnownAccidents(t *testing.T) {
 	}
 	stuck := func(node int32) accident { return accident{kind: nodeStale, node: node, variant: true} }
 	twoDisksAndACrash := []accident{after(nodeKilled, 13), after(machineLost, 12), after(machineLost, 11)}
+	var upgrades []accident
+	for what := range novelties {
+		upgrades = append(upgrades, accident{kind: kafkaUpgraded, node: 1, disk: int(what)})
+	}
 	boot := question{kind: askBoot}
 	for _, test := range []struct {
 		name     string
@@ -85,6 +89,12 @@ func TestKnownAccidents(t *testing.T) {
 				{kind: topicRecreated, node: 11, variant: true, settles: true}, after(hostDead, 12), after(replicaRemoved, 11),
 			}, boot},
 			"plan: an election is run"},
+		{"a newer Kafka has written all that kstorage does not know",
+			scenario{production, upgrades, question{kind: askRestart}}, "running at the end"},
+		{"a broker of a newer Kafka loses its disk",
+			scenario{sixMachines, append(upgrades, after(diskLost, 11)), boot}, "fix: upgrade kstorage"},
+		{"an old snapshot is zeroed",
+			scenario{production, []accident{after(oldSnapshotLost, 1)}, question{kind: askRestart}}, "running at the end"},
 		{"one broker in the ISR has a higher minimum",
 			scenario{strictFirst, []accident{after(hostDead, 14)}, question{kind: askCanStop, node: 13}},
 			"status --can-stop: no"},

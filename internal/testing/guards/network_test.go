@@ -152,6 +152,7 @@ type listener struct {
 	node    *node
 	backlog chan net.Conn
 	closed  chan struct{}
+	clients map[*node]*wire.Client // of the nodes that call it
 }
 
 // binder returns the function with which a command binds the controller listener of a node.
@@ -160,6 +161,7 @@ func (w *world) binder(n *node) func(string) (net.Listener, error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		l := &listener{world: w, node: n, backlog: make(chan net.Conn, 64), closed: make(chan struct{})}
+		l.clients = map[*node]*wire.Client{}
 		w.network.listeners[n] = l
 		return l, nil
 	}
@@ -171,6 +173,23 @@ func (l *listener) deliver(c net.Conn) {
 	default:
 		c.Close()
 	}
+}
+
+func (l *listener) clientOf(from *node) *wire.Client {
+	dial := func(context.Context, string) (net.Conn, error) {
+		l.world.mu.Lock()
+		defer l.world.mu.Unlock()
+		if l.world.network.listeners[l.node] != l {
+			return nil, net.ErrClosed
+		}
+		client, server := l.world.pipe(from, l.node, controllerPort)
+		l.deliver(server)
+		return client, nil
+	}
+	if l.clients[from] == nil {
+		l.clients[from] = wire.NewClient(l.node.address(controllerPort), wire.Self{ClientID: "raft-client"}, dial)
+	}
+	return l.clients[from]
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -192,6 +211,9 @@ func (l *listener) Close() error {
 	close(l.closed)
 	for len(l.backlog) > 0 {
 		(<-l.backlog).Close()
+	}
+	for _, client := range l.clients {
+		l.world.tasks.Go(func() { client.Close() }) // its dial may be waiting for the lock
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -24,6 +25,7 @@ type volume struct {
 	log     *metadataLog // nil: it has none
 	epoch   raft.Epoch   // in quorum-state
 	corrupt bool         // its log cannot be read
+	damage  damage
 
 	replicas       map[string]*replica // by the name of the partition
 	deleted        []string            // the directories of replicas that Kafka has renamed
@@ -61,6 +63,8 @@ type node struct {
 	logDirs     []string
 	metadataDir string // "": the first of logDirs
 
+	parsed parsedFile
+
 	volumes   map[string]*volume // by directory
 	unmounted map[string]*volume // volumes has an empty one at the same place
 	fstab     []string
@@ -77,25 +81,35 @@ type node struct {
 	acceptsLoss    bool
 
 	wasRefused bool // by format --auto
+	wasWorking bool // when it last stopped, and no directory or replica was taken away since
 
 	process
 }
 
 // process is what a node forgets when it stops.
 type process struct {
-	incarnation uuid.UUID
-	leader      *leadership // that it follows or has
-	applied     *batch      // the last one
-	brokerEpoch int64
-	serves      bool            // its broker listener is open
-	updatedTo   *metadata.Image // its replicas are those of this image
+	incarnation  uuid.UUID
+	leader       *leadership // that it follows or has
+	applied      *batch      // the last one
+	brokerEpoch  int64
+	serves       bool            // its broker listener is open
+	staticVoters []raft.Voter    // from the list in its file
+	updatedTo    *metadata.Image // its replicas are those of this image
 
 	search
 }
 
 func (n *node) String() string { return n.host }
 
-func hostOf(id int32) string { return fmt.Sprint("node", id) }
+// hosts has the names by node id, because each tick needs many of them.
+var hosts = func() (names [32]string) {
+	for id := range names {
+		names[id] = fmt.Sprint("node", id)
+	}
+	return names
+}()
+
+func hostOf(id int32) string { return hosts[id] }
 
 func (n *node) address(port int) string { return fmt.Sprintf("%s:%d", n.host, port) }
 
@@ -107,7 +121,7 @@ func (n *node) directories() []string {
 	return slices.Concat([]string{n.metadataDir}, n.logDirs)
 }
 
-func (n *node) metadata() *volume { return n.volumes[n.directories()[0]] }
+func (n *node) metadata() *volume { return n.volumes[cmp.Or(n.metadataDir, n.logDirs[0])] }
 
 func (n *node) log() *metadataLog { return n.metadata().log }
 
@@ -147,4 +161,11 @@ func (n *node) survivingVolumes() (all []*volume) {
 
 func (n *node) isFormatted() bool {
 	return !slices.ContainsFunc(n.directories(), func(dir string) bool { return n.volumes[dir].clusterID == "" })
+}
+
+// hasWholeDisks reports whether a node has all that it had when it worked.
+func (n *node) hasWholeDisks() bool {
+	isNew := func(dir string) bool { return !n.volumes[dir].hasRun }
+	hasLog := n.log() != nil && n.log().end() > 0 && !n.metadata().corrupt
+	return n.wasWorking && hasLog && n.isFormatted() && !slices.ContainsFunc(n.directories(), isNew)
 }

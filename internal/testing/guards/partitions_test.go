@@ -248,6 +248,7 @@ func (w *world) runPartition(l *leadership, image *metadata.Image, p partition, 
 		r := n.replica(p)
 		r.last = own.last
 		r.refills = false
+		r.cut = false
 		if n != leader {
 			r.ledEpoch = noEpoch
 		}

@@ -37,6 +37,9 @@ func (w *world) leaderships() (all []*leadership) {
 
 // votersOf returns the voter set in which a node believes.
 func (w *world) votersOf(n *node) []raft.Voter {
+	if w.static && n.power == running {
+		return n.staticVoters
+	}
 	if w.static {
 		return staticVoters(n.list)
 	}
@@ -139,11 +142,7 @@ func (w *world) lead(n *node, granting []*node) {
 		voter.leader = l
 		voter.metadata().epoch = l.epoch
 	}
-	change := raft.LeaderChange{LeaderID: raft.NodeID(n.id)}
-	for _, v := range w.votersOf(n) {
-		change.Voters = append(change.Voters, v.Key.NodeID)
-	}
-	first := []record.Record{change.Record()}
+	first := []record.Record{w.leaderChange(n).Record()}
 	voters := n.log().last().voters
 	if !w.static && n.log().end() == 0 {
 		first = append(first, raft.KRaftVersion{Version: 1}.Record(), raft.Voters{Voters: voters}.Record())
@@ -151,6 +150,14 @@ func (w *world) lead(n *node, granting []*node) {
 	w.appendControl(l, voters, first...)
 	l.firstEnd = n.log().end()
 	w.activate(l)
+}
+
+func (w *world) leaderChange(n *node) raft.LeaderChange {
+	change := raft.LeaderChange{LeaderID: raft.NodeID(n.id)}
+	for _, v := range w.votersOf(n) {
+		change.Voters = append(change.Voters, v.Key.NodeID)
+	}
+	return change
 }
 
 // checkNewLeader checks that there is one leader, and that it has all acknowledged metadata that is left anywhere.
@@ -262,6 +269,9 @@ func (w *world) appendBatch(l *leadership, b *batch, entries []record.Entry) {
 	b.epoch = l.epoch
 	b.end = log.end() + raft.Offset(len(entries))
 	b.bytes = record.AppendBatch(nil, header, entries...)
+	if w.newer.hasPartitionField && !b.control {
+		w.addPartitionField(b, entries)
+	}
 	l.node.metadata().log = log.with(b)
 }
 

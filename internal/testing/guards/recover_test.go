@@ -113,6 +113,8 @@ func (w *world) recoverOn(n *node, waiting []*node) *recovery.Result {
 			w.count("no disk has any metadata")
 			w.ended = true
 			return nil
+		case strings.Contains(text, "use the release of kstorage that matches") && w.upgradeKstorage():
+			w.count("recover: kstorage is too old")
 		case w.extend(&command, n, text):
 			w.count("recover: no")
 		default:
@@ -380,6 +382,8 @@ func (w *world) loadRecovery(n *node, plan *recovery.Plan) {
 	header, err := storedlog.LoadSnapshot(loader, bytes.NewReader(data), plan.File, id)
 	must(err)
 	source := w.node(plan.From.NodeID).log().upTo(raft.Offset(plan.From.EndOffset))
+	n.wasWorking = false
+	n.metadata().damage = undamaged
 	n.metadata().epoch = id.Epoch
 	n.metadata().log = &metadataLog{
 		start:    batch{end: id.EndOffset, epoch: id.Epoch, bytes: data, voters: header.Voters, image: loader.Image()},

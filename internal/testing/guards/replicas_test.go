@@ -46,12 +46,24 @@ type replica struct {
 	// even if no record follows.
 	ledEpoch int32
 	refills  bool // it stands in place of a lost replica, and has not copied a leader yet
+	cut      bool // a power failure has taken its newest records, and it has not copied a leader yet
 }
 
 const noEpoch = -1
 
 func (r *replica) write(epoch int32) {
 	r.last = &message{previous: r.last, offset: r.last.end(), epoch: epoch}
+}
+
+// loseUnflushed takes the newest records of a node's replicas, which were only in the page cache.
+func (w *world) loseUnflushed(n *node) {
+	for p := range w.committedPartitions() {
+		r := n.replica(p)
+		for count := w.random.IntN(20); count > 0 && r != nil && r.last.end() > 1; count-- {
+			r.last = r.last.previous
+			r.cut = true
+		}
+	}
 }
 
 // epochStart is a line of leader-epoch-checkpoint.

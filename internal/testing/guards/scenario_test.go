@@ -63,16 +63,16 @@ type accidentKind string
 
 // The comments say what accident.variant means.
 const (
-	diskLost      accidentKind = "disk lost"      // the node had stopped cleanly
-	diskDropped   accidentKind = "disk dropped"   // the node had stopped cleanly
-	diskUnmounted accidentKind = "disk unmounted" // /etc/fstab does not list it
-	logCorrupt    accidentKind = "log corrupt"    // the node had stopped cleanly
-	logRemoved    accidentKind = "log removed"    // the node had stopped cleanly
-	listEdited    accidentKind = "list edited"    // a static list grows, and a dynamic one has only its node
-	idCopied      accidentKind = "node.id copied" // to a second machine
-	hostDead      accidentKind = "dead"           // its name is gone too
-	machineLost   accidentKind = "machine lost"   // its name is gone too
-	nodeKilled    accidentKind = "killed"
+	diskLost      accidentKind = "disk lost"       // the node had stopped cleanly
+	diskDropped   accidentKind = "disk dropped"    // the node had stopped cleanly
+	diskUnmounted accidentKind = "disk unmounted"  // /etc/fstab does not list it
+	logCorrupt    accidentKind = "log corrupt"     // the node had stopped cleanly
+	logRemoved    accidentKind = "log removed"     // the node had stopped cleanly
+	listEdited    accidentKind = "list edited"     // a static list grows, and a dynamic one has only its node
+	idCopied      accidentKind = "node.id copied"  // to a second machine
+	hostDead      accidentKind = "dead"            // its name is gone too
+	machineLost   accidentKind = "machine lost"    // its name is gone too
+	nodeKilled    accidentKind = "killed"          // by a power failure, which takes its newest records
 	nameFails     accidentKind = "name fails"      // the name server fails for this name alone
 	nodeDeaf      accidentKind = "deaf"            // its controller listener has a wrong bind address
 	nodeStale     accidentKind = "stale"           // it still fetches, but gets no further
@@ -83,6 +83,9 @@ const (
 	refused       accidentKind = "request refused" // by all nodes
 	ignored       accidentKind = "request ignored" // by all nodes
 
+	oldSnapshotLost   accidentKind = "old snapshot zeroed"             // the node had stopped cleanly
+	fileDamaged       accidentKind = "file damaged"                    // the node had stopped cleanly
+	kafkaUpgraded     accidentKind = "Kafka upgraded"                  // accident.disk is the novelty
 	replicaRemoved    accidentKind = "replica removed"                 // the node had stopped cleanly
 	topicRecreated    accidentKind = "topic deleted and created again" // no power cut follows
 	reassignedAndBack accidentKind = "replica reassigned and back"     // no power cut follows
@@ -160,8 +163,8 @@ func newRandomScenario(r *rand.Rand) scenario {
 	s := scenario{shape: newShape(r)}
 	ids := s.shape.nodeIDs()
 	s.question = question{
-		kind: pick(r, askBootstrap, askBoot, askBoot, askBoot, askBoot, askCanStop, askCanStop, askCanStop, askHealth,
-			askRecover, askRestart),
+		kind: pick(r, askBootstrap, askBoot, askBoot, askBoot, askBoot, askBoot, askCanStop, askCanStop, askCanStop,
+			askHealth, askRecover, askRestart),
 		node:          pick(r, ids...),
 		throughBroker: oneIn(r, 2),
 		firewall:      oneIn(r, 8),
@@ -211,9 +214,9 @@ func newProductionScenario(r *rand.Rand) scenario {
 	}
 	for _, id := range brokers {
 		s.accidents = append(s.accidents, accident{
-			kind: pick(r, machineLost, machineLost, diskLost, diskLost, diskUnmounted, hostDead, nodeKilled, nodeRestarted,
+			kind: pick(r, machineLost, machineLost, diskLost, diskLost, diskUnmounted, hostDead, nodeKilled, nodeKilled,
 				nodeRestarted),
-			node: id, disk: r.IntN(6), variant: oneIn(r, 4), settles: oneIn(r, 2),
+			node: id, disk: r.IntN(6), variant: oneIn(r, 3), settles: oneIn(r, 2),
 		})
 	}
 	return s
@@ -266,8 +269,12 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		diskLost, diskLost, diskLost, diskDropped, diskDropped, diskUnmounted, logCorrupt, logRemoved, listEdited,
 		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, ignored,
 		machineLost, nameFails, replicaRemoved, replicaRemoved, topicRecreated, reassignedAndBack,
+		oldSnapshotLost, fileDamaged, fileDamaged, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded,
 	},
-	askRestart: {topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled},
+	askRestart: {
+		topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled, oldSnapshotLost,
+		kafkaUpgraded, kafkaUpgraded, kafkaUpgraded,
+	},
 	askCanStop: {
 		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, ignored,
 		followersLag, followersLag, nameFails,

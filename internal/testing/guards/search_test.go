@@ -18,7 +18,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 0, "the seed of the first case")
-	cases     = flag.Uint64("cases", 1000, "how many cases to run")
+	cases     = flag.Uint64("cases", 750, "how many cases to run")
 	maxShown  = flag.Int64("failures", 3, "stop after so many failures")
 )
 

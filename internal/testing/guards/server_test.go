@@ -33,8 +33,9 @@ func (w *world) serve(c net.Conn, n *node, isBroker bool) {
 	defer c.Close()
 	defer context.AfterFunc(w.ctx, func() { c.Close() })()
 	in := bufio.NewReaderSize(c, 512)
+	buffer := make([]byte, 512)
 	for {
-		frame, err := wire.ReadFrame(in, 1<<20, nil)
+		frame, err := wire.ReadFrame(in, 1<<20, buffer)
 		if err != nil {
 			return
 		}

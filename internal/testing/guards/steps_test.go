@@ -101,9 +101,7 @@ func (w *world) acceptIfWaiting(n *node) {
 }
 
 func (w *world) startRecovered(n *node) {
-	n.deaf = false
-	n.stale = false
-	n.stuck = false
+	n.endHang()
 	refusals := w.bootNodes(n)
 	if refusals != nil && printedForQuorum.MatchString(refusals[0].text) && w.acceptForQuorum(refusals[0]) {
 		refusals = w.bootNodes(n)
@@ -145,6 +143,7 @@ func (w *world) formatController(n *node) {
 	}
 	n.power = stopped // its server may have refused a corrupt log
 	n.nameGone = false
+	n.endHang()
 	w.mount(n)
 	if n.log() == nil || n.metadata().corrupt {
 		n.metadata().forgetIdentity()

@@ -38,6 +38,7 @@ type world struct {
 
 	nodes   []*node
 	network network
+	newer   newerKafka
 
 	clusterID    string       // "": there is no cluster yet
 	committed    *metadataLog // the acknowledged metadata
@@ -46,7 +47,7 @@ type world struct {
 
 	// These have names of partitions.
 	lossAccepted map[string]bool // a message has said that they lose records, and the operator has accepted that
-	elected      map[string]bool // the next leader comes from a printed election
+	elected      map[string]bool // the next leader comes from printed advice
 	outdated     map[string]bool // a recovery has lost an acknowledged change of their ISR or leader
 
 	// These are printed, and not yet taken.
@@ -294,6 +295,7 @@ func (w *world) startNode(n *node) {
 	if own.log == nil || own.corrupt { // a broker drops a corrupt log
 		own.log = emptyLog(nil)
 		own.corrupt = false
+		own.damage = undamaged
 	}
 	for _, dir := range n.directories() {
 		n.volumes[dir].hasRun = true
@@ -301,6 +303,7 @@ func (w *world) startNode(n *node) {
 	}
 	n.power = running
 	n.process = process{incarnation: w.newID(), applied: &own.log.start, brokerEpoch: noBrokerEpoch}
+	n.staticVoters = staticVoters(n.list)
 	n.acceptsLoss = false
 }
 
@@ -316,6 +319,7 @@ func (w *world) stopNode(n *node, clean bool) {
 		w.fetch()
 		cleanEpoch = n.brokerEpoch
 	}
+	n.wasWorking = n.serves || (!n.broker && n.log().end() > 0)
 	if !clean && n.serves {
 		w.writeInFlight(n)
 	}
