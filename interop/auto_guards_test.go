@@ -42,6 +42,41 @@ func TestAutoDroppedDisk(t *testing.T) {
 	checkRecords(t, last, "orders", 2)
 }
 
+// TestAutoCopiedReplicas: the only controller is down, and a broker has lost its data disk. It starts with copies of
+// another broker's partitions, as format advises.
+func TestAutoCopiedReplicas(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	line := autoKafka(lab.kafka)
+	combined := newNode(t, dir, 1, "broker,controller", []string{"d1", "d2"})
+	combined.properties = append(combined.properties, "log.dirs="+combined.dirs[1], "metadata.log.dir="+combined.dirs[0])
+	combined.write(t, bootstrapServers(combined))
+	other := newNode(t, dir, 2, "broker", []string{"d1"}).write(t, bootstrapServers(combined))
+	servers := startAll(t, line, combined, other)
+	c := &brokerCluster{admin: []string{"--bootstrap-server", combined.brokerAddress()}}
+	c.create(t, "orders", "--replica-assignment 1:2,1:2")
+	produce(t, combined, "orders")
+	stopServers(t, servers[1])
+	killServers(servers[0])
+	if err := os.RemoveAll(combined.dirs[1]); err != nil {
+		t.Fatal(err)
+	}
+
+	const advice = "copy the directories of its partitions to the new disk, from the broker with the newest records: " +
+		"orders-0, orders-1\n"
+	if r := byKstorage.run(t, combined, "format", "--auto"); r.exit != 1 || !strings.Contains(r.stderr, advice) {
+		t.Fatal(r)
+	}
+	for _, name := range []string{"orders-0", "orders-1"} {
+		if err := os.CopyFS(filepath.Join(combined.dirs[1], name), os.DirFS(filepath.Join(other.dirs[0], name))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	startAll(t, line, combined, other)
+	c.waitPartitions(t, "all replicas in sync", partition.inSync)
+	checkRecords(t, combined, "orders", 2)
+}
+
 // TestAutoEditedVoters edits a static list from one voter to three, while the first voter still runs with the old list.
 // Then a second machine has the id of that voter.
 func TestAutoEditedVoters(t *testing.T) {

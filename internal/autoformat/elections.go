@@ -55,8 +55,8 @@ func lastLeader(image *metadata.Image, replicas []replica, empty int32) (leader 
 	return b.ID, true
 }
 
-// warnOfOfflinePartitions warns a broker that starts without its replicas of offline partitions. The controller does not
-// elect it by itself, but an unclean election would.
+// warnOfOfflinePartitions warns a broker that starts without its replicas of offline partitions. The controller does
+// not elect it by itself, but an unclean election would.
 func (n *node) warnOfOfflinePartitions(image *metadata.Image) {
 	id := n.Config.NodeID
 	offline := slices.DeleteFunc(missingReplicas(image, id, n.dirs.partitions()), func(r replica) bool {

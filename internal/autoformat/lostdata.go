@@ -22,6 +22,7 @@ type loss struct {
 	hasReplicas evidence.Fact // no, or unknown
 	hasLog      evidence.Fact // any file of a metadata log
 	hasRecords  evidence.Fact // in that log
+	missing     []replica     // the lost replicas that have others, if that log shows them
 
 	corrupt bool // records of that log are lost, so it shows nothing
 	tooNew  bool // this release has skipped records of it that may show more
@@ -78,6 +79,10 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 			return Result{}, err
 		}
 		n.loss = newLoss(hasReplicas, log)
+		if current, isCurrent := log.current(); isCurrent && hasReplicas.IsNo() {
+			missing := missingReplicas(current, n.Config.NodeID, n.dirs.partitions())
+			n.loss.missing = slices.DeleteFunc(missing, replica.isOnlyOne)
+		}
 		return n.askLeader(ctx)
 	}
 	image, known = log.current()
@@ -174,12 +179,24 @@ func (n *node) fixLostData() string {
 	case n.loss.tooNew && n.loss.hasReplicas.IsUnknown():
 		return "check that the disks are mounted\n" + fixUpgrade
 	}
-	fix := "check that the disk is mounted. If it is lost, and the quorum needs this node, run: " + n.acceptCommand() +
-		"\na partition whose last replica in sync was on that disk then loses its data, so first copy its other replicas"
+	fix := n.fixWithoutLeader()
 	if n.Config.IsController && !n.loss.hasRecords.IsYes() {
 		fix += "\n" + noVote
 	}
 	return fix
+}
+
+// fixWithoutLeader is for a broker that must start although no controller can say which replicas would lead. It may
+// lead even where others were in sync: after a crash of all, the broker that registers last stays in the ISR.
+func (n *node) fixWithoutLeader() string {
+	const ifNeeded = "check that the disk is mounted. If it is lost, and the quorum needs this node, "
+	const atRisk = " can then lose its records on all brokers, so first save the directories of its other replicas"
+	if len(n.loss.missing) == 0 {
+		return ifNeeded + "run: " + n.acceptCommand() + "\neach partition that was on that disk" + atRisk
+	}
+	return ifNeeded + "stop the service, and copy the directories of its partitions to the new disk, " +
+		"from the broker with the newest records: " + abbreviate(n.loss.missing) +
+		"\nonly if you cannot, run: " + n.acceptCommand() + "\neach of these partitions" + atRisk
 }
 
 // hasReplicas finds out whether a formatted broker can start without creating an empty replica in place of a lost one.
