@@ -69,8 +69,8 @@ func (s *session) config(o *configOptions) (*config.Config, error) {
 	return s.parseConfig(in)
 }
 
-// nodeConfig is config for a command that repairs or asks a cluster. The file may be that of an older or newer Kafka, so
-// only the settings that the command needs must be valid.
+// nodeConfig is config for a command that repairs or asks a cluster. The file may be that of an older or newer Kafka,
+// so only the settings that the command needs must be valid.
 func (s *session) nodeConfig(o *configOptions) (*config.Config, error) {
 	o.lenient = true
 	return s.config(o)

@@ -82,6 +82,10 @@ func offlineText(r *recovery.Result, self int32) string {
 		fmt.Fprintf(&b, "Partitions may wait for the replicas of %s. If these are lost too, use --lost-disks instead.\n",
 			problem.Named("broker", trusted))
 	}
+	if len(r.Missing) > 0 {
+		fmt.Fprintf(&b, "Node %d lacks its replicas of %s. They count as lost, so check that its disks are mounted.\n",
+			self, problem.Abbreviate(r.Missing, shownPartitions))
+	}
 	if len(r.Offline) > 0 {
 		fmt.Fprintf(&b, "After the start of node %d, %s will be offline: %s.\n",
 			self, problem.Counted(len(r.Offline), "partition"), problem.Abbreviate(r.Offline, shownPartitions))

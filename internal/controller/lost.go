@@ -3,25 +3,29 @@ package controller
 import (
 	"slices"
 
+	"github.com/google/uuid"
+
 	"kstorage/internal/metadata"
 )
 
-// WithoutDisks returns the image in which fenced brokers have lost their replicas. No rule of an election prefers these
-// brokers any more, so one that returns on an empty disk does not become a leader by itself. That can leave an ISR
-// empty although the cluster has no ELR. Only an unclean election ends that state, in Kafka too.
+// WithoutReplicas returns the image in which fenced brokers have lost replicas. isLost is asked for each replica. No
+// rule of an election prefers a lost one any more, so it does not become a leader by itself when its broker returns.
+// That can leave an ISR empty although the cluster has no ELR. Only an unclean election ends that state, in Kafka too.
 //
 // A partition that has no other replica keeps its last leader, because there is no log to protect.
-func WithoutDisks(image *metadata.Image, brokers []int32) *metadata.Image {
+func WithoutReplicas(
+	image *metadata.Image, isLost func(topic uuid.UUID, partition, broker int32) bool,
+) *metadata.Image {
 	d := New(Config{}, image, 0, false).draft(image.Offset + 1)
-	lost := metadata.BrokersOf(brokers...)
-	isLost := func(id int32) bool { return slices.Contains(brokers, id) }
 	for topic, p := range image.AllPartitions() {
-		if first(p.Replicas, isLost) == noLeader || p.NeverLed() {
+		isKept := func(broker int32) bool { return !isLost(topic, p.ID, broker) }
+		lost := metadata.BrokersOf(slices.DeleteFunc(p.Replicas.IDs(), isKept)...)
+		if lost.Len() == 0 || p.NeverLed() {
 			continue
 		}
 		next := *p
 		next.ELR = minus(p.ELR, lost)
-		if !includes(lost, p.Replicas) {
+		if lost != p.Replicas {
 			next.ISR = minus(p.ISR, lost)
 			next.LastKnownELR = minus(p.LastKnownELR, lost)
 		}

@@ -1,20 +1,27 @@
 package controller
 
 import (
+	"slices"
 	"testing"
+
+	"github.com/google/uuid"
 
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
 )
 
+func withoutDisks(image *metadata.Image, brokers []int32) *metadata.Image {
+	return WithoutReplicas(image, func(_ uuid.UUID, _, broker int32) bool { return slices.Contains(brokers, broker) })
+}
+
 // A broker without its disks leads nothing when it returns, unless no other replica is left. That includes a broker
 // that was fenced earlier, and is only eligible.
-func TestWithoutDisks(t *testing.T) {
+func TestWithoutReplicas(t *testing.T) {
 	for _, levels := range [][]record.Record{withoutELR, withELR} {
 		image := manyPartitions(t, 4, 5, 4, levels...).c.Image()
 		image = Without(image, []int32{3})
 		image = Without(image, []int32{0, 1, 2})
-		image = WithoutDisks(image, []int32{0, 1, 2})
+		image = withoutDisks(image, []int32{0, 1, 2})
 		for id := range int32(3) {
 			image = Restarted(image, id, true)
 		}
@@ -40,7 +47,7 @@ func TestRestarted(t *testing.T) {
 	}{
 		{"after a clean shutdown", lost, false, 0},
 		{"after a crash", lost, true, 3},
-		{"after a crash, beside lost disks", WithoutDisks(lost, []int32{1, 2}), true, 0},
+		{"after a crash, beside lost disks", withoutDisks(lost, []int32{1, 2}), true, 0},
 	} {
 		if got := Restarted(c.image, 0, c.crashed).Leads(noLeader); got != c.offline {
 			t.Errorf("%s: %d partitions are offline, want %d", c.name, got, c.offline)

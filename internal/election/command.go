@@ -28,8 +28,8 @@ func StatusCommand(connection, dir string, lost Lost) string {
 	return command
 }
 
-// PlanCommand is StatusCommand for a tool that knows the metadata. The command asks brokers, because the login for the
-// controllers need not work there. It names those that are most likely to run, at the given listener if they have it.
+// PlanCommand is StatusCommand for a tool that knows the metadata. The command asks brokers, because the credentials
+// for the controllers need not work there. It names those that are most likely to run, at the listener if they have it.
 func PlanCommand(image *metadata.Image, listener string, lost Lost) string {
 	var likely, others []metadata.Endpoint
 	for _, b := range image.Brokers() {

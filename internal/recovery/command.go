@@ -148,7 +148,7 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 	o.CleanShutdown = readCleanShutdown(c.Config)
 	o.Stopped = c.Stopped
 	o.Timeout = c.Timeout
-	o.LacksReplicas = lacksReplicas(disk.OS, c.Config)
+	o.OwnReplicas = listReplicas(c.Config)
 	o.ClusterIDs = slices.Insert(o.ClusterIDs, 0, c.ClusterID)
 	copies, err := c.readCopies(paths)
 	if err != nil {

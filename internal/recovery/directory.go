@@ -6,11 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
@@ -86,17 +84,6 @@ func lock(fsys disk.FS, dir string) (unlock func(), err error) {
 		Fix:   "make the directory writable: a recovery adds a file to it",
 		Err:   failed,
 	}
-}
-
-// lacksReplicas reports whether a node is a broker, and none of its directories has the replica of a topic. An
-// unreadable directory counts as one without replicas.
-func lacksReplicas(fsys disk.FS, conf *config.Config) bool {
-	isReplica := func(e fs.DirEntry) bool { return logdir.IsTopicPartition(e.Name()) }
-	hasReplica := func(dir string) bool {
-		entries, _ := fsys.ReadDir(dir)
-		return slices.ContainsFunc(entries, isReplica)
-	}
-	return conf.IsBroker && !slices.ContainsFunc(conf.LogDirs, hasReplica)
 }
 
 // Write carries out a plan, as the node's user.

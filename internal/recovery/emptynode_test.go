@@ -103,7 +103,7 @@ func TestEmptyCombinedNodeMustBeLost(t *testing.T) {
 	d := crashdisk.New()
 	source := bootstrapped(t).store(d, 5)
 	o := optionsOf(4)
-	o.LacksReplicas = true
+	o.IsBroker = true
 	if _, err := plan(t, d, o, source); !strings.HasSuffix(printed(err), "if they are lost: --lost-disks 4") {
 		t.Error(printed(err))
 	}
@@ -136,7 +136,7 @@ func TestFormattedCombinedNodeWithoutReplicas(t *testing.T) {
 func TestOnlyVoterWithoutReplicas(t *testing.T) {
 	d := crashdisk.New()
 	o := optionsOf(4)
-	o.LacksReplicas = true
+	o.IsBroker = true
 	log := bootstrapped(t)
 	entry, err := record.ControlEntry(raft.Voters{Voters: []raft.Voter{voterWith(4)}}.Record())
 	must(t, err)

@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"kstorage/internal/config"
 	"kstorage/internal/controller"
 	"kstorage/internal/disk"
 	"kstorage/internal/election"
 	"kstorage/internal/evidence"
+	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
 )
@@ -34,6 +37,62 @@ func readCleanShutdown(conf *config.Config) evidence.Value[int64] {
 		return evidence.Missing[int64]("the data directories show different shutdowns")
 	}
 	return evidence.Of(epochs[0])
+}
+
+// listReplicas returns the names of the partitions in a node's data directories. An unreadable directory counts as one
+// without replicas.
+func listReplicas(conf *config.Config) map[string]bool {
+	names := map[string]bool{}
+	for _, dir := range conf.LogDirs {
+		entries, _ := disk.OS.ReadDir(dir)
+		for _, e := range entries {
+			if logdir.IsTopicPartition(e.Name()) {
+				names[e.Name()] = true
+			}
+		}
+	}
+	return names
+}
+
+type partitionID struct {
+	topic uuid.UUID
+	id    int32
+}
+
+// missingReplicas returns the names of the replicas that this node lacks, although it has others. It leaves out the
+// partitions that have no other replica to protect.
+func (o Options) missingReplicas(image *metadata.Image) map[partitionID]string {
+	if !o.IsBroker || len(o.OwnReplicas) == 0 {
+		return nil
+	}
+	missing := map[partitionID]string{}
+	for topic := range image.AllTopics() {
+		for p := range image.Partitions(topic.ID) {
+			if !p.Replicas.Contains(o.self()) || p.Replicas.Len() == 1 || p.NeverLed() {
+				continue
+			}
+			if name := fmt.Sprintf("%s-%d", topic.Name, p.ID); !o.OwnReplicas[name] {
+				missing[partitionID{topic.ID, p.ID}] = name
+			}
+		}
+	}
+	return missing
+}
+
+// withoutLosses returns the image of the recovery. missing has the replicas that the node self lacks.
+func (p *Plan) withoutLosses(image *metadata.Image, self int32, missing map[partitionID]string) *metadata.Image {
+	// Unless they are fenced, the lost brokers would lead partitions until their sessions expire.
+	image = controller.Without(image, p.Lost)
+	if len(missing) > 0 {
+		image = controller.Without(image, []int32{self})
+	}
+	if len(missing) == 0 && len(p.LostDisks) == 0 {
+		return image
+	}
+	return controller.WithoutReplicas(image, func(topic uuid.UUID, partition, broker int32) bool {
+		isMissing := broker == self && missing[partitionID{topic, partition}] != ""
+		return isMissing || slices.Contains(p.LostDisks, broker)
+	})
 }
 
 // lostDisks returns the brokers that are known to have no replicas any more.

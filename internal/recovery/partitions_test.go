@@ -40,6 +40,23 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 	}
 }
 
+// A combined node that has lost one of its disks stays trusted only with the replicas that it has.
+func TestSurvivorDoesNotLeadWhatItLacks(t *testing.T) {
+	d := crashdisk.New()
+	o := optionsOf(4)
+	o.IsBroker = true
+	o.OwnReplicas = map[string]bool{"t8-0": true}
+	o.Lost = []int32{5}
+	p := mustPlan(t, d, o, bootstrapped(t).topic(8).store(d, 4))
+	lost := []string{"t7-0"}
+	if !slices.Equal(p.Missing, lost) || !slices.Equal(p.Offline, lost) {
+		t.Errorf("missing: %v, offline: %v", p.Missing, p.Offline)
+	}
+	if !strings.HasSuffix(p.Steps[0].Command, "--accept-lost-replicas") {
+		t.Errorf("%+v", p.Steps)
+	}
+}
+
 func TestReadCleanShutdown(t *testing.T) {
 	const clean = `{"version":0,"brokerEpoch":12}`
 	for _, c := range []struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path/filepath"
 	"reflect"
@@ -13,7 +14,6 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/config"
-	"kstorage/internal/controller"
 	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
 	"kstorage/internal/problem"
@@ -33,7 +33,7 @@ type Options struct {
 	Arguments        string            // the options that give a command the node's configuration
 	IsBroker         bool              // it is a combined node
 	BrokerListener   string            // its inter.broker.listener.name, or ""
-	LacksReplicas    bool              // the node is a broker, and no directory has a partition
+	OwnReplicas      map[string]bool   // the partitions in its data directories
 
 	From       []string // the values of --from
 	ClusterIDs []string // each must be "", or the cluster id of the furthest copy
@@ -128,6 +128,7 @@ type Plan struct {
 	Unchecked  []int32  // controllers that could not be checked, and that the operator has declared stopped
 	Lost       []int32  // the brokers that the recovery fences
 	LostDisks  []int32  // those of them that no election prefers any more
+	Missing    []string // the replicas that the node has lost, if it still has others
 	Offline    []string // the partitions that have no leader once the node runs
 	Unheard    []int32  // only if Recovered: brokers that may have newer metadata
 	Steps      []Step   // what is left to do afterwards
@@ -169,9 +170,9 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		p.header.KRaftVersion = 1
 		p.header.Voters = []raft.Voter{o.Controller}
 	}
-	// The snapshot fences the lost brokers. Otherwise they would lead partitions until their sessions expire.
-	p.image = controller.Without(from.Image, p.Lost)
-	p.image = controller.WithoutDisks(p.image, p.LostDisks)
+	missing := o.missingReplicas(from.Image)
+	p.Missing = slices.Sorted(maps.Values(missing))
+	p.image = p.withoutLosses(from.Image, o.self(), missing)
 	p.Topics, p.Partitions = p.image.Topics()
 	p.Offline = offlineAfterStart(p.image, o)
 	p.Steps = s.steps(o, p.image, p.Offline)
@@ -334,7 +335,7 @@ func (s *Survey) refuseState(o Options) (problems []*problem.Problem) {
 
 // hasLostReplicas reports whether the metadata assigns replicas to this node, although its directories have none.
 func (o Options) hasLostReplicas(image *metadata.Image) bool {
-	return o.LacksReplicas && image.Replicas(o.self()) > 0
+	return o.IsBroker && len(o.OwnReplicas) == 0 && image.Replicas(o.self()) > 0
 }
 
 // ownVoterEntry returns the node's entry in controller.quorum.voters.

@@ -33,6 +33,14 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 			Command: acceptLossCommand(o.Arguments),
 		})
 	}
+	hasRun := s.isRecovered(o) && !awaitsFirstStart(s.furthest())
+	if !hasRun && len(o.missingReplicas(image)) > 0 {
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "Check that its disks are mounted. If one is lost, accept that this broker has lost its replicas.",
+			Command: acceptLossCommand(o.Arguments),
+		})
+	}
 
 	start := fmt.Sprintf("Start node %d, and leave the brokers running.", o.self())
 	if len(voters) > 0 && !s.furthest().Dynamic {
@@ -42,7 +50,7 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		start += " Run recover on no other controller, or there will be two clusters."
 	}
 	steps = append(steps, Step{NodeID: o.self(), Text: start})
-	if s.isRecovered(o) && !awaitsFirstStart(s.furthest()) {
+	if hasRun {
 		return steps
 	}
 
