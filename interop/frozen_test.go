@@ -1,0 +1,234 @@
+//go:build interop
+
+package interop
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"kstorage/internal/disk"
+	"kstorage/internal/storedlog"
+	"kstorage/interop/sweep"
+)
+
+var keptStates = flag.String("frozen-states", "",
+	"a directory that keeps the states of TestFrozenNodes; if it has states, the test judges those again")
+
+// TestFrozenNodes gives `format --auto` the files that a crash of all nodes leaves while topics change. Each node must
+// pass while no other node runs, and must wait once it has lost a replica.
+func TestFrozenNodes(t *testing.T) {
+	t.Parallel()
+	count, restarts := 20, 1
+	if sweep.Enabled(t) {
+		count, restarts = 300, 5
+	}
+	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t)} {
+		t.Run(name, func(t *testing.T) {
+			states := frozenStates(t, r, count)
+			t.Run("auto", func(t *testing.T) { judgeStates(t, states) })
+			t.Run("Kafka", func(t *testing.T) {
+				// A state that lacks listed partitions is the closest to one that has lost them.
+				slices.SortStableFunc(states, func(a, b frozenState) int { return b.absent - a.absent })
+				for _, s := range states[:restarts] {
+					t.Run(filepath.Base(s.dir), func(t *testing.T) { s.restart(t, r) })
+				}
+			})
+		})
+	}
+}
+
+// frozenState is a copy of the files of all nodes, which no test changes.
+type frozenState struct {
+	dir    string
+	proofs proofs
+	absent int // the partitions that a node's checkpoints list, and that it has no directory for
+}
+
+func frozenStates(t *testing.T, r *release, count int) (states []frozenState) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), r.version)
+	if *keptStates != "" {
+		dir = filepath.Join(*keptStates, r.version)
+	}
+	if _, err := os.Stat(dir); err != nil {
+		captureStates(t, r, dir, count)
+	}
+	for i := range count {
+		s := frozenState{dir: filepath.Join(dir, fmt.Sprintf("%03d", i))}
+		if err := json.Unmarshal([]byte(readFile(t, filepath.Join(s.dir, proofsName))), &s.proofs); err != nil {
+			t.Fatal(err)
+		}
+		for _, nodeDir := range glob(t, s.dir, "node*") {
+			disks := glob(t, nodeDir, "d?")
+			for partition := range checkpointedOffsets(t, disks) {
+				if diskWith(disks, partition) == "" {
+					s.absent++
+				}
+			}
+		}
+		states = append(states, s)
+	}
+	return states
+}
+
+func judgeStates(t *testing.T, states []frozenState) {
+	var absent, deleted, emptied int
+	for _, s := range states {
+		absent += s.absent
+		t.Run(filepath.Base(s.dir), func(t *testing.T) {
+			for _, n := range s.copyNodes(t) {
+				if r := autoAlone(t, n); r.exit != 0 {
+					t.Errorf("node %d has lost nothing, but does not pass: %v", n.id, r)
+				}
+				disks := map[string]bool{}
+				for _, partition := range s.provenPartitions(t, n) {
+					disks[diskWith(n.dirs, partition)] = true
+					checkDeletedPartition(t, n, partition)
+					deleted++
+				}
+				for dir := range disks {
+					checkEmptiedDisk(t, n, dir)
+					emptied++
+				}
+			}
+		})
+	}
+	t.Logf("%d states lack %d listed partitions; the test has deleted %d partitions and emptied %d disks",
+		len(states), absent, deleted, emptied)
+	if deleted == 0 {
+		t.Error("no checkpoint lists a partition under its current topic")
+	}
+}
+
+// copyNodes returns nodes with a copy of the state's files, and with new addresses.
+func (s frozenState) copyNodes(t *testing.T, settings ...string) []*node {
+	t.Helper()
+	dir := t.TempDir()
+	copyInto(t, dir, glob(t, s.dir, "node*")...)
+	return frozenNodes(t, dir, settings...)
+}
+
+func (s frozenState) restart(t *testing.T, r *release) {
+	// A broker can register only when its former session has expired.
+	nodes := s.copyNodes(t, noElections, "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500")
+	startAll(t, autoKafka(r), nodes...)
+}
+
+// provenPartitions returns the replicated partitions of a node that a checkpoint lists under their current topic.
+func (s frozenState) provenPartitions(t *testing.T, n *node) (proven []string) {
+	t.Helper()
+	listed := checkpointedOffsets(t, n.dirs)
+	for _, partition := range replicatedPartitions(t, n) {
+		isProof := func(offset int64) bool { return slices.Contains(s.proofs[replicaKey(n.id, partition)], offset) }
+		if slices.ContainsFunc(listed[partition], isProof) && diskWith(n.dirs, partition) != "" {
+			proven = append(proven, partition)
+		}
+	}
+	return proven
+}
+
+// replicatedPartitions returns the partitions that have several replicas at the end of a node's metadata log.
+func replicatedPartitions(t *testing.T, n *node) (names []string) {
+	t.Helper()
+	log, err := storedlog.Read(disk.OS, n.metadata)
+	if err != nil || log.Image == nil {
+		t.Fatalf("the metadata log of node %d: %v, %+v", n.id, err, log)
+	}
+	for topic := range log.Image.AllTopics() {
+		for p := range log.Image.Partitions(topic.ID) {
+			if p.Replicas.Len() > 1 {
+				names = append(names, fmt.Sprintf("%s-%d", topic.Name, p.ID))
+			}
+		}
+	}
+	return names
+}
+
+// checkpointedOffsets returns the high watermarks by partition. Both disks list a partition that is being moved.
+func checkpointedOffsets(t *testing.T, disks []string) map[string][]int64 {
+	t.Helper()
+	offsets := map[string][]int64{}
+	for _, dir := range disks {
+		for line := range strings.Lines(readFile(t, filepath.Join(dir, "replication-offset-checkpoint"))) {
+			if words := strings.Fields(line); len(words) == 3 {
+				partition := words[0] + "-" + words[1]
+				offsets[partition] = append(offsets[partition], number(t, words[2]))
+			}
+		}
+	}
+	return offsets
+}
+
+// diskWith returns the disk that has the directory of a partition, or "".
+func diskWith(disks []string, partition string) string {
+	for _, dir := range disks {
+		if _, err := os.Stat(filepath.Join(dir, partition)); err == nil {
+			return dir
+		}
+	}
+	return ""
+}
+
+// autoAlone runs `format --auto` on a node whose peers do not run. A node that needs no network needs no time to wait.
+func autoAlone(t *testing.T, n *node) result {
+	t.Helper()
+	return byKstorage.run(t, n, "format", "--auto", "--timeout", "1ms")
+}
+
+// checkDeletedPartition also deletes an unfinished copy on the other disk. It leaves the -delete directories.
+func checkDeletedPartition(t *testing.T, n *node, partition string) {
+	t.Helper()
+	for _, path := range append(glob(t, n.dir(), "d?", partition), glob(t, n.dir(), "d?", partition+".*-future")...) {
+		defer hide(t, path)()
+	}
+	if r := autoAlone(t, n); r.exit != 1 || !strings.Contains(r.stderr, "lost replicas") {
+		t.Errorf("node %d has lost %s, but does not wait: %v", n.id, partition, r)
+	}
+}
+
+func checkEmptiedDisk(t *testing.T, n *node, dir string) {
+	t.Helper()
+	defer emptyDisk(t, dir)()
+	if r := autoAlone(t, n); r.exit != 1 || !strings.Contains(r.stderr, "it waits for a leader") {
+		t.Errorf("node %d has an empty %s, but does not wait: %v", n.id, filepath.Base(dir), r)
+	}
+}
+
+func emptyDisk(t *testing.T, dir string) (restore func()) {
+	t.Helper()
+	restore = hide(t, dir)
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return restore
+}
+
+// hide moves a directory away. restore puts it back, in place of whatever is there by then.
+func hide(t *testing.T, path string) (restore func()) {
+	t.Helper()
+	hidden := filepath.Join(t.TempDir(), "hidden")
+	if err := os.Rename(path, hidden); err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		if err := errors.Join(os.RemoveAll(path), os.Rename(hidden, path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func glob(t *testing.T, pattern ...string) []string {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(pattern...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return paths
+}
