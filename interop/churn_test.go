@@ -133,6 +133,16 @@ func (c *churn) announceChange() {
 	}
 }
 
+// awaitChange returns when the request of the next change is about to be sent.
+func (c *churn) awaitChange(t *testing.T) {
+	t.Helper()
+	select {
+	case <-c.changing:
+	case <-time.After(serverLimit):
+		t.Fatal("the topics no longer change")
+	}
+}
+
 func randomReplicationFactor() int { return 2 + rand.N(2) }
 
 func (c *churn) randomReplicas(count int) (replicas []int32) {

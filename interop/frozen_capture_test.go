@@ -57,12 +57,11 @@ func captureStates(t *testing.T, r *release, dir string, count int) {
 	}
 	servers := startAll(t, engine{start: r.start}, nodes...)
 	changes, stop := startChurn(t, nodes)
+	for range 12 { // the first changes find no lines in the checkpoints
+		changes.awaitChange(t)
+	}
 	for i := 0; i < count && !t.Failed(); i++ {
-		select {
-		case <-changes.changing:
-		case <-time.After(serverLimit):
-			t.Fatal("the topics no longer change")
-		}
+		changes.awaitChange(t)
 		// A change takes milliseconds or tenths of a second to reach the disks, depending on its kind and on the load.
 		time.Sleep(rand.N(4 * time.Millisecond << rand.N(8)))
 		thaw := freezeServers(t, servers)
