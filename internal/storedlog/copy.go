@@ -120,8 +120,11 @@ func Salvage(fsys disk.FS, path string) (*Copy, error) {
 	c, err := readStable(fsys, path)
 	if err != nil {
 		fix := "copy the directory again, or use that of another node"
-		if errors.Is(err, fs.ErrPermission) {
+		switch {
+		case errors.Is(err, fs.ErrPermission):
 			fix = "run the command as root"
+		case errors.Is(err, errNewerKafka):
+			fix = fixRelease + "; the log is intact, so keep it"
 		}
 		return nil, &problem.Problem{What: "cannot read the metadata log in " + path, Where: err.Error(), Fix: fix, Err: err}
 	}
@@ -215,6 +218,11 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 		if !ok {
 			return log, recovered, err
 		}
+		if !c.Corrupt {
+			if err := checkRelease(fsys, dir); err != nil {
+				return nil, recovered, err
+			}
+		}
 		if view.hides(corruption.File) {
 			return nil, recovered, err
 		}
@@ -228,6 +236,20 @@ func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
 			return nil, recovered, err
 		}
 	}
+}
+
+const fixRelease = "use the release of kstorage that matches the cluster"
+
+var errNewerKafka = errors.New("only a newer Kafka writes that")
+
+// checkRelease fails if a log that cannot be opened is intact, but too new. An unknown control record or version of
+// quorum-state would pass for corruption, whose fixes give up records.
+func checkRelease(fsys disk.FS, dir string) error {
+	o, _, err := loadOutline(readOnlyFS{FS: fsys}, dir)
+	if err != nil || o.Skipped.What == "" {
+		return nil
+	}
+	return fmt.Errorf("it has %s, and %w", o.Skipped.What, errNewerKafka)
 }
 
 // readBytes is how much of the log is read at once.
@@ -307,8 +329,7 @@ func (c *Copy) setReplayErr(err error) {
 	}
 	c.ReplayErr = err
 	c.problem("the metadata cannot be read to its end", err.Error(),
-		"use the release of kstorage that matches the cluster; if Apache Kafka cannot read it either, "+
-			"use another node's copy")
+		fixRelease+"; if Apache Kafka cannot read it either, use another node's copy")
 }
 
 func (c *Copy) mark(b *record.Batch) {
