@@ -32,7 +32,10 @@ func TestCatchUpNeedsCommittedRecords(t *testing.T) {
 
 // A backup must lack no record, whereas a guard can do with an outline.
 func TestOnlyATolerantReaderSkipsRecords(t *testing.T) {
-	for _, unknown := range []record.Entry{{Value: []byte{1, 120, 0, 0}}, {Key: []byte{0, 0, 0, 99}, Value: []byte{0, 0}}} {
+	for _, unknown := range []record.Entry{
+		{Value: []byte{1, 120, 0, 0}},
+		{Key: []byte{0, 0, 0, 99}, Value: []byte{0, 0}},
+	} {
 		batch := record.AppendBatch(nil, record.BatchHeader{LeaderEpoch: 1, Control: unknown.Key != nil}, unknown)
 		source := LogSource{Send: func(_ context.Context, r raft.Request) (kmsg.Response, error) {
 			q, err := raftrpc.EncodeRequest(r, 17)

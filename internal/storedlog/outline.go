@@ -20,25 +20,25 @@ type Outline struct {
 	EndOffset int64
 }
 
-// DamageKind says what a damaged log means for a Kafka node.
-type DamageKind int
+// CorruptionKind says what a corrupt log means for a Kafka node.
+type CorruptionKind int
 
-// The kinds of damage.
+// The kinds of corruption.
 const (
-	LostRecords  DamageKind = iota + 1 // segments are corrupt or gone; Kafka starts without their records
+	LostRecords  CorruptionKind = iota + 1 // segments are corrupt or gone; Kafka starts without their records
 	Unloadable                         // Kafka stops, and the other files do not have all the records
 	Redundant                          // Kafka stops, but it starts with all records once the file is deleted
 	CorruptState                       // like Redundant, but the file is quorum-state, which has a voter's vote
 )
 
-// Damage is a corrupt file of a metadata log.
-type Damage struct {
+// Corruption is a corrupt file of a metadata log.
+type Corruption struct {
 	*raftlog.CorruptError
-	Kind DamageKind
+	Kind CorruptionKind
 }
 
 // ReadOutline reads the metadata log in a log directory. Like Kafka, it reads no snapshot but the newest. Errors are
-// *Damage and those of the disk.
+// *Corruption and those of the disk.
 func ReadOutline(fsys disk.FS, path string) (o Outline, err error) {
 	untilStable(func() error {
 		o, err = readOutline(fsys, disk.Join(path, checkpoint.MetadataDir))
@@ -60,18 +60,18 @@ func readOutline(fsys disk.FS, dir string) (Outline, error) {
 	if err != nil {
 		return Outline{}, err
 	}
-	damage := &Damage{CorruptError: corruption, Kind: Unloadable}
+	found := &Corruption{CorruptError: corruption, Kind: Unloadable}
 	switch {
 	case files.lacksSnapshot():
 	case !isSideFile(view, corruption):
-		damage.Kind = LostRecords
+		found.Kind = LostRecords
 	case !isCompleteWithout(view, dir, files, corruption.File):
 	case filepath.Base(corruption.File) == raftlog.QuorumStateName:
-		damage.Kind = CorruptState
+		found.Kind = CorruptState
 	default:
-		damage.Kind = Redundant
+		found.Kind = Redundant
 	}
-	return Outline{}, damage
+	return Outline{}, found
 }
 
 // lacksSnapshot reports whether the log begins at an offset that no snapshot reaches.

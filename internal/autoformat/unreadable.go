@@ -16,8 +16,8 @@ import (
 
 // hasLostRecords reports whether segments of the log are corrupt or gone. Kafka starts on such a log.
 func (l ownLog) hasLostRecords() bool {
-	damage, ok := errors.AsType[*storedlog.Damage](l.err)
-	return ok && damage.Kind == storedlog.LostRecords
+	corruption, ok := errors.AsType[*storedlog.Corruption](l.err)
+	return ok && corruption.Kind == storedlog.LostRecords
 }
 
 // refuseUnreadable refuses a metadata log on which Kafka would stop too. No leader and no option could change that.
@@ -25,25 +25,25 @@ func (n *node) refuseUnreadable(log ownLog) error {
 	if log.err == nil || log.hasLostRecords() {
 		return nil
 	}
-	damage, isCorrupt := errors.AsType[*storedlog.Damage](log.err)
+	corruption, isCorrupt := errors.AsType[*storedlog.Corruption](log.err)
 	if !isCorrupt {
 		return unreadable("the metadata log of this broker", n.dirs.MetadataDir, log.err)
 	}
 	return &problem.Problem{
 		What:  "a file of the metadata log is corrupt, and Kafka would not start",
-		Where: damage.Error(),
-		Fix:   n.fixDamage(damage),
+		Where: corruption.Error(),
+		Fix:   n.fixCorruption(corruption),
 	}
 }
 
-func (n *node) fixDamage(damage *storedlog.Damage) string {
-	remove := "rm -f " + problem.ShellWord(damage.File)
+func (n *node) fixCorruption(corruption *storedlog.Corruption) string {
+	remove := "rm -f " + problem.ShellWord(corruption.File)
 	switch {
-	case damage.Kind == storedlog.Unloadable && n.Config.IsController:
+	case corruption.Kind == storedlog.Unloadable && n.Config.IsController:
 		return logdir.FixLostVoterLog(n.dirs.MetadataDir)
-	case damage.Kind == storedlog.Unloadable:
+	case corruption.Kind == storedlog.Unloadable:
 		return logdir.FixBrokerLog(disk.Join(n.dirs.MetadataDir, checkpoint.MetadataDir))
-	case damage.Kind == storedlog.CorruptState && n.Config.IsController && len(n.peers()) > 0:
+	case corruption.Kind == storedlog.CorruptState && n.Config.IsController && len(n.peers()) > 0:
 		return "the file had this node's vote, and a second vote could elect two leaders. " +
 			"Only while the other voters have a leader, run: " + remove + "\notherwise see docs/disaster-recovery.md"
 	}

@@ -17,8 +17,8 @@ import (
 	"kstorage/interop/sweep"
 )
 
-// TestAutoZeroedFiles zeroes files beside the segments of the only voter, and runs the printed fix. The node has no peer
-// from which it could fetch a lost record. The sweep adds Kafka 3.9, and shows that Kafka stops without the fix.
+// TestAutoZeroedFiles zeroes files beside the segments of the only voter, and runs the printed fix. The node has no
+// peer from which it could fetch a lost record. The sweep adds Kafka 3.9, and shows that Kafka stops without the fix.
 func TestAutoZeroedFiles(t *testing.T) {
 	t.Parallel()
 	releases := []*release{lab.kafka}

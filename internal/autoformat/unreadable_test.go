@@ -40,7 +40,7 @@ func (b *usedBroker) zero(names ...string) {
 	}
 }
 
-func TestDamagedLogGetsTheFixOfItsCause(t *testing.T) {
+func TestCorruptLogGetsTheFixOfItsCause(t *testing.T) {
 	const (
 		stops    = `error\na file of the metadata log is corrupt[^\n]*\n`
 		deletes  = stops + `the other files have all records, so delete this one: rm -f \S+/`
@@ -107,7 +107,7 @@ func TestDamagedLogGetsTheFixOfItsCause(t *testing.T) {
 				text := textOf(Run(t.Context(), b.options()))
 				matches(t, text, c.want)
 				if strings.Contains(text, "accept") || strings.Contains(text, "lost replicas") {
-					t.Errorf("damage is taken for a loss:\n%s", text)
+					t.Errorf("corruption is taken for a loss:\n%s", text)
 				}
 				for removal := regexp.MustCompile(`rm -f (\S+)`); removal.MatchString(text); {
 					must(t, os.Remove(removal.FindStringSubmatch(text)[1]))
@@ -128,7 +128,7 @@ func TestBrokerThatCannotAskGetsACommandThatWorks(t *testing.T) {
 	b := newUsedBroker(t, "broker")
 	b.set("listener.security.protocol.map=PLAINTEXT:PLAINTEXT,C:SASL_PLAINTEXT",
 		"sasl.mechanism.controller.protocol=OAUTHBEARER",
-		"listener.name.c.oauthbearer.sasl.login.callback.handler.class=com.example.Login",
+		"listener.name.c.oauthbearer.sasl.login.callback.handler.class=com.example.Handler",
 		"listener.name.c.oauthbearer.sasl.jaas.config="+
 			"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;")
 	b.expect(b.options(), "nothing$")
