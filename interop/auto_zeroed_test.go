@@ -39,8 +39,8 @@ func followFixesOfZeroedFiles(t *testing.T, r *release) {
 	c := &brokerCluster{admin: []string{"--bootstrap-server", n.brokerAddress()}}
 	c.create(t, "orders", "--partitions 2 --replication-factor 1")
 	produce(t, n, "orders")
-	eventually(t, "two snapshots after the zero checkpoint", func() error {
-		if len(snapshotsOf(t, n)) < 3 {
+	eventually(t, "three snapshots after the zero checkpoint", func() error {
+		if len(snapshotsOf(t, n)) < 4 { // the oldest and the newest of them are zeroed
 			return errors.New("too few")
 		}
 		return nil

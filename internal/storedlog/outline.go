@@ -26,9 +26,9 @@ type CorruptionKind int
 // The kinds of corruption.
 const (
 	LostRecords  CorruptionKind = iota + 1 // segments are corrupt or gone; Kafka starts without their records
-	Unloadable                         // Kafka stops, and the other files do not have all the records
-	Redundant                          // Kafka stops, but it starts with all records once the file is deleted
-	CorruptState                       // like Redundant, but the file is quorum-state, which has a voter's vote
+	Unloadable                             // Kafka stops, and the other files do not have all the records
+	Redundant                              // Kafka stops, but it starts with all records once the file is deleted
+	CorruptState                           // like Redundant, but the file is quorum-state, which has a voter's vote
 )
 
 // Corruption is a corrupt file of a metadata log.
