@@ -13,16 +13,21 @@ import (
 
 var (
 	printedLastLeader = regexp.MustCompile(`broker (\d+), the last known leader`)
-	printedForQuorum  = regexp.MustCompile(`the quorum needs this node, run`)
+	printedForQuorum  = regexp.MustCompile(`the quorum needs this node, `)
+	printedAtRisk     = regexp.MustCompile(`from the broker with the newest records: .*`)
 	printedWhere      = regexp.MustCompile(`where: .*`)
 )
 
+// partitionsIn returns the partitions that a text names.
+func (w *world) partitionsIn(text string) []partition {
+	return slices.DeleteFunc(slices.Collect(w.committedPartitions()), func(p partition) bool {
+		return !strings.Contains(text, p.name)
+	})
+}
+
 // namedPartitions returns the partitions that a refusal is about.
 func (w *world) namedPartitions(r refusal) []partition {
-	where := printedWhere.FindString(r.text)
-	return slices.DeleteFunc(slices.Collect(w.committedPartitions()), func(p partition) bool {
-		return !strings.Contains(where, p.name)
-	})
+	return w.partitionsIn(printedWhere.FindString(r.text))
 }
 
 func (n *node) acceptLoss() (changed bool) {
@@ -74,17 +79,35 @@ func (w *world) giveUpHastily(r refusal) bool {
 	return r.node.acceptLoss()
 }
 
-// acceptForQuorum is for a node without which there is no leader. The message cannot list the partitions at stake, so
-// it describes them: their last replica in sync was on the lost disk.
+// copyForQuorum gives a node without which there is no leader the best copies of the replicas that it has lost.
+func (w *world) copyForQuorum(r refusal) (copied bool) {
+	if w.commits() || w.hasty {
+		return false
+	}
+	for _, p := range w.partitionsIn(printedAtRisk.FindString(r.text)) {
+		sources := w.nodesWhere(func(n *node) bool { return n.replica(p) != nil })
+		if sources == nil || r.node.replica(p) != nil {
+			continue
+		}
+		newest := slices.MaxFunc(sources, func(a, b *node) int { return compareLogs(a.replica(p).last, b.replica(p).last) })
+		w.copyReplica(p, newest, r.node)
+		copied = true
+	}
+	return copied
+}
+
+// acceptForQuorum is for the same node, if the operator cannot copy. A message that does not know the partitions at
+// stake describes them: they were on the lost disk.
 func (w *world) acceptForQuorum(r refusal) bool {
-	n := r.node
 	if w.commits() {
 		return false
 	}
+	named := printedAtRisk.FindString(r.text)
+	described := strings.Contains(r.text, "each partition that was on that disk can then lose its records")
 	for p := range w.committedPartitions() {
-		if n.replica(p) == nil && (p.ISR.Contains(n.id) || p.ELR.Contains(n.id) || p.LastKnownELR.Contains(n.id)) {
+		if strings.Contains(named, p.name) || (described && r.node.replica(p) == nil) {
 			w.lossAccepted[p.name] = true
 		}
 	}
-	return n.acceptLoss()
+	return r.node.acceptLoss()
 }

@@ -208,7 +208,7 @@ func (w *world) checkNeeded(n *node, text string) {
 	case !n.metadata().damage.needsOneCommand():
 		w.fail("%v has whole disks, but is refused: %s", n, text)
 	case strings.Contains(text, "lost replicas"), strings.Contains(text, "--accept-lost-replicas"):
-		w.fail("%v has only a damaged file, but is told of a loss: %s", n, text)
+		w.fail("%v has only a damaged file, but its refusal speaks of a loss: %s", n, text)
 	}
 }
 

@@ -125,8 +125,12 @@ func (w *world) recreateTopic(of partition, crash bool) {
 }
 
 // reassignAndBack takes a replica away from a broker, and gives it back.
+//
+// If that takes the ISR below its minimum, Kafka's controller keeps the deleted replica in the ELR, and may elect the
+// empty one that follows. That loss needs no restart of the broker, so no guard has a part in it.
 func (w *world) reassignAndBack(p partition, n *node, crash bool) {
-	if p.Replicas.Len() < 2 || w.inSync(p) < p.Replicas.Len() {
+	staysEligible := w.elr && p.Replicas.Len() <= w.minISR
+	if p.Replicas.Len() < 2 || w.inSync(p) < p.Replicas.Len() || staysEligible {
 		return
 	}
 	with := func(replicas []int32) kmsg.Request {

@@ -108,7 +108,7 @@ func (v *volume) writeDamage(path string) {
 func (w *world) deleteFile(r refusal) bool {
 	v := r.node.metadata()
 	if name := filepath.Base(printedCommands(r.text, "rm -f")[0].value("-f")); name != v.damagedFile() {
-		w.fail("%v is told to delete %s, which it needs", r.node, name)
+		w.fail("the fix of %v deletes %s, which the node needs", r.node, name)
 	}
 	v.endDamage()
 	return true

@@ -50,6 +50,7 @@ func init() { // some fixes refer to the tables
 		newFix("format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter),
 		newFix("disaster-recovery.md", `docs/disaster-recovery\.md`, onCluster((*world).recoverLostMajority)),
 		newFix("give up what no replica has", `only if no other replica has the data`, (*world).giveUpIfNoData),
+		newFix("copy for the quorum", printedAtRisk.String(), (*world).copyForQuorum),
 		newFix("accept the loss for the quorum", printedForQuorum.String(), (*world).acceptForQuorum),
 	}
 }
@@ -122,7 +123,7 @@ func (w *world) restoreList(n *node) bool {
 	return true
 }
 
-// repairNodes is the operator who goes through all machines without being told to.
+// repairNodes is the operator who goes through all machines before any message asks for that.
 func (w *world) repairNodes() bool {
 	changed := w.repairEach(w.nodes)
 	if w.followersLag {

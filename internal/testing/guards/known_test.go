@@ -30,6 +30,7 @@ func TestKnownAccidents(t *testing.T) {
 	production := shape{
 		voters: 3, combined: true, replicas: 3, dataDisks: 1, minISR: 2, minISRFrom: inFiles, elr: true,
 	}
+	twoDisks := with(production, func(s *shape) { s.dataDisks = 2 })
 	sixMachines := with(production, func(s *shape) {
 		s.combined = false
 		s.brokers = 3
@@ -45,6 +46,7 @@ func TestKnownAccidents(t *testing.T) {
 	ofDataDisks := func(kind accidentKind, node int32) []accident {
 		return []accident{{kind: kind, node: node, disk: 1}, {kind: diskLost, node: node, disk: 1, settles: true}}
 	}
+	secondDisk := func(node int32) accident { return accident{kind: diskLost, node: node, disk: 1, settles: true} }
 	stuck := func(node int32) accident { return accident{kind: nodeStale, node: node, variant: true} }
 	twoDisksAndACrash := []accident{after(nodeKilled, 13), after(machineLost, 12), after(machineLost, 11)}
 	var upgrades []accident
@@ -95,6 +97,11 @@ func TestKnownAccidents(t *testing.T) {
 			scenario{sixMachines, append(upgrades, after(diskLost, 11)), boot}, "fix: upgrade kstorage"},
 		{"an old snapshot is zeroed",
 			scenario{production, []accident{after(oldSnapshotLost, 1)}, question{kind: askRestart}}, "running at the end"},
+		{"the quorum needs a node that has lost a data disk, and the other one was killed",
+			scenario{twoDisks, []accident{after(machineLost, 3), after(nodeKilled, 1), secondDisk(2)}, boot},
+			"running at the end"},
+		{"the survivor of a recovery has lost one of its data disks",
+			scenario{twoDisks, []accident{secondDisk(3), after(machineLost, 2), after(diskLost, 1)}, boot}, "recover: yes"},
 		{"one broker in the ISR has a higher minimum",
 			scenario{strictFirst, []accident{after(hostDead, 14)}, question{kind: askCanStop, node: 13}},
 			"status --can-stop: no"},

@@ -233,6 +233,7 @@ func (w *world) runPartition(l *leadership, image *metadata.Image, p partition, 
 	leader := w.node(p.Leader)
 	own := leader.replica(p)
 	if own.ledEpoch != p.LeaderEpoch {
+		w.logf("%v leads %s with %d records, ISR %v, ELR %v", leader, p.name, own.last.end(), p.ISR.IDs(), p.ELR.IDs())
 		w.checkPartitionLeader(p, own)
 		own.ledEpoch = p.LeaderEpoch
 	}

@@ -214,7 +214,7 @@ func (r *planRun) copyBetweenHeldBrokers() {
 	}
 	for p := range r.committedPartitions() {
 		for _, d := range r.plan.With(election.StartBroker) {
-			if d.Topic == p.topic.Name && d.Partition == p.ID && r.copyReplica(p) {
+			if d.Topic == p.topic.Name && d.Partition == p.ID && r.copyAmongStopped(p) {
 				r.count("plan: a replica is copied")
 				r.changed = true
 			}
@@ -222,8 +222,8 @@ func (r *planRun) copyBetweenHeldBrokers() {
 	}
 }
 
-// copyReplica copies a partition from a stopped broker to those that have lost it.
-func (w *world) copyReplica(p partition) (copied bool) {
+// copyAmongStopped copies a partition from a stopped broker to those that have lost it.
+func (w *world) copyAmongStopped(p partition) (copied bool) {
 	held := w.nodesWhere(func(n *node) bool { return n.power == stopped && !n.extra && p.Replicas.Contains(n.id) })
 	sources := slices.DeleteFunc(slices.Clone(held), func(n *node) bool { return n.replica(p) == nil })
 	if len(sources) == 0 {
@@ -232,10 +232,7 @@ func (w *world) copyReplica(p partition) (copied bool) {
 	source := pick(w.random, sources...)
 	for _, n := range held {
 		if n.replica(p) == nil {
-			w.logf("the operator copies %s from %v to %v", p.name, source, n)
-			v := n.volumes[pick(w.random, n.logDirs...)]
-			v.replicas[p.name] = new(*source.replica(p))
-			v.written = false
+			w.copyReplica(p, source, n)
 			copied = true
 		}
 	}

@@ -1,6 +1,7 @@
 package guards
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/google/uuid"
@@ -20,6 +21,14 @@ func (m *message) end() int64 {
 		return 0
 	}
 	return m.offset + 1
+}
+
+// compareLogs orders logs by their newest records.
+func compareLogs(a, b *message) int {
+	if a == nil || b == nil {
+		return cmp.Compare(a.end(), b.end())
+	}
+	return cmp.Or(cmp.Compare(a.epoch, b.epoch), cmp.Compare(a.offset, b.offset))
 }
 
 // promisesBeyond returns the promised messages of this log that another log lacks.
@@ -134,4 +143,14 @@ func (n *node) keepsRecords(p partition) bool {
 	return slices.ContainsFunc(n.survivingVolumes(), func(v *volume) bool {
 		return v.replica(p) != nil && v.replica(p).last != nil
 	})
+}
+
+// copyReplica is an operator who copies the directory of a partition, to a new disk if the target has one.
+func (w *world) copyReplica(p partition, source, target *node) {
+	w.logf("the operator copies %s from %v to %v", p.name, source, target)
+	isNew := func(dir string) bool { return !target.volumes[dir].hasRun }
+	v := target.volumes[target.logDirs[max(slices.IndexFunc(target.logDirs, isNew), 0)]]
+	v.replicas[p.name] = new(*source.replica(p))
+	v.replicas[p.name].ledEpoch = noEpoch
+	v.written = false
 }

@@ -155,7 +155,7 @@ func newScenario(r *rand.Rand) scenario {
 		generate = newProductionScenario
 	}
 	s := generate(r)
-	s.question.hasty = oneIn(r, 12)
+	s.question.hasty = oneIn(r, 8)
 	return s
 }
 

@@ -28,7 +28,7 @@ func init() { // some steps refer to the table
 	}
 	nothing := func(*world, *node) {}
 	printedSteps = []printedStep{
-		onSubject(`^If its service .*--accept-lost-replicas$`, func(_ *world, n *node) { n.acceptLoss() }),
+		onSubject(`^(If its service|Check that its disks) .*--accept-lost-replicas$`, func(_ *world, n *node) { n.acceptLoss() }),
 		onSubject(`still waits.*--accept-lost-replicas$`, (*world).acceptIfWaiting),
 		onSubject(`^Start node \d+, and`, (*world).startRecovered),
 		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
@@ -102,8 +102,8 @@ func (w *world) acceptIfWaiting(n *node) {
 
 func (w *world) startRecovered(n *node) {
 	n.endHang()
-	refusals := w.bootNodes(n)
-	if refusals != nil && printedForQuorum.MatchString(refusals[0].text) && w.acceptForQuorum(refusals[0]) {
+	refusals := w.bootNodes(n) // recover has seen the node's directories, so accepting their loss excuses nothing
+	if refusals != nil && printedForQuorum.MatchString(refusals[0].text) && n.acceptLoss() {
 		refusals = w.bootNodes(n)
 	}
 	if refusals != nil {
