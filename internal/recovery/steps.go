@@ -243,7 +243,7 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 		steps = append(steps, Step{
 			NodeID: p.nodeID,
 			Text: fmt.Sprintf("If the service of node %d runs format --auto and still waits, "+
-				"accept that this broker has lost its replicas.", p.nodeID),
+				"let it start with the replicas that it has.", p.nodeID),
 			Command: acceptLossCommand(o.argumentsOf(p)),
 		})
 	}
