@@ -90,7 +90,7 @@ func (o *operator) followWarning(m *machine, warning string) {
 	if line := printedAdd.FindString(warning); line != "" {
 		o.succeed(m, line)
 	}
-	if line := printedPlan.FindString(warning); line != "" {
+	if line := printedPlan.FindString(warning); line != "" && !o.hasty {
 		o.elect(m, line)
 	}
 }

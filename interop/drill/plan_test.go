@@ -77,6 +77,7 @@ type repairs struct {
 	early     bool // the empty nodes start before the operator looks at the cluster
 	reversed  bool // the last node that was lost is replaced first
 	lostDisks bool // recover gets --lost-disks where that fits, instead of --lost
+	hasty     bool // the operator overlooks a warning about offline partitions, if the broker starts anyway
 }
 
 func allShapes() (shapes []shape) {
@@ -135,6 +136,7 @@ func planOf(seed int) plan {
 		early:     chance(40),
 		reversed:  chance(50),
 		lostDisks: chance(50),
+		hasty:     chance(50),
 	}
 	return p
 }
@@ -160,6 +162,7 @@ func (p plan) String() string {
 	add(p.autoJoin, "auto-join")
 	add(p.early, "empty nodes start early")
 	add(p.reversed, "reversed repairs")
+	add(p.hasty, "overlooks warnings")
 	add(p.lostDisks && p.losesQuorum(), "prefers --lost-disks")
 	return strings.Join(parts, "; ")
 }
