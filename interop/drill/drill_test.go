@@ -106,9 +106,14 @@ const waitLimit = 6 * time.Minute
 // await repeats a check until it passes.
 func (d *drill) await(what string, ok func() bool) {
 	d.Helper()
-	for deadline := time.Now().Add(waitLimit); !ok(); time.Sleep(500 * time.Millisecond) {
+	d.awaitWithin(waitLimit, what, ok)
+}
+
+func (d *drill) awaitWithin(limit time.Duration, what string, ok func() bool) {
+	d.Helper()
+	for deadline := time.Now().Add(limit); !ok(); time.Sleep(500 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			d.Fatalf("not within %v: %s", waitLimit, what)
+			d.Fatalf("not within %v: %s", limit, what)
 		}
 	}
 }

@@ -57,7 +57,8 @@ func (o *operator) replaceDisks(victims []*machine) {
 // attend reads the log of a service until its server runs, and does what that log says.
 func (o *operator) attend(m *machine) {
 	var warnings []string
-	o.await(m.name()+" completes its start", func() bool {
+	// The limit includes the commands that the log leads to.
+	o.awaitWithin(2*waitLimit, m.name()+" completes its start", func() bool {
 		serves := m.serves()
 		news := m.service.news()
 		warnings = append(warnings, printedWarning.FindAllString(news, -1)...)
