@@ -39,8 +39,9 @@ func TestKnownAccidents(t *testing.T) {
 		s.elr = false
 		s.kafka39 = true
 	})
+	clusterMinimum := with(withoutELR, func(s *shape) { s.minISRFrom = forCluster })
 	strictFirst := shape{
-		voters: 1, brokers: 4, replicas: 4, dataDisks: 1, minISR: 3, minISRFrom: forBrokers, strictBroker: 11,
+		voters: 1, brokers: 4, replicas: 4, dataDisks: 1, minISR: 3, minISRFrom: forBrokers, strictBroker: 13,
 	}
 	after := func(kind accidentKind, node int32) accident { return accident{kind: kind, node: node, settles: true} }
 	ofDataDisks := func(kind accidentKind, node int32) []accident {
@@ -80,6 +81,9 @@ func TestKnownAccidents(t *testing.T) {
 		{"two brokers lose their disks after the third has crashed",
 			scenario{sixMachines, twoDisksAndACrash, boot}, "plan: an election is run"},
 		{"the same without ELR", scenario{withoutELR, twoDisksAndACrash, boot}, "plan: an election is run"},
+		{"the longest log has diverged",
+			scenario{withoutELR, []accident{after(nodeKilled, 11), after(nodeKilled, 12), after(diskLost, 13)}, boot},
+			"plan: an election is run"},
 		{"a topic is created again just before a power cut",
 			scenario{production, []accident{{kind: topicRecreated, node: 1}}, question{kind: askRestart}},
 			"running at the end"},
@@ -102,11 +106,19 @@ func TestKnownAccidents(t *testing.T) {
 			"running at the end"},
 		{"the survivor of a recovery has lost one of its data disks",
 			scenario{twoDisks, []accident{secondDisk(3), after(machineLost, 2), after(diskLost, 1)}, boot}, "recover: yes"},
+		{"the controllers of a Kafka with a new control record lose their disks",
+			scenario{three, []accident{upgrades[newControlRecord], after(votersLost, 1)}, boot},
+			"recover: kstorage is too old"},
+		{"only the cluster has a minimum",
+			scenario{clusterMinimum, []accident{after(hostDead, 13)}, question{kind: askCanStop, node: 11}},
+			"status --can-stop: no"},
 		{"one broker in the ISR has a higher minimum",
-			scenario{strictFirst, []accident{after(hostDead, 14)}, question{kind: askCanStop, node: 13}},
+			scenario{strictFirst, []accident{after(hostDead, 11)}, question{kind: askCanStop, node: 12}},
 			"status --can-stop: no"},
 		{"the name server fails for the other controllers",
 			scenario{three, nil, question{kind: askRecover, disaster: namesFail}}, "recover: no"},
+		{"the name server fails for a lost controller",
+			scenario{three, []accident{after(nameFails, 2)}, question{kind: askRecover, disaster: hostsGone}}, "recover: no"},
 		{"a static list grows", scenario{loneStatic, []accident{after(listEdited, 1)}, boot}, "fix: correct the list"},
 		{"a voter's id is copied", scenario{three, []accident{after(idCopied, 2)}, boot}, "fix: change node.id"},
 		{"a broker's id is copied", scenario{three, []accident{after(idCopied, 11)}, boot}, "fix: change node.id"},

@@ -280,7 +280,9 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		followersLag, followersLag, nameFails,
 	},
 	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, ignored, nameFails},
-	askRecover: {hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted},
+	askRecover: {
+hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted, nameFails,
+},
 }
 
 var refusable = []kmsg.Key{

@@ -28,7 +28,8 @@ func init() { // some steps refer to the table
 	}
 	nothing := func(*world, *node) {}
 	printedSteps = []printedStep{
-		onSubject(`^(If its service|Check that its disks) .*--accept-lost-replicas$`, func(_ *world, n *node) { n.acceptLoss() }),
+		onSubject(`^(If its service|Check that its disks) .*--accept-lost-replicas$`,
+			func(_ *world, n *node) { n.acceptLoss() }),
 		onSubject(`still waits.*--accept-lost-replicas$`, (*world).acceptIfWaiting),
 		onSubject(`^Start node \d+, and`, (*world).startRecovered),
 		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
