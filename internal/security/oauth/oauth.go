@@ -8,7 +8,7 @@
 //
 // The client does not validate a token: the node does.
 //
-// Errors about tokens are *issuer.Error. No error contains a token, a secret, or text that a token server has chosen.
+// Errors about tokens are *issuer.Error. No error contains a token or a secret.
 package oauth
 
 import (

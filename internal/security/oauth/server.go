@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -128,7 +130,7 @@ func (c *tokenClient) request() (string, time.Duration, error) {
 	case err != nil:
 		return "", 0, c.explain(err)
 	case r.StatusCode != http.StatusOK && r.StatusCode != http.StatusCreated:
-		return "", 0, c.refusal(r.StatusCode, body)
+		return "", 0, c.refusal(r.StatusCode, body, c.secrets(grant))
 	case len(body) > maxResponseBytes:
 		return "", 0, c.fail(fmt.Sprintf("responds with more than %d bytes", maxResponseBytes), fixURL)
 	}
@@ -185,25 +187,64 @@ func (c *tokenClient) explain(err error) *issuer.Error {
 	return c.unavailable("sends no valid HTTP response")
 }
 
-// refusal describes a response with an error. It shows only the codes of RFC 6749: other text may repeat the request.
-func (c *tokenClient) refusal(status int, body []byte) *issuer.Error {
+// secrets returns what an error must not show of a request, as it is sent and as the server decodes it.
+func (c *tokenClient) secrets(grant Request) []string {
+	password, _ := c.URL.User.Password()
+	decoded, _ := url.QueryUnescape(grant.Secret)
+	secrets := []string{password, grant.Secret, decoded}
+	if grant.Secret != "" {
+		secrets = append(secrets, base64.StdEncoding.EncodeToString([]byte(grant.ID+":"+grant.Secret)))
+	}
+	public := []string{"grant_type", "client_id", "client_assertion_type", "scope", "audience"}
+	form, _ := url.ParseQuery(grant.Form + "&" + c.URL.RawQuery)
+	for name, values := range form {
+		if slices.Contains(public, name) {
+			continue
+		}
+		for _, value := range values {
+			secrets = append(secrets, value, url.QueryEscape(value))
+		}
+	}
+	return secrets
+}
+
+// refusal describes a response with an error, with the server's reason unless that repeats a secret.
+func (c *tokenClient) refusal(status int, body []byte, secrets []string) *issuer.Error {
 	what := strings.TrimSpace(fmt.Sprintf("responds with %d %s", status, http.StatusText(status)))
 	overloaded := status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
 	if overloaded || status >= http.StatusInternalServerError {
 		return c.unavailable(what)
 	}
-	var r struct{ Error string }
+	var r struct {
+		Code        string `json:"error"`
+		Description string `json:"error_description"`
+	}
 	json.Unmarshal(body, &r) // without a code, the status decides
+	e := c.explainCode(what, status, r.Code)
+	reason := issuer.Reason(r.Description, secrets...)
+	if reason == "" {
+		return e
+	}
+	e.What += fmt.Sprintf(": %q", reason)
+	e.Fix = "correct what the server names; otherwise " + e.Fix
+	if strings.Contains(reason, "jti") {
+		e.Fix = "if the server requires that claim, set sasl.oauthbearer.assertion.claim.jti.include=true\n" + e.Fix
+	}
+	return e
+}
+
+// explainCode returns the error for a refusal. It shows only the codes of RFC 6749: another may repeat the request.
+func (c *tokenClient) explainCode(what string, status int, code string) *issuer.Error {
 	const fixClient = "check the client id, and the client secret or the assertion's key"
-	switch r.Error {
+	switch code {
 	case "invalid_client", "unauthorized_client", "access_denied":
-		return c.fail(what+", "+r.Error, fixClient)
+		return c.fail(what+", "+code, fixClient)
 	case "invalid_grant":
-		return c.fail(what+", "+r.Error, "check the assertion's key, issuer and audience, and the clock of this host")
+		return c.fail(what+", "+code, "check the assertion's key, issuer and audience, and the clock of this host")
 	case "invalid_scope", "invalid_target":
-		return c.fail(what+", "+r.Error, "ask for a scope and an audience that the client may have")
+		return c.fail(what+", "+code, "ask for a scope and an audience that the client may have")
 	case "invalid_request", "unsupported_grant_type":
-		return c.fail(what+", "+r.Error, "check that the server allows this grant for the client, and the server's log")
+		return c.fail(what+", "+code, "check that the server allows this grant for the client, and the server's log")
 	}
 	if status == http.StatusUnauthorized || status == http.StatusForbidden {
 		return c.fail(what, fixClient)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -87,6 +88,11 @@ func TestResponses(t *testing.T) {
 		"a separator": {respond(200, `{"access_token":"a\u0001b=c"}`), server + "responds without a token", 1},
 		"an echo": {respond(401, `{"error":"s3cr3t","error_description":"s3cr3t"}`),
 			server + "responds with 401 Unauthorized", 1},
+		"an encoded echo": {func(w http.ResponseWriter, r *http.Request, number int32) {
+			respond(401, `{"error_description":"bad `+r.Header.Get("Authorization")+`"}`)(w, r, number)
+		}, server + "responds with 401 Unauthorized", 1},
+		"a reason": {respond(400, `{"error":"invalid_client","error_description":"Token jti claim\nis required"}`),
+			server + `responds with 400 Bad Request, invalid_client: "Token jti claim is required"`, 1},
 		"a code":     {respond(400, `{"error":"invalid_scope"}`), server + "responds with 400 Bad Request, invalid_scope", 1},
 		"overloaded": {respond(503, ""), server + "responds with 503 Service Unavailable", 4},
 		"recovering": {func(w http.ResponseWriter, r *http.Request, number int32) {
@@ -116,6 +122,22 @@ func TestResponses(t *testing.T) {
 			}
 			time.Sleep(time.Second) // net/http lingers on a connection
 		})
+	}
+}
+
+func TestRedirectMustKeepTLS(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, "http://"+r.Host+"/token", http.StatusTemporaryRedirect)
+	}))
+	defer server.Close()
+	address, _ := url.Parse(server.URL)
+	_, err := Server{
+		URL: address, Grant: Fixed(Request{ID: "id", Secret: "s3cr3t"}),
+		TLS: server.Client().Transport.(*http.Transport).TLSClientConfig,
+	}.Source()(t.Context())
+	want := "redirects to http://" + address.Host + ", which must not get the credentials"
+	if err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v", err)
 	}
 }
 
