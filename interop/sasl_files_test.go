@@ -75,6 +75,8 @@ func (n *saslNode) kerberosCases(t *testing.T) []clientCase {
 			kerberosModule, expired, n.path("expired")))},
 		{name: "default keytab", lines: kerberosFile(kerberosModule + "useKeyTab=true principal=alice;"),
 			options: profile("keytab.conf", n.address, "default_keytab_name = FILE:"+n.path("alice"))},
+		{name: "ticket cache, principal in capitals",
+			lines: kerberosFile(strings.Replace(withCache(cache), ";", " principal=ALICE;", 1))},
 		{name: "only SHA-2", lines: keytab("sha2")},
 		{name: "SHA-2 session key", lines: keytab("alice"),
 			options: profile("sha2.conf", n.address, "permitted_enctypes = aes256-sha2")},

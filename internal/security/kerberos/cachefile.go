@@ -40,7 +40,7 @@ func readCache(name string, user principal) (*ticket, error) {
 		what = fmt.Sprintf("cannot read the ticket cache %s: %s", path, disk.Reason(err))
 	case tgt == nil:
 		what = "the cache " + path + " has no Kerberos ticket"
-	case user.realm != "" && !tgt.client.equal(user):
+	case user.realm != "" && !tgt.client.matches(user):
 		what = fmt.Sprintf("the Kerberos ticket in %s is for %v, not for %v", path, tgt.client, user)
 	default:
 		return tgt, nil

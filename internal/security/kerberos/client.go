@@ -43,6 +43,7 @@ type Client struct {
 
 	tgt     issuer.Cache[*ticket]
 	renewed *ticket // the last TGT from the ticket cache, perhaps renewed; only fetchTGT uses it
+	refused refusedKeys
 
 	mu       sync.Mutex
 	services map[string]*issuer.Cache[*ticket] // by host
@@ -50,7 +51,7 @@ type Client struct {
 
 // New returns a client. It reads no file yet.
 func New(config Config) *Client {
-	c := &Client{config: config, services: map[string]*issuer.Cache[*ticket]{}}
+	c := &Client{config: config, refused: refusedKeys{}, services: map[string]*issuer.Cache[*ticket]{}}
 	c.transport.dial = new(net.Dialer).DialContext
 	c.tgt.Fetch = c.fetchTGT
 	c.tgt.Pending = c.transport.pending
@@ -60,7 +61,7 @@ func New(config Config) *Client {
 // kdc reads krb5.conf for each ticket, so a command that waits notices a corrected file.
 func (c *Client) kdc() (kdcClient, error) {
 	r, err := readRealms(&c.config)
-	return kdcClient{r, &c.transport}, err
+	return kdcClient{r, &c.transport, c.refused}, err
 }
 
 // fetchTGT tries the ticket cache and then the keytab.
@@ -85,7 +86,7 @@ func (c *Client) fetchTGT() (*ticket, time.Duration, error) {
 		tgt, err = kdc.fromKeytab(user)
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, withRealmHint(err, user.realm)
 	}
 	return tgt, time.Until(tgt.end), nil
 }

@@ -34,6 +34,7 @@ type ticket struct {
 type kdcClient struct {
 	*realms
 	transport *transport
+	refused   refusedKeys
 }
 
 // newRequest returns a request for a ticket that lasts as long as the KDC allows.
@@ -56,7 +57,11 @@ func (c kdcClient) send(q kdcRequest) (kdcResponse, error) {
 	if err != nil {
 		return kdcResponse{}, err
 	}
-	response, err := c.transport.send(addresses, request)
+	pace := overlapping
+	if q.Kind == msgtype.KRB_AS_REQ && q.Proof != nil {
+		pace = oneAtATime
+	}
+	response, err := c.transport.send(addresses, request, pace)
 	if err != nil {
 		return kdcResponse{}, err
 	}
@@ -72,13 +77,9 @@ func (c kdcClient) initialTicket(k *keys, allowed []int32) (*ticket, error) {
 	q.Body.Client = k.owner.name
 	r, err := c.send(q)
 	if demand, ok := refusedWith(err, errorcode.KDC_ERR_PREAUTH_REQUIRED); ok {
-		q.Proof, err = encryptedTimestamp(k.ofType(preferredType(demand, offered))[0])
-		if err != nil {
-			return nil, err
-		}
-		r, err = c.send(q)
+		r, err = c.sendWithProof(q, k.ofType(preferredType(demand, offered))[0])
 	}
-	if _, ok := refusedWith(err, errorcode.KDC_ERR_PREAUTH_FAILED, errorcode.KRB_AP_ERR_BAD_INTEGRITY); ok {
+	if errors.Is(err, errRefusedKey) || refusesKey(err) {
 		return nil, k.outdated()
 	}
 	if err != nil {
@@ -90,6 +91,33 @@ func (c kdcClient) initialTicket(k *keys, allowed []int32) (*ticket, error) {
 		}
 	}
 	return nil, k.outdated()
+}
+
+// refusedKeys has the keys whose proof a KDC has refused. Only Client.fetchTGT uses it, so it needs no lock.
+type refusedKeys map[string]bool
+
+var errRefusedKey = errors.New("the KDC has refused this key before")
+
+// sendWithProof sends an AS-REQ with pre-authentication. It never repeats a key that was refused, because a command
+// that waits would lock the account.
+func (c kdcClient) sendWithProof(q kdcRequest, key types.EncryptionKey) (r kdcResponse, err error) {
+	if c.refused[string(key.KeyValue)] {
+		return kdcResponse{}, errRefusedKey
+	}
+	q.Proof, err = encryptedTimestamp(key)
+	if err != nil {
+		return kdcResponse{}, err
+	}
+	r, err = c.send(q)
+	if refusesKey(err) {
+		c.refused[string(key.KeyValue)] = true
+	}
+	return r, err
+}
+
+func refusesKey(err error) bool {
+	_, ok := refusedWith(err, errorcode.KDC_ERR_PREAUTH_FAILED, errorcode.KRB_AP_ERR_BAD_INTEGRITY)
+	return ok
 }
 
 // refusedWith returns the KDC's refusal, if it has one of the codes.
@@ -210,17 +238,21 @@ func (t *ticket) authorize(body requestBody) (types.PADataSequence, error) {
 		return nil, err
 	}
 	checksum := types.Checksum{CksumType: kind.GetHashID(), Checksum: sum}
-	proof, _, err := t.present(checksum, keyusage.TGS_REQ_PA_TGS_REQ_AP_REQ_AUTHENTICATOR)
+	proof, _, err := t.present(checksum, types.EncryptionKey{}, keyusage.TGS_REQ_PA_TGS_REQ_AP_REQ_AUTHENTICATOR)
 	return types.PADataSequence{{PADataType: patype.PA_TGS_REQ, PADataValue: proof}}, err
 }
 
-// present returns an AP-REQ with the ticket, and the sequence number of the client's first message after it.
-func (t *ticket) present(checksum types.Checksum, usage uint32) (request []byte, sequence uint64, err error) {
+// present returns an AP-REQ with the ticket, and the sequence number of the client's first message after it. The
+// zero subkey stands for none.
+func (t *ticket) present(
+	checksum types.Checksum, subkey types.EncryptionKey, usage uint32,
+) (request []byte, sequence uint64, err error) {
 	authenticator, err := types.NewAuthenticator(t.client.realm, t.client.name)
 	if err != nil {
 		return nil, 0, err
 	}
 	authenticator.Cksum = checksum
+	authenticator.SubKey = subkey
 	plain, err := authenticator.Marshal()
 	if err != nil {
 		return nil, 0, err

@@ -42,19 +42,29 @@ func readKeytab(path string, owner principal, allowed []int32) (*keys, error) {
 	}
 	k := &keys{path: path, owner: owner}
 	var names []string
+	var inOtherCase []versionedKey
+	hasOwner := false
 	for _, e := range file.Entries {
 		name := principal{types.PrincipalName{NameString: e.Principal.Components}, e.Principal.Realm}
-		if name.equal(owner) && slices.Contains(allowed, e.Key.KeyType) {
-			k.all = append(k.all, versionedKey{e.Key, e.KVNO})
-		}
 		names = append(names, name.String())
+		hasOwner = hasOwner || name.matches(owner)
+		switch key := (versionedKey{e.Key, e.KVNO}); {
+		case !slices.Contains(allowed, key.KeyType):
+		case name.equal(owner):
+			k.all = append(k.all, key)
+		case name.matches(owner):
+			inOtherCase = append(inOtherCase, key)
+		}
+	}
+	if len(k.all) == 0 { // for MIT's KDC, the two spellings are two principals
+		k.all = inOtherCase
 	}
 	slices.SortStableFunc(k.all, func(a, b versionedKey) int { return cmp.Compare(b.version, a.version) })
 	slices.Sort(names)
 	switch {
 	case len(k.all) > 0:
 		return k, nil
-	case slices.Contains(names, owner.String()):
+	case hasOwner:
 		return nil, &issuer.Error{
 			What: fmt.Sprintf("the keytab %s has no AES key for %v that krb5.conf allows", path, owner),
 			Fix:  "export a keytab with AES keys: RC4 and DES are not supported",

@@ -55,6 +55,14 @@ func (p principal) tgtRealm() string {
 func (p principal) equal(other principal) bool {
 	return p.realm == other.realm && p.name.Equal(other.name)
 }
+
+// matches reports whether Java finds p when it searches a keytab or a ticket cache for other. It ignores case, as
+// Active Directory does.
+func (p principal) matches(other principal) bool {
+	sameName := slices.EqualFunc(p.name.NameString, other.name.NameString, strings.EqualFold)
+	return sameName && strings.EqualFold(p.realm, other.realm)
+}
+
 func (p principal) String() string { return p.name.PrincipalNameString() + "@" + p.realm }
 
 // Resolver is the part of *net.Resolver that Kerberos needs.

@@ -3,6 +3,7 @@ package kerberos
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
@@ -22,6 +23,14 @@ func explain(err error, client, server principal) error {
 			Fix:  "check the address of the KDC in krb5.conf, and its log",
 		}
 	}
+	e := explainRefusal(refusal, client, server)
+	if reason := issuer.Reason(refusal.Text); reason != "" { // a request has no secret that the KDC could repeat
+		e.What += fmt.Sprintf("; the KDC says %q", reason)
+	}
+	return e
+}
+
+func explainRefusal(refusal kdcError, client, server principal) *issuer.Error {
 	switch refusal.Code {
 	case errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN, errorcode.KDC_ERR_WRONG_REALM:
 		return &issuer.Error{
@@ -61,6 +70,17 @@ func explain(err error, client, server principal) error {
 		What: fmt.Sprintf("the KDC refuses %v a ticket for %v: %v", client, server, refusal),
 		Fix:  "check the log of the KDC",
 	}
+}
+
+// withRealmHint adds a likely cause to the failure to get a TGT.
+func withRealmHint(err error, realm string) error {
+	failure, ok := errors.AsType[*issuer.Error](err)
+	if !ok || realm == strings.ToUpper(realm) {
+		return err
+	}
+	hinted := *failure
+	hinted.Fix += fmt.Sprintf("\nrealms are case-sensitive, and usually in capitals: try %s", strings.ToUpper(realm))
+	return &hinted
 }
 
 func noTrust(from, to string) error {

@@ -2,6 +2,7 @@ package kerberos
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/gssapi"
 	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
 	"github.com/jcmturner/gokrb5/v8/iana/chksumtype"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -37,18 +39,23 @@ func (c *Client) Authenticate(ctx context.Context, addr string) (sasl.Session, [
 	binary.LittleEndian.PutUint32(options, 16)
 	binary.LittleEndian.PutUint32(options[20:], gssapi.ContextFlagInteg|gssapi.ContextFlagConf)
 	checksum := types.Checksum{CksumType: chksumtype.GSSAPI, Checksum: options}
-	request, sequence, err := t.present(checksum, keyusage.AP_REQ_AUTHENTICATOR)
+	// All connections to a node share the session key. With a subkey, its proof is valid for this connection only. The
+	// length is the session key's, because gokrb5 has a wrong one for aes256-sha384.
+	subkey := types.EncryptionKey{KeyType: t.key.KeyType, KeyValue: make([]byte, len(t.key.KeyValue))}
+	rand.Read(subkey.KeyValue)
+	request, sequence, err := t.present(checksum, subkey, keyusage.AP_REQ_AUTHENTICATOR)
 	if err != nil {
 		return nil, nil, err
 	}
 	token, err := wrap(0, slices.Concat([]byte(tokenPrefix), request))
-	return &session{t, sequence}, token, err
+	return &session{t, subkey, sequence}, token, err
 }
 
 // session is the rest of the exchange: the node offers its security layers, and the client chooses none. The offer is
-// signed with the session key, which proves that the node has the key of its principal.
+// signed with the subkey, which proves that the node has the key of its principal.
 type session struct {
 	ticket   *ticket
+	subkey   types.EncryptionKey
 	sequence uint64
 }
 
@@ -56,7 +63,7 @@ const noSecurityLayer = 1
 
 // Challenge implements sasl.Session. It is done after one call, whose token the caller must still send.
 func (s *session) Challenge(challenge []byte) (done bool, token []byte, err error) {
-	key := s.ticket.key
+	key := s.subkey
 	var offer gssapi.WrapToken
 	err = decode(func(data []byte) error {
 		if err := offer.Unmarshal(data, true); err != nil {
@@ -84,6 +91,10 @@ func (s *session) ExplainRejection() (what, fix string) {
 	t := s.ticket
 	sealed, _ := unmarshal[sealedTicket](t.sealed, asnAppTag.Ticket) // the node may have rejected a corrupt one
 	what = fmt.Sprintf("the ticket of %v is for %v with key version %d", t.client, t.server, sealed.Secret.KVNO)
+	if sealed.Secret.EType == etypeID.RC4_HMAC {
+		return what + ", and is encrypted with RC4, which Java refuses by default",
+			"give the node's principal AES keys; in Active Directory, set msDS-SupportedEncryptionTypes of its account"
+	}
 	return what, "check that the node runs as this principal and that its keytab has this key version (klist -k)\n" +
 		"check the node's clock, and that its sasl.kerberos.principal.to.local.rules match the client"
 }

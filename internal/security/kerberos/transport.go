@@ -53,8 +53,16 @@ type attempt struct {
 	err      error
 }
 
+// pace says when a request goes to the next route.
+type pace int
+
+const (
+	overlapping pace = iota // after attemptDelay, beside the running ones
+	oneAtATime              // only after a failure, because the KDC may count each copy towards a lockout
+)
+
 // send returns the first response of the KDCs at these addresses. Errors are kdcError and *issuer.Error.
-func (t *transport) send(addresses []string, request []byte) ([]byte, error) {
+func (t *transport) send(addresses []string, request []byte, p pace) ([]byte, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	routes := t.routes(addresses)
@@ -68,7 +76,9 @@ func (t *transport) send(addresses []string, request []byte) ([]byte, error) {
 			r := routes[started]
 			go func() { ended <- t.try(ctx, r, request) }()
 			started++
-			delay = time.After(attemptDelay)
+			if p == overlapping {
+				delay = time.After(attemptDelay)
+			}
 		}
 		select {
 		case <-delay:

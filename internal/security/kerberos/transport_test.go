@@ -71,7 +71,7 @@ func TestTransport(t *testing.T) {
 			kdc := transport{dial: test.servers.dial}
 			for _, want := range []time.Duration{test.first, test.next} {
 				start := time.Now()
-				response, err := kdc.send([]string{"a", "b"}, []byte("request"))
+				response, err := kdc.send([]string{"a", "b"}, []byte("request"), overlapping)
 				requireOutcome(t, outcome(string(response), err), test.want)
 				if took := time.Since(start); took != want || errors.Is(err, syscall.ECONNREFUSED) {
 					t.Errorf("%s: %#v after %v, want %v", name, err, took, want)
@@ -85,7 +85,7 @@ func TestTransport(t *testing.T) {
 func TestPendingNamesWhatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kdc := transport{dial: servers{{"tcp", "a"}: ""}.dial}
-		go kdc.send([]string{"a"}, []byte("request"))
+		go kdc.send([]string{"a"}, []byte("request"), overlapping)
 		synctest.Wait()
 		requireOutcome(t, kdc.pending().What, "no KDC responds in time (a)")
 		time.Sleep(2 * attemptTimeout)
