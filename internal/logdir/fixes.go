@@ -15,10 +15,6 @@ const (
 	// FixLostOnlyLog is FixLostLog for a controller that is known to be the only voter.
 	FixLostOnlyLog = noRestore + "use kstorage recover with the copies of the brokers: see docs/disaster-recovery.md"
 
-	// FixLostProperties is for a directory with data and without meta.properties.
-	FixLostProperties = "restore meta.properties alone from a backup of this directory, or write it by hand; " +
-		"keep all other files"
-
 	// FixEmptyProperties is for a meta.properties without content.
 	FixEmptyProperties = "delete the empty file, and run the command again: " +
 		"it reports whether the file must be restored"
