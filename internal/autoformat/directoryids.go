@@ -1,12 +1,12 @@
 package autoformat
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
 	"kstorage/internal/evidence"
 	"kstorage/internal/metadata"
+	"kstorage/internal/problem"
 	"kstorage/internal/raft"
 	"kstorage/internal/storedlog"
 	"kstorage/metaprops"
@@ -20,18 +20,20 @@ func (n *node) warnOfLostVote(stored evidence.Value[[]raft.Voter]) {
 		return
 	}
 	if p := storedlog.LostVote(n.dirs.metadata(), voters); p != nil {
-		n.warn("%s, but %s. Fix: %s", p.What, p.Where, strings.ReplaceAll(p.Fix, "\n", "; "))
+		n.warnOfDirectoryID(p)
 	}
 }
 
-// refuseCopiedDisks refuses a broker with the data directory of another one. Kafka would stop too, after it has tried
-// to register for a minute. The image must lack no record of a broker.
-func (n *node) refuseCopiedDisks(image *metadata.Image) error {
-	var errs []error
+// warnOfCopiedDisks warns a broker with the data directory of another one. That stops nothing: the other broker may
+// have been unregistered since the log ended, and otherwise the controller refuses this one by itself.
+func (n *node) warnOfCopiedDisks(image *metadata.Image) {
 	for _, d := range n.dirs.In(metaprops.Formatted) {
 		if p := storedlog.CopiedDisk(d, image); p != nil && slices.Contains(n.Config.LogDirs, d.Path) {
-			errs = append(errs, p)
+			n.warnOfDirectoryID(p)
 		}
 	}
-	return errors.Join(errs...)
+}
+
+func (n *node) warnOfDirectoryID(p *problem.Problem) {
+	n.warn("%s. Fix: %s", p.Error(), strings.ReplaceAll(p.Fix, "\n", "; "))
 }

@@ -69,9 +69,7 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 	n.warnOfSkipped("the metadata log", log.skipped)
 	image, known := log.image.Get()
 	if known && !log.skipped.Replicas {
-		if err := n.refuseCopiedDisks(image); err != nil {
-			return Result{}, err
-		}
+		n.warnOfCopiedDisks(image)
 	}
 	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
 	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {

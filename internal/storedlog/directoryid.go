@@ -67,8 +67,8 @@ func LostVote(d metaprops.Dir, voters []raft.Voter) *problem.Problem {
 	}
 }
 
-// CopiedDisk reports a data directory whose id the image gives to another broker, or returns nil. The controller
-// refuses such a broker with INVALID_REGISTRATION.
+// CopiedDisk reports a data directory whose id the image gives to another broker, or returns nil. While that
+// broker is registered, the controller refuses this one with INVALID_REGISTRATION.
 func CopiedDisk(d metaprops.Dir, image *metadata.Image) *problem.Problem {
 	own := d.Properties
 	hasDirectory := func(b *metadata.Broker) bool {
