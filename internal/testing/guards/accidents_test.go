@@ -19,14 +19,14 @@ func (w *world) apply(a accident) {
 	case logCorrupt:
 		w.stopNode(n, a.variant)
 		n.metadata().corrupt = n.log() != nil
-		n.metadata().endDamage()
+		n.metadata().endFault()
 	case logRemoved:
 		w.stopNode(n, a.variant)
 		n.metadata().removeLog()
 	case oldSnapshotLost:
 		w.stopNode(n, a.variant)
 		n.metadata().suffer(oldSnapshotZeroed)
-	case fileDamaged:
+	case fileFaulty:
 		w.stopNode(n, a.variant)
 		n.metadata().suffer(pick(w.random, newSnapshotZeroed, epochsZeroed, ownedByRoot, onlySnapshotZeroed))
 	case kafkaUpgraded:
@@ -146,7 +146,7 @@ func (v *volume) removeLog() {
 	v.log = nil
 	v.epoch = 0
 	v.corrupt = false
-	v.damage = undamaged
+	v.fault = noFault
 	v.written = false
 }
 

@@ -205,10 +205,10 @@ func (w *world) checkNothingFormatted(n *node) {
 func (w *world) checkNeeded(n *node, text string) {
 	switch {
 	case !n.hasWholeDisks():
-	case !n.metadata().damage.needsOneCommand():
+	case !n.metadata().fault.needsOneCommand():
 		w.fail("%v has whole disks, but is refused: %s", n, text)
 	case strings.Contains(text, "lost replicas"), strings.Contains(text, "--accept-lost-replicas"):
-		w.fail("%v has only a damaged file, but its refusal speaks of a loss: %s", n, text)
+		w.fail("%v has only a faulty file, but its refusal speaks of a loss: %s", n, text)
 	}
 }
 
@@ -238,10 +238,7 @@ func (w *world) finishBoot(b boot, result autoformat.Result) {
 		w.logf("%v: the server does not start on a corrupt log", n)
 		n.power = dead
 	default:
-		if n.metadata().damage.needsOneCommand() {
-			w.logf("%v: the server names a damaged file, and the operator repairs that", n)
-			n.metadata().endDamage()
-		}
+		n.repairFileAtStart()
 		w.startNode(n)
 	}
 }

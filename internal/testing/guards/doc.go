@@ -25,11 +25,12 @@
 //   - There is one cluster with one leader, and one machine for each node id.
 //   - After a yes of --can-stop, the quorum commits, and each partition of the node has a leader and its minimum.
 //   - A cluster that status calls healthy survives the loss of its leader.
-//   - A healthy cluster gets its yes in bounded time, and a node with whole disks at once.
+//   - A healthy cluster gets its yes in bounded time. A node with whole disks is refused only if Kafka would stop.
 //   - Each no names a way out, and these ways lead to a running cluster.
 //
 // What no guard can see is an excuse, with a name and a sentence in the manual. See excuses_test.go. A loss
 // through a printed election has no excuse, and --accept-lost-replicas excuses only the partitions that it was for.
+// Kafka may by itself elect a replica that has lost its page cache. The search counts that, but blames no guard.
 //
 // # Running it
 //

@@ -157,12 +157,12 @@ func (w *world) writeLog(n *node, v *volume, path string) {
 		writeFile(path, name, w.zeroCheckpoint(start.voters))
 	}
 	segment := v.log.bytesFrom(0)
-	if v.corrupt && v.damage == undamaged && len(v.log.batches) > 1 {
+	if v.corrupt && v.fault == noFault && len(v.log.batches) > 1 {
 		// In the first half, so that it cannot pass for a torn tail.
 		segment[v.log.corruptByte()] ^= 0xff
 	}
 	writeFile(path, segmentName(start.end), segment)
-	v.writeDamage(path)
+	v.writeFault(path)
 	state := raft.NoQuorumState()
 	state.Epoch = v.epoch
 	state.Version = 1

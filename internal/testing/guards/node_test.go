@@ -25,7 +25,7 @@ type volume struct {
 	log     *metadataLog // nil: it has none
 	epoch   raft.Epoch   // in quorum-state
 	corrupt bool         // its log cannot be read
-	damage  damage
+	fault   fileFault
 
 	replicas       map[string]*replica // by the name of the partition
 	deleted        []string            // the directories of replicas that Kafka has renamed

@@ -81,6 +81,7 @@ func (w *world) recoverOn(n *node, waiting []*node) *recovery.Result {
 	n.power = stopped
 	n.nameGone = false
 	w.mount(n)
+	n.repairFileAtStart() // the page says to try a start first
 	if n.metadata().corrupt {
 		n.metadata().forgetIdentity()
 	}
@@ -279,6 +280,11 @@ func (w *world) runRecover(n *node, command recoverCommand) (result *recovery.Re
 		LocalHostName: func() string { return n.host },
 		Progress:      func(string) {},
 	}
+	for _, source := range command.sources() {
+		if source.metadata().fault == ownedByRoot { // root takes the copies
+			source.metadata().endFault()
+		}
+	}
 	w.writeFiles(n)
 	for _, source := range command.from {
 		w.writeFiles(source)
@@ -383,7 +389,7 @@ func (w *world) loadRecovery(n *node, plan *recovery.Plan) {
 	must(err)
 	source := w.node(plan.From.NodeID).log().upTo(raft.Offset(plan.From.EndOffset))
 	n.wasWorking = false
-	n.metadata().damage = undamaged
+	n.metadata().fault = noFault
 	n.metadata().epoch = id.Epoch
 	n.metadata().log = &metadataLog{
 		start:    batch{end: id.EndOffset, epoch: id.Epoch, bytes: data, voters: header.Voters, image: loader.Image()},

@@ -84,7 +84,7 @@ const (
 	ignored       accidentKind = "request ignored" // by all nodes
 
 	oldSnapshotLost   accidentKind = "old snapshot zeroed"             // the node had stopped cleanly
-	fileDamaged       accidentKind = "file damaged"                    // the node had stopped cleanly
+	fileFaulty        accidentKind = "file faulty"                     // the node had stopped cleanly
 	kafkaUpgraded     accidentKind = "Kafka upgraded"                  // accident.disk is the novelty
 	replicaRemoved    accidentKind = "replica removed"                 // the node had stopped cleanly
 	topicRecreated    accidentKind = "topic deleted and created again" // no power cut follows
@@ -269,7 +269,7 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		diskLost, diskLost, diskLost, diskDropped, diskDropped, diskUnmounted, logCorrupt, logRemoved, listEdited,
 		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, ignored,
 		machineLost, nameFails, replicaRemoved, replicaRemoved, topicRecreated, reassignedAndBack,
-		oldSnapshotLost, fileDamaged, fileDamaged, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded,
+		oldSnapshotLost, fileFaulty, fileFaulty, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded,
 	},
 	askRestart: {
 		topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled, oldSnapshotLost,
@@ -279,10 +279,10 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, ignored,
 		followersLag, followersLag, nameFails,
 	},
-	askHealth:  {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, ignored, nameFails},
+	askHealth: {hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeRestarted, idCopied, refused, ignored, nameFails},
 	askRecover: {
-hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted, nameFails,
-},
+		hostDead, hostDead, nodeStale, nodeStale, nodeStale, diskLost, logCorrupt, logRemoved, nodeRestarted, nameFails,
+	},
 }
 
 var refusable = []kmsg.Key{

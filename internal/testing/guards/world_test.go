@@ -295,7 +295,7 @@ func (w *world) startNode(n *node) {
 	if own.log == nil || own.corrupt { // a broker drops a corrupt log
 		own.log = emptyLog(nil)
 		own.corrupt = false
-		own.damage = undamaged
+		own.fault = noFault
 	}
 	for _, dir := range n.directories() {
 		n.volumes[dir].hasRun = true

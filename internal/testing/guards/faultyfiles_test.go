@@ -14,12 +14,12 @@ import (
 	"kstorage/internal/snapshot"
 )
 
-// damage is a fault in the files of a metadata directory.
-type damage int
+// fileFault is a fault in the files of a metadata directory.
+type fileFault int
 
 const (
-	undamaged         damage = iota
-	oldSnapshotZeroed        // Kafka never reads it
+	noFault           fileFault = iota
+	oldSnapshotZeroed           // Kafka never reads it
 
 	// Kafka stops, and starts with all records once that file is deleted, or has the right owner.
 	newSnapshotZeroed
@@ -29,23 +29,30 @@ const (
 	onlySnapshotZeroed // the segments begin at its offset, so the log is corrupt
 )
 
-func (d damage) needsOneCommand() bool { return d >= newSnapshotZeroed && d <= ownedByRoot }
+func (d fileFault) needsOneCommand() bool { return d >= newSnapshotZeroed && d <= ownedByRoot }
 
-func (v *volume) suffer(d damage) {
+func (v *volume) suffer(d fileFault) {
 	const fewestBatches = 8 // the snapshots must follow the transaction of the bootstrap
 	if v.log != nil && !v.corrupt && len(v.log.batches) >= fewestBatches {
-		v.damage = d
+		v.fault = d
 		v.corrupt = d == onlySnapshotZeroed
 		v.written = false
 	}
 }
 
-func (v *volume) endDamage() {
-	v.damage = undamaged
+func (v *volume) endFault() {
+	v.fault = noFault
 	v.written = false
 }
 
-// snapshots returns the batches at which a damaged log has its two snapshots.
+// repairFileAtStart is the operator whose server has stopped on a file, and has named it.
+func (n *node) repairFileAtStart() {
+	if n.metadata().fault.needsOneCommand() {
+		n.metadata().endFault()
+	}
+}
+
+// snapshots returns the batches at which a faulty log has its two snapshots.
 func (l *metadataLog) snapshots() (old, newest *batch) {
 	if len(l.batches) < 2 { // a leader has replaced the log by its snapshot
 		return nil, nil
@@ -67,9 +74,9 @@ func snapshotOf(b *batch) []byte {
 	return file.Bytes()
 }
 
-// damagedFile returns the name of the file that the operator may delete, or "".
-func (v *volume) damagedFile() string {
-	switch v.damage {
+// faultyFile returns the name of the file that the operator may delete, or "".
+func (v *volume) faultyFile() string {
+	switch v.fault {
 	case newSnapshotZeroed:
 		return snapshotName(v.log.last())
 	case epochsZeroed:
@@ -78,15 +85,15 @@ func (v *volume) damagedFile() string {
 	return ""
 }
 
-// writeDamage changes the files of an intact log in the directory path.
-func (v *volume) writeDamage(path string) {
+// writeFault changes the files of an intact log in the directory path.
+func (v *volume) writeFault(path string) {
 	old, newest := v.log.snapshots()
 	if old == nil {
 		return
 	}
 	zeros := make([]byte, 256)
 	segment := filepath.Join(path, segmentName(v.log.start.end))
-	switch v.damage {
+	switch v.fault {
 	case oldSnapshotZeroed:
 		writeFile(path, snapshotName(old), zeros)
 		writeFile(path, snapshotName(newest), snapshotOf(newest))
@@ -107,20 +114,20 @@ func (v *volume) writeDamage(path string) {
 // deleteFile runs a printed rm. The other files must have all records.
 func (w *world) deleteFile(r refusal) bool {
 	v := r.node.metadata()
-	if name := filepath.Base(printedCommands(r.text, "rm -f")[0].value("-f")); name != v.damagedFile() {
+	if name := filepath.Base(printedCommands(r.text, "rm -f")[0].value("-f")); name != v.faultyFile() {
 		w.fail("the fix of %v deletes %s, which the node needs", r.node, name)
 	}
-	v.endDamage()
+	v.endFault()
 	return true
 }
 
 func (w *world) changeOwner(r refusal) bool {
 	n := r.node
 	isOwn := slices.Contains(printedCommands(r.text, "chown")[0], w.path(n, n.directories()[0])+"/")
-	if !isOwn || n.metadata().damage != ownedByRoot {
+	if !isOwn || n.metadata().fault != ownedByRoot {
 		return false
 	}
-	n.metadata().endDamage()
+	n.metadata().endFault()
 	return true
 }
 
