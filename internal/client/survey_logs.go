@@ -102,6 +102,7 @@ func (s *surveyor) askOffsets(ctx context.Context, b *brokerLogs) {
 		switch {
 		case errors.Is(o.Err, kerr.KafkaStorageError):
 			r.Running = false
+			r.Failed = true
 		case o.Err != nil:
 			r.Log = evidence.Missing[election.Log]("%v", o.Err)
 		default:

@@ -11,6 +11,8 @@
 //	another than the running member of the ISR or ELR    stops that member
 //	perhaps a broker that is down                        waits, unless the operator declares that replica Lost
 //
+// A lost replica that is earlier in the assignment counts too, because its service may start it before the election.
+//
 // The best log has the highest leader epoch, and is the longest of those. A longer log of an older epoch ends with
 // records that were never acknowledged, and lacks newer ones that were.
 package election
@@ -48,6 +50,7 @@ func compareLogs(a, b Log) int {
 type Replica struct {
 	Broker  int32
 	Running bool                // its broker is unfenced, and its directory has not failed
+	Failed  bool                // its broker runs, but its directory has failed
 	Log     evidence.Value[Log] // only if it is running
 }
 
@@ -92,6 +95,11 @@ func (p *Partition) winner(running []Replica) (winner Replica, byOrder bool) {
 		}
 	}
 	return running[0], true
+}
+
+// holds reports whether format --auto keeps an empty broker from starting as long as the partition is offline.
+func (p *Partition) holds(broker int32) bool {
+	return p.ISR.Contains(broker) || p.LastKnownELR.Contains(broker) || p.ELR == metadata.BrokersOf(broker)
 }
 
 func compareReplicas(a, b Replica) int {

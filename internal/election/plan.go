@@ -16,6 +16,7 @@ const (
 	Later       Action = "later"       // one of those two, but one request cannot take more partitions
 	StartBroker Action = "startBroker" // a replica that is down may have the best log
 	StopBroker  Action = "stopBroker"  // Kafka trusts a running replica, although another one has a better log
+	RepairDisk  Action = "repairDisk"  // a replica on a failed disk may have the best log
 	ReadLogs    Action = "readLogs"    // the log of a running replica is unknown
 	StartEmpty  Action = "startEmpty"  // all replicas are lost
 )
@@ -31,6 +32,7 @@ const (
 	Running      ReplicaState = "running"
 	Unknown      ReplicaState = "unknown" // it runs, but its log could not be read
 	Down         ReplicaState = "down"
+	Failed       ReplicaState = "failed" // its broker runs, but its directory has failed
 	DeclaredLost ReplicaState = "lost"
 )
 
@@ -49,7 +51,7 @@ type Decision struct {
 	Replicas  []ReplicaStatus `json:"replicas"` // in the order of the assignment
 	Action    Action          `json:"action"`
 	Leader    int32           `json:"leader"`  // the replica with the best log, or metadata.NoLeader if that is open
-	Brokers   []int32         `json:"brokers"` // to start or to stop
+	Brokers   []int32         `json:"brokers"` // to start, to stop or to repair
 }
 
 // Plan has a decision for each offline partition.
@@ -58,9 +60,10 @@ type Plan []Decision
 // NewPlan compares the logs of offline partitions.
 func NewPlan(partitions []Partition, lost Lost) Plan {
 	plan := Plan{}
+	held := heldBrokers(partitions, lost)
 	elections := 0
 	for _, p := range partitions {
-		d := decide(&p, lost)
+		d := decide(&p, lost, held)
 		if d.elects() {
 			elections++
 		}
@@ -72,37 +75,49 @@ func NewPlan(partitions []Partition, lost Lost) Plan {
 	return plan
 }
 
-func decide(p *Partition, lost Lost) Decision {
+// heldBrokers returns the brokers that cannot start with their lost replicas before the election.
+func heldBrokers(partitions []Partition, lost Lost) map[int32]bool {
+	held := map[int32]bool{}
+	for _, p := range partitions {
+		for _, r := range p.Replicas {
+			if len(p.Replicas) > 1 && lost.has(r.Broker, p.Topic, p.ID) && p.holds(r.Broker) {
+				held[r.Broker] = true
+			}
+		}
+	}
+	return held
+}
+
+func decide(p *Partition, lost Lost, held map[int32]bool) Decision {
 	d := Decision{Topic: p.Topic, Partition: p.ID, Leader: metadata.NoLeader, Brokers: []int32{}}
 	for _, r := range p.Replicas {
 		d.Replicas = append(d.Replicas, statusOf(r, lost.has(r.Broker, p.Topic, p.ID)))
 	}
-	running := p.running()
-	down := d.brokersIn(Down)
-	switch {
-	case len(d.brokersIn(Unknown)) > 0:
+	if len(d.brokersIn(Unknown)) > 0 {
 		d.Action = ReadLogs
 		return d
-	case len(running) == 0 && len(down) == 0:
-		d.Action = StartEmpty
-		return d
-	case len(running) == 0:
-		d.Action = StartBroker
-		d.Brokers = down
-		return d
 	}
-
-	best := slices.MaxFunc(running, compareReplicas)
-	winner, byOrder := p.winner(running)
+	running := p.running()
+	var best, winner Replica
+	byOrder := true
+	if len(running) > 0 {
+		best = slices.MaxFunc(running, compareReplicas)
+		winner, byOrder = p.winner(running)
+	}
 	winnerIsBest := compareReplicas(winner, best) >= 0
 	switch {
 	case !winnerIsBest && !byOrder: // this comes first, because the controller may elect that replica by itself
 		d.Action = StopBroker
 		d.Brokers = []int32{winner.Broker}
-	case len(down) > 0:
+	case len(d.brokersIn(Down)) > 0:
 		d.Action = StartBroker
-		d.Brokers = down
-	case winnerIsBest:
+		d.Brokers = d.brokersIn(Down)
+	case len(d.brokersIn(Failed)) > 0:
+		d.Action = RepairDisk
+		d.Brokers = d.brokersIn(Failed)
+	case len(running) == 0:
+		d.Action = StartEmpty
+	case !byOrder, winnerIsBest && !d.canBeOvertaken(winner.Broker, held):
 		d.Action = Elect
 		d.Leader = winner.Broker
 	default:
@@ -110,6 +125,13 @@ func decide(p *Partition, lost Lost) Decision {
 		d.Leader = best.Broker
 	}
 	return d
+}
+
+// canBeOvertaken reports whether a lost replica before the winner could start between the plan and the election.
+func (d Decision) canBeOvertaken(winner int32, held map[int32]bool) bool {
+	assignment := d.assignment()
+	before := assignment[:slices.Index(assignment, winner)]
+	return slices.ContainsFunc(before, func(broker int32) bool { return !held[broker] })
 }
 
 func statusOf(r Replica, isLost bool) ReplicaStatus {
@@ -121,6 +143,8 @@ func statusOf(r Replica, isLost bool) ReplicaStatus {
 		return ReplicaStatus{Broker: r.Broker, State: Unknown, Reason: r.Log.Reason()}
 	case isLost:
 		return ReplicaStatus{Broker: r.Broker, State: DeclaredLost}
+	case r.Failed:
+		return ReplicaStatus{Broker: r.Broker, State: Failed}
 	}
 	return ReplicaStatus{Broker: r.Broker, State: Down}
 }
@@ -141,7 +165,7 @@ func (p Plan) With(actions ...Action) Plan {
 	return slices.DeleteFunc(slices.Clone(p), func(d Decision) bool { return !slices.Contains(actions, d.Action) })
 }
 
-// Brokers returns the brokers that the decisions ask to start or to stop, in order.
+// Brokers returns the brokers that the decisions ask to start, to stop or to repair, in order.
 func (p Plan) Brokers() []int32 { return p.collect(func(d Decision) []int32 { return d.Brokers }) }
 
 // Leaders returns the brokers that the decisions elect, in order.

@@ -45,8 +45,12 @@ func TestDecisions(t *testing.T) {
 		action         Action
 		brokers        []int32 // the leader, or those to start or stop
 	}{
-		{name: "the only survivor", replicas: []Replica{down(2), running(1, 9, NoEpoch), down(3)}, lost: "2,3",
-			action: Elect, brokers: []int32{1}},
+		{name: "a lost broker before the survivor may start", replicas: []Replica{down(2), running(1, 9, NoEpoch), down(3)},
+			elr: of(2, 3), last: of(1), lost: "2,3", action: Reorder, brokers: []int32{1}},
+		{name: "format --auto holds that broker", replicas: []Replica{down(2), running(1, 9, NoEpoch), down(3)},
+			isr: of(2), lost: "2,3", action: Elect, brokers: []int32{1}},
+		{name: "a disk has failed", replicas: []Replica{running(1, 9, NoEpoch), {Broker: 2, Failed: true}},
+			action: RepairDisk, brokers: []int32{2}},
 		{name: "an empty broker comes first", replicas: []Replica{empty(2), running(1, 9, NoEpoch), down(3)}, lost: "3",
 			elr: of(3), last: of(1), action: Reorder, brokers: []int32{1}},
 		{name: "a shorter log comes first", replicas: []Replica{running(1, 8, 4), running(2, 9, 4)},
@@ -120,7 +124,7 @@ func TestStepsAndFiles(t *testing.T) {
 		"--execute --additional --reassignment-json-file "
 	want := strings.Join([]string{
 		"Elect broker 1 for 2 partitions. Do not start broker 3 before that, because an empty replica could win. " +
-			"The reassignment keeps Kafka from electing a shorter log.",
+			"The reassignment keeps Kafka from electing a shorter or empty log.",
 		reassign + "e/reorder-1.json && kafka-leader-election.sh --bootstrap-server b:1 --admin.config 'my client' " +
 			"--election-type unclean --path-to-json-file e/elect-1.json",
 		"Start broker 4 on the old disks, and run this command again. " +
@@ -129,7 +133,7 @@ func TestStepsAndFiles(t *testing.T) {
 		"Only if all data disks of broker 4 are lost, run this instead.",
 		"kstorage status -c F --partitions --plan-elections e --lost-disks 3,4",
 		"Once you have started broker 3 again, restore the assignment of 1 partition. " +
-			"Until then, the reassignment leaves out the lost replicas.",
+			"Do not skip this step: the reassignment drops the lost replicas, and status does not report that.",
 		reassign + "e/restore-1.json",
 	}, "\n")
 	if got := stepsOf(t, partitions, "3"); got != want {
@@ -156,6 +160,18 @@ func TestBrokerWithOtherDisksIsNeverOfferedAsLost(t *testing.T) {
 	steps := stepsOf(t, []Partition{offline(running(1, 9, NoEpoch), down(2))}, "2:refunds:0")
 	if strings.Contains(steps, "kstorage status") || strings.Contains(steps, "kafka-") {
 		t.Error(steps)
+	}
+}
+
+// After the stop, the printed command must plan the election. It must not ask to start that broker again.
+func TestStopLeadsToElection(t *testing.T) {
+	t.Chdir(t.TempDir())
+	p := offline(running(2, 8, 4), running(1, 9, 4))
+	p.LastKnownELR = metadata.BrokersOf(2)
+	_, list, _ := strings.Cut(stepsOf(t, []Partition{p}, ""), " --lost-disks ")
+	p.Replicas[0] = down(2)
+	if steps := stepsOf(t, []Partition{p}, list); !strings.HasPrefix(steps, "Elect broker 1 ") {
+		t.Errorf("with the list %q: %s", list, steps)
 	}
 }
 

@@ -2,6 +2,7 @@ package election
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,22 +28,50 @@ type Invocation struct {
 // Steps returns what the operator does to carry out a plan. Their number does not grow with that of the partitions.
 func (p Plan) Steps(in Invocation) []Step {
 	return slices.Concat(
-		p.With(StopBroker).stopSteps(),
+		p.With(StopBroker).stopSteps(in),
 		p.With(Elect, Reorder).electionSteps(in),
 		p.With(Later).laterSteps(),
 		p.With(ReadLogs).readSteps(),
 		p.With(StartBroker).startSteps(in),
+		p.With(RepairDisk).repairSteps(in),
 		p.With(StartEmpty).emptySteps(),
 		p.With(Reorder).restoreSteps(in),
 	)
 }
 
-func (p Plan) stopSteps() []Step {
+// stopSteps gives up the shorter logs. The next plan would otherwise ask to start their brokers again.
+func (p Plan) stopSteps(in Invocation) []Step {
 	if len(p) == 0 {
 		return nil
 	}
-	return []Step{{Text: fmt.Sprintf("Stop %s now, wait until status shows the fencing, and run this command again. "+
-		"Otherwise Kafka elects a shorter log for %s.", problem.Named("broker", p.Brokers()), p.counted())}}
+	return []Step{{
+		Text: fmt.Sprintf("Stop %s now, or Kafka elects a shorter log for %s. Wait until status shows the fencing, "+
+			"and run this instead of the other steps. Start each stopped broker again after the election.",
+			problem.Named("broker", p.Brokers()), p.counted()),
+		Command: p.declaringCommand(in),
+	}}
+}
+
+func (p Plan) repairSteps(in Invocation) []Step {
+	if len(p) == 0 {
+		return nil
+	}
+	return []Step{{
+		Text: fmt.Sprintf("Repair the failed disk of %s, which may have the longest log of %s. "+
+			"Only if that disk is lost, run this instead.", problem.Named("broker", p.Brokers()), p.counted()),
+		Command: p.declaringCommand(in),
+	}}
+}
+
+// declaringCommand returns the command that also declares the replicas lost for which the decisions wait.
+func (p Plan) declaringCommand(in Invocation) string {
+	lost := Lost{brokers: in.Lost.brokers, replicas: maps.Clone(in.Lost.replicas)}
+	for _, d := range p {
+		for _, broker := range d.Brokers {
+			lost.AddReplica(broker, d.Topic, d.Partition)
+		}
+	}
+	return StatusCommand(in.Connection, in.Dir, lost)
 }
 
 func (p Plan) electionSteps(in Invocation) []Step {
@@ -57,7 +86,7 @@ func (p Plan) electionSteps(in Invocation) []Step {
 	command := in.tool("kafka-leader-election.sh", "--admin.config") +
 		" --election-type unclean --path-to-json-file " + problem.ShellWord(in.Files.Elect)
 	if len(p.With(Reorder)) > 0 {
-		text += " The reassignment keeps Kafka from electing a shorter log."
+		text += " The reassignment keeps Kafka from electing a shorter or empty log."
 		command = in.reassign(in.Files.Reorder) + " && " + command
 	}
 	return []Step{{Text: text, Command: command}}
@@ -133,7 +162,7 @@ func (p Plan) restoreSteps(in Invocation) []Step {
 	text := fmt.Sprintf("Afterwards, restore the assignment of %s.", p.counted())
 	if lost := p.LostBrokers(); len(lost) > 0 {
 		text = fmt.Sprintf("Once you have started %s again, restore the assignment of %s. "+
-			"Until then, the reassignment leaves out the lost replicas.", problem.Named("broker", lost), p.counted())
+			"Do not skip this step: the reassignment drops the lost replicas, and status does not report that.", problem.Named("broker", lost), p.counted())
 	}
 	return []Step{{Text: text, Command: in.reassign(in.Files.Restore)}}
 }

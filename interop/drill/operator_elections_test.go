@@ -42,6 +42,7 @@ func (o *operator) choosesOnly(m *machine, line, broker string) bool {
 // elect runs status --plan-elections, and follows its steps. It reports false if they wait for brokers that still have
 // their partitions, but cannot start yet.
 func (o *operator) elect(m *machine, line string) (done bool) {
+	var stopped []*machine
 	o.await("the steps of the elections come to an end", func() bool {
 		output, _ := o.run(m, line)
 		again := strings.Contains(output, "this command again") || !strings.Contains(output, "Partitions: ")
@@ -55,7 +56,10 @@ func (o *operator) elect(m *machine, line string) (done bool) {
 			case strings.HasPrefix(s.text, "Stop broker"):
 				for _, broker := range o.machinesIn(s.text) {
 					broker.stop(o.stopLimit(true))
+					stopped = append(stopped, broker)
 				}
+				line = s.command
+				return false
 			case strings.HasPrefix(s.text, "Start broker"):
 				done = o.startSurvivors(o.machinesIn(s.text))
 			case strings.HasPrefix(s.text, "Only if all data disks"):
@@ -69,6 +73,9 @@ func (o *operator) elect(m *machine, line string) (done bool) {
 		}
 		return !again || !done
 	})
+	for _, broker := range stopped {
+		broker.start()
+	}
 	return done
 }
 

@@ -108,6 +108,7 @@ func (r *planRun) take(step election.Step) {
 	switch {
 	case begins("Stop broker"):
 		r.stop(r.brokersIn(step.Text))
+		r.addLost(r.printedPlan(step.Command).lost)
 	case begins("Elect broker"):
 		r.elect(step.Command)
 	case begins("Start broker"):
