@@ -29,6 +29,11 @@ func WithoutReplicas(
 			next.ISR = minus(p.ISR, lost)
 			next.LastKnownELR = minus(p.LastKnownELR, lost)
 		}
+		// The last known leader has crashed, so another survivor may have more records. It must not win by default.
+		endsELR := p.ELR.Len() > 0 && next.ELR.Len()+next.ISR.Len() == 0
+		if endsELR && p.Replicas.Len()-lost.Len() > 1 {
+			next.LastKnownELR = metadata.Brokers{}
+		}
 		var memory metadata.ListMemory
 		change, changed := p.ChangeTo(&next, topic, metadata.PartitionVersion(d.level), &memory)
 		if changed {

@@ -54,3 +54,16 @@ func TestRestarted(t *testing.T) {
 		}
 	}
 }
+
+// Two survivors have crashed, and only a lost broker is eligible. Their logs must be compared before one of them leads.
+func TestCrashedLastLeaderDoesNotWinByDefault(t *testing.T) {
+	w := manyPartitions(t, 3, 1, 1, withELR...)
+	d := w.c.draft(w.end)
+	d.add(&record.Config{ResourceType: 2, ResourceName: "topic-0", Name: minInSyncReplicas, Value: new("3")})
+	image := Without(d.image, []int32{1, 2})
+	image = Restarted(Restarted(image, 0, true), 1, true)
+	image = Restarted(withoutDisks(image, []int32{2}), 0, true)
+	if image.Leads(noLeader) != 1 {
+		t.Error("the partition has a leader")
+	}
+}
