@@ -41,6 +41,7 @@ const (
 	optionLostDisks            = "lost-disks"
 	optionPlanElections        = "plan-elections"
 	optionStopped              = "stopped"
+	optionTimeout              = "timeout"
 )
 
 // session is one call of the program.
@@ -109,7 +110,7 @@ Example:
 		EmptyCounts: []string{cli.ClusterID, optionDirectoryID},
 		ArgumentsOnly: map[string][]string{
 			// These variables may be set for format. They must not change what recover or start does.
-			"recover": {cli.ClusterID, optionStopped, optionLostDisks},
+			"recover": {cli.ClusterID, optionStopped, optionLostDisks, optionTimeout},
 			"start":   {optionStandalone, cli.DryRun, cli.ReleaseVersion, cli.AddScram},
 			// A forgotten variable must not overrule a guard, or change what the exit code means.
 			"format":     {optionAcceptLostReplicas},

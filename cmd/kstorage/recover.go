@@ -54,7 +54,7 @@ func (s *session) recoverCommand() *urfave.Command {
 			s.Text(&o.clusterID, urfave.StringFlag{Name: cli.ClusterID,
 				Usage: "Confirm the recovery with the `ID` of the cluster. Without this option, the command only " +
 					"prints what it would do."}),
-			s.Text(&o.timeout, urfave.StringFlag{Name: "timeout",
+			s.Text(&o.timeout, urfave.StringFlag{Name: optionTimeout,
 				Usage: "Wait up to this `DURATION` for a running broker to report how much metadata it has. " +
 					"Default: 5m."}),
 		),
