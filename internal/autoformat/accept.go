@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"kstorage/internal/disk"
+	"kstorage/internal/logdir"
 	"kstorage/internal/problem"
 	"kstorage/metaprops"
 )
@@ -16,9 +17,6 @@ import (
 // command by hand, and the service then runs --auto again before the server starts. The file has a hash of the node's
 // state, so it covers no later loss.
 const acceptedName = "auto-format.accepted"
-
-// cleanShutdownName is the file by which a Kafka broker claims that it still has all its records (KIP-966).
-const cleanShutdownName = ".kafka_cleanshutdown"
 
 // acceptCommand returns the command with which the node starts although it has lost replicas.
 func (n *node) acceptCommand() string {
@@ -94,7 +92,7 @@ func (n *node) forgetCleanShutdown() error {
 	}
 	// A directory that has lost only its meta.properties still has the file.
 	for _, dir := range slices.Concat(n.dirs.usable(), n.dirs.In(metaprops.Empty)) {
-		if err := (store{dir.Path}).remove(cleanShutdownName); err != nil {
+		if err := (store{dir.Path}).remove(logdir.CleanShutdownName); err != nil {
 			return err
 		}
 	}

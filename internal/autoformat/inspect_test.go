@@ -14,6 +14,7 @@ import (
 	"kstorage/internal/errorcode"
 	"kstorage/internal/evidence"
 	"kstorage/internal/health"
+	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/raftrpc"
@@ -137,7 +138,7 @@ func TestStaticVoterCountsUncommittedRecords(t *testing.T) {
 func TestEligibleBrokerForgetsItsCleanShutdown(t *testing.T) {
 	for _, eligible := range []int32{1, 3} {
 		b := newUsedBroker(t, "broker")
-		b.write("d1/"+cleanShutdownName, "")
+		b.write("d1/"+logdir.CleanShutdownName, "")
 		b.dropD2()
 		topic, _ := b.image.TopicByName("b")
 		of := metadata.BrokersOf
@@ -149,7 +150,7 @@ func TestEligibleBrokerForgetsItsCleanShutdown(t *testing.T) {
 		n.loss = &loss{}
 		_, err := n.admit(viewOf(b.image), "n2:9093")
 		must(t, err)
-		if kept := b.has("d1/" + cleanShutdownName); kept == (eligible == 1) {
+		if kept := b.has("d1/" + logdir.CleanShutdownName); kept == (eligible == 1) {
 			t.Errorf("broker %d is eligible, and broker 1 keeps its file: %v", eligible, kept)
 		}
 	}

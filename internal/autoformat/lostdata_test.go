@@ -12,6 +12,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/evidence"
 	"kstorage/internal/health"
+	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/record"
@@ -279,18 +280,18 @@ func TestAcceptedLossHoldsUntilTheBrokerRuns(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newUsedBroker(t, "broker")
-				b.write("d1/"+cleanShutdownName, "")
+				b.write("d1/"+logdir.CleanShutdownName, "")
 				b.dropD2()
 				o := b.options()
 				o.AcceptLostReplicas = true
 				o.DryRun = true
 				b.expect(o, accepted)
-				if b.has("m/"+acceptedName) || !b.has("d1/"+cleanShutdownName) {
+				if b.has("m/"+acceptedName) || !b.has("d1/"+logdir.CleanShutdownName) {
 					t.Error("a dry run has changed files")
 				}
 				o.DryRun = false
 				b.expect(o, accepted)
-				if b.has("d1/" + cleanShutdownName) {
+				if b.has("d1/" + logdir.CleanShutdownName) {
 					t.Error("the broker still claims to have all its records")
 				}
 				b.expect(b.options(), accepted)
@@ -305,14 +306,14 @@ func TestAcceptedLossHoldsUntilTheBrokerRuns(t *testing.T) {
 func TestNewLogEndsTheClaimOfACleanShutdown(t *testing.T) {
 	for _, isNew := range []bool{false, true} {
 		b := newUsedBroker(t, "broker")
-		b.write("d1/"+cleanShutdownName, "")
+		b.write("d1/"+logdir.CleanShutdownName, "")
 		if isNew {
 			b.remove("d1/a-0", "d2/b-0")
 			b.image = metadata.NewImage()
 			b.replay(&record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(features.LatestKafka)})
 		}
 		b.expect(b.options(), "nothing$")
-		if claims := b.has("d1/" + cleanShutdownName); claims == isNew {
+		if claims := b.has("d1/" + logdir.CleanShutdownName); claims == isNew {
 			t.Errorf("the log is new: %t; the broker claims a clean shutdown: %t", isNew, claims)
 		}
 	}

@@ -49,18 +49,24 @@ func abbreviate(replicas []replica) string {
 	return problem.Abbreviate(names, shown)
 }
 
-// judgeReplicas returns what a broker must wait for, or nil. As the leader of a partition whose data it has lost, it
-// would make the other replicas truncate theirs.
-func (n *node) judgeReplicas(view clusterView) *problem.Problem {
-	image := view.metadata.Image
+// endangeredReplicas returns the lost replicas that the broker could lead. It would then make the other replicas
+// truncate their logs.
+func (n *node) endangeredReplicas(image *metadata.Image) (endangered []replica) {
 	id := n.Config.NodeID
-	var endangered []replica
 	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
 		isUnclean := func() bool { return electsUncleanly(image, r.topic, n.Config) }
 		if couldLead(&r.Partition, id, isUnclean) {
 			endangered = append(endangered, r)
 		}
 	}
+	return endangered
+}
+
+// judgeReplicas returns what a broker must wait for, or nil.
+func (n *node) judgeReplicas(view clusterView) *problem.Problem {
+	image := view.metadata.Image
+	id := n.Config.NodeID
+	endangered := n.endangeredReplicas(image)
 	if endangered == nil {
 		return nil
 	}

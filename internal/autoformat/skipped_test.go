@@ -11,6 +11,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/evidence"
+	"kstorage/internal/logdir"
 	"kstorage/internal/metadata"
 	"kstorage/internal/record"
 	"kstorage/internal/snapshot"
@@ -122,9 +123,9 @@ func TestSkippedRegistrationKeepsTheCleanShutdown(t *testing.T) {
 	b := newUsedBroker(t, "broker")
 	b.replay(&record.UnregisterBroker{BrokerID: 1})
 	b.appendToLog(newerBroker)
-	b.write("d1/"+cleanShutdownName, "")
+	b.write("d1/"+logdir.CleanShutdownName, "")
 	b.expect(b.options(), "nothing")
-	if !b.has("d1/" + cleanShutdownName) {
+	if !b.has("d1/" + logdir.CleanShutdownName) {
 		t.Error("the broker would register as after a crash")
 	}
 }

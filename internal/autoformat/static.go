@@ -92,6 +92,11 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 			"kfeatures --bootstrap-controller " + view.leader + n.controllerOption() + " upgrade --feature kraft.version=1\n" +
 			"then, " + fix
 	}
+	// The steps of a recovery overrule this obstacle, and with it the check of the replicas.
+	if endangered := n.endangeredReplicas(view.metadata.Image); n.loss != nil && endangered != nil {
+		fix += "\nbefore this broker starts, give " + abbreviate(endangered) + " another leader, because it has lost " +
+			"these replicas: " + n.planCommand(view.metadata.Image, endangered)
+	}
 	return &problem.Problem{
 		What:  "a leader with the same voters",
 		Where: fmt.Sprintf("controller.quorum.voters has %v, but the leader at %s has %v", own, view.leader, theirs),

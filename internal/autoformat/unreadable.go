@@ -43,11 +43,17 @@ func (n *node) fixCorruption(corruption *storedlog.Corruption) string {
 		return logdir.FixLostVoterLog(n.dirs.MetadataDir)
 	case corruption.Kind == storedlog.Unloadable:
 		return logdir.FixBrokerLog(disk.Join(n.dirs.MetadataDir, checkpoint.MetadataDir))
-	case corruption.Kind == storedlog.CorruptState && n.Config.IsController && len(n.peers()) > 0:
+	case corruption.Kind == storedlog.CorruptState && n.Config.IsController && !n.isOnlyVoter():
 		return "the file had this node's vote, and a second vote could elect two leaders. " +
 			"Only while the other voters have a leader, run: " + remove + "\notherwise see docs/disaster-recovery.md"
 	}
 	return "the other files have all records, so delete this one: " + remove
+}
+
+// isOnlyVoter also asks the log, because a quorum may have outgrown the list of its first voter.
+func (n *node) isOnlyVoter() bool {
+	voters, known := readVoters(n.dirs.MetadataDir).Get()
+	return len(n.peers()) == 0 && known && len(voters) == 1
 }
 
 // unreadable returns the error for something in the log directory dir that the system does not let the command read.

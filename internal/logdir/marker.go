@@ -9,6 +9,9 @@ import (
 	"kstorage/metaprops"
 )
 
+// CleanShutdownName is the file by which a Kafka broker claims that it still has all its records (KIP-966).
+const CleanShutdownName = ".kafka_cleanshutdown"
+
 // MarkerName is a file beside each meta.properties of a controller whose log has had committed metadata. Without it, a
 // voter whose log was deleted looks like one that was just formatted for Kafka 4.3 or older. It has the ids of that
 // meta.properties, so that it says nothing about a directory that was formatted for another cluster since. Kafka

@@ -27,7 +27,7 @@ func readCleanShutdown(conf *config.Config) evidence.Value[int64] {
 		var file struct {
 			BrokerEpoch *int64 `json:"brokerEpoch"`
 		}
-		content, err := disk.OS.ReadFile(disk.Join(dir, ".kafka_cleanshutdown"))
+		content, err := disk.OS.ReadFile(disk.Join(dir, logdir.CleanShutdownName))
 		if err != nil || json.Unmarshal(content, &file) != nil || file.BrokerEpoch == nil {
 			return evidence.Missing[int64]("%s shows no clean shutdown", dir)
 		}
@@ -180,7 +180,8 @@ func (s *Survey) survivingBrokers(o Options) (count int) {
 
 // checkPartitionsStep is the last step of a recovery.
 func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
-	text := "Wait until all partitions are in sync."
+	text := "If an election has left a step that restores an assignment, run it. " +
+		"Wait until all partitions are in sync."
 	isVoter := func(id int32) bool {
 		return id == o.self() || slices.ContainsFunc(voters, func(p peer) bool { return p.nodeID == id })
 	}

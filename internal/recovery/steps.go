@@ -238,12 +238,13 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 
 	// On a combined node, --auto asks the leader about lost replicas. It accepts only a leader with the node's own list
 	// of voters, and the recovered controller has another list.
+	// A node that has its log is not asked for that list, so its own format says what it waits for.
 	isCombined := from.Image.Broker(p.nodeID) != nil
-	if isCombined {
+	if isCombined && !s.hasDisk(p, o) {
 		steps = append(steps, Step{
 			NodeID: p.nodeID,
 			Text: fmt.Sprintf("If the service of node %d runs format --auto and still waits, "+
-				"let it start with the replicas that it has.", p.nodeID),
+				"first do the elections that it prints, if any. Then let it start with the replicas that it has.", p.nodeID),
 			Command: acceptLossCommand(o.argumentsOf(p)),
 		})
 	}
