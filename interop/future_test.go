@@ -97,7 +97,7 @@ func (f futureLog) checkDump(t *testing.T, n *node) {
 	dump := kafkaTool(t, dumpTool, "--cluster-metadata-decoder", "--files", firstSegment(n))
 	dump.require(t, 0, `"featureLevel":99`)
 	dump.require(t, 0, `"future.version"`)
-	dump.require(t, 0, `skipping\. (Found \d+ byte|.*(RuntimeException|Underflow))`) // the field
+	dump.require(t, 0, `skipping\. (Found \d+ byte|Failed to deserialize)`) // the field
 	if f.newType {
 		dump.require(t, 0, "Unknown metadata id 99")
 	}
