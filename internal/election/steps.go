@@ -162,7 +162,8 @@ func (p Plan) restoreSteps(in Invocation) []Step {
 	text := fmt.Sprintf("Afterwards, restore the assignment of %s.", p.counted())
 	if lost := p.LostBrokers(); len(lost) > 0 {
 		text = fmt.Sprintf("Once you have started %s again, restore the assignment of %s. "+
-			"Do not skip this step: the reassignment drops the lost replicas, and status does not report that.", problem.Named("broker", lost), p.counted())
+			"Do not skip this step: the reassignment drops the lost replicas, and status does not report that.",
+			problem.Named("broker", lost), p.counted())
 	}
 	return []Step{{Text: text, Command: in.reassign(in.Files.Restore)}}
 }
