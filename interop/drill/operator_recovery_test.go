@@ -68,10 +68,10 @@ func (o *operator) followRefusal(line, refusal string) string {
 		lost = disks
 	}
 	switch {
+	case printedPipe.MatchString(refusal): // this comes first, because it repeats the --lost of the line
+		return printedPipe.FindString(refusal)
 	case lost != "" && allOf(o.machinesIn(lost), o.isVictim):
 		return line + " " + lost
-	case printedPipe.MatchString(refusal):
-		return printedPipe.FindString(refusal)
 	case printedStopped.MatchString(refusal):
 		return line + " " + printedStopped.FindString(refusal)
 	case lost != "":
