@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -87,6 +88,22 @@ func ask(ctx context.Context, c *remote.Client, address string, own rendezvous.S
 		r.ClusterID, r.err = askClusterID(ctx, c)
 	}
 	return r
+}
+
+// seesOtherLeader asks each peer once, and briefly, whether another node leads the quorum.
+func (n *node) seesOtherLeader(ctx context.Context) bool {
+	connect, err := n.connector()
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc(n.peers(), func(address string) bool {
+		ctx, cancel := context.WithTimeout(ctx, remote.ReportAfter)
+		defer cancel()
+		c := connect(address)
+		defer c.Close()
+		r := ask(ctx, c, address, rendezvous.Status{}, n.required)
+		return r.HasLeader && r.leaderID != n.Config.NodeID
+	})
 }
 
 func (r *report) setLeader(view raft.LeaderView) {

@@ -112,8 +112,9 @@ func (n *node) finishFormatted() (Result, error) {
 
 func (n *node) askLeader(ctx context.Context) (Result, error) {
 	what := fmt.Sprintf("broker %d %s, and as their leader it would truncate the others", n.Config.NodeID, n.loss.verb())
+	isNeeded := n.Config.IsController && n.quorumNeedsNode(readVoters(n.dirs.MetadataDir)).IsYes()
 	switch {
-	case n.Config.IsController && n.quorumNeedsNode(readVoters(n.dirs.MetadataDir)).IsYes():
+	case isNeeded && !n.seesOtherLeader(ctx): // a recovery may have changed the voters since the node has stopped
 		return Result{}, &problem.Problem{
 			What:  what,
 			Where: "the quorum cannot elect other leaders without this node",
