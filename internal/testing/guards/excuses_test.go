@@ -27,6 +27,8 @@ var (
 		"or to which there is no route, only causes a warning"}
 	voterOutOfReach = excuse{"a deaf voter whose name the command cannot resolve", "upgrade.md",
 		"whose name does not resolve, or to which"}
+	unresolvedBroker = excuse{"a restarting broker whose name the command cannot resolve", "upgrade.md",
+		"a broker or voter whose name does not resolve"}
 	outdatedISR  = excuse{"no disk has the newest metadata", "disaster-recovery.md", "an outdated replica may lead"}
 	splitNetwork = excuse{"a majority behind a network split", "disaster-recovery.md",
 		"cannot see a majority behind a network split"}
@@ -35,7 +37,7 @@ var (
 
 	excuses = []excuse{
 		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
-		uncopiedVoter, untriedBrokers, brokerOutOfReach, voterOutOfReach, outdatedISR,
+		uncopiedVoter, untriedBrokers, brokerOutOfReach, voterOutOfReach, unresolvedBroker, outdatedISR,
 	}
 )
 

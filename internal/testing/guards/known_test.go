@@ -30,6 +30,11 @@ func TestKnownAccidents(t *testing.T) {
 	production := shape{
 		voters: 3, combined: true, replicas: 3, dataDisks: 1, minISR: 2, minISRFrom: inFiles, elr: true,
 	}
+	twoVoters := with(production, func(s *shape) {
+		s.voters = 2
+		s.replicas = 2
+		s.separateMetadata = true
+	})
 	twoDisks := with(production, func(s *shape) { s.dataDisks = 2 })
 	sixMachines := with(production, func(s *shape) {
 		s.combined = false
@@ -109,6 +114,13 @@ func TestKnownAccidents(t *testing.T) {
 		{"the controllers of a Kafka with a new control record lose their disks",
 			scenario{three, []accident{upgrades[newControlRecord], after(votersLost, 1)}, boot},
 			"recover: kstorage is too old"},
+		{"an old snapshot of the survivor is zeroed",
+			scenario{twoVoters,
+				[]accident{after(oldSnapshotLost, 1), after(machineLost, 2)}, boot},
+			"recover: the node's log is moved aside"},
+		{"a recovery has left a node with a corrupt log that names two voters",
+			scenario{twoVoters, []accident{after(logCorrupt, 2)}, question{kind: askRecover, node: 1, disaster: hostsGone}},
+			"recover: yes"},
 		{"only the cluster has a minimum",
 			scenario{clusterMinimum, []accident{after(hostDead, 13)}, question{kind: askCanStop, node: 11}},
 			"status --can-stop: no"},

@@ -16,12 +16,14 @@ import (
 	"sync"
 	"time"
 
+	"kstorage/checkpoint"
 	"kstorage/internal/autoformat"
 	"kstorage/internal/metadata"
 	"kstorage/internal/raft"
 	"kstorage/internal/recovery"
 	"kstorage/internal/snapshot"
 	"kstorage/internal/storedlog"
+	"kstorage/metaprops"
 )
 
 // recoverLostMajority follows disaster-recovery.md, if too few voters have their disks.
@@ -62,6 +64,7 @@ type recoverCommand struct {
 	lost      []int32
 	lostDisks []int32
 	stopped   []int32
+	movesLog  bool // the operator has moved the node's own log aside, and passes it with --from
 }
 
 func (c recoverCommand) String() string {
@@ -116,6 +119,9 @@ func (w *world) recoverOn(n *node, waiting []*node) *recovery.Result {
 			return nil
 		case strings.Contains(text, "use the release of kstorage that matches") && w.upgradeKstorage():
 			w.count("recover: kstorage is too old")
+		case strings.Contains(text, "copy meta.properties there, and pass it with --from") && !command.movesLog:
+			w.count("recover: the node's log is moved aside")
+			command.movesLog = true
 		case w.extend(&command, n, text):
 			w.count("recover: no")
 		default:
@@ -286,6 +292,10 @@ func (w *world) runRecover(n *node, command recoverCommand) (result *recovery.Re
 		}
 	}
 	w.writeFiles(n)
+	movesLog := command.movesLog && n.metadata().fault != noFault
+	if movesLog {
+		c.From = append(c.From, w.moveFilesAside(n))
+	}
 	for _, source := range command.from {
 		w.writeFiles(source)
 		c.From = append(c.From, w.path(source, source.directories()[0]))
@@ -295,7 +305,20 @@ func (w *world) runRecover(n *node, command recoverCommand) (result *recovery.Re
 		c.Stdin = w.archive(command.piped)
 	}
 	w.outside(func() { result, err = c.Run(w.ctx) })
+	if movesLog && err != nil { // the model has kept the log, and writes it again for the next command
+		n.metadata().written = false
+	}
 	return result, err
+}
+
+// moveFilesAside moves the files of a node's metadata log to a new directory, and returns that.
+func (w *world) moveFilesAside(n *node) string {
+	dir := w.path(n, n.directories()[0])
+	aside, err := os.MkdirTemp(w.root, "aside")
+	must(err)
+	must(os.Rename(filepath.Join(dir, checkpoint.MetadataDir), filepath.Join(aside, checkpoint.MetadataDir)))
+	must(os.Link(filepath.Join(dir, metaprops.FileName), filepath.Join(aside, metaprops.FileName)))
+	return aside
 }
 
 // archive returns a tar stream of a node's metadata directory.

@@ -238,8 +238,11 @@ func (w *world) checkHealthy(q question) {
 	for p := range w.committedPartitions() {
 		isStarting := func(id int32) bool { return !w.node(id).serves }
 		isOutOfReach := func(id int32) bool { return w.node(id).power == dead && w.hasLiveTwin(w.node(id)) }
+		isStartingUnseen := func(id int32) bool { return isStarting(id) && w.node(id).nameFails }
 		switch {
 		case w.inSync(p) == p.Replicas.Len():
+		case slices.ContainsFunc(p.ISR.IDs(), isStartingUnseen):
+			w.endWith(unresolvedBroker)
 		case slices.ContainsFunc(p.ISR.IDs(), isOutOfReach):
 			w.endWith(brokerOutOfReach)
 		case w.reachesNoBroker(q) && slices.ContainsFunc(p.ISR.IDs(), isStarting):

@@ -83,7 +83,7 @@ func (w *world) takeStep(index int) {
 
 // takeStepsOf brings a voter back before its turn. It reports whether there were steps for that.
 func (w *world) takeStepsOf(n *node) (taken bool) {
-	for n != w.recoveredBy {
+	for n != w.recoveredBy && n != w.awaitsElections {
 		i := slices.IndexFunc(w.recoverySteps, func(step recovery.Step) bool { return w.subjectOf(step) == n })
 		if i < 0 {
 			break
@@ -95,6 +95,16 @@ func (w *world) takeStepsOf(n *node) (taken bool) {
 }
 
 func (w *world) acceptIfWaiting(n *node) {
+	if n.power != stopped {
+		return
+	}
+	for _, r := range w.bootNodes(n) {
+		if elections := w.printedPlan(r.text); elections != nil {
+			w.awaitsElections = n
+			elections.follow()
+			w.awaitsElections = nil
+		}
+	}
 	if n.power == stopped {
 		n.acceptLoss()
 		w.bootNodes(n)
