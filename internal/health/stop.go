@@ -209,7 +209,8 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 	if len(obstacles) > 0 { // the absent brokers are the likely cause
 		obstacles = append(obstacles, absent...)
 	}
-	wayOut := "allow this client to describe the configurations of brokers and topics, or pass --min-insync-replicas"
+	wayOut := "allow this client to describe the configurations of brokers and topics, " +
+		"or pass the highest value of any broker, also a dynamic one, with --min-insync-replicas"
 	if r.MinISR != NotSet {
 		wayOut = "allow this client to describe the configurations of topics, or wait until all replicas are in sync"
 	}

@@ -116,6 +116,9 @@ func (w *world) askCanStop(q question, healthy bool) {
 			command.AllowDowntime = true
 		case strings.Contains(text, "--min-insync-replicas") && command.MinISR == 0:
 			command.MinISR = w.minISRInFile(w.strictBroker) // the highest
+			if w.minISRFrom == forBrokers {
+				command.MinISR = max(command.MinISR, w.minISR)
+			}
 		case strings.Contains(text, "permission") && w.grantPermissions(nil):
 		case repaired:
 			w.fail("a healthy cluster gets no yes: %s", text)
