@@ -17,9 +17,16 @@ type peer struct {
 	addresses []string
 }
 
-// peers returns the other controllers by node id. They include observers, which the lost records may have made voters.
-// votersKnown is false if no copy names any controller, not even this one.
+// peers returns the other controllers that may run. --lost excludes a former controller, because another program may
+// use its address. It never excludes a voter.
 func (s *Survey) peers(o Options) (peers []peer, votersKnown bool) {
+	peers, votersKnown = s.knownControllers(o)
+	return slices.DeleteFunc(peers, func(p peer) bool { return !p.votes && o.declaresLost(p.nodeID) }), votersKnown
+}
+
+// knownControllers returns the other controllers by node id. They include observers, which the lost records may have
+// made voters. votersKnown is false if no copy names any controller, not even this one.
+func (s *Survey) knownControllers(o Options) (peers []peer, votersKnown bool) {
 	if len(s.Copies) == 0 {
 		return nil, false
 	}
@@ -50,16 +57,18 @@ func (s *Survey) peers(o Options) (peers []peer, votersKnown bool) {
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		p := byID[id]
 		// Below 3.7-IV0, controllers do not register. The broker port of a combined node shows whether its process runs.
-		isCombined := from.Image != nil && from.Image.Broker(id) != nil
-		if p.votes && len(p.addresses) == 0 && isCombined {
+		if p.votes && len(p.addresses) == 0 && s.isCombined(p) {
 			p.addresses = s.brokerAddresses(id)
 		}
-		// --lost excludes a former controller, because another program may use its address. It never excludes a voter.
-		if p.votes || !o.declaresLost(id) {
-			peers = append(peers, p)
-		}
+		peers = append(peers, p)
 	}
 	return peers, votersKnown
+}
+
+// isCombined reports whether a controller is also a registered broker.
+func (s *Survey) isCombined(p peer) bool {
+	image := s.furthest().Image
+	return image != nil && image.Broker(p.nodeID) != nil
 }
 
 func addressesOf(endpoints []metadata.Endpoint) (addresses []string) {

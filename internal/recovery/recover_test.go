@@ -436,3 +436,17 @@ func BenchmarkMillion(b *testing.B) {
 		must(b, p.write(disk.OS), os.Remove(p.File), os.RemoveAll(kept))
 	}
 }
+
+// The snapshot of a recovery does not name the former voters. For a combined one, --lost names only its broker.
+func TestRepeatedRunBringsBackLostVoters(t *testing.T) {
+	d := crashdisk.New()
+	own := static(t).controller(2).broker(2).controller(6).store(d, 1)
+	o := optionsOf(1)
+	o.StaticVoters = configured(1)
+	o.Lost = []int32{2, 6}
+	must(t, mustPlan(t, d, o, own).write(d))
+	steps := fmt.Sprint(mustPlan(t, d, o, own).Steps)
+	if !strings.Contains(steps, "Give node 2") || strings.Contains(steps, "node 6") {
+		t.Error(steps)
+	}
+}

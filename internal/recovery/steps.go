@@ -134,7 +134,7 @@ func (s *Survey) brokersBehind(o Options) (ids []int32) {
 
 // formerVoters returns the other voters of the quorum that the recovery replaces.
 func (s *Survey) formerVoters(o Options) []peer {
-	peers, _ := s.peers(o)
+	peers, _ := s.knownControllers(o)
 	return slices.DeleteFunc(peers, func(p peer) bool { return !s.wasVoter(p, o) })
 }
 
@@ -146,6 +146,8 @@ func (s *Survey) wasVoter(p peer, o Options) bool {
 	case !s.isRecovered(o):
 		return p.votes
 	case !awaitsFirstStart(from): // the node has run as the only voter, which may be what the operator wants
+		return false
+	case !p.votes && o.declaresLost(p.nodeID) && !s.isCombined(p): // for a combined node, --lost names its broker
 		return false
 	case from.Dynamic:
 		return slices.ContainsFunc(p.addresses, func(a string) bool { return slices.Contains(o.BootstrapServers, a) })
@@ -239,8 +241,7 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 	// On a combined node, --auto asks the leader about lost replicas. It accepts only a leader with the node's own list
 	// of voters, and the recovered controller has another list.
 	// A node that has its log is not asked for that list, so its own format says what it waits for.
-	isCombined := from.Image.Broker(p.nodeID) != nil
-	if isCombined && !s.hasDisk(p, o) {
+	if s.isCombined(p) && !s.hasDisk(p, o) {
 		steps = append(steps, Step{
 			NodeID: p.nodeID,
 			Text: fmt.Sprintf("If the service of node %d runs format --auto and still waits, "+

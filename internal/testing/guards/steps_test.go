@@ -83,7 +83,7 @@ func (w *world) takeStep(index int) {
 
 // takeStepsOf brings a voter back before its turn. It reports whether there were steps for that.
 func (w *world) takeStepsOf(n *node) (taken bool) {
-	for n != w.recoveredBy && n != w.awaitsElections {
+	for n != w.recoveredBy && !slices.Contains(w.awaitElections, n) {
 		i := slices.IndexFunc(w.recoverySteps, func(step recovery.Step) bool { return w.subjectOf(step) == n })
 		if i < 0 {
 			break
@@ -100,9 +100,9 @@ func (w *world) acceptIfWaiting(n *node) {
 	}
 	for _, r := range w.bootNodes(n) {
 		if elections := w.printedPlan(r.text); elections != nil {
-			w.awaitsElections = n
+			w.awaitElections = append(w.awaitElections, n)
 			elections.follow()
-			w.awaitsElections = nil
+			w.awaitElections = w.awaitElections[:len(w.awaitElections)-1]
 		}
 	}
 	if n.power == stopped {

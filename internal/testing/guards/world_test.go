@@ -51,9 +51,9 @@ type world struct {
 	outdated     map[string]bool // a recovery has lost an acknowledged change of their ISR or leader
 
 	// These are printed, and not yet taken.
-	recoverySteps   []recovery.Step
-	awaitsElections *node    // the voter whose step waits for the elections that it has printed
-	restorations    []string // commands
+	recoverySteps  []recovery.Step
+	awaitElections []*node  // the voters whose steps wait for the elections that they have printed
+	restorations   []string // commands
 
 	partitions map[*metadata.Image][]partition // a cache
 
