@@ -71,13 +71,15 @@ func TestAdviceKeepsTopics(t *testing.T) {
 	byKstorage.format(t, first, "--no-initial-controllers", "--ignore-formatted") // by hand, this time
 	recoverFirst("--from", aside)
 
-	// The recovered voter gets the two others.
-	for _, n := range voters[1:] {
+	// The recovered voter gets the two others. It restarts while they are no majority.
+	bringBack := func(n *node) {
 		byKstorage.format(t, n.write(t, staticVoters(voters...)))
 		c.start(t, ofKstorage, n)
 	}
+	bringBack(voters[1])
 	stopServers(t, c.servers[1])
 	c.start(t, ofKstorage, first.write(t, staticVoters(voters...)))
+	bringBack(voters[2])
 
 	// The log of one of three is corrupt.
 	addTopic()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -261,7 +262,7 @@ func (c *outage) follow(t *testing.T, text, command string) {
 		})
 	case strings.Contains(text, "set controller.quorum.voters back to "):
 		_, list, _ := strings.Cut(strings.TrimSuffix(text, ", and restart the node."), " back to ")
-		stopServers(t, c.servers[n.id])
+		c.stopAheadOfOthers(t)
 		c.start(t, c.engine, n.write(t, "controller.quorum.voters="+list))
 	case strings.HasPrefix(text, "Start the other brokers"):
 		mustRun(command)
@@ -277,4 +278,14 @@ func (c *outage) follow(t *testing.T, text, command string) {
 	default:
 		t.Fatalf("unknown step: %s %s", text, command)
 	}
+}
+
+// stopAheadOfOthers stops the recovered controller when the brokers have records that the other controllers lack.
+func (c *outage) stopAheadOfOthers(t *testing.T) {
+	for _, n := range c.controllers[1:] {
+		c.servers[n.id].signal(syscall.SIGSTOP)
+		defer c.servers[n.id].signal(syscall.SIGCONT)
+	}
+	c.addTopic(t)
+	stopServers(t, c.servers[1])
 }

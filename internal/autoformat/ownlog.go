@@ -157,7 +157,7 @@ func (n *node) warnOfUnlistedVoters(stored evidence.Value[[]raft.Voter]) {
 	exception := ""
 	if n.Format.StaticVoters {
 		key = "controller.quorum.voters"
-		exception = ". During a recovery, add them only in its last step"
+		exception = ". During a recovery, add them only when its steps say so"
 	}
 	n.warn("%s lacks voters of the metadata log: %s. Add them, or after a lost disk this node may bootstrap a second "+
 		"cluster%s", key, strings.Join(unlisted, ", "), exception)

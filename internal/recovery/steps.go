@@ -62,43 +62,48 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		})
 	}
 	// A voter that has its disk may have replicas too, so it returns before the elections.
-	var empty []peer
+	var withDisk, empty []peer
 	for _, p := range voters {
 		if s.hasDisk(p, o) {
-			steps = append(steps, s.voterSteps(p, o)...)
+			withDisk = append(withDisk, p)
 		} else {
 			empty = append(empty, p)
 		}
 	}
+	order := slices.Concat(withDisk, empty)
+	for _, p := range withDisk {
+		steps = append(steps, s.voterSteps(p, order, o)...)
+	}
 	steps = append(steps, s.electionSteps(o, image, offline)...)
 	for _, p := range empty {
-		steps = append(steps, s.voterSteps(p, o)...)
+		steps = append(steps, s.voterSteps(p, order, o)...)
 	}
-	steps = append(steps, s.quorumSteps(voters, o)...)
+	if len(voters) > 0 {
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "Wait for all voters.",
+			Command: fmt.Sprintf("kstorage status %s --voters %d --wait", o.Arguments, len(voters)+1),
+		})
+	}
 	return append(steps, checkPartitionsStep(o, image, voters))
 }
 
-// voterSteps returns the steps that bring back another voter.
-func (s *Survey) voterSteps(p peer, o Options) []Step {
+// voterSteps returns the steps that bring back one of the other voters, which return in the given order.
+func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
 	if s.furthest().Dynamic {
 		return s.dynamicSteps(p, o)
 	}
+	// Until its restart, the recovered controller commits alone, and the brokers may have records that the other voters
+	// lack. So it restarts as soon as it has a majority, and while the others have none without it.
+	returned := 1 + slices.IndexFunc(order, func(other peer) bool { return other.nodeID == p.nodeID })
+	forMajority := (len(order) + 1) / 2
+	switch returned {
+	case forMajority:
+		return append(s.staticSteps(p, o), restoreListStep(order, o))
+	case len(order): // the leader has the whole list again, and all others have caught up
+		return []Step{s.joinStep(p, o)}
+	}
 	return s.staticSteps(p, o)
-}
-
-// quorumSteps returns the steps that follow when all other voters run.
-func (s *Survey) quorumSteps(voters []peer, o Options) (steps []Step) {
-	if len(voters) == 0 {
-		return nil
-	}
-	if !s.furthest().Dynamic {
-		steps = append(steps, restoreListStep(voters, o))
-	}
-	return append(steps, Step{
-		NodeID:  o.self(),
-		Text:    "Wait for all voters.",
-		Command: fmt.Sprintf("kstorage status %s --voters %d --wait", o.Arguments, len(voters)+1),
-	})
 }
 
 func acceptLossCommand(arguments string) string {
@@ -190,8 +195,8 @@ func (s *Survey) hasDisk(p peer, o Options) bool {
 	return slices.ContainsFunc(s.Copies, isItsLog) && !p.waitsEmpty(o.Attempts)
 }
 
-// dynamicSteps brings back one voter of a dynamic quorum.
-func (s *Survey) dynamicSteps(p peer, o Options) []Step {
+// joinStep starts a voter that format --auto lets into the cluster.
+func (s *Survey) joinStep(p peer, o Options) Step {
 	start := Step{NodeID: p.nodeID}
 	switch {
 	case p.waitsEmpty(o.Attempts):
@@ -202,6 +207,12 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 		start.Text = p.formatText()
 		start.Command = "kstorage format --auto " + o.argumentsOf(p)
 	}
+	return start
+}
+
+// dynamicSteps brings back one voter of a dynamic quorum.
+func (s *Survey) dynamicSteps(p peer, o Options) []Step {
+	start := s.joinStep(p, o)
 	if o.AutoJoin {
 		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
 		return []Step{start}

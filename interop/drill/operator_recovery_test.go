@@ -165,7 +165,7 @@ func (o *operator) formatAndStart(m *machine, command string) {
 		return ok
 	})
 	m.start()
-	if !o.static { // there, the next step looks at the service
+	if strings.Contains(command, "--auto") { // after a plain format, the next step looks at the service
 		o.attend(m)
 	}
 }
