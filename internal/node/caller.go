@@ -22,8 +22,8 @@ type caller struct {
 	slots chan struct{} // has a token for each forwarded request in flight
 }
 
-func newCaller(to *security.Client, self wire.Self) caller {
-	return caller{self, wire.Secure(to, self, nil), make(chan struct{}, maxForwards)}
+func newCaller(to *security.Client, self wire.Self, dial wire.DialFunc) caller {
+	return caller{self, wire.Secure(to, self, dial), make(chan struct{}, maxForwards)}
 }
 
 func (c caller) client(address string) *wire.Client { return wire.NewClient(address, c.self, c.dial) }

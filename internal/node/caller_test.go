@@ -17,7 +17,7 @@ import (
 func TestForwardsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open, made atomic.Int32
-		c := newCaller(nil, wire.Self{})
+		c := newCaller(nil, wire.Self{}, nil)
 		c.dial = func(ctx context.Context, _ string) (net.Conn, error) { // a broker that does not respond
 			made.Add(1)
 			open.Add(1)

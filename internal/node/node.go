@@ -60,6 +60,11 @@ type Options struct {
 	Now           func() time.Time
 	LocalHostName func() string
 	Log           *slog.Logger
+	// Since reads the monotonic clock; nil: time.Since.
+	Since func(time.Time) time.Duration
+	// Listen binds the address of a listener, and Dial connects to another node; nil: TCP.
+	Listen func(address string) (net.Listener, error)
+	Dial   wire.DialFunc
 	// LogLevel is the level of Log, which clients may change; nil: it is fixed.
 	LogLevel *slog.LevelVar
 	// RequestLog gets a JSON line for each request that a listener serves or refuses; nil: no request log.
@@ -111,7 +116,10 @@ func (n *node) openAndRun(ctx context.Context) error {
 }
 
 func newNode(o Options) *node {
-	n := &node{Options: o, trafficLog: o.Log, clock: clock{start: time.Now(), wall: o.Now}}
+	n := &node{Options: o, trafficLog: o.Log, clock: clock{start: time.Now(), wall: o.Now, since: o.Since}}
+	if o.Listen == nil {
+		n.Listen = func(address string) (net.Listener, error) { return net.Listen("tcp", address) }
+	}
 	if o.Status != nil {
 		n.statusServer = n.newStatusServer()
 	}
@@ -238,13 +246,13 @@ func (n *node) open() (err error) {
 	self := wire.Self{ClientID: fmt.Sprint(s.NodeID), InstanceID: instance}
 
 	n.views = &replica.Views{}
-	n.toBrokers = newCaller(s.ToBrokers, self)
-	toControllers := newCaller(s.ToControllers, self)
+	n.toBrokers = newCaller(s.ToBrokers, self, n.Dial)
+	toControllers := newCaller(s.ToControllers, self, n.Dial)
 	channel := func() *lifecycle.Channel { return lifecycle.NewChannel(n.views, toControllers.client) }
 	n.limits = s.newLimits()
 	n.forwarding = channel()
 	asPeer := wire.Self{ClientID: fmt.Sprintf("raft-client-%d", s.NodeID), InstanceID: instance}
-	dial := wire.Secure(s.ToControllers, asPeer, nil)
+	dial := wire.Secure(s.ToControllers, asPeer, n.Dial)
 	n.peers = wire.NewPeers(asPeer, dial, n.Log, func(in raft.Input) { n.raftLoop.input(in) })
 	if err := n.newLoops(cfg, opened, bootstrap, toControllers); err != nil {
 		return err
@@ -304,7 +312,7 @@ func (n *node) bind() error {
 	defer n.serversMu.Unlock()
 	s := &n.settings
 	for _, l := range s.Listeners {
-		listener, err := net.Listen("tcp", l.Address())
+		listener, err := n.Listen(l.Address())
 		if err != nil {
 			fix := "set listeners to an address of this host and a port that this user may open"
 			if errors.Is(err, syscall.EADDRINUSE) {

@@ -53,13 +53,21 @@ type sender interface {
 
 // clock provides monotonic time and wall time.
 type clock struct {
-	start time.Time        // of the process, with its monotonic reading
-	wall  func() time.Time // for timestamps; may jump
+	start time.Time                     // of the process, with its monotonic reading
+	wall  func() time.Time              // for timestamps; may jump
+	since func(time.Time) time.Duration // see Options.Since
 }
 
-func (c clock) Now() raft.Millis { return raft.Millis(time.Since(c.start) / time.Millisecond) }
+func (c clock) uptime() time.Duration {
+	if c.since == nil {
+		return time.Since(c.start)
+	}
+	return c.since(c.start)
+}
+
+func (c clock) Now() raft.Millis { return raft.Millis(c.uptime() / time.Millisecond) }
 func (c clock) until(at raft.Millis) time.Duration {
-	return time.Duration(at)*time.Millisecond - time.Since(c.start)
+	return time.Duration(at)*time.Millisecond - c.uptime()
 }
 func (c clock) WallMillis() int64 { return c.wall().UnixMilli() }
 
@@ -144,7 +152,7 @@ func (l *raftLoop) OnEffect(e raft.Effect) raft.Effect {
 	if l.meter == nil {
 		return e
 	}
-	now := time.Since(l.clock.start)
+	now := l.clock.uptime()
 	l.meter.Role(now, l.consensus.Core.Role())
 	switch e := e.(type) {
 	case raft.AppendLog:

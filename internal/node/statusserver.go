@@ -64,7 +64,7 @@ func (d *statusServer) close() {
 func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	now := n.clock.wall()
 	s := &status.State{
-		Now: now, Started: now.Add(-time.Since(n.clock.start)), Version: n.Version,
+		Now: now, Started: now.Add(-n.clock.uptime()), Version: n.Version,
 		NodeID: raft.NodeID(n.settings.NodeID), Roles: n.roles(),
 		ClusterID: n.storage.ClusterID(), Events: n.statusServer.events.Recent(), Disk: n.disk.oldest(),
 		Operations: &n.operations, Certificates: n.certificateExpiry(),
@@ -117,7 +117,7 @@ func (n *node) readQuorum(ctx context.Context, s *status.State) error {
 	}
 	q := &status.Quorum{}
 	if err := n.raftLoop.box.do(ctx, func() {
-		q.Status, q.Rates = n.raftLoop.consensus.Core.Status(), n.raftLoop.meter.Rates(time.Since(n.clock.start))
+		q.Status, q.Rates = n.raftLoop.consensus.Core.Status(), n.raftLoop.meter.Rates(n.clock.uptime())
 	}); err != nil {
 		return err
 	}

@@ -158,7 +158,7 @@ func (n *node) waitReady(ctx context.Context) {
 		v := n.views.Load()
 		if n.waitsFor(v) == "" {
 			n.Log.Info("Kafka Server started", "node", n.settings.NodeID, "clusterId", v.ClusterID,
-				"after", time.Since(n.clock.start).Round(time.Microsecond))
+				"after", n.clock.uptime().Round(time.Microsecond))
 			n.Notify("READY=1")
 			return
 		}
