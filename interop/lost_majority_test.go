@@ -260,6 +260,8 @@ func (c *outage) follow(t *testing.T, text, command string) {
 			}
 			return nil
 		})
+	case strings.Contains(text, "the service is stopped on node 3."):
+		killServers(c.servers[3])
 	case strings.Contains(text, "set controller.quorum.voters back to "):
 		_, list, _ := strings.Cut(strings.TrimSuffix(text, ", and restart the node."), " back to ")
 		c.stopAheadOfOthers(t)

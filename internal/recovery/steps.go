@@ -95,15 +95,29 @@ func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
 	}
 	// Until its restart, the recovered controller commits alone, and the brokers may have records that the other voters
 	// lack. So it restarts as soon as it has a majority, and while the others have none without it.
-	returned := 1 + slices.IndexFunc(order, func(other peer) bool { return other.nodeID == p.nodeID })
+	steps := s.staticSteps(p, o)
 	forMajority := (len(order) + 1) / 2
-	switch returned {
-	case forMajority:
-		return append(s.staticSteps(p, o), restoreListStep(order, o))
-	case len(order): // the leader has the whole list again, and all others have caught up
-		return []Step{s.joinStep(p, o)}
+	if p.nodeID != order[forMajority-1].nodeID {
+		return steps
 	}
-	return s.staticSteps(p, o)
+	if later := order[forMajority:]; len(later) > 0 {
+		steps = append(steps, holdBackStep(later, o))
+	}
+	return append(steps, restoreListStep(order, o))
+}
+
+// holdBackStep is needed although these voters have not had their turn: the elections may have called for them.
+func holdBackStep(voters []peer, o Options) Step {
+	var ids []int32
+	for _, p := range voters {
+		ids = append(ids, p.nodeID)
+	}
+	return Step{
+		NodeID: o.self(),
+		Text: fmt.Sprintf("Before node %d restarts, make sure that the service is stopped on %s. "+
+			"Otherwise the other voters could elect a leader without the newest records.",
+			o.self(), problem.Named("node", ids)),
+	}
 }
 
 func acceptLossCommand(arguments string) string {
@@ -195,8 +209,8 @@ func (s *Survey) hasDisk(p peer, o Options) bool {
 	return slices.ContainsFunc(s.Copies, isItsLog) && !p.waitsEmpty(o.Attempts)
 }
 
-// joinStep starts a voter that format --auto lets into the cluster.
-func (s *Survey) joinStep(p peer, o Options) Step {
+// dynamicSteps brings back one voter of a dynamic quorum.
+func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 	start := Step{NodeID: p.nodeID}
 	switch {
 	case p.waitsEmpty(o.Attempts):
@@ -207,12 +221,6 @@ func (s *Survey) joinStep(p peer, o Options) Step {
 		start.Text = p.formatText()
 		start.Command = "kstorage format --auto " + o.argumentsOf(p)
 	}
-	return start
-}
-
-// dynamicSteps brings back one voter of a dynamic quorum.
-func (s *Survey) dynamicSteps(p peer, o Options) []Step {
-	start := s.joinStep(p, o)
 	if o.AutoJoin {
 		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
 		return []Step{start}
@@ -239,7 +247,7 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 	start := Step{NodeID: p.nodeID}
 	switch {
 	case p.waitsEmpty(o.Attempts):
-		start.Text = "Stop " + p.name() + ", because --auto would keep waiting there. " + formatAndStart
+		start.Text = "Stop " + p.name() + " if --auto still waits there. " + formatAndStart
 		start.Command = formatCommand
 	case s.hasDisk(p, o):
 		start.Text = p.oldDiskText()

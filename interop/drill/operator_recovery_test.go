@@ -124,6 +124,11 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 			output, _ := o.run(survivor, command)
 			return caughtUp.MatchString(output)
 		})
+	case strings.Contains(text, "the service is stopped on "):
+		_, held, _ := strings.Cut(text, " stopped on ")
+		for _, voter := range o.machinesIn(held) {
+			voter.stop(o.stopLimit(true))
+		}
 	case strings.Contains(text, "set controller.quorum.voters back to "):
 		_, list, _ := strings.Cut(strings.TrimSuffix(text, ", and restart the node."), " back to ")
 		m.configure("controller.quorum.voters=" + list)
@@ -165,7 +170,7 @@ func (o *operator) formatAndStart(m *machine, command string) {
 		return ok
 	})
 	m.start()
-	if strings.Contains(command, "--auto") { // after a plain format, the next step looks at the service
+	if !o.static { // there, the next step looks at the service
 		o.attend(m)
 	}
 }

@@ -19,6 +19,7 @@ type printedStep struct {
 
 var (
 	printedSubject = regexp.MustCompile(`node (\d+)`)
+	printedHeld    = regexp.MustCompile(`the service is stopped on nodes? (\d+(?:, \d+)*)`)
 	printedSteps   []printedStep
 )
 
@@ -40,10 +41,8 @@ func init() { // some steps refer to the table
 		onSubject(`kstorage format .*--cluster-id`, (*world).formatController),
 		onSubject(`Go on only when node`, (*world).checkCaughtUp),
 		onSubject(`add-controller|^Wait for all voters`, nothing), // the model does that by itself
-		onSubject(`set controller\.quorum\.voters back`, func(w *world, n *node) {
-			n.list = w.fullList()
-			w.restart(n, true)
-		}),
+		{printedHeld, (*world).stopVoters},
+		onSubject(`set controller\.quorum\.voters back`, (*world).restartWithFullList),
 	}
 }
 
@@ -164,9 +163,36 @@ func (w *world) formatController(n *node) {
 	w.bootNodes(n)
 }
 
-// checkCaughtUp checks that a controller runs, and has the leader's log.
+func (w *world) stopVoters(_ *node, step recovery.Step) {
+	for _, id := range printedIDs(printedHeld, step.Text) {
+		w.stopNode(w.node(id), true)
+	}
+}
+
+// restartWithFullList checks that no leader can be elected without the recovered controller.
+func (w *world) restartWithFullList(n *node) {
+	others := w.nodesWhere(func(other *node) bool { return other != n && other.controller && other.power == running })
+	if len(others) > len(w.fullList())/2 {
+		w.fail("%v restarts while %v are a majority, and may lack its last records", n, others)
+	}
+	n.list = w.fullList()
+	w.restart(n, true)
+}
+
+// checkCaughtUp checks that a controller runs, and has the leader's log. The operator first follows the fixes of a node
+// that --auto holds.
 func (w *world) checkCaughtUp(n *node) {
-	if n.leader == nil || n.log() != n.leader.node.log() {
+	for range maxFixes {
+		if n.power != stopped || w.ended {
+			break
+		}
+		if refusals := w.bootNodes(n); refusals != nil && !w.followFix(refusals) {
+			break
+		}
+		w.pass(4 * tickTime)
+	}
+	isCaughtUp := n.leader != nil && n.log() == n.leader.node.log()
+	if !isCaughtUp && !w.ended {
 		w.fail("%v does not catch up after its steps", n)
 	}
 }
