@@ -9,9 +9,10 @@ import (
 	"net/rpc"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"sync/atomic"
+
+	"kstorage/interop/examples/recipes"
 )
 
 // tool is the model of docker or kubectl.
@@ -116,14 +117,13 @@ func (h *host) tryOnce(name string, run tool, script string) (printed string, fa
 	return string(out), err != nil || callFailed.Load()
 }
 
-// blocks returns the indented blocks of a section of docs/containers.md.
-func (h *host) blocks(heading string) []string {
-	page, err := os.ReadFile("../../docs/containers.md")
+func (h *host) page() recipes.Page {
+	text, err := os.ReadFile("../../docs/containers.md")
 	h.must(err)
-	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n#")
-	return regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(section, -1)
+	return recipes.Page(text)
 }
+
+func (h *host) blocks(heading string) []string { return h.page().Blocks(heading) }
 
 func (h *host) read(name string) string {
 	text, err := os.ReadFile(h.dir + "/" + name)

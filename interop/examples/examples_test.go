@@ -21,6 +21,7 @@ import (
 
 	"kstorage/internal/errorcode"
 	"kstorage/internal/testing/cluster"
+	"kstorage/interop/examples/recipes"
 )
 
 // traffic is a client of one topic.
@@ -164,14 +165,8 @@ func TestCompose(t *testing.T) {
 	client.check("after a lost broker volume")
 }
 
-// useKafkaControllers follows the comment in compose.yaml.
 func (d *docker) useKafkaControllers() {
-	text := d.read("compose.yaml")
-	comment := regexp.MustCompile(`  # controller-N-format:\n(  # .*\n)+`).FindString(text)
-	for _, n := range []string{"1", "2", "3"} {
-		services := regexp.MustCompile(`\bN\b`).ReplaceAllString(strings.ReplaceAll(comment, "  # ", "  "), n)
-		d.edit("compose.yaml", regexp.MustCompile(`  controller-`+n+`:\n(    .*\n)+`).FindString(text), services)
-	}
+	d.write("compose.yaml", recipes.WithKafkaControllers(d.read("compose.yaml")))
 }
 
 func TestComposeWithKafkaControllers(t *testing.T) {

@@ -16,15 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/interop/examples/recipes"
 	"kstorage/interop/sweep"
 )
 
-const inKafkasContainer = "Run kstorage in Kafka's container"
-
-var (
-	imageLine     = regexp.MustCompile(`(?m)^    image: (.*)\n`)
-	serverStarted = regexp.MustCompile("Kafka Server started")
-)
+var serverStarted = regexp.MustCompile("Kafka Server started")
 
 // TestConvertedSetUps converts compose files for the images of Apache and Confluent, as docs/containers.md says.
 func TestConvertedSetUps(t *testing.T) {
@@ -67,7 +63,7 @@ func TestConvertedSetUps(t *testing.T) {
 			d.convert(c.mounted)
 			d.upAndStarted()
 			client.check("after the conversion")
-			if out := d.sh(d.blocks(inKafkasContainer)[4]); !strings.Contains(out, "Found metadata") {
+			if out := d.sh(d.blocks(recipes.InKafkasContainer)[4]); !strings.Contains(out, "Found metadata") {
 				t.Errorf("info does not find the node's directory:\n%s", out)
 			}
 			if !c.existing {
@@ -111,24 +107,11 @@ func TestFormatWithoutVolume(t *testing.T) {
 
 // convert follows the page for each service of compose.yaml.
 func (d *docker) convert(mounted bool) {
-	page := d.blocks(inKafkasContainer)
-	dockerfile := page[0]
-	lines := page[1]
-	confluentStart := page[2]
-	volume := page[3]
-	text := d.read("compose.yaml")
-	image := imageLine.FindStringSubmatch(text)[1]
-	if strings.HasPrefix(image, "confluentinc/") {
-		lines = regexp.MustCompile(`exec .*\n$`).ReplaceAllString(lines, strings.TrimLeft(confluentStart, " "))
+	compose, dockerfile := d.page().Convert(d.read("compose.yaml"), mounted)
+	d.write("compose.yaml", compose)
+	if !mounted {
+		d.write("Dockerfile", dockerfile)
 	}
-	if mounted {
-		lines = strings.Replace(lines, "build: .", "image: "+image, 1)
-		text = strings.ReplaceAll(text, "    volumes:\n", "    volumes:\n  "+volume)
-	} else {
-		dockerfile = regexp.MustCompile(`FROM .*`).ReplaceAllString(dockerfile, "FROM "+image)
-		d.write("Dockerfile", strings.ReplaceAll(dockerfile, "    ", ""))
-	}
-	d.write("compose.yaml", imageLine.ReplaceAllLiteralString(text, lines))
 }
 
 // upAndStarted waits for the servers of a compose file without health checks.

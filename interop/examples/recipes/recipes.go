@@ -1,0 +1,58 @@
+// Package recipes reads the commands of docs/containers.md, and edits compose files as that page and the examples say.
+// So all tests of the examples run the text that a user copies.
+package recipes
+
+import (
+	"regexp"
+	"strings"
+)
+
+// InKafkasContainer is the heading of the recipe that Convert follows.
+const InKafkasContainer = "Run kstorage in Kafka's container"
+
+var (
+	block     = regexp.MustCompile(`(?m)(^    .*\n)+`)
+	imageLine = regexp.MustCompile(`(?m)^    image: (.*)\n`)
+)
+
+// Page is the text of docs/containers.md.
+type Page string
+
+// Blocks returns the indented blocks of a section.
+func (p Page) Blocks(heading string) []string {
+	_, section, _ := strings.Cut(string(p), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	return block.FindAllString(section, -1)
+}
+
+// Convert makes each service of a compose file run kstorage in Kafka's container. If the program is mounted from the
+// host, dockerfile is empty.
+func (p Page) Convert(compose string, mounted bool) (converted, dockerfile string) {
+	blocks := p.Blocks(InKafkasContainer)
+	lines := blocks[1]
+	confluentStart := blocks[2]
+	volume := blocks[3]
+	image := imageLine.FindStringSubmatch(compose)[1]
+	if strings.HasPrefix(image, "confluentinc/") {
+		lines = regexp.MustCompile(`exec .*\n$`).ReplaceAllString(lines, strings.TrimLeft(confluentStart, " "))
+	}
+	if mounted {
+		lines = strings.Replace(lines, "build: .", "image: "+image, 1)
+		compose = strings.ReplaceAll(compose, "    volumes:\n", "    volumes:\n  "+volume)
+	} else {
+		dockerfile = regexp.MustCompile(`FROM .*`).ReplaceAllString(blocks[0], "FROM "+image)
+		dockerfile = strings.ReplaceAll(dockerfile, "    ", "")
+	}
+	return imageLine.ReplaceAllLiteralString(compose, lines), dockerfile
+}
+
+// WithKafkaControllers follows the comment in examples/compose.yaml, whose text is compose.
+func WithKafkaControllers(compose string) string {
+	comment := regexp.MustCompile(`  # controller-N-format:\n(  # .*\n)+`).FindString(compose)
+	template := strings.ReplaceAll(comment, "  # ", "  ")
+	for _, n := range []string{"1", "2", "3"} {
+		services := regexp.MustCompile(`\bN\b`).ReplaceAllString(template, n)
+		compose = regexp.MustCompile(`  controller-`+n+`:\n(    .*\n)+`).ReplaceAllLiteralString(compose, services)
+	}
+	return compose
+}
