@@ -16,8 +16,8 @@ spec:
   podManagementPolicy: Parallel # a new cluster needs its first three controllers at the same time
   updateStrategy:
     type: OnDelete # a rolling update would not ask whether a node can stop: see docs/containers.md
-    rollingUpdate: null # this line and the next let kubectl apply undo the patch kubernetes-recover.yaml
-  ordinals: {start: 0}
+    rollingUpdate: null # otherwise apply fails on a StatefulSet that has the default strategy
+  ordinals: {start: 0} # lets apply undo the patch kubernetes-recover.yaml
   selector: {matchLabels: {app: controller}}
   template:
     metadata: {labels: {app: controller}}
@@ -32,6 +32,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints: # if one machine had two controllers, its failure would stop the quorum
         - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
+           nodeTaintsPolicy: Honor, # otherwise pods stay Pending, because a tainted machine counts as an empty one
            labelSelector: {matchLabels: {app: controller}}}
         - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway,
            labelSelector: {matchLabels: {app: controller}}}
@@ -106,7 +107,7 @@ spec:
         fsGroup: 1000
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints: # if one machine had two replicas, its failure would stop writes with acks=all
-        - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
+        - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor,
            labelSelector: {matchLabels: {app: broker}}}
         - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway,
            labelSelector: {matchLabels: {app: broker}}}

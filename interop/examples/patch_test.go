@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"syscall"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -14,10 +13,9 @@ import (
 // setPatch has the fields of a strategic merge patch that the test models.
 type setPatch struct {
 	Spec struct {
-		Ordinals       ordinals
-		Replicas       int
-		UpdateStrategy updateStrategy `yaml:"updateStrategy"`
-		Template       struct {
+		Ordinals ordinals
+		Replicas int
+		Template struct {
 			Spec struct {
 				Containers [1]struct {
 					Name           string
@@ -41,7 +39,7 @@ func (s updateStrategy) switchesToOnDelete() bool {
 	return s.Type == "OnDelete" && s.RollingUpdate.Tag == "!!null"
 }
 
-// patch changes a StatefulSet until the next apply, and replaces its pods as a rolling update of one pod does.
+// patch changes a StatefulSet until the next apply. As with the strategy OnDelete, it replaces no pod.
 func (k *kubernetes) patch(name, file string) error {
 	var patch setPatch
 	decoder := yaml.NewDecoder(strings.NewReader(k.read(file)))
@@ -57,9 +55,7 @@ func (k *kubernetes) patch(name, file string) error {
 	main := &set.Template.Spec.Containers[0]
 	change := patch.Spec.Template.Spec.Containers[0]
 	removesProbes := change.LivenessProbe.Tag == "!!null" && change.ReadinessProbe.Tag == "!!null"
-	strategy := patch.Spec.UpdateStrategy
-	rollsOnePod := patch.Spec.Replicas == 1 && strategy.Type == "RollingUpdate" && strategy.RollingUpdate.Tag == "!!map"
-	if change.Name != main.Name || !removesProbes || !rollsOnePod {
+	if change.Name != main.Name || !removesProbes {
 		return errors.New("the test does not model this patch")
 	}
 	set.Ordinals = patch.Spec.Ordinals
@@ -67,10 +63,5 @@ func (k *kubernetes) patch(name, file string) error {
 	main.Args = change.Args
 	main.LivenessProbe = probe{}
 	main.ReadinessProbe = probe{}
-	for pod := range k.pods {
-		if strings.HasPrefix(pod, name+"-") {
-			k.delete(syscall.SIGTERM, pod)
-		}
-	}
 	return k.reconcile()
 }

@@ -163,8 +163,6 @@ func TestKubernetesRecovery(t *testing.T) {
 
 	loseVolumes("controller-1", "controller-2")
 	k.awaitLostMajority("kubectl", k.run, page[statusBlock])
-	// Otherwise kubectl wait could take the old pod for the idle one.
-	k.must(cluster.Until("the survivor is not ready", func() bool { return !k.pods["controller-0"].ready.Load() }))
 	option := k.clusterIDOf(k.sh(page[planBlock]))
 	k.sh(confirmed(page[confirmBlock], option))
 	check("after a recovery")
