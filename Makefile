@@ -6,11 +6,12 @@ SEEDS   ?= 500
 PREFIX  ?= /usr/local
 ROUNDS  ?= 200
 CHANGES ?= 50
+AGE     ?= 18m
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 
 # go test starts packages in the order of its arguments. The longest come first, so that the others run while they wait.
 LONG := ./internal/testing/chaos ./internal/testing/pages ./cmd/kstorage ./cmd/kfeatures ./internal/node \
-  ./internal/testing/sim ./internal/testing/guards ./format
+  ./internal/testing/sim ./internal/testing/guards ./internal/testing/age ./format
 PKG  ?= $(LONG) ./...
 # The first five of them wait for real nodes most of the time, so even two cores can test seven packages at a time.
 # With the race detector they compute more, and would starve each other.
@@ -28,17 +29,17 @@ PLATFORM :=
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run check test service sim chaos gofmt lint vuln fuzz cover bench interop docs module \
-  e2e clean
+  e2e kafka-tests kubernetes samba keycloak arm64 syntax age clean
 
 # Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
 SLOW := TestScript/kstorage_(advice|check_leader|format_auto|quorum|recover|start|status|unregister) \
   TestScript/kfeatures_(cluster|dead|upgrade) TestReleased(Directories|Names) Survives(Failover|Kills) TestPages \
   TestChaos Attacks$$ TestFalseNodes TestLaggingNode TestKill Anywhere$$ TestSearch$$ \
   TestSim$$ TestPlantedBugs TestScenarios TestElectionsFinish TestACrashedLeader \
-  TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit
+  TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit TestYear TestHighOffsets
 
 help: ## Show this list.
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-9s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## Build the static binaries bin/kstorage and bin/kfeatures.
 	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/ ./cmd/...
@@ -99,8 +100,8 @@ gofmt:
 lint: gofmt ## Run gofmt, vet and staticcheck on all code, and find long lines and missing licences.
 	$(GO) test -count=1 -run '^TestLineLength$$' ./internal/testing/repo
 	$(GO) vet -tags $(TAGS) ./...
-	$(GO) vet -tags $(TAGS),interop,bench ./interop/... ./bench/... ./internal/node
-	$(GO) tool staticcheck -tags $(TAGS),interop,bench ./...
+	$(GO) vet -tags $(TAGS),interop,parts,bench ./interop/... ./bench/... ./internal/node
+	$(GO) tool staticcheck -tags $(TAGS),interop,parts,bench ./...
 	$(GO) -C release test -count=1 ./licences ./api
 	cd bench/rivals && $(GO) vet -tags bench ./... && "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
 
@@ -133,6 +134,27 @@ interop: ## Test with real Apache Kafka; needs Java 17 or newer, Maven, MIT Kerb
 e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under traffic on three Kafka brokers.
 	$(GO) test -tags $(TAGS),interop -count=1 -timeout 3h -v -run '^TestClusterOfKafkaBrokers$$' ./interop \
 	  -leader-changes=$(CHANGES)
+
+# Each test with a real part looks for its programs on the PATH, and says how to install a missing one.
+PART = $(GO) run ./interop/runtests -tags $(TAGS),interop,parts -count=1 -timeout 40m
+
+kubernetes: ## Test the manifest with a real control plane; needs etcd, kubectl and the servers of Kubernetes.
+	$(PART) ./interop/parts/kubernetes
+
+samba: ## Authenticate with Samba's Active Directory; needs Java, Maven, root, and Samba unpacked as in .ci/run.
+	$(PART) -run '^TestActiveDirectory$$' ./interop
+
+keycloak: ## Authenticate with Keycloak's tokens; needs Java, Maven and Keycloak's kc.sh.
+	$(PART) -run '^TestKeycloak$$' ./interop
+
+arm64: ## Run the programs for arm64 in a quorum with this machine's; needs qemu-user-static.
+	$(PART) ./interop/parts/arm64
+
+syntax: ## Check the compose files and the workflows; needs docker-compose and actionlint.
+	$(PART) ./interop/parts/syntax
+
+age: ## Look for leaks in three controllers, under AGE (18m) of churn with Kafka brokers; needs Java and Maven.
+	$(GO) test -tags $(TAGS),interop,parts -count=1 -timeout 0 -v -run '^TestAge$$' ./interop -age=$(AGE)
 
 docs: ## Generate the reference pages, the man pages, docs/benchmarks.svg and the output in the pages.
 	$(GO) test -tags $(TAGS) ./cmd/... ./internal/config ./internal/apis -run TestDocs -update

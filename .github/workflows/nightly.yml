@@ -1,5 +1,5 @@
 # Runs the sweeps: what .ci/run tests, with more seeds, releases, levels, set-ups and load. The random tests get new
-# seeds each night, and a failure prints how to replay it.
+# seeds each night, and a failure prints how to replay it. It also runs the real parts that .ci/run leaves out.
 name: nightly
 on:
   schedule:
@@ -48,9 +48,21 @@ jobs:
             run: INTEROP_ALL=1 go test -timeout 1h ./internal/node -run '^TestSecuredQuorums$'
           - name: syntax of the examples and workflows
             run: |
-              docker compose -f examples/compose.yaml config --quiet
-              pipx run kubernetes-validate==1.37.0 --strict --kubernetes-version 1.28 examples/kubernetes.yaml
-              go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 examples/github-workflow.yml .github/workflows/*
+              conda create -y -p "$RUNNER_TEMP/parts" --override-channels -c conda-forge docker-compose actionlint
+              PATH=$RUNNER_TEMP/parts/bin:$PATH make syntax
+          - name: kubernetes
+            run: |
+              conda create -y -p "$RUNNER_TEMP/parts" --override-channels -c conda-forge \
+                kubernetes-server=1.34 kubernetes-client=1.34 etcd
+              PATH=$RUNNER_TEMP/parts/bin:$PATH make kubernetes
+          - name: keycloak
+            run: |
+              mvn -B -q dependency:copy -Dartifact=org.keycloak:keycloak-quarkus-dist:26.7.3:tar.gz \
+                -DoutputDirectory="$RUNNER_TEMP"
+              tar -x -f "$RUNNER_TEMP/keycloak-quarkus-dist-26.7.3.tar.gz" -C "$RUNNER_TEMP"
+              PATH=$RUNNER_TEMP/keycloak-26.7.3/bin:$PATH make keycloak
+          - name: age
+            run: make age
           - name: interop with new seeds
             run: |
               go test -tags "$TAGS" -timeout 2h ./interop -run '^TestSameAsKafka$' -seed="$SEED" -trials=3000
