@@ -181,7 +181,7 @@ func (c *Client) fetchService(host string) (*ticket, time.Duration, error) {
 		err = errors.New("its session key is not AES, and RC4 and DES are not supported")
 	}
 	if err != nil {
-		return nil, 0, explain(err, tgt.client, server)
+		return nil, 0, withRealmHint(explain(err, tgt.client, server), server.realm)
 	}
 	// A response may leave out the start of the ticket, but no ticket outlasts its TGT.
 	return t, min(time.Until(t.end), time.Until(tgt.end)), nil

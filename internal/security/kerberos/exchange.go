@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jcmturner/gofork/encoding/asn1"
@@ -177,6 +178,10 @@ func issued(q kdcRequest, client principal, r kdcResponse, plain []byte) (*ticke
 	}
 	if secret.Nonce != q.Body.Nonce {
 		return nil, errors.New("it belongs to another request")
+	}
+	inOtherCase := r.ClientRealm != client.realm && strings.EqualFold(r.ClientRealm, client.realm)
+	if inOtherCase && q.Kind == msgtype.KRB_AS_REQ {
+		return nil, realmInOtherCase(client.realm, r.ClientRealm)
 	}
 	server := principal{secret.Server, secret.ServerRealm}
 	if !client.equal(principal{r.Client, r.ClientRealm}) || !q.accepts(server) {

@@ -90,6 +90,7 @@ func TestResponseMustMatchRequest(t *testing.T) {
 
 	otherNonce := func(i *issue) { i.nonce++ }
 	otherClient := func(i *issue) { i.client = parsePrincipal("bob@KAFKA.TEST") }
+	otherCase := func(i *issue) { i.client.realm = "Kafka.Test" }
 	otherServer := func(i *issue) { i.server = parsePrincipal("web/node@KAFKA.TEST") }
 	referral := func(i *issue) { i.server = ticketService(i.server.realm, "NODES.TEST") }
 	foreignReferral := func(i *issue) { i.server = ticketService("FAR.TEST", "NODES.TEST") }
@@ -107,6 +108,7 @@ func TestResponseMustMatchRequest(t *testing.T) {
 		"an old TGT":                  {initial, otherNonce, "another request"},
 		"an old ticket":               {granted, otherNonce, "another request"},
 		"a TGT of another client":     {initial, otherClient, "krbtgt/KAFKA.TEST@KAFKA.TEST: it is for another principal"},
+		"a realm in another case":     {initial, otherCase, "the KDC's realm is Kafka.Test, not KAFKA.TEST"},
 		"a ticket of another client":  {granted, otherClient, "another principal"},
 		"a ticket in place of a TGT":  {initial, otherServer, "another principal"},
 		"a TGT for another realm":     {initial, referral, "another principal"},

@@ -72,15 +72,25 @@ func explainRefusal(refusal kdcError, client, server principal) *issuer.Error {
 	}
 }
 
-// withRealmHint adds a likely cause to the failure to get a TGT.
+// withRealmHint adds a likely cause to the failure to get a ticket in a realm.
 func withRealmHint(err error, realm string) error {
 	failure, ok := errors.AsType[*issuer.Error](err)
 	if !ok || realm == strings.ToUpper(realm) {
 		return err
 	}
 	hinted := *failure
-	hinted.Fix += fmt.Sprintf("\nrealms are case-sensitive, and usually in capitals: try %s", strings.ToUpper(realm))
+	hinted.Fix += fmt.Sprintf("\nrealms are case-sensitive, and usually in capitals: replace %s with %s",
+		realm, strings.ToUpper(realm))
 	return &hinted
+}
+
+// realmInOtherCase is the error for a KDC that accepts a realm in any case, as Active Directory does. Java refuses its
+// response too.
+func realmInOtherCase(asked, actual string) error {
+	return &issuer.Error{
+		What: fmt.Sprintf("the KDC's realm is %s, not %s", actual, asked),
+		Fix:  "correct the realm in krb5.conf and in the option principal",
+	}
 }
 
 func noTrust(from, to string) error {

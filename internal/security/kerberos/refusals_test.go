@@ -65,7 +65,7 @@ func TestCaseOfPrincipal(t *testing.T) {
 		t.Errorf("the ticket cache: %v", err)
 	}
 	_, err = newKeytabClient("alice@kafka.test").tgt.Get(t.Context())
-	requireOutcome(t, outcome("", err), "usually in capitals: try KAFKA.TEST")
+	requireOutcome(t, outcome("", err), "usually in capitals: replace kafka.test with KAFKA.TEST")
 	if got := outcome(newKeytabClient("bob").tgt.Get(t.Context())); strings.Contains(got, "capitals") {
 		t.Error(got)
 	}

@@ -93,7 +93,8 @@ func (s *session) ExplainRejection() (what, fix string) {
 	what = fmt.Sprintf("the ticket of %v is for %v with key version %d", t.client, t.server, sealed.Secret.KVNO)
 	if sealed.Secret.EType == etypeID.RC4_HMAC {
 		return what + ", and is encrypted with RC4, which Java refuses by default",
-			"give the node's principal AES keys; in Active Directory, set msDS-SupportedEncryptionTypes of its account"
+			"give the node's principal AES keys, and check that its keytab has them (klist -ke)\n" +
+				"in Active Directory, set msDS-SupportedEncryptionTypes of its account to 24"
 	}
 	return what, "check that the node runs as this principal and that its keytab has this key version (klist -k)\n" +
 		"check the node's clock, and that its sasl.kerberos.principal.to.local.rules match the client"
