@@ -107,16 +107,20 @@ func (r *oauthReader) clientCredentials() oauth.Grant {
 			"set "+idKey+" and "+secretKey+", or the options clientId and clientSecret")
 	}
 	// By default Kafka encodes nothing, and files rely on that: they have encoded values, or more fields in the scope.
-	if isTrue(r.setting, oauthPrefix+"header.urlencode") {
+	const encodeKey = oauthPrefix + "header.urlencode"
+	var hint string
+	if isTrue(r.setting, encodeKey) {
 		id = url.QueryEscape(id)
 		secret = url.QueryEscape(secret)
 		scope = url.QueryEscape(scope)
+	} else if strings.ContainsAny(id+secret, "+%") {
+		hint = "if the server expects the client id and the secret in URL encoding, set " + encodeKey + "=true"
 	}
 	form := "grant_type=client_credentials"
 	if scope != "" {
 		form += "&scope=" + scope
 	}
-	return oauth.Fixed(oauth.Request{Form: form, ID: id, Secret: secret})
+	return oauth.Fixed(oauth.Request{Form: form, ID: id, Secret: secret, Hint: hint})
 }
 
 func (r *oauthReader) jwtBearer() oauth.Grant {

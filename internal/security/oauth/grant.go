@@ -12,6 +12,7 @@ type Grant func(context.Context) (Request, error)
 type Request struct {
 	Form       string // encoded
 	ID, Secret string // for Basic authentication, as they are sent; Secret is "" without it
+	Hint       string // a fix for a server that refuses the client although its credentials are right; "": none
 }
 
 // Fixed returns a grant that always sends the same request.
@@ -35,7 +36,9 @@ func JWTBearer(assertions Source, scope string) Grant {
 	return func(ctx context.Context) (Request, error) {
 		assertion, err := assertions(ctx)
 		const grant = "urn:ietf:params:oauth:grant-type:jwt-bearer"
-		return Request{Form: Form("grant_type", grant, "assertion", assertion, "scope", scope)}, err
+		const hint = "jwt-bearer sends no client credentials; if the server requires them, as Keycloak does,\n" +
+			"remove sasl.oauthbearer.jwt.retriever.class to send the assertion as those credentials"
+		return Request{Form: Form("grant_type", grant, "assertion", assertion, "scope", scope), Hint: hint}, err
 	}
 }
 

@@ -130,7 +130,7 @@ func (c *tokenClient) request() (string, time.Duration, error) {
 	case err != nil:
 		return "", 0, c.explain(err)
 	case r.StatusCode != http.StatusOK && r.StatusCode != http.StatusCreated:
-		return "", 0, c.refusal(r.StatusCode, body, c.secrets(grant))
+		return "", 0, c.refusal(r.StatusCode, body, grant)
 	case len(body) > maxResponseBytes:
 		return "", 0, c.fail(fmt.Sprintf("responds with more than %d bytes", maxResponseBytes), fixURL)
 	}
@@ -209,7 +209,7 @@ func (c *tokenClient) secrets(grant Request) []string {
 }
 
 // refusal describes a response with an error, with the server's reason unless that repeats a secret.
-func (c *tokenClient) refusal(status int, body []byte, secrets []string) *issuer.Error {
+func (c *tokenClient) refusal(status int, body []byte, grant Request) *issuer.Error {
 	what := strings.TrimSpace(fmt.Sprintf("responds with %d %s", status, http.StatusText(status)))
 	overloaded := status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
 	if overloaded || status >= http.StatusInternalServerError {
@@ -220,36 +220,51 @@ func (c *tokenClient) refusal(status int, body []byte, secrets []string) *issuer
 		Description string `json:"error_description"`
 	}
 	json.Unmarshal(body, &r) // without a code, the status decides
-	e := c.explainCode(what, status, r.Code)
-	reason := issuer.Reason(r.Description, secrets...)
-	if reason == "" {
-		return e
+	fix, isStandard := codeFixes[r.Code]
+	if isStandard {
+		what += ", " + r.Code
+	} else {
+		fix = statusFix(status)
+		r.Description = cmp.Or(r.Description, r.Code) // Keycloak has a sentence there, such as "Realm does not exist"
 	}
-	e.What += fmt.Sprintf(": %q", reason)
-	e.Fix = "correct what the server names; otherwise " + e.Fix
-	if strings.Contains(reason, "jti") {
-		e.Fix = "if the server requires that claim, set sasl.oauthbearer.assertion.claim.jti.include=true\n" + e.Fix
+	var fixes []string
+	reason := issuer.Reason(r.Description, c.secrets(grant)...)
+	switch {
+	case strings.Contains(reason, "jti"):
+		fixes = append(fixes, "if the server requires that claim, set sasl.oauthbearer.assertion.claim.jti.include=true")
+	case fix == fixClient && grant.Hint != "":
+		fixes = append(fixes, grant.Hint)
 	}
-	return e
+	if reason != "" {
+		what += fmt.Sprintf(": %q", reason)
+		fix = "correct what the server names; otherwise " + fix
+	}
+	return c.fail(what, strings.Join(append(fixes, fix), "\n"))
 }
 
-// explainCode returns the error for a refusal. It shows only the codes of RFC 6749: another may repeat the request.
-func (c *tokenClient) explainCode(what string, status int, code string) *issuer.Error {
-	const fixClient = "check the client id, and the client secret or the assertion's key"
-	switch code {
-	case "invalid_client", "unauthorized_client", "access_denied":
-		return c.fail(what+", "+code, fixClient)
-	case "invalid_grant":
-		return c.fail(what+", "+code, "check the assertion's key, issuer and audience, and the clock of this host")
-	case "invalid_scope", "invalid_target":
-		return c.fail(what+", "+code, "ask for a scope and an audience that the client may have")
-	case "invalid_request", "unsupported_grant_type":
-		return c.fail(what+", "+code, "check that the server allows this grant for the client, and the server's log")
-	}
+const (
+	fixClient = "check the client id, and the client secret or the assertion's key"
+	fixScope  = "ask for a scope and an audience that the client may have"
+	fixGrant  = "check that the server allows this grant for the client, and the server's log"
+)
+
+// codeFixes has the fixes for the standard error codes (RFC 6749, RFC 8707).
+var codeFixes = map[string]string{
+	"invalid_client":         fixClient,
+	"unauthorized_client":    fixClient,
+	"access_denied":          fixClient,
+	"invalid_grant":          "check the assertion's key, issuer and audience, and the clock of this host",
+	"invalid_scope":          fixScope,
+	"invalid_target":         fixScope,
+	"invalid_request":        fixGrant,
+	"unsupported_grant_type": fixGrant,
+}
+
+func statusFix(status int) string {
 	if status == http.StatusUnauthorized || status == http.StatusForbidden {
-		return c.fail(what, fixClient)
+		return fixClient
 	}
-	return c.fail(what, fixURL)
+	return fixURL
 }
 
 // decode returns the token of a response, and its lifetime.

@@ -93,6 +93,10 @@ func TestResponses(t *testing.T) {
 		}, server + "responds with 401 Unauthorized", 1},
 		"a reason": {respond(400, `{"error":"invalid_client","error_description":"Token jti claim\nis required"}`),
 			server + `responds with 400 Bad Request, invalid_client: "Token jti claim is required"`, 1},
+		"a sentence in place of a code": {respond(404, `{"error":"Realm does not exist"}`),
+			server + `responds with 404 Not Found: "Realm does not exist"`, 1},
+		"an echo in place of a code": {respond(400, `{"error":"bad s3cr3t"}`),
+			server + "responds with 400 Bad Request", 1},
 		"a code":     {respond(400, `{"error":"invalid_scope"}`), server + "responds with 400 Bad Request, invalid_scope", 1},
 		"overloaded": {respond(503, ""), server + "responds with 503 Service Unavailable", 4},
 		"recovering": {func(w http.ResponseWriter, r *http.Request, number int32) {
@@ -122,6 +126,15 @@ func TestResponses(t *testing.T) {
 			}
 			time.Sleep(time.Second) // net/http lingers on a connection
 		})
+	}
+}
+
+func TestHintOnlyForRefusedClient(t *testing.T) {
+	c := tokenClient{Server: Server{URL: &url.URL{}}}
+	for code, want := range map[string]string{"invalid_client": "hint\n" + fixClient, "invalid_scope": fixScope} {
+		if e := c.refusal(400, []byte(`{"error":"`+code+`"}`), Request{Hint: "hint"}); e.Fix != want {
+			t.Errorf("%s: %q", code, e.Fix)
+		}
 	}
 }
 
