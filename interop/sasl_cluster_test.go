@@ -115,9 +115,15 @@ func (n *saslNode) formatWith(t *testing.T, args ...string) result {
 
 func (n *saslNode) start(t *testing.T) *server {
 	t.Helper()
+	return startWithProperties(t, n.node, profileOption(n.profile), allowedURLs+n.tokens.URL+"/keys")
+}
+
+// startWithProperties starts a Kafka server with system properties, each in the form -DNAME=VALUE.
+func startWithProperties(t *testing.T, n *node, properties ...string) *server {
+	t.Helper()
 	lab.kafka.archived.Do(func() { lab.kafka.makeArchive(t) })
-	return runServer(t, n.node, lab.kafka.java("info", "-XX:SharedArchiveFile="+lab.kafka.archive,
-		profileOption(n.profile), allowedURLs+n.tokens.URL+"/keys", "InteropHost", "server", n.config))
+	args := append(properties, "-XX:SharedArchiveFile="+lab.kafka.archive, "InteropHost", "server", n.config)
+	return runServer(t, n, lab.kafka.java("info", args...))
 }
 
 // controllersAt returns the setting with the addresses of one listener of the nodes.

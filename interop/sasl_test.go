@@ -65,26 +65,45 @@ var secrets = regexp.MustCompile(`s3cr3t|changeit|eyJ`)
 
 // compare tries a client's file with both tools. They must also send the same request to the token server.
 func (n *saslNode) compare(t *testing.T, tool []string, c clientCase) {
-	address := strings.Replace(n.addresses[c.listener], "localhost", cmp.Or(c.host, "localhost"), 1)
-	file := writeClientFile(t, c.lines...)
-	args := []string{"--bootstrap-server", address, "--command-config", file, "describe"}
-	if strings.HasSuffix(c.listener, "CONTROLLER") {
-		args[0] = "--bootstrap-controller"
-	}
-	options := append([]string{profileOption(n.profile)}, c.options...)
-
+	c.options = append([]string{profileOption(n.profile)}, c.options...)
 	start := len(n.tokens.Requests())
-	ours := runCommand(t, lab.kfeatures, lab.scratch, []string{"KAFKA_OPTS=" + strings.Join(options, " ")}, args...)
+	ours := c.runOurs(t, n.addresses[c.listener])
 	middle := len(n.tokens.Requests())
-	if c.failure != "" { // after some refusals of the KDC, Kafka's tool retries until its timeout
-		writeFile(t, file, readFile(t, file)+"default.api.timeout.ms=3000\nrequest.timeout.ms=3000\n")
-	}
-	theirs := kafkaTool(t, "WithOptions", slices.Concat(tool, options, []string{featureTool}, args)...)
+	theirs := c.runTheirs(t, n.addresses[c.listener], tool)
 	requests := n.tokens.Requests()
 
 	if got, want := requests[start:middle], slices.Compact(requests[middle:]); !slices.Equal(got, want) {
 		t.Errorf("the token server has got\n%q, and from Kafka\n%q", got, want)
 	}
+	c.check(t, ours, theirs)
+}
+
+// describeArgs returns the arguments with which both tools describe the features at the address of c's listener.
+func (c clientCase) describeArgs(t *testing.T, address string, more ...string) []string {
+	option := "--bootstrap-server"
+	if strings.HasSuffix(c.listener, "CONTROLLER") {
+		option = "--bootstrap-controller"
+	}
+	address = strings.Replace(address, "localhost", cmp.Or(c.host, "localhost"), 1)
+	return []string{option, address, "--command-config", writeClientFile(t, slices.Concat(c.lines, more)...), "describe"}
+}
+
+func (c clientCase) runOurs(t *testing.T, address string) result {
+	env := []string{"KAFKA_OPTS=" + strings.Join(c.options, " ")}
+	return runCommand(t, lab.kfeatures, lab.scratch, env, c.describeArgs(t, address)...)
+}
+
+func (c clientCase) runTheirs(t *testing.T, address string, tool []string) result {
+	var timeouts []string
+	if c.failure != "" { // after some refusals of the KDC, Kafka's tool retries until its timeout
+		timeouts = []string{"default.api.timeout.ms=3000", "request.timeout.ms=3000"}
+	}
+	args := c.describeArgs(t, address, timeouts...)
+	return kafkaTool(t, "WithOptions", slices.Concat(tool, c.options, []string{featureTool}, args)...)
+}
+
+// check requires that both tools succeed with the same output, or that both fail.
+func (c clientCase) check(t *testing.T, ours, theirs result) {
 	if secrets.MatchString(ours.stdout + ours.stderr) {
 		t.Errorf("the output has a secret: %s", ours)
 	}
@@ -172,11 +191,17 @@ func (n *saslNode) testJoin(t *testing.T) {
 			"sasl.oauthbearer.token.endpoint.url="+n.tokens.URL+"/token")
 		token.write(t, controllersAt("OAUTH_CONTROLLER", n))
 		for _, broker := range []*saslNode{kerberos, token} {
-			broker.formatWith(t, option).require(t, 0, "")
-			if meta := readFile(t, filepath.Join(broker.metadata, "meta.properties")); !strings.Contains(meta, clusterID) {
-				t.Errorf("%s has written\n%s", option, meta)
-			}
+			requireJoin(t, broker.node, n.kafkaOpts(), option)
 		}
+	}
+}
+
+// requireJoin formats a node with an option that gets the cluster id from the quorum.
+func requireJoin(t *testing.T, n *node, env []string, option string) {
+	t.Helper()
+	kstorage(t, n.dir(), env, "format", "-c", n.config, option).require(t, 0, "")
+	if meta := readFile(t, filepath.Join(n.metadata, "meta.properties")); !strings.Contains(meta, clusterID) {
+		t.Errorf("%s has written\n%s", option, meta)
 	}
 }
 
