@@ -67,11 +67,11 @@ func (k keycloak) newNode(t *testing.T, id int, roles string) keycloakNode {
 		"sasl.oauthbearer.token.endpoint.url="+k.tokenURL, "sasl.oauthbearer.jwks.endpoint.url="+k.keysURL,
 		"sasl.oauthbearer.expected.issuer="+k.issuer, "sasl.oauthbearer.expected.audience="+keycloakAudience)
 	for _, listener := range []string{"listener.name.sasl.", "listener.name.controller."} {
-		mechanism := listener + "oauthbearer.sasl."
+		mechanism := listener + "oauthbearer."
 		n.properties = append(n.properties, listener+"sasl.enabled.mechanisms=OAUTHBEARER",
-			mechanism+"jaas.config="+oauthModule+withPlainSecret("tools")+trustKeycloak("")+";",
-			mechanism+"login.callback.handler.class="+oauthPackage+"OAuthBearerLoginCallbackHandler",
-			mechanism+"server.callback.handler.class="+oauthPackage+"OAuthBearerValidatorCallbackHandler")
+			mechanism+"sasl.jaas.config="+oauthModule+withPlainSecret("tools")+trustKeycloak("")+";",
+			mechanism+"sasl.login.callback.handler.class="+oauthPackage+"OAuthBearerLoginCallbackHandler",
+			mechanism+"sasl.server.callback.handler.class="+oauthPackage+"OAuthBearerValidatorCallbackHandler")
 	}
 	return keycloakNode{n, k}
 }
