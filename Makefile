@@ -138,6 +138,10 @@ e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under
 # Each test with a real part looks for its programs on the PATH, and says how to install a missing one.
 PART = $(GO) run ./interop/runtests -tags $(TAGS),interop,parts -count=1 -timeout 40m
 
+kafka-tests: ## Run Kafka's own cluster tests against our controller, or with SHORT=1 a few; needs Java and Maven.
+	cd interop/parts/kafkatests && \
+	  $(GO) test -tags $(TAGS),interop,parts -count=1 -v -timeout 4h -parallel 2 $(if $(SHORT),-short)
+
 kubernetes: ## Test the manifest with a real control plane; needs etcd, kubectl and the servers of Kubernetes.
 	$(PART) ./interop/parts/kubernetes
 

@@ -50,6 +50,8 @@ jobs:
             run: |
               conda create -y -p "$RUNNER_TEMP/parts" --override-channels -c conda-forge docker-compose actionlint
               PATH=$RUNNER_TEMP/parts/bin:$PATH make syntax
+          - name: Kafka's own tests
+            run: make kafka-tests
           - name: kubernetes
             run: |
               conda create -y -p "$RUNNER_TEMP/parts" --override-channels -c conda-forge \
