@@ -145,6 +145,11 @@ func (w *world) stopAsAllowed(n *node, command client.StopQuestion, q question) 
 		return
 	}
 	startingUnseen := w.reachesNoBroker(q) && slices.ContainsFunc(w.nodes, (*node).isStarting)
+	// No follower lags behind a leader that does not serve yet. For its partitions, the lag is an accident after the yes.
+	lagsLater := map[string]bool{}
+	for p := range w.committedPartitions() {
+		lagsLater[p.name] = w.followersLag && n.isStarting() && p.Leader == n.id
+	}
 	w.stopNode(n, true)
 	w.pass(settleTime)
 	w.changeMetadata()
@@ -161,7 +166,7 @@ func (w *world) stopAsAllowed(n *node, command client.StopQuestion, q question) 
 		got := w.inSync(p)
 		want := min(w.minimum(image, p), others)
 		switch {
-		case got >= want:
+		case got >= want, lagsLater[p.name]:
 		case startingUnseen:
 			w.endWith(untriedBrokers)
 		default:
