@@ -7,7 +7,7 @@
 //
 // A run fails on each result that expected.txt does not predict, and on each entry there that names no test.
 //
-//	go test -tags parts -v -timeout 3h -parallel 2 ./interop/parts/kafkatests [FLAG]...
+//	go -C interop/parts/kafkatests test -tags parts -timeout 4h -parallel 2 [FLAG]...
 //
 //	-short              run only the subset that .ci/run has
 //	-classes=REGEXP     run only the classes whose simple names match

@@ -32,7 +32,7 @@ func fetchJars(t *testing.T) string {
 
 // clusterAnnotation is how a class file names an annotation of cluster tests. A subclass that only repeats its parent's
 // tests with other settings has just @ClusterTestDefaults.
-var clusterAnnotation = regexp.MustCompile(`Lorg/apache/kafka/common/test/api/Cluster(Test|Tests|Template|TestDefaults);`)
+var clusterAnnotation = regexp.MustCompile(`kafka/common/test/api/Cluster(Test|Tests|Template|TestDefaults);`)
 
 // findClasses returns the full names of all classes with cluster tests, by their simple names.
 func findClasses(t *testing.T, jars string) map[string]string {

@@ -114,10 +114,9 @@ type suite struct {
 	jvm      jvm
 	dir      string
 
-	mu       sync.Mutex
-	classes  int
-	counts   map[outcome]int
-	problems []string // a line each
+	mu      sync.Mutex
+	classes int
+	counts  map[outcome]int
 }
 
 func (s *suite) testClass(t *testing.T, class, fullName string) {
@@ -165,29 +164,27 @@ func (s *suite) count(results []result) {
 	}
 }
 
-// fail reports a problem with its stack trace, and keeps both in short for the end of the run.
+// fail prints the stack trace at once, and logs only its first line. So the end of a run is a short list of problems.
 func (s *suite) fail(t *testing.T, problem, trace string) {
-	t.Errorf("%s\n%s", problem, trace)
-	exception, _, _ := strings.Cut(trace, "\n")
-	if exception != "" {
-		problem += fmt.Sprintf(": %.200s", exception)
+	t.Helper()
+	if trace == "" {
+		t.Error(problem)
+		return
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.problems = append(s.problems, problem)
+	fmt.Printf("%s:\n%s\n", problem, trace)
+	exception, _, _ := strings.Cut(trace, "\n")
+	t.Errorf("%s: %.200s", problem, exception)
 }
 
-// report prints to the standard output, so that the summary is also the end of a run that has many long traces.
+// report prints to the standard output, because go test shows the log of a passed test only with -v.
 func (s *suite) report(t *testing.T) {
 	fmt.Printf("With the controller of %s, %d of %d tests in %d classes have passed.\n",
 		s.tested, s.counts[passed], s.counts[passed]+s.counts[failed], s.classes)
 	fmt.Printf("Not run: %d variants on combined nodes, and %d that Kafka disables.\n",
 		s.counts[combined], s.counts[disabled])
-	if !t.Failed() {
-		fmt.Printf("Failures, all of which expected.txt explains: %d.\n", s.counts[failed])
+	if t.Failed() {
+		t.Logf("The logs are in %s. To compare a class, run it with -classes=NAME -controller=kafka.", s.dir)
 		return
 	}
-	slices.Sort(s.problems)
-	fmt.Println(strings.Join(s.problems, "\n"))
-	fmt.Printf("The logs are in %s. To compare a class, run it with -classes=NAME -controller=kafka.\n", s.dir)
+	fmt.Printf("Failures, all of which expected.txt explains: %d.\n", s.counts[failed])
 }
