@@ -42,7 +42,7 @@ func readProcess() Process {
 	if files, err := os.ReadDir("/proc/self/fd"); err == nil {
 		p.OpenFiles = float64(len(files) - 1) // without the directory itself
 	}
-	// This stops all goroutines for microseconds. Package runtime/metrics does not, but slows the start of each command.
+	// This stops all goroutines, but only for microseconds.
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	p.GoVersion, p.Goroutines = runtime.Version(), float64(runtime.NumGoroutine())
