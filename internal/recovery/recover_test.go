@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -446,7 +447,35 @@ func TestRepeatedRunBringsBackLostVoters(t *testing.T) {
 	o.Lost = []int32{2, 6}
 	must(t, mustPlan(t, d, o, own).write(d))
 	steps := fmt.Sprint(mustPlan(t, d, o, own).Steps)
-	if !strings.Contains(steps, "Give node 2") || strings.Contains(steps, "node 6") {
+	if !strings.Contains(steps, "Give node 2") || strings.Contains(steps, "node 6") || strings.Contains(steps, "2@") {
 		t.Error(steps)
+	}
+}
+
+// The recovered controller restarts when it has a majority, and the other static voters have none without it.
+func TestOrderOfStaticVoters(t *testing.T) {
+	for count, want := range map[int32]string{
+		2: "Start 1, Give 2, Go 2, On 1",
+		3: "Start 1, Give 2, Go 2, Before 1, On 1, Go 2, Give 3, Go 3",
+		4: "Start 1, Give 2, Go 2, Give 3, Go 3, Before 1, On 1, Go 3, Give 4, Go 4",
+		5: "Start 1, Give 2, Go 2, Give 3, Go 3, Before 1, On 1, Go 3, Give 4, Go 4, Give 5, Go 5",
+	} {
+		h := static(t, []raft.NodeID{1, 2, 3, 4, 5}[:count]...)
+		for id := range count {
+			h.controller(id + 1)
+		}
+		d := crashdisk.New()
+		o := optionsOf(1)
+		o.StaticVoters = configured(1)
+		firstWordAndNode := regexp.MustCompile(`^(\w+) .*?node (\d)`)
+		var got []string
+		for _, step := range mustPlan(t, d, o, h.store(d, 1)).Steps {
+			if match := firstWordAndNode.FindStringSubmatch(step.Text); match != nil {
+				got = append(got, match[1]+" "+match[2])
+			}
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("%d voters: the steps are %q, want %s", count, got, want)
+		}
 	}
 }

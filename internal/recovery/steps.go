@@ -100,10 +100,13 @@ func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
 	if p.nodeID != order[forMajority-1].nodeID {
 		return steps
 	}
-	if later := order[forMajority:]; len(later) > 0 {
-		steps = append(steps, holdBackStep(later, o))
+	restart := s.restoreListStep(order, o)
+	later := order[forMajority:]
+	if len(later) == 0 {
+		return append(steps, restart)
 	}
-	return append(steps, restoreListStep(order, o))
+	// The start of a service may return long before its server votes.
+	return append(steps, holdBackStep(later, o), restart, catchUpStep(p, o))
 }
 
 // holdBackStep is needed although these voters have not had their turn: the elections may have called for them.
@@ -258,7 +261,7 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 	steps := []Step{start}
 
 	// On a combined node, --auto asks the leader about lost replicas. It accepts only a leader with the node's own list
-	// of voters, and the recovered controller has another list.
+	// of voters, and the recovered controller has another list until its restart.
 	// A node that has its log is not asked for that list, so its own format says what it waits for.
 	if s.isCombined(p) && !s.hasDisk(p, o) {
 		steps = append(steps, Step{
@@ -268,12 +271,16 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 			Command: acceptLossCommand(o.argumentsOf(p)),
 		})
 	}
-	return append(steps, Step{
+	return append(steps, catchUpStep(p, o))
+}
+
+func catchUpStep(p peer, o Options) Step {
+	return Step{
 		NodeID: o.self(),
 		Text: fmt.Sprintf("Go on only when node %d has a lag of 0. ", p.nodeID) +
-			"Otherwise empty voters could elect a leader.",
+			"Otherwise voters that lack records could elect a leader.",
 		Command: "kstorage status " + o.Arguments,
-	})
+	}
 }
 
 // releaseOption returns the --kafka-version for format, or "" if its default fits. It names the oldest release that
@@ -289,10 +296,11 @@ func releaseOption(level features.MetadataVersion) string {
 	return " --kafka-version " + release
 }
 
-// restoreListStep undoes the change of controller.quorum.voters that the recovery of a static quorum needs.
-func restoreListStep(voters []peer, o Options) Step {
+// restoreListStep undoes the change of controller.quorum.voters that the recovery of a static quorum needs. A
+// repeated run only guesses the voters, so it prints no list.
+func (s *Survey) restoreListStep(voters []peer, o Options) Step {
 	value := "as the other nodes have it"
-	if list, known := staticVoterList(voters, o); known {
+	if list, known := staticVoterList(voters, o); known && !s.isRecovered(o) {
 		value = "to " + list
 	}
 	return Step{
