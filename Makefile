@@ -139,8 +139,7 @@ e2e: ## Move the leadership CHANGES (50) times between Kafka and kstorage, under
 PART = $(GO) run ./interop/runtests -tags $(TAGS),interop,parts -count=1 -timeout 40m
 
 kafka-tests: ## Run Kafka's own cluster tests against our controller, or with SHORT=1 a few; needs Java and Maven.
-	cd interop/parts/kafkatests && \
-	  $(GO) test -tags $(TAGS),interop,parts -count=1 -v -timeout 4h -parallel 2 $(if $(SHORT),-short)
+	$(GO) -C interop/parts/kafkatests test -tags $(TAGS),interop,parts -timeout 4h -parallel 2 $(if $(SHORT),-short)
 
 kubernetes: ## Test the manifest with a real control plane; needs etcd, kubectl and the servers of Kubernetes.
 	$(PART) ./interop/parts/kubernetes
