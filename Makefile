@@ -11,7 +11,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo deve
 
 # go test starts packages in the order of its arguments. The longest come first, so that the others run while they wait.
 LONG := ./internal/testing/chaos ./internal/testing/pages ./cmd/kstorage ./cmd/kfeatures ./internal/node \
-  ./internal/testing/sim ./internal/testing/guards ./internal/testing/age ./format
+  ./internal/testing/sim ./internal/testing/guards ./format
 PKG  ?= $(LONG) ./...
 # The first five of them wait for real nodes most of the time, so even two cores can test seven packages at a time.
 # With the race detector they compute more, and would starve each other.

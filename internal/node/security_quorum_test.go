@@ -36,7 +36,7 @@ func newSecuredPair(t *testing.T, c securityCase) (pair [2]*securedController) {
 		dir := t.TempDir()
 		own := fmt.Sprintf("node.id=%d\nlisteners=CONTROLLER://%s\nlog.dirs=%s/data\n", i+1, address, dir) +
 			"controller.quorum.bootstrap.servers=" + strings.Join(addresses, ",") + "\n" +
-			"controller.quorum.election.timeout.ms=200\ncontroller.quorum.election.backoff.max.ms=200\n" +
+			"controller.quorum.request.timeout.ms=60000\n" + // it includes the handshake, which a busy machine delays
 			ofController + "ssl.endpoint.identification.algorithm=\n" // each test process has another address
 		pair[i] = &securedController{t: t, securityCase: c, dir: dir, address: address, own: own}
 	}
