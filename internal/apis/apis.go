@@ -31,43 +31,6 @@ type Cluster struct {
 	Loaded     bool            // the image has caught up once; until then, ACLs may be missing
 }
 
-// ControllerAPIs are what a controller listener announces beside ApiVersions, in the versions of Kafka 4.4.0. Like
-// Kafka, it announces a few that it does not serve.
-var ControllerAPIs = slices.Concat([]wire.API{
-	{Key: int16(kmsg.SASLHandshake), Max: 1},
-	{Key: int16(kmsg.CreateTopics), Min: 2, Max: 7},
-	{Key: int16(kmsg.DeleteTopics), Min: 1, Max: 6},
-	{Key: int16(kmsg.DescribeACLs), Min: 1, Max: 3},
-	{Key: int16(kmsg.CreateACLs), Min: 1, Max: 3},
-	{Key: int16(kmsg.DeleteACLs), Min: 1, Max: 3},
-	{Key: int16(kmsg.DescribeConfigs), Min: 1, Max: 4},
-	{Key: int16(kmsg.AlterConfigs), Max: 2},
-	{Key: int16(kmsg.SASLAuthenticate), Max: 2},
-	{Key: int16(kmsg.CreatePartitions), Max: 3},
-	{Key: int16(kmsg.CreateDelegationToken), Min: 1, Max: 3},
-	{Key: int16(kmsg.RenewDelegationToken), Min: 1, Max: 2},
-	{Key: int16(kmsg.ExpireDelegationToken), Min: 1, Max: 2},
-	{Key: int16(kmsg.DescribeDelegationToken), Min: 1, Max: 3},
-	{Key: int16(kmsg.ElectLeaders), Max: 2},
-	{Key: int16(kmsg.IncrementalAlterConfigs), Max: 1},
-	{Key: int16(kmsg.AlterPartitionAssignments), Max: 1},
-	{Key: int16(kmsg.ListPartitionReassignments), Max: 0},
-	{Key: int16(kmsg.AlterClientQuotas), Max: 1},
-	{Key: int16(kmsg.DescribeUserSCRAMCredentials), Max: 0},
-	{Key: int16(kmsg.AlterUserSCRAMCredentials), Max: 0},
-	{Key: int16(kmsg.AlterPartition), Min: 2, Max: 3},
-	{Key: int16(kmsg.UpdateFeatures), Max: 2},
-	{Key: int16(kmsg.Envelope), Max: 0},
-	{Key: int16(kmsg.DescribeCluster), Max: 2},
-	{Key: int16(kmsg.BrokerRegistration), Max: 4},
-	{Key: int16(kmsg.BrokerHeartbeat), Max: 2},
-	{Key: int16(kmsg.UnregisterBroker), Max: 0},
-	{Key: int16(kmsg.AllocateProducerIDs), Max: 0},
-	{Key: int16(kmsg.ControllerRegistration), Max: 0},
-	{Key: int16(kmsg.AssignReplicasToDirs), Max: 0},
-	{Key: int16(kmsg.UnregisterController), Max: 0},
-}, wire.RaftAPIs)
-
 // BrokerAPIs are what a broker's listener announces. FindCoordinator and InitProducerId have the versions that all
 // brokers know: see relay.
 var BrokerAPIs = slices.Concat([]wire.API{
@@ -101,5 +64,5 @@ var forwardable = []kmsg.Key{
 // forwarded returns the forwardable APIs, in the versions that controllers support.
 func forwarded() []wire.API {
 	local := func(api wire.API) bool { return !slices.Contains(forwardable, kmsg.Key(api.Key)) }
-	return slices.DeleteFunc(slices.Clone(ControllerAPIs), local)
+	return slices.DeleteFunc(slices.Clone(wire.ControllerAPIs), local)
 }

@@ -20,7 +20,7 @@ import (
 
 // TestEachAPIHasARule: what a listener serves without one is refused to all, super users too.
 func TestEachAPIHasARule(t *testing.T) {
-	for _, api := range ControllerAPIs {
+	for _, api := range wire.ControllerAPIs {
 		if _, ok := controllerPermissions[kmsg.Key(api.Key)]; !ok {
 			t.Errorf("controllers serve %s, and controllerPermissions does not have it", kmsg.NameForKey(api.Key))
 		}

@@ -52,7 +52,7 @@ var itemACLs = map[kmsg.Key]string{
 // TestDocs checks that docs/apis.md matches the tables of APIs and permissions.
 func TestDocs(t *testing.T) {
 	page := fmt.Sprintf(referencePage,
-		referenceTable(t, ControllerAPIs, controllerPermissions), referenceTable(t, BrokerAPIs, brokerPermissions))
+		referenceTable(t, wire.ControllerAPIs, controllerPermissions), referenceTable(t, BrokerAPIs, brokerPermissions))
 	nodetest.CheckDocs(t, *update, map[string]string{"apis.md": page})
 }
 

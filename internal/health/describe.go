@@ -1,57 +1,32 @@
 package health
 
-import (
-	"github.com/twmb/franz-go/pkg/kmsg"
+import "kstorage/internal/raft"
 
-	"kstorage/internal/raft"
-)
-
-// QuorumRequest returns the DescribeQuorum request for the metadata log.
-func QuorumRequest() kmsg.Request {
-	q := kmsg.NewPtrDescribeQuorumRequest()
-	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
-		Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}},
-	}}
-	return q
-}
-
-// DecodeQuorum converts the response to QuorumRequest, which has no cluster id. It returns nil if the response has an
-// error code or lacks the partition. Only the leader responds without an error code.
-func DecodeQuorum(r *kmsg.DescribeQuorumResponse) *Quorum {
-	if r.ErrorCode != 0 || len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return nil
-	}
-	p := r.Topics[0].Partitions[0]
-	if p.ErrorCode != 0 {
-		return nil
-	}
-	endpoints := map[int32][]raft.Endpoint{}
-	for _, n := range r.Nodes {
-		for _, l := range n.Listeners {
-			endpoints[n.NodeID] = append(endpoints[n.NodeID], raft.Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port})
-		}
+// NewQuorum returns the quorum that a leader has described. The description has no cluster id.
+func NewQuorum(d *raft.DescribeQuorumResponse) *Quorum {
+	endpoints := map[raft.NodeID][]raft.Endpoint{}
+	for _, n := range d.Nodes {
+		endpoints[n.Key.NodeID] = append(endpoints[n.Key.NodeID], n.Endpoints...)
 	}
 	return &Quorum{
-		LeaderID:      p.LeaderID,
-		LeaderEpoch:   p.LeaderEpoch,
-		HighWatermark: p.HighWatermark,
-		Voters:        decodeReplicas(p.CurrentVoters, endpoints),
-		Observers:     decodeReplicas(p.Observers, endpoints),
+		LeaderID:      int32(d.LeaderID),
+		LeaderEpoch:   int32(d.Epoch),
+		HighWatermark: int64(d.HighWatermark),
+		Voters:        newReplicas(d.Voters, endpoints),
+		Observers:     newReplicas(d.Observers, endpoints),
 	}
 }
 
-type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
-
-func decodeReplicas(states []replicaState, endpoints map[int32][]raft.Endpoint) []Replica {
+func newReplicas(states []raft.ReplicaState, endpoints map[raft.NodeID][]raft.Endpoint) []Replica {
 	replicas := []Replica{}
 	for _, s := range states {
 		replicas = append(replicas, Replica{
-			NodeID:       s.ReplicaID,
-			DirectoryID:  s.ReplicaDirectoryID,
-			LogEndOffset: s.LogEndOffset,
-			LastFetch:    s.LastFetchTimestamp,
-			LastCaughtUp: s.LastCaughtUpTimestamp,
-			Endpoints:    endpoints[s.ReplicaID],
+			NodeID:       int32(s.Key.NodeID),
+			DirectoryID:  s.Key.DirectoryID,
+			LogEndOffset: int64(s.LogEnd),
+			LastFetch:    int64(s.LastFetch),
+			LastCaughtUp: int64(s.LastCaughtUp),
+			Endpoints:    endpoints[s.Key.NodeID],
 		})
 	}
 	return replicas

@@ -20,7 +20,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/apis"
 	"kstorage/internal/config"
 	"kstorage/internal/disk"
 	"kstorage/internal/errorcode"
@@ -74,7 +73,7 @@ func Start(o Options) (*Listener, error) {
 		Handler:     handler{o},
 		Security:    protection,
 		Logger:      cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
-		APIs:        apis.ControllerAPIs, // a Kafka broker does not disconnect from a controller that lacks one
+		APIs:        wire.ControllerAPIs, // a Kafka broker does not disconnect from a controller that lacks one
 		Versions:    func() wire.VersionInfo { return versions },
 		Limits:      wire.NewLimits(maxConnections, 0),
 		IdleTimeout: time.Minute,

@@ -140,7 +140,7 @@ func (n *node) serve(s *server) func() error {
 			nodeID: n.settings.Raft.NodeID, raftLoop: n.raftLoop, views: n.views, clock: n.clock, log: n.Log,
 			rules: n.settings.Rules,
 		}
-		config.APIs = apis.ControllerAPIs
+		config.APIs = wire.ControllerAPIs
 		handler := &apis.Controller{
 			Config: n.Config, Cluster: n.cluster, Root: root, Rules: n.settings.Rules,
 			Waits:  func() string { return n.waitsFor(n.views.Load()) },

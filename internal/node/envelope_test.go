@@ -103,7 +103,7 @@ func TestNoController(t *testing.T) {
 		kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.ControllerRegistration,
 		kmsg.AlterPartition, kmsg.AssignReplicasToDirs, kmsg.UpdateRaftVoter,
 	}
-	for _, api := range apis.ControllerAPIs {
+	for _, api := range wire.ControllerAPIs {
 		if slices.Contains(byAnyNode, kmsg.Key(api.Key)) {
 			continue
 		}
@@ -151,7 +151,7 @@ func TestBrokerForwards(t *testing.T) {
 	sample := sampleRequests(t)
 	forwarded := 0
 	for _, api := range apis.BrokerAPIs {
-		if !slices.Contains(apis.ControllerAPIs, api) || slices.Contains(byAnyNode, kmsg.Key(api.Key)) {
+		if !slices.Contains(wire.ControllerAPIs, api) || slices.Contains(byAnyNode, kmsg.Key(api.Key)) {
 			continue
 		}
 		forwarded++
@@ -221,7 +221,7 @@ func listenWith(t *testing.T, h wire.Handler) string {
 // serveWith serves the controller APIs with h on listener, until the test ends.
 func serveWith(t *testing.T, listener net.Listener, h wire.Handler) {
 	s := wire.NewServer(wire.ServerConfig{
-		Listener: "CONTROLLER", APIs: apis.ControllerAPIs, Logger: slog.New(slog.DiscardHandler), Handler: h,
+		Listener: "CONTROLLER", APIs: wire.ControllerAPIs, Logger: slog.New(slog.DiscardHandler), Handler: h,
 		Versions: func() wire.VersionInfo { return wire.VersionInfo{} },
 	})
 	served := make(chan error, 1)

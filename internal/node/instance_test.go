@@ -137,7 +137,7 @@ func TestEveryAPIRefusesAnotherInstance(t *testing.T) {
 	for _, s := range n.servers {
 		served := apis.BrokerAPIs
 		if s.IsController {
-			served = apis.ControllerAPIs
+			served = wire.ControllerAPIs
 		}
 		c := converse(t, s)
 		if code := errorcode.Of(c.ask(softly(), idA)); code != 0 {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/health"
 	"kstorage/internal/metadata"
 	"kstorage/internal/node/lifecycle"
 	"kstorage/internal/raft"
@@ -89,8 +88,8 @@ func (n *node) state(ctx context.Context, asksLeader bool) *status.State {
 	} else if q := s.Quorum; asksLeader && q.Role != raft.Leader && q.LeaderID != raft.None {
 		ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 		defer cancel()
-		if response, err := n.statusServer.leader.Do(ctx, health.QuorumRequest()); err == nil {
-			q.Replicas = replicasOf(s, response)
+		if response, err := n.statusServer.leader.Do(ctx, raftrpc.DescribeQuorumRequest()); err == nil {
+			q.Replicas = replicasOf(s, raftrpc.DecodeDescribeQuorumResponse(response.(*kmsg.DescribeQuorumResponse)))
 		}
 	}
 	return s
@@ -131,8 +130,7 @@ func (n *node) readQuorum(ctx context.Context, s *status.State) error {
 		}
 	}
 	if d := response.(*raft.DescribeQuorumResponse); q.Role == raft.Leader && d.Partition == raft.NoError {
-		ownClock := func(at raft.Millis) int64 { return int64(at) } // replicasOf uses only differences of times
-		q.Replicas = replicasOf(s, raftrpc.EncodeResponse(health.QuorumRequest(), d, nil, ownClock))
+		q.Replicas = replicasOf(s, d)
 	}
 	return nil
 }
@@ -140,30 +138,32 @@ func (n *node) readQuorum(ctx context.Context, s *status.State) error {
 // leaderTimeout is how long the status page waits for the leader.
 const leaderTimeout = time.Second
 
-// replicasOf returns the replicas in a response to DescribeQuorum, or nil if it is not from this node's leader.
-func replicasOf(s *status.State, response kmsg.Response) (out []status.Replica) {
-	q := health.DecodeQuorum(response.(*kmsg.DescribeQuorumResponse))
-	if q == nil || q.LeaderID != int32(s.Quorum.LeaderID) {
+// replicasOf returns the replicas in a description of the quorum, or nil if there is none from this node's leader.
+func replicasOf(s *status.State, d *raft.DescribeQuorumResponse) (out []status.Replica) {
+	if d == nil || d.LeaderID != s.Quorum.LeaderID {
+		return nil
+	}
+	replicas := slices.Concat(d.Voters, d.Observers)
+	leader := slices.IndexFunc(replicas, func(r raft.ReplicaState) bool { return r.Key.NodeID == d.LeaderID })
+	if leader < 0 || replicas[leader].LastFetch < 0 {
 		return nil
 	}
 	// All times are by the leader's clock. The leader reports its current time as its own last fetch.
-	leader, listed := q.Leader()
-	if !listed || leader.LastFetch < 0 {
-		return nil
-	}
-	for i, r := range slices.Concat(q.Voters, q.Observers) {
+	leaderNow := replicas[leader].LastFetch
+	for i, r := range replicas {
 		out = append(out, status.Replica{
-			Key:   raft.ReplicaKey{NodeID: raft.NodeID(r.NodeID), DirectoryID: r.DirectoryID},
-			Voter: i < len(q.Voters), LogEnd: raft.Offset(r.LogEndOffset),
-			LastFetch:    wallTime(s.Now, leader.LastFetch, r.LastFetch),
-			LastCaughtUp: wallTime(s.Now, leader.LastFetch, r.LastCaughtUp),
+			Key:          r.Key,
+			Voter:        i < len(d.Voters),
+			LogEnd:       r.LogEnd,
+			LastFetch:    wallTime(s.Now, leaderNow, r.LastFetch),
+			LastCaughtUp: wallTime(s.Now, leaderNow, r.LastCaughtUp),
 		})
 	}
 	return out
 }
 
 // wallTime converts the time t of another clock, which reads clockNow at now. A negative t means never.
-func wallTime(now time.Time, clockNow, t int64) time.Time {
+func wallTime(now time.Time, clockNow, t raft.Millis) time.Time {
 	if t < 0 {
 		return time.Time{}
 	}

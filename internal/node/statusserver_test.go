@@ -20,6 +20,7 @@ import (
 	"kstorage/internal/metadata"
 	"kstorage/internal/node/storage"
 	"kstorage/internal/raft"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/replica"
 	"kstorage/internal/status"
 	"kstorage/internal/testing/crashdisk"
@@ -115,7 +116,7 @@ func TestReplicasOf(t *testing.T) {
 			c.change(&p)
 			r := &kmsg.DescribeQuorumResponse{Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []partition{p}}}}
 			s := &status.State{Now: time.Now(), Quorum: &status.Quorum{Status: raft.Status{LeaderID: 9}}}
-			got := replicasOf(s, r)
+			got := replicasOf(s, raftrpc.DecodeDescribeQuorumResponse(r))
 			if !c.used {
 				if got != nil {
 					t.Errorf("%+v", got)

@@ -50,12 +50,12 @@ var errNoPartition = &Failure{Cause: Corrupt, Reason: "no response for the metad
 // DescribeQuorum returns the quorum without its cluster id. Only the leader, or a broker that forwards the request,
 // describes it. Another controller sends a *Refusal for the partition.
 func (c *Client) DescribeQuorum(ctx context.Context) (*health.Quorum, error) {
-	r, err := Query[*kmsg.DescribeQuorumResponse](ctx, c, health.QuorumRequest())
+	r, err := Query[*kmsg.DescribeQuorumResponse](ctx, c, raftrpc.DescribeQuorumRequest())
 	if err != nil {
 		return nil, err
 	}
-	if q := health.DecodeQuorum(r); q != nil {
-		return q, nil
+	if d := raftrpc.DecodeDescribeQuorumResponse(r); d != nil {
+		return health.NewQuorum(d), nil
 	}
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
 		return nil, errNoPartition

@@ -6,20 +6,6 @@ import (
 	"kstorage/internal/record"
 )
 
-// RaftAPIs lists the APIs of the core with their supported versions. The newest versions are those of Kafka 4.4.0.
-// Versions of Fetch below 13 do not use topic ids: they are served, but always refused.
-var RaftAPIs = []API{
-	{int16(kmsg.Fetch), 4, 18},
-	{int16(kmsg.Vote), 0, 2},
-	{int16(kmsg.BeginQuorumEpoch), 0, 1},
-	{int16(kmsg.EndQuorumEpoch), 0, 1},
-	{int16(kmsg.DescribeQuorum), 0, 2},
-	{int16(kmsg.FetchSnapshot), 0, 1},
-	{int16(kmsg.AddRaftVoter), 0, 1},
-	{int16(kmsg.RemoveRaftVoter), 0, 0},
-	{int16(kmsg.UpdateRaftVoter), 0, 0},
-}
-
 // newestOf returns the newest version of an API that the core's requests are sent in.
 func newestOf(key int16) int16 {
 	for _, a := range RaftAPIs {

@@ -5,7 +5,6 @@ import (
 	"net"
 	"testing"
 
-	"kstorage/internal/apis"
 	"kstorage/internal/wire"
 )
 
@@ -27,7 +26,7 @@ func listenWith(t *testing.T, h wire.Handler) string {
 // serveWith serves the controller APIs with h on listener, until the test ends.
 func serveWith(t *testing.T, listener net.Listener, h wire.Handler) {
 	s := wire.NewServer(wire.ServerConfig{
-		Listener: "CONTROLLER", APIs: apis.ControllerAPIs, Logger: slog.New(slog.DiscardHandler), Handler: h,
+		Listener: "CONTROLLER", APIs: wire.ControllerAPIs, Logger: slog.New(slog.DiscardHandler), Handler: h,
 		Versions: func() wire.VersionInfo { return wire.VersionInfo{} },
 	})
 	served := make(chan error, 1)

@@ -17,8 +17,8 @@ import (
 
 	"kstorage/format"
 	"kstorage/internal/config"
-	"kstorage/internal/health"
 	"kstorage/internal/node"
+	"kstorage/internal/raftrpc"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/wire"
 )
@@ -178,7 +178,7 @@ func (c *fakeCluster) ask(q kmsg.Request) kmsg.Response {
 }
 
 func (c *fakeCluster) describeQuorum() kmsg.DescribeQuorumResponseTopicPartition {
-	return c.ask(health.QuorumRequest()).(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0]
+	return c.ask(raftrpc.DescribeQuorumRequest()).(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0]
 }
 
 // scrape returns the metrics of each controller.

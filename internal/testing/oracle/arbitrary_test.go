@@ -131,7 +131,7 @@ func (n *arbitraryCluster) ask(t *testing.T) {
 	var q kmsg.Request
 	handler := wire.Handler(n.apis)
 	if n.now, q = n.traffic.Next(n.random.Uint64(), n.now, n.c.Image()); n.random.IntN(2) == 0 {
-		served := apis.ControllerAPIs
+		served := wire.ControllerAPIs
 		if n.random.IntN(2) == 0 {
 			handler, served = n.broker, apis.BrokerAPIs
 		}

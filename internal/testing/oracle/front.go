@@ -4,7 +4,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/apis"
+	"kstorage/internal/wire"
 )
 
 // frontKinds are requests that are refused before a controller decides, at least in part.
@@ -83,7 +83,7 @@ func (t *Traffic) undecided() kmsg.Request {
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "no.such.logger", Value: &user.Name}},
 		}}},
 	)
-	for _, api := range apis.ControllerAPIs {
+	for _, api := range wire.ControllerAPIs {
 		if api.Key == q.Key() {
 			q.SetVersion(api.Min + int16(t.random.IntN(int(api.Max-api.Min)+1)))
 		}

@@ -72,7 +72,7 @@ func CreateTopics(names ...string) *kmsg.CreateTopicsRequest {
 
 // latest gives a request the newest version that Kafka 4.4.0 knows.
 func latest[Q kmsg.Request](q Q) Q {
-	for _, list := range [][]wire.API{apis.BrokerAPIs, apis.ControllerAPIs} {
+	for _, list := range [][]wire.API{apis.BrokerAPIs, wire.ControllerAPIs} {
 		for _, api := range list {
 			if api.Key == q.Key() {
 				q.SetVersion(api.Max)
