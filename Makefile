@@ -10,7 +10,7 @@ AGE     ?= 18m
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 
 # go test starts packages in the order of its arguments. The longest come first, so that the others run while they wait.
-LONG := ./internal/testing/chaos ./internal/testing/pages ./cmd/kstorage ./cmd/kfeatures ./internal/node \
+LONG := ./internal/testing/chaos ./internal/testing/pages ./cmd/kstorage ./cmd/kfeatures ./internal/server/node \
   ./internal/testing/sim ./internal/testing/guards ./format
 PKG  ?= $(LONG) ./...
 # The first five of them wait for real nodes most of the time, so even two cores can test seven packages at a time.
@@ -100,7 +100,7 @@ gofmt:
 lint: gofmt ## Run gofmt, vet and staticcheck on all code, and find long lines and missing licences.
 	$(GO) test -count=1 -run '^TestLineLength$$' ./internal/testing/repo
 	$(GO) vet -tags $(TAGS) ./...
-	$(GO) vet -tags $(TAGS),interop,parts,bench ./interop/... ./bench/... ./internal/node
+	$(GO) vet -tags $(TAGS),interop,parts,bench ./interop/... ./bench/... ./internal/server/node
 	$(GO) tool staticcheck -tags $(TAGS),interop,parts,bench ./...
 	$(GO) -C release test -count=1 ./licences ./api
 	cd bench/rivals && $(GO) vet -tags bench ./... && "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
@@ -160,8 +160,8 @@ age: ## Look for leaks in three controllers, under AGE (18m) of churn with Kafka
 	$(GO) test -tags $(TAGS),interop,parts -count=1 -timeout 0 -v -run '^TestAge$$' ./interop -age=$(AGE)
 
 docs: ## Generate the reference pages, the man pages, docs/benchmarks.svg and the output in the pages.
-	$(GO) test -tags $(TAGS) ./cmd/... ./internal/config ./internal/apis -run TestDocs -update
-	$(GO) test -tags $(TAGS) ./internal/status -run TestReference -update
+	$(GO) test -tags $(TAGS) ./cmd/... ./internal/config ./internal/server/apis -run TestDocs -update
+	$(GO) test -tags $(TAGS) ./internal/server/monitor -run TestReference -update
 	$(GO) test -tags $(TAGS) -count=1 ./internal/testing/pages -update
 
 module: ## Change the path of the Go module to MODULE=host/owner/kstorage in all files.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/cluster"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"kstorage/bench/load"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 var baselinePath = flag.String("baseline", "", "compare with this other build of kstorage, and measure nothing else")

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 var (

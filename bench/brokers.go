@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
 )
 
 const (

@@ -21,9 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"kstorage/bench/load"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 const (

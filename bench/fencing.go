@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/cluster"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/bench/load"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
 )
 
 // measureLogging measures how much of the rate of CreateTopics a line for each topic costs.

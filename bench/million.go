@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"kstorage/features"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/cluster"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 const (

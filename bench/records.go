@@ -15,9 +15,9 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/config"
-	"kstorage/internal/metadata"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 // A cluster of a million records: 60 brokers, 50,000 topics with two configurations and 16 partitions of three replicas

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"kstorage/internal/storedlog"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/testing/cluster"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
-	"kstorage/internal/storedlog"
-	"kstorage/internal/wire"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/storedlog"
 )
 
 const (

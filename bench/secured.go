@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/bench/load"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 const (

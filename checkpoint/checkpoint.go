@@ -19,7 +19,7 @@ import (
 	"fmt"
 
 	"kstorage/features"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/metaprops"
 )
 

@@ -5,8 +5,8 @@ import (
 	"io"
 	"iter"
 
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/metaprops"
 )
 

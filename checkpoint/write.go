@@ -6,9 +6,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 // PortionRecords is the number of records that Kafka appends at once when it writes a snapshot. With the same number,

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/javatext"
+	"kstorage/internal/base/javatext"
 )
 
 // ParseLevel reads a level of the form name=level, in which level is a number. It does not check whether the feature

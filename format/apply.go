@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
-	"kstorage/internal/logdir"
-	"kstorage/internal/raft"
-	"kstorage/internal/scram"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/scram"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 
 	"github.com/google/uuid"

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )

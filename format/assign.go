@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/metaprops"
 
 	"github.com/google/uuid"

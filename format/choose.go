@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 

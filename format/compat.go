@@ -1,9 +1,9 @@
 package format
 
 import (
+	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/logdir"
+	"kstorage/internal/storage/logdir"
 )
 
 // The commands do not use the names in this file. Programs that import the package do.

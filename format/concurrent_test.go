@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/metaprops"
 )
 

@@ -3,7 +3,7 @@ package format
 import (
 	"fmt"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 	"kstorage/metaprops"
 )
 

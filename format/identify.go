@@ -8,10 +8,10 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
-	"kstorage/internal/raftlog"
-	"kstorage/internal/record"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/raftlog"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 // A static voter gets the given cluster id only if its log is known to have no other one.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
-	"kstorage/internal/logdir"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
 

@@ -12,14 +12,14 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/javatext"
-	"kstorage/internal/logdir"
-	"kstorage/internal/metadata"
-	"kstorage/internal/problem"
-	"kstorage/internal/scram"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/scram"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 

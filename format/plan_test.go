@@ -11,7 +11,7 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
 )

@@ -9,12 +9,12 @@ import (
 	"strconv"
 
 	"kstorage/features"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/metadata"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 

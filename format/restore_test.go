@@ -13,17 +13,17 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 // oldSnapshot is where the tests have a snapshot that Kafka 4.4.0 wrote.
 const oldSnapshot = "/old/__cluster_metadata-0/00000000000000000211-0000000002.checkpoint"
 
 func kafkasSnapshot() string {
-	content, err := os.ReadFile("../internal/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint")
+	content, err := os.ReadFile("../internal/kraft/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint")
 	if err != nil {
 		panic(err)
 	}

@@ -9,9 +9,9 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/disk"
-	"kstorage/internal/logdir"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
 

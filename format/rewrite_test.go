@@ -11,9 +11,9 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/disk"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/crashdisk"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/disk"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftlog"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/storage/raftlog"
 	"kstorage/metaprops"
 )
 

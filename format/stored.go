@@ -8,13 +8,13 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/disk"
-	"kstorage/internal/evidence"
-	"kstorage/internal/logdir"
-	"kstorage/internal/record"
-	"kstorage/internal/scram"
-	"kstorage/internal/snapshot"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/scram"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 

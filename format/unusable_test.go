@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 )
 
 // brokenDisk is a disk on which some calls fail, by the method's name and the path.

@@ -14,8 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/javatext"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/metaprops"
 )
 

@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/metaprops"
 )
 

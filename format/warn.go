@@ -8,8 +8,8 @@ import (
 	"syscall"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/logdir"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
 

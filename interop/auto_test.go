@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/interop/sweep"
 	"kstorage/metaprops"
 )

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/record"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/record"
 	harness "kstorage/internal/testing/cluster"
 )
 

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 	"kstorage/interop/kafkajars"
 )
 

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/wire"
 	harness "kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 	"kstorage/interop/sweep"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
 )
 
 // A Kafka broker forwards long requests. Each gets a response, and none is sent again until its client times out.

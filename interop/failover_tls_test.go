@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
 	harness "kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 var lightBrokerCount = flag.Int("light-brokers", 0, "brokers in TestFailoverWithMutualTLS")

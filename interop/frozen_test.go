@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/interop/sweep"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/record"
 )
 
 // TestUnfinishedMigration puts the states of a migration from ZooKeeper into a log. Kafka 4 ignores them, so it can be

@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/apis"
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
+	"kstorage/internal/server/apis"
 	harness "kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 // A token takes 10,000 s, so the time that the test takes does not show. A bucket holds 4 tokens at this rate.

@@ -13,11 +13,11 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftlog"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/raftlog"
 )
 
 // writer writes the metadata log of a node with raftlog, as a leader that is the only voter would.

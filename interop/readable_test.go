@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
 )
 
 // TestBrokerWritesWhatWeCommit: a Kafka broker goes on writing snapshots after requests that Kafka's controller

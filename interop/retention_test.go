@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/record"
 	harness "kstorage/internal/testing/cluster"
 	"kstorage/interop/sweep"
 )

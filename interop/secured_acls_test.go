@@ -10,12 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/oracle"
 )
 
 var recordAccess = flag.Bool("record-access", false,
-	"record a broker's responses to each user in internal/apis/testdata/access-broker.txt")
+	"record a broker's responses to each user in internal/server/apis/testdata/access-broker.txt")
 
 // TestACLsAtBrokers sends requests to a Kafka broker as users with different ACLs.
 func TestACLsAtBrokers(t *testing.T) {
@@ -110,8 +110,9 @@ func TestACLsAtBrokers(t *testing.T) {
 		m.Questions = append(m.Questions, question)
 	}
 	if *recordAccess {
-		err := m.Write("../internal/apis/testdata/access-broker.txt", "The responses of a Kafka 4.4.0 broker to each user. "+
-			"TestACLsAtBrokers in interop makes this file, with -record-access.")
+		err := m.Write("../internal/server/apis/testdata/access-broker.txt",
+			"The responses of a Kafka 4.4.0 broker to each user. "+
+				"TestACLsAtBrokers in interop makes this file, with -record-access.")
 		if err != nil {
 			t.Fatal(err)
 		}

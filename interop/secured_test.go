@@ -21,9 +21,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/oracle"
-	"kstorage/internal/wire"
 )
 
 // certificates runs examples/secured/certificates.sh in dir.

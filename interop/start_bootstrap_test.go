@@ -18,12 +18,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/oracle"
-	"kstorage/internal/wire"
 )
 
-var recordBroker = flag.Bool("record-broker", false, "record a broker's responses in internal/apis/testdata/broker.gz")
+var recordBroker = flag.Bool("record-broker", false,
+	"record a broker's responses in internal/server/apis/testdata/broker.gz")
 
 // TestMetadataOfBrokers asks a Kafka broker and a kstorage broker, which has no topics, where the topics of
 // their cluster are. Both say the same. Other brokers are fenced, have lost a disk, or lack the listener.
@@ -93,7 +94,7 @@ func TestMetadataOfBrokers(t *testing.T) {
 	}
 	if *recordBroker {
 		steps = append([]oracle.Step{{Key: -1, Records: committed(t, kafka)}}, steps...)
-		if err := oracle.WriteSteps("../internal/apis/testdata/broker.gz", steps); err != nil {
+		if err := oracle.WriteSteps("../internal/server/apis/testdata/broker.gz", steps); err != nil {
 			t.Fatal(err)
 		}
 	}

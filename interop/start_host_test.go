@@ -16,8 +16,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/wire"
 	harness "kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 // engine is the program that runs a node: kstorage or Kafka.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/raft"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/raft"
 	"kstorage/interop/sweep"
 	"kstorage/metaprops"
 )

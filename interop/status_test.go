@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 // TestUnreachableKafkaVoters restarts both followers of a static Kafka quorum on ports that they do not advertise. They

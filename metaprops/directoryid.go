@@ -3,7 +3,7 @@ package metaprops
 import (
 	"github.com/google/uuid"
 
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/base/kafkaid"
 )
 
 // DirectoryID is the id of a log directory (KIP-858). The zero value stands for no id.

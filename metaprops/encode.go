@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/javatext"
 )
 
 // Encode returns the content of the file as Kafka writes it. The date goes into the comment at the top, in its own

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/textfile"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/textfile"
 )
 
 // State is the state of a log directory.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 )
 
 // ErrNotFormatted reports that no log directory of a node has a readable meta.properties.

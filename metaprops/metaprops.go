@@ -32,10 +32,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/javatext"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/textfile"
 )
 
 // FileName is the name of the file.

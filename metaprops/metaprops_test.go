@@ -14,8 +14,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/javatext"
 )
 
 // records reads a file that testdata/Record.java wrote.

@@ -19,12 +19,13 @@ jobs:
           - name: simulation
             run: |
               go test -timeout 0 ./internal/testing/sim -run '^TestSim$' -first="$SEED" -duration=1h
-              go test -timeout 1h ./internal/raft -run '^TestRandom$' -seed="$SEED" -seeds=2000
-              go test -timeout 1h ./internal/autoformat/rendezvous -run '^TestSimulation$' -seed="$SEED" -seeds=100000
+              go test -timeout 1h ./internal/kraft/raft -run '^TestRandom$' -seed="$SEED" -seeds=2000
+              go test -timeout 1h ./internal/tools/autoformat/rendezvous -run '^TestSimulation$' \
+                -seed="$SEED" -seeds=100000
           - name: guards
             run: go test -timeout 3h ./internal/testing/guards -run '^TestSearch$' -seed="$SEED" -cases=200000
           - name: pairs of failures
-            run: go test -timeout 3h ./internal/controller -run '^TestPairsOfFailures$' -pair-stride=1
+            run: go test -timeout 3h ./internal/kraft/controller -run '^TestPairsOfFailures$' -pair-stride=1
           - name: bootstrap with kills
             run: go test -tags "$TAGS" -timeout 1h ./cmd/kstorage -run '^TestAutoSurvivesKills$' -auto-rounds=200
           - name: fuzz
@@ -45,7 +46,7 @@ jobs:
               sudo --preserve-env env PATH="$PATH" INTEROP_ALL=1 \
                 go run ./interop/runtests -tags "$TAGS" -timeout 5h -parallel 3 ./interop/drill -seed="$SEED" -seeds=84
           - name: secured quorums
-            run: INTEROP_ALL=1 go test -timeout 1h ./internal/node -run '^TestSecuredQuorums$'
+            run: INTEROP_ALL=1 go test -timeout 1h ./internal/server/node -run '^TestSecuredQuorums$'
           - name: syntax of the examples and workflows
             run: |
               conda create -y -p "$RUNNER_TEMP/parts" --override-channels -c conda-forge docker-compose actionlint

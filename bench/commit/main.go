@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"kstorage/bench/load"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/node"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/server/node"
 )
 
 func main() {

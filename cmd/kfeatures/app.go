@@ -7,9 +7,9 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/features"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/client"
 )
 
 const program = "kfeatures"

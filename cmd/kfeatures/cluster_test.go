@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/cli"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/wire"
 )
 
 // quorum is three controllers, one of them active. group.version is at level 1 until an update.

@@ -10,7 +10,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
+	"kstorage/internal/tools/client"
 )
 
 // describeOptions are the options of describe.

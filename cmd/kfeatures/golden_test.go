@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/wire"
 )
 
 const (

@@ -19,10 +19,10 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/dump"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/wire"
+	"kstorage/internal/tools/dump"
 )
 
 // TestKill upgrades fifty quorums of three to the metadata.version that commits the cluster id (KIP-1262). It kills the

@@ -6,7 +6,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/cli"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/health"
 )
 
 // levels returns the levels that the options ask for: those of --release-version, or else of --metadata and --feature.

@@ -11,8 +11,8 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // planOptions are the options of plan.

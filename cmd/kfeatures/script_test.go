@@ -12,9 +12,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/dump"
 	"kstorage/internal/testing/manual"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/tools/dump"
 )
 
 var update = flag.Bool("update", false, "rewrite the texts that scripts compare with, and docs/cli-kfeatures.md")

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"kstorage/features"
-	"kstorage/internal/client"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/tools/client"
 )
 
 // update is the action of upgrade, downgrade and disable.

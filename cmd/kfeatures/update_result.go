@@ -6,7 +6,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
+	"kstorage/internal/tools/client"
 )
 
 // outcomeLine is the result of a command for one feature. Scripts know the beginning of the line from Kafka's tool.

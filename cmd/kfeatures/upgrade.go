@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"kstorage/features"
-	"kstorage/internal/client"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 const kafkaCannotJoin = "Apache Kafka cannot join a cluster at metadata.version 4.4-KIP1262; " +

@@ -8,10 +8,10 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
-	"kstorage/internal/backup"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/backup"
 )
 
 // standardStream, as the name of a backup, is stdin or stdout.

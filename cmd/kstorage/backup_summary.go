@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"kstorage/internal/errorcode"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/storage/storedlog"
 )
 
 // backupSummary is what backup and check report about a file.

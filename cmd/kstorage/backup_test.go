@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/client"
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/tools/client"
 )
 
 // The leader is killed after the first chunk of its snapshot. The last quota is in the log only.

@@ -9,7 +9,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/installed"
+	"kstorage/internal/tools/installed"
 )
 
 // bootstrapOptions describe a new cluster and its servers, for format and start. start has only the first two.

@@ -5,10 +5,10 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/problem"
-	"kstorage/internal/recovery"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/recovery"
 )
 
 func (s *session) checkCommand() *urfave.Command {

@@ -3,9 +3,9 @@ package main
 import (
 	"os"
 
-	"kstorage/internal/backup"
-	"kstorage/internal/disk"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/backup"
 )
 
 func isBackup(path string) bool { return path == standardStream || storedlog.IsBackup(path) }

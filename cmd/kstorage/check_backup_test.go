@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 // uncheckedSnapshot returns a snapshot with values that a snapshot.Writer might refuse.
@@ -44,7 +44,7 @@ func TestCheckAcceptsWhatRestoreAccepts(t *testing.T) {
 		}
 		return uncheckedSnapshot(t, 1, values...)
 	}
-	kafkas, err := os.ReadFile("../../internal/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint")
+	kafkas, err := os.ReadFile(kafkaSnapshot)
 	must(t, err)
 	corrupt, newer := slices.Clone(kafkas), level(33)
 	corrupt[len(corrupt)/2] ^= 1

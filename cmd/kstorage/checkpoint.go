@@ -4,8 +4,8 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/cli"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/storage/storedlog"
 )
 
 // oldBootstrap is a bootstrap.checkpoint in a JSON document.

@@ -6,7 +6,7 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
+	"kstorage/internal/tools/client"
 )
 
 // clusterOptions name a running cluster, by its addresses or by the configuration of one of its nodes.

@@ -3,10 +3,10 @@ package main
 import (
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/container"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/container"
 )
 
 // configOptions say where the configuration of a node comes from.

@@ -11,10 +11,10 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
-	"kstorage/internal/dump"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/dump"
 )
 
 // dumpOptions are the options of dump.

@@ -10,11 +10,11 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
-	"kstorage/internal/logdir"
-	"kstorage/internal/problem"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
 

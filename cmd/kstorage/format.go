@@ -12,7 +12,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/installed"
+	"kstorage/internal/tools/installed"
 )
 
 // formatOptions are the options of format.

@@ -4,7 +4,7 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/cli"
-	"kstorage/internal/logdir"
+	"kstorage/internal/storage/logdir"
 )
 
 // advice is what a person reads about a broken rule of format, besides the reason.

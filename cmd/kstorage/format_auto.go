@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"kstorage/format"
-	"kstorage/internal/autoformat"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
-	"kstorage/internal/installed"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/autoformat"
+	"kstorage/internal/tools/installed"
 )
 
 // imageClusterID is the variable from which Kafka's container image takes the cluster id.

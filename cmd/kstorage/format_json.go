@@ -3,9 +3,9 @@ package main
 import (
 	"kstorage/features"
 	"kstorage/format"
-	"kstorage/internal/autoformat"
 	"kstorage/internal/cli"
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/tools/autoformat"
 )
 
 // formatDocument is the JSON document of format.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"kstorage/format"
-	"kstorage/internal/autoformat"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/autoformat"
 )
 
 // parseTimeout returns how long format waits for the controllers.

@@ -8,8 +8,8 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/format"
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 )
 
 // printFormatted prints the result of a plan, after the notes.

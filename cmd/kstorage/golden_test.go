@@ -17,9 +17,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/nodetest"
 )
 

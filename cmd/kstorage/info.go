@@ -8,12 +8,12 @@ import (
 	"github.com/google/uuid"
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/logdir"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/client"
 )
 
 // quorumOptions are the options of all actions of quorum.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/tools/client"
 )
 
 // changedController is the JSON document of add-controller and remove-controller.

@@ -3,11 +3,11 @@ package main
 import (
 	"context"
 
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/health"
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // replica is a node of the quorum in JSON.

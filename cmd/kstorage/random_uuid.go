@@ -3,8 +3,8 @@ package main
 import (
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/cli"
-	"kstorage/internal/kafkaid"
 )
 
 func (s *session) randomUUIDCommand() *urfave.Command {

@@ -12,9 +12,9 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/recovery"
-	"kstorage/internal/storedlog"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/recovery"
 )
 
 // recoverOptions are the options of recover.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/recovery"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/recovery"
 )
 
 // TestPlanNamesOldControllers: they are in the order of their ids, as numbers.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/problem"
-	"kstorage/internal/recovery"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/tools/recovery"
 )
 
 // recoverText is the result of recover. piped is set if a copy has come from stdin.

@@ -20,6 +20,9 @@ import (
 	"kstorage/internal/testing/nodetest"
 )
 
+// kafkaSnapshot is a snapshot that Kafka 4.4 has written.
+const kafkaSnapshot = "../../internal/kraft/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint"
+
 var update = flag.Bool("update", false, "rewrite the texts that scripts compare with, and docs/cli.md")
 
 // TestScript runs the scenarios in testdata/script, which are the specification of the command. Beside the
@@ -44,9 +47,9 @@ func TestScript(t *testing.T) {
 		"refuses":   refuses,
 		"lock":      lock,
 	}
-	snapshot, err := filepath.Abs("../../internal/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint")
+	snapshot, err := filepath.Abs(kafkaSnapshot)
 	must(t, err)
-	unversioned, err := filepath.Abs("../../internal/node/testdata/kafka-3.2")
+	unversioned, err := filepath.Abs("../../internal/server/node/testdata/kafka-3.2")
 	must(t, err)
 	nodetest.Run(t, self, "../../testdata/script", *update, commands, func(e *testscript.Env) {
 		e.Setenv("TZ", "UTC")

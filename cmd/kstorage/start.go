@@ -10,10 +10,10 @@ import (
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/disk"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/node"
+	"kstorage/internal/server/node"
 )
 
 // startOptions are the options of start.

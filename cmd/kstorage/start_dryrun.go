@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"kstorage/internal/autoformat"
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/node"
+	"kstorage/internal/server/node"
+	"kstorage/internal/tools/autoformat"
 )
 
 // dryRunResult is the JSON document of start --dry-run. Obstacles are errors.

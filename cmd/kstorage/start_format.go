@@ -7,13 +7,13 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"kstorage/internal/autoformat"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
-	"kstorage/internal/installed"
-	"kstorage/internal/node"
-	"kstorage/internal/problem"
-	"kstorage/internal/raft"
-	"kstorage/internal/status"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/server/monitor"
+	"kstorage/internal/server/node"
+	"kstorage/internal/tools/autoformat"
+	"kstorage/internal/tools/installed"
 )
 
 // ownKafka returns the Kafka distribution that contains this program, or nil. The node runs no Kafka server, so other
@@ -80,7 +80,7 @@ func (s *session) startAuto(
 	var waits atomic.Value
 	waits.Store("the other controllers")
 	if page != nil {
-		server := status.NewServer(s.waitingState(conf, &waits), access, log)
+		server := monitor.NewServer(s.waitingState(conf, &waits), access, log)
 		go server.Serve(page) // the node binds the address again, and reports a failure
 		defer page.Close()
 		defer server.Close()
@@ -109,17 +109,17 @@ func (s *session) startAuto(
 
 // waitingState returns the state that the status server shows until the node is formatted. waits has the reason to
 // wait, as a string.
-func (s *session) waitingState(conf *config.Config, waits *atomic.Value) func(context.Context, bool) *status.State {
+func (s *session) waitingState(conf *config.Config, waits *atomic.Value) func(context.Context, bool) *monitor.State {
 	started := s.Now()
-	return func(context.Context, bool) *status.State {
-		return &status.State{
+	return func(context.Context, bool) *monitor.State {
+		return &monitor.State{
 			Now:        s.Now(),
 			Started:    started,
 			Version:    version,
 			NodeID:     raft.NodeID(conf.NodeID),
 			Roles:      strings.Join(conf.List("process.roles"), ","),
 			Waits:      waits.Load().(string),
-			Operations: &status.Operations{},
+			Operations: &monitor.Operations{},
 		}
 	}
 }

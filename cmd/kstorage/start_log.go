@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"strings"
 
-	"kstorage/internal/apis"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/node"
-	"kstorage/internal/problem"
+	"kstorage/internal/server/apis"
+	"kstorage/internal/server/node"
 )
 
 func parseLogLevel(option cli.Text) (*slog.LevelVar, error) {

@@ -5,11 +5,11 @@ import (
 	"net"
 	"syscall"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
-	"kstorage/internal/status"
-	"kstorage/internal/textfile"
+	"kstorage/internal/server/monitor"
 )
 
 // metricsOptions are the options of start for the status server.
@@ -19,7 +19,7 @@ type metricsOptions struct {
 }
 
 // statusPage returns the listener of the status server and its access rules. Both are nil without --metrics-listen.
-func (o *metricsOptions) statusPage() (net.Listener, *status.Access, error) {
+func (o *metricsOptions) statusPage() (net.Listener, *monitor.Access, error) {
 	address := o.metricsListen.Value
 	access, err := o.statusAccess()
 	if err != nil || address == "" {
@@ -48,7 +48,7 @@ func (o *metricsOptions) addressError(err error) error {
 }
 
 // statusAccess checks the options for metrics without binding the address. It returns nil without --metrics-config.
-func (o *metricsOptions) statusAccess() (*status.Access, error) {
+func (o *metricsOptions) statusAccess() (*monitor.Access, error) {
 	listen := o.metricsListen.Value
 	file := o.metricsConfig.Value
 	address, err := net.ResolveTCPAddr("tcp", listen)
@@ -72,5 +72,5 @@ func (o *metricsOptions) statusAccess() (*status.Access, error) {
 			Fix:   "pass a properties file that this user can read",
 		}
 	}
-	return status.ParseAccess(file, string(text), address)
+	return monitor.ParseAccess(file, string(text), address)
 }

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
 )
 
 // openRequestLog opens the request log, and again on each SIGHUP until ctx ends. It returns nil without a path.

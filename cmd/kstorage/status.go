@@ -8,9 +8,9 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/election"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/election"
+	"kstorage/internal/tools/health"
 )
 
 // statusOptions are the options of status.

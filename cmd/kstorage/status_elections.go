@@ -6,11 +6,11 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/election"
-	"kstorage/internal/metadata"
-	"kstorage/internal/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/election"
 )
 
 // electionsResult is the part of status that --plan-elections adds.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"kstorage/features"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/health"
 )
 
 // healthText is the result of status without --can-stop.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"kstorage/internal/recovery"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/recovery"
 )
 
 // surveyText is the table that check and recover print. It has a row for each copy, and for each other node that has

@@ -8,8 +8,8 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
-	"kstorage/internal/client"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // unregisterOptions are the options of unregister.

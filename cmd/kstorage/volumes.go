@@ -5,7 +5,7 @@ import (
 
 	"kstorage/internal/cli"
 	"kstorage/internal/config"
-	"kstorage/internal/container"
+	"kstorage/internal/tools/container"
 )
 
 // checkVolumes reports a node that would start empty beside an existing volume.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // featuresGrammar has options before the command, like kafka-features.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // storageGrammar has the options of kafka-storage and some additional ones.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"kstorage/internal/client"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/problem"
+	"kstorage/internal/tools/client"
 )
 
 // Names of the two options that have the addresses of a cluster. They exclude each other.

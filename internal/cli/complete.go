@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"kstorage/features"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 var shells = []string{"bash", "zsh", "fish"}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // Variable returns the environment variable that can set an option of a command, "" if there is none.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
-	"kstorage/internal/textfile"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 )
 
 // maxFileLines limits the lines of all argument files together, because one file can include another many times.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // helpGrammar has a command with an option of each kind.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // Warn reports something that is not an error. It prints text to stderr at once; a JSON document includes it.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // brokenWriter fails on each write.

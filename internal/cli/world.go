@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"kstorage/internal/config"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 // Main is the main function of a program: it ends the process with the exit code of run.

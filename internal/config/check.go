@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"kstorage/internal/javatext"
+	"kstorage/internal/base/javatext"
 )
 
 // interpret fills the fields of Config and checks the settings against each other, as kafka.server.KafkaConfig does. It

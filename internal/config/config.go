@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode"
 
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/javatext"
-	"kstorage/internal/problem"
 )
 
 // Config is a configuration that Kafka 4.4.0 accepts, unless its Input is lenient. Its fields are derived from the

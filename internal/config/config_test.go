@@ -11,8 +11,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"kstorage/internal/javatext"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/problem"
 )
 
 // base is a combined node; tests append to it.

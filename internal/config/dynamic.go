@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"kstorage/internal/javatext"
+	"kstorage/internal/base/javatext"
 )
 
 // Node is the configuration of a running node (KIP-226). In order of precedence: the dynamic configuration of this

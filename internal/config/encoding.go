@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
-	"kstorage/internal/textfile"
 )
 
 // Parse returns the configuration of a node. Config providers look up environment variables with env (os.LookupEnv).

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // endpoints reads the listeners and checks them against the roles.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
-	"kstorage/internal/textfile"
 )
 
 // Input has the settings of a node. Variables override the file, and overrides take precedence over both.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/javatext"
+	"kstorage/internal/base/javatext"
 )
 
 // A lenient Input is the file of a Kafka server whose release is not certain. The ranges of settings differ between the

@@ -125,7 +125,9 @@ func TestLenientFailsOnlyTheListenerThatNeedsAnUnreadableSecret(t *testing.T) {
 // would get the default in place of an invalid value.
 func TestNeededSettingsAreComplete(t *testing.T) {
 	l := newLoader(Input{Lenient: true}, nil)
-	for _, dir := range []string{"../autoformat", "../recovery", "../container", "../listener", "../../format"} {
+	for _, dir := range []string{
+		"../tools/autoformat", "../tools/recovery", "../tools/container", "../tools/listener", "../../format",
+	} {
 		files, _ := filepath.Glob(dir + "/*.go")
 		if len(files) == 0 {
 			t.Fatalf("%s has no code", dir)

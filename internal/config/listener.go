@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"kstorage/internal/javatext"
+	"kstorage/internal/base/javatext"
 )
 
 const plaintext = "PLAINTEXT"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"unicode/utf16"
 
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/textfile"
 )
 
 // Merge returns a server.properties with the settings of the file, the variables and the overrides. c is what Parse

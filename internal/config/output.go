@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 )
 
 // Output is the file of format --write-config, from which Kafka starts. It gets the result of Merge.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/disk"
-	"kstorage/internal/textfile"
 )
 
 // provider returns the text that ${NAME:KEY} or ${NAME:PATH:KEY} stands for, and its source. If ok is false, there is

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"kstorage/internal/javatext"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/problem"
 )
 
 // Address is an entry of controller.quorum.bootstrap.servers.

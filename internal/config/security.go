@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"kstorage/internal/javatext"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/problem"
 )
 
 // Security returns a security.Lookup for the TLS and SASL settings of a listener. Its keys have no listener prefix, but

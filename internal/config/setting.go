@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode"
 
-	"kstorage/internal/javatext"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/problem"
 )
 
 // setting is a row of the table in settings.go.

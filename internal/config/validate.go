@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/javatext"
+	"kstorage/internal/base/javatext"
 )
 
 // InvalidError is Kafka's message for an invalid configuration, which clients print.

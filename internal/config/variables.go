@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
-	"kstorage/internal/textfile"
 )
 
 const (

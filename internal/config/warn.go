@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/problem"
 )
 
 // intendedSetting returns the setting of which key is a misspelling, or "". Keys that Kafka does not define are

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // kafkaPackage has Kafka's own classes for SASL.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // Client is the TLS and SASL configuration of outgoing connections. nil is PLAINTEXT. It is safe for concurrent use.

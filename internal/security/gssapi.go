@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/security/kerberos"
 )
 

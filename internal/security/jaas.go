@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // loginModule is the single entry of sasl.jaas.config, or one of a JAAS file:

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
-	"kstorage/internal/textfile"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 )
 
 const javaToolOptions = "JAVA_TOOL_OPTIONS"

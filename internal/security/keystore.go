@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 var errKeyPassword = errors.New("the password of its key is missing or wrong")

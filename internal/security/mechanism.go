@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/problem"
 )
 
 // Mechanism returns the SASL mechanism with its credentials, nil without SASL.

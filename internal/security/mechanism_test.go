@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/testing/tokenserver"
 )
 

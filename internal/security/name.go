@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"kstorage/internal/javatext"
+	"kstorage/internal/base/javatext"
 )
 
 // keywords are the types of attributes that Java writes as words. It writes others, such as those of e-mail addresses,

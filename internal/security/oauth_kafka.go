@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/security/oauth"
-	"kstorage/internal/textfile"
 )
 
 const (

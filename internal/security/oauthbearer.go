@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/security/oauth"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // Stores are the key store and the trust store of a listener, or of outgoing connections. Each is reloaded when its

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/language"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // rules are those of ssl.principal.mapping.rules, which turn the name of a certificate into that of a principal:

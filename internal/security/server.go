@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // Server is the TLS and SASL configuration of a listener. nil is PLAINTEXT, where every client is Anonymous. It is safe

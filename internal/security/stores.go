@@ -12,8 +12,8 @@ import (
 	"strings"
 	"sync"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 )
 
 // maxStoreBytes is far more than any store needs.

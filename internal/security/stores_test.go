@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config/javaprops"
-	"kstorage/internal/problem"
 )
 
 func read(t testing.TB, name string) []byte {

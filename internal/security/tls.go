@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // settings are the TLS settings of a Server or a Client.

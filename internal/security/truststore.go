@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 )
 
 // trustStore returns the trusted certificates, nil if no trust store is set.

@@ -3,7 +3,7 @@ package security
 import (
 	"errors"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 )
 
 // warnings are about settings that Kafka accepts, but that do not have their full effect.

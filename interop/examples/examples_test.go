@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
 
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/testing/cluster"
 	"kstorage/interop/examples/recipes"
 )

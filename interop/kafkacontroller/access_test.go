@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/oracle"
 )
 
@@ -107,7 +107,7 @@ func TestAccess(t *testing.T) {
 		m.Questions = append(m.Questions, question)
 	}
 	if *recordFlag {
-		err := m.Write("../../internal/apis/testdata/access-controller.txt", "The responses of a Kafka 4.4.0 "+
+		err := m.Write("../../internal/server/apis/testdata/access-controller.txt", "The responses of a Kafka 4.4.0 "+
 			"controller to each user. TestAccess in interop/kafkacontroller makes this file, with -record.")
 		if err != nil {
 			t.Fatal(err)

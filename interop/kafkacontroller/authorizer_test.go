@@ -15,7 +15,7 @@ import (
 )
 
 // TestAuthorizer asks StandardAuthorizer and ours the same questions. -record keeps Kafka's decisions in
-// internal/acl/testdata.
+// internal/server/acl/testdata.
 func TestAuthorizer(t *testing.T) {
 	_, jars, err := kafkajars.Get("../pom.xml")
 	if err != nil {
@@ -47,7 +47,7 @@ func TestAuthorizer(t *testing.T) {
 		results = results[1:]
 	}
 	if *recordFlag {
-		const file = "../../internal/acl/testdata/decisions.tsv"
+		const file = "../../internal/server/acl/testdata/decisions.tsv"
 		if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o666); err != nil {
 			t.Fatal(err)
 		}

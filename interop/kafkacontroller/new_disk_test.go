@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/testing/oracle"
 )
 

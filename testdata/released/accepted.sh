@@ -4,6 +4,7 @@
 # usage: accepted.sh CHECKOUT OUT
 set -euo pipefail
 checkout=$(realpath "$1")
+kafka_files=$(realpath "$(dirname "$0")/../../internal/kraft/metadata/testdata/kafka-4.4")
 PATH=$checkout/bin:$PATH
 mkdir -p "$2/accepted"
 cd "$2/accepted"
@@ -21,7 +22,7 @@ END
 kstorage format -c F -t UmVsZWFzZWQgY2x1c3Rlcg
 rm -rf replaced kept/__cluster_metadata-0
 mkdir kept/__cluster_metadata-0 kept/t1-0
-cp "$checkout"/internal/metadata/testdata/kafka-4.4/{*.log,*142-*.checkpoint} kept/__cluster_metadata-0/
+cp "$kafka_files"/{*.log,*142-*.checkpoint} kept/__cluster_metadata-0/
 touch kept/t1-0/00000000000000000000.log
 
 kstorage format -c F --auto --kafka-version 4.4 --accept-lost-replicas

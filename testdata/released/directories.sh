@@ -4,6 +4,7 @@
 # usage: directories.sh CHECKOUT OUT
 set -euo pipefail
 checkout=$(realpath "$1")
+kafka_files=$(realpath "$(dirname "$0")/../../internal/kraft/metadata/testdata/kafka-4.4")
 out=$(realpath -m "$2")
 PATH=$checkout/bin:$PATH
 host=127.255.255.1 # no test listens there
@@ -30,7 +31,7 @@ start() {
 stop() { kill $! && wait $!; }
 upgrade() { kfeatures --bootstrap-controller $host:19093 upgrade --feature "metadata.version=$level"; }
 restore() {
-  kstorage format -c F -s -t $id --restore "$checkout"/internal/metadata/testdata/kafka-4.4/*211-*.checkpoint
+  kstorage format -c F -s -t $id --restore "$kafka_files"/*211-*.checkpoint
 }
 
 # snapshot runs the node until it has written snapshots, and keeps the newest one.

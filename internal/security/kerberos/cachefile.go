@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/security/issuer"
-	"kstorage/internal/textfile"
 )
 
 // readCache returns the TGT in a ticket cache. If user has a name, the TGT must be this principal's.

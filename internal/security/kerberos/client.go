@@ -16,7 +16,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/security/issuer"
 )
 

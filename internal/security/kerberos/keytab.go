@@ -9,10 +9,10 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/security/issuer"
-	"kstorage/internal/textfile"
 )
 
 // keys are the usable keys that a keytab has for a principal.

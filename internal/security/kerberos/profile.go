@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/textfile"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/textfile"
 )
 
 // profile is a krb5.conf, one of its sections, or a block:

@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/textfile"
 	"kstorage/internal/security/issuer"
-	"kstorage/internal/textfile"
 )
 
 // Source returns a token. It is safe for concurrent use.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/testing/cluster"
 )
 

@@ -17,10 +17,10 @@ import (
 
 	"kstorage/format"
 	"kstorage/internal/config"
-	"kstorage/internal/node"
-	"kstorage/internal/raftrpc"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/server/node"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 // authorizer has the settings for ACLs. Clients without authentication may do everything.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 )
 
 // machine is the clock, network and disk of nodes that run in a synctest bubble. It counts their descriptors itself,

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/metadata"
+	"kstorage/internal/kraft/metadata"
 )
 
 const (

@@ -19,12 +19,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/wire"
 )
 
 // Bounds for a node under attack. Other nodes stay far below them.

@@ -21,7 +21,7 @@ import (
 // buildFaulty builds the program with the main function of testdata/faulty, and without the minimum retention: hardly a
 // node of a test runs for five minutes, so none would cut its log.
 func buildFaulty(dir string) (string, error) {
-	const settings, defaults = "../../node/settings.go", "c := raft.DefaultConfig()"
+	const settings, defaults = "../../server/node/settings.go", "c := raft.DefaultConfig()"
 	source, err := os.ReadFile(settings)
 	if err != nil {
 		return "", err

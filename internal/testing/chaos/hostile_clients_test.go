@@ -26,12 +26,12 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 // attack is what an attacker does to a controller. An attacker is a client without ACLs. It knows the addresses of the

@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/base/kafkaid"
 )
 
 // dumped is a line from kstorage dump --json.

@@ -13,9 +13,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 // load has clients that register and unregister brokers, several clients for each broker, and the history of their

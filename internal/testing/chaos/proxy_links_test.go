@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/wire"
 )
 
 // echo is a server that sends each frame back, and reports the client ids of the frames.

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 // A link connects one node to another: it carries requests to the other node, and the responses to them. Its zero value

@@ -18,10 +18,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	clients "kstorage/internal/client"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
-	"kstorage/internal/wire"
+	clients "kstorage/internal/tools/client"
 )
 
 // testbed has controllers, the last of which is also a broker, and brokers.

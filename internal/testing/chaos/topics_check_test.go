@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"kstorage/internal/kafkaid"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/testing/cluster"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/errorcode"
+	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/testing/cluster"
 )
 

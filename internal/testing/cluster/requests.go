@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/errorcode"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
 )
 
 // pollNodes calls try with a client of each address in turn, until it returns nil.

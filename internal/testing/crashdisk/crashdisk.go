@@ -58,7 +58,7 @@ import (
 	"strings"
 	"syscall"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 )
 
 // ErrCrashed is returned by every call after a crash.

@@ -13,7 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"kstorage/internal/disk"
+	"kstorage/internal/base/disk"
 )
 
 const seeds = 200 // number of seeds for Restart, including Lost and Kept

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/election"
+	"kstorage/internal/tools/election"
 )
 
 // This file has the operator's use of --accept-lost-replicas. The option excuses a loss only where the message has said

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/format"
-	"kstorage/internal/autoformat"
-	"kstorage/internal/metadata"
-	"kstorage/internal/problem"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/autoformat"
 )
 
 const (

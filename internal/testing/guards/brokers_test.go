@@ -7,8 +7,8 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/config"
-	"kstorage/internal/metadata"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
 )
 
 // handle lets the active controller decide a request.

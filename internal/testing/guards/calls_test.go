@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
 )
 
 const (

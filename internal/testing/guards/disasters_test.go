@@ -3,7 +3,7 @@ package guards
 import (
 	"slices"
 
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/raft"
 )
 
 // askRecover lets the operator of one controller lose sight of the others, and run recover there.

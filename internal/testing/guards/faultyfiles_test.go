@@ -9,9 +9,9 @@ import (
 	"strings"
 	"syscall"
 
-	"kstorage/internal/disk"
-	"kstorage/internal/raftlog"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/raftlog"
 )
 
 // fileFault is a fault in the files of a metadata directory.

@@ -13,14 +13,14 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/config"
-	"kstorage/internal/disk"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/logdir"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftlog"
-	"kstorage/internal/snapshot"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/raftlog"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 

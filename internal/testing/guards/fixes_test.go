@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/client"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // fix is a way out that a command may print, and what the operator then does.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 )
 
 // batch is a batch of the metadata log. All logs that have it share the pointer.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/metadata"
+	"kstorage/internal/kraft/metadata"
 )
 
 // This file has the responses of a Kafka broker about its partitions.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 // network has what lies between the shipping code and the nodes.

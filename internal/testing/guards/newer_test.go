@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"kstorage/features"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
 )
 
 // This file has a Kafka that is newer than kstorage. Only the bytes of its batches differ: the model's servers

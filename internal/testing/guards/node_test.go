@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"kstorage/internal/autoformat"
-	"kstorage/internal/client"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/autoformat"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // TestOutages has more outages than TestSearch, which reaches one only after other accidents.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/config"
-	"kstorage/internal/metadata"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
 )
 
 const minISRKey = "min.insync.replicas"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/client"
-	"kstorage/internal/election"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/election"
+	"kstorage/internal/tools/health"
 )
 
 // planRun is the operator at one status --partitions --plan-elections, which the steps may ask to run again.

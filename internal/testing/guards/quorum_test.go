@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"kstorage/features"
-	"kstorage/internal/controller"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
 )
 
 // checkQuorumMillis is how long a leader stays without the fetches of a majority.

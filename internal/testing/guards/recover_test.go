@@ -17,12 +17,12 @@ import (
 	"time"
 
 	"kstorage/checkpoint"
-	"kstorage/internal/autoformat"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/recovery"
-	"kstorage/internal/snapshot"
-	"kstorage/internal/storedlog"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/autoformat"
+	"kstorage/internal/tools/recovery"
 	"kstorage/metaprops"
 )
 

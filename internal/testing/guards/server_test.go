@@ -15,10 +15,10 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/config"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftrpc"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
 )
 
 // server is one listener of a running node.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"kstorage/internal/client"
-	"kstorage/internal/health"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"kstorage/internal/client"
-	"kstorage/internal/health"
-	"kstorage/internal/recovery"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/recovery"
 )
 
 // printedStep is a step that recover may print, and what the operator then does with the node that it names.

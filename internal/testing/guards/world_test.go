@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/recovery"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/recovery"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 // Fake is a listener with a test's responses, which it sends in the request's version. nil closes the connection.

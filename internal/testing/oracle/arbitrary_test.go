@@ -17,15 +17,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/apis"
 	"kstorage/internal/config"
-	"kstorage/internal/controller"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
-	"kstorage/internal/wire"
+	"kstorage/internal/server/apis"
 )
 
 // TestArbitraryRequests sends controllers and brokers any request that can be encoded. Each gets a response that can be

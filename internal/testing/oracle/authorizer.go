@@ -12,10 +12,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/acl"
-	"kstorage/internal/metadata"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
-	"kstorage/internal/wire"
+	"kstorage/internal/server/acl"
 )
 
 // AuthorizerLines generates rules, ACLs and queries for authorizers, in the form that interop/java/Authorize.java

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 )
 
 // process is a broker that runs. It exists before it is registered, and may go silent while the cluster counts on it.

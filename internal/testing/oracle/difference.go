@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/metadata"
-	"kstorage/internal/record"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
 )
 
 // Difference is an error: our controller's decision differs from Kafka's.

@@ -4,7 +4,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
 )
 
 // frontKinds are requests that are refused before a controller decides, at least in part.

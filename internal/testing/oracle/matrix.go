@@ -15,11 +15,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/apis"
 	"kstorage/internal/config"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/server/apis"
 )
 
 // Matrix has the responses of a Kafka node to the same requests of different users. In its file, the first word of a

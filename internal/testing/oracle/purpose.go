@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/controller"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
 )
 
 // intended has the intended differences that concern a whole request. Each states our exact response and records, so

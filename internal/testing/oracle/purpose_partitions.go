@@ -12,8 +12,8 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/config"
-	"kstorage/internal/metadata"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
 )
 
 // intendedInPartition has the intended differences in the change of one partition. Each returns the state that we must

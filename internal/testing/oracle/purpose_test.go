@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/errorcode"
-	"kstorage/internal/metadata"
-	"kstorage/internal/record"
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
 )
 
 // TestReassignmentExcuseIsExact: the move from 1 to 2 and 3 is replaced by one to 2 and 4.

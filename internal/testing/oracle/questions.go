@@ -7,8 +7,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/apis"
-	"kstorage/internal/wire"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/server/apis"
 )
 
 // Anonymous is the user of a client that has not authenticated.

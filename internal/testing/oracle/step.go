@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/raft"
 )
 
 // Cluster is what a controller begins with.

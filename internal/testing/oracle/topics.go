@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/metadata"
+	"kstorage/internal/kraft/metadata"
 )
 
 var topicKinds = []kind{

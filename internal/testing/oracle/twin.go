@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/apis"
 	"kstorage/internal/config"
-	"kstorage/internal/controller"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/server/apis"
 	"kstorage/internal/testing/oracle/javarandom"
 )
 

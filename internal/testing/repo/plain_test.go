@@ -13,11 +13,11 @@ import (
 // plainDirs are the directories, with all below them, in which one line does one thing.
 var plainDirs = []string{
 	"cmd/",
-	"internal/autoformat/",
+	"internal/tools/autoformat/",
 	"internal/cli/",
-	"internal/client/",
-	"internal/health/",
-	"internal/recovery/",
+	"internal/tools/client/",
+	"internal/tools/health/",
+	"internal/tools/recovery/",
 }
 
 // habit is a dense way to write Go. Its text says what is wrong, and what to do.
@@ -156,11 +156,11 @@ func TestFindDenseLines(t *testing.T) {
 
 func TestMustBePlain(t *testing.T) {
 	for path, want := range map[string]bool{
-		"cmd/kstorage/main.go":                   true,
-		"internal/health/stop_test.go":           true,
-		"internal/autoformat/rendezvous/doc.go":  true,
-		"internal/client/testdata/client.config": false,
-		"internal/raft/core.go":                  false,
+		"cmd/kstorage/main.go":                         true,
+		"internal/tools/health/stop_test.go":           true,
+		"internal/tools/autoformat/rendezvous/doc.go":  true,
+		"internal/tools/client/testdata/client.config": false,
+		"internal/kraft/raft/core.go":                  false,
 	} {
 		if got := mustBePlain(path); got != want {
 			t.Errorf("%s: %v, want %v", path, got, want)

@@ -26,7 +26,7 @@ type probe struct {
 
 const (
 	logDir   = "d1/__cluster_metadata-0/"
-	snapshot = "internal/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint"
+	snapshot = "internal/kraft/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint"
 )
 
 func probeNames(t *testing.T, bin string) map[string]bool {

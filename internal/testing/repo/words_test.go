@@ -210,8 +210,8 @@ func TestFindBanned(t *testing.T) {
 
 func TestIsOurText(t *testing.T) {
 	for path, want := range map[string]bool{
-		"internal/raft/core.go": true, "docs/design.md": true, "examples/compose.yaml": true, ".ci/run": true,
-		"testdata/script/a.txtar": true, "internal/raft/testdata/a.txtar": true, "testdata/golden/DIFFERENCES.md": true,
+		"internal/kraft/raft/core.go": true, "docs/design.md": true, "examples/compose.yaml": true, ".ci/run": true,
+		"testdata/script/a.txtar": true, "internal/kraft/raft/testdata/a.txtar": true, "testdata/golden/DIFFERENCES.md": true,
 		"LICENSE": false, "testdata/golden/storage/a.txtar": false, "testdata/released/0.1.0/names.txt": false,
 	} {
 		if got := isOurText(path); got != want {

@@ -5,7 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/metadata"
+	"kstorage/internal/kraft/metadata"
 )
 
 // Kafka's defaults, shortened to fit a run.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 )
 
 // checker sees everything that happens in the cluster and compares it with Raft's guarantees. It knows what the log of

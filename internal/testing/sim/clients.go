@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/metadata"
+	"kstorage/internal/kraft/metadata"
 )
 
 // maxTopics keeps images small.

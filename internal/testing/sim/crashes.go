@@ -3,9 +3,9 @@ package sim
 import (
 	"fmt"
 
-	"kstorage/internal/controller"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
 )
 
 // evidence is the last report of a crash after which a leader has appended a marker.

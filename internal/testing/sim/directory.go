@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sort"
 
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/raft"
 )
 
 // batch is a batch of a log. Its chain is a hash of the whole log up to its end: logs with equal chains are equal up to

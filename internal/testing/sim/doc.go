@@ -1,4 +1,4 @@
-// Package sim is a deterministic simulation of whole clusters. It runs the node's real runtime (internal/replica), with
+// Package sim is a deterministic simulation of whole clusters. It runs the node's real runtime (package replica), with
 // its consensus core, log and active controller, on disks that crash, a network that loses packets, and clocks that
 // jump. It is for tests only.
 //

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/replica"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/server/replica"
 )
 
 type brokenDowngrade struct{ replica.Storage }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"syscall"
 
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/raft"
 )
 
 // inject repeats a fault until the fault phase ends.

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/record"
-	"kstorage/internal/replica"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/server/replica"
 )
 
 // history replays the committed log by itself. What nodes publish, write and acknowledge is compared with it.

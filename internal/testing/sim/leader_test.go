@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/raft"
 )
 
 // quiet is a cluster in which nothing happens except do, at 8 s.

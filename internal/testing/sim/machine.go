@@ -16,14 +16,14 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/features"
-	"kstorage/internal/controller"
-	"kstorage/internal/disk"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftlog"
-	"kstorage/internal/record"
-	"kstorage/internal/replica"
-	"kstorage/internal/snapshot"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/server/replica"
+	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/testing/crashdisk"
 )
 

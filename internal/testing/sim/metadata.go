@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/node/lifecycle"
-	"kstorage/internal/raft"
-	"kstorage/internal/replica"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/server/node/lifecycle"
+	"kstorage/internal/server/replica"
 )
 
 // metadataHost runs the metadata side of a process. In production that is a goroutine of its own, so here its queue

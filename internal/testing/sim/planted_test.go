@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/raft"
 )
 
 // firstSeeds has the seed at which the search for a rare bug begins: one that has caught it. If a change of the

@@ -9,11 +9,11 @@ import (
 	"syscall"
 
 	"kstorage/features"
-	"kstorage/internal/problem"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftlog"
-	"kstorage/internal/record"
-	"kstorage/internal/replica"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/server/replica"
+	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/testing/crashdisk"
 )
 

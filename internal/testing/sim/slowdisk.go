@@ -1,6 +1,6 @@
 package sim
 
-import "kstorage/internal/raft"
+import "kstorage/internal/kraft/raft"
 
 // slowDisk is a disk on which every fsync is slow, and succeeds. Those of barriers are slow too, and block the process.
 // On the other disks, barriers take no time.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"kstorage/internal/raft"
+	"kstorage/internal/kraft/raft"
 )
 
 var gapSeedsFlag = flag.Uint64("gap-seeds", 1, "run so many seeds for each case that measures gaps between commits")

@@ -3,8 +3,8 @@ package sim
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/internal/raft"
-	"kstorage/internal/replica"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/server/replica"
 )
 
 // tamper plants a bug from outside: it changes the core's inputs, its effects, or what recovery finds on the disk. Each

@@ -11,11 +11,11 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/features"
-	"kstorage/internal/controller"
-	"kstorage/internal/kafkaid"
-	"kstorage/internal/metadata"
-	"kstorage/internal/raft"
-	"kstorage/internal/raftlog"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/testing/crashdisk"
 )
 

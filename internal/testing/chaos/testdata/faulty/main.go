@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
+	"kstorage/internal/base/disk"
 	"kstorage/internal/cli"
-	"kstorage/internal/disk"
 )
 
 func main() {

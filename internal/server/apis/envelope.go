@@ -1,0 +1,87 @@
+package apis
+
+import (
+	"context"
+	"net"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security"
+)
+
+// inEnvelopes are the APIs whose requests a controller accepts in an Envelope.
+var inEnvelopes = append(forwarded(), wire.API{Key: int16(kmsg.AllocateProducerIDs)})
+
+// Envelope wraps a client's request for the active controller, with the client's principal and address (KIP-590).
+func Envelope(r *wire.Request) *kmsg.EnvelopeRequest {
+	self := wire.Self{ClientID: errorcode.EmptyIfNull(r.Header.ClientID), InstanceID: r.Header.ClientInstanceID}
+	from := clientOf(r, nil, Cluster{}).identity
+	principal := kmsg.DefaultPrincipalData{Type: from.Principal.Type, Name: from.Principal.Name}
+	q := kmsg.NewPtrEnvelopeRequest()
+	q.RequestData = wire.AppendRequest(nil, r.Body, self, r.Header.CorrelationID)[lengthBytes:]
+	q.RequestPrincipal = principal.AppendTo(nil)
+	q.ClientHostAddress = from.Address.AsSlice()
+	return q
+}
+
+// lengthBytes is the size of a frame's length field, which the data in an Envelope does not have.
+const lengthBytes = 4
+
+// envelope handles the request that a broker forwards for its client. As in Kafka, a malformed request causes an error
+// in the Envelope response.
+func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.EnvelopeRequest) kmsg.Response {
+	resp := q.ResponseKind().(*kmsg.EnvelopeResponse)
+	forwarded, code := c.openEnvelope(q)
+	if resp.ErrorCode = code; code != 0 {
+		return resp
+	}
+	forwarded.Listener = r.Listener
+	r.Forwarded = &wire.Handled{Remote: forwarded.Remote, Header: forwarded.Header, Principal: forwarded.Principal}
+	response := c.dispatch(ctx, forwarded, true)
+	if response != nil && errorcode.Of(response) != 0 {
+		r.Forwarded.Error = errorcode.Name(errorcode.Of(response))
+	}
+	if response == nil || errorcode.IsNotController(response) { // the broker must find the active controller
+		resp.ErrorCode = kerr.NotController.Code
+		return resp
+	}
+	resp.ResponseData = wire.AppendResponse(nil, response, forwarded.Header.CorrelationID)[lengthBytes:]
+	return resp
+}
+
+// openEnvelope returns the request in an Envelope, as if its client had sent it, or an error code.
+func (c *Controller) openEnvelope(q *kmsg.EnvelopeRequest) (r *wire.Request, code int16) {
+	var principal kmsg.DefaultPrincipalData
+	if err := principal.ReadFrom(q.RequestPrincipal); err != nil || principal.Version != 0 || principal.Type == "" {
+		return nil, kerr.PrincipalDeserializationFailure.Code
+	}
+	if n := len(q.ClientHostAddress); n != net.IPv4len && n != net.IPv6len {
+		return nil, kerr.InvalidRequest.Code
+	}
+	h, _, err := wire.DecodeRequestHeader(q.RequestData)
+	if err != nil {
+		return nil, kerr.UnsupportedVersion.Code
+	}
+	i := slices.IndexFunc(inEnvelopes, func(a wire.API) bool { return a.Key == h.Key })
+	if i < 0 {
+		return nil, kerr.InvalidRequest.Code
+	}
+	if api := inEnvelopes[i]; h.Version < api.Min || h.Version > api.Max {
+		return nil, kerr.UnsupportedVersion.Code
+	}
+	r = &wire.Request{
+		Remote: &net.TCPAddr{IP: q.ClientHostAddress}, Header: h,
+		Principal: security.Principal{Type: principal.Type, Name: principal.Name},
+	}
+	if size := len(q.RequestData); size > maxUnauthorizedBytes && size > c.MaxBody(r) {
+		return nil, kerr.PolicyViolation.Code
+	}
+	if _, r.Body, err = wire.DecodeRequest(q.RequestData); err != nil {
+		return nil, kerr.UnsupportedVersion.Code
+	}
+	return r, 0
+}

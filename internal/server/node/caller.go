@@ -1,0 +1,50 @@
+package node
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security"
+	"kstorage/internal/server/node/lifecycle"
+)
+
+// maxForwards limits the requests that are forwarded to other brokers at the same time. Each needs a connection, and so
+// one of reservedDescriptors.
+const maxForwards = 32
+
+// caller connects to other nodes with this node's security settings. The zero value makes plaintext connections, and
+// cannot forward.
+type caller struct {
+	self  wire.Self
+	dial  wire.DialFunc
+	slots chan struct{} // has a token for each forwarded request in flight
+}
+
+func newCaller(to *security.Client, self wire.Self, dial wire.DialFunc) caller {
+	return caller{self, wire.Secure(to, self, dial), make(chan struct{}, maxForwards)}
+}
+
+func (c caller) client(address string) *wire.Client { return wire.NewClient(address, c.self, c.dial) }
+
+// forward sends a client's request to the broker at address, in the client's version. A client needs this at most
+// once, when it starts, so each request has its own connection.
+func (c caller) forward(ctx context.Context, address string, q kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, lifecycle.RequestTimeout)
+	defer cancel()
+	select {
+	case c.slots <- struct{}{}:
+		defer func() { <-c.slots }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	client := c.client(address)
+	defer client.Close()
+	return client.Call(ctx, q.Key(), q.GetVersion(), func(version int16) (kmsg.Request, error) {
+		if version != q.GetVersion() {
+			return nil, wire.ErrUnsupported
+		}
+		return q, nil
+	})
+}

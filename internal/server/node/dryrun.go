@@ -1,0 +1,114 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"strings"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/server/node/storage"
+	"kstorage/internal/storage/storedlog"
+)
+
+// CheckSettings returns what a start would report about the configuration, including its key and trust stores.
+func CheckSettings(c *config.Config, localHostName func() string) (warnings []string, err error) {
+	s, err := newSettings(c, localHostName, nil)
+	return s.Warnings, err
+}
+
+// Check is like CheckSettings, and also checks the log directories and the metadata in them. It takes no lock and
+// writes nothing, so Kafka may be running on the directories. All obstacles are joined in the error.
+func Check(c *config.Config, localHostName func() string) (warnings []string, err error) {
+	s, settingsErr := newSettings(c, localHostName, nil)
+	dirs := s.Config
+	var logWarnings []string
+	var intact *raft.Recovered
+	stored, logErr := storedlog.Read(disk.OS, dirs.MetadataDir)
+	if errors.Is(logErr, fs.ErrNotExist) {
+		logErr = nil
+		logWarnings = []string{dirs.MetadataDir + " has no metadata log, so the cluster's metadata was not checked"}
+	} else if logErr == nil {
+		logWarnings, logErr = checkStoredMetadata(stored, &dirs)
+		if !stored.Corrupt {
+			intact = &stored.Recovered
+		}
+	}
+	dirsErr := storage.Check(disk.OS, dirs, intact, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
+	return append(s.Warnings, logWarnings...), errors.Join(settingsErr, dirsErr, logErr)
+}
+
+func checkStoredMetadata(stored *storedlog.Copy, dirs *storage.Config) (warnings []string, err error) {
+	errs := []error{storage.CheckVoters(dirs, stored.Recovered)}
+	image := stored.Image
+	for _, p := range stored.Problems {
+		if stored.Corrupt || stored.ReplayErr != nil {
+			errs = append(errs, p)
+		} else {
+			warnings = append(warnings, p.Error())
+		}
+	}
+	if image != nil {
+		errs = append(errs, image.CheckVersion(), image.CheckMigration(),
+			checkReplicas(image, dirs), checkTopicConfigs(image))
+	}
+	return warnings, errors.Join(errs...)
+}
+
+// checkReplicas refuses a broker with partitions, which would stop as soon as it has caught up.
+func checkReplicas(image *metadata.Image, node *storage.Config) error {
+	replicas := image.Replicas(node.NodeID)
+	if !node.IsBroker || replicas == 0 {
+		return nil
+	}
+	return &problem.Problem{
+		What: fmt.Sprintf("broker %d has replicas of %d partitions, but a kstorage node cannot store topics",
+			node.NodeID, replicas),
+		Fix: "keep Kafka on this node, or move the partitions to other brokers with kafka-reassign-partitions.sh",
+	}
+}
+
+// checkTopicConfigs reports values that Kafka 3.9 accepted and Kafka 4 refuses. A controller validates the whole
+// configuration of a topic at each change, so such a value blocks changes of the other settings.
+func checkTopicConfigs(image *metadata.Image) error {
+	var errs []error
+	for name, check := range config.TopicChecks() {
+		for _, topic := range image.Configured(config.OfTopic, name) {
+			value, _ := image.Config(config.OfTopic, topic, name)
+			if err := check(value); err != nil {
+				errs = append(errs, &problem.Problem{
+					What:  fmt.Sprintf("topic %s has a setting that Kafka 4 and kstorage refuse", topic),
+					Where: err.Error(),
+					Fix: fmt.Sprintf("set a valid value before the move, or remove it:\n"+
+						"kafka-configs.sh --bootstrap-server HOST:PORT --alter --topic %s --delete-config %s", topic, name),
+				})
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// warningHandler appends each warning of a logger to a list.
+type warningHandler struct {
+	slog.Handler
+	list *[]string
+}
+
+func (warningHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn
+}
+
+func (h warningHandler) Handle(_ context.Context, r slog.Record) error {
+	words := []string{r.Message}
+	for attr := range r.Attrs {
+		words = append(words, attr.String())
+	}
+	*h.list = append(*h.list, strings.Join(words, " "))
+	return nil
+}

@@ -1,0 +1,31 @@
+package node
+
+import (
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+)
+
+// locateLeader completes the leader's address in a response to a replica's fetch, because a Kafka broker exits if the
+// response names a leader that it cannot locate. The voters of a static quorum know each other on the first controller
+// listener only, so the address on another listener comes from the leader's registration. Without one, the response
+// names no leader, and the replica asks its other bootstrap servers.
+func locateLeader(image *metadata.Image, listener string, request raft.Request, response raft.Response) {
+	var view *raft.LeaderView
+	var replica raft.NodeID
+	switch r := response.(type) {
+	case *raft.FetchResponse:
+		view, replica = &r.LeaderView, request.(*raft.FetchRequest).Replica.NodeID
+	case *raft.FetchSnapshotResponse:
+		view, replica = &r.LeaderView, request.(*raft.FetchSnapshotRequest).Replica.NodeID
+	}
+	if view == nil || view.LeaderID == raft.None || view.Endpoint.Host != "" || replica == view.LeaderID {
+		return
+	}
+	if c := image.Controller(int32(view.LeaderID)); c != nil {
+		if e, ok := c.Endpoint(listener); ok {
+			view.Endpoint = raft.Endpoint{Listener: e.Name, Host: e.Host, Port: e.Port}
+			return
+		}
+	}
+	view.LeaderID = raft.None
+}

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security"
+	"kstorage/internal/server/acl"
+)
+
+// securityProtocol returns the id that the protocol of a listener has in registrations.
+func (n *node) securityProtocol(listener string) int16 {
+	return int16(slices.Index(config.SecurityProtocols, n.Config.Protocols[listener]))
+}
+
+// warnOfOpenListener warns if any client of a listener, or any authenticated one, can change the cluster. The caller
+// leaves out loopback listeners.
+func (n *node) warnOfOpenListener(l listen) {
+	user := security.Anonymous
+	warning := "Any client that can connect to this listener can change the cluster. " +
+		"Require SASL or client certificates, and set authorizer.class.name. " +
+		"Until then, bind the listener to a private address, or protect it with a firewall"
+	if !l.Security.AllowsAnonymous() {
+		user.Name = ""
+		warning = "Any authenticated client of this listener can change the cluster. " +
+			"Set authorizer.class.name and super.users"
+	}
+	// The image is empty, so only the settings decide, and no ACL.
+	if n.settings.Rules.Allowed(metadata.NewImage(), acl.Client{Principal: user}, acl.Alter, acl.Cluster) {
+		n.Log.Warn(warning, "listener", l.Name)
+	}
+}
+
+// watchCertificates logs when this node's certificates are about to expire, and when their files change. A node runs
+// for longer than many certificates are valid, so it checks the expiry each day.
+func (n *node) watchCertificates(ctx context.Context) {
+	for _, warning := range problem.All(n.StatusAccess.Security().Warnings()) {
+		n.Log.Warn(warning.Error(), "of", "status page")
+	}
+	own := n.stores()
+	for of, stores := range own {
+		stores.OnReload(func(err error) {
+			if err != nil {
+				n.Log.Warn("The certificates have changed, but cannot be used. The previous ones stay in use",
+					"of", of, "error", err)
+				return
+			}
+			n.Log.Info("The certificates have changed and were reloaded", "of", of)
+		})
+	}
+	for running := true; running; running = wire.Sleep(ctx, 24*time.Hour) {
+		for of, stores := range own {
+			if err := stores.Expiring(n.Now()); err != nil {
+				n.Log.Warn(err.Error(), "of", of)
+			}
+		}
+	}
+}
+
+// stores returns the key stores of this node by their use.
+func (n *node) stores() map[string]*security.Stores {
+	own := map[string]*security.Stores{
+		"connections to controllers": n.settings.ToControllers.Stores(),
+		"connections to brokers":     n.settings.ToBrokers.Stores(),
+		"status page":                n.StatusAccess.Security().Stores(),
+	}
+	for _, l := range n.settings.Listeners {
+		own["listener "+l.Name] = l.Security.Stores()
+	}
+	return own
+}
+
+func (n *node) certificateExpiry() map[string]time.Time {
+	expiry := map[string]time.Time{}
+	for of, stores := range n.stores() {
+		if at, ok := stores.Expiry(); ok {
+			expiry[of] = at
+		}
+	}
+	return expiry
+}
+
+// securityWarnings returns a line for each security setting that does not have the effect that it suggests.
+func securityWarnings(c *config.Config, s *settings) []string {
+	all := []error{c.SecurityWarnings(), s.Rules.Warnings(), s.ToControllers.Warnings(), s.ToBrokers.Warnings()}
+	for _, l := range s.Listeners {
+		all = append(all, l.Security.Warnings())
+	}
+	var lines []string
+	for _, warning := range problem.All(c.Conceal(distinct(errors.Join(all...)))) {
+		line := warning.Error()
+		if p, ok := errors.AsType[*problem.Problem](warning); ok && p.Fix != "" {
+			line += "; " + p.Fix
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}

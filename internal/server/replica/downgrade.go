@@ -1,0 +1,88 @@
+package replica
+
+import (
+	"log/slog"
+
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/storage/raftlog"
+)
+
+// downgrade makes a node's files readable for Kafka after the cluster has left 4.4-KIP1262:
+//
+//  1. The log is marked, before any snapshot can hide the downgrade from a restarted node.
+//  2. meta.properties becomes version 1 in every directory.
+//  3. A snapshot is written that ends after the level's record. It has no ClusterIdRecord.
+//  4. The log is purged below that snapshot, and the mark is removed.
+//
+// Each step can be repeated, and one that fails is. Steps 2 to 4 wait until the node has caught up, because an upgrade
+// may follow.
+type downgrade struct {
+	log      *raftlog.Log
+	logger   *slog.Logger
+	clock    Clock
+	failures *failureLog
+
+	offset          raft.Offset // of the newest downgrade record that this process has seen
+	unmarked        bool        // step 1 has failed
+	staleProperties bool        // step 2 has failed
+	purging         bool        // a raft.Purge is outstanding
+	retry           backoff
+}
+
+// unfinished is View.Downgrading.
+func (d *downgrade) unfinished() bool { return d.log.PurgeDue() || d.unmarked || d.staleProperties }
+
+// try runs a step, unless a failure is too recent, and reports whether the step is still to do.
+func (d *downgrade) try(step func() error) (open bool, fatal error) {
+	if d.retry.waiting() {
+		return true, nil
+	}
+	if err := step(); err != nil {
+		d.retry.fail(d.clock.Now())
+		return true, d.failures.cleanup("Cannot finish the downgrade", err)
+	}
+	return false, nil
+}
+
+// observe is step 1.
+func (d *downgrade) observe(image *metadata.Image) (err error) {
+	if offset, _ := image.Downgrade(); offset > d.offset {
+		d.offset, d.unmarked = offset, true
+	}
+	if d.unmarked {
+		d.unmarked, err = d.try(func() error { return d.log.SetPurgeDue(true) })
+	}
+	return err
+}
+
+// rewriteProperties is step 2.
+func (d *downgrade) rewriteProperties(storage Storage) (err error) {
+	d.staleProperties, err = d.try(storage.DowngradeProperties)
+	return err
+}
+
+// needsSnapshot reports whether step 3 is next. newest is the end of the newest snapshot.
+func (d *downgrade) needsSnapshot(newest raft.Offset) bool { return newest <= d.offset }
+
+// purge begins step 4.
+func (d *downgrade) purge(core Quorum) {
+	if !d.purging && !d.staleProperties && !d.retry.waiting() {
+		d.purging = true
+		core.Input(raft.Purge{})
+	}
+}
+
+// purged ends step 4, unless the level went up and down again meanwhile.
+func (d *downgrade) purged(logStart raft.Offset) error {
+	d.purging = false
+	if d.needsSnapshot(logStart) {
+		return nil
+	}
+	if open, err := d.try(func() error { return d.log.SetPurgeDue(false) }); open {
+		return err
+	}
+	d.retry = backoff{}
+	d.logger.Info("Downgrade finished: Apache Kafka can read the directories of this node", "logStartOffset", logStart)
+	return nil
+}

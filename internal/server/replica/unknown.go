@@ -1,0 +1,48 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"kstorage/features"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+)
+
+// explainUnknown adds the way out to an error about metadata that this release does not know: a level of
+// metadata.version, or a record. log is the directory of the metadata log, and at is the last level that was loaded.
+// Other errors stay as they are.
+func explainUnknown(err error, log string, at features.MetadataVersion) error {
+	replay, ok := errors.AsType[*metadata.ReplayError](err)
+	if !ok {
+		return err
+	}
+	out := &problem.Problem{
+		Where: fmt.Sprintf("offset %d of the metadata log %s", replay.Offset, log),
+		Fix: fmt.Sprintf("run the release that the other nodes of the cluster run, which is newer than %s",
+			features.LatestKafka.Release()),
+		Err: err,
+	}
+	if replay.File != "" {
+		out.Where = fmt.Sprintf("record %d of the snapshot %s", replay.Offset, replay.File)
+	}
+	level, isLevel := errors.AsType[*features.UnknownLevelError](err)
+	corrupt, isRecord := errors.AsType[*record.CorruptError](err)
+	switch {
+	case isLevel && level.Level.Level < int16(features.Minimum):
+		out.What = fmt.Sprintf("the cluster has metadata.version %d, which is too old for this release: it supports %s",
+			level.Level.Level, features.StableLevels())
+		out.Fix = fmt.Sprintf("upgrade metadata.version to %d (%v) with the release that the cluster runs now, "+
+			"then start this one", features.Minimum, features.Minimum)
+	case isLevel:
+		out.What = fmt.Sprintf("the cluster has metadata.version %d, which is too new for this release: it supports %s",
+			level.Level.Level, features.StableLevels())
+	case isRecord && corrupt.Unknown:
+		out.What = fmt.Sprintf("the cluster metadata, at metadata.version %d (%v), "+
+			"has a record that this release does not know: %s", at, at, corrupt.Reason)
+	default:
+		return err
+	}
+	return out
+}

@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+)
+
+// TestUnknownMetadata: an operator that starts an older release learns which one the cluster needs.
+func TestUnknownMetadata(t *testing.T) {
+	for _, test := range []struct {
+		reason string
+		values [][]byte
+		what   string
+		fix    string
+	}{
+		{"a level to come", [][]byte{level(36)},
+			"the cluster has metadata.version 36, which is too new for this release: it supports 7 (3.3-IV3) to 33 (4.4-IV2), and 1262 (4.4-KIP1262)",
+			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
+		{"a level of Apache Kafka that was ours", [][]byte{level(35)},
+			"the cluster has metadata.version 35, which is too new for this release: ",
+			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
+		{"a level of before", [][]byte{level(5)},
+			"the cluster has metadata.version 5, which is too old for this release: it supports 7 (3.3-IV3) to 33 (4.4-IV2), and 1262 (4.4-KIP1262)",
+			"upgrade metadata.version to 7 (3.3-IV3) with the release that the cluster runs now, then start this one"},
+		{"a record to come", [][]byte{level(34), {1, 31, 0, 0}},
+			"the cluster metadata, at metadata.version 34 (4.5-IV0), has a record that this release does not know: " +
+				"unknown apiKey 31: ",
+			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
+		{"corruption", [][]byte{{1, 12, 0, 9}}, "", ""},
+	} {
+		t.Run(test.reason, func(t *testing.T) {
+			l := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
+			var reason error
+			for i, v := range test.values {
+				if reason == nil {
+					reason = l.Replay(record.AppendBatch(nil, record.BatchHeader{BaseOffset: int64(i)}, record.Entry{Value: v}))
+				}
+			}
+			err := explainUnknown(reason, "/m/__cluster_metadata-0", l.Image().MetadataVersion())
+			if !errors.Is(err, reason) {
+				t.Errorf("the cause is lost: %v", err)
+			}
+			e, ok := errors.AsType[*problem.Problem](err)
+			switch {
+			case test.what == "" && ok, test.what != "" && !ok:
+				t.Errorf("%v", err)
+			case ok && (!strings.HasPrefix(e.What, test.what) || e.Fix != test.fix ||
+				!strings.Contains(e.Where, "of the metadata log /m/__cluster_metadata-0")):
+				t.Errorf("%+v", e)
+			}
+		})
+	}
+}

@@ -1,0 +1,62 @@
+package replica
+
+import (
+	"sync/atomic"
+
+	"kstorage/features"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+)
+
+// View is what a node knows of its cluster. It never changes, so any goroutine may read it.
+type View struct {
+	Leader        raft.LeaderChanged
+	LastLeader    raft.NodeID   // the latest leader, which clients are sent to; raft.None: none was known yet
+	AwaitedVoters []raft.NodeID // the voters that must respond before this unformatted node is a voter
+	ClusterID     string        // "" as long as the node does not know it
+	Image         *metadata.Image
+	Levels        []features.Level // finalized, kraft.version too
+	CaughtUp      bool             // the image has a metadata.version, and all that the leader is known to have committed
+	Loaded        bool             // the node has caught up at least once
+	Downgrading   bool             // the cluster has left 4.4-KIP1262, but the files of this node have not
+
+	replaced chan struct{}
+}
+
+// Replaced returns a channel that is closed when there is a newer view.
+func (v *View) Replaced() <-chan struct{} { return v.replaced }
+
+// KafkaCanRead reports whether a Kafka node can read the log and the snapshots of this node, up to the image.
+func (v *View) KafkaCanRead() bool {
+	return !v.Downgrading && !v.Image.MetadataVersion().SupportsClusterID()
+}
+
+// Announce returns the features with which this node registers, given those of its registration in the image. due
+// reports that it must register again, to report that it has finished a downgrade.
+func (v *View) Announce(supported, registered []features.Range) (ranges []features.Range, due bool) {
+	return controller.Announce(supported, registered, v.CaughtUp && v.KafkaCanRead())
+}
+
+// Views holds the newest view. The zero value has none.
+type Views struct{ newest atomic.Pointer[View] }
+
+// NewViews returns a Views that holds first.
+func NewViews(first View) *Views {
+	v := &Views{}
+	v.Publish(first)
+	return v
+}
+
+// Load returns the newest view.
+func (v *Views) Load() *View { return v.newest.Load() }
+
+// Publish replaces the newest view. Only one goroutine may call it.
+func (v *Views) Publish(next View) {
+	old := v.Load()
+	next.replaced, next.Loaded = make(chan struct{}), next.CaughtUp || old != nil && old.Loaded
+	v.newest.Store(&next)
+	if old != nil {
+		close(old.replaced)
+	}
+}

@@ -1,0 +1,179 @@
+// Package logdir prepares log directories, for `kstorage format` and for a starting node. If a step is interrupted,
+// even by a power failure, the next run completes it.
+//
+// Errors are *metaprops.DirError: the step, the file or directory, and the error of the operating system.
+package logdir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+	"time"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/metaprops"
+)
+
+// LockFile is the file in each log directory that a running node locks.
+const LockFile = ".lock"
+
+// FilePerm is the mode of new files, less the umask.
+const FilePerm fs.FileMode = 0o666
+
+const dirPerm fs.FileMode = 0o777 // less the umask
+
+// Make creates the directory path and its missing parents. Each is durable before the next one is created. An
+// interrupted run can therefore have left at most one directory that is not durable, the deepest existing one. Make
+// syncs that too.
+func Make(fsys disk.FS, path string) error {
+	var missing []string
+	dir := path
+	for ; ; dir = disk.Parent(dir) {
+		if _, err := fsys.Stat(dir); err == nil || dir == "." || dir == "/" {
+			break
+		}
+		missing = append(missing, dir)
+	}
+	if err := fsys.SyncDir(disk.Parent(dir)); err != nil && !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	for _, dir := range slices.Backward(missing) {
+		if err := fsys.MkdirAll(dir, dirPerm); err != nil {
+			return err
+		}
+		if err := fsys.SyncDir(disk.Parent(dir)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Lock keeps other processes out of a directory: a running node, which locks LockFile, and a run of format, which does
+// not create that file and locks the directory itself.
+func Lock(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError) {
+	name := disk.Join(dir, LockFile)
+	node, err := fsys.Lock(name)
+	if err != nil {
+		return nil, &metaprops.DirError{Op: "lock", Path: name, Err: err}
+	}
+	format, err := fsys.LockDir(dir)
+	if err != nil {
+		node()
+		return nil, &metaprops.DirError{Op: "lock", Path: dir, Err: err}
+	}
+	return func() { format(); node() }, nil
+}
+
+// Settle makes durable what an earlier process has written to a formatted directory.
+//
+//  1. That process gave a meta.properties its name, and was killed before it synced the directory.
+//  2. This process relies on the file: it joins a quorum with its directory id, or makes the file of another directory
+//     durable.
+//  3. The power fails. Without Settle, the file would be lost.
+func Settle(fsys disk.FS, dir string) *metaprops.DirError {
+	for _, parent := range []string{dir, disk.Parent(dir)} {
+		// A directory that this user cannot open was not created by an earlier run.
+		if err := fsys.SyncDir(parent); err != nil && !errors.Is(err, fs.ErrPermission) {
+			return &metaprops.DirError{Op: "sync", Path: parent, Err: err}
+		}
+	}
+	return nil
+}
+
+// File is the meta.properties that a directory gets.
+type File struct {
+	Dir        string
+	Properties metaprops.Properties
+	Before     func() *metaprops.DirError // called right before the file gets its name; may be nil
+}
+
+// Write writes all files under a temporary name, and then gives them their names, the one in metadataDir first. With
+// another order, a crash could leave a formatted node without its metadata directory, which looks like a lost disk.
+//
+// Write calls failed for each directory that fails. If failed returns an error, Write returns it; otherwise it
+// continues with the other directories. done has the directories whose files are in place. Write leaves no temporary
+// files, except beside a pending bootstrap of `format --auto`. As after a crash, that file shows the next run that no
+// server has used the directory, although the state may be marked as formatted.
+func Write(fsys disk.FS, metadataDir string, files []File, date time.Time,
+	failed func(dir string, err *metaprops.DirError) error) (done []string, err error) {
+	files = slices.Clone(files)
+	if i := slices.IndexFunc(files, func(f File) bool { return f.Dir == metadataDir }); i > 0 {
+		metadata := files[i]
+		files = slices.Insert(slices.Delete(files, i, i+1), 0, metadata)
+	}
+	temp := func(f File) string { return disk.Join(f.Dir, metaprops.TempName) }
+	resumable := hasAutoPending(fsys, metadataDir)
+	discard := func(f File) {
+		if !resumable || f.Dir != metadataDir {
+			fsys.Remove(temp(f)) // if this fails too, the next run replaces the file
+		}
+	}
+	defer func() {
+		if err != nil {
+			for _, f := range files {
+				discard(f)
+			}
+		}
+	}()
+	var written []File
+	for _, f := range files {
+		err := disk.TempBytes(fsys, temp(f), FilePerm, f.Properties.Encode(date))
+		if err == nil {
+			written = append(written, f)
+		} else if err := failed(f.Dir, &metaprops.DirError{Op: "write", Path: temp(f), Err: err}); err != nil {
+			return nil, err
+		}
+	}
+	for _, f := range written {
+		if dirErr := f.rename(fsys, temp(f)); dirErr != nil {
+			discard(f)
+			if err := failed(f.Dir, dirErr); err != nil {
+				return done, err
+			}
+			continue
+		}
+		done = append(done, f.Dir)
+	}
+	return done, nil
+}
+
+func (f File) rename(fsys disk.FS, temp string) *metaprops.DirError {
+	if f.Before != nil {
+		if err := f.Before(); err != nil {
+			return err
+		}
+	}
+	if f.Properties.ClusterID != "" { // an unformatted start leaves the node unformatted
+		if err := markAutoFormatted(fsys, f.Dir); err != nil {
+			return err
+		}
+	}
+	name := disk.Join(f.Dir, metaprops.FileName)
+	if err := disk.Replace(fsys, temp, name); err != nil {
+		return &metaprops.DirError{Op: "write", Path: name, Err: err}
+	}
+	return nil
+}
+
+// Hazards returns a warning for each directory with which a Kafka broker does not start, although format accepts it.
+func Hazards(fsys disk.FS, dirs []string) []string {
+	var warnings []string
+	for _, dir := range dirs {
+		if info, err := fsys.Stat(disk.Join(dir, "lost+found")); err == nil && info.IsDir() {
+			warnings = append(warnings, fmt.Sprintf("%s contains lost+found, with which a Kafka broker does not start; "+
+				"use a subdirectory of the mount point as the log directory", dir))
+		}
+	}
+	return warnings
+}
+
+// partition is the name of a directory with data of a topic: topic-0, and topic-0.ID-delete, -future, -stray.
+var partition = regexp.MustCompile(`^.+-\d+$|^.+-\d+\.[0-9a-f]+-(delete|future|stray)$`)
+
+// IsTopicPartition reports whether a directory of this name, in a log directory, has the data of a topic.
+func IsTopicPartition(name string) bool {
+	return name != checkpoint.MetadataDir && partition.MatchString(name)
+}

@@ -1,0 +1,162 @@
+package storedlog
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/logdir"
+	"kstorage/metaprops"
+)
+
+// FixLostProperties returns the fix for dir, a directory of e that has data, but no meta.properties. The fix has the
+// whole file, as far as the node's own files show it. A cluster id from an option or from the network could be that of
+// another cluster, in which a broker would give up its partitions.
+func FixLostProperties(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) string {
+	return readTraces(fsys, e, dir, nodeID).fix()
+}
+
+// traces is what a node's files show about a directory without meta.properties. What cannot be read is left out, and
+// the fix then has no id in its place.
+type traces struct {
+	dirs   metaprops.Ensemble
+	dir    metaprops.Dir
+	nodeID int32
+
+	marker  *metaprops.Properties // nil if the directory has none
+	entries []fs.DirEntry         // of the directory
+	voter   uuid.UUID             // the node's id among the voters of a log in this directory, or uuid.Nil
+	image   *metadata.Image       // of the node's log; nil if it is unknown
+}
+
+func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) traces {
+	t := traces{dirs: e, dir: metaprops.Dir{Path: dir}, nodeID: nodeID}
+	if marker, err := logdir.ReadMarker(fsys, dir); err == nil && marker.ClusterID != "" {
+		t.marker = &marker
+	}
+	t.entries, _ = fsys.ReadDir(dir)
+	logDir := e.MetadataDir
+	if files, err := List(fsys, disk.Join(dir, checkpoint.MetadataDir)); err == nil {
+		logDir = dir
+		t.voter = VoterDirectoryID(NewestVoters(fsys, files), nodeID)
+	}
+	if c, err := read(fsys, logDir); err == nil && !c.Corrupt {
+		t.image = c.Image
+	}
+	return t
+}
+
+func (t traces) fix() string {
+	if t.marker != nil && t.marker.NodeID != t.nodeID {
+		return fmt.Sprintf("mount the disk of node %d, or give it an empty directory: %s shows that this one is node %d's",
+			t.nodeID, disk.Join(t.dir.Path, logdir.MarkerName), t.marker.NodeID)
+	}
+	p := metaprops.Properties{
+		Version:     metaprops.V1,
+		NodeID:      t.nodeID,
+		ClusterID:   t.clusterID(),
+		DirectoryID: metaprops.DirectoryID(t.directoryID()),
+	}
+	lines := []string{
+		"if this node is new, or the directory is a copy of another node's, give the node an empty directory",
+		"otherwise keep all its files, and restore meta.properties alone from a backup of this directory,",
+		"or write these lines to " + t.dir.File() + ":",
+	}
+	for line := range strings.Lines(string(p.Encode(time.Time{}))) {
+		if !strings.HasPrefix(line, "#") {
+			lines = append(lines, "  "+strings.TrimSuffix(line, "\n"))
+		}
+	}
+	if p.ClusterID == "" {
+		lines = append(lines, "complete the last line from another node of the cluster in which this directory was used")
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (t traces) clusterID() string {
+	id, _ := t.dirs.ClusterID()
+	if t.image != nil {
+		id = cmp.Or(id, t.image.ClusterID())
+	}
+	if t.marker != nil {
+		id = cmp.Or(id, t.marker.ClusterID)
+	}
+	return id
+}
+
+// directoryID returns the id that the directory had, or uuid.Nil, for which the server generates one. The voter set
+// comes late, because after a replacement it may still have the id of the old disk.
+func (t traces) directoryID() uuid.UUID {
+	var marked uuid.UUID
+	if t.marker != nil {
+		marked = uuid.UUID(t.marker.DirectoryID)
+	}
+	for _, id := range []uuid.UUID{marked, t.registeredID(), t.voter} {
+		if id != uuid.Nil && !t.isOfOtherDirectory(id) {
+			return id
+		}
+	}
+	return uuid.Nil
+}
+
+func (t traces) isOfOtherDirectory(id uuid.UUID) bool {
+	return slices.ContainsFunc(t.dirs.In(metaprops.Formatted), func(d metaprops.Dir) bool {
+		return uuid.UUID(d.Properties.DirectoryID) == id
+	})
+}
+
+// registeredID returns the id in the broker's registration that fits the partitions in the directory, or uuid.Nil. It
+// does not guess, because a wrong id would hide a changed disk from the guards of format --auto.
+func (t traces) registeredID() uuid.UUID {
+	if t.image == nil || t.image.Broker(t.nodeID) == nil {
+		return uuid.Nil
+	}
+	registered := t.image.Broker(t.nodeID).LogDirs
+	var found uuid.UUID
+	if len(registered) == 1 && len(t.dirs.Dirs) == 1 {
+		found = registered[0]
+	}
+	for _, e := range t.entries {
+		p, known := partitionNamed(t.image, e.Name())
+		if !known {
+			continue
+		}
+		if !p.Replicas.Contains(t.nodeID) {
+			return uuid.Nil
+		}
+		id := p.Directory(t.nodeID)
+		if kafkaid.Reserved(id) { // the broker has not reported the replica's directory
+			continue
+		}
+		contradicts := found != uuid.Nil && found != id
+		if contradicts || !slices.Contains(registered, id) {
+			return uuid.Nil
+		}
+		found = id
+	}
+	return found
+}
+
+// partitionNamed returns the partition whose replicas have a directory of this name.
+func partitionNamed(image *metadata.Image, name string) (p metadata.Partition, known bool) {
+	dash := strings.LastIndex(name, "-")
+	index, err := strconv.ParseInt(name[dash+1:], 10, 32)
+	if dash < 0 || err != nil {
+		return metadata.Partition{}, false
+	}
+	topic, known := image.TopicByName(name[:dash])
+	if !known {
+		return metadata.Partition{}, false
+	}
+	return image.Partition(topic.ID, int32(index))
+}

@@ -1,0 +1,155 @@
+package storedlog
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+
+	"kstorage/features"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+)
+
+// Snapshot is the metadata of a cluster at one offset.
+type Snapshot struct {
+	Header snapshot.Header
+	Image  *metadata.Image
+}
+
+// ReadSnapshot loads a backup, or the snapshot of a node, which may lack the cluster id. It does not seek, so in may be
+// a pipe. file is its name for errors, which are those of metadata.Loader.LoadSnapshot.
+func ReadSnapshot(in io.Reader, file string) (Snapshot, error) { return readSnapshot(in, file, nil) }
+
+func readSnapshot(in io.Reader, file string, inspect func(value []byte)) (Snapshot, error) {
+	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
+	loader.Inspect = inspect
+	// Only the name of a snapshot has its offset. Any offset will do but 0, with which the loader ignores the file.
+	header, err := LoadSnapshot(loader, in, file, raft.SnapshotID{EndOffset: 1})
+	if err != nil {
+		return Snapshot{}, err
+	}
+	header.ClusterID = cmp.Or(header.ClusterID, loader.Image().ClusterID())
+	return Snapshot{header, loader.Image()}, nil
+}
+
+// LoadSnapshot is loader.LoadSnapshot, and also returns the header.
+func LoadSnapshot(loader *metadata.Loader, in io.Reader, file string, id raft.SnapshotID) (snapshot.Header, error) {
+	var first bytes.Buffer
+	// Without the limit, the reader would scan zero bytes to their end, and first would keep them all.
+	reader, err := snapshot.NewReader(io.TeeReader(io.LimitReader(in, 2*record.MaxReadBytes), &first), file)
+	if err != nil {
+		return snapshot.Header{}, err
+	}
+	return reader.Header, loader.LoadSnapshot(io.MultiReader(&first, in), file, id, 0)
+}
+
+// Errors of Snapshot.Check.
+var (
+	ErrNoMetadata = errors.New("it has no metadata of a running cluster")
+	ErrMigration  = errors.New("the cluster has not finished its migration from ZooKeeper")
+)
+
+// Check returns an error if the state of the cluster does not allow a restore.
+func (s Snapshot) Check() error {
+	switch {
+	case s.Header.LeaderEpoch == 0 || s.Image.MetadataVersion() == 0:
+		return ErrNoMetadata
+	case s.Image.CheckMigration() != nil:
+		return ErrMigration
+	}
+	return nil
+}
+
+// Backup is a file from which a new cluster can be restored.
+type Backup struct {
+	Snapshot
+	Counts map[*record.Message]int // of the records in the file
+}
+
+// IsBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It does not read pipes.
+func IsBackup(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var batch struct {
+		Offset int64
+		Length int32
+	}
+	return binary.Read(f, binary.BigEndian, &batch) == nil && batch.Offset == 0 && batch.Length > 0
+}
+
+// maxAtomicRecords is how many records Kafka's leader writes at once, if the metadata.version has no transactions.
+const maxAtomicRecords = 10_000
+
+// ReadBackup loads a file for format --restore and for check. It refuses the file if no options could restore it.
+// Beside an error, Image is set if the file could be loaded.
+func ReadBackup(fsys disk.FS, path string) (Backup, error) {
+	f, err := fsys.Open(path)
+	if err != nil {
+		return Backup{}, err
+	}
+	defer f.Close()
+	return LoadBackup(io.NewSectionReader(f, 0, math.MaxInt64), path)
+}
+
+// LoadBackup is ReadBackup for a stream. file is its name for errors.
+func LoadBackup(in io.Reader, file string) (b Backup, err error) {
+	b.Counts = map[*record.Message]int{}
+	var tooNew error // the loader accepts a newer version, but a restore would write the record in an older one
+	b.Snapshot, err = readSnapshot(in, file, func(value []byte) {
+		m, version := record.Peek(value)
+		b.Counts[m]++
+		if version > uint64(m.Latest) {
+			tooNew = fmt.Errorf("this release does not know version %d of %s", version, m.Name)
+		}
+	})
+	if err != nil {
+		return b, err
+	}
+	if err := cmp.Or(tooNew, b.Check()); err != nil {
+		return b, err
+	}
+	records := len(b.Image.FinalizedFeatures()) + 1 // and the next producer id
+	for _, m := range []*record.Message{
+		record.TopicMessage, record.PartitionMessage, record.ConfigMessage, record.AccessControlEntryMessage,
+		record.UserScramCredentialMessage, record.ClientQuotaMessage, record.DelegationTokenMessage,
+	} {
+		records += b.Counts[m]
+	}
+	if level := b.Image.MetadataVersion(); !level.Includes(metadata.Transactions) && records > maxAtomicRecords {
+		return b, fmt.Errorf("it has %d records, but without transactions, which metadata.version %s does not have, "+
+			"a cluster begins with at most %d", records, level, maxAtomicRecords)
+	}
+	if _, err := features.Resolve(features.Choice{Features: b.Levels(), Unstable: true}); err != nil {
+		return b, &LevelsError{err}
+	}
+	return b, nil
+}
+
+// LevelsError has the errors of features.Resolve for the levels in a backup.
+type LevelsError struct{ Err error }
+
+func (e *LevelsError) Error() string { return e.Err.Error() }
+
+// Levels returns the level of each feature, including those at 0. kraft.version is not in the metadata.
+func (s Snapshot) Levels() (levels []features.Level) {
+	for _, f := range features.All() {
+		if f.Name() != features.KRaftVersionName {
+			levels = append(levels, features.Level{Name: f.Name()})
+		}
+	}
+	return append(levels, s.Image.FinalizedFeatures()...)
+}

@@ -1,0 +1,264 @@
+// Package autoformat decides how a node is formatted when the operator does not say so: for --auto, for
+// --cluster-id-from-quorum, and for start --standalone. It has their guards against data loss. Package format writes
+// the files, and package rendezvous is the rule by which empty nodes agree.
+//
+// With --auto, a node polls the configured controllers with a Fetch that has its rendezvous.Status in a tagged field.
+// An initial voter that does not run yet binds its controller listener, and responds with the same field. A running
+// controller skips the field, and reports its leader and whether it has the cluster id of the request.
+//
+// Each guard has a function that gathers evidence, and a pure one that judges it:
+//
+//	guard                                     evidence                             file
+//	no volume is missing                      fstab and mountinfo                  mounts.go
+//	a formatted broker has its replicas       its directories and its own log      lostdata.go
+//	no other cluster is alive                 the callers of the listener          listener.go, rendezvous
+//	the node id is free                       the fetches that the leader sees     inspect.go
+//	a voter's empty log harms nothing         the leader's voters and their logs   static.go
+//	the broker cannot lead a lost replica     the leader's metadata                replicas.go
+//
+// The initial voters agree on the release of Kafka (release.go), and a node that was formatted for a newer one is
+// rewritten (rewrite.go).
+//
+// Reading the metadata needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and
+// seeing the fetches needs DESCRIBE.
+package autoformat
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/installed"
+	"kstorage/metaprops"
+)
+
+// Options describe a node and its run.
+type Options struct {
+	Config *config.Config
+	// Format has the node, a given cluster id, and the choices for a new cluster. Its Random and LocalHostName are set.
+	Format   format.Options
+	Scram    []string      // the texts of Format.Scram, for the listener
+	Kstorage bool          // the server will be kstorage, whatever Format.Server says
+	DryRun   bool          // ask each controller once, without binding a listener or writing a file
+	Timeout  time.Duration // 0: none
+	Log      *slog.Logger  // for the listener
+	// Waits is called when the reason to wait changes. The problem's What completes the words "waiting for".
+	Waits func(*problem.Problem)
+
+	// Installed is the release on this machine. It is nil if there is none, or if --kafka-version names Format.Server.
+	Installed *installed.Kafka
+
+	AcceptLostReplicas bool // a broker does not wait for other leaders of the replicas that it has lost
+
+	// These reach the machine. nil stands for the real one.
+	Dial   wire.DialFunc                              // connects, without TLS and SASL
+	Listen func(address string) (net.Listener, error) // binds a TCP address
+	Root   fs.FS                                      // the root directory, for etc/fstab and proc/self/mountinfo
+
+	// These only explain a wait. With Dial, nil stands for a machine that does not know.
+	Resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error) // as net.Resolver.LookupNetIP
+	Addresses func() ([]net.Addr, error)                                            // as net.InterfaceAddrs
+}
+
+// Outcome is what a run has done, or what a dry run would do.
+type Outcome string
+
+// The outcomes.
+const (
+	Bootstrapped Outcome = "bootstrapped"
+	Joined       Outcome = "joined"
+	Nothing      Outcome = "nothing"   // the node was formatted before; it may have got new data directories
+	Rewritten    Outcome = "rewritten" // it was formatted for a newer release, and has never run
+	Waiting      Outcome = "waiting"   // only in a dry run
+)
+
+// Result describes a successful run.
+type Result struct {
+	Outcome  Outcome
+	Plan     *format.Plan     // applied, except in a dry run; it formats nothing if the outcome is Waiting
+	Waits    *problem.Problem // if the outcome is Waiting: see Options.Waits
+	Notes    []string
+	Warnings []string // in addition to those of Plan
+}
+
+// node is the state of one run. Except for warnings, agreed and own.fixed, it is complete before runRendezvous starts.
+type node struct {
+	Options
+	dirs     directories
+	self     string   // its entry among the initial voters, or ""
+	voters   []string // the addresses of the initial voters
+	required string   // the only cluster that it may join, or ""
+	joinOnly string   // why a controller does not bootstrap, or ""
+	loss     *loss    // set if a formatted broker must ask the leader
+	meeting  meeting
+	store    store
+	warnings []string
+
+	own        choice            // the release that an empty node has by itself
+	usesGuess  bool              // the options fit the installed release, which is only a guess
+	agreed     choice            // the release with which it would bootstrap
+	rewriteFor *features.Release // the server of a formatted node, or nil
+}
+
+// Run formats a node as --auto does. Errors are *problem.Problem, those of package format, and that of ctx.
+func Run(ctx context.Context, o Options) (Result, error) {
+	n := &node{Options: o, dirs: readDirectories(o.Config), store: store{o.Config.MetadataLogDir}}
+	n.voters, n.self = o.Config.InitialVoters(o.Format.LocalHostName)
+	warnings, err := checkMounts(o.Root, n.dirs)
+	if err != nil {
+		return Result{}, err
+	}
+	n.warnings = warnings
+	n.meeting, err = n.planMeeting()
+	if err != nil {
+		return Result{}, err
+	}
+
+	run := n.runEmpty
+	if n.dirs.metadata().State == metaprops.Formatted {
+		run = n.runFormatted
+	}
+	result, err := run(ctx, n.store.load(o.Config.NodeID))
+	if err != nil {
+		return Result{}, err
+	}
+	result.Warnings = append(n.warnings, result.Warnings...)
+	return result, nil
+}
+
+func (n *node) warn(format string, args ...any) {
+	n.warnings = append(n.warnings, fmt.Sprintf(format, args...))
+}
+
+// runEmpty formats a node whose metadata directory is not formatted.
+func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, error) {
+	if err := n.checkImage(); err != nil {
+		return Result{}, err
+	}
+	n.required, _ = n.dirs.ClusterID()
+	if n.Format.ClusterID != nil {
+		n.required = *n.Format.ClusterID
+	}
+	if err := n.dirs.checkEmpty(n.required != ""); err != nil {
+		return Result{}, err
+	}
+	if n.store.interrupted(state, n.Format.StaticVoters) {
+		state.Formatted = false
+		if !n.DryRun {
+			if err := n.store.unmark(); err != nil {
+				return Result{}, err
+			}
+		}
+	}
+	proposed := state.Proposal != nil && !state.Formatted
+	oldClusterFile := n.dirs.oldClusterFile(proposed)
+	mayHaveVoted := state.Formatted || oldClusterFile != ""
+	proposedAnother := n.required != "" && n.required != state.ClusterID()
+	if mayHaveVoted || proposedAnother {
+		state = rendezvous.State{}
+	}
+	n.joinOnly = n.whyJoinOnly(oldClusterFile)
+	settings, err := n.chooseRelease(state)
+	if err != nil {
+		return Result{}, err
+	}
+	if !n.bootstraps() && len(n.peers()) == 0 {
+		return Result{}, n.noPeersError()
+	}
+	return n.runRendezvous(ctx, settings, state, Result{})
+}
+
+// runFormatted checks a formatted node, formats its new data directories, and finishes an interrupted bootstrap.
+func (n *node) runFormatted(ctx context.Context, state rendezvous.State) (Result, error) {
+	if n.Config.IsController && !n.Kstorage { // kstorage checks that at its start, and knows whether the node votes
+		alone := len(n.peers()) == 0
+		marker := logdir.MarkerEvidence(disk.OS, n.dirs.Ensemble, alone)
+		if err := n.dirs.checkLog(alone, marker); err != nil {
+			return Result{}, err
+		}
+	}
+	if err := n.chooseRewrite(ctx); err != nil {
+		return Result{}, err
+	}
+	plan, err := n.plan(n.addOptions())
+	if err != nil {
+		return Result{}, err
+	}
+	if n.Config.IsController {
+		voters := readVoters(n.dirs.MetadataDir)
+		n.warnOfLostVote(voters)
+		if n.self != "" {
+			n.warnOfUnlistedVoters(voters)
+		}
+	}
+	proposedThisCluster := state.Proposal != nil && state.ClusterID() == plan.ClusterID
+	bootstrapping := proposedThisCluster && n.self != "" && n.dirs.hasRun().IsNo()
+	if !bootstrapping {
+		n.required = plan.ClusterID
+		return n.checkData(ctx)
+	}
+	result, err := n.addDirectories()
+	if err != nil || n.DryRun {
+		return result, err
+	}
+	state.Formatted = true
+	result.Outcome = Bootstrapped
+	return n.runRendezvous(ctx, nil, state, result)
+}
+
+func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && n.loss == nil }
+
+func (n *node) whyJoinOnly(oldClusterFile string) string {
+	switch {
+	case !n.Config.IsController:
+		return ""
+	case n.Format.ClusterID != nil:
+		return n.Format.ClusterIDFrom + " gives a cluster id, and an old id must never get an empty log"
+	case oldClusterFile != "":
+		return oldClusterFile + " shows that it has been part of a cluster"
+	case n.self == "":
+		return n.notListed()
+	}
+	return n.meeting.obstacle
+}
+
+func (n *node) notListed() string {
+	return listKey + " does not have its advertised address " + n.advertised() + " exactly once"
+}
+
+// advertised returns the address of a controller.
+func (n *node) advertised() string {
+	l := n.Config.AdvertisedControllerListeners[0]
+	if l.Host == "" {
+		l.Host = n.Format.LocalHostName()
+	}
+	return config.Address{Host: l.Host, Port: uint16(l.Port)}.HostPort()
+}
+
+// peers returns the addresses to ask.
+func (n *node) peers() []string {
+	return slices.DeleteFunc(slices.Clone(n.voters), func(address string) bool { return address == n.self })
+}
+
+func (n *node) noPeersError() error {
+	return &problem.Problem{
+		What:  fmt.Sprintf("node %d can only join a cluster, but it knows no other controller", n.Config.NodeID),
+		Where: n.joinOnly,
+		Fix: "for a new cluster, use empty directories and no cluster id\n" +
+			"if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" +
+			"if this was its only controller, check that the disk is mounted, or see docs/disaster-recovery.md",
+	}
+}

@@ -1,0 +1,99 @@
+package autoformat
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/remote"
+)
+
+// A broker's file can promise more for new topics than the cluster applies, because the controllers decide that.
+
+const minInSyncKey = "min.insync.replicas"
+
+// controllerKeys are the defaults that the active controller takes from its own file.
+var controllerKeys = []string{"default.replication.factor", "num.partitions"}
+
+// warnOfDefaults compares the file of a joining broker with the cluster.
+func (m *host) warnOfDefaults(ctx context.Context, r report, image *metadata.Image) {
+	if !m.Config.IsBroker {
+		return
+	}
+	if warning := judgeMinInSync(m.Config, image); warning != "" {
+		m.warn("%s", warning)
+	}
+	raised := slices.DeleteFunc(slices.Clone(controllerKeys), func(key string) bool { return m.Config.Int(key) <= 1 })
+	if len(raised) == 0 {
+		return
+	}
+	leader := m.connect(r.leader)
+	defer leader.Close()
+	for _, key := range raised {
+		if warning := judgeDefault(m.Config, key, askSetting(ctx, leader, r.leaderID, key)); warning != "" {
+			m.warn("%s", warning)
+		}
+	}
+}
+
+// judgeMinInSync returns a warning, or "". The value for all brokers wins over their files. The first leader sets it
+// from its own file if the cluster has eligible leader replicas.
+func judgeMinInSync(conf *config.Config, image *metadata.Image) string {
+	text, isSet := image.Config(config.OfServer, "", minInSyncKey)
+	applied, err := strconv.Atoi(text)
+	wanted := conf.Int(minInSyncKey)
+	if !isSet || err != nil || applied >= wanted {
+		return ""
+	}
+	return fmt.Sprintf("%s=%d (%s) has no effect, because the cluster has %d for all brokers; to raise that, run "+
+		"kafka-configs.sh --bootstrap-server BROKER --alter --entity-type brokers --entity-default --add-config %[1]s=%[2]d",
+		minInSyncKey, wanted, conf.Source(minInSyncKey), applied)
+}
+
+// judgeDefault returns a warning, or "". ofLeader is the setting of the active controller.
+func judgeDefault(conf *config.Config, key string, ofLeader evidence.Value[int]) string {
+	wanted := fmt.Sprintf("%s=%d (%s)", key, conf.Int(key), conf.Source(key))
+	applied, known := ofLeader.Get()
+	switch {
+	case !known:
+		return fmt.Sprintf("the controllers need %s too, because they create the topics; cannot see whether they have it: %s",
+			wanted, ofLeader.Reason())
+	case applied < conf.Int(key):
+		return fmt.Sprintf("%s does not apply to the topics that clients create, because the active controller has %d; "+
+			"set it on all controllers, and restart them", wanted, applied)
+	}
+	return ""
+}
+
+// askSetting returns a number from the configuration of a controller.
+func askSetting(ctx context.Context, c *remote.Client, nodeID int32, key string) evidence.Value[int] {
+	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		ResourceName: strconv.Itoa(int(nodeID)),
+		ConfigNames:  []string{key},
+	}}}
+	r, err := c.Do(ctx, q)
+	if err != nil {
+		return evidence.Missing[int]("%s", explain("the leader", err).Where)
+	}
+	for _, resource := range r.(*kmsg.DescribeConfigsResponse).Resources {
+		if err := remote.Refuse(kmsg.DescribeConfigs, resource.ErrorCode, nil); err != nil {
+			return evidence.Missing[int]("%s", explain("the leader", err).Where)
+		}
+		for _, entry := range resource.Configs {
+			if entry.Name != key || entry.Value == nil {
+				continue
+			}
+			if value, err := strconv.Atoi(*entry.Value); err == nil {
+				return evidence.Of(value)
+			}
+		}
+	}
+	return evidence.Missing[int]("the leader does not report it")
+}

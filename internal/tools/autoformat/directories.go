@@ -1,0 +1,236 @@
+package autoformat
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/metaprops"
+)
+
+// directories is the log directories of a node, as they were when the run began. Its methods read no files.
+type directories struct {
+	metaprops.Ensemble
+	contents map[string]content // by path
+	nodeID   int32
+}
+
+// content is what a log directory has. A directory that does not exist is known to have nothing.
+type content struct {
+	forData bool                          // it is one of log.dirs
+	entries evidence.Value[[]fs.DirEntry] // of the directory
+	log     evidence.Value[[]fs.DirEntry] // of its metadata log
+
+	held           evidence.Value[offsetCheckpoint] // highWatermarksName
+	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
+
+	logErr, heldErr error // why the disk has not returned log or held
+}
+
+func readDirectories(conf *config.Config) directories {
+	d := directories{Ensemble: logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS), contents: map[string]content{}}
+	d.nodeID = conf.NodeID
+	for _, dir := range d.Dirs {
+		c := content{forData: slices.Contains(conf.LogDirs, dir.Path)}
+		c.entries, _ = list(dir.Path)
+		c.log, c.logErr = list(disk.Join(dir.Path, checkpoint.MetadataDir))
+		c.held, c.heldErr = readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName))
+		c.recoveryPoints, _ = readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName))
+		d.contents[dir.Path] = c
+	}
+	return d
+}
+
+func list(path string) (evidence.Value[[]fs.DirEntry], error) {
+	entries, err := disk.OS.ReadDir(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return evidence.Missing[[]fs.DirEntry]("%s: %s", path, disk.Reason(err)), err
+	}
+	return evidence.Of(entries), nil
+}
+
+// has reports whether a listing has a matching entry.
+func has(listing evidence.Value[[]fs.DirEntry], matches func(fs.DirEntry) bool) evidence.Fact {
+	entries, known := listing.Get()
+	if !known {
+		return evidence.Unknown("%s", listing.Reason())
+	}
+	return evidence.Is(slices.ContainsFunc(entries, matches))
+}
+
+func named(name string) func(fs.DirEntry) bool {
+	return func(e fs.DirEntry) bool { return e.Name() == name }
+}
+
+func isPartition(e fs.DirEntry) bool {
+	return logdir.IsTopicPartition(e.Name()) && !e.Type().IsRegular()
+}
+
+// isOfBroker reports whether only a broker that has run leaves this entry.
+func isOfBroker(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), "-offset-checkpoint") }
+
+// hasLog reports whether the directory has any file of a metadata log.
+func (c content) hasLog() evidence.Fact { return has(c.log, func(fs.DirEntry) bool { return true }) }
+
+func (d directories) metadata() metaprops.Dir {
+	return d.Dirs[slices.IndexFunc(d.Dirs, func(dir metaprops.Dir) bool { return dir.Path == d.MetadataDir })]
+}
+
+// usable returns the directories that are formatted, and that can be read.
+func (d directories) usable() []metaprops.Dir {
+	return slices.DeleteFunc(d.In(metaprops.Formatted), func(dir metaprops.Dir) bool {
+		return d.contents[dir.Path].entries.IsUnknown()
+	})
+}
+
+// failedDisks counts the directories that are listed, but cannot be read. A broker keeps their replicas offline.
+func (d directories) failedDisks() int {
+	return len(d.Dirs) - len(d.usable()) - len(d.In(metaprops.Empty))
+}
+
+// hasID reports whether a usable directory has this id.
+func (d directories) hasID(id uuid.UUID) bool {
+	return slices.ContainsFunc(d.usable(), func(dir metaprops.Dir) bool {
+		return uuid.UUID(dir.Properties.DirectoryID) == id
+	})
+}
+
+// lacksDisk reports whether more of these directory ids are absent than the failed disks can have.
+func (d directories) lacksDisk(ids []uuid.UUID) bool {
+	absent := map[uuid.UUID]bool{}
+	for _, id := range ids {
+		if !absent[id] && !kafkaid.Reserved(id) && !d.hasID(id) {
+			absent[id] = true
+		}
+	}
+	return len(absent) > d.failedDisks()
+}
+
+// partitions returns the names of the partitions that the node is known to have.
+func (d directories) partitions() map[string]bool {
+	kept := map[string]bool{}
+	for _, c := range d.contents {
+		entries, _ := c.entries.Get() // what cannot be seen does not count as kept
+		for _, e := range entries {
+			if isPartition(e) {
+				kept[e.Name()] = true
+			}
+		}
+	}
+	return kept
+}
+
+// checkEmpty checks a node whose metadata directory is not formatted.
+func (d directories) checkEmpty(knowsCluster bool) error {
+	for _, dir := range d.In(metaprops.Formatted) {
+		// A log on a failed disk is as lost as one on a missing disk, and the guards for a join cover both.
+		if d.contents[dir.Path].hasLog().IsYes() {
+			log := disk.Join(dir.Path, checkpoint.MetadataDir)
+			return &problem.Problem{
+				What: fmt.Sprintf("the metadata log is in %s, but the metadata directory is %s", log, d.MetadataDir),
+				Fix:  "set metadata.log.dir to " + dir.Path,
+			}
+		}
+	}
+	if knowsCluster {
+		return nil
+	}
+	return d.refusePartitions()
+}
+
+// refusePartitions refuses unformatted directories with topic data. The data may be of another cluster than the one
+// that responds, and the broker would then give it up.
+func (d directories) refusePartitions() error {
+	for _, dir := range d.In(metaprops.Empty) {
+		entries, known := d.contents[dir.Path].entries.Get()
+		if !known {
+			continue // format.New does not format a directory that it cannot list, and says why
+		}
+		if i := slices.IndexFunc(entries, isPartition); i >= 0 {
+			return &problem.Problem{
+				What:  dir.Path + " has partitions, but no meta.properties that names their cluster",
+				Where: disk.Join(dir.Path, entries[i].Name()),
+				Fix:   storedlog.FixLostProperties(disk.OS, d.Ensemble, dir.Path, d.nodeID),
+			}
+		}
+	}
+	return nil
+}
+
+// oldClusterFile returns a path that an earlier cluster has left or may have left, or "". If the node has proposed a
+// cluster, bootstrap metadata is from its own interrupted run. format.New refuses a log that was in use.
+func (d directories) oldClusterFile(proposed bool) string {
+	for _, dir := range d.Dirs {
+		if dir.State == metaprops.Formatted {
+			return dir.File()
+		}
+		c := d.contents[dir.Path]
+		entries, known := c.entries.Get()
+		if !known {
+			return dir.Path
+		}
+		for _, e := range entries {
+			isLog := e.Name() == checkpoint.MetadataDir && !logdir.OnlyStarted(dir) && !c.hasLog().IsNo()
+			isMetadata := isLog || e.Name() == checkpoint.BootstrapName
+			leftByOldCluster := isMetadata && !proposed
+			leftByServer := e.Name() == logdir.MarkerName || isOfBroker(e)
+			if leftByOldCluster || leftByServer {
+				return disk.Join(dir.Path, e.Name())
+			}
+		}
+	}
+	return ""
+}
+
+// checkLog refuses a formatted controller whose metadata log was deleted. Kafka would vote without the records, or,
+// alone, bootstrap an empty cluster under the old id. marker is from logdir.MarkerEvidence.
+func (d directories) checkLog(alone bool, marker string) error {
+	own := d.metadata()
+	c := d.contents[own.Path]
+	hasLog := c.hasLog()
+	if hasLog.IsUnknown() {
+		return unreadable("the metadata log of this controller", own.Path, c.logErr)
+	}
+	if hasLog.IsYes() || own.Properties.Version != metaprops.V1 {
+		return nil
+	}
+	// A controller that is formatted for Kafka before 4.4 has no log until its first start.
+	forOlderKafka := has(c.entries, named(checkpoint.BootstrapName)).IsYes() && !logdir.HasBootstrapCopy(disk.OS, own.Path)
+	onlyCopyLost := alone && len(d.partitions()) > 0
+	if forOlderKafka && marker == "" && !onlyCopyLost {
+		return nil
+	}
+	p := &problem.Problem{
+		What:  "this controller is formatted, but has lost its metadata log",
+		Where: disk.Join(own.Path, checkpoint.MetadataDir),
+		Fix:   logdir.FixLostVoterLog(own.Path),
+	}
+	if marker != "" {
+		p.Where += " has no records, but " + marker
+	}
+	if alone {
+		p.Fix = logdir.FixLostLog
+	}
+	return p
+}
+
+// hasRun finds out whether a server has been started on the directories. Kafka removes its lock file when it stops.
+func (d directories) hasRun() evidence.Fact {
+	c := d.contents[d.MetadataDir]
+	if locked := has(c.entries, named(logdir.LockFile)); !locked.IsNo() {
+		return locked
+	}
+	return has(c.log, named("quorum-state"))
+}

@@ -1,0 +1,107 @@
+package autoformat
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+)
+
+// offlineCluster has the partitions of the topic orders, the fenced broker 3, and the running brokers 1 and 2. Each
+// broker has a directory whose id ends with its own.
+func offlineCluster(t *testing.T, partitions ...metadata.Partition) *metadata.Image {
+	image := metadata.NewImage()
+	must(t, image.Replay(&record.Topic{Name: "orders", TopicID: uuid.UUID{1}}, 0))
+	for id := range int32(3) {
+		b := metadata.Broker{
+			ID: id + 1, Fenced: id == 2, LogDirs: []uuid.UUID{diskOf(id + 1)},
+			Endpoints: []metadata.Endpoint{{Name: "B", Host: "b", Port: uint16(id + 1), SecurityProtocol: 3}},
+		}
+		must(t, image.Replay(b.Record(30), image.Offset+1))
+	}
+	for i, p := range partitions {
+		p.ID = int32(i)
+		p.Leader = metadata.NoLeader
+		p.Epoch = 5
+		if p.Directories.Len() == 0 {
+			var directories []uuid.UUID
+			for _, id := range p.Replicas.IDs() {
+				directories = append(directories, diskOf(id))
+			}
+			p.Directories = metadata.DirectoriesOf(directories...)
+		}
+		must(t, image.SetPartition(uuid.UUID{1}, p))
+	}
+	return image
+}
+
+func diskOf(broker int32) uuid.UUID { return uuid.UUID{0: 9, 15: byte(broker)} }
+
+// brokerThree has these partitions on its disk.
+func brokerThree(t *testing.T, kept ...string) *node {
+	dir := t.TempDir()
+	for _, name := range kept {
+		must(t, os.Mkdir(filepath.Join(dir, name), 0o777))
+	}
+	conf := &config.Config{NodeID: 3, LogDirs: []string{dir}, MetadataLogDir: dir, Arguments: "-c F"}
+	return &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}
+}
+
+func TestAdviceForHeldBroker(t *testing.T) {
+	of := metadata.BrokersOf
+	const (
+		plan = "kstorage status --bootstrap-server b:1,b:2 --command-config CLIENT.properties --partitions " +
+			"--plan-elections elections --lost-disks 3"
+		accept   = "kstorage format --auto -c F --accept-lost-replicas"
+		elect    = "follow the steps that this command prints:\n" + plan
+		lastRuns = "broker 1, the last known leader, runs, and leads again as soon as this broker starts\n"
+	)
+	ledByOne := metadata.Partition{Replicas: of(2, 1, 3), ELR: of(3), LastKnownELR: of(1)}
+	ledByThree := metadata.Partition{Replicas: of(2, 1, 3), ELR: of(3), LastKnownELR: of(3)}
+	onOtherDisk := ledByOne
+	onOtherDisk.Directories = metadata.DirectoriesOf(diskOf(2), diskOf(7), diskOf(3))
+	for _, c := range []struct {
+		name       string
+		partitions []metadata.Partition
+		kept       []string
+		want       string
+	}{
+		{"the last leader runs", []metadata.Partition{ledByOne}, nil, lastRuns + "first compare the logs: " + plan + "\n"},
+		{"the last leader is the only other replica",
+			[]metadata.Partition{{Replicas: of(1, 3), ELR: of(3), LastKnownELR: of(1)}}, nil, lastRuns + "run: " + accept},
+		{"the last leader has a new disk", []metadata.Partition{onOtherDisk}, nil, elect + "\n"},
+		{"this broker has led one of them", []metadata.Partition{ledByOne, ledByThree}, nil, elect + "\n"},
+		{"this broker has kept one of them", []metadata.Partition{ledByThree, ledByThree, ledByThree},
+			[]string{"orders-1"}, elect + ":orders:0:2\n"},
+	} {
+		p := brokerThree(t, c.kept...).judgeReplicas(viewOf(offlineCluster(t, c.partitions...)))
+		if p == nil || !strings.Contains(p.Fix, c.want) || strings.Contains(p.Fix, "kafka-leader-election") {
+			t.Errorf("%s: got %#v, want %q", c.name, p, c.want)
+		}
+	}
+}
+
+func TestEmptyBrokerWarnsOfOfflinePartitions(t *testing.T) {
+	of := metadata.BrokersOf
+	image := offlineCluster(t,
+		metadata.Partition{Replicas: of(3, 1, 4), ISR: of(4)},
+		metadata.Partition{Replicas: of(1, 4), ISR: of(4)},
+		metadata.Partition{Replicas: of(3), ISR: of(3)})
+	n := brokerThree(t)
+	n.warnOfOfflinePartitions(image)
+	const want = "broker 3 starts without its replicas of offline partitions: orders-0. An unclean election"
+	if len(n.warnings) != 1 || !strings.HasPrefix(n.warnings[0], want) {
+		t.Error(n.warnings)
+	}
+	n = brokerThree(t, "orders-0")
+	n.warnOfOfflinePartitions(image)
+	if n.warnings != nil {
+		t.Error(n.warnings)
+	}
+}

@@ -1,0 +1,115 @@
+package autoformat
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/remote"
+	"kstorage/metaprops"
+)
+
+// levelTimeout bounds the wait of a node that has its id, and can be formatted without a response.
+const levelTimeout = 5 * time.Second
+
+// Quorum is the controllers in a node's configuration, as --cluster-id-from-quorum asks them. It sends the requests of
+// --auto for the id and the level, but does not read the metadata, so none of the guards that need the leader applies.
+type Quorum struct {
+	Config   *config.Config
+	Option   string // names --cluster-id-from-quorum or its variable
+	ClientID string
+	Random   io.Reader // for the client instance id (KIP-1313)
+	Timeout  time.Duration
+	Waits    func(*problem.Problem) // as in Options
+	OnSlow   func(text string)      // is called, from several goroutines, if a controller is slow to respond
+	Dial     wire.DialFunc          // as in Options
+}
+
+func (q Quorum) addresses() []string { return client.ControllerAddresses(q.Config) }
+
+func (q Quorum) connector() (connector, error) {
+	settings, err := client.NodeSecurity(q.Config)
+	if err != nil {
+		return nil, err
+	}
+	instanceID, err := kafkaid.New(q.Random)
+	if err != nil {
+		return nil, err
+	}
+	o := remote.Options{
+		Self:   wire.Self{ClientID: q.ClientID, InstanceID: instanceID},
+		Dial:   q.Dial,
+		Secure: remote.SecuredBy(settings),
+		OnWait: q.OnSlow,
+	}
+	return newConnector(o), nil
+}
+
+// Complete adds the id and the level of the cluster to o. A formatted node keeps what it has.
+func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options, error) {
+	conf := q.Config
+	if conf.IsController && o.StaticVoters {
+		return o, &problem.Problem{
+			What:  fmt.Sprintf("node %d is a static voter: on an empty disk it would vote without its log", conf.NodeID),
+			Where: q.Option + " and controller.quorum.voters, " + conf.Source("controller.quorum.voters"),
+			Fix:   "pass --auto instead, which waits until that is safe",
+		}
+	}
+	o.NoInitialControllers = conf.IsController
+	dirs := readDirectories(conf)
+	warnings, err := checkMounts(nil, dirs)
+	if err != nil {
+		return o, err
+	}
+	o.Warnings = append(o.Warnings, warnings...)
+	if len(dirs.In(metaprops.Formatted)) > 0 {
+		lostMetadata := conf.IsController && dirs.metadata().State == metaprops.Empty
+		if lostMetadata && o.Server == nil && o.IgnoreFormatted {
+			return q.withLevel(ctx, o, dirs)
+		}
+		return o, nil
+	}
+	if err := dirs.refusePartitions(); err != nil {
+		return o, err
+	}
+	found, err := q.identify(ctx, q.Timeout)
+	if err != nil {
+		return o, err
+	}
+	if found.level.SupportsClusterID() {
+		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.level, found.address))
+	}
+	o.ClusterID = &found.clusterID
+	o.ClusterIDFrom = "the controller at " + found.address
+	return joinAt(o, found.level)
+}
+
+// withLevel completes o for a controller that has lost only its metadata directory. It has its id, but its files depend
+// on the level.
+func (q Quorum) withLevel(ctx context.Context, o format.Options, dirs directories) (format.Options, error) {
+	id, _ := dirs.ClusterID()
+	found, err := q.identify(ctx, min(q.Timeout, levelTimeout))
+	otherCluster := id != "" && id != found.clusterID
+	if err != nil || otherCluster {
+		o.Warnings = append(o.Warnings, "no controller reports the level of this node's cluster, so the files are for "+
+			"Kafka "+features.LatestKafka.Release()+" or newer; for an older server, pass --kafka-version")
+		return o, nil
+	}
+	return joinAt(o, found.level)
+}
+
+// joinAt is atLevel with a warning about the options that it drops.
+func joinAt(o format.Options, level features.MetadataVersion) (format.Options, error) {
+	if text := ignoredOptions(o, level); text != "" {
+		o.Warnings = append(o.Warnings, "the node ignores "+text)
+	}
+	return atLevel(o, level)
+}

@@ -1,0 +1,145 @@
+package autoformat
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/metaprops"
+)
+
+// The files in which a Kafka broker lists the partitions of a log directory. It creates both at its start.
+const (
+	highWatermarksName = "replication-offset-checkpoint"    // rewritten every few seconds, if there is a partition
+	recoveryPointsName = "recovery-point-offset-checkpoint" // rewritten every minute, and after each deletion
+)
+
+// offsetCheckpoint is one of those files. It has no topic ids.
+type offsetCheckpoint struct {
+	partitions map[string]bool
+	written    time.Time // zero if the broker has only created the file
+}
+
+// readOffsetCheckpoint reads a file that is empty, or has a version, a count, and a line TOPIC PARTITION OFFSET for
+// each partition. The error is that of the disk.
+func readOffsetCheckpoint(path string) (evidence.Value[offsetCheckpoint], error) {
+	info, statErr := disk.OS.Stat(path)
+	text, readErr := disk.OS.ReadFile(path)
+	if err := cmp.Or(statErr, readErr); err != nil {
+		return evidence.Missing[offsetCheckpoint]("%s: %s", path, disk.Reason(err)), err
+	}
+	words := strings.Fields(string(text))
+	if len(words) == 0 {
+		return evidence.Of(offsetCheckpoint{}), nil
+	}
+	const headerWords = 2
+	const lineWords = 3
+	if len(words)%lineWords != headerWords || words[1] != fmt.Sprint(len(words)/lineWords) {
+		return evidence.Missing[offsetCheckpoint]("%s is corrupt", path), nil
+	}
+	file := offsetCheckpoint{partitions: map[string]bool{}, written: info.ModTime()}
+	for line := range slices.Chunk(words[headerWords:], lineWords) {
+		file.partitions[line[0]+"-"+line[1]] = true
+	}
+	return evidence.Of(file), nil
+}
+
+// hasHeld finds out whether a usable data directory has had one of these replicas. If none has, the broker has stopped
+// before it created them.
+func (d directories) hasHeld(replicas []replica) evidence.Fact {
+	result := evidence.No()
+	if len(replicas) == 0 {
+		return result
+	}
+	for _, dir := range d.usable() {
+		c := d.contents[dir.Path]
+		if !c.forData {
+			continue
+		}
+		held, known := c.held.Get()
+		if !known {
+			result = evidence.Unknown("%s", c.held.Reason())
+			continue
+		}
+		if slices.ContainsFunc(replicas, func(r replica) bool { return held.partitions[r.name()] }) {
+			return evidence.Yes()
+		}
+	}
+	return result
+}
+
+// withoutStaleLines returns the directories without those lines of highWatermarksName that name a missing replica, but
+// are of an earlier one, which the broker has deleted itself.
+func (d directories) withoutStaleLines(
+	missing []replica, broker int32, tenures map[storedlog.TopicPartition]storedlog.Tenure,
+) directories {
+	d.contents = maps.Clone(d.contents)
+	for _, dir := range d.usable() {
+		c := d.contents[dir.Path]
+		held, known := c.held.Get()
+		if !known {
+			continue
+		}
+		held.partitions = maps.Clone(held.partitions)
+		for _, r := range missing {
+			tenure := tenures[storedlog.TopicPartition{Topic: r.topic, ID: r.ID}]
+			if held.partitions[r.name()] && c.isStale(dir, r, broker, tenure) {
+				delete(held.partitions, r.name())
+			}
+		}
+		c.held = evidence.Of(held)
+		d.contents[dir.Path] = c
+	}
+	return d
+}
+
+// isStale reports whether a directory's line for a missing replica is of one that the broker has deleted itself. It
+// compares times, because an earlier deletion alone does not show which of the two replicas the line is of.
+func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure storedlog.Tenure) bool {
+	held, _ := c.held.Get()
+	mayBeHere := func(id uuid.UUID) bool { return kafkaid.Reserved(id) || id == uuid.UUID(dir.Properties.DirectoryID) }
+	switch {
+	case held.written.Before(tenure.Assigned):
+		// After a reassignment the line is still of this topic, so it counts once the broker is in sync again.
+		return !tenure.Reassigned || !tenure.CaughtUp
+	case c.hasDeletedSince(r.name()):
+		// A broker acts on a record some time after it has stored it, and a power failure may take the record from the
+		// log. But a move to another disk looks like a deletion too.
+		return mayBeHere(r.Directory(broker)) && tenure.Reported.Before(held.written)
+	case tenure.Assigned.IsZero() || tenure.WasCreated() || !mayBeHere(tenure.OldDirectory):
+		return false
+	}
+	// The broker may have stopped within the deletion: it renames the replica, and then rewrites the recovery points.
+	recoveryPoints, known := c.recoveryPoints.Get()
+	creationWouldShow := tenure.Reassigned || r.Directory(broker) == metadata.UnassignedDirectory
+	stillListed := creationWouldShow && recoveryPoints.partitions[r.name()]
+	notRewritten := stillListed || recoveryPoints.written.Before(tenure.Removed)
+	return known && notRewritten && c.hasRenamed(r.name(), "-delete")
+}
+
+// hasDeletedSince reports whether the broker has removed a partition from the directory after it wrote
+// highWatermarksName. A broker still lists a partition that something else has deleted.
+func (c content) hasDeletedSince(partition string) bool {
+	held, _ := c.held.Get()
+	recoveryPoints, known := c.recoveryPoints.Get()
+	return known && recoveryPoints.written.After(held.written) && !recoveryPoints.partitions[partition]
+}
+
+// hasRenamed reports whether the directory has a replica that the broker has given up. The files of one that ends in
+// -delete stay for a minute.
+func (c content) hasRenamed(partition, suffix string) bool {
+	return has(c.entries, func(e fs.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), partition+".") && strings.HasSuffix(e.Name(), suffix)
+	}).IsYes()
+}

@@ -1,0 +1,207 @@
+package autoformat
+
+import (
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+)
+
+// timeline writes the files of a usedBroker at given seconds. Its log goes on after the snapshot.
+type timeline struct {
+	*usedBroker
+	topic   uuid.UUID // of b
+	segment []byte
+	offset  int64
+	skew    int // how many seconds the leader's clock is ahead
+}
+
+func second(n int) time.Time { return time.Unix(1_700_000_000+int64(n), 0) }
+
+func (l *timeline) writeAt(at int, name, text string) {
+	l.write(name, text)
+	must(l.t, os.Chtimes(l.path(name), second(at), second(at)))
+}
+
+func (l *timeline) append(at int, records ...record.Record) {
+	for _, r := range records {
+		header := record.BatchHeader{BaseOffset: l.offset, LeaderEpoch: 1, Timestamp: second(at + l.skew).UnixMilli()}
+		l.segment = record.AppendBatch(l.segment, header, record.Entry{Value: snapshot.Encode(r)})
+		l.offset++
+	}
+	l.writeAt(at, logName+"/00000000000000000100.log", string(l.segment))
+}
+
+// recreate deletes the topic b at second 10, and creates it again at second 20.
+func (l *timeline) recreate() {
+	l.append(10, &record.RemoveTopic{TopicID: l.topic})
+	l.topic = uuid.UUID{0xb}
+	p := record.NewPartition(1)
+	p.TopicID = l.topic
+	p.PartitionID = 0
+	p.Replicas = []int32{1, 2}
+	p.ISR = p.Replicas
+	p.Directories = []uuid.UUID{metadata.UnassignedDirectory, {9}}
+	l.append(20, &record.Topic{Name: "b", TopicID: l.topic}, p)
+}
+
+// change sets the replicas and the ISR of b-0. directory is that of the first replica.
+func (l *timeline) change(at int, directory uuid.UUID, replicas []int32, isr ...int32) {
+	c := record.NewPartitionChange(1)
+	c.TopicID = l.topic
+	c.PartitionID = 0
+	c.Replicas = replicas
+	c.ISR = isr
+	c.Directories = []uuid.UUID{directory, {9}}
+	l.append(at, c)
+}
+
+// awayAndBack reassigns b-0 to another broker at second 10, and back at second 20.
+func (l *timeline) awayAndBack() {
+	l.change(10, uuid.UUID{8}, []int32{3, 2}, 3, 2)
+	l.change(20, metadata.UnassignedDirectory, []int32{1, 2}, 2)
+}
+
+const (
+	withB    = "0\n1\nb 0 7\n"
+	withoutB = "0\n0\n"
+)
+
+func (l *timeline) highWatermarks(at int) { l.writeAt(at, "d2/"+highWatermarksName, withB) }
+
+func (l *timeline) recoveryPoints(at int, text string) { l.writeAt(at, "d2/"+recoveryPointsName, text) }
+
+// rename is the first step of a deletion.
+func (l *timeline) rename() { l.mkdir("d2/b-0.0123abcd-delete") }
+
+// In each case b-0 is missing, and d2 lists it.
+func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
+	const (
+		passes = `nothing$`
+		lost   = `error.*because this broker has lost replicas`
+	)
+	for _, c := range []struct {
+		name   string
+		events func(*timeline)
+		want   string
+	}{
+		{"created again after the checkpoint", func(l *timeline) {
+			l.highWatermarks(9)
+			l.recreate()
+		}, passes},
+		{"reassigned back after the checkpoint", func(l *timeline) {
+			l.highWatermarks(9)
+			l.awayAndBack()
+		}, passes},
+		{"the broker lags, and deletes after the checkpoint", func(l *timeline) {
+			l.recreate()
+			l.highWatermarks(21)
+			l.recoveryPoints(22, withoutB)
+		}, passes},
+		{"the broker lags, and stops within the deletion", func(l *timeline) {
+			l.recoveryPoints(5, withB)
+			l.recreate()
+			l.highWatermarks(21)
+			l.rename()
+		}, passes},
+		{"the broker lags behind several deletions, and stops within this one", func(l *timeline) {
+			l.awayAndBack()
+			l.highWatermarks(21)
+			l.recoveryPoints(22, withB)
+			l.rename()
+		}, passes},
+		{"a power failure takes the deletion from the log", func(l *timeline) {
+			l.highWatermarks(9)
+			l.recoveryPoints(10, withoutB)
+		}, passes},
+		{"only replica created again", func(l *timeline) {
+			l.highWatermarks(9)
+			l.recreate()
+			c := record.NewPartitionChange(1)
+			c.TopicID = l.topic
+			c.PartitionID = 0
+			c.Replicas = []int32{1}
+			l.append(21, c)
+		}, passes},
+
+		{"created again before the checkpoint", func(l *timeline) {
+			l.recreate()
+			l.rename()
+			l.recoveryPoints(11, withoutB)
+			l.highWatermarks(21)
+		}, lost},
+		{"reassigned back before the checkpoint", func(l *timeline) {
+			l.awayAndBack()
+			l.rename()
+			l.recoveryPoints(11, withoutB)
+			l.highWatermarks(21)
+		}, lost},
+		{"reassigned back after the checkpoint, and in sync", func(l *timeline) {
+			l.highWatermarks(9)
+			l.awayAndBack()
+			l.recoveryPoints(11, withoutB)
+			l.change(21, l.ids[1], nil, 2, 1)
+		}, lost},
+		{"created again before the checkpoint, under a leader whose clock is ahead", func(l *timeline) {
+			l.skew = 3600
+			l.recreate()
+			l.highWatermarks(21)
+		}, lost},
+		{"the old replica was on another disk", func(l *timeline) {
+			l.recoveryPoints(5, withoutB)
+			l.recreate()
+			l.highWatermarks(21)
+		}, lost},
+		{"created again, and then a clean shutdown", func(l *timeline) {
+			l.recreate()
+			l.rename()
+			l.change(21, l.ids[1], nil, 1, 2)
+			l.highWatermarks(21)
+			l.recoveryPoints(22, withB)
+		}, lost},
+		{"created again after a move, whose source is still there", func(l *timeline) {
+			l.change(4, l.ids[0], nil, 1, 2)
+			l.rename()
+			l.recoveryPoints(5, withoutB)
+			l.recreate()
+			l.highWatermarks(21)
+		}, lost},
+		{"moved to another disk after the checkpoint, and about to move back", func(l *timeline) {
+			l.change(8, l.ids[0], nil, 1, 2)
+			l.highWatermarks(9)
+			l.recoveryPoints(10, withoutB)
+			l.change(11, l.ids[1], nil, 1, 2)
+		}, lost},
+		{"moved to another disk after the checkpoint", func(l *timeline) {
+			l.highWatermarks(9)
+			l.change(10, l.ids[0], nil, 1, 2)
+			l.rename()
+			l.recoveryPoints(11, withoutB)
+		}, lost},
+		{"the broker has only created the recovery points", func(l *timeline) {
+			l.highWatermarks(9)
+			l.recoveryPoints(10, "")
+		}, lost},
+		{"created again after the checkpoint, but the disk is emptied", func(l *timeline) {
+			l.highWatermarks(9)
+			l.recreate()
+			l.remove("d2")
+		}, lost},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newUsedBroker(t, "broker")
+				topic, _ := b.image.TopicByName("b")
+				b.remove("d2/b-0")
+				c.events(&timeline{usedBroker: b, topic: topic.ID, offset: 100})
+				b.expect(b.options(), c.want)
+			})
+		})
+	}
+}

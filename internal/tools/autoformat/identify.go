@@ -1,0 +1,152 @@
+package autoformat
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kstorage/features"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/remote"
+)
+
+// disagreementTimeout is how long the other controllers have to respond after the first one. A frozen controller must
+// not hold up new nodes.
+const disagreementTimeout = 2 * time.Second
+
+// identity is what a controller reports about its cluster, or why it does not.
+type identity struct {
+	address   string
+	clusterID string
+	level     features.MetadataVersion
+	err       error
+}
+
+// identify asks the controllers until one knows the cluster id. All that respond must agree. Unlike --auto, it needs no
+// leader.
+func (q Quorum) identify(ctx context.Context, timeout time.Duration) (identity, error) {
+	connect, err := q.connector()
+	if err != nil {
+		return identity{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	reporter := newWaitReporter(q.Waits)
+	var waits *problem.Problem
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		all := askIdentities(ctx, connect, q.addresses())
+		found := slices.DeleteFunc(slices.Clone(all), func(id identity) bool { return id.err != nil })
+		if len(found) > 0 {
+			return found[0], checkOneCluster(found)
+		}
+		if err := hopeless(all); err != nil {
+			return identity{}, err
+		}
+		if ctx.Err() == nil || waits == nil { // the last round explains the wait better than a cancellation
+			waits = waitsForID(all)
+		}
+		if ctx.Err() == nil {
+			reporter.report(waits)
+		}
+		if !wire.Sleep(ctx, pause) {
+			return identity{}, noIDWithin(timeout, waits)
+		}
+	}
+}
+
+// askIdentities asks each address once, all at the same time. It makes new connections, because a name may resolve to
+// several controllers.
+func askIdentities(ctx context.Context, connect connector, addresses []string) []identity {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	all := make([]identity, len(addresses))
+	var requests sync.WaitGroup
+	for i, address := range addresses {
+		requests.Go(func() {
+			c := connect(address)
+			defer c.Close()
+			all[i] = askIdentity(ctx, c, address)
+			if all[i].err == nil {
+				time.AfterFunc(disagreementTimeout, cancel)
+			}
+		})
+	}
+	requests.Wait()
+	return all
+}
+
+func askIdentity(ctx context.Context, c *remote.Client, address string) identity {
+	id := identity{address: address}
+	id.clusterID, id.err = askClusterID(ctx, c)
+	if id.err == nil {
+		id.level, id.err = askLevel(ctx, c)
+	}
+	return id
+}
+
+func checkOneCluster(found []identity) error {
+	first := found[0]
+	for _, other := range found {
+		if other.clusterID != first.clusterID {
+			return &problem.Problem{
+				What: "the controllers belong to different clusters",
+				Where: fmt.Sprintf("%s has the cluster id %s, %s has %s",
+					first.address, first.clusterID, other.address, other.clusterID),
+				Fix: "list the controllers of one cluster in controller.quorum.bootstrap.servers or controller.quorum.voters",
+			}
+		}
+	}
+	return nil
+}
+
+// hopeless returns the first failure that no wait ends, or nil.
+func hopeless(all []identity) error {
+	for _, id := range all {
+		// A controller that starts may not have loaded its SCRAM users, or its ACLs.
+		mayBeLoading := errors.Is(id.err, kerr.SaslAuthenticationFailed) || errors.Is(id.err, kerr.UnknownServerError)
+		isFinal := remote.Classify(id.err).Final && !mayBeLoading
+		if isFinal || errors.Is(id.err, errOldLevel) || errors.Is(id.err, errNotController) {
+			p := explain(id.address, id.err)
+			p.What = "cannot get the cluster id"
+			return p
+		}
+	}
+	return nil
+}
+
+// fixNoID is for a failure that may have any cause. A listener with SASL only closes the connection of a node without.
+const fixNoID = "check that the controllers run and have a leader, " +
+	"and this node's TLS and SASL settings for the controller listener"
+
+// waitsForID describes a round without an id, as Options.Waits needs it.
+func waitsForID(all []identity) *problem.Problem {
+	var states, fixes []string
+	for _, id := range all {
+		p := explain(id.address, id.err)
+		states = append(states, p.Where)
+		fixes = append(fixes, cmp.Or(p.Fix, fixNoID))
+	}
+	slices.Sort(fixes)
+	return &problem.Problem{
+		What:  "the cluster id",
+		Where: strings.Join(states, "; "),
+		Fix:   strings.Join(slices.Compact(fixes), "\n"),
+	}
+}
+
+func noIDWithin(timeout time.Duration, waits *problem.Problem) error {
+	return &problem.Problem{
+		What:  fmt.Sprintf("cannot get the cluster id within %v", timeout),
+		Where: waits.Where,
+		Fix:   waits.Fix + "\nto wait longer, pass --timeout",
+		Err:   context.DeadlineExceeded,
+	}
+}

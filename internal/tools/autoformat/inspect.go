@@ -1,0 +1,221 @@
+package autoformat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/backup"
+	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
+)
+
+// watchPause is the time between two descriptions of the quorum.
+const watchPause = 50 * time.Millisecond
+
+// clusterView is what a node has learned from the leader before it joins.
+type clusterView struct {
+	leader   string         // its address
+	metadata *backup.Backup // the committed metadata; never nil
+
+	skipped     metadata.Skipped // what metadata lacks
+	isNewBroker bool             // in spite of that, it shows that no broker has had this node's id
+
+	quorum  evidence.Value[*health.Quorum]
+	denied  bool                    // the node's user may not describe the quorum
+	idInUse evidence.Fact           // another process leads or fetches under this node's id
+	behind  evidence.Value[[]int32] // the other voters that lack records of the leader; only for a voter without its log
+
+	cutShort bool // the run has ended during the watch
+}
+
+func newClusterView(r report, log metadata.Outline, nodeID int32) clusterView {
+	header := snapshot.Header{ClusterID: r.ClusterID, Voters: log.Voters}
+	return clusterView{
+		leader:      r.leader,
+		metadata:    &backup.Backup{Snapshot: storedlog.Snapshot{Header: header, Image: log.Image}},
+		skipped:     log.Skipped,
+		isNewBroker: log.IsNewBroker(nodeID),
+	}
+}
+
+// inspect gathers the view of a cluster with a leader. An error is that of a request.
+func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
+	leader := m.connect(r.leader)
+	defer leader.Close()
+	log, err := m.readMetadata(ctx, leader, r)
+	if err != nil {
+		return clusterView{}, err
+	}
+	view := newClusterView(r, log, m.Config.NodeID)
+	if m.loss != nil && !m.votesWithoutLog(view) {
+		return view, nil
+	}
+	if r.leaderID == m.Config.NodeID {
+		view.idInUse = evidence.Yes()
+		return view, nil
+	}
+	first, err := describeQuorum(ctx, leader)
+	if isDenied(err) {
+		const reason = "this node's user lacks the DESCRIBE permission on the cluster"
+		view.denied = true
+		view.quorum = evidence.Missing[*health.Quorum](reason)
+		view.idInUse = evidence.Unknown(reason)
+		return view, nil
+	}
+	if err != nil {
+		return clusterView{}, err
+	}
+	view.quorum = evidence.Of(first)
+	err = m.watch(ctx, leader, first, &view)
+	if err != nil && ctx.Err() == nil {
+		return clusterView{}, err
+	}
+	view.cutShort = err != nil
+	return view, nil
+}
+
+// watch sets view.idInUse and view.behind. It describes the quorum until both are settled, at most for
+// health.WatchTime.
+func (m *host) watch(ctx context.Context, leader *remote.Client, first *health.Quorum, view *clusterView) error {
+	id := m.Config.NodeID
+	if view.skipped.What == "" && !mayBeUp(id, first, view.metadata.Image) {
+		view.idInUse = evidence.No()
+	}
+	replicas := health.NewWatch(first)
+	voters := newVoterWatch(first)
+	deadline := time.Now().Add(health.WatchTime)
+	for time.Now().Before(deadline) {
+		behind, known := view.behind.Get()
+		caughtUp := known && len(behind) == 0
+		votersSettled := caughtUp || !m.votesWithoutLog(*view)
+		if view.idInUse.IsNo() && votersSettled {
+			return nil
+		}
+		if !wire.Sleep(ctx, watchPause) {
+			return ctx.Err()
+		}
+		q, err := describeQuorum(ctx, leader)
+		if err != nil {
+			return err
+		}
+		sameLeader := replicas.Add(q)
+		if !sameLeader {
+			return remote.Refuse(kmsg.DescribeQuorum, kerr.FencedLeaderEpoch.Code, nil)
+		}
+		view.behind = evidence.Of(voters.behind(q, id))
+		if replicas.IsUp(id) {
+			view.idInUse = evidence.Yes()
+			return nil
+		}
+	}
+	view.idInUse = evidence.No()
+	return nil
+}
+
+// mayBeUp reports whether it takes a watch to see that no process runs under an id. A new leader has not seen any
+// fetches yet, so a registration counts too.
+func mayBeUp(id int32, q *health.Quorum, image *metadata.Image) bool {
+	if b := image.Broker(id); b != nil && !b.Fenced {
+		return true
+	}
+	leader, _ := q.Leader()
+	listed := false
+	for r := range q.Replicas() {
+		if r.NodeID != id {
+			continue
+		}
+		listed = true
+		if r.LastFetch < 0 || leader.LastFetch-r.LastFetch <= health.WatchTime.Milliseconds() {
+			return true
+		}
+	}
+	return !listed && image.Controller(id) != nil
+}
+
+// describeQuorum returns a quorum that has its leader.
+func describeQuorum(ctx context.Context, leader *remote.Client) (*health.Quorum, error) {
+	q, err := leader.DescribeQuorum(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, ok := q.Leader(); !ok {
+		return nil, wire.ErrCorrupt
+	}
+	return q, nil
+}
+
+// judgeJoin returns what the node must wait for before it joins, or nil. The obstacles that last come first.
+func (n *node) judgeJoin(view clusterView) *problem.Problem {
+	id := n.Config.NodeID
+	if view.metadata.Image.MetadataVersion() == 0 && view.skipped.What == "" {
+		return &problem.Problem{What: "the first records of the cluster", Where: view.leader + " has not committed them"}
+	}
+	if view.idInUse.IsYes() {
+		return &problem.Problem{
+			What:  fmt.Sprintf("the other node %d to stop", id),
+			Where: fmt.Sprintf("the leader at %s sees a running node with this node.id", view.leader),
+			Fix: "give this node a node.id of its own\n" +
+				fmt.Sprintf("if this machine replaces the other one, stop node %d there", id),
+		}
+	}
+	if n.votesWithoutLog(view) {
+		if p := n.judgeVoterList(view); p != nil {
+			return p
+		}
+	}
+	// On a formatted node, the command that accepts lost replicas skips the check of the voters too.
+	if n.loss != nil && n.votesWithoutLog(view) {
+		if p := n.judgeOtherVoters(view); p != nil {
+			return p
+		}
+	}
+	if n.Config.IsBroker && !n.AcceptLostReplicas {
+		if p := n.judgeSkipped(view); p != nil {
+			return p
+		}
+		if p := n.judgeReplicas(view); p != nil {
+			return p
+		}
+	}
+	// A user with only CLUSTER_ACTION could never join otherwise. A formatted node brings its id with it.
+	excused := view.denied || n.loss != nil
+	if !view.idInUse.IsNo() && !excused {
+		return &problem.Problem{
+			What:  fmt.Sprintf("the old node %d to stay silent for %v", id, health.WatchTime),
+			Where: "another machine may run with this node.id",
+		}
+	}
+	if n.votesWithoutLog(view) {
+		return n.judgeOtherVoters(view)
+	}
+	return nil
+}
+
+// silentLeader returns the obstacle for a request to the leader that has failed.
+func (n *node) silentLeader(r report, err error) *problem.Problem {
+	p := explain(r.leader, err)
+	p.What = "a response of the leader"
+	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !isDenied(err) {
+		p.Where = local.Where
+		p.Fix = local.Fix
+	}
+	// Without a majority, the remaining controllers keep naming their last leader. Its name may have gone with it.
+	if p.Fix == "" || errors.As(err, new(*net.DNSError)) {
+		p.Fix = strings.TrimSpace(p.Fix + "\n" + n.fixNoLeader())
+	}
+	return p
+}

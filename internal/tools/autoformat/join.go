@@ -1,0 +1,210 @@
+package autoformat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/tools/backup"
+)
+
+// admit formats a node that has passed the guards, for the cluster that the controller at address has reported.
+func (n *node) admit(view clusterView, address string) (Result, error) {
+	image := view.metadata.Image
+	if view.idInUse.IsUnknown() && n.loss == nil {
+		n.warn("cannot see whether another machine runs as node %d: %s", n.Config.NodeID, view.idInUse.Reason())
+	}
+	if n.loss == nil { // a formatted broker has warned of its own log
+		n.warnOfSkipped("the leader's metadata log", view.skipped)
+	}
+	n.warnOfOtherDisk(image)
+	if n.Config.IsBroker && !n.AcceptLostReplicas {
+		n.warnOfOfflinePartitions(image)
+	}
+	mayBeEligible := view.skipped.Replicas || isEligibleWithoutData(image, n.Config.NodeID, n.dirs.partitions())
+	if n.Config.IsBroker && mayBeEligible {
+		if err := n.forgetCleanShutdown(); err != nil {
+			return Result{}, err
+		}
+	}
+	if n.loss != nil {
+		return n.addDirectories()
+	}
+	result, err := n.join(view.metadata, address)
+	if err != nil || !n.AcceptLostReplicas {
+		return result, err
+	}
+	return result, n.storeAcceptance()
+}
+
+// levelOf returns the level for the files of a node that joins. Those of the lowest known level also suit older ones.
+func levelOf(cluster *backup.Backup) features.MetadataVersion {
+	level := cluster.Image.MetadataVersion()
+	if level == 0 { // its record was skipped
+		return 0
+	}
+	return max(level, features.Minimum)
+}
+
+// manualOptions returns the options of format with which the node joins without the guards.
+func (n *node) manualOptions(cluster *backup.Backup) string {
+	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), levelOf(cluster))
+	text := "--cluster-id " + cluster.Header.ClusterID
+	if o.Controller {
+		text += " --no-initial-controllers"
+	}
+	if o.Controller && o.Server != nil {
+		text += " --kafka-version " + o.Server.String()
+	}
+	if o.IgnoreFormatted {
+		text += " --ignore-formatted"
+	}
+	return text
+}
+
+// join formats the node with the id of a cluster that the controller at address has reported.
+func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
+	id := cluster.Header.ClusterID
+	level := levelOf(cluster)
+	o := n.joinOptions(id)
+	if n.Format.ClusterID == nil {
+		o.ClusterIDFrom = "the controller at " + address
+	}
+	wasMember := cluster.Image.Broker(o.NodeID) != nil || cluster.Image.Controller(o.NodeID) != nil
+	o.Server = n.joiningServer(level, wasMember)
+	o, err := atLevel(o, level)
+	if err != nil {
+		return Result{}, err
+	}
+	plan, err := n.apply(o)
+	if err != nil {
+		return Result{}, err
+	}
+	r := Result{Outcome: Joined, Plan: plan, Notes: n.found()}
+	r.Notes = append(r.Notes, fmt.Sprintf("The node joins the cluster %s of the controller at %s.", id, address))
+	if n.Format.ClusterID != nil {
+		r.Notes = append(r.Notes, "With a given cluster id, --auto only joins.")
+	}
+	if text := ignoredOptions(n.Format, level); text != "" {
+		r.Notes = append(r.Notes, "The node ignores "+text+".") // the command stays the same after an upgrade
+	}
+	if level.SupportsClusterID() && !n.Kstorage {
+		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, address))
+	}
+	if o.Controller && !o.StaticVoters {
+		n.adviseOnVote(&r, cluster.Header.Voters, n.serverAt(level, o.Server), address)
+	}
+	if o.Controller && o.StaticVoters && cluster.Image.Controller(o.NodeID) != nil {
+		n.warn("the cluster knows voter %d with another disk. If that disk is not lost, mount it instead", o.NodeID)
+	}
+	return r, nil
+}
+
+// serverAt returns the installed release if it can run at a level, or else fallback.
+func (n *node) serverAt(level features.MetadataVersion, fallback *features.Release) *features.Release {
+	if guess := n.guess(); guess != nil && !isTooNew(level, guess, n.Format.Unstable) {
+		return guess
+	}
+	return fallback
+}
+
+// adviseOnVote adds to r how a new controller becomes a voter.
+func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Release, address string) {
+	conf := n.Config
+	reason := n.whyNoAutoJoin(server)
+	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
+	command += n.controllerOption()
+	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
+	if i < 0 || voters[i].Key.DirectoryID == uuid.Nil {
+		if reason != "" {
+			r.Notes = append(r.Notes, fmt.Sprintf("The node has no vote, and %s. Once it runs, make it a voter: %s",
+				reason, command))
+		}
+		return
+	}
+	lost := fmt.Sprintf("voter %d has the directory id %s of a lost disk", conf.NodeID,
+		kafkaid.String(voters[i].Key.DirectoryID))
+	if reason == "" {
+		n.warn("%s, and this node will replace it. If that disk is not lost, mount it instead", lost)
+		return
+	}
+	n.warn("%s, so this node has no vote, and %s. Once it runs, replace that voter: %s --replace", lost, reason, command)
+}
+
+// whyNoAutoJoin returns "" if the controller makes itself a voter.
+func (n *node) whyNoAutoJoin(server *features.Release) string {
+	if !n.Config.AutoJoin {
+		return "controller.quorum.auto.join.enable is not set"
+	}
+	autoJoin, _ := features.ParseVersion("4.2-IV0", false)
+	if n.Kstorage || server == nil || server.DefaultVersion(false).Includes(autoJoin) {
+		return ""
+	}
+	return "Kafka before 4.2 ignores controller.quorum.auto.join.enable"
+}
+
+// clientOption returns the option with which a tool authenticates at a listener, after a blank. It is "" if the tool
+// needs none.
+func (n *node) clientOption(name, listener string) string {
+	if n.Config.Protocols[listener] == "PLAINTEXT" {
+		return ""
+	}
+	return " " + name + " CLIENT.properties"
+}
+
+// controllerOption is the clientOption of kstorage and kfeatures for the controllers.
+func (n *node) controllerOption() string {
+	return n.clientOption("--command-config", n.Config.ControllerListener())
+}
+
+func kafkaCannotJoin(level features.MetadataVersion, address string) string {
+	return fmt.Sprintf("Kafka nodes cannot join at the cluster's metadata.version %s. Before you start one, run "+
+		"kfeatures --bootstrap-controller %s downgrade --release-version %s --wait",
+		level, address, features.LatestKafka.Release())
+}
+
+// atLevel makes o write files that are readable by every server that supports this level. It drops the levels of o,
+// which are for a new cluster.
+func atLevel(o format.Options, level features.MetadataVersion) (format.Options, error) {
+	o.Release = 0
+	o.Features = nil
+	if !level.Production() || level.SupportsClusterID() {
+		return o, nil
+	}
+	if o.Server != nil && isTooNew(level, o.Server, o.Unstable) {
+		return o, tooNew(level, o.Server)
+	}
+	oldest, _ := features.ParseRelease("3.9")
+	o.Release = level
+	if !o.StaticVoters || len(o.Scram) > 0 {
+		o.Release = max(level, oldest.DefaultVersion(false)) // its kraft.version 1 needs that
+	}
+	if o.Server == nil && !level.SupportsZeroCheckpoint() {
+		o.Server, _ = features.ParseRelease(level.Release())
+		if o.Server == nil {
+			o.Server = oldest
+		}
+	}
+	return o, nil
+}
+
+// ignoredOptions names the options that atLevel drops, with the reason, or returns "".
+func ignoredOptions(o format.Options, level features.MetadataVersion) string {
+	var names []string
+	if o.Release != 0 && o.Release != level {
+		names = append(names, "--release-version")
+	}
+	if len(o.Features) > 0 {
+		names = append(names, "--feature")
+	}
+	if names == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s: the cluster has its own levels, with metadata.version %s", strings.Join(names, " and "), level)
+}

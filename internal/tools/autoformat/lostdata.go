@@ -1,0 +1,300 @@
+package autoformat
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/metaprops"
+)
+
+// loss is why a formatted broker must ask the leader before it starts.
+type loss struct {
+	hasReplicas evidence.Fact // no, or unknown
+	hasLog      evidence.Fact // any file of a metadata log
+	hasRecords  evidence.Fact // in that log
+	missing     []replica     // the lost replicas that have others, if that log shows them
+
+	corrupt bool // records of that log are lost, so it shows nothing
+	tooNew  bool // this release has skipped records of it that may show more
+}
+
+func newLoss(hasReplicas evidence.Fact, log ownLog) *loss {
+	return &loss{
+		hasReplicas: hasReplicas,
+		hasLog:      log.exists,
+		hasRecords:  log.hasRecords(),
+		corrupt:     log.hasLostRecords(),
+		tooNew:      log.skipped.Replicas,
+	}
+}
+
+// verb completes a sentence about the broker.
+func (l *loss) verb() string {
+	if l.hasReplicas.IsNo() {
+		return "has lost replicas"
+	}
+	if l.corrupt {
+		return "has a corrupt metadata log (" + l.hasReplicas.Reason() + ") that does not show its replicas"
+	}
+	return "may have lost replicas (" + l.hasReplicas.Reason() + ")"
+}
+
+// checkData formats the new data directories of a formatted node. A broker that has lost replicas first waits until it
+// could lead none of them.
+func (n *node) checkData(ctx context.Context) (Result, error) {
+	if !n.Config.IsBroker {
+		n.warnOfLostBrokerRole()
+		return n.finishFormatted()
+	}
+	// A kstorage broker stores no topics. The guard only keeps it from formatting the disk of a Kafka broker.
+	formatsNothing := len(n.dirs.In(metaprops.Empty)) == 0
+	if n.Kstorage && formatsNothing {
+		return n.finishFormatted()
+	}
+	var log ownLog
+	n.dirs, log = readBroker(n.dirs, n.Config.NodeID)
+	if err := n.refuseUnreadable(log); err != nil {
+		return Result{}, err
+	}
+	n.warnOfSkipped("the metadata log", log.skipped)
+	image, known := log.image.Get()
+	if known && !log.skipped.Replicas {
+		n.warnOfCopiedDisks(image)
+	}
+	hasReplicas := n.dirs.hasReplicas(log, n.Config.NodeID)
+	if !hasReplicas.IsYes() && !n.AcceptLostReplicas && !n.wasAccepted(log) {
+		if err := n.dirs.refuseForbidden(); err != nil {
+			return Result{}, err
+		}
+		n.loss = newLoss(hasReplicas, log)
+		if current, isCurrent := log.current(); isCurrent && hasReplicas.IsNo() {
+			missing := missingReplicas(current, n.Config.NodeID, n.dirs.partitions())
+			n.loss.missing = slices.DeleteFunc(missing, replica.isOnlyOne)
+		}
+		return n.askLeader(ctx)
+	}
+	image, known = log.current()
+	if known {
+		n.warnOfOtherDisk(image)
+	}
+	// A log without the broker's registration is newer than its last shutdown, and cannot show a lost replica.
+	if known && image.Broker(n.Config.NodeID) == nil {
+		if err := n.forgetCleanShutdown(); err != nil {
+			return Result{}, err
+		}
+	}
+	if hasReplicas.IsYes() {
+		if err := n.dropAcceptance(); err != nil {
+			return Result{}, err
+		}
+		return n.finishFormatted()
+	}
+	return n.accept(newLoss(hasReplicas, log))
+}
+
+func (n *node) finishFormatted() (Result, error) {
+	result, err := n.addDirectories()
+	if err != nil || n.DryRun {
+		return result, err
+	}
+	return result, n.store.clear()
+}
+
+func (n *node) askLeader(ctx context.Context) (Result, error) {
+	what := fmt.Sprintf("broker %d %s, and as their leader it would truncate the others", n.Config.NodeID, n.loss.verb())
+	isNeeded := n.Config.IsController && n.quorumNeedsNode(readVoters(n.dirs.MetadataDir)).IsYes()
+	switch {
+	case isNeeded && !n.seesOtherLeader(ctx): // a recovery may have changed the voters since the node has stopped
+		return Result{}, &problem.Problem{
+			What:  what,
+			Where: "the quorum cannot elect other leaders without this node",
+			Fix:   n.fixLostData(),
+		}
+	case len(n.peers()) == 0:
+		return Result{}, &problem.Problem{
+			What:  what,
+			Where: "the node knows no other controller that could elect leaders",
+			Fix:   "if the cluster has other controllers, add them to controller.quorum.bootstrap.servers\n" + n.fixLostData(),
+		}
+	}
+	if _, err := n.connector(); err != nil {
+		return Result{}, n.cannotAsk(err)
+	}
+	return n.runRendezvous(ctx, nil, rendezvous.State{}, Result{})
+}
+
+// cannotAsk is the error of a formatted broker whose TLS or SASL settings the command cannot use. The fixes of cause
+// are for an empty node, which can be formatted by hand.
+func (n *node) cannotAsk(cause error) error {
+	condition := "once the controller has fenced this broker, kafka-topics.sh --describe --unavailable-partitions " +
+		"must list none of its partitions"
+	if n.Config.IsController {
+		condition += ", and all other voters must be up and caught up"
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("broker %d %s, and cannot ask the leader whether it may start", n.Config.NodeID, n.loss.verb()),
+		Where: problem.All(cause)[0].Error(),
+		Fix: "check that the disks are mounted, and correct that setting if it is wrong\n" +
+			"if it works only in Java, check the cluster yourself: " + condition + ". Only then run: " + n.acceptCommand(),
+	}
+}
+
+// quorumNeedsNode finds out whether the other voters are no majority.
+func (n *node) quorumNeedsNode(stored evidence.Value[[]raft.Voter]) evidence.Fact {
+	const fewest = 3 // voters that can do without one
+	voters, known := stored.Get()
+	switch {
+	case known:
+		votes := slices.ContainsFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == n.Config.NodeID })
+		return evidence.Is(votes && len(voters) < fewest)
+	case n.Format.StaticVoters:
+		return evidence.Is(len(n.Config.QuorumVoters) < fewest)
+	}
+	return evidence.Unknown("%s", stored.Reason())
+}
+
+// fixLostData is for a broker with lost replicas that finds no quorum.
+func (n *node) fixLostData() string {
+	const noVote = "without its metadata log, this node must not complete a majority: see docs/disaster-recovery.md"
+	if n.Config.IsController && n.loss.hasLog.IsNo() {
+		return "check that the disk is mounted\n" + noVote
+	}
+	switch {
+	case n.loss.corrupt && n.Config.IsController:
+		return "without all records of its metadata log, this node must not complete a majority: " +
+			"see docs/disaster-recovery.md"
+	case n.loss.corrupt:
+		return "keep the metadata log: once the controllers have a leader, the broker fetches the lost records again"
+	case n.loss.tooNew && n.loss.hasReplicas.IsUnknown():
+		return "check that the disks are mounted\n" + fixUpgrade
+	}
+	fix := n.fixWithoutLeader()
+	if n.Config.IsController && !n.loss.hasRecords.IsYes() {
+		fix += "\n" + noVote
+	}
+	return fix
+}
+
+// fixWithoutLeader is for a broker that must start although no controller can say which replicas would lead. It may
+// lead even where others were in sync: after a crash of all, the broker that registers last stays in the ISR.
+func (n *node) fixWithoutLeader() string {
+	const ifNeeded = "check that the disk is mounted. If it is lost, and the quorum needs this node, "
+	const atRisk = " can then lose its records on all brokers, so first save the directories of its other replicas"
+	if len(n.loss.missing) == 0 {
+		return ifNeeded + "run: " + n.acceptCommand() + "\neach partition that was on that disk" + atRisk
+	}
+	return ifNeeded + "stop the service, and copy the directories of its partitions to the new disk, " +
+		"from the broker with the newest records: " + abbreviate(n.loss.missing) +
+		"\nonly if you cannot, run: " + n.acceptCommand() + "\neach of these partitions" + atRisk
+}
+
+// hasReplicas finds out whether a formatted broker can start without creating an empty replica in place of a lost one.
+// It leaves out the partitions without another replica, for which waiting would save nothing.
+func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
+	if log.exists.IsNo() && d.brokerHasRun().IsNo() {
+		return evidence.Yes()
+	}
+	image, known := log.image.Get()
+	if !known {
+		return evidence.Unknown("%s", log.image.Reason())
+	}
+	registration := image.Broker(broker)
+	cannotJudge := evidence.Unknown("its disks have changed, and this release of kstorage cannot read all of its metadata")
+	if log.skipped.Partitions && d.hasChangedDisks(log, broker) {
+		return cannotJudge
+	}
+	if log.skipped.Partitions {
+		return d.hasListedPartitions(registration)
+	}
+	kept := d.partitions()
+	missing := slices.DeleteFunc(missingReplicas(image, broker, kept), replica.isOnlyOne)
+	var knownIDs []uuid.UUID
+	if registration != nil && !log.skipped.Registrations {
+		knownIDs = slices.Clone(registration.LogDirs)
+	}
+	for _, r := range missing { // a directory leaves the registration when it fails
+		knownIDs = append(knownIDs, r.Directory(broker))
+	}
+	diskChanged := len(d.In(metaprops.Empty)) > 0 || d.lacksDisk(knownIDs)
+	if diskChanged && len(missing) > 0 {
+		return evidence.No()
+	}
+	if diskChanged && log.skipped.Replicas {
+		return cannotJudge
+	}
+	// On unchanged disks, an unknown partition is from the last moments before a power failure.
+	logIsNew := registration == nil && !log.skipped.Registrations
+	if diskChanged || logIsNew {
+		if name := unknownPartition(image, broker, kept); name != "" {
+			return evidence.Unknown("its metadata log does not know its partition %s", name)
+		}
+	}
+	return d.hasReplicasOnSameDisks(missing, broker)
+}
+
+// hasReplicasOnSameDisks judges the missing replicas of a broker whose directories are all still listed.
+func (d directories) hasReplicasOnSameDisks(missing []replica, broker int32) evidence.Fact {
+	var online []replica
+	for _, r := range missing {
+		id := r.Directory(broker)
+		switch {
+		case d.failedDisks() > 0 && !d.hasID(id): // Kafka keeps it offline
+		case id == metadata.LostDirectory:
+			return evidence.No()
+		default:
+			online = append(online, r)
+		}
+	}
+	// After a power failure, all nodes may lack the directories of the newest topic. They must not wait for each other.
+	held := d.hasHeld(online)
+	if held.IsUnknown() {
+		return evidence.Unknown("it lacks %s", abbreviate(online))
+	}
+	return evidence.Is(held.IsNo())
+}
+
+// unknownPartition returns a partition in kept that the image does not assign to the broker, or "".
+func unknownPartition(image *metadata.Image, broker int32, kept map[string]bool) string {
+	assigned := map[string]bool{}
+	for _, r := range replicasOf(image, broker) {
+		assigned[r.name()] = true
+	}
+	var unknown []string
+	for name := range kept {
+		givenUp := strings.HasSuffix(name, "-delete") || strings.HasSuffix(name, "-stray")
+		isCopy := strings.HasSuffix(name, "-future")
+		if !assigned[name] && !givenUp && !isCopy {
+			unknown = append(unknown, name)
+		}
+	}
+	if unknown == nil {
+		return ""
+	}
+	return slices.Min(unknown)
+}
+
+// brokerHasRun looks for the files that a Kafka broker leaves in each of its data directories.
+func (d directories) brokerHasRun() evidence.Fact {
+	result := evidence.Unknown("none of the data directories is formatted")
+	for _, dir := range d.Dirs {
+		c := d.contents[dir.Path]
+		traces := has(c.entries, func(e fs.DirEntry) bool { return isPartition(e) || isOfBroker(e) })
+		if !traces.IsNo() {
+			return traces
+		}
+		if c.forData && dir.State == metaprops.Formatted {
+			result = evidence.No()
+		}
+	}
+	return result
+}

@@ -1,0 +1,131 @@
+package autoformat
+
+import (
+	"context"
+	"crypto/rand"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+)
+
+const testCluster = "MkU3OEVBNTcwNTJENDM2Qg"
+
+// machine is a host without a network. Its settings write its directory as $.
+type machine struct {
+	t        *testing.T
+	dir      string
+	settings []string // a later one wins
+	root     fs.FS
+	server   *features.Release // --kafka-version, without which a bootstrap warns
+}
+
+// newMachine returns node 1, with the log directory d1.
+func newMachine(t *testing.T, roles string, settings ...string) *machine {
+	var listeners []string
+	if strings.Contains(roles, "broker") {
+		listeners = append(listeners, "PLAINTEXT://n1:9092")
+	}
+	if strings.Contains(roles, "controller") {
+		listeners = append(listeners, "C://n1:9093")
+	}
+	dir, err := os.MkdirTemp("", "auto") // t.TempDir keeps the commas of a test's name, which would split log.dirs
+	must(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return &machine{t: t, dir: realPath(dir), root: fstest.MapFS{}, settings: append([]string{
+		"process.roles=" + roles, "node.id=1", "listeners=" + strings.Join(listeners, ","), "controller.listener.names=C",
+		"controller.quorum.bootstrap.servers=n1:9093,n2:9093,n3:9093", "log.dirs=$/d1",
+	}, settings...)}
+}
+
+func (m *machine) set(settings ...string) { m.settings = append(m.settings, settings...) }
+
+func (m *machine) path(name string) string { return filepath.Join(m.dir, name) }
+
+func (m *machine) mkdir(name string) { must(m.t, os.MkdirAll(m.path(name), 0o777)) }
+
+func (m *machine) write(name, text string) {
+	m.mkdir(filepath.Dir(name))
+	must(m.t, os.WriteFile(m.path(name), []byte(text), 0o666))
+}
+
+func (m *machine) remove(names ...string) {
+	for _, name := range names {
+		must(m.t, os.RemoveAll(m.path(name)))
+	}
+}
+
+func (m *machine) has(name string) bool {
+	_, err := os.Stat(m.path(name))
+	return err == nil
+}
+
+func (m *machine) options() Options {
+	text := strings.ReplaceAll(strings.Join(m.settings, "\n"), "$/", m.dir+"/")
+	in := config.Input{File: "F", Content: []byte(text)}
+	conf, err := config.Parse(in, nil)
+	must(m.t, err)
+	o, err := format.ParseOptions(format.Input(in))
+	must(m.t, err)
+	o.Random = rand.Reader
+	o.Server = m.server
+	o.LocalHostName = func() string { return "n1" }
+	return Options{
+		Config:  conf,
+		Format:  o,
+		Timeout: time.Minute,
+		Waits:   func(*problem.Problem) {},
+		Dial:    func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED },
+		Listen:  func(string) (net.Listener, error) { return nil, syscall.EADDRNOTAVAIL },
+		Root:    m.root,
+	}
+}
+
+// format formats the node without --auto.
+func (m *machine) format() {
+	o := m.options().Format
+	o.ClusterID = new(testCluster)
+	o.NoInitialControllers = o.Controller
+	plan, err := format.New(o)
+	must(m.t, err)
+	must(m.t, plan.Apply())
+}
+
+// textOf returns the error with its fix, or else the outcome with its warnings.
+func textOf(r Result, err error) string {
+	if err == nil {
+		return strings.Join(append([]string{string(r.Outcome)}, r.Warnings...), "\n")
+	}
+	text := "error"
+	for _, e := range problem.All(err) {
+		text += "\n" + e.Error()
+		if p, ok := e.(*problem.Problem); ok {
+			text += "\n" + p.Fix
+		}
+	}
+	return text
+}
+
+// expect checks the text of a run. want is a pattern for its beginning, in which . also matches line breaks.
+func (m *machine) expect(o Options, want string) {
+	m.t.Helper()
+	matches(m.t, textOf(Run(m.t.Context(), o)), want)
+}
+
+func matches(t *testing.T, got, want string) {
+	t.Helper()
+	if !regexp.MustCompile("(?s)^" + want).MatchString(got) {
+		t.Errorf("got:\n%s\nwant: %s", got, want)
+	}
+}

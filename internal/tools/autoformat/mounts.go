@@ -1,0 +1,204 @@
+package autoformat
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/metaprops"
+)
+
+// mountTable is the mount points of a machine, as paths without symbolic links.
+type mountTable struct {
+	expected evidence.Value[[]string] // those of /etc/fstab
+	mounted  evidence.Value[[]string]
+}
+
+// checkMounts refuses to format a directory on a volume that is not mounted: the files would be on the disk below, and
+// the volume would hide them when it returns. It only warns of a formatted directory there. A nil root is the real one.
+// The caller has read the directories, which has triggered their automounts.
+func checkMounts(root fs.FS, dirs directories) (warnings []string, err error) {
+	if root == nil {
+		root = os.DirFS("/")
+	}
+	table := mountTable{expected: readFstab(root), mounted: readMountinfo(root)}
+	var errs []error
+	for _, dir := range dirs.Dirs {
+		p := table.judge(dir.Path, realPath(dir.Path))
+		switch {
+		case p == nil:
+		case dir.State == metaprops.Empty:
+			errs = append(errs, p)
+		default:
+			warnings = append(warnings, p.Error())
+		}
+	}
+	return warnings, errors.Join(errs...)
+}
+
+// judge returns a problem unless the volume of a directory is known to be mounted. path is the real path of dir.
+func (t mountTable) judge(dir, path string) *problem.Problem {
+	unknown := &problem.Problem{What: "cannot see whether the volume of " + dir + " is mounted"}
+	expected, known := t.expected.Get()
+	if !known {
+		unknown.Where = t.expected.Reason()
+		unknown.Fix = "let this user read /etc/fstab"
+		return unknown
+	}
+	point := deepestAbove(expected, path)
+	if point == "" {
+		return nil
+	}
+	mounted, known := t.mounted.Get()
+	if !known {
+		unknown.Where = t.mounted.Reason()
+		unknown.Fix = "mount /proc, and let this user read it"
+		return unknown
+	}
+	// The directory may have a volume of its own further down, as in a container whose image has an fstab.
+	if len(deepestAbove(mounted, path)) >= len(point) {
+		return nil
+	}
+	return &problem.Problem{
+		What:  "the volume of " + dir + " is not mounted",
+		Where: "/etc/fstab has the mount point " + point,
+		Fix: "run: mount " + problem.ShellWord(point) + "\n" +
+			"in a systemd unit, set RequiresMountsFor=" + path + "\n" +
+			"if the volume is gone for good, remove its line from /etc/fstab, or the directory from log.dirs",
+	}
+}
+
+// deepestAbove returns the longest mount point that is path or one of its parents. The root is always mounted, and
+// yields "".
+func deepestAbove(points []string, path string) (deepest string) {
+	for _, point := range points {
+		if strings.HasPrefix(path+"/", point+"/") && len(point) > len(deepest) {
+			deepest = point
+		}
+	}
+	return deepest
+}
+
+// realPath returns an absolute path, and resolves the symbolic links in the part of it that exists.
+func realPath(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	parent := filepath.Dir(path)
+	if parent == path {
+		return path
+	}
+	return filepath.Join(realPath(parent), filepath.Base(path))
+}
+
+// readFstab returns the mount points of fstab(5). Those with noauto or nofail count too: a cluster manager mounts the
+// former, and the machine boots without the latter.
+func readFstab(root fs.FS) evidence.Value[[]string] {
+	text, err := fs.ReadFile(root, "etc/fstab")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return evidence.Missing[[]string]("/etc/fstab: %s", disk.Reason(err))
+	}
+	var points []string
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line)
+		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
+			continue
+		}
+		source := unescape(fields[0])
+		point := unescape(fields[1])
+		kind := fields[2]
+		isVolume := filepath.IsAbs(point) && kind != "swap" && kind != "ignore"
+		boundToItself := filepath.Clean(source) == filepath.Clean(point)
+		if isVolume && !boundToItself {
+			points = append(points, linkFree(filepath.Clean(point)))
+		}
+	}
+	return evidence.Of(points)
+}
+
+// linkFree is realPath for a mount point. It does not touch the point itself unless that is a link, because the server
+// of an unrelated network volume may hang.
+func linkFree(point string) string {
+	parent := realPath(filepath.Dir(point))
+	entries, _ := os.ReadDir(parent) // without a listing, the path stays as fstab has it
+	isLink := slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() == filepath.Base(point) && e.Type()&fs.ModeSymlink != 0
+	})
+	if isLink {
+		return realPath(point)
+	}
+	return filepath.Join(parent, filepath.Base(point))
+}
+
+// mount is a line of proc_pid_mountinfo(5).
+type mount struct {
+	parentID string
+	device   string
+	root     string // the directory of the device that appears at point
+	point    string
+	kind     string
+	options  []string // of the file system
+}
+
+// readMountinfo returns the mount points that have a volume.
+func readMountinfo(root fs.FS) evidence.Value[[]string] {
+	text, err := fs.ReadFile(root, "proc/self/mountinfo")
+	if err != nil {
+		return evidence.Missing[[]string]("/proc/self/mountinfo: %s", disk.Reason(err))
+	}
+	var mounts []mount
+	byID := map[string]mount{}
+	for line := range strings.Lines(string(text)) {
+		before, after, _ := strings.Cut(line, " - ")
+		fields := strings.Fields(before)
+		if len(fields) < 5 {
+			return evidence.Missing[[]string]("/proc/self/mountinfo has the line %q", line)
+		}
+		m := mount{parentID: fields[1], device: fields[2], root: unescape(fields[3]), point: unescape(fields[4])}
+		kind, rest, _ := strings.Cut(strings.TrimSpace(after), " ")
+		_, options, _ := strings.Cut(rest, " ")
+		m.kind = kind
+		m.options = strings.Split(unescape(options), ",")
+		mounts = append(mounts, m)
+		byID[fields[0]] = m
+	}
+	var points []string
+	for _, m := range mounts {
+		awaitsVolume := m.kind == "autofs" // the volume gets a line of its own
+		if !awaitsVolume && !m.repeats(byID[m.parentID]) {
+			points = append(points, m.point)
+		}
+	}
+	return evidence.Of(points)
+}
+
+// repeats reports whether m shows the very directory that it covers. systemd makes such mounts for ReadWritePaths and
+// StateDirectory, also where the volume is missing.
+func (m mount) repeats(parent mount) bool {
+	if slices.Contains(m.options, "subvol="+m.root) { // a subvolume of btrfs may lie at its own mount point
+		return false
+	}
+	below, err := filepath.Rel(parent.point, m.point)
+	return err == nil && m.device == parent.device && m.root == filepath.Join(parent.root, below)
+}
+
+var octalEscape = regexp.MustCompile(`\\[0-3][0-7][0-7]`)
+
+// unescape replaces the escapes by which both files write blanks and backslashes, such as \040.
+func unescape(field string) string {
+	return octalEscape.ReplaceAllStringFunc(field, func(escape string) string {
+		code, _ := strconv.ParseUint(escape[1:], 8, 8) // the pattern has checked it
+		return string([]byte{byte(code)})
+	})
+}

@@ -1,0 +1,230 @@
+package autoformat
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/wire"
+)
+
+// Mistakes in a controller's own address. The node finds itself in the list by comparing names, because a name may
+// resolve differently on each machine. So the lookups here only explain a wait, and never make the node a voter.
+
+const (
+	lookupTimeout = 2 * time.Second
+	listKey       = "controller.quorum.bootstrap.servers"
+)
+
+// addressView is what the names in a controller's configuration stand for.
+type addressView struct {
+	machine  evidence.Value[[]netip.Addr]            // the addresses of this machine
+	resolved map[string]evidence.Value[[]netip.Addr] // by host
+}
+
+// diagnosis is what is wrong with the address. The zero value has found nothing.
+type diagnosis struct {
+	own   []string // the entries of the list that lead to this node, although it advertises none of them
+	final bool     // none of them can come to stand for another controller, as the name of a service can
+	fixes []string
+}
+
+// boundListener returns the first controller listener.
+func (n *node) boundListener() config.Listener {
+	isFirst := func(l config.Listener) bool { return l.Name == n.Config.ControllerListener() }
+	return n.Config.Listeners[slices.IndexFunc(n.Config.Listeners, isFirst)]
+}
+
+// lookUpAddresses gathers the view of a controller. It looks up only the names that diagnose needs.
+func (n *node) lookUpAddresses(ctx context.Context) addressView {
+	view := addressView{resolved: map[string]evidence.Value[[]netip.Addr]{}}
+	hosts := []string{n.boundListener().Host}
+	if n.self == "" {
+		view.machine = n.machineAddresses()
+		for _, address := range append([]string{n.advertised()}, n.voters...) {
+			hosts = append(hosts, hostOf(address))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	for _, host := range hosts {
+		view.resolved[host] = n.resolve(ctx, host)
+	}
+	return view
+}
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return host
+}
+
+func (n *node) resolve(ctx context.Context, host string) evidence.Value[[]netip.Addr] {
+	if ip, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0")); err == nil {
+		return evidence.Of([]netip.Addr{ip})
+	}
+	lookUp := n.Resolve
+	if lookUp == nil && n.Dial != nil {
+		return evidence.Missing[[]netip.Addr]("the node does not use this machine's network")
+	}
+	if lookUp == nil {
+		lookUp = net.DefaultResolver.LookupNetIP
+	}
+	ips, err := lookUp(ctx, "ip", host)
+	if err != nil {
+		return evidence.Missing[[]netip.Addr]("%v", err)
+	}
+	var plain []netip.Addr
+	for _, ip := range ips {
+		plain = append(plain, ip.Unmap())
+	}
+	return evidence.Of(plain)
+}
+
+func (n *node) machineAddresses() evidence.Value[[]netip.Addr] {
+	list := n.Addresses
+	if list == nil && n.Dial != nil {
+		return evidence.Missing[[]netip.Addr]("the node does not use this machine's network")
+	}
+	if list == nil {
+		list = net.InterfaceAddrs
+	}
+	addresses, err := list()
+	if err != nil {
+		return evidence.Missing[[]netip.Addr]("%v", err)
+	}
+	var ips []netip.Addr
+	for _, a := range addresses {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+			ips = append(ips, prefix.Addr())
+		}
+	}
+	return evidence.Of(ips)
+}
+
+// resolvesOnlyTo reports whether a host is known to have addresses, and all of them match.
+func (v addressView) resolvesOnlyTo(host string, matches func(netip.Addr) bool) bool {
+	ips, _ := v.resolved[host].Get()
+	return len(ips) > 0 && !slices.ContainsFunc(ips, func(ip netip.Addr) bool { return !matches(ip) })
+}
+
+// leadsTo reports whether a connection to an address is known to arrive at a listener of this machine.
+func (v addressView) leadsTo(address string, l config.Listener) bool {
+	host, port, _ := net.SplitHostPort(address)
+	bound, _ := v.resolved[l.Host].Get()
+	machine, _ := v.machine.Get()
+	bindsAll := slices.ContainsFunc(bound, netip.Addr.IsUnspecified)
+	isBound := func(ip netip.Addr) bool {
+		if bindsAll {
+			return ip.IsLoopback() || slices.Contains(machine, ip)
+		}
+		return slices.Contains(bound, ip)
+	}
+	return port == strconv.Itoa(l.Port) && v.resolvesOnlyTo(host, isBound)
+}
+
+// diagnose judges the view of a controller.
+func (n *node) diagnose(v addressView) diagnosis {
+	var d diagnosis
+	if n.joinOnly == n.notListed() {
+		d.own = slices.DeleteFunc(slices.Clone(n.voters), func(entry string) bool {
+			return !v.leadsTo(entry, n.boundListener())
+		})
+	}
+	if len(d.own) > 0 {
+		d.fixes = n.fixOwnEntries(d.own)
+		mayMove := func(entry string) bool {
+			isName := net.ParseIP(hostOf(entry)) == nil
+			return isName && !v.resolvesOnlyTo(hostOf(entry), netip.Addr.IsLoopback)
+		}
+		d.final = !slices.ContainsFunc(d.own, mayMove)
+	}
+	if cause := n.loopbackCause(v); cause != "" {
+		d.fixes = append(d.fixes, cause)
+	}
+	return d
+}
+
+// fixOwnEntries returns the lines with which the node finds itself in the list.
+func (n *node) fixOwnEntries(own []string) []string {
+	list := slices.DeleteFunc(slices.Clone(n.voters), func(entry string) bool { return slices.Contains(own, entry) })
+	changeList := fmt.Sprintf("set %s=%s on all nodes", listKey, strings.Join(append(list, n.advertised()), ","))
+	cause := strings.Join(own, " and ") + " in the list is this machine; to make the node an initial voter, "
+	if len(own) > 1 {
+		return []string{cause + changeList}
+	}
+	var listeners []string
+	for _, l := range slices.Concat(n.Config.AdvertisedListeners, n.Config.AdvertisedControllerListeners) {
+		address := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
+		if l.Name == n.Config.ControllerListener() {
+			address = own[0]
+		}
+		listeners = append(listeners, l.Name+"://"+address)
+	}
+	changeListener := "set advertised.listeners=" + strings.Join(listeners, ",")
+	if isLoopback(own[0]) { // nodes on other machines could not reach that address
+		return []string{cause + changeList, "or, if all nodes are on this machine, " + changeListener}
+	}
+	return []string{cause + changeListener}
+}
+
+// loopbackCause explains a host name that /etc/hosts maps to a loopback address, as Debian does, or returns "".
+func (n *node) loopbackCause(v addressView) string {
+	mapped := func(host string) string {
+		isElsewhere := func(address string) bool { return !isLoopback(address) && !strings.EqualFold(hostOf(address), host) }
+		if !v.resolvesOnlyTo(host, netip.Addr.IsLoopback) || !slices.ContainsFunc(n.peers(), isElsewhere) {
+			return ""
+		}
+		ips, _ := v.resolved[host].Get()
+		return fmt.Sprintf("%s, which resolves to the loopback address %v (see /etc/hosts)", host, ips[0])
+	}
+	bound := n.boundListener()
+	isName := !isLoopback(net.JoinHostPort(bound.Host, "0"))
+	cause := mapped(bound.Host)
+	if isName && cause != "" {
+		return fmt.Sprintf("no other machine reaches this node, because it listens on %s; in listeners, write %s://:%d",
+			cause, bound.Name, bound.Port)
+	}
+	advertisesHostName := n.Config.AdvertisedControllerListeners[0].Host == ""
+	cause = mapped(hostOf(n.advertised()))
+	if n.self == "" && advertisesHostName && cause != "" {
+		return "without a host in advertised.listeners, this node advertises the machine's name " + cause
+	}
+	return ""
+}
+
+// diagnoseAddress sets m.diagnosis.
+func (m *host) diagnoseAddress(ctx context.Context) {
+	view := m.lookUpAddresses(ctx)
+	d := m.diagnose(view)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.diagnosis = d
+	signal(m.changed)
+}
+
+// checkNotAlone ends the wait of a controller that polls nothing but its own closed port.
+func (m *host) checkNotAlone() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	mayRespond := func(address string) bool {
+		return !slices.Contains(m.diagnosis.own, address) || !errors.Is(m.reports[address].err, wire.ErrRefused)
+	}
+	if !m.diagnosis.final || slices.ContainsFunc(m.peers(), mayRespond) {
+		return nil
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("node %d would wait for itself: %s", m.Config.NodeID, m.joinOnly),
+		Where: m.Config.Source(listKey),
+		Fix:   strings.Join(m.diagnosis.fixes, "\n"),
+	}
+}

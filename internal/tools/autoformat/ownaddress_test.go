@@ -1,0 +1,121 @@
+package autoformat
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"net/netip"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	"kstorage/format"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+)
+
+// silentListener gets no calls.
+type silentListener struct{ closed chan struct{} }
+
+func (l silentListener) Accept() (net.Conn, error) {
+	<-l.closed
+	return nil, net.ErrClosed
+}
+
+func (l silentListener) Close() error {
+	select {
+	case <-l.closed:
+	default:
+		close(l.closed)
+	}
+	return nil
+}
+
+func (l silentListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+// debianHost returns the options of a node on the machine k1, at 10.0.0.1, whose peers are all down.
+func debianHost(t *testing.T, settings string) Options {
+	in := config.Input{File: "F", Content: []byte("process.roles=broker,controller\nnode.id=1\n" +
+		"controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n" +
+		"log.dirs=" + t.TempDir() + "\n" + strings.ReplaceAll(settings, " ", "\n"))}
+	conf, confErr := config.Parse(in, nil)
+	o, err := format.ParseOptions(format.Input(in))
+	if err := errors.Join(confErr, err); err != nil {
+		t.Fatal(err)
+	}
+	o.Random = rand.Reader
+	o.LocalHostName = func() string { return "k1" }
+	hosts := map[string]string{"localhost": "127.0.0.1", "k1": "127.0.1.1", "k1.lan": "10.0.0.1", "k2.lan": "10.0.0.2"}
+	return Options{
+		Config: conf, Format: o, Timeout: time.Minute, Root: fstest.MapFS{},
+		Dial:   func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED },
+		Listen: func(string) (net.Listener, error) { return silentListener{make(chan struct{})}, nil },
+		Resolve: func(_ context.Context, _, host string) ([]netip.Addr, error) {
+			ip, err := netip.ParseAddr(hosts[host])
+			return []netip.Addr{ip}, err
+		},
+		Addresses: func() ([]net.Addr, error) {
+			return []net.Addr{&net.IPNet{IP: net.IPv4(10, 0, 0, 1), Mask: net.CIDRMask(24, 32)}}, nil
+		},
+	}
+}
+
+func TestOwnAddress(t *testing.T) {
+	const (
+		public = "advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://k.example.com:9093 "
+		list   = listKey + "="
+	)
+	for _, c := range []struct {
+		name, settings string
+		fails          bool   // at once
+		want           string // the start of the first fix
+	}{
+		{"Kafka's shipped file with a public name", public + list + "localhost:9093", true,
+			"localhost:9093 in the list is this machine; .* set " + list + "k.example.com:9093 on all nodes\n" +
+				"or, .* set advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://localhost:9093$"},
+		{"its IP address", public + list + "10.0.0.1:9093", true,
+			"10.0.0.1:9093 .* set advertised.listeners=PLAINTEXT://k.example.com:9092,CONTROLLER://10.0.0.1:9093$"},
+		{"a name may be that of a service", public + list + "k1.lan:9093", false, "k1.lan:9093 in the list is this machine"},
+		{"the others may have a cluster", public + list + "10.0.0.1:9093,k2.lan:9093", false, "10.0.0.1:9093 in the list"},
+		{"another port", public + list + "localhost:9094", false, "start the controllers first"},
+		{"another loopback address", "listeners=PLAINTEXT://:9092,CONTROLLER://127.0.0.4:9093 " + list + "127.0.0.2:9093",
+			false, "start the controllers first"},
+		{"the host's name is advertised", list + "k1.lan:9093,k2.lan:9093", false,
+			`k1.lan:9093 .*CONTROLLER://k1.lan:9093\n.* name k1, which resolves to the loopback address 127\.0\.1\.1`},
+		{"the host's name is bound", "listeners=PLAINTEXT://:9092,CONTROLLER://k1:9093 " + list + "k1:9093,k2.lan:9093",
+			false, `no other machine .* listens on k1, which resolves to .*127\.0\.1\.1.* write CONTROLLER://:9093\n`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			o := debianHost(t, c.settings)
+			synctest.Test(t, func(t *testing.T) {
+				start := time.Now()
+				var first *problem.Problem
+				var after time.Duration
+				note := func(p *problem.Problem) {
+					if first == nil {
+						first = p
+						after = time.Since(start)
+					}
+				}
+				o.Waits = note
+				_, err := Run(t.Context(), o)
+				p, ok := errors.AsType[*problem.Problem](err)
+				if !ok {
+					t.Fatal(err)
+				}
+				note(p)
+				if failed := !errors.Is(err, context.DeadlineExceeded); failed != c.fails {
+					t.Errorf("the run ends with %v", err)
+				}
+				if after > 2*time.Second || !regexp.MustCompile("^"+c.want).MatchString(first.Fix) {
+					t.Errorf("after %v, the fix is %q, want %q", after, first.Fix, c.want)
+				}
+			})
+		})
+	}
+}

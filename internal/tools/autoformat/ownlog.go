@@ -1,0 +1,191 @@
+package autoformat
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"slices"
+	"strings"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/storedlog"
+)
+
+// ownLog is a broker's copy of the metadata. It ends where the broker has stopped, or earlier.
+type ownLog struct {
+	exists evidence.Fact
+	image  evidence.Value[*metadata.Image]
+	end    evidence.Value[int64] // the offset after its last record
+
+	skipped metadata.Skipped // what the image lacks
+	err     error            // why the log cannot be read; see storedlog.ReadOutline
+}
+
+// readBroker reads the log of a formatted broker. It also returns the directories, without what the log shows to be
+// stale.
+func readBroker(d directories, broker int32) (directories, ownLog) {
+	log := readOwnLog(d)
+	image, known := log.image.Get()
+	if !known || log.skipped.Partitions {
+		return d, log
+	}
+	missing := missingReplicas(image, broker, d.partitions())
+	if d.hasHeld(missing).IsYes() { // only then is it worth reading the whole log
+		d = d.withoutStaleLines(missing, broker, storedlog.ReadTenures(disk.OS, d.MetadataDir, broker))
+	}
+	return d, log
+}
+
+func readOwnLog(d directories) ownLog {
+	log := ownLog{exists: d.contents[d.MetadataDir].hasLog()}
+	if log.exists.IsNo() {
+		log.image = evidence.Missing[*metadata.Image]("%s has no metadata log", d.MetadataDir)
+		return log
+	}
+	stored, err := storedlog.ReadOutline(disk.OS, d.MetadataDir)
+	if err != nil {
+		log.err = err
+		log.image = evidence.Missing[*metadata.Image]("%v", err)
+		return log
+	}
+	log.image = evidence.Of(stored.Image)
+	log.end = evidence.Of(stored.EndOffset)
+	log.skipped = stored.Skipped
+	return log
+}
+
+// current returns the image if it has the newest registrations and partitions of the log.
+func (l ownLog) current() (*metadata.Image, bool) {
+	image, known := l.image.Get()
+	return image, known && !l.skipped.Registrations && !l.skipped.Partitions
+}
+
+func (l ownLog) hasRecords() evidence.Fact {
+	if l.exists.IsNo() {
+		return evidence.No()
+	}
+	end, known := l.end.Get()
+	if !known {
+		return evidence.Unknown("%s", l.image.Reason())
+	}
+	return evidence.Is(end > 0)
+}
+
+// readVoters returns the newest voters in the log of a metadata directory. Those of a static quorum have no endpoints.
+// It decodes no metadata, so it is quick on a large log.
+func readVoters(dir string) evidence.Value[[]raft.Voter] {
+	files, err := storedlog.List(disk.OS, disk.Join(dir, checkpoint.MetadataDir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return evidence.Missing[[]raft.Voter]("%v", err)
+	}
+	base := files.Zero
+	if n := len(files.Snapshots); n > 0 {
+		base = files.Snapshots[n-1:]
+	}
+	scan := storedlog.Scan{
+		Skip:  storedlog.SkipCorruptTail,
+		Types: []*record.Message{record.KRaftVotersMessage, record.LeaderChangeMessage},
+	}
+	var dynamic, static []raft.Voter
+	for r, err := range scan.Files(disk.OS, slices.Concat(base, files.Tail)...) {
+		if err != nil {
+			return evidence.Missing[[]raft.Voter]("%v", err)
+		}
+		switch r := r.(type) {
+		case *record.KRaftVoters:
+			dynamic = votersOfSet(r)
+		case *record.LeaderChange:
+			static = votersOfElection(r)
+		}
+	}
+	switch {
+	case dynamic != nil:
+		return evidence.Of(dynamic)
+	case static != nil:
+		return evidence.Of(static)
+	}
+	return evidence.Missing[[]raft.Voter]("the metadata log names no voters")
+}
+
+func votersOfSet(r *record.KRaftVoters) (voters []raft.Voter) {
+	for _, v := range r.Voters {
+		voter := raft.Voter{Key: raft.ReplicaKey{NodeID: raft.NodeID(v.VoterID), DirectoryID: v.VoterDirectoryID}}
+		for _, e := range v.Endpoints {
+			voter.Endpoints = append(voter.Endpoints, raft.Endpoint{Listener: e.Name, Host: e.Host, Port: e.Port})
+		}
+		voters = append(voters, voter)
+	}
+	return voters
+}
+
+func votersOfElection(r *record.LeaderChange) (voters []raft.Voter) {
+	for _, v := range r.Voters {
+		voters = append(voters, raft.Voter{Key: raft.ReplicaKey{NodeID: raft.NodeID(v.VoterID)}})
+	}
+	return voters
+}
+
+// warnOfUnlistedVoters warns an initial voter whose quorum has outgrown its list. Only a warning depends on the voters,
+// and the server reports a log that it cannot read.
+func (n *node) warnOfUnlistedVoters(stored evidence.Value[[]raft.Voter]) {
+	voters, known := stored.Get()
+	if !known {
+		return
+	}
+	var unlisted []string
+	for _, v := range voters {
+		if n.lists(v) {
+			continue
+		}
+		name := fmt.Sprint(v.Key.NodeID)
+		if len(v.Endpoints) > 0 {
+			name += " at " + v.Endpoints[0].Address()
+		}
+		unlisted = append(unlisted, name)
+	}
+	if unlisted == nil {
+		return
+	}
+	key := "controller.quorum.bootstrap.servers"
+	exception := ""
+	if n.Format.StaticVoters {
+		key = "controller.quorum.voters"
+		exception = ". During a recovery, add them only when its steps say so"
+	}
+	n.warn("%s lacks voters of the metadata log: %s. Add them, or after a lost disk this node may bootstrap a second "+
+		"cluster%s", key, strings.Join(unlisted, ", "), exception)
+}
+
+// lists reports whether the node's list of initial voters has a voter, or may have it.
+func (n *node) lists(v raft.Voter) bool {
+	id := int32(v.Key.NodeID)
+	switch {
+	case id == n.Config.NodeID:
+		return true
+	case n.Format.StaticVoters:
+		return slices.ContainsFunc(n.Config.QuorumVoters, func(listed config.Voter) bool { return listed.NodeID == id })
+	case len(v.Endpoints) == 0:
+		return len(n.peers()) > 0
+	}
+	for _, e := range v.Endpoints {
+		if slices.ContainsFunc(n.peers(), func(address string) bool { return isAddressOf(e, address) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// isAddressOf accepts a short host name for a full one, as a node does when it looks for itself in the list.
+func isAddressOf(e raft.Endpoint, address string) bool {
+	host, port, _ := net.SplitHostPort(address)
+	sameHost := strings.HasPrefix(strings.ToLower(e.Host)+".", host+".")
+	bothLocal := isLoopback(address) && isLoopback(e.Address())
+	return port == fmt.Sprint(e.Port) && (sameHost || bothLocal)
+}

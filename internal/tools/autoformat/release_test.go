@@ -1,0 +1,68 @@
+package autoformat
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"kstorage/features"
+	"kstorage/internal/tools/autoformat/rendezvous"
+)
+
+func TestAgreeOn(t *testing.T) {
+	// An exclamation mark stands for --kafka-version.
+	parse := func(text string) choice {
+		release, err := features.ParseRelease(strings.TrimSuffix(text, "!"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return choice{release: release, fixed: strings.HasSuffix(text, "!")}
+	}
+	for _, c := range []struct {
+		reason     string
+		own, peers string
+		mayRise    bool
+		want       string
+	}{
+		{"alone", "4.2", "", true, "4.2"},
+		{"the oldest offer", "4.4", "4.1 4.0", true, "4.0"},
+		{"its own is the oldest", "3.9", "4.4 4.0", true, "3.9"},
+		{"the option wins", "4.4!", "4.0", false, "4.4"},
+		{"a peer's option wins over the offers", "4.2", "4.0 4.1!", false, "4.1"},
+		{"a stray jar gives way", "4.0", "4.4!", true, "4.4"},
+		{"the program's own distribution does not", "4.0", "4.4!", false, "4.0"},
+	} {
+		var peers []choice
+		for text := range strings.FieldsSeq(c.peers) {
+			peers = append(peers, parse(text))
+		}
+		if got := agreeOn(parse(c.own), c.mayRise, peers).release.String(); got != c.want {
+			t.Errorf("%s: %s, want %s", c.reason, got, c.want)
+		}
+	}
+}
+
+// Earlier releases of kstorage send these messages, and never change their settings.
+func TestChoiceOfEarlierKstorage(t *testing.T) {
+	const ownLevels = "metadata.version=25 (4.0-IV3)"
+	for settings, want := range map[string]string{
+		`{"--kafka-version":"4.1","--release-version or --feature":"metadata.version=27 (4.1-IV1)"}`: "4.1",
+		`{"--release-version or --feature":"metadata.version=33 (4.4-IV2)"}`:                         "4.4",
+		`{"--release-version or --feature":"` + ownLevels + `"}`:                                     "",
+	} {
+		var m rendezvous.Message
+		if err := json.Unmarshal([]byte(`{"nodeId":2,"settings":`+settings+`}`), &m); err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		if c, ok := choiceOf(report{Response: rendezvous.Response{Settings: m.Settings}, offer: m.Offer}, ownLevels); ok {
+			got = c.release.String()
+			if !c.fixed {
+				t.Errorf("%s: the peer would have to follow", settings)
+			}
+		}
+		if got != want {
+			t.Errorf("%s: %q, want %q", settings, got, want)
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package autoformat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/metaprops"
+)
+
+// shown is how many partitions or callers a message names.
+const shown = 10
+
+// replica is a partition that the metadata assigns to this broker.
+type replica struct {
+	topic string
+	metadata.Partition
+}
+
+// name returns the name of the replica's directory.
+func (r replica) name() string { return fmt.Sprintf("%s-%d", r.topic, r.ID) }
+
+func (r replica) isOnlyOne() bool { return r.Replicas.Len() == 1 }
+
+func replicasOf(image *metadata.Image, broker int32) (replicas []replica) {
+	for topic := range image.AllTopics() {
+		for p := range image.Partitions(topic.ID) {
+			if p.Replicas.Contains(broker) {
+				replicas = append(replicas, replica{topic: topic.Name, Partition: *p})
+			}
+		}
+	}
+	return replicas
+}
+
+// missingReplicas returns the replicas of a broker whose names are not in kept.
+func missingReplicas(image *metadata.Image, broker int32, kept map[string]bool) []replica {
+	return slices.DeleteFunc(replicasOf(image, broker), func(r replica) bool { return kept[r.name()] })
+}
+
+func abbreviate(replicas []replica) string {
+	var names []string
+	for _, r := range replicas {
+		names = append(names, r.name())
+	}
+	return problem.Abbreviate(names, shown)
+}
+
+// endangeredReplicas returns the lost replicas that the broker could lead. It would then make the other replicas
+// truncate their logs.
+func (n *node) endangeredReplicas(image *metadata.Image) (endangered []replica) {
+	id := n.Config.NodeID
+	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
+		isUnclean := func() bool { return electsUncleanly(image, r.topic, n.Config) }
+		if couldLead(&r.Partition, id, isUnclean) {
+			endangered = append(endangered, r)
+		}
+	}
+	return endangered
+}
+
+// judgeReplicas returns what a broker must wait for, or nil.
+func (n *node) judgeReplicas(view clusterView) *problem.Problem {
+	image := view.metadata.Image
+	id := n.Config.NodeID
+	endangered := n.endangeredReplicas(image)
+	if endangered == nil {
+		return nil
+	}
+	if b := image.Broker(id); b != nil && !b.Fenced {
+		fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
+			"kstorage status --bootstrap-controller " + view.leader + n.controllerOption()
+		if !view.idInUse.IsNo() {
+			fix += fmt.Sprintf("\nif it does, another broker has node.id %d", id)
+		}
+		return &problem.Problem{
+			What:  fmt.Sprintf("the old session of broker %d to expire", id),
+			Where: "the controller still counts its lost replicas as in sync: " + abbreviate(endangered),
+			Fix:   fix,
+		}
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
+		Where: abbreviate(endangered),
+		Fix:   n.fixEndangered(image, endangered),
+	}
+}
+
+// isEligibleWithoutData reports whether the controller takes a replica that the broker has lost for complete.
+func isEligibleWithoutData(image *metadata.Image, broker int32, kept map[string]bool) bool {
+	isEligible := func(r replica) bool { return r.ELR.Contains(broker) }
+	return slices.ContainsFunc(missingReplicas(image, broker, kept), isEligible)
+}
+
+// warnOfOtherDisk warns if the cluster knows this broker with a disk that it does not have. The disk may only be
+// unmounted.
+func (n *node) warnOfOtherDisk(image *metadata.Image) {
+	id := n.Config.NodeID
+	b := image.Broker(id)
+	if b == nil {
+		return
+	}
+	lost := slices.DeleteFunc(missingReplicas(image, id, n.dirs.partitions()), func(r replica) bool {
+		return !r.isOnlyOne() || r.NeverLed()
+	})
+	wholeNodeIsNew := len(n.dirs.In(metaprops.Formatted)) == 0 // an old registration has no directory ids
+	otherDisk := wholeNodeIsNew || n.dirs.lacksDisk(b.LogDirs)
+	switch {
+	case otherDisk && len(lost) > 0:
+		n.warn("the cluster knows broker %d with another disk, which had the only replica of %s. These partitions start "+
+			"empty. If that disk is not lost, mount it instead", id, abbreviate(lost))
+	case otherDisk:
+		n.warn("the cluster knows broker %d with another disk. If that disk is still in use, mount it instead", id)
+	case len(lost) > 0 && n.dirs.failedDisks() == 0 && !n.dirs.hasHeld(lost).IsNo():
+		n.warn("broker %d has lost the only replica of %s. These partitions start empty", id, abbreviate(lost))
+	}
+}
+
+// couldLead reports whether a broker could become the leader of a partition with other replicas before it has copied
+// their data.
+func couldLead(p *metadata.Partition, broker int32, unclean func() bool) bool {
+	switch {
+	case p.Replicas.Len() < 2 || !p.Replicas.Contains(broker):
+		return false
+	case p.NeverLed():
+		return false // a restored partition has never had a leader, so no replica has data
+	case p.ISR.Contains(broker):
+		return true // even beside others: if they fail before the broker is fenced, it stays as the last one
+	case p.Leader != metadata.NoLeader:
+		return false
+	}
+	// The last known leader is elected when no eligible replica is left, and a crash makes a replica ineligible.
+	onlyEligible := p.ELR.Contains(broker) && p.ELR.Len() == 1
+	return p.LastKnownELR.Contains(broker) || onlyEligible || unclean()
+}
+
+// electsUncleanly reports whether any replica of a topic may lead. The controller's file is not in the metadata, so the
+// node's own stands for it.
+func electsUncleanly(image *metadata.Image, topic string, conf *config.Config) bool {
+	const key = "unclean.leader.election.enable"
+	value, ok := image.Config(config.OfTopic, topic, key)
+	if !ok {
+		value = image.NodeConfig(conf.NodeID, conf).TopicDefault(key)
+	}
+	return strings.EqualFold(value, "true")
+}

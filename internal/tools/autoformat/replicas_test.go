@@ -1,0 +1,175 @@
+package autoformat
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/backup"
+	"kstorage/metaprops"
+)
+
+func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
+	of, none := metadata.BrokersOf, metadata.NoLeader
+	const unclean = "unclean.leader.election.enable"
+	for _, c := range []struct {
+		name        string
+		p           metadata.Partition // the empty broker is 1; the replicas are 1, 2 and 3 unless set
+		topic, file string             // their values of unclean
+		kept, waits bool
+	}{
+		{name: "another replica leads", p: metadata.Partition{Leader: 2, ISR: of(2, 3)}},
+		{name: "not fenced yet", p: metadata.Partition{Leader: 2, ISR: of(1, 2)}, waits: true},
+		{name: "last in sync", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(1)}, waits: true},
+		{name: "last in sync, on a disk that is left", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(1)},
+			kept: true},
+		{name: "only replica", p: metadata.Partition{Leader: none, Epoch: 1, Replicas: of(1), ISR: of(1)}},
+		{name: "no replica", p: metadata.Partition{Leader: none, Epoch: 1, Replicas: of(2, 3)}, file: "true"},
+		{name: "another is last in sync", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}},
+		{name: "only eligible one", p: metadata.Partition{Leader: none, Epoch: 1, ELR: of(1)}, waits: true},
+		{name: "last known leader", waits: true,
+			p: metadata.Partition{Leader: none, Epoch: 1, ELR: of(1, 2), LastKnownELR: of(1)}},
+		{name: "another is the last known leader",
+			p: metadata.Partition{Leader: none, Epoch: 1, ELR: of(1, 2), LastKnownELR: of(2)}},
+		{name: "unclean topic", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}, topic: "true", waits: true},
+		{name: "unclean file", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}, file: "true", waits: true},
+		{name: "clean topic", p: metadata.Partition{Leader: none, Epoch: 1, ISR: of(2)}, topic: "false", file: "true"},
+		{name: "unclean with a leader", p: metadata.Partition{Leader: 2, ISR: of(2)}, topic: "true"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			text := "process.roles=broker\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.bootstrap.servers=c:1\n"
+			if c.file != "" {
+				text += unclean + "=" + c.file
+			}
+			conf, err := config.Parse(config.Input{Content: []byte(text)}, nil)
+			must(t, err)
+			image, id := metadata.NewImage(), uuid.UUID{1}
+			topic := &record.Topic{Name: "orders", TopicID: id}
+			must(t, image.Replay(topic, 0))
+			if c.topic != "" {
+				setting := &record.Config{
+					ResourceType: int8(config.OfTopic), ResourceName: "orders", Name: unclean, Value: new(c.topic),
+				}
+				must(t, image.Replay(setting, 1))
+			}
+			if c.p.Replicas.Len() == 0 {
+				c.p.Replicas = of(1, 2, 3)
+			}
+			c.p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, c.p.Replicas.Len())...)
+			must(t, image.SetPartition(id, c.p))
+			conf.LogDirs = []string{t.TempDir()}
+			if c.kept {
+				must(t, os.Mkdir(filepath.Join(conf.LogDirs[0], "orders-0"), 0o777))
+			}
+			n := &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}
+			p := n.judgeReplicas(viewOf(image))
+			if (p != nil) != c.waits {
+				t.Fatalf("waits for %v", p)
+			}
+			if c.waits && !strings.Contains(p.Fix, " --plan-elections elections --lost-disks 1\n") {
+				t.Errorf("the fix is %s", p.Fix)
+			}
+		})
+	}
+}
+
+// TestEmptyBrokersJoinRestoredCluster: each first replica is alone in its ISR, but no replica has data to lose.
+func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
+	dir, clusterID := t.TempDir(), "MkU3OEVBNTcwNTJENDM2Qg"
+	plan, err := format.New(format.Options{
+		NodeID: 100, Controller: true, Standalone: true, LogDirs: []string{dir}, ClusterID: &clusterID,
+		ControllerListener: checkpoint.Endpoint{Name: "CONTROLLER", Host: "localhost", Port: 9093},
+		Restore:            "../../kraft/metadata/testdata/kafka-4.4/00000000000000000211-0000000002.checkpoint",
+	})
+	must(t, err)
+	must(t, plan.Apply())
+	zero, err := os.ReadFile(filepath.Join(dir, checkpoint.MetadataDir, checkpoint.ZeroName))
+	must(t, err)
+	restored, err := storedlog.ReadSnapshot(bytes.NewReader(zero), "zero")
+	must(t, err)
+	firstReplicas := map[int32]bool{}
+	for _, p := range restored.Image.AllPartitions() {
+		if p.Replicas.Len() > 1 {
+			firstReplicas[p.Replicas.At(0)] = true
+		}
+	}
+	if len(firstReplicas) == 0 {
+		t.Fatal("the backup has no replicated partition")
+	}
+	for id := range firstReplicas {
+		if p := emptyBroker(id).judgeReplicas(viewOf(restored.Image)); p != nil {
+			t.Errorf("broker %d waits for %v", id, p)
+		}
+	}
+
+	// A follower starts first, and reports its directory. Then the first replica leads, and loses its disk.
+	var topic uuid.UUID
+	var p metadata.Partition
+	for id, partition := range restored.Image.AllPartitions() {
+		if partition.Replicas.Len() > 1 {
+			topic = id
+			p = *partition
+		}
+	}
+	waitsAfter := func(edit func(c *record.PartitionChange)) bool {
+		c := record.NewPartitionChange(2)
+		c.TopicID = topic
+		c.PartitionID = p.ID
+		edit(c)
+		must(t, restored.Image.Replay(c, restored.Image.Offset+1))
+		return emptyBroker(p.Replicas.At(0)).judgeReplicas(viewOf(restored.Image)) != nil
+	}
+	directories := p.Directories.IDs()
+	directories[1] = uuid.UUID{1}
+	if waitsAfter(func(c *record.PartitionChange) { c.Directories = directories }) {
+		t.Error("the first replica waits after a follower has started")
+	}
+	for _, leader := range []int32{p.Replicas.At(0), metadata.NoLeader} {
+		if !waitsAfter(func(c *record.PartitionChange) { c.Leader = leader }) {
+			t.Errorf("with the leader %d, the first replica does not wait", leader)
+		}
+	}
+}
+
+func emptyBroker(id int32) *node { return &node{Options: Options{Config: &config.Config{NodeID: id}}} }
+
+// The advice to skip the guard must have all options that format needs on this node.
+func TestManualOptions(t *testing.T) {
+	image, level := metadata.NewImage(), &record.FeatureLevel{}
+	version, err := features.ParseVersion("4.0", false)
+	must(t, err)
+	level.Name = features.MetadataVersionName
+	level.FeatureLevel = int16(version)
+	must(t, image.Replay(level, 0))
+	cluster := &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}
+	cluster.Header.ClusterID = "ID"
+
+	n := &node{}
+	if got, want := n.manualOptions(cluster), "--cluster-id ID"; got != want {
+		t.Errorf("an empty broker gets %q, want %q", got, want)
+	}
+	n.Format.Controller = true
+	n.dirs.Dirs = []metaprops.Dir{{State: metaprops.Formatted}}
+	want := "--cluster-id ID --no-initial-controllers --kafka-version 4.0 --ignore-formatted"
+	if got := n.manualOptions(cluster); got != want {
+		t.Errorf("a combined node with a formatted directory gets %q, want %q", got, want)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,78 @@
+package autoformat
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/tools/autoformat/rendezvous"
+)
+
+// levelCheckTimeout bounds the look at a cluster that has probably never started.
+const levelCheckTimeout = 3 * time.Second
+
+// chooseRewrite sets the release for which a formatted node may be rewritten. Package format has the conditions that
+// the files show. If the rewrite cannot help, a release that is only a guess is ignored.
+func (n *node) chooseRewrite(ctx context.Context) error {
+	server := cmp.Or(n.Format.Server, n.guess())
+	if n.Kstorage || server == nil {
+		return nil
+	}
+	n.rewriteFor = server
+	err := n.checkRewrite(ctx)
+	if err == nil || n.Format.Server != nil {
+		return err
+	}
+	n.rewriteFor = nil
+	n.ignoreJar(err)
+	return nil
+}
+
+// checkRewrite refuses a rewrite after which the server would stop at the first record that it fetches. An unknown
+// level allows it, because a cluster whose servers have all stopped reports none, and a needless rewrite does no harm.
+func (n *node) checkRewrite(ctx context.Context) error {
+	plan, err := n.plan(n.addOptions())
+	if err != nil || len(plan.Rewritten) == 0 {
+		return err
+	}
+	level, known := n.clusterLevel(ctx, plan.ClusterID).Get()
+	if !known || !isTooNew(level, n.rewriteFor, n.Format.Unstable) {
+		return nil
+	}
+	p := tooNew(level, n.rewriteFor)
+	p.Fix += "\nonly if the cluster has no data, empty the directories of all its nodes, and format them again"
+	return p
+}
+
+// clusterLevel asks each peer once for the metadata.version of a cluster.
+func (n *node) clusterLevel(ctx context.Context, clusterID string) evidence.Value[features.MetadataVersion] {
+	connect, err := n.connector()
+	if err != nil {
+		return evidence.Missing[features.MetadataVersion]("%v", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, levelCheckTimeout)
+	defer cancel()
+	levels := make(chan evidence.Value[features.MetadataVersion])
+	for _, address := range n.peers() {
+		go func() {
+			c := connect(address)
+			defer c.Close()
+			r := ask(ctx, c, address, rendezvous.Status{}, clusterID)
+			if r.HasLeader && r.ClusterID == clusterID {
+				levels <- askKnownLevel(ctx, c)
+			} else {
+				levels <- evidence.Missing[features.MetadataVersion]("%s", r.state())
+			}
+		}()
+	}
+	var level evidence.Value[features.MetadataVersion]
+	for range n.peers() {
+		reported := <-levels
+		if level.IsUnknown() {
+			level = reported
+		}
+	}
+	return level
+}

@@ -1,0 +1,41 @@
+package autoformat
+
+import (
+	"slices"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/storedlog"
+)
+
+// warnOfLostBrokerRole warns a formatted controller to which its log still assigns replicas. Kafka starts without a
+// word, and the replicas stay offline.
+func (n *node) warnOfLostBrokerRole() {
+	id := n.Config.NodeID
+	if !hasRegisteredBroker(n.dirs.MetadataDir, id) {
+		return
+	}
+	image, known := readOwnLog(n.dirs).current()
+	if !known || image.Replicas(id) == 0 {
+		return
+	}
+	n.warn("process.roles lacks broker, but node %d still has replicas, which stay offline: %s. Put the role back, and "+
+		"reassign them to other brokers. Then remove the role, and run: kstorage unregister "+
+		"--bootstrap-controller %s%s --broker-only %[1]d",
+		id, abbreviate(replicasOf(image, id)), n.advertised(), n.controllerOption())
+}
+
+// hasRegisteredBroker reports whether the log in a metadata directory has a registration of a broker. Unlike an image,
+// the scan needs no memory, so a node that has always been a controller pays little for it.
+func hasRegisteredBroker(dir string, id int32) bool {
+	files, _ := storedlog.List(disk.OS, disk.Join(dir, checkpoint.MetadataDir)) // only a warning depends on the result
+	newest := files.Snapshots[max(len(files.Snapshots)-1, 0):]
+	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.RegisterBrokerMessage}}
+	for r := range scan.Files(disk.OS, slices.Concat(newest, files.Tail)...) {
+		if r.(*record.RegisterBroker).BrokerID == id {
+			return true
+		}
+	}
+	return false
+}

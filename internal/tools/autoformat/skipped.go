@@ -1,0 +1,83 @@
+package autoformat
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/metaprops"
+)
+
+// A newer Kafka may write records that this release skips. That is no sign of a loss, so an unchanged node starts. But
+// such a log cannot show that a changed disk is harmless.
+
+const fixUpgrade = "upgrade kstorage to a release that supports this Kafka, and run the command again"
+
+// warnOfSkipped names what the guards can miss in a log.
+func (n *node) warnOfSkipped(log string, skipped metadata.Skipped) {
+	if skipped.What == "" {
+		return
+	}
+	consequence := "The guards do not need it"
+	if skipped.Replicas {
+		consequence = "The guards can therefore miss a lost replica, or a disk that was dropped from log.dirs"
+	}
+	n.warn("%s has %s, which this release of kstorage cannot read. %s. Upgrade kstorage", log, skipped.What, consequence)
+}
+
+// hasChangedDisks reports whether a directory is empty, or the broker's newest registration has one that is gone.
+func (d directories) hasChangedDisks(log ownLog, broker int32) bool {
+	if len(d.In(metaprops.Empty)) > 0 {
+		return true
+	}
+	image, known := log.image.Get()
+	// An older registration may have a disk that was drained long ago.
+	if !known || log.skipped.Registrations || image.Broker(broker) == nil {
+		return false
+	}
+	return d.lacksDisk(image.Broker(broker).LogDirs)
+}
+
+// hasListedPartitions judges a broker whose log does not show its replicas, by the lists in its data directories.
+func (d directories) hasListedPartitions(registration *metadata.Broker) evidence.Fact {
+	var registered []uuid.UUID
+	if registration != nil {
+		registered = registration.LogDirs
+	}
+	kept := d.partitions()
+	for _, dir := range d.usable() {
+		c := d.contents[dir.Path]
+		held, known := c.held.Get()
+		if !c.forData {
+			continue
+		}
+		if !known && slices.Contains(registered, uuid.UUID(dir.Properties.DirectoryID)) { // the broker has run on it
+			return evidence.Unknown("%s", c.held.Reason())
+		}
+		for _, name := range slices.Sorted(maps.Keys(held.partitions)) {
+			if !kept[name] && !c.hasDeletedSince(name) && !c.hasRenamed(name, "-delete") && !c.hasRenamed(name, "-stray") {
+				return evidence.Unknown("it lacks %s", name)
+			}
+		}
+	}
+	return evidence.Yes()
+}
+
+// judgeSkipped returns an obstacle if the leader's log may hide that the broker could lead a lost replica.
+func (n *node) judgeSkipped(view clusterView) *problem.Problem {
+	isNew := n.loss == nil && view.isNewBroker
+	if !view.skipped.Replicas || isNew {
+		return nil
+	}
+	return &problem.Problem{
+		What: fmt.Sprintf("metadata that shows whether broker %d could lead a replica that it has lost", n.Config.NodeID),
+		Where: fmt.Sprintf("the log of the leader at %s has %s, which this release of kstorage cannot read",
+			view.leader, view.skipped.What),
+		Fix: "check that the disks are mounted\n" + fixUpgrade,
+	}
+}

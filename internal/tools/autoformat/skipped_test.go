@@ -1,0 +1,168 @@
+package autoformat
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"testing"
+	"testing/synctest"
+
+	"github.com/google/uuid"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
+)
+
+// Records that only a newer Kafka writes.
+var (
+	newerLevel   = record.Entry{Value: snapshot.FeatureLevel(features.MetadataVersionName, 99)}
+	newerFeature = record.Entry{Value: snapshot.FeatureLevel("future.version", 1)}
+	newerType    = record.Entry{Value: []byte{1, 120, 0, 0}}
+	newerControl = record.Entry{Key: []byte{0, 0, 0, 99}, Value: []byte{0, 0, 0}}
+	newerChange  = withPlainField(record.NewPartitionChange(2))
+	newerBroker  = withPlainField(&record.RegisterBroker{Version: 4, BrokerID: 7})
+	newerACL     = withPlainField(&record.RemoveAccessControlEntry{})
+)
+
+// withPlainField returns the next version of a record without tagged fields, which has one more int32.
+func withPlainField(r record.Record) record.Entry {
+	value := snapshot.Encode(r)
+	value[2]++
+	return record.Entry{Value: append(value[:len(value)-1], 0, 0, 0, 5, 0)}
+}
+
+// batchesAt encodes each entry as a batch.
+func batchesAt(offset int, entries ...record.Entry) (batches []byte) {
+	for i, e := range entries {
+		header := record.BatchHeader{BaseOffset: int64(offset + i), LeaderEpoch: 1, Control: e.Key != nil}
+		batches = record.AppendBatch(batches, header, e)
+	}
+	return batches
+}
+
+func (b *usedBroker) appendToLog(entries ...record.Entry) {
+	b.write(logName+"/00000000000000000100.log", string(batchesAt(100, entries...)))
+}
+
+func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
+	const (
+		harmless = `nothing\nthe metadata log has [^\n]*The guards do not need it[^\n]*$`
+		misses   = `nothing\nthe metadata log has [^\n]*can therefore miss[^\n]*dropped[^\n]*$`
+		lost     = `error.*because this broker has lost replicas`
+		upgrade  = `.*\nupgrade kstorage[^\n]*\nto wait longer[^\n]*$`
+		changed  = `error.*may have lost replicas \(its disks have changed` + upgrade
+	)
+	restart := func(*usedBroker) {}
+	addDisk := func(b *usedBroker) { b.set("log.dirs=$/d1,$/d2,$/d3") }
+	emptyDisk := func(b *usedBroker) { b.remove("d2") }
+	deleteReplica := func(b *usedBroker) { b.remove("d2/b-0") }
+	for _, c := range []struct {
+		name     string
+		record   record.Entry
+		accident func(*usedBroker)
+		want     string
+	}{
+		{"level", newerLevel, restart, `nothing$`},
+		{"level, added disk", newerLevel, addDisk, `nothing$`},
+		{"level, emptied disk", newerLevel, emptyDisk, lost},
+		{"feature, added disk", newerFeature, addDisk, `nothing$`},
+		{"control record, added disk", newerControl, addDisk, harmless},
+		{"field of an ACL, added disk", newerACL, addDisk, harmless},
+		{"quorum-state", newerLevel, func(b *usedBroker) {
+			b.write(logName+"/quorum-state", `{"leader":{"id":2},"data_version":2}`)
+		}, harmless},
+
+		{"type", newerType, restart, misses},
+		{"type, added disk", newerType, addDisk, changed},
+		{"type, emptied disk", newerType, emptyDisk, lost},
+		{"type, deleted replica", newerType, deleteReplica, lost},
+
+		{"field of a partition", newerChange, restart, misses},
+		{"field of a partition, emptied disk", newerChange, emptyDisk, changed},
+		{"field of a partition, dropped disk", newerChange, (*usedBroker).dropD2, changed},
+		{"field of a partition, failed disk", newerChange, (*usedBroker).failD2, misses},
+		{"field of a partition, deleted replica", newerChange, deleteReplica, `error.*it lacks b-0` + upgrade},
+		{"field of a partition, all but meta.properties deleted", newerChange, func(b *usedBroker) {
+			b.remove("d2/b-0", "d2/"+highWatermarksName)
+		}, `error.*may have lost replicas`},
+		{"field of a partition, replica that is being reassigned away", newerChange, func(b *usedBroker) {
+			must(b.t, os.Rename(b.path("d2/b-0"), b.path("d2/b-0.0123abcd-delete")))
+		}, misses},
+		{"field of a partition, last replica of a disk reassigned away", newerChange, func(b *usedBroker) {
+			b.remove("d2/b-0")
+			l := timeline{usedBroker: b}
+			l.highWatermarks(9)
+			l.recoveryPoints(10, withoutB)
+		}, misses},
+
+		{"field of a broker", newerBroker, restart, misses},
+		{"field of a broker, dropped disk", newerBroker, (*usedBroker).dropD2, lost},
+		{"field of a broker, disk that was drained and dropped", newerBroker, func(b *usedBroker) {
+			b.drainD2()
+			b.appendToLog(newerBroker)
+			b.dropD2()
+		}, misses},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newUsedBroker(t, "broker")
+				b.appendToLog(c.record)
+				c.accident(b)
+				b.expect(b.options(), c.want)
+			})
+		})
+	}
+}
+
+// A registration that was skipped is no sign of a new log.
+func TestSkippedRegistrationKeepsTheCleanShutdown(t *testing.T) {
+	b := newUsedBroker(t, "broker")
+	b.replay(&record.UnregisterBroker{BrokerID: 1})
+	b.appendToLog(newerBroker)
+	b.write("d1/"+logdir.CleanShutdownName, "")
+	b.expect(b.options(), "nothing")
+	if !b.has("d1/" + logdir.CleanShutdownName) {
+		t.Error("the broker would register as after a crash")
+	}
+}
+
+func TestEmptyNodeUnderANewerKafka(t *testing.T) {
+	const (
+		joins = "<nil>"
+		waits = "metadata that shows whether broker 1 could lead"
+	)
+	entry := func(r record.Record) record.Entry { return record.Entry{Value: snapshot.Encode(r)} }
+	registered := entry(&record.RegisterBroker{Version: 3, BrokerID: 1, Fenced: true})
+	unregistered := entry(&record.UnregisterBroker{BrokerID: 1})
+	partition := record.NewPartition(0)
+	partition.TopicID = uuid.UUID{1}
+	partition.Replicas = []int32{2, 1}
+	topic := entry(&record.Topic{Name: "a", TopicID: partition.TopicID})
+	for _, c := range []struct {
+		name  string
+		roles string
+		log   []record.Entry
+		want  string
+	}{
+		{"old id, nothing hidden", "broker", []record.Entry{registered, newerFeature, newerControl, newerACL}, joins},
+		{"new id", "broker", []record.Entry{newerType, newerChange}, joins},
+		{"controller", "controller", []record.Entry{registered, newerType, newerChange, newerBroker}, joins},
+		{"old id, unknown type", "broker", []record.Entry{registered, newerType}, waits},
+		{"old id, field of a partition", "broker", []record.Entry{registered, newerChange}, waits},
+		{"id that was unregistered", "broker", []record.Entry{registered, unregistered, newerChange}, waits},
+		{"id with a replica", "broker", []record.Entry{topic, entry(partition), newerChange}, waits},
+		{"id that may be in a skipped registration", "broker", []record.Entry{newerBroker}, waits},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			loader := metadata.NewTolerantLoader()
+			must(t, loader.Replay(batchesAt(0, append([]record.Entry{newerLevel}, c.log...)...), math.MaxInt64))
+			view := newClusterView(report{leader: "n2:9093"}, loader.Outline(), 1)
+			view.idInUse = evidence.No()
+			matches(t, fmt.Sprint(newMachine(t, c.roles).node().judgeJoin(view)), c.want)
+		})
+	}
+}

@@ -1,0 +1,77 @@
+package autoformat
+
+import (
+	"errors"
+	"strings"
+
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/metaprops"
+)
+
+// PlanStandalone plans a new cluster for start --standalone. It returns nil if no directory is empty.
+func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error) {
+	dirs := readDirectories(conf)
+	if len(dirs.In(metaprops.Empty)) == 0 {
+		return nil, nil
+	}
+	if err := errors.Join(dirs.requireAllEmpty(), requireOnlyController(conf, o.LocalHostName)); err != nil {
+		return nil, err
+	}
+	if _, err := checkMounts(nil, dirs); err != nil { // all directories are empty, so there is no warning
+		return nil, err
+	}
+	// The id is always new. With the old id and empty metadata, the brokers would delete their partitions.
+	id, err := kafkaid.New(o.Random)
+	if err != nil {
+		return nil, err
+	}
+	o.ClusterID = new(kafkaid.String(id))
+	o.Standalone = !o.StaticVoters
+	return format.New(forKstorage(o))
+}
+
+// forKstorage names the server of an older level, which format would otherwise warn about.
+func forKstorage(o format.Options) format.Options {
+	if o.Server == nil && o.Release != 0 && !o.Release.SupportsZeroCheckpoint() {
+		o.Server, _ = features.ParseRelease(features.LatestKafka.Release())
+	}
+	return o
+}
+
+func (d directories) requireAllEmpty() error {
+	var empty []string
+	for _, dir := range d.In(metaprops.Empty) {
+		empty = append(empty, dir.Path)
+	}
+	if len(empty) == len(d.Dirs) {
+		return nil
+	}
+	return &problem.Problem{
+		What:  "cannot create a cluster, because only some of the log directories are empty: " + strings.Join(empty, ", "),
+		Where: "--standalone",
+		Fix: "check that all disks are mounted, then start once without --standalone: " +
+			"that adds a new data directory, or says how to replace lost metadata",
+	}
+}
+
+func requireOnlyController(conf *config.Config, localHostName func() string) error {
+	if !conf.IsController {
+		return &problem.Problem{What: "You can only use --standalone on a controller.", Verbatim: true,
+			Where: conf.Source("process.roles"), Fix: "start a broker without this option"}
+	}
+	key, others := conf.OtherControllers(localHostName)
+	if len(others) == 0 {
+		return nil
+	}
+	return &problem.Problem{
+		What:  "cannot create a cluster, because " + key + " names other controllers: " + strings.Join(others, ", "),
+		Where: conf.Source(key),
+		Fix: "to join them, or to create a cluster with them, pass --auto instead\n" +
+			"if the address is this node's, write it as in listeners or advertised.listeners\n" +
+			"to create a cluster that they join later, run kstorage format --standalone once",
+	}
+}

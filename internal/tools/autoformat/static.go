@@ -1,0 +1,128 @@
+package autoformat
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/tools/health"
+)
+
+// votesWithoutLog reports whether the node would vote, although it may lack records that it has acknowledged. A static
+// voter is known by its node id alone, so it gets the vote of its lost disk. A dynamic voter keeps its vote as long as
+// it keeps its meta.properties.
+func (n *node) votesWithoutLog(view clusterView) bool {
+	hasRecords := n.loss != nil && n.loss.hasRecords.IsYes()
+	if !n.Config.IsController || hasRecords {
+		return false
+	}
+	if n.Format.StaticVoters {
+		return true
+	}
+	own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
+	isOwn := func(v raft.Voter) bool { return v.Key.DirectoryID == own }
+	mayBeVoter := view.skipped.Voters || slices.ContainsFunc(view.metadata.Header.Voters, isOwn)
+	return n.loss != nil && mayBeVoter
+}
+
+// voterWatch finds the voters that lack records which the leader had when the watch began.
+type voterWatch struct{ watch *health.Watch }
+
+func newVoterWatch(first *health.Quorum) voterWatch {
+	// The leader still counts the lost disk for records that are not committed yet, so the others need those too.
+	leader, _ := first.Leader()
+	q := onlyVoters(first)
+	q.HighWatermark = leader.LogEndOffset
+	return voterWatch{health.NewWatch(q)}
+}
+
+// behind takes the next description of the same leader, and returns those voters, except self.
+func (w voterWatch) behind(q *health.Quorum, self int32) (ids []int32) {
+	w.watch.Add(onlyVoters(q))
+	for _, v := range q.Voters {
+		if v.NodeID != self && !w.watch.IsCaughtUp(v.NodeID) {
+			ids = append(ids, v.NodeID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// onlyVoters returns a copy of q in which no observer can stand in for the voter with its id.
+func onlyVoters(q *health.Quorum) *health.Quorum {
+	voters := *q
+	voters.Observers = nil
+	return &voters
+}
+
+// judgeVoterList returns an obstacle unless the leader has the voters of this node's file. With another list, empty
+// nodes could form a majority of their own, and elect a leader without the topics.
+func (n *node) judgeVoterList(view clusterView) *problem.Problem {
+	q, known := view.quorum.Get()
+	if !known {
+		return &problem.Problem{
+			What:  "the leader's list of voters",
+			Where: view.quorum.Reason(),
+			Fix:   fixPermission(kmsg.DescribeQuorum),
+		}
+	}
+	if !n.Format.StaticVoters {
+		return nil
+	}
+	var own, theirs []int32
+	for _, v := range n.Config.QuorumVoters {
+		own = append(own, v.NodeID)
+	}
+	for _, v := range q.Voters {
+		theirs = append(theirs, v.NodeID)
+	}
+	slices.Sort(theirs)
+	if slices.Equal(own, theirs) {
+		return nil
+	}
+	fix := "on this node, remove controller.quorum.voters, and set controller.quorum.bootstrap.servers"
+	if !q.Dynamic() {
+		fix = "the voters of a static quorum cannot change: put the leader's list back on all nodes\n" +
+			"after a recovery, follow its printed steps instead: see \"Static quorums\" in docs/disaster-recovery.md\n" +
+			"to add a controller, make the quorum dynamic (docs/dynamic-quorum.md): " +
+			"kfeatures --bootstrap-controller " + view.leader + n.controllerOption() + " upgrade --feature kraft.version=1\n" +
+			"then, " + fix
+	}
+	// The steps of a recovery overrule this obstacle, and with it the check of the replicas.
+	if endangered := n.endangeredReplicas(view.metadata.Image); n.loss != nil && endangered != nil {
+		fix += "\nbefore this broker starts, give " + abbreviate(endangered) + " another leader, because it has lost " +
+			"these replicas: " + n.planCommand(view.metadata.Image, endangered)
+	}
+	return &problem.Problem{
+		What:  "a leader with the same voters",
+		Where: fmt.Sprintf("controller.quorum.voters has %v, but the leader at %s has %v", own, view.leader, theirs),
+		Fix:   fix,
+	}
+}
+
+// judgeOtherVoters returns an obstacle unless all other voters have the records that the lost disk has acknowledged.
+func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
+	p := &problem.Problem{
+		What:  "the other voters to catch up",
+		Where: fmt.Sprintf("node %d would vote without the records of its lost disk", n.Config.NodeID),
+	}
+	behind, known := view.behind.Get()
+	if !known {
+		return p
+	}
+	if len(behind) == 0 {
+		return nil
+	}
+	command := "kstorage format " + n.Config.Arguments + " " + n.manualOptions(view.metadata)
+	if n.loss != nil {
+		command = n.acceptCommand()
+	}
+	p.What = fmt.Sprintf("the voters %v to catch up", behind)
+	p.Fix = "start these voters\n" +
+		"only if all of them have lost their disks too (docs/replace-a-disk.md), run on one of the empty nodes: " + command
+	return p
+}

@@ -1,0 +1,93 @@
+package autoformat
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/tools/health"
+)
+
+// saveVoters replaces the log by that of a dynamic quorum.
+func (b *usedBroker) saveVoters(ids []raft.NodeID) {
+	header := snapshot.Header{LeaderEpoch: 1, KRaftVersion: 1}
+	for _, id := range ids {
+		header.Voters = append(header.Voters, raft.Voter{
+			Key:             raft.ReplicaKey{NodeID: id, DirectoryID: uuid.UUID{0x42, byte(id)}},
+			Endpoints:       []raft.Endpoint{{Listener: "C", Host: fmt.Sprint("n", id), Port: 9093}},
+			MaxKRaftVersion: 1,
+		})
+	}
+	var file bytes.Buffer
+	must(b.t, snapshot.Write(&file, header, b.image.WriteSnapshot))
+	b.remove(logName)
+	b.write(logName+"/00000000000000000100-0000000001.checkpoint", file.String())
+}
+
+// The advice to accept a loss comes at once only if no wait could bring other leaders.
+func TestCombinedNodeWaitsIfTheOtherVotersAreAMajority(t *testing.T) {
+	const waits = `error.*after 1m0s: it waits for a leader`
+	const failsAtOnce = `error\nbroker 1 has lost replicas.*cannot elect other leaders without this node`
+	for name, test := range map[string]struct {
+		voters []raft.NodeID
+		want   string
+	}{
+		"the only voter":      {[]raft.NodeID{1}, failsAtOnce},
+		"one of two voters":   {[]raft.NodeID{1, 2}, failsAtOnce},
+		"one of three voters": {[]raft.NodeID{1, 2, 3}, waits},
+		"an observer":         {[]raft.NodeID{2, 3}, waits},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newUsedBroker(t, "broker,controller")
+				b.saveVoters(test.voters)
+				b.dropD2()
+				b.expect(b.options(), test.want)
+			})
+		})
+	}
+}
+
+func TestEveryBrokerWaitsWhileItsLostReplicaIsInSync(t *testing.T) {
+	for _, roles := range []string{"broker", "broker,controller"} {
+		b := newUsedBroker(t, roles)
+		view := viewOf(b.image)
+		view.idInUse = evidence.No()
+		if p := b.node().judgeJoin(view); p != nil {
+			t.Errorf("with all its replicas, a %s waits for %v", roles, p)
+		}
+		b.dropD2()
+		matches(t, fmt.Sprint(b.node().judgeJoin(view)), "other leaders: the empty broker 1 could lead.*b-0")
+	}
+}
+
+// A leader that removes itself is among the observers. It still counts the lost disk for its uncommitted records.
+func TestVotersNeedTheWholeLogOfALeaderThatLeaves(t *testing.T) {
+	const highWatermark, leaderEnd = 10, 12
+	for end, want := range map[int64][]int32{highWatermark: {3}, leaderEnd: nil} {
+		describe := func(now int64) *health.Quorum {
+			return &health.Quorum{
+				LeaderID: 2, HighWatermark: highWatermark,
+				Voters: []health.Replica{
+					{NodeID: 1, DirectoryID: uuid.UUID{1}, LogEndOffset: leaderEnd},
+					{NodeID: 3, DirectoryID: uuid.UUID{3}, LogEndOffset: end, LastFetch: now},
+				},
+				Observers: []health.Replica{
+					{NodeID: 2, DirectoryID: uuid.UUID{2}, LogEndOffset: leaderEnd, LastFetch: now, LastCaughtUp: now},
+				},
+			}
+		}
+		w := newVoterWatch(describe(100))
+		w.behind(describe(200), 1)
+		if behind := w.behind(describe(300), 1); !slices.Equal(behind, want) {
+			t.Errorf("voter 3 is at offset %d, and %v are behind", end, behind)
+		}
+	}
+}

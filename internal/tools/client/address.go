@@ -1,0 +1,56 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+)
+
+// ParseBootstrap parses a list of addresses like that of bootstrap.servers: host:port, separated by commas. As Kafka's
+// clients do, it drops a protocol before an address (PLAINTEXT://). option is the source of the list, for errors.
+func ParseBootstrap(list, option string) ([]string, error) {
+	var out []string
+	var errs []error
+	for _, entry := range strings.Split(list, ",") {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
+			continue
+		}
+		address, err := parseAddress(entry)
+		if err != nil {
+			errs = append(errs, &problem.Problem{
+				What:  err.Error(),
+				Where: fmt.Sprintf("%s %q", option, list),
+				Fix:   "write host:port, as in localhost:9093 or [::1]:9093",
+			})
+			continue
+		}
+		out = append(out, address)
+	}
+	if len(errs) == 0 && len(out) == 0 {
+		errs = append(errs, &problem.Problem{
+			What: option + " has no address",
+			Fix:  "write host:port, with commas between several",
+		})
+	}
+	return out, errors.Join(errs...)
+}
+
+func parseAddress(entry string) (string, error) {
+	if _, behind, ok := strings.Cut(entry, "://"); ok {
+		entry = behind
+	}
+	host, port, err := net.SplitHostPort(entry)
+	if err != nil || host == "" || !config.IsHost(host) {
+		return "", fmt.Errorf("%q is not an address of the form host:port", entry)
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return "", fmt.Errorf("%q is not a port number", port)
+	}
+	return net.JoinHostPort(host, port), nil
+}

@@ -1,0 +1,66 @@
+package client
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/kraft/wire"
+)
+
+// Options name a cluster and how to reach it.
+type Options struct {
+	Bootstrap        []string // host:port, as ParseBootstrap returns them
+	Controllers      bool     // they are controllers, else brokers
+	Settings         Settings
+	FullTimeout      bool              // wait all of Settings.Timeout for a cluster that is down, not just some seconds
+	Program, Version string            // the client software, as brokers report it
+	InstanceID       uuid.UUID         // of this process, sent in request headers (KIP-1313)
+	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP
+	OnWait           func(text string) // is called, from several goroutines, with what the client waits for
+}
+
+// Cluster is a client of a cluster. Only one goroutine may use it, or its parts.
+type Cluster struct {
+	options     Options
+	deadline    time.Time // of all calls together
+	connections *connections
+	discovery   *discovery
+}
+
+// NewCluster returns a client. It does not connect yet, but Settings.Timeout, the time for all calls together, starts
+// now.
+func NewCluster(o Options) *Cluster {
+	o.Settings.ClientID = cmp.Or(o.Settings.ClientID, o.Program)
+	c := &Cluster{options: o, deadline: time.Now().Add(o.Settings.Timeout)}
+	c.connections = newConnections(&c.options)
+	c.discovery = &discovery{
+		options:     &c.options,
+		connections: c.connections,
+		remaining:   c.Remaining,
+		bootstrap:   o.Bootstrap,
+	}
+	return c
+}
+
+// Close ends all connections.
+func (c *Cluster) Close() { c.connections.close() }
+
+// Remaining returns what is left of Settings.Timeout.
+func (c *Cluster) Remaining() time.Duration { return time.Until(c.deadline) }
+
+// Features returns the part that describes and changes the feature levels.
+func (c *Cluster) Features() Features { return Features{c} }
+
+// Quorum returns the part that describes the quorum.
+func (c *Cluster) Quorum() Quorum { return Quorum{c} }
+
+// Voters returns the part that changes the voter set.
+func (c *Cluster) Voters() Voters { return Voters{c} }
+
+// Registrations returns the part that unregisters nodes.
+func (c *Cluster) Registrations() Registrations { return Registrations{c} }
+
+// Log returns the part that fetches the metadata log.
+func (c *Cluster) Log() Log { return Log{c} }

@@ -1,0 +1,150 @@
+package client
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security/kerberos"
+	"kstorage/internal/tools/remote"
+)
+
+// connections has a client for each address that a Cluster has asked. It is safe for concurrent use.
+type connections struct {
+	options *Options
+	dialer  *wire.Dialer // behind options.Dial; nil: the caller has passed its own
+
+	mu      sync.Mutex                // guards the maps
+	clients map[string]*remote.Client // by address
+	counts  map[string]int            // how many connections the clients have begun, by address
+}
+
+// newConnections sets o.Dial if it is nil.
+func newConnections(o *Options) *connections {
+	c := &connections{options: o, clients: map[string]*remote.Client{}, counts: map[string]int{}}
+	if o.Dial == nil {
+		c.dialer = new(wire.Dialer)
+		o.Dial = c.dialer.Dial
+	}
+	return c
+}
+
+func (c *connections) close() {
+	for _, client := range c.clients {
+		client.Close()
+	}
+}
+
+// to returns the shared client of an address.
+func (c *connections) to(address string) *remote.Client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.clients[address] == nil {
+		o := c.remoteOptions()
+		o.Dial = c.dialCounted
+		o.RequestTimeout = max(c.options.Settings.RequestTimeout, 1) // Kafka accepts 0, and times out at once
+		o.OnWait = c.options.OnWait
+		c.clients[address] = remote.NewClient(address, o)
+	}
+	return c.clients[address]
+}
+
+// open returns a client with a connection of its own, whose requests only their context limits. The caller closes it.
+func (c *connections) open(address string) *remote.Client {
+	return remote.NewClient(address, c.remoteOptions())
+}
+
+func (c *connections) remoteOptions() remote.Options {
+	return remote.Options{
+		Self:   wire.Self{ClientID: c.options.Settings.ClientID, InstanceID: c.options.InstanceID},
+		Dial:   c.dial,
+		Secure: remote.SecuredBy(c.options.Settings.Security),
+	}
+}
+
+// count is the same before and after a series of requests only if one server has responded to all of them.
+func (c *connections) count(address string) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.counts[address]
+}
+
+// disconnect closes the connection to an address. The next one goes to the next IP address of its name.
+func (c *connections) disconnect(address string) {
+	c.to(address).Close()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.clients, address)
+}
+
+func (c *connections) dialCounted(ctx context.Context, address string) (net.Conn, error) {
+	c.mu.Lock()
+	c.counts[address]++
+	c.mu.Unlock()
+	return c.dial(ctx, address)
+}
+
+// dial makes a connection without TLS and SASL.
+func (c *connections) dial(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.options.Settings.ConnectTimeout)
+	defer cancel()
+	conn, err := c.options.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	peer, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	if !isTCP || !c.needsCanonicalName(address) {
+		return conn, nil
+	}
+	lookUp := func(ctx context.Context) string {
+		ctx, cancel := context.WithTimeout(ctx, c.options.Settings.ConnectTimeout)
+		defer cancel()
+		return kerberos.CanonicalName(ctx, net.DefaultResolver, peer.AddrPort().Addr())
+	}
+	return wire.WithCanonicalName(conn, lookUp), nil
+}
+
+// needsCanonicalName reports whether TLS and SASL must know the own name of the node at an address.
+func (c *connections) needsCanonicalName(address string) bool {
+	settings := c.options.Settings
+	return settings.CanonicalNames && settings.Security != nil && slices.Contains(c.options.Bootstrap, address)
+}
+
+// countIPs returns how many IP addresses a name has, or 1 if that is unknown. Connecting reports a failed lookup.
+func (c *connections) countIPs(ctx context.Context, address string) int {
+	if c.dialer == nil {
+		return 1
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(slowAfter, c.options.Settings.Timeout/10))
+	defer cancel()
+	ips, _ := c.dialer.Resolve(ctx, address)
+	return max(1, len(ips))
+}
+
+// resolve returns an address for each server behind a name. A name with one IP address of each family, such as
+// localhost, is one server.
+func (c *connections) resolve(ctx context.Context, address string) []string {
+	if c.countIPs(ctx, address) == 1 {
+		return []string{address}
+	}
+	ips, _ := c.dialer.Resolve(ctx, address)
+	_, port, _ := net.SplitHostPort(address)
+	var v4, v6 []string
+	for _, ip := range ips {
+		target := net.JoinHostPort(ip.Unmap().String(), port)
+		if ip.Unmap().Is4() {
+			v4 = append(v4, target)
+		} else {
+			v6 = append(v6, target)
+		}
+	}
+	switch {
+	case len(v4) > 1:
+		return v4
+	case len(v6) > 1:
+		return v6
+	}
+	return []string{address}
+}

@@ -1,0 +1,90 @@
+package client
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/raft"
+	"kstorage/metaprops"
+)
+
+// Controller is a controller as described by its own configuration and metadata directory.
+type Controller struct {
+	NodeID      int32
+	DirectoryID uuid.UUID
+	ClusterID   string // "": it has not learned it yet (KIP-1262)
+	Endpoints   []raft.Endpoint
+}
+
+// ReadController reads what Voters.Add needs to know about a controller on this machine. localHostName returns the
+// host that it advertises if its configuration has none.
+//
+// Unlike Kafka: its tool reads five keys only. Here the server must be able to start with the file, node.id must match
+// meta.properties, and a listener without a host gets the host that the server advertises, not localhost.
+func ReadController(conf *config.Config, localHostName func() string) (v Controller, err error) {
+	if !conf.IsController {
+		return v, &problem.Problem{
+			What:  fmt.Sprintf("node %d is not a controller", conf.NodeID),
+			Where: "process.roles, " + conf.Source("process.roles"),
+			Fix:   "pass the configuration of the new controller",
+		}
+	}
+	v.NodeID = conf.NodeID
+	dir := metaprops.Load([]string{conf.MetadataLogDir}, conf.MetadataLogDir, nil).Dirs[0]
+	switch {
+	case dir.State == metaprops.Failed:
+		return v, &problem.Problem{
+			What:  "cannot read the directory id of the controller",
+			Where: fmt.Sprintf("%s: %s", dir.File(), disk.Reason(dir.Err.Err)),
+			Err:   dir.Err,
+			Fix:   "run the command on the controller's machine, as a user that can read its directories",
+		}
+	case dir.State == metaprops.Empty:
+		return v, &problem.Problem{
+			What:  "the metadata directory of the controller is not formatted",
+			Where: dir.File(),
+			Fix: "run the command on the controller's machine\n" +
+				"a new controller is first formatted with kstorage format --no-initial-controllers, and started",
+		}
+	case dir.Properties.DirectoryID.IsZero():
+		return v, &problem.Problem{
+			What:  "the metadata directory of the controller has no directory id",
+			Where: dir.File(),
+			Fix:   "start the controller: it creates one",
+		}
+	case dir.Properties.NodeID != conf.NodeID:
+		return v, &problem.Problem{
+			What: fmt.Sprintf("the directory belongs to node %d, the configuration to node %d",
+				dir.Properties.NodeID, conf.NodeID),
+			Where: dir.File(),
+			Fix:   "pass the configuration of the new controller",
+		}
+	}
+	v.DirectoryID = uuid.UUID(dir.Properties.DirectoryID)
+	v.ClusterID = dir.Properties.ClusterID
+	for _, l := range conf.AdvertisedControllerListeners {
+		if l.Port <= 0 || l.Port > math.MaxUint16 {
+			return v, &problem.Problem{
+				What: fmt.Sprintf("other nodes cannot connect to port %d of the controller listener %s", l.Port, l.Name),
+				Fix:  "set a port from 1 to 65535 in advertised.listeners",
+			}
+		}
+		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
+		if e.Host == "" {
+			e.Host = localHostName()
+		}
+		v.Endpoints = append(v.Endpoints, e)
+	}
+	return v, nil
+}
+
+// Voter returns the voter that the controller will be.
+func (v Controller) Voter() raft.Voter {
+	key := raft.ReplicaKey{NodeID: raft.NodeID(v.NodeID), DirectoryID: v.DirectoryID}
+	return raft.Voter{Key: key, Endpoints: v.Endpoints, MaxKRaftVersion: 1}
+}

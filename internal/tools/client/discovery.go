@@ -1,0 +1,267 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/remote"
+)
+
+// slowAfter is how long the client waits for a node before it asks others.
+const slowAfter = time.Second
+
+// discovery finds the node that a request goes to.
+type discovery struct {
+	options     *Options
+	connections *connections
+	remaining   func() time.Duration // of the timeout
+
+	bootstrap []string // in the order in which find tries them
+	found     bool     // bootstrap[0] is the address that find has returned last
+	accepted  bool     // a node has accepted the credentials of this client
+}
+
+// find returns the first node at the bootstrap addresses that responds. It waits for a slow node only if no other
+// responds at once.
+func (d *discovery) find(ctx context.Context) (Node, error) {
+	hasChoice := len(d.bootstrap) > 1 || d.connections.countIPs(ctx, d.bootstrap[0]) > 1
+	if hasChoice {
+		n, err := d.findWithin(ctx, slowAfter)
+		if !errors.Is(err, context.DeadlineExceeded) || expired(ctx) {
+			return n, err
+		}
+	}
+	return d.findWithin(ctx, d.options.Settings.Timeout)
+}
+
+// findWithin asks the bootstrap addresses in turn, each for at most limit.
+func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, error) {
+	var errs []error
+	var unknownUser error // of the first node that may only lack the user
+	for i, address := range d.bootstrap {
+		// A node that hangs must leave time for the others.
+		share := d.remaining() / time.Duration(len(d.bootstrap)-i)
+		n, err := d.describeAnyIP(ctx, address, limit, share)
+		if err == nil {
+			d.bootstrap = rotate(d.bootstrap, i)
+			d.found = true
+			d.accepted = true
+			return n, nil
+		}
+		if errors.As(err, new(*problem.Problem)) { // the node is of the wrong kind
+			return Node{}, err
+		}
+		failed := d.options.explain(n, bootstrapRequest, err)
+		if d.mayLackUser(err) {
+			unknownUser = cmp.Or(unknownUser, error(failed))
+			continue
+		}
+		isRefused := errors.As(err, new(*remote.Refusal))
+		if isRefused && !refusesWhileLoading(err, d.options.Controllers) { // the other nodes would refuse too
+			return Node{}, failed
+		}
+		if errors.Is(err, kerr.UnsupportedVersion) {
+			failed.Fix = "if the quorum has no leader yet, start its controllers and check their logs\n" +
+				"if metadata.version is below 3.7-IV0, ask a broker with --bootstrap-server"
+		}
+		errs = append(errs, failed)
+	}
+	isSlow := slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, context.DeadlineExceeded) })
+	switch {
+	case unknownUser == nil:
+		return Node{}, errors.Join(errs...)
+	case isSlow && limit == slowAfter: // find gives the slow node more time
+		return Node{}, errors.Join(append(errs, unknownUser)...)
+	}
+	return Node{}, d.awaitUser(unknownUser)
+}
+
+// mayLackUser reports whether a node has refused a SCRAM user. These users are in the metadata, so a new controller has
+// none until it has caught up.
+func (d *discovery) mayLackUser(err error) bool {
+	mechanism := d.options.Settings.Security.Mechanism()
+	usesSCRAM := mechanism != nil && strings.HasPrefix(mechanism.Name(), "SCRAM-")
+	return usesSCRAM && errors.Is(err, kerr.SaslAuthenticationFailed)
+}
+
+// awaitUser marks the refusal of a user as one that should pass, if the caller waits and another node has accepted that
+// user. Otherwise the password may be wrong, and the refusal is final.
+func (d *discovery) awaitUser(refusal error) error {
+	if d.options.FullTimeout && d.accepted {
+		return pendingError{refusal}
+	}
+	return refusal
+}
+
+// describeAnyIP asks the nodes behind one name in turn, until one describes the cluster.
+func (d *discovery) describeAnyIP(ctx context.Context, address string, each, total time.Duration) (Node, error) {
+	count := d.connections.countIPs(ctx, address)
+	var n Node
+	var err error
+	for range count {
+		limited, cancel := context.WithTimeout(ctx, min(each, total/time.Duration(count)))
+		n, err = d.describe(limited, address)
+		cancel()
+		if err == nil {
+			break
+		}
+		d.connections.disconnect(address)
+	}
+	return n, err
+}
+
+// describe asks the node at an address about its cluster.
+func (d *discovery) describe(ctx context.Context, address string) (Node, error) {
+	n := nodeAt(address)
+	endpointType, err := d.checkEndpointType(ctx, address)
+	if err != nil {
+		return n, err
+	}
+	n.cluster, err = d.connections.to(address).DescribeCluster(ctx, endpointType)
+	return n, err
+}
+
+// checkEndpointType returns an error if a broker is at the address of a controller, or a controller at that of a
+// broker.
+func (d *discovery) checkEndpointType(ctx context.Context, address string) (remote.EndpointType, error) {
+	endpointType, err := d.connections.to(address).EndpointType(ctx)
+	switch {
+	case endpointType == remote.Controller && !d.options.Controllers:
+		err = &problem.Problem{
+			What:  address + " is a controller, not a broker",
+			Where: "--bootstrap-server " + address,
+			Err:   kerr.UnsupportedVersion,
+			Fix:   "pass its address with --bootstrap-controller, or that of a broker with --bootstrap-server",
+		}
+	case endpointType == remote.Broker && d.options.Controllers:
+		err = &problem.Problem{
+			What:  address + " is a broker, not a controller",
+			Where: "--bootstrap-controller " + address,
+			Err:   kerr.MismatchedEndpointType,
+			Fix:   "pass its address with --bootstrap-server, or that of a controller with --bootstrap-controller",
+		}
+	}
+	return endpointType, err
+}
+
+// skipFound makes find begin with the next address. The node that it returned last may be cut off from the leader.
+func (d *discovery) skipFound() {
+	if d.found {
+		d.connections.disconnect(d.bootstrap[0])
+		d.bootstrap = rotate(d.bootstrap, 1)
+		d.found = false
+	}
+}
+
+func rotate(list []string, first int) []string { return slices.Concat(list[first:], list[:first]) }
+
+// named returns the node with this id, or for AnyNode the responsible one.
+func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
+	if id == AnyNode {
+		return d.responsible(ctx)
+	}
+	n, err := d.find(ctx)
+	if err != nil {
+		return Node{}, err
+	}
+	var known []string
+	for _, m := range n.members() {
+		if m.ID == id {
+			return m, nil
+		}
+		known = append(known, fmt.Sprintf("%d at %s", m.ID, m.Address))
+	}
+	kind := "brokers"
+	if d.options.Controllers {
+		kind = "controllers"
+	}
+	return Node{}, &problem.Problem{
+		What:  fmt.Sprintf("there is no node %d", id),
+		Where: fmt.Sprintf("the %s that %v knows: %s", kind, n, strings.Join(known, ", ")),
+	}
+}
+
+// responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards
+// them to it.
+func (d *discovery) responsible(ctx context.Context) (Node, error) {
+	n, err := d.find(ctx)
+	if err != nil || !d.options.Controllers {
+		return n, err
+	}
+	leaderID := n.cluster.ControllerID
+	for _, m := range n.members() {
+		if m.ID == leaderID {
+			m.active = true
+			return m, d.reach(ctx, m, n)
+		}
+	}
+	if leaderID >= 0 { // the controller has not registered yet
+		return Node{}, pendingf("%v does not know the address of the active controller, node %d", n, leaderID)
+	}
+	return Node{}, pendingf("%v knows no active controller", n)
+}
+
+// reach connects to the active controller, which another node has named. If that fails, no change has been sent.
+func (d *discovery) reach(ctx context.Context, leader, namedBy Node) error {
+	localhost := LocalhostLeader(leader.ID, leader.Address, namedBy.Address)
+	if localhost != nil && !d.leadsCluster(ctx, leader) && !expired(ctx) {
+		return localhost
+	}
+	_, err := send(ctx, d, leader, idempotentRequest, func(ctx context.Context, client *remote.Client) (int16, error) {
+		return client.Version(ctx, kmsg.DescribeCluster)
+	})
+	if d.mayLackUser(err) {
+		return d.awaitUser(err)
+	}
+	return err
+}
+
+// whileActive returns a context that ends when another controller has replaced n, if n is the active one. A frozen
+// leader keeps its connections open.
+func (d *discovery) whileActive(ctx context.Context, n Node) (_ context.Context, stop func()) {
+	if !n.active {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watchers sync.WaitGroup
+	for _, m := range n.members() {
+		if m.ID == n.ID {
+			continue
+		}
+		watchers.Go(func() {
+			if d.awaitActive(ctx, m) {
+				cancel(&remote.Failure{Reason: fmt.Sprintf("no response, and %v has become the active controller", m)})
+			}
+		})
+	}
+	return ctx, func() {
+		cancel(nil)
+		watchers.Wait()
+	}
+}
+
+// awaitActive waits until a controller leads. It returns false if ctx ends first. DescribeCluster would not do: in that
+// response, a leader that has resigned still names itself.
+func (d *discovery) awaitActive(ctx context.Context, n Node) bool {
+	client := d.connections.open(n.Address)
+	defer client.Close()
+	pause := slowAfter
+	for wire.Sleep(ctx, pause) {
+		if _, err := client.DescribeQuorum(ctx); err == nil {
+			return true
+		}
+		pause = slowAfter / 4
+	}
+	return false
+}

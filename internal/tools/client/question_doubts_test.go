@@ -1,0 +1,96 @@
+package client
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/health"
+)
+
+// responding returns a node that has a fixed response to one kind of request, and leaves the others to node.
+func responding(node server, response kmsg.Response) server {
+	return func(frame []byte) []byte {
+		header, _, err := wire.DecodeRequestHeader(frame)
+		if err != nil || header.Key != response.Key() {
+			return node(frame)
+		}
+		response.SetVersion(header.Version)
+		return wire.AppendResponse(nil, response, header.CorrelationID)[4:]
+	}
+}
+
+// Without the ACLs, only the log directories show a hidden topic. One that is not listed may have such a topic.
+func TestFailedLogDirectoryMayHideATopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		m.refusals = refusing(kmsg.DescribeACLs)
+		m.hidesTopic = true
+		nodes := m.network()
+		nodes["b4:1"] = responding(nodes["b4:1"], &kmsg.DescribeLogDirsResponse{
+			Dirs: []kmsg.DescribeLogDirsResponseDir{{Dir: "/d1"}, {Dir: "/d2", ErrorCode: kerr.UnknownServerError.Code}},
+		})
+		v, _ := StopQuestion{NodeID: 4}.Ask(t.Context(), m.client(nodes, "b4:1"))
+		checkVerdict(t, "broker 4", v, "broker 4 does not list its log directories")
+	})
+}
+
+// A reassignment that has begun after the broker's description does not excuse an old replica that is out of sync.
+func TestNewerReassignmentExcusesNoReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t)
+		m.isr = []int32{4, 5}
+		moves := []kmsg.ListPartitionReassignmentsResponseTopicPartition{
+			{Replicas: []int32{4, 5, 6, 7}, AddingReplicas: []int32{7}},
+		}
+		nodes := m.network()
+		nodes["b4:1"] = responding(nodes["b4:1"], &kmsg.ListPartitionReassignmentsResponse{
+			Topics: []kmsg.ListPartitionReassignmentsResponseTopic{{Topic: "t", Partitions: moves}},
+		})
+		q := HealthQuestion{Requirements: health.Requirements{Partitions: true}}
+		v, _ := q.Ask(t.Context(), m.client(nodes, "b4:1"))
+		checkVerdict(t, "replica 6", v, "1 under-replicated partition (t-0)")
+	})
+}
+
+// A combined node may advertise the port of its broker for its controller. No candidate gets its vote there.
+func TestBrokerAtTheAddressOfAVoter(t *testing.T) {
+	for _, bootstrap := range []string{"c1:1", "b4:1"} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			nodes := m.network()
+			nodes["c3:1"] = nodes["b6:1"]
+			const no = "voter 3 fetches, but does not respond at c3:1: a broker listens there"
+			v, _ := StopQuestion{NodeID: 1}.Ask(t.Context(), m.client(nodes, bootstrap))
+			checkVerdict(t, "the leader, through "+bootstrap, v, no)
+			v, _ = HealthQuestion{}.Ask(t.Context(), m.client(nodes, bootstrap))
+			checkVerdict(t, "the quorum, through "+bootstrap, v, no)
+		})
+	}
+}
+
+// The report of a wait that times out must agree with its error.
+func TestQuorumIsNotHealthyWhileAControllerIsAboutToJoin(t *testing.T) {
+	for required, no := range map[int]string{
+		2: "controller 3 is about to join the voters",
+		3: "the quorum has 2 voters, not 3",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			m.joinsAt = time.Now().Add(time.Hour)
+			k := newTalk(t, m.network(), "c1:1", true)
+			k.within(10 * time.Second)
+			q := HealthQuestion{Requirements: health.Requirements{Voters: required}, Wait: true}
+			v, err := q.Ask(t.Context(), k.Cluster)
+			if err == nil || v.Status == nil || v.Status.Healthy {
+				t.Fatalf("%+v, %v", v.Status, err)
+			}
+			checkVerdict(t, fmt.Sprint(required, " voters"), v, no)
+		})
+	}
+}

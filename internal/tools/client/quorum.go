@@ -1,0 +1,152 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"time"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
+)
+
+// Quorum describes the quorum of a cluster (KIP-836).
+type Quorum struct{ cluster *Cluster }
+
+// Describe returns the state of the quorum. Without a leader it fails after startupTime, unless Options.FullTimeout is
+// set.
+func (q Quorum) Describe(ctx context.Context) (state *health.Quorum, err error) {
+	c := q.cluster
+	t := task{doing: "describe the quorum"}
+	leaderless := false
+	err = c.retry(ctx, t, func(ctx context.Context) (err error) {
+		state, err = q.askLeader(ctx)
+		mayPass := c.policy(t).limit(err) == untilTimeout
+		leaderless = mayPass && !mayHaveLeader(err)
+		if leaderless {
+			return noLeaderError{err}
+		}
+		return err
+	})
+	if leaderless && c.options.Controllers {
+		err = q.withoutLeader(ctx, err)
+	}
+	return state, err
+}
+
+// mayHaveLeader reports whether an error of askLeader leaves open if the node leads. A slow leader is still a leader,
+// but one that is down, or refuses, is not.
+func mayHaveLeader(err error) bool {
+	request, isRequest := errors.AsType[*requestError](err)
+	return isRequest && request.Cause != remote.Refused && !request.IsDown()
+}
+
+// withoutLeader adds to err which of the registered controllers are down, if any node responds.
+func (q Quorum) withoutLeader(ctx context.Context, err error) error {
+	if errors.As(err, new(*localhostError)) { // there is a leader
+		return err
+	}
+	ctx, cancel := context.WithDeadline(ctx, q.cluster.deadline)
+	defer cancel()
+	n, findErr := q.cluster.discovery.find(ctx)
+	if findErr != nil {
+		return err
+	}
+	p := &problem.Problem{
+		What:  "cannot describe the quorum: it has no leader",
+		Where: reasons(err),
+		Fix:   "kstorage status, with the same addresses, shows the state of each controller",
+		Err:   err,
+	}
+	var silent []string
+	unresolved := false
+	for _, m := range n.members() {
+		dialErr := q.tryConnection(ctx, m.Address)
+		if dialErr != nil {
+			silent = append(silent, remote.ClassifyDial(dialErr).At(m.String()))
+		}
+		if errors.As(dialErr, new(*net.DNSError)) {
+			unresolved = true
+		}
+	}
+	if silent != nil {
+		p.Where = strings.Join(silent, ", ")
+		p.Fix = "start these controllers\n" +
+			"if their disks are lost, run kstorage check on the metadata directories that remain"
+	}
+	if unresolved {
+		p.Fix = remote.FixDNS.Client
+	}
+	return p
+}
+
+func (q Quorum) tryConnection(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, slowAfter)
+	defer cancel()
+	conn, err := q.cluster.options.Dial(ctx, address)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// askLeader sends one DescribeQuorum to the leader, or to a broker that forwards it.
+func (q Quorum) askLeader(ctx context.Context) (*health.Quorum, error) {
+	c := q.cluster
+	n, err := c.discovery.responsible(ctx)
+	if err != nil {
+		return nil, err
+	}
+	state, err := send(ctx, c.discovery, n, idempotentRequest, describeQuorum)
+	if err == nil {
+		state.ClusterID = n.cluster.ClusterID
+		return state, nil
+	}
+	f := remote.Classify(err)
+	forwardedInVain := !c.options.Controllers && f.Cause == remote.TimedOut && !f.Unsent
+	if forwardedInVain {
+		setFix(err, fixAskController)
+	}
+	return nil, err
+}
+
+func describeQuorum(ctx context.Context, client *remote.Client) (*health.Quorum, error) {
+	return client.DescribeQuorum(ctx)
+}
+
+// askCommitted is askLeader for a leader that knows its high watermark.
+func (q Quorum) askCommitted(ctx context.Context) (*health.Quorum, error) {
+	state, err := q.askLeader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, listed := state.Leader(); !listed || state.HighWatermark < 0 {
+		return nil, pendingf("node %d has not committed a record as the leader", state.LeaderID)
+	}
+	return state, nil
+}
+
+// pollTime is the pause between two descriptions of a watch.
+const pollTime = 100 * time.Millisecond
+
+// watch adds descriptions to w until done reports true, or for health.WatchTime.
+func (q Quorum) watch(ctx context.Context, w *health.Watch, done func() bool) error {
+	start := time.Now()
+	for !done() && time.Since(start) < health.WatchTime {
+		if !wire.Sleep(ctx, pollTime) {
+			return pendingf("not all nodes have fetched yet: %w", ctx.Err())
+		}
+		state, err := q.askCommitted(ctx)
+		if err != nil {
+			return err
+		}
+		sameLeader := w.Add(state)
+		if !sameLeader {
+			return pendingf("the leader has changed")
+		}
+	}
+	return nil
+}

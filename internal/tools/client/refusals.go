@@ -1,0 +1,40 @@
+package client
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"kstorage/features"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/tools/remote"
+)
+
+// Only the functions of this file read the text of a message. UpdateFeatures has one error code for all its refusals,
+// and no field for the reason. Kafka and released versions of kstorage will never send more than these sentences.
+
+// awaitsRegistration reports whether a refusal of UpdateFeatures ends when a voter has registered.
+func awaitsRegistration(r *remote.Refusal) bool {
+	return strings.Contains(r.Message, controller.NotRegistered)
+}
+
+var refusedRange = regexp.MustCompile(
+	`feature metadata\.version\. (Broker|Controller|Local controller) (\d+) only supports versions (?:\d+-)?(\d+)`)
+
+// blocker is a node that does not support a metadata.version.
+type blocker struct {
+	id     int32
+	broker bool                     // else it is a controller
+	newest features.MetadataVersion // that it supports
+}
+
+// blockerOf returns the node that a refusal of UpdateFeatures names, in the words of Kafka 3.3 to 4.4 and of kstorage.
+func blockerOf(r *remote.Refusal) (_ blocker, found bool) {
+	m := refusedRange.FindStringSubmatch(r.Message)
+	if m == nil {
+		return blocker{}, false
+	}
+	id, _ := strconv.ParseInt(m[2], 10, 32)
+	level, _ := strconv.ParseInt(m[3], 10, 16)
+	return blocker{id: int32(id), broker: m[1] == "Broker", newest: features.MetadataVersion(level)}, true
+}

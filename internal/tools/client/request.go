@@ -1,0 +1,77 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/tools/remote"
+)
+
+// ErrNoNode is wrapped by errors if no bootstrap address can be reached.
+var ErrNoNode = errors.New("no node responds")
+
+// requestKind is what the retry policy must know about a request.
+type requestKind int
+
+const (
+	bootstrapRequest  requestKind = iota // asks a bootstrap address for the cluster
+	idempotentRequest                    // has the same effect if it arrives twice
+	changeRequest                        // must not arrive twice
+)
+
+// requestError is the cause of the problem for a failed request.
+type requestError struct {
+	*remote.Failure
+	kind requestKind
+}
+
+func (e *requestError) Unwrap() error { return e.Failure }
+
+func (e *requestError) Is(target error) bool {
+	unreached := e.Cause != remote.Refused && !e.Final
+	return target == ErrNoNode && e.kind == bootstrapRequest && unreached
+}
+
+// explain returns the problem for a request that a node has refused, or has not responded to. Its What is empty until
+// the retry loop names the task.
+func (o *Options) explain(n Node, kind requestKind, err error) *problem.Problem {
+	f := remote.Classify(err)
+	p := &problem.Problem{Where: f.At(n.String()), Fix: f.Fix.Client, Err: &requestError{Failure: f, kind: kind}}
+	if f.Cause == remote.Unsupported && !o.Controllers {
+		p.Fix = "this broker does not forward the request: ask a controller with --bootstrap-controller"
+	}
+	return p
+}
+
+// send calls request with the client of a node, and explains its error. If the node is the active controller, the
+// request ends when another controller has replaced it.
+func send[R any](
+	ctx context.Context, d *discovery, n Node, kind requestKind, request func(context.Context, *remote.Client) (R, error),
+) (R, error) {
+	ctx, stop := d.whileActive(ctx, n)
+	defer stop()
+	response, err := request(ctx, d.connections.to(n.Address))
+	if err != nil {
+		return response, d.options.explain(n, kind, err)
+	}
+	return response, nil
+}
+
+// ask sends an idempotent request, and does not check the error codes of the response.
+func ask[R kmsg.Response](ctx context.Context, c *Cluster, n Node, q kmsg.Request) (R, error) {
+	return send(ctx, c.discovery, n, idempotentRequest, func(ctx context.Context, client *remote.Client) (R, error) {
+		response, err := client.Do(ctx, q)
+		typed, _ := response.(R)
+		return typed, err
+	})
+}
+
+// query sends an idempotent request whose top-level error code is a failure.
+func query[R kmsg.Response](ctx context.Context, c *Cluster, n Node, q kmsg.Request) (R, error) {
+	return send(ctx, c.discovery, n, idempotentRequest, func(ctx context.Context, client *remote.Client) (R, error) {
+		return remote.Query[R](ctx, client, q)
+	})
+}

@@ -1,0 +1,166 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/remote"
+)
+
+const fixAskController = "a broker cannot respond while the quorum has no leader: ask with --bootstrap-controller"
+
+// task is what the attempts of one retry loop try to do.
+type task struct {
+	doing            string // completes "cannot ..." in errors
+	outlastsRestarts bool   // see retryPolicy
+}
+
+// policy returns the retry policy for a task.
+func (c *Cluster) policy(t task) retryPolicy {
+	return retryPolicy{
+		controllers:      c.options.Controllers,
+		fullTimeout:      c.options.FullTimeout,
+		outlastsRestarts: t.outlastsRestarts,
+	}
+}
+
+// retry is the client's only retry loop. It calls attempt, with Kafka's backoff, for as long as the policy says.
+//
+// The policy would judge the returned error again. So an attempt that calls retry must not return its error unchanged.
+func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Context) error) error {
+	settings := c.options.Settings
+	ctx, cancel := context.WithDeadline(ctx, c.deadline)
+	defer cancel()
+	start := time.Now()
+	reported := map[string]bool{}
+	var last error // of the last attempt that the timeout did not cut short, which says more than the timeout
+	for backoff := settings.RetryBackoff; ; backoff = min(2*backoff, settings.RetryBackoffMax) {
+		err := attempt(ctx)
+		if err == nil {
+			return nil
+		}
+		cutShort := expired(ctx) && errors.Is(err, context.DeadlineExceeded)
+		if cutShort && last != nil {
+			return t.timedOut(last, settings.Timeout)
+		}
+		limit := c.policy(t).limit(err)
+		last = unmark(err)
+		left := c.Remaining()
+		if limit == duringStartup && !c.options.FullTimeout {
+			left = min(left, startupTime-time.Since(start))
+		}
+		switch {
+		case limit == noRetry, limit == duringStartup && left <= backoff:
+			return t.failed(last)
+		case left <= backoff:
+			return t.timedOut(last, settings.Timeout)
+		}
+		why := reasons(last)
+		isSlow := time.Since(start) >= min(remote.ReportAfter, settings.Timeout/2)
+		if isSlow && !reported[why] {
+			reported[why] = true
+			c.options.OnWait(fmt.Sprintf("waiting up to %v more: %s", left.Round(time.Second), why))
+		}
+		if !wire.Sleep(ctx, backoff) {
+			return t.timedOut(last, settings.Timeout)
+		}
+		c.discovery.skipFound()
+	}
+}
+
+// unmark returns an error without the marks that only the policy reads. They would hide the errors that it joins.
+func unmark(err error) error {
+	switch marked := err.(type) {
+	case pendingError:
+		return unmark(marked.error)
+	case noLeaderError:
+		return unmark(marked.error)
+	}
+	return err
+}
+
+// expired reports whether ctx has ended, or is about to: a timer with the same deadline may fire first.
+func expired(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return ctx.Err() != nil || (hasDeadline && time.Until(deadline) <= 0)
+}
+
+// reasons formats err as one line, without the "cannot ..." that it would repeat for each address.
+func reasons(err error) string {
+	var texts []string
+	for _, e := range problem.All(unmark(err)) {
+		text := e.Error()
+		if p, isProblem := e.(*problem.Problem); isProblem && namesOnlyTask(p) {
+			text = p.Where
+		}
+		texts = append(texts, strings.ReplaceAll(text, "\n", "; "))
+	}
+	return strings.Join(texts, "; ")
+}
+
+// namesOnlyTask reports whether the What of a problem is, or will be, the "cannot ..." of its task.
+func namesOnlyTask(p *problem.Problem) bool {
+	_, isRequest := p.Err.(*requestError)
+	return p.What == "" || isRequest
+}
+
+// failed names the task in the problems of err that have no What yet, and returns err.
+func (t task) failed(err error) error {
+	for _, e := range problem.All(err) {
+		if p, isProblem := e.(*problem.Problem); isProblem && p.What == "" {
+			p.What = "cannot " + t.doing
+		}
+	}
+	return err
+}
+
+func (t task) timedOut(last error, timeout time.Duration) error {
+	return &problem.Problem{
+		What:  fmt.Sprintf("cannot %s within %v", t.doing, timeout),
+		Where: "last error: " + reasons(last),
+		Fix:   fixAfterTimeout(last) + "; to wait longer, pass --timeout",
+		Err:   errors.Join(context.DeadlineExceeded, t.failed(last)),
+	}
+}
+
+func fixAfterTimeout(last error) string {
+	missing := remote.MissingCredential(last)
+	p, isProblem := errors.AsType[*problem.Problem](last)
+	switch {
+	case missing != nil:
+		return missing.Fix
+	case errors.As(last, new(*net.DNSError)):
+		return remote.FixDNS.Client
+	case isProblem && hasOwnFix(p):
+		return p.Fix
+	}
+	return "if the quorum has no leader, check the logs of the controllers"
+}
+
+// hasOwnFix reports whether a problem knows better than the general advice after a timeout.
+func hasOwnFix(p *problem.Problem) bool {
+	return p.Fix == fixAskController || errors.As(p, new(*localhostError))
+}
+
+// setFix replaces the advice of all problems in err.
+func setFix(err error, fix string) {
+	for _, e := range problem.All(err) {
+		if p, isProblem := errors.AsType[*problem.Problem](e); isProblem {
+			p.Fix = fix
+		}
+	}
+}
+
+// maybeDone adds to the error of a change that the change may have been made. check says how to find out.
+func maybeDone(err error, check string) error {
+	if p, isProblem := errors.AsType[*problem.Problem](err); isProblem {
+		p.Fix = strings.TrimPrefix(p.Fix+"\nthe change may have been made anyway: "+check, "\n")
+	}
+	return err
+}

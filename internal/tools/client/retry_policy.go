@@ -1,0 +1,116 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
+)
+
+// startupTime is the time that a cluster may need to start.
+const startupTime = 5 * time.Second
+
+// retryLimit is how long the client repeats an attempt that has failed. A greater value is a longer time.
+type retryLimit int
+
+const (
+	noRetry       retryLimit = iota
+	duringStartup            // for startupTime, so that a wrong address is noticed soon; see Options.FullTimeout
+	untilTimeout
+)
+
+// pendingError is a state of the cluster that should pass, such as an election.
+type pendingError struct{ error }
+
+func (e pendingError) Unwrap() error { return e.error }
+
+func pendingf(format string, args ...any) error { return pendingError{fmt.Errorf(format, args...)} }
+
+// noLeaderError means that no leader responds to a command that reports an outage, instead of waiting for its end.
+type noLeaderError struct{ error }
+
+func (e noLeaderError) Unwrap() error { return e.error }
+
+// retryPolicy is the one place that decides whether the client makes another attempt.
+type retryPolicy struct {
+	controllers bool // the bootstrap addresses are those of controllers
+	fullTimeout bool // the user waits for a cluster that is down
+	// outlastsRestarts makes a closed connection worth another attempt. It may mean a wrong security.protocol, but also
+	// a node that is stopping, or a proxy in front of a node that is down.
+	outlastsRestarts bool
+}
+
+// limit returns how long to retry after an error. Of joined errors, the most hopeful one counts.
+func (p retryPolicy) limit(err error) retryLimit {
+	longest := noRetry
+	for _, e := range problem.All(err) {
+		longest = max(longest, p.limitOfOne(e))
+	}
+	isClosed := errors.Is(err, ErrNoNode) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	if p.outlastsRestarts && isClosed {
+		return max(longest, duringStartup)
+	}
+	return longest
+}
+
+// retries reports whether another attempt follows an error, if there is time.
+func (p retryPolicy) retries(err error) bool { return p.limit(err) != noRetry }
+
+func (p retryPolicy) limitOfOne(err error) retryLimit {
+	request, isRequest := errors.AsType[*requestError](err)
+	switch {
+	case errors.As(err, new(noLeaderError)):
+		return duringStartup
+	case errors.As(err, new(pendingError)),
+		errors.As(err, new(remote.StallError)),
+		errors.As(err, new(*localhostError)), // the next leader may advertise another address
+		errors.Is(err, health.ErrTooEarly):
+		return untilTimeout
+	case !isRequest:
+		return noRetry
+	case request.kind == bootstrapRequest && p.mayBeStarting(request.Failure):
+		return duringStartup
+	case request.kind == idempotentRequest && !request.Final:
+		return untilTimeout
+	case request.kind == changeRequest && mayResend(request.Failure):
+		return untilTimeout
+	}
+	return noRetry
+}
+
+// mayBeStarting reports whether a bootstrap address fails as that of a node which is starting.
+func (p retryPolicy) mayBeStarting(f *remote.Failure) bool {
+	switch {
+	case refusesWhileLoading(f, p.controllers):
+		return true
+	case f.Final, f.Cause == remote.Refused:
+		return false
+	}
+	return f.IsDown() || (p.fullTimeout && f.IsUnresolvedOrSlow())
+}
+
+// refusesWhileLoading reports whether a node refuses DescribeCluster as one that has not loaded the metadata.version,
+// or the ACLs.
+func refusesWhileLoading(err error, isController bool) bool {
+	lacksLevel := isController && errors.Is(err, kerr.UnsupportedVersion)
+	return lacksLevel || errors.Is(err, kerr.UnknownServerError)
+}
+
+// mayResend reports whether a change goes to the next leader. One whose response was lost does not: it may be made.
+func mayResend(f *remote.Failure) bool {
+	if f.Unsent {
+		return !f.Final
+	}
+	return isNotLeader(f)
+}
+
+func isNotLeader(err error) bool {
+	return errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition)
+}

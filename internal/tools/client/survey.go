@@ -1,0 +1,235 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
+)
+
+// Survey selects what a view of the cluster has. Every view has the quorum, the nodes that fetch from its leader, the
+// feature levels, and the cluster of each bootstrap address.
+type Survey struct {
+	Doing string // completes "cannot ..." in errors
+
+	Probes        bool // connect to the voters
+	Registrations bool // through a controller, this reads the metadata log
+	Partitions    bool // implies Registrations
+	Logs          bool // with Partitions and AsksBrokers: ask the brokers for their logs of offline partitions
+	Settings      bool // ask the nodes for their releases and for the settings in their files
+	AsksBrokers   bool // with Settings: a broker must respond to count as in service
+	Upgrade       bool // find out the release of the leader, also through a broker
+
+	Stopping   *int32 // read min.insync.replicas of the topics on this node
+	ExpectGone *int32 // watch this node for all of health.WatchTime, unless it is up
+	// FormerBroker, with Settings, is a node whose broker should be gone: connect to its ports, and ask for its roles.
+	FormerBroker *int32
+
+	// Pending, if set, makes Run wait up to the timeout: for a leader, and for a view for which it returns "".
+	Pending func(*health.View) string
+}
+
+// Run fetches the view. An error comes with the last view, if there is one. leaderless is set if no leader responds.
+func (s Survey) Run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
+	v, leaderless, err = s.run(ctx, c)
+	if leaderless && c.options.Controllers {
+		err = c.Quorum().withoutLeader(ctx, err)
+	}
+	return v, leaderless, err
+}
+
+// run is Run for a caller that finds out itself why no leader responds.
+func (s Survey) run(ctx context.Context, c *Cluster) (v *health.View, leaderless bool, err error) {
+	if s.Partitions {
+		s.Registrations = true
+	}
+	if s.Pending != nil {
+		c.options.FullTimeout = true
+	}
+	run := &surveyor{Survey: s, cluster: c, task: task{doing: s.Doing, outlastsRestarts: true}, start: time.Now()}
+	err = c.retry(ctx, run.task, run.attempt)
+	if run.leaderless {
+		return nil, true, err
+	}
+	if run.last != nil && errors.Is(err, context.DeadlineExceeded) && remote.MissingCredential(err) == nil {
+		fix := "to wait longer, pass --timeout"
+		if run.last.HasNodeDown() {
+			fix = "start the nodes that are down, or check their logs; " + fix
+		}
+		setFix(err, fix)
+	}
+	return run.last, false, err
+}
+
+// surveyor is one run of a Survey.
+type surveyor struct {
+	Survey
+	cluster *Cluster
+	task    task
+	start   time.Time
+
+	// These belong to the current attempt.
+	view      *health.View
+	addresses map[int32][]string // at which the client may reach each node of view
+
+	// These outlive an attempt.
+	last       *health.View // the newest complete view
+	leaderless bool         // no leader has responded to the last attempt
+	log        remote.LogReader
+	logErr     error // why the metadata log cannot be read; once it is set, no attempt reads the log
+	// A client that has reached such nodes once is not behind a firewall, so their silence later is evidence.
+	reachedLeader, reachedVoters, reachedBrokers bool
+}
+
+// attempt makes one view.
+func (s *surveyor) attempt(ctx context.Context) error {
+	first, err := s.cluster.Quorum().askCommitted(ctx)
+	isOutage := s.retries(err)
+	if s.cluster.Remaining() > 0 || !s.reachedLeader { // an attempt that the timeout cut short leaves the last verdict
+		s.leaderless = isOutage && remote.MissingCredential(err) == nil
+	}
+	if isOutage && s.Pending == nil {
+		return noLeaderError{err}
+	}
+	if err != nil {
+		return err
+	}
+	s.reachedLeader = true
+	if err := s.survey(ctx, first); err != nil {
+		return err
+	}
+	if expired(ctx) { // requests have failed for lack of time, which says nothing about the nodes
+		return pendingf("not all nodes have responded yet: %w", context.DeadlineExceeded)
+	}
+	s.last = s.view
+	if s.Pending == nil {
+		return nil
+	}
+	if why := s.Pending(s.view); why != "" {
+		return pendingError{errors.New(why)}
+	}
+	return nil
+}
+
+// retries reports whether the survey makes another attempt after an error.
+func (s *surveyor) retries(err error) bool { return s.cluster.policy(s.task).retries(err) }
+
+// timeFor returns how long a step may wait for nodes that need not respond. A short timeout shortens the steps of the
+// first view only. If they shrank towards the end of a wait, the last view would miss the fault that caused the wait.
+func (s *surveyor) timeFor(full time.Duration) time.Duration {
+	if s.last != nil {
+		return full
+	}
+	return min(full, s.cluster.Remaining()/2)
+}
+
+func (s *surveyor) unseen(format string, args ...any) {
+	s.view.Unseen = append(s.view.Unseen, fmt.Sprintf(format, args...))
+}
+
+// survey fills a new view.
+func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
+	s.view = &health.View{Watch: health.NewWatch(first)}
+	s.addresses = map[int32][]string{}
+	brief := s.timeFor(health.WatchTime)
+	addressesCtx, cancel := context.WithTimeout(ctx, brief)
+	addresses := askAddresses(addressesCtx, s.cluster)
+	defer addresses() // waits for the goroutines
+	defer cancel()
+
+	// The time that the log takes also counts for the watch. Then only its newest records are missing.
+	if err := s.readLog(ctx, first); err != nil {
+		return err
+	}
+	if err := s.watchNodes(ctx, brief); err != nil {
+		return err
+	}
+	s.view.Addresses = addresses()
+	for _, a := range s.view.Addresses {
+		if a.ClusterID.IsUnknown() {
+			s.unseen("%s", a.ClusterID.Reason())
+		} else if a.Quorum.IsUnknown() {
+			s.unseen("%s", a.Quorum.Reason())
+		}
+	}
+	return s.addDetails(ctx)
+}
+
+// watchNodes watches the fetches until the verdict is clear. Observers that do not decide it get only the brief time.
+func (s *surveyor) watchNodes(ctx context.Context, brief time.Duration) error {
+	w := s.view.Watch
+	start := time.Now()
+	return s.cluster.Quorum().watch(ctx, w, func() bool {
+		if s.ExpectGone != nil {
+			return w.IsUp(*s.ExpectGone) && w.HasMajority(w.Last.Voters)
+		}
+		doneWithObservers := !s.Registrations && time.Since(start) >= brief
+		return w.Settled() || (doneWithObservers && w.VotersSettled())
+	})
+}
+
+// addDetails adds what the leader's descriptions do not have.
+func (s *surveyor) addDetails(ctx context.Context) error {
+	q := s.view.Watch.Last
+	n, err := s.cluster.discovery.responsible(ctx)
+	if err != nil {
+		return err
+	}
+	d, err := s.cluster.Features().askNode(ctx, n)
+	if err != nil {
+		return err
+	}
+	s.view.SetLevels(d.Levels, q)
+	for r := range q.Replicas() {
+		s.view.Node(r.NodeID)
+	}
+	if s.Probes {
+		if err := s.probeVoters(ctx, n); err != nil {
+			return err
+		}
+	}
+	if s.cluster.options.Controllers {
+		err = s.throughController(ctx, n)
+	} else {
+		err = s.throughBroker(ctx, n)
+	}
+	if err != nil {
+		return err
+	}
+	if s.FormerBroker != nil {
+		s.probeBroker(ctx, s.view.Node(*s.FormerBroker))
+	}
+	if s.Settings {
+		outdated := s.askNodes(ctx)
+		if err := s.awaitRegistrations(outdated); err != nil {
+			return err
+		}
+	}
+	if s.Logs {
+		s.addLogs(ctx)
+	}
+	if s.Upgrade && s.view.Node(q.LeaderID).Newest.IsUnknown() {
+		s.cluster.Features().askLeaderRelease(ctx, s.view)
+	}
+	return nil
+}
+
+// registrationTime is how long a survey waits for a node to renew its registration.
+const registrationTime = 10 * time.Second
+
+// awaitRegistrations asks for another attempt while nodes run a newer release than they have registered. A node that
+// was just upgraded fetches a moment before it registers. Until then it would hold back the upgrade.
+func (s *surveyor) awaitRegistrations(outdated []int32) error {
+	if !s.Upgrade || len(outdated) == 0 {
+		return nil
+	}
+	err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
+	if time.Since(s.start) < min(registrationTime, s.cluster.Remaining()/2) {
+		return pendingError{err}
+	}
+	s.unseen("%v", err)
+	return nil
+}

@@ -1,0 +1,164 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/health"
+)
+
+// throughBroker adds the nodes and partitions that a broker knows.
+//
+// A broker forwards DescribeQuorum to the leader, but describes brokers and topics from its own copy of the metadata,
+// which may be old. So a broker first has to show that it has caught up, on the connection that then carries the other
+// requests: behind a load balancer, or a name with several addresses, a new connection may lead to another broker.
+func (s *surveyor) throughBroker(ctx context.Context, asked Node) error {
+	if !s.Registrations || s.Upgrade { // no guard depends on fencing or on ISRs
+		return s.addBrokers(ctx, asked)
+	}
+	broker, found := s.findCaughtUpBroker(ctx, asked)
+	if !found {
+		for _, m := range asked.members() {
+			s.view.Node(m.ID).Broker = evidence.Yes()
+		}
+		s.missMetadata("the broker at " + asked.Address + " is behind in the metadata log, and this client reaches none " +
+			"that has caught up: check the log of that broker, or pass --bootstrap-controller")
+		return nil
+	}
+	connection := s.cluster.connections.count(broker.Address)
+	if err := s.addBrokers(ctx, broker); err != nil {
+		return err
+	}
+	var topics evidence.Value[[]topic]
+	if s.Partitions {
+		var err error
+		topics, err = s.readTopics(ctx, broker)
+		if err != nil {
+			return err
+		}
+	}
+	all, known := topics.Get()
+	if known && s.Logs {
+		offline, err := s.askOffline(ctx, broker, all)
+		if err != nil {
+			return err
+		}
+		s.view.Offline = offline
+	}
+	if s.cluster.connections.count(broker.Address) != connection {
+		return pendingf("the connection to %v broke while it described the cluster", broker)
+	}
+	switch {
+	case known:
+		s.addPartitions(ctx, broker, all)
+	case s.Partitions:
+		s.missMetadata(topics.Reason())
+	}
+	return nil
+}
+
+// missMetadata records why the client cannot see the partitions or, if it does not need those, the registrations.
+func (s *surveyor) missMetadata(why string) {
+	if s.Partitions {
+		s.view.Partitions = evidence.Missing[iter.Seq[*health.Partition]]("%s", why)
+	} else {
+		s.unseen("%s", why)
+	}
+}
+
+// findCaughtUpBroker returns a broker that serves all that was committed when the watch ended. It prefers asked.
+func (s *surveyor) findCaughtUpBroker(ctx context.Context, asked Node) (_ Node, found bool) {
+	if broker, found := s.firstCaughtUp(ctx, []string{asked.Address}); found {
+		return broker, true
+	}
+	others := slices.Clone(s.cluster.options.Bootstrap)
+	for _, m := range asked.members() {
+		if s.view.Watch.IsCaughtUp(m.ID) {
+			others = append(others, m.Address)
+		}
+	}
+	slices.Sort(others)
+	others = slices.DeleteFunc(slices.Compact(others), func(address string) bool { return address == asked.Address })
+	return s.firstCaughtUp(ctx, others)
+}
+
+// firstCaughtUp asks several addresses at once.
+func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Node, found bool) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeFor(health.WatchTime))
+	defer cancel()
+	caughtUp := make([]bool, len(addresses))
+	var requests sync.WaitGroup
+	for i, address := range addresses {
+		requests.Go(func() {
+			if _, err := s.cluster.discovery.checkEndpointType(ctx, address); err != nil {
+				return
+			}
+			applied := s.awaitMetadata(ctx, nodeAt(address), s.view.Watch.Last.HighWatermark)
+			caughtUp[i] = applied.IsYes()
+			if caughtUp[i] {
+				cancel()
+			}
+		})
+	}
+	requests.Wait()
+	first := slices.Index(caughtUp, true)
+	if first < 0 {
+		return Node{}, false
+	}
+	return nodeAt(addresses[first]), true
+}
+
+// awaitMetadata waits until a broker serves the metadata up to an end offset, or ctx ends. The feature epoch in a
+// broker's ApiVersions response is the last offset of the image from which it responds. The leader's view would not do:
+// it shows what a node id has fetched, not what this process has applied.
+func (s *surveyor) awaitMetadata(ctx context.Context, broker Node, endOffset int64) evidence.Fact {
+	applied := evidence.Unknown("%v does not respond", broker)
+	for {
+		d, err := s.cluster.Features().askNode(ctx, broker)
+		if err != nil {
+			return applied
+		}
+		applied = evidence.Is(d.Epoch+1 >= endOffset)
+		if applied.IsYes() || !wire.Sleep(ctx, pollTime) {
+			return applied
+		}
+	}
+}
+
+// addBrokers adds the brokers that a broker lists.
+func (s *surveyor) addBrokers(ctx context.Context, broker Node) error {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeFencedBrokers = true
+	r, err := query[*kmsg.DescribeClusterResponse](ctx, s.cluster, broker, request)
+	if err != nil {
+		return err
+	}
+	if r.ClusterID != s.view.Watch.Last.ClusterID {
+		s.view.Addresses = append(s.view.Addresses,
+			health.Address{Address: broker.Address, ClusterID: evidence.Of(r.ClusterID)})
+	}
+	for _, n := range s.view.Nodes {
+		n.Unfenced = evidence.No() // every release lists the unfenced brokers
+	}
+	for _, b := range r.Brokers {
+		n := s.view.Node(b.NodeID)
+		n.Broker = evidence.Yes()
+		n.Unfenced = evidence.Is(!b.IsFenced)
+	}
+	for _, m := range (Node{cluster: r}).members() {
+		s.view.Node(m.ID).BrokerAddress = evidence.Of(m.Address)
+		s.view.Node(m.ID).BrokerListeners = []string{m.Address}
+		s.addresses[m.ID] = []string{m.Address}
+	}
+	s.view.HasFencedBrokers = evidence.Is(r.Version >= 2) // KIP-1073
+	if s.view.HasFencedBrokers.IsNo() && s.Registrations && s.Stopping == nil {
+		s.unseen("%v does not list fenced brokers, so one may be missing: --bootstrap-controller shows all", broker)
+	}
+	return nil
+}

@@ -1,0 +1,157 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/tools/election"
+	"kstorage/internal/tools/remote"
+)
+
+// brokerLogs is the replicas of offline partitions that one running broker has.
+type brokerLogs struct {
+	id       int32
+	address  string // "" until the broker has responded
+	replicas []offlineReplica
+}
+
+// offlineReplica points into the view.
+type offlineReplica struct {
+	partition *election.Partition
+	*election.Replica
+}
+
+func (r offlineReplica) name() remote.Partition {
+	return remote.Partition{Topic: r.partition.Topic, TopicID: r.partition.TopicID, ID: r.partition.ID}
+}
+
+// addLogs asks the running brokers for their logs of the offline partitions. The second round asks for the epochs,
+// which takes more requests and more permissions, so it covers only the partitions that have several logs with records.
+func (s *surveyor) addLogs(ctx context.Context) {
+	brokers := s.runningReplicas()
+	var requests sync.WaitGroup
+	for _, b := range brokers {
+		requests.Go(func() { s.askOffsets(ctx, b) })
+	}
+	requests.Wait()
+
+	contested := map[int32][]offlineReplica{}
+	for _, b := range brokers {
+		for _, r := range b.replicas {
+			if r.partition.NeedsEpoch(*r.Replica) {
+				contested[b.id] = append(contested[b.id], r)
+			}
+		}
+	}
+	for id, replicas := range contested {
+		requests.Go(func() { s.askEpochs(ctx, brokers[id].address, replicas) })
+	}
+	requests.Wait()
+
+	for _, b := range brokers {
+		if b.address != "" { // the client has reached this address, so Kafka's tools can too
+			s.view.Node(b.id).BrokerAddress = evidence.Of(b.address)
+		}
+	}
+}
+
+// runningReplicas marks the replicas that the controller could elect, and returns them by broker.
+func (s *surveyor) runningReplicas() map[int32]*brokerLogs {
+	brokers := map[int32]*brokerLogs{}
+	for i := range s.view.Offline {
+		p := &s.view.Offline[i]
+		for j := range p.Replicas {
+			r := &p.Replicas[j]
+			n := s.view.Node(r.Broker)
+			r.Running = n.Unfenced.IsYes() && !n.ShuttingDown.IsYes()
+			if !r.Running {
+				continue
+			}
+			if brokers[n.ID] == nil {
+				brokers[n.ID] = &brokerLogs{id: n.ID}
+			}
+			brokers[n.ID].replicas = append(brokers[n.ID].replicas, offlineReplica{p, r})
+		}
+	}
+	return brokers
+}
+
+func (s *surveyor) askOffsets(ctx context.Context, b *brokerLogs) {
+	var err error
+	b.address, err = s.findBrokerAddress(ctx, b.id)
+	if err != nil {
+		missLogs(b.replicas, err)
+		return
+	}
+	var names []remote.Partition
+	for _, r := range b.replicas {
+		names = append(names, r.name())
+	}
+	offsets, err := s.cluster.connections.to(b.address).LogOffsets(ctx, names)
+	if err != nil {
+		missLogs(b.replicas, errors.New(remote.Classify(err).At(b.address)))
+		return
+	}
+	for i, r := range b.replicas {
+		o := offsets[i]
+		switch {
+		case errors.Is(o.Err, kerr.KafkaStorageError):
+			r.Running = false
+			r.Failed = true
+		case o.Err != nil:
+			r.Log = evidence.Missing[election.Log]("%v", o.Err)
+		default:
+			r.Log = evidence.Of(election.Log{StartOffset: o.Start, EndOffset: o.End, LastEpoch: election.NoEpoch})
+		}
+	}
+}
+
+// findBrokerAddress returns the first address of a node at which a broker responds to this client.
+func (s *surveyor) findBrokerAddress(ctx context.Context, id int32) (string, error) {
+	addresses := s.addresses[id]
+	failure := errors.New("it has no listener with the security.protocol of this client")
+	for _, address := range addresses {
+		share, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout)/time.Duration(len(addresses)))
+		endpointType, err := s.cluster.connections.to(address).EndpointType(share)
+		cancel()
+		if err != nil {
+			failure = errors.New(remote.Classify(err).At(address))
+		} else if endpointType == remote.Broker {
+			return address, nil
+		}
+	}
+	return "", failure
+}
+
+func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []offlineReplica) {
+	var ends []remote.LogEnd
+	for _, r := range replicas {
+		log, _ := r.Log.Get()
+		ends = append(ends, remote.LogEnd{Partition: r.name(), Offset: log.EndOffset})
+	}
+	epochs, err := s.cluster.connections.to(address).LastEpochs(ctx, ends)
+	if err != nil {
+		missLogs(replicas, errors.New(remote.Classify(err).At(address)))
+		return
+	}
+	for i, r := range replicas {
+		if epochs[i].Err != nil {
+			r.Log = evidence.Missing[election.Log]("%v", epochs[i].Err)
+			continue
+		}
+		log, _ := r.Log.Get()
+		log.LastEpoch = epochs[i].Epoch
+		r.Log = evidence.Of(log)
+	}
+}
+
+func missLogs(replicas []offlineReplica, reason error) {
+	for _, r := range replicas {
+		r.Log = evidence.Missing[election.Log]("%v", reason)
+	}
+}

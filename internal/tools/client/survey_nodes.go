@@ -1,0 +1,279 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
+)
+
+// nodeTimeout is how long a node may take to describe itself. Its listener may be closed to this machine.
+const nodeTimeout = 5 * time.Second
+
+const (
+	minISRKey       = "min.insync.replicas"
+	rolesKey        = "process.roles"
+	fetchTimeoutKey = "controller.quorum.fetch.timeout.ms"
+	autoJoinKey     = "controller.quorum.auto.join.enable"
+	unstableKey     = "unstable.feature.versions.enable"
+)
+
+type configs = []kmsg.DescribeConfigsResponseResourceConfig
+
+// nodeReport is what a node reports about itself.
+type nodeReport struct {
+	ranges          evidence.Value[[]features.Range]
+	configs         evidence.Value[configs]
+	asBroker        bool // a broker has responded
+	portClosed      bool // its machine has refused or closed a connection
+	appliesMetadata evidence.Fact
+}
+
+// askNodes asks the nodes that are up for their ranges and settings, all at once. It returns those that run a
+// newer release than they have registered.
+func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
+	defer cancel()
+	v := s.view
+	ids := slices.Sorted(maps.Keys(s.addresses))
+	ids = slices.DeleteFunc(ids, func(id int32) bool { return !s.needs(v.Node(id)) })
+	reports := make([]nodeReport, len(ids))
+	var requests sync.WaitGroup
+	for i, id := range ids {
+		requests.Go(func() { reports[i] = s.askNode(ctx, id) })
+	}
+	requests.Wait()
+	for i, r := range reports {
+		n := v.Node(ids[i])
+		isOutdated := s.addRanges(n, r)
+		n.AppliesMetadata = r.appliesMetadata
+		s.addSettings(n, r)
+		neverRenews := n.Broker.IsYes() && n.HasBrokerRole.IsNo()
+		if isOutdated && !neverRenews {
+			outdated = append(outdated, n.ID)
+		}
+	}
+	if s.AsksBrokers {
+		s.addResponses(ids, reports)
+	}
+	return outdated
+}
+
+// needs reports whether a verdict can depend on the report of a node.
+func (s *surveyor) needs(n *health.Node) bool {
+	asksBroker := s.AsksBrokers && n.Broker.IsYes() // through a broker, only the response shows that it is kstorage
+	return s.view.Watch.IsUp(n.ID) && (asksBroker || s.needsSettings(n.ID))
+}
+
+func (s *surveyor) needsSettings(id int32) bool {
+	mayJoin := s.Pending != nil && !s.view.Votes(id)
+	asksRoles := s.FormerBroker != nil && *s.FormerBroker == id
+	return s.Stopping != nil || s.Upgrade || mayJoin || asksRoles
+}
+
+// addRanges keeps the ranges of a registration, because the leader decides by those. It reports whether the node runs a
+// newer release.
+func (s *surveyor) addRanges(n *health.Node, r nodeReport) (outdated bool) {
+	ranges, known := r.ranges.Get()
+	if !known {
+		return false
+	}
+	if n.Ranges.IsUnknown() {
+		n.Support(ranges)
+	}
+	running := features.MetadataVersion(features.RangeOf(ranges, features.MetadataVersionName).Max)
+	n.Running = evidence.Of(running)
+	registered, _ := n.Newest.Get()
+	return running > registered
+}
+
+// addResponses records which brokers respond. A broker that was killed and restarted fetches long before it serves, and
+// stays in the ISR until it is fenced.
+func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
+	// A firewall may keep a client of the controllers from all brokers. Then a missing response proves nothing.
+	// Neither does it for the health of a cluster that the client reaches only through a tunnel to one broker.
+	mustReachBrokers := !s.cluster.options.Controllers && s.Stopping != nil
+	if mustReachBrokers || slices.ContainsFunc(reports, func(r nodeReport) bool { return r.asBroker }) {
+		s.reachedBrokers = true
+	}
+	unconfirmed := false
+	for i, r := range reports {
+		n := s.view.Node(ids[i])
+		switch {
+		case !s.reachedBrokers:
+			if n.Unfenced.IsYes() {
+				unconfirmed = true
+			}
+		case r.asBroker, r.portClosed, s.Stopping != nil:
+			n.Responds = evidence.Is(r.asBroker)
+		case n.Broker.IsYes() && n.Unfenced.IsYes(): // the cause may be this machine's network
+			s.unseen("this client does not reach broker %d, so it counts as up because it fetches", n.ID)
+		}
+	}
+	if unconfirmed {
+		s.unseen("no broker responds to this client at its advertised address, so one that has crashed and is " +
+			"starting again counts as up until it is fenced: use --bootstrap-server on a machine that reaches all brokers")
+	}
+}
+
+// askNode tries the addresses of a node in turn, until one has given what the survey needs.
+func (s *surveyor) askNode(ctx context.Context, id int32) (r nodeReport) {
+	addresses := s.addresses[id]
+	withSettings := s.needsSettings(id)
+	r.configs = evidence.Missing[configs]("it has no listener with the security.protocol of this client")
+	for i, address := range addresses {
+		deadline, _ := ctx.Deadline()
+		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(addresses)-i))
+		s.askNodeAt(share, Node{ID: id, Address: address}, &r)
+		cancel()
+		isComplete := !r.configs.IsUnknown() || (r.asBroker && !withSettings)
+		if isComplete {
+			break
+		}
+	}
+	return r
+}
+
+// askNodeAt adds to r what the node reports at one address.
+func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
+	d, err := s.cluster.Features().askNode(ctx, n)
+	if err != nil {
+		r.configs = evidence.Missing[configs]("%s", reasons(err))
+		if !remote.Classify(err).IsOutOfReach() {
+			r.portClosed = true
+		}
+		return
+	}
+	r.ranges = evidence.Of(d.Ranges)
+	endpointType, _ := s.cluster.connections.to(n.Address).EndpointType(ctx)
+	isBroker := endpointType == remote.Broker
+	if isBroker {
+		r.asBroker = true
+	}
+	if isBroker && (s.AsksBrokers || s.Stopping != nil) {
+		endOffset := s.view.Watch.First.HighWatermark
+		caughtUp := d.Epoch+1 >= endOffset || s.awaitMetadata(ctx, n, endOffset).IsYes()
+		r.appliesMetadata = evidence.Is(caughtUp)
+	}
+	if s.needsSettings(n.ID) {
+		r.configs = s.askConfigs(ctx, n)
+	}
+}
+
+func (s *surveyor) askConfigs(ctx context.Context, n Node) evidence.Value[configs] {
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	request.IncludeSynonyms = true
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(n.ID)),
+		ConfigNames: []string{minISRKey, rolesKey, autoJoinKey, fetchTimeoutKey, unstableKey},
+	}}
+	r, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, n, request)
+	if err == nil && len(r.Resources) == 0 {
+		err = errors.New("its response is empty")
+	}
+	if err == nil {
+		err = remote.Refuse(kmsg.DescribeConfigs, r.Resources[0].ErrorCode, r.Resources[0].ErrorMessage)
+	}
+	if err != nil {
+		return evidence.Missing[configs]("%s", reasons(err))
+	}
+	return evidence.Of(r.Resources[0].Configs)
+}
+
+// addSettings keeps each source of min.insync.replicas apart: eligible leader replicas change which one applies.
+func (s *surveyor) addSettings(n *health.Node, r nodeReport) {
+	all, known := r.configs.Get()
+	if !known {
+		if s.fileMatters(n) {
+			s.unseen("cannot read the settings of node %d: %s", n.ID, r.configs.Reason())
+		}
+		return
+	}
+	values := map[string]string{}
+	for _, c := range all {
+		if c.Value != nil {
+			values[c.Name] = strings.TrimSpace(*c.Value)
+		}
+	}
+	if roles := values[rolesKey]; roles != "" {
+		n.HasBrokerRole = evidence.Is(strings.Contains(roles, "broker"))
+	}
+	fileMinISR, fileKnown := minISRFrom(all, kmsg.ConfigSourceStaticBrokerConfig).Get()
+	if values[minISRKey] == "" || !fileKnown {
+		return
+	}
+	isController := strings.Contains(values[rolesKey], "controller")
+	fetchTimeoutMillis, _ := strconv.Atoi(values[fetchTimeoutKey])
+	n.File = evidence.Of(health.Settings{
+		MinISR:         max(fileMinISR, 1), // Kafka's default
+		AutoJoin:       isController && strings.EqualFold(values[autoJoinKey], "true"),
+		FetchTimeout:   time.Duration(fetchTimeoutMillis) * time.Millisecond,
+		UnstableLevels: strings.EqualFold(values[unstableKey], "true"),
+	})
+	v := s.view
+	if v.HasAllRegistrations.IsYes() { // the metadata log has the rest
+		return
+	}
+	if isController {
+		n.Controller = evidence.Yes()
+	}
+	isCurrent := v.Watch.IsCaughtUp(n.ID) && !n.AppliesMetadata.IsNo()
+	if !r.asBroker || !isCurrent {
+		return
+	}
+	n.DynamicMinISR = minISRFrom(all, kmsg.ConfigSourceDynamicBrokerConfig)
+	if shared, known := minISRFrom(all, kmsg.ConfigSourceDynamicDefaultBrokerConfig).Get(); known {
+		ofOthers, _ := v.DefaultMinISR.Get()
+		v.DefaultMinISR = evidence.Of(max(shared, ofOthers))
+	}
+}
+
+// fileMatters reports whether the verdict needs the settings of a node.
+func (s *surveyor) fileMatters(n *health.Node) bool {
+	shared, _ := s.view.DefaultMinISR.Get()
+	own, ownKnown := n.DynamicMinISR.Get()
+	overridden := ownKnown && max(shared, own) != health.NotSet
+	needsMinISR := s.Stopping != nil && !overridden
+	return !n.IsFenced() && !n.AppliesMetadata.IsNo() && (needsMinISR || s.Upgrade)
+}
+
+// minISRFrom returns the min.insync.replicas that one source sets, or health.NotSet.
+func minISRFrom(all configs, source kmsg.ConfigSource) evidence.Value[int] {
+	for _, c := range all {
+		if c.Name != minISRKey {
+			continue
+		}
+		if c.Source == source {
+			return parseMinISR(c.Value)
+		}
+		for _, synonym := range c.ConfigSynonyms {
+			if synonym.Source == source {
+				return parseMinISR(synonym.Value)
+			}
+		}
+	}
+	return evidence.Of(health.NotSet)
+}
+
+// parseMinISR parses a value that is set. nil is one that the node withholds.
+func parseMinISR(text *string) evidence.Value[int] {
+	if text == nil {
+		return evidence.Missing[int]("the value of %s is hidden", minISRKey)
+	}
+	n, err := strconv.Atoi(strings.TrimSpace(*text))
+	if err != nil || n < 1 {
+		return evidence.Missing[int]("the value of %s is not a number above 0", minISRKey)
+	}
+	return evidence.Of(n)
+}

@@ -1,0 +1,161 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
+)
+
+// probeTimeout is how long a voter may take to accept a connection and to respond.
+const probeTimeout = 3 * time.Second
+
+// probeVoters connects to every voter that is up, at each of its addresses. asked is the responsible node.
+func (s *surveyor) probeVoters(ctx context.Context, asked Node) error {
+	probes, ownListener := s.voterAddresses(asked)
+	limited, cancel := context.WithTimeout(ctx, s.timeFor(probeTimeout))
+	defer cancel()
+	var requests sync.WaitGroup
+	for i := range probes {
+		requests.Go(func() {
+			p := &probes[i]
+			if p.Listener == ownListener {
+				p.Outcome, p.Reason = s.probe(limited, p.Address, remote.SecuredBy(s.cluster.options.Settings.Security))
+			} else {
+				p.Outcome, p.Reason = s.probeWithoutCredentials(limited, p.Address)
+			}
+		})
+	}
+	requests.Wait()
+	s.view.Probes = probes
+	connected := slices.ContainsFunc(probes, health.Probe.Connected)
+	if s.reachedVoters && len(probes) > 0 && !connected {
+		return pendingf("this client has lost its connections to all voters")
+	}
+	if connected {
+		s.reachedVoters = true
+	}
+	return nil
+}
+
+// The names of listeners that the voter set does not name.
+const (
+	noListener         = "(none)"
+	registeredListener = "(registered)"
+)
+
+// voterAddresses returns the probes to make, and the name of the listener that the settings of this client are for.
+func (s *surveyor) voterAddresses(asked Node) (probes []health.Probe, ownListener string) {
+	w := s.view.Watch
+	if len(w.Last.Voters) < 2 {
+		return nil, noListener
+	}
+	ownListener = noListener
+	down := w.Silent(w.Last.Voters)
+	for _, voter := range w.Last.Voters {
+		if slices.Contains(down, voter.NodeID) {
+			continue
+		}
+		for _, e := range voter.Endpoints {
+			probes = append(probes, health.Probe{NodeID: voter.NodeID, Listener: e.Listener, Address: e.Address()})
+			if s.cluster.options.Controllers && voter.NodeID == asked.ID && samePort(e.Address(), asked.Address) {
+				ownListener = e.Listener
+			}
+		}
+	}
+	if len(probes) > 0 || !s.cluster.options.Controllers {
+		return probes, ownListener
+	}
+	// Before Kafka 3.9, DescribeQuorum has no addresses. The registrations have those of the listener in use.
+	for _, m := range asked.members() {
+		if s.view.Votes(m.ID) && !slices.Contains(down, m.ID) {
+			probes = append(probes, health.Probe{NodeID: m.ID, Listener: registeredListener, Address: m.Address})
+		}
+	}
+	return probes, registeredListener
+}
+
+func samePort(a, b string) bool {
+	_, first, _ := net.SplitHostPort(a)
+	_, second, _ := net.SplitHostPort(b)
+	return first == second
+}
+
+// probeWithoutCredentials probes a listener that the settings of this client are not meant for. A node responds to
+// ApiVersions before SASL, so no password is sent. Plain text goes first: a listener without TLS would take a TLS
+// handshake for a request of 369 MB.
+func (s *surveyor) probeWithoutCredentials(ctx context.Context, address string) (health.Outcome, string) {
+	outcome, reason := s.probe(ctx, address, nil)
+	if outcome != health.Rejected || s.cluster.options.Settings.Security.TLS("") == nil {
+		return outcome, reason
+	}
+	if withTLS, reason := s.probe(ctx, address, s.withTLS); withTLS >= health.Rejected {
+		return withTLS, reason
+	}
+	return outcome, reason
+}
+
+// withTLS is a remote.SecureFunc without SASL.
+func (s *surveyor) withTLS(_ wire.Self, dial wire.DialFunc) wire.DialFunc {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := dial(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(address)
+		encrypted := tls.Client(conn, s.cluster.options.Settings.Security.TLS(host))
+		if err := encrypted.HandshakeContext(ctx); err != nil {
+			conn.Close()
+			return nil, &wire.AuthError{TLS: true, Err: err}
+		}
+		return encrypted, nil
+	}
+}
+
+// probe makes a new connection, because an old one may have outlived the listener.
+func (s *surveyor) probe(
+	ctx context.Context, address string, secure remote.SecureFunc,
+) (_ health.Outcome, reason string) {
+	var dialErr error = context.DeadlineExceeded // if ctx ends before the client dials
+	o := s.cluster.connections.remoteOptions()
+	o.Secure = secure
+	o.Dial = func(ctx context.Context, to string) (conn net.Conn, err error) {
+		conn, dialErr = s.cluster.options.Dial(ctx, to)
+		return conn, dialErr
+	}
+	client := remote.NewClient(address, o)
+	defer client.Close()
+	endpointType, err := client.EndpointType(ctx)
+	switch {
+	case dialErr != nil:
+		return dialOutcome(remote.ClassifyDial(dialErr))
+	case endpointType == remote.Controller:
+		return health.Responded, ""
+	case endpointType == remote.Broker:
+		return health.Rejected, "a broker listens there"
+	case expired(ctx):
+		return health.NoResponse, "no response in time"
+	}
+	f := remote.Classify(err)
+	if f.Cause == remote.NoCredential { // not the voter's fault
+		return health.NoResponse, f.Reason
+	}
+	if auth, isAuth := errors.AsType[*wire.AuthError](err); isAuth { // its text names TLS or SASL
+		return health.Rejected, auth.Error()
+	}
+	return health.Rejected, f.Reason
+}
+
+func dialOutcome(f *remote.Failure) (_ health.Outcome, reason string) {
+	if f.Cause == remote.ConnectionRefused {
+		return health.Refused, f.Reason
+	}
+	return health.NoConnection, f.Reason
+}

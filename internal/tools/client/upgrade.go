@@ -1,0 +1,159 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
+)
+
+// UpgradeSurvey is the view that a plan needs.
+func UpgradeSurvey(doing string) Survey {
+	return Survey{Doing: doing, Registrations: true, Settings: true, Upgrade: true}
+}
+
+// ViewBeforeUpgrade returns as much of a view as health.Consequences and View.StaysStatic need for these levels. Most
+// upgrades need only the present levels. What it cannot see beyond those is no error: the user has named the levels.
+func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level) (*health.View, error) {
+	c := f.cluster
+	d, err := f.describe(ctx, updateTask, AnyNode)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Remaining()/2)
+	defer cancel()
+	v := &health.View{}
+	v.SetLevels(d.Levels, nil)
+	if slices.ContainsFunc(levels, v.MakesDynamic) {
+		q, _ := c.Quorum().Describe(ctx)
+		v.SetLevels(d.Levels, q)
+	}
+	if !slices.ContainsFunc(levels, v.MakesDynamic) && !slices.ContainsFunc(levels, v.EnablesELR) {
+		return v, nil
+	}
+	survey := UpgradeSurvey("check the cluster before the upgrade")
+	survey.Registrations = slices.ContainsFunc(levels, v.EnablesELR)
+	survey.Settings = survey.Registrations
+	full, _, err := survey.Run(ctx, c)
+	if err != nil {
+		v.Unseen = []string{strings.ReplaceAll(err.Error(), "\n", "; ")}
+		return v, nil
+	}
+	return full, nil
+}
+
+// Raise is Update for an upgrade. v is from ViewBeforeUpgrade. It judges kraft.version by the voter set, and
+// does not send it to a leader that would accept it without effect.
+func (f Features) Raise(
+	ctx context.Context, v *health.View, levels []features.Level, validateOnly bool,
+) (refused []error, err error) {
+	i := slices.IndexFunc(levels, v.MakesDynamic)
+	if i < 0 {
+		return f.Update(ctx, levels, Upgrade, validateOnly)
+	}
+	static := func(why string) error {
+		return sentence(fmt.Sprintf("The quorum stays static: %s; %s.", why, health.LeaderNeeded))
+	}
+	if why := v.StaysStatic(levels[i]); why != "" {
+		if others := slices.Concat(levels[:i], levels[i+1:]); len(others) > 0 {
+			refused, err = f.Update(ctx, others, Upgrade, validateOnly)
+			if err != nil {
+				return nil, err
+			}
+		}
+		return slices.Insert(refused, i, static(why)), nil
+	}
+	refused, err = f.Update(ctx, levels, Upgrade, validateOnly)
+	if err != nil || validateOnly || refused[i] != nil {
+		return refused, err
+	}
+	q, err := f.cluster.Quorum().Describe(ctx)
+	switch {
+	case err != nil:
+		refused[i] = sentence("The request was accepted, but the voters are not confirmed: " + reasons(err))
+	case !q.Dynamic():
+		refused[i] = static(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
+	}
+	return refused, nil
+}
+
+// sentence is a refusal of this client, which stands where Kafka's tool prints that of the cluster.
+type sentence string
+
+func (s sentence) Error() string { return string(s) }
+
+// Validate asks by validate-only requests which of the targets the cluster accepts, up to the first that also the view
+// allows. A refusal names a node with its range, which Validate adds to the view: a broker does not show the
+// registrations. The error is for a cluster that did not decide, or did not let this user ask.
+func (f Features) Validate(ctx context.Context, v *health.View, targets ...*health.Target) error {
+	for _, t := range targets {
+		if v.HasAllRegistrations.IsYes() && !v.Supports(t) {
+			continue
+		}
+		// Kafka names only one feature. The range of metadata.version identifies a release, so it goes first.
+		refusal, err := f.validate(ctx, v, t.Levels[:1])
+		if err == nil && refusal == nil && len(t.Levels) > 1 {
+			refusal, err = f.validate(ctx, v, t.Levels)
+		}
+		if err != nil {
+			return err
+		}
+		t.Accepted = refusal == nil
+		if !t.Accepted {
+			t.Refusal = refusal.Error()
+		} else if v.Supports(t) {
+			break
+		}
+	}
+	return nil
+}
+
+// askLeaderRelease asks for a level that no node supports. The leader checks itself first, and refuses with its range.
+// If the request fails, the release stays unknown.
+func (f Features) askLeaderRelease(ctx context.Context, v *health.View) {
+	f.validate(ctx, v, []features.Level{{Name: features.MetadataVersionName, Level: math.MaxInt16}})
+}
+
+// validate sends one validate-only upgrade. It adds the node that a refusal names to the view.
+func (f Features) validate(ctx context.Context, v *health.View, levels []features.Level) (*remote.Refusal, error) {
+	refusals, err := f.Update(ctx, levels, Upgrade, true)
+	r, isRefused := errors.AsType[*remote.Refusal](cmp.Or(refusals...))
+	if err != nil || !isRefused {
+		return nil, err
+	}
+	// Another error, such as a missing permission, says nothing about the levels.
+	if r.Code != kerr.InvalidUpdateVersion && r.Code != kerr.InvalidRequest {
+		asked := nodeAt(f.cluster.discovery.bootstrap[0])
+		return nil, updateTask.failed(f.cluster.options.explain(asked, idempotentRequest, r))
+	}
+	if b, found := blockerOf(r); found {
+		addBlocker(v, b)
+	}
+	return r, nil
+}
+
+func addBlocker(v *health.View, b blocker) {
+	n := v.Node(b.id)
+	if newest, known := n.Newest.Get(); !known || b.newest < newest {
+		// The leader decides by this range, whatever the node itself reports.
+		n.Newest = evidence.Of(b.newest)
+		n.Ranges = evidence.Missing[[]features.Range]("the leader names only that of metadata.version")
+	}
+	switch {
+	case !b.broker:
+		n.Controller = evidence.Yes()
+	case !n.Broker.IsYes():
+		n.Broker = evidence.Yes()
+		n.Unfenced = evidence.No() // or it would have been listed
+	}
+}

@@ -1,0 +1,109 @@
+// Package election works out how offline partitions get a leader without losing a record that a replica still has. It
+// changes nothing in a cluster: package client asks the brokers, and the operator runs Kafka's tools.
+//
+// An unclean election does not compare logs. Kafka elects a running replica from the ISR, else from the ELR, else the
+// last known leader if both are empty, else the first running replica of the assignment. That may be a broker with a
+// new, empty disk, and the other replicas then truncate their logs to match it. So a Plan compares the logs first:
+//
+//	the best log is on                                   the plan
+//	the replica that Kafka would elect                   elects it
+//	a replica that is later in the assignment            moves it to the front, and elects it
+//	another than the running member of the ISR or ELR    stops that member
+//	perhaps a broker that is down                        waits, unless the operator declares that replica Lost
+//
+// A lost replica that is earlier in the assignment counts too, because its service may start it before the election.
+//
+// The best log has the highest leader epoch, and is the longest of those. A longer log of an older epoch ends with
+// records that were never acknowledged, and lacks newer ones that were.
+package election
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/metadata"
+)
+
+// Log is the range of offsets that a replica has.
+type Log struct {
+	StartOffset int64 `json:"startOffset"`
+	EndOffset   int64 `json:"endOffset"`
+	LastEpoch   int32 `json:"lastEpoch"` // the leader epoch of its last record, or NoEpoch
+}
+
+// NoEpoch is the LastEpoch of a log without records, and of a log that is the only one with records.
+const NoEpoch int32 = -1
+
+// compareLogs needs no epoch for a log without records: all offsets below its end have expired.
+func compareLogs(a, b Log) int {
+	byEnd := cmp.Compare(a.EndOffset, b.EndOffset)
+	if a.LastEpoch == NoEpoch || b.LastEpoch == NoEpoch {
+		return byEnd
+	}
+	return cmp.Or(cmp.Compare(a.LastEpoch, b.LastEpoch), byEnd)
+}
+
+// Replica is one replica of an offline partition.
+type Replica struct {
+	Broker  int32
+	Running bool                // its broker is unfenced, and its directory has not failed
+	Failed  bool                // its broker runs, but its directory has failed
+	Log     evidence.Value[Log] // only if it is running
+}
+
+func (r Replica) hasRecords() bool {
+	log, known := r.Log.Get()
+	return known && log.StartOffset < log.EndOffset
+}
+
+// Partition is a partition without a leader.
+type Partition struct {
+	Topic                  string
+	TopicID                uuid.UUID
+	ID                     int32
+	Replicas               []Replica // in the order of the assignment
+	ISR, ELR, LastKnownELR metadata.Brokers
+}
+
+// NeedsEpoch reports whether the offsets alone cannot show how the log of a replica compares with the others.
+func (p *Partition) NeedsEpoch(r Replica) bool {
+	isRival := func(other Replica) bool { return other.Broker != r.Broker && other.hasRecords() }
+	return r.hasRecords() && slices.ContainsFunc(p.Replicas, isRival)
+}
+
+// running returns the replicas that can be elected.
+func (p *Partition) running() []Replica {
+	return slices.DeleteFunc(slices.Clone(p.Replicas), func(r Replica) bool { return !r.Running })
+}
+
+// winner returns the replica that an unclean election would choose among the running ones. byOrder is set if only its
+// place in the assignment decides for it.
+func (p *Partition) winner(running []Replica) (winner Replica, byOrder bool) {
+	trusted := p.ISR
+	if trusted.Len() == 0 {
+		trusted = p.ELR
+	}
+	if trusted.Len() == 0 && p.LastKnownELR.Len() == 1 {
+		trusted = p.LastKnownELR
+	}
+	for _, r := range running {
+		if trusted.Contains(r.Broker) {
+			return r, false
+		}
+	}
+	return running[0], true
+}
+
+// holds reports whether format --auto keeps an empty broker from starting as long as the partition is offline.
+func (p *Partition) holds(broker int32) bool {
+	return p.ISR.Contains(broker) || p.LastKnownELR.Contains(broker) || p.ELR == metadata.BrokersOf(broker)
+}
+
+func compareReplicas(a, b Replica) int {
+	logOfA, _ := a.Log.Get()
+	logOfB, _ := b.Log.Get()
+	return compareLogs(logOfA, logOfB)
+}

@@ -1,0 +1,105 @@
+package election
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"kstorage/internal/base/problem"
+)
+
+// Files are the paths of the input for Kafka's tools. A path is "" if the plan needs no such file.
+type Files struct {
+	Reorder string `json:"reorder"` // for kafka-reassign-partitions, before the election
+	Elect   string `json:"elect"`   // for kafka-leader-election
+	Restore string `json:"restore"` // for kafka-reassign-partitions, when all brokers are back
+}
+
+// partitionEntry is a partition in the files of both tools.
+type partitionEntry struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Replicas  []int32 `json:"replicas,omitempty"`
+}
+
+// WriteFiles writes the files of a plan into a directory. Their names have a number that no earlier plan there has,
+// because the operator may still need the file that restores an earlier assignment.
+func (p Plan) WriteFiles(dir string) (Files, error) {
+	elected := p.With(Elect, Reorder)
+	if len(elected) == 0 {
+		return Files{}, nil
+	}
+	files, err := elected.writeFiles(dir)
+	if err != nil {
+		return Files{}, &problem.Problem{
+			What:  "cannot write the files for Kafka's tools",
+			Where: err.Error(),
+			Fix:   "pass a directory in which you may write to --plan-elections",
+			Err:   err,
+		}
+	}
+	return files, nil
+}
+
+func (p Plan) writeFiles(dir string) (Files, error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return Files{}, err
+	}
+	files := unusedNames(dir)
+	if err := p.write(files.Elect, func(Decision) []int32 { return nil }); err != nil {
+		return Files{}, err
+	}
+	reordered := p.With(Reorder)
+	if len(reordered) == 0 {
+		return Files{Elect: files.Elect}, nil
+	}
+	if err := reordered.write(files.Restore, Decision.assignment); err != nil {
+		return Files{}, err
+	}
+	return files, reordered.write(files.Reorder, Decision.reordered)
+}
+
+func unusedNames(dir string) Files {
+	exists := func(path string) bool {
+		_, err := os.Lstat(path)
+		return err == nil
+	}
+	for n := 1; ; n++ {
+		path := func(name string) string { return filepath.Join(dir, fmt.Sprintf("%s-%d.json", name, n)) }
+		files := Files{Reorder: path("reorder"), Elect: path("elect"), Restore: path("restore")}
+		if !exists(files.Reorder) && !exists(files.Elect) && !exists(files.Restore) {
+			return files
+		}
+	}
+}
+
+func (p Plan) write(path string, replicasOf func(Decision) []int32) error {
+	document := struct {
+		Version    int              `json:"version"`
+		Partitions []partitionEntry `json:"partitions"`
+	}{Version: 1}
+	for _, d := range p {
+		document.Partitions = append(document.Partitions, partitionEntry{d.Topic, d.Partition, replicasOf(d)})
+	}
+	content, err := json.Marshal(document)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, append(content, '\n'), 0o666)
+}
+
+func (d Decision) assignment() (ids []int32) {
+	for _, r := range d.Replicas {
+		ids = append(ids, r.Broker)
+	}
+	return ids
+}
+
+// reordered returns an assignment that begins with the best log. It leaves out the lost replicas, because
+// kafka-reassign-partitions refuses a broker that is fenced.
+func (d Decision) reordered() []int32 {
+	others := slices.DeleteFunc(d.brokersIn(Running), func(id int32) bool { return id == d.Leader })
+	return append([]int32{d.Leader}, others...)
+}

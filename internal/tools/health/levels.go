@@ -1,0 +1,220 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/metadata"
+)
+
+// Raises reports whether l is above the present level of its feature.
+func (v *View) Raises(l features.Level) bool {
+	present := v.Level(l.Name)
+	if l.Name == features.MetadataVersionName && !v.metadataVersion().Known() {
+		return l.Level > present.Level // this program does not know the present level, so it can only compare numbers
+	}
+	return !present.Includes(l)
+}
+
+// oneWay reports whether a cluster cannot return from l to its present level.
+func (v *View) oneWay(l features.Level) bool {
+	if !v.Raises(l) {
+		return false
+	}
+	if l.Name != features.MetadataVersionName {
+		return l.Name == features.KRaftVersionName
+	}
+	target := features.MetadataVersion(l.Level)
+	for _, step := range features.Versions() {
+		isOnTheWay := target.Includes(step) && v.Raises(metadataLevel(step))
+		changesFormatForGood := step.DidMetadataChange() && step != features.KIP1262 // a downgrade drops the cluster id
+		if isOnTheWay && changesFormatForGood {
+			return true
+		}
+	}
+	return false
+}
+
+func metadataLevel(v features.MetadataVersion) features.Level {
+	return features.Level{Name: features.MetadataVersionName, Level: int16(v)}
+}
+
+// Consequences returns what an operator must know before an upgrade to these levels: what cannot be undone, and what
+// weakens acks=all. v needs only its Levels, unless one of the levels enables eligible leader replicas.
+func Consequences(v *View, levels []features.Level) (warnings []string) {
+	for _, l := range levels {
+		switch {
+		case v.EnablesELR(l):
+			if loss := v.minISRLoss(); loss != nil {
+				warnings = append(warnings, fmt.Sprintf("%v %s; to prevent that, first %s", l, loss.what, loss.fix))
+			}
+		case !v.oneWay(l):
+			continue
+		case v.StaysStatic(l) != "": // the upgrade has no effect, so there is nothing to undo
+			continue
+		case l.Name == features.KRaftVersionName:
+			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: it makes the static quorum dynamic", l))
+		default:
+			warnings = append(warnings, fmt.Sprintf("%v cannot be undone: the metadata format has changed since %v",
+				l, v.metadataVersion()))
+		}
+	}
+	return warnings
+}
+
+// EnablesELR reports whether l enables eligible leader replicas (KIP-966).
+func (v *View) EnablesELR(l features.Level) bool {
+	return l.Name == metadata.EligibleReplicasFeature && l.Level > 0 && v.Level(l.Name).Level == 0
+}
+
+// minISRLoss says how enabling eligible leader replicas weakens acks=all.
+type minISRLoss struct {
+	what string // completes a sentence that begins with the feature level
+	fix  string // completes "first ..."
+}
+
+// minISRLoss returns nil if it is known that enabling eligible leader replicas lowers no broker's min.insync.replicas.
+//
+// When the feature is enabled, the active controller deletes the dynamic values of single brokers. If there is no
+// dynamic value for all brokers, the controller also sets one from its own file, and that overrides the brokers' files.
+func (v *View) minISRLoss() *minISRLoss {
+	const fix = "set it for all brokers: kafka-configs.sh --bootstrap-server BROKER --alter --entity-type brokers " +
+		"--entity-default --add-config min.insync.replicas="
+	next, sharedKnown := v.DefaultMinISR.Get() // next is the value that all brokers will have
+	if !sharedKnown {
+		return &minISRLoss{
+			what: "may weaken acks=all: it replaces the min.insync.replicas of the brokers, which is not known",
+			fix:  fix + "N",
+		}
+	}
+	nextKnown := true
+	if next == NotSet {
+		file, fileKnown := v.leader().File.Get()
+		next = max(file.MinISR, 1) // if the file is not known, assume Kafka's default, which is the lowest value
+		nextKnown = fileKnown
+	}
+	var highest int
+	var falling, unseen []int32
+	for _, n := range v.sortedNodes() {
+		if !n.storesTopics() {
+			continue
+		}
+		present, known := v.minISR(n, NotSet).Get()
+		if !known {
+			unseen = append(unseen, n.ID)
+			continue
+		}
+		highest = max(highest, present)
+		if present > next {
+			falling = append(falling, n.ID)
+		}
+	}
+	switch {
+	case len(falling) > 0 && nextKnown:
+		return &minISRLoss{
+			what: fmt.Sprintf("weakens acks=all: min.insync.replicas of brokers %v falls from %d to %d",
+				falling, highest, next),
+			fix: fix + fmt.Sprint(highest),
+		}
+	case len(falling) > 0:
+		return &minISRLoss{
+			what: fmt.Sprintf("may weaken acks=all: it replaces min.insync.replicas=%d of brokers %v by the "+
+				"controller's value, which is 1 by default", highest, falling),
+			fix: fix + fmt.Sprint(highest),
+		}
+	case len(unseen) > 0:
+		return &minISRLoss{
+			what: fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of brokers %v, "+
+				"which is not known", unseen),
+			fix: fix + "N",
+		}
+	}
+	return nil
+}
+
+// upgradesQuorum is the first metadata.version of a release whose leader can make a static quorum dynamic. Older
+// leaders accept the request, and change only the level that they report.
+const upgradesQuorum features.MetadataVersion = 27 // 4.1-IV1
+
+// LeaderNeeded says which leader can raise kraft.version.
+const LeaderNeeded = "the active controller must run Kafka 4.1 or newer, or kstorage"
+
+// MakesDynamic reports whether l makes a static quorum dynamic.
+func (v *View) MakesDynamic(l features.Level) bool {
+	return l == features.Level{Name: features.KRaftVersionName, Level: 1} && v.Raises(l)
+}
+
+// StaysStatic returns why the leader would accept l but leave the quorum static, or "".
+func (v *View) StaysStatic(l features.Level) string {
+	if !v.MakesDynamic(l) || v.Watch == nil {
+		return ""
+	}
+	// An unknown release passes, because the client checks the voters after the request.
+	newest, known := v.leader().newestStable()
+	if !known || newest >= upgradesQuorum {
+		return ""
+	}
+	return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic",
+		v.leader().ID, v.leader().release())
+}
+
+// newestStable returns the highest metadata.version of the node's own release. With unstable levels enabled, a node
+// also claims levels of the next release, which it has implemented only in part.
+func (n *Node) newestStable() (version features.MetadataVersion, known bool) {
+	return n.stable(n.Newest)
+}
+
+// stable is newestStable for any claim of the node.
+func (n *Node) stable(claim evidence.Value[features.MetadataVersion]) (version features.MetadataVersion, known bool) {
+	claimed, known := claim.Get()
+	if file, _ := n.File.Get(); !file.UnstableLevels {
+		return claimed, known
+	}
+	return stableBelow(claimed), known
+}
+
+// stableBelow finds the release that claims this metadata.version when unstable levels are enabled, and returns the
+// highest stable one of that release. It returns claimed if there is no such release.
+func stableBelow(claimed features.MetadataVersion) features.MetadataVersion {
+	for _, stable := range releases() {
+		release, err := features.ParseRelease(stable.Release())
+		if err == nil && release.DefaultVersion(true) == claimed {
+			return stable
+		}
+	}
+	return claimed
+}
+
+// MayClaimUnstable reports whether a node claims a higher metadata.version than the present one, which an older release
+// also claims if unstable levels are enabled. Only the node's settings then show which release it runs.
+func (v *View) MayClaimUnstable(n *Node) bool {
+	claimed, known := n.Newest.Get()
+	return known && v.Raises(metadataLevel(claimed)) && stableBelow(claimed) != claimed
+}
+
+// release returns the newest release whose metadata.version the node supports, or "" if that is not known.
+func (n *Node) release() string {
+	newest, known := n.newestStable()
+	if !known {
+		return ""
+	}
+	for _, r := range releases() {
+		if r <= newest {
+			return r.Release()
+		}
+	}
+	return "3.2 or older"
+}
+
+// releases returns the highest stable metadata.version of each Kafka release, the newest first.
+func releases() (all []features.MetadataVersion) {
+	for _, v := range slices.Backward(features.Versions()) {
+		isListed := len(all) > 0 && all[len(all)-1].Release() == v.Release()
+		if v.Production() && v != features.KIP1262 && !isListed {
+			all = append(all, v)
+		}
+	}
+	return all
+}

@@ -1,0 +1,143 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+)
+
+// Node is a broker, a controller or both.
+type Node struct {
+	ID              int32
+	Broker          evidence.Fact // it is registered as a broker
+	Controller      evidence.Fact // it is registered as a controller
+	HasBrokerRole   evidence.Fact // its running process has reported that role
+	Unfenced        evidence.Fact // no for a fenced broker, and for a node that is no broker
+	ShuttingDown    evidence.Fact // it is in controlled shutdown
+	Responds        evidence.Fact // its broker responds; unknown if this client reaches no broker at all
+	AppliesMetadata evidence.Fact // its broker has applied all that was committed when the command began
+
+	ControllerAddress, BrokerAddress evidence.Value[string] // from its registrations
+
+	BrokerListeners []string // all addresses of its broker that the client has seen
+	BrokerProbes    []Probe  // of these addresses; only for CanUnregisterBroker
+
+	Ranges evidence.Value[[]features.Range]         // the feature levels that it supports
+	Newest evidence.Value[features.MetadataVersion] // its highest metadata.version, which may be unstable
+	// Running is the highest metadata.version that its process has reported. It is above Newest if a registration is old.
+	Running evidence.Value[features.MetadataVersion]
+
+	DynamicMinISR evidence.Value[int] // the dynamic min.insync.replicas for this broker alone, or NotSet
+	File          evidence.Value[Settings]
+}
+
+// Settings are from the server.properties of a node. The metadata does not have them.
+type Settings struct {
+	MinISR         int
+	AutoJoin       bool          // it is a controller that makes itself a voter
+	FetchTimeout   time.Duration // also the pause between the steps of auto-join
+	UnstableLevels bool          // unstable.feature.versions.enable
+}
+
+// Support records the ranges of a registration. A combined node has two registrations, and supports only the
+// levels that both have.
+func (n *Node) Support(ranges []features.Range) {
+	merged := slices.Clone(ranges)
+	if earlier, known := n.Ranges.Get(); known {
+		for i, r := range merged {
+			other := features.RangeOf(earlier, r.Name)
+			merged[i].Min = max(r.Min, other.Min)
+			merged[i].Max = min(r.Max, other.Max)
+		}
+	}
+	n.Ranges = evidence.Of(merged)
+	if newest := features.RangeOf(merged, features.MetadataVersionName).Max; newest > 0 {
+		n.Newest = evidence.Of(features.MetadataVersion(newest))
+	}
+}
+
+func (n *Node) isKstorage() bool {
+	ranges, known := n.Ranges.Get()
+	return known && features.RangeOf(ranges, features.ClusterIDName).Max > 0
+}
+
+// storesTopics reports whether the node is a Kafka broker. A kstorage broker stores no topics, and stays fenced beside
+// Kafka brokers.
+func (n *Node) storesTopics() bool { return n.Broker.IsYes() && !n.isKstorage() }
+
+// IsFenced reports whether the node is known to be a fenced broker.
+func (n *Node) IsFenced() bool { return n.Broker.IsYes() && n.Unfenced.IsNo() }
+
+// state is Up, Down or Fenced.
+func (v *View) state(n *Node) NodeState {
+	switch {
+	case !v.Watch.IsUp(n.ID):
+		return Down
+	case n.IsFenced():
+		return Fenced
+	}
+	return Up
+}
+
+// outOfService returns why a broker cannot be counted on to lead partitions, or "". The text completes "broker N ...".
+//
+// A broker passes although these facts are unknown:
+//
+//   - ShuttingDown, which a client cannot learn from a broker. A controlled shutdown takes the broker out of the ISRs
+//     at once, so the partitions show it.
+//   - Responds and AppliesMetadata, if the client cannot reach the broker, or has not asked it. The client asks no
+//     broker if the operator has given min.insync.replicas.
+func (v *View) outOfService(n *Node) string {
+	state := v.state(n)
+	switch {
+	case state == Down && n.IsFenced():
+		return "is down and fenced"
+	case state != Up:
+		return "is " + string(state)
+	case !n.Unfenced.IsYes():
+		return "may be fenced"
+	case n.ShuttingDown.IsYes():
+		return "is shutting down"
+	case n.Responds.IsNo():
+		return "does not respond"
+	case !v.Watch.IsCaughtUp(n.ID) || n.AppliesMetadata.IsNo(): // it would not learn of its election in time
+		return "is behind in the metadata log"
+	}
+	return ""
+}
+
+// minISR returns the min.insync.replicas that a broker applies to topics without their own. As in Kafka, the broker's
+// dynamic value comes first, then the dynamic value for all brokers, then the broker's file. assumed is the value that
+// the operator gives for that file, or NotSet.
+func (v *View) minISR(n *Node, assumed int) evidence.Value[int] {
+	own, ownKnown := n.DynamicMinISR.Get()
+	shared, sharedKnown := v.DefaultMinISR.Get()
+	file, fileKnown := n.File.Get()
+	switch {
+	case ownKnown && own != NotSet:
+		return evidence.Of(own)
+	case ownKnown && sharedKnown && shared != NotSet:
+		return evidence.Of(shared)
+	case ownKnown && sharedKnown && fileKnown:
+		return evidence.Of(max(file.MinISR, assumed))
+	case assumed != NotSet: // it is not known which value applies, so the highest one counts; an unknown one is 0
+		return evidence.Of(max(shared, file.MinISR, assumed))
+	}
+	return evidence.Missing[int]("the settings of broker %d could not be read", n.ID)
+}
+
+// FailedLeaders returns a warning for each broker that has failed, but is not fenced yet. The partitions that it leads
+// do not count as offline until then.
+func (v *View) FailedLeaders() (warnings []string) {
+	for _, n := range v.sortedNodes() {
+		hasFailed := !v.Watch.IsUp(n.ID) || n.Responds.IsNo()
+		if n.storesTopics() && n.Unfenced.IsYes() && hasFailed {
+			warnings = append(warnings, fmt.Sprintf("broker %d %s, but is not fenced yet, so more partitions may go "+
+				"offline: run this command again in a few seconds", n.ID, v.outOfService(n)))
+		}
+	}
+	return warnings
+}

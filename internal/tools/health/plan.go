@@ -1,0 +1,390 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+
+	"kstorage/features"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+)
+
+// Target is a possible upgrade.
+type Target struct {
+	Version features.MetadataVersion
+	Levels  []features.Level // the levels to request, metadata.version first
+
+	// The client fills in the response to a validate-only request.
+	Accepted bool
+	Refusal  string // why the leader has refused the request, or ""
+	Failure  string // why the request got neither a yes nor a no, or ""
+}
+
+// ReleaseTarget returns what upgrade --release-version asks for.
+func ReleaseTarget(version features.MetadataVersion) *Target {
+	off := func(l features.Level) bool { return l.Level == 0 }
+	return &Target{Version: version, Levels: slices.DeleteFunc(features.Mapping(version), off)}
+}
+
+// LatestTargets returns the releases that upgrade --latest may go to, the newest first. Each has the levels of
+// newDefaults, but leaves out eligible leader replicas if that feature may weaken acks=all.
+func LatestTargets(v *View) (targets []*Target) {
+	for _, version := range releases() {
+		if !v.Raises(metadataLevel(version)) {
+			break
+		}
+		t := &Target{Version: version, Levels: []features.Level{metadataLevel(version)}}
+		for _, l := range v.newDefaults(version) {
+			mayWeakenAcks := v.EnablesELR(l) && v.minISRLoss() != nil
+			if !mayWeakenAcks {
+				t.Levels = append(t.Levels, l)
+			}
+		}
+		targets = append(targets, t)
+	}
+	return targets
+}
+
+// newDefaults returns the feature levels that version has by default, where these are above both the default of the
+// present metadata.version and the present level. It leaves out kraft.version, and the features that an operator has
+// disabled.
+func (v *View) newDefaults(version features.MetadataVersion) (levels []features.Level) {
+	for _, f := range features.All() {
+		if f.Name() == features.KRaftVersionName {
+			continue
+		}
+		oldDefault := f.DefaultLevel(v.metadataVersion())
+		l := features.Level{Name: f.Name(), Level: f.DefaultLevel(version)}
+		disabled := oldDefault > 0 && v.Level(l.Name).Level == 0
+		if l.Level > oldDefault && v.Raises(l) && !disabled {
+			levels = append(levels, l)
+		}
+	}
+	return levels
+}
+
+// Plan is an upgrade with its blockers.
+type Plan struct {
+	Release  string             `json:"release"` // "": there is nothing to raise
+	Nodes    []PlanNode         `json:"nodes"`
+	Features []Change           `json:"features"`
+	Blockers []*problem.Problem `json:"blockers"` // with --latest, they may be those of a newer release
+
+	Levels   []features.Level `json:"-"` // to request; nil: there is nothing to raise, or it is blocked
+	Warnings []string         `json:"-"`
+}
+
+// PlanNode is a node with the newest release that it supports.
+type PlanNode struct {
+	NodeID  int32    `json:"nodeId"`
+	Roles   []string `json:"roles"`
+	Up      bool     `json:"up"`
+	Release string   `json:"newestRelease"` // "": not seen
+}
+
+// Change is the present and the new level of a feature.
+type Change struct {
+	Name     string `json:"name"`
+	Level    int16  `json:"level"`
+	NewLevel int16  `json:"newLevel"`
+	OneWay   bool   `json:"oneWay"`
+}
+
+// Planner makes plans.
+type Planner struct {
+	*View
+	Connection string // the options that connect to the cluster, for the commands in fixes
+}
+
+// Release plans upgrade --release-version.
+func (p Planner) Release(t *Target) *Plan {
+	plan := p.newPlan(t)
+	plan.Blockers = append(plan.Blockers, p.blockers(t)...)
+	for _, l := range t.Levels {
+		if why := p.StaysStatic(l); why != "" {
+			plan.block(why, LeaderNeeded+"\nupgrade --latest leaves kraft.version as it is")
+		}
+		present := p.Level(l.Name)
+		lowers := present != l && !p.Raises(l)
+		if lowers {
+			plan.block(fmt.Sprintf("%v is above the level of the requested release, and upgrade lowers no level", present),
+				"choose a newer release, or upgrade --latest")
+		}
+	}
+	if len(plan.Blockers) == 0 && !t.Accepted {
+		plan.Blockers = append(plan.Blockers, p.refusal(t))
+	}
+	if len(plan.Blockers) == 0 && slices.ContainsFunc(t.Levels, p.Raises) {
+		plan.Levels = t.Levels
+	}
+	return plan
+}
+
+// Latest plans upgrade --latest. targets are those of LatestTargets.
+func (p Planner) Latest(targets []*Target) *Plan {
+	target, newer := p.choose(targets)
+	plan := p.newPlan(target)
+	if target.Failure != "" {
+		plan.Blockers = append(plan.Blockers, p.refusal(target))
+	}
+	if len(plan.Blockers) == 0 {
+		plan.Levels = target.Levels
+	}
+	for _, l := range p.newDefaults(target.Version) {
+		if !slices.Contains(target.Levels, l) {
+			loss := p.minISRLoss()
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%v is left out, because it %s; to enable it, first %s, "+
+				"then run: kfeatures %s upgrade --feature %[1]v", l, loss.what, loss.fix, p.Connection))
+		}
+	}
+	p.explainNewer(plan, newer)
+	return plan
+}
+
+// choose returns the newest target that all nodes support and that the leader has not refused, and the targets before
+// it. If there is no such target, chosen is empty.
+func (p Planner) choose(targets []*Target) (chosen *Target, newer []*Target) {
+	for i, t := range targets {
+		// A target whose validation has failed is chosen too, and blocks the plan. An older one would hide the failure.
+		notRefused := t.Accepted || t.Failure != ""
+		if notRefused && p.Supports(t) {
+			return t, targets[:i]
+		}
+	}
+	return &Target{}, targets
+}
+
+// explainNewer adds why the cluster does not go to one of the newer targets. A release that no node runs needs no
+// explanation.
+func (p Planner) explainNewer(plan *Plan, newer []*Target) {
+	for _, t := range newer {
+		if p.anyMemberRuns(t.Version) {
+			plan.Blockers = append(plan.Blockers, p.blockers(t)...)
+			break
+		}
+	}
+	for _, t := range slices.Backward(newer) {
+		if p.Supports(t) { // the leader has refused it for a reason that the view does not show
+			plan.Blockers = append(plan.Blockers, p.refusal(t))
+			break
+		}
+	}
+	newest, known := p.leader().Newest.Get()
+	leaderIsNewerThanThisProgram := known && newest > features.DefaultVersion(true, true)
+	if len(newer) == 0 && leaderIsNewerThanThisProgram {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf(
+			"the cluster runs a newer release than %s, the last that this program knows", features.LatestKafka.Release()))
+	}
+}
+
+// anyMemberRuns reports whether a node is known to run the release of a version, or a newer one.
+func (v *View) anyMemberRuns(version features.MetadataVersion) bool {
+	return slices.ContainsFunc(v.members(), func(n *Node) bool {
+		newest, known := n.newestStable()
+		if v.mayBeFormerBroker(n) && !n.Running.IsUnknown() { // its old registration hides the release that it runs
+			newest, known = n.stable(n.Running)
+		}
+		return known && newest >= version
+	})
+}
+
+// refusal explains why the leader has not accepted the validate-only request of a target.
+func (p Planner) refusal(t *Target) *problem.Problem {
+	if t.Failure != "" {
+		return &problem.Problem{
+			What: fmt.Sprintf("the cluster has not validated the upgrade to %v: %s", t.Version, t.Failure),
+			Fix:  "a validate-only request needs a leader, and the ALTER permission on the cluster",
+		}
+	}
+	fix := "if that reason names a node, start or upgrade the node; then try again"
+	for _, n := range p.sortedNodes() {
+		if p.mayBeFormerBroker(n) {
+			fix += "\n" + p.formerBrokerFix(n)
+		}
+	}
+	return &problem.Problem{
+		What: fmt.Sprintf("the cluster has not accepted the upgrade to %v: %s", t.Version, t.Refusal),
+		Fix:  fix,
+	}
+}
+
+func (p *Plan) block(what, fix string) {
+	p.Blockers = append(p.Blockers, &problem.Problem{What: what, Fix: fix})
+}
+
+// members returns the nodes that must support a level. If the view lacks registrations, an observer counts only while
+// it is up: the leader still lists an observer that has been unregistered.
+func (v *View) members() []*Node {
+	return slices.DeleteFunc(v.sortedNodes(), func(n *Node) bool {
+		hasRole := n.Broker.IsYes() || n.Controller.IsYes() || v.Votes(n.ID)
+		mayBeRegistered := !v.HasAllRegistrations.IsYes() && v.Watch.IsUp(n.ID)
+		return !hasRole && !mayBeRegistered
+	})
+}
+
+func (p Planner) newPlan(t *Target) *Plan {
+	plan := &Plan{Blockers: []*problem.Problem{}, Warnings: Consequences(p.View, t.Levels)}
+	if t.Version != 0 {
+		plan.Release = releaseName(t.Version)
+	}
+	if split := p.Split(); split != nil {
+		plan.Blockers = append(plan.Blockers, split)
+	}
+	for _, n := range p.members() {
+		plan.Nodes = append(plan.Nodes, p.planNode(n))
+	}
+	plan.Features = p.changes(t)
+	if p.needsSnapshotsToGoBack(t) {
+		plan.Warnings = append(plan.Warnings, wayBack)
+	}
+	return plan
+}
+
+func (v *View) planNode(n *Node) PlanNode {
+	roles := []string{}
+	if n.Broker.IsYes() {
+		roles = append(roles, "broker")
+	}
+	if v.isController(n) {
+		roles = append(roles, "controller")
+	}
+	return PlanNode{NodeID: n.ID, Roles: roles, Up: v.Watch.IsUp(n.ID), Release: n.release()}
+}
+
+// changes returns one Change for each feature that this program knows, and then for the cluster's other features.
+func (v *View) changes(t *Target) (changes []Change) {
+	for _, feature := range slices.Concat(features.Mapping(features.LatestKafka), v.Levels) {
+		name := feature.Name
+		isListed := slices.ContainsFunc(changes, func(c Change) bool { return c.Name == name })
+		if isListed {
+			continue
+		}
+		present := v.Level(name)
+		next := present
+		if i := slices.IndexFunc(t.Levels, func(l features.Level) bool { return l.Name == name }); i >= 0 {
+			next = t.Levels[i]
+		}
+		changes = append(changes, Change{Name: name, Level: present.Level, NewLevel: next.Level, OneWay: v.oneWay(next)})
+	}
+	return changes
+}
+
+// wayBack warns of levels that can be lowered again. A node replays its log from its newest snapshot, and stops at
+// the record of a level that it does not know, even if a later record lowers the level.
+const wayBack = "to return to an older release after this upgrade, lower the levels, and then wait until every node " +
+	"has a later snapshot, or the older release fails on the log: see docs/upgrade.md"
+
+// needsSnapshotsToGoBack reports whether a target raises levels, and metadata.version can return from it.
+func (v *View) needsSnapshotsToGoBack(t *Target) bool {
+	if t.Version == features.KIP1262 { // the downgrade from this level writes the snapshots by itself
+		return false
+	}
+	return slices.ContainsFunc(t.Levels, v.Raises) && !v.oneWay(metadataLevel(t.Version))
+}
+
+// releaseName returns what --release-version takes for a version.
+func releaseName(v features.MetadataVersion) string {
+	if slices.Contains(releases(), v) {
+		return v.Release()
+	}
+	return v.String()
+}
+
+// Supports reports whether the view has no node that blocks a target.
+func (v *View) Supports(t *Target) bool { return Planner{View: v}.blockers(t) == nil }
+
+// oldestRelease is the metadata.version of Kafka 3.9, the oldest release that the commands are for.
+const oldestRelease features.MetadataVersion = 21
+
+// blockers returns a problem for each node that does not support a target, and for each voter whose release neither
+// this client nor the leader can check.
+func (p Planner) blockers(t *Target) (all []*problem.Problem) {
+	controllersRegister := p.metadataVersion() >= metadata.ControllerRegistration
+	for _, n := range p.members() {
+		unsupported, hasUnsupported := n.firstUnsupported(t.Levels)
+		// The leader checks the registrations and itself. It does not check a voter without a registration.
+		unchecked := p.Votes(n.ID) && n.ID != p.leader().ID && n.Newest.IsUnknown()
+		switch {
+		case hasUnsupported && p.mayBeFormerBroker(n) && n.HasBrokerRole.IsNo():
+			all = append(all, &problem.Problem{
+				What: fmt.Sprintf("node %d has given up the broker role, and its old registration does not support %v",
+					n.ID, unsupported),
+				Fix: BrokerOnlyCommand(p.Connection, n.ID),
+			})
+		case hasUnsupported:
+			all = append(all, &problem.Problem{
+				What: fmt.Sprintf("node %d does not support %v: its newest release is %s",
+					n.ID, unsupported, n.release()),
+				Fix: p.remedy(n, t.Version),
+			})
+		case unchecked && p.HasAllRegistrations.IsYes():
+			all = append(all, &problem.Problem{
+				What: fmt.Sprintf("voter %d has not registered, so its release is not known", n.ID),
+				Fix:  fmt.Sprintf("start it, or if it is gone: %s", p.removal(n.ID)),
+			})
+		case unchecked && !controllersRegister && t.Version > oldestRelease:
+			all = append(all, &problem.Problem{
+				What: fmt.Sprintf("the release of voter %d is not known: controllers register only from %v on",
+					n.ID, metadata.ControllerRegistration),
+				Fix: "raise metadata.version to 3.9 first, as upgrade --latest does, and then repeat the command",
+			})
+		}
+	}
+	return all
+}
+
+// firstUnsupported returns the first of the levels that the node is known not to support.
+func (n *Node) firstUnsupported(levels []features.Level) (level features.Level, found bool) {
+	for _, l := range levels {
+		if !n.maySupport(l) {
+			return l, true
+		}
+	}
+	return features.Level{}, false
+}
+
+// maySupport is false only if the node is known not to support a level. An unknown passes, because the leader validates
+// each target against the registrations.
+func (n *Node) maySupport(l features.Level) bool {
+	if ranges, known := n.Ranges.Get(); known && !features.Supports(ranges, l) {
+		return false
+	}
+	version := features.MetadataVersion(l.Level)
+	if l.Name != features.MetadataVersionName || version == features.KIP1262 {
+		return true
+	}
+	newest, known := n.newestStable()
+	if !version.Production() { // the operator has asked for an unstable level by name
+		newest, known = n.Newest.Get()
+	}
+	return !known || version <= newest
+}
+
+// removal returns the command that removes a voter.
+func (p Planner) removal(id int32) string {
+	return fmt.Sprintf("kstorage quorum %s remove-controller --controller-id %d", p.Connection, id)
+}
+
+// remedy returns the fix for a node that does not support a version.
+func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
+	fix := fmt.Sprintf("run it with Kafka %s or newer", version.Release())
+	if version == features.KIP1262 || n.isKstorage() {
+		fix = "run it with a release of kstorage that supports this level"
+	}
+	if p.mayBeFormerBroker(n) {
+		return p.formerBrokerFix(n) + "\notherwise " + fix
+	}
+	if p.Watch.IsUp(n.ID) {
+		return fix
+	}
+	fix += "\nif it is gone for good: "
+	if p.Votes(n.ID) {
+		fix += p.removal(n.ID) + " && "
+	}
+	fix += fmt.Sprintf("kstorage unregister %s %d", p.Connection, n.ID)
+	leaderUnregistersControllers := p.leader().isKstorage() || p.metadataVersion().Includes(features.LatestKafka)
+	if n.Controller.IsYes() && !leaderUnregistersControllers {
+		fix += "\nbut a Kafka leader cannot unregister a controller below 4.4-IV2; instead, " + UnregisterWayOut
+	}
+	return fix
+}

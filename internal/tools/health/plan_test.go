@@ -1,0 +1,182 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/metadata"
+)
+
+func upgradable() *View {
+	return cluster{voters: ids(1, 2, 3), brokers: ids(4, 5), static: true}.view()
+}
+
+// at sets the levels of a release, and then those that differ.
+func at(v *View, release string, levels ...features.Level) {
+	version, _ := features.ParseVersion(release, true)
+	for _, l := range features.Mapping(version) {
+		if !strings.Contains(fmt.Sprint(levels), l.Name) {
+			levels = append(levels, l)
+		}
+	}
+	v.SetLevels(levels, v.Watch.Last)
+}
+
+// throughBroker hides what only the metadata log shows.
+func throughBroker(v *View) {
+	v.HasAllRegistrations = evidence.No()
+	for id := int32(1); id <= 3; id++ {
+		*v.Node(id) = Node{ID: id}
+	}
+	v.Node(1).Newest = evidence.Of(features.LatestKafka)
+}
+
+func allRun(v *View, release string) {
+	for _, n := range v.Nodes {
+		runs(n, release)
+	}
+}
+
+func TestCurrentClusterNeedsNoWarning(t *testing.T) {
+	v := upgradable()
+	at(v, "4.2")
+	allRun(v, "4.2")
+	if p := (Planner{View: v}).Latest(LatestTargets(v)); p.Levels != nil || text(p) != "" {
+		t.Errorf("%v\n%s", p.Levels, text(p))
+	}
+}
+
+func text(p *Plan) string {
+	out := strings.Join(p.Warnings, "\n")
+	for _, b := range p.Blockers {
+		out += "\nblocker: " + b.What + "\n" + b.Fix
+	}
+	return out
+}
+
+func TestLatest(t *testing.T) {
+	const (
+		to44 = "[metadata.version=33 (4.4-IV2) transaction.version=2 group.version=1 "
+		all  = to44 + "eligible.leader.replicas.version=1 share.version=2 streams.version=1]"
+		safe = to44 + "share.version=2 streams.version=1]"
+	)
+	for name, test := range map[string]struct {
+		change       func(*View)
+		levels, says string
+	}{
+		"every node is new": {func(*View) {}, all, "metadata.version=33 (4.4-IV2) cannot be undone"},
+		"a broker is behind": {func(v *View) { runs(v.Node(5), "4.0") },
+			"[metadata.version=25 (4.0-IV3) transaction.version=2 group.version=1]", "blocker: node 5 does not support"},
+		"a voter is old": {func(v *View) { runs(v.Node(2), "3.9") }, "[]", "blocker: node 2 does not support"},
+		"every node runs 4.2": {func(v *View) {
+			at(v, "4.1")
+			allRun(v, "4.2")
+		}, "[metadata.version=29 (4.2-IV1) share.version=1 streams.version=1]", "a later snapshot"},
+		"a node of 4.1 claims the levels of 4.2": {func(v *View) {
+			at(v, "4.1")
+			allRun(v, "4.2")
+			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
+		}, "[]", "node 5 does not support metadata.version=29 (4.2-IV1): its newest release is 4.1"},
+		"a node of 4.4 claims an unstable level": {func(v *View) {
+			v.Node(5).Newest = evidence.Of(features.DefaultVersion(true, true))
+			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
+		}, all, ""},
+		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, "[]", "voter 3 has not registered"},
+		"no controller can register": {func(v *View) {
+			throughBroker(v)
+			at(v, "3.6")
+		}, "[metadata.version=21 (3.9-IV0)]", "the release of voter 2 is not known"},
+		"disabled features stay off": {func(v *View) {
+			at(v, "4.2", features.Level{Name: "share.version"}, features.Level{Name: "group.version"})
+		}, "[metadata.version=33 (4.4-IV2)]", ""},
+		"a level is ahead": {func(v *View) { at(v, "4.1", features.Level{Name: "share.version", Level: 2}) },
+			"[metadata.version=33 (4.4-IV2) streams.version=1]", ""},
+		"kstorage's own level": {func(v *View) { at(v, "4.4-KIP1262") }, "[]", ""},
+		"a level from the future": {func(v *View) {
+			at(v, "4.4", metadataLevel(40))
+			v.Node(1).Newest = evidence.Of[features.MetadataVersion](40)
+		}, "[]", "newer release than 4.4"},
+		"the controller has the default minimum": {func(v *View) { v.Node(1).File = fileWith(1) }, safe,
+			"brokers [4 5] falls from 2 to 1"},
+		"the controller's minimum is not seen": {throughBroker, safe, "--add-config min.insync.replicas=2, then run"},
+		"no broker has a minimum": {func(v *View) {
+			throughBroker(v)
+			v.Node(4).File = fileWith(1)
+			v.Node(5).File = fileWith(1)
+		}, all, ""},
+		"a broker's file is not seen": {func(v *View) { v.Node(5).File = unreadFile }, safe,
+			"brokers [5], which is not known"},
+		"the dynamic default stays": {func(v *View) {
+			v.Node(5).File = unreadFile
+			v.Node(1).File = unreadFile
+			v.DefaultMinISR = evidence.Of(2)
+		}, all, ""},
+		"a broker's own value is deleted": {func(v *View) {
+			v.DefaultMinISR = evidence.Of(2)
+			v.Node(5).DynamicMinISR = evidence.Of(3)
+		}, safe, "brokers [5] falls from 3 to 2"},
+	} {
+		v := upgradable()
+		test.change(v)
+		targets := LatestTargets(v)
+		for _, target := range targets {
+			target.Accepted = true
+		}
+		p := Planner{View: v}.Latest(targets)
+		if fmt.Sprint(p.Levels) != test.levels || !strings.Contains(text(p), test.says) {
+			t.Errorf("%s: %v\n%s", name, p.Levels, text(p))
+		}
+	}
+}
+
+func TestLatestNeedsValidation(t *testing.T) {
+	v := upgradable()
+	targets := LatestTargets(v)
+	for _, target := range targets {
+		target.Refusal = "controller 3 has not registered"
+	}
+	if p := (Planner{View: v}).Latest(targets); p.Levels != nil || len(p.Blockers) != 1 {
+		t.Errorf("%v\n%s", p.Levels, text(p))
+	}
+}
+
+func TestPlanOfRelease(t *testing.T) {
+	v := cluster{voters: ids(1, 2, 3), brokers: ids(4), static: true, down: ids(3, 4)}.view()
+	at(v, "3.9", features.Level{Name: "share.version", Level: 2})
+	allRun(v, "4.0")
+	runs(v.Node(2), "4.4")
+	p := Planner{View: v, Connection: "CLUSTER"}.Release(ReleaseTarget(29))
+	for _, want := range []string{
+		"node 1 does not support metadata.version=29 (4.2-IV1): its newest release is 4.0\nrun it with Kafka 4.2 or newer\nb",
+		"kstorage quorum CLUSTER remove-controller --controller-id 3 && kstorage unregister CLUSTER 3\nbut a Kafka leader",
+		"if it is gone for good: kstorage unregister CLUSTER 4\nb",
+		"node 1 leads with Kafka 4.0, which cannot make a static quorum dynamic",
+		"share.version=2 is above the level of the requested release",
+	} {
+		if !strings.Contains(text(p), want) || len(p.Blockers) != 5 || p.Levels != nil {
+			t.Errorf("want %q in\n%s", want, text(p))
+		}
+	}
+}
+
+func TestOneWay(t *testing.T) {
+	for _, test := range []struct {
+		from string
+		to   features.Level
+		want bool
+	}{
+		{"3.8", metadataLevel(21), false}, {"3.9", metadataLevel(25), true}, {"4.0", metadataLevel(29), false},
+		{"4.4", metadataLevel(features.KIP1262), false}, {"4.3", metadataLevel(features.KIP1262), true},
+		{"4.4", metadataLevel(33), false}, {"4.4", features.Level{Name: features.KRaftVersionName, Level: 1}, true},
+		{"4.0", features.Level{Name: metadata.EligibleReplicasFeature, Level: 1}, false},
+	} {
+		v := upgradable()
+		at(v, test.from)
+		if v.oneWay(test.to) != test.want {
+			t.Errorf("from %s to %v: want %t", test.from, test.to, test.want)
+		}
+	}
+}

@@ -1,0 +1,222 @@
+package health
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+	"pgregory.net/rapid"
+
+	"kstorage/internal/base/evidence"
+)
+
+func TestCanStop(t *testing.T) {
+	three := ids(1, 2, 3)
+	brokers := ids(4, 5, 6)
+	with := func(p Partition, down ...int32) cluster {
+		return cluster{voters: three, brokers: brokers, down: down, partitions: []Partition{p}}
+	}
+	full := partition(brokers, brokers, 0)
+	unasked := func(v *View) { v.Node(6).File = unreadFile }
+	unreadTopic := partition(brokers, ids(4, 5), NotSet)
+	unreadTopic.MinISR = evidence.Value[int]{}
+	unreadFullTopic := full
+	unreadFullTopic.MinISR = evidence.Value[int]{}
+	for name, test := range map[string]struct {
+		cluster
+		change      func(*View)
+		id          int32
+		assumed     int
+		downtime    bool
+		no, warning string // parts of the reason for a no, and of the warning
+	}{
+		"a voter of three":               {cluster: with(full), id: 1},
+		"the only voter":                 {cluster: cluster{voters: ids(1)}, id: 1, no: "--allow-downtime"},
+		"one of two voters":              {cluster: cluster{voters: ids(1, 2)}, id: 2, no: "--allow-downtime"},
+		"a broker beside the only voter": {cluster: cluster{voters: ids(1), brokers: ids(4)}, id: 4},
+		"half of the voters remain":      {cluster: cluster{voters: ids(1, 2, 3, 4), down: ids(4)}, id: 3, no: "no majority"},
+		"half of the voters follow": {
+			cluster: cluster{voters: ids(1, 2, 3, 4), down: ids(3, 4)}, id: 4, no: "no majority follows"},
+		"downtime of the only voter": {cluster: cluster{voters: ids(1)}, id: 1, downtime: true},
+		"downtime of two voters":     {cluster: cluster{voters: ids(1, 2)}, id: 1, downtime: true},
+		"downtime while the other voter lags": {
+			cluster: cluster{voters: ids(1, 2), lagging: ids(2)}, id: 1, downtime: true, no: "voter 2 is lagging"},
+		"downtime of a voter that lags": {
+			cluster: cluster{voters: ids(1, 2), lagging: ids(2)}, id: 2, downtime: true, no: "voter 2 is lagging"},
+		"downtime is not for three voters": {cluster: with(full, 3), id: 2, downtime: true, no: "no majority"},
+		"downtime waives no partition": {id: 1, downtime: true, no: "no leader",
+			cluster: cluster{voters: ids(1), brokers: ids(1, 4), partitions: []Partition{partition(ids(1, 4), ids(1), 1)}}},
+		"another voter is down": {cluster: with(full, 3), id: 2, no: "no majority"},
+		"another voter lags": {
+			cluster: cluster{voters: three, lagging: ids(3)}, id: 2, no: "no majority"},
+		"the voter that is down":                        {cluster: with(full, 3), id: 3},
+		"the leader is cut off, so the voter may be up": {cluster: with(full, 2, 3), id: 3, no: "no majority follows"},
+		"a broker of three":                             {cluster: with(full), id: 4},
+		"a killed broker is still in the ISR": {
+			cluster: with(full, 5), id: 4, no: "below min.insync.replicas; broker 5 is down"},
+		"a silent broker may still lead": {cluster: with(full, 4, 5), id: 4, no: "below min.insync.replicas"},
+		"a fenced broker is down": {
+			cluster: with(full, 4, 5), id: 4, change: func(v *View) { v.Node(4).Unfenced = evidence.No() }},
+		"another broker shuts down": {cluster: with(full), id: 4, no: "broker 5 is shutting down",
+			change: func(v *View) { v.Node(5).ShuttingDown = evidence.Yes() }},
+		"another broker does not respond": {cluster: with(full), id: 4, no: "broker 5 does not respond",
+			change: func(v *View) { v.Node(5).Responds = evidence.No() }},
+		"another broker does not apply the metadata": {cluster: with(full), id: 4, no: "broker 5 is behind",
+			change: func(v *View) { v.Node(5).AppliesMetadata = evidence.No() }},
+		"another broker may be fenced": {cluster: with(full), id: 4, no: "broker 5 may be fenced",
+			change: func(v *View) { v.Node(5).Unfenced = evidence.Fact{} }},
+		"a silent node may be an unfenced broker": {cluster: with(full, 4, 5), id: 4, no: "below",
+			change: func(v *View) { v.Node(4).Unfenced = evidence.Fact{} }},
+		"the topic needs more": {cluster: with(partition(brokers, ids(4, 5), 2)), id: 4, no: "below",
+			change: func(v *View) { v.DefaultMinISR = evidence.Of(1) }},
+		"the dynamic values cannot be read": {cluster: with(full), id: 4, no: "unknown min.insync.replicas",
+			change: func(v *View) { v.DefaultMinISR = evidence.Value[int]{} }},
+		"a topic in sync cannot be read":      {cluster: with(unreadFullTopic), id: 4, no: "--min-insync-replicas"},
+		"the operator vouches for that topic": {cluster: with(unreadFullTopic), id: 4, assumed: 1},
+		"the topic needs less":                {cluster: with(partition(brokers, ids(4, 5), 1)), id: 4},
+		"the last of the ISR":                 {cluster: with(partition(brokers, ids(4), 1)), id: 4, no: "no leader"},
+		"a partition of others":               {cluster: with(partition(ids(5, 6), nil, 0)), id: 4},
+		"one replica":                         {cluster: with(partition(ids(4), ids(4), 0)), id: 4, warning: "offline"},
+		"no replica to spare": {
+			cluster: with(partition(ids(4, 5), ids(4, 5), 0)), id: 4, warning: "refuse acks=all"},
+		"none to spare, and one is missing": {cluster: with(partition(brokers, ids(4, 5), 3)), id: 4, no: "below"},
+		"a broker cannot be asked":          {cluster: with(full), change: unasked, id: 4, no: "--min-insync-replicas"},
+		"the operator knows its file":       {cluster: with(full), change: unasked, id: 4, assumed: 2},
+		"the operator is wrong":             {cluster: with(full, 5), id: 4, assumed: 1, no: "below"},
+		"a stale broker could be elected": {cluster: with(partition(brokers, brokers, 1), 5), id: 4,
+			no: "broker 5 is down, but is not fenced and may lead 1 partition (t-0): stop or repair"},
+		"the stale broker is in no ISR": {cluster: with(partition(brokers, ids(4, 6), 1), 5), id: 4},
+		"the node is not in its ISR":    {cluster: with(partition(brokers, ids(5, 6), 1), 5), id: 4},
+		"one of two stale brokers": {
+			cluster: with(partition(brokers, brokers, 1), 4, 5), id: 4, no: "neither can stop safely"},
+		"a broker in shutdown is not elected": {cluster: with(partition(brokers, brokers, 1)), id: 4,
+			change: func(v *View) { v.Node(5).ShuttingDown = evidence.Yes() }},
+		"the dynamic default overrides the files": {cluster: with(partition(brokers, ids(4, 6), NotSet)), id: 4,
+			change: func(v *View) {
+				unasked(v)
+				v.DefaultMinISR = evidence.Of(1)
+			}},
+		"the next leader has its own minimum": {cluster: with(full, 5), id: 4, no: "below",
+			change: func(v *View) {
+				v.DefaultMinISR = evidence.Of(1)
+				v.Node(6).DynamicMinISR = evidence.Of(2)
+			}},
+		"the topic cannot be read": {cluster: with(unreadTopic), id: 4, assumed: 1,
+			no: "unknown min.insync.replicas"},
+		"the partitions are not seen": {cluster: with(full), id: 1, no: partitionsHidden, change: hidePartitions},
+	} {
+		v := test.view()
+		if test.change != nil {
+			test.change(v)
+		}
+		s, err := CanStop(v, StopRequest{NodeID: test.id, MinISR: test.assumed, AllowDowntime: test.downtime})
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		if s.Allowed != (test.no == "") || !strings.Contains(s.Reason, test.no) {
+			t.Errorf("%s: %+v, want the refusal %q", name, s, test.no)
+		}
+		warnings := strings.Join(s.Warnings, "")
+		if (warnings == "") != (test.warning == "") || !strings.Contains(warnings, test.warning) {
+			t.Errorf("%s: %+v, want the warning %q", name, s, test.warning)
+		}
+		admitsOutage := strings.Contains(s.Reason, "will be offline or refuse acks=all")
+		if admitsOutage != (test.warning != "") {
+			t.Errorf("%s: the reason %q does not match the warning %q", name, s.Reason, warnings)
+		}
+	}
+	if s, err := CanStop(with(full).view(), StopRequest{NodeID: 9}); err == nil {
+		t.Errorf("an unknown id: %+v", s)
+	}
+}
+
+// Hiding the settings of brokers or topics never turns a no into a yes, as long as the operator's value is true.
+func TestUnseenNeverCountsAsGood(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		brokers := ids(4, 5, 6, 7)
+		some := func(from []int32, least int) []int32 {
+			return rapid.SliceOfNDistinct(rapid.SampledFrom(from), least, len(from), rapid.ID).Draw(t, "ids")
+		}
+		replicas := some(brokers, 1)
+		c := cluster{voters: ids(1), brokers: brokers, down: some(brokers, 0),
+			partitions: []Partition{partition(replicas, some(replicas, 0), rapid.IntRange(0, 3).Draw(t, "topic"))}}
+		seen, _ := CanStop(c.view(), StopRequest{NodeID: 4})
+		c.partitions = slices.Clone(c.partitions)
+		if rapid.Bool().Draw(t, "hide the topic") {
+			c.partitions[0].MinISR = evidence.Value[int]{}
+		}
+		v := c.view()
+		for _, id := range some(brokers, 0) {
+			v.Node(id).File = unreadFile
+		}
+		assumed := 2 * rapid.IntRange(0, 1).Draw(t, "assumed")
+		if hidden, _ := CanStop(v, StopRequest{NodeID: 4, MinISR: assumed}); hidden.Allowed && !seen.Allowed {
+			t.Fatal(seen.Reason)
+		}
+	})
+}
+
+func TestCanUnregister(t *testing.T) {
+	c := cluster{voters: ids(1, 2, 3), observers: ids(4, 7), brokers: ids(5, 6, 7, 8, 9), down: ids(3, 4, 5, 6, 7, 8),
+		fenced: ids(5, 6, 7, 9), partitions: []Partition{partition(ids(6), nil, 0)}}
+	for name, test := range map[string]struct {
+		id      int32
+		force   bool
+		want    Registrations
+		refusal string
+	}{
+		"a controller":         {id: 4, want: Registrations{Controller: true}},
+		"a broker":             {id: 5, want: Registrations{Broker: true}},
+		"a combined node":      {id: 7, want: Registrations{Broker: true, Controller: true}},
+		"replicas":             {id: 6, refusal: "replicas of 1 partition (t-0)"},
+		"replicas, with force": {id: 6, force: true, want: Registrations{Broker: true}},
+		"a voter":              {id: 3, force: true, refusal: "it is a voter"},
+		"fenced, but up":       {id: 9, force: true, refusal: "it is up"},
+		"only cut off":         {id: 8, force: true, refusal: "not fenced yet"},
+		"an unknown id":        {id: 10, refusal: "not registered"},
+	} {
+		got, p := CanUnregister(c.view(), test.id, test.force)
+		wrongRefusal := p != nil && !strings.Contains(p.Where, test.refusal)
+		if got != test.want || wrongRefusal {
+			t.Errorf("%s: %+v, %v", name, got, p)
+		}
+	}
+	v := c.view()
+	hidePartitions(v)
+	if _, p := CanUnregister(v, 5, false); p == nil {
+		t.Error("a broker is unregistered although its replicas are not seen")
+	}
+}
+
+func TestCheckReplacement(t *testing.T) {
+	for name, test := range map[string]struct {
+		cluster // observer 9 is the successor of voter 3
+		want    error
+	}{
+		"the disk is lost":          {cluster{down: ids(3)}, nil},
+		"the voter is up":           {cluster{}, ErrInvalidChange},
+		"the successor is down":     {cluster{down: ids(3, 9)}, ErrTooEarly},
+		"the successor is behind":   {cluster{down: ids(3), lagging: ids(9)}, ErrTooEarly},
+		"another voter is down too": {cluster{down: ids(2, 3)}, ErrNoMajority},
+	} {
+		test.voters = ids(1, 2, 3)
+		test.observers = ids(9)
+		var w *Watch
+		for now := int64(1000); now <= 2000; now += 500 {
+			q := test.quorum(now)
+			q.Observers[0].NodeID = 3
+			if w == nil {
+				w = NewWatch(q)
+			}
+			w.Add(q)
+		}
+		p := w.CheckReplacement(w.Last.Voters[2], uuid.UUID{9})
+		wrongKind := p != nil && !errors.Is(p, test.want)
+		if (p == nil) != (test.want == nil) || wrongKind {
+			t.Errorf("%s: %v", name, p)
+		}
+	}
+}

@@ -1,0 +1,205 @@
+// Package health judges a running cluster: whether it is healthy, whether a node can stop or be unregistered, whether
+// the voters can change, and how far the feature levels can be raised. Package client gathers the evidence, and this
+// package does no IO.
+//
+//	evidence                           verdicts
+//	View, if a leader responds         Status, Stop, Registrations, Plan
+//	Census, if no leader responds      Outage
+//
+// Three rules hold for every verdict:
+//
+//   - A node is up if it leads, or if it fetches the metadata log while the command runs. See Watch.
+//   - A voter counts for an election only if it also accepts connections. See Probe.
+//   - What the client could not see is unknown, in the types of package evidence. Where a guard passes although
+//     something is unknown, a comment says why, and docs/upgrade.md names the case.
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"kstorage/features"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/election"
+)
+
+// View is what a client has seen of a cluster with a leader.
+type View struct {
+	Watch     *Watch
+	Addresses []Address        // what each bootstrap address reports, if there are several
+	Probes    []Probe          // of the voters that are up, if there are several voters
+	Levels    []features.Level // the finalized levels above 0, by name
+	Nodes     map[int32]*Node
+
+	// HasAllRegistrations says whether Nodes includes all registered nodes. That needs the metadata log.
+	HasAllRegistrations evidence.Fact
+	// HasFencedBrokers says whether Nodes includes all fenced brokers. A broker of Kafka 3.9 does not list them, so its
+	// client sees only those that are replicas of a partition.
+	HasFencedBrokers evidence.Fact
+	// DefaultMinISR is the dynamic min.insync.replicas for all brokers, or NotSet.
+	DefaultMinISR evidence.Value[int]
+	// Partitions is known if the client has seen all partitions. The iterator may reuse the Partition that it yields.
+	Partitions evidence.Value[iter.Seq[*Partition]]
+	// Offline has the partitions without a leader, with their logs, if the survey has asked for them.
+	Offline []election.Partition
+	// Unseen has warnings about what the client could not see, and why.
+	Unseen []string
+}
+
+// NotSet is the known value of a min.insync.replicas that is not configured.
+const NotSet = 0
+
+// Partition is the state of a partition.
+type Partition struct {
+	Topic         string
+	ID, Leader    int32
+	Replicas, ISR metadata.Brokers
+	Adding        evidence.Value[int] // how many of the replicas a reassignment is adding
+	MinISR        evidence.Value[int] // of the topic, or NotSet
+}
+
+// Address is what the node at a bootstrap address reports about its cluster.
+type Address struct {
+	Address   string
+	ClusterID evidence.Value[string]
+	Quorum    evidence.Value[*Quorum]
+}
+
+// Node returns the entry of a node, and adds it if there is none.
+func (v *View) Node(id int32) *Node {
+	if v.Nodes == nil {
+		v.Nodes = map[int32]*Node{}
+	}
+	if v.Nodes[id] == nil {
+		v.Nodes[id] = &Node{ID: id}
+	}
+	return v.Nodes[id]
+}
+
+func (v *View) sortedNodes() []*Node {
+	return slices.SortedFunc(maps.Values(v.Nodes), func(a, b *Node) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// Level returns the finalized level of a feature.
+func (v *View) Level(name string) features.Level { return LevelOf(v.Levels, name) }
+
+// LevelOf returns the level of a feature, or level 0 if levels lacks the feature.
+func LevelOf(levels []features.Level, name string) features.Level {
+	if i := slices.IndexFunc(levels, func(l features.Level) bool { return l.Name == name }); i >= 0 {
+		return levels[i]
+	}
+	return features.Level{Name: name}
+}
+
+// SetLevels records the levels that a node reports. It takes kraft.version from the voters in q, because the reported
+// level may be wrong: see Quorum.Dynamic. q is nil if the voters are not known.
+func (v *View) SetLevels(finalized []features.Level, q *Quorum) {
+	dynamic := q != nil && q.Dynamic()
+	v.Levels = []features.Level{}
+	for _, l := range finalized {
+		withoutEffect := l.Name == features.KRaftVersionName && !dynamic
+		if l.Level != 0 && !withoutEffect {
+			v.Levels = append(v.Levels, l)
+		}
+	}
+	if dynamic && v.Level(features.KRaftVersionName).Level == 0 {
+		v.Levels = append(v.Levels, features.Level{Name: features.KRaftVersionName, Level: 1})
+	}
+	slices.SortFunc(v.Levels, func(a, b features.Level) int { return strings.Compare(a.Name, b.Name) })
+}
+
+func (v *View) metadataVersion() features.MetadataVersion {
+	return features.MetadataVersion(v.Level(features.MetadataVersionName).Level)
+}
+
+// Votes reports whether a voter has this node id.
+func (v *View) Votes(id int32) bool {
+	_, ok := v.Watch.Last.Voter(id)
+	return ok
+}
+
+func (v *View) leader() *Node { return v.Node(v.Watch.Last.LeaderID) }
+
+// HasNodeDown reports whether a voter or a broker does not fetch.
+func (v *View) HasNodeDown() bool {
+	votersDown := v.Watch.Silent(v.Watch.Last.Voters)
+	return len(votersDown) > 0 || len(v.brokersDown()) > 0
+}
+
+func (v *View) brokersDown() (ids []int32) {
+	for _, n := range v.sortedNodes() {
+		if n.Broker.IsYes() && !v.Watch.IsUp(n.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// Split returns a problem if the bootstrap addresses belong to several clusters, else nil. An address that does not
+// respond is no problem here, because its node may just be down.
+func (v *View) Split() *problem.Problem {
+	q := v.Watch.Last
+	var others []string
+	for _, a := range v.Addresses {
+		id, hasID := a.ClusterID.Get()
+		other, hasQuorum := a.Quorum.Get()
+		switch {
+		case hasID && id != q.ClusterID:
+			others = append(others, fmt.Sprintf("%s belongs to cluster %s", a.Address, id))
+		case hasQuorum && !q.sameQuorum(other):
+			others = append(others, fmt.Sprintf("%s belongs to another quorum with the same cluster id (voters %v)",
+				a.Address, nodeIDs(other.Voters)))
+		}
+	}
+	if others == nil {
+		return nil
+	}
+	return &problem.Problem{
+		What: "the addresses are not one cluster: " + strings.Join(others, ", "),
+		Fix:  "check the addresses; each controller that was formatted with --standalone is a cluster of its own",
+	}
+}
+
+// distrustLeader returns a problem if a node that the leader reports as down may be up, else nil. Such a node may
+// follow another leader.
+func (v *View) distrustLeader() *problem.Problem {
+	if split := v.Split(); split != nil {
+		return split
+	}
+	voters := v.Watch.Last.Voters
+	if v.Watch.HasMajority(voters) {
+		return nil
+	}
+	return &problem.Problem{
+		What: fmt.Sprintf("no majority follows the leader: the voters %v are down", v.Watch.Silent(voters)),
+		Fix:  "start these voters",
+	}
+}
+
+// sameQuorum reports whether other describes this quorum, perhaps before or after an election. That holds if the leader
+// of other is a voter or the leader of q.
+func (q *Quorum) sameQuorum(other *Quorum) bool {
+	twoLeadersInOneEpoch := other.LeaderEpoch == q.LeaderEpoch && other.LeaderID != q.LeaderID
+	if twoLeadersInOneEpoch {
+		return false
+	}
+	ownLeader, _ := q.Leader()
+	otherLeader, _ := other.Leader()
+	return otherLeader.sameNode(ownLeader) || slices.ContainsFunc(q.Voters, otherLeader.sameNode)
+}
+
+// sameNode reports whether two replicas are one node. A static voter has no directory id, so its address stands in.
+func (r Replica) sameNode(other Replica) bool {
+	if r.DirectoryID == uuid.Nil || other.DirectoryID == uuid.Nil {
+		return r.NodeID == other.NodeID && slices.Equal(r.Endpoints, other.Endpoints)
+	}
+	return r.key() == other.key()
+}

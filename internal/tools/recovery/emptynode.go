@@ -1,0 +1,196 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/metaprops"
+)
+
+// emptyNode is a controller whose metadata directory is not formatted. The recovery formats it.
+type emptyNode struct {
+	nodeID int32
+	dirs   metaprops.Ensemble
+	files  []logdir.File // the meta.properties of the empty directories, still without the cluster id
+}
+
+// readEmptyNode checks the directories of a node, and generates ids for the empty ones. It writes nothing.
+func readEmptyNode(fsys disk.FS, conf *config.Config, random io.Reader) (*emptyNode, error) {
+	n := &emptyNode{nodeID: conf.NodeID, dirs: metaprops.Load(conf.LogDirs, conf.MetadataLogDir, fsys)}
+	if err := n.dirs.Verify(metaprops.Expect{NodeID: conf.NodeID, NodeIDFrom: conf.Source("node.id")}); err != nil {
+		return nil, err
+	}
+	if _, err := n.leftovers(fsys); err != nil {
+		return nil, err
+	}
+	for _, d := range n.dirs.Dirs {
+		if d.State != metaprops.Empty {
+			continue
+		}
+		id, err := kafkaid.New(random)
+		if err != nil {
+			return nil, err
+		}
+		properties := metaprops.Properties{Version: metaprops.V1, NodeID: conf.NodeID, DirectoryID: metaprops.DirectoryID(id)}
+		n.files = append(n.files, logdir.File{Dir: d.Path, Properties: properties})
+	}
+	return n, nil
+}
+
+// voter returns the voter that the node will be.
+func (n *emptyNode) voter(conf *config.Config, localHostName func() string) (raft.Voter, error) {
+	i := slices.IndexFunc(n.files, func(f logdir.File) bool { return f.Dir == n.dirs.MetadataDir })
+	if i < 0 {
+		return raft.Voter{}, errFormattedMeanwhile
+	}
+	key := raft.ReplicaKey{NodeID: raft.NodeID(conf.NodeID), DirectoryID: uuid.UUID(n.files[i].Properties.DirectoryID)}
+	v := raft.Voter{Key: key, MaxKRaftVersion: 1}
+	for _, l := range conf.AdvertisedControllerListeners {
+		if l.Port < 1 || l.Port > math.MaxUint16 {
+			return raft.Voter{}, newProblem(
+				fmt.Sprintf("other nodes cannot connect to port %d of the controller listener %s", l.Port, l.Name), "",
+				"set a port from 1 to 65535 in advertised.listeners")
+		}
+		e := raft.Endpoint{Listener: l.Name, Host: l.Host, Port: uint16(l.Port)}
+		if e.Host == "" {
+			e.Host = localHostName()
+		}
+		v.Endpoints = append(v.Endpoints, e)
+	}
+	return v, nil
+}
+
+var errFormattedMeanwhile = newProblem("another process has formatted the node", "",
+	"stop the node's service, and run the command again")
+
+// leftovers returns the snapshots that interrupted recoveries have written. It refuses a log that a server has used:
+// that node has only lost its meta.properties.
+func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
+	logDir := filepath.Join(n.dirs.MetadataDir, checkpoint.MetadataDir)
+	entries, err := fsys.ReadDir(logDir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, &problem.Problem{
+			What:  "cannot read " + logDir,
+			Where: disk.Reason(err),
+			Fix:   "run the command as root, or as the user of the node",
+			Err:   err,
+		}
+	}
+	has := func(name string) bool {
+		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
+	}
+	for _, e := range entries {
+		id, isSnapshot := snapshot.ParseName(e.Name())
+		isOfRecovery := isSnapshot && has(keptName(id.Epoch))
+		harmless := e.IsDir() || e.Name() == checkpoint.ZeroName || strings.HasSuffix(e.Name(), partSuffix)
+		switch {
+		case isOfRecovery:
+			snapshots = append(snapshots, filepath.Join(logDir, e.Name()))
+		case !harmless:
+			return nil, newProblem(n.dirs.MetadataDir+" has a metadata log, but no meta.properties", logDir,
+				storedlog.FixLostProperties(fsys, n.dirs, n.dirs.MetadataDir, n.nodeID))
+		}
+	}
+	return snapshots, nil
+}
+
+// owner returns the owner of the metadata directory. If that does not exist yet, the nearest directory above it counts.
+func (n *emptyNode) owner() (owner, error) {
+	for dir := filepath.Clean(n.dirs.MetadataDir); ; dir = filepath.Dir(dir) {
+		info, err := os.Stat(dir)
+		if err == nil {
+			return ownerOf(info), nil
+		}
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			return owner{}, err
+		}
+	}
+}
+
+// ownerWarnings warns of the directories that the recovery creates for root. It cannot know the user of the service,
+// unless that user owns the metadata directory or its parent.
+func (n *emptyNode) ownerWarnings() (texts []string) {
+	user, err := n.owner()
+	if err != nil || user.uid != 0 || os.Geteuid() != 0 { // Write reports the error
+		return nil
+	}
+	for _, f := range n.files {
+		if _, err := os.Stat(f.Dir); errors.Is(err, fs.ErrNotExist) {
+			texts = append(texts, fmt.Sprintf("the recovery creates %s for root. If the node runs as another user, "+
+				"run this after the recovery: chown -R USER: %s", f.Dir, problem.ShellWord(f.Dir)))
+		}
+	}
+	return texts
+}
+
+// Write formats the node and carries out a plan, as the node's user.
+func (n *emptyNode) Write(p *Plan) error {
+	const fix = "fix the cause and run the command again"
+	user, err := n.owner()
+	if err != nil {
+		return writeError(err, fix)
+	}
+	if err := user.become(); err != nil {
+		return writeError(err, fix)
+	}
+	if err := n.write(disk.OS, p); err != nil {
+		return writeError(err, fix)
+	}
+	return nil
+}
+
+// write writes the snapshot first, and meta.properties last. No server starts without that file, so a crash never
+// leaves an empty log with the old cluster id.
+func (n *emptyNode) write(fsys disk.FS, p *Plan) error {
+	for _, f := range n.files {
+		if err := logdir.Make(fsys, f.Dir); err != nil {
+			return err
+		}
+	}
+	unlock, err := lock(fsys, n.dirs.MetadataDir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	files := slices.Clone(n.files)
+	for i, f := range files {
+		if metaprops.Load([]string{f.Dir}, f.Dir, fsys).Dirs[0].State != metaprops.Empty {
+			return errFormattedMeanwhile
+		}
+		files[i].Properties.ClusterID = p.From.ClusterID
+	}
+	leftovers, err := n.leftovers(fsys)
+	if err != nil {
+		return err
+	}
+	for _, name := range leftovers { // the node would prefer one with a higher epoch, even if its records are older
+		if err := fsys.Remove(name); err != nil {
+			return err
+		}
+	}
+	if err := p.write(fsys); err != nil {
+		return err
+	}
+	stopAtFirstError := func(_ string, err *metaprops.DirError) error { return err }
+	_, err = logdir.Write(fsys, n.dirs.MetadataDir, files, time.UnixMilli(p.header.AppendTime), stopAtFirstError)
+	return err
+}

@@ -1,0 +1,193 @@
+package recovery
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/controller"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/tools/election"
+)
+
+// This file has what a recovery means for the partitions.
+
+// readCleanShutdown returns the epoch in which the node's broker has shut down cleanly. As in Kafka, all data
+// directories must agree on it.
+func readCleanShutdown(conf *config.Config) evidence.Value[int64] {
+	var epochs []int64
+	for _, dir := range conf.LogDirs {
+		var file struct {
+			BrokerEpoch *int64 `json:"brokerEpoch"`
+		}
+		content, err := disk.OS.ReadFile(disk.Join(dir, logdir.CleanShutdownName))
+		if err != nil || json.Unmarshal(content, &file) != nil || file.BrokerEpoch == nil {
+			return evidence.Missing[int64]("%s shows no clean shutdown", dir)
+		}
+		epochs = append(epochs, *file.BrokerEpoch)
+	}
+	if len(slices.Compact(epochs)) != 1 {
+		return evidence.Missing[int64]("the data directories show different shutdowns")
+	}
+	return evidence.Of(epochs[0])
+}
+
+// listReplicas returns the names of the partitions in a node's data directories. An unreadable directory counts as one
+// without replicas.
+func listReplicas(conf *config.Config) map[string]bool {
+	names := map[string]bool{}
+	for _, dir := range conf.LogDirs {
+		entries, _ := disk.OS.ReadDir(dir)
+		for _, e := range entries {
+			if logdir.IsTopicPartition(e.Name()) {
+				names[e.Name()] = true
+			}
+		}
+	}
+	return names
+}
+
+type partitionID struct {
+	topic uuid.UUID
+	id    int32
+}
+
+// missingReplicas returns the names of the replicas that this node lacks, although it has others. It leaves out the
+// partitions that have no other replica to protect.
+func (o Options) missingReplicas(image *metadata.Image) map[partitionID]string {
+	if !o.IsBroker || len(o.OwnReplicas) == 0 {
+		return nil
+	}
+	missing := map[partitionID]string{}
+	for topic := range image.AllTopics() {
+		for p := range image.Partitions(topic.ID) {
+			if !p.Replicas.Contains(o.self()) || p.Replicas.Len() == 1 || p.NeverLed() {
+				continue
+			}
+			if name := fmt.Sprintf("%s-%d", topic.Name, p.ID); !o.OwnReplicas[name] {
+				missing[partitionID{topic.ID, p.ID}] = name
+			}
+		}
+	}
+	return missing
+}
+
+// withoutLosses returns the image of the recovery. missing has the replicas that the node self lacks.
+func (p *Plan) withoutLosses(image *metadata.Image, self int32, missing map[partitionID]string) *metadata.Image {
+	// Unless they are fenced, the lost brokers would lead partitions until their sessions expire.
+	image = controller.Without(image, p.Lost)
+	if len(missing) > 0 {
+		image = controller.Without(image, []int32{self})
+	}
+	if len(missing) == 0 && len(p.LostDisks) == 0 {
+		return image
+	}
+	return controller.WithoutReplicas(image, func(topic uuid.UUID, partition, broker int32) bool {
+		isMissing := broker == self && missing[partitionID{topic, partition}] != ""
+		return isMissing || slices.Contains(p.LostDisks, broker)
+	})
+}
+
+// lostDisks returns the brokers that are known to have no replicas any more.
+func (o Options) lostDisks(image *metadata.Image) []int32 {
+	ids := slices.Clone(o.LostDisks)
+	if o.hasLostReplicas(image) {
+		ids = append(ids, o.self())
+	}
+	return registered(ids, image)
+}
+
+func registered(ids []int32, image *metadata.Image) []int32 {
+	brokers := slices.Compact(slices.Sorted(slices.Values(ids)))
+	return slices.DeleteFunc(brokers, func(id int32) bool { return image.Broker(id) == nil })
+}
+
+// offlineAfterStart returns the names of the partitions that have no leader once the recovered node runs again. A
+// combined node that was killed is no longer trusted, so partitions that it leads in the image may be among them.
+func offlineAfterStart(image *metadata.Image, o Options) (names []string) {
+	if b := image.Broker(o.self()); b != nil && o.IsBroker {
+		epoch, isClean := o.CleanShutdown.Get()
+		image = controller.Restarted(image, b.ID, !isClean || epoch != b.Epoch)
+	}
+	for topic := range image.AllTopics() {
+		for p := range image.Partitions(topic.ID) {
+			if p.Leader == metadata.NoLeader {
+				names = append(names, fmt.Sprintf("%s-%d", topic.Name, p.ID))
+			}
+		}
+	}
+	return names
+}
+
+// electionSteps gives the partitions with a surviving replica a leader. These steps come before any empty broker
+// starts, because that broker could become the leader, and the other replicas would truncate their logs.
+func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []string) (steps []Step) {
+	lost := registered(o.declaredLost(), image)
+	if len(lost) == 0 && len(offline) == 0 {
+		return nil
+	}
+	if count := s.survivingBrokers(o); count > 0 {
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "Start the other brokers that have their disks, and wait until they are in service.",
+			Command: fmt.Sprintf("kstorage status %s --brokers %d --wait --timeout 5m", o.Arguments, count),
+		})
+	}
+
+	text := "Before any empty broker starts, give each partition with a surviving replica a leader: " +
+		"follow the steps that this command prints."
+	lostDisks := o.lostDisks(image)
+	mayHaveData := slices.DeleteFunc(lost, func(id int32) bool { return slices.Contains(lostDisks, id) })
+	if len(mayHaveData) > 0 {
+		text += fmt.Sprintf(" If it waits for %s, first bring back each of them that still has its partitions, "+
+			"with its steps below.", problem.Named("broker", mayHaveData))
+	}
+	var declared election.Lost
+	declared.AddBrokers(lostDisks...)
+	return append(steps, Step{
+		NodeID:  o.self(),
+		Text:    text,
+		Command: election.PlanCommand(image, o.BrokerListener, declared),
+	})
+}
+
+// survivingBrokers counts the Kafka brokers that will be in service before any lost one is replaced. It leaves out a
+// fenced broker that has not called, which may have been down for long, but counts one if only such brokers are left.
+func (s *Survey) survivingBrokers(o Options) (count int) {
+	fewest := 0
+	for _, b := range s.furthest().Image.Brokers() {
+		hasCalled := slices.ContainsFunc(o.Heard.Fetchers, func(f Fetcher) bool { return f.NodeID == b.ID })
+		survives := (!b.Fenced || hasCalled) && !o.declaresLost(b.ID)
+		if b.ID == o.self() {
+			survives = o.IsBroker
+		}
+		if survives && b.StoresTopics() {
+			count++
+		}
+		if !o.declaresLost(b.ID) && b.ID != o.self() && b.StoresTopics() {
+			fewest = 1
+		}
+	}
+	return max(count, fewest)
+}
+
+// checkPartitionsStep is the last step of a recovery.
+func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
+	text := "If an election has left a step that restores an assignment, run it. " +
+		"Wait until all partitions are in sync."
+	isVoter := func(id int32) bool {
+		return id == o.self() || slices.ContainsFunc(voters, func(p peer) bool { return p.nodeID == id })
+	}
+	if brokers := slices.DeleteFunc(registered(o.declaredLost(), image), isVoter); len(brokers) > 0 {
+		text = fmt.Sprintf("Format the new disks of %s with --auto, and start these nodes. ",
+			problem.Named("broker", brokers)) + text
+	}
+	return Step{NodeID: o.self(), Text: text, Command: "kstorage status " + o.Arguments + " --partitions --wait"}
+}

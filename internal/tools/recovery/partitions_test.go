@@ -1,0 +1,84 @@
+package recovery
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/testing/crashdisk"
+)
+
+func TestLostDisksAreNotPreferred(t *testing.T) {
+	d := crashdisk.New()
+	source := bootstrapped(t).store(d, 1)
+	o := optionsOf(1)
+	o.Lost = []int32{4}
+	o.LostDisks = []int32{5}
+	p := mustPlan(t, d, o, source)
+	partition, _ := p.image.Partition(topicID(7), 0)
+	if partition.ISR != metadata.BrokersOf(4) || !slices.Equal(p.Offline, []string{"t7-0"}) {
+		t.Errorf("%+v, offline: %v", partition, p.Offline)
+	}
+	if want := " --lost 4 --lost-disks 5"; !strings.HasSuffix(o.command(nil), want) {
+		t.Errorf("the command to confirm is %q", o.command(nil))
+	}
+
+	var lines []string
+	for _, step := range p.Steps {
+		lines = append(lines, step.Text, step.Command)
+	}
+	order := `(?s)^Start node 1.*Run recover on no other controller` +
+		`.*If it waits for broker 4, .*--plan-elections elections --lost-disks 5\n` +
+		`.*format --auto.*--voters 3 --wait\nFormat the new disks of brokers 4, 5 .*--partitions --wait$`
+	if steps := strings.Join(lines, "\n"); !regexp.MustCompile(order).MatchString(steps) {
+		t.Error(steps)
+	}
+}
+
+// A combined node that has lost one of its disks stays trusted only with the replicas that it has.
+func TestSurvivorDoesNotLeadWhatItLacks(t *testing.T) {
+	d := crashdisk.New()
+	o := optionsOf(4)
+	o.IsBroker = true
+	o.OwnReplicas = map[string]bool{"t8-0": true}
+	o.Lost = []int32{5}
+	p := mustPlan(t, d, o, bootstrapped(t).topic(8).store(d, 4))
+	lost := []string{"t7-0"}
+	if !slices.Equal(p.Missing, lost) || !slices.Equal(p.Offline, lost) {
+		t.Errorf("missing: %v, offline: %v", p.Missing, p.Offline)
+	}
+	if !strings.HasSuffix(p.Steps[0].Command, "--accept-lost-replicas") {
+		t.Errorf("%+v", p.Steps)
+	}
+}
+
+func TestReadCleanShutdown(t *testing.T) {
+	const clean = `{"version":0,"brokerEpoch":12}`
+	for _, c := range []struct {
+		name  string
+		files []string // of each data directory; "": none
+		clean bool
+	}{
+		{"all agree", []string{clean, clean}, true},
+		{"one has no file", []string{clean, ""}, false},
+		{"one has another epoch", []string{clean, `{"version":0,"brokerEpoch":11}`}, false},
+		{"the file has no epoch", []string{"{}"}, false},
+	} {
+		conf := &config.Config{}
+		for _, content := range c.files {
+			dir := t.TempDir()
+			conf.LogDirs = append(conf.LogDirs, dir)
+			if content != "" {
+				must(t, os.WriteFile(filepath.Join(dir, ".kafka_cleanshutdown"), []byte(content), 0o644))
+			}
+		}
+		if epoch, known := readCleanShutdown(conf).Get(); known != c.clean || (known && epoch != 12) {
+			t.Errorf("%s: got %d, %v", c.name, epoch, known)
+		}
+	}
+}

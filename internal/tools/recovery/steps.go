@@ -1,0 +1,328 @@
+package recovery
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"kstorage/features"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/storage/storedlog"
+)
+
+// Step is something that the operator does after a recovery.
+type Step struct {
+	NodeID  int32  `json:"nodeId"`  // the node on whose machine the step runs
+	Text    string `json:"text"`    // whole sentences
+	Command string `json:"command"` // "" if the text says all
+}
+
+// steps returns what the operator does to get from the recovered controller back to a whole quorum. image is the
+// recovered metadata, and offline is as in Plan.
+func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Step {
+	voters := s.formerVoters(o)
+	var steps []Step
+	if o.hasLostReplicas(image) && o.declaresLost(o.self()) { // an only voter is not refused, and may lack a mount
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "If its service runs format --auto, accept that this broker has lost its replicas.",
+			Command: acceptLossCommand(o.Arguments),
+		})
+	}
+	hasRun := s.isRecovered(o) && !awaitsFirstStart(s.furthest())
+	if !hasRun && len(o.missingReplicas(image)) > 0 {
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "Check that its disks are mounted. If one is lost, accept that this broker has lost its replicas.",
+			Command: acceptLossCommand(o.Arguments),
+		})
+	}
+
+	start := fmt.Sprintf("Start node %d, and leave the brokers running.", o.self())
+	if len(voters) > 0 && !s.furthest().Dynamic {
+		start += " Until a later step, its controller.quorum.voters must list only the node itself."
+	}
+	if len(voters) > 0 {
+		start += " Run recover on no other controller, or there will be two clusters."
+	}
+	steps = append(steps, Step{NodeID: o.self(), Text: start})
+	if hasRun {
+		return steps
+	}
+
+	if behind := s.brokersBehind(o); len(behind) > 0 {
+		steps = append(steps, Step{
+			NodeID: behind[0],
+			Text: "Restart brokers " + idList(behind) + " if they run, one at a time. " +
+				"They have missed changes, and may keep leading partitions that have moved away.",
+		})
+	}
+	// A voter that has its disk may have replicas too, so it returns before the elections.
+	var withDisk, empty []peer
+	for _, p := range voters {
+		if s.hasDisk(p, o) {
+			withDisk = append(withDisk, p)
+		} else {
+			empty = append(empty, p)
+		}
+	}
+	order := slices.Concat(withDisk, empty)
+	for _, p := range withDisk {
+		steps = append(steps, s.voterSteps(p, order, o)...)
+	}
+	steps = append(steps, s.electionSteps(o, image, offline)...)
+	for _, p := range empty {
+		steps = append(steps, s.voterSteps(p, order, o)...)
+	}
+	if len(voters) > 0 {
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "Wait for all voters.",
+			Command: fmt.Sprintf("kstorage status %s --voters %d --wait", o.Arguments, len(voters)+1),
+		})
+	}
+	return append(steps, checkPartitionsStep(o, image, voters))
+}
+
+// voterSteps returns the steps that bring back one of the other voters, which return in the given order.
+func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
+	if s.furthest().Dynamic {
+		return s.dynamicSteps(p, o)
+	}
+	// Until its restart, the recovered controller commits alone, and the brokers may have records that the other voters
+	// lack. So it restarts as soon as it has a majority, and while the others have none without it.
+	steps := s.staticSteps(p, o)
+	forMajority := (len(order) + 1) / 2
+	if p.nodeID != order[forMajority-1].nodeID {
+		return steps
+	}
+	restart := s.restoreListStep(order, o)
+	later := order[forMajority:]
+	if len(later) == 0 {
+		return append(steps, restart)
+	}
+	// The start of a service may return long before its server votes.
+	return append(steps, holdBackStep(later, o), restart, catchUpStep(p, o))
+}
+
+// holdBackStep is needed although these voters have not had their turn: the elections may have called for them.
+func holdBackStep(voters []peer, o Options) Step {
+	var ids []int32
+	for _, p := range voters {
+		ids = append(ids, p.nodeID)
+	}
+	return Step{
+		NodeID: o.self(),
+		Text: fmt.Sprintf("Before node %d restarts, make sure that the service is stopped on %s. "+
+			"Otherwise the other voters could elect a leader without the newest records.",
+			o.self(), problem.Named("node", ids)),
+	}
+}
+
+func acceptLossCommand(arguments string) string {
+	return "kstorage format --auto " + arguments + " --accept-lost-replicas"
+}
+
+// brokersBehind returns the brokers that lack changes of the furthest copy. A running Kafka broker gets these changes
+// as a snapshot, and does not notice in it which replicas have moved away. So it must restart.
+func (s *Survey) brokersBehind(o Options) (ids []int32) {
+	if s.isRecovered(o) {
+		return nil // a snapshot does not show at which offset the metadata last changed
+	}
+	from := s.furthest()
+	ends := map[int32]raft.EpochEnd{}
+	for _, c := range slices.Backward(s.Copies) { // the furthest copy of a node comes last, and counts
+		ends[c.NodeID] = endOf(c)
+	}
+	for _, f := range o.Heard.furthest() {
+		ends[f.NodeID] = f.End
+	}
+	for _, b := range s.otherBrokers(o) {
+		end, known := ends[b.ID]
+		if !known || !b.StoresTopics() || o.declaresLost(b.ID) {
+			continue
+		}
+		hasAllChanges := end.EndOffset >= raft.Offset(from.IdleFrom) && isPrefix(end, from)
+		if !hasAllChanges {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// formerVoters returns the other voters of the quorum that the recovery replaces.
+func (s *Survey) formerVoters(o Options) []peer {
+	peers, _ := s.knownControllers(o)
+	return slices.DeleteFunc(peers, func(p peer) bool { return !s.wasVoter(p, o) })
+}
+
+// wasVoter reports whether a controller must become a voter again. The snapshot of a recovery does not name the former
+// voters. So a repeated run takes the bootstrap servers for them, or in a static quorum all known controllers.
+func (s *Survey) wasVoter(p peer, o Options) bool {
+	from := s.furthest()
+	switch {
+	case !s.isRecovered(o):
+		return p.votes
+	case !awaitsFirstStart(from): // the node has run as the only voter, which may be what the operator wants
+		return false
+	case !p.votes && o.declaresLost(p.nodeID) && !s.isCombined(p): // for a combined node, --lost names its broker
+		return false
+	case from.Dynamic:
+		return slices.ContainsFunc(p.addresses, func(a string) bool { return slices.Contains(o.BootstrapServers, a) })
+	}
+	return true
+}
+
+// name returns the node id, with the host if that is known.
+func (p peer) name() string {
+	if len(p.addresses) == 0 {
+		return fmt.Sprint("node ", p.nodeID)
+	}
+	host, _, _ := net.SplitHostPort(p.addresses[0])
+	return fmt.Sprintf("node %d on %s", p.nodeID, host)
+}
+
+// formatText says how to bring back a controller whose disk is unknown. It never says to delete an intact log, because
+// that log may have records which the recovery lacks.
+func (p peer) formatText() string {
+	return "Give " + p.name() + " an empty metadata directory, unless its log is intact. " + formatAndStart
+}
+
+const formatAndStart = "Run this command there as the user of its service, and then start the node."
+
+func (p peer) oldDiskText() string { return "Start " + p.name() + " on its old disk." }
+
+// argumentsOf returns the options that give a command the configuration of another node. Nodes usually have their files
+// at the same path. But a digit in the path may be the node id, and an override may be for this node only. In these
+// cases, the result has a placeholder.
+func (o Options) argumentsOf(p peer) string {
+	if strings.ContainsAny(o.Arguments, "0123456789") || strings.Contains(o.Arguments, "--override") {
+		return fmt.Sprintf("--config NODE%d.properties", p.nodeID)
+	}
+	return o.Arguments
+}
+
+// hasDisk reports whether a controller still has its log: the survey has a copy, and no empty node has replaced it.
+func (s *Survey) hasDisk(p peer, o Options) bool {
+	isItsLog := func(c *storedlog.Copy) bool { return c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0 }
+	return slices.ContainsFunc(s.Copies, isItsLog) && !p.waitsEmpty(o.Attempts)
+}
+
+// dynamicSteps brings back one voter of a dynamic quorum.
+func (s *Survey) dynamicSteps(p peer, o Options) []Step {
+	start := Step{NodeID: p.nodeID}
+	switch {
+	case p.waitsEmpty(o.Attempts):
+		start.Text = "Leave " + p.name() + " running. Its disk is empty, and it joins the cluster by itself."
+	case s.hasDisk(p, o):
+		start.Text = p.oldDiskText()
+	default:
+		start.Text = p.formatText()
+		start.Command = "kstorage format --auto " + o.argumentsOf(p)
+	}
+	if o.AutoJoin {
+		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
+		return []Step{start}
+	}
+
+	connection := "--bootstrap-controller " + o.address()
+	if o.Secured {
+		connection += " --command-config CLIENT.properties"
+	}
+	add := Step{
+		NodeID:  p.nodeID,
+		Text:    fmt.Sprintf("On the machine of node %d, make it a voter.", p.nodeID),
+		Command: fmt.Sprintf("kstorage quorum %s add-controller %s --replace", connection, o.argumentsOf(p)),
+	}
+	return []Step{start, add}
+}
+
+// staticSteps brings back one voter of a static quorum. The last step waits for that voter, because two voters that
+// start empty together could elect a leader without any topics.
+func (s *Survey) staticSteps(p peer, o Options) []Step {
+	from := s.furthest()
+	formatCommand := "kstorage format " + o.argumentsOf(p) + " --cluster-id " + problem.ShellWord(from.ClusterID) +
+		releaseOption(from.Image.MetadataVersion()) + " --ignore-formatted"
+	start := Step{NodeID: p.nodeID}
+	switch {
+	case p.waitsEmpty(o.Attempts):
+		start.Text = "Stop " + p.name() + " if --auto still waits there. " + formatAndStart
+		start.Command = formatCommand
+	case s.hasDisk(p, o):
+		start.Text = p.oldDiskText()
+	default:
+		start.Text = p.formatText()
+		start.Command = formatCommand
+	}
+	steps := []Step{start}
+
+	// On a combined node, --auto asks the leader about lost replicas. It accepts only a leader with the node's own list
+	// of voters, and the recovered controller has another list until its restart.
+	// A node that has its log is not asked for that list, so its own format says what it waits for.
+	if s.isCombined(p) && !s.hasDisk(p, o) {
+		steps = append(steps, Step{
+			NodeID: p.nodeID,
+			Text: fmt.Sprintf("If the service of node %d runs format --auto and still waits, "+
+				"first do the elections that it prints, if any. Then let it start with the replicas that it has.", p.nodeID),
+			Command: acceptLossCommand(o.argumentsOf(p)),
+		})
+	}
+	return append(steps, catchUpStep(p, o))
+}
+
+func catchUpStep(p peer, o Options) Step {
+	return Step{
+		NodeID: o.self(),
+		Text: fmt.Sprintf("Go on only when node %d has a lag of 0. ", p.nodeID) +
+			"Otherwise voters that lack records could elect a leader.",
+		Command: "kstorage status " + o.Arguments,
+	}
+}
+
+// releaseOption returns the --kafka-version for format, or "" if its default fits. It names the oldest release that
+// supports the level, because the node may run that release, and newer ones read its files too.
+func releaseOption(level features.MetadataVersion) string {
+	if !level.Production() || level.SupportsZeroCheckpoint() {
+		return ""
+	}
+	release := "3.9" // the oldest one that the option takes
+	if _, err := features.ParseRelease(level.Release()); err == nil {
+		release = level.Release()
+	}
+	return " --kafka-version " + release
+}
+
+// restoreListStep undoes the change of controller.quorum.voters that the recovery of a static quorum needs. A
+// repeated run only guesses the voters, so it prints no list.
+func (s *Survey) restoreListStep(voters []peer, o Options) Step {
+	value := "as the other nodes have it"
+	if list, known := staticVoterList(voters, o); known && !s.isRecovered(o) {
+		value = "to " + list
+	}
+	return Step{
+		NodeID: o.self(),
+		Text:   fmt.Sprintf("On node %d, set controller.quorum.voters back %s, and restart the node.", o.self(), value),
+	}
+}
+
+// staticVoterList returns controller.quorum.voters with this node and the other voters. The list is known only if each
+// of these voters has exactly one address.
+func staticVoterList(voters []peer, o Options) (list string, known bool) {
+	byID := map[int32]string{o.self(): o.ownVoterEntry()}
+	for _, p := range voters {
+		addresses := slices.Compact(slices.Clone(p.addresses))
+		if len(addresses) != 1 {
+			return "", false
+		}
+		byID[p.nodeID] = fmt.Sprintf("%d@%s", p.nodeID, addresses[0])
+	}
+	var entries []string
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		entries = append(entries, byID[id])
+	}
+	return strings.Join(entries, ","), true
+}

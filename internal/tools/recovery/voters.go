@@ -1,0 +1,124 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/problem"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/health"
+)
+
+// Describe sends DescribeQuorum to an address. It returns nil, nil if the node there is not the leader.
+type Describe func(address string) (*health.Quorum, error)
+
+// ErrUndescribed is the error of Describe for a node that accepts connections, but does not say whether it leads.
+var ErrUndescribed = errors.New("no response to DescribeQuorum")
+
+// voterState is what DescribeQuorum shows of a voter.
+type voterState int
+
+const (
+	voterMayLead  voterState = iota // it has no known address, or does not say whether it leads
+	voterIsSilent                   // it responds at none of its addresses
+	voterFollows
+	voterLeads
+)
+
+// askVoter asks a voter at each of its addresses. failures says why it does not respond at some of them.
+func (s *Survey) askVoter(v storedlog.Voter, describe Describe) (state voterState, failures []string) {
+	state = voterMayLead
+	for _, address := range v.Addresses {
+		q, err := describe(address)
+		switch {
+		case errors.Is(err, ErrUndescribed):
+			continue
+		case err != nil:
+			failures = append(failures, address+": "+err.Error())
+		case q != nil && s.isOtherQuorum(q, v):
+			failures = append(failures, address+": a node with another directory id leads another quorum there")
+		case q != nil:
+			state = voterLeads
+		case state != voterLeads:
+			state = voterFollows
+		}
+	}
+	if len(v.Addresses) > 0 && len(failures) == len(v.Addresses) {
+		state = voterIsSilent
+	}
+	return state, failures
+}
+
+// checkVoters looks for voters that do not respond, and for a leader. If the cluster has no majority or no leader, that
+// is the first problem. It also sets LeaderUnknown.
+func (s *Survey) checkVoters(describe Describe) []*problem.Problem {
+	var silent []*problem.Problem
+	hasLeader := false
+	mayHaveLeader := len(s.Voters) == 0 // without the voters, no node can be asked
+	for _, v := range s.Voters {
+		state, failures := s.askVoter(v, describe)
+		switch state {
+		case voterLeads:
+			hasLeader = true
+		case voterMayLead:
+			mayHaveLeader = true
+		case voterIsSilent:
+			silent = append(silent, newProblem(fmt.Sprintf("voter %d does not respond", v.NodeID),
+				strings.Join(failures, ", "),
+				"start it; if its address has changed, see docs/disaster-recovery.md"))
+		}
+	}
+
+	majorityResponds := len(s.Voters)-len(silent) > len(s.Voters)/2
+	var outage *problem.Problem
+	switch {
+	case len(silent) > 0 && !majorityResponds:
+		outage = newProblem(
+			fmt.Sprintf("the cluster has no majority: %d of %d voters do not respond", len(silent), len(s.Voters)),
+			s.furthest().Path,
+			"start them. If their disks are permanently lost, see docs/disaster-recovery.md")
+	case hasLeader:
+		return silent
+	case mayHaveLeader:
+		s.LeaderUnknown = true
+		return silent
+	default:
+		outage = newProblem("the cluster has no leader", "none of the voters in "+s.furthest().Path+" leads",
+			"an election takes a few seconds. If this lasts, read the logs of the voters\n"+
+				"if a majority has restarted on empty disks, see docs/disaster-recovery.md")
+	}
+	return slices.Concat([]*problem.Problem{outage}, s.brokerAhead(), silent)
+}
+
+// isOtherQuorum reports whether the node at the address of v has bootstrapped a quorum of its own on a new disk.
+func (s *Survey) isOtherQuorum(q *health.Quorum, v storedlog.Voter) bool {
+	leader, _ := q.Leader()
+	directoriesKnown := v.DirectoryID != "" && leader.DirectoryID != uuid.Nil
+	hasNewDisk := q.LeaderID == v.NodeID && directoriesKnown && kafkaid.String(leader.DirectoryID) != v.DirectoryID
+	// In a later epoch, the new disk may have replaced the old one in this quorum, after the copies were taken.
+	mayBeSuccessor := q.LeaderEpoch > s.furthest().Epoch
+	return hasNewDisk && !mayBeSuccessor
+}
+
+// brokerAhead finds a broker with more records than any controller in the survey. That matters only without a leader:
+// in a working cluster, the broker's copy was just read later.
+func (s *Survey) brokerAhead() []*problem.Problem {
+	broker := s.furthest()
+	i := slices.IndexFunc(s.Copies, func(c *storedlog.Copy) bool { return c.Role == "controller" })
+	if broker.Role != "broker" || i < 0 {
+		return nil
+	}
+	ahead := broker.EndOffset - s.Copies[i].EndOffset
+	if ahead <= 0 {
+		return nil
+	}
+	what := fmt.Sprintf("broker %d has %d more records than any controller here: "+
+		"it stops if the quorum continues without them", broker.NodeID, ahead)
+	fix := "if the other controllers are lost, pass this copy to kstorage recover with --from"
+	return []*problem.Problem{newProblem(what, broker.Path, fix)}
+}

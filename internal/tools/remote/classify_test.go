@@ -1,0 +1,84 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
+)
+
+func TestClassify(t *testing.T) {
+	denied := raft.Code(kerr.ClusterAuthorizationFailed.Code)
+	saslRefusal := &wire.AuthError{Code: kerr.NotController.Code, Err: io.EOF}
+	for name, test := range map[string]struct {
+		err           error
+		unsent, final bool
+	}{
+		"a retriable code":             {Refuse(kmsg.UpdateFeatures, kerr.NotController.Code, nil), false, false},
+		"another code":                 {Refuse(kmsg.UpdateFeatures, kerr.InvalidRequest.Code, nil), false, true},
+		"a Fetch from an old leader":   {RaftRefusal(kmsg.Fetch, raft.NoError, raft.InvalidRequest), false, false},
+		"a Fetch that is denied":       {RaftRefusal(kmsg.Fetch, denied, raft.NoError), false, true},
+		"any code during SASL":         {classifyAuth(saslRefusal), true, true},
+		"a refused connection":         {ClassifyDial(syscall.ECONNREFUSED), true, false},
+		"an unknown host":              {ClassifyDial(&net.DNSError{IsNotFound: true}), true, false},
+		"a lost response":              {wire.ErrDisconnected, false, false},
+		"no response in time":          {context.DeadlineExceeded, false, false},
+		"a closed new connection":      {fmt.Errorf("%w: %w", wire.ErrHandshake, wire.ErrDisconnected), true, false},
+		"a message that looks corrupt": {fmt.Errorf("%v", wire.ErrCorrupt), false, false},
+	} {
+		if f := Classify(fmt.Errorf("c1:1: %w", test.err)); f.Unsent != test.unsent || f.Final != test.final {
+			t.Errorf("%s: %+v", name, *f)
+		}
+	}
+}
+
+func TestReasonOfProtocolErrors(t *testing.T) {
+	_, _, corrupt := wire.DecodeResponse(kmsg.NewPtrMetadataRequest(), []byte{1})
+	_, tooOld := raftrpc.EncodeRequest(&raft.FetchRequest{}, 12)
+	for want, err := range map[string]error{
+		"corrupt response: 1 bytes": fmt.Errorf("c1:1: %w: %w", wire.ErrHandshake, corrupt),
+		"no Fetch":                  fmt.Errorf("c1:1: %w", wire.UnsupportedError{Reason: "no Fetch"}),
+		tooOld.Error():              tooOld,
+	} {
+		if f := Classify(err); f.Reason != want || !f.Final {
+			t.Errorf("%v: %+v", err, *f)
+		}
+	}
+}
+
+// --auto reports each new reason, so a reason must not have the port of a connection.
+func TestReasonOfDNSFailure(t *testing.T) {
+	err := &net.DNSError{Name: "c1", Err: "read udp 10.0.0.1:40312->10.0.0.2:53: i/o timeout", IsTimeout: true}
+	if got := ClassifyDial(err).At("c1:1"); got != "c1:1: the DNS server does not resolve the name" {
+		t.Error(got)
+	}
+}
+
+// The timer of the socket may fire before that of the context. Both mean the same.
+func TestHostThatDropsPacketsIsOutOfReach(t *testing.T) {
+	for _, cause := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ETIMEDOUT} {
+		if f := ClassifyDial(&net.OpError{Op: "dial", Err: cause}); !f.IsOutOfReach() {
+			t.Errorf("%v: %+v", cause, *f)
+		}
+	}
+	if ClassifyDial(syscall.ECONNREFUSED).IsOutOfReach() {
+		t.Error("a host that refuses the connection is out of reach")
+	}
+}
+
+func TestTLSTimeout(t *testing.T) {
+	err := classifyAuth(&wire.AuthError{TLS: true, Err: context.DeadlineExceeded})
+	if got := err.Error(); got != "TLS: no response in time" {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,112 @@
+package remote
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/internal/tools/health"
+)
+
+// noReplica is the sender of all fetches of the tools. The leader does not list it among its observers.
+var noReplica = raft.ReplicaKey{NodeID: raft.None}
+
+// EndpointType is the kind of a listener, with its number in DescribeCluster (KIP-919).
+type EndpointType int8
+
+// The endpoint types.
+const (
+	Broker     EndpointType = 1
+	Controller EndpointType = 2
+)
+
+// EndpointType returns whether a broker or a controller listens at the address. Only brokers serve Metadata.
+func (c *Client) EndpointType(ctx context.Context) (EndpointType, error) {
+	_, err := c.Version(ctx, kmsg.Metadata)
+	switch {
+	case errors.Is(err, wire.ErrUnsupported):
+		return Controller, nil
+	case err != nil:
+		return 0, err
+	}
+	return Broker, nil
+}
+
+// DescribeCluster returns the cluster id, and the brokers or the controllers that the node knows.
+func (c *Client) DescribeCluster(ctx context.Context, t EndpointType) (*kmsg.DescribeClusterResponse, error) {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.EndpointType = int8(t)
+	return Query[*kmsg.DescribeClusterResponse](ctx, c, q)
+}
+
+// errNoPartition is the error for a response to DescribeQuorum that is about another partition, or none.
+var errNoPartition = &Failure{Cause: Corrupt, Reason: "no response for the metadata partition", Final: true}
+
+// DescribeQuorum returns the quorum without its cluster id. Only the leader, or a broker that forwards the request,
+// describes it. Another controller sends a *Refusal for the partition.
+func (c *Client) DescribeQuorum(ctx context.Context) (*health.Quorum, error) {
+	r, err := Query[*kmsg.DescribeQuorumResponse](ctx, c, raftrpc.DescribeQuorumRequest())
+	if err != nil {
+		return nil, err
+	}
+	if d := raftrpc.DecodeDescribeQuorumResponse(r); d != nil {
+		return health.NewQuorum(d), nil
+	}
+	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
+		return nil, errNoPartition
+	}
+	p := r.Topics[0].Partitions[0]
+	return nil, partitionRefusal(kmsg.DescribeQuorum, p.ErrorCode, p.ErrorMessage)
+}
+
+// SendRaft sends a request of the consensus core.
+func (c *Client) SendRaft(ctx context.Context, r raft.Request) (kmsg.Response, error) {
+	return c.call(ctx, raftrpc.Key(r), func(version int16) (kmsg.Request, error) {
+		return raftrpc.EncodeRequest(r, version)
+	})
+}
+
+// call sends the request that build returns for the newest version that both sides support.
+func (c *Client) call(
+	ctx context.Context, key kmsg.Key, build func(version int16) (kmsg.Request, error),
+) (kmsg.Response, error) {
+	ctx, done := c.limit(ctx)
+	defer done()
+	return c.wire.Call(ctx, key.Int16(), key.Request().MaxVersion(), build)
+}
+
+// Probed is the response to a probe. Exactly one of its fields is set.
+type Probed struct {
+	Waiting *rendezvous.Message // from a node that waits under --auto
+	Running *raft.FetchResponse // from a controller
+}
+
+// Probe sends a Fetch of no replica in epoch 0, with the status of the sender in a tagged field. It gets no records,
+// and changes the state of no controller. clusterID may be nil.
+func (c *Client) Probe(ctx context.Context, own rendezvous.Status, clusterID *string) (Probed, error) {
+	fetch := &raft.FetchRequest{ClusterID: clusterID, Replica: noReplica, HighWatermark: raft.NoHighWatermark}
+	response, err := c.call(ctx, kmsg.Fetch, func(version int16) (kmsg.Request, error) {
+		q, err := raftrpc.EncodeRequest(fetch, version)
+		if err != nil {
+			return nil, err
+		}
+		rendezvous.Message{Status: own}.Attach(&q.(*kmsg.FetchRequest).UnknownTags)
+		return q, nil
+	})
+	if err != nil {
+		return Probed{}, err
+	}
+	if m, found := rendezvous.FindMessage(&response.(*kmsg.FetchResponse).UnknownTags); found {
+		return Probed{Waiting: &m}, nil
+	}
+	decoded, _, err := raftrpc.DecodeResponse(response)
+	if err != nil {
+		return Probed{}, &Failure{Cause: Corrupt, Reason: err.Error(), Final: true, Err: err}
+	}
+	return Probed{Running: decoded.(*raft.FetchResponse)}, nil
+}
