@@ -3,10 +3,9 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"net"
-	"strconv"
 	"strings"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/config"
 )
 
@@ -38,7 +37,7 @@ func (s *session) nextSteps(conf *config.Config, release string) string {
 	if conf.IsController {
 		l = conf.AdvertisedControllerListeners[0]
 	}
-	address := net.JoinHostPort(cmp.Or(l.Host, "localhost"), strconv.Itoa(l.Port))
+	address := hostport.Join(cmp.Or(l.Host, "localhost"), l.Port)
 	return fmt.Sprintf(`
 The controller is running at %[2]s. Try it from another terminal:
   %[1]s status --bootstrap-controller %[2]s

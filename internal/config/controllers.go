@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
+
+	"kstorage/internal/base/hostport"
 )
 
 // OtherControllers returns the static voters other than this node, or else such bootstrap servers, and the key of their
@@ -71,11 +72,11 @@ func (c *Config) Controllers() (addresses []Address) {
 func (c *Config) ControllerListener() string { return strings.ToUpper(c.ControllerListenerNames[0]) }
 
 // Text returns the address with its host as the file has it.
-func (a Address) Text() string { return net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))) }
+func (a Address) Text() string { return hostport.Join(a.Host, a.Port) }
 
 // HostPort returns the address in a form that is equal for all its spellings.
 func (a Address) HostPort() string {
-	return net.JoinHostPort(cmp.Or(strings.ToLower(a.Host), "localhost"), strconv.Itoa(int(a.Port)))
+	return hostport.Join(cmp.Or(strings.ToLower(a.Host), "localhost"), a.Port)
 }
 
 func (l Listener) hasAddress(a Address, localHostName func() string) bool {

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -81,7 +80,7 @@ func (p *Peers) Send(s raft.Send) {
 		return
 	}
 	now := time.Now()
-	addr := net.JoinHostPort(s.To.Endpoint.Host, strconv.Itoa(int(s.To.Endpoint.Port)))
+	addr := s.To.Endpoint.Address()
 	for id, to := range p.peers {
 		if id == s.To.NodeID && (to.busy || to.spent || to.addr != addr) || !to.busy && now.Sub(to.used) >= idleMax {
 			delete(p.peers, id)

@@ -9,11 +9,11 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/security/issuer"
 )
 
@@ -104,7 +104,7 @@ func (r *realms) lookUpKDCs(ctx context.Context, realm string) (addresses []stri
 		}
 	}
 	for _, record := range records {
-		addresses = append(addresses, net.JoinHostPort(record.Target, strconv.Itoa(int(record.Port))))
+		addresses = append(addresses, hostport.Join(record.Target, record.Port))
 	}
 	return addresses, err
 }

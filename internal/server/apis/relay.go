@@ -2,12 +2,11 @@ package apis
 
 import (
 	"context"
-	"net"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/acl"
@@ -24,7 +23,7 @@ func (b *Broker) relay(ctx context.Context, from client, q kmsg.Request, without
 		if !ok || other.Fenced || !other.StoresTopics() {
 			continue
 		}
-		if resp, err := b.Ask(ctx, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), q); err == nil {
+		if resp, err := b.Ask(ctx, hostport.Join(e.Host, e.Port), q); err == nil {
 			return resp
 		}
 	}

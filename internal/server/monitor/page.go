@@ -6,7 +6,6 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
-	"net"
 	"net/http"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
@@ -241,7 +241,7 @@ func Addresses(endpoints []raft.Endpoint) string {
 func listeners(endpoints []metadata.Endpoint) string {
 	var list []string
 	for _, e := range endpoints {
-		list = append(list, e.Name+" "+net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		list = append(list, e.Name+" "+hostport.Join(e.Host, e.Port))
 	}
 	return strings.Join(list, ", ")
 }

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/config/javaprops"
@@ -60,7 +59,7 @@ type listen struct {
 }
 
 // Address returns the argument for net.Listen.
-func (l listen) Address() string { return net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))) }
+func (l listen) Address() string { return hostport.Join(l.Host, l.Port) }
 
 // defaultConnections replaces Kafka's default for max.connections, which is no limit. A thousand brokers have a few
 // connections each to a controller. Ten thousand idle connections take 100 MB.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
@@ -164,7 +165,7 @@ func (n *node) fixOwnEntries(own []string) []string {
 	}
 	var listeners []string
 	for _, l := range slices.Concat(n.Config.AdvertisedListeners, n.Config.AdvertisedControllerListeners) {
-		address := net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
+		address := hostport.Join(l.Host, l.Port)
 		if l.Name == n.Config.ControllerListener() {
 			address = own[0]
 		}

@@ -3,11 +3,11 @@ package client
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/hostport"
 )
 
 // unknownID is the id of a node that the client knows only by its address.
@@ -34,7 +34,7 @@ func (n Node) String() string {
 func (n Node) members() []Node {
 	var out []Node
 	for _, b := range n.cluster.Brokers {
-		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		address := hostport.Join(b.Host, b.Port)
 		out = append(out, Node{ID: b.NodeID, Address: address, cluster: n.cluster})
 	}
 	slices.SortFunc(out, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })

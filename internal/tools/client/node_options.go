@@ -2,10 +2,9 @@ package client
 
 import (
 	"cmp"
-	"net"
 	"slices"
-	"strconv"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/config"
 	"kstorage/internal/security"
 )
@@ -13,7 +12,7 @@ import (
 // ControllerAddresses returns the addresses at which a node looks for its controllers.
 func ControllerAddresses(conf *config.Config) (addresses []string) {
 	for _, a := range conf.Controllers() {
-		addresses = append(addresses, net.JoinHostPort(cmp.Or(a.Host, "localhost"), strconv.Itoa(int(a.Port))))
+		addresses = append(addresses, hostport.Join(cmp.Or(a.Host, "localhost"), a.Port))
 	}
 	slices.Sort(addresses)
 	return slices.Compact(addresses)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"net"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/health"
@@ -101,7 +101,7 @@ func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[in
 	n.DynamicMinISR = dynamicMinISR
 	n.Support(b.Features)
 	for _, e := range b.Endpoints {
-		n.BrokerListeners = append(n.BrokerListeners, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		n.BrokerListeners = append(n.BrokerListeners, hostport.Join(e.Host, e.Port))
 	}
 	if len(n.BrokerListeners) > 0 {
 		n.BrokerAddress = evidence.Of(n.BrokerListeners[0])
@@ -164,7 +164,7 @@ func (s *surveyor) usableListeners(b *metadata.Broker) (addresses []string) {
 	}
 	for _, e := range b.Endpoints {
 		if e.SecurityProtocol == protocol {
-			addresses = append(addresses, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+			addresses = append(addresses, hostport.Join(e.Host, e.Port))
 		}
 	}
 	return slices.Compact(addresses)

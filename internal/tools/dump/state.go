@@ -3,13 +3,12 @@ package dump
 import (
 	"cmp"
 	"io"
-	"net"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
@@ -111,7 +110,7 @@ func (p statePrinter) brokers() {
 func listeners(endpoints []metadata.Endpoint) []string {
 	var list []string
 	for _, e := range endpoints {
-		list = append(list, e.Name+"://"+net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		list = append(list, e.Name+"://"+hostport.Join(e.Host, e.Port))
 	}
 	slices.Sort(list)
 	return list

@@ -1,11 +1,10 @@
 package election
 
 import (
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
 )
@@ -60,7 +59,7 @@ func connectionTo(endpoints []metadata.Endpoint) string {
 	var addresses []string
 	for _, e := range endpoints {
 		if e.SecurityProtocol == endpoints[0].SecurityProtocol {
-			addresses = append(addresses, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+			addresses = append(addresses, hostport.Join(e.Host, e.Port))
 		}
 	}
 	connection := "--bootstrap-server " + problem.ShellWord(strings.Join(addresses, ","))

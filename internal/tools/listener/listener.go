@@ -13,7 +13,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +20,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
@@ -113,7 +113,7 @@ func bind(o Options, name string) (net.Listener, error) {
 		listen = func(address string) (net.Listener, error) { return net.Listen("tcp", address) }
 	}
 	i := slices.IndexFunc(o.Config.Listeners, func(l config.Listener) bool { return l.Name == name })
-	address := net.JoinHostPort(o.Config.Listeners[i].Host, strconv.Itoa(o.Config.Listeners[i].Port))
+	address := hostport.Join(o.Config.Listeners[i].Host, o.Config.Listeners[i].Port)
 	socket, err := listen(address)
 	if err == nil {
 		return socket, nil

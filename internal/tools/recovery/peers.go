@@ -2,10 +2,9 @@ package recovery
 
 import (
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 
+	"kstorage/internal/base/hostport"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/storedlog"
 )
@@ -73,7 +72,7 @@ func (s *Survey) isCombined(p peer) bool {
 
 func addressesOf(endpoints []metadata.Endpoint) (addresses []string) {
 	for _, e := range endpoints {
-		addresses = append(addresses, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		addresses = append(addresses, hostport.Join(e.Host, e.Port))
 	}
 	return addresses
 }
