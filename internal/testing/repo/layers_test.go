@@ -3,9 +3,7 @@ package repo
 import (
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,8 +11,8 @@ import (
 	"testing"
 )
 
-// noLayer matches the packages that are no part of the programs.
-var noLayer = regexp.MustCompile(`^(interop|bench|release|internal/testing)(/|$)`)
+// outsideProduct matches the paths that are no part of the programs.
+var outsideProduct = regexp.MustCompile(`^(interop|bench|release|internal/testing)(/|$)`)
 
 func design(t *testing.T) string {
 	t.Helper()
@@ -25,63 +23,134 @@ func design(t *testing.T) string {
 	return string(text)
 }
 
-// layers returns the layer of each package, as docs/design.md lists them. Layer 0 is the top.
-func layers(t *testing.T) map[string]int {
-	t.Helper()
-	_, list, _ := strings.Cut(design(t), "```text layers\n")
-	list, _, found := strings.Cut(list, "```")
-	if !found {
-		t.Fatal("docs/design.md has no list of layers")
-	}
-	layer := map[string]int{}
-	for i, line := range strings.Split(strings.TrimSpace(list), "\n") {
-		for _, p := range strings.Fields(line)[1:] {
-			layer[p] = i
-		}
-	}
-	return layer
+// group is a directory, with all below it, in the picture of docs/design.md.
+type group struct {
+	dir  string
+	row  int // 0 is the top
+	side int // the number of bars to its left
 }
 
-// A package imports only packages of its own layer and of those below.
-func TestLayers(t *testing.T) {
-	inRoot(t)
-	layer := layers(t)
-	seen := map[string]bool{}
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		from := filepath.ToSlash(filepath.Dir(path))
-		if noLayer.MatchString(from) {
-			return nil
-		}
-		own, ok := layer[from]
-		if !ok {
-			t.Errorf("%s is in no layer of docs/design.md", from)
-			return nil
-		}
-		seen[from] = true
-		f, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ImportsOnly)
-		if err != nil {
-			return err
-		}
-		for _, spec := range f.Imports {
-			name, err := strconv.Unquote(spec.Path.Value)
-			if err != nil {
-				return err
-			}
-			if to, ok := strings.CutPrefix(name, "kstorage/"); ok && (layer[to] < own || noLayer.MatchString(to)) {
-				t.Errorf("%s imports %s, which is above it", path, to)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
+func (g group) contains(pkg string) bool { return strings.HasPrefix(pkg+"/", g.dir+"/") }
+
+func (g group) mayImport(other group) bool {
+	isBeside := other.row == g.row && other.side == g.side
+	return isBeside || other.row > g.row
+}
+
+// groups reads the picture. Three spaces separate the groups of a row from its description.
+func groups(t *testing.T) (all []group) {
+	t.Helper()
+	_, picture, _ := strings.Cut(design(t), "```text layers\n")
+	picture, _, found := strings.Cut(picture, "```")
+	if !found {
+		t.Fatal("docs/design.md has no picture of the groups")
 	}
-	for p := range layer {
-		if !seen[p] {
-			t.Errorf("docs/design.md names %s, which does not exist", p)
+	for row, line := range slices.Collect(strings.Lines(picture)) {
+		dirs, _, _ := strings.Cut(line, "   ")
+		for side, text := range strings.Split(dirs, "|") {
+			for _, dir := range strings.Fields(text) {
+				all = append(all, group{dir: dir, row: row, side: side})
+			}
+		}
+	}
+	return all
+}
+
+func groupOf(all []group, pkg string) (group, bool) {
+	i := slices.IndexFunc(all, func(g group) bool { return g.contains(pkg) })
+	if i < 0 {
+		return group{}, false
+	}
+	return all[i], true
+}
+
+// isProductCode reports whether a file is part of the programs or the library.
+func isProductCode(path string) bool {
+	isTest := strings.HasSuffix(path, "_test.go") || strings.Contains(path, "testdata/")
+	return strings.HasSuffix(path, ".go") && !isTest && !outsideProduct.MatchString(path)
+}
+
+// ownImports returns the packages of this module that a file imports.
+func ownImports(t *testing.T, path string) (packages []string) {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ImportsOnly)
+	must(t, err)
+	for _, spec := range file.Imports {
+		name, err := strconv.Unquote(spec.Path.Value)
+		must(t, err)
+		if pkg, ok := strings.CutPrefix(name, "kstorage/"); ok {
+			packages = append(packages, pkg)
+		}
+	}
+	return packages
+}
+
+// TestLayers checks each import of the product against the picture.
+func TestLayers(t *testing.T) {
+	paths := allFiles(t)
+	all := groups(t)
+	for _, g := range all {
+		if !slices.ContainsFunc(paths, g.contains) {
+			t.Errorf("docs/design.md names %s, which does not exist", g.dir)
+		}
+	}
+	for _, path := range paths {
+		if !isProductCode(path) {
+			continue
+		}
+		from, ok := groupOf(all, path)
+		if !ok {
+			t.Errorf("%s is in no group of docs/design.md", path)
+			continue
+		}
+		for _, pkg := range ownImports(t, path) {
+			if to, ok := groupOf(all, pkg); !ok || !from.mayImport(to) {
+				t.Errorf("%s imports %s, which the picture in docs/design.md forbids", path, pkg)
+			}
+		}
+	}
+}
+
+func TestMayImport(t *testing.T) {
+	inRoot(t)
+	all := groups(t)
+	for _, test := range []struct {
+		from, to string
+		want     bool
+	}{
+		{"internal/tools/listener", "internal/server/apis", false},
+		{"internal/server/node", "internal/tools/health", false},
+		{"internal/kraft/wire", "internal/storage/raftlog", false},
+		{"internal/tools/recovery", "internal/tools/client", true},
+		{"internal/server/node", "internal/kraft/raft", true},
+		{"internal/security", "internal/config/javaprops", true},
+		{"cmd/kstorage", "internal/server/node", true},
+	} {
+		from, _ := groupOf(all, test.from)
+		to, _ := groupOf(all, test.to)
+		if got := from.mayImport(to); got != test.want {
+			t.Errorf("%s may import %s: %v, want %v", test.from, test.to, got, test.want)
+		}
+	}
+}
+
+// TestPackagesOfCommands checks that the table in docs/design.md names only packages that exist.
+func TestPackagesOfCommands(t *testing.T) {
+	inRoot(t)
+	_, table, _ := strings.Cut(design(t), "| command | packages |\n| --- | --- |\n")
+	table, _, found := strings.Cut(table, "\n\n")
+	if !found {
+		t.Fatal("docs/design.md has no table of commands")
+	}
+	for row := range strings.Lines(table) {
+		cell := strings.ReplaceAll(strings.Split(row, "|")[2], "`", "")
+		for pkg := range strings.SplitSeq(strings.TrimSpace(cell), ", ") {
+			if strings.Contains(pkg, "/") {
+				pkg = "internal/" + pkg
+			}
+			if _, err := os.Stat(pkg); err != nil {
+				t.Error(err)
+			}
 		}
 	}
 }
