@@ -111,7 +111,8 @@ func (c *Controller) deleteACLs(next raft.Offset, q *kmsg.DeleteACLsRequest) (*D
 		var result kmsg.DeleteACLsResponseResult
 		for a := range c.image.ACLs(f) {
 			// Unlike Kafka: an ACL counts for each filter, so that the response cannot fill the memory.
-			if matches++; matches > maxItems {
+			matches++
+			if matches > maxItems {
 				return nil, errorcode.Response(q, kerr.InvalidRequest.Code,
 					"Cannot remove more than 10000 acls in a single delete operation.")
 			}

@@ -51,13 +51,15 @@ func (c *Controller) registerBroker(
 		return nil, resp
 	}
 	old := c.image.Broker(q.BrokerID)
-	if resp.ErrorCode = c.checkRegistration(now, q, old, d.level); resp.ErrorCode != 0 {
+	resp.ErrorCode = c.checkRegistration(now, q, old, d.level)
+	if resp.ErrorCode != 0 {
 		return nil, resp
 	}
 	var gone *metadata.Broker
 	if old == nil {
 		var ok bool
-		if gone, ok = c.makeRoom(now); !ok {
+		gone, ok = c.makeRoom(now)
+		if !ok {
 			resp.ErrorCode = kerr.PolicyViolation.Code
 			return nil, resp
 		}

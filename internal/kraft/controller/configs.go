@@ -130,7 +130,8 @@ func (d *Draft) reportStranded(before *metadata.Image) {
 		if p, _ := d.image.Partition(topic, old.ID); p.Epoch == old.Epoch {
 			continue
 		}
-		if stranded.add(topic, old.ID); stranded.n == 1 {
+		stranded.add(topic, old.ID)
+		if stranded.n == 1 {
 			eligible = cmp.Or(old.ELR, old.LastKnownELR)
 		}
 	}
@@ -239,7 +240,8 @@ func (d *Draft) configure(on configResource, settings []setting) ([]record.Recor
 	if p.code != 0 {
 		return nil, p
 	}
-	if p = d.checkExists(on); p.code != 0 {
+	p = d.checkExists(on)
+	if p.code != 0 {
 		return nil, p
 	}
 	return records, apiError{}
@@ -260,7 +262,8 @@ func (d *Draft) configRecords(on configResource, settings []setting) ([]record.R
 		if reason := d.checkSetting(on, s); reason != "" {
 			return nil, apiError{kerr.InvalidConfig.Code, reason}
 		}
-		if d.nameBytes += len(on.name); d.nameBytes > record.MaxBatchBytes {
+		d.nameBytes += len(on.name)
+		if d.nameBytes > record.MaxBatchBytes {
 			return nil, apiError{kerr.RecordListTooLarge.Code, batchTooLarge}
 		}
 		records = append(records, on.record(s))
@@ -314,7 +317,8 @@ func (d *Draft) checkConfig(on configResource, settings []setting) apiError {
 	had := maps.Collect(d.image.Configs(on.kind, on.name))
 	has := maps.Clone(had)
 	for _, s := range settings {
-		if delete(has, s.name); s.value != nil {
+		delete(has, s.name)
+		if s.value != nil {
 			has[s.name] = *s.value
 		}
 	}

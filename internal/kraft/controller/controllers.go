@@ -51,8 +51,9 @@ func (c *Controller) registerController(
 		resp.ErrorCode, resp.ErrorMessage = invalidText.code, invalidText.text()
 		return nil, resp
 	}
-	if sizeOf(r.Endpoints, r.Features) > maxRegistrationBytes || c.image.Controller(r.ID) == nil && !c.isVoter(r.ID) &&
-		len(c.image.Controllers())+len(c.image.Tombstones()) >= maxControllers {
+	newObserver := c.image.Controller(r.ID) == nil && !c.isVoter(r.ID)
+	tooMany := newObserver && len(c.image.Controllers())+len(c.image.Tombstones()) >= maxControllers
+	if sizeOf(r.Endpoints, r.Features) > maxRegistrationBytes || tooMany {
 		resp.ErrorCode = kerr.PolicyViolation.Code
 		resp.ErrorMessage = message("A limit was reached: %s.", RegistrationLimits)
 		return nil, resp

@@ -43,7 +43,8 @@ type tally struct {
 }
 
 func (t *tally) add(topic uuid.UUID, partition int32) {
-	if t.n++; t.n == 1 {
+	t.n++
+	if t.n == 1 {
 		t.topic, t.partition = topic, partition
 	}
 }

@@ -66,7 +66,8 @@ func (e *earlyFencing) heartbeat(broker int32) {
 // does not know what its predecessor did, so it fences none during its first session timeout.
 func (c *Controller) Suspect(now raft.Millis, nextOffset raft.Offset, crash Crash) *Draft {
 	b, other := c.unfenced(crash), c.early.suspect
-	if b == nil || other != nil && other.Crash == crash {
+	alreadySuspected := other != nil && other.Crash == crash
+	if b == nil || alreadySuspected {
 		return nil
 	}
 	d := c.draft(nextOffset)
@@ -164,7 +165,8 @@ func (d *Draft) findShortage(suspect int32, outlived func(int32) bool) (shortage
 		s := shortage{needed: max(minWitnesses, d.rulesOf(topic).minInSync)}
 		for i := range p.ISR.Len() {
 			if id := p.ISR.At(i); id != suspect && !p.Adding.Contains(id) && d.active(id, p.Directory(id)) {
-				if s.members++; outlived(id) {
+				s.members++
+				if outlived(id) {
 					s.witnesses++
 				}
 			}

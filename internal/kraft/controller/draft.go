@@ -143,7 +143,8 @@ func (d *Draft) addPartition(topic uuid.UUID, p metadata.Partition) {
 // changePartition adds a PartitionChangeRecord.
 func (d *Draft) changePartition(c *record.PartitionChange) {
 	var err error
-	if d.encoded, err = c.AppendValue(d.encoded); err == nil {
+	d.encoded, err = c.AppendValue(d.encoded)
+	if err == nil {
 		err = d.image.ChangePartition(c)
 	}
 	d.added(err)

@@ -57,7 +57,8 @@ func (c *Controller) heartbeat(
 	s.replaceable = next == allowShutdown
 	c.sessions[b.ID] = s
 
-	resp.IsFenced = next == fence || next == allowShutdown || b.Fenced && next != unfence
+	staysFenced := b.Fenced && next != unfence
+	resp.IsFenced = next == fence || next == allowShutdown || staysFenced
 	resp.ShouldShutdown = next == allowShutdown
 	if next == stay && q.OfflineLogDirs == nil && q.CordonedLogDirs == nil {
 		return nil, resp

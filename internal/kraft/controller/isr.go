@@ -103,12 +103,16 @@ func (d *Draft) checkISR(
 	}
 	// After an unclean election, the followers must copy the leader's log before they are in sync. Only the controller
 	// may put a partition into recovery.
-	if !slices.Contains(ids, leader) || q.LeaderRecoveryState != 0 && (len(members) > 1 || !p.Recovering) {
+	invalidRecovery := q.LeaderRecoveryState != 0 && (len(members) > 1 || !p.Recovering)
+	if !slices.Contains(ids, leader) || invalidRecovery {
 		return kerr.InvalidRequest
 	}
 	for _, m := range members {
 		b := d.image.Broker(m.BrokerID)
-		if b == nil || b.Fenced || b.InControlledShutdown || m.BrokerEpoch != -1 && m.BrokerEpoch != b.Epoch {
+		if b == nil || b.Fenced || b.InControlledShutdown {
+			return kerr.IneligibleReplica
+		}
+		if m.BrokerEpoch != -1 && m.BrokerEpoch != b.Epoch {
 			return kerr.IneligibleReplica
 		}
 	}

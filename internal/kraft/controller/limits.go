@@ -82,5 +82,6 @@ func (c *Controller) makeRoom(now raft.Millis) (gone *metadata.Broker, ok bool) 
 
 // isVoter reports whether a controller is a voter. In a dynamic quorum, controller.quorum.voters may be outdated.
 func (c *Controller) isVoter(id int32) bool {
-	return slices.Contains(c.voters, id) || c.kraftVersion == 0 && slices.Contains(c.cfg.StaticVoters, id)
+	staticVoter := c.kraftVersion == 0 && slices.Contains(c.cfg.StaticVoters, id)
+	return slices.Contains(c.voters, id) || staticVoter
 }

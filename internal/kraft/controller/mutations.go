@@ -46,7 +46,8 @@ type bucket struct {
 type buckets struct{ recent, older map[bucketKey]bucket }
 
 func (b *buckets) get(key bucketKey) (found bucket, ok bool) {
-	if found, ok = b.recent[key]; !ok {
+	found, ok = b.recent[key]
+	if !ok {
 		found, ok = b.older[key]
 	}
 	return found, ok
@@ -125,7 +126,8 @@ func (c *Controller) mutationQuota(m *Mutation) (key bucketKey, rate float64) {
 	} {
 		quota := c.image.Quota(entity.record(), mutationRate)
 		_, byClient := entity[client]
-		if quota == nil || byClient && m.ClientID == "" {
+		lacksClientID := byClient && m.ClientID == ""
+		if quota == nil || lacksClientID {
 			continue
 		}
 		var sharedBy [2]string

@@ -84,7 +84,7 @@ func (d *Draft) nextState(want *proposal) metadata.Partition {
 	}
 
 	if leader != old.Leader || !includes(p.Replicas, old.Replicas) ||
-		!d.level.Includes(noEpochBump) && !includes(p.ISR, old.ISR) {
+		(!d.level.Includes(noEpochBump) && !includes(p.ISR, old.ISR)) {
 		p.LeaderEpoch++
 	}
 	if d.withELR {
@@ -117,7 +117,8 @@ func endReassignment(p *metadata.Partition) {
 		return
 	}
 	isr, replicas := minus(p.ISR, p.Removing), minus(p.Replicas, p.Removing)
-	if isr.Len() == 0 || !includes(isr, p.Adding) || p.Adding.Len() < p.Removing.Len() && !includes(isr, replicas) {
+	shrinksTooEarly := p.Adding.Len() < p.Removing.Len() && !includes(isr, replicas)
+	if isr.Len() == 0 || !includes(isr, p.Adding) || shrinksTooEarly {
 		return
 	}
 	p.ISR, p.Replicas, p.Adding, p.Removing = isr, replicas, metadata.Brokers{}, metadata.Brokers{}
@@ -142,7 +143,8 @@ func (d *Draft) directoriesOf(replicas metadata.Brokers, want *proposal) metadat
 func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers {
 	// The feature may just have been turned off. If the ISR is empty, only the remaining ELR can provide a leader.
 	leftOver := isr.Len()+want.old.ISR.Len() == 0
-	if !d.withELR && !leftOver || isr.Len() >= d.rulesOf(want.topic).minInSync {
+	disabled := !d.withELR && !leftOver
+	if disabled || isr.Len() >= d.rulesOf(want.topic).minInSync {
 		return metadata.Brokers{}
 	}
 	candidates := want.old.ISR.IDs()
@@ -178,7 +180,7 @@ func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUn
 	can := func(b int32) bool { return complete.Contains(b) && online(b) }
 
 	leader = old.Leader
-	if !can(leader) || want.election == preferred && can(p.Replicas.At(0)) {
+	if !can(leader) || (want.election == preferred && can(p.Replicas.At(0))) {
 		leader = first(p.Replicas, can)
 	}
 	if leader != noLeader {
@@ -188,7 +190,7 @@ func (d *Draft) elect(p *metadata.Partition, want *proposal) (leader int32, isUn
 	if d.withELR && old.ISR.Len() == 0 && complete.Len() == 0 && last.Len() == 1 && online(last.At(0)) {
 		return last.At(0), true
 	}
-	if want.election == unclean || want.election == usual && d.rulesOf(want.topic).unclean {
+	if want.election == unclean || (want.election == usual && d.rulesOf(want.topic).unclean) {
 		leader = first(p.Replicas, online)
 	}
 	return leader, leader != noLeader

@@ -37,7 +37,8 @@ func periodicTasks(cfg Config, now raft.Millis) (list []*periodicTask) {
 		{every: cfg.BalanceMillis, do: (*Controller).balance},
 		{every: cfg.UncleanElectionMillis, do: (*Controller).electUnclean},
 	} {
-		if c.next = now + c.every; c.every > 0 {
+		c.next = now + c.every
+		if c.every > 0 {
 			list = append(list, &c)
 		}
 	}
@@ -124,7 +125,8 @@ func (c *Controller) expired(now raft.Millis) (id int32, ok bool) {
 			delete(c.sessions, broker)
 			continue
 		}
-		if !ok || s.contact < first.contact || s.contact == first.contact && broker < id {
+		winsTie := s.contact == first.contact && broker < id
+		if !ok || s.contact < first.contact || winsTie {
 			id, first, ok = broker, s, true
 		}
 	}
@@ -144,7 +146,8 @@ func (c *Controller) balance(d *Draft, _ raft.Millis) (more bool) {
 		return false
 	}
 	for topic, p := range c.image.AllPartitions() {
-		if d.electLeader(topic, p, preferred); d.Len() == maxElections {
+		d.electLeader(topic, p, preferred)
+		if d.Len() == maxElections {
 			return true
 		}
 	}
@@ -162,7 +165,8 @@ func (c *Controller) electUnclean(d *Draft, _ raft.Millis) (more bool) {
 		if p.Leader != noLeader || !d.rulesOf(topic).unclean {
 			continue
 		}
-		if d.electLeader(topic, p, unclean); d.Len() == maxElections {
+		d.electLeader(topic, p, unclean)
+		if d.Len() == maxElections {
 			return true
 		}
 	}

@@ -70,7 +70,8 @@ func (d *Draft) partitionsOf(t *kmsg.CreateTopicsRequestTopic) int {
 func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quota *allowance) (
 	created kmsg.CreateTopicsResponseTopic, p apiError,
 ) {
-	if p = c.checkName(t.Topic); p.code != 0 {
+	p = c.checkName(t.Topic)
+	if p.code != 0 {
 		return created, p
 	}
 	configs, p := d.newTopicConfigs(t.Topic, t.Configs)
@@ -81,7 +82,8 @@ func (c *Controller) createTopic(d *Draft, t *kmsg.CreateTopicsRequestTopic, quo
 	if p.code != 0 {
 		return created, p
 	}
-	if p = quota.charge(len(replicas)); p.code != 0 {
+	p = quota.charge(len(replicas))
+	if p.code != 0 {
 		return created, p
 	}
 	created.TopicID = c.newID()
@@ -160,7 +162,8 @@ func (d *Draft) manualAssignment(t *kmsg.CreateTopicsRequestTopic) ([][]int32, a
 	}
 	lists := make([][]int32, len(byID))
 	for i := range lists {
-		if lists[i] = byID[int32(i)]; lists[i] == nil {
+		lists[i] = byID[int32(i)]
+		if lists[i] == nil {
 			return nil, apiErrorf(kerr.InvalidReplicaAssignment,
 				"partitions should be a consecutive 0-based integer sequence")
 		}
@@ -227,7 +230,8 @@ func (d *Draft) growTopic(t *kmsg.CreatePartitionsRequestTopic, quota *allowance
 	}
 	if t.Assignment == nil {
 		var err error
-		if lists, err = d.place(more, factor); err != nil {
+		lists, err = d.place(more, factor)
+		if err != nil {
 			return apiError{kerr.InvalidReplicationFactor.Code, err.Error()}
 		}
 	}
@@ -317,7 +321,9 @@ func (d *Draft) checkReplicas(brokers []int32) apiError {
 func (d *Draft) place(partitions, replicas int) ([][]int32, error) {
 	var list []placement.Broker
 	for _, b := range d.image.Brokers() {
-		if s, ok := d.sessions[b.ID]; ok && s.shutdownOffset >= 0 || !b.TakesReplicas() {
+		s, ok := d.sessions[b.ID]
+		shuttingDown := ok && s.shutdownOffset >= 0
+		if shuttingDown || !b.TakesReplicas() {
 			continue
 		}
 		// Unlike Kafka: a broker whose shutdown began under another controller counts as fenced. Kafka counts it as

@@ -43,10 +43,14 @@ type ACLFilter struct {
 func (f *ACLFilter) matches(a *ACL) bool {
 	code := func(want, have int8) bool { return want == AnyACL || want == have }
 	text := func(want *string, have string) bool { return want == nil || *want == have }
-	return code(f.ResourceType, a.ResourceType) && code(f.Operation, a.Operation) && code(f.Permission, a.Permission) &&
-		text(f.Principal, a.Principal) && text(f.Host, a.Host) &&
-		(f.Pattern == MatchingPattern && (f.Resource == nil || a.covers(*f.Resource)) ||
-			code(f.Pattern, a.Pattern) && text(f.Resource, a.Resource))
+	entryMatches := code(f.ResourceType, a.ResourceType) && code(f.Operation, a.Operation) &&
+		code(f.Permission, a.Permission) && text(f.Principal, a.Principal) && text(f.Host, a.Host)
+	if !entryMatches {
+		return false
+	}
+	covered := f.Pattern == MatchingPattern && (f.Resource == nil || a.covers(*f.Resource))
+	named := code(f.Pattern, a.Pattern) && text(f.Resource, a.Resource)
+	return covered || named
 }
 
 // covers reports whether a applies to a resource of its type.

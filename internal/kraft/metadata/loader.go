@@ -131,7 +131,8 @@ func (l *Loader) Replay(batches []byte) error {
 		if err != nil {
 			return &ReplayError{Offset: image.Offset + 1, Epoch: image.Epoch, Err: err}
 		}
-		if image, err = l.replayBatch(image, &b); err != nil {
+		image, err = l.replayBatch(image, &b)
+		if err != nil {
 			return err
 		}
 		batches = batches[b.Size:]
@@ -160,7 +161,8 @@ func (l *Loader) replayBatch(image *Image, b *record.Batch) (*Image, error) {
 		offset = raft.Offset(e.Offset)
 		if !b.Control {
 			var name string
-			if image, name, err = l.replayRecord(image, e.Value, offset > raft.Offset(b.BaseOffset)); err != nil {
+			image, name, err = l.replayRecord(image, e.Value, offset > raft.Offset(b.BaseOffset))
+			if err != nil {
 				return fail(offset, name, err)
 			}
 		}
@@ -244,9 +246,9 @@ func (l *Loader) publish(image *Image) error {
 // of the policy is reached, and the image is at the end of a batch.
 func (l *Loader) SnapshotDue(now raft.Millis) (id raft.SnapshotID, ok bool) {
 	id, ok = l.SnapshotID()
-	due := l.bytesSince >= l.intervalBytes() ||
-		l.policy.MaxIntervalMillis != 0 && now-l.snapshotTaken >= l.policy.MaxIntervalMillis
-	return id, ok && due
+	dueBySize := l.bytesSince >= l.intervalBytes()
+	dueByAge := l.policy.MaxIntervalMillis != 0 && now-l.snapshotTaken >= l.policy.MaxIntervalMillis
+	return id, ok && (dueBySize || dueByAge)
 }
 
 func (l *Loader) intervalBytes() int64 {

@@ -52,7 +52,8 @@ func (p *Partition) PreferredLeads() bool {
 // epoch. To get a leader and lose it takes two changes, and a follower's report of its directory takes one. At most
 // three reports count, because two reassignments can add any number of replicas with their directories.
 func (p *Partition) NeverLed() bool {
-	if p.Leader != NoLeader || p.Epoch > 0 && p.LeaderEpoch <= p.Epoch || p.Reassigning() {
+	mayHaveBeenLed := p.Epoch > 0 && p.LeaderEpoch <= p.Epoch
+	if p.Leader != NoLeader || mayHaveBeenLed || p.Reassigning() {
 		return false
 	}
 	var reports int32

@@ -70,7 +70,8 @@ func (t *prefixes) set(key string, change func(old []*ACL) []*ACL) {
 		below.text = below.text[shared:]
 	}
 	t.next[i] = next
-	if next.set(key[shared:], change); len(next.acls)+len(next.next) == 0 {
+	next.set(key[shared:], change)
+	if len(next.acls)+len(next.next) == 0 {
 		t.next = slices.Delete(t.next, i, i+1)
 	}
 }

@@ -115,7 +115,8 @@ func (p *portions) record(r record.Record) {
 	}
 	start := len(p.memory)
 	var err error
-	if p.memory, err = r.AppendValue(p.memory); err != nil {
+	p.memory, err = r.AppendValue(p.memory)
+	if err != nil {
 		p.err = fmt.Errorf("snapshot: %w", err)
 		return
 	}
@@ -123,7 +124,8 @@ func (p *portions) record(r record.Record) {
 }
 
 func (p *portions) value(v []byte) {
-	if p.values = append(p.values, v); len(p.values) == snapshot.PortionRecords {
+	p.values = append(p.values, v)
+	if len(p.values) == snapshot.PortionRecords {
 		p.flush()
 	}
 }

@@ -35,7 +35,8 @@ func CheckTopicName(name string) string {
 	case len(utf16.Encode([]rune(name))) > longest:
 		reason = fmt.Sprintf("the length of '%s' is longer than the max allowed length %d", name, longest)
 	case strings.ContainsFunc(name, func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("._-", r))
+		alphanumeric := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9')
+		return !alphanumeric && !strings.ContainsRune("._-", r)
 	}):
 		reason = "'" + name + "' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
 	default:
@@ -82,7 +83,7 @@ func entryOf(id uuid.UUID, t *topic) topicEntry {
 }
 
 func (a topicEntry) less(b topicEntry) bool {
-	return a.high < b.high || a.high == b.high && a.low < b.low
+	return a.high < b.high || (a.high == b.high && a.low < b.low)
 }
 
 // load is the number of partitions that a broker leads or has a replica of.

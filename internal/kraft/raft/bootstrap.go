@@ -115,7 +115,7 @@ func (r *BootstrapRequest) levelSupportedBy(v *ApiVersionsResponse) bool {
 // acceptsClusterID reports whether a node with the cluster id theirs, or "", can stay in a cluster that a node with the
 // id own bootstraps.
 func (r *BootstrapRequest) acceptsClusterID(own, theirs string) bool {
-	return theirs == own || theirs == "" && r.CarriesID
+	return theirs == own || (theirs == "" && r.CarriesID)
 }
 
 // decideBootstrap responds to the BootstrapRequest as soon as it can be decided.

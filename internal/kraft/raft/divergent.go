@@ -57,7 +57,8 @@ func (c *Core) warnOfOtherHistory(r *FetchRequest, code Code) {
 // noteHigherEpoch warns of a replica that stays in a higher epoch than the leader, because it gets no metadata.
 func (l *leader) noteHigherEpoch(c *Core, r *FetchRequest) {
 	s := l.suspect(c, r.Replica)
-	switch s.aheadSince = min(s.aheadSince, c.now); {
+	s.aheadSince = min(s.aheadSince, c.now)
+	switch {
 	case c.now-s.aheadSince < aheadMillis:
 	case r.LastFetchedEpoch > c.state.epoch:
 		c.warnOfOtherHistory(r, UnknownLeaderEpoch)

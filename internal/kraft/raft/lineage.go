@@ -46,7 +46,8 @@ func (c *Core) lineage() *Lineage {
 func (c *Core) isInitialVoter() bool {
 	sets := c.history.voters
 	lacks := func(set votersAt) bool { return voterOf(set.voters, c.ownKey()) == nil }
-	return len(sets) > 0 && sets[0].offset == Unknown && !slices.ContainsFunc(sets, lacks) || c.mayBeReformatted()
+	inEverySet := len(sets) > 0 && sets[0].offset == Unknown && !slices.ContainsFunc(sets, lacks)
+	return inEverySet || c.mayBeReformatted()
 }
 
 // mayBeReformatted reports whether this node was formatted as the only voter, and knows of no other voter since.
@@ -111,7 +112,8 @@ func (c *Core) mayBeInitial(key ReplicaKey) bool {
 func (c *Core) handleOtherHistory(from NodeID, theirs *Lineage) {
 	text := fmt.Sprintf("this node was formatted as the only voter (--standalone), but %s has a log of the same cluster "+
 		"id with the voters %v. This node is %v", c.nameOf(from), theirs.Voters, c.ownKey())
-	if c.log.end == 0 || theirs.HasLeader && len(theirs.Voters) > 1 {
+	liveQuorum := theirs.HasLeader && len(theirs.Voters) > 1
+	if c.log.end == 0 || liveQuorum {
 		c.stop(Fatal{Reason: text, Reformatted: true})
 		return
 	}

@@ -133,7 +133,8 @@ func (c *Core) staysLeaderless() bool { return c.leaderlessSince <= c.now-c.begi
 // leaderViewFor returns the LeaderView for the response to a leader. Like Kafka's, it names the sender as the leader.
 func (c *Core) leaderViewFor(listener string, epoch Epoch, id NodeID) LeaderView {
 	v := c.leaderView(listener)
-	if epoch > v.Epoch || epoch == v.Epoch && v.LeaderID == None {
+	leaderUnknown := epoch == v.Epoch && v.LeaderID == None
+	if epoch > v.Epoch || leaderUnknown {
 		v = LeaderView{LeaderID: id, Epoch: epoch}
 		v.Endpoint, _ = endpoint(c.voterEndpoints(id), cmp.Or(listener, c.cfg.DefaultListener))
 	}

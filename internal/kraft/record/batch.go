@@ -267,7 +267,8 @@ func decodeBatch(data []byte) (Batch, error) {
 	b.records = data[HeaderBytes:]
 	if c.err == nil && b.Compression != None {
 		var err error
-		if b.records, err = b.Compression.decompress(b.records); err != nil {
+		b.records, err = b.Compression.decompress(b.records)
+		if err != nil {
 			c.failAt(HeaderBytes, "records compressed with %s: %v", b.Compression, err)
 		}
 	}
@@ -312,7 +313,8 @@ func Find[T Record](b *Batch) (found T, ok bool, err error) {
 			return found, false, err
 		}
 		r, err := d.Decode(e.Value)
-		if found, ok = r.(T); ok || err != nil {
+		found, ok = r.(T)
+		if ok || err != nil {
 			return found, ok, err
 		}
 	}

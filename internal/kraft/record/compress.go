@@ -88,7 +88,8 @@ func unsnappy(data []byte) ([]byte, error) {
 			return nil, io.ErrUnexpectedEOF
 		}
 		var err error
-		if out, err = unsnappyBlock(out, rest[:n]); err != nil {
+		out, err = unsnappyBlock(out, rest[:n])
+		if err != nil {
 			return nil, err
 		}
 		rest = rest[n:]

@@ -114,7 +114,7 @@ func jsonFloat(dst []byte, x float64) []byte {
 	case math.IsInf(x, -1):
 		return append(dst, `"-Infinity"`...)
 	}
-	if abs := math.Abs(x); abs == 0 || abs >= 1e-3 && abs < 1e7 {
+	if abs := math.Abs(x); abs == 0 || (abs >= 1e-3 && abs < 1e7) {
 		start := len(dst)
 		dst = strconv.AppendFloat(dst, x, 'f', -1, 64)
 		if !strings.Contains(string(dst[start:]), ".") {

@@ -89,7 +89,8 @@ func (t *tagDecoder) end(changed bool) {
 	if d.pos < len(d.data) {
 		d.fail("%d bytes after the end of tagged field %s", len(d.data)-d.pos, t.name)
 	}
-	if d.data = t.whole; !changed {
+	d.data = t.whole
+	if !changed {
 		t.tags.explicit |= 1 << t.number
 	}
 }

@@ -187,7 +187,8 @@ func (a Argument) Record(random io.Reader) (*record.UserScramCredential, error) 
 	if a.password != "" {
 		newHash := hashes[mechanism]
 		var err error
-		if salted, err = pbkdf2.Key(newHash, a.password, salt, int(a.Iterations), newHash().Size()); err != nil {
+		salted, err = pbkdf2.Key(newHash, a.password, salt, int(a.Iterations), newHash().Size())
+		if err != nil {
 			return nil, fmt.Errorf("derive %s: %w", a.Mechanism, err)
 		}
 	}

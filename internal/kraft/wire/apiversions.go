@@ -42,7 +42,8 @@ func apiVersionsResponse(
 ) *kmsg.ApiVersionsResponse {
 	r := kmsg.NewPtrApiVersionsResponse()
 	r.Version = q.Version
-	if r.ErrorCode = int16(checkApiVersions(q, info)); r.ErrorCode != 0 {
+	r.ErrorCode = int16(checkApiVersions(q, info))
+	if r.ErrorCode != 0 {
 		return r
 	}
 	r.ApiKeys = apis

@@ -111,7 +111,8 @@ func (u *tlsTransport) Read(p []byte) (int, error) {
 	}
 	u.yield()
 	n, err := u.Conn.Read(p)
-	if u.received += n; u.received > handshakeBytes {
+	u.received += n
+	if u.received > handshakeBytes {
 		return n, errLongHandshake
 	}
 	if err == nil {
@@ -211,7 +212,8 @@ func (c *connection) saslAuthenticate(q *kmsg.SASLAuthenticateRequest) (kmsg.Res
 // also returns its lifetime; 0 means unlimited.
 func (c *connection) nextToken(token []byte) (response []byte, lifetime time.Duration, err error) {
 	s := &c.session
-	if response, err = s.sasl.Next(token); err != nil {
+	response, err = s.sasl.Next(token)
+	if err != nil {
 		return nil, 0, err
 	}
 	principal, done := s.sasl.Principal()
@@ -224,7 +226,8 @@ func (c *connection) nextToken(token []byte) (response []byte, lifetime time.Dur
 	}
 	c.watchCredential(s.sasl)
 	s.open, s.principal, s.sasl = true, principal, nil
-	if lifetime = c.server.config.Security.SessionLifetime(s.mechanism); lifetime > 0 {
+	lifetime = c.server.config.Security.SessionLifetime(s.mechanism)
+	if lifetime > 0 {
 		s.expires = time.Now().Add(lifetime)
 	}
 	return response, lifetime, nil

@@ -207,7 +207,8 @@ func DecodeResponse(q kmsg.Request, frame []byte) (r kmsg.Response, correlationI
 			r.SetVersion(0)
 		}
 	case r.IsFlexible():
-		if body, err = eachTag(body, func(uint32, []byte) error { return nil }); err != nil {
+		body, err = eachTag(body, func(uint32, []byte) error { return nil })
+		if err != nil {
 			return nil, 0, corruptf(" to %s: the header ends too early", kmsg.NameForKey(r.Key()))
 		}
 	}

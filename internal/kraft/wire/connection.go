@@ -229,14 +229,15 @@ func (c *connection) handle(frame []byte) bool {
 		outcome = errorcode.Name(errorcode.Of(response))
 	}
 	responded := response != nil && c.send(h, response)
-	if !responded && err == nil {
+	dropped := !responded && err == nil
+	if dropped {
 		outcome = "no response"
 	}
 	if report != nil {
 		report(&Handled{
 			Listener: c.server.config.Listener, Remote: c.net.RemoteAddr(), Header: h,
 			Principal: c.session.principal, Began: begin, Took: time.Since(begin), Error: outcome, Forwarded: c.forwarded,
-			NoResponse: response == nil || !responded && err == nil,
+			NoResponse: response == nil || dropped,
 		})
 	}
 	if responded {

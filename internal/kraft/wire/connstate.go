@@ -54,7 +54,8 @@ func hasHungUp(c net.Conn) (hungUp bool) {
 	}
 	err = raw.Control(func(fd uintptr) {
 		n, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-		hungUp = n == 0 && err == nil || isHangUp(err)
+		atEOF := n == 0 && err == nil
+		hungUp = atEOF || isHangUp(err)
 	})
 	return err == nil && hungUp
 }

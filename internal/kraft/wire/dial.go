@@ -114,7 +114,8 @@ func (d *Dialer) refresh(addr, host string) (n *hostName, running <-chan struct{
 	if d.names == nil {
 		d.names = map[string]*hostName{}
 	}
-	if n = d.names[addr]; n == nil {
+	n = d.names[addr]
+	if n == nil {
 		maps.DeleteFunc(d.names, func(_ string, old *hostName) bool { return time.Since(old.expires) > nameRetention })
 		n = &hostName{expires: time.Now()}
 		d.names[addr] = n
@@ -179,7 +180,8 @@ func (d *Dialer) connectAny(ctx context.Context, ips []netip.Addr, port string) 
 			if a.err == nil {
 				return a
 			}
-			if left--; failed.err == nil || errors.Is(a.err, syscall.ECONNREFUSED) {
+			left--
+			if failed.err == nil || errors.Is(a.err, syscall.ECONNREFUSED) {
 				failed = a
 			}
 		}

@@ -35,7 +35,8 @@ func (u *tlsTransport) Write(p []byte) (int, error) {
 
 // completeStep starts the grace period of a handshake. The next setPending applies it.
 func (c *connection) completeStep() {
-	if c.steps++; c.steps <= maxSteps {
+	c.steps++
+	if c.steps <= maxSteps {
 		c.graceEnds = time.Now().Add(stepGrace)
 	}
 }

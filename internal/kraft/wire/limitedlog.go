@@ -29,7 +29,8 @@ func (l *limitedLog) print(level slog.Level, message string, attrs ...any) {
 	if l.timer == nil {
 		l.lines, l.timer = map[string]int{}, time.AfterFunc(limitedLogPeriod, l.end)
 	}
-	if l.lines[message]++; l.lines[message] <= logLines {
+	l.lines[message]++
+	if l.lines[message] <= logLines {
 		l.log.Log(context.Background(), level, message, attrs...)
 	}
 }

@@ -241,10 +241,12 @@ func (l *Limits) drop(c *connection) {
 	l.addCount(&c.usage, -1)
 	c.usage.host = nil
 	l.open--
-	if h.open--; h.open == 0 {
+	h.open--
+	if h.open == 0 {
 		delete(l.hosts, h.network)
 	}
-	if l.perIP[c.usage.ip]--; l.perIP[c.usage.ip] == 0 {
+	l.perIP[c.usage.ip]--
+	if l.perIP[c.usage.ip] == 0 {
 		delete(l.perIP, c.usage.ip)
 	}
 }
@@ -273,7 +275,8 @@ func (l *Limits) setHeld(s *usage, sizeBytes int, request bool) {
 	if s.isRequest {
 		l.heldByRequests -= s.held
 	}
-	if s.isRequest = request; request {
+	s.isRequest = request
+	if request {
 		l.heldByRequests += sizeBytes
 	}
 	l.held += sizeBytes - s.held

@@ -82,7 +82,9 @@ func (p *Peers) Send(s raft.Send) {
 	now := time.Now()
 	addr := s.To.Endpoint.Address()
 	for id, to := range p.peers {
-		if id == s.To.NodeID && (to.busy || to.spent || to.addr != addr) || !to.busy && now.Sub(to.used) >= idleMax {
+		unusable := id == s.To.NodeID && (to.busy || to.spent || to.addr != addr)
+		idle := !to.busy && now.Sub(to.used) >= idleMax
+		if unusable || idle {
 			delete(p.peers, id)
 			p.running.Go(to.client.Close)
 		}
@@ -216,7 +218,8 @@ func toRaftResponse(response kmsg.Response) (raft.Response, error) {
 	}
 	switch r := r.(type) {
 	case *raft.FetchResponse:
-		if r.Batches, err = raft.DecodeBatches(payload); err != nil {
+		r.Batches, err = raft.DecodeBatches(payload)
+		if err != nil {
 			return nil, corruptf(": %w", err)
 		}
 	case *raft.FetchSnapshotResponse:

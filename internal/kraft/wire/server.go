@@ -211,7 +211,8 @@ func (s *Server) admit(c net.Conn) {
 func (s *Server) Suspend(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.suspended = on; on {
+	s.suspended = on
+	if on {
 		for c := range s.connections {
 			c.evict()
 		}
