@@ -108,7 +108,8 @@ func ReadRules(get security.Lookup) (*Rules, error) {
 	r := &Rules{superUsers: map[security.Principal]bool{}}
 	users, where, _ := get("super.users")
 	for user := range strings.SplitSeq(users, ";") {
-		if user = strings.TrimSpace(user); user == "" {
+		user = strings.TrimSpace(user)
+		if user == "" {
 			continue
 		}
 		kind, name, ok := strings.Cut(user, ":")
@@ -158,7 +159,7 @@ func (r *Rules) Allowed(image *metadata.Image, c Client, op Operation, on Resour
 			}
 		}
 	}
-	return allowed || r.allowIfNoACL && !image.HasACLFor(int8(on.Type), on.Name)
+	return allowed || (r.allowIfNoACL && !image.HasACLFor(int8(on.Type), on.Name))
 }
 
 // AllowedSomewhere reports whether a client is allowed an operation on any possible resource of a type. It scans all

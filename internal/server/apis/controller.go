@@ -195,7 +195,8 @@ func distinct[T any, K comparable](items []T, key func(*T) K) (single []T, dupli
 	times := make(map[K]int, len(items))
 	for i := range items {
 		k := key(&items[i])
-		if times[k]++; times[k] == 2 {
+		times[k]++
+		if times[k] == 2 {
 			duplicates = append(duplicates, k)
 		}
 	}

@@ -93,7 +93,7 @@ func planDeletion(from client, q *kmsg.DeleteTopicsRequest) (d deletion) {
 	}
 	for _, name := range names {
 		t, ok := from.Image.TopicByName(name)
-		if !may(acl.Describe, name) || ok && !may(acl.Delete, name) {
+		if !may(acl.Describe, name) || (ok && !may(acl.Delete, name)) {
 			d.refuseFor(deniedTopic, &name, uuid.Nil)
 		} else if byID[t.ID] {
 			d.refuse(&name, t.ID, "The provided topic name maps to an ID that was already supplied.")

@@ -58,7 +58,8 @@ func describeBrokers(c client, listener string, self int32, q *kmsg.DescribeClus
 	for _, b := range c.Image.Brokers() {
 		e, ok := b.Endpoint(listener)
 		serves := slices.Contains(serving, b)
-		if !ok || !serves && !q.IncludeFencedBrokers {
+		hidden := !serves && !q.IncludeFencedBrokers
+		if !ok || hidden {
 			continue
 		}
 		addNode(resp, b.ID, e, b.Rack, b.Fenced)

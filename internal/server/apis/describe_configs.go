@@ -50,7 +50,8 @@ func describeConfigs(c client, file *config.Config, root RootLogger, q *kmsg.Des
 		default:
 			entries = node.Settings()
 		}
-		if described += len(entries); described > maxDescribed {
+		described += len(entries)
+		if described > maxDescribed {
 			return errorcode.Response(q, kerr.PolicyViolation.Code, "These resources have too many configurations.")
 		}
 		for _, e := range entries {

@@ -36,7 +36,8 @@ const lengthBytes = 4
 func (c *Controller) envelope(ctx context.Context, r *wire.Request, q *kmsg.EnvelopeRequest) kmsg.Response {
 	resp := q.ResponseKind().(*kmsg.EnvelopeResponse)
 	forwarded, code := c.openEnvelope(q)
-	if resp.ErrorCode = code; code != 0 {
+	resp.ErrorCode = code
+	if code != 0 {
 		return resp
 	}
 	forwarded.Listener = r.Listener
@@ -80,7 +81,8 @@ func (c *Controller) openEnvelope(q *kmsg.EnvelopeRequest) (r *wire.Request, cod
 	if size := len(q.RequestData); size > maxUnauthorizedBytes && size > c.MaxBody(r) {
 		return nil, kerr.PolicyViolation.Code
 	}
-	if _, r.Body, err = wire.DecodeRequest(q.RequestData); err != nil {
+	_, r.Body, err = wire.DecodeRequest(q.RequestData)
+	if err != nil {
 		return nil, kerr.UnsupportedVersion.Code
 	}
 	return r, 0

@@ -30,7 +30,7 @@ type RootLogger struct {
 }
 
 func (l RootLogger) describe(names []string) []kmsg.DescribeConfigsResponseResourceConfig {
-	if l.Level == nil || len(names) > 0 && !slices.Contains(names, rootLogger) {
+	if l.Level == nil || (len(names) > 0 && !slices.Contains(names, rootLogger)) {
 		return nil
 	}
 	c := kmsg.NewDescribeConfigsResponseResourceConfig()

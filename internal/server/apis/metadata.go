@@ -17,7 +17,9 @@ import (
 func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataRequest) kmsg.Response {
 	byID := slices.ContainsFunc(q.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != uuid.Nil })
 	unnamed := slices.ContainsFunc(q.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.Topic == nil })
-	if byID && q.Version < 12 || unnamed && !byID {
+	idUnsupported := byID && q.Version < 12
+	unidentified := unnamed && !byID
+	if idUnsupported || unidentified {
 		return errorcode.Refuse(q, kerr.InvalidRequest.Code)
 	}
 	resp := q.ResponseKind().(*kmsg.MetadataResponse)
@@ -34,7 +36,7 @@ func brokerMetadata(c client, listener string, self int32, q *kmsg.MetadataReque
 	}
 	view := topicView{c, listener, q.Version}
 	switch {
-	case q.Topics == nil || q.Version == 0 && len(q.Topics) == 0:
+	case q.Topics == nil || (q.Version == 0 && len(q.Topics) == 0):
 		for t := range c.Image.AllTopics() {
 			if c.may(acl.Describe, acl.Topic(t.Name)) {
 				resp.Topics = append(resp.Topics, view.topic(t))

@@ -29,7 +29,8 @@ func telemetrySubscriptions(q *kmsg.GetTelemetrySubscriptionsRequest, random io.
 	id := uuid.UUID(q.ClientInstanceID)
 	if id == uuid.Nil {
 		var err error
-		if id, err = kafkaid.New(random); err != nil {
+		id, err = kafkaid.New(random)
+		if err != nil {
 			return nil
 		}
 	}

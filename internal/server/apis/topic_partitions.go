@@ -32,7 +32,8 @@ func describeTopicPartitions(c client, listener string, q *kmsg.DescribeTopicPar
 	from := int32(0) // of the first topic
 	if q.Cursor != nil {
 		at, found := slices.BinarySearch(names, q.Cursor.Topic)
-		if len(q.Topics) > 0 && !found || q.Cursor.Partition < 0 {
+		topicNotRequested := len(q.Topics) > 0 && !found
+		if topicNotRequested || q.Cursor.Partition < 0 {
 			return errorcode.Refuse(q, kerr.InvalidRequest.Code)
 		}
 		names = names[at:]
@@ -51,7 +52,8 @@ func describeTopicPartitions(c client, listener string, q *kmsg.DescribeTopicPar
 		topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
 		topic.Topic = &name
 		if !c.may(acl.Describe, acl.Topic(name)) {
-			if topic.ErrorCode = deniedTopic.code; len(q.Topics) > 0 {
+			topic.ErrorCode = deniedTopic.code
+			if len(q.Topics) > 0 {
 				denied = append(denied, topic)
 			}
 			continue

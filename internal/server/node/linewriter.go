@@ -75,7 +75,8 @@ func (l *LineWriter) run() {
 	torn := false // the file ends within a line
 	writes, since := 0, time.Now()
 	for range l.more {
-		if writes++; time.Since(since) > time.Second {
+		writes++
+		if time.Since(since) > time.Second {
 			writes, since = 0, time.Now()
 		} else if writes > burstWrites {
 			time.Sleep(gatherTime)

@@ -194,7 +194,8 @@ type server struct {
 // open prepares the node up to the point where its loops can run.
 func (n *node) open() (err error) {
 	users := &scramUsers{}
-	if n.settings, err = newSettings(n.Config, n.LocalHostName, users.find); err != nil {
+	n.settings, err = newSettings(n.Config, n.LocalHostName, users.find)
+	if err != nil {
 		return err
 	}
 	s := &n.settings
@@ -205,7 +206,8 @@ func (n *node) open() (err error) {
 	if err := checkMigration(n.FS, s.MetadataDir); err != nil {
 		return err
 	}
-	if n.storage, err = storage.Open(n.FS, s.Config, n.Random, n.Now, n.Log); err != nil {
+	n.storage, err = storage.Open(n.FS, s.Config, n.Random, n.Now, n.Log)
+	if err != nil {
 		return err
 	}
 	if err := n.bind(); err != nil {

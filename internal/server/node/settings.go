@@ -152,7 +152,9 @@ func distinct(errs error) error {
 			return err
 		}
 		if slices.ContainsFunc(reported, func(other *problem.Problem) bool {
-			return p.What == other.What && p.Where == other.Where || p.Source != "" && p.Source == other.Where
+			same := p.What == other.What && p.Where == other.Where
+			follows := p.Source != "" && p.Source == other.Where
+			return same || follows
 		}) {
 			return nil
 		}

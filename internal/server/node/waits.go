@@ -73,7 +73,8 @@ func (n *node) waitsFor(v *replica.View) string {
 // responds with UNKNOWN_SERVER_ERROR, as Kafka does.
 func (n *node) isUnauthorized(v *replica.View) bool {
 	code := raft.Code(n.raftLoop.authError.Load())
-	refused := code == raft.ClusterAuthorization || code == raft.UnknownServerError && n.settings.Rules != nil
+	maybeRefused := code == raft.UnknownServerError && n.settings.Rules != nil
+	refused := code == raft.ClusterAuthorization || maybeRefused
 	return refused && v.Leader.LeaderID != n.settings.Raft.NodeID
 }
 

@@ -27,7 +27,8 @@ func (m *Metadata) isActive() bool { return m.active != nil && !m.active.writer.
 func (m *Metadata) activate() error {
 	l, next, image := m.quorum.leader, m.loader.NextOffset(), m.loader.Image()
 	leads := l.LeaderID == m.quorum.self && l.StartOffset != raft.Unknown && next > l.StartOffset
-	if leads || !m.loader.committed.Behind && !m.loader.hasBacklog() {
+	loadedAll := !m.loader.committed.Behind && !m.loader.hasBacklog()
+	if leads || loadedAll {
 		if err := image.CheckVersion(); err != nil {
 			return err
 		}

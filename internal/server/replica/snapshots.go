@@ -52,7 +52,8 @@ func (s *snapshots) start(loader *metadata.Loader, id raft.SnapshotID, done Task
 	s.host.Background(func() Task {
 		written, err := writeSnapshot(s.log, id, header, image)
 		return func() error {
-			if s.writing = false; err != nil {
+			s.writing = false
+			if err != nil {
 				s.failed = true
 				s.retry.fail(s.host.Now())
 				return s.failures.snapshot("Cannot write a snapshot, so the metadata log keeps growing", err)

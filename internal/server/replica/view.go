@@ -54,7 +54,9 @@ func (v *Views) Load() *View { return v.newest.Load() }
 // Publish replaces the newest view. Only one goroutine may call it.
 func (v *Views) Publish(next View) {
 	old := v.Load()
-	next.replaced, next.Loaded = make(chan struct{}), next.CaughtUp || old != nil && old.Loaded
+	next.replaced = make(chan struct{})
+	wasLoaded := old != nil && old.Loaded
+	next.Loaded = next.CaughtUp || wasLoaded
 	v.newest.Store(&next)
 	if old != nil {
 		close(old.replaced)

@@ -50,7 +50,8 @@ func (w *writer) append(d *controller.Draft) (complete bool, err error) {
 			w.sizeBytes += int64(len(batch.Bytes))
 			written += len(entries)
 		case raft.InvalidRequest:
-			if w.end = r.NextOffset; written == 0 {
+			w.end = r.NextOffset
+			if written == 0 {
 				return false, nil
 			}
 		case raft.NotLeaderOrFollower:

@@ -157,7 +157,8 @@ func (w *Watcher) accepted(ctx context.Context, r *wire.Request) {
 		w.brokers[q.BrokerID] = b
 	}
 	b.unwatch = context.AfterFunc(ctx, func() { w.awaitEvidence(b, r.Conn) })
-	if b.fetching = b.conns[kmsg.Fetch]; b.fetching != nil { // without one, the evidence cannot become complete
+	b.fetching = b.conns[kmsg.Fetch]
+	if b.fetching != nil { // without one, the evidence cannot become complete
 		w.discoverPorts(ctx, b, registration.Endpoints)
 	}
 }
@@ -186,7 +187,8 @@ func (w *Watcher) forgetUnregistered(image *metadata.Image) {
 // discoverPorts counts a heartbeat. A broker opens its ports some time after it is unfenced, and some may never be
 // reachable from here. So they are tried at heartbeats 1, 2, 4, 8 and so on. The caller holds mu.
 func (w *Watcher) discoverPorts(ctx context.Context, b *broker, endpoints []metadata.Endpoint) {
-	if b.heartbeats++; bits.OnesCount(b.heartbeats) != 1 {
+	b.heartbeats++
+	if bits.OnesCount(b.heartbeats) != 1 {
 		return
 	}
 	for _, e := range endpoints[:min(len(endpoints), maxPorts)] {
@@ -253,7 +255,8 @@ func (w *Watcher) disconnected(b *broker) bool {
 	}
 	for key, conn := range b.conns {
 		state, essential := conn.State(), key == kmsg.BrokerHeartbeat || key == kmsg.Fetch
-		if state == wire.Open || essential && state != wire.ClosedByClient {
+		inconclusive := essential && state != wire.ClosedByClient
+		if state == wire.Open || inconclusive {
 			return false
 		}
 	}

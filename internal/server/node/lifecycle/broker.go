@@ -122,8 +122,9 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		b.reportDowngrade(requestCtx)
 		resp, err := b.heartbeat(requestCtx, epoch, state, stayFenced)
 		image := b.views.Load().Image
-		switch replicas := image.Replicas(b.Registration.BrokerID); {
-		case replicas > 0 && state != brokerStopping && (state != brokerStarting || err == nil && resp.IsCaughtUp):
+		replicas := image.Replicas(b.Registration.BrokerID)
+		switch {
+		case replicas > 0 && state != brokerStopping && (state != brokerStarting || (err == nil && resp.IsCaughtUp)):
 			return &problem.Problem{
 				What: fmt.Sprintf("the cluster has replicas of %d partitions on broker %d, but a kstorage node cannot store topics",
 					replicas, b.Registration.BrokerID),
@@ -163,7 +164,8 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		if state != brokerRunning || failures > 0 {
 			pause = min(pause, fastHeartbeatInterval<<min(failures, 20)) // 20 doublings are hours
 		}
-		if b.awaitNextHeartbeat(requestCtx, pause, stayFenced); requestCtx.Err() == nil {
+		b.awaitNextHeartbeat(requestCtx, pause, stayFenced)
+		if requestCtx.Err() == nil {
 			continue
 		}
 		switch {
@@ -204,7 +206,7 @@ func (b *Broker) heartbeat(
 	image := b.views.Load().Image
 	q := kmsg.NewPtrBrokerHeartbeatRequest()
 	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset = b.Registration.BrokerID, epoch, int64(image.Offset)
-	q.WantFence = state == brokerStarting || stayFenced && state != brokerStopping
+	q.WantFence = state == brokerStarting || (stayFenced && state != brokerStopping)
 	q.WantShutdown = state == brokerStopping
 	build := func(version int16) (kmsg.Request, error) {
 		q.SetVersion(version)
@@ -233,7 +235,8 @@ func (b *Broker) register(ctx context.Context) (epoch int64, registered bool, er
 			if timeout == nil {
 				timeout = time.After(b.RegistrationTimeout)
 			}
-			if epoch, failure = b.sendRegistration(ctx, v); failure == nil {
+			epoch, failure = b.sendRegistration(ctx, v)
+			if failure == nil {
 				b.lastFailure.Store(nil)
 				b.log.Info("Broker registered", "broker", b.Registration.BrokerID, "epoch", epoch)
 				return epoch, true, nil

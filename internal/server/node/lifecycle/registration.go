@@ -57,7 +57,8 @@ func (r *Controller) Run(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
-			if failures.note(err); err == nil {
+			failures.note(err)
+			if err == nil {
 				backoff, pause = registrationBackoff, time.After(registrationLag)
 			} else {
 				pause = time.After(backoff)
