@@ -31,7 +31,8 @@ func TestRemovedControllerFreesUpgrade(t *testing.T) {
 		w.announce(101, kafkaClaims(21)) // it was still running
 		w.setVersion(25, upgrade, "Controller 101 only supports versions 7-21")
 		w.handle(unregister)
-		if w.setVersion(25, upgrade, ""); w.c.Image().Controller(101) == nil {
+		w.setVersion(25, upgrade, "")
+		if w.c.Image().Controller(101) == nil {
 			t.Error("an UnregisterControllerRecord below 4.4-IV2")
 		}
 
@@ -39,7 +40,8 @@ func TestRemovedControllerFreesUpgrade(t *testing.T) {
 		w.setVersion(1262, upgrade, "controller 101 has not registered")
 		w.c.SetQuorum(1, []int32{100})
 		w.c.cfg.Supported = features.Claims(true) // more than the leader of the unregistration had
-		if w.setVersion(34, upgrade, ""); w.c.Image().Controller(101) != nil {
+		w.setVersion(34, upgrade, "")
+		if w.c.Image().Controller(101) != nil {
 			t.Error("the tombstone is left")
 		}
 	}

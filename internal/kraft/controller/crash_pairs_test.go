@@ -33,8 +33,9 @@ func TestPairsOfFailures(t *testing.T) {
 		}
 		fenced++
 		late := p.run(t, false)
-		if early.lost && !late.lost || late.ledWhileAway && !early.ledWhileAway || late.ledAtEnd && !early.ledAtEnd {
-			if worse++; worse <= 5 {
+		if (early.lost && !late.lost) || (late.ledWhileAway && !early.ledWhileAway) || (late.ledAtEnd && !early.ledAtEnd) {
+			worse++
+			if worse <= 5 {
 				t.Errorf("%+v:\nwith early fencing %+v\nwithout            %+v", p, early, late)
 			}
 		}
@@ -314,7 +315,8 @@ func (r *outageRun) replicate() {
 	isr := p.ISR.IDs()
 	for _, b := range r.brokers {
 		if r.serves(b) && !p.Recovering {
-			if b.records = leader.records; !p.ISR.Contains(b.id) && !r.c.Image().Broker(b.id).Fenced {
+			b.records = leader.records
+			if !p.ISR.Contains(b.id) && !r.c.Image().Broker(b.id).Fenced {
 				isr = append(isr, b.id)
 			}
 		}
@@ -378,7 +380,7 @@ func checkAfterFailover(t *testing.T, name string, image, whole *metadata.Image,
 	for topic, p := range image.AllPartitions() {
 		want, _ := whole.Partition(topic, p.ID)
 		same := p.Leader == want.Leader && p.ISR == want.ISR && p.ELR == want.ELR
-		if alive && (p.Leader == noLeader || p.Recovering) || !alive && !same {
+		if (alive && (p.Leader == noLeader || p.Recovering)) || (!alive && !same) {
 			t.Errorf("%s: partition %d of %v has leader %d, ISR %v and ELR %v",
 				name, p.ID, topic, p.Leader, p.ISR.IDs(), p.ELR.IDs())
 		}

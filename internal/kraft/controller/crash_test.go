@@ -150,7 +150,8 @@ func TestOneSuspectAtATime(t *testing.T) {
 	if got := w.crash(2); got != "[reason=another broker seems to have crashed too]" {
 		t.Error(got)
 	}
-	if w.decideSuspect(nil); !w.c.Image().Broker(1).Fenced {
+	w.decideSuspect(nil)
+	if !w.c.Image().Broker(1).Fenced {
 		t.Error("the first suspect is not fenced")
 	}
 }
@@ -163,14 +164,16 @@ func TestSuspectIsCleared(t *testing.T) {
 			epoch, _ := w.register(1, 2)
 			d := w.c.draft(w.end)
 			d.unfence(1)
-			if w.appended(d); epoch < 0 {
+			w.appended(d)
+			if epoch < 0 {
 				t.Fatal("the registration was refused")
 			}
 		},
 	} {
 		w := newCrashWorld(t)
 		w.suspect(1)
-		if clear(w); w.decideSuspect(nil) != nil || w.c.Image().Broker(1).Fenced {
+		clear(w)
+		if w.decideSuspect(nil) != nil || w.c.Image().Broker(1).Fenced {
 			t.Errorf("%s: the broker is fenced", name)
 		}
 	}

@@ -80,7 +80,8 @@ func TestReplacedRightAfterShutdown(t *testing.T) {
 	if r := w.beat(old); r.ErrorCode != kerr.StaleBrokerEpoch.Code {
 		t.Errorf("the old process gets %+v", r)
 	}
-	if w.setFenced(false, 2); w.partition(topic).Leader != 2 {
+	w.setFenced(false, 2)
+	if w.partition(topic).Leader != 2 {
 		t.Errorf("broker %d leads, not the one with all records", w.partition(topic).Leader)
 	}
 }
@@ -112,10 +113,12 @@ func TestSecondRegistrationCountsAfterFailover(t *testing.T) {
 	w.register(1, 1)
 	w.failOver()
 	q := heartbeat(1, epoch)
-	if q.CurrentMetadataOffset = epoch; !w.beat(q).IsFenced {
+	q.CurrentMetadataOffset = epoch
+	if !w.beat(q).IsFenced {
 		t.Error("unfenced before it has read the second registration")
 	}
-	if q.CurrentMetadataOffset++; w.beat(q).IsFenced {
+	q.CurrentMetadataOffset++
+	if w.beat(q).IsFenced {
 		t.Error("still fenced")
 	}
 }
@@ -159,7 +162,8 @@ func TestCrashWhileEligibleReplicasAreOff(t *testing.T) {
 	w.append([]record.Record{feature(metadata.EligibleReplicasFeature, 0)})
 	w.failOver()
 	w.boot(1, 2)
-	if w.setFenced(false, 2); w.partition(topic).Leader != 2 {
+	w.setFenced(false, 2)
+	if w.partition(topic).Leader != 2 {
 		t.Errorf("broker %d leads, not the one with all records", w.partition(topic).Leader)
 	}
 }
@@ -172,7 +176,8 @@ func TestLastEligibleReplicaCrashesWhileOff(t *testing.T) {
 	w.append([]record.Record{feature(metadata.EligibleReplicasFeature, 0)})
 	w.failOver()
 	w.boot(2, 2)
-	if w.boot(1, 2); w.partition(topic).Leader != 1 {
+	w.boot(1, 2)
+	if w.partition(topic).Leader != 1 {
 		t.Errorf("broker %d leads after a power failure", w.partition(topic).Leader)
 	}
 }
@@ -188,10 +193,12 @@ func TestRemovedLastKnownLeader(t *testing.T) {
 	d.addPartition(topic, p)
 	w.appended(d)
 	w.failOver()
-	if w.boot(1, 2); w.partition(topic).Leader != noLeader {
+	w.boot(1, 2)
+	if w.partition(topic).Leader != noLeader {
 		t.Errorf("broker %d leads", w.partition(topic).Leader)
 	}
-	if w.handle(&kmsg.ElectLeadersRequest{ElectionType: 1}); w.partition(topic).Leader != 1 {
+	w.handle(&kmsg.ElectLeadersRequest{ElectionType: 1})
+	if w.partition(topic).Leader != 1 {
 		t.Errorf("broker %d leads after an unclean election", w.partition(topic).Leader)
 	}
 }
@@ -290,7 +297,8 @@ func TestLargeElectionAtFailover(t *testing.T) {
 		d := w.c.draft(w.end)
 		for topic, old := range w.c.Image().AllPartitions() {
 			p := *old
-			if p.Leader = 2; how == unclean {
+			p.Leader = 2
+			if how == unclean {
 				p.Leader, p.Epoch, p.ISR = noLeader, 1, metadata.BrokersOf(2)
 			}
 			d.addPartition(topic, p)

@@ -71,7 +71,8 @@ func TestDowngradeNeedsEveryNode(t *testing.T) {
 	if offset, id := w.c.Image().Downgrade(); offset != at || id != "the id" || w.c.Image().ClusterID() != "" {
 		t.Errorf("dropped %q at %d, has %q", id, offset, w.c.Image().ClusterID())
 	}
-	if w.setVersion(1262, upgrade, ""); w.c.Image().ClusterID() != "the id" {
+	w.setVersion(1262, upgrade, "")
+	if w.c.Image().ClusterID() != "the id" {
 		t.Errorf("upgraded again with %q", w.c.Image().ClusterID())
 	}
 }

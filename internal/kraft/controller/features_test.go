@@ -246,7 +246,7 @@ func TestUpdateToClusterID(t *testing.T) {
 			if got := short(u.Records); got != test.want {
 				t.Errorf("records %q, want %q", got, test.want)
 			}
-			if u.failed() != (test.err != "") || u.failed() && !strings.HasSuffix(*u.Response.ErrorMessage, test.err) {
+			if u.failed() != (test.err != "") || (u.failed() && !strings.HasSuffix(*u.Response.ErrorMessage, test.err)) {
 				t.Errorf("error %d %s, want %q", u.Response.ErrorCode, text(u.Response.ErrorMessage), test.err)
 			}
 			w.append(u.Records)
@@ -356,7 +356,7 @@ func TestUpdates(t *testing.T) {
 			dry := c.UpdateFeatures(q)
 			q.ValidateOnly = false
 			u := c.UpdateFeatures(q)
-			if dry.failed() != u.failed() || dry.Records != nil || u.failed() && (u.Records != nil || u.KRaftVersion != 0) {
+			if dry.failed() != u.failed() || dry.Records != nil || (u.failed() && (u.Records != nil || u.KRaftVersion != 0)) {
 				t.Fatalf("%+v\nvalidated only %+v", u, dry)
 			}
 			if u.KRaftVersion > 0 {

@@ -113,7 +113,7 @@ func TestAlterPartition(t *testing.T) {
 				if got.ErrorCode != 0 || got.PartitionEpoch != after.Epoch || metadata.BrokersOf(got.ISR...) != after.ISR {
 					t.Errorf("%+v, and the partition is %+v", got, after)
 				}
-			case got.ErrorCode != test.want.Code || after != before && test.want != kerr.NewLeaderElected:
+			case got.ErrorCode != test.want.Code || (after != before && test.want != kerr.NewLeaderElected):
 				t.Errorf("%+v, and the partition is %+v; want %v", got, after, test.want)
 			}
 		})

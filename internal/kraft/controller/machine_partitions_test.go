@@ -93,7 +93,7 @@ func (m *machine) alterISR(t *rapid.T) {
 	part := kmsg.NewAlterPartitionRequestTopicPartition()
 	part.Partition, part.LeaderEpoch, part.PartitionEpoch = p.ID, p.LeaderEpoch, p.Epoch
 	for _, id := range p.Replicas.IDs() {
-		if b := m.c.Image().Broker(id); id == p.Leader || b != nil && !b.Fenced && rapid.Bool().Draw(t, "in sync") {
+		if b := m.c.Image().Broker(id); id == p.Leader || (b != nil && !b.Fenced && rapid.Bool().Draw(t, "in sync")) {
 			part.NewEpochISR = append(part.NewEpochISR, isrMember{BrokerID: id, BrokerEpoch: b.Epoch})
 		}
 	}
@@ -107,7 +107,8 @@ func (m *machine) alterISR(t *rapid.T) {
 	case 0:
 		now, _ := m.c.Image().Partition(topic.ID, p.ID)
 		ended := now
-		if endReassignment(&ended); ended != now {
+		endReassignment(&ended)
+		if ended != now {
 			t.Fatalf("the reassignment could end: %+v", now)
 		}
 	case kerr.NewLeaderElected.Code: // one that came into the ISR by this request
@@ -123,7 +124,8 @@ func (m *machine) reassign(t *rapid.T) {
 		return
 	}
 	part := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-	if part.Partition = p.ID; !p.Reassigning() || rapid.Bool().Draw(t, "another one") {
+	part.Partition = p.ID
+	if !p.Reassigning() || rapid.Bool().Draw(t, "another one") {
 		part.Replicas = m.someBrokers(t)
 	}
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -185,7 +187,7 @@ func (m *machine) checkPartition(t *rapid.T, topic uuid.UUID, p *metadata.Partit
 	case p.Leader != noLeader && (!active(p.Leader) || !p.ISR.Contains(p.Leader)):
 		t.Fatalf("the leader of %+v", p)
 	case p.Leader == noLeader &&
-		(first(p.ISR, active) != noLeader || p.ISR.Len() == 0 && first(p.ELR, active) != noLeader):
+		(first(p.ISR, active) != noLeader || (p.ISR.Len() == 0 && first(p.ELR, active) != noLeader)):
 		t.Fatalf("no leader of %+v", p)
 	case !m.withELR && (p.ISR.Len() == 0 || p.ELR.Len() > 0):
 		t.Fatalf("without eligible leader replicas: %+v", p)

@@ -106,7 +106,8 @@ func (m *machine) handle(t *rapid.T, q kmsg.Request) kmsg.Response {
 	if late {
 		first := d.Len()
 		m.append(m.c.Draft(m.next(), []record.Record{&record.NoOp{}}))
-		if d, resp = m.c.Handle(m.now, m.next(), q); d.Len() != first {
+		d, resp = m.c.Handle(m.now, m.next(), q)
+		if d.Len() != first {
 			t.Fatalf("asked again, it writes %d records instead of %d", d.Len(), first)
 		}
 	}
@@ -170,7 +171,7 @@ func (m *machine) register(t *rapid.T) {
 	if b == nil || b.Epoch != resp.BrokerEpoch || b.IncarnationID != q.IncarnationID {
 		t.Fatalf("registered with the epoch %d: %+v", resp.BrokerEpoch, b)
 	}
-	if same && (b.Epoch != old.Epoch || b.Fenced != old.Fenced) || !same && (b.Epoch <= m.epochs[b.ID] || !b.Fenced) {
+	if (same && (b.Epoch != old.Epoch || b.Fenced != old.Fenced)) || (!same && (b.Epoch <= m.epochs[b.ID] || !b.Fenced)) {
 		t.Fatalf("before %+v, the highest epoch %d, now %+v", old, m.epochs[b.ID], b)
 	}
 	m.epochs[b.ID] = b.Epoch
@@ -205,7 +206,7 @@ func (m *machine) heartbeat(t *rapid.T) {
 	}
 	key := contact{id, q.BrokerEpoch}
 	m.contacts[key], m.shutdownAllowed[key] = m.now, resp.ShouldShutdown
-	if resp.IsFenced != b.Fenced || resp.ShouldShutdown && !b.Fenced {
+	if resp.IsFenced != b.Fenced || (resp.ShouldShutdown && !b.Fenced) {
 		t.Fatalf("response %+v, and it is %+v", resp, b)
 	}
 	if !b.Fenced && old.Fenced && (!resp.IsCaughtUp || q.WantFence) {
@@ -233,7 +234,8 @@ func (m *machine) controller(t *rapid.T) {
 	q := kmsg.NewPtrControllerRegistrationRequest()
 	q.ControllerID = m.broker(t)
 	q.IncarnationID = [16]byte{15: byte(q.ControllerID)}
-	if m.handle(t, q); m.c.Image().Controller(q.ControllerID).IncarnationID != q.IncarnationID {
+	m.handle(t, q)
+	if m.c.Image().Controller(q.ControllerID).IncarnationID != q.IncarnationID {
 		t.Fatal("not registered")
 	}
 }
@@ -315,7 +317,8 @@ func (m *machine) half(t *rapid.T) {
 		}
 	}
 	m.failover(t)
-	if b = m.c.Image().Broker(b.ID); b.InControlledShutdown && !b.Fenced {
+	b = m.c.Image().Broker(b.ID)
+	if b.InControlledShutdown && !b.Fenced {
 		q := heartbeat(b.ID, b.Epoch)
 		q.WantShutdown = true
 		m.shutdownAllowed[contact{b.ID, b.Epoch}] = m.handle(t, q).(*kmsg.BrokerHeartbeatResponse).ShouldShutdown

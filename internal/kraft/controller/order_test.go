@@ -32,7 +32,8 @@ func TestNewLeadersComeFirst(t *testing.T) {
 				kinds = append(kinds, isr)
 			}
 		}
-		if kinds = slices.Compact(kinds); !slices.Equal(kinds, test.want) || d.Len() != 4*3+1 {
+		kinds = slices.Compact(kinds)
+		if !slices.Equal(kinds, test.want) || d.Len() != 4*3+1 {
 			t.Errorf("%s: %d records in the order %v, want 13 in the order %v", name, d.Len(), kinds, test.want)
 		}
 	}

@@ -115,7 +115,8 @@ func TestDecide(t *testing.T) {
 			}
 			p := test.p
 			p.Epoch = 1 // it has had a leader
-			if p.Replicas = of(1, 2, 3); p.Directories.Len() == 0 {
+			p.Replicas = of(1, 2, 3)
+			if p.Directories.Len() == 0 {
 				p.Directories = metadata.DirectoriesOf(make([]uuid.UUID, 3)...)
 			}
 			want := propose(uuid.UUID{0: 1, 1: 1}, &p)
@@ -123,7 +124,8 @@ func TestDecide(t *testing.T) {
 			next := w.c.draft(0).nextState(&want)
 			c, _ := p.ChangeTo(&next, want.topic, 2, new(metadata.ListMemory))
 			got := strings.TrimPrefix(string(record.AppendData(nil, &c)), `{"partitionId":0,"topicId":"AQEAAAAAAAAAAAAAAAAAAA"`)
-			if got = strings.Trim(got, ",}"); got != test.want {
+			got = strings.Trim(got, ",}")
+			if got != test.want {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
 		})

@@ -127,7 +127,7 @@ func TestElectLeaders(t *testing.T) {
 				want.code = test.err.Code
 			}
 			if got.ErrorCode != want.code || w.partition(topic).Leader != test.leader ||
-				(got.ErrorMessage == nil) != (want.text() == nil) || want.text() != nil && *got.ErrorMessage != test.text {
+				(got.ErrorMessage == nil) != (want.text() == nil) || (want.text() != nil && *got.ErrorMessage != test.text) {
 				t.Errorf("%+v; %+v", got, w.partition(topic))
 			}
 			for i, text := range []string{"No such partition as t1-7", "No such topic as x"} {

@@ -115,7 +115,8 @@ func (w *world) move(replicas ...int32) {
 		w.t.Fatalf("to %v: error %d, %q", replicas, code, text)
 	}
 	end := w.end
-	if w.reassign("t1", 0, replicas, true); w.end != end {
+	w.reassign("t1", 0, replicas, true)
+	if w.end != end {
 		w.t.Fatalf("the second request for %v has changed the partition", replicas)
 	}
 }
@@ -187,7 +188,8 @@ func TestReplacedReassignmentKeepsLastCopies(t *testing.T) {
 		d.addPartition(topic, p)
 		w.appended(d)
 		w.append([]record.Record{configOf(config.OfTopic, "t1", minInSyncReplicas, "2")})
-		if w.move(5, 6); !w.partition(topic).Replicas.Contains(3) {
+		w.move(5, 6)
+		if !w.partition(topic).Replicas.Contains(3) {
 			t.Errorf("%s: the replica was removed", reason)
 		}
 	}

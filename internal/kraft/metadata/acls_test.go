@@ -33,10 +33,12 @@ func TestTwinACLs(t *testing.T) {
 		t.Error("an ACL is missing, or one is there that was never added")
 	}
 	before := i.Clone()
-	if replay(remove(0)); !i.HasACL(&a) {
+	replay(remove(0))
+	if !i.HasACL(&a) {
 		t.Error("both are gone")
 	}
-	if replay(remove(1)); i.HasACL(&a) || !before.HasACL(&a) {
+	replay(remove(1))
+	if i.HasACL(&a) || !before.HasACL(&a) {
 		t.Error("the last one is left, or gone from an older image too")
 	}
 	if i.Replay(remove(1), 0) == nil {
@@ -59,7 +61,8 @@ func TestACLsFor(t *testing.T) {
 		covered := false
 		for _, a := range there {
 			if a.ResourceType == kind && a.covers(resource) {
-				if covered = true; a.Principal == principal {
+				covered = true
+				if a.Principal == principal {
 					want = append(want, a)
 				}
 			}

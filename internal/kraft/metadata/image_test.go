@@ -201,7 +201,8 @@ func TestConfigured(t *testing.T) {
 		if err := i.Replay(c, 0); err != nil {
 			t.Fatal(err)
 		}
-		if c.Value = nil; r.resource == "gone" {
+		c.Value = nil
+		if r.resource == "gone" {
 			if err := i.Replay(c, 0); err != nil {
 				t.Fatal(err)
 			}

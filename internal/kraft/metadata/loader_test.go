@@ -21,7 +21,8 @@ func (l *logBuilder) batch(records ...record.Record) []byte {
 	var entries []record.Entry
 	control := false
 	for _, r := range records {
-		if control = r.Message().Control; control {
+		control = r.Message().Control
+		if control {
 			e, err := record.ControlEntry(r)
 			if err != nil {
 				panic(err)
@@ -208,7 +209,7 @@ func TestInvariant(t *testing.T) {
 					err = l.Replay(log.batch(b...))
 				}
 			}
-			if c.ok && err != nil || !c.ok && !isInvalidImage(err) {
+			if (c.ok && err != nil) || (!c.ok && !isInvalidImage(err)) {
 				t.Errorf("error %v", err)
 			}
 		})
@@ -266,7 +267,7 @@ func TestSnapshotDue(t *testing.T) {
 	due := func(reason string, now raft.Millis, want raft.Offset) {
 		t.Helper()
 		id, ok := l.SnapshotDue(now)
-		if ok != (want >= 0) || ok && id != (raft.SnapshotID{EndOffset: want, Epoch: 5}) {
+		if ok != (want >= 0) || (ok && id != (raft.SnapshotID{EndOffset: want, Epoch: 5})) {
 			t.Errorf("%s: %v %v, want %d", reason, id, ok, want)
 		}
 	}

@@ -18,7 +18,7 @@ func TestNeverLed(t *testing.T) {
 	}
 	var explore func(h history, depth int)
 	explore = func(h history, depth int) {
-		if got := h.NeverLed(); got && h.led || !got && !h.led && h.others <= 1 && !h.Reassigning() {
+		if got := h.NeverLed(); (got && h.led) || (!got && !h.led && h.others <= 1 && !h.Reassigning()) {
 			t.Fatalf("NeverLed is %t for %+v, with the directories %v", got, h, h.Directories.IDs())
 		}
 		step := func(others int, edit func(c *record.PartitionChange)) {
@@ -39,7 +39,8 @@ func TestNeverLed(t *testing.T) {
 		}
 		step(1, func(c *record.PartitionChange) { c.LastKnownELR = []int32{} })
 		step(1, func(c *record.PartitionChange) {
-			if c.Leader = NoLeader; h.Leader == NoLeader {
+			c.Leader = NoLeader
+			if h.Leader == NoLeader {
 				c.Leader = ids[0]
 			}
 		})

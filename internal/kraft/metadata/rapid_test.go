@@ -64,7 +64,8 @@ func (g *generator) node() (id uuid.UUID, endpoints []record.Endpoint, ranges []
 // partition draws the lists that the two records of partitions share.
 func (g *generator) partition() (replicas, isr, elr []int32, directories []uuid.UUID) {
 	if n := int(g.id(3)); g.yes() {
-		if replicas = g.brokers(n); g.yes() {
+		replicas = g.brokers(n)
+		if g.yes() {
 			directories = g.uuids(n)
 		}
 	}
@@ -116,7 +117,8 @@ func (g *generator) records() []record.Record {
 		r.ID, r.Epoch, valid = broker, epoch, registered
 	case *record.RegisterController:
 		r.ControllerID = g.id(3)
-		if r.IncarnationID, r.Endpoints, r.Features = g.node(); g.yes() {
+		r.IncarnationID, r.Endpoints, r.Features = g.node()
+		if g.yes() {
 			r.IncarnationID = TombstoneID
 		}
 	case *record.UnregisterController:
@@ -130,13 +132,15 @@ func (g *generator) records() []record.Record {
 	case *record.Partition:
 		r.TopicID, r.PartitionID, r.Leader, r.LeaderRecoveryState = id, g.id(4), g.id(3)-2, int8(g.id(1))
 		r.Replicas, r.ISR, r.EligibleLeaderReplicas, r.Directories = g.partition()
-		if valid = hasTopic; valid {
+		valid = hasTopic
+		if valid {
 			g.topics[id] = append(partitions, r.PartitionID)
 		}
 	case *record.PartitionChange:
 		r.TopicID, r.Leader, r.LeaderRecoveryState = id, g.id(3)-2, int8(g.id(2)-1)
 		r.Replicas, r.ISR, r.EligibleLeaderReplicas, r.Directories = g.partition()
-		if valid = len(partitions) > 0; valid {
+		valid = len(partitions) > 0
+		if valid {
 			r.PartitionID = rapid.SampledFrom(partitions).Draw(g.t, "partition")
 		}
 	case *record.ClearELR:

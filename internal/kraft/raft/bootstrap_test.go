@@ -62,7 +62,8 @@ func TestBeginning(t *testing.T) {
 		if b.Bootstrapped() != want {
 			t.Errorf("%q: %t", log, b.Bootstrapped())
 		}
-		if b.truncate(0); b.Bootstrapped() {
+		b.truncate(0)
+		if b.Bootstrapped() {
 			t.Errorf("%q: bootstrapped after it was truncated", log)
 		}
 	}

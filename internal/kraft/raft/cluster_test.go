@@ -292,7 +292,7 @@ func (cl *cluster) sendPacket(n *testNode, e Send) {
 	fmt.Sscanf(e.To.Endpoint.Host, "n%d", &to)
 	p := &packet{from: n.id, to: to, id: e.ID, request: e.Request}
 	there := cl.node(to).core != nil && cl.node(to).cfg.Listeners[0].Port == e.To.Endpoint.Port
-	if !there && !cl.isCut(n.id, to) || slices.Contains(cl.refuses, [2]NodeID{n.id, to}) {
+	if (!there && !cl.isCut(n.id, to)) || slices.Contains(cl.refuses, [2]NodeID{n.id, to}) {
 		cl.fail(p, Refused)
 		return
 	}
@@ -442,7 +442,7 @@ func (cl *cluster) tick(millis Millis, delivery bool) {
 			if n.core == nil {
 				continue
 			}
-			if d, ok := n.core.Deadline(); ok && d < at || ok && d == at && next == nil {
+			if d, ok := n.core.Deadline(); (ok && d < at) || (ok && d == at && next == nil) {
 				next, at = n, d
 			}
 		}

@@ -275,7 +275,8 @@ func TestFatal(t *testing.T) {
 		if _, ok := effect[Fatal](l); !ok || l.core.Status().Fatal == "" || len(l.effects) != 1 {
 			t.Errorf("%s: %v", reason, l.effects)
 		}
-		if l.after(10_000); len(l.effects) != 0 {
+		l.after(10_000)
+		if len(l.effects) != 0 {
 			t.Errorf("%s: %v", reason, l.effects)
 		}
 		if _, ok := l.core.Deadline(); ok {
@@ -331,7 +332,8 @@ func TestNotices(t *testing.T) {
 	if said(2) {
 		t.Error("too early")
 	}
-	if l.now++; !said(2) {
+	l.now++
+	if !said(2) {
 		t.Error("never again")
 	}
 }

@@ -33,7 +33,7 @@ func TestReplicaBeyondLeadersEndIsRefused(t *testing.T) {
 	l := onlyLeader(t)
 	for i, end := range []Offset{12, 50, 60} {
 		r := l.ask(brokerFetch(50, 4)).(*FetchResponse)
-		if r.Code != BrokerNotAvailable || i == 0 && !l.noticed("another history") {
+		if r.Code != BrokerNotAvailable || (i == 0 && !l.noticed("another history")) {
 			t.Fatalf("the log ends at %d: %+v, %v", l.core.log.end, r, l.effects)
 		}
 		l.appendUpTo(end)

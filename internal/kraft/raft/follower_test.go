@@ -150,7 +150,8 @@ func TestCampaignsWithDurableLog(t *testing.T) {
 	l := inRole(t, "follower, fetched")
 	l.step(Responded{l.sentFetch(),
 		&FetchResponse{LeaderView: view(3, 2), HighWatermark: 5, Batches: []Batch{data(10, 11, 3)}}})
-	if l.after(10_000); l.core.Status().Role != Follower {
+	l.after(10_000)
+	if l.core.Status().Role != Follower {
 		t.Fatalf("%v", l.core.Status().Role)
 	}
 	l.step(Synced{12, 0})
@@ -203,7 +204,8 @@ func TestAppendOrder(t *testing.T) {
 	if want := []string{"append to 13", "epochs [{1 0} {2 5} {3 13}]", "append to 14"}; !slices.Equal(order, want) {
 		t.Errorf("%v", order)
 	}
-	if l.step(Synced{14, 0}); l.core.Status().SyncedEnd != 14 {
+	l.step(Synced{14, 0})
+	if l.core.Status().SyncedEnd != 14 {
 		t.Errorf("synced to %d", l.core.Status().SyncedEnd)
 	}
 }
@@ -234,7 +236,8 @@ func TestRefused(t *testing.T) {
 				t.Error("again at once")
 			}
 		}
-		if l.after(100); l.core.Status().Role != Follower {
+		l.after(100)
+		if l.core.Status().Role != Follower {
 			t.Errorf("%v", l.core.Status().Role)
 		}
 	})
@@ -242,10 +245,12 @@ func TestRefused(t *testing.T) {
 		l := inRole(t, "follower, fetched")
 		fail(l, Disconnected)
 		fail(l, Refused)
-		if l.after(4); l.core.Status().Role != Follower {
+		l.after(4)
+		if l.core.Status().Role != Follower {
 			t.Error("too early")
 		}
-		if l.after(1); l.core.Status().Role != Prospective || l.core.Status().Epoch != 3 {
+		l.after(1)
+		if l.core.Status().Role != Prospective || l.core.Status().Epoch != 3 {
 			t.Errorf("%v", l.core.Status())
 		}
 	})
@@ -285,7 +290,8 @@ func TestRefused(t *testing.T) {
 			t.Error("it still grants pre-votes")
 		}
 		fail(l, Refused)
-		if l.after(5); l.core.Status().Role != Prospective {
+		l.after(5)
+		if l.core.Status().Role != Prospective {
 			t.Errorf("%v", l.core.Status().Role)
 		}
 	})
@@ -318,7 +324,8 @@ func TestRefused(t *testing.T) {
 		})
 		l.step(Tick{})
 		fail(l, Refused)
-		if l.after(10_000); l.core.Status().Role != Follower {
+		l.after(10_000)
+		if l.core.Status().Role != Follower {
 			t.Errorf("%v", l.core.Status().Role)
 		}
 	})
@@ -368,7 +375,8 @@ func TestRefusedRequests(t *testing.T) {
 		}
 		l = start()
 		l.step(SendFailed{l.sent(2).ID, Refused})
-		if l.after(5); (l.core.Status().Role == Prospective) != test.voter {
+		l.after(5)
+		if (l.core.Status().Role == Prospective) != test.voter {
 			t.Errorf("%s: %v", test.request, l.core.Status().Role)
 		}
 	}
@@ -500,10 +508,12 @@ func TestVoteIsRepeated(t *testing.T) {
 		t.Errorf("%+v", q)
 	}
 	l.step(SendFailed{l.sentVote(2), TimedOut})
-	if l.after(19); l.sentVote(2) != 0 {
+	l.after(19)
+	if l.sentVote(2) != 0 {
 		t.Error("too early")
 	}
-	if l.after(1); l.sentVote(2) == 0 {
+	l.after(1)
+	if l.sentVote(2) == 0 {
 		t.Error("not again")
 	}
 }

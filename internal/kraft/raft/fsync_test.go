@@ -27,7 +27,8 @@ func TestEquallySlowDisksKeepTheLeader(t *testing.T) {
 				for now := 0; now < 20_000; now += step {
 					cl.appendTo(cl.node(1), 1)
 					for i, n := range cl.nodes {
-						if n.hold = true; (now+i*offset)%fsync == 0 {
+						n.hold = true
+						if (now+i*offset)%fsync == 0 {
 							cl.sync(n)
 						}
 					}
@@ -54,10 +55,12 @@ func TestLeaderOutlastsSharedStall(t *testing.T) {
 		}
 	}
 	fetch(end-1, 2, 10_000)
-	if fetch(end, 3, 2500); l.core.Role() != Leader {
+	fetch(end, 3, 2500)
+	if l.core.Role() != Leader {
 		t.Fatal("the leader resigns although the followers were as slow")
 	}
-	if fetch(end, 3, 1000); l.core.Role() != Resigned {
+	fetch(end, 3, 1000)
+	if l.core.Role() != Resigned {
 		t.Errorf("the node is %v although the followers have been ahead for 3 s", l.core.Role())
 	}
 }
@@ -67,13 +70,16 @@ func TestHangingFsyncShowsAsLag(t *testing.T) {
 	l.step(Tick{})
 	appended, _ := effect[AppendLog](l)
 	own := func() ReplicaState { return l.ask(&DescribeQuorumRequest{}).(*DescribeQuorumResponse).Voters[0] }
-	if l.after(1999); own().LogEnd != 11 || own().LastCaughtUp != l.now {
+	l.after(1999)
+	if own().LogEnd != 11 || own().LastCaughtUp != l.now {
 		t.Errorf("during an ordinary fsync: %+v", own())
 	}
-	if l.after(1); own().LogEnd != 10 || own().LastCaughtUp != 1000 {
+	l.after(1)
+	if own().LogEnd != 10 || own().LastCaughtUp != 1000 {
 		t.Errorf("during a hanging fsync: %+v", own())
 	}
-	if l.step(Synced{appended.EndOffset, appended.Generation}); own().LogEnd != 11 || own().LastCaughtUp != l.now {
+	l.step(Synced{appended.EndOffset, appended.Generation})
+	if own().LogEnd != 11 || own().LastCaughtUp != l.now {
 		t.Errorf("after the fsync: %+v", own())
 	}
 }

@@ -430,7 +430,7 @@ func (v *victim) checkEffect(e Effect, hw Offset) {
 		}
 	case WriteEpochStarts:
 		for i, s := range e.Entries {
-			if i > 0 && (s.Epoch <= e.Entries[i-1].Epoch || s.Start <= e.Entries[i-1].Start) || s.Start > v.disk.end {
+			if (i > 0 && (s.Epoch <= e.Entries[i-1].Epoch || s.Start <= e.Entries[i-1].Start)) || s.Start > v.disk.end {
 				v.t.Fatalf("epoch starts %v of a log to %d", e.Entries, v.disk.end)
 			}
 		}

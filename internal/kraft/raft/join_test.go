@@ -156,7 +156,8 @@ func TestShutdown(t *testing.T) {
 	if _, done := effect[ShutdownDone](l); !done {
 		t.Errorf("another leader is known: %v", l.effects)
 	}
-	if l.after(5000); len(l.effects) > 0 {
+	l.after(5000)
+	if len(l.effects) > 0 {
 		t.Errorf("%v", l.effects)
 	}
 }

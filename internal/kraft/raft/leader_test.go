@@ -90,7 +90,8 @@ func TestDelayedFetch(t *testing.T) {
 	t.Run("time ends it", func(t *testing.T) {
 		l := waiting()
 		id := l.nextID
-		if l.after(499); l.responseTo(id) != nil {
+		l.after(499)
+		if l.responseTo(id) != nil {
 			t.Error("too early")
 		}
 		l.after(1)
@@ -135,7 +136,8 @@ func TestDelayedFetch(t *testing.T) {
 		q.HighWatermark = 11
 		l.ask(q)
 		id := l.nextID
-		if l.after(commitLingerMillis - 1); l.responseTo(id) != nil {
+		l.after(commitLingerMillis - 1)
+		if l.responseTo(id) != nil {
 			t.Error("too early")
 		}
 		l.after(1)
@@ -203,10 +205,12 @@ func TestCheckQuorum(t *testing.T) {
 	l.syncAll()
 	l.after(2999)
 	l.ask(fetch(2, 11)) // one of two is enough, and restarts the timer
-	if l.after(2999); l.core.Status().Role != Leader {
+	l.after(2999)
+	if l.core.Status().Role != Leader {
 		t.Fatal("too early")
 	}
-	if l.after(1); l.core.Status().Role != Resigned {
+	l.after(1)
+	if l.core.Status().Role != Resigned {
 		t.Fatalf("%v", l.core.Status().Role)
 	}
 	for reason, r := range map[string]Request{
@@ -221,7 +225,8 @@ func TestCheckQuorum(t *testing.T) {
 		l.syncAll()
 		l.after(2999)
 		l.ask(r)
-		if l.after(1); l.core.Status().Role != Resigned {
+		l.after(1)
+		if l.core.Status().Role != Resigned {
 			t.Errorf("%s counts", reason)
 		}
 	}
@@ -291,7 +296,8 @@ func TestFetchBounds(t *testing.T) {
 		l.after(500)
 		l.ask(fetch(2, 11))
 	}
-	if l.step(Tick{}); len(l.core.role.(*leader).fetches.list) != 1 {
+	l.step(Tick{})
+	if len(l.core.role.(*leader).fetches.list) != 1 {
 		t.Errorf("the Fetch %d waits still", id)
 	}
 }
@@ -380,10 +386,12 @@ func TestObserverWaitsForCommit(t *testing.T) {
 	}
 	observer = ask(9)
 	l.ask(&AppendRequest{Batch{BaseOffset: 12, LastOffset: 12, Epoch: 3, Bytes: []byte("x")}})
-	if l.after(499); l.responseTo(observer) != nil {
+	l.after(499)
+	if l.responseTo(observer) != nil {
 		t.Errorf("the observer gets %+v", got(observer))
 	}
-	if l.after(1); got(observer).Read.End != 13 || got(observer).HighWatermark != 12 {
+	l.after(1)
+	if got(observer).Read.End != 13 || got(observer).HighWatermark != 12 {
 		t.Errorf("the observer gets %+v after its wait", got(observer))
 	}
 }
@@ -407,7 +415,8 @@ func TestObserversInRounds(t *testing.T) {
 		end := l.core.log.end
 		l.ask(&AppendRequest{Batch{BaseOffset: end, LastOffset: end, Epoch: 3, Bytes: []byte("x")}})
 		l.syncAll()
-		if l.ask(fetch(2, end+1)); l.core.hw != end+1 {
+		l.ask(fetch(2, end+1))
+		if l.core.hw != end+1 {
 			t.Fatalf("the high watermark is %d", l.core.hw)
 		}
 	}
@@ -466,7 +475,8 @@ func TestManyObservers(t *testing.T) {
 	if len(leader.replicas) != maxObservers || len(leader.fetches.list) != maxObservers {
 		t.Errorf("%d are remembered, %d wait", len(leader.replicas), len(leader.fetches.list))
 	}
-	if l.ask(fetch(2, 11)); l.core.Status().HighWatermark != 11 || len(leader.replicas) != maxObservers {
+	l.ask(fetch(2, 11))
+	if l.core.Status().HighWatermark != 11 || len(leader.replicas) != maxObservers {
 		t.Errorf("high watermark %d, %d are remembered", l.core.Status().HighWatermark, len(leader.replicas))
 	}
 	// They are forgotten without a DescribeQuorum too.

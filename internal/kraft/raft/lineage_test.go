@@ -33,13 +33,14 @@ func TestOnlyVoterChecksLineage(t *testing.T) {
 			l := standalone(t)
 			if hasRecords {
 				// Silent servers delay the election only briefly, and are asked again.
-				if l.after(lineageWaitMillis); l.core.Role() != Leader {
+				l.after(lineageWaitMillis)
+				if l.core.Role() != Leader {
 					t.Fatal(l.core.Role())
 				}
 			}
 			l.step(Responded{l.sent(bootstrapID(1)).ID,
 				&FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(7, 2), Lineage: test.lineage}})
-			want := !hasRecords && test.stopsEmpty || hasRecords && test.stopsWithRecords
+			want := (!hasRecords && test.stopsEmpty) || (hasRecords && test.stopsWithRecords)
 			if f, _ := effect[Fatal](l); f.Reformatted != want || l.core.Status().Epoch > 1 {
 				t.Errorf("%s, with records: %v: %v", test.reason, hasRecords, l.effects)
 			}

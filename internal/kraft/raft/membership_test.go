@@ -148,7 +148,7 @@ func TestAddVoter(t *testing.T) {
 		l.ask(addRequest(test.voter))
 		id := l.nextID
 		test.do(l)
-		if r, ok := l.responseTo(id).(*ChangeVoterResponse); ok != (test.code != -2) || ok && r.Code != test.code {
+		if r, ok := l.responseTo(id).(*ChangeVoterResponse); ok != (test.code != -2) || (ok && r.Code != test.code) {
 			t.Errorf("%s: %+v", test.reason, r)
 		}
 		if added := voterByID(l.core.voters(), test.voter) != nil; added != test.added {
@@ -291,7 +291,8 @@ func TestMovedVoter(t *testing.T) {
 		q.Endpoints[0].Host = "renamed"
 		l.ask(q)
 		id := l.nextID
-		if test.meanwhile(l); l.responseTo(id) == nil {
+		test.meanwhile(l)
+		if l.responseTo(id) == nil {
 			l.after(1000)
 		}
 		if r, ok := l.responseTo(id).(*UpdateVoterResponse); !ok || r.Code != test.code {

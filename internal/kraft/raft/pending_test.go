@@ -14,7 +14,7 @@ func TestPendingFetches(t *testing.T) {
 		var twin []pendingFetch
 		var now Millis
 		same := func(got pendingFetch, found bool, i int) {
-			if found != (i >= 0) || found && got != twin[i] {
+			if found != (i >= 0) || (found && got != twin[i]) {
 				t.Fatalf("%+v, %v, where the list has %d of %+v", got, found, i, twin)
 			}
 			if i >= 0 {
@@ -44,7 +44,7 @@ func TestPendingFetches(t *testing.T) {
 			if !slices.Equal(p.list, twin) {
 				t.Fatalf("%+v, not %+v", p.list, twin)
 			}
-			if at := p.deadline(); len(twin) == 0 && at != never || len(twin) > 0 && at != twin[0].expiresAt {
+			if at := p.deadline(); (len(twin) == 0 && at != never) || (len(twin) > 0 && at != twin[0].expiresAt) {
 				t.Fatalf("the deadline is %d, of %+v", at, twin)
 			}
 		}

@@ -28,7 +28,7 @@ func TestClaimedAddress(t *testing.T) {
 			tried := false
 			for _, e := range l.effects {
 				s, ok := e.(Send)
-				tried = tried || ok && s.To.Endpoint == claimed
+				tried = tried || (ok && s.To.Endpoint == claimed)
 			}
 			if epoch := l.core.Status().Epoch; tried != test.tried || epoch != 3 {
 				t.Errorf("%s, leader %d: tried %v, epoch %d", test.reason, leader, tried, epoch)
@@ -48,7 +48,8 @@ func TestClaimedAddressStopsNoNode(t *testing.T) {
 		l.ask(&BeginQuorumEpochRequest{
 			Voter: noReplica, LeaderID: 9, Epoch: 5, Endpoints: []Endpoint{testEndpoint(9)}, Trusted: true,
 		})
-		if l.step(Responded{l.sent(l.core.claimedID()).ID, response}); len(l.effects) > 0 {
+		l.step(Responded{l.sent(l.core.claimedID()).ID, response})
+		if len(l.effects) > 0 {
 			t.Errorf("%+v: %v", response, l.effects)
 		}
 	}
@@ -63,7 +64,8 @@ func TestQuorumWithLeaderIgnoresClaims(t *testing.T) {
 		cl := startedCluster(t, 3)
 		fault(cl)
 		for range 200 {
-			if cl.tick(100, true); cl.node(3).core.staysLeaderless() {
+			cl.tick(100, true)
+			if cl.node(3).core.staysLeaderless() {
 				t.Fatalf("%s: node 3 would try a claimed address at %d ms", reason, cl.now)
 			}
 		}

@@ -83,7 +83,7 @@ func TestTopLevelErrors(t *testing.T) {
 		notice, ok := effect[Notice](l)
 		want := code != BrokerNotAvailable
 		said := Notice{"node 2 responded to Fetch with an error", 2, code}
-		if ok != want || want && notice != said {
+		if ok != want || (want && notice != said) {
 			t.Errorf("code %d: notice %+v", code, notice)
 		}
 	}
@@ -208,7 +208,8 @@ func TestBeginAndEnd(t *testing.T) {
 		asks := None
 		for _, e := range l.effects {
 			if s, ok := e.(Send); ok && s.To.NodeID == 3 && outgoing.fetches(outgoing{request: s.Request}) {
-				if asks = s.To.NodeID; s.To.Endpoint != testEndpoint(3) {
+				asks = s.To.NodeID
+				if s.To.Endpoint != testEndpoint(3) {
 					t.Errorf("%s: it asks at %v", test.reason, s.To.Endpoint)
 				}
 			}
@@ -268,7 +269,8 @@ func TestSuccessors(t *testing.T) {
 		}
 		l.step(Responded{l.sentFetch(), &FetchResponse{Partition: NotLeaderOrFollower, LeaderView: view(3, 2)}})
 		if test.wait > 0 {
-			if l.after(test.wait - 1); l.core.Status().Role != Follower {
+			l.after(test.wait - 1)
+			if l.core.Status().Role != Follower {
 				t.Errorf("%s: too early", test.reason)
 			}
 			l.after(1)

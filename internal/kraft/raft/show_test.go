@@ -161,21 +161,25 @@ func showResponse(r Response) string {
 	case *FetchSnapshotResponse:
 		text = fmt.Sprintf("bytes %d-%d of %d", r.Position, r.Position+int64(len(r.Bytes)), r.SizeBytes)
 	case *ChangeVoterResponse:
-		if text = "done"; r.Code != NoError {
+		text = "done"
+		if r.Code != NoError {
 			return fmt.Sprintf("error %d: %s", r.Code, r.Message)
 		}
 	case *UpgradeResponse:
-		if text = "done"; r.Code != NoError {
+		text = "done"
+		if r.Code != NoError {
 			return fmt.Sprintf("error %d: %s", r.Code, r.Message)
 		}
 	case *UpdateVoterResponse:
-		if text = "ok"; r.Code != NoError {
+		text = "ok"
+		if r.Code != NoError {
 			return fmt.Sprintf("error %d", r.Code)
 		}
 	case *ApiVersionsResponse:
 		text = fmt.Sprintf("kraft.version %d-%d", r.MinKRaftVersion, r.MaxKRaftVersion)
 	case *AppendResponse:
-		if text = fmt.Sprintf("next offset %d", r.NextOffset); r.Code != NoError {
+		text = fmt.Sprintf("next offset %d", r.NextOffset)
+		if r.Code != NoError {
 			return fmt.Sprintf("error %d, %s", r.Code, text)
 		}
 	case *DescribeQuorumResponse:

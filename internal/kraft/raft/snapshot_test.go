@@ -98,7 +98,8 @@ func TestInstall(t *testing.T) {
 	for _, newLeader := range []bool{false, true} {
 		l := downloading(t)
 		l.step(Responded{l.sentFetch(), chunk(1000, 500)})
-		if l.after(10_000); l.core.Status().Role != Follower {
+		l.after(10_000)
+		if l.core.Status().Role != Follower {
 			t.Fatalf("it starts an election with a log that is about to be replaced: %v", l.core.Status().Role)
 		}
 		if newLeader {
@@ -128,7 +129,8 @@ func TestInstall(t *testing.T) {
 	l.step(Responded{l.sentFetch(), chunk(1000, 500)})
 	l.after(2000)
 	l.step(Responded{l.sent(2).ID, &UpdateVoterResponse{Code: FencedLeaderEpoch, LeaderView: view(4, 1)}})
-	if l.step(SnapshotInstalled{s}); l.core.Status().Role != Resigned || l.core.Status().LogStart != 20 {
+	l.step(SnapshotInstalled{s})
+	if l.core.Status().Role != Resigned || l.core.Status().LogStart != 20 {
 		t.Errorf("%+v", l.core.Status())
 	}
 
@@ -143,7 +145,8 @@ func TestInstall(t *testing.T) {
 	l.step(Tick{})
 	l.core.installing = s.ID
 	s.KRaftVersion = 2
-	if l.step(SnapshotInstalled{s}); l.core.Status().Fatal == "" {
+	l.step(SnapshotInstalled{s})
+	if l.core.Status().Fatal == "" {
 		t.Error("it goes on with a kraft.version that it doesn't know")
 	}
 }
@@ -287,7 +290,7 @@ func TestSnapshotHeader(t *testing.T) {
 			test.voters = 3
 		}
 		if (err != nil) != (test.voters == -1) ||
-			err == nil && (len(s.Voters) != test.voters || s.KRaftVersion != 1 || s.ID != test.id) {
+			(err == nil && (len(s.Voters) != test.voters || s.KRaftVersion != 1 || s.ID != test.id)) {
 			t.Errorf("%s: %+v, %v", test.reason, s, err)
 		}
 	}

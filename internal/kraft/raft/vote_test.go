@@ -272,7 +272,8 @@ func TestUnknownCandidateLeavesBootstrapFetch(t *testing.T) {
 	l.step(Tick{})
 	fetch := l.sent(-2)
 	q := &VoteRequest{Voter: testVoter(8).Key, Replica: testVoter(9).Key, ReplicaEpoch: 1000}
-	if l.ask(q); l.core.Status().Epoch != 3 {
+	l.ask(q)
+	if l.core.Status().Epoch != 3 {
 		t.Fatal("a Vote for another voter raises the epoch")
 	}
 	q.Voter = testVoter(1).Key

@@ -70,7 +70,8 @@ func readTrace(t *testing.T, name string) *trace {
 		}
 		frame.version = int16(version)
 		frame.api = keyOf(m[3])
-		if frame.bytes, err = hex.DecodeString(m[8]); err != nil {
+		frame.bytes, err = hex.DecodeString(m[8])
+		if err != nil {
 			t.Fatal(err)
 		}
 		if tr.byName[frame.name] != nil {

@@ -324,7 +324,7 @@ func TestRaftResponses(t *testing.T) {
 	for _, c := range raftResponses {
 		oldest, newest := versionsOf(c.api)
 		for version := oldest; version <= newest; version++ {
-			if r, ok := c.response.(*raft.FetchResponse); ok && (r.Code == raft.NoError && version < 13 || version < 7) {
+			if r, ok := c.response.(*raft.FetchResponse); ok && ((r.Code == raft.NoError && version < 13) || version < 7) {
 				continue // the only response is a refusal, for which the oldest versions have no field
 			}
 			want := c.response
@@ -510,7 +510,7 @@ func FuzzResponse(f *testing.F) {
 		}
 		sent := key == int16(kmsg.ApiVersions)
 		for _, a := range wire.RaftAPIs {
-			sent = sent || a.Key == key && key != int16(kmsg.DescribeQuorum)
+			sent = sent || (a.Key == key && key != int16(kmsg.DescribeQuorum))
 		}
 		if sent {
 			raftrpc.DecodeResponse(r)

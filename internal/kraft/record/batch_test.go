@@ -81,7 +81,8 @@ func TestBatchesOfKafka(t *testing.T) {
 					t.Errorf("offset %d: %v\n got %s\nwant %s", e.Offset, err, got, test.records[len(entries)])
 				}
 				if b.Control {
-					if e, err = ControlEntry(r); err != nil {
+					e, err = ControlEntry(r)
+					if err != nil {
 						t.Fatal(err)
 					}
 				}

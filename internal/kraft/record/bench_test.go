@@ -79,7 +79,8 @@ func BenchmarkAppendValue(b *testing.B) {
 	var buf []byte
 	b.ReportAllocs()
 	for b.Loop() {
-		if buf, err = r.AppendValue(buf[:0]); err != nil {
+		buf, err = r.AppendValue(buf[:0])
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -137,7 +137,7 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		if a.Iterations < MinIterations || a.Iterations > MaxIterations || a.password == "" && a.saltedPassword == nil {
+		if a.Iterations < MinIterations || a.Iterations > MaxIterations || (a.password == "" && a.saltedPassword == nil) {
 			t.Fatalf("accepted without a password or with %d iterations", a.Iterations)
 		}
 	})

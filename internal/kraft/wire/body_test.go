@@ -117,7 +117,7 @@ func TestDecodeBody(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			_, err := decodeBody(test.key, test.version, test.body)
-			if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
+			if (err == nil) != (test.err == "") || (err != nil && !strings.Contains(err.Error(), test.err)) {
 				t.Errorf("error %v, want %q", err, test.err)
 			}
 		})
@@ -144,7 +144,8 @@ func TestDecodeBodyIsBoundedByTheFrame(t *testing.T) {
 				{1, 99, 0}, {1, 1, 99, 0}, {2, 0, 1, 99, 0}, {0, 0, 0, 0, 1, 99, 0},
 			} {
 				body := bytes.Repeat(pattern, size/len(pattern))
-				if q.SetVersion(version); q.IsFlexible() {
+				q.SetVersion(version)
+				if q.IsFlexible() {
 					copy(body, []byte{0x80, 0x60}) // an array of thousands
 				}
 				var before, after runtime.MemStats

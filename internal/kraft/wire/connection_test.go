@@ -305,7 +305,8 @@ func TestThrottledConnectionIsMuted(t *testing.T) {
 		c, start := s.dial(), time.Now()
 		for _, want := range []time.Duration{0, 700 * time.Millisecond} {
 			c.Write(brokerRequest(1, 1))
-			if read(t, c); time.Since(start) != want {
+			read(t, c)
+			if time.Since(start) != want {
 				t.Errorf("a response after %v, want %v", time.Since(start), want)
 			}
 		}

@@ -172,7 +172,7 @@ func FuzzRequestHeader(f *testing.F) {
 			return
 		}
 		flexible, _ := h.flexible()
-		if !bytes.HasSuffix(frame, body) || !flexible && h.ClientInstanceID != uuid.Nil {
+		if !bytes.HasSuffix(frame, body) || (!flexible && h.ClientInstanceID != uuid.Nil) {
 			t.Fatalf("%+v and %d bytes of %d", h, len(body), len(frame))
 		}
 		q := kmsg.RequestForKey(h.Key)

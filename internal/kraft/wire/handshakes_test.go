@@ -73,7 +73,8 @@ func TestReconnectingBrokersGetThrough(t *testing.T) {
 					}
 				})
 			}
-			if brokers.Wait(); int(connected.Load()) != test.brokers {
+			brokers.Wait()
+			if int(connected.Load()) != test.brokers {
 				t.Errorf("%+v: %d got through", test, connected.Load())
 			}
 			if test.maxConnections > test.brokers && int(attempts.Load()) != test.brokers {
@@ -103,7 +104,8 @@ func TestAdvancingHandshakesGiveWay(t *testing.T) {
 		if !evicts("10.0.0.1") {
 			t.Error("one address keeps all places")
 		}
-		if time.Sleep(stepGrace + 1); !evicts("10.0.0.2") {
+		time.Sleep(stepGrace + 1)
+		if !evicts("10.0.0.2") {
 			t.Error("the grace does not end")
 		}
 	})

@@ -126,7 +126,7 @@ func TestDecodeRequestHeader(t *testing.T) {
 			case err != nil || test.err != "":
 				t.Fatalf("error %v, want %q", err, test.err)
 			}
-			if (h.ClientID == nil) != (test.client == nil) || test.client != nil && *h.ClientID != *test.client {
+			if (h.ClientID == nil) != (test.client == nil) || (test.client != nil && *h.ClientID != *test.client) {
 				t.Errorf("client id %q", errorcode.EmptyIfNull(h.ClientID))
 			}
 			if h.CorrelationID != 7 || hex.EncodeToString(body) != test.body {

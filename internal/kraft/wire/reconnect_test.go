@@ -25,7 +25,8 @@ func newProxied(t *testing.T, nodes map[string]*node) *proxied {
 	p := &proxied{network: network{nodes: nodes}}
 	p.down.Store(true)
 	p.peers = NewPeers(Self{}, func(ctx context.Context, addr string) (net.Conn, error) {
-		if p.dials.Add(1); !p.down.Load() {
+		p.dials.Add(1)
+		if !p.down.Load() {
 			return p.dial(ctx, addr)
 		}
 		client, server := net.Pipe()

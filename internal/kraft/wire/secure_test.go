@@ -195,7 +195,7 @@ func TestMismatch(t *testing.T) {
 			c := NewClient(listenTCP(t, s), Self{}, Secure(how, Self{}, dial))
 			_, err := unregister(t, c, 1)
 			auth, isAuth := errors.AsType[*AuthError](err)
-			if err == nil || !strings.Contains(err.Error(), tt.err) || isAuth != (tt.client != nil) || isAuth && !auth.TLS {
+			if err == nil || !strings.Contains(err.Error(), tt.err) || isAuth != (tt.client != nil) || (isAuth && !auth.TLS) {
 				t.Errorf("%v", err)
 			}
 			if refused := strings.Contains(tt.err, "certificate required"); isAuth && auth.OwnCertificate() != refused {
@@ -563,7 +563,8 @@ func TestLongHandshake(t *testing.T) {
 		record := append([]byte{22, 3, 1, 0x40, 0, 1, 0, 0xff, 0xff}, make([]byte, 0x4000-4)...) // a ClientHello of 64 KiB
 		for {
 			n, err := c.Write(record)
-			if sent += n; err != nil {
+			sent += n
+			if err != nil {
 				break
 			}
 			record = append([]byte{22, 3, 1, 0x40, 0}, make([]byte, 0x4000)...)

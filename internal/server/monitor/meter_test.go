@@ -47,7 +47,8 @@ func TestMeter(t *testing.T) {
 	if !math.IsNaN(r.Commit.Avg) || r.Append == 0 {
 		t.Errorf("two windows later: %+v", r)
 	}
-	if r = m.Rates(at(1000)); r.Append != 0 || r.Fetch != 0 {
+	r = m.Rates(at(1000))
+	if r.Append != 0 || r.Fetch != 0 {
 		t.Errorf("long after: %+v", r)
 	}
 }

@@ -152,7 +152,7 @@ func checkFormat(t testing.TB, text []byte) {
 			continue
 		}
 		m := sampleLine.FindStringSubmatch(line)
-		if m == nil || m[1] != family && histogramSuffix.ReplaceAllString(m[1], "") != family {
+		if m == nil || (m[1] != family && histogramSuffix.ReplaceAllString(m[1], "") != family) {
 			t.Errorf("in the family %s: %q", family, line)
 			continue
 		}

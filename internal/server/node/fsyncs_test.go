@@ -38,7 +38,8 @@ func TestHangingFsync(t *testing.T) {
 		} {
 			go sync()
 			for _, want := range []string{`hangs: check the disk" path=` + path, `returned" path=` + path + " after=1m0s"} {
-				if time.Sleep(40 * time.Second); !strings.Contains(logged.String(), want) {
+				time.Sleep(40 * time.Second)
+				if !strings.Contains(logged.String(), want) {
 					t.Errorf("no %s in:\n%s", want, logged.String())
 				}
 			}

@@ -54,7 +54,8 @@ func serving(t *testing.T, requests *lines) (n *node, stop func()) {
 		t.Fatal(err)
 	}
 	var err error
-	if options.Config, err = config.Load(properties, func(string) (string, bool) { return "", false }); err != nil {
+	options.Config, err = config.Load(properties, func(string) (string, bool) { return "", false })
+	if err != nil {
 		t.Fatal(err)
 	}
 	options.RequestLog = requests

@@ -24,7 +24,8 @@ func handlerOf(t *testing.T, n *labNode, image *metadata.Image) func(*wire.Reque
 	}
 	return func(r *wire.Request, q raft.Request) (response kmsg.Response) {
 		var err error
-		if r.Body, err = raftrpc.EncodeRequest(q, kmsg.RequestForKey(int16(raftrpc.Key(q))).MaxVersion()); err != nil {
+		r.Body, err = raftrpc.EncodeRequest(q, kmsg.RequestForKey(int16(raftrpc.Key(q))).MaxVersion())
+		if err != nil {
 			t.Fatal(err)
 		}
 		return h.Handle(t.Context(), r)

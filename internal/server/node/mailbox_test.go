@@ -65,7 +65,8 @@ func TestMailboxAlarm(t *testing.T) {
 			if step.workAfter > 0 {
 				time.AfterFunc(step.workAfter, func() { m.put(func() error { return nil }) })
 			}
-			if m.wait(c, step.deadline); c.Now() != step.want {
+			m.wait(c, step.deadline)
+			if c.Now() != step.want {
 				t.Fatalf("%s: woken at %d ms, want %d", step.name, c.Now(), step.want)
 			}
 		}

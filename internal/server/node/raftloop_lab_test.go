@@ -305,7 +305,8 @@ func (p *labPeers) exchange(ctx context.Context, s raft.Send) raft.Input {
 	case *raft.FetchResponse:
 		filled := *r
 		filled.Read = raft.LogRange{}
-		if filled.Batches, err = raft.DecodeBatches(data); err != nil {
+		filled.Batches, err = raft.DecodeBatches(data)
+		if err != nil {
 			return raft.SendFailed{ID: s.ID, Reason: raft.Corrupt}
 		}
 		response = &filled

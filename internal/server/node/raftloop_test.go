@@ -147,7 +147,8 @@ func TestQuorumOfOneShutsDown(t *testing.T) {
 		}()
 		synctest.Wait()
 		n.q.shutdown()
-		if <-n.ended; n.err != nil {
+		<-n.ended
+		if n.err != nil {
 			t.Error(n.err)
 		}
 		if r, ok := (<-responses).(*raft.FetchResponse); !ok || r.Partition != raft.NotLeaderOrFollower {
@@ -190,7 +191,8 @@ func TestQuorumStops(t *testing.T) {
 				}()
 				synctest.Wait()
 				c.fail(n, d)
-				if <-n.ended; !c.is(n.err) {
+				<-n.ended
+				if !c.is(n.err) {
 					t.Errorf("run returns %v", n.err)
 				}
 				if err := <-calls; err != nil && (!errors.Is(err, errStopped) || !c.is(err)) {
@@ -415,7 +417,8 @@ func TestQuorumCleans(t *testing.T) {
 		l.commits(leader.append(6), leader)
 		leader.snapshot()
 		time.Sleep(61 * time.Second)
-		if s = leader.status(); s.LogStart != newest.EndOffset+1 || len(s.Snapshots) != 1 {
+		s = leader.status()
+		if s.LogStart != newest.EndOffset+1 || len(s.Snapshots) != 1 {
 			t.Errorf("after another minute: %+v", s)
 		}
 		newest = s.Snapshots[0]

@@ -72,7 +72,8 @@ type full struct {
 }
 
 func (f *full) Write(b []byte) (int, error) {
-	if f.tries++; f.tries <= 2 {
+	f.tries++
+	if f.tries <= 2 {
 		n := []int{10, 0}[f.tries-1]
 		f.lines.Write(b[:n])
 		return n, errors.New("no space left on device")

@@ -178,7 +178,8 @@ func TestRegistrationsHaveTheProtocol(t *testing.T) {
 		}
 		n := &node{}
 		var err error
-		if n.Config, n.settings, err = c.settings(t); err != nil {
+		n.Config, n.settings, err = c.settings(t)
+		if err != nil {
 			t.Fatal(err)
 		}
 		controller, broker := n.controllerRequest([16]byte{}).Listeners[0], n.brokerRequest([16]byte{}).Listeners[0]

@@ -109,7 +109,7 @@ func TestSettingsAreRefused(t *testing.T) {
 			for i, err := range errs {
 				e, ok := errors.AsType[*problem.Problem](err)
 				if !ok || !strings.HasPrefix(e.What, test.want[i]) || e.Fix == "" ||
-					!strings.Contains(e.Where, "server.properties line ") && !strings.HasSuffix(e.Where, "Kafka's default") {
+					(!strings.Contains(e.Where, "server.properties line ") && !strings.HasSuffix(e.Where, "Kafka's default")) {
 					t.Errorf("%#v, expected %q with its line and a way out", err, test.want[i])
 				}
 				if strings.Contains(err.Error(), "secret") {

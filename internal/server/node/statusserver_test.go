@@ -76,7 +76,8 @@ func TestStatusServerOfFailedStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	if options.Status, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+	options.Status, err = net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := Run(t.Context(), options); err == nil {

@@ -36,7 +36,7 @@ func TestClientInstanceIDOfTelemetry(t *testing.T) {
 				t.Errorf("subscriptions: error %d, want %d", r.ErrorCode, test.get)
 			}
 			id := uuid.UUID(r.ClientInstanceID)
-			if refused := test.get != 0; refused != (id == uuid.Nil) || !refused && test.body != uuid.Nil && id != test.body {
+			if refused := test.get != 0; refused != (id == uuid.Nil) || (!refused && test.body != uuid.Nil && id != test.body) {
 				t.Errorf("subscriptions: id %s", id)
 			}
 			push := &kmsg.PushTelemetryRequest{ClientInstanceID: test.body, SubscriptionID: r.SubscriptionID}

@@ -15,10 +15,12 @@ func kafkaBatches(t *testing.T, name string) (batches [][][]byte, end raft.Offse
 	data, err := os.ReadFile("../node/testdata/kafka-3.2/" + name)
 	for err == nil && len(data) > 0 {
 		var b record.Batch
-		if b, err = record.DecodeBatch(data); err != nil {
+		b, err = record.DecodeBatch(data)
+		if err != nil {
 			break
 		}
-		if data = data[b.Size:]; b.Control {
+		data = data[b.Size:]
+		if b.Control {
 			continue
 		}
 		var values [][]byte
@@ -105,10 +107,12 @@ func TestMarkLog(t *testing.T) {
 	storage := &markedStorage{Storage: n}
 	n.metadata.cfg.Storage = storage
 	// Before its first step, the core reports that nothing is synced, like that of a follower after its first Fetch.
-	if n.must(n.metadata.Apply(raft.Committed{HighWatermark: 1})); storage.marks != 0 {
+	n.must(n.metadata.Apply(raft.Committed{HighWatermark: 1}))
+	if storage.marks != 0 {
 		t.Error("a log without a durable record is marked")
 	}
-	if n.must(n.lead()); storage.marks != 1 {
+	n.must(n.lead())
+	if storage.marks != 1 {
 		t.Errorf("%d marks", storage.marks)
 	}
 }

@@ -61,7 +61,8 @@ func (n *testNode) reportCrash(broker int32, connected func(int32) bool) {
 
 func TestEvidenceCompletesWaitingFetches(t *testing.T) {
 	n := newReplicated(t)
-	if n.fetch(8, n.consensus.Core.Status().LogEnd, 500); n.response != nil {
+	n.fetch(8, n.consensus.Core.Status().LogEnd, 500)
+	if n.response != nil {
 		t.Fatalf("the Fetch does not wait: %+v", n.response)
 	}
 	n.reportCrash(7, func(int32) bool { return true })
@@ -86,7 +87,8 @@ func TestWitnessesFetchTheMarker(t *testing.T) {
 		end := n.consensus.Core.Status().LogEnd
 		n.fetch(8, end, 0)
 		n.fetch(9, end-test.behind, 0)
-		if n.tickUntil(n.now + 1); n.Load().Image.Broker(7).Fenced != test.fenced {
+		n.tickUntil(n.now + 1)
+		if n.Load().Image.Broker(7).Fenced != test.fenced {
 			t.Errorf("%s: fenced is not %t", test.reason, test.fenced)
 		}
 		n.tickUntil(n.now + 3000)

@@ -46,7 +46,8 @@ type deposedAfter struct {
 }
 
 func (h *deposedAfter) Call(q raft.Request) (raft.Response, error) {
-	if h.appends--; h.appends < 0 {
+	h.appends--
+	if h.appends < 0 {
 		return &raft.AppendResponse{Code: raft.NotLeaderOrFollower}, nil
 	}
 	return h.testNode.Call(q)

@@ -16,7 +16,8 @@ func (n *testNode) wait(d raft.Millis) {
 		n.now = max(n.now, min(n.metadata.Deadline(), n.consensus.Deadline(), end))
 		n.must(n.metadata.Tick())
 		n.must(n.consensus.Tick())
-		if n.settle(); n.now == end {
+		n.settle()
+		if n.now == end {
 			return
 		}
 	}
@@ -60,7 +61,8 @@ func TestFailedDowngradeIsRetried(t *testing.T) {
 	}
 	n := start()
 	n.propertiesErr = syscall.ENOSPC
-	if n.wait(maxRetryMillis); n.Load().KafkaCanRead() {
+	n.wait(maxRetryMillis)
+	if n.Load().KafkaCanRead() {
 		t.Error("Kafka is said to read a meta.properties of version 2")
 	}
 	n.propertiesErr = nil

@@ -35,7 +35,7 @@ func TestLearnClusterID(t *testing.T) {
 			n.persistErr = test.persist
 			commit := raft.Committed{HighWatermark: test.committed}
 			err := errors.Join(n.metadata.Apply(commit), n.metadata.Apply(commit))
-			if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
+			if (err == nil) != (test.err == "") || (err != nil && !strings.Contains(err.Error(), test.err)) {
 				t.Errorf("error %v, want %q", err, test.err)
 			}
 			if n.clusterID != test.want || n.Load().ClusterID != test.want || len(n.inputs) != test.inputs {

@@ -140,7 +140,7 @@ func compareFields(t *testing.T, where string, fields []Field, want []kafkaField
 		if f.Name != k.Name || f.Type != kafkaType(k) || f.Nullable != k.Nullable {
 			t.Errorf("%s version %d: field %+v, want %+v", where, version, f, k)
 		}
-		if (f.Tag != 0) != (k.Tag != nil) || k.Tag != nil && f.Tag != tag(*k.Tag) {
+		if (f.Tag != 0) != (k.Tag != nil) || (k.Tag != nil && f.Tag != tag(*k.Tag)) {
 			t.Errorf("%s.%s version %d: tag %d, want %v", where, f.Name, version, f.Tag, k.Tag)
 		}
 		if !sameDefault(f, k) {

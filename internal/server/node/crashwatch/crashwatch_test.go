@@ -148,7 +148,8 @@ func heartbeat() *kmsg.BrokerHeartbeatRequest {
 
 func fetch(version int16) kmsg.Request {
 	q := kmsg.NewPtrFetchRequest()
-	if q.Version, q.ReplicaID = version, watched.BrokerID; version >= 15 {
+	q.Version, q.ReplicaID = version, watched.BrokerID
+	if version >= 15 {
 		q.ReplicaState.ID = watched.BrokerID
 	}
 	return q
@@ -282,7 +283,8 @@ func TestConnected(t *testing.T) {
 			t.Error("connected before its first request")
 		}
 		f.arm(2)
-		if test.change(f); f.watcher.Connected(watched.BrokerID) != test.want {
+		test.change(f)
+		if f.watcher.Connected(watched.BrokerID) != test.want {
 			t.Errorf("%s: connected is not %t", name, test.want)
 		}
 	}
@@ -305,7 +307,8 @@ func TestOnlyRunningBrokersAreProbed(t *testing.T) {
 		"no Fetch": heartbeat(), "fenced": fenced, "denied": denied, "stale": stale,
 	} {
 		f := newFixture(t, "PLAINTEXT")
-		if f.send(f.beats, beat); name != "no Fetch" {
+		f.send(f.beats, beat)
+		if name != "no Fetch" {
 			f.send(f.fetches, fetch(17))
 		}
 		for range 100 {

@@ -156,11 +156,13 @@ func TestHeartbeatsBackOff(t *testing.T) {
 					if !ok {
 						return q.ResponseKind()
 					}
-					if n++; n <= tt.begin {
+					n++
+					if n <= tt.begin {
 						r.IsCaughtUp, r.IsFenced = true, false
 						return r
 					}
-					if r.ErrorCode = kerr.NotController.Code; n == tt.begin+fail+1 {
+					r.ErrorCode = kerr.NotController.Code
+					if n == tt.begin+fail+1 {
 						r.ErrorCode = 0
 					}
 					r.IsFenced = tt.want == brokerStarting
@@ -208,7 +210,8 @@ func TestBrokerRequestsShutdownAtOnce(t *testing.T) {
 	silent, asked := make(chan struct{}, 1), make(chan struct{}, 1)
 	b, endWork, done := startBroker(t, viewOf(t,
 		unfences(func(ctx context.Context, q *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse) {
-			if r.ShouldShutdown = q.WantShutdown; q.WantShutdown {
+			r.ShouldShutdown = q.WantShutdown
+			if q.WantShutdown {
 				asked <- struct{}{}
 				return
 			}
@@ -255,7 +258,8 @@ func TestBrokerWaitsForNewLeader(t *testing.T) {
 		begin, n := time.Now(), 0
 		active := unfences(func(context.Context, *kmsg.BrokerHeartbeatRequest, *kmsg.BrokerHeartbeatResponse) {})
 		b := startInMemory(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
-			if n++; n < attempts {
+			n++
+			if n < attempts {
 				return errorcode.Refuse(q, kerr.NotController.Code)
 			}
 			return active(ctx, q)

@@ -70,7 +70,8 @@ func TestBrokerReconnectRate(t *testing.T) {
 		startBroker(t, viewInMemory(t), func(b *Broker) {
 			b.channel.connect = func(address string) *wire.Client { return wire.NewClient(address, wire.Self{}, proxy) }
 		})
-		if time.Sleep(10 * time.Second); dials.Load() < 10 || dials.Load() > 21 {
+		time.Sleep(10 * time.Second)
+		if dials.Load() < 10 || dials.Load() > 21 {
 			t.Errorf("%d connections in 10 seconds", dials.Load())
 		}
 	})

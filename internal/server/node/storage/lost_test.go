@@ -67,7 +67,7 @@ func TestLostLog(t *testing.T) {
 			if err == nil {
 				_, err = st.OpenLog()
 			}
-			if isLostLog(err) != test.lost || !test.lost && err != nil {
+			if isLostLog(err) != test.lost || (!test.lost && err != nil) {
 				t.Errorf("%s: %v", test.reason, err)
 			}
 		}
@@ -92,7 +92,8 @@ func TestMarkLogIsInterruptedAnywhere(t *testing.T) {
 	before := whole.Steps()
 	st.MarkLog()
 	steps := whole.Steps()
-	if st.MarkLog(); steps == before || whole.Steps() != steps {
+	st.MarkLog()
+	if steps == before || whole.Steps() != steps {
 		t.Fatalf("%d steps, and %d in a second call", steps-before, whole.Steps()-steps)
 	}
 	for step := before + 1; step <= steps; step++ {

@@ -389,7 +389,7 @@ func TestStorageOpens(t *testing.T) {
 				if p.Version != want.version || p.ClusterID != want.clusterID || p.NodeID != 1 || p.ClusterID != st.ClusterID() {
 					t.Errorf("%s has %+v, expected %+v; the node's cluster id is %q", dir, p, want, st.ClusterID())
 				}
-				if p.DirectoryID.IsZero() || want.id != "" && uuid.UUID(p.DirectoryID) != dirID(want.id) {
+				if p.DirectoryID.IsZero() || (want.id != "" && uuid.UUID(p.DirectoryID) != dirID(want.id)) {
 					t.Errorf("%s has the directory id %v, expected %s", dir, p.DirectoryID, want.id)
 				}
 			}
