@@ -144,7 +144,7 @@ func TestBrokerForwards(t *testing.T) {
 			at := netip.MustParseAddrPort(address)
 			v.Leader = raft.LeaderChanged{LeaderID: 1, Endpoint: raft.Endpoint{Host: at.Addr().String(), Port: at.Port()}}
 		}
-		channel := lifecycle.NewChannel(replica.NewViews(v), caller{}.client)
+		channel := lifecycle.NewChannel(viewsOf(v), caller{}.client)
 		defer channel.Close()
 		return (&node{forwarding: channel}).forward(t.Context(), fromClient(q))
 	}
@@ -199,7 +199,7 @@ func notActive(_ context.Context, q kmsg.Request) kmsg.Response {
 // controllerOf serves a controller listener.
 func controllerOf(t *testing.T, loop *raftLoop, decide handlerFunc) *apis.Controller {
 	image := loaded(t, finalized(features.MetadataVersionName, 33)).Image()
-	n := &node{views: replica.NewViews(replica.View{Image: image})}
+	n := &node{views: viewsOf(replica.View{Image: image})}
 	quorum := &quorumHandler{raftLoop: loop, views: n.views, clock: clock{start: time.Now(), wall: time.Now}}
 	return &apis.Controller{
 		Config: &config.Config{}, Cluster: n.cluster, Quorum: quorum.Handle, Decide: decide,

@@ -51,7 +51,7 @@ func TestFetchedSnapshot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &quorumHandler{raftLoop: n.q, views: replica.NewViews(replica.View{ClusterID: "lab", Image: metadata.NewImage()})}
+	h := &quorumHandler{raftLoop: n.q, views: viewsOf(replica.View{ClusterID: "lab", Image: metadata.NewImage()})}
 	const from = 5
 	p := kmsg.NewFetchSnapshotRequestTopicPartition()
 	p.CurrentLeaderEpoch, p.Position = int32(n.status().Epoch), from
@@ -78,7 +78,7 @@ func TestVoterAuthorizedByACL(t *testing.T) {
 	t.Cleanup(func() { kill(n) })
 	var log bytes.Buffer
 	h := &quorumHandler{
-		raftLoop: n.q, views: replica.NewViews(replica.View{ClusterID: "lab", Image: metadata.NewImage()}),
+		raftLoop: n.q, views: viewsOf(replica.View{ClusterID: "lab", Image: metadata.NewImage()}),
 		rules: &acl.Rules{}, log: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	for range 2 {

@@ -19,7 +19,7 @@ import (
 
 func handlerOf(t *testing.T, n *labNode, image *metadata.Image) func(*wire.Request, raft.Request) kmsg.Response {
 	h := &quorumHandler{
-		raftLoop: n.q, views: replica.NewViews(replica.View{ClusterID: "lab", Image: image}), rules: &acl.Rules{},
+		raftLoop: n.q, views: viewsOf(replica.View{ClusterID: "lab", Image: image}), rules: &acl.Rules{},
 		log: slog.New(slog.DiscardHandler),
 	}
 	return func(r *wire.Request, q raft.Request) (response kmsg.Response) {

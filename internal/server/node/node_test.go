@@ -35,7 +35,7 @@ func TestShutdownFails(t *testing.T) {
 func TestStoppingNodeIsNotReady(t *testing.T) {
 	notify := func(state string) { t.Errorf("it says %s", state) }
 	n := &node{Options: Options{Log: slog.New(slog.DiscardHandler), Notify: notify}}
-	n.views = replica.NewViews(replica.View{
+	n.views = viewsOf(replica.View{
 		Leader: raft.LeaderChanged{LeaderID: 1}, CaughtUp: true, ClusterID: clusterA, Image: imageOf(t),
 	})
 	ctx, stop := context.WithCancel(t.Context())
@@ -63,4 +63,11 @@ func TestOpenListeners(t *testing.T) {
 			t.Errorf("%q: %v\n%s", test.hosts, err, &log)
 		}
 	}
+}
+
+// viewsOf returns a Views that holds v.
+func viewsOf(v replica.View) *replica.Views {
+	views := &replica.Views{}
+	views.Publish(v)
+	return views
 }

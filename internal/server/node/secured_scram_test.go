@@ -177,7 +177,7 @@ func TestOwnCredentialOnDisk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		views := replica.NewViews(replica.View{Image: metadata.NewImage()})
+		views := viewsOf(replica.View{Image: metadata.NewImage()})
 		users := scramUsers{views, map[scramUser]*security.Credential{}}
 		for user, want := range map[string]string{"node": want, "alice": "second"} {
 			users.apply(scramRecord(t, scram256, user, "first"), s.ToControllers)
@@ -201,7 +201,7 @@ func TestCredentialsAfterUnknownRecord(t *testing.T) {
 	if err := errors.Join(err, openErr, decodeErr); err != nil {
 		t.Fatal(err)
 	}
-	n := &node{settings: s, raftLog: log, views: replica.NewViews(replica.View{Image: metadata.NewImage()})}
+	n := &node{settings: s, raftLog: log, views: viewsOf(replica.View{Image: metadata.NewImage()})}
 	var users scramUsers
 	err = errors.Join(log.Append(raft.AppendLog{Batches: []raft.Batch{b}, EndOffset: 2, Generation: 1}, 1),
 		users.load(n, nil, raft.Recovered{LogEnd: 2}), log.Close())

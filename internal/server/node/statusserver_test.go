@@ -59,7 +59,7 @@ func TestStatusServer(t *testing.T) {
 
 	n.metadataLoop = &metadataLoop{box: newMailbox()}
 	n.raftLoop = &raftLoop{box: newMailbox(), pending: map[raft.RequestID]chan replica.Response{}}
-	n.views = replica.NewViews(replica.View{Leader: raft.LeaderChanged{LeaderID: 1}, Image: metadata.NewImage()})
+	n.views = viewsOf(replica.View{Leader: raft.LeaderChanged{LeaderID: 1}, Image: metadata.NewImage()})
 	n.statusServer.opened.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()

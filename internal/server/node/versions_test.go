@@ -37,7 +37,7 @@ func TestVersions(t *testing.T) {
 		{"a cluster that has the id of before", replica.View{Image: none, ClusterID: "x"}, -1, -1, true, true},
 	} {
 		t.Run(tt.reason, func(t *testing.T) {
-			n := &node{views: replica.NewViews(tt.v)}
+			n := &node{views: viewsOf(tt.v)}
 			n.settings.Controller.Supported = features.Claims(false)
 			controller, broker := n.versions(), n.brokerVersions()
 			if controller.FinalizedEpoch != tt.controller || broker.FinalizedEpoch != tt.broker {

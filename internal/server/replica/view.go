@@ -41,13 +41,6 @@ func (v *View) Announce(supported, registered []features.Range) (ranges []featur
 // Views holds the newest view. The zero value has none.
 type Views struct{ newest atomic.Pointer[View] }
 
-// NewViews returns a Views that holds first.
-func NewViews(first View) *Views {
-	v := &Views{}
-	v.Publish(first)
-	return v
-}
-
 // Load returns the newest view.
 func (v *Views) Load() *View { return v.newest.Load() }
 

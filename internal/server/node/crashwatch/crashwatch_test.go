@@ -77,8 +77,9 @@ func newFixture(t *testing.T, protocol string) *fixture {
 	if err := image.Replay(b.Record(features.LatestKafka), 0); err != nil {
 		t.Fatal(err)
 	}
-	f.watcher = New(replica.NewViews(replica.View{Image: image}), slog.New(slog.DiscardHandler),
-		func(c controller.Crash) { f.reports <- c })
+	views := &replica.Views{}
+	views.Publish(replica.View{Image: image})
+	f.watcher = New(views, slog.New(slog.DiscardHandler), func(c controller.Crash) { f.reports <- c })
 	f.serve(protocol)
 	f.beats, f.fetches = f.connect(), f.connect()
 	return f

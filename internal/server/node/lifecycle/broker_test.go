@@ -101,7 +101,7 @@ func startBroker(t *testing.T, v replica.View, change ...func(*Broker)) (b *Brok
 	b = NewBroker(BrokerConfig{
 		Registration: &kmsg.BrokerRegistrationRequest{BrokerID: 1}, LogDirs: func() [][16]byte { return nil },
 		HeartbeatInterval: time.Millisecond, RegistrationTimeout: time.Minute,
-	}, NewChannel(replica.NewViews(v), plaintext), slog.New(slog.DiscardHandler))
+	}, NewChannel(viewsOf(v), plaintext), slog.New(slog.DiscardHandler))
 	for _, change := range change {
 		change(b)
 	}
@@ -330,7 +330,7 @@ func TestControllerRegistersAgain(t *testing.T) {
 		asked <- struct{}{}
 		return q.ResponseKind()
 	})
-	views := replica.NewViews(v)
+	views := viewsOf(v)
 	own := uuid.UUID{15: 1}
 	r := &Controller{
 		request: &kmsg.ControllerRegistrationRequest{ControllerID: 1, IncarnationID: own},

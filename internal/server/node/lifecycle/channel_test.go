@@ -21,7 +21,7 @@ func TestChannelTimeouts(t *testing.T) {
 		<-ctx.Done()
 		return nil
 	})
-	views := replica.NewViews(v)
+	views := viewsOf(v)
 	c := NewChannel(views, plaintext)
 	defer c.Close()
 	ends := make(chan error, 3)
@@ -56,4 +56,11 @@ func TestChannelTimeouts(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// viewsOf returns a Views that holds v.
+func viewsOf(v replica.View) *replica.Views {
+	views := &replica.Views{}
+	views.Publish(v)
+	return views
 }

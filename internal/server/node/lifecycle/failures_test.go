@@ -44,7 +44,7 @@ func TestFailingRegistrationIsLogged(t *testing.T) {
 				}
 				return q.ResponseKind()
 			}))
-			channel := NewChannel(replica.NewViews(viewInMemory(t)),
+			channel := NewChannel(viewsOf(viewInMemory(t)),
 				func(address string) *wire.Client { return wire.NewClient(address, wire.Self{}, m.dial) })
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
