@@ -174,7 +174,7 @@ func TestRegistrationsHaveTheProtocol(t *testing.T) {
 		c := securityCase{lines: combined + tlsLines("peer.pem", "ca.pem") + mechanismLines("PLAIN") +
 			"sasl.mechanism.inter.broker.protocol=PLAIN\n" +
 			"listener.security.protocol.map=PLAINTEXT:" + protocol + ",CONTROLLER:" + protocol,
-			kafkaOpts: "-Djava.security.auth.login.config=../security/testdata/jaas.conf",
+			kafkaOpts: "-Djava.security.auth.login.config=../../security/testdata/jaas.conf",
 		}
 		n := &node{}
 		var err error

@@ -23,7 +23,7 @@ func (w *warnings) Write(line []byte) (int, error) {
 // A certificate that expires while the node runs is logged again each day.
 func TestExpiringCertificates(t *testing.T) {
 	s := mustLoadSettings(t, combined+`listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT
-ssl.keystore.location=../security/testdata/keystore.p12
+ssl.keystore.location=../../security/testdata/keystore.p12
 ssl.keystore.password=changeit
 `)
 	config, err := s.Listeners[0].Security.TLS().GetConfigForClient(nil)

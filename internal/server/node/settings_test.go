@@ -56,8 +56,8 @@ func TestSettingsAreRefused(t *testing.T) {
 	controller := strings.NewReplacer("broker,controller", "controller", "PLAINTEXT://:9092,", "",
 		"advertised.listeners=PLAINTEXT://kafka.example.com:9092\n", "").Replace(combined)
 	broker := strings.NewReplacer("broker,controller", "broker", ",CONTROLLER://0.0.0.0:9093", "").Replace(combined)
-	tls := controller + "ssl.keystore.location=../security/testdata/keystore.p12\nssl.keystore.password=changeit\n" +
-		"ssl.truststore.location=../security/testdata/truststore.p12\nssl.truststore.password=changeit\n"
+	tls := controller + "ssl.keystore.location=../../security/testdata/keystore.p12\nssl.keystore.password=changeit\n" +
+		"ssl.truststore.location=../../security/testdata/truststore.p12\nssl.truststore.password=changeit\n"
 	const refused = ": kstorage does not implement this protection"
 	tests := []struct {
 		reason, text string

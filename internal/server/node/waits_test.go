@@ -73,7 +73,7 @@ func TestWaitForCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for alert, want := range map[string]string{
 			"tls: expired certificate": "other nodes to accept its certificate. It is refused by h:9 (TLS: " +
-				"expired certificate). The certificate is ../security/testdata/keystore.p12 (",
+				"expired certificate). The certificate is ../../security/testdata/keystore.p12 (",
 			"x509: that of the other node has expired": "Check that a majority of the controllers is running",
 		} {
 			tried := make(chan raft.Input)
@@ -83,7 +83,7 @@ func TestWaitForCertificate(t *testing.T) {
 			n := &node{raftLoop: &raftLoop{}}
 			n.peers = wire.NewPeers(wire.Self{}, dial, slog.New(slog.DiscardHandler), func(in raft.Input) { tried <- in })
 			n.settings = mustLoadSettings(t, combined+`listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL
-ssl.keystore.location=../security/testdata/keystore.p12
+ssl.keystore.location=../../security/testdata/keystore.p12
 ssl.keystore.password=changeit
 `)
 			n.peers.Send(raft.Send{
