@@ -82,7 +82,7 @@ func TestRegistryOfKafka(t *testing.T) {
 	}
 	for release, name := range kafka.ShortNameResolvesTo {
 		refused := strings.HasPrefix(name, "(error)") // 4.5: its levels are all unstable
-		if v, err := ParseVersion(release, false); (err != nil) != refused || !refused && v.String() != name {
+		if v, err := ParseVersion(release, false); (err != nil) != refused || (!refused && v.String() != name) {
 			t.Errorf("ParseVersion(%s) = %v, %v; want %s", release, v, err, name)
 		}
 	}
@@ -128,14 +128,14 @@ func TestOwnLevel(t *testing.T) {
 		if v.SupportsClusterID() != own {
 			t.Errorf("SupportsClusterID of %v is %v", v, v.SupportsClusterID())
 		}
-		if v.SupportsZeroCheckpoint() != (v >= 31 && v <= 34 || own) {
+		if v.SupportsZeroCheckpoint() != ((v >= 31 && v <= 34) || own) {
 			t.Errorf("SupportsZeroCheckpoint of %v is %v", v, v.SupportsZeroCheckpoint())
 		}
 		if own && (v.String() != "4.4-KIP1262" || v.Release() != "4.4" || !v.Production() || !v.DidMetadataChange()) {
 			t.Errorf("level 1262 is %v of %s, production %v, change %v",
 				v, v.Release(), v.Production(), v.DidMetadataChange())
 		}
-		if v.Known() != (v >= 7 && v <= 34 || own) {
+		if v.Known() != ((v >= 7 && v <= 34) || own) {
 			t.Errorf("Known of level %d is %v", v, v.Known())
 		}
 	}

@@ -80,7 +80,8 @@ func TestWhatServersDoNotTake(t *testing.T) {
 	} {
 		c := tt.choice
 		var err error
-		if c.Server, err = ParseRelease(tt.version); err != nil {
+		c.Server, err = ParseRelease(tt.version)
+		if err != nil {
 			t.Fatal(err)
 		}
 		_, err = Resolve(c)

@@ -80,7 +80,7 @@ func StableLevels() string {
 
 // Known reports whether the level exists.
 func (v MetadataVersion) Known() bool {
-	return v >= Minimum && v <= latestKafkaUnstable || v == KIP1262
+	return (v >= Minimum && v <= latestKafkaUnstable) || v == KIP1262
 }
 
 // Includes reports whether a cluster at level v has all that came with the level other. The numbers do not show that:

@@ -170,7 +170,7 @@ func TestRemovedAndDone(t *testing.T) {
 		at := "step " + d.LastStep()
 		dirErr, ok := errors.AsType[*DirError](err)
 		if !ok || !strings.HasPrefix(dirErr.Error(), "cannot "+dirErr.Op+" "+dirErr.Path+": no space left on device") ||
-			!strings.HasPrefix(dirErr.Path+"/", dirErr.Dir+"/") && dirErr.Op != "create" {
+			(!strings.HasPrefix(dirErr.Path+"/", dirErr.Dir+"/") && dirErr.Op != "create") {
 			t.Fatalf("%s: %#v", at, err)
 		}
 		if locks != 0 {

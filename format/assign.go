@@ -31,7 +31,8 @@ func (p *planner) assignIDs() error {
 	for i := range p.Format {
 		d := &p.Format[i]
 		owner, taken := owners[d.DirectoryID]
-		if taken && owner != d.Path || kafkaid.Reserved(uuid.UUID(d.DirectoryID)) { // or missing: the zero id is reserved
+		takenByOther := taken && owner != d.Path
+		if takenByOther || kafkaid.Reserved(uuid.UUID(d.DirectoryID)) { // or missing: the zero id is reserved
 			id, err := kafkaid.New(p.options.Random)
 			if err != nil {
 				return err
@@ -76,7 +77,8 @@ func (p *planner) standaloneVoter(id metaprops.DirectoryID) (checkpoint.Voter, e
 		return checkpoint.Voter{}, refuse(NoControllerListener,
 			"the controller listener %s has no port that other nodes can connect to", listener.Name)
 	}
-	if ip := net.ParseIP(strings.Trim(listener.Host, "[]")); listener.Host == "" || ip != nil && ip.IsUnspecified() {
+	isWildcard := net.ParseIP(strings.Trim(listener.Host, "[]")).IsUnspecified()
+	if listener.Host == "" || isWildcard {
 		listener.Host = p.options.LocalHostName()
 		if isLoopback(listener.Host) {
 			p.warning("the controller listener %s has no host, so the voter's address is %s:%d, "+
@@ -93,6 +95,5 @@ func (p *planner) standaloneVoter(id metaprops.DirectoryID) (checkpoint.Voter, e
 }
 
 func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return strings.HasPrefix(host, "localhost") || ip != nil && ip.IsLoopback()
+	return strings.HasPrefix(host, "localhost") || net.ParseIP(host).IsLoopback()
 }

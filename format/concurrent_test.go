@@ -152,7 +152,8 @@ func TestOtherRunInBetween(t *testing.T) {
 			at, second := "", ""
 			calls := 0
 			first := r.run(hookedDisk{unsynced{disk.OS}, func(call string) {
-				if calls++; calls == step {
+				calls++
+				if calls == step {
 					at, second = fmt.Sprintf("-g: %v, directories exist: %v, before %s", ignore, exist,
 						strings.ReplaceAll(call, r.Dir+"/", "")), r.run(unsynced{disk.OS})
 				}

@@ -35,7 +35,8 @@ func (p *Plan) checkLogCanTakeID(e metaprops.Ensemble) (obstacle string) {
 	}
 	logDir := disk.Join(e.Dirs[i].Path, checkpoint.MetadataDir)
 	has, err := raftlog.HasRecords(p.disk, logDir)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !has {
+	isEmpty := err == nil && !has
+	if isEmpty || errors.Is(err, fs.ErrNotExist) {
 		return ""
 	}
 	files, listErr := storedlog.List(p.disk, logDir)

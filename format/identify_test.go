@@ -39,7 +39,7 @@ func TestIdentifyReadsTheLog(t *testing.T) {
 		o.Standalone, o.StaticVoters, o.ClusterID = false, true, ptr(storedID)
 		_, err := newPlan(o, d)
 		refusal, refused := errors.AsType[*Refusal](err)
-		if test.want == "" && err != nil || test.want != "" && !(refused && strings.Contains(refusal.Reason, test.want)) {
+		if (test.want == "" && err != nil) || (test.want != "" && !(refused && strings.Contains(refusal.Reason, test.want))) {
 			t.Errorf("%s: %v, want %q", test.reason, err, test.want)
 		}
 	}

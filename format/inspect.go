@@ -48,7 +48,8 @@ func (d *directory) inspect(fsys disk.FS, isMetadata bool) *DirError {
 	}
 	var err error
 	d.anchorPath = d.Path
-	if d.anchor, err = fsys.Stat(d.Path); err != nil {
+	d.anchor, err = fsys.Stat(d.Path)
+	if err != nil {
 		return dirError(d.Path, "read", d.Path, err)
 	}
 	entries, err := fsys.ReadDir(d.Path)

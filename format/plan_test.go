@@ -152,7 +152,7 @@ var planWarnings = []struct {
 		func(c planCase) bool { return c.existing == v2WithoutID && c.given != "" && !c.controller }},
 	{"is not a UUID of 22 characters", func(c planCase) bool {
 		return c.given != "" && c.given != otherID &&
-			(len(c.fresh()) > 0 && !c.hasID() && c.existing != v2WithoutID || c.identified())
+			((len(c.fresh()) > 0 && !c.hasID() && c.existing != v2WithoutID) || c.identified())
 	}},
 	{"for servers of Kafka 4.4 or newer, although metadata.version",
 		func(c planCase) bool { return c.controller && c.existing == absent && c.release == 30 }},
@@ -216,7 +216,7 @@ func checkPlan(t *testing.T, c planCase, p *Plan, id string) {
 		t.Errorf("%v: formats %v, formatted before %v, skipped %v", c, paths, p.Formatted, p.Skipped)
 	}
 	for _, w := range planWarnings {
-		if n := strings.Count(strings.Join(p.Warnings, "\n"), w.text); n != 1 && w.when(c) || n != 0 && !w.when(c) {
+		if n := strings.Count(strings.Join(p.Warnings, "\n"), w.text); (n != 1 && w.when(c)) || (n != 0 && !w.when(c)) {
 			t.Errorf("%v: %d warnings with %q: %q", c, n, w.text, p.Warnings)
 		}
 	}
@@ -238,7 +238,7 @@ func checkPlan(t *testing.T, c planCase, p *Plan, id string) {
 			p.DefaultVersion, id, version)
 	}
 	wantProposal := c.controller && c.existing == absent && version == features.KIP1262
-	if (p.ClusterIDProposal != "") != wantProposal || id != "" && wantProposal && p.ClusterIDProposal != id {
+	if (p.ClusterIDProposal != "") != wantProposal || (id != "" && wantProposal && p.ClusterIDProposal != id) {
 		t.Errorf("%v: proposal %q", c, p.ClusterIDProposal)
 	}
 	if wantVoters := c.controller && c.existing == absent; (len(p.Voters) == 1) != wantVoters ||

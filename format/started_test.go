@@ -76,7 +76,7 @@ func TestStartedBefore(t *testing.T) {
 			}
 			for i, dir := range e.Dirs {
 				p := dir.Properties
-				if id := p.DirectoryID; tt.ids[i] != "" && id.String() != tt.ids[i] || id.IsZero() {
+				if id := p.DirectoryID; (tt.ids[i] != "" && id.String() != tt.ids[i]) || id.IsZero() {
 					t.Errorf("%s has the id %s, want %q", dir.Path, id, tt.ids[i])
 				}
 				if (p.ClusterID != "") != (o.ClusterID != nil) {
@@ -135,7 +135,7 @@ func TestNotOnlyStarted(t *testing.T) {
 			before := tree(t, d, "/")
 			o := standaloneOptions("/d1", "/d2")
 			_, err := newPlan(o, d)
-			if got := isA[*AlreadyFormattedError](err); got != tt.formatted || !got && err != nil {
+			if got := isA[*AlreadyFormattedError](err); got != tt.formatted || (!got && err != nil) {
 				t.Errorf("got %v", err)
 			}
 			unchanged(t, d, before)

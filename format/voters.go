@@ -100,13 +100,15 @@ func parseVoter(entry, listenerName string) (v checkpoint.Voter, reason string) 
 
 	var host string
 	if bracketed, found := strings.CutPrefix(rest, "["); found {
-		if host, rest, ok = strings.Cut(bracketed, "]"); !ok {
+		host, rest, ok = strings.Cut(bracketed, "]")
+		if !ok {
 			return v, "there is no ] after the host"
 		}
-		if rest, ok = strings.CutPrefix(rest, ":"); !ok {
-			return v, "there is no port after the host"
-		}
-	} else if host, rest, ok = strings.Cut(rest, ":"); !ok {
+		rest, ok = strings.CutPrefix(rest, ":")
+	} else {
+		host, rest, ok = strings.Cut(rest, ":")
+	}
+	if !ok {
 		return v, "there is no port after the host"
 	}
 	portText, directoryText, ok := strings.Cut(rest, ":")

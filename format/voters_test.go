@@ -264,7 +264,7 @@ func FuzzParseInitialControllers(f *testing.F) {
 		// What was accepted has a canonical form, which gives the same voters.
 		var entries []string
 		for i, v := range voters {
-			if i > 0 && v.NodeID <= voters[i-1].NodeID || v.NodeID < 0 || kafkaid.Reserved(uuid.UUID(v.DirectoryID)) {
+			if (i > 0 && v.NodeID <= voters[i-1].NodeID) || v.NodeID < 0 || kafkaid.Reserved(uuid.UUID(v.DirectoryID)) {
 				t.Fatalf("voters %v", voters)
 			}
 			e := v.Endpoints[0]

@@ -66,7 +66,8 @@ func loadDir(path string, files Files) Dir {
 	d := Dir{Path: path}
 	b, err := readFile(files, d.File())
 	if err == nil {
-		if d.Properties, err = Decode(b); err != nil {
+		d.Properties, err = Decode(b)
+		if err != nil {
 			return d.failed(opDecode, d.File(), err)
 		}
 		d.State = Formatted
@@ -86,7 +87,8 @@ func loadDir(path string, files Files) Dir {
 		d.State = Empty
 		return d
 	}
-	if _, statErr = files.Stat(d.File()); statErr != nil {
+	_, statErr = files.Stat(d.File())
+	if statErr != nil {
 		return d.failed(opSearch, path, statErr)
 	}
 	return d.failed(opRead, d.File(), err)

@@ -106,7 +106,7 @@ func TestLoad(t *testing.T) {
 			if got.Path != tt.dir || got.State != tt.state || got.Missing != tt.missing {
 				t.Errorf("%+v, want state %d, missing %v", got, tt.state, tt.missing)
 			}
-			if tt.err == "" != (got.Err == nil) || got.Err != nil && !strings.HasPrefix(got.Err.Error(), tt.err) {
+			if tt.err == "" != (got.Err == nil) || (got.Err != nil && !strings.HasPrefix(got.Err.Error(), tt.err)) {
 				t.Errorf("error %v, want %s", got.Err, tt.err)
 			}
 			if tt.is != nil && !errors.Is(got.Err, tt.is) {

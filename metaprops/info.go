@@ -32,7 +32,8 @@ func (e Ensemble) Report(nodeID int32) Report {
 	owners := map[DirectoryID]string{}
 	for i, d := range dirs {
 		path := javaPath(d.Path)
-		if !d.Missing && (d.State != Failed || d.Err.Op != opStat && d.Err.Op != opOpen) {
+		inaccessible := d.State == Failed && (d.Err.Op == opStat || d.Err.Op == opOpen)
+		if !d.Missing && !inaccessible {
 			r.Found = append(r.Found, path)
 		}
 		p := d.Properties
@@ -95,7 +96,8 @@ func (r *Report) failed(d Dir, path string) {
 }
 
 func clusterIDsDiffer(a, b Properties) bool {
-	if a.Version == V2 && a.ClusterID == "" || b.Version == V2 && b.ClusterID == "" {
+	awaitsID := func(p Properties) bool { return p.Version == V2 && p.ClusterID == "" }
+	if awaitsID(a) || awaitsID(b) {
 		return false
 	}
 	return a.ClusterID != b.ClusterID || a.hasClusterID() != b.hasClusterID()

@@ -79,7 +79,7 @@ const (
 // ReservedDirectoryID reports whether the directory has an id that Kafka reserves for other purposes (KIP-858). A
 // server refuses such a directory.
 func (p Properties) ReservedDirectoryID() bool {
-	return p.zeroDirectoryID || !p.DirectoryID.IsZero() && kafkaid.Reserved(uuid.UUID(p.DirectoryID))
+	return p.zeroDirectoryID || (!p.DirectoryID.IsZero() && kafkaid.Reserved(uuid.UUID(p.DirectoryID)))
 }
 
 // Blank reports whether the file has none of the properties, for example because a crash left it empty.
@@ -107,7 +107,8 @@ func Decode(b []byte) (Properties, error) {
 		values[p.Key] = p.Value
 	}
 	p := Properties{NodeID: NoNode}
-	if p.Version, err = decodeVersion(values); err != nil {
+	p.Version, err = decodeVersion(values)
+	if err != nil {
 		return Properties{}, err
 	}
 	node, hasNode := values[p.nodeKey()]
@@ -115,18 +116,21 @@ func Decode(b []byte) (Properties, error) {
 		return Properties{}, &ValueError{keyNodeID, "", "Failed to find node.id"}
 	}
 	if hasNode {
-		if p.NodeID, err = decodeInt32(node); err != nil {
+		p.NodeID, err = decodeInt32(node)
+		if err != nil {
 			return Properties{}, &ValueError{p.nodeKey(), node, "Unable to read " + p.nodeKey() + " as a base-10 number."}
 		}
 	}
 	if id, found := values[keyDirectoryID]; found {
-		if p.DirectoryID, err = decodeDirectoryID(id); err != nil {
+		p.DirectoryID, err = decodeDirectoryID(id)
+		if err != nil {
 			return Properties{}, err
 		}
 		p.zeroDirectoryID = p.DirectoryID.IsZero()
 	}
 	var hasClusterID bool
-	if p.ClusterID, hasClusterID = values[keyClusterID]; !hasClusterID && p.Version == V1 {
+	p.ClusterID, hasClusterID = values[keyClusterID]
+	if !hasClusterID && p.Version == V1 {
 		return Properties{}, &ValueError{keyClusterID, "", "cluster.id was not found."}
 	}
 	return p, nil

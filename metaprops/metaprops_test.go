@@ -190,7 +190,8 @@ func TestEncodeAsKafka(t *testing.T) {
 			p.zeroDirectoryID = p.DirectoryID.IsZero()
 		}
 		if record.Given != nil {
-			if p.ClusterID = javatext.Latin1(*record.Given); p.ClusterID != record.Read {
+			p.ClusterID = javatext.Latin1(*record.Given)
+			if p.ClusterID != record.Read {
 				t.Errorf("javatext.Latin1(%q) = %q; Kafka: %q", *record.Given, p.ClusterID, record.Read)
 			}
 			if !SameClusterID(p.ClusterID, *record.Given) {

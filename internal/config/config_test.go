@@ -476,11 +476,11 @@ func FuzzLoad(f *testing.F) {
 			}
 			return
 		}
-		if len(c.LogDirs) == 0 || c.MetadataLogDir == "" || c.NodeID < 0 || !c.IsBroker && !c.IsController ||
-			len(c.Listeners) == 0 || len(c.QuorumVoters) == 0 && len(c.BootstrapServers) == 0 {
+		if len(c.LogDirs) == 0 || c.MetadataLogDir == "" || c.NodeID < 0 || (!c.IsBroker && !c.IsController) ||
+			len(c.Listeners) == 0 || (len(c.QuorumVoters) == 0 && len(c.BootstrapServers) == 0) {
 			t.Errorf("%q gives %s", data, summary(c))
 		}
-		if c.IsController && len(c.AdvertisedControllerListeners) == 0 || c.IsBroker && len(c.AdvertisedListeners) == 0 {
+		if (c.IsController && len(c.AdvertisedControllerListeners) == 0) || (c.IsBroker && len(c.AdvertisedListeners) == 0) {
 			t.Errorf("%q advertises nothing: %s", data, summary(c))
 		}
 	})

@@ -37,8 +37,10 @@ func (c *Config) InitialVoters(localHostName func() string) (addresses []string,
 	static := len(c.QuorumVoters) > 0 && (c.IsController || len(c.BootstrapServers) == 0)
 	own := map[string]bool{}
 	add := func(a Address, isOwn bool) {
-		if addresses = append(addresses, a.HostPort()); isOwn {
-			self, own[a.HostPort()] = a.HostPort(), true
+		addresses = append(addresses, a.HostPort())
+		if isOwn {
+			self = a.HostPort()
+			own[self] = true
 		}
 	}
 	if static {
@@ -60,7 +62,8 @@ func (c *Config) InitialVoters(localHostName func() string) (addresses []string,
 // Controllers returns the addresses at which a node looks for the leader: the bootstrap servers, or else the static
 // voters. There is at least one.
 func (c *Config) Controllers() (addresses []Address) {
-	if addresses = slices.Clone(c.BootstrapServers); len(addresses) == 0 {
+	addresses = slices.Clone(c.BootstrapServers)
+	if len(addresses) == 0 {
 		for _, v := range c.QuorumVoters {
 			addresses = append(addresses, v.Address)
 		}

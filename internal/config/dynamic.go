@@ -120,7 +120,7 @@ func accepts(name, text string, single bool) bool {
 	}
 	isStore := strings.HasPrefix(name, "ssl.keystore.") || strings.HasPrefix(name, "ssl.truststore.") ||
 		name == "ssl.key.password" // these belong to a listener
-	return forAll || single && !isStore && slices.Contains(changeablePerNode[:], name)
+	return forAll || (single && !isStore && slices.Contains(changeablePerNode[:], name))
 }
 
 // Entry is a configuration as clients see it.
@@ -224,7 +224,8 @@ func (n Node) Synonyms(e Entry) []Synonym {
 		if e.own == FromAllNodes && s.Source != FromAllNodes { // see ForAll
 			continue
 		}
-		if named = named || s.Name == server; named {
+		named = named || s.Name == server
+		if named {
 			list = append(list, s)
 		}
 	}
@@ -262,7 +263,8 @@ func (n Node) servers(names []string, first, last Source) []Entry {
 		found := false
 		for source := first; source <= last && !found; source++ {
 			var text string
-			if text, found = n.lookup(name, source); found {
+			text, found = n.lookup(name, source)
+			if found {
 				e.Source = source
 				if !e.Secret {
 					text = s.canonical(text)
@@ -270,7 +272,8 @@ func (n Node) servers(names []string, first, last Source) []Entry {
 				}
 			}
 		}
-		if e.Source != FromDefault || known && last == FromDefault && !isInternal(name) {
+		showsDefault := known && last == FromDefault && !isInternal(name)
+		if e.Source != FromDefault || showsDefault {
 			list = append(list, e)
 		}
 	}

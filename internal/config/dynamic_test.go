@@ -122,7 +122,8 @@ func TestInherited(t *testing.T) {
 			got = append(got, s.name)
 		}
 	}
-	if slices.Sort(want); !slices.Equal(got, slices.Compact(want)) {
+	slices.Sort(want)
+	if !slices.Equal(got, slices.Compact(want)) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }

@@ -14,7 +14,8 @@ func (l *loader) endpoints() {
 		return
 	}
 	l.ControllerListenerNames = l.List("controller.listener.names")
-	if l.Protocols = l.protocols(); l.Protocols == nil {
+	l.Protocols = l.protocols()
+	if l.Protocols == nil {
 		return
 	}
 	l.Listeners = l.parseListeners("listeners")
@@ -137,7 +138,8 @@ func (l *loader) interBroker() {
 			return
 		}
 		var ok bool
-		if protocol, ok = l.Protocols[l.BrokerListener]; !ok {
+		protocol, ok = l.Protocols[l.BrokerListener]
+		if !ok {
 			l.fail(nameKey, fmt.Sprintf("listener %q is not in listener.security.protocol.map", l.BrokerListener),
 				"write the name of a listener of this node")
 			return

@@ -91,7 +91,8 @@ func (l *loader) addInput(in Input, lines []javaprops.Property) error {
 	}
 	for i, o := range in.Overrides {
 		key, value, ok := strings.Cut(o, "=")
-		if key = strings.TrimSpace(key); ok && key != "" {
+		key = strings.TrimSpace(key)
+		if ok && key != "" {
 			l.add(property{Property: javaprops.Property{Key: key, Value: value}, resolved: value, from: fromOverride})
 			continue
 		}

@@ -176,7 +176,7 @@ func TestDefaultsOfKafka(t *testing.T) {
 		if d.Key == "listener.security.protocol.map" {
 			got, *d.Value = sorted(got), sorted(*d.Value)
 		}
-		if config.Null(d.Key) || got != *d.Value && !sameNumber(got, *d.Value) {
+		if config.Null(d.Key) || (got != *d.Value && !sameNumber(got, *d.Value)) {
 			t.Errorf("default of %s: %q, want %q", d.Key, got, *d.Value)
 		}
 	}
@@ -199,7 +199,7 @@ func sameNumber(a, b string) bool {
 		return false
 	}
 	y, err := strconv.ParseFloat(b, 64)
-	return err == nil && (x == y || x != x && y != y)
+	return err == nil && (x == y || (x != x && y != y))
 }
 
 // valueText writes a value as Record.java does.

@@ -241,7 +241,7 @@ func settingOf(name string) (*setting, bool) {
 func (s *setting) checkReplicas(list []string) *refusal {
 	isReplica := func(entry string) bool {
 		partition, broker, ok := strings.Cut(entry, ":")
-		return entry == "" || ok && isDigits(partition) && isDigits(broker)
+		return entry == "" || (ok && isDigits(partition) && isDigits(broker))
 	}
 	if strings.Join(list, "") == "*" || !slices.ContainsFunc(list, func(e string) bool { return !isReplica(e) }) {
 		return nil
@@ -253,7 +253,7 @@ func (s *setting) checkReplicas(list []string) *refusal {
 
 func (s *setting) checkOffset(text string) *refusal {
 	duration, ok := strings.CutPrefix(text, "by_duration:")
-	if text == "earliest" || text == "latest" || ok && isDuration(duration) {
+	if text == "earliest" || text == "latest" || (ok && isDuration(duration)) {
 		return nil
 	}
 	return s.refuse(text, fmt.Sprintf("Invalid value `%s` for configuration %s. The value must be either 'earliest', "+

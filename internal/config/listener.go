@@ -178,7 +178,8 @@ func (l *loader) checkPorts(key string, listeners []Listener) {
 				continue
 			}
 			others := slices.ContainsFunc(listeners[:i], func(c Listener) bool { return c.Port == a.Port && c != b })
-			if others || !(isIPv4(a.Host) && isIPv6(b.Host) || isIPv6(a.Host) && isIPv4(b.Host)) {
+			dualStack := (isIPv4(a.Host) && isIPv6(b.Host)) || (isIPv6(a.Host) && isIPv4(b.Host))
+			if others || !dualStack {
 				l.fail(key, fmt.Sprintf("listeners %s and %s have the same port %d", b.Name, a.Name, a.Port),
 					"give each its own port; only an IPv4 and an IPv6 address can share one")
 				return

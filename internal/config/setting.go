@@ -285,7 +285,7 @@ func (s *setting) checkChoice(rule, text string) *refusal {
 	}
 	choices, anyCase := strings.CutPrefix(rule, "(any case) ")
 	for choice := range strings.SplitSeq(strings.Trim(choices, "[]"), ", ") {
-		if text == choice || anyCase && strings.EqualFold(text, choice) {
+		if text == choice || (anyCase && strings.EqualFold(text, choice)) {
 			return nil
 		}
 	}
@@ -317,7 +317,8 @@ func parseDouble(text string) (float64, bool) {
 	case digits == "NaN":
 		return math.NaN(), len(text)-len(digits) <= 1
 	case digits != "Infinity":
-		if digits == "" || digits[0] != '.' && !('0' <= digits[0] && digits[0] <= '9') || strings.Contains(text, "_") {
+		beginsAsNumber := strings.IndexAny(digits, ".0123456789") == 0
+		if !beginsAsNumber || strings.Contains(text, "_") {
 			return 0, false
 		}
 		isHex := strings.HasPrefix(digits, "0x") || strings.HasPrefix(digits, "0X")
@@ -328,12 +329,12 @@ func parseDouble(text string) (float64, bool) {
 	}
 	f, err := strconv.ParseFloat(text, 64)
 	// Numbers out of range become infinite or zero.
-	return f, err == nil || f != 0 && math.IsInf(f, 0)
+	return f, err == nil || (f != 0 && math.IsInf(f, 0))
 }
 
 // formatDouble writes a number as Java's Double.toString does.
 func formatDouble(f float64) string {
-	if size := math.Abs(f); size == 0 || 1e-3 <= size && size < 1e7 {
+	if size := math.Abs(f); size == 0 || (1e-3 <= size && size < 1e7) {
 		return withPoint(strconv.FormatFloat(f, 'f', -1, 64))
 	}
 	number, exponent, finite := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
@@ -358,7 +359,8 @@ func isClassName(text string) bool {
 			return false
 		}
 		for i, r := range part {
-			if !(unicode.IsLetter(r) || r == '_' || r == '$' || i > 0 && unicode.IsDigit(r)) {
+			isLaterDigit := i > 0 && unicode.IsDigit(r)
+			if !(unicode.IsLetter(r) || r == '_' || r == '$' || isLaterDigit) {
 				return false
 			}
 		}

@@ -158,7 +158,8 @@ func parseJAAS(text string) (loginModule, error) {
 func (t *jaasText) module() (loginModule, error) {
 	e := loginModule{Options: map[string]string{}}
 	var err error
-	if e.Name, err = t.word(); err != nil || e.Name == "" {
+	e.Name, err = t.word()
+	if err != nil || e.Name == "" {
 		return e, errors.Join(err, errors.New("it must begin with a LoginModule"))
 	}
 	flag, err := t.word()
@@ -184,7 +185,8 @@ func (t *jaasText) module() (loginModule, error) {
 		if c := t.peek(); c == ';' || c == '=' || c == 0 {
 			return e, fmt.Errorf("option %d has no value", len(e.Options)+1)
 		}
-		if e.Options[name], err = t.word(); err != nil {
+		e.Options[name], err = t.word()
+		if err != nil {
 			return e, err
 		}
 	}

@@ -137,7 +137,8 @@ func parseJAASFile(text string) (map[string][]loginModule, error) {
 }
 
 func (t *jaasText) section() (name string, modules []loginModule, err error) {
-	if name, err = t.word(); err != nil || !t.skip('{') {
+	name, err = t.word()
+	if err != nil || !t.skip('{') {
 		return "", nil, errors.New("a section must begin with its name and {")
 	}
 	for t.peek() != '}' && t.peek() != 0 {

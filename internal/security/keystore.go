@@ -59,7 +59,8 @@ func (s *store) keys(entries []entry, password string, w *warnings) ([]tls.Certi
 		}
 		s.checkSignatures(e.chain, w)
 	}
-	if keys = append(keys, rsa...); len(keys) == 0 {
+	keys = append(keys, rsa...)
+	if len(keys) == 0 {
 		return nil, s.failed(cmp.Or(failure, errors.New("it has no private key")))
 	}
 	preferred := keys[0].Leaf.Subject.String()
@@ -93,7 +94,8 @@ func (s *store) checkSignatures(chain [][]byte, w *warnings) {
 // certificate returns the key of an entry with its chain. It tries each password in turn.
 func (e entry) certificate(passwords ...string) (c tls.Certificate, err error) {
 	for _, password := range passwords {
-		if c.PrivateKey, err = e.privateKey(password); !errors.Is(err, errKeyPassword) {
+		c.PrivateKey, err = e.privateKey(password)
+		if !errors.Is(err, errKeyPassword) {
 			break
 		}
 	}
@@ -104,7 +106,8 @@ func (e entry) certificate(passwords ...string) (c tls.Certificate, err error) {
 		return c, errors.New("it has no certificate for its key")
 	}
 	for i, der := range slices.Backward(e.chain) {
-		if c.Leaf, err = x509.ParseCertificate(der); err != nil {
+		c.Leaf, err = x509.ParseCertificate(der)
+		if err != nil {
 			return c, fmt.Errorf("certificate %d: %w", i+1, err)
 		}
 	}

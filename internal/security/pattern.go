@@ -61,7 +61,8 @@ func (t *translation) token(token string) (string, error) {
 		return "", errors.New("with (?i), a set or an escape with characters beyond ASCII is not supported")
 	case token[0] == '\\' && len(token) > 1:
 		c := rune(token[1])
-		supported = !unicode.IsLetter(c) && !unicode.IsDigit(c) || strings.ContainsRune("AbBdDsSwWxzQtnrf", c)
+		isLiteral := !unicode.IsLetter(c) && !unicode.IsDigit(c)
+		supported = isLiteral || strings.ContainsRune("AbBdDsSwWxzQtnrf", c)
 	case t.inSet && (token[0] == '[' || token == "&&"):
 		return "", errors.New("a set inside of [ ] in a pattern is not supported")
 	case t.inSet:

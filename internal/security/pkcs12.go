@@ -126,8 +126,11 @@ func (b bag) open(password string) (bags []bag, err error) {
 	}
 	if b.Type.String() == plainContent {
 		err = unmarshal(b.Value.Bytes, &plain)
-	} else if err = unmarshal(b.Value.Bytes, &encrypted); err == nil {
-		plain, err = encrypted.Content.Algorithm.decrypt(encrypted.Content.Data, password)
+	} else {
+		err = unmarshal(b.Value.Bytes, &encrypted)
+		if err == nil {
+			plain, err = encrypted.Content.Algorithm.decrypt(encrypted.Content.Data, password)
+		}
 	}
 	if err == nil {
 		err = unmarshal(plain, &bags)

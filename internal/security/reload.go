@@ -60,7 +60,9 @@ func openStores(get Lookup, of side, w *warnings) (*Stores, error) {
 }
 
 func (c certificates) withKeys(keys []tls.Certificate) certificates {
-	if c.keys, c.certificate = keys, nil; len(keys) > 0 {
+	c.keys = keys
+	c.certificate = nil
+	if len(keys) > 0 {
 		c.certificate = &keys[0]
 	}
 	return c

@@ -64,7 +64,8 @@ func authenticate(t testing.TB, l *Authenticator, mechanism sasl.Mechanism) (use
 	session, message, err := mechanism.Authenticate(context.Background(), "host")
 	for done := false; err == nil && !done; {
 		var challenge []byte
-		if challenge, err = l.Next(message); err == nil {
+		challenge, err = l.Next(message)
+		if err == nil {
 			done, message, err = session.Challenge(challenge)
 		}
 	}
@@ -106,7 +107,7 @@ func TestAuthenticator(t *testing.T) {
 			invalid + "SCRAM-SHA-256"},
 	} {
 		user, err := authenticate(t, s.NewAuthenticator(test.mechanism.Name()), test.mechanism)
-		if user != test.want || (err != nil) != (test.err != "") || err != nil && err.Error() != test.err {
+		if user != test.want || (err != nil) != (test.err != "") || (err != nil && err.Error() != test.err) {
 			t.Errorf("%s: %q, %v", reason, user, err)
 		}
 	}

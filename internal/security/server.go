@@ -57,8 +57,11 @@ func (s *Server) readTLS(get Lookup, hasSASL bool) error {
 	var errs [6]error
 	s.tls, errs[0] = readSettings(get, serverSide, &s.warnings)
 	s.clientAuth, errs[1] = clientAuth(get)
-	if s.rules, errs[2] = readRules(get); hasSASL || s.clientAuth == tls.NoClientCert && errs[1] == nil {
-		s.warnings, errs[2] = append(s.warnings, errs[2]), nil // the listener takes no principal from a certificate
+	s.rules, errs[2] = readRules(get)
+	asksNoCertificate := s.clientAuth == tls.NoClientCert && errs[1] == nil
+	if hasSASL || asksNoCertificate { // the listener takes no principal from a certificate
+		s.warnings = append(s.warnings, errs[2])
+		errs[2] = nil
 	}
 	_, errs[3] = maxVersion(get)
 	if errs[0] != nil {
@@ -139,7 +142,8 @@ func (s *Server) readMechanisms(get Lookup, users Users) error {
 	}
 	s.warnings = append(s.warnings, unsupported...)
 	limit, err := number(get, "sasl.server.max.receive.size", 524288)
-	if s.maxReceiveBytes = int(limit); limit < 0 {
+	s.maxReceiveBytes = int(limit)
+	if limit < 0 {
 		s.maxReceiveBytes = math.MaxInt32
 	}
 	return errors.Join(append(errs, err)...)
@@ -248,7 +252,7 @@ func (s *Server) CertificatePrincipal(state tls.ConnectionState) (Principal, err
 
 // AllowsAnonymous reports whether clients need neither a certificate nor SASL.
 func (s *Server) AllowsAnonymous() bool {
-	return s == nil || len(s.Mechanisms()) == 0 && s.clientAuth != tls.RequireAndVerifyClientCert
+	return s == nil || (len(s.Mechanisms()) == 0 && s.clientAuth != tls.RequireAndVerifyClientCert)
 }
 
 // Mechanisms returns the enabled SASL mechanisms. It is empty if the listener has no SASL.

@@ -104,7 +104,7 @@ func TestClientAuth(t *testing.T) {
 			if err == nil {
 				p, err = s.CertificatePrincipal(state)
 			}
-			if refused := err != nil; refused != (test.want == "") || !refused && p.String() != test.want {
+			if refused := err != nil; refused != (test.want == "") || (!refused && p.String() != test.want) {
 				t.Errorf("%v, %v", p, err)
 			}
 		})
@@ -153,7 +153,7 @@ func TestReload(t *testing.T) {
 			t.Fatalf("%s: %v", step, reports)
 		}
 		for i, part := range want {
-			if (reports[i] == nil) != (part == "") || part != "" && !strings.Contains(reports[i].Error(), part) {
+			if (reports[i] == nil) != (part == "") || (part != "" && !strings.Contains(reports[i].Error(), part)) {
 				t.Errorf("%s: %v", step, reports)
 			}
 		}

@@ -87,7 +87,8 @@ func openStore(get Lookup, prefix, inline string) (*store, error) {
 	}
 	s.where = fmt.Sprintf("%s (%s.location, %s)", location, prefix, where)
 	var err error
-	if s.data, err = readStore(location); err != nil {
+	s.data, err = readStore(location)
+	if err != nil {
 		return nil, &problem.Problem{
 			What:  "cannot read " + prefix + ".location",
 			Where: s.where + ": " + disk.Reason(err),

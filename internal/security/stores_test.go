@@ -290,7 +290,8 @@ func TestRC2(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if block.Decrypt(data, data); !bytes.Equal(data, plain) {
+		block.Decrypt(data, data)
+		if !bytes.Equal(data, plain) {
 			t.Errorf("%s: %x", vector, data)
 		}
 	}

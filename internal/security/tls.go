@@ -33,7 +33,8 @@ func readSettings(get Lookup, of side, w *warnings) (*settings, error) {
 	var errs [3]error
 	checkTLSProperties(get, w)
 	s.Stores, errs[0] = openStores(get, of, w)
-	if errs[1] = s.readVersions(get, w); errs[1] == nil {
+	errs[1] = s.readVersions(get, w)
+	if errs[1] == nil {
 		errs[2] = s.readCiphers(get, w)
 	}
 	return s, errors.Join(errs[:]...)
@@ -114,10 +115,11 @@ func (s *settings) readCiphers(get Lookup, w *warnings) error {
 		return nil
 	}
 	list := parseSuites(listOf(value))
-	if s.ciphers = list.tls12; s.ciphers == nil {
+	s.ciphers = list.tls12
+	if s.ciphers == nil {
 		s.min = tls.VersionTLS13
 	}
-	if list.tls13 == nil || list.unlisted != nil && s.canUseTLS12(isSet(get, ListenerKey)) {
+	if list.tls13 == nil || (list.unlisted != nil && s.canUseTLS12(isSet(get, ListenerKey))) {
 		s.max = tls.VersionTLS12
 	}
 	if s.min > s.max {

@@ -71,7 +71,8 @@ func jvmTrustStore(get Lookup, w *warnings) *store {
 		password: properties[trustStoreProperty+"Password"].value, passwordKey: "-D" + trustStoreProperty + "Password",
 	}
 	var err error
-	if s.data, err = readStore(path); err != nil {
+	s.data, err = readStore(path)
+	if err != nil {
 		w.add("cannot read the trust store, so the system's CAs are trusted", s.where+": "+disk.Reason(err), "")
 		return nil
 	}

@@ -41,10 +41,11 @@ func (f *watchedFile) reload(read func() error, report func(error)) bool {
 	}
 	err := read()
 	f.retryAt = time.Now().Add(retryInterval)
+	failsDifferently := err != nil && !changed && f.failure != err.Error()
 	switch {
 	case err == nil:
 		f.failure = ""
-	case f.failure == "" || !changed && f.failure != err.Error():
+	case f.failure == "" || failsDifferently:
 		f.failure = err.Error()
 	default: // a file that is being written may be corrupt in several ways, and one report is enough
 		return false

@@ -111,7 +111,7 @@ func TestTempReplaceFailAtEachStep(t *testing.T) {
 			t.Errorf("step %d (%s): error %v", step, d.LastStep(), err)
 		}
 		b, err := d.ReadFile("a")
-		if err != nil || string(b) != "old" && string(b) != "new text" {
+		if err != nil || (string(b) != "old" && string(b) != "new text") {
 			t.Errorf("step %d: content %q, %v", step, b, err)
 		}
 		if _, err := d.Stat("a.tmp"); err == nil &&

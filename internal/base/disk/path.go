@@ -23,7 +23,8 @@ func Split(path string) (parent, name string) {
 	path = strings.TrimRight(path, "/")
 	cut := strings.LastIndexByte(path, '/')
 	name = path[cut+1:]
-	switch parent = strings.TrimRight(path[:cut+1], "/"); {
+	parent = strings.TrimRight(path[:cut+1], "/")
+	switch {
 	case parent != "":
 	case cut >= 0 || path == "":
 		parent = "/"

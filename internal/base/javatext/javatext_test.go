@@ -21,7 +21,8 @@ func rows(t testing.TB) [][]string {
 		row := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		for i, cell := range row {
 			if strings.HasPrefix(cell, `"`) {
-				if row[i], err = strconv.Unquote(cell); err != nil {
+				row[i], err = strconv.Unquote(cell)
+				if err != nil {
 					t.Fatalf("%s: %v", cell, err)
 				}
 			}
@@ -107,7 +108,7 @@ func FuzzText(f *testing.F) {
 		for _, bits := range []int{16, 32} {
 			fits := n == n<<(64-bits)>>(64-bits)
 			narrow, narrowErr := ParseInt(s, bits)
-			if (narrowErr == nil) != (err == nil && fits) || narrowErr == nil && narrow != n {
+			if (narrowErr == nil) != (err == nil && fits) || (narrowErr == nil && narrow != n) {
 				t.Errorf("ParseInt(%q, %d) = %d, %v; with 64 bits %d, %v", s, bits, narrow, narrowErr, n, err)
 			}
 		}
@@ -118,7 +119,7 @@ func FuzzText(f *testing.F) {
 			t.Errorf("ParseInt(%q) = %d, which is read as %d, %v", s, n, back, err)
 		}
 		for i, r := range s {
-			if !unicode.IsDigit(r) && (i > 0 || r != '-' && r != '+') || r > 0xffff {
+			if (!unicode.IsDigit(r) && (i > 0 || (r != '-' && r != '+'))) || r > 0xffff {
 				t.Errorf("ParseInt(%q) = %d, with %q", s, n, r)
 			}
 		}

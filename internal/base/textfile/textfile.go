@@ -91,7 +91,7 @@ func byteOrder(raw []byte) binary.ByteOrder {
 	return nil
 }
 
-func isText(b byte) bool { return ' ' <= b && b <= '~' || b == '\t' || b == '\r' || b == '\n' }
+func isText(b byte) bool { return (' ' <= b && b <= '~') || b == '\t' || b == '\r' || b == '\n' }
 
 // indexUTF16 returns the position of the first two visible ASCII characters in UTF-16 of either byte order, or -1.
 // Other NUL bytes, such as those that a crash leaves, do not count.

@@ -120,7 +120,8 @@ func (r *lineReader) next() (text string, number int, ok bool) {
 		end := r.endLine()
 		// The end of the file ends a logical line. If that has nothing but a backslash, it is a property with an empty key.
 		// But after a backslash and CRLF, Java has already gone on to the next line and finds none.
-		if !continues || r.at == len(r.in) && end < 2 {
+		endsWithFile := r.at == len(r.in) && end < 2
+		if !continues || endsWithFile {
 			if first {
 				return natural, number, true
 			}
@@ -206,7 +207,8 @@ func unicodeEscape(s string) (r rune, length int, ok bool) {
 		return high, 6, ok
 	}
 	if low, ok := codeUnit(s[6:]); ok {
-		if r = utf16.DecodeRune(high, low); r != utf8.RuneError {
+		r = utf16.DecodeRune(high, low)
+		if r != utf8.RuneError {
 			return r, 12, true
 		}
 	}

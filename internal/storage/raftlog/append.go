@@ -75,7 +75,8 @@ func (l *Log) writeGroup(list []recentBatch) (int, error) {
 	s := l.active()
 	if l.needsRoll(s, s.size, &list[0]) {
 		var err error
-		if s, err = l.roll(list[0].base); err != nil {
+		s, err = l.roll(list[0].base)
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -121,7 +122,8 @@ func (l *Log) writeGroup(list []recentBatch) (int, error) {
 func (l *Log) trimRecent() {
 	n, size := l.unsynced, 0
 	for ; n > 0; n-- {
-		if size += len(l.recent[n-1].bytes); size > l.maxCachedBytes {
+		size += len(l.recent[n-1].bytes)
+		if size > l.maxCachedBytes {
 			break
 		}
 	}
@@ -141,7 +143,8 @@ func (l *Log) needsRoll(s *segment, size int64, b *recentBatch) bool {
 func (l *Log) roll(base raft.Offset) (*segment, error) {
 	s := l.newSegment(base)
 	var err error
-	if s.file, err = l.createSegment(s); err != nil {
+	s.file, err = l.createSegment(s)
+	if err != nil {
 		return nil, err
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {

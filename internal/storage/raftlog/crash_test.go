@@ -245,7 +245,7 @@ func (l *life) checkReads() {
 		}
 		from, to := batches[0].BaseOffset, nextOffset(batches)
 		if from > r.From || to <= r.From || !bytes.Equal(got, l.between(from, to)) ||
-			len(batches) > 1 && len(got) > int(r.MaxBytes) {
+			(len(batches) > 1 && len(got) > int(r.MaxBytes)) {
 			l.t.Fatalf("read %+v: got offsets %d to %d, %d bytes", r, from, to-1, len(got))
 		}
 	}
@@ -357,7 +357,7 @@ func (l *life) check(log *Log, found raft.Recovered) {
 	}
 	if n := len(found.EpochStarts); n == len(want)+1 {
 		last := found.EpochStarts[n-1]
-		if last.Start != found.LogEnd || !slices.Contains(l.model.epochs, last) && !slices.Contains(l.after.epochs, last) {
+		if last.Start != found.LogEnd || (!slices.Contains(l.model.epochs, last) && !slices.Contains(l.after.epochs, last)) {
 			fail("epoch %d begins at %d", last.Epoch, last.Start)
 		}
 		want = append(want, last)
@@ -419,7 +419,7 @@ func TestCrashAtEachStep(t *testing.T) {
 					l.disk.FailAt(step, syscall.EIO)
 				}
 				err := l.run(things)
-				if outcome < 4 && !errors.Is(err, crashdisk.ErrCrashed) || outcome == 4 && !errors.Is(err, syscall.EIO) {
+				if (outcome < 4 && !errors.Is(err, crashdisk.ErrCrashed)) || (outcome == 4 && !errors.Is(err, syscall.EIO)) {
 					t.Fatalf("seed %d, step %d (%s): %v", seed, step, l.disk.LastStep(), err)
 				}
 				if outcome == 4 && (l.log.Err() != nil || fatalStep.MatchString(l.disk.LastStep())) {

@@ -115,7 +115,8 @@ func DecodeQuorumState(data []byte) (raft.QuorumState, error) {
 		return missing("votedDirectoryId")
 	}
 	var err error
-	if s.Voted.DirectoryID, err = kafkaid.Parse(*file.VotedDirectoryID); err != nil {
+	s.Voted.DirectoryID, err = kafkaid.Parse(*file.VotedDirectoryID)
+	if err != nil {
 		return raft.QuorumState{}, fmt.Errorf("votedDirectoryId: %w", err)
 	}
 	if s.Voted.NodeID == raft.None && s.Voted.DirectoryID != uuid.Nil {

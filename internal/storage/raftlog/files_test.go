@@ -312,7 +312,7 @@ func FuzzQuorumState(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if s.Version == 0 && s.Voted.DirectoryID != uuid.Nil || s.Epoch < 0 || s.LeaderID < raft.None ||
+		if (s.Version == 0 && s.Voted.DirectoryID != uuid.Nil) || s.Epoch < 0 || s.LeaderID < raft.None ||
 			s.Voted.NodeID < raft.None {
 			t.Errorf("decoded %+v", s)
 		}

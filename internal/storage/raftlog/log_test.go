@@ -445,7 +445,8 @@ func TestRecoveredBeginning(t *testing.T) {
 	b.Bytes = record.AppendBatch(nil, h, record.Entry{Value: snapshot.FeatureLevel("metadata.version", 33)})
 	appendSync(t, l, b)
 	must(t, l.Close())
-	if _, found = open(t, d); !found.BootstrapState.Bootstrapped() {
+	_, found = open(t, d)
+	if !found.BootstrapState.Bootstrapped() {
 		t.Error("a log with metadata.version is not bootstrapped")
 	}
 }

@@ -90,7 +90,8 @@ func (l *Log) insertSegment(i int, s *segment) (err error) {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	if s.file, err = l.fs.OpenAppend(s.name); err != nil {
+	s.file, err = l.fs.OpenAppend(s.name)
+	if err != nil {
 		return err
 	}
 	if err := l.scan(&recovery{}, s, false); err != nil { // checks the copy, and builds its index

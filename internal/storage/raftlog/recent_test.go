@@ -33,7 +33,7 @@ func TestRecent(t *testing.T) {
 		for _, b := range l.recent {
 			size += len(b.bytes)
 		}
-		if size > l.maxCachedBytes || group <= l.maxCachedBytes && size < group {
+		if size > l.maxCachedBytes || (group <= l.maxCachedBytes && size < group) {
 			t.Fatalf("%d bytes in memory, the limit is %d, the last append had %d", size, l.maxCachedBytes, group)
 		}
 		for range 20 {
@@ -48,7 +48,7 @@ func TestRecent(t *testing.T) {
 			l.recent = nil
 			want, err := l.Read(r)
 			l.recent = kept
-			if err != nil || len(data) == 0 || !bytes.HasPrefix(data, want) && !bytes.HasPrefix(want, data) {
+			if err != nil || len(data) == 0 || (!bytes.HasPrefix(data, want) && !bytes.HasPrefix(want, data)) {
 				t.Fatalf("%+v: %d bytes from memory, %d from the disk, %v", r, len(data), len(want), err)
 			}
 		}

@@ -158,7 +158,8 @@ func (l *Log) recoverSegments(r *recovery) error {
 				"the segment begins at offset %d, but the previous one ends at %d", base, r.LogEnd)}
 		}
 		var err error
-		if s.file, err = l.fs.OpenAppend(s.name); err != nil {
+		s.file, err = l.fs.OpenAppend(s.name)
+		if err != nil {
 			return err
 		}
 		l.segments = append(l.segments, s)

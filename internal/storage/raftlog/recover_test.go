@@ -203,7 +203,7 @@ func TestLostLog(t *testing.T) {
 		for range 2 { // the error is permanent
 			_, _, err := Open(d, testDir, small)
 			corrupt, ok := errors.AsType[*CorruptError](err)
-			if ok != test.lost || !ok && err != nil || ok && corrupt.File != testDir+"/"+EpochStartsName {
+			if ok != test.lost || (!ok && err != nil) || (ok && corrupt.File != testDir+"/"+EpochStartsName) {
 				t.Errorf("%s: %v", test.why, err)
 			}
 			if after := files(t, d); test.lost && !slices.Equal(after, before) {

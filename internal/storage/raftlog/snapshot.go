@@ -52,7 +52,8 @@ func (w *SnapshotWriter) Write(b []byte) (n int, err error) {
 		var written int
 		written, err = w.write(b[:min(len(b), syncEvery)])
 		b, n = b[written:], n+written
-		if w.unsynced += int64(written); err == nil && w.unsynced >= syncEvery {
+		w.unsynced += int64(written)
+		if err == nil && w.unsynced >= syncEvery {
 			w.unsynced = 0
 			err = w.file.SyncData()
 		}
@@ -79,7 +80,8 @@ func (w *SnapshotWriter) Commit() (raft.Snapshot, error) { return w.commit((*sna
 
 func (w *SnapshotWriter) commit(check func(*snapshot.Reader) error) (s raft.Snapshot, err error) {
 	l := w.log
-	if err = l.Err(); err == nil {
+	err = l.Err()
+	if err == nil {
 		s, err = l.checkSnapshot(w.temp, w.id, check) // this takes long, so no lock is held
 	}
 	if err == nil {
@@ -121,7 +123,8 @@ func (w *SnapshotWriter) rename() error {
 
 func (w *SnapshotWriter) close() error {
 	f := w.file
-	if w.file = nil; f == nil {
+	w.file = nil
+	if f == nil {
 		return nil
 	}
 	return f.Close()
@@ -194,7 +197,8 @@ func (l *Log) DropSnapshotChunks() error {
 
 func (l *Log) dropDownload() error {
 	d := l.download
-	if l.download = nil; d == nil {
+	l.download = nil
+	if d == nil {
 		return nil
 	}
 	if d.err != nil {

@@ -62,7 +62,7 @@ func (l *Log) classifyTail(r *recovery, s *segment, corruption *record.CorruptEr
 			return nil, corrupt
 		}
 	}
-	if size > maxGroupBytes || !headLost && !hasZeroSector(data, t.position, next) {
+	if size > maxGroupBytes || (!headLost && !hasZeroSector(data, t.position, next)) {
 		corrupt.Reason += fmt.Sprintf("; the intact batch at byte %d was written later", t.position+int64(next))
 		return nil, corrupt
 	}

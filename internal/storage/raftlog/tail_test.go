@@ -43,7 +43,8 @@ func TestTornTail(t *testing.T) {
 			next := batch(end, 3, 1, 20)
 			appendSync(t, l, next)
 			must(t, l.Close())
-			if l, found = open(t, l.fs); found.LogEnd != end+1 || len(l.Repaired) > 1 {
+			l, found = open(t, l.fs)
+			if found.LogEnd != end+1 || len(l.Repaired) > 1 {
 				t.Fatalf("cut at %d, %d zeros, appended: recovered %+v, %q", cut, zeros, found, l.Repaired)
 			}
 		}
@@ -253,8 +254,8 @@ func TestCorruptSegments(t *testing.T) {
 		}
 		_, _, err := Open(d, testDir, small)
 		corrupt, ok := errors.AsType[*CorruptError](err)
-		if ok != (test.file >= 0) || ok && (corrupt.File != testDir+"/"+segmentStem(raft.Offset(test.file))+".log" ||
-			corrupt.Offset != test.at) {
+		if ok != (test.file >= 0) || (ok && (corrupt.File != testDir+"/"+segmentStem(raft.Offset(test.file))+".log" ||
+			corrupt.Offset != test.at)) {
 			t.Errorf("%s: %v", test.why, err)
 		}
 	}

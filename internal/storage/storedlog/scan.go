@@ -89,7 +89,8 @@ func (s Scan) Log(log *raftlog.Log, end raft.Offset) iter.Seq2[record.Record, er
 			data, err := log.Read(raft.LogRange{From: next, End: end, MaxBytes: readBytes})
 			for err == nil && len(data) > 0 {
 				var b record.Batch
-				if b, err = record.DecodeBatch(data); err == nil && !scan.batch(&b) {
+				b, err = record.DecodeBatch(data)
+				if err == nil && !scan.batch(&b) {
 					return
 				}
 				next, data = raft.Offset(b.LastOffset())+1, data[b.Size:]
@@ -111,7 +112,8 @@ type scanner struct {
 
 // fail ends the scan with err, unless the caller has chosen to skip this kind of failure.
 func (s *scanner) fail(err error, kind Skip) bool {
-	if _, corrupt := errors.AsType[*record.CorruptError](err); corrupt && s.Skip == kind || s.Skip == SkipAll {
+	_, corrupt := errors.AsType[*record.CorruptError](err)
+	if (corrupt && s.Skip == kind) || s.Skip == SkipAll {
 		return true
 	}
 	s.yield(nil, err)
@@ -158,7 +160,14 @@ func (s *scanner) batch(b *record.Batch) bool {
 		default:
 			continue
 		}
-		if err != nil && !s.fail(err, SkipUndecodable) || err == nil && s.selects(r.Message()) && !s.yield(r, nil) {
+		goOn := true
+		switch {
+		case err != nil:
+			goOn = s.fail(err, SkipUndecodable)
+		case s.selects(r.Message()):
+			goOn = s.yield(r, nil)
+		}
+		if !goOn {
 			return false
 		}
 	}

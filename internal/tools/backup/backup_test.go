@@ -71,7 +71,7 @@ func TestWriteIsAtomic(t *testing.T) {
 				must(t, err)
 				b, err := storedlog.ReadSnapshot(bytes.NewReader(content), "backup")
 				must(t, err)
-				if topics, _ := b.Image.Topics(); written && topics != 2 || b.Header.ClusterID != "old" {
+				if topics, _ := b.Image.Topics(); (written && topics != 2) || b.Header.ClusterID != "old" {
 					t.Fatalf("step %d, seed %d: %d topics, %+v", step, seed, topics, b.Header)
 				}
 			}

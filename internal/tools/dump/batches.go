@@ -105,7 +105,8 @@ func (s *scan) checkBatch(b *record.Batch) {
 		s.fail(b.Position, "the batch has offset %d, but %d is next", b.BaseOffset, s.lastOffset+1)
 	}
 	s.lastOffset = b.LastOffset()
-	if s.sum.batches > 1 && (b.LeaderEpoch < s.lastEpoch || s.isSnapshot() && b.LeaderEpoch != s.lastEpoch) {
+	changesInSnapshot := s.isSnapshot() && b.LeaderEpoch != s.lastEpoch
+	if s.sum.batches > 1 && (b.LeaderEpoch < s.lastEpoch || changesInSnapshot) {
 		s.fail(b.Position, "a batch with leader epoch %d follows one with epoch %d", b.LeaderEpoch, s.lastEpoch)
 	}
 	s.lastEpoch = b.LeaderEpoch

@@ -44,7 +44,7 @@ func fuzzDump(t *testing.T, path string, data []byte) {
 	end := docs[len(docs)-1].End
 	var corrupt *snapshot.CorruptError
 	switch {
-	case err == nil && end.Error != nil || err != nil && end.Error == nil:
+	case (err == nil && end.Error != nil) || (err != nil && end.Error == nil):
 		t.Fatalf("error %v, end %+v", err, end)
 	case errors.As(err, &corrupt) && (corrupt.Offset < 0 || corrupt.Offset > int64(len(data))):
 		t.Fatalf("error %v of %d bytes", err, len(data))
