@@ -80,7 +80,7 @@ func (p *planner) standaloneVoter(id metaprops.DirectoryID) (checkpoint.Voter, e
 	isWildcard := net.ParseIP(strings.Trim(listener.Host, "[]")).IsUnspecified()
 	if listener.Host == "" || isWildcard {
 		listener.Host = p.options.LocalHostName()
-		if isLoopback(listener.Host) {
+		if looksLikeLocalhost(listener.Host) {
 			p.warning("the controller listener %s has no host, so the voter's address is %s:%d, "+
 				"which other nodes cannot reach: set advertised.listeners", listener.Name, listener.Host, listener.Port)
 		}
@@ -94,6 +94,7 @@ func (p *planner) standaloneVoter(id metaprops.DirectoryID) (checkpoint.Voter, e
 	return newVoter(p.NodeID, id, listener.Name, listener.Host, listener.Port), nil
 }
 
-func isLoopback(host string) bool {
+// looksLikeLocalhost reports whether a host is a loopback address, or has a name such as localhost.localdomain.
+func looksLikeLocalhost(host string) bool {
 	return strings.HasPrefix(host, "localhost") || net.ParseIP(host).IsLoopback()
 }

@@ -16,7 +16,7 @@ const (
 	// controller.quorum.append.linger.ms because each fsync covers all appends that arrived during the previous one.
 	ignored
 
-	// refused settings protect something and are not implemented yet. A node does not start with them, unless they
+	// refused settings ask for a protection that kstorage does not have. A node does not start with them, unless they
 	// ask for nothing, or would have no effect on this node in Kafka either: see useOf.
 	refused
 )

@@ -1,6 +1,6 @@
 // Package disk accesses files that must survive a crash. It has a small file system interface, its implementation by
 // the operating system, and two functions that write a file durably: Temp writes it under a temporary name, and Replace
-// renames it.
+// renames it. It also parses the table of mounts.
 //
 // Package crashdisk implements the interface in memory. It can fail at any step and lose unsynced data, so tests can
 // crash the users of this package anywhere.

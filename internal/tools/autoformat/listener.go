@@ -24,11 +24,11 @@ func (n *node) mustListen() bool {
 	if n.Format.StaticVoters && len(n.peers()) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(n.voters, func(address string) bool { return !isLoopback(address) })
+	return slices.ContainsFunc(n.voters, func(address string) bool { return !isLiteralLoopback(address) })
 }
 
-// isLoopback does not resolve names.
-func isLoopback(address string) bool {
+// isLiteralLoopback reports whether the host of host:port is "localhost" or a loopback address. It resolves no names.
+func isLiteralLoopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

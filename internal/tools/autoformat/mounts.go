@@ -5,9 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"kstorage/internal/base/disk"
@@ -115,8 +113,8 @@ func readFstab(root fs.FS) evidence.Value[[]string] {
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
-		source := unescape(fields[0])
-		point := unescape(fields[1])
+		source := disk.UnescapeMountField(fields[0])
+		point := disk.UnescapeMountField(fields[1])
 		kind := fields[2]
 		isVolume := filepath.IsAbs(point) && kind != "swap" && kind != "ignore"
 		boundToItself := filepath.Clean(source) == filepath.Clean(point)
@@ -141,64 +139,36 @@ func linkFree(point string) string {
 	return filepath.Join(parent, filepath.Base(point))
 }
 
-// mount is a line of proc_pid_mountinfo(5).
-type mount struct {
-	parentID string
-	device   string
-	root     string // the directory of the device that appears at point
-	point    string
-	kind     string
-	options  []string // of the file system
-}
-
 // readMountinfo returns the mount points that have a volume.
 func readMountinfo(root fs.FS) evidence.Value[[]string] {
 	text, err := fs.ReadFile(root, "proc/self/mountinfo")
 	if err != nil {
 		return evidence.Missing[[]string]("/proc/self/mountinfo: %s", disk.Reason(err))
 	}
-	var mounts []mount
-	byID := map[string]mount{}
-	for line := range strings.Lines(string(text)) {
-		before, after, _ := strings.Cut(line, " - ")
-		fields := strings.Fields(before)
-		if len(fields) < 5 {
-			return evidence.Missing[[]string]("/proc/self/mountinfo has the line %q", line)
-		}
-		m := mount{parentID: fields[1], device: fields[2], root: unescape(fields[3]), point: unescape(fields[4])}
-		kind, rest, _ := strings.Cut(strings.TrimSpace(after), " ")
-		_, options, _ := strings.Cut(rest, " ")
-		m.kind = kind
-		m.options = strings.Split(unescape(options), ",")
-		mounts = append(mounts, m)
-		byID[fields[0]] = m
+	mounts, err := disk.ParseMountinfo(string(text))
+	if err != nil {
+		return evidence.Missing[[]string]("%v", err)
+	}
+	byID := map[string]disk.Mount{}
+	for _, m := range mounts {
+		byID[m.ID] = m
 	}
 	var points []string
 	for _, m := range mounts {
-		awaitsVolume := m.kind == "autofs" // the volume gets a line of its own
-		if !awaitsVolume && !m.repeats(byID[m.parentID]) {
-			points = append(points, m.point)
+		awaitsVolume := m.Kind == "autofs" // the volume gets a line of its own
+		if !awaitsVolume && !repeatsParent(m, byID[m.ParentID]) {
+			points = append(points, m.Point)
 		}
 	}
 	return evidence.Of(points)
 }
 
-// repeats reports whether m shows the very directory that it covers. systemd makes such mounts for ReadWritePaths and
-// StateDirectory, also where the volume is missing.
-func (m mount) repeats(parent mount) bool {
-	if slices.Contains(m.options, "subvol="+m.root) { // a subvolume of btrfs may lie at its own mount point
+// repeatsParent reports whether m shows the very directory that it covers. systemd makes such mounts for ReadWritePaths
+// and StateDirectory, also where the volume is missing.
+func repeatsParent(m, parent disk.Mount) bool {
+	if slices.Contains(m.Options, "subvol="+m.Root) { // a subvolume of btrfs may lie at its own mount point
 		return false
 	}
-	below, err := filepath.Rel(parent.point, m.point)
-	return err == nil && m.device == parent.device && m.root == filepath.Join(parent.root, below)
-}
-
-var octalEscape = regexp.MustCompile(`\\[0-3][0-7][0-7]`)
-
-// unescape replaces the escapes by which both files write blanks and backslashes, such as \040.
-func unescape(field string) string {
-	return octalEscape.ReplaceAllStringFunc(field, func(escape string) string {
-		code, _ := strconv.ParseUint(escape[1:], 8, 8) // the pattern has checked it
-		return string([]byte{byte(code)})
-	})
+	below, err := filepath.Rel(parent.Point, m.Point)
+	return err == nil && m.Device == parent.Device && m.Root == filepath.Join(parent.Root, below)
 }

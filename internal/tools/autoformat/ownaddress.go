@@ -172,7 +172,7 @@ func (n *node) fixOwnEntries(own []string) []string {
 		listeners = append(listeners, l.Name+"://"+address)
 	}
 	changeListener := "set advertised.listeners=" + strings.Join(listeners, ",")
-	if isLoopback(own[0]) { // nodes on other machines could not reach that address
+	if isLiteralLoopback(own[0]) { // nodes on other machines could not reach that address
 		return []string{cause + changeList, "or, if all nodes are on this machine, " + changeListener}
 	}
 	return []string{cause + changeListener}
@@ -181,7 +181,9 @@ func (n *node) fixOwnEntries(own []string) []string {
 // loopbackCause explains a host name that /etc/hosts maps to a loopback address, as Debian does, or returns "".
 func (n *node) loopbackCause(v addressView) string {
 	mapped := func(host string) string {
-		isElsewhere := func(address string) bool { return !isLoopback(address) && !strings.EqualFold(hostOf(address), host) }
+		isElsewhere := func(address string) bool {
+			return !isLiteralLoopback(address) && !strings.EqualFold(hostOf(address), host)
+		}
 		if !v.resolvesOnlyTo(host, netip.Addr.IsLoopback) || !slices.ContainsFunc(n.peers(), isElsewhere) {
 			return ""
 		}
@@ -189,7 +191,7 @@ func (n *node) loopbackCause(v addressView) string {
 		return fmt.Sprintf("%s, which resolves to the loopback address %v (see /etc/hosts)", host, ips[0])
 	}
 	bound := n.boundListener()
-	isName := !isLoopback(net.JoinHostPort(bound.Host, "0"))
+	isName := !isLiteralLoopback(net.JoinHostPort(bound.Host, "0"))
 	cause := mapped(bound.Host)
 	if isName && cause != "" {
 		return fmt.Sprintf("no other machine reaches this node, because it listens on %s; in listeners, write %s://:%d",

@@ -186,6 +186,6 @@ func (n *node) lists(v raft.Voter) bool {
 func isAddressOf(e raft.Endpoint, address string) bool {
 	host, port, _ := net.SplitHostPort(address)
 	sameHost := strings.HasPrefix(strings.ToLower(e.Host)+".", host+".")
-	bothLocal := isLoopback(address) && isLoopback(e.Address())
+	bothLocal := isLiteralLoopback(address) && isLiteralLoopback(e.Address())
 	return port == fmt.Sprint(e.Port) && (sameHost || bothLocal)
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/metaprops"
@@ -107,25 +108,13 @@ func absolute(workingDir string, paths []string) (out []string) {
 // Unshared returns those of paths that no Kafka server will see: they are on no volume, in an image in which Kafka
 // cannot run because it has no shell. The paths are relative to workingDir.
 func Unshared(root fs.FS, workingDir string, paths []string) []string {
-	mounts, err := fs.ReadFile(root, "proc/self/mountinfo")
+	text, err := fs.ReadFile(root, "proc/self/mountinfo")
 	if err != nil || exists(root, "/bin/sh") {
 		return nil
 	}
-	volumes := mountPoints(string(mounts))
+	mounts, _ := disk.ParseMountinfo(string(text)) // a malformed line shows no volume
 	return slices.DeleteFunc(absolute(workingDir, paths), func(p string) bool {
-		return slices.ContainsFunc(volumes, func(volume string) bool { return strings.HasPrefix(p+"/", volume+"/") })
+		isItsVolume := func(m disk.Mount) bool { return m.Point != "/" && strings.HasPrefix(p+"/", m.Point+"/") }
+		return slices.ContainsFunc(mounts, isItsVolume)
 	})
-}
-
-var unescapeMountPoint = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-
-// mountPoints returns those of a mountinfo file, see proc(5), without the root.
-func mountPoints(mountinfo string) (points []string) {
-	const column = 4
-	for line := range strings.Lines(mountinfo) {
-		if fields := strings.Fields(line); len(fields) > column && fields[column] != "/" {
-			points = append(points, unescapeMountPoint.Replace(fields[column]))
-		}
-	}
-	return points
 }
