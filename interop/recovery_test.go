@@ -282,7 +282,7 @@ func TestMistakenRecovery(t *testing.T) {
 	lost := []string{"--lost", "2,4", "--cluster-id", clusterID}
 	recoverOn(t, first, 1, "this node is not its only voter", lost...)
 	first.write(t, staticVoters(first))
-	recoverOn(t, first, 1, "brokers 4 are not lost", lost...)
+	recoverOn(t, first, 1, "broker 4 is not lost", lost...)
 	c.servers[4].signal(syscall.SIGSTOP) // as if it were cut off
 	recoverOn(t, first, 0, "restart it before it reaches this controller", lost...)
 	c.servers[4].signal(syscall.SIGCONT)

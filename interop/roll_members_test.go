@@ -109,7 +109,7 @@ func TestPlanSecured(t *testing.T) {
 	run(alice, "kstorage status --can-stop 4").require(t, 1, `(?s)cannot stop.*may not describe "ord\*"`)
 
 	run(admin.admin, "kfeatures plan").require(t, 0, `left out, because it may weaken acks=all`)
-	run(toController, "kfeatures upgrade --release-version 4.4 --dry-run").require(t, 0, `brokers \[4\] falls from 2 to 1`)
+	run(toController, "kfeatures upgrade --release-version 4.4 --dry-run").require(t, 0, `broker 4 falls from 2 to 1`)
 	run(toController, "kfeatures upgrade --latest --wait").
 		require(t, 0, `(?s)left out, because it weakens acks=all.*--entity-default --add-config min.insync.replicas=2,`)
 	admin.tool(t, configTool, "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2")

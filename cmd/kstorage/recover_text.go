@@ -43,13 +43,15 @@ func planText(r *recovery.Result, self int32) string {
 		b.WriteString("The last transaction in the newest copy is incomplete and is discarded.\n")
 	}
 	if len(r.Unchecked) > 0 {
-		fmt.Fprintf(&b, "Voters %s were not checked. If they still run, there will be two clusters.\n",
-			listed(r.Unchecked))
+		fmt.Fprintf(&b, problem.ForCount(r.Unchecked,
+			"Voter %s was not checked. If it still runs, there will be two clusters.\n",
+			"Voters %s were not checked. If they still run, there will be two clusters.\n"), listed(r.Unchecked))
 	}
 	b.WriteString("This command cannot see a majority that runs behind a network split. Make sure that there is none.\n")
 	if len(r.Lost) > 0 {
-		fmt.Fprintf(&b, "If one of the brokers %s is still running, restart it before it reaches this controller. "+
-			"It may have newer metadata,\nand would delete topics that are not in these copies.\n", listed(r.Lost))
+		fmt.Fprintf(&b, "If %s %s is still running, restart it before it reaches this controller. "+
+			"It may have newer metadata,\nand would delete topics that are not in these copies.\n",
+			problem.ForCount(r.Lost, "broker", "one of the brokers"), listed(r.Lost))
 	}
 	b.WriteString(offlineText(r, self))
 	var others []int32
@@ -59,8 +61,8 @@ func planText(r *recovery.Result, self int32) string {
 		}
 	}
 	if len(others) > 0 {
-		fmt.Fprintf(&b, "If an old disk of controllers %s is found, do not start it before node %d runs.\n",
-			listed(others), self)
+		fmt.Fprintf(&b, "If an old disk of %s is found, do not start it before node %d runs.\n",
+			problem.Named("controller", others), self)
 		b.WriteString("If several controllers are left, recover only one of them.\n")
 	}
 	if len(r.Formatted) > 0 {

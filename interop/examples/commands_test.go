@@ -78,7 +78,7 @@ func (h *host) try(name string, run tool, script string) (printed string, failed
 	const attempts = 4
 	for range attempts {
 		printed, failed = h.tryOnce(name, run, script)
-		if !failed || !strings.Contains(printed, "they may still use the old one") {
+		if !failed || !strings.Contains(printed, "may still use the old one") {
 			break
 		}
 		h.Log(printed)

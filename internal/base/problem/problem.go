@@ -93,6 +93,14 @@ func Counted[N ~int | ~int32 | ~int64](n N, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
+// ForCount returns the text that agrees in number with a list: one if it has a single element, else many.
+func ForCount[E any](list []E, one, many string) string {
+	if len(list) == 1 {
+		return one
+	}
+	return many
+}
+
 // Named returns a noun with the ids of what it names, such as "broker 5" or "brokers 4, 5".
 func Named(noun string, ids []int32) string {
 	var texts []string

@@ -34,7 +34,7 @@ func init() { // some fixes refer to the tables
 		newFix("permission", `permission`, onNode((*world).grantPermissions)),
 		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
 		newFix("correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, onNode((*world).restoreList)),
-		newFix("start nodes", `start (the|these)|same command on all`, (*world).startNamedNodes),
+		newFix("start nodes", `start (the|these|this voter)|same command on all`, (*world).startNamedNodes),
 		newFix("name server", `check the host name`, onCluster((*world).repairNetwork)),
 		newFix("status", `quorum commits: kstorage status`, (*world).repairWhatStatusShows),
 		newFix("restore meta.properties", `restore meta\.properties`, onNode((*world).giveClusterID)),
@@ -160,7 +160,7 @@ func (n *node) endHang() bool {
 	return hung
 }
 
-var printedVoters = regexp.MustCompile(`voters \[([\d ]+)\]`)
+var printedVoters = regexp.MustCompile(`voters? \[?(\d+(?: \d+)*)(?:\]| to catch up| is down| would have no live)`)
 
 // startNamedNodes repairs the nodes that a refusal says to start.
 func (w *world) startNamedNodes(r refusal) bool {

@@ -181,7 +181,7 @@ func (w *world) otherControllersRun(self *node) bool {
 
 var (
 	printedStopped = regexp.MustCompile(`--stopped ([\d,]+)`)
-	printedLost    = regexp.MustCompile(`are lost.*: --lost(?:-disks)? ([\d,]+)`)
+	printedLost    = regexp.MustCompile(`(?:is|are) lost.*: --lost(?:-disks)? ([\d,]+)`)
 	printedSilent  = regexp.MustCompile(`brokers? (\d+(?:, ?\d+)*) (?:may have newer metadata|ha(?:ve|s) not reported)`)
 	printedRunning = regexp.MustCompile(`brokers? (\d+(?:, ?\d+)*) may have newer metadata.*\n.*\n.* may have a leader`)
 	printedAhead   = regexp.MustCompile(`broker (\d+) (has newer metadata|may have another history)(?s:.*)--from -`)

@@ -57,7 +57,7 @@ func TestJoinNeedsEvidence(t *testing.T) {
 		{name: "static, not watched", list: static, view: clusterView{idInUse: free, quorum: all}, want: "the other voters"},
 		{name: "static, a voter lags", list: static,
 			view: clusterView{idInUse: free, quorum: all, behind: evidence.Of([]int32{3})},
-			want: `the voters \[3\] to catch up.*kstorage format --config F --cluster-id`},
+			want: `voter 3 to catch up.*kstorage format --config F --cluster-id`},
 		{name: "static, the leader lacks this node", list: static,
 			view: clusterView{idInUse: free, quorum: voters(2), behind: none},
 			want: `a leader with the same voters: .* has \[1 2 3\], but the leader at n2:9093 has \[2\]`},

@@ -267,7 +267,7 @@ func TestCombinedNodeWithoutItsLog(t *testing.T) {
 		}
 		own := uuid.UUID(n.dirs.metadata().Properties.DirectoryID)
 		view.metadata.Header.Voters = []raft.Voter{{Key: raft.ReplicaKey{NodeID: 1, DirectoryID: own}}}
-		matches(t, fmt.Sprint(n.judgeJoin(view)), `the voters \[3\] to catch up`)
+		matches(t, fmt.Sprint(n.judgeJoin(view)), `voter 3 to catch up`)
 	})
 }
 

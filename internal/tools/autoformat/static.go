@@ -122,7 +122,11 @@ func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
 		command = n.acceptCommand()
 	}
 	p.What = fmt.Sprintf("the voters %v to catch up", behind)
-	p.Fix = "start these voters\n" +
-		"only if all of them have lost their disks too (docs/replace-a-disk.md), run on one of the empty nodes: " + command
+	p.Fix = "start these voters\nonly if all of them have lost their disks too"
+	if len(behind) == 1 {
+		p.What = fmt.Sprintf("voter %d to catch up", behind[0])
+		p.Fix = "start this voter\nonly if it has lost its disk too"
+	}
+	p.Fix += " (docs/replace-a-disk.md), run on one of the empty nodes: " + command
 	return p
 }

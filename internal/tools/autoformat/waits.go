@@ -165,7 +165,8 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	case m.bootstraps() && len(s.awaited) == 0 && time.Now().Before(m.listenUntil):
 		return &problem.Problem{What: fmt.Sprintf("%v without a request from an existing cluster", listenTime)}
 	case m.bootstraps():
-		p.What = "the initial voters " + cmp.Or(strings.Join(s.awaited, ", "), "to agree")
+		p.What = problem.ForCount(s.awaited, "the initial voter ", "the initial voters ") +
+			cmp.Or(strings.Join(s.awaited, ", "), "to agree")
 		fix = "run the same command on all initial voters at the same time: a silent one may have the cluster's data"
 	}
 	if m.joinOnly != "" {

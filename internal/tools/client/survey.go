@@ -227,6 +227,9 @@ func (s *surveyor) awaitRegistrations(outdated []int32) error {
 		return nil
 	}
 	err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
+	if len(outdated) == 1 {
+		err = fmt.Errorf("node %d runs a newer release than it has registered", outdated[0])
+	}
 	if time.Since(s.start) < min(registrationTime, s.cluster.Remaining()/2) {
 		return pendingError{err}
 	}

@@ -114,20 +114,20 @@ func (v *View) minISRLoss() *minISRLoss {
 	switch {
 	case len(falling) > 0 && nextKnown:
 		return &minISRLoss{
-			what: fmt.Sprintf("weakens acks=all: min.insync.replicas of brokers %v falls from %d to %d",
-				falling, highest, next),
+			what: fmt.Sprintf("weakens acks=all: min.insync.replicas of %s falls from %d to %d",
+				named("broker", falling), highest, next),
 			fix: fix + fmt.Sprint(highest),
 		}
 	case len(falling) > 0:
 		return &minISRLoss{
-			what: fmt.Sprintf("may weaken acks=all: it replaces min.insync.replicas=%d of brokers %v by the "+
-				"controller's value, which is 1 by default", highest, falling),
+			what: fmt.Sprintf("may weaken acks=all: it replaces min.insync.replicas=%d of %s by the "+
+				"controller's value, which is 1 by default", highest, named("broker", falling)),
 			fix: fix + fmt.Sprint(highest),
 		}
 	case len(unseen) > 0:
 		return &minISRLoss{
-			what: fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of brokers %v, "+
-				"which is not known", unseen),
+			what: fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of %s, "+
+				"which is not known", named("broker", unseen)),
 			fix: fix + "N",
 		}
 	}

@@ -38,7 +38,7 @@ func (q *Quorum) Without(id int32, directoryID uuid.UUID) ([]Replica, *problem.P
 	voter, found := q.Voter(id)
 	switch {
 	case !found:
-		return nil, finding(ErrNotVoter, "it is not a voter; the voters are %v", nodeIDs(q.Voters))
+		return nil, finding(ErrNotVoter, "it is not a voter; %s", listAll("voter", nodeIDs(q.Voters)))
 	case voter.DirectoryID != directoryID || !q.Dynamic():
 		return nil, finding(ErrInvalidChange, "it is a voter %s", voter.directoryText())
 	case len(q.Voters) == 1:
@@ -63,8 +63,9 @@ func (w *Watch) CheckMajority(voters []Replica) *problem.Problem {
 	if w.HasMajority(voters) {
 		return nil
 	}
-	p := finding(ErrNoMajority, "the voters %v would have no live majority: no fetch from %v in %v",
-		nodeIDs(voters), w.Silent(voters), WatchTime)
+	quorum := problem.ForCount(voters, "a quorum of only ", "the ") + named("voter", nodeIDs(voters))
+	p := finding(ErrNoMajority, "%s would have no live majority: no fetch from %v in %v",
+		quorum, w.Silent(voters), WatchTime)
 	p.Fix = "nothing was changed; start the controllers that do not fetch, or remove those voters first"
 	return p
 }

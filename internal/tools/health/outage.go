@@ -134,15 +134,32 @@ func (c *Census) majorityLost() *Outage {
 	if !isMajority(len(lost), len(registered)) {
 		what = "too few controllers still have their disks to form a majority"
 	}
-	what += fmt.Sprintf(": of %s, %s empty", problem.Counted(len(registered), "controller"), nodesAre(lost))
+	what += fmt.Sprintf(": of %s, %s empty", problem.Counted(len(registered), "controller"), namedAre("node", lost))
 	return &Outage{Cause: MajorityLost, What: what, Fix: fixMounts + "\notherwise " + c.fixRecover()}
 }
 
-func nodesAre(ids []int32) string {
+// named returns a noun with ids, such as "broker 5" or "brokers [4 5]".
+func named(noun string, ids []int32) string {
 	if len(ids) == 1 {
-		return fmt.Sprintf("node %d is", ids[0])
+		return fmt.Sprintf("%s %d", noun, ids[0])
 	}
-	return fmt.Sprintf("the nodes %v are", ids)
+	return fmt.Sprintf("%ss %v", noun, ids)
+}
+
+// namedAre begins a sentence about ids, such as "node 2 is" or "the nodes [2 3] are".
+func namedAre(noun string, ids []int32) string {
+	if len(ids) == 1 {
+		return named(noun, ids) + " is"
+	}
+	return "the " + named(noun, ids) + " are"
+}
+
+// listAll is a sentence that lists all ids of a kind, such as "the only voter is 1" or "the voters are [1 2]".
+func listAll(noun string, ids []int32) string {
+	if len(ids) == 1 {
+		return fmt.Sprintf("the only %s is %d", noun, ids[0])
+	}
+	return fmt.Sprintf("the %ss are %v", noun, ids)
 }
 
 // fixRecover names the running controller with the highest epoch, which most likely has the newest log.

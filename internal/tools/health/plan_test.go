@@ -108,7 +108,7 @@ func TestLatest(t *testing.T) {
 			v.Node(5).File = fileWith(1)
 		}, all, ""},
 		"a broker's file is not seen": {func(v *View) { v.Node(5).File = unreadFile }, safe,
-			"brokers [5], which is not known"},
+			"broker 5, which is not known"},
 		"the dynamic default stays": {func(v *View) {
 			v.Node(5).File = unreadFile
 			v.Node(1).File = unreadFile
@@ -117,7 +117,7 @@ func TestLatest(t *testing.T) {
 		"a broker's own value is deleted": {func(v *View) {
 			v.DefaultMinISR = evidence.Of(2)
 			v.Node(5).DynamicMinISR = evidence.Of(3)
-		}, safe, "brokers [5] falls from 3 to 2"},
+		}, safe, "broker 5 falls from 3 to 2"},
 	} {
 		v := upgradable()
 		test.change(v)

@@ -166,11 +166,8 @@ func (s *Status) healthyReason(v *View, r Requirements) string {
 		}
 		reason += ", every broker" + which + " is up, and every partition is fully replicated"
 	}
-	switch {
-	case len(down) == 1:
-		reason += fmt.Sprintf(", but broker %d is down", down[0])
-	case len(down) > 1:
-		reason += fmt.Sprintf(", but the brokers %v are down", down)
+	if len(down) > 0 {
+		reason += ", but " + namedAre("broker", down) + " down"
 	}
 	return reason
 }

@@ -84,7 +84,7 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 func (v *View) unknownNode(id int32) error {
 	return &problem.Problem{
 		What:  fmt.Sprintf("there is no node %d", id),
-		Where: fmt.Sprintf("the nodes are %v", slices.Sorted(maps.Keys(v.Nodes))),
+		Where: listAll("node", slices.Sorted(maps.Keys(v.Nodes))),
 	}
 }
 
@@ -116,6 +116,9 @@ func (v *View) quorumObstacles(r StopRequest) []string {
 	case !isMajority(len(remaining), len(voters)):
 		noMajority := fmt.Sprintf("of the voters %v, only %v would be up, caught up and reachable, which is no majority",
 			nodeIDs(voters), remaining)
+		if len(voters) == 1 {
+			noMajority = fmt.Sprintf("the only voter, %d, would not be up, caught up and reachable", voters[0].NodeID)
+		}
 		return slices.Concat([]string{noMajority}, unreachable)
 	}
 	return nil

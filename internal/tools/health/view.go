@@ -155,8 +155,8 @@ func (v *View) Split() *problem.Problem {
 		case hasID && id != q.ClusterID:
 			others = append(others, fmt.Sprintf("%s belongs to cluster %s", a.Address, id))
 		case hasQuorum && !q.sameQuorum(other):
-			others = append(others, fmt.Sprintf("%s belongs to another quorum with the same cluster id (voters %v)",
-				a.Address, nodeIDs(other.Voters)))
+			others = append(others, fmt.Sprintf("%s belongs to another quorum with the same cluster id (%s)",
+				a.Address, named("voter", nodeIDs(other.Voters))))
 		}
 	}
 	if others == nil {
@@ -178,9 +178,10 @@ func (v *View) distrustLeader() *problem.Problem {
 	if v.Watch.HasMajority(voters) {
 		return nil
 	}
+	down := v.Watch.Silent(voters)
 	return &problem.Problem{
-		What: fmt.Sprintf("no majority follows the leader: the voters %v are down", v.Watch.Silent(voters)),
-		Fix:  "start these voters",
+		What: "no majority follows the leader: " + namedAre("voter", down) + " down",
+		Fix:  problem.ForCount(down, "start this voter", "start these voters"),
 	}
 }
 

@@ -88,9 +88,11 @@ func refuseLedBrokers(o Options) *problem.Problem {
 	if len(led) == 0 {
 		return nil
 	}
-	return newProblem("brokers "+idList(led)+" still get records from a leader: a recovery would create two clusters",
-		"their metadata logs have grown while this command was running",
-		"their server logs name that leader. If it has a majority of the voters, start this node instead of recovering it\n"+
+	what := named("broker", led) + problem.ForCount(led, " still gets", " still get") + " records from a leader"
+	return newProblem(what+": a recovery would create two clusters",
+		problem.ForCount(led, "its metadata log has", "their metadata logs have")+" grown while this command was running",
+		problem.ForCount(led, "its server log names", "their server logs name")+
+			" that leader. If it has a majority of the voters, start this node instead of recovering it\n"+
 			"otherwise stop that leader, and run this command again")
 }
 
@@ -124,8 +126,11 @@ func refuseFoundBrokers(o Options) *problem.Problem {
 	}
 	o.Lost = slices.DeleteFunc(slices.Clone(o.Lost), isFound)
 	o.LostDisks = slices.DeleteFunc(slices.Clone(o.LostDisks), isFound)
-	return newProblem("brokers "+idList(found)+" are not lost: they are running, and have their metadata", option,
-		"take them out of "+option+": "+o.command(o.From))
+	what := named("broker", found) + problem.ForCount(found,
+		" is not lost: it is running, and has its metadata",
+		" are not lost: they are running, and have their metadata")
+	fix := problem.ForCount(found, "take it", "take them") + " out of " + option + ": " + o.command(o.From)
+	return newProblem(what, option, fix)
 }
 
 // refusePositions refuses a recovery if a broker may have records that the furthest copy lacks. It names only the
@@ -226,8 +231,10 @@ func (o Options) pipeCommand(host string) string {
 	return text
 }
 
-const fixCopy = "pass their metadata with --from: a fresh copy of the directory, " +
-	"or the output of kstorage check --json on it"
+func fixCopy(brokers []int32) string {
+	return problem.ForCount(brokers, "pass its", "pass their") + " metadata with --from: a fresh copy of the directory, " +
+		"or the output of kstorage check --json on it"
+}
 
 // refuseSilent refuses a recovery while the log of a broker is unknown. A silent broker that runs may have a leader, so
 // the fix never offers --lost for it.
@@ -240,28 +247,47 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 			others = append(others, id)
 		}
 	}
-	const what = "brokers %s may have newer metadata than the copies here"
+	const what = " may have newer metadata than the copies here"
 	if len(running) > 0 {
-		where := "they are running, but have not kept sending Fetch requests to " + o.address()
-		fix := "they may have a leader: see their server logs. If that leader has a majority, start this node instead\n" +
-			"if they cannot reach this address, or do not have it in their configuration, repair that\n" +
-			"if this node has a new IP address, they may still use the old one: run this command again\n" +
-			"if the machines of other controllers are silent, the requests are rare: pass a longer --timeout\n" +
-			"if they have no leader, you can also " + fixCopy
-		if o.Heard.Err != nil {
-			where = "they are running, but this command cannot receive their Fetch requests: " + o.Heard.Err.Error()
-			fix = "they may have a leader: see their server logs. If they have none, " + fixCopy
-		}
-		problems = append(problems, newProblem(fmt.Sprintf(what, idList(running)), where, fix))
+		where, fix := explainRunning(running, o)
+		problems = append(problems, newProblem(named("broker", running)+what, where, fix))
 	}
 	if len(others) > 0 {
-		fix := "if they can run, start them or repair the network, and run this command again\n" +
-			"if their disks can be read, " + fixCopy + "\n" +
-			"only if all their disks are lost: " + o.lostDisksOption(others...) + "\n" +
-			"only if their metadata logs are lost, but they may still have partitions: " + o.lostOption(others...)
-		problems = append(problems, newProblem(fmt.Sprintf(what, idList(others)), s.whySilent(others, o), fix))
+		problems = append(problems, newProblem(named("broker", others)+what, s.whySilent(others, o), fixSilent(others, o)))
 	}
 	return problems
+}
+
+// explainRunning returns the reason and the fix for silent brokers that run.
+func explainRunning(ids []int32, o Options) (where, fix string) {
+	say := func(one, many string) string { return problem.ForCount(ids, one, many) }
+	where = say("it is running, but ", "they are running, but ")
+	fix = say("it may have a leader: see its server log. ", "they may have a leader: see their server logs. ")
+	if o.Heard.Err != nil {
+		where += "this command cannot receive " + say("its", "their") + " Fetch requests: " + o.Heard.Err.Error()
+		fix += say("If it has none, ", "If they have none, ") + fixCopy(ids)
+		return where, fix
+	}
+	where += say("has", "have") + " not kept sending Fetch requests to " + o.address()
+	fix += "If that leader has a majority, start this node instead\n" +
+		say("if it cannot reach this address, or does not have it in its configuration, repair that\n",
+			"if they cannot reach this address, or do not have it in their configuration, repair that\n") +
+		"if this node has a new IP address, " + say("the broker", "they") +
+		" may still use the old one: run this command again\n" +
+		"if the machines of other controllers are silent, the requests are rare: pass a longer --timeout\n" +
+		say("if the broker has", "if they have") + " no leader, you can also " + fixCopy(ids)
+	return where, fix
+}
+
+// fixSilent returns the fix for silent brokers that are not known to run.
+func fixSilent(ids []int32, o Options) string {
+	say := func(one, many string) string { return problem.ForCount(ids, one, many) }
+	return say("if it can run, start it", "if they can run, start them") +
+		" or repair the network, and run this command again\n" +
+		say("if its disks can be read, ", "if their disks can be read, ") + fixCopy(ids) + "\n" +
+		say("only if all its disks are lost: ", "only if all their disks are lost: ") + o.lostDisksOption(ids...) + "\n" +
+		say("only if its metadata log is lost, but it may still have partitions: ",
+			"only if their metadata logs are lost, but they may still have partitions: ") + o.lostOption(ids...)
 }
 
 // brokerRuns reports whether a broker has called with records, or accepts connections.

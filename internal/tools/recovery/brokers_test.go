@@ -74,7 +74,7 @@ func twoEpochs(t testing.TB) *history { return bootstrapped(t).lead(3).topic(8) 
 
 func TestPositions(t *testing.T) {
 	const passes = ""
-	const silent = "brokers 5 may have newer metadata"
+	const silent = "broker 5 may have newer metadata"
 	twin := func(c *listener.Call) { c.DirectoryID = directoryOf(55) }
 	foreign := func(c *listener.Call) { c.ClusterID = evidence.Of("other") }
 	current := func(more ...timedCall) []timedCall { return append(steadily(5, 3, 11), more...) }
@@ -105,10 +105,10 @@ func TestPositions(t *testing.T) {
 		{"it has just truncated", current(fetchOf(5, 3, 9, 2*steadyTime)), nil, silent},
 		{"it was ahead before a restart", append([]timedCall{fetchOf(5, 3, 12, 0)}, current()...), nil,
 			"broker 5 has newer metadata"},
-		{"its log grows", append([]timedCall{fetchOf(5, 3, 10, 0)}, current()...), nil, "brokers 5 still get records"},
+		{"its log grows", append([]timedCall{fetchOf(5, 3, 10, 0)}, current()...), nil, "broker 5 still gets records"},
 		{"an empty log, as on a disk that is not mounted", steadily(5, 0, 0), nil, "node 5 has an empty metadata directory"},
 		{"an empty log on the disk that replaces a lost one", steadily(5, 0, 0), []int32{5}, passes},
-		{"declared lost", current()[:1], []int32{5}, "brokers 5 are not lost"},
+		{"declared lost", current()[:1], []int32{5}, "broker 5 is not lost"},
 		{"a twin that is ahead", current(changed(steadily(5, 3, 12), twin)...), nil, "broker 5 has newer metadata"},
 		{"a twin that is behind", current(changed(steadily(5, 0, 0), twin)...), nil, passes},
 		{"a twin that is further, and was heard once", append(steadily(5, 3, 9), changed(current()[:1], twin)...), nil,
@@ -214,7 +214,7 @@ func TestRestartOfBrokersThatMissedChanges(t *testing.T) {
 	dir := twoEpochs(t).records(&record.NoOp{}).lead(4).records(&record.NoOp{}).store(d, 1)
 	o := optionsOf(1)
 	o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 3, 9)...))
-	if step := mustPlan(t, d, o, dir).Steps[1]; !strings.HasPrefix(step.Text, "Restart brokers 5 if they run") {
+	if step := mustPlan(t, d, o, dir).Steps[1]; !strings.HasPrefix(step.Text, "Restart broker 5 if it runs") {
 		t.Errorf("%+v", step)
 	}
 	o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 4, 14)...))
@@ -235,7 +235,7 @@ func TestOpenPortIsNeverLost(t *testing.T) {
 	if len(all) != 2 {
 		t.Fatal(err)
 	}
-	if open := printed(all[0]); !strings.HasPrefix(open, "brokers 6 may") || strings.Contains(open, "--lost") {
+	if open := printed(all[0]); !strings.HasPrefix(open, "broker 6 may") || strings.Contains(open, "--lost") {
 		t.Error(open)
 	}
 	closed := printed(all[1])

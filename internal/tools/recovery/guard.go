@@ -97,8 +97,9 @@ func (a Attempt) isEmptyVoterOf(address string) bool {
 }
 
 const (
-	fixStop    = "stop it. If a majority of the controllers can run on their own disks, start them instead"
-	fixConfirm = "make sure that they are stopped. If a majority of the controllers can run, start them instead\n"
+	fixStop       = "stop it. If a majority of the controllers can run on their own disks, start them instead"
+	fixConfirm    = "make sure that they are stopped. If a majority of the controllers can run, start them instead\n"
+	fixConfirmOne = "make sure that it is stopped. If a majority of the controllers can run, start them instead\n"
 )
 
 // refuseLive refuses a recovery beside another controller that runs or may run: there would be two clusters. A
@@ -132,7 +133,8 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.P
 	case len(problems) > 0: // a controller runs, so the advice to pass --stopped would be wrong
 		return unchecked, problems
 	case len(unconfirmed) > 0:
-		problems = append(problems, newProblem("voters "+idList(unconfirmed)+" were not checked, and may still be running",
+		what := named("voter", unconfirmed) + problem.ForCount(unconfirmed, " was", " were") + " not checked"
+		problems = append(problems, newProblem(what+", and may still be running",
 			strings.Join(reasons, "; "),
 			s.fixUnconfirmed(unconfirmed, o)))
 	case !votersKnown && !o.declaresStopped(o.self()):
@@ -145,7 +147,7 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.P
 
 // fixUnconfirmed also names the option for combined nodes. The next run would ask for it, after a long wait.
 func (s *Survey) fixUnconfirmed(voters []int32, o Options) string {
-	fix := fixConfirm + "then pass " + o.stoppedOption(voters...)
+	fix := problem.ForCount(voters, fixConfirmOne, fixConfirm) + "then pass " + o.stoppedOption(voters...)
 	image := s.furthest().Image
 	if image == nil {
 		return fix
@@ -197,6 +199,11 @@ func refuseCallingVoters(peers []peer, o Options) (problems []*problem.Problem) 
 		problems = append(problems, newProblem(what, "it sends requests to this node from "+c.Host, fixStop))
 	}
 	return problems
+}
+
+// named returns a noun with ids in the form of idList, such as "broker 5" or "brokers 4,5".
+func named(noun string, ids []int32) string {
+	return problem.ForCount(ids, noun, noun+"s") + " " + idList(ids)
 }
 
 // idList writes node ids as --lost and --stopped take them.

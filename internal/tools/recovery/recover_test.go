@@ -299,7 +299,7 @@ func TestRefusals(t *testing.T) {
 		{"one of them", func(d disk.FS) []string {
 			return []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 5)}
 		}, nil,
-			"brokers 4 may have newer metadata"},
+			"broker 4 may have newer metadata"},
 		{"copies of a majority of the voters", func(d disk.FS) []string {
 			return []string{bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 2)}
 		}, nil, "brokers 4,5 may have newer metadata"},
@@ -308,13 +308,13 @@ func TestRefusals(t *testing.T) {
 		}, nil, "brokers 4,5 may have newer metadata"},
 		{"a backup of a broker", func(d disk.FS) []string {
 			return []string{bootstrapped(t).store(d, 1), backup(t, d, 4), bootstrapped(t).store(d, 5)}
-		}, nil, "brokers 4 may have newer metadata"},
+		}, nil, "broker 4 may have newer metadata"},
 		{"a broker that may have been unfenced since", func(d disk.FS) []string {
 			b := record.NewRegisterBroker(3)
 			b.BrokerID = 6
 			b.Fenced = true
 			return []string{bootstrapped(t).records(b).store(d, 1)}
-		}, lostBoth, "brokers 6 may have newer metadata"},
+		}, lostBoth, "broker 6 may have newer metadata"},
 		{"the only voter, restored from a backup", func(d disk.FS) []string {
 			return []string{backup(t, d, 1, voterWith(1))}
 		}, nil, "brokers 4,5 may have newer metadata"},
@@ -331,7 +331,7 @@ func TestRefusals(t *testing.T) {
 			}
 			corrupt(t, d, dirs[1], len(encoded(bootstrapped(t)))+70)
 			return dirs
-		}, nil, "brokers 4 may have newer metadata"},
+		}, nil, "broker 4 may have newer metadata"},
 		{"an unfinished migration", func(d disk.FS) []string {
 			state := &record.ZkMigrationState{ZkMigrationState: 1}
 			return []string{bootstrapped(t).records(state).store(d, 1)}

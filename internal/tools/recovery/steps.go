@@ -57,8 +57,9 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	if behind := s.brokersBehind(o); len(behind) > 0 {
 		steps = append(steps, Step{
 			NodeID: behind[0],
-			Text: "Restart brokers " + idList(behind) + " if they run, one at a time. " +
-				"They have missed changes, and may keep leading partitions that have moved away.",
+			Text: "Restart " + named("broker", behind) +
+				problem.ForCount(behind, " if it runs. It has", " if they run, one at a time. They have") +
+				" missed changes, and may keep leading partitions that have moved away.",
 		})
 	}
 	// A voter that has its disk may have replicas too, so it returns before the elections.
