@@ -84,7 +84,7 @@ func TestSecuritySettings(t *testing.T) {
 			plain}, false, "", nil, ""},
 		"SSL": {[]string{"security.protocol=ssl"}, true, "", nil, ""},
 		"a blank after a password": {[]string{"security.protocol=SSL", "ssl.truststore.password=changeit ",
-			"ssl.truststore.location=../security/testdata/truststore.jks"}, true, "", nil, ""},
+			"ssl.truststore.location=../../security/testdata/truststore.jks"}, true, "", nil, ""},
 		"PLAIN": {[]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", plain},
 			false, "PLAIN", nil, ""},
 		"SCRAM-SHA-256": {[]string{"security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-256", scram},
