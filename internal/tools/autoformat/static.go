@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/health"
 )
@@ -92,11 +93,7 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 			"kfeatures --bootstrap-controller " + view.leader + n.controllerOption() + " upgrade --feature kraft.version=1\n" +
 			"then, " + fix
 	}
-	// The steps of a recovery overrule this obstacle, and with it the check of the replicas.
-	if endangered := n.endangeredReplicas(view.metadata.Image); n.loss != nil && endangered != nil {
-		fix += "\nbefore this broker starts, give " + abbreviate(endangered) + " another leader, because it has lost " +
-			"these replicas: " + n.planCommand(view.metadata.Image, endangered)
-	}
+	fix += n.electFirst(view.metadata.Image) // the steps of a recovery overrule this obstacle
 	return &problem.Problem{
 		What:  "a leader with the same voters",
 		Where: fmt.Sprintf("controller.quorum.voters has %v, but the leader at %s has %v", own, view.leader, theirs),
@@ -122,11 +119,26 @@ func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
 		command = n.acceptCommand()
 	}
 	p.What = fmt.Sprintf("the voters %v to catch up", behind)
-	p.Fix = "start these voters\nonly if all of them have lost their disks too"
+	start, condition := "start these voters", "all of them have lost their disks too"
 	if len(behind) == 1 {
 		p.What = fmt.Sprintf("voter %d to catch up", behind[0])
-		p.Fix = "start this voter\nonly if it has lost its disk too"
+		start, condition = "start this voter", "it has lost its disk too"
 	}
-	p.Fix += " (docs/replace-a-disk.md), run on one of the empty nodes: " + command
+	p.Fix = start + n.electFirst(view.metadata.Image) +
+		"\nonly if " + condition + " (docs/replace-a-disk.md), run on one of the empty nodes: " + command
 	return p
+}
+
+// electFirst returns one more line for a fix if a formatted broker could lead replicas that it has lost, or else "".
+// The command that overrules the check of the voters on such a broker also overrules the check of its replicas.
+func (n *node) electFirst(image *metadata.Image) string {
+	if n.loss == nil {
+		return ""
+	}
+	endangered := n.endangeredReplicas(image)
+	if endangered == nil {
+		return ""
+	}
+	return "\nbefore this broker starts, give " + abbreviate(endangered) + " another leader, because it has lost " +
+		"these replicas: " + n.planCommand(image, endangered)
 }

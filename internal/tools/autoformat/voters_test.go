@@ -91,3 +91,19 @@ func TestVotersNeedTheWholeLogOfALeaderThatLeaves(t *testing.T) {
 		}
 	}
 }
+
+// The command that gives up the other voters would also let the broker lead its lost replicas.
+func TestFixForOtherVotersNamesLostReplicas(t *testing.T) {
+	b := newUsedBroker(t, "broker,controller")
+	view := viewOf(b.image)
+	view.behind = evidence.Of([]int32{2, 3})
+	fix := func() string {
+		n := b.node()
+		n.loss = &loss{hasRecords: evidence.No()}
+		return n.judgeOtherVoters(view).Fix
+	}
+	matches(t, fix(), "start these voters\nonly if .*--accept-lost-replicas$")
+	b.dropD2()
+	matches(t, fix(), "start these voters\nbefore this broker starts, give b-0 another leader.*--plan-elections.*"+
+		"\nonly if .*--accept-lost-replicas$")
+}

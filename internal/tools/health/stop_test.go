@@ -184,6 +184,11 @@ func TestCanUnregister(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, got, p)
 		}
 	}
+
+	// The broker leaves each ISR and ELR, although it may have the only complete replica.
+	if _, p := CanUnregister(c.view(), 6, false); !strings.Contains(p.Fix, "only if its replicas are lost for good") {
+		t.Errorf("the fix names no condition for --force: %s", p.Fix)
+	}
 	v := c.view()
 	hidePartitions(v)
 	if _, p := CanUnregister(v, 5, false); p == nil {

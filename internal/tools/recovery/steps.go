@@ -268,7 +268,8 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 		steps = append(steps, Step{
 			NodeID: p.nodeID,
 			Text: fmt.Sprintf("If the service of node %d runs format --auto and still waits, "+
-				"first do the elections that it prints, if any. Then let it start with the replicas that it has.", p.nodeID),
+				"first give a leader to each partition that it names, unless no disk has a replica of that partition. "+
+				"Then let it start with the replicas that it has.", p.nodeID),
 			Command: acceptLossCommand(o.argumentsOf(p)),
 		})
 	}
