@@ -10,16 +10,6 @@ import (
 	"testing"
 )
 
-// plainDirs are the directories, with all below them, in which one line does one thing.
-var plainDirs = []string{
-	"cmd/",
-	"internal/tools/autoformat/",
-	"internal/cli/",
-	"internal/tools/client/",
-	"internal/tools/health/",
-	"internal/tools/recovery/",
-}
-
 // habit is a dense way to write Go. Its text says what is wrong, and what to do.
 type habit string
 
@@ -46,9 +36,9 @@ func TestPlainCode(t *testing.T) {
 	}
 }
 
+// mustBePlain reports whether a file is code of the product, or a test beside that code.
 func mustBePlain(path string) bool {
-	contains := func(dir string) bool { return strings.HasPrefix(path, dir) }
-	return strings.HasSuffix(path, ".go") && slices.ContainsFunc(plainDirs, contains)
+	return strings.HasSuffix(path, ".go") && !strings.Contains(path, "testdata/") && !outsideProduct.MatchString(path)
 }
 
 // findDenseLines returns the lines of a Go file that have a habit.
@@ -160,7 +150,9 @@ func TestMustBePlain(t *testing.T) {
 		"internal/tools/health/stop_test.go":           true,
 		"internal/tools/autoformat/rendezvous/doc.go":  true,
 		"internal/tools/client/testdata/client.config": false,
-		"internal/kraft/raft/core.go":                  false,
+		"internal/kraft/raft/core.go":                  true,
+		"format/format.go":                             true,
+		"interop/doc.go":                               false,
 	} {
 		if got := mustBePlain(path); got != want {
 			t.Errorf("%s: %v, want %v", path, got, want)
