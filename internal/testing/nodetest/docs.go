@@ -11,7 +11,7 @@ import (
 func CheckDocs(t *testing.T, update bool, texts map[string]string) {
 	t.Helper()
 	for file, want := range texts {
-		path := filepath.Join("..", "..", "docs", file)
+		path := filepath.Join(moduleRoot(t), "docs", file)
 		if update {
 			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 				t.Fatal(err)
@@ -22,4 +22,21 @@ func CheckDocs(t *testing.T, update bool, texts map[string]string) {
 			t.Errorf("docs/%s is out of date (%v): run make docs", file, err)
 		}
 	}
+}
+
+// moduleRoot returns the nearest directory with a go.mod, from the directory of the test upwards.
+func moduleRoot(t *testing.T) string {
+	t.Helper()
+	dir, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for dir != filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+		dir = filepath.Dir(dir)
+	}
+	t.Fatal("the test runs outside the module")
+	return ""
 }
