@@ -127,6 +127,8 @@ func fetch(pom, version, dir string) error {
 	fmt.Fprintf(os.Stderr, "fetching Apache Kafka %s with Maven into %s\n", version, dir)
 	mvn := exec.Command("mvn", "-q", "-B", "-f", pom, "-Dkafka.version="+version,
 		"dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+partial)
+	// Maven ends before the optimizing compiler pays off. The user's options come last, and win.
+	mvn.Env = append(os.Environ(), "MAVEN_OPTS=-XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
 	if out, err := mvn.CombinedOutput(); err != nil {
 		return fmt.Errorf("fetch Apache Kafka %s: %w\n%s", version, err, out)
 	}
