@@ -242,7 +242,7 @@ func (c *outage) follow(t *testing.T, text, command string) {
 	switch {
 	case strings.HasPrefix(text, "Start node 1"):
 		c.start(t, c.engine, n)
-	case strings.HasPrefix(text, "Restart brokers"): // they lack a last record, but no replica has moved
+	case strings.HasPrefix(text, "Restart broker"): // they lack a last record, but no replica has moved
 	case strings.HasPrefix(text, "Leave node"):
 		c.servers[n.id].wait(t, started)
 	case strings.HasPrefix(command, "kstorage format"):

@@ -111,7 +111,7 @@ func (c *Core) mayBeInitial(key ReplicaKey) bool {
 // handleOtherHistory handles voters of this cluster id that lack this node, which is the only voter of its own log.
 func (c *Core) handleOtherHistory(from NodeID, theirs *Lineage) {
 	text := fmt.Sprintf("this node was formatted as the only voter (--standalone), but %s has a log of the same cluster "+
-		"id with the voters %v. This node is %v", c.nameOf(from), theirs.Voters, c.ownKey())
+		"id with the voter set %v. This node is %v", c.nameOf(from), theirs.Voters, c.ownKey())
 	liveQuorum := theirs.HasLeader && len(theirs.Voters) > 1
 	if c.log.end == 0 || liveQuorum {
 		c.stop(Fatal{Reason: text, Reformatted: true})

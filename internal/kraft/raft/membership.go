@@ -223,7 +223,7 @@ func (l *leader) expireChange(c *Core) {
 		for _, key := range change.notFetched {
 			silent = append(silent, key.NodeID)
 		}
-		l.endChange(c, InvalidRequest, fmt.Sprintf("the voters %v would have no live majority: no fetch from %v. "+
+		l.endChange(c, InvalidRequest, fmt.Sprintf("the voter set %v would have no live majority: no fetch from %v. "+
 			"Nothing was changed. Start those controllers, or remove them first", nodeIDs(change.proposed), silent))
 	default:
 		l.endChange(c, RequestTimedOut, "the voter change was not committed in time")

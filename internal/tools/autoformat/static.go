@@ -119,10 +119,10 @@ func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
 		command = n.acceptCommand()
 	}
 	p.What = fmt.Sprintf("the voters %v to catch up", behind)
-	start, condition := "start these voters", "all of them have lost their disks too"
+	start, condition := "start these voters", "all these voters have lost their disks too"
 	if len(behind) == 1 {
 		p.What = fmt.Sprintf("voter %d to catch up", behind[0])
-		start, condition = "start this voter", "it has lost its disk too"
+		start, condition = "start this voter", fmt.Sprintf("voter %d has lost its disk too", behind[0])
 	}
 	p.Fix = start + n.electFirst(view.metadata.Image) +
 		"\nonly if " + condition + " (docs/replace-a-disk.md), run on one of the empty nodes: " + command

@@ -123,7 +123,7 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 		return refuse(ErrInvalidChange, "it is not registered", "kfeatures plan lists the registered nodes")
 	}
 	if !force {
-		const forceHint = "only if its replicas are lost for good, or others have all their records, pass --force"
+		const forceHint = "only if its replicas are lost for good, or other brokers have all their records, pass --force"
 		partitions, known := v.Partitions.Get()
 		if !known {
 			return refuse(ErrInvalidChange, v.partitionsUnseen(), forceHint)

@@ -133,7 +133,7 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.P
 	case len(problems) > 0: // a controller runs, so the advice to pass --stopped would be wrong
 		return unchecked, problems
 	case len(unconfirmed) > 0:
-		what := named("voter", unconfirmed) + problem.ForCount(unconfirmed, " was", " were") + " not checked"
+		what := namedAsOption("voter", unconfirmed) + problem.ForCount(unconfirmed, " was", " were") + " not checked"
 		problems = append(problems, newProblem(what+", and may still be running",
 			strings.Join(reasons, "; "),
 			s.fixUnconfirmed(unconfirmed, o)))
@@ -201,8 +201,8 @@ func refuseCallingVoters(peers []peer, o Options) (problems []*problem.Problem) 
 	return problems
 }
 
-// named returns a noun with ids in the form of idList, such as "broker 5" or "brokers 4,5".
-func named(noun string, ids []int32) string {
+// namedAsOption returns a noun with ids in the form of idList, such as "broker 5" or "brokers 4,5".
+func namedAsOption(noun string, ids []int32) string {
 	return problem.ForCount(ids, noun, noun+"s") + " " + idList(ids)
 }
 

@@ -57,7 +57,7 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	if behind := s.brokersBehind(o); len(behind) > 0 {
 		steps = append(steps, Step{
 			NodeID: behind[0],
-			Text: "Restart " + named("broker", behind) +
+			Text: "Restart " + namedAsOption("broker", behind) +
 				problem.ForCount(behind, " if it runs. It has", " if they run, one at a time. They have") +
 				" missed changes, and may keep leading partitions that have moved away.",
 		})
