@@ -67,12 +67,12 @@ func checkOneCluster(t *testing.T, nodes ...*node) {
 	}
 }
 
-// waitVoters waits until the present disks of the nodes are the voters.
+// waitVoters waits until the present disks of the nodes are the voters, and have committed that change.
 func waitVoters(t *testing.T, nodes ...*node) {
 	t.Helper()
 	waitQuorum(t, "the voters", nodes, func(q quorumState) bool {
 		return len(q.voters) == len(nodes) && !slices.ContainsFunc(q.voters, func(v replica) bool {
-			return metaprops.DirectoryID(v.directoryID) != storedIDs(nodes[v.id-1]).DirectoryID || v.end < q.highWatermark
+			return metaprops.DirectoryID(v.directoryID) != storedIDs(nodes[v.id-1]).DirectoryID || v.end != q.highWatermark
 		})
 	})
 	checkOneCluster(t, nodes...)

@@ -49,7 +49,7 @@ const program = "kstorage"
 //	declines REGEXP... kstorage start ARG...
 //		as run and dies; no file may change, except .lock
 //	voters ID...
-//		wait until the leader among the controllers at P1 to P9 reports these voters
+//		wait until the leader among the controllers at P1 to P9 has committed these voters
 //	registered ID...
 //		wait until each of these controllers knows that all of them are registered
 //	register ID FEATURE MIN MAX
@@ -398,8 +398,19 @@ func awaitVoters(ts *testscript.TestScript, neg bool, args []string) {
 			ids = append(ids, strconv.Itoa(int(v.ReplicaID)))
 		}
 		slices.Sort(ids)
-		return slices.Equal(ids, args)
+		return slices.Equal(ids, args) && hasCommittedAll(s)
 	}))
+}
+
+// hasCommittedAll reports whether the leader's whole log is committed. A leader lists new voters as soon as it has
+// appended them. If it stopped then, the others might not know that they can elect a leader.
+func hasCommittedAll(s *kmsg.DescribeQuorumResponseTopicPartition) bool {
+	for _, r := range slices.Concat(s.CurrentVoters, s.Observers) {
+		if r.LogEndOffset > s.HighWatermark {
+			return false
+		}
+	}
+	return true
 }
 
 func registered(ts *testscript.TestScript, neg bool, args []string) {
