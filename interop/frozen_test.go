@@ -34,6 +34,7 @@ func TestFrozenNodes(t *testing.T) {
 			states := frozenStates(t, r, count)
 			t.Run("auto", func(t *testing.T) { judgeStates(t, states) })
 			t.Run("Kafka", func(t *testing.T) {
+				states = slices.DeleteFunc(states, func(s frozenState) bool { return s.hasDuplicate(t) })
 				// A state that lacks listed partitions is the closest to one that has lost them.
 				slices.SortStableFunc(states, func(a, b frozenState) int { return b.absent - a.absent })
 				for _, s := range states[:restarts] {
@@ -113,6 +114,23 @@ func (s frozenState) copyNodes(t *testing.T, settings ...string) []*node {
 	dir := t.TempDir()
 	copyInto(t, dir, glob(t, s.dir, "node*")...)
 	return frozenNodes(t, dir, settings...)
+}
+
+// hasDuplicate reports whether a node was frozen between the two renames that end a move to its other disk. Both disks
+// then have the partition under its name, and Kafka itself refuses to start.
+func (s frozenState) hasDuplicate(t *testing.T) bool {
+	t.Helper()
+	for _, nodeDir := range glob(t, s.dir, "node*") {
+		seen := map[string]bool{}
+		for _, partition := range glob(t, nodeDir, "d?", "*-[0-9]*") {
+			name := filepath.Base(partition)
+			if seen[name] {
+				return true
+			}
+			seen[name] = true
+		}
+	}
+	return false
 }
 
 func (s frozenState) restart(t *testing.T, r *release) {
