@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"kstorage/interop/sweep"
 )
 
 // outage is a cluster of three controllers and at least three Kafka brokers. All nodes boot with --auto.
@@ -61,6 +63,7 @@ func TestLostMajority(t *testing.T) {
 		c.loseAll(t)
 	})
 	t.Run("Kafka 3.9 static", func(t *testing.T) {
+		sweep.Only(t)
 		t.Parallel()
 		c := &outage{kafka: autoKafka(kafka39(t), "--kafka-version", "3.9"), static: true}
 		c.boot(t, c.kafka, "controller")
@@ -68,6 +71,7 @@ func TestLostMajority(t *testing.T) {
 		c.loseAll(t)
 	})
 	t.Run("Kafka combined", func(t *testing.T) {
+		sweep.Only(t) // the drill always recovers combined nodes, with the settings of production
 		t.Parallel()
 		c := &outage{kafka: newest, waiting: true}
 		c.boot(t, newest, "broker,controller", autoJoin)
