@@ -133,6 +133,31 @@ func TestTooManyBrokers(t *testing.T) {
 	}
 }
 
+// TestUnregisterMakesRoom follows the fix for a full cluster. A broker with replicas is never evicted, so the operator
+// must unregister it. Its partitions stay.
+func TestUnregisterMakesRoom(t *testing.T) {
+	w := crowded(t)
+	var all []int32
+	for _, b := range w.c.Image().Brokers() {
+		all = append(all, b.ID)
+	}
+	w.append(topicOf(all...))
+	w.now += testTimeout + 1
+	if _, code := w.register(9_999, 1); code != kerr.PolicyViolation.Code {
+		t.Fatalf("error %d from a full cluster", code)
+	}
+	q := kmsg.NewPtrUnregisterBrokerRequest()
+	q.BrokerID = 7
+	w.handle(q)
+	if _, code := w.register(9_999, 1); code != 0 {
+		t.Errorf("error %d after a broker was unregistered", code)
+	}
+	image := w.c.Image()
+	if brokers, replicas := len(image.Brokers()), image.Replicas(7); brokers != maxBrokers || replicas != 1 {
+		t.Errorf("%d brokers, and %d replicas on the unregistered one", brokers, replicas)
+	}
+}
+
 // TestForgottenBrokers: the controller keeps nothing of a broker that is unregistered.
 func TestForgottenBrokers(t *testing.T) {
 	w := newWorld(t, feature("metadata.version", 33))
