@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 )
 
 func TestFormatsNothingOnAMissingVolume(t *testing.T) {
@@ -73,6 +74,36 @@ func TestFormattedDirectoryOnAMissingVolume(t *testing.T) {
 	m.expect(m.options(), "nothing\nthe volume of .*/vol/kafka is not mounted")
 	m.set("log.dirs=$/vol/kafka,$/vol/more")
 	m.expect(m.options(), "error\nthe volume of .*/vol/more is not mounted")
+}
+
+// Either fix for a volume that is gone ends the refusal. Neither lets the broker lead the replicas that it has lost.
+func TestVolumeIsGoneForGood(t *testing.T) {
+	for name, fix := range map[string]func(*usedBroker){
+		"out of fstab":    func(b *usedBroker) { b.setMounts("", "") },
+		"out of log.dirs": (*usedBroker).dropD2,
+	} {
+		for loss, want := range map[string]string{
+			"drained":       "nothing",
+			"with replicas": "error.*waits for a leader, because this broker has lost replicas",
+		} {
+			t.Run(name+", "+loss, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					b := newUsedBroker(t, "broker")
+					if loss == "drained" {
+						b.drainD2()
+					}
+					b.remove("d2")
+					b.setMounts("/dev/sdb $/d2 ext4", "")
+					b.expect(b.options(), "error.*gone for good, remove its line from /etc/fstab, or the directory from log.dirs")
+					fix(b)
+					b.expect(b.options(), want)
+					if !b.has("d1/a-0") || !b.has(logName) {
+						t.Error("the other disks have lost files")
+					}
+				})
+			})
+		}
+	}
 }
 
 func TestUnreadableMounts(t *testing.T) {

@@ -175,6 +175,22 @@ func TestStopLeadsToElection(t *testing.T) {
 	}
 }
 
+// The printed command gives up the replica on the failed disk. It must not give up the broker's other replicas.
+func TestFailedDiskLeadsToElection(t *testing.T) {
+	t.Chdir(t.TempDir())
+	failed := offline(running(1, 9, NoEpoch), Replica{Broker: 2, Failed: true})
+	steps, list, _ := strings.Cut(stepsOf(t, []Partition{failed}, ""), " --lost-disks ")
+	if !strings.HasPrefix(steps, "Repair the failed disk of broker 2,") {
+		t.Fatal(steps)
+	}
+	other := offline(running(1, 9, NoEpoch), down(2))
+	other.ID = 1
+	plan := NewPlan([]Partition{failed, other}, mustParse(t, list))
+	if plan[0].Action != Elect || plan[0].Leader != 1 || plan[1].Action != StartBroker {
+		t.Errorf("with the list %q: %+v", list, plan)
+	}
+}
+
 func TestManyPartitionsNeedFewSteps(t *testing.T) {
 	t.Chdir(t.TempDir())
 	partitions := slices.Repeat([]Partition{offline(running(1, 9, NoEpoch), down(2))}, maxElections+5)
