@@ -55,7 +55,8 @@ func (m *Metadata) activate() error {
 			What:  "a new cluster cannot start at this level: " + level.Error(),
 			Where: "the bootstrap metadata beside " + m.cfg.Storage.PropertiesFile(),
 			Fix: "run the release that formatted this controller\n" +
-				"only if the cluster has never run, format the first controllers again with this release",
+				"only if the cluster has never run, empty the directories of the first controllers, " +
+				"and format them again with this release",
 			Err: err,
 		}
 	} else if err != nil {

@@ -102,6 +102,10 @@ const UnregisterWayOut = "start a controller of the new release with this node.i
 	"--no-initial-controllers and without auto-join: it renews the registration\n" +
 	"then stop it; once metadata.version is 4.4-IV2, it can be unregistered"
 
+// staticVoterWayOut is the advice for a static voter that is gone. The quorum cannot become dynamic without that voter.
+const staticVoterWayOut = "replace it under the same node.id, because a static quorum cannot remove a voter: " +
+	"see docs/replace-a-disk.md"
+
 // CanUnregister returns the registrations of a node that is gone, or why they must stay. The watch must have lasted all
 // of WatchTime, unless the node is up. force skips only the check that the broker has no replicas.
 func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Problem) {
@@ -116,6 +120,8 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 	switch {
 	case v.Watch.IsUp(id):
 		return refuse(ErrInvalidChange, "it is up", v.brokerOnlyHint(n)+"stop it first")
+	case v.isStaticVoter(id):
+		return refuse(ErrInvalidChange, "it is a voter", v.brokerOnlyHint(n)+staticVoterWayOut)
 	case v.Votes(id):
 		return refuse(ErrInvalidChange, "it is a voter",
 			v.brokerOnlyHint(n)+fmt.Sprintf("remove it first: kstorage quorum remove-controller --controller-id %d", id))

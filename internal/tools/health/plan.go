@@ -360,8 +360,11 @@ func (n *Node) maySupport(l features.Level) bool {
 	return !known || version <= newest
 }
 
-// removal returns the command that removes a voter.
+// removal returns the command that removes a voter, or the way out if the quorum is static.
 func (p Planner) removal(id int32) string {
+	if p.isStaticVoter(id) {
+		return staticVoterWayOut
+	}
 	return fmt.Sprintf("kstorage quorum %s remove-controller --controller-id %d", p.Connection, id)
 }
 
@@ -378,6 +381,9 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 		return fix
 	}
 	fix += "\nif it is gone for good: "
+	if p.isStaticVoter(n.ID) {
+		return fix + staticVoterWayOut
+	}
 	if p.Votes(n.ID) {
 		fix += p.removal(n.ID) + " && "
 	}

@@ -151,13 +151,37 @@ func TestPlanOfRelease(t *testing.T) {
 	p := Planner{View: v, Connection: "CLUSTER"}.Release(ReleaseTarget(29))
 	for _, want := range []string{
 		"node 1 does not support metadata.version=29 (4.2-IV1): its newest release is 4.0\nrun it with Kafka 4.2 or newer\nb",
-		"kstorage quorum CLUSTER remove-controller --controller-id 3 && kstorage unregister CLUSTER 3\nbut a Kafka leader",
+		"if it is gone for good: replace it under the same node.id",
 		"if it is gone for good: kstorage unregister CLUSTER 4\nb",
 		"node 1 leads with Kafka 4.0, which cannot make a static quorum dynamic",
 		"share.version=2 is above the level of the requested release",
 	} {
 		if !strings.Contains(text(p), want) || len(p.Blockers) != 5 || p.Levels != nil {
 			t.Errorf("want %q in\n%s", want, text(p))
+		}
+	}
+}
+
+// Only a dynamic quorum can remove a voter.
+func TestAdviceForVoterThatIsGone(t *testing.T) {
+	const removal = "kstorage quorum CLUSTER remove-controller --controller-id 3"
+	old := func(v *View) { runs(v.Node(3), "4.0") }
+	unregistered := func(v *View) { *v.Node(3) = Node{ID: 3} }
+	for name, test := range map[string]struct {
+		static bool
+		change func(*View)
+		want   string
+	}{
+		"dynamic, old":          {false, old, removal + " && kstorage unregister CLUSTER 3\nbut a Kafka leader"},
+		"dynamic, unregistered": {false, unregistered, "if it is gone: " + removal},
+		"static, old":           {true, old, "if it is gone for good: replace it"},
+		"static, unregistered":  {true, unregistered, "if it is gone: replace it"},
+	} {
+		v := cluster{voters: ids(1, 2, 3), static: test.static, down: ids(3)}.view()
+		test.change(v)
+		got := text(Planner{View: v, Connection: "CLUSTER"}.Release(ReleaseTarget(29)))
+		if !strings.Contains(got, test.want) || strings.Contains(got, removal) == test.static {
+			t.Errorf("%s: want %q in\n%s", name, test.want, got)
 		}
 	}
 }

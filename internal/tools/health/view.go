@@ -126,6 +126,8 @@ func (v *View) Votes(id int32) bool {
 	return ok
 }
 
+func (v *View) isStaticVoter(id int32) bool { return v.Votes(id) && !v.Watch.Last.Dynamic() }
+
 func (v *View) leader() *Node { return v.Node(v.Watch.Last.LeaderID) }
 
 // HasNodeDown reports whether a voter or a broker does not fetch.

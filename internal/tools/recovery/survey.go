@@ -103,7 +103,9 @@ func (s *Survey) otherHistories() (found []*problem.Problem) {
 			found = append(found, newProblem(
 				fmt.Sprintf("the copies have different histories: they diverge at offset %d or before", at),
 				first.Path+", "+c.Path,
-				"find out which history the brokers with your data have, and start no node that has another one"))
+				"find out which history the brokers with your data have, and start no node that has another one\n"+
+					"if a controller has another one, move its metadata aside before you recover: "+
+					"see docs/replace-a-disk.md"))
 		}
 	}
 	return found

@@ -109,7 +109,8 @@ func (st *Storage) fixMisplacedLog(d *logDir) string {
 	case own && !other:
 		return "remove " + d.contents.metadata + ", which has no records"
 	}
-	return "set metadata.log.dir to the directory with the newer log, and move the other log elsewhere:\n" +
+	return "set metadata.log.dir to the directory with the newer log, and move the other log elsewhere\n" +
+		"only the table of this command matters here, and it shows the newer log:\n" +
 		"kstorage check " + st.config.MetadataDir + " " + d.Path
 }
 
