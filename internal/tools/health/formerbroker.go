@@ -55,7 +55,8 @@ func (v *View) brokerOnlyHint(n *Node) string {
 }
 
 // fixWithKafkasTool is the way out if this client cannot confirm what the operator knows.
-const fixWithKafkasTool = "if you are sure that its broker does not run, use kafka-cluster.sh unregister"
+const fixWithKafkasTool = "if you are sure that its broker does not run and has no replicas, " +
+	"use kafka-cluster.sh unregister"
 
 // CanUnregisterBroker returns why the registration of a node as a broker must stay, or nil. The node may be a voter,
 // and may be up. The watch must have lasted all of WatchTime, unless the node is up.
