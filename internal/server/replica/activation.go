@@ -55,7 +55,7 @@ func (m *Metadata) activate() error {
 			What:  "a new cluster cannot start at this level: " + level.Error(),
 			Where: "the bootstrap metadata beside " + m.cfg.Storage.PropertiesFile(),
 			Fix: "run the release that formatted this controller\n" +
-				"only if the cluster has never run, empty the directories of the first controllers, " +
+				"only if the cluster has never run, empty the directories of all its nodes, " +
 				"and format them again with this release",
 			Err: err,
 		}

@@ -121,7 +121,8 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 	case v.Watch.IsUp(id):
 		return refuse(ErrInvalidChange, "it is up", v.brokerOnlyHint(n)+"stop it first")
 	case v.isStaticVoter(id):
-		return refuse(ErrInvalidChange, "it is a voter", v.brokerOnlyHint(n)+staticVoterWayOut)
+		return refuse(ErrInvalidChange, "it is a voter", v.brokerOnlyHint(n)+"if it is gone, "+staticVoterWayOut+
+			"\nto remove it, start it and make the quorum dynamic first: see docs/dynamic-quorum.md")
 	case v.Votes(id):
 		return refuse(ErrInvalidChange, "it is a voter",
 			v.brokerOnlyHint(n)+fmt.Sprintf("remove it first: kstorage quorum remove-controller --controller-id %d", id))

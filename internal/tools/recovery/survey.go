@@ -104,8 +104,8 @@ func (s *Survey) otherHistories() (found []*problem.Problem) {
 				fmt.Sprintf("the copies have different histories: they diverge at offset %d or before", at),
 				first.Path+", "+c.Path,
 				"find out which history the brokers with your data have, and start no node that has another one\n"+
-					"if a controller has another one, move its metadata aside before you recover: "+
-					"see docs/replace-a-disk.md"))
+					"if a controller has another one, stop it, and move its meta.properties and __cluster_metadata-0 "+
+					"out of its log directories"))
 		}
 	}
 	return found

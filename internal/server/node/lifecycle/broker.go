@@ -275,7 +275,7 @@ func registrationFix(failure error) string {
 	case kerr.InvalidRegistration.Code:
 		return "a log directory is a copy of one of another broker and has the same directory.id: remove it from log.dirs"
 	case kerr.PolicyViolation.Code:
-		return controller.RegistrationLimits + ": unregister brokers that are gone (kafka-cluster unregister), " +
+		return controller.RegistrationLimits + ": unregister brokers that are gone (kstorage unregister), " +
 			"or give this one fewer log directories and listeners"
 	case kerr.UnsupportedVersion.Code:
 		return "the cluster uses features that this release does not support (kfeatures describe lists them): " +

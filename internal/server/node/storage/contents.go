@@ -110,7 +110,8 @@ func (st *Storage) fixMisplacedLog(d *logDir) string {
 		return "remove " + d.contents.metadata + ", which has no records"
 	}
 	return "set metadata.log.dir to the directory with the newer log, and move the other log elsewhere\n" +
-		"only the table of this command matters here, and it shows the newer log:\n" +
+		"if the logs have different histories or clusters, keep the one in which dump --state shows your topics\n" +
+		"this command reports that, and lists the newer log first:\n" +
 		"kstorage check " + st.config.MetadataDir + " " + d.Path
 }
 
