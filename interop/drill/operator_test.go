@@ -75,7 +75,7 @@ func (o *operator) attend(m *machine) {
 
 var (
 	printedWait    = regexp.MustCompile(`(?m)^Waiting for .*(\n  .*)*`)
-	printedWarning = regexp.MustCompile(`(?m)^WARNING: .*|^.* WARN .*kstorage quorum .*`)
+	printedWarning = regexp.MustCompile(`(?m)^WARNING: .*|level=WARN .* add-controller --config .*`)
 	printedAdd     = regexp.MustCompile(`kstorage quorum .* add-controller .*--replace`)
 	kafkaCommand   = regexp.MustCompile(`kafka-[a-z-]+\.sh .*`)
 )
