@@ -66,7 +66,8 @@ type Scan struct {
 	Types []*record.Message // either control records or metadata records; nil selects all metadata records
 	From  int64             // batches that end below this offset are left out
 
-	onBatch func(*record.Batch) // if set, it is called before the records of each batch
+	onBatch       func(*record.Batch) // if set, it is called before the records of each batch
+	onUndecodable func()              // if set, it is called for each record of an intact batch that cannot be decoded
 }
 
 // Files returns the records of segments or snapshots.
@@ -163,6 +164,9 @@ func (s *scanner) batch(b *record.Batch) bool {
 		goOn := true
 		switch {
 		case err != nil:
+			if s.onUndecodable != nil {
+				s.onUndecodable()
+			}
 			goOn = s.fail(err, SkipUndecodable)
 		case s.selects(r.Message()):
 			goOn = s.yield(r, nil)

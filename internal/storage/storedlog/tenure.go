@@ -34,20 +34,21 @@ type Tenure struct {
 func (t Tenure) WasCreated() bool { return t.CaughtUp || !t.Reported.IsZero() }
 
 // ReadTenures returns the tenures of a broker's replicas, as far as the log in a log directory goes back. It leaves out
-// what it cannot read.
+// what it cannot read. tooNew says that this was a record of a topic or partition in an intact batch.
 //
 // The times are those of the leader's clock. If that clock was ahead of the one that dated the newest segment, they are
 // set back, so that no record is later than its arrival.
-func ReadTenures(fsys disk.FS, path string, broker int32) map[TopicPartition]Tenure {
+func ReadTenures(fsys disk.FS, path string, broker int32) (tenures map[TopicPartition]Tenure, tooNew bool) {
 	files, err := List(fsys, disk.Join(path, checkpoint.MetadataDir))
 	if err != nil || len(files.Segments) == 0 {
-		return nil
+		return nil, false
 	}
 	h := history{broker: broker, topics: map[uuid.UUID]*topicHistory{}, ended: map[TopicPartition]Tenure{}}
 	scan := Scan{Skip: SkipAll, Types: []*record.Message{
 		record.TopicMessage, record.RemoveTopicMessage, record.PartitionMessage, record.PartitionChangeMessage,
 	}}
 	scan.onBatch = func(b *record.Batch) { h.now = time.UnixMilli(b.Timestamp) }
+	scan.onUndecodable = func() { tooNew = true }
 	if baseOffset(files.Segments[0]) > 0 && len(files.Snapshots) > 0 {
 		for r := range scan.Files(fsys, files.Snapshots[0]) {
 			h.add(r)
@@ -59,9 +60,9 @@ func ReadTenures(fsys disk.FS, path string, broker int32) map[TopicPartition]Ten
 	}
 	info, err := fsys.Stat(files.Segments[len(files.Segments)-1])
 	if err != nil {
-		return nil
+		return nil, false
 	}
-	return h.tenures(max(h.now.Sub(info.ModTime()), 0))
+	return h.tenures(max(h.now.Sub(info.ModTime()), 0)), tooNew
 }
 
 // history follows the replicas of one broker through a log.

@@ -102,6 +102,11 @@ func TestKnownAccidents(t *testing.T) {
 			"plan: an election is run"},
 		{"a newer Kafka has written all that kstorage does not know",
 			scenario{production, upgrades, question{kind: askRestart}}, "running at the end"},
+		{"a newer Kafka has reassigned a replica and back just before a snapshot and a power cut",
+			scenario{sixMachines, []accident{
+				upgrades[newPartitionField], {kind: reassignedAndBack, node: 11}, {kind: oldSnapshotLost, node: 11},
+			}, question{kind: askRestart}},
+			"running at the end"},
 		{"a broker of a newer Kafka loses its disk",
 			scenario{sixMachines, append(upgrades, after(diskLost, 11)), boot}, "fix: upgrade kstorage"},
 		{"an old snapshot is zeroed",

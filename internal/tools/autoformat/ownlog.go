@@ -37,10 +37,17 @@ func readBroker(d directories, broker int32) (directories, ownLog) {
 		return d, log
 	}
 	missing := missingReplicas(image, broker, d.partitions())
-	if d.hasHeld(missing).IsYes() { // only then is it worth reading the whole log
-		d = d.withoutStaleLines(missing, broker, storedlog.ReadTenures(disk.OS, d.MetadataDir, broker))
+	if !d.hasHeld(missing).IsYes() { // then it is not worth reading the whole log
+		return d, log
 	}
-	return d, log
+	tenures, tooNew := storedlog.ReadTenures(disk.OS, d.MetadataDir, broker)
+	if tooNew { // before the newest snapshot, so the image has not noticed it
+		log.skipped.What = "a record of a topic or partition"
+		log.skipped.Replicas = true
+		log.skipped.Partitions = true
+		return d, log
+	}
+	return d.withoutStaleLines(missing, broker, tenures), log
 }
 
 func readOwnLog(d directories) ownLog {
