@@ -104,8 +104,9 @@ func TestKnownAccidents(t *testing.T) {
 			scenario{production, upgrades, question{kind: askRestart}}, "running at the end"},
 		{"a newer Kafka has reassigned a replica and back just before a snapshot and a power cut",
 			scenario{sixMachines, []accident{
-				upgrades[newPartitionField], {kind: reassignedAndBack, node: 11}, {kind: oldSnapshotLost, node: 11},
-			}, question{kind: askRestart}},
+				upgrades[newPartitionField], {kind: reassignedAndBack, node: 12},
+				{kind: oldSnapshotLost, node: 12, variant: true},
+			}, boot},
 			"running at the end"},
 		{"a broker of a newer Kafka loses its disk",
 			scenario{sixMachines, append(upgrades, after(diskLost, 11)), boot}, "fix: upgrade kstorage"},
