@@ -74,7 +74,7 @@ func (c *brokerCluster) addControllers(t *testing.T, e engine, controllers []*no
 		}
 	}
 	waitQuorum(t, "the voters", controllers, func(q quorumState) bool { return len(q.voters) == 1+len(observers) })
-	waitFollowing(t, controllers[:1], observers...) // Kafka's controllers vote only if they know that they are voters
+	waitFollowing(t, controllers, observers...) // Kafka's controllers vote only if they know that they are voters
 }
 
 // transaction writes a record in a transaction that stays open until commit is called.

@@ -199,6 +199,8 @@ func (l *leader) appendChange(c *Core) {
 	if change == nil || change.proposed == nil || 2*len(change.notFetched) >= len(change.proposed) {
 		return
 	}
+	// The new set gets a whole period. The only voter needs no Fetches, so its period may be about to end.
+	l.checkQuorumDeadline = max(l.checkQuorumDeadline, c.now+l.checkQuorumPeriod)
 	change.offset = c.log.end
 	c.appendControl(Voters{change.proposed})
 	change.proposed = nil

@@ -157,6 +157,30 @@ func TestAddVoter(t *testing.T) {
 	}
 }
 
+// The only voter needs no Fetches. When it adds a second one, that voter gets a whole period of check quorum for its
+// first Fetch, whenever the change comes.
+func TestAddSecondVoterKeepsLeader(t *testing.T) {
+	for _, waited := range []Millis{0, 1500, 2999} {
+		l := newLone(t, dynamic(1))
+		l.step(Tick{})
+		l.syncAll()
+		l.after(waited)
+		l.fetchAll(2)
+		l.ask(addRequest(2))
+		l.step(Responded{l.sent(2).ID, &ApiVersionsResponse{HasKRaftVersion: true, MaxKRaftVersion: 1}})
+		l.fetchAll(2)
+		l.syncAll()
+		l.after(2999)
+		if role := l.core.Status().Role; role != Leader || len(l.core.voters()) != 2 {
+			t.Errorf("added after %d ms: the role is %v, the voters are %v", waited, role, l.core.voters())
+		}
+		l.after(1)
+		if role := l.core.Status().Role; role != Resigned {
+			t.Errorf("added after %d ms: without a Fetch, the role is %v", waited, role)
+		}
+	}
+}
+
 // Without AckWhenCommitted the response comes with the append, but the next change still waits for the commit.
 func TestAddVoterAcksOnAppend(t *testing.T) {
 	l := dynamicLeader(t)
