@@ -21,13 +21,15 @@ import (
 var keptStates = flag.String("frozen-states", "",
 	"a directory that keeps the states of TestFrozenNodes; if it has states, the test judges those again")
 
+var sweptStates = flag.Int("swept-states", 300, "how many states of each release the sweep of TestFrozenNodes has")
+
 // TestFrozenNodes gives `format --auto` the files that a crash of all nodes leaves while topics change. Each node must
 // pass while no other node runs, and must wait once it has lost a replica.
 func TestFrozenNodes(t *testing.T) {
 	t.Parallel()
 	count, restarts := 20, 1
 	if sweep.Enabled(t) {
-		count, restarts = 300, 5
+		count, restarts = *sweptStates, 5
 	}
 	for name, r := range map[string]*release{"newest": lab.kafka, "3.9": kafka39(t)} {
 		t.Run(name, func(t *testing.T) {

@@ -23,12 +23,17 @@ func pollNodes(addresses []string, try func(context.Context, *wire.Client) error
 		defer c.Close()
 		clients = append(clients, c)
 	}
+	timeout := 2 * time.Second // a frozen node must not take all the time
 	return Poll(Interval, func(ctx context.Context) (all error) {
 		for i, c := range clients {
-			once, cancel := context.WithTimeout(ctx, 2*time.Second)
+			once, cancel := context.WithTimeout(ctx, timeout)
 			err := try(once, c)
-			if cancel(); err == nil {
+			cancel()
+			if err == nil {
 				return nil
+			}
+			if errors.Is(err, context.DeadlineExceeded) {
+				timeout += time.Second / 2 // a busy machine may need longer for each attempt
 			}
 			all = errors.Join(all, fmt.Errorf("%s: %w", addresses[i], err))
 		}
