@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
-	"kstorage/internal/security/issuer"
 )
 
 // Errors of a Client, besides ErrUnsupported and those of the context. They are wrapped, with the address.
@@ -39,9 +38,12 @@ type Client struct {
 	self Self
 	dial DialFunc
 
+	background bool                        // see NewNodeClient
+	lastSetup  atomic.Pointer[setupResult] // nil: none has ended in the background
+
 	closing context.Context // is cancelled by Close
-	close   context.CancelFunc
-	turn    chan struct{}  // has a token while a request uses link
+	close   context.CancelCauseFunc
+	turn    chan struct{}  // has a token while a request or a set-up uses link
 	link    *link          // the latest connection, which may have failed; nil: none yet
 	readers sync.WaitGroup // the goroutines that read links
 }
@@ -53,13 +55,13 @@ func NewClient(addr string, self Self, dial DialFunc) *Client {
 		dial = Dial
 	}
 	c := &Client{addr: addr, self: self, dial: dial, turn: make(chan struct{}, 1)}
-	c.closing, c.close = context.WithCancel(context.Background())
+	c.closing, c.close = context.WithCancelCause(context.Background())
 	return c
 }
 
 // Close interrupts the current request, closes the connection, and waits until both have ended. Later requests fail.
 func (c *Client) Close() {
-	c.close()
+	c.close(net.ErrClosed)
 	c.turn <- struct{}{}
 	<-c.turn
 	c.readers.Wait()
@@ -134,61 +136,11 @@ func (c *Client) withAddress(err error) error {
 
 // connected waits for the caller's turn, connects if necessary, and calls use with the connection.
 func (c *Client) connected(ctx context.Context, use func(*link) error) error {
-	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
-	case <-ctx.Done():
-	case <-c.closing.Done():
+	if err := c.acquire(ctx); err != nil {
+		return c.withAddress(err)
 	}
-	switch {
-	case c.closing.Err() != nil: // a new connection would leak
-		return c.withAddress(net.ErrClosed)
-	case ctx.Err() != nil:
-		return c.withAddress(context.Cause(ctx))
-	}
-	if c.link == nil || c.link.failure() != nil || c.link.expiresSoon() {
-		if err := c.connect(ctx); err != nil {
-			return c.withAddress(err)
-		}
-	}
+	defer func() { <-c.turn }()
 	return c.withAddress(use(c.link))
-}
-
-// connect replaces the connection with a new one, and requests the peer's versions.
-func (c *Client) connect(ctx context.Context) error {
-	if c.link != nil {
-		c.link.fail(nil, net.ErrClosed)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(c.closing, func() { cancel(net.ErrClosed) })()
-	conn, err := c.dial(ctx, c.addr)
-	switch {
-	case err == nil:
-	case ctx.Err() != nil && !namesCause(err):
-		return context.Cause(ctx)
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("%w: %w", ErrRefused, err)
-	default:
-		return fmt.Errorf("%w: %w", ErrDisconnected, err)
-	}
-	l := &link{conn: conn, self: c.self}
-	c.link = l
-	c.readers.Go(func() {
-		defer context.AfterFunc(c.closing, func() { l.fail(nil, net.ErrClosed) })()
-		l.read()
-	})
-	if err := l.handshake(ctx); err != nil {
-		l.fail(nil, err)
-		return fmt.Errorf("%w: %w", ErrHandshake, err)
-	}
-	return nil
-}
-
-// namesCause reports whether the error of a connection that took too long says what the client has waited for: a DNS
-// server, a KDC or a token server, and not the peer.
-func namesCause(err error) bool {
-	return errors.As(err, new(*net.DNSError)) || errors.As(err, new(*issuer.Error))
 }
 
 // DecodeResponse decodes the response to q, and its correlation id, from a frame without its length. Byte fields of r

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -29,7 +30,8 @@ const authFailurePause = time.Second
 // its own id, and so its own connection, even if the node behind it has another one.
 //
 // A connection carries one request at a time. The core sends a second request to a destination only after it has
-// abandoned the first, which may wait at the peer for long. Peers then closes the connection and makes a new one.
+// abandoned the first, which may wait at the peer for long. If that one was sent, Peers closes the connection and makes
+// a new one. If it still waits for the connection, the second request takes its place.
 type Peers struct {
 	self    Self
 	dial    DialFunc
@@ -50,8 +52,11 @@ type Peers struct {
 type peer struct {
 	addr   string
 	client *Client
-	busy   bool      // a request is in flight
-	used   time.Time // when the last request began
+	last   raft.RequestID // only the result of this request is delivered
+	busy   bool           // the last request has not ended
+	used   time.Time      // when it began
+	// abandon ends the last request, and keeps a connection that it has not used. nil: it waits for none.
+	abandon context.CancelCauseFunc
 
 	created time.Time // for the backoff of rotate
 	spent   bool      // the next request needs a new connection: see rotate
@@ -82,7 +87,8 @@ func (p *Peers) Send(s raft.Send) {
 	now := time.Now()
 	addr := s.To.Endpoint.Address()
 	for id, to := range p.peers {
-		unusable := id == s.To.NodeID && (to.busy || to.spent || to.addr != addr)
+		occupied := to.busy && to.abandon == nil
+		unusable := id == s.To.NodeID && (occupied || to.spent || to.addr != addr)
 		idle := !to.busy && now.Sub(to.used) >= idleMax
 		if unusable || idle {
 			delete(p.peers, id)
@@ -91,35 +97,57 @@ func (p *Peers) Send(s raft.Send) {
 	}
 	to := p.peers[s.To.NodeID]
 	if to == nil {
-		to = &peer{addr: addr, client: NewClient(addr, p.self, p.dial), created: now}
+		to = &peer{addr: addr, client: NewNodeClient(addr, p.self, p.dial), created: now}
 		p.peers[s.To.NodeID] = to
 	}
-	to.busy, to.used = true, now
+	if to.abandon != nil {
+		to.abandon(net.ErrClosed)
+	}
+	to.last, to.busy, to.used, to.abandon = s.ID, true, now, nil
 	if s.To.Endpoint.Host == "" || s.To.Endpoint.Port == 0 {
 		p.running.Go(func() { p.finish(to, s, false, nil, errNoAddress) })
 		return
 	}
 	timeout := time.Duration(s.TimeoutMillis) * time.Millisecond
 	key := int16(raftrpc.Key(s.Request))
-	newest := newestOf(key)
 	build := func(version int16) (kmsg.Request, error) { return raftrpc.EncodeRequest(s.Request, version) }
 	done := func(r kmsg.Response, err error) { p.finish(to, s, true, r, err) }
-	if to.client.start(timeout, key, newest, build, done) {
+	if to.client.start(timeout, key, newestOf(key), build, done) {
 		return
 	}
 	if err := p.broken.admit(addr, now); err != nil {
 		p.running.Go(func() { p.finish(to, s, false, nil, err) })
 		return
 	}
+	wanted, abandon := context.WithCancelCause(to.client.closing)
+	to.abandon = abandon
 	p.running.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
-		defer cancel()
-		r, err := to.client.Call(ctx, key, newest, build)
-		if auth, ok := errors.AsType[*AuthError](err); ok && auth.permanent() {
-			Sleep(to.client.closing, authFailurePause)
-		}
-		done(r, err)
+		defer abandon(net.ErrClosed)
+		done(connectAndCall(wanted, to.client, timeout, key, build))
 	})
+}
+
+// errLateConnection means that the set-up of a connection has taken most of a request's time. If the request timed out
+// on the new connection, that would close it. So Peers does not send it, and the core sends the next one.
+var errLateConnection = fmt.Errorf("the connection was ready too late: %w", context.DeadlineExceeded)
+
+// connectAndCall sends a request that must wait for a connection. wanted ends when the request is abandoned.
+func connectAndCall(
+	wanted context.Context, c *Client, timeout time.Duration, key int16, build func(int16) (kmsg.Request, error),
+) (kmsg.Response, error) {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(wanted, timeout)
+	defer cancel()
+	r, err := c.Call(ctx, key, newestOf(key), func(version int16) (kmsg.Request, error) {
+		if time.Since(began) > timeout/2 {
+			return nil, errLateConnection
+		}
+		return build(version)
+	})
+	if auth, ok := errors.AsType[*AuthError](err); ok && auth.permanent() {
+		Sleep(wanted, authFailurePause)
+	}
+	return r, err
 }
 
 // finish delivers the result of a request. tried is false if the request has failed without using the network.
@@ -140,8 +168,10 @@ func (p *Peers) finish(to *peer, s raft.Send, tried bool, response kmsg.Response
 	if fetched, ok := r.(*raft.FetchResponse); ok {
 		p.rotate(s.To.NodeID, to, fetched)
 	}
-	to.busy = false
-	current := !p.closed && p.peers[s.To.NodeID] == to
+	if to.last == s.ID {
+		to.busy = false
+	}
+	current := !p.closed && p.peers[s.To.NodeID] == to && to.last == s.ID
 	p.mu.Unlock()
 	if current {
 		p.deliver(in)

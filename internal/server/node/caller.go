@@ -23,10 +23,16 @@ type caller struct {
 }
 
 func newCaller(to *security.Client, self wire.Self, dial wire.DialFunc) caller {
-	return caller{self, wire.Secure(to, self, dial), make(chan struct{}, maxForwards)}
+	secured := wire.Secure(to, self, wire.DialWithin(lifecycle.RequestTimeout, dial))
+	return caller{self, secured, make(chan struct{}, maxForwards)}
 }
 
 func (c caller) client(address string) *wire.Client { return wire.NewClient(address, c.self, c.dial) }
+
+// lastingClient returns a client that the node keeps for many requests.
+func (c caller) lastingClient(address string) *wire.Client {
+	return wire.NewNodeClient(address, c.self, c.dial)
+}
 
 // forward sends a client's request to the broker at address, in the client's version. A client needs this at most
 // once, when it starts, so each request has its own connection.

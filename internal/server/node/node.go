@@ -250,11 +250,12 @@ func (n *node) open() (err error) {
 	n.views = &replica.Views{}
 	n.toBrokers = newCaller(s.ToBrokers, self, n.Dial)
 	toControllers := newCaller(s.ToControllers, self, n.Dial)
-	channel := func() *lifecycle.Channel { return lifecycle.NewChannel(n.views, toControllers.client) }
+	channel := func() *lifecycle.Channel { return lifecycle.NewChannel(n.views, toControllers.lastingClient) }
 	n.limits = s.newLimits()
 	n.forwarding = channel()
 	asPeer := wire.Self{ClientID: fmt.Sprintf("raft-client-%d", s.NodeID), InstanceID: instance}
-	dial := wire.Secure(s.ToControllers, asPeer, n.Dial)
+	requestTimeout := time.Duration(max(1, s.Raft.RequestTimeoutMillis)) * time.Millisecond
+	dial := wire.Secure(s.ToControllers, asPeer, wire.DialWithin(requestTimeout, n.Dial))
 	n.peers = wire.NewPeers(asPeer, dial, n.Log, func(in raft.Input) { n.raftLoop.input(in) })
 	if err := n.newLoops(cfg, opened, bootstrap, toControllers); err != nil {
 		return err

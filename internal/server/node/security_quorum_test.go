@@ -15,6 +15,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -23,7 +24,8 @@ type securedController struct {
 	*node // of the last start
 	t     *testing.T
 	securityCase
-	dir, address, own string // own has its settings besides security
+	dir, address, own string        // own has its settings besides security
+	dial              wire.DialFunc // nil: the default
 	log               lines
 	stop              func()
 	incarnation       [16]byte // the last one that awaitQuorum has seen
@@ -36,7 +38,6 @@ func newSecuredPair(t *testing.T, c securityCase) (pair [2]*securedController) {
 		dir := t.TempDir()
 		own := fmt.Sprintf("node.id=%d\nlisteners=CONTROLLER://%s\nlog.dirs=%s/data\n", i+1, address, dir) +
 			"controller.quorum.bootstrap.servers=" + strings.Join(addresses, ",") + "\n" +
-			"controller.quorum.request.timeout.ms=60000\n" + // it includes the handshake, which a busy machine delays
 			ofController + "ssl.endpoint.identification.algorithm=\n" // each test process has another address
 		pair[i] = &securedController{t: t, securityCase: c, dir: dir, address: address, own: own}
 	}
@@ -79,7 +80,7 @@ func (c *securedController) start() {
 		c.t.Fatal(err)
 	}
 	n := newNode(Options{
-		Config: loaded, FS: disk.OS, Random: rand.Reader, Now: time.Now, Notify: func(string) {},
+		Config: loaded, FS: disk.OS, Random: rand.Reader, Now: time.Now, Notify: func(string) {}, Dial: c.dial,
 		Log: slog.New(slog.NewTextHandler(&c.log, nil)),
 	})
 	if err := n.open(); err != nil {

@@ -84,7 +84,7 @@ func newTestbed(t *testing.T, s shape) *testbed {
 		"metadata.max.retention.bytes=1000000000",
 	})
 	if s.steady {
-		// A request's timeout includes its handshake. If that takes longer, each attempt only adds to the load.
+		// A request that times out closes its connection, and the next handshake only adds to the load.
 		settings = append(settings, "controller.quorum.fetch.timeout.ms=10000",
 			"controller.quorum.request.timeout.ms=10000", "controller.quorum.election.timeout.ms=1000")
 	}
