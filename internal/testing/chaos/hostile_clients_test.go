@@ -15,6 +15,7 @@ import (
 	"net"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,11 +140,21 @@ func hold(ctx context.Context, address string, count int, talk func(net.Conn)) {
 					stop()
 					conn.Close()
 				}
-				sleep(ctx, reconnectPause)
+				pauseAttacker(ctx)
 			}
 		})
 	}
 	open.Wait()
+}
+
+// pauseAttacker waits before an attacker connects again, and longer if this process is short of processors. The
+// proxies and the honest clients are in the same process, so a fixed rate would starve them, and not the nodes.
+func pauseAttacker(ctx context.Context) {
+	const pausePerDelay = 50
+	due := time.Now().Add(reconnectPause)
+	sleep(ctx, reconnectPause)
+	runtime.Gosched() // waits behind the goroutines that are ready
+	sleep(ctx, min(pausePerDelay*time.Since(due), time.Minute))
 }
 
 // sleep returns early if ctx ends.
