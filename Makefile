@@ -17,6 +17,9 @@ PKG  ?= $(LONG) ./...
 # With the race detector they compute more, and would starve each other.
 JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n + $(if $(RACE),2,5))))
 
+# The property tests draw the same cases each time. With RAPID_SEED=0 they draw new ones.
+export RAPID_SEED ?= 1
+
 # Where `make build` puts the programs, and where there are some that run on this machine, to print the completions.
 BIN  = bin
 HOST = $(BIN)
