@@ -43,7 +43,7 @@ type leader struct {
 
 	// checkQuorumDeadline is when the leader resigns, unless a majority has fetched. Each majority resets it.
 	checkQuorumDeadline Millis
-	checkQuorumPeriod   Millis   // how long the voters have for that
+	checkQuorumPeriod   Millis   // the length of the current period
 	slowestFetcher      Millis   // the longest expected fsync among fetchedVoters
 	fetchedVoters       []NodeID // the other voters that have fetched since that reset; may include removed ones
 	beginEpochAt        Millis   // when to fill needBeginEpoch again

@@ -55,7 +55,8 @@ type peer struct {
 	last   raft.RequestID // only the result of this request is delivered
 	busy   bool           // the last request has not ended
 	used   time.Time      // when it began
-	// abandon ends the last request, and keeps a connection that it has not used. nil: it waits for none.
+	// abandon ends the last request, and keeps a connection that it has not used.
+	// nil: it did not have to connect.
 	abandon context.CancelCauseFunc
 
 	created time.Time // for the backoff of rotate
@@ -128,7 +129,7 @@ func (p *Peers) Send(s raft.Send) {
 }
 
 // errLateConnection means that the set-up of a connection has taken most of a request's time. If the request timed out
-// on the new connection, that would close it. So Peers does not send it, and the core sends the next one.
+// on the new connection, that would close it. So Peers does not send a request that the core repeats at once.
 var errLateConnection = fmt.Errorf("the connection was ready too late: %w", context.DeadlineExceeded)
 
 // connectAndCall sends a request that must wait for a connection. wanted ends when the request is abandoned.
@@ -136,10 +137,11 @@ func connectAndCall(
 	wanted context.Context, c *Client, timeout time.Duration, key int16, build func(int16) (kmsg.Request, error),
 ) (kmsg.Response, error) {
 	began := time.Now()
+	repeated := slices.Contains([]kmsg.Key{kmsg.Fetch, kmsg.FetchSnapshot, kmsg.Vote}, kmsg.Key(key))
 	ctx, cancel := context.WithTimeout(wanted, timeout)
 	defer cancel()
 	r, err := c.Call(ctx, key, newestOf(key), func(version int16) (kmsg.Request, error) {
-		if time.Since(began) > timeout/2 {
+		if repeated && time.Since(began) > timeout/2 {
 			return nil, errLateConnection
 		}
 		return build(version)

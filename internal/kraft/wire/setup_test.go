@@ -105,6 +105,19 @@ func TestLateConnectionStays(t *testing.T) {
 	})
 }
 
+// The leader asks a new voter for its versions only once, so that request uses what time it has left.
+func TestLateConnectionCarriesProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, in := newTestPeers(t, newSlowPeer(1900*time.Millisecond).dial)
+		p.Send(to(2, "a", 1, &raft.ApiVersionsRequest{}))
+		pass(2 * time.Second)
+		want := []raft.Input{raft.Responded{ID: 1, Response: &raft.ApiVersionsResponse{}}}
+		if got := in.take(); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v", got)
+		}
+	})
+}
+
 // The first set-up ends with its request, so a name's next address gets its turn soon if this one is frozen.
 func TestFirstSetUpIsShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,6 +14,10 @@ import (
 // maxForwards limits the requests that are forwarded to other brokers at the same time. Each needs a connection, and so
 // one of reservedDescriptors.
 const maxForwards = 32
+
+// peerDialTimeout limits an attempt to open a TCP connection to a voter. Newer requests wait for that attempt, so it
+// lasts no longer than an election with the default timeouts.
+const peerDialTimeout = 2 * time.Second
 
 // caller connects to other nodes with this node's security settings. The zero value makes plaintext connections, and
 // cannot forward.

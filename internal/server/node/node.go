@@ -254,8 +254,7 @@ func (n *node) open() (err error) {
 	n.limits = s.newLimits()
 	n.forwarding = channel()
 	asPeer := wire.Self{ClientID: fmt.Sprintf("raft-client-%d", s.NodeID), InstanceID: instance}
-	requestTimeout := time.Duration(max(1, s.Raft.RequestTimeoutMillis)) * time.Millisecond
-	dial := wire.Secure(s.ToControllers, asPeer, wire.DialWithin(requestTimeout, n.Dial))
+	dial := wire.Secure(s.ToControllers, asPeer, wire.DialWithin(peerDialTimeout, n.Dial))
 	n.peers = wire.NewPeers(asPeer, dial, n.Log, func(in raft.Input) { n.raftLoop.input(in) })
 	if err := n.newLoops(cfg, opened, bootstrap, toControllers); err != nil {
 		return err
