@@ -45,9 +45,9 @@ var optional = []section{
 	{"secured", 300, measureSecured, nil},
 }
 
-// timeout ends a section that hangs.
+// timeout ends a section that hangs. It leaves room for a slow machine, where a section can take three times as long.
 func (s section) timeout() time.Duration {
-	return time.Duration(s.seconds)*time.Second*3/2 + time.Minute
+	return time.Duration(s.seconds)*time.Second*5 + time.Minute
 }
 
 func together(parts ...measurement) measurement {
