@@ -36,6 +36,10 @@ func TestKnownAccidents(t *testing.T) {
 		s.separateMetadata = true
 	})
 	twoDisks := with(production, func(s *shape) { s.dataDisks = 2 })
+	fourNodes := with(twoDisks, func(s *shape) {
+		s.voters = 4
+		s.replicas = 4
+	})
 	sixMachines := with(production, func(s *shape) {
 		s.combined = false
 		s.brokers = 3
@@ -117,6 +121,9 @@ func TestKnownAccidents(t *testing.T) {
 			"running at the end"},
 		{"the survivor of a recovery has lost one of its data disks",
 			scenario{twoDisks, []accident{secondDisk(3), after(machineLost, 2), after(diskLost, 1)}, boot}, "recover: yes"},
+		{"that survivor is the fourth broker, and the first three are lost",
+			scenario{fourNodes, []accident{secondDisk(4)}, question{kind: askRecover, node: 3, disaster: hostsGone}},
+			"recover: yes"},
 		{"the controllers of a Kafka with a new control record lose their disks",
 			scenario{three, []accident{upgrades[newControlRecord], after(votersLost, 1)}, boot},
 			"recover: kstorage is too old"},

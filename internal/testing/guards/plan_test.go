@@ -45,6 +45,7 @@ func (r *planRun) run() bool {
 		return r.run()
 	}
 	if verdict.Offline == nil {
+		r.checkAddresses()
 		return false
 	}
 	r.plan = election.NewPlan(verdict.Offline.Partitions, lost)
@@ -61,6 +62,19 @@ func (r *planRun) run() bool {
 		r.count(fmt.Sprint("plan: ", d.Action))
 	}
 	return true
+}
+
+// checkAddresses checks that the command names a broker that serves, if one with records does.
+func (r *planRun) checkAddresses() {
+	asked := r.bootstrapOf(strings.Fields(r.connection))
+	if asked.controllers {
+		return
+	}
+	serving := r.nodesWhere(func(n *node) bool { return n.serves && !n.extra })
+	isNamed := func(n *node) bool { return slices.Contains(asked.addresses, n.address(brokerPort)) }
+	if slices.ContainsFunc(serving, r.hasRecords) && !slices.ContainsFunc(serving, isNamed) {
+		r.fail("the printed command asks %v, but only %v serve", asked.addresses, serving)
+	}
 }
 
 // followStatusFix follows the fix of a status that has not seen the partitions.

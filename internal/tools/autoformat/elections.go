@@ -81,5 +81,5 @@ func (n *node) planCommand(image *metadata.Image, missing []replica) string {
 			lost.AddReplica(n.Config.NodeID, r.topic, r.ID)
 		}
 	}
-	return election.PlanCommand(image, n.Config.BrokerListener, lost)
+	return election.PlanCommand(image, n.Config.BrokerListener, lost, nil)
 }

@@ -15,8 +15,8 @@ const ClientFile = "CLIENT.properties"
 // printedDir is where a printed command lets status write its files.
 const printedDir = "elections"
 
-// printedAddresses is how many brokers a printed command names. One that runs is enough.
-const printedAddresses = 3
+// printedAddresses limits the brokers that a printed command names, because its addresses share one timeout.
+const printedAddresses = 10
 
 // StatusCommand returns the command that makes a Plan. connection has the options that name the cluster.
 func StatusCommand(connection, dir string, lost Lost) string {
@@ -28,9 +28,12 @@ func StatusCommand(connection, dir string, lost Lost) string {
 }
 
 // PlanCommand is StatusCommand for a tool that knows the metadata. The command asks brokers, because the credentials
-// for the controllers need not work there. It names those that are most likely to run, at the listener if they have it.
-func PlanCommand(image *metadata.Image, listener string, lost Lost) string {
-	var likely, others []metadata.Endpoint
+// for the controllers need not work there. It names them at the listener if they have it.
+//
+// One broker that runs is enough, but the image may be outdated by then. So the command also names fenced brokers, and
+// begins with those that are most likely to run. started has the brokers that the operator starts before the command.
+func PlanCommand(image *metadata.Image, listener string, lost Lost, started []int32) string {
+	var certain, unfenced, fenced, empty []metadata.Endpoint
 	for _, b := range image.Brokers() {
 		if !b.StoresTopics() || len(b.Endpoints) == 0 {
 			continue
@@ -39,16 +42,22 @@ func PlanCommand(image *metadata.Image, listener string, lost Lost) string {
 		if !found {
 			endpoint = b.Endpoints[0]
 		}
-		if b.Fenced || slices.Contains(lost.brokers, b.ID) {
-			others = append(others, endpoint)
-		} else {
-			likely = append(likely, endpoint)
+		switch {
+		case slices.Contains(started, b.ID):
+			certain = append(certain, endpoint)
+		case slices.Contains(lost.brokers, b.ID):
+			empty = append(empty, endpoint)
+		case b.Fenced:
+			fenced = append(fenced, endpoint)
+		default:
+			unfenced = append(unfenced, endpoint)
 		}
 	}
-	if len(likely) == 0 {
-		likely = others
+	named := slices.Concat(certain, unfenced, fenced)
+	if len(named) == 0 { // an empty broker should not run before the elections, so it is the last resort
+		named = empty
 	}
-	return StatusCommand(connectionTo(likely[:min(len(likely), printedAddresses)]), printedDir, lost)
+	return StatusCommand(connectionTo(named[:min(len(named), printedAddresses)]), printedDir, lost)
 }
 
 func connectionTo(endpoints []metadata.Endpoint) string {

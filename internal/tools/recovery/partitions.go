@@ -151,10 +151,14 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 	}
 	var declared election.Lost
 	declared.AddBrokers(lostDisks...)
+	var started []int32
+	if o.IsBroker { // an earlier step starts this broker, even if it is fenced or empty
+		started = []int32{o.self()}
+	}
 	return append(steps, Step{
 		NodeID:  o.self(),
 		Text:    text,
-		Command: election.PlanCommand(image, o.BrokerListener, declared),
+		Command: election.PlanCommand(image, o.BrokerListener, declared, started),
 	})
 }
 
