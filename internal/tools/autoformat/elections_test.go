@@ -78,7 +78,7 @@ func TestAdviceForHeldBroker(t *testing.T) {
 		{"the last leader has a new disk", []metadata.Partition{onOtherDisk}, nil, elect + "\n"},
 		{"this broker has led one of them", []metadata.Partition{ledByOne, ledByThree}, nil, elect + "\n"},
 		{"this broker has kept one of them", []metadata.Partition{ledByThree, ledByThree, ledByThree},
-			[]string{"orders-1"}, elect + ":orders:0:2\n"},
+			[]string{"orders-1"}, strings.Replace(elect, "b:2", "b:2,b:3", 1) + ":orders:0:2\n"},
 	} {
 		p := brokerThree(t, c.kept...).judgeReplicas(viewOf(offlineCluster(t, c.partitions...)))
 		if p == nil || !strings.Contains(p.Fix, c.want) || strings.Contains(p.Fix, "kafka-leader-election") {
