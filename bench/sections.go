@@ -45,7 +45,7 @@ var optional = []section{
 	{"secured", 300, measureSecured, nil},
 }
 
-// timeout ends a section that hangs. It leaves room for a slow machine, where a section can take three times as long.
+// timeout ends a section that hangs. A slow machine can need three times the usual time, and the rest is a margin.
 func (s section) timeout() time.Duration {
 	return time.Duration(s.seconds)*time.Second*5 + time.Minute
 }
