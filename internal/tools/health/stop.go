@@ -228,8 +228,13 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 	return obstacles, unavailable
 }
 
-// staleBrokerObstacles describes each stale broker that shares an ISR with the stopping node. A stale broker is out of
-// service, but not fenced yet.
+// isStale reports whether a broker is out of service, although the controller may still elect it.
+func (v *View) isStale(n *Node) bool {
+	mayBeElected := n.Broker.IsYes() && !n.Unfenced.IsNo() && !n.ShuttingDown.IsYes()
+	return mayBeElected && v.outOfService(n) != ""
+}
+
+// staleBrokerObstacles describes each stale broker on which a partition of the stopping node depends.
 //
 // The controller may elect a stale broker, which would not learn that it leads. If that broker leads already, it would
 // not learn that the ISR has shrunk, and acks=all would wait for the node that has stopped.
@@ -241,15 +246,14 @@ func (v *View) staleBrokerObstacles(stopping int32) (obstacles []string) {
 				"that broker", id, v.outOfService(v.Nodes[id]), shared[id].describe("partition")))
 		}
 	}
-	if len(obstacles) > 0 && v.outOfService(v.Nodes[stopping]) != "" {
+	if len(obstacles) > 0 && v.isStale(v.Nodes[stopping]) {
 		obstacles = append(obstacles, "this node is out of service too, so neither can stop safely: if that lasts, "+
 			"restart both without this check")
 	}
 	return obstacles
 }
 
-// sharedWithStaleBrokers returns, for each other stale broker, the partitions whose ISR has both that broker and the
-// stopping node.
+// sharedWithStaleBrokers returns, for each other stale broker, the partitions of the stopping node that depend on it.
 func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 	partitions, known := v.Partitions.Get()
 	if !known { // checkPartitions reports that
@@ -257,8 +261,7 @@ func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 	}
 	shared := map[int32]*Tally{}
 	for _, n := range v.Nodes {
-		mayBeElected := n.Broker.IsYes() && !n.Unfenced.IsNo() && !n.ShuttingDown.IsYes()
-		if n.ID != stopping && mayBeElected && v.outOfService(n) != "" {
+		if n.ID != stopping && v.isStale(n) {
 			shared[n.ID] = new(Tally)
 		}
 	}
@@ -266,16 +269,24 @@ func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 		return nil
 	}
 	for p := range partitions {
-		if !p.ISR.Contains(stopping) {
-			continue
-		}
-		for i := range p.ISR.Len() {
-			if tally, isStale := shared[p.ISR.At(i)]; isStale {
+		for _, id := range p.leadersWithout(stopping) {
+			if tally, isStale := shared[id]; isStale {
 				tally.add(p)
 			}
 		}
 	}
 	return shared
+}
+
+// leadersWithout returns the brokers that may lead a partition once one of its replicas has stopped.
+func (p *Partition) leadersWithout(stopping int32) []int32 {
+	switch {
+	case p.ISR.Contains(stopping):
+		return p.ISR.IDs()
+	case p.Replicas.Contains(stopping): // no election follows, but a stale leader may still have the node in its ISR
+		return []int32{p.Leader}
+	}
+	return nil
 }
 
 // otherBrokers returns the min.insync.replicas of each other broker that is in service. absent describes the Kafka

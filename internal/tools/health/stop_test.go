@@ -88,7 +88,10 @@ func TestCanStop(t *testing.T) {
 		"a stale broker could be elected": {cluster: with(partition(brokers, brokers, 1), 5), id: 4,
 			no: "broker 5 is down, but is not fenced and may lead 1 partition (t-0): stop or repair"},
 		"the stale broker is in no ISR": {cluster: with(partition(brokers, ids(4, 6), 1), 5), id: 4},
-		"the node is not in its ISR":    {cluster: with(partition(brokers, ids(5, 6), 1), 5), id: 4},
+		"the node is not in its ISR":    {cluster: with(partition(brokers, ids(6, 5), 1), 5), id: 4},
+		"the stale broker leads, and the node has left the ISR": {
+			cluster: with(partition(brokers, ids(5, 6), 1), 5), id: 4, no: "broker 5 is down, but is not fenced"},
+		"the stale broker leads a partition of others": {cluster: with(partition(ids(5, 6), ids(5, 6), 1), 5), id: 4},
 		"one of two stale brokers": {
 			cluster: with(partition(brokers, brokers, 1), 4, 5), id: 4, no: "neither can stop safely"},
 		"a broker in shutdown is not elected": {cluster: with(partition(brokers, brokers, 1)), id: 4,
