@@ -228,25 +228,25 @@ func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) 
 	return obstacles, unavailable
 }
 
-// isStale reports whether a broker is out of service, although the controller may still elect it.
-func (v *View) isStale(n *Node) bool {
-	mayBeElected := n.Broker.IsYes() && !n.Unfenced.IsNo() && !n.ShuttingDown.IsYes()
-	return mayBeElected && v.outOfService(n) != ""
-}
-
-// staleBrokerObstacles describes each stale broker on which a partition of the stopping node depends.
+// staleBrokerObstacles describes each stale broker on which a partition of the stopping node depends. A stale broker is
+// out of service, but not fenced yet.
 //
 // The controller may elect a stale broker, which would not learn that it leads. If that broker leads already, it would
 // not learn that the ISR has shrunk, and acks=all would wait for the node that has stopped.
 func (v *View) staleBrokerObstacles(stopping int32) (obstacles []string) {
 	shared := v.sharedWithStaleBrokers(stopping)
+	isMutual := false
 	for _, id := range slices.Sorted(maps.Keys(shared)) {
-		if shared[id].Count > 0 {
-			obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair "+
-				"that broker", id, v.outOfService(v.Nodes[id]), shared[id].describe("partition")))
+		if shared[id].Count == 0 {
+			continue
+		}
+		obstacles = append(obstacles, fmt.Sprintf("broker %d %s, but is not fenced and may lead %s: stop or repair "+
+			"that broker", id, v.outOfService(v.Nodes[id]), shared[id].describe("partition")))
+		if reverse := v.sharedWithStaleBrokers(id)[stopping]; reverse != nil && reverse.Count > 0 {
+			isMutual = true
 		}
 	}
-	if len(obstacles) > 0 && v.isStale(v.Nodes[stopping]) {
+	if isMutual {
 		obstacles = append(obstacles, "this node is out of service too, so neither can stop safely: if that lasts, "+
 			"restart both without this check")
 	}
@@ -261,7 +261,8 @@ func (v *View) sharedWithStaleBrokers(stopping int32) map[int32]*Tally {
 	}
 	shared := map[int32]*Tally{}
 	for _, n := range v.Nodes {
-		if n.ID != stopping && v.isStale(n) {
+		mayBeElected := n.Broker.IsYes() && !n.Unfenced.IsNo() && !n.ShuttingDown.IsYes()
+		if n.ID != stopping && mayBeElected && v.outOfService(n) != "" {
 			shared[n.ID] = new(Tally)
 		}
 	}

@@ -228,3 +228,17 @@ func TestCheckReplacement(t *testing.T) {
 		}
 	}
 }
+
+// The advice to restart without the check is only for two stale brokers that hold each other.
+func TestStaleFollowerWaitsForStaleLeader(t *testing.T) {
+	c := cluster{voters: ids(1, 2, 3), brokers: ids(4, 5, 6), down: ids(4, 5)}
+	c.partitions = []Partition{partition(c.brokers, ids(5, 6), 1)}
+	follower, err := CanStop(c.view(), StopRequest{NodeID: 4})
+	if err != nil || follower.Allowed || strings.Contains(follower.Reason, "without this check") {
+		t.Errorf("the follower: %+v, %v", follower, err)
+	}
+	leader, err := CanStop(c.view(), StopRequest{NodeID: 5})
+	if err != nil || !leader.Allowed {
+		t.Errorf("the leader: %+v, %v", leader, err)
+	}
+}
