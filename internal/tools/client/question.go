@@ -80,7 +80,8 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		Status:   status,
 		Warnings: slices.Concat(status.Warnings, v.Unseen),
 	}
-	if q.Logs && !v.Partitions.IsUnknown() {
+	// If an address belongs to another cluster, the partitions may be those of that cluster.
+	if q.Logs && !v.Partitions.IsUnknown() && v.Split() == nil {
 		verdict.Offline = c.offlineIn(v)
 		verdict.Warnings = append(verdict.Warnings, v.FailedLeaders()...)
 	}

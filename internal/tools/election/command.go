@@ -28,7 +28,7 @@ func StatusCommand(connection, dir string, lost Lost) string {
 }
 
 // PlanCommand is StatusCommand for a tool that knows the metadata. The command asks brokers, because the credentials
-// for the controllers need not work there. It names them at the listener if they have it.
+// for the controllers need not work there. It uses each broker's endpoint for listener, or else its first endpoint.
 //
 // One broker that runs is enough, but the image may be outdated by then. So the command also names fenced brokers, and
 // begins with those that are most likely to run. started has the brokers that the operator starts before the command.
