@@ -25,6 +25,8 @@ var (
 	untriedBrokers   = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
 	brokerOutOfReach = excuse{"another machine fetches for a broker without a route", "upgrade.md",
 		"or to which there is no route, only causes a warning"}
+	brokerTwin = excuse{"another machine fetches for a stale broker out of reach", "upgrade.md",
+		"a second machine fetches with its id"}
 	voterOutOfReach = excuse{"a deaf voter whose name the command cannot resolve", "upgrade.md",
 		"whose name does not resolve, or to which"}
 	unresolvedBroker = excuse{"a restarting broker whose name the command cannot resolve", "upgrade.md",
@@ -37,7 +39,7 @@ var (
 
 	excuses = []excuse{
 		unheardCluster, loneStatic, notInFstab, unseenTwin, deletedLog, untriedVoters, staticTwin, splitNetwork,
-		uncopiedVoter, untriedBrokers, brokerOutOfReach, voterOutOfReach, unresolvedBroker, outdatedISR,
+		uncopiedVoter, untriedBrokers, brokerOutOfReach, voterOutOfReach, unresolvedBroker, outdatedISR, brokerTwin,
 	}
 )
 

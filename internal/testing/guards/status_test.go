@@ -187,7 +187,7 @@ func (w *world) quorumLost(stopped *node, allowed bool, q question) {
 	case allowed:
 	case deafAndUnseen && q.kind == askHealth:
 		w.excuse(voterOutOfReach)
-	case anyDeaf && q.throughBroker && q.firewall:
+	case anyDeaf && w.reachesNoVoter(q):
 		w.excuse(untriedVoters)
 	default:
 		w.fail("without %v, the quorum commits nothing", stopped)
@@ -222,6 +222,12 @@ func (w *world) askHealth(q question, healthy bool) {
 	}
 }
 
+// reachesNoVoter ignores which voters run, because the search stops one after a yes.
+func (w *world) reachesNoVoter(q question) bool {
+	responds := func(n *node) bool { return !n.deaf && !n.nameFails }
+	return q.throughBroker && (q.firewall || !slices.ContainsFunc(w.controllers(), responds))
+}
+
 func (w *world) reachesNoBroker(q question) bool {
 	hidden := q.firewall && !q.throughBroker
 	return hidden || !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.serves })
@@ -247,6 +253,7 @@ func (w *world) checkHealthy(q question) {
 		isStarting := func(id int32) bool { return !w.node(id).serves }
 		isOutOfReach := func(id int32) bool { return w.node(id).power == dead && w.hasLiveTwin(w.node(id)) }
 		isStartingUnseen := func(id int32) bool { return isStarting(id) && w.node(id).nameFails }
+		isImpersonated := func(id int32) bool { return w.node(id).stale && w.hasLiveTwin(w.node(id)) }
 		switch {
 		case w.inSync(p) == p.Replicas.Len():
 		case slices.ContainsFunc(p.ISR.IDs(), isStartingUnseen):
@@ -255,6 +262,8 @@ func (w *world) checkHealthy(q question) {
 			w.endWith(brokerOutOfReach)
 		case w.reachesNoBroker(q) && slices.ContainsFunc(p.ISR.IDs(), isStarting):
 			w.endWith(untriedBrokers)
+		case w.reachesNoBroker(q) && slices.ContainsFunc(p.ISR.IDs(), isImpersonated):
+			w.endWith(brokerTwin)
 		default:
 			w.fail("status is healthy, but %s has %d working replicas in sync", p.name, w.inSync(p))
 		}
