@@ -44,6 +44,7 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 	}
 	if code := c.checkFetch(r); code != NoError {
 		if l, ok := c.role.(*leader); ok && code == UnknownLeaderEpoch {
+			c.probeFormerVoter(r)
 			l.noteHigherEpoch(c, r)
 		}
 		c.reply(in, c.fetchError(in, code))

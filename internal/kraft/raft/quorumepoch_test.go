@@ -71,3 +71,44 @@ func TestQuorumWithLeaderIgnoresClaims(t *testing.T) {
 		}
 	}
 }
+
+// A removed voter that is ahead asks only the voters that it knows, so the leader may get nothing but its Fetch.
+func TestLeaderVerifiesEpochOfFormerVoter(t *testing.T) {
+	l := newLone(t, func(cfg *Config, r *Recovered) {
+		dynamic(2)(cfg, r)
+		removal := Voters{Voters: []Voter{testVoter(1)}}
+		r.Control = []Batch{{Epoch: 1, Control: []ControlRecord{removal}}}
+		r.LogEnd = 1
+		r.EpochStarts = []EpochStart{{1, 0}}
+	})
+	l.step(Tick{})
+	l.syncAll()
+	fetch := func(key ReplicaKey, last Epoch) {
+		l.ask(&FetchRequest{Replica: key, Epoch: 7, FetchOffset: 1, LastFetchedEpoch: last, HighWatermark: Unknown})
+	}
+
+	for _, test := range []struct {
+		sender string
+		key    ReplicaKey
+		last   Epoch
+	}{
+		{"a broker", testVoter(9).Key, 1},
+		{"the former voter with another disk", ReplicaKey{2, dirID(2, 2)}, 1},
+		{"the former voter with another history", testVoter(2).Key, 7},
+	} {
+		fetch(test.key, test.last)
+		if sent, ok := effect[Send](l); ok {
+			t.Errorf("%s made the leader send %+v", test.sender, sent)
+		}
+	}
+
+	fetch(testVoter(2).Key, 1)
+	probe := l.sent(2)
+	if s := l.core.Status(); s.Role != Leader || s.Epoch != 4 || probe.To.Endpoint != testEndpoint(2) {
+		t.Errorf("the %v of epoch %d asks %v", s.Role, s.Epoch, probe.To)
+	}
+	l.step(Responded{probe.ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(7, None)}})
+	if s := l.core.Status(); s.Epoch < 7 {
+		t.Errorf("%v of epoch %d", s.Role, s.Epoch)
+	}
+}

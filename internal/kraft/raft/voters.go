@@ -165,6 +165,16 @@ func (h *voterHistory) previous() []Voter {
 	return h.static
 }
 
+// lastEntryOf returns the entry of a replica in the latest voter set that has it, or nil.
+func (h *voterHistory) lastEntryOf(key ReplicaKey) *Voter {
+	for _, set := range slices.Backward(h.voters) {
+		if v := voterOf(set.voters, key); v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
 // version returns the latest kraft.version.
 func (h *voterHistory) version() int16 {
 	if n := len(h.versions); n > 0 {
