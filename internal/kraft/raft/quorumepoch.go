@@ -83,17 +83,19 @@ func (c *Core) probeLeader() {
 	c.probeTarget = None
 }
 
-// probeFormerVoter verifies the higher epoch in the Fetch of a removed voter, at the address that the log has for it.
-// That voter cannot follow this leader. It sends pre-votes only to the voters that it knows, which may not include this
+// probeFormerVoter verifies the higher epoch in the Fetch of a removed voter, at its address in the voter history. That
+// voter cannot follow this leader. It sends pre-votes only to the voters that it knows, which may not include this
 // leader. Other replicas cause no probe: they may have another history, and the next leader could make them truncate.
+//
+// The probe is a BeginQuorumEpoch, because a former candidate hides its epoch from the Fetch of an unknown voter.
 func (c *Core) probeFormerVoter(r *FetchRequest) {
 	id := r.Replica.NodeID
 	former := c.history.lastEntryOf(r.Replica)
 	if former == nil || voterByID(c.voters(), id) != nil || r.LastFetchedEpoch > c.state.epoch {
 		return
 	}
-	if c.mayFetch() && c.ready(id) {
-		c.sendToVoter(*former, c.fetchRequest())
+	if c.ready(id) {
+		c.sendBeginQuorumEpoch(*former)
 	}
 }
 

@@ -107,7 +107,17 @@ func TestLeaderVerifiesEpochOfFormerVoter(t *testing.T) {
 	if s := l.core.Status(); s.Role != Leader || s.Epoch != 4 || probe.To.Endpoint != testEndpoint(2) {
 		t.Errorf("the %v of epoch %d asks %v", s.Role, s.Epoch, probe.To)
 	}
-	l.step(Responded{probe.ID, &FetchResponse{Partition: FencedLeaderEpoch, LeaderView: view(7, None)}})
+
+	// The former voter was a candidate in epoch 7, and its log does not have the leader as a voter.
+	former := newLone(t, func(cfg *Config, r *Recovered) {
+		dynamic(3)(cfg, r)
+		cfg.NodeID = 2
+		cfg.DirectoryID = testVoter(2).Key.DirectoryID
+		r.Snapshots[0].Voters = []Voter{testVoter(2), testVoter(3)}
+		r.QuorumState = QuorumState{Version: 1, Epoch: 7, LeaderID: None, Voted: testVoter(2).Key}
+	})
+	former.step(Tick{})
+	l.step(Responded{probe.ID, former.ask(probe.Request)})
 	if s := l.core.Status(); s.Epoch < 7 {
 		t.Errorf("%v of epoch %d", s.Role, s.Epoch)
 	}
