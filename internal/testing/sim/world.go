@@ -379,10 +379,19 @@ func (w *world) watch() {
 		w.finished = true
 		return
 	}
-	if w.now > w.healed+healTimeout {
+	if w.now > w.lastFaultEnd()+healTimeout {
 		w.fail("the cluster is not healthy %d s after the faults: %s %s", healTimeout/second, missing, w.overview())
 	}
 	w.after(100*millisecond, w.watch)
+}
+
+// lastFaultEnd returns when the faults have ended, also the slow fsyncs that the disks had queued by then.
+func (w *world) lastFaultEnd() micros {
+	end := w.healed
+	for _, m := range w.machines {
+		end = max(end, m.slow.busyTo)
+	}
+	return end
 }
 
 // missing returns the leader, and what keeps the cluster from being healthy, or "".
