@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/interop/sweep"
+	"kstorage/metaprops"
 )
 
 var keptStates = flag.String("frozen-states", "",
@@ -86,6 +87,7 @@ func judgeStates(t *testing.T, states []frozenState) {
 	for _, s := range states {
 		absent += s.absent
 		t.Run(filepath.Base(s.dir), func(t *testing.T) {
+			defer s.keepIfFailed(t)
 			for _, n := range s.copyNodes(t) {
 				if r := autoAlone(t, n); r.exit != 0 {
 					t.Errorf("node %d has lost nothing, but does not pass: %v", n.id, r)
@@ -108,6 +110,20 @@ func judgeStates(t *testing.T, states []frozenState) {
 	if deleted == 0 {
 		t.Error("no checkpoint lists a partition under its current topic")
 	}
+}
+
+// keepIfFailed saves the files of a state that has failed, because no later run freezes the nodes at the same moment.
+func (s frozenState) keepIfFailed(t *testing.T) {
+	t.Helper()
+	if !t.Failed() {
+		return
+	}
+	dir, err := os.MkdirTemp("", "frozen-state-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	copyInto(t, dir, s.dir)
+	t.Logf("the files of the state are in %s", dir)
 }
 
 // copyNodes returns nodes with a copy of the state's files, and with new addresses.
@@ -145,30 +161,40 @@ func (s frozenState) restart(t *testing.T, r *release) {
 func (s frozenState) provenPartitions(t *testing.T, n *node) (proven []string) {
 	t.Helper()
 	listed := checkpointedOffsets(t, n.dirs)
-	for _, partition := range replicatedPartitions(t, n) {
+	for partition, reported := range replicatedPartitions(t, n) {
 		isProof := func(offset int64) bool { return slices.Contains(s.proofs[replicaKey(n.id, partition)], offset) }
-		if slices.ContainsFunc(listed[partition], isProof) && diskWith(n.dirs, partition) != "" {
-			proven = append(proven, partition)
+		dir := diskWith(n.dirs, partition)
+		if dir == "" || !slices.ContainsFunc(listed[partition], isProof) {
+			continue
 		}
+		// Without the replica, these are also the files of a broker that has deleted it, and must pass.
+		isReported := metaprops.Load([]string{dir}, dir, nil).Dirs[0].Properties.DirectoryID == reported
+		if !isReported && len(glob(t, n.dir(), "d?", partition+".*-delete")) > 0 {
+			continue
+		}
+		proven = append(proven, partition)
 	}
+	slices.Sort(proven)
 	return proven
 }
 
-// replicatedPartitions returns the partitions that have several replicas at the end of a node's metadata log.
-func replicatedPartitions(t *testing.T, n *node) (names []string) {
+// replicatedPartitions returns the partitions that have several replicas at the end of a node's metadata log, each with
+// the directory that the node has reported for it.
+func replicatedPartitions(t *testing.T, n *node) map[string]metaprops.DirectoryID {
 	t.Helper()
 	log, err := storedlog.Read(disk.OS, n.metadata)
 	if err != nil || log.Image == nil {
 		t.Fatalf("the metadata log of node %d: %v, %+v", n.id, err, log)
 	}
+	directories := map[string]metaprops.DirectoryID{}
 	for topic := range log.Image.AllTopics() {
 		for p := range log.Image.Partitions(topic.ID) {
 			if p.Replicas.Len() > 1 {
-				names = append(names, fmt.Sprintf("%s-%d", topic.Name, p.ID))
+				directories[fmt.Sprintf("%s-%d", topic.Name, p.ID)] = metaprops.DirectoryID(p.Directory(int32(n.id)))
 			}
 		}
 	}
-	return names
+	return directories
 }
 
 // checkpointedOffsets returns the high watermarks by partition. Both disks list a partition that is being moved.
