@@ -212,9 +212,18 @@ func find(ts *testscript.TestScript, name string) *cluster.Process {
 }
 
 // check fails the script if err is not nil. It kills the nodes first, so that the rest of the script fails quickly.
+// It shows the log of each node that has failed by itself, because that is often why another wait has timed out.
 func check(ts *testscript.TestScript, err error) {
-	if err != nil {
-		nodesOf(ts).kill()
+	if err == nil {
+		return
+	}
+	nodes := nodesOf(ts)
+	nodes.kill()
+	for _, name := range slices.Sorted(maps.Keys(nodes.processes)) {
+		p := nodes.processes[name]
+		if code, _ := p.End(); code > 0 {
+			ts.Logf("%v", p.Fault("had ended with exit code %d", code))
+		}
 	}
 	ts.Check(err)
 }
