@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"kstorage/internal/base/problem"
@@ -81,8 +82,9 @@ func (s *session) startAuto(
 	waits.Store("the other controllers")
 	if page != nil {
 		server := monitor.NewServer(s.waitingState(conf, &waits), access, log)
-		go server.Serve(page) // the node binds the address again, and reports a failure
-		defer page.Close()
+		var serving sync.WaitGroup
+		serving.Go(func() { server.Serve(page) }) // the node binds the address again, and reports a failure
+		defer serving.Wait()                      // only then is the address free
 		defer server.Close()
 	}
 	r, err := autoformat.Run(ctx, autoformat.Options{

@@ -131,10 +131,13 @@ func NewServer(config ServerConfig) *Server {
 	return s
 }
 
-// Serve accepts connections on l until Close is called, and closes l. It returns nil after Close, else the error of l.
+// Serve accepts connections on l until Close is called. It returns nil after Close, else the error of l. The address
+// of l is then free.
 func (s *Server) Serve(l net.Listener) error {
-	defer l.Close()
-	defer context.AfterFunc(s.ctx, func() { l.Close() })()
+	// A second Close of a socket would return at once, while the first may still hold the address.
+	closeListener := sync.OnceFunc(func() { l.Close() })
+	defer closeListener()
+	defer context.AfterFunc(s.ctx, closeListener)()
 	s.mu.Lock()
 	if s.ctx.Err() != nil {
 		s.mu.Unlock()

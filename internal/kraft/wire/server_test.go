@@ -13,6 +13,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -423,6 +424,40 @@ func TestServeAfterErrorsOfAccept(t *testing.T) {
 		}
 		s.stop(t)
 	})
+}
+
+// slowSocket closes as a socket may on a busy machine. Its first Close ends Accept before it frees the address, and a
+// second Close returns at once.
+type slowSocket struct {
+	*memoryListener
+	closing atomic.Bool
+	free    atomic.Bool
+}
+
+func (s *slowSocket) Close() error {
+	if s.closing.Swap(true) {
+		return net.ErrClosed
+	}
+	s.memoryListener.Close()
+	time.Sleep(50 * time.Millisecond)
+	s.free.Store(true)
+	return nil
+}
+
+// start --auto binds the address again as soon as Serve has returned.
+func TestServeReturnsOnlyWhenTheAddressIsFree(t *testing.T) {
+	socket := &slowSocket{memoryListener: newMemoryListener()}
+	server := NewServer(ServerConfig{Logger: slog.New(slog.DiscardHandler), Limits: NewLimits(1, 0)})
+	go func() {
+		socket.dial().Close() // Serve now accepts
+		server.Close()
+	}()
+	if err := server.Serve(socket); err != nil {
+		t.Fatal(err)
+	}
+	if !socket.free.Load() {
+		t.Error("Serve returned while the socket held its address")
+	}
 }
 
 func TestBuffersShrinkAfterBigFrames(t *testing.T) {
