@@ -221,7 +221,10 @@ func check(ts *testscript.TestScript, err error) {
 	nodes.kill()
 	for _, name := range slices.Sorted(maps.Keys(nodes.processes)) {
 		p := nodes.processes[name]
-		if code, _ := p.End(); code > 0 {
+		switch code, panicked := p.End(); {
+		case panicked != nil:
+			ts.Logf("%v", panicked)
+		case code > 0:
 			ts.Logf("%v", p.Fault("had ended with exit code %d", code))
 		}
 	}
