@@ -167,7 +167,7 @@ func (s frozenState) provenPartitions(t *testing.T, n *node) (proven []string) {
 		if dir == "" || !slices.ContainsFunc(listed[partition], isProof) {
 			continue
 		}
-		// Without the replica, these are also the files of a broker that has deleted it, and must pass.
+		// Without the replica, the disks look as if the broker had deleted it, so --auto must pass.
 		isReported := metaprops.Load([]string{dir}, dir, nil).Dirs[0].Properties.DirectoryID == reported
 		if !isReported && len(glob(t, n.dir(), "d?", partition+".*-delete")) > 0 {
 			continue
