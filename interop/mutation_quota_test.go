@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/features"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
@@ -31,8 +30,8 @@ func TestMutationQuota(t *testing.T) {
 		byKstorage.format(t, n.write(t, bootstrapServers(n)), "-s")
 		s := start(t, n)
 		s.wait(t, started)
+		registerIdleBroker(t, n, 2)
 		m := &mutator{t: t, address: n.controllerAddress()}
-		m.registerBroker()
 		m.requests()
 		m.precedence()
 		results[i] = m.results
@@ -167,20 +166,6 @@ func (m *mutator) forward(user, client string, q kmsg.Request) kmsg.ThrottleResp
 		m.t.Fatal(err)
 	}
 	return r.(kmsg.ThrottleResponse)
-}
-
-func (m *mutator) registerBroker() {
-	q := &kmsg.BrokerRegistrationRequest{
-		BrokerID: 2, ClusterID: clusterID, IncarnationID: [16]byte{1}, LogDirs: [][16]byte{{2}},
-		Listeners: []kmsg.BrokerRegistrationRequestListener{
-			{Name: "PLAINTEXT", Host: host, Port: uint16(harness.FreshPort())},
-		},
-	}
-	for _, l := range features.Mapping(features.LatestKafka) {
-		q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{Name: l.Name, MaxSupportedVersion: l.Level})
-	}
-	epoch := m.ask(q).(*kmsg.BrokerRegistrationResponse).BrokerEpoch
-	m.ask(&kmsg.BrokerHeartbeatRequest{BrokerID: 2, BrokerEpoch: epoch, CurrentMetadataOffset: epoch})
 }
 
 func (m *mutator) ask(q kmsg.Request) kmsg.Response {

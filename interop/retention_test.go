@@ -8,12 +8,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"kstorage/features"
 	"kstorage/internal/kraft/record"
 	harness "kstorage/internal/testing/cluster"
 	"kstorage/interop/sweep"
@@ -84,26 +82,10 @@ func (f *logFiller) fill(t *testing.T, count int) {
 // registerIdleBroker registers and unfences a broker that has no process.
 func registerIdleBroker(t *testing.T, controller *node, id int32) {
 	t.Helper()
-	q := kmsg.NewPtrBrokerRegistrationRequest()
-	q.BrokerID = id
-	q.ClusterID = clusterID
-	q.IncarnationID = uuid.New()
-	q.LogDirs = [][16]byte{uuid.New()}
-	q.Listeners = []kmsg.BrokerRegistrationRequestListener{
-		{Name: "PLAINTEXT", Host: host, Port: uint16(harness.FreshPort())},
+	epoch := mustAccept(t, controller, harness.BrokerRegistration(id)).(*kmsg.BrokerRegistrationResponse).BrokerEpoch
+	if err := harness.Unfence([]string{controller.controllerAddress()}, id, epoch); err != nil {
+		t.Fatal(err)
 	}
-	versions := kmsg.NewPtrApiVersionsRequest()
-	versions.ClientSoftwareName = "interop"
-	versions.ClientSoftwareVersion = "1"
-	for _, f := range mustAccept(t, controller, versions).(*kmsg.ApiVersionsResponse).SupportedFeatures {
-		if f.Name != features.ClusterIDName { // it marks a kstorage broker, which gets no replicas
-			q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{
-				Name: f.Name, MinSupportedVersion: f.MinVersion, MaxSupportedVersion: f.MaxVersion,
-			})
-		}
-	}
-	epoch := mustAccept(t, controller, q).(*kmsg.BrokerRegistrationResponse).BrokerEpoch
-	mustAccept(t, controller, &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: epoch})
 }
 
 // createWritable creates a topic with one partition, and waits until the broker acknowledges a write to it. produce

@@ -17,6 +17,7 @@ var alreadyDone = map[kmsg.Key]*kerr.Error{
 	kmsg.CreatePartitions:          kerr.InvalidPartitions,
 	kmsg.DeleteTopics:              kerr.UnknownTopicOrPartition,
 	kmsg.AlterUserSCRAMCredentials: kerr.ResourceNotFound,
+	kmsg.UnregisterBroker:          kerr.BrokerIDNotRegistered,
 }
 
 // transient are the errors during an election, or while brokers are fenced.

@@ -100,17 +100,11 @@ func (c *highCluster) start(nodes ...*cluster.Node) {
 // addBroker registers and unfences a broker without a process, and returns its epoch.
 func (c *highCluster) addBroker(id int32) (epoch int64) {
 	addresses := c.controllers.Addresses()
-	c.must(cluster.Ask(addresses, registerBroker(id), func(r kmsg.Response) (bool, error) {
+	c.must(cluster.Ask(addresses, cluster.BrokerRegistration(id), func(r kmsg.Response) (bool, error) {
 		epoch = r.(*kmsg.BrokerRegistrationResponse).BrokerEpoch
 		return applied(r)
 	}))
-	heartbeat := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: epoch, CurrentMetadataOffset: epoch}
-	c.must(cluster.Ask(addresses, heartbeat, func(r kmsg.Response) (bool, error) {
-		if r := r.(*kmsg.BrokerHeartbeatResponse); r.ErrorCode == 0 && r.IsFenced {
-			return true, fmt.Errorf("broker %d stays fenced at offset %d", id, epoch)
-		}
-		return applied(r)
-	}))
+	c.must(cluster.Unfence(addresses, id, epoch))
 	return epoch
 }
 

@@ -15,6 +15,9 @@ import (
 	"kstorage/internal/kraft/wire"
 )
 
+// turnTimeout is the time that each of several nodes gets at first. A frozen node must not take all the time.
+const turnTimeout = 2 * time.Second
+
 // pollNodes calls try with a client of each address in turn, until it returns nil.
 func pollNodes(addresses []string, try func(context.Context, *wire.Client) error) error {
 	var clients []*wire.Client
@@ -23,7 +26,10 @@ func pollNodes(addresses []string, try func(context.Context, *wire.Client) error
 		defer c.Close()
 		clients = append(clients, c)
 	}
-	timeout := 2 * time.Second // a frozen node must not take all the time
+	timeout := turnTimeout
+	if len(addresses) == 1 {
+		timeout = Timeout // no other node waits for its turn, and a slow node would apply a repeated request twice
+	}
 	return Poll(Interval, func(ctx context.Context) (all error) {
 		for i, c := range clients {
 			once, cancel := context.WithTimeout(ctx, timeout)
@@ -42,6 +48,7 @@ func pollNodes(addresses []string, try func(context.Context, *wire.Client) error
 }
 
 // Ask sends q to the nodes in turn until done reports that a response is final. It returns the error of done.
+// With several addresses, it repeats a request whose response is late, so the cluster may apply q twice.
 func Ask(addresses []string, q kmsg.Request, done func(kmsg.Response) (bool, error)) (result error) {
 	err := pollNodes(addresses, func(ctx context.Context, c *wire.Client) error {
 		r, err := c.Do(ctx, q)
