@@ -144,7 +144,7 @@ func producerID(t *testing.T, broker *node) int64 {
 func undoRecovery(t *testing.T, broker, controller *node, copies string) {
 	t.Helper()
 	_, section, _ := strings.Cut(readFile(t, "../docs/disaster-recovery.md"),
-		"\n## If a broker stops after the recovery\n")
+		"\n### If a broker stops after the recovery\n")
 	blocks := regexp.MustCompile(`(?m)(^ {4}.*\n)+`).FindAllString(section, -1)
 	if len(blocks) != 2 {
 		t.Fatalf("the page has the commands %q", blocks)
