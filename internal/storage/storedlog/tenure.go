@@ -20,6 +20,8 @@ type TopicPartition struct {
 
 // Tenure is what a log shows of the time since a broker got a replica.
 type Tenure struct {
+	Began time.Time // when the broker got the replica; zero: before the first segment
+
 	// These are zero unless the broker has had an earlier replica of that name.
 	Removed      time.Time // when its topic was deleted, or it was reassigned to another broker
 	OldDirectory uuid.UUID // where it was then
@@ -47,7 +49,6 @@ func ReadTenures(fsys disk.FS, path string, broker int32) (tenures map[TopicPart
 	scan := Scan{Skip: SkipAll, Types: []*record.Message{
 		record.TopicMessage, record.RemoveTopicMessage, record.PartitionMessage, record.PartitionChangeMessage,
 	}}
-	scan.onBatch = func(b *record.Batch) { h.now = time.UnixMilli(b.Timestamp) }
 	scan.onUndecodable = func() { tooNew = true }
 	if baseOffset(files.Segments[0]) > 0 && len(files.Snapshots) > 0 {
 		for r := range scan.Files(fsys, files.Snapshots[0]) {
@@ -55,6 +56,8 @@ func ReadTenures(fsys disk.FS, path string, broker int32) (tenures map[TopicPart
 		}
 		scan.From = baseOffset(files.Snapshots[0])
 	}
+	// A snapshot does not show when its replicas began, so only the segments set the time.
+	scan.onBatch = func(b *record.Batch) { h.now = time.UnixMilli(b.Timestamp) }
 	for r := range scan.Files(fsys, files.Segments...) {
 		h.add(r)
 	}
@@ -150,6 +153,7 @@ func (h *history) change(c *record.PartitionChange, existed bool) {
 
 func (h *history) begin(name TopicPartition, reassigned bool) *replicaHistory {
 	tenure, isBack := h.ended[name]
+	tenure.Began = h.now
 	if isBack {
 		tenure.Assigned = h.now
 		tenure.Reassigned = reassigned
@@ -162,7 +166,7 @@ func (h *history) tenures(skew time.Duration) map[TopicPartition]Tenure {
 	tenures := map[TopicPartition]Tenure{}
 	for _, topic := range h.topics {
 		for id, r := range topic.replicas {
-			for _, t := range []*time.Time{&r.Removed, &r.Assigned, &r.Reported} {
+			for _, t := range []*time.Time{&r.Began, &r.Removed, &r.Assigned, &r.Reported} {
 				if !t.IsZero() {
 					*t = t.Add(-skew)
 				}
