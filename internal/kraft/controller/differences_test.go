@@ -203,6 +203,54 @@ func TestRemovedLastKnownLeader(t *testing.T) {
 	}
 }
 
+// TestRemovedReplicaIsNotEligible: in Kafka, broker 2 stays in the ELR, and wins a clean election with an empty log.
+func TestRemovedReplicaIsNotEligible(t *testing.T) {
+	w, topic := newEligibleWorld(t)
+	w.setFenced(true, 3, 2)
+	w.move(1)
+	if p := w.partition(topic); p.Replicas != metadata.BrokersOf(1) || p.ELR.Len() > 0 {
+		t.Fatalf("replicas %v, ELR %v", p.Replicas.IDs(), p.ELR.IDs())
+	}
+	w.setFenced(false, 2)
+	w.move(1, 2)
+	w.setFenced(true, 1)
+	if leader := w.partition(topic).Leader; leader != noLeader {
+		t.Errorf("broker %d leads", leader)
+	}
+}
+
+// TestRemovedReplicaFromKafka: a Kafka controller has removed broker 4 from the replicas, but still trusts it.
+func TestRemovedReplicaFromKafka(t *testing.T) {
+	of := metadata.BrokersOf
+	for _, c := range []struct {
+		name      string
+		elr, last metadata.Brokers
+		target    []int32
+		wantELR   metadata.Brokers
+	}{
+		{"a reordering does not elect the last known leader", of(4), of(1), []int32{2, 1, 3}, of(4)},
+		{"the eligible replica is added again", of(3, 4), of(3), []int32{4, 1, 2, 3}, of(3)},
+		{"the last known leader is added again", of(), of(4), []int32{4, 1, 2, 3}, of()},
+	} {
+		w, topic := newEligibleWorld(t)
+		w.boot(4, 1)
+		w.setFenced(true, 4, 3, 2, 1)
+		p := w.partition(topic)
+		p.ELR = c.elr
+		p.LastKnownELR = c.last
+		d := w.c.draft(w.end)
+		d.addPartition(topic, p)
+		w.appended(d)
+		w.failOver()
+		w.setFenced(false, 1, 2)
+		w.move(c.target...)
+		w.setFenced(false, 4)
+		if p := w.partition(topic); p.Leader != noLeader || p.ELR != c.wantELR {
+			t.Errorf("%s: leader %d, ELR %v", c.name, p.Leader, p.ELR.IDs())
+		}
+	}
+}
+
 // TestMinInSyncOfOfflinePartition follows the advice of docs/troubleshooting.md.
 func TestMinInSyncOfOfflinePartition(t *testing.T) {
 	const set = "INFO Configuration set"

@@ -189,6 +189,8 @@ func (m *machine) checkPartition(t *rapid.T, topic uuid.UUID, p *metadata.Partit
 	case p.Leader == noLeader &&
 		(first(p.ISR, active) != noLeader || (p.ISR.Len() == 0 && first(p.ELR, active) != noLeader)):
 		t.Fatalf("no leader of %+v", p)
+	case !includes(p.Replicas, p.ELR):
+		t.Fatalf("a removed replica is eligible: %+v", p)
 	case !m.withELR && (p.ISR.Len() == 0 || p.ELR.Len() > 0):
 		t.Fatalf("without eligible leader replicas: %+v", p)
 	case !includes(p.Replicas, p.Adding) || !includes(p.Replicas, p.Removing) || minus(p.Adding, p.Removing) != p.Adding:

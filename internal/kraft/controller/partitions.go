@@ -64,10 +64,16 @@ func (d *Draft) applyProposal(want *proposal) (next metadata.Partition, changed 
 func (d *Draft) nextState(want *proposal) metadata.Partition {
 	p, old := want.Partition, want.old
 	endReassignment(&p)
+	p.ELR = d.eligible(p.ISR, want)
+	var added metadata.Brokers
 	if p.Replicas != old.Replicas {
 		p.Directories = d.directoriesOf(p.Replicas, want)
+		// Unlike Kafka, which keeps a removed replica eligible, although its broker deletes the log. Other entries that
+		// Kafka has left must stay: a mere reordering would empty the ELR, and so elect the last known leader.
+		added = minus(p.Replicas, old.Replicas)
+		removed := minus(old.Replicas, p.Replicas)
+		p.ELR = minus(minus(p.ELR, removed), added)
 	}
-	p.ELR = d.eligible(p.ISR, want)
 
 	leader, isUnclean := d.elect(&p, want)
 	p.Leader = leader
@@ -89,6 +95,9 @@ func (d *Draft) nextState(want *proposal) metadata.Partition {
 	}
 	if d.withELR {
 		p.LastKnownELR = lastKnownLeader(old, &p)
+	}
+	if added.Len() > 0 {
+		p.LastKnownELR = minus(p.LastKnownELR, added)
 	}
 	return p
 }
@@ -208,7 +217,7 @@ func (d *Draft) active(broker int32, directory uuid.UUID) bool {
 // Unlike Kafka: the partitions that need a leader come first, because producers wait for those records.
 func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *metadata.Partition) bool) {
 	count := d.image.Replicas(broker)
-	if count == 0 && !d.withELR { // a removed replica may still be eligible
+	if count == 0 && !d.withELR { // Kafka may have left a removed replica eligible
 		return
 	}
 	d.grow(count)

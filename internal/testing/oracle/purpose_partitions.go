@@ -27,6 +27,7 @@ var intendedInPartition = []struct {
 	{"eligible leader replicas can lead after they were turned off", (*change).leftOver},
 	{"the last known leader is from the last ISR, also after the feature was off", (*change).lastKnownLeader},
 	{"a new controller elects the leaders that are missing", (*change).finishes},
+	{"a replica that is removed, or added again, is not eligible", (*change).dropsEligible},
 }
 
 // change is a step in which the controllers give a partition different states.
@@ -57,7 +58,7 @@ partitions:
 			continue
 		}
 		for _, why := range intendedInPartition {
-			if want, ok := why.want(&c); ok && c.withEpochs(want) == ours {
+			if want, ok := why.want(&c); ok && c.withEpochs(c.withoutMoved(want)) == ours {
 				reasons = append(reasons, why.reason)
 				if r, ok := response.(*kmsg.ElectLeadersResponse); ok && ours == *old {
 					c.failElection(r)
@@ -229,6 +230,26 @@ func (c *change) finishes() (metadata.Partition, bool) {
 		p.LastKnownELR = none
 	}
 	return p, c.request == nil && c.theirs == c.old && c.old.Leader == metadata.NoLeader && p.Leader != metadata.NoLeader
+}
+
+// dropsEligible: withoutMoved is the only difference.
+func (c *change) dropsEligible() (metadata.Partition, bool) {
+	return c.theirs, c.withoutMoved(c.theirs) != c.theirs
+}
+
+// withoutMoved takes the replicas that the change removes or adds out of the ELR. Kafka keeps them. If no candidate is
+// left, the last known leader is next.
+func (c *change) withoutMoved(p metadata.Partition) metadata.Partition {
+	kept := minus(p.ELR, join(minus(c.old.Replicas, p.Replicas), minus(p.Replicas, c.old.Replicas)))
+	isEmptied := kept != p.ELR && kept == none && c.old.ISR == none && p.ISR == none
+	p.ELR = kept
+	if last := c.firstLeader(&p, p.LastKnownELR); isEmptied && c.withELR() && last != metadata.NoLeader {
+		p.Leader = last
+		p.ISR = metadata.BrokersOf(last)
+		p.LastKnownELR = none
+		p.Recovering = true
+	}
+	return p
 }
 
 func (c *change) withELR() bool { return c.before.FeatureLevel(metadata.EligibleReplicasFeature) > 0 }
