@@ -9,31 +9,27 @@ import (
 	"strings"
 	"testing"
 
+	harness "kstorage/internal/testing/cluster"
 	"kstorage/interop/sweep"
 )
 
 var (
-	printedPlan     = regexp.MustCompile(`kstorage status .* --plan-elections .*`)
-	printedElection = regexp.MustCompile(`(?m)^ +(.*kafka-leader-election\.sh .*)$`)
-	printedRestore  = regexp.MustCompile(`kafka-reassign-partitions\.sh .*restore-\d+\.json`)
+	printedPlan     = regexp.MustCompile(`kstorage elect .*`)
+	printedElection = regexp.MustCompile(`kstorage elect .* --confirm \w+`)
 )
 
-// runPrintedTools runs a printed line with Kafka's tools. The files that it names are below dir.
-func runPrintedTools(t *testing.T, dir, line string) {
+// paste runs a printed command of kstorage.
+func paste(t *testing.T, command string) result {
 	t.Helper()
-	classes := map[string]string{"kafka-leader-election.sh": electionTool, "kafka-reassign-partitions.sh": partitionsTool}
-	for command := range strings.SplitSeq(line, " && ") {
-		words := strings.Fields(strings.ReplaceAll(command, " elections/", " "+dir+"/elections/"))
-		retryKafkaTool(t, classes[words[0]], words[1:]...)
-	}
+	return kstorage(t, t.TempDir(), nil, strings.Fields(command)[1:]...)
 }
 
-// planUntil repeats a printed status command until its output matches, because brokers may still be starting.
-func planUntil(t *testing.T, dir, command string, want *regexp.Regexp) (output string) {
+// planUntil repeats a command until its output matches, because brokers may still be starting.
+func planUntil(t *testing.T, command string, want *regexp.Regexp) (output string) {
 	t.Helper()
 	eventually(t, "a plan with "+want.String(), func() error {
-		r := kstorage(t, dir, nil, strings.Fields(command)[1:]...)
-		output = r.stdout
+		r := paste(t, command)
+		output = r.stdout + r.stderr
 		if r.exit != 1 || !want.MatchString(output) {
 			return fmt.Errorf("%v", r)
 		}
@@ -43,42 +39,49 @@ func planUntil(t *testing.T, dir, command string, want *regexp.Regexp) (output s
 	return output
 }
 
+// planAndConfirm runs elect, and then the line that it prints.
+func planAndConfirm(t *testing.T, command string) {
+	t.Helper()
+	plan := planUntil(t, command, printedElection)
+	paste(t, printedElection.FindString(plan)).require(t, 0, `^Elected broker`)
+}
+
 // electAsAdvised follows the advice that a waiting `format --auto` prints next.
 func electAsAdvised(t *testing.T, s *server) {
 	t.Helper()
-	dir := t.TempDir()
-	command := printedPlan.FindString(s.wait(t, printedPlan.String()))
-	plan := planUntil(t, dir, command, printedElection)
-	runPrintedTools(t, dir, printedElection.FindStringSubmatch(plan)[1])
+	planAndConfirm(t, printedPlan.FindString(s.wait(t, printedPlan.String())))
 }
 
-// TestPlanElections: the first replica has the longest log, but the second has the newest records. The third was the
+// TestElect: the first replica has the longest log, but the second has the newest records. The third was the
 // last in sync, and is lost. An unclean election alone would choose the first. The sweep adds other causes of
 // offline partitions.
-func TestPlanElections(t *testing.T) {
+func TestElect(t *testing.T) {
 	t.Parallel()
 	t.Run("newest", func(t *testing.T) {
 		t.Parallel()
-		planElections(t, lab.kafka, 12)
+		electNewestLog(t, lab.kafka, 12)
 	})
 	t.Run("3.9", func(t *testing.T) {
 		sweep.Only(t)
-		planElections(t, kafka39(t), 1000)
+		electNewestLog(t, kafka39(t), 1000)
 	})
 	t.Run("without auto", electBeforeEmptyBrokerStarts)
 	t.Run("restore", electAfterRestore)
 	t.Run("min.insync.replicas", electAfterChangeOfMinISR)
+	t.Run("move", electDuringMove)
 }
 
-func planElections(t *testing.T, r *release, partitions int) {
+func electNewestLog(t *testing.T, r *release, partitions int) {
 	dir := t.TempDir()
 	line := autoKafka(r, "--kafka-version", r.version)
-	controller := quorumOf(t, dir, 1)[0]
+	const acls = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS"
+	controller := quorumOf(t, dir, 1, acls)[0]
 	startAll(t, line, controller)
 	var brokers []*node
 	for id := 2; id <= 4; id++ {
 		pages := fmt.Sprint("max.request.partition.size.limit=", partitions/3)
-		brokers = append(brokers, newNode(t, dir, id, "broker", []string{"d1"}, pages).write(t, bootstrapServers(controller)))
+		b := newNode(t, dir, id, "broker", []string{"d1"}, pages, acls)
+		brokers = append(brokers, b.write(t, bootstrapServers(controller)))
 	}
 	longest, newest, lost := brokers[0], brokers[1], brokers[2]
 	servers := startAll(t, line, brokers...)
@@ -100,22 +103,25 @@ func planElections(t *testing.T, r *release, partitions int) {
 	startAll(t, line, longest, newest)
 
 	// Through a controller, and without a declaration: the lost broker may have the best log.
-	command := "kstorage status --bootstrap-controller " + controller.controllerAddress() +
-		" --partitions --plan-elections elections"
+	viaController := " --bootstrap-controller " + controller.controllerAddress()
 	logs := `2: 4 in epoch \d+, 3: 2 in epoch \d+, 4: `
-	plan := planUntil(t, dir, command, regexp.MustCompile(`orders-0 +- +`+logs+`down\n`))
+	plan := planUntil(t, "kstorage elect"+viaController, regexp.MustCompile(`orders-0 +- +`+logs+`down\n`))
 	if printedElection.MatchString(plan) {
 		t.Fatal("the plan has an election")
 	}
-	planUntil(t, dir, printedPlan.FindString(plan), regexp.MustCompile(`orders-0 +3 +`+logs+`lost\n`))
+	plan = planUntil(t, printedPlan.FindString(plan), regexp.MustCompile(`orders-0 +3 +`+logs+`lost\n`))
+	confirmation := printedElection.FindString(plan)
+	paste(t, "kstorage status --partitions --plan-elections elections --lost-disks 4 --json"+viaController).
+		require(t, 1, `(?s)drop replicas.*"restore": "elections/restore-1.json".*`+regexp.QuoteMeta(confirmation))
 
 	// Through a broker, as the empty node advises.
 	held := line.start(t, lost)
-	command = printedPlan.FindString(held.wait(t, printedPlan.String()))
-	plan = planUntil(t, dir, command, regexp.MustCompile(fmt.Sprintf(`Elect brokers 2, 3 for %d partitions`, partitions)))
-	runPrintedTools(t, dir, printedElection.FindStringSubmatch(plan)[1])
+	command := printedPlan.FindString(held.wait(t, printedPlan.String()))
+	planUntil(t, command, regexp.MustCompile(fmt.Sprintf(`Elect brokers 2, 3 for %d partitions`, partitions)))
+	paste(t, command+" --confirm 0123456789abcdef").require(t, 1, `(?s)^Nothing was changed.* --confirm `)
+	c.electWithACLs(t, newest)
 	held.wait(t, started)
-	runPrintedTools(t, dir, printedRestore.FindString(plan))
+	paste(t, confirmation).require(t, 0, `^Each partition has a leader`)
 	c.waitPartitions(t, "the old assignment in sync", func(p partition) bool {
 		return p.inSync() && strings.Join(p.replicas, ",") == "2,3,4"
 	})
@@ -124,6 +130,27 @@ func planElections(t *testing.T, r *release, partitions int) {
 	if want := "orders:0:2\norders:1:2\n"; ends != want {
 		t.Errorf("the ends of the logs are %q, but those of broker 3 were %q", ends, want)
 	}
+}
+
+// electWithACLs gives a SCRAM user the permissions of docs/offline-partitions.md, one after the other.
+func (c *brokerCluster) electWithACLs(t *testing.T, broker *node) {
+	t.Helper()
+	c.tool(t, configTool, "--alter --user operator --add-config SCRAM-SHA-256=[password=secret]")
+	file := writeClientFile(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256",
+		`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required `+
+			`username="operator" password="secret";`)
+	command := "kstorage elect --lost-disks 4 --bootstrap-server " + broker.saslAddress() + " --command-config " + file
+	const grant = "--add --allow-principal User:operator --operation "
+
+	c.tool(t, aclTool, grant+"Describe --cluster")
+	planUntil(t, command, regexp.MustCompile(`DESCRIBE permission on all topics`))
+	c.tool(t, aclTool, grant+"Describe --topic *")
+	planUntil(t, command+" --timeout 15s", regexp.MustCompile(`Do not elect a leader for 2 partitions .* READ`))
+	c.tool(t, aclTool, grant+"Read --topic orders")
+	confirmation := printedElection.FindString(planUntil(t, command, regexp.MustCompile(`Elect brokers 2, 3 `)))
+	paste(t, confirmation).require(t, 1, `ALTER permission on the cluster`)
+	c.tool(t, aclTool, grant+"Alter --cluster")
+	paste(t, confirmation).require(t, 0, `^Elected brokers 2, 3 `)
 }
 
 const minISR = "min.insync.replicas=2"
@@ -151,24 +178,14 @@ func startReplicated(t *testing.T) *brokerCluster {
 	return c
 }
 
-// electByPlan runs the command of docs/offline-partitions.md with more options, and then the printed election. It
-// returns the plan, whose files are below dir.
-func (c *brokerCluster) electByPlan(t *testing.T, dir, options string) (plan string) {
+// elect runs the commands of docs/offline-partitions.md, with more options.
+func (c *brokerCluster) elect(t *testing.T, options string) {
 	t.Helper()
-	command := "kstorage status " + strings.Join(c.admin, " ") + " --partitions --plan-elections elections " + options
-	plan = planUntil(t, dir, command, printedElection)
-	runPrintedTools(t, dir, printedElection.FindStringSubmatch(plan)[1])
-	return plan
+	planAndConfirm(t, "kstorage elect "+strings.Join(c.admin, " ")+" "+options)
 }
 
-// finishPlan runs the last step of a plan, which restores the assignment. The cluster must then be healthy.
-func (c *brokerCluster) finishPlan(t *testing.T, dir, plan string) {
+func (c *brokerCluster) waitFullyReplicated(t *testing.T) {
 	t.Helper()
-	restore := printedRestore.FindString(plan)
-	if restore == "" {
-		t.Fatal("the plan has no reassignment")
-	}
-	runPrintedTools(t, dir, restore)
 	c.waitPartitions(t, "three replicas in sync", func(p partition) bool { return p.inSync() && len(p.isr) == 3 })
 	runThrough(t, c.admin, "kstorage status --partitions --wait").require(t, 0, "under-replicated: 0")
 }
@@ -187,10 +204,9 @@ func electBeforeEmptyBrokerStarts(t *testing.T) {
 	c.start(t, ofKafka, behind, crashed)
 
 	byKstorage.format(t, emptied)
-	dir := t.TempDir()
-	plan := c.electByPlan(t, dir, "--lost-disks 4")
+	c.elect(t, "--lost-disks 4")
 	c.start(t, ofKafka, emptied)
-	c.finishPlan(t, dir, plan)
+	c.waitFullyReplicated(t)
 	checkRecords(t, emptied, "orders", 4)
 }
 
@@ -211,7 +227,7 @@ func electAfterRestore(t *testing.T) {
 	c.start(t, autoKafka(lab.kafka), c.brokers[:2]...)
 	c.waitPartitions(t, "a leader for orders-0 only", func(p partition) bool { return p.led() == (p.name == "orders-0") })
 
-	c.electByPlan(t, t.TempDir(), "--lost-disks 4")
+	c.elect(t, "--lost-disks 4")
 	c.waitPartitions(t, "two replicas in sync", func(p partition) bool { return p.led() && len(p.isr) == 2 })
 	produce(t, c.brokers[0], "orders")
 
@@ -239,8 +255,42 @@ func electAfterChangeOfMinISR(t *testing.T) {
 	c.servers[1].wait(t, "Offline partitions lost their eligible leader replicas")
 
 	c.start(t, ofKafka, eligible...)
-	dir := t.TempDir()
-	plan := c.electByPlan(t, dir, "")
-	c.finishPlan(t, dir, plan)
+	c.elect(t, "")
+	c.waitFullyReplicated(t)
 	checkRecords(t, behind, "orders", 4)
+}
+
+// electDuringMove: the partitions move from the lost broker 3 to node 1, which is still empty, and is the only voter.
+// So that node runs as a controller only, as docs/offline-partitions.md says.
+func electDuringMove(t *testing.T) {
+	sweep.Only(t)
+	dir := t.TempDir()
+	line := autoKafka(lab.kafka)
+	target := newNode(t, dir, 1, "broker,controller", []string{"d1"})
+	quorum := bootstrapServers(target)
+	behind := newNode(t, dir, 2, "broker", []string{"d1"}).write(t, quorum)
+	lost := newNode(t, dir, 3, "broker", []string{"d1"}).write(t, quorum)
+	c := &brokerCluster{servers: map[int]*server{}, admin: []string{"--bootstrap-server", behind.brokerAddress()}}
+	c.start(t, line, target.write(t, quorum))
+	c.start(t, line, behind, lost)
+	c.create(t, "orders", "--replica-assignment 2:3,2:3")
+	produce(t, behind, "orders")
+	stopServers(t, c.servers[behind.id])
+	loseDisk(t, c.servers[lost.id])
+	c.start(t, line, behind)
+	c.waitPartitions(t, "no leader", func(p partition) bool { return !p.led() })
+	mustAccept(t, target, harness.Reassignment("orders", []int32{1, 2}, []int32{1, 2}))
+
+	plan := planUntil(t, "kstorage elect --lost-disks 3 --bootstrap-server "+behind.brokerAddress(),
+		regexp.MustCompile(`Stop broker 1, .* The quorum cannot spare node 1`))
+	stopServers(t, c.servers[target.id])
+	onlyController := "\nprocess.roles=controller\nlisteners=CONTROLLER://" + target.controllerAddress()
+	c.start(t, line, target.write(t, quorum+onlyController))
+	planAndConfirm(t, printedPlan.FindString(plan))
+	stopServers(t, c.servers[target.id])
+	c.start(t, line, target.write(t, quorum))
+	c.waitPartitions(t, "the target of the move", func(p partition) bool {
+		return p.inSync() && strings.Join(p.replicas, ",") == "1,2"
+	})
+	checkRecords(t, target, "orders", 2)
 }

@@ -272,13 +272,8 @@ func (c *outage) follow(t *testing.T, text, command string) {
 		c.start(t, c.engine, n.write(t, "controller.quorum.voters="+list))
 	case strings.HasPrefix(text, "Start the other brokers"):
 		mustRun(command)
-	case strings.Contains(command, "--plan-elections"): // with a minimum of 1, the survivor leads again by itself
-		eventually(t, text, func() error {
-			if r := c.shell(t, command, c.brokers[0]); !strings.Contains(r.stdout, "No partition needs an election") {
-				return fmt.Errorf("%s", r)
-			}
-			return nil
-		})
+	case strings.HasPrefix(command, "kstorage elect "): // with a minimum of 1, the survivor leads again by itself
+		mustRun(command + " --timeout 3m")
 	case strings.Contains(command, "add-controller"), strings.HasSuffix(command, "--wait"):
 		mustRun(command + " --timeout 3m")
 	default:

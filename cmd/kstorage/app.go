@@ -27,6 +27,7 @@ const (
 	optionBrokerOnly           = "broker-only"
 	optionConfig               = "config"
 	optionConfigFromEnv        = "config-from-env"
+	optionConfirm              = "confirm"
 	optionDirectoryID          = "controller-directory-id"
 	optionForce                = "force"
 	optionFromQuorum           = "cluster-id-from-quorum"
@@ -86,6 +87,7 @@ Example:
 				s.backupCommand(),
 				s.checkCommand(),
 				s.recoverCommand(),
+				s.electCommand(),
 				s.dumpCommand(),
 				cli.Completion(s.Session, cli.Choices{
 					"quorum":              quorumActionNames(),
@@ -113,6 +115,7 @@ Example:
 			"recover": {cli.ClusterID, optionStopped, optionLostDisks, optionTimeout},
 			"start":   {optionStandalone, cli.DryRun, cli.ReleaseVersion, cli.AddScram},
 			// A forgotten variable must not overrule a guard, or change what the exit code means.
+			"elect":      {optionConfirm, optionLostDisks},
 			"format":     {optionAcceptLostReplicas},
 			"quorum":     {optionReplace},
 			"status":     {optionCanStop, optionAllowDowntime, optionPlanElections, optionLostDisks},

@@ -33,8 +33,7 @@ func (s *session) statusCommand() *urfave.Command {
 		Name: "status", Category: own,
 		Usage: "Check the health of a running cluster, or whether a node can stop.",
 		UsageText: "kstorage status --bootstrap-controller ADDRESSES [--voters N] [--brokers N] [--partitions] [--wait]\n" +
-			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]\n" +
-			"kstorage status --bootstrap-server ADDRESSES --partitions --plan-elections DIR [--lost-disks LIST]",
+			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]",
 		Flags: append(s.clusterFlags(&o.clusterOptions),
 			s.Text(&o.voters, urfave.StringFlag{Name: "voters",
 				Usage: "Also require that the quorum has at least `N` voters."}),
@@ -43,11 +42,9 @@ func (s *session) statusCommand() *urfave.Command {
 			s.Switch(&o.partitions, urfave.BoolFlag{Name: "partitions",
 				Usage: "Also require that no broker is fenced or down, and no partition is offline or under-replicated."}),
 			s.Text(&o.planElections, urfave.StringFlag{Name: optionPlanElections,
-				Usage: "With --partitions, compare the logs of the offline partitions, and print the commands that " +
-					"elect the longest ones. The files for these commands are written to `DIR`."}),
-			s.Text(&o.lostDisks, urfave.StringFlag{Name: optionLostDisks,
-				Usage: "With --plan-elections, declare that the brokers in this `LIST` of node ids, such as 4,5, have " +
-					"lost their data disks. An entry such as 4:orders:0:2 declares only these partitions lost."}),
+				Usage: "Deprecated: use kstorage elect. With --partitions, also print its plan, and write files for " +
+					"Kafka's tools to `DIR`. These files drop replicas."}),
+			s.lostDisksFlag(&o.lostDisks, "With --plan-elections, declare"),
 			s.Text(&o.canStop, urfave.StringFlag{Name: optionCanStop,
 				Usage: "Check whether the node with this `ID` can stop safely, instead of checking the health of " +
 					"the cluster."}),
@@ -72,10 +69,6 @@ its partitions keeps a leader and min.insync.replicas. A node that is down alrea
 cannot spare a replica, because they have only one, or no more than min.insync.replicas. They go offline or
 refuse acks=all while the node is down. If their other replicas are in sync, they only cause a warning.
 docs/upgrade.md lists what the command cannot see.
-
-With --plan-elections, the command changes nothing in the cluster, and the exit code is that of --partitions. It
-plans no election for a partition with a replica that is down, unless --lost-disks names that replica. It needs
-DESCRIBE and READ on the offline topics, but reads no records. See docs/offline-partitions.md.
 
 If the cluster has no leader, pass the addresses of the controllers. The command then shows the state of each
 one, and says whether you should start nodes or run recover.
@@ -144,11 +137,7 @@ func (o *statusOptions) parseElections() (election.Lost, error) {
 	case o.lostDisks.Typed() && !o.planElections.IsSet():
 		return election.Lost{}, cli.Usage("the option --%s needs --%s", optionLostDisks, optionPlanElections)
 	}
-	lost, err := election.ParseLost(o.lostDisks.Value)
-	if err != nil {
-		return election.Lost{}, cli.Usage("in %s, %v", o.lostDisks.From, err)
-	}
-	return lost, nil
+	return parseLostDisks(o.lostDisks)
 }
 
 func (s *session) status(ctx context.Context, o *statusOptions) error {
@@ -174,11 +163,11 @@ func (s *session) status(ctx context.Context, o *statusOptions) error {
 	if verdict.Offline == nil {
 		return s.printVerdict(verdict, nil, text+o.partitionsHint(verdict.Status), err)
 	}
-	elections, planErr := planElections(o, values.lost, verdict.Offline)
+	elections, planErr := s.planElections(o, values.lost, verdict.Offline)
 	if planErr != nil {
 		return planErr
 	}
-	return s.printVerdict(verdict, elections, text+s.electionsText(elections), err)
+	return s.printVerdict(verdict, elections, text+"\n"+s.planText(elections.Partitions, elections.Steps), err)
 }
 
 func (s *session) canStop(ctx context.Context, o *statusOptions, values statusValues, cluster *client.Cluster) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kstorage/features"
+	"kstorage/internal/tools/election"
 	"kstorage/internal/tools/health"
 )
 
@@ -34,7 +35,8 @@ func (o *statusOptions) partitionsHint(status *health.Status) string {
 	case !o.partitions.On:
 		return "This command has not looked at the partitions. To check them too, add --partitions.\n"
 	case status.Partitions != nil && status.Partitions.Offline.Count > 0:
-		return "To see how the offline partitions can get a leader, add --plan-elections DIR.\n"
+		return "To see how the offline partitions can get a leader, run: " +
+			election.Command(o.connection(), election.Lost{}) + "\n"
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 type survivingRecords struct {
 	onDisk map[*machine]numbers // after the accident
 	first  number               // the first record that was sent after the accident
+	moved  int                  // the length of the longest log of movedTopic
 }
 
 func (s survivingRecords) includes(n number) bool {
@@ -75,6 +76,7 @@ func (d *drill) strike(p *producer) survivingRecords {
 	kept.first, _ = p.progress()
 	for _, m := range d.brokers() {
 		kept.onDisk[m] = m.storedRecords()
+		kept.moved = max(kept.moved, len(m.batches(movedTopic, 0)))
 		d.note("%s has %d records", m.name(), len(kept.onDisk[m]))
 	}
 	for _, m := range survivors {
@@ -129,7 +131,7 @@ func (p *producer) awaitLive(brokers []*machine) {
 	}
 	for _, m := range brokers {
 		p.await("the other brokers are fenced", func() bool {
-			_, live := p.partitions(m)
+			_, live := p.partitions(m, topic)
 			return slices.Equal(slices.Sorted(slices.Values(live)), want)
 		})
 	}
@@ -160,7 +162,7 @@ func (d *drill) forgiveKafka(p *producer, kept survivingRecords) {
 	d.awaitServing(survivors...)
 	p.awaitLive(survivors)
 	d.await("a broker describes the topic", func() bool {
-		partitions, _ := p.partitions(survivors[0])
+		partitions, _ := p.partitions(survivors[0], topic)
 		for _, t := range partitions {
 			if t.Leader < 0 {
 				continue

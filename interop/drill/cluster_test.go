@@ -102,8 +102,9 @@ func (m *machine) configure(quorum string) {
 		quorum,
 		"log.dirs=" + logDirs,
 		"min.insync.replicas=2",
-		"initial.broker.registration.timeout.ms=1800000", // this saves the restarts of a broker without a quorum
-		"log.cleaner.dedupe.buffer.size=10000000",        // by default, 128 MB for each broker
+		fmt.Sprint("replica.fetch.max.bytes=", ballastBytes), // the throttle acts only between two fetches
+		"initial.broker.registration.timeout.ms=1800000",     // this saves the restarts of a broker without a quorum
+		"log.cleaner.dedupe.buffer.size=10000000",            // by default, 128 MB for each broker
 	}
 	if logDirs != d.metadataPath() {
 		lines = append(lines, "metadata.log.dir="+d.metadataPath())

@@ -14,14 +14,14 @@ import (
 )
 
 // segmentPath returns the only segment of a replica: a drill writes too little for a second one.
-func (m *machine) segmentPath(partition int) string {
+func (m *machine) segmentPath(topic string, partition int) string {
 	return m.path(fmt.Sprintf("%s/%s-%d/%020d.log", m.drill.dataPath(), topic, partition, 0))
 }
 
 // batches returns the whole record batches of a replica.
-func (m *machine) batches(partition int) (batches [][]byte) {
+func (m *machine) batches(topic string, partition int) (batches [][]byte) {
 	const lengthEnd = 12 // a batch begins with its offset, and the length of the rest
-	rest, err := os.ReadFile(m.segmentPath(partition))
+	rest, err := os.ReadFile(m.segmentPath(topic, partition))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (m *machine) batches(partition int) (batches [][]byte) {
 func (m *machine) storedRecords() numbers {
 	stored := numbers{}
 	for partition := range replicaOrders {
-		for _, raw := range m.batches(partition) {
+		for _, raw := range m.batches(topic, partition) {
 			var batch kmsg.RecordBatch
 			m.drill.must(batch.ReadFrom(raw))
 			for rest := batch.Records; len(rest) > 0; {
@@ -59,12 +59,12 @@ func (m *machine) storedRecords() numbers {
 
 // loseTail takes the last batches from a replica, as a power failure does: Kafka has not flushed them.
 func (m *machine) loseTail(partition, count int) {
-	batches := m.batches(partition)
+	batches := m.batches(topic, partition)
 	size := 0
 	for _, batch := range batches[:max(0, len(batches)-count)] {
 		size += len(batch)
 	}
-	m.drill.must(os.Truncate(m.segmentPath(partition), int64(size)))
+	m.drill.must(os.Truncate(m.segmentPath(topic, partition), int64(size)))
 }
 
 // emptyDisk replaces the disk at a path with a new one.

@@ -53,6 +53,8 @@ type drill struct {
 	began      time.Time
 	transcript io.Writer
 	machines   []*machine // the node with the id n runs on machines[n-1]
+
+	electWasInterrupted bool // so the replicas may have another order
 }
 
 func run(t *testing.T, p plan) {
@@ -66,10 +68,19 @@ func run(t *testing.T, p plan) {
 	d.boot()
 	producer := d.startProducer()
 	producer.awaitRecords()
+	producer.throttle()
+	if d.moves {
+		producer.startMove()
+	}
 	kept := d.strike(producer)
-	newOperator(d).repair()
+	o := newOperator(d)
+	o.repair()
 	d.checkCluster()
+	o.pasteOldConfirmations()
 	producer.checkRecords(kept)
+	if d.moves {
+		producer.checkMove(kept.moved)
+	}
 }
 
 // note adds to the transcript.

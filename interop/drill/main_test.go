@@ -4,6 +4,9 @@
 // the commands that the tools print, and the lines of the manual that they point to. In the end, a consumer must read
 // every acknowledged record that a surviving disk had, each partition must have a leader, and all voters must be back.
 //
+// The operator has no Java tools, and waits only where a text says so. A printed line is pasted at once, late or twice,
+// or is interrupted first. Copies are throttled. Each partition must end with its old replicas, or its move's target.
+//
 // The clusters are those of production: three replicas, min.insync.replicas=2, and services that run
 // --auto before each start. A seed chooses the shape of the cluster, the accident and the order of the repairs.
 //

@@ -9,10 +9,11 @@ import (
 )
 
 var (
-	printedPlan       = regexp.MustCompile(`kstorage status .*--plan-elections .*`)
+	printedPlan       = regexp.MustCompile(`kstorage elect .*`)
+	printedAgain      = regexp.MustCompile(`run this command again|to wait longer, pass --timeout`)
 	printedAccept     = regexp.MustCompile(`kstorage format .*--accept-lost-replicas`)
 	printedLastLeader = regexp.MustCompile(`no election is needed: broker (\d+)`)
-	printedNextLeader = regexp.MustCompile(`(?m)^` + topic + `-\d+ +(\S+) `)
+	printedNextLeader = regexp.MustCompile(`(?m)^\w+-\d+ +(\S+) `)
 )
 
 // followWait follows the fix of a format --auto that waits.
@@ -25,10 +26,6 @@ func (o *operator) followWait(m *machine, wait string) {
 		o.succeed(m, printedAccept.FindString(wait))
 	case line != "":
 		o.elect(m, line)
-	default:
-		for _, line := range kafkaCommand.FindAllString(wait, -1) {
-			o.run(m, line)
-		}
 	}
 }
 
@@ -39,44 +36,81 @@ func (o *operator) choosesOnly(m *machine, line, broker string) bool {
 	return rows != nil && !slices.ContainsFunc(rows, func(row []string) bool { return row[1] != broker })
 }
 
-// elect runs status --plan-elections, and follows its steps. It reports false if they wait for brokers that still have
-// their partitions, but cannot start yet.
+// elect runs kstorage elect, and follows its steps until it succeeds. It reports false if they wait for brokers that
+// still have their partitions, but cannot start yet.
 func (o *operator) elect(m *machine, line string) (done bool) {
-	var stopped []*machine
+	e := &elections{operator: o, machine: m, line: line}
 	o.await("the steps of the elections come to an end", func() bool {
-		output, _ := o.run(m, line)
-		again := strings.Contains(output, "this command again") || !strings.Contains(output, "Partitions: ")
-		done = true
-		for _, s := range stepsIn(output) {
-			switch {
-			case strings.HasPrefix(s.text, "Elect "):
-				o.succeed(m, s.command)
-			case strings.Contains(s.text, "restore the assignment"):
-				o.restores = append(o.restores, printedCommand{m, s.command})
-			case strings.HasPrefix(s.text, "Stop broker"):
-				for _, broker := range o.machinesIn(s.text) {
-					broker.stop(o.stopLimit(true))
-					stopped = append(stopped, broker)
-				}
-				line = s.command
-				return false
-			case strings.HasPrefix(s.text, "Start broker"):
-				done = o.startSurvivors(o.machinesIn(s.text))
-			case strings.HasPrefix(s.text, "Only if all data disks"):
-				if allOf(o.machinesIn(s.text), o.hasLostData) {
-					line = s.command
-				}
-			case strings.HasPrefix(s.text, "Do not elect"): // a broker that has just started may respond next time
-			default:
-				o.Fatalf("the operator does not understand this step: %v", s)
-			}
-		}
-		return !again || !done
+		var output string
+		output, done = e.run()
+		return done || !e.follow(output)
 	})
-	for _, broker := range stopped {
+	e.startStopped()
+	return done
+}
+
+// elections is the operator at the steps of elect.
+type elections struct {
+	*operator
+	machine *machine
+	line    string     // the next one to run
+	stopped []*machine // for the next election
+}
+
+func (e *elections) run() (output string, ok bool) {
+	if !strings.Contains(e.line, " --confirm ") {
+		return e.operator.run(e.machine, e.line)
+	}
+	e.confirmations = append(e.confirmations, printedCommand{e.machine, e.line})
+	output, ok = e.paste(e.machine, e.line)
+	if !strings.Contains(output, " --confirm ") {
+		e.startStopped()
+	}
+	return output, ok
+}
+
+func (e *elections) startStopped() {
+	for _, broker := range e.stopped {
 		broker.start()
 	}
-	return done
+	e.stopped = nil
+}
+
+// follow takes the steps up to the first one with a line to run. It reports false if they must wait.
+func (e *elections) follow(output string) (goesOn bool) {
+	steps := stepsIn(output)
+	if steps == nil && !printedAgain.MatchString(output) {
+		e.Fatalf("elect has failed without a way out: %s", e.line)
+	}
+	goesOn = true
+	for _, s := range steps {
+		switch {
+		case strings.HasPrefix(s.text, "Elect "):
+			e.line = s.command
+			return true
+		case strings.HasPrefix(s.text, "Stop broker"):
+			e.stop(s.text)
+			e.line = s.command
+			return true
+		case strings.HasPrefix(s.text, "Start broker"):
+			goesOn = e.startSurvivors(e.machinesIn(s.text))
+		case strings.HasPrefix(s.text, "Only if all data disks"):
+			if allOf(e.machinesIn(s.text), e.hasLostData) {
+				e.line = s.command
+			}
+		case strings.HasPrefix(s.text, "Do not elect"): // a broker that has just started may respond next time
+		default:
+			e.Fatalf("the operator does not understand this step: %v", s)
+		}
+	}
+	return goesOn
+}
+
+func (e *elections) stop(text string) {
+	for _, broker := range e.machinesIn(text) {
+		broker.stop(e.stopLimit(true))
+		e.stopped = append(e.stopped, broker)
+	}
 }
 
 // startSurvivors starts those of the brokers that have their partitions. It reports false if one of them has lost its
@@ -90,18 +124,24 @@ func (o *operator) startSurvivors(brokers []*machine) bool {
 			return false
 		}
 		m.start()
-		o.awaitServing(m)
 	}
 	return true
 }
 
-// restoreAssignments runs the steps that elections have left until all brokers are back.
-func (o *operator) restoreAssignments() {
-	if !allOf(o.brokers(), (*machine).serves) {
-		return
+// checkPartitions is the last look of each page. It also shows a hasty operator what is still offline.
+func (o *operator) checkPartitions() {
+	m := o.brokers()[0]
+	output, _ := o.run(m, "kstorage status --partitions --config "+configPath)
+	if line := printedPlan.FindString(output); line != "" {
+		o.elect(m, line)
 	}
-	for _, c := range o.restores {
-		o.succeed(c.machine, c.line)
+}
+
+// pasteOldConfirmations runs each confirming line again in a cluster that has healed.
+func (o *operator) pasteOldConfirmations() {
+	for _, c := range slices.Compact(o.confirmations) {
+		if output, ok := o.run(c.machine, c.line); !ok || strings.Contains(output, "Elected") {
+			o.Fatalf("a late paste is not harmless: %s", c.line)
+		}
 	}
-	o.restores = nil
 }

@@ -51,7 +51,7 @@ func (o *operator) recoverQuorum() {
 		o.Fatal("the plan does not say how to confirm it")
 	}
 	pipe := line[:strings.Index(line, "kstorage recover")]
-	output, ok = o.run(survivor, pipe+confirmation[1])
+	output, ok = o.paste(survivor, pipe+confirmation[1])
 	steps := stepsIn(output)
 	if !ok || steps == nil {
 		o.Fatal("recover does not carry out its plan")
@@ -104,8 +104,7 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 	}
 	switch {
 	case strings.HasPrefix(text, "Start node"), strings.HasPrefix(text, "Leave node"):
-		m.start()
-		o.attend(m)
+		o.launch(m)
 	case strings.HasPrefix(text, "Restart broker"):
 		for _, broker := range o.machinesIn(text) {
 			broker.stop(o.stopLimit(true))
@@ -121,6 +120,7 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 	case strings.HasPrefix(text, "Go on only when"):
 		caughtUp := regexp.MustCompile(`(?m)^` + strconv.Itoa(m.id) + ` +\S+ +up +0 `)
 		o.await(text, func() bool {
+			o.readStartedLogs()
 			output, _ := o.run(survivor, command)
 			return caughtUp.MatchString(output)
 		})
@@ -133,8 +133,7 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 		_, list, _ := strings.Cut(strings.TrimSuffix(text, ", and restart the node."), " back to ")
 		m.configure("controller.quorum.voters=" + list)
 		m.stop(o.stopLimit(true))
-		m.start()
-		o.attend(m)
+		o.launch(m)
 	case printedPlan.MatchString(command):
 		if !o.elect(m, command) {
 			o.election = &printedCommand{m, command}
@@ -145,7 +144,6 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 		}
 		if o.election != nil {
 			o.elect(o.election.machine, o.election.line)
-			o.restoreAssignments()
 		}
 		o.succeed(m, command)
 	case strings.Contains(command, "add-controller"), strings.Contains(command, "--wait"):
@@ -158,7 +156,7 @@ func (o *operator) followStep(survivor *machine, text, command string) {
 // formatAndStart runs the format of a step, with the fixes that it prints, and starts the node.
 func (o *operator) formatAndStart(m *machine, command string) {
 	o.await(command, func() bool {
-		output, ok := o.run(m, command)
+		output, ok := o.paste(m, command)
 		waits := printedWait.FindAllString(output, -1)
 		switch {
 		case ok:
@@ -169,10 +167,11 @@ func (o *operator) formatAndStart(m *machine, command string) {
 		}
 		return ok
 	})
-	m.start()
-	if !o.static { // there, the next step looks at the service
-		o.attend(m)
+	if o.static { // there, the next step looks at the service
+		m.start()
+		return
 	}
+	o.launch(m)
 }
 
 // acceptIfWaiting runs a command if the service of a node waits in format.
@@ -186,5 +185,5 @@ func (o *operator) acceptIfWaiting(m *machine, command string) {
 	if waits {
 		o.succeed(m, command)
 	}
-	o.attend(m)
+	o.launch(m)
 }

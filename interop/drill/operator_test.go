@@ -3,22 +3,22 @@
 package drill
 
 import (
-	"context"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
-
-	"kstorage/internal/testing/cluster"
 )
 
 // operator repairs the cluster. It knows which disks are lost, and otherwise only what the tools and the manual say.
 type operator struct {
 	*drill
-	restores []printedCommand // elections have left these until all brokers are back
-	election *printedCommand  // of a recovery, while it waits for brokers that have their partitions
+	random        *rand.Rand
+	started       []*machine       // by a step of a recovery; the operator reads their logs while a command takes long
+	isReading     bool             // one of those logs
+	confirmations []printedCommand // of elect, to be pasted again when the cluster has healed
+	election      *printedCommand  // of a recovery, while it waits for brokers that have their partitions
 }
 
 // printedCommand is a line that a tool has printed on a machine.
@@ -27,7 +27,9 @@ type printedCommand struct {
 	line    string
 }
 
-func newOperator(d *drill) *operator { return &operator{drill: d} }
+func newOperator(d *drill) *operator {
+	return &operator{drill: d, random: rand.New(rand.NewPCG(uint64(d.seed), 2))}
+}
 
 // repair chooses the page by its first sentences: a majority of the voters is lost, or it is not.
 func (o *operator) repair() {
@@ -44,6 +46,7 @@ func (o *operator) repair() {
 		o.recoverQuorum()
 	}
 	o.replaceDisks(victims)
+	o.checkPartitions()
 }
 
 // replaceDisks follows docs/replace-a-disk.md for nodes whose service runs --auto: mount the new disk, and start it.
@@ -56,28 +59,49 @@ func (o *operator) replaceDisks(victims []*machine) {
 
 // attend reads the log of a service until its server runs, and does what that log says.
 func (o *operator) attend(m *machine) {
-	var warnings []string
 	// The limit includes the commands that the log leads to.
 	o.awaitWithin(2*waitLimit, m.name()+" completes its start", func() bool {
 		serves := m.serves()
-		news := m.service.news()
-		warnings = append(warnings, printedWarning.FindAllString(news, -1)...)
-		if waits := printedWait.FindAllString(news, -1); waits != nil && !hasEnded(news, waits[len(waits)-1]) {
-			o.followWait(m, waits[len(waits)-1])
-		}
+		o.readLog(m)
 		return serves
 	})
+	warnings := m.service.warnings
+	m.service.warnings = nil
 	for _, w := range warnings {
 		o.followWarning(m, w)
 	}
-	o.restoreAssignments()
+}
+
+// readLog follows the fix of a service that waits, and notes its warnings.
+func (o *operator) readLog(m *machine) {
+	if m.service == nil || o.isReading {
+		return
+	}
+	o.isReading = true
+	defer func() { o.isReading = false }()
+	news := m.service.news()
+	m.service.warnings = append(m.service.warnings, printedWarning.FindAllString(news, -1)...)
+	if waits := printedWait.FindAllString(news, -1); waits != nil && !hasEnded(news, waits[len(waits)-1]) {
+		o.followWait(m, waits[len(waits)-1])
+	}
+}
+
+// launch starts a node for a step that does not say to wait for it.
+func (o *operator) launch(m *machine) {
+	m.start()
+	o.started = append(o.started, m)
+}
+
+func (o *operator) readStartedLogs() {
+	for _, m := range o.started {
+		o.readLog(m)
+	}
 }
 
 var (
 	printedWait    = regexp.MustCompile(`(?m)^Waiting for .*(\n  .*)*`)
 	printedWarning = regexp.MustCompile(`(?m)^WARNING: .*|level=WARN .* add-controller --config .*`)
 	printedAdd     = regexp.MustCompile(`kstorage quorum .* add-controller .*--replace`)
-	kafkaCommand   = regexp.MustCompile(`kafka-[a-z-]+\.sh .*`)
 )
 
 // hasEnded reports whether a log goes on after a wait of format.
@@ -107,41 +131,6 @@ func stepsIn(output string) (steps []step) {
 	}
 	return steps
 }
-
-// run runs a line on a machine, and returns its output, and whether it has succeeded.
-func (o *operator) run(m *machine, line string) (output string, ok bool) {
-	o.note("%s# %s", m.name(), line)
-	process, err := cluster.Start(line, m.command(line))
-	o.must(err)
-	ctx, cancel := context.WithTimeout(o.Context(), waitLimit)
-	defer cancel()
-	select {
-	case <-process.Done():
-	case <-ctx.Done():
-		o.Fatal(process.Fault("does not end"))
-	}
-	code, err := process.End()
-	o.must(err)
-	text, _ := process.Read()
-	o.note("exit code %d\n%s", code, text)
-	return string(text), code == 0
-}
-
-// succeed runs a line that must succeed. The operator repeats it if it has only run out of time.
-func (o *operator) succeed(m *machine, line string) (output string) {
-	o.await(line, func() (ok bool) {
-		began := time.Now()
-		output, ok = o.run(m, line)
-		if !ok && time.Since(began) < shortestTimeout {
-			o.Fatalf("the advice fails: %s", line)
-		}
-		return ok
-	})
-	return output
-}
-
-// shortestTimeout is that of Kafka's admin client for one request. A command that fails earlier was refused.
-const shortestTimeout = 30 * time.Second
 
 // pageLine returns the first line of a page of the manual that matches a pattern.
 func (o *operator) pageLine(page, pattern string) string {

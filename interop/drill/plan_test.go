@@ -45,6 +45,7 @@ type accident struct {
 	timing    timing
 	restCrash bool // all other machines crash, and restart
 	lostTails bool // a broker that crashes loses some of its newest records
+	moves     bool // a reassignment is copying a partition to a surviving broker
 }
 
 type roles string
@@ -138,6 +139,8 @@ func planOf(seed int) plan {
 		lostDisks: chance(50),
 		hasty:     chance(50),
 	}
+	// A move may need a broker to stop, and three combined nodes cannot spare another one. Package interop has that case.
+	p.moves = p.layout != combined && (p.timing == afterCrashes || chance(50))
 	return p
 }
 
@@ -159,6 +162,7 @@ func (p plan) String() string {
 	}
 	add(p.restCrash, "the rest crashes")
 	add(p.lostTails, "crashes lose records")
+	add(p.moves, "during a move")
 	add(p.autoJoin, "auto-join")
 	add(p.early, "empty nodes start early")
 	add(p.reversed, "reversed repairs")

@@ -63,7 +63,11 @@ func (d *drill) startProducer() *producer {
 	p.client = d.newClient(kgo.RequiredAcks(kgo.AllISRAcks()), kgo.DisableIdempotentWrite(),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProduceRequestTimeout(3*time.Second), kgo.RecordDeliveryTimeout(10*time.Second))
-	d.await("the topic is created", p.createTopic)
+	var assignment [][]int32
+	for i := range int32(len(replicaOrders)) {
+		assignment = append(assignment, d.replicasOf(i))
+	}
+	d.await("the topic is created", func() bool { return p.createTopic(topic, assignment...) })
 	ctx, cancel := context.WithCancel(d.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -79,11 +83,12 @@ func (d *drill) startProducer() *producer {
 	return p
 }
 
-func (p *producer) createTopic() bool {
+func (p *producer) createTopic(topic string, assignment ...[]int32) bool {
 	t := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
-	for i := range int32(len(replicaOrders)) {
+	t.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "follower.replication.throttled.replicas", Value: new("*")}}
+	for i, replicas := range assignment {
 		t.ReplicaAssignment = append(t.ReplicaAssignment,
-			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: p.replicasOf(i)})
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, t)
@@ -99,6 +104,9 @@ func (p *producer) sendRound() {
 		p.next++
 		p.mu.Unlock()
 		record := &kgo.Record{Topic: topic, Partition: n.partition(), Value: []byte(strconv.Itoa(int(n)))}
+		if n < ballastRecords {
+			record.Key = make([]byte, ballastBytes)
+		}
 		p.client.TryProduce(context.Background(), record, func(_ *kgo.Record, err error) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
@@ -131,13 +139,17 @@ func (p *producer) awaitRecords() {
 	})
 }
 
-// partitions returns the topic as a broker sees it, and the ids of the brokers that are not fenced.
-func (p *producer) partitions(asked *machine) (partitions []kmsg.MetadataResponseTopicPartition, live []int32) {
+// partitions returns a topic as a broker sees it, and the ids of the brokers that are not fenced.
+func (p *producer) partitions(
+	asked *machine, topic string,
+) (partitions []kmsg.MetadataResponseTopicPartition, live []int32) {
 	ctx, cancel := context.WithTimeout(p.Context(), 10*time.Second)
 	defer cancel()
-	request := kmsg.NewPtrMetadataRequest() // of all topics
+	request := kmsg.NewPtrMetadataRequest()
+	request.AllowAutoTopicCreation = false
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 	response, err := request.RequestWith(ctx, p.client.SeedBrokers()[slices.Index(p.brokers(), asked)])
-	if err != nil || len(response.Topics) == 0 {
+	if err != nil || response.Topics[0].ErrorCode != 0 {
 		return nil, nil
 	}
 	for _, b := range response.Brokers {
@@ -146,7 +158,7 @@ func (p *producer) partitions(asked *machine) (partitions []kmsg.MetadataRespons
 	return response.Topics[0].Partitions, live
 }
 
-// checkRecords requires that each partition takes records again, has its replicas in their old order, and has each
+// checkRecords requires that each partition takes records again, has its old replicas, and has each
 // acknowledged record that was kept or is newer than the accident.
 func (p *producer) checkRecords(kept survivingRecords) {
 	p.awaitRecords()
@@ -176,9 +188,14 @@ func (p *producer) checkRecords(kept survivingRecords) {
 }
 
 func (p *producer) hasOldReplicas() bool {
-	partitions, _ := p.partitions(p.brokers()[0])
+	partitions, _ := p.partitions(p.brokers()[0], topic)
 	hasChanged := func(t kmsg.MetadataResponseTopicPartition) bool {
-		return !slices.Equal(t.Replicas, p.replicasOf(t.Partition))
+		old := p.replicasOf(t.Partition)
+		if p.electWasInterrupted {
+			slices.Sort(old)
+			slices.Sort(t.Replicas)
+		}
+		return !slices.Equal(t.Replicas, old)
 	}
 	return partitions != nil && !slices.ContainsFunc(partitions, hasChanged)
 }

@@ -15,7 +15,8 @@ import (
 // service is one run of a node's service.
 type service struct {
 	*cluster.Process
-	read int // how many lines of the log the operator has read
+	read     int      // how many lines of the log the operator has read
+	warnings []string // in those lines; the operator follows them when the server runs
 }
 
 // serviceScript is the unit of docs/systemd.md. It repeats format as Restart=on-failure does. A server that ends by

@@ -23,12 +23,11 @@ func archivePath() string { return jars + ".jsa" }
 
 var serverStarted = regexp.MustCompile("Kafka Server started")
 
-// install gives all machines Kafka, kstorage and ssh.
+// install gives all machines Kafka's server, kstorage and ssh. They get none of Kafka's tools.
 func (d *drill) install() {
 	d.must(os.MkdirAll(toolsDir(), 0o755))
 	d.must(os.Symlink(jars, filepath.Join(kafkaHome(), "libs")))
 	d.must(os.Symlink(program, filepath.Join(toolsDir(), "kstorage")))
-	d.must(kafkajars.WriteScripts(toolsDir(), jars, d.logConfig()))
 	d.writeScript("ssh", fmt.Sprintf(`pid=$(cat '%s'/"$1"/pid); shift; exec nsenter -t "$pid" -n -m -u "$@"`, scratch))
 	if _, err := os.Stat(archivePath()); err != nil {
 		d.makeArchive()

@@ -284,14 +284,13 @@ func (w *world) checkRunning() {
 		w.fail("all nodes run, but the quorum has %d leaders, or does not commit", len(leaders))
 		return
 	}
-	if w.offlinePartition() != "" { // status --partitions points to --plan-elections
+	if w.offlinePartition() != "" { // status --partitions points to elect
 		(&planRun{world: w, connection: "--config server.properties"}).follow()
 		w.pass(4 * tickTime)
 	}
 	if name := w.offlinePartition(); name != "" {
 		w.fail("all nodes run, but %s has no leader", name)
 	}
-	w.restoreAssignments()
 	for p := range w.committedPartitions() {
 		if w.inSync(p) != w.replicas {
 			w.fail("all nodes run, but %s has the ISR %v of %v", p.name, p.ISR.IDs(), p.Replicas.IDs())

@@ -134,7 +134,7 @@ func (w *world) reassignAndBack(p partition, n *node, crash bool) {
 		return
 	}
 	with := func(replicas []int32) kmsg.Request {
-		return reassignment(listedPartition{Topic: p.topic.Name, Partition: p.ID, Replicas: replicas})
+		return reassignment(p, replicas)
 	}
 	w.replaceReplicas(with(p.Replicas.Without(n.id).IDs()), with(p.Replicas.IDs()), crash)
 }

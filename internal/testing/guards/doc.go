@@ -1,4 +1,4 @@
-// Package guards searches for a false yes of format --auto, status and recover, and for a no without a way out.
+// Package guards searches for a false yes of format --auto, status, recover and elect, and for a no without a way out.
 //
 // A case is a small cluster, up to three accidents, and one question. The code that ships gives the verdict: it
 // reads real files, and sends real requests to a model of the cluster, on the fake clock of testing/synctest. The
@@ -16,8 +16,8 @@
 // diverge. A silent machine delays the brokers' search for a leader. Package interop checks the model's main outcomes
 // against Kafka.
 //
-// The operator does only what a message says, and checks each "only if". Printed commands of Kafka's tools run with
-// their files, and package controller picks the winner of an election as Kafka does, without a look at the logs.
+// The operator does only what a message says, and checks each "only if". The confirming line of elect is pasted at
+// once, late or twice, or is killed. Package controller picks each winner as Kafka does, without a look at the logs.
 //
 // # What must hold
 //

@@ -46,7 +46,7 @@ func init() { // some fixes refer to the tables
 	lastFixes = []fix{
 		newFix("give up hastily", `give up the records`, (*world).giveUpHastily),
 		newFix("trust the last leader", printedLastLeader.String(), (*world).trustLastLeader),
-		newFix("plan elections", `--plan-elections`, (*world).followPrintedPlan),
+		newFix("plan elections", `kstorage elect `, (*world).followPrintedPlan),
 		newFix("format one static voter", `run on one of the empty nodes`, (*world).formatStaticVoter),
 		newFix("disaster-recovery.md", `docs/disaster-recovery\.md`, onCluster((*world).recoverLostMajority)),
 		newFix("give up what no replica has", `only if no other replica has the data`, (*world).giveUpIfNoData),

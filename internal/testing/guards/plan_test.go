@@ -2,17 +2,14 @@ package guards
 
 import (
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/election"
-	"kstorage/internal/tools/health"
 )
 
-// planRun is the operator at one status --partitions --plan-elections, which the steps may ask to run again.
+// planRun is the operator at one kstorage elect, which the steps may ask to run again.
 type planRun struct {
 	*world
 	connection string
@@ -26,36 +23,26 @@ type planRun struct {
 
 // printedPlan returns the first such command in a text, or nil.
 func (w *world) printedPlan(text string) *planRun {
-	for _, c := range printedCommands(text, "kstorage status") {
-		if c.has("--plan-elections") {
-			return &planRun{world: w, connection: c.connection(), lost: c.value("--lost-disks")}
-		}
+	commands := printedCommands(text, "kstorage elect")
+	if commands == nil {
+		return nil
 	}
-	return nil
+	return &planRun{world: w, connection: commands[0].connection(), lost: commands[0].value("--lost-disks")}
 }
 
-// run is the command. It reports whether there is a plan.
+// run is the command without --confirm. It reports whether there is a plan.
 func (r *planRun) run() bool {
-	lost, err := election.ParseLost(r.lost)
-	must(err)
-	command := client.HealthQuestion{Requirements: health.Requirements{Partitions: true}, Logs: true}
-	verdict, text := r.askAt(r.bootstrapOf(strings.Fields(r.connection)), statusTimeout, command)
-	if verdict.Offline == nil && r.followStatusFix(text) {
+	result, steps, err := r.runElect(strings.Fields(r.connection+" --lost-disks "+r.lost), neverKilled)
+	if err != nil && r.followStatusFix(textOf(err)) {
 		r.changed = true
 		return r.run()
 	}
-	if verdict.Offline == nil {
+	if err != nil {
 		r.checkAddresses()
 		return false
 	}
-	r.plan = election.NewPlan(verdict.Offline.Partitions, lost)
-	in := election.Invocation{Connection: r.connection, Dir: filepath.Join(r.root, "elections"), Lost: lost}
-	in.Files, err = r.plan.WriteFiles(in.Dir)
-	must(err)
-	if leaders := r.plan.Leaders(); len(leaders) > 0 {
-		in.Broker = verdict.Offline.Addresses[leaders[0]]
-	}
-	r.steps = r.plan.Steps(in)
+	r.plan = result.Plan
+	r.steps = steps
 	for _, d := range r.plan {
 		r.logf("with --lost-disks %q, the plan for %s-%d is: %s %d %v", r.lost, d.Topic, d.Partition, d.Action, d.Leader,
 			d.Brokers)
@@ -102,7 +89,7 @@ func (r *planRun) follow() bool {
 			return r.changed
 		}
 	}
-	r.fail("the steps of --plan-elections lead in a circle")
+	r.fail("the steps of elect lead in a circle")
 	return false
 }
 
@@ -134,8 +121,6 @@ func (r *planRun) take(step election.Step) {
 	case begins("Do not elect"):
 		r.readAgain()
 	case begins("No replica of"): // the operator boots all nodes in the end
-	case strings.Contains(step.Text, "restore the assignment"):
-		r.restorations = append(r.restorations, step.Command)
 	default:
 		r.fail("the operator does not understand the step %q", step.Text)
 	}
@@ -150,19 +135,25 @@ func (r *planRun) stop(brokers []*node) {
 	r.again = true
 }
 
-// elect checks that the replicas win which the plan has named.
-func (r *planRun) elect(commands string) {
-	if !r.runTools(commands) {
+// elect pastes the confirming line in one of the ways of an operator.
+func (r *planRun) elect(line string) {
+	c := commandLine(strings.Fields(line))
+	switch r.random.IntN(4) {
+	case 0:
+		r.pass(settleTime)
+	case 1:
+		r.runElect(c, neverKilled)
+	case 2:
+		r.runElect(c, r.random.IntN(2)+1)
+	}
+	result, _, err := r.runElect(c, neverKilled)
+	if err != nil {
 		return
 	}
 	r.changed = true
 	r.count("plan: an election is run")
-	for p := range r.committedPartitions() {
-		for _, d := range r.plan.With(election.Elect, election.Reorder) {
-			if d.Topic == p.topic.Name && d.Partition == p.ID && r.elected[p.name] && d.Leader != p.Leader {
-				r.fail("the plan names broker %d for %s, but %d wins", d.Leader, p.name, p.Leader)
-			}
-		}
+	if len(result.Plan.With(election.Elect, election.Reorder, election.StopEarlier)) > 0 {
+		r.again = true
 	}
 }
 
@@ -257,15 +248,4 @@ func (w *world) copyAmongStopped(p partition) (copied bool) {
 // hasRecords reports whether a disk of a node, mounted or not, has records of any partition.
 func (w *world) hasRecords(n *node) bool {
 	return slices.ContainsFunc(slices.Collect(w.committedPartitions()), n.keepsRecords)
-}
-
-// restoreAssignments runs the commands that the plans have left for the time when all brokers are back.
-func (w *world) restoreAssignments() {
-	for _, command := range w.restorations {
-		if !w.runTools(command) {
-			w.fail("all brokers are back, but this fails: %s", command)
-		}
-		w.pass(4 * tickTime)
-	}
-	w.restorations = nil
 }

@@ -81,6 +81,10 @@ func (s server) respond(q kmsg.Request) kmsg.Response {
 		return s.raftRequest(q, faulty)
 	case *kmsg.ListPartitionReassignmentsRequest:
 		return s.listReassignments()
+	case *kmsg.AlterPartitionAssignmentsRequest:
+		return s.reorder(q)
+	case *kmsg.ElectLeadersRequest:
+		return s.electLeaders(q)
 	case *kmsg.ListOffsetsRequest:
 		return s.listOffsets(q, faulty)
 	case *kmsg.DescribeTopicPartitionsRequest:
@@ -102,9 +106,11 @@ func denied(q kmsg.Request) kmsg.Response {
 func (s server) apiVersions() kmsg.Response {
 	versions := map[kmsg.Key]int16{
 		kmsg.ApiVersions: 4, kmsg.DescribeCluster: 2, kmsg.DescribeQuorum: 2, kmsg.DescribeConfigs: 4, kmsg.Fetch: 17,
+		kmsg.AlterPartitionAssignments: 1, kmsg.ElectLeaders: 2,
 	}
 	if s.kafka39 {
 		versions[kmsg.DescribeCluster] = 1
+		versions[kmsg.AlterPartitionAssignments] = 0
 	}
 	if s.isBroker {
 		versions[kmsg.Metadata] = 12

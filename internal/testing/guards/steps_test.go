@@ -35,7 +35,7 @@ func init() { // some steps refer to the table
 		onSubject(`^Start node \d+, and`, (*world).startRecovered),
 		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
 		{regexp.MustCompile(`--brokers \d+ --wait`), (*world).startSurvivors},
-		{regexp.MustCompile(`--plan-elections`), (*world).electSurvivors},
+		{regexp.MustCompile(`kstorage elect `), (*world).electSurvivors},
 		onSubject(`--partitions --wait$`, nothing), // each case ends with the boot of all nodes, and with this check
 		onSubject(`^Leave node|on its old disk|format --auto`, (*world).bootController),
 		onSubject(`kstorage format .*--cluster-id`, (*world).formatController),

@@ -52,8 +52,7 @@ type world struct {
 
 	// These are printed, and not yet taken.
 	recoverySteps  []recovery.Step
-	awaitElections []*node  // the voters whose steps wait for the elections that they have printed
-	restorations   []string // commands
+	awaitElections []*node // the voters whose steps wait for the elections that they have printed
 
 	partitions map[*metadata.Image][]partition // a cache
 

@@ -56,8 +56,7 @@ func brokerThree(t *testing.T, kept ...string) *node {
 func TestAdviceForHeldBroker(t *testing.T) {
 	of := metadata.BrokersOf
 	const (
-		plan = "kstorage status --bootstrap-server b:1,b:2 --command-config CLIENT.properties --partitions " +
-			"--plan-elections elections --lost-disks 3"
+		plan     = "kstorage elect --bootstrap-server b:1,b:2 --command-config CLIENT.properties --lost-disks 3"
 		accept   = "kstorage format --auto -c F --accept-lost-replicas"
 		elect    = "follow the steps that this command prints:\n" + plan
 		lastRuns = "broker 1, the last known leader, runs, and leads again as soon as this broker starts\n"

@@ -77,7 +77,7 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			if (p != nil) != c.waits {
 				t.Fatalf("waits for %v", p)
 			}
-			if c.waits && !strings.Contains(p.Fix, " --plan-elections elections --lost-disks 1\n") {
+			if c.waits && !strings.Contains(p.Fix, " --lost-disks 1\n") {
 				t.Errorf("the fix is %s", p.Fix)
 			}
 		})

@@ -104,6 +104,6 @@ func TestFixForOtherVotersNamesLostReplicas(t *testing.T) {
 	}
 	matches(t, fix(), "start these voters\nonly if .*--accept-lost-replicas$")
 	b.dropD2()
-	matches(t, fix(), "start these voters\nbefore this broker starts, give b-0 another leader.*--plan-elections.*"+
+	matches(t, fix(), "start these voters\nbefore this broker starts, give b-0 another leader.*kstorage elect.*"+
 		"\nonly if .*--accept-lost-replicas$")
 }

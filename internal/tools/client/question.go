@@ -17,16 +17,9 @@ import (
 type Verdict struct {
 	Good     bool // the cluster is healthy, or the node can stop
 	Status   *health.Status
-	Stop     *health.Stop // only for a StopQuestion
-	Offline  *Offline     // only for a HealthQuestion with Logs, if the client has seen the partitions
+	Stop     *health.Stop     // only for a StopQuestion
+	Offline  *election.Outage // only for a HealthQuestion with Logs, if the client has seen the partitions
 	Warnings []string
-}
-
-// Offline is the partitions without a leader.
-type Offline struct {
-	Partitions []election.Partition
-	Addresses  map[int32]string // of the brokers; the client has reached those whose logs are known
-	Secured    bool             // it has used TLS or SASL for that
 }
 
 // HealthQuestion asks whether a cluster is healthy.
@@ -82,23 +75,10 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 	}
 	// If an address belongs to another cluster, the partitions may be those of that cluster.
 	if q.Logs && !v.Partitions.IsUnknown() && v.Split() == nil {
-		verdict.Offline = c.offlineIn(v)
-		verdict.Warnings = append(verdict.Warnings, v.FailedLeaders()...)
+		verdict.Offline = outageIn(v)
+		verdict.Warnings = append(verdict.Warnings, verdict.Offline.Warnings()...)
 	}
 	return verdict, err
-}
-
-func (c *Cluster) offlineIn(v *health.View) *Offline {
-	security := c.options.Settings.Security
-	offline := &Offline{
-		Partitions: v.Offline,
-		Addresses:  map[int32]string{},
-		Secured:    security.TLS("") != nil || security.Mechanism() != nil,
-	}
-	for id, n := range v.Nodes {
-		offline.Addresses[id], _ = n.BrokerAddress.Get()
-	}
-	return offline
 }
 
 // StopQuestion asks whether a node can stop.

@@ -52,12 +52,12 @@ func (s *surveyor) addLogs(ctx context.Context) {
 		requests.Go(func() { s.askEpochs(ctx, brokers[id].address, replicas) })
 	}
 	requests.Wait()
+}
 
-	for _, b := range brokers {
-		if b.address != "" { // the client has reached this address, so Kafka's tools can too
-			s.view.Node(b.id).BrokerAddress = evidence.Of(b.address)
-		}
-	}
+// canLead reports whether the controller could elect a broker.
+func (s *surveyor) canLead(broker int32) bool {
+	n := s.view.Node(broker)
+	return n.Unfenced.IsYes() && !n.ShuttingDown.IsYes()
 }
 
 // runningReplicas marks the replicas that the controller could elect, and returns them by broker.
@@ -67,15 +67,14 @@ func (s *surveyor) runningReplicas() map[int32]*brokerLogs {
 		p := &s.view.Offline[i]
 		for j := range p.Replicas {
 			r := &p.Replicas[j]
-			n := s.view.Node(r.Broker)
-			r.Running = n.Unfenced.IsYes() && !n.ShuttingDown.IsYes()
+			r.Running = s.canLead(r.Broker)
 			if !r.Running {
 				continue
 			}
-			if brokers[n.ID] == nil {
-				brokers[n.ID] = &brokerLogs{id: n.ID}
+			if brokers[r.Broker] == nil {
+				brokers[r.Broker] = &brokerLogs{id: r.Broker}
 			}
-			brokers[n.ID].replicas = append(brokers[n.ID].replicas, offlineReplica{p, r})
+			brokers[r.Broker].replicas = append(brokers[r.Broker].replicas, offlineReplica{p, r})
 		}
 	}
 	return brokers

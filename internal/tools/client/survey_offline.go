@@ -5,80 +5,130 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/election"
+	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
+
+// outageIn returns the offline partitions of a view that has their logs.
+func outageIn(v *health.View) *election.Outage {
+	q := v.Watch.Last
+	outage := &election.Outage{
+		ClusterID: q.ClusterID, Partitions: v.Offline, Voters: len(q.Voters), FailedLeaders: v.FailedLeaders(),
+	}
+	silent := v.Watch.Silent(q.Voters)
+	for _, voter := range q.Voters {
+		if !slices.Contains(silent, voter.NodeID) {
+			outage.VotersUp = append(outage.VotersUp, voter.NodeID)
+		}
+	}
+	return outage
+}
 
 // offlineOf returns the partitions of an image that have no leader, without their logs.
 func offlineOf(image *metadata.Image) (offline []election.Partition) {
 	for topic := range image.AllTopics() {
 		for p := range image.Partitions(topic.ID) {
-			if p.Leader != metadata.NoLeader {
-				continue
+			if p.Leader == metadata.NoLeader {
+				offline = append(offline, partitionOfImage(image, topic, p))
 			}
-			offline = append(offline, election.Partition{
-				Topic: topic.Name, TopicID: topic.ID, ID: p.ID, Replicas: replicasOf(p.Replicas.IDs()),
-				ISR: p.ISR, ELR: p.ELR, LastKnownELR: p.LastKnownELR,
-			})
 		}
 	}
 	return offline
 }
 
-func replicasOf(brokers []int32) (replicas []election.Replica) {
-	for _, id := range brokers {
-		replicas = append(replicas, election.Replica{Broker: id})
+func partitionOfImage(image *metadata.Image, topic metadata.Topic, p *metadata.Partition) election.Partition {
+	var replicas []election.Replica
+	for _, id := range p.Replicas.IDs() {
+		b := image.Broker(id)
+		replicas = append(replicas, election.Replica{Broker: id, InOfflineDirectory: b != nil && !b.Online(p.Directory(id))})
 	}
-	return replicas
+	return election.Partition{
+		Topic: topic.Name, TopicID: topic.ID, ID: p.ID, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: replicas,
+		ISR: p.ISR, ELR: p.ELR, LastKnownELR: p.LastKnownELR, FixedOrder: p.Reassigning(),
+	}
 }
 
 // askOffline is offlineOf for a broker. It asks again, because the response to Metadata lacks the ELR.
 func (s *surveyor) askOffline(ctx context.Context, broker Node, topics []topic) ([]election.Partition, error) {
 	isOffline := func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader == metadata.NoLeader }
-	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	var names []string
 	for _, t := range topics {
 		if slices.ContainsFunc(t.partitions, isOffline) {
-			request.Topics = append(request.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: t.name})
+			names = append(names, t.name)
 		}
 	}
-	if len(request.Topics) == 0 { // a request without topics asks for all
+	if names == nil { // a request without topics asks for all
 		return nil, nil
 	}
-	var offline []election.Partition
+	partitions, err := s.askPartitions(ctx, broker, names)
+	return slices.DeleteFunc(partitions, hasLeader), err
+}
+
+func hasLeader(p election.Partition) bool { return p.Leader != metadata.NoLeader }
+
+// askPartitions returns all partitions of some topics, without their logs.
+func (s *surveyor) askPartitions(ctx context.Context, broker Node, topics []string) ([]election.Partition, error) {
+	partitions, err := s.describePartitions(ctx, broker, topics)
+	if err != nil {
+		return nil, err
+	}
+	moves, err := s.listReassignments(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	for i, p := range partitions {
+		_, partitions[i].FixedOrder = moves[partitionName{p.Topic, p.ID}]
+	}
+	return partitions, nil
+}
+
+func (s *surveyor) describePartitions(ctx context.Context, broker Node, topics []string) ([]election.Partition, error) {
+	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	for _, name := range topics {
+		request.Topics = append(request.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
+	}
+	var partitions []election.Partition
 	for {
 		response, err := ask[*kmsg.DescribeTopicPartitionsResponse](ctx, s.cluster, broker, request)
 		if err != nil {
 			return nil, err
 		}
 		for _, t := range response.Topics {
+			if t.ErrorCode == kerr.UnknownTopicOrPartition.Code { // it was deleted
+				continue
+			}
 			if t.ErrorCode != 0 || t.Topic == nil {
 				refusal := remote.Refuse(kmsg.DescribeTopicPartitions, t.ErrorCode, nil)
 				return nil, pendingf("%v does not describe every topic: %v", broker, refusal)
 			}
-			offline = append(offline, offlineOfTopic(t)...)
+			partitions = append(partitions, partitionsOfTopic(t)...)
 		}
 		next := response.NextCursor
 		if next == nil {
-			return offline, nil
+			return partitions, nil
 		}
 		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
 	}
 }
 
-func offlineOfTopic(t kmsg.DescribeTopicPartitionsResponseTopic) (offline []election.Partition) {
+func partitionsOfTopic(t kmsg.DescribeTopicPartitionsResponseTopic) (partitions []election.Partition) {
 	for _, p := range t.Partitions {
-		if p.LeaderID != metadata.NoLeader {
-			continue
+		var replicas []election.Replica
+		for _, id := range p.Replicas {
+			replicas = append(replicas, election.Replica{Broker: id, InOfflineDirectory: slices.Contains(p.OfflineReplicas, id)})
 		}
-		offline = append(offline, election.Partition{
-			Topic: *t.Topic, TopicID: uuid.UUID(t.TopicID), ID: p.Partition, Replicas: replicasOf(p.Replicas),
+		partitions = append(partitions, election.Partition{
+			Topic: *t.Topic, TopicID: uuid.UUID(t.TopicID), ID: p.Partition,
+			Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch, Replicas: replicas,
 			ISR:          metadata.BrokersOf(p.ISR...),
 			ELR:          metadata.BrokersOf(p.EligibleLeaderReplicas...),
 			LastKnownELR: metadata.BrokersOf(p.LastKnownELR...),
 		})
 	}
-	return offline
+	return partitions
 }

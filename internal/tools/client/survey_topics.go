@@ -156,17 +156,19 @@ func (r reassignments) adding(topic string, p kmsg.MetadataResponseTopicPartitio
 func (s *surveyor) askReassignments(ctx context.Context, broker Node) reassignments {
 	ctx, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout))
 	defer cancel()
-	request := kmsg.NewPtrListPartitionReassignmentsRequest()
-	r, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, s.cluster, broker, request)
-	if err == nil {
-		err = remote.RefusalOf(r)
+	moves, err := s.listReassignments(ctx, broker)
+	if err != nil && s.Stopping == nil {
+		s.unseen("cannot list the reassignments, so a partition that is being moved counts as under-replicated: %s",
+			reasons(err))
 	}
+	return moves
+}
+
+func (s *surveyor) listReassignments(ctx context.Context, broker Node) (reassignments, error) {
+	request := kmsg.NewPtrListPartitionReassignmentsRequest()
+	r, err := query[*kmsg.ListPartitionReassignmentsResponse](ctx, s.cluster, broker, request)
 	if err != nil {
-		if s.Stopping == nil {
-			s.unseen("cannot list the reassignments, so a partition that is being moved counts as under-replicated: %s",
-				reasons(err))
-		}
-		return nil
+		return nil, err
 	}
 	moves := reassignments{}
 	for _, t := range r.Topics {
@@ -174,5 +176,5 @@ func (s *surveyor) askReassignments(ctx context.Context, broker Node) reassignme
 			moves[partitionName{t.Topic, p.Partition}] = p
 		}
 	}
-	return moves
+	return moves, nil
 }

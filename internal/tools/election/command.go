@@ -9,30 +9,32 @@ import (
 	"kstorage/internal/kraft/metadata"
 )
 
-// ClientFile stands for the file with a client's TLS and SASL settings, in a command that is printed.
-const ClientFile = "CLIENT.properties"
-
-// printedDir is where a printed command lets status write its files.
-const printedDir = "elections"
+// clientFile stands for the file with a client's TLS and SASL settings, in a command that is printed.
+const clientFile = "CLIENT.properties"
 
 // printedAddresses limits the brokers that a printed command names, because its addresses share one timeout.
 const printedAddresses = 10
 
-// StatusCommand returns the command that makes a Plan. connection has the options that name the cluster.
-func StatusCommand(connection, dir string, lost Lost) string {
-	command := "kstorage status " + connection + " --partitions --plan-elections " + problem.ShellWord(dir)
+// Command returns the command that makes a Plan. connection has the options that name the cluster.
+func Command(connection string, lost Lost) string {
+	command := "kstorage elect " + connection
 	if list := lost.String(); list != "" {
 		command += " --lost-disks " + problem.ShellWord(list)
 	}
 	return command
 }
 
-// PlanCommand is StatusCommand for a tool that knows the metadata. The command asks brokers, because the credentials
-// for the controllers need not work there. It uses each broker's endpoint for listener, or else its first endpoint.
+// PlanCommand is Command for a tool that knows the metadata.
+func PlanCommand(image *metadata.Image, listener string, lost Lost, started []int32) string {
+	return Command(Connection(image, listener, lost, started), lost)
+}
+
+// Connection returns the options that name the cluster in a printed command. They name brokers, because the credentials
+// for the controllers need not work there. They have each broker's endpoint for listener, or else its first endpoint.
 //
 // One broker that runs is enough, but the image may be outdated by then. So the command also names fenced brokers, and
 // begins with those that are most likely to run. started has the brokers that the operator starts before the command.
-func PlanCommand(image *metadata.Image, listener string, lost Lost, started []int32) string {
+func Connection(image *metadata.Image, listener string, lost Lost, started []int32) string {
 	var certain, unfenced, fenced, empty []metadata.Endpoint
 	for _, b := range image.Brokers() {
 		if !b.StoresTopics() || len(b.Endpoints) == 0 {
@@ -57,7 +59,7 @@ func PlanCommand(image *metadata.Image, listener string, lost Lost, started []in
 	if len(named) == 0 { // an empty broker should not run before the elections, so it is the last resort
 		named = empty
 	}
-	return StatusCommand(connectionTo(named[:min(len(named), printedAddresses)]), printedDir, lost)
+	return connectionTo(named[:min(len(named), printedAddresses)])
 }
 
 func connectionTo(endpoints []metadata.Endpoint) string {
@@ -73,7 +75,7 @@ func connectionTo(endpoints []metadata.Endpoint) string {
 	}
 	connection := "--bootstrap-server " + problem.ShellWord(strings.Join(addresses, ","))
 	if endpoints[0].SecurityProtocol != plaintext {
-		connection += " --command-config " + ClientFile
+		connection += " --command-config " + clientFile
 	}
 	return connection
 }

@@ -42,7 +42,7 @@ func TestPlanCommandNamesBrokerThatRuns(t *testing.T) {
 		{name: "a large cluster", brokers: 12, started: []int32{12}, want: "b:12,b:1,b:2,b:3,b:4,b:5,b:6,b:7,b:8,b:9"},
 	} {
 		command := PlanCommand(brokersUpTo(t, c.brokers, c.unfenced), "B", mustParse(t, c.lost), c.started)
-		if !strings.HasPrefix(command, "kstorage status --bootstrap-server "+c.want+" --partitions ") {
+		if !strings.HasPrefix(command+" ", "kstorage elect --bootstrap-server "+c.want+" ") {
 			t.Errorf("%s: got %q, want the addresses %s", c.name, command, c.want)
 		}
 	}

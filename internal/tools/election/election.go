@@ -1,5 +1,5 @@
-// Package election works out how offline partitions get a leader without losing a record that a replica still has. It
-// changes nothing in a cluster: package client asks the brokers, and the operator runs Kafka's tools.
+// Package election gives offline partitions a leader without losing a record that a replica still has. It sends no
+// request itself: package client provides the Cluster.
 //
 // An unclean election does not compare logs. Kafka elects a running replica from the ISR, else from the ELR, else the
 // last known leader if both are empty, else the first running replica of the assignment. That may be a broker with a
@@ -8,17 +8,25 @@
 //	the best log is on                                   the plan
 //	the replica that Kafka would elect                   elects it
 //	a replica that is later in the assignment            moves it to the front, and elects it
+//	the same, but the order cannot change                stops the running replicas before it
 //	another than the running member of the ISR or ELR    stops that member
 //	perhaps a broker that is down                        waits, unless the operator declares that replica Lost
 //
-// A lost replica that is earlier in the assignment counts too, because its service may start it before the election.
-//
 // The best log has the highest leader epoch, and is the longest of those. A longer log of an older epoch ends with
 // records that were never acknowledged, and lacks newer ones that were.
+//
+// Run carries out a plan, in batches:
+//
+//	look ──> reorder ──> look, with the logs ──> elect ──> look ──> restore the order
+//
+// Each request follows from the look just before it, and none is repeated. A reordering keeps the set of replicas, so
+// the controller completes it at once, and no broker copies or deletes anything. So every state between two requests is
+// safe, and a run that is interrupted loses only the old order.
 package election
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/google/uuid"
@@ -49,9 +57,12 @@ func compareLogs(a, b Log) int {
 // Replica is one replica of an offline partition.
 type Replica struct {
 	Broker  int32
-	Running bool                // its broker is unfenced, and its directory has not failed
-	Failed  bool                // its broker runs, but its directory has failed
-	Log     evidence.Value[Log] // only if it is running
+	Running bool // its broker is unfenced, and its directory has not failed
+	Failed  bool // its broker runs, but its directory has failed
+	// InOfflineDirectory is set if the metadata has the replica in a directory that its broker lacks. The controller
+	// skips such a replica, whatever its log has.
+	InOfflineDirectory bool
+	Log                evidence.Value[Log] // only if it is running
 }
 
 func (r Replica) hasRecords() bool {
@@ -59,13 +70,35 @@ func (r Replica) hasRecords() bool {
 	return known && log.StartOffset < log.EndOffset
 }
 
-// Partition is a partition without a leader.
+// Partition is a partition that has no leader, or had none when a run began.
 type Partition struct {
 	Topic                  string
 	TopicID                uuid.UUID
 	ID                     int32
+	Leader, LeaderEpoch    int32
 	Replicas               []Replica // in the order of the assignment
 	ISR, ELR, LastKnownELR metadata.Brokers
+	// FixedOrder is set if a reassignment runs, which a reordering would replace, or if the controller refuses one.
+	FixedOrder bool
+}
+
+// Key identifies a partition. A topic that is created again under its name has other keys.
+type Key struct {
+	Topic   string
+	TopicID uuid.UUID
+	ID      int32
+}
+
+func (k Key) String() string { return fmt.Sprintf("%s-%d", k.Topic, k.ID) }
+
+// Key returns the partition's key.
+func (p *Partition) Key() Key { return Key{p.Topic, p.TopicID, p.ID} }
+
+func brokersOf(replicas []Replica) (ids []int32) {
+	for _, r := range replicas {
+		ids = append(ids, r.Broker)
+	}
+	return ids
 }
 
 // NeedsEpoch reports whether the offsets alone cannot show how the log of a replica compares with the others.
@@ -95,11 +128,6 @@ func (p *Partition) winner(running []Replica) (winner Replica, byOrder bool) {
 		}
 	}
 	return running[0], true
-}
-
-// holds reports whether format --auto keeps an empty broker from starting as long as the partition is offline.
-func (p *Partition) holds(broker int32) bool {
-	return p.ISR.Contains(broker) || p.LastKnownELR.Contains(broker) || p.ELR == metadata.BrokersOf(broker)
 }
 
 func compareReplicas(a, b Replica) int {

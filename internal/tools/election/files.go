@@ -10,7 +10,12 @@ import (
 	"kstorage/internal/base/problem"
 )
 
-// Files are the paths of the input for Kafka's tools. A path is "" if the plan needs no such file.
+// FilesWarning says why the steps do not use the Files.
+const FilesWarning = "do not pass the files of --plan-elections to Kafka's tools: their reassignments drop replicas, " +
+	"and a file that is applied late can delete records; use kstorage elect, as the steps do"
+
+// Files are the paths of the input for Kafka's tools, which status --plan-elections writes for the scripts that
+// depend on them. A path is "" if the plan needs no such file.
 type Files struct {
 	Reorder string `json:"reorder"` // for kafka-reassign-partitions, before the election
 	Elect   string `json:"elect"`   // for kafka-leader-election
@@ -22,6 +27,22 @@ type partitionEntry struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
 	Replicas  []int32 `json:"replicas,omitempty"`
+}
+
+// ForFiles returns the plan with only as many elections as Kafka's tools can request at once.
+func (p Plan) ForFiles() Plan {
+	limited := slices.Clone(p)
+	elections := 0
+	for i, d := range p {
+		if !d.elects() {
+			continue
+		}
+		elections++
+		if elections > maxElections {
+			limited[i].Action = Later
+		}
+	}
+	return limited
 }
 
 // WriteFiles writes the files of a plan into a directory. Their names have a number that no earlier plan there has,
@@ -88,13 +109,6 @@ func (p Plan) write(path string, replicasOf func(Decision) []int32) error {
 		return err
 	}
 	return os.WriteFile(path, append(content, '\n'), 0o666)
-}
-
-func (d Decision) assignment() (ids []int32) {
-	for _, r := range d.Replicas {
-		ids = append(ids, r.Broker)
-	}
-	return ids
 }
 
 // reordered returns an assignment that begins with the best log. It leaves out the lost replicas, because

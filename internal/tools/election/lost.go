@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Lost is the replicas that the operator declares lost, with --lost-disks of status. Its text is a list with commas.
+// Lost is the replicas that the operator declares lost, with --lost-disks. Its text is a list with commas.
 // An entry is a broker, or some partitions of one topic on a broker:
 //
 //	2,3:orders:0:4

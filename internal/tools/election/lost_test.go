@@ -5,6 +5,7 @@ import "testing"
 func TestParseLost(t *testing.T) {
 	for list, want := range map[string]string{
 		"":                              "",
+		"2:orders:0,3:orders:1":         "2:orders:0,3:orders:1",
 		"3, 2,3,":                       "2,3",
 		"0:a.b-c:1:0,7,0:a.b-c:2,0:x:0": "7,0:a.b-c:0:1:2,0:x:0",
 	} {

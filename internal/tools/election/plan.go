@@ -1,7 +1,11 @@
 package election
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"slices"
+	"strings"
 
 	"kstorage/internal/kraft/metadata"
 )
@@ -12,10 +16,11 @@ type Action string
 // The actions.
 const (
 	Elect       Action = "elect"       // an unclean election chooses the best log
-	Reorder     Action = "reorder"     // the same, after a reassignment has moved the best log to the front
-	Later       Action = "later"       // one of those two, but one request cannot take more partitions
+	Reorder     Action = "reorder"     // the same, after a reordering has moved the best log to the front
+	Later       Action = "later"       // one of those two, but the Files cannot take more partitions
 	StartBroker Action = "startBroker" // a replica that is down may have the best log
 	StopBroker  Action = "stopBroker"  // Kafka trusts a running replica, although another one has a better log
+	StopEarlier Action = "stopEarlier" // running replicas come before the best log, and the order cannot change
 	RepairDisk  Action = "repairDisk"  // a replica on a failed disk may have the best log
 	ReadLogs    Action = "readLogs"    // the log of a running replica is unknown
 	StartEmpty  Action = "startEmpty"  // all replicas are lost
@@ -52,6 +57,8 @@ type Decision struct {
 	Action    Action          `json:"action"`
 	Leader    int32           `json:"leader"`  // the replica with the best log, or metadata.NoLeader if that is open
 	Brokers   []int32         `json:"brokers"` // to start, to stop or to repair
+
+	seen Partition // what the decision rests on
 }
 
 // Plan has a decision for each offline partition.
@@ -60,36 +67,14 @@ type Plan []Decision
 // NewPlan compares the logs of offline partitions.
 func NewPlan(partitions []Partition, lost Lost) Plan {
 	plan := Plan{}
-	held := heldBrokers(partitions, lost)
-	elections := 0
 	for _, p := range partitions {
-		d := decide(&p, lost, held)
-		if d.elects() {
-			elections++
-		}
-		if d.elects() && elections > maxElections {
-			d.Action = Later
-		}
-		plan = append(plan, d)
+		plan = append(plan, decide(p, lost))
 	}
 	return plan
 }
 
-// heldBrokers returns the brokers that cannot start with their lost replicas before the election.
-func heldBrokers(partitions []Partition, lost Lost) map[int32]bool {
-	held := map[int32]bool{}
-	for _, p := range partitions {
-		for _, r := range p.Replicas {
-			if len(p.Replicas) > 1 && lost.has(r.Broker, p.Topic, p.ID) && p.holds(r.Broker) {
-				held[r.Broker] = true
-			}
-		}
-	}
-	return held
-}
-
-func decide(p *Partition, lost Lost, held map[int32]bool) Decision {
-	d := Decision{Topic: p.Topic, Partition: p.ID, Leader: metadata.NoLeader, Brokers: []int32{}}
+func decide(p Partition, lost Lost) Decision {
+	d := Decision{Topic: p.Topic, Partition: p.ID, Leader: metadata.NoLeader, Brokers: []int32{}, seen: p}
 	for _, r := range p.Replicas {
 		d.Replicas = append(d.Replicas, statusOf(r, lost.has(r.Broker, p.Topic, p.ID)))
 	}
@@ -101,10 +86,13 @@ func decide(p *Partition, lost Lost, held map[int32]bool) Decision {
 	var best, winner Replica
 	byOrder := true
 	if len(running) > 0 {
-		best = slices.MaxFunc(running, compareReplicas)
+		best = slices.MaxFunc(running, compareReplicas) // the first of equals, so a reordering does not change it
 		winner, byOrder = p.winner(running)
 	}
 	winnerIsBest := compareReplicas(winner, best) >= 0
+	if winnerIsBest {
+		best = winner
+	}
 	switch {
 	case !winnerIsBest && !byOrder: // this comes first, because the controller may elect that replica by itself
 		d.Action = StopBroker
@@ -117,21 +105,44 @@ func decide(p *Partition, lost Lost, held map[int32]bool) Decision {
 		d.Brokers = d.brokersIn(Failed)
 	case len(running) == 0:
 		d.Action = StartEmpty
-	case !byOrder, winnerIsBest && !d.canBeOvertaken(winner.Broker, held):
+	case best.InOfflineDirectory:
+		d.Action = ReadLogs
+		at := slices.Index(d.assignment(), best.Broker)
+		d.Replicas[at] = ReplicaStatus{Broker: best.Broker, State: Unknown, Reason: offlineDirectory}
+	case p.FixedOrder && !winnerIsBest:
+		d.Action = StopEarlier
+		d.Brokers = brokersOf(running[:slices.Index(running, best)])
+		slices.Sort(d.Brokers)
+	case p.FixedOrder, !byOrder, p.Replicas[0] == best:
 		d.Action = Elect
-		d.Leader = winner.Broker
-	default:
+		d.Leader = best.Broker
+	default: // also if only lost replicas come first, because their services may start them at any moment
 		d.Action = Reorder
 		d.Leader = best.Broker
 	}
 	return d
 }
 
-// canBeOvertaken reports whether a lost replica before the winner could start between the plan and the election.
-func (d Decision) canBeOvertaken(winner int32, held map[int32]bool) bool {
-	assignment := d.assignment()
-	before := assignment[:slices.Index(assignment, winner)]
-	return slices.ContainsFunc(before, func(broker int32) bool { return !held[broker] })
+const offlineDirectory = "the controller has its replica in a log directory that is offline"
+
+func (d Decision) assignment() []int32 { return brokersOf(d.seen.Replicas) }
+
+// bestFirst returns the assignment for the election. If the winner fails in the last moment, the next best log wins.
+func (d Decision) bestFirst() []int32 {
+	others := slices.DeleteFunc(d.seen.running(), func(r Replica) bool { return r.Broker == d.Leader })
+	slices.SortStableFunc(others, func(a, b Replica) int { return compareReplicas(b, a) })
+	return slices.Concat([]int32{d.Leader}, brokersOf(others), d.brokersIn(DeclaredLost))
+}
+
+// hasBestLog reports whether the log of a broker was read, and no other one is better.
+func (d Decision) hasBestLog(broker int32) bool {
+	running := d.seen.running()
+	at := slices.Index(brokersOf(running), broker)
+	return at >= 0 && compareReplicas(running[at], slices.MaxFunc(running, compareReplicas)) == 0
+}
+
+func (d Decision) logsDiffer() bool {
+	return slices.ContainsFunc(d.brokersIn(Running), func(broker int32) bool { return !d.hasBestLog(broker) })
 }
 
 func statusOf(r Replica, isLost bool) ReplicaStatus {
@@ -165,6 +176,35 @@ func (p Plan) With(actions ...Action) Plan {
 	return slices.DeleteFunc(slices.Clone(p), func(d Decision) bool { return !slices.Contains(actions, d.Action) })
 }
 
+// DifferingFirst returns the decisions, beginning with those in which the choice of the leader matters.
+func (p Plan) DifferingFirst() Plan {
+	differing := Plan{}
+	var equal Plan
+	for _, d := range p {
+		if d.logsDiffer() {
+			differing = append(differing, d)
+		} else {
+			equal = append(equal, d)
+		}
+	}
+	return append(differing, equal...)
+}
+
+// Code returns the value of --confirm, or "" if the plan has no election. It does not depend on the order of the
+// replicas, so it still holds after a run that has only reordered them.
+func (p Plan) Code(clusterID string) string {
+	var lines []string
+	for _, d := range p.With(Elect, Reorder) {
+		lines = append(lines, fmt.Sprintln(d.seen.TopicID, d.Partition, d.seen.LeaderEpoch, d.Leader))
+	}
+	if lines == nil {
+		return ""
+	}
+	slices.Sort(lines)
+	sum := sha256.Sum256([]byte(strings.Join(lines, "") + clusterID))
+	return hex.EncodeToString(sum[:8])
+}
+
 // Brokers returns the brokers that the decisions ask to start, to stop or to repair, in order.
 func (p Plan) Brokers() []int32 { return p.collect(func(d Decision) []int32 { return d.Brokers }) }
 
@@ -178,9 +218,9 @@ func (p Plan) LostBrokers() []int32 {
 	return p.collect(func(d Decision) []int32 { return d.brokersIn(DeclaredLost) })
 }
 
-func (p Plan) collect(brokersOf func(Decision) []int32) (ids []int32) {
+func (p Plan) collect(of func(Decision) []int32) (ids []int32) {
 	for _, d := range p {
-		ids = append(ids, brokersOf(d)...)
+		ids = append(ids, of(d)...)
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)

@@ -23,7 +23,22 @@ func unreadable(broker int32) Replica {
 	return Replica{Broker: broker, Running: true, Log: evidence.Missing[Log]("access denied")}
 }
 
-func offline(replicas ...Replica) Partition { return Partition{Topic: "orders", Replicas: replicas} }
+func offline(replicas ...Replica) Partition {
+	return Partition{Topic: "orders", Leader: metadata.NoLeader, Replicas: replicas}
+}
+
+// numbered gives partitions the ids from 0.
+func numbered(partitions ...Partition) []Partition {
+	for i := range partitions {
+		partitions[i].ID = int32(i)
+	}
+	return partitions
+}
+
+func moving(p Partition) Partition {
+	p.FixedOrder = true
+	return p
+}
 
 func mustParse(t *testing.T, list string) Lost {
 	t.Helper()
@@ -37,18 +52,24 @@ func mustParse(t *testing.T, list string) Lost {
 func TestDecisions(t *testing.T) {
 	of := metadata.BrokersOf
 	expired := Replica{Broker: 2, Running: true, Log: evidence.Of(Log{StartOffset: 90, EndOffset: 90, LastEpoch: NoEpoch})}
+	skipped := running(1, 9, 4)
+	skipped.InOfflineDirectory = true
 	for _, c := range []struct {
 		name           string
 		replicas       []Replica
 		isr, elr, last metadata.Brokers
+		fixed          bool
 		lost           string
 		action         Action
 		brokers        []int32 // the leader, or those to start or stop
 	}{
 		{name: "a lost broker before the survivor may start", replicas: []Replica{down(2), running(1, 9, NoEpoch), down(3)},
 			elr: of(2, 3), last: of(1), lost: "2,3", action: Reorder, brokers: []int32{1}},
-		{name: "format --auto holds that broker", replicas: []Replica{down(2), running(1, 9, NoEpoch), down(3)},
-			isr: of(2), lost: "2,3", action: Elect, brokers: []int32{1}},
+		{name: "the first running replica of a move is the best", replicas: []Replica{down(2), running(1, 9, 4), empty(3)},
+			fixed: true, lost: "2", action: Elect, brokers: []int32{1}},
+		{name: "the new replicas of a move come first", fixed: true, action: StopEarlier, brokers: []int32{4, 5},
+			replicas: []Replica{empty(5), running(4, 2, 4), running(1, 9, 4), empty(3)}},
+		{name: "the controller would skip the best log", replicas: []Replica{skipped, empty(2)}, action: ReadLogs},
 		{name: "a disk has failed", replicas: []Replica{running(1, 9, NoEpoch), {Broker: 2, Failed: true}},
 			action: RepairDisk, brokers: []int32{2}},
 		{name: "an empty broker comes first", replicas: []Replica{empty(2), running(1, 9, NoEpoch), down(3)}, lost: "3",
@@ -84,6 +105,7 @@ func TestDecisions(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := Partition{Topic: "orders", Replicas: c.replicas, ISR: c.isr, ELR: c.elr, LastKnownELR: c.last}
+			p.FixedOrder = c.fixed
 			plan := NewPlan([]Partition{p}, mustParse(t, c.lost))
 			brokers := slices.Concat(plan.Leaders(), plan.Brokers())
 			if plan[0].Action != c.action || !slices.Equal(brokers, c.brokers) {
@@ -93,16 +115,52 @@ func TestDecisions(t *testing.T) {
 	}
 }
 
-// stepsOf writes the files of a plan into the current directory, and returns its steps as lines.
+// A broker cannot name an epoch for a log whose records have all expired, so to ask would block the election.
+func TestExpiredLogNeedsNoEpoch(t *testing.T) {
+	expired := Replica{Broker: 2, Running: true, Log: evidence.Of(Log{StartOffset: 90, EndOffset: 90, LastEpoch: NoEpoch})}
+	p := offline(running(1, 50, NoEpoch), expired, running(3, 40, NoEpoch))
+	if p.NeedsEpoch(expired) || !p.NeedsEpoch(p.Replicas[0]) {
+		t.Error("only the logs with records need an epoch")
+	}
+}
+
+func TestCode(t *testing.T) {
+	code := func(cluster string, change func(*Partition)) string {
+		p := offline(empty(2), running(1, 9, 4), running(3, 9, 4))
+		change(&p)
+		return NewPlan([]Partition{p}, Lost{}).Code(cluster)
+	}
+	same := func(*Partition) {}
+	planned := code("a", same)
+	if got := code("a", func(p *Partition) { p.Replicas = append(p.Replicas[1:], p.Replicas[0]) }); got != planned {
+		t.Errorf("the reordering changes the code from %s to %s", planned, got)
+	}
+	for name, got := range map[string]string{
+		"cluster":   code("b", same),
+		"topic id":  code("a", func(p *Partition) { p.TopicID[0]++ }),
+		"partition": code("a", func(p *Partition) { p.ID++ }),
+		"epoch":     code("a", func(p *Partition) { p.LeaderEpoch++ }),
+		"winner":    code("a", func(p *Partition) { p.Replicas[0] = running(2, 10, 4) }),
+	} {
+		if got == planned {
+			t.Errorf("another %s has the same code", name)
+		}
+	}
+}
+
+func TestDifferingLogsComeFirst(t *testing.T) {
+	partitions := numbered(offline(running(1, 9, 4), running(2, 9, 4), down(3)), offline(running(1, 9, 4), empty(2)))
+	if plan := NewPlan(partitions, Lost{}).DifferingFirst(); plan[0].Partition != 1 || plan[1].Partition != 0 {
+		t.Errorf("%+v", plan)
+	}
+}
+
+// stepsOf returns the steps of a plan as lines. The quorum cannot spare its nodes 8 and 9.
 func stepsOf(t *testing.T, partitions []Partition, list string) string {
 	t.Helper()
 	lost := mustParse(t, list)
 	plan := NewPlan(partitions, lost)
-	files, err := plan.WriteFiles("e")
-	if err != nil {
-		t.Fatal(err)
-	}
-	in := Invocation{Connection: "-c F", Dir: "e", Lost: lost, Broker: "b:1", ClientFile: "my client", Files: files}
+	in := Invocation{Connection: "-c F", Lost: lost, Outage: &Outage{Voters: 3, VotersUp: []int32{8, 9}}}
 	var lines []string
 	for _, step := range plan.Steps(in) {
 		lines = append(lines, strings.TrimSpace(step.Text+"\n"+step.Command))
@@ -112,36 +170,32 @@ func stepsOf(t *testing.T, partitions []Partition, list string) string {
 
 func TestStepsAndFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
-	partitions := []Partition{
+	partitions := numbered(
 		offline(empty(2), running(1, 9, NoEpoch), down(3)),
 		offline(running(1, 9, NoEpoch), empty(2), down(3)),
 		offline(running(1, 9, NoEpoch), down(4)),
-	}
-	for i := range partitions {
-		partitions[i].ID = int32(i)
-	}
-	const reassign = "kafka-reassign-partitions.sh --bootstrap-server b:1 --command-config 'my client' " +
-		"--execute --additional --reassignment-json-file "
+	)
+	plan := NewPlan(partitions, mustParse(t, "3"))
 	want := strings.Join([]string{
-		"Elect broker 1 for 2 partitions. Do not start broker 3 before that, because an empty replica could win. " +
-			"The reassignment keeps Kafka from electing a shorter or empty log.",
-		reassign + "e/reorder-1.json && kafka-leader-election.sh --bootstrap-server b:1 --admin.config 'my client' " +
-			"--election-type unclean --path-to-json-file e/elect-1.json",
+		"Elect broker 1 for 2 partitions. This gives up the records that are only on broker 3. " +
+			"Do not start an empty broker first, because it could become the leader.",
+		"kstorage elect -c F --lost-disks 3 --confirm " + plan.Code(""),
 		"Start broker 4 on the old disks, and run this command again. " +
 			"A replica that is down may have the longest log of 1 partition. " +
 			"If format --auto holds a broker, add the --lost-disks list that it prints instead.",
 		"Only if all data disks of broker 4 are lost, run this instead.",
-		"kstorage status -c F --partitions --plan-elections e --lost-disks 3,4",
-		"Once you have started broker 3 again, restore the assignment of 1 partition. " +
-			"Do not skip this step: the reassignment drops the lost replicas, and status does not report that.",
-		reassign + "e/restore-1.json",
+		"kstorage elect -c F --lost-disks 3,4",
 	}, "\n")
 	if got := stepsOf(t, partitions, "3"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 
 	// A second plan leaves the files of the first, which the operator still needs.
-	stepsOf(t, partitions[2:], "4")
+	for _, p := range []Plan{plan, NewPlan(partitions[2:], mustParse(t, "4"))} {
+		if _, err := p.WriteFiles("e"); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for name, partitions := range map[string]string{
 		"reorder-1.json": `{"topic":"orders","partition":0,"replicas":[1,2]}`,
 		"restore-1.json": `{"topic":"orders","partition":0,"replicas":[2,1,3]}`,
@@ -156,16 +210,14 @@ func TestStepsAndFiles(t *testing.T) {
 }
 
 func TestBrokerWithOtherDisksIsNeverOfferedAsLost(t *testing.T) {
-	t.Chdir(t.TempDir())
 	steps := stepsOf(t, []Partition{offline(running(1, 9, NoEpoch), down(2))}, "2:refunds:0")
-	if strings.Contains(steps, "kstorage status") || strings.Contains(steps, "kafka-") {
+	if strings.Contains(steps, "kstorage elect") {
 		t.Error(steps)
 	}
 }
 
 // After the stop, the printed command must plan the election. It must not ask to start that broker again.
 func TestStopLeadsToElection(t *testing.T) {
-	t.Chdir(t.TempDir())
 	p := offline(running(2, 8, 4), running(1, 9, 4))
 	p.LastKnownELR = metadata.BrokersOf(2)
 	_, list, _ := strings.Cut(stepsOf(t, []Partition{p}, ""), " --lost-disks ")
@@ -177,7 +229,6 @@ func TestStopLeadsToElection(t *testing.T) {
 
 // The printed command gives up the replica on the failed disk. It must not give up the broker's other replicas.
 func TestFailedDiskLeadsToElection(t *testing.T) {
-	t.Chdir(t.TempDir())
 	failed := offline(running(1, 9, NoEpoch), Replica{Broker: 2, Failed: true})
 	steps, list, _ := strings.Cut(stepsOf(t, []Partition{failed}, ""), " --lost-disks ")
 	if !strings.HasPrefix(steps, "Repair the failed disk of broker 2,") {
@@ -191,12 +242,31 @@ func TestFailedDiskLeadsToElection(t *testing.T) {
 	}
 }
 
-func TestManyPartitionsNeedFewSteps(t *testing.T) {
-	t.Chdir(t.TempDir())
+// Each of two brokers is in the way of the other one's log. To stop both would help neither partition.
+func TestMovesStopBrokersInTurn(t *testing.T) {
+	partitions := numbered(moving(offline(empty(2), running(1, 9, 4))), moving(offline(empty(1), running(2, 9, 4))))
+	steps, list, _ := strings.Cut(stepsOf(t, partitions, ""), " --lost-disks ")
+	if !strings.HasPrefix(steps, "Stop broker 2, because") || strings.Contains(steps, "quorum") {
+		t.Fatal(steps)
+	}
+	partitions[0].Replicas[0] = down(2)
+	partitions[1].Replicas[1] = down(2)
+	if plan := NewPlan(partitions, mustParse(t, list)); plan[0].Leader != 1 || plan[1].Action != StartBroker {
+		t.Errorf("with the list %q: %+v", list, plan)
+	}
+}
+
+func TestStopKeepsTheQuorum(t *testing.T) {
+	steps := stepsOf(t, []Partition{moving(offline(empty(8), running(1, 9, 4)))}, "")
+	if !strings.Contains(steps, "The quorum cannot spare node 8") {
+		t.Error(steps)
+	}
+}
+
+func TestFilesTakeOneRequest(t *testing.T) {
 	partitions := slices.Repeat([]Partition{offline(running(1, 9, NoEpoch), down(2))}, maxElections+5)
-	lines := strings.Split(stepsOf(t, partitions, "2"), "\n")
-	if len(lines) != 3 || !strings.Contains(lines[0], "10000 partitions") || !strings.Contains(lines[2], "other 5 part") {
-		t.Error(lines)
+	if later := NewPlan(partitions, mustParse(t, "2")).ForFiles().With(Later); len(later) != 5 {
+		t.Errorf("%d partitions are left for later", len(later))
 	}
 }
 

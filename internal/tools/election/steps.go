@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"kstorage/internal/base/problem"
 )
@@ -17,25 +16,20 @@ type Step struct {
 
 // Invocation is what the commands of the steps need to know about the run that has made the plan.
 type Invocation struct {
-	Connection string // the options of status that name the cluster
-	Dir        string // of --plan-elections
+	Connection string // the options that name the cluster
 	Lost       Lost
-	Broker     string // the address of a running broker
-	ClientFile string // "" if that broker needs neither TLS nor SASL
-	Files      Files
+	Outage     *Outage
 }
 
 // Steps returns what the operator does to carry out a plan. Their number does not grow with that of the partitions.
 func (p Plan) Steps(in Invocation) []Step {
 	return slices.Concat(
 		p.With(StopBroker).stopSteps(in),
-		p.With(Elect, Reorder).electionSteps(in),
-		p.With(Later).laterSteps(),
+		p.electionSteps(in),
 		p.With(ReadLogs).readSteps(),
 		p.With(StartBroker).startSteps(in),
 		p.With(RepairDisk).repairSteps(in),
 		p.With(StartEmpty).emptySteps(),
-		p.With(Reorder).restoreSteps(in),
 	)
 }
 
@@ -45,9 +39,9 @@ func (p Plan) stopSteps(in Invocation) []Step {
 		return nil
 	}
 	return []Step{{
-		Text: fmt.Sprintf("Stop %s now, or Kafka elects a shorter log for %s. Wait until status shows the fencing, "+
-			"and run this instead of the other steps. Start each stopped broker again after the election.",
-			problem.Named("broker", p.Brokers()), p.counted()),
+		Text: fmt.Sprintf("Stop %s now, or Kafka elects a shorter log for %s. "+
+			"Then run this instead of the other steps. Start each stopped broker again after the election.",
+			problem.Named("broker", p.Brokers()), p.counted()) + in.quorumNote(p.Brokers()),
 		Command: p.declaringCommand(in),
 	}}
 }
@@ -71,33 +65,47 @@ func (p Plan) declaringCommand(in Invocation) string {
 			lost.AddReplica(broker, d.Topic, d.Partition)
 		}
 	}
-	return StatusCommand(in.Connection, in.Dir, lost)
+	return Command(in.Connection, lost)
 }
 
+// electionSteps asks to stop brokers only when no election is left, because an election may need these brokers.
 func (p Plan) electionSteps(in Invocation) []Step {
-	if len(p) == 0 {
-		return nil
+	ready := p.With(Elect, Reorder)
+	if len(ready) == 0 {
+		return p.With(StopEarlier).stopEarlierSteps(in)
 	}
-	text := fmt.Sprintf("Elect %s for %s.", problem.Named("broker", p.Leaders()), p.counted())
-	if lost := p.LostBrokers(); len(lost) > 0 {
-		text += fmt.Sprintf(" Do not start %s before that, because an empty replica could win.",
-			problem.Named("broker", lost))
+	text := fmt.Sprintf("Elect %s for %s.", problem.Named("broker", ready.Leaders()), ready.counted())
+	if lost := ready.LostBrokers(); len(lost) > 0 {
+		text += fmt.Sprintf(" This gives up the records that are only on %s. Do not start an empty broker first, "+
+			"because it could become the leader.", problem.Named("broker", lost))
 	}
-	command := in.tool("kafka-leader-election.sh", "--admin.config") +
-		" --election-type unclean --path-to-json-file " + problem.ShellWord(in.Files.Elect)
-	if len(p.With(Reorder)) > 0 {
-		text += " The reassignment keeps Kafka from electing a shorter or empty log."
-		command = in.reassign(in.Files.Reorder) + " && " + command
-	}
-	return []Step{{Text: text, Command: command}}
+	return []Step{{Text: text, Command: Command(in.Connection, in.Lost) + " --confirm " + p.Code(in.Outage.ClusterID)}}
 }
 
-func (p Plan) laterSteps() []Step {
+// stopEarlierSteps names one set of brokers at a time. Another partition may have its best log on one of them.
+func (p Plan) stopEarlierSteps(in Invocation) []Step {
 	if len(p) == 0 {
 		return nil
 	}
-	return []Step{{Text: fmt.Sprintf("Run this command again for the other %s. Kafka elects at most %d leaders at once.",
-		p.counted(), maxElections)}}
+	brokers := slices.MinFunc(p, func(a, b Decision) int { return len(a.Brokers) - len(b.Brokers) }).Brokers
+	served := slices.DeleteFunc(slices.Clone(p), func(d Decision) bool { return !slices.Equal(d.Brokers, brokers) })
+	return []Step{{
+		Text: fmt.Sprintf("Stop %s, because a shorter log comes first in %s whose replicas cannot be reordered. "+
+			"Then run this instead of the other steps. Start each stopped broker again after the election.",
+			problem.Named("broker", brokers), served.counted()) + in.quorumNote(brokers),
+		Command: served.declaringCommand(in),
+	}}
+}
+
+// quorumNote returns one more sentence for a step that stops brokers, if the election needs their controllers.
+func (in Invocation) quorumNote(stopped []int32) string {
+	votersUp := in.Outage.VotersUp
+	voters := slices.DeleteFunc(slices.Clone(stopped), func(id int32) bool { return !slices.Contains(votersUp, id) })
+	if len(voters) == 0 || len(votersUp)-len(voters) > in.Outage.Voters/2 {
+		return ""
+	}
+	return fmt.Sprintf(" The quorum cannot spare %s, so stop only the broker role there: "+
+		"see docs/offline-partitions.md.", problem.Named("node", voters))
 }
 
 func (p Plan) readSteps() []Step {
@@ -142,7 +150,7 @@ func (p Plan) startSteps(in Invocation) []Step {
 	in.Lost.AddBrokers(mayBeLost...)
 	return append(steps, Step{
 		Text:    fmt.Sprintf("Only if all data disks of %s are lost, run this instead.", problem.Named("broker", mayBeLost)),
-		Command: StatusCommand(in.Connection, in.Dir, in.Lost),
+		Command: Command(in.Connection, in.Lost),
 	})
 }
 
@@ -155,32 +163,4 @@ func (p Plan) emptySteps() []Step {
 		p.counted(), problem.Named("broker", p.LostBrokers()))}}
 }
 
-func (p Plan) restoreSteps(in Invocation) []Step {
-	if len(p) == 0 {
-		return nil
-	}
-	text := fmt.Sprintf("Afterwards, restore the assignment of %s.", p.counted())
-	if lost := p.LostBrokers(); len(lost) > 0 {
-		text = fmt.Sprintf("Once you have started %s again, restore the assignment of %s. "+
-			"Do not skip this step: the reassignment drops the lost replicas, and status does not report that.",
-			problem.Named("broker", lost), p.counted())
-	}
-	return []Step{{Text: text, Command: in.reassign(in.Files.Restore)}}
-}
-
 func (p Plan) counted() string { return problem.Counted(len(p), "partition") }
-
-// reassign has --additional, because Kafka's tool otherwise refuses to run beside any other reassignment.
-func (in Invocation) reassign(file string) string {
-	return in.tool("kafka-reassign-partitions.sh", "--command-config") +
-		" --execute --additional --reassignment-json-file " + problem.ShellWord(file)
-}
-
-// tool returns the beginning of a command of Kafka's. clientOption is the name that its option has in all releases.
-func (in Invocation) tool(name, clientOption string) string {
-	words := []string{name, "--bootstrap-server", problem.ShellWord(in.Broker)}
-	if in.ClientFile != "" {
-		words = append(words, clientOption, problem.ShellWord(in.ClientFile))
-	}
-	return strings.Join(words, " ")
-}

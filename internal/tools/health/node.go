@@ -129,15 +129,20 @@ func (v *View) minISR(n *Node, assumed int) evidence.Value[int] {
 	return evidence.Missing[int]("the settings of broker %d could not be read", n.ID)
 }
 
-// FailedLeaders returns a warning for each broker that has failed, but is not fenced yet. The partitions that it leads
-// do not count as offline until then.
-func (v *View) FailedLeaders() (warnings []string) {
-	for _, n := range v.sortedNodes() {
-		hasFailed := !v.Watch.IsUp(n.ID) || n.Responds.IsNo()
-		if n.storesTopics() && n.Unfenced.IsYes() && hasFailed {
-			warnings = append(warnings, fmt.Sprintf("broker %d %s, but is not fenced yet, so more partitions may go "+
-				"offline: run this command again in a few seconds", n.ID, v.outOfService(n)))
+// FailedLeaders describes each broker that has failed, but leads partitions because it is not fenced yet. Those
+// partitions may go offline next.
+func (v *View) FailedLeaders() (findings []string) {
+	leads := map[int32]bool{}
+	if partitions, known := v.Partitions.Get(); known {
+		for p := range partitions {
+			leads[p.Leader] = true
 		}
 	}
-	return warnings
+	for _, n := range v.sortedNodes() {
+		hasFailed := !v.Watch.IsUp(n.ID) || n.Responds.IsNo()
+		if leads[n.ID] && hasFailed {
+			findings = append(findings, fmt.Sprintf("broker %d %s, but is not fenced yet", n.ID, v.outOfService(n)))
+		}
+	}
+	return findings
 }

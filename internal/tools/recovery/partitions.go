@@ -184,8 +184,7 @@ func (s *Survey) survivingBrokers(o Options) (count int) {
 
 // checkPartitionsStep is the last step of a recovery.
 func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
-	text := "If an election has left a step that restores an assignment, run it. " +
-		"Wait until all partitions are in sync."
+	text := "Wait until all partitions are in sync."
 	isVoter := func(id int32) bool {
 		return id == o.self() || slices.ContainsFunc(voters, func(p peer) bool { return p.nodeID == id })
 	}

@@ -33,7 +33,7 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 		lines = append(lines, step.Text, step.Command)
 	}
 	order := `(?s)^Start node 1.*Run recover on no other controller` +
-		`.*If it waits for broker 4, .*--plan-elections elections --lost-disks 5\n` +
+		`.*If it waits for broker 4, .*kstorage elect .* --lost-disks 5\n` +
 		`.*format --auto.*--voters 3 --wait\nFormat the new disks of brokers 4, 5 .*--partitions --wait$`
 	if steps := strings.Join(lines, "\n"); !regexp.MustCompile(order).MatchString(steps) {
 		t.Error(steps)

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"errors"
+
+	urfave "github.com/urfave/cli/v2"
+
+	"kstorage/internal/cli"
+	"kstorage/internal/tools/election"
+)
+
+// electOptions are the options of elect.
+type electOptions struct {
+	clusterOptions
+	lostDisks cli.Text
+	confirm   cli.Text
+	dryRun    cli.Switch
+}
+
+func (s *session) electCommand() *urfave.Command {
+	o := new(electOptions)
+	return &urfave.Command{
+		Name: "elect", Category: own,
+		Usage:     "Give offline partitions a leader: the replica with the best log.",
+		UsageText: "kstorage elect --bootstrap-server ADDRESSES [--lost-disks LIST] [--confirm CODE]",
+		Flags: append(s.clusterFlags(&o.clusterOptions),
+			s.lostDisksFlag(&o.lostDisks, "Declare"),
+			s.Text(&o.confirm, urfave.StringFlag{Name: optionConfirm,
+				Usage: "Carry out the plan that has printed this `CODE`, if it still holds."}),
+			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun, Usage: "Only print the plan, also with --confirm."}),
+			s.TimeoutFlag(&o.ClusterOptions),
+		),
+		Description: `Without --confirm, the command changes nothing. It compares the logs of the offline partitions,
+and prints its plan with the line that confirms it. It elects a leader only if it has read the log of each replica
+that --lost-disks does not name. It never adds or removes a replica, so you can interrupt it and run it again.
+
+The exit code is 0 only if each partition with a surviving replica has a leader. --timeout applies to each step, and
+the command also waits that long for nodes that refuse connections.
+
+The user needs DESCRIBE on the cluster and on all topics, READ on the offline topics, and ALTER on the cluster.
+See docs/offline-partitions.md.
+
+Example:
+  kstorage elect --bootstrap-server localhost:9092
+  kstorage elect --bootstrap-server localhost:9092 --lost-disks 3`,
+		Action: func(ctx *urfave.Context) error { return s.elect(ctx.Context, o) },
+	}
+}
+
+// lostDisksFlag returns the option --lost-disks of elect and status. verb begins its help.
+func (s *session) lostDisksFlag(option *cli.Text, verb string) urfave.Flag {
+	return s.Text(option, urfave.StringFlag{Name: optionLostDisks,
+		Usage: verb + " that the brokers in this `LIST` of node ids, such as 4,5, have lost their data disks. " +
+			"An entry such as 4:orders:0:2 declares only these partitions lost."})
+}
+
+func parseLostDisks(option cli.Text) (election.Lost, error) {
+	lost, err := election.ParseLost(option.Value)
+	if err != nil {
+		return election.Lost{}, cli.Usage("in %s, %v", option.From, err)
+	}
+	return lost, nil
+}
+
+// electResult is the JSON document of elect.
+type electResult struct {
+	cli.Document
+	ClusterID  string          `json:"clusterId"`
+	Done       bool            `json:"done"`
+	Elected    election.Plan   `json:"elected"`
+	Partitions election.Plan   `json:"partitions"` // that are still offline
+	Confirm    string          `json:"confirm"`
+	Steps      []election.Step `json:"steps"`
+}
+
+func (s *session) elect(ctx context.Context, o *electOptions) error {
+	lost, err := parseLostDisks(o.lostDisks)
+	if err := errors.Join(err, o.requireCluster()); err != nil {
+		return err
+	}
+	cluster, err := s.namedCluster(&o.clusterOptions)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	code := o.confirm.Value
+	if o.dryRun.On && code != "" {
+		s.Warn("because of " + o.dryRun.From + ", --confirm has no effect")
+		code = ""
+	}
+	result, err := election.Run(ctx, cluster.Elections(), lost, code)
+	s.WarnAll(result.Warnings)
+	if err != nil {
+		return err
+	}
+	steps := result.Plan.Steps(election.Invocation{Connection: o.connection(), Lost: lost, Outage: result.Outage})
+	document := electResult{
+		Document:   s.Document(),
+		ClusterID:  result.Outage.ClusterID,
+		Done:       result.Done(),
+		Elected:    cli.NotNull(result.Elected),
+		Partitions: result.Plan.DifferingFirst(),
+		Confirm:    result.Plan.Code(result.Outage.ClusterID),
+		Steps:      cli.NotNull(steps),
+	}
+	err = s.Result(document, s.electText(result, steps))
+	if err == nil && !document.Done {
+		return cli.ErrReported
+	}
+	return err
+}

@@ -1,0 +1,91 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/tools/election"
+	"kstorage/internal/tools/health"
+)
+
+// Elections is the election.Cluster of a running cluster. Each of its calls has all of Settings.Timeout, so that a run
+// with many batches does not end between a reordering and its election.
+type Elections struct {
+	cluster *Cluster
+	looker  *surveyor     // keeps the metadata log between the looks
+	watch   *health.Watch // of the last survey
+	target  Node          // has responded to the last look, so a change needs no search for a node
+}
+
+// Elections returns the part that gives offline partitions a leader.
+func (c *Cluster) Elections() *Elections {
+	looker := &surveyor{
+		Survey:  Survey{Registrations: true, AsksBrokers: true},
+		cluster: c,
+		task:    task{doing: "check the partitions", outlastsRestarts: true},
+	}
+	return &Elections{cluster: c, looker: looker}
+}
+
+// restartTimeout begins a call. It returns until when that call may wait for brokers that are starting or have just
+// failed. Such a broker may stay as it is, and must not hold up the other partitions.
+func (e *Elections) restartTimeout() (settleUntil time.Time) {
+	timeout := e.cluster.options.Settings.Timeout
+	e.cluster.deadline = time.Now().Add(timeout)
+	return time.Now().Add(timeout / 3)
+}
+
+// Survey implements election.Cluster.
+func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.Outage, error) {
+	settleUntil := e.restartTimeout()
+	survey := Survey{Doing: "find the offline partitions", Partitions: true, Logs: true, Settings: true, AsksBrokers: true}
+	survey.Pending = func(v *health.View) string {
+		if time.Now().After(settleUntil) {
+			return ""
+		}
+		return unsettled(v, lost)
+	}
+	v, _, err := survey.Run(ctx, e.cluster)
+	if err != nil {
+		return nil, err
+	}
+	if split := v.Split(); split != nil {
+		return nil, split
+	}
+	if v.Partitions.IsUnknown() {
+		return nil, &problem.Problem{What: "cannot " + survey.Doing, Where: v.Partitions.Reason()}
+	}
+	e.watch = v.Watch
+	return outageIn(v), nil
+}
+
+// unsettled returns why the plan for a view may be another one in a few seconds, or "".
+func unsettled(v *health.View, lost election.Lost) string {
+	plan := election.NewPlan(v.Offline, lost)
+	if len(plan.With(election.StopBroker)) > 0 { // the operator must act at once
+		return ""
+	}
+	if failed := v.FailedLeaders(); failed != nil {
+		return failed[0]
+	}
+	down := plan.With(election.StartBroker).Brokers()
+	if i := slices.IndexFunc(down, v.Watch.IsUp); i >= 0 {
+		return fmt.Sprintf("broker %d fetches the metadata, but is not in service", down[i])
+	}
+	return unreadLog(v.Offline)
+}
+
+// unreadLog returns why the log of a running replica is unknown, or "".
+func unreadLog(partitions []election.Partition) string {
+	for _, p := range partitions {
+		for _, r := range p.Replicas {
+			if r.Running && r.Log.IsUnknown() {
+				return fmt.Sprintf("broker %d does not describe its logs: %s", r.Broker, r.Log.Reason())
+			}
+		}
+	}
+	return ""
+}

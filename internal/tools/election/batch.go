@@ -1,0 +1,187 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+)
+
+// carryOut elects the leaders of one batch. It skips a partition that has changed since the plan.
+func (r *run) carryOut(ctx context.Context, batch Plan) error {
+	reordered, err := r.reorder(ctx, batch)
+	if err != nil {
+		return err
+	}
+	electErr := r.elect(ctx, batch, reordered) // a request whose response is lost may have elected leaders
+	now, err := r.cluster.Look(ctx, batch.keys())
+	if err != nil {
+		return errors.Join(electErr, err)
+	}
+	wrongErr := r.checkLeaders(batch, now)
+	r.restore(ctx, batch, reordered, now)
+	return errors.Join(wrongErr, electErr)
+}
+
+// orders has the assignments that a run has put in place.
+type orders map[Key][]int32
+
+func (r *run) reorder(ctx context.Context, batch Plan) (orders, error) {
+	now, err := r.cluster.Look(ctx, batch.keys())
+	if err != nil {
+		return nil, err
+	}
+	var assignments []Assignment
+	for _, d := range batch {
+		p, exists := now[d.seen.Key()]
+		mayReorder := exists && d.isSameOutage(p) && p.hasOrder(d.assignment()) && !p.FixedOrder
+		if mayReorder && !p.hasOrder(d.bestFirst()) {
+			assignments = append(assignments, Assignment{p.Key(), d.bestFirst()})
+		}
+	}
+	if assignments == nil {
+		return nil, nil
+	}
+	refusals, err := r.cluster.Reorder(ctx, assignments)
+	if err != nil {
+		return nil, err
+	}
+	r.warnOf(refusals, "reorder the replicas of")
+	maps.Copy(r.refused, refusals)
+	reordered := orders{}
+	for _, a := range assignments {
+		if refusals[a.Key] == nil {
+			reordered[a.Key] = a.Replicas
+		}
+	}
+	return reordered, nil
+}
+
+func (r *run) elect(ctx context.Context, batch Plan, reordered orders) error {
+	now, err := r.cluster.LookAtLogs(ctx, batch.keys())
+	if err != nil {
+		return err
+	}
+	var keys []Key
+	for _, d := range batch {
+		key := d.seen.Key()
+		order, isOurs := reordered[key]
+		if !isOurs {
+			order = d.assignment()
+		}
+		if p, exists := now[key]; exists && p.hasOrder(order) && d.stillHolds(p, r.lost) {
+			keys = append(keys, key)
+		}
+	}
+	if keys == nil {
+		return nil
+	}
+	refusals, err := r.cluster.Elect(ctx, keys)
+	r.warnOf(refusals, "elect a leader for")
+	return err
+}
+
+// stillHolds reports whether an election would now choose the planned leader, and for the same reasons. A lost replica
+// may have started meanwhile, if its log is no better.
+func (d Decision) stillHolds(p Partition, lost Lost) bool {
+	p.FixedOrder = true
+	again := decide(p, lost)
+	ends := again.endOffsets()
+	for broker, planned := range d.endOffsets() {
+		if end, isRead := ends[broker]; !isRead || end != planned {
+			return false
+		}
+	}
+	return d.isSameOutage(p) && again.Action == Elect && again.Leader == d.Leader
+}
+
+func (d Decision) endOffsets() map[int32]int64 {
+	ends := map[int32]int64{}
+	for _, r := range d.Replicas {
+		if r.Log != nil {
+			ends[r.Broker] = r.Log.EndOffset
+		}
+	}
+	return ends
+}
+
+// isSameOutage reports whether a partition has had no leader since the plan.
+func (d Decision) isSameOutage(p Partition) bool {
+	return p.Leader == metadata.NoLeader && p.LeaderEpoch == d.seen.LeaderEpoch
+}
+
+func (p *Partition) hasOrder(order []int32) bool { return slices.Equal(brokersOf(p.Replicas), order) }
+
+// checkLeaders records the elections, and returns an error if a replica leads that may lack records.
+func (r *run) checkLeaders(batch Plan, now map[Key]Partition) error {
+	var wrong Plan
+	var findings []string
+	for _, d := range batch {
+		p, exists := now[d.seen.Key()]
+		switch {
+		case !exists, p.Leader == metadata.NoLeader:
+		case d.hasBestLog(p.Leader):
+			d.Leader = p.Leader
+			r.Elected = append(r.Elected, d)
+		default:
+			wrong = append(wrong, d)
+			findings = append(findings, fmt.Sprintf("broker %d leads %v instead of broker %d", p.Leader, p.Key(), d.Leader))
+		}
+	}
+	if wrong == nil {
+		return nil
+	}
+	return &problem.Problem{
+		What:  fmt.Sprintf("the controller has not elected the best log for %s", wrong.counted()),
+		Where: problem.Abbreviate(findings, 10),
+		Fix: fmt.Sprintf("save the files of %s now: kill each such broker, keep it stopped, and copy its log "+
+			"directories\na broker truncates its log as soon as it follows the new leader",
+			problem.Named("broker", wrong.Leaders())),
+	}
+}
+
+// restore leaves the best log first in a partition that is still offline, for whichever election comes next. Only the
+// preferred leader depends on the order, so a failure is a warning.
+func (r *run) restore(ctx context.Context, batch Plan, reordered orders, now map[Key]Partition) {
+	var assignments []Assignment
+	for _, d := range batch {
+		p, exists := now[d.seen.Key()]
+		hasOurOrder := exists && p.hasOrder(reordered[p.Key()]) && !p.FixedOrder
+		if hasOurOrder && p.Leader != metadata.NoLeader {
+			assignments = append(assignments, Assignment{p.Key(), d.assignment()})
+		}
+	}
+	if assignments == nil {
+		return
+	}
+	refusals, err := r.cluster.Reorder(ctx, assignments)
+	r.warnOf(refusals, "restore the preferred leader of")
+	if err != nil {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s may keep another preferred leader: %v",
+			problem.Counted(len(assignments), "partition"), err))
+	}
+}
+
+// warnOf adds a warning for each reason. doing completes "refuses to".
+func (r *run) warnOf(refusals Refusals, doing string) {
+	byReason := map[string][]string{}
+	for key, err := range refusals {
+		byReason[err.Error()] = append(byReason[err.Error()], key.String())
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		slices.Sort(byReason[reason])
+		names := problem.Abbreviate(byReason[reason], 3)
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the controller refuses to %s %s: %s", doing, names, reason))
+	}
+}
+
+func (p Plan) keys() (keys []Key) {
+	for _, d := range p {
+		keys = append(keys, d.seen.Key())
+	}
+	return keys
+}

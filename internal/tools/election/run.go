@@ -1,0 +1,109 @@
+package election
+
+import (
+	"context"
+	"slices"
+)
+
+// Outage is what a survey has found.
+type Outage struct {
+	ClusterID  string
+	Partitions []Partition // all that have no leader, with their logs
+	Voters     int
+	VotersUp   []int32
+	// FailedLeaders describes each broker that has failed, but leads partitions until it is fenced.
+	FailedLeaders []string
+}
+
+// Warnings says why the partitions may not be all.
+func (o *Outage) Warnings() (warnings []string) {
+	for _, finding := range o.FailedLeaders {
+		warnings = append(warnings, finding+", so more partitions may go offline: run this command again in a few "+
+			"seconds, and stop that broker if it stays so")
+	}
+	return warnings
+}
+
+// Assignment is an order of the replicas that a partition already has.
+type Assignment struct {
+	Key
+	Replicas []int32
+}
+
+// Refusals has the partitions that the controller has not changed, with its reasons.
+type Refusals map[Key]error
+
+// Cluster is what Run needs of a running cluster. Each look includes all changes that were committed before the call.
+type Cluster interface {
+	// Survey finds the partitions that have no leader.
+	Survey(ctx context.Context, lost Lost) (*Outage, error)
+	// Look returns those of the partitions that still exist, without their logs.
+	Look(ctx context.Context, keys []Key) (map[Key]Partition, error)
+	// LookAtLogs is Look with the logs of the offline partitions. It ends with a check that the rest is still current.
+	LookAtLogs(ctx context.Context, keys []Key) (map[Key]Partition, error)
+	// Reorder and Elect each send one request, once. After an error, that request may still have taken effect.
+	Reorder(ctx context.Context, assignments []Assignment) (Refusals, error)
+	Elect(ctx context.Context, keys []Key) (Refusals, error)
+}
+
+// Result is the outcome of Run.
+type Result struct {
+	Elected  Plan    // the decisions that were carried out
+	Outage   *Outage // what is left; nil after an error
+	Plan     Plan    // for what is left
+	Outdated bool    // the code is not that of Plan, so nothing was changed
+	Warnings []string
+}
+
+// Done reports whether each partition with a surviving replica has a leader.
+func (r Result) Done() bool {
+	return r.Outage != nil && len(r.Outage.FailedLeaders) == 0 && len(r.Plan.With(StartEmpty)) == len(r.Plan)
+}
+
+// run is one call of Run.
+type run struct {
+	Result
+	cluster Cluster
+	lost    Lost
+	refused Refusals // of reorderings
+}
+
+// Run makes a plan, and carries it out if code is its Code. An error comes with the warnings up to then.
+func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, error) {
+	r := &run{cluster: cluster, lost: lost, refused: Refusals{}}
+	if err := r.survey(ctx); err != nil {
+		return r.Result, err
+	}
+	ready := r.Plan.With(Elect, Reorder)
+	if code == "" || len(ready) == 0 {
+		return r.Result, nil
+	}
+	if code != r.Plan.Code(r.Outage.ClusterID) {
+		r.Outdated = true
+		return r.Result, nil
+	}
+	r.Result = Result{}
+	for batch := range slices.Chunk(ready, maxElections) {
+		if err := r.carryOut(ctx, batch); err != nil {
+			return r.Result, err
+		}
+	}
+	err := r.survey(ctx)
+	return r.Result, err
+}
+
+func (r *run) survey(ctx context.Context) error {
+	outage, err := r.cluster.Survey(ctx, r.lost)
+	if err != nil {
+		return err
+	}
+	for i, p := range outage.Partitions {
+		if r.refused[p.Key()] != nil {
+			outage.Partitions[i].FixedOrder = true
+		}
+	}
+	r.Outage = outage
+	r.Plan = NewPlan(outage.Partitions, r.lost)
+	r.Warnings = append(r.Warnings, outage.Warnings()...)
+	return nil
+}

@@ -1,0 +1,178 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
+)
+
+// racingCluster has one partition, which changes between two calls of Run. Packages guards and interop have real
+// controllers, but cannot choose that moment.
+type racingCluster struct {
+	partition Partition
+	calls     int
+	at        moment
+	change    func(*Partition)
+	refuses   bool  // each reordering
+	electErr  error // comes after the election has taken effect
+}
+
+// moment is the number of the call before which a partition changes.
+type moment int
+
+const (
+	beforeSurvey moment = iota + 1
+	afterSurvey
+	_
+	afterReordering
+	afterLastCheck
+	afterElection
+)
+
+func (c *racingCluster) call() Partition {
+	c.calls++
+	if moment(c.calls) == c.at {
+		c.change(&c.partition)
+	}
+	p := c.partition
+	p.Replicas = slices.Clone(p.Replicas)
+	return p
+}
+
+func (c *racingCluster) Survey(context.Context, Lost) (*Outage, error) {
+	if p := c.call(); p.Leader == metadata.NoLeader {
+		return &Outage{Partitions: []Partition{p}}, nil
+	}
+	return &Outage{}, nil
+}
+
+func (c *racingCluster) Look(context.Context, []Key) (map[Key]Partition, error) {
+	p := c.call()
+	return map[Key]Partition{p.Key(): p}, nil
+}
+
+func (c *racingCluster) LookAtLogs(ctx context.Context, keys []Key) (map[Key]Partition, error) {
+	return c.Look(ctx, keys)
+}
+
+func (c *racingCluster) Reorder(_ context.Context, assignments []Assignment) (Refusals, error) {
+	p := c.call()
+	if c.refuses {
+		return Refusals{p.Key(): errors.New("no such broker is registered")}, nil
+	}
+	c.partition.Replicas = nil
+	for _, broker := range assignments[0].Replicas {
+		c.partition.Replicas = append(c.partition.Replicas, p.Replicas[slices.Index(brokersOf(p.Replicas), broker)])
+	}
+	return nil, nil
+}
+
+func (c *racingCluster) Elect(context.Context, []Key) (Refusals, error) {
+	p := c.call()
+	lead(p.running()[0].Broker)(&c.partition)
+	return nil, c.electErr
+}
+
+func lead(broker int32) func(*Partition) {
+	return func(p *Partition) {
+		p.Leader = broker
+		p.LeaderEpoch++
+	}
+}
+
+func become(r Replica) func(*Partition) {
+	return func(p *Partition) { p.Replicas[slices.Index(brokersOf(p.Replicas), r.Broker)] = r }
+}
+
+// confirm makes a plan in which broker 3 is lost, and confirms it.
+func (c *racingCluster) confirm(t *testing.T) (Result, error) {
+	lost := mustParse(t, "3")
+	return Run(t.Context(), c, lost, NewPlan([]Partition{c.partition}, lost).Code(""))
+}
+
+func TestChangesDuringRun(t *testing.T) {
+	const none = metadata.NoLeader
+	old := []int32{3, 2, 4, 1}
+	ours := []int32{1, 4, 2, 3}
+	move := func(p *Partition) { p.FixedOrder = true }
+	swap := func(p *Partition) { slices.Reverse(p.Replicas[2:]) }
+	for _, c := range []struct {
+		name   string
+		at     moment
+		change func(*Partition)
+		leader int32
+		order  []int32
+		wrong  bool
+	}{
+		{name: "nothing changes", leader: 1, order: old},
+		{"the cluster has healed", beforeSurvey, lead(3), 3, old, false},
+		{"it has healed and failed again", beforeSurvey, lead(none), none, old, false},
+		{"a reassignment begins", afterSurvey, move, none, old, false},
+		{"a reassignment has ended", afterSurvey, swap, none, []int32{3, 2, 1, 4}, false},
+		{"the topic is created again", afterSurvey, func(p *Partition) { p.TopicID[0]++ }, none, old, false},
+		{"the winner is fenced", afterReordering, become(down(1)), none, ours, false},
+		{"the winner's log shrinks", afterReordering, become(running(1, 8, 4)), none, ours, false},
+		{"another log cannot be read", afterReordering, become(unreadable(4)), none, ours, false},
+		{"the lost broker returns with its disk", afterReordering, become(running(3, 10, 4)), none, ours, false},
+		{"the lost broker returns empty", afterReordering, become(empty(3)), 1, old, false},
+		{"a leader comes and goes", afterReordering, lead(none), none, ours, false},
+		{"another order is in place", afterReordering, swap, none, []int32{1, 4, 3, 2}, false},
+		{"the controller elects the best log", afterReordering, lead(1), 1, old, false},
+		{"the controller elects the lost replica", afterReordering, lead(3), 3, old, true},
+		{"the winner is fenced in the last moment", afterLastCheck, become(down(1)), 4, old, true},
+		{"the new leader fails", afterElection, lead(none), none, ours, false},
+		{"a reassignment follows", afterElection, move, 1, ours, false},
+		{"another order follows", afterElection, swap, 1, []int32{1, 4, 3, 2}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cluster := &racingCluster{at: c.at, change: c.change}
+			cluster.partition = offline(down(3), empty(2), running(4, 5, 4), running(1, 9, 4))
+			result, err := cluster.confirm(t)
+			if p := cluster.partition; p.Leader != c.leader || !p.hasOrder(c.order) {
+				t.Errorf("broker %d leads %v, want %d and %v", p.Leader, brokersOf(p.Replicas), c.leader, c.order)
+			}
+			if done := c.leader != none && !c.wrong; result.Done() != done || (err != nil) != c.wrong {
+				t.Fatalf("done: %t, error: %v", result.Done(), err)
+			}
+			if p, _ := errors.AsType[*problem.Problem](err); c.wrong && !strings.Contains(p.Fix, "files of broker 1 ") {
+				t.Error(p.Fix)
+			}
+		})
+	}
+}
+
+func TestRefusedReordering(t *testing.T) {
+	c := &racingCluster{partition: offline(down(3), running(1, 9, 4), empty(2)), refuses: true}
+	if result, err := c.confirm(t); !result.Done() || c.partition.Leader != 1 {
+		t.Errorf("the first running replica is the best: %+v, %v", result, err)
+	}
+	c = &racingCluster{partition: offline(down(3), empty(2), running(1, 9, 4)), refuses: true}
+	result, err := c.confirm(t)
+	if !slices.Equal(result.Plan.With(StopEarlier).Brokers(), []int32{2}) || len(result.Warnings) != 1 {
+		t.Errorf("an empty replica comes first: %+v, %v", result, err)
+	}
+}
+
+func TestLostResponseOfElection(t *testing.T) {
+	c := &racingCluster{partition: offline(empty(2), running(1, 9, 4)), electErr: context.DeadlineExceeded}
+	if _, err := c.confirm(t); !errors.Is(err, c.electErr) || !c.partition.hasOrder([]int32{2, 1}) {
+		t.Errorf("%+v, %v", c.partition, err)
+	}
+}
+
+func TestDone(t *testing.T) {
+	if result, err := (&racingCluster{partition: offline(down(3))}).confirm(t); !result.Done() || len(result.Plan) != 1 {
+		t.Errorf("no replica has survived: %+v, %v", result, err)
+	}
+	if result, _ := (&racingCluster{partition: offline(down(3), down(2))}).confirm(t); result.Done() {
+		t.Error("a replica may have survived")
+	}
+	if (Result{Outage: &Outage{FailedLeaders: []string{"broker 3 is down"}}}).Done() {
+		t.Error("a leader has failed")
+	}
+}
