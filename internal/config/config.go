@@ -56,6 +56,8 @@ type Config struct {
 	index      map[string]int   // the position of each key in properties
 	values     map[string]value // the parsed values of the settings that are set and valid
 
+	lostAddress *problem.Problem // see CheckControllerLists
+
 	variable func(name string) (string, bool) // the environment, for the options of Kafka's JVM and its credentials
 }
 
@@ -126,6 +128,7 @@ func (l *loader) finish() (*Config, error) {
 		return nil, errors.Join(inOrder(l.problems)...)
 	}
 	l.warn()
+	l.findLostAddresses()
 	l.Warnings = inOrder(l.warnings)
 	for i := range l.properties {
 		if p := &l.properties[i]; isSecret(p.Key) {

@@ -19,6 +19,10 @@ var neededSettings = []string{
 	"process.roles", "node.id", "broker.id", "log.dirs", "metadata.log.dir",
 	"listeners", "advertised.listeners", "listener.security.protocol.map", "controller.listener.names",
 	"controller.quorum.voters", "controller.quorum.bootstrap.servers", "unstable.feature.versions.enable",
+}
+
+// guardSettings are those that only some guards need. They must be valid, but may be unknown: see Config.Unknown.
+var guardSettings = []string{
 	"min.insync.replicas", "unclean.leader.election.enable", "default.replication.factor", "num.partitions",
 }
 
@@ -33,7 +37,7 @@ func (l *loader) canIgnore(key string) bool {
 	case "inter.broker.listener.name", "security.inter.broker.protocol":
 		return l.IsController && !l.IsBroker // both are false until the roles are read
 	}
-	return !slices.Contains(neededSettings, key)
+	return !slices.Contains(neededSettings, key) && !slices.Contains(guardSettings, key)
 }
 
 // tolerate warns of what would be a problem if the input were not lenient.

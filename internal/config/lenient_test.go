@@ -104,6 +104,26 @@ func TestLenientNeverTakesTheDefaultOfANeededSetting(t *testing.T) {
 	}
 }
 
+func TestGuardSettingsMayBeUnknown(t *testing.T) {
+	for _, key := range guardSettings {
+		line := key + "=${p:$WORK/missing:key}"
+		conf, err := kafkaCase{Base: "combined", Lines: otherProvider + line}.loadLeniently(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+		reason := conf.Unknown(key)
+		if !strings.Contains(reason, "com.example.Vault") || !slices.Equal(conf.UnknownDefaults(), []string{reason}) {
+			t.Errorf("%s: %q, %q", key, reason, conf.UnknownDefaults())
+		}
+		if unknown := conf.KnownInt("num.partitions").IsUnknown(); unknown != (key == "num.partitions") {
+			t.Errorf("with an unknown %s, num.partitions is unknown: %v", key, unknown)
+		}
+		if _, err := (kafkaCase{Base: "combined", Lines: fileProvider + line}).loadLeniently(t); err == nil {
+			t.Errorf("%s passes with a missing file", key)
+		}
+	}
+}
+
 func TestLenientFailsOnlyTheListenerThatNeedsAnUnreadableSecret(t *testing.T) {
 	for _, provider := range []string{otherProvider, fileProvider, brokenProvider} {
 		lines := provider + "listener.name.controller.ssl.key.password=${p:$WORK/missing:key}"

@@ -179,11 +179,8 @@ func (l *loader) expand(p *property, providers map[string]provider) {
 	p.from = strings.Join(sources, ", ")
 }
 
-// canStayUnknown reports whether only a running node needs the value of p.
+// canStayUnknown reports whether only a running node or a single guard needs the value of p.
 func (l *loader) canStayUnknown(p property) bool {
-	if l.lenient && !l.canIgnore(p.Key) {
-		return false
-	}
 	return l.useOf(p) != honoured || secures(p.Key)
 }
 

@@ -1,0 +1,56 @@
+package config
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"kstorage/internal/base/javatext"
+	"kstorage/internal/base/problem"
+)
+
+// CheckControllerLists returns a *problem.Problem if QuorumVoters or BootstrapServers lacks an address that the text of
+// its setting has. Some release of Kafka reads the list in that way, so Parse only warns. But an empty node could take
+// itself for the only controller.
+func (c *Config) CheckControllerLists() error {
+	if c.lostAddress == nil {
+		return nil
+	}
+	return c.lostAddress
+}
+
+// findLostAddresses checks the lists of a configuration without problems.
+func (l *loader) findLostAddresses() {
+	const votersKey, serversKey = "controller.quorum.voters", "controller.quorum.bootstrap.servers"
+	for _, key := range []string{serversKey, votersKey} {
+		p, _ := l.given(key)
+		for _, entry := range splitList(javatext.Trim(p.resolved)) {
+			if hasSeveralAddresses(entry) {
+				l.loseAddress(key, fmt.Sprintf("only the last address of %q counts", entry),
+					"separate the addresses with commas")
+			}
+		}
+	}
+	for _, entry := range l.List(votersKey) {
+		listed, _ := parseVoters([]string{entry})
+		if kept, _ := l.voter(listed[0].NodeID); kept.HostPort() != listed[0].HostPort() {
+			l.loseAddress(votersKey, fmt.Sprintf("%q does not count, because a later entry has its node id", entry),
+				"give each voter its own node id")
+		}
+	}
+}
+
+func (l *loader) loseAddress(key, what, fix string) {
+	l.warning(key, what+"; "+fix)
+	l.lostAddress = &problem.Problem{What: key + ": " + l.conceal(key, what), Where: l.Source(key), Fix: fix}
+}
+
+// hasSeveralAddresses reports whether addressAtEnd drops more than punctuation, a node id and a scheme.
+func hasSeveralAddresses(entry string) bool {
+	dropped := strings.TrimSuffix(entry, addressAtEnd(entry))
+	_, invalidVoter := parseVoters([]string{entry})
+	if dropped == "" || invalidVoter == nil {
+		return false
+	}
+	return !regexp.MustCompile(`^\W*(\d+\s*@\W*)?([\w.%-]+://\W*)?$`).MatchString(dropped)
+}
