@@ -156,7 +156,11 @@ func (p *Plan) checkStillEmpty() (metaprops.Ensemble, error) {
 			return e, refuse(ReplacedMeanwhile, "another process has formatted %s", now.Path)
 		}
 	}
-	if len(p.Identified) > 0 && len(unidentified(e)) != len(p.Identified) {
+	if len(p.Identified) == 0 {
+		return e, nil
+	}
+	brokerHasRun := !p.options.Controller && p.checkBrokerCanTakeID(e) != nil
+	if brokerHasRun || len(unidentified(e)) != len(p.Identified) {
 		return e, refuse(ReplacedMeanwhile, "the node has run, or another process has formatted it")
 	}
 	return e, nil
@@ -273,6 +277,9 @@ func (p *Plan) writeProperties(now metaprops.Ensemble, records [][]byte) (err er
 	for _, d := range now.Dirs {
 		if slices.Contains(p.Identified, d.Path) {
 			d.Properties.ClusterID = p.ClusterID
+			if !p.options.Controller {
+				d.Properties.Version = metaprops.V1 // which Kafka reads
+			}
 			files = append(files, logdir.File{Dir: d.Path, Properties: d.Properties})
 		}
 	}

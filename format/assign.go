@@ -1,6 +1,7 @@
 package format
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -24,6 +25,9 @@ func (p *planner) assignIDs() error {
 		if other, ok := owners[v.DirectoryID]; ok {
 			return refuse(DirectoryIDTaken, "the initial controllers give node %d the directory id %s, which %s has",
 				v.NodeID, v.DirectoryID, other)
+		}
+		if err := p.checkSharedDirectoryID(*v); err != nil {
+			return err
 		}
 		p.Format[metadata].DirectoryID = v.DirectoryID
 		owners[v.DirectoryID] = p.Format[metadata].Path
@@ -66,6 +70,24 @@ func (p *planner) assignIDs() error {
 		}
 		p.ClusterIDProposal = kafkaid.String(id)
 	}
+	return nil
+}
+
+// checkSharedDirectoryID checks whether another initial controller has the directory id of this one, as Stackable's
+// operator lists them. The quorum works, because a voter is the pair of its node id and its directory id. But of the
+// brokers that have one id among their log directories, only the first can register.
+func (p *planner) checkSharedDirectoryID(own checkpoint.Voter) error {
+	shares := func(v checkpoint.Voter) bool { return v.NodeID != own.NodeID && v.DirectoryID == own.DirectoryID }
+	i := slices.IndexFunc(p.initial, shares)
+	if i < 0 {
+		return nil
+	}
+	what := fmt.Sprintf("the initial controllers give nodes %d and %d the same directory id %s",
+		own.NodeID, p.initial[i].NodeID, own.DirectoryID)
+	if p.options.Broker && slices.Contains(p.options.LogDirs, p.options.MetadataLogDir) {
+		return refuse(DirectoryIDTaken, "%s, with which only one broker can register", what)
+	}
+	p.warning("%s; that works as long as no broker has these directories in log.dirs", what)
 	return nil
 }
 

@@ -92,6 +92,13 @@ func crashCases() []crashCase {
 				t.Fatal(err)
 			}
 		}},
+		{name: "broker without a cluster id gets it", hadNone: true, options: func() Options {
+			return node(Options{LogDirs: []string{"/d1", "/d2"}, IgnoreFormatted: true, ClusterID: &id})
+		}, setUp: func(t *testing.T, fsys disk.FS) {
+			if err := formatOn(fsys, node(Options{LogDirs: []string{"/d1", "/d2"}})); err != nil {
+				t.Fatal(err)
+			}
+		}},
 		{name: "restored", before: map[string]string{oldSnapshot: kafkasSnapshot()}, options: func() Options {
 			return node(Options{Controller: true, LogDirs: []string{"/d1", "/d2"}, Standalone: true, ClusterID: &id,
 				Restore: oldSnapshot})

@@ -33,13 +33,13 @@ const (
 	BadCredential                        // an argument of Scram is invalid
 	ClusterIDRequired                    // the metadata.version requires a cluster id
 	EmptyClusterID                       // ClusterID, or the id in a file, is empty
-	BadClusterID                         // ClusterID is not UTF-8, or begins or ends with white space
+	BadClusterID                         // ClusterID is not UTF-8, has white space at an end, or has several lines
 	ClusterIDNotStored                   // the controller learns the cluster id from the quorum
 	EmptyProperties                      // a meta.properties is empty
 	OneDirectory                         // two paths lead to the same directory
 	LostProperties                       // a directory has a metadata log, but no meta.properties
 	LostMetadata                         // the node has lost its metadata log, and would start a second cluster
-	DirectoryIDTaken                     // InitialControllers has the id of another directory of the node
+	DirectoryIDTaken                     // InitialControllers has the id of another log directory
 	ReplacedMeanwhile                    // another process formats the node
 	ServerNeedsClusterID                 // Server requires a cluster id
 	NoDirectory                          // LogDirs is empty
@@ -52,6 +52,7 @@ const (
 	RestoreMinInSync                     // MinInSyncReplicas is not what the snapshot has
 	BadSnapshot                          // Restore cannot be read, or not be restored
 	WrongServer                          // the node is formatted for a newer release than Server, and cannot be rewritten
+	BrokerHasData                        // a broker without a cluster id has data, so it cannot get the id that Server needs
 )
 
 // Refusal reports that a rule forbids formatting.

@@ -30,7 +30,7 @@
 //
 // A run can be interrupted at any time, even by a power failure. The next one with Options.IgnoreFormatted formats the
 // remaining directories. An id in a formatted directory never changes, even if several processes format the node at
-// once. Such a directory changes in only two ways. A controller without a cluster id gets one: see Plan.Identified. And
+// once. Such a directory changes in only two ways. A node without a cluster id gets one: see Plan.Identified. And
 // a node that has never run can get bootstrap metadata that Options.Server reads: see Options.Rewrite.
 //
 // A node that was started without being formatted, and has not joined a quorum, counts as unformatted. Its directories
@@ -54,17 +54,20 @@ type Options struct {
 	// ReadOptions sets these.
 	NodeID         int32    // node.id
 	Controller     bool     // process.roles has controller
+	Broker         bool     // process.roles has broker
 	LogDirs        []string // log.dirs
 	MetadataLogDir string   // metadata.log.dir; "" for the first of LogDirs
 	StaticVoters   bool     // controller.quorum.voters is set
 	Unstable       bool     // unstable.feature.versions.enable
-	// MinInSyncReplicas is min.insync.replicas; 0 for Kafka's default. Only Restore needs it.
+	// MinInSyncReplicas is min.insync.replicas; 0 for Kafka's default, or if it comes from a config provider that only
+	// Java has. Only Restore needs it.
 	MinInSyncReplicas int
 	// ControllerListener is the address that a controller advertises for the first of controller.listener.names. If the
 	// host is empty or a wildcard, it is the name of this host.
 	ControllerListener checkpoint.Endpoint
 	Warnings           []string // about the file; New copies them to Plan.Warnings
 	OnlyStaticVoter    bool     // controller.quorum.voters has this node and no other
+	ProtocolVersion    string   // inter.broker.protocol.version: the default of Release if Server is 3.9
 
 	// ClusterID is the id of the cluster (--cluster-id), or nil if it is not known. New refuses an empty id: a program
 	// that has lost the id must not create a second cluster.
@@ -120,14 +123,16 @@ func optionsOf(conf *config.Config, err error) (Options, error) {
 		NodeID:             conf.NodeID,
 		NodeIDFrom:         conf.NodeIDSource(),
 		Controller:         conf.IsController,
+		Broker:             conf.IsBroker,
 		LogDirs:            conf.LogDirs,
 		StaticVoters:       len(conf.QuorumVoters) > 0,
 		OnlyStaticVoter:    conf.IsController && len(conf.QuorumVoters) == 1,
 		Unstable:           conf.UnstableFeatureVersions,
-		MinInSyncReplicas:  conf.Int("min.insync.replicas"),
 		ControllerListener: checkpoint.Endpoint{Name: conf.ControllerListenerNames[0]},
 		Warnings:           conf.Warnings,
 	}
+	o.MinInSyncReplicas, _ = conf.KnownInt("min.insync.replicas").Get()
+	o.ProtocolVersion, _, _ = conf.Plugin(protocolVersionKey)
 	if !conf.Null("metadata.log.dir") {
 		o.MetadataLogDir = conf.MetadataLogDir
 	}

@@ -44,3 +44,38 @@ func TestIdentifyReadsTheLog(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokerWithDataGetsNoID(t *testing.T) {
+	for file, want := range map[string]string{
+		"/d2/orders-0/00000000000000000000.log":  "/d2 has partitions",
+		metadataLog + "00000000000000000000.log": "has metadata",
+		metadataLog + checkpoint.ZeroName:        "has metadata",
+		"/d2":                                    "not a directory",
+	} {
+		d := diskWith(t, map[string]string{"/d1/meta.properties": v2WithoutID, file: "data"})
+		o := nodeOptions("/d1", "/d2")
+		o.ClusterID, o.IgnoreFormatted = ptr(otherID), true
+		p, err := newPlan(o, d)
+		if err != nil || p.ClusterID != "" || len(p.Identified) > 0 || !strings.Contains(p.Warnings[0], want) {
+			t.Errorf("%s: %+v, %v", file, p, err)
+		}
+		o.Server = release("4.4")
+		if _, err := newPlan(o, d); !refused(BrokerHasData)(err) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s, for Kafka: %v", file, err)
+		}
+	}
+}
+
+func TestBrokerThatFetchesAfterThePlanGetsNoID(t *testing.T) {
+	d := diskWith(t, map[string]string{"/d1/meta.properties": v2WithoutID})
+	o := nodeOptions("/d1")
+	o.ClusterID = ptr(otherID)
+	p, err := newPlan(o, d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	put(t, d, metadataLog+"00000000000000000000.log", "data")
+	if err := p.Apply(); !refused(ReplacedMeanwhile)(err) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -48,7 +48,7 @@ func TestReadOptions(t *testing.T) {
 				ControllerListener: checkpoint.Endpoint{Name: "CONTROLLER", Host: "c1"}, MinInSyncReplicas: 1}},
 		{"broker", []string{"process.roles=broker", "controller.listener.names=CONTROLLER", "node.id=2",
 			"listeners=PLAINTEXT://b2:9092", bootstrap, "log.dirs=d1"},
-			Options{NodeID: 2, NodeIDFrom: "node.id (F line 3)", LogDirs: []string{"d1"},
+			Options{NodeID: 2, Broker: true, NodeIDFrom: "node.id (F line 3)", LogDirs: []string{"d1"},
 				ControllerListener: checkpoint.Endpoint{Name: "CONTROLLER"}, MinInSyncReplicas: 1}},
 	}
 	for _, tt := range tests {

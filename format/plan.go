@@ -31,6 +31,10 @@ type Plan struct {
 	Rewritten  []string    // those of them whose bootstrap metadata is too new for Options.Server, and is replaced
 	Skipped    []*DirError // the directories that cannot be used, such as those of a failed disk
 
+	// IDRefusal is why a broker that was formatted without a cluster id cannot get one, or nil. New returns it as its
+	// error if Options.ClusterID and Options.Server are set, because Kafka cannot start without the id.
+	IDRefusal *Refusal
+
 	NodeID            int32
 	ClusterID         string // for the new meta.properties; "" if it is not known
 	ClusterIDProposal string // for the checkpoint; "" if it has none
@@ -115,9 +119,9 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	p := &planner{Plan: &Plan{NodeID: o.NodeID, Warnings: slices.Clone(o.Warnings), options: o, disk: fsys}}
 	// In the order in which Kafka's tool checks, so that the first error is the same.
 	steps := []func() error{
-		p.checkQuorum, p.checkClusterID, p.readDirectories, p.readSnapshot, p.resolveLevels, p.checkCredentials,
-		p.checkFiles, p.chooseDirectories, p.checkMixedQuorums, p.planRewrite, p.requireClusterID, p.assignIDs,
-		p.checkLocks,
+		p.checkQuorum, p.checkClusterID, p.readDirectories, p.checkNewClusterID, p.readSnapshot, p.resolveLevels,
+		p.checkCredentials, p.checkFiles, p.chooseDirectories, p.checkMixedQuorums, p.planRewrite, p.requireClusterID,
+		p.assignIDs, p.checkLocks,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -192,6 +196,20 @@ func (p *planner) checkClusterID() error {
 	return nil
 }
 
+// checkNewClusterID refuses the whole output of a command as the id of a new cluster. A cluster that already has such
+// an id keeps working, and nodes can join it.
+func (p *planner) checkNewClusterID() error {
+	o := &p.options
+	mayBootstrap := o.Controller && !o.NoInitialControllers && p.known == ""
+	if !mayBootstrap || o.ClusterID == nil || !strings.ContainsAny(*o.ClusterID, "\r\n") {
+		return nil
+	}
+	r := refuse(BadClusterID, "the cluster id %q has a line break", *o.ClusterID)
+	r.Hint = "for a new cluster, get the id with: KSTORAGE_JSON=false kstorage random-uuid\n" +
+		"to join a cluster that has this id, pass --no-initial-controllers"
+	return r
+}
+
 func blankOrControl(r rune) bool { return r <= ' ' || (r >= 0x7f && r <= 0xa0) }
 
 // readDirectories reads the directories and chooses the cluster id for new ones.
@@ -203,9 +221,7 @@ func (p *planner) readDirectories() error {
 	p.dirs = inspectAll(p.disk, p.ensemble)
 	p.known, _ = p.ensemble.ClusterID()
 	p.ClusterID = p.known
-	if p.options.ClusterID != nil {
-		p.identify()
-	}
+	p.identify()
 	var errs []error
 	for i := range p.dirs {
 		for j := range i {
@@ -232,18 +248,26 @@ func (p *planner) checkNoOtherRun() error {
 	return nil
 }
 
-// identify decides which directories get the given cluster id. A broker without one learns it from the quorum. If
-// only some of a controller's directories lack the id, an earlier run was interrupted.
+// identify decides which directories get the given cluster id. If only some of them lack it, an earlier run was
+// interrupted.
 func (p *planner) identify() {
-	lacking := unidentified(p.ensemble)
-	if len(lacking) > 0 {
-		if !p.options.Controller {
-			return
-		}
+	switch lacking := unidentified(p.ensemble); {
+	case len(lacking) == 0:
+		p.takeClusterID(nil)
+	case !p.options.Controller:
+		p.identifyBroker(lacking)
+	case p.options.ClusterID != nil:
 		p.obstacle = p.checkLogCanTakeID(p.ensemble)
-		if p.known == "" && p.obstacle != "" {
-			return
+		if p.known != "" || p.obstacle == "" {
+			p.takeClusterID(lacking)
 		}
+	}
+}
+
+// takeClusterID plans the given cluster id, if there is one, for the new directories and for those that lack an id.
+func (p *planner) takeClusterID(lacking []metaprops.Dir) {
+	if p.options.ClusterID == nil {
+		return
 	}
 	if p.known == "" {
 		p.ClusterID = javatext.Latin1(*p.options.ClusterID)
@@ -265,14 +289,20 @@ func (p *planner) resolveLevels() error {
 		levels = storedlog.Snapshot{Image: p.snapshot}.Levels()
 	}
 	staticVoters, levels := p.quorumOfLevels(levels)
-	resolved, err := features.Resolve(features.Choice{
+	isVersion := func(l features.Level) bool { return l.Name == features.MetadataVersionName }
+	p.DefaultVersion = o.Release == 0 && !slices.ContainsFunc(levels, isVersion)
+	choice := features.Choice{
 		Release:      o.Release,
 		Default:      defaultVersion,
 		Features:     levels,
 		StaticVoters: staticVoters,
 		Unstable:     o.Unstable,
 		Server:       o.Server,
-	})
+	}
+	if p.DefaultVersion {
+		choice.Default = p.defaultOfFile(choice)
+	}
+	resolved, err := features.Resolve(choice)
 	if err != nil && p.mayHaveOutdatedServer() {
 		p.warning("the levels in the options are not for Kafka %v; that release is ignored, because the node has run",
 			o.Server)
@@ -285,8 +315,6 @@ func (p *planner) resolveLevels() error {
 	p.MetadataVersion = resolved.MetadataVersion
 	p.KRaftVersion = resolved.KRaftVersion
 	p.Features = resolved.Records
-	isVersion := func(l features.Level) bool { return l.Name == features.MetadataVersionName }
-	p.DefaultVersion = o.Release == 0 && !slices.ContainsFunc(levels, isVersion)
 	return nil
 }
 
@@ -327,20 +355,33 @@ func (p *planner) checkFiles() error {
 			errs = append(errs, refuse(EmptyProperties, "%s is empty", d.File()))
 		}
 	}
-	if lacking := unidentified(p.ensemble); o.ClusterID != nil && p.ClusterID == "" && len(lacking) > 0 {
-		var paths []string
-		for _, d := range lacking {
-			paths = append(paths, d.Path)
-		}
-		reason := strings.Join(paths, ", ") + ": formatted without a cluster id"
-		if o.Controller {
-			errs = append(errs, refuse(ClusterIDNotStored, "%s, and %s", reason, p.obstacle))
-		} else {
-			p.warning("%s; the node learns the id from the quorum; %s is ignored",
-				reason, cmp.Or(o.ClusterIDFrom, "the given one"))
-		}
+	return errors.Join(append(errs, p.checkIDIsStored())...)
+}
+
+// checkIDIsStored reports a given cluster id that formatted directories lack, and do not get.
+func (p *planner) checkIDIsStored() error {
+	o := &p.options
+	var paths []string
+	for _, d := range unidentified(p.ensemble) {
+		paths = append(paths, d.Path)
 	}
-	return errors.Join(errs...)
+	if o.ClusterID == nil || len(paths) == len(p.Identified) {
+		return nil
+	}
+	reason := strings.Join(paths, ", ") + ": formatted without a cluster id"
+	from := cmp.Or(o.ClusterIDFrom, "the given one")
+	switch {
+	case o.Controller:
+		return refuse(ClusterIDNotStored, "%s, and %s", reason, p.obstacle)
+	case o.Release.SupportsClusterID():
+		p.warning("%s; the node learns the id from the quorum; %s is ignored", reason, from)
+	case o.Server != nil:
+		return p.IDRefusal
+	default:
+		p.warning("%v; %s is ignored. Only kstorage start can run the node, at metadata.version %s. Otherwise %s",
+			p.IDRefusal, from, features.KIP1262, p.IDRefusal.Hint)
+	}
+	return nil
 }
 
 // requireClusterID refuses to format without a cluster id if the metadata.version has no record for the id.

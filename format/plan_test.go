@@ -95,7 +95,8 @@ func (c planCase) fresh() (dirs []string) {
 
 // identified reports whether /d1 gets the cluster id, which it lacks. Other new directories still need -g.
 func (c planCase) identified() bool {
-	return c.controller && c.existing == v2WithoutID && c.given != "" && (c.ignore || !c.added)
+	learns := !c.controller && c.release == features.KIP1262
+	return !learns && c.existing == v2WithoutID && c.given != "" && (c.ignore || !c.added)
 }
 
 func (c planCase) below() bool { return c.release != 0 && c.release < features.KIP1262 }
@@ -123,7 +124,7 @@ var planRules = []struct {
 		func(c planCase) bool { return c.hasID() && c.given == otherID }, isA[*metaprops.ClusterIDError], ""},
 	{"an id of version 1 that is empty is another one too",
 		func(c planCase) bool { return c.existing == v1EmptyID && c.given != "" }, isA[*metaprops.ClusterIDError], ""},
-	{"a controller without an id gets the given one, and its log stays", planCase.identified, nil, "given"},
+	{"a node without an id gets the given one, and its log stays", planCase.identified, nil, "given"},
 	{"what is formatted needs -g",
 		func(c planCase) bool { return c.existing != absent && !c.ignore }, isA[*AlreadyFormattedError], ""},
 	{"nothing to do",
@@ -136,7 +137,7 @@ var planRules = []struct {
 		func(c planCase) bool { return c.given != "" && c.existing != v2WithoutID }, nil, "given"},
 	{"without an id metadata.version must support ClusterIdRecord",
 		planCase.below, refused(ClusterIDRequired), ""},
-	{"a broker without an id stays without, also if one is given",
+	{"at 4.4-KIP1262 a broker without an id stays without, also if one is given",
 		func(c planCase) bool { return c.existing == v2WithoutID && c.given != "" }, nil, ""},
 	{"without an id new directories get version 2",
 		func(planCase) bool { return true }, nil, ""},
@@ -149,7 +150,7 @@ var planWarnings = []struct {
 }{
 	{"has version 0, from before KRaft", func(c planCase) bool { return c.existing == v0 || c.existing == v0WithoutID }},
 	{"/d1: formatted without a cluster id; the node learns the id from the quorum; --cluster-id is ignored",
-		func(c planCase) bool { return c.existing == v2WithoutID && c.given != "" && !c.controller }},
+		func(c planCase) bool { return c.existing == v2WithoutID && c.given != "" && !c.identified() }},
 	{"is not a UUID of 22 characters", func(c planCase) bool {
 		return c.given != "" && c.given != otherID &&
 			((len(c.fresh()) > 0 && !c.hasID() && c.existing != v2WithoutID) || c.identified())
@@ -282,6 +283,9 @@ func checkApplied(t *testing.T, c planCase, p *Plan, d disk.FS, id string) {
 	b, err := d.ReadFile("/d1/meta.properties")
 	if c.identified() {
 		want := metaprops.Properties{Version: metaprops.V2, NodeID: 1, ClusterID: id}
+		if !c.controller {
+			want.Version = metaprops.V1
+		}
 		if got, decodeErr := metaprops.Decode(b); err != nil || decodeErr != nil || got != want {
 			t.Errorf("%v: /d1 is %+v, want %+v", c, got, want)
 		}

@@ -174,8 +174,12 @@ func (p *planner) checkSnapshot(old string) error {
 	own := strconv.Itoa(cmp.Or(o.MinInSyncReplicas, 1))
 	want, ok := p.snapshot.Config(config.OfServer, "", minInSync)
 	if ok && want != own && p.snapshot.FeatureLevel(metadata.EligibleReplicasFeature) > 0 {
+		verb := "would"
+		if o.MinInSyncReplicas == 0 {
+			verb = "may" // the value may be unknown
+		}
 		return &Refusal{Rule: RestoreMinInSync,
-			Reason: fmt.Sprintf("the cluster would begin with %s=%s, but the snapshot has %s", minInSync, own, want),
+			Reason: fmt.Sprintf("the cluster %s begin with %s=%s, but the snapshot has %s", verb, minInSync, own, want),
 			Hint:   fmt.Sprintf("set %s=%s in the configuration of the first controllers", minInSync, want)}
 	}
 	return nil

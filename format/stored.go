@@ -133,7 +133,6 @@ func registers(r record.Record, nodeID int32) bool {
 
 // hasPartitions ignores a directory that it cannot read, as a broker does.
 func hasPartitions(fsys disk.FS, e metaprops.Ensemble) bool {
-	isPartition := func(entry fs.DirEntry) bool { return logdir.IsTopicPartition(entry.Name()) }
 	return slices.ContainsFunc(e.Dirs, func(d metaprops.Dir) bool {
 		entries, _ := fsys.ReadDir(d.Path)
 		return slices.ContainsFunc(entries, isPartition)

@@ -132,10 +132,6 @@ func conflict(voters []checkpoint.Voter, v checkpoint.Voter) string {
 		if other.NodeID == v.NodeID {
 			return fmt.Sprintf("node id %d is listed twice", v.NodeID)
 		}
-		if other.DirectoryID == v.DirectoryID {
-			// Unlike Kafka, which writes such voters, although each directory has its own id.
-			return fmt.Sprintf("node %d has the same directory id", other.NodeID)
-		}
 	}
 	if kafkaid.Reserved(uuid.UUID(v.DirectoryID)) {
 		// Unlike Kafka, which writes such a voter, although a server refuses such a directory.

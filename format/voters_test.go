@@ -81,9 +81,6 @@ func unlikeKafka() map[string][]string {
 	} {
 		ours["1@a.invalid:9093:"+reserved] = nil
 	}
-	for _, repeated := range []string{idA, "JEXY6aqzQY-32P5TStzaFh"} {
-		ours["1@a.invalid:9093:"+idA+",2@b.invalid:9094:"+repeated] = nil
-	}
 	// The recording machine had no such interfaces.
 	for _, name := range []string{"nosuch0", "1x", "a b", "a:b", "a.b", "25eth9"} {
 		ours["1@[fe80::1%"+name+"]:9093:"+idA] = []string{"1@fe80:0:0:0:0:0:0:1%" + name + ":9093:" + idA}
@@ -161,17 +158,15 @@ func TestInitialControllersErrors(t *testing.T) {
 			[]string{`"1@127.0.0.1:9093:notauuid": directory id: "notauuid" holds 6 bytes, an id has 16`}},
 		{"same node twice", "1" + rest + ",01@b.invalid:9094:" + idB,
 			[]string{`"01@b.invalid:9094:` + idB + `": node id 1 is listed twice`}},
-		{"same directory id twice", "1" + rest + ",2" + rest + "==",
-			[]string{`"2` + rest + `==": node 1 has the same directory id`}},
 		{"reserved directory id", "1@a.invalid:9093:AAAAAAAAAAAAAAAAAAAAAR",
 			[]string{`"1@a.invalid:9093:AAAAAAAAAAAAAAAAAAAAAR": directory id AAAAAAAAAAAAAAAAAAAAAQ is reserved`}},
 		{"not UTF-8", "1@m\xfcller.invalid:9093:" + idA,
 			[]string{`"1@m\xfcller.invalid:9093:` + idA + `": it is not valid UTF-8`}},
 		{"line break in an entry", "1@a\nb", []string{`"1@a\nb": there is no port after the host`}},
-		{"all bad entries in their order", "x, 1" + rest + ",y ,,2" + rest, []string{
+		{"all bad entries in their order", "x, 1" + rest + ",y ,,1" + rest, []string{
 			`"x": there is no @ after the node id`,
 			`"y": there is no @ after the node id`,
-			`"2` + rest + `": node 1 has the same directory id`,
+			`"1` + rest + `": node id 1 is listed twice`,
 		}},
 	}
 	for _, tt := range tests {

@@ -18,8 +18,17 @@ var differences = []struct {
 	{"format", "a cluster id that begins or ends with a blank is a mistake of the script", func(tr trial) bool {
 		return strings.TrimSpace(tr.clusterID) != tr.clusterID
 	}},
-	{"format", "a reserved or repeated directory id does not identify a voter", func(tr trial) bool {
-		return strings.Contains(tr.voters, zeroDirectoryID) || strings.Count(tr.voters, ownDirectoryID) > 1
+	{"format", "a reserved directory id does not identify a voter", func(tr trial) bool {
+		return strings.Contains(tr.voters, zeroDirectoryID)
+	}},
+	{"format", "two brokers with one directory id cannot both register", func(tr trial) bool {
+		dirs, metadata := tr.directories()
+		if tr.setting("metadata.log.dir") != "" {
+			dirs = dirs[:len(dirs)-1]
+		}
+		registers := strings.Contains(tr.setting("process.roles"), "broker") && slices.Contains(dirs, metadata)
+		isListed := strings.Contains(tr.voters, tr.setting("node.id")+"@")
+		return strings.Count(tr.voters, ownDirectoryID) > 1 && isListed && registers && !tr.formatted(metadata)
 	}},
 	{"format", "a bad directory stops the first format, a bad metadata directory stops each", func(tr trial) bool {
 		dirs, metadata := tr.directories()

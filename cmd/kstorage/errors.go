@@ -36,8 +36,8 @@ func (s *session) explainOne(err error) error {
 		return errors.Join(unusable...)
 	case *format.Refusal:
 		a := rules[e.Rule]
-		if e.Rule == format.LostMetadata && e.Hint != "" {
-			a.fix = "" // the log is not lost: the hint says where it is
+		if a.hintReplacesFix && e.Hint != "" {
+			a.fix = ""
 		}
 		p.Verbatim = a.verbatim
 		p.Where = s.given(a.options...)

@@ -12,6 +12,8 @@ type advice struct {
 	verbatim bool     // the reason is one of Kafka's sentences, which scripts look for
 	options  []string // the options that may have caused it
 	fix      string
+
+	hintReplacesFix bool // a refusal with a hint is a special case, to which the fix does not apply
 }
 
 const passClusterID = "pass --cluster-id with the id of the cluster; for a new cluster, kstorage random-uuid prints one"
@@ -54,8 +56,9 @@ var rules = map[format.Rule]advice{
 			"the node then learns the id from the quorum",
 	},
 	format.BadClusterID: {
-		options: []string{cli.ClusterID},
-		fix:     "pass exactly the id that the cluster has",
+		options:         []string{cli.ClusterID},
+		fix:             "pass exactly the id that the cluster has",
+		hintReplacesFix: true,
 	},
 	format.ClusterIDNotStored: {
 		options: []string{cli.ClusterID},
@@ -65,8 +68,9 @@ var rules = map[format.Rule]advice{
 	format.OneDirectory:    {fix: "remove one of them from the configuration"},
 	format.LostProperties:  {}, // its hint is the fix
 	format.LostMetadata: {
-		options: []string{optionStandalone},
-		fix:     "check that the disk is mounted. If it is lost:\n" + logdir.FixLostLog,
+		options:         []string{optionStandalone},
+		fix:             "check that the disk is mounted. If it is lost:\n" + logdir.FixLostLog,
+		hintReplacesFix: true,
 	},
 	format.DirectoryIDTaken: {
 		options: []string{optionInitialControllers},
@@ -105,6 +109,7 @@ var rules = map[format.Rule]advice{
 	},
 	format.RestoreMinInSync: {options: []string{optionRestore}},
 	format.WrongServer:      {options: []string{cli.KafkaVersion}},
+	format.BrokerHasData:    {options: []string{cli.ClusterID, cli.KafkaVersion}},
 	format.BadSnapshot: {
 		options: []string{optionRestore},
 		fix:     "pass a file of kstorage backup, or the newest .checkpoint file of any node of the old cluster",
