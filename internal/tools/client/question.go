@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,10 +46,11 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		survey.Doing = "confirm that the cluster is healthy"
 	}
 	changes := health.VoterChanges{Timeout: c.Remaining()}
+	restarts := health.Restarts{Timeout: c.Remaining()}
 	changing := ""
 	if q.Wait {
 		survey.Pending = func(v *health.View) string {
-			changing = changes.Pending(v, time.Now())
+			changing = cmp.Or(changes.Pending(v, time.Now()), restarts.Pending(v, time.Now()))
 			if status := health.NewStatus(v, q.Requirements); !status.Healthy {
 				return status.Reason
 			}

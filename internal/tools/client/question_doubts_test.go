@@ -1,7 +1,9 @@
 package client
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,6 +93,32 @@ func TestQuorumIsNotHealthyWhileAControllerIsAboutToJoin(t *testing.T) {
 				t.Fatalf("%+v, %v", v.Status, err)
 			}
 			checkVerdict(t, fmt.Sprint(required, " voters"), v, no)
+		})
+	}
+}
+
+// After a restart, a node fetches under its old registration before its broker listens.
+func TestWaitOutlastsAnOldRegistration(t *testing.T) {
+	for name, test := range map[string]struct{ opensIn, least, atMost time.Duration }{
+		"the brokers start": {8 * time.Second, 8 * time.Second, 11 * time.Second},
+		"it is a firewall":  {time.Hour, 12 * time.Second, 16 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			m := newModel(t)
+			c := m.client(m.network(), "c1:1")
+			dial := c.options.Dial
+			c.options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				if address[0] == 'b' && time.Since(start) < test.opensIn {
+					return dial(ctx, "closed:1")
+				}
+				return dial(ctx, address)
+			}
+			v, err := HealthQuestion{Requirements: health.Requirements{Brokers: 1}, Wait: true}.Ask(t.Context(), c)
+			checkVerdict(t, name, v, "")
+			if took := time.Since(start); err != nil || took < test.least || took > test.atMost {
+				t.Errorf("%s: %v after %v", name, err, took)
+			}
 		})
 	}
 }

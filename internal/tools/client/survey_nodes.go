@@ -110,6 +110,7 @@ func (s *surveyor) addResponses(ids []int32, reports []nodeReport) {
 	unconfirmed := false
 	for i, r := range reports {
 		n := s.view.Node(ids[i])
+		n.PortClosed = r.portClosed
 		switch {
 		case !s.reachedBrokers:
 			if n.Unfenced.IsYes() {

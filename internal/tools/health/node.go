@@ -19,6 +19,7 @@ type Node struct {
 	ShuttingDown    evidence.Fact // it is in controlled shutdown
 	Responds        evidence.Fact // its broker responds; unknown if this client reaches no broker at all
 	AppliesMetadata evidence.Fact // its broker has applied all that was committed when the command began
+	PortClosed      bool          // it, or a firewall, has refused or closed a connection of this client
 
 	ControllerAddress, BrokerAddress evidence.Value[string] // from its registrations
 
