@@ -270,12 +270,10 @@ func (c *outage) follow(t *testing.T, text, command string) {
 		_, list, _ := strings.Cut(strings.TrimSuffix(text, ", and restart the node."), " back to ")
 		c.stopAheadOfOthers(t)
 		c.start(t, c.engine, n.write(t, "controller.quorum.voters="+list))
-	case strings.HasPrefix(text, "Start the other brokers"):
-		mustRun(command)
 	case strings.HasPrefix(command, "kstorage elect "): // with a minimum of 1, the survivor leads again by itself
-		mustRun(command + " --timeout 3m")
-	case strings.Contains(command, "add-controller"), strings.HasSuffix(command, "--wait"):
-		mustRun(command + " --timeout 3m")
+		mustRun(command)
+	case strings.Contains(command, "add-controller"), strings.Contains(command, "--wait"):
+		mustRun(command)
 	default:
 		t.Fatalf("unknown step: %s %s", text, command)
 	}

@@ -33,10 +33,11 @@ func init() { // some steps refer to the table
 			func(_ *world, n *node) { n.acceptLoss() }),
 		onSubject(`still waits.*--accept-lost-replicas$`, (*world).acceptIfWaiting),
 		onSubject(`^Start node \d+, and`, (*world).startRecovered),
+		{regexp.MustCompile(`^Wait until it leads`), (*world).awaitRecovered},
 		onSubject(`^Restart broker`, nothing), // a broker of the model forgets no replica
 		{regexp.MustCompile(`--brokers \d+ --wait`), (*world).startSurvivors},
 		{regexp.MustCompile(`kstorage elect `), (*world).electSurvivors},
-		onSubject(`--partitions --wait$`, nothing), // each case ends with the boot of all nodes, and with this check
+		onSubject(`--partitions --wait`, nothing), // each case ends with the boot of all nodes, and with this check
 		onSubject(`^Leave node|on its old disk|format --auto`, (*world).bootController),
 		onSubject(`kstorage format .*--cluster-id`, (*world).formatController),
 		onSubject(`Go on only when node`, (*world).checkCaughtUp),
@@ -122,6 +123,13 @@ func (w *world) startRecovered(n *node) {
 	w.pass(4 * tickTime)
 	if oneIn(w.random, 2) { // otherwise the lost machines stay silent until their steps
 		w.repairNodes()
+	}
+}
+
+func (w *world) awaitRecovered(_ *node, step recovery.Step) {
+	at := w.bootstrapOf(strings.Fields(step.Command))
+	if verdict, _ := w.askAt(at, time.Minute, client.HealthQuestion{Wait: true}); !verdict.Good {
+		w.count("recover: the wait for the leader times out")
 	}
 }
 

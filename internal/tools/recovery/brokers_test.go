@@ -214,11 +214,11 @@ func TestRestartOfBrokersThatMissedChanges(t *testing.T) {
 	dir := twoEpochs(t).records(&record.NoOp{}).lead(4).records(&record.NoOp{}).store(d, 1)
 	o := optionsOf(1)
 	o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 3, 9)...))
-	if step := mustPlan(t, d, o, dir).Steps[1]; !strings.HasPrefix(step.Text, "Restart broker 5 if it runs") {
+	if step := mustPlan(t, d, o, dir).Steps[2]; !strings.HasPrefix(step.Text, "Restart broker 5 if it runs") {
 		t.Errorf("%+v", step)
 	}
 	o.Heard = hearingOf(append(steadily(4, 3, 11), steadily(5, 4, 14)...))
-	if step := mustPlan(t, d, o, dir).Steps[1]; strings.HasPrefix(step.Text, "Restart") {
+	if step := mustPlan(t, d, o, dir).Steps[2]; strings.HasPrefix(step.Text, "Restart") {
 		t.Errorf("%+v", step)
 	}
 }

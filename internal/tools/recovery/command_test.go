@@ -294,7 +294,7 @@ func TestEmptyControllers(t *testing.T) {
 			test.start(n)
 			r, err := n.command().Run(t.Context())
 			switch {
-			case test.passes && (err != nil || !strings.HasPrefix(r.Steps[1].Text, "Leave node 2 on c2 running")):
+			case test.passes && (err != nil || !strings.HasPrefix(r.Steps[2].Text, "Leave node 2 on c2 running")):
 				t.Errorf("%s: %+v, %v", test.reason, r, err)
 			case !test.passes && !strings.HasPrefix(printed(err), "controller 2 is still responding"):
 				t.Errorf("%s: %v", test.reason, err)

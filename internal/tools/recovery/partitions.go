@@ -133,27 +133,29 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 	if len(lost) == 0 && len(offline) == 0 {
 		return nil
 	}
-	if count := s.survivingBrokers(o); count > 0 {
-		steps = append(steps, Step{
-			NodeID:  o.self(),
-			Text:    "Start the other brokers that have their disks, and wait until they are in service.",
-			Command: fmt.Sprintf("kstorage status %s --brokers %d --wait --timeout 5m", o.Arguments, count),
-		})
-	}
-
-	text := "Before any empty broker starts, give each partition with a surviving replica a leader: " +
-		"follow the steps that this command prints."
 	lostDisks := o.lostDisks(image)
-	mayHaveData := slices.DeleteFunc(lost, func(id int32) bool { return slices.Contains(lostDisks, id) })
-	if len(mayHaveData) > 0 {
-		text += fmt.Sprintf(" If it waits for %s, first bring back each of them that still has its partitions, "+
-			"with its steps below.", problem.Named("broker", mayHaveData))
-	}
 	var declared election.Lost
 	declared.AddBrokers(lostDisks...)
 	var started []int32
 	if o.IsBroker { // an earlier step starts this broker, even if it is fenced or empty
 		started = []int32{o.self()}
+	}
+	if count := s.survivingBrokers(o); count > 0 {
+		// The wait asks the brokers, as the elections do. A controller may still have their old registrations.
+		brokers := election.Connection(image, o.BrokerListener, declared, started)
+		steps = append(steps, Step{
+			NodeID:  o.self(),
+			Text:    "Start the other brokers that have their disks, and wait until they are in service.",
+			Command: fmt.Sprintf("kstorage status %s --brokers %d", brokers, count) + waitOptions,
+		})
+	}
+
+	text := "Before any empty broker starts, give each partition with a surviving replica a leader: " +
+		"follow the steps that this command prints."
+	mayHaveData := slices.DeleteFunc(lost, func(id int32) bool { return slices.Contains(lostDisks, id) })
+	if len(mayHaveData) > 0 {
+		text += fmt.Sprintf(" If it waits for %s, first bring back each of them that still has its partitions, "+
+			"with its steps below.", problem.Named("broker", mayHaveData))
 	}
 	return append(steps, Step{
 		NodeID:  o.self(),
@@ -184,7 +186,7 @@ func (s *Survey) survivingBrokers(o Options) (count int) {
 
 // checkPartitionsStep is the last step of a recovery.
 func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
-	text := "Wait until all partitions are in sync."
+	text := "Wait until all partitions are in sync. Large ones may need a longer --timeout."
 	isVoter := func(id int32) bool {
 		return id == o.self() || slices.ContainsFunc(voters, func(p peer) bool { return p.nodeID == id })
 	}
@@ -192,5 +194,5 @@ func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
 		text = fmt.Sprintf("Format the new disks of %s with --auto, and start these nodes. ",
 			problem.Named("broker", brokers)) + text
 	}
-	return Step{NodeID: o.self(), Text: text, Command: "kstorage status " + o.Arguments + " --partitions --wait"}
+	return Step{NodeID: o.self(), Text: text, Command: "kstorage status " + o.Arguments + " --partitions" + waitOptions}
 }

@@ -15,11 +15,11 @@ import (
 
 func TestLostDisksAreNotPreferred(t *testing.T) {
 	d := crashdisk.New()
-	source := bootstrapped(t).store(d, 1)
+	source := bootstrapped(t).broker(6).store(d, 1)
 	o := optionsOf(1)
 	o.Lost = []int32{4}
 	o.LostDisks = []int32{5}
-	p := mustPlan(t, d, o, source)
+	p := mustPlan(t, d, o, source, bootstrapped(t).broker(6).store(d, 6))
 	partition, _ := p.image.Partition(topicID(7), 0)
 	if partition.ISR != metadata.BrokersOf(4) || !slices.Equal(p.Offline, []string{"t7-0"}) {
 		t.Errorf("%+v, offline: %v", partition, p.Offline)
@@ -33,8 +33,10 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 		lines = append(lines, step.Text, step.Command)
 	}
 	order := `(?s)^Start node 1.*Run recover on no other controller` +
+		`.*kstorage status --bootstrap-server .* --brokers 1 --wait` +
 		`.*If it waits for broker 4, .*kstorage elect .* --lost-disks 5\n` +
-		`.*format --auto.*--voters 3 --wait\nFormat the new disks of brokers 4, 5 .*--partitions --wait$`
+		`.*format --auto.*--voters 3 --wait --timeout 5m\n` +
+		`Format the new disks of brokers 4, 5 .*--partitions --wait --timeout 5m$`
 	if steps := strings.Join(lines, "\n"); !regexp.MustCompile(order).MatchString(steps) {
 		t.Error(steps)
 	}

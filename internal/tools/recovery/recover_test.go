@@ -479,3 +479,17 @@ func TestOrderOfStaticVoters(t *testing.T) {
 		}
 	}
 }
+
+// With its full list, the recovered controller is not healthy until the empty voter is back, which must come later.
+func TestStaticQuorumElectsBeforeItsRestart(t *testing.T) {
+	h := static(t, 1, 2, 3).controller(1).controller(2).controller(3).broker(3)
+	d := crashdisk.New()
+	o := optionsOf(1)
+	o.StaticVoters = configured(1)
+	o.LostDisks = []int32{3}
+	steps := fmt.Sprint(mustPlan(t, d, o, h.store(d, 1), h.store(d, 2)).Steps)
+	order := `Wait until it leads.*Start node 2.*Before any empty broker.*voters back.*Give node 3`
+	if !regexp.MustCompile(order).MatchString(steps) {
+		t.Error(steps)
+	}
+}

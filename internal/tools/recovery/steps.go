@@ -21,6 +21,12 @@ type Step struct {
 	Command string `json:"command"` // "" if the text says all
 }
 
+// The start of a service returns long before its server runs, so each command that follows a start waits for it.
+const (
+	timeoutOption = " --timeout 5m"
+	waitOptions   = " --wait" + timeoutOption
+)
+
 // steps returns what the operator does to get from the recovered controller back to a whole quorum. image is the
 // recovered metadata, and offline is as in Plan.
 func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Step {
@@ -53,6 +59,11 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	if hasRun {
 		return steps
 	}
+	steps = append(steps, Step{
+		NodeID:  o.self(),
+		Text:    "Wait until it leads.",
+		Command: "kstorage status " + o.Arguments + waitOptions,
+	})
 
 	if behind := s.brokersBehind(o); len(behind) > 0 {
 		steps = append(steps, Step{
@@ -79,11 +90,14 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	for _, p := range empty {
 		steps = append(steps, s.voterSteps(p, order, o)...)
 	}
+	if len(voters) == 1 && !s.furthest().Dynamic { // no later voter has called for the restart
+		steps = append(steps, s.restoreListStep(order, o))
+	}
 	if len(voters) > 0 {
 		steps = append(steps, Step{
 			NodeID:  o.self(),
 			Text:    "Wait for all voters.",
-			Command: fmt.Sprintf("kstorage status %s --voters %d --wait", o.Arguments, len(voters)+1),
+			Command: fmt.Sprintf("kstorage status %s --voters %d", o.Arguments, len(voters)+1) + waitOptions,
 		})
 	}
 	return append(steps, checkPartitionsStep(o, image, voters))
@@ -95,19 +109,16 @@ func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
 		return s.dynamicSteps(p, o)
 	}
 	// Until its restart, the recovered controller commits alone, and the brokers may have records that the other voters
-	// lack. So it restarts as soon as it has a majority, and while the others have none without it.
+	// lack. So it restarts when it has a majority, and before the voter with which the others would have one without it.
+	// It restarts no earlier, because from then on a wait for a healthy quorum needs all voters.
 	steps := s.staticSteps(p, o)
 	forMajority := (len(order) + 1) / 2
-	if p.nodeID != order[forMajority-1].nodeID {
+	later := order[forMajority:]
+	if len(later) == 0 || p.nodeID != later[0].nodeID {
 		return steps
 	}
-	restart := s.restoreListStep(order, o)
-	later := order[forMajority:]
-	if len(later) == 0 {
-		return append(steps, restart)
-	}
-	// The start of a service may return long before its server votes.
-	return append(steps, holdBackStep(later, o), restart, catchUpStep(p, o))
+	restart := []Step{holdBackStep(later, o), s.restoreListStep(order, o), catchUpStep(order[forMajority-1], o)}
+	return append(restart, steps...)
 }
 
 // holdBackStep is needed although these voters have not had their turn: the elections may have called for them.
@@ -237,7 +248,7 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 	add := Step{
 		NodeID:  p.nodeID,
 		Text:    fmt.Sprintf("On the machine of node %d, make it a voter.", p.nodeID),
-		Command: fmt.Sprintf("kstorage quorum %s add-controller %s --replace", connection, o.argumentsOf(p)),
+		Command: "kstorage quorum " + connection + " add-controller " + o.argumentsOf(p) + timeoutOption + " --replace",
 	}
 	return []Step{start, add}
 }
@@ -279,7 +290,7 @@ func (s *Survey) staticSteps(p peer, o Options) []Step {
 func catchUpStep(p peer, o Options) Step {
 	return Step{
 		NodeID: o.self(),
-		Text: fmt.Sprintf("Go on only when node %d has a lag of 0. ", p.nodeID) +
+		Text: fmt.Sprintf("Go on only when node %d is up with a lag of 0, and repeat this command until then. ", p.nodeID) +
 			"Otherwise voters that lack records could elect a leader.",
 		Command: "kstorage status " + o.Arguments,
 	}
