@@ -62,7 +62,7 @@ type Result struct {
 }
 
 // target is the disk of the controller to recover: a *Directory if it is formatted, else an *emptyNode.
-type target interface{ Write(*Plan) error }
+type target interface{ Write(disk.FS, *Plan) error }
 
 // Run gathers the evidence, judges it, and carries out the plan if it is confirmed. Errors are joined *problem.Problem
 // values, except for those of the file system.
@@ -170,10 +170,22 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 		Confirm:  o.command(c.From) + " --cluster-id " + problem.ShellWord(plan.From.ClusterID),
 		Warnings: warnings(plan, o),
 	}
-	if plan.Recovered || c.ClusterID == "" {
+	if plan.Recovered {
 		return r, nil
 	}
-	if err := files.Write(plan); err != nil {
+	a, err := readAccess(o.Directory)
+	if err != nil {
+		return nil, accessError("cannot read the node's directory", err)
+	}
+	r.Warnings = append(r.Warnings, a.warnings()...)
+	if c.ClusterID == "" {
+		return r, nil
+	}
+	fsys, err := a.assume()
+	if err != nil {
+		return nil, writeError(err, "run the command as the user of the node")
+	}
+	if err := files.Write(fsys, plan); err != nil {
 		return nil, err
 	}
 	r.Written = true

@@ -91,7 +91,7 @@ func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
 		return nil, &problem.Problem{
 			What:  "cannot read " + logDir,
 			Where: disk.Reason(err),
-			Fix:   "run the command as root, or as the user of the node",
+			Fix:   fixUser,
 			Err:   err,
 		}
 	}
@@ -113,24 +113,11 @@ func (n *emptyNode) leftovers(fsys disk.FS) (snapshots []string, err error) {
 	return snapshots, nil
 }
 
-// owner returns the owner of the metadata directory. If that does not exist yet, the nearest directory above it counts.
-func (n *emptyNode) owner() (owner, error) {
-	for dir := filepath.Clean(n.dirs.MetadataDir); ; dir = filepath.Dir(dir) {
-		info, err := os.Stat(dir)
-		if err == nil {
-			return ownerOf(info), nil
-		}
-		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
-			return owner{}, err
-		}
-	}
-}
-
 // ownerWarnings warns of the directories that the recovery creates for root. It cannot know the user of the service,
 // unless that user owns the metadata directory or its parent.
 func (n *emptyNode) ownerWarnings() (texts []string) {
-	user, err := n.owner()
-	if err != nil || user.uid != 0 || os.Geteuid() != 0 { // Write reports the error
+	a, err := readAccess(n.dirs.MetadataDir)
+	if err != nil || a.file.uid != 0 || os.Geteuid() != 0 { // the run reports the error
 		return nil
 	}
 	for _, f := range n.files {
@@ -142,18 +129,10 @@ func (n *emptyNode) ownerWarnings() (texts []string) {
 	return texts
 }
 
-// Write formats the node and carries out a plan, as the node's user.
-func (n *emptyNode) Write(p *Plan) error {
-	const fix = "fix the cause and run the command again"
-	user, err := n.owner()
-	if err != nil {
-		return writeError(err, fix)
-	}
-	if err := user.become(); err != nil {
-		return writeError(err, fix)
-	}
-	if err := n.write(disk.OS, p); err != nil {
-		return writeError(err, fix)
+// Write formats the node and carries out a plan.
+func (n *emptyNode) Write(fsys disk.FS, p *Plan) error {
+	if err := n.write(fsys, p); err != nil {
+		return writeError(err, "fix the cause and run the command again")
 	}
 	return nil
 }

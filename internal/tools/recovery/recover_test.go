@@ -265,6 +265,22 @@ func TestInterruptedRecovery(t *testing.T) {
 	}
 }
 
+type withoutLinks struct{ disk.FS }
+
+func (withoutLinks) Link(string, string) error { return syscall.ENOTSUP }
+
+func TestOldLogIsCopiedWithoutHardLinks(t *testing.T) {
+	o := optionsOf(1)
+	lostBoth(&o)
+	linked, copied := crashdisk.New(), crashdisk.New()
+	for _, d := range []disk.FS{linked, withoutLinks{copied}} {
+		must(t, mustPlan(t, d, o, bootstrapped(t).store(d, 1)).write(d))
+	}
+	if got, want := tree(t, copied.Restart(crashdisk.Lost), "/n1"), tree(t, linked, "/n1"); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
 // TestFailedRecovery: whatever fails, such as a full disk, the files are as before.
 func TestFailedRecovery(t *testing.T) {
 	o := optionsOf(1)
@@ -275,7 +291,7 @@ func TestFailedRecovery(t *testing.T) {
 		before := tree(t, d, dir)
 		p := mustPlan(t, d, o, dir)
 		d.FailAt(d.Steps()+step, syscall.ENOSPC)
-		err := p.write(d)
+		err := p.write(withoutLinks{d}) // a link that fails is no failure
 		if err == nil {
 			return
 		}

@@ -1,0 +1,157 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/raftlog"
+	"kstorage/metaprops"
+)
+
+// The command cannot know the user of the node: an earlier user may own the volume, and the node may use it through its
+// group, as under Kubernetes' fsGroup. So new files get the permissions of a file that the node has used.
+
+const fixUser = "run the command as root, or as the user of the node"
+
+// permissions are the owner, the group and the mode of a file.
+type permissions struct {
+	uid, gid int
+	mode     fs.FileMode
+}
+
+func permissionsOf(info fs.FileInfo) permissions {
+	stat := info.Sys().(*syscall.Stat_t)
+	return permissions{uid: int(stat.Uid), gid: int(stat.Gid), mode: info.Mode() & (fs.ModePerm | fs.ModeSetgid)}
+}
+
+// isReadableLike reports whether a file is open to the owner of model, to its group, or to all users.
+func (p permissions) isReadableLike(model permissions) bool {
+	byGroup := p.gid == model.gid && p.mode&0o040 != 0
+	return p.uid == model.uid || byGroup || p.mode&0o004 != 0
+}
+
+// access has the permissions for a node's new files and directories.
+type access struct{ file, dir permissions }
+
+// readAccess takes the permissions from a metadata directory. If that does not exist yet, the nearest directory above
+// it counts.
+func readAccess(metadataDir string) (access, error) {
+	dir, err := nearestDirectory(filepath.Join(metadataDir, checkpoint.MetadataDir))
+	if err != nil {
+		return access{}, err
+	}
+	a := access{dir: permissionsOf(dir)}
+	if dir.Mode()&fs.ModeSticky != 0 { // a shared directory, such as /tmp, is no model
+		a.dir.mode = 0o755
+	}
+	a.file = a.dir
+	a.file.mode &= 0o664
+	if newest := newestFile(metadataDir); newest != nil {
+		a.file = permissionsOf(newest)
+	}
+	if a.file.uid == 0 { // root may only have formatted the node, and can read the files of any owner
+		a.file.uid = a.dir.uid
+	}
+	return a, nil
+}
+
+func nearestDirectory(path string) (fs.FileInfo, error) {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path) {
+		return nearestDirectory(filepath.Dir(path))
+	}
+	return info, err
+}
+
+// newestFile returns the file that the node has written last, or else meta.properties, or nil. Snapshots do not count,
+// because they are read-only.
+func newestFile(metadataDir string) (newest fs.FileInfo) {
+	entries, _ := os.ReadDir(filepath.Join(metadataDir, checkpoint.MetadataDir)) // the reader of the log reports errors
+	for _, e := range entries {
+		info, err := e.Info()
+		isOfServer := e.Name() == raftlog.QuorumStateName || strings.HasSuffix(e.Name(), ".log")
+		if err != nil || !isOfServer || !info.Mode().IsRegular() {
+			continue
+		}
+		if newest == nil || info.ModTime().After(newest.ModTime()) {
+			newest = info
+		}
+	}
+	if newest == nil {
+		newest, _ = os.Stat(filepath.Join(metadataDir, metaprops.FileName))
+	}
+	return newest
+}
+
+// warnings says if the node can use the new files only through their group.
+func (a access) warnings() []string {
+	user := os.Geteuid()
+	if user == 0 || user == a.file.uid || a.file.mode&0o004 != 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the new files belong to user id %d, but the old ones to user id %d. "+
+		"The node must run as user id %d, or in group %d", user, a.file.uid, user, a.file.gid)}
+}
+
+// assume returns a file system that creates files with these permissions. It switches a process that runs as root to
+// their owner, and there is no way back.
+func (a access) assume() (disk.FS, error) {
+	fsys := accessFS{FS: disk.OS, access: a}
+	if os.Geteuid() != 0 || a.file.uid == 0 {
+		return fsys, nil
+	}
+	return fsys, errors.Join(syscall.Setgroups([]int{a.dir.gid}), syscall.Setgid(a.file.gid), syscall.Setuid(a.file.uid))
+}
+
+// accessFS is the operating system's file system, on which new files get a given group and mode, whatever the umask.
+type accessFS struct {
+	disk.FS
+	access access
+}
+
+func (f accessFS) Create(name string, perm fs.FileMode) (disk.File, error) {
+	file, err := f.FS.Create(name, perm)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.access.file.applyTo(name); err != nil {
+		return nil, errors.Join(err, file.Close(), f.Remove(name))
+	}
+	return file, nil
+}
+
+func (f accessFS) MkdirAll(name string, perm fs.FileMode) error {
+	if _, err := f.Stat(name); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := f.MkdirAll(filepath.Dir(name), perm); err != nil {
+		return err
+	}
+	if err := f.FS.MkdirAll(name, perm); err != nil {
+		return err
+	}
+	return f.access.dir.applyTo(name)
+}
+
+// applyTo gives a new file the group and the mode. A refusal counts only if the result is unreadable, because some file
+// systems, such as SMB, give all files the same permissions.
+func (p permissions) applyTo(name string) error {
+	file, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	refusal := errors.Join(file.Chown(-1, p.gid), file.Chmod(p.mode))
+	info, err := file.Stat()
+	if err != nil || permissionsOf(info).isReadableLike(p) {
+		return err
+	}
+	return refusal
+}
