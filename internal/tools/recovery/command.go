@@ -155,6 +155,7 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 		return nil, err
 	}
 	s := Compare(copies, nil)
+	o.earlier = s.readSummary(disk.OS, o)
 	o = c.gather(ctx, s, o)
 	if err := ctx.Err(); err != nil {
 		return nil, err

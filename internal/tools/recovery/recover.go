@@ -48,6 +48,8 @@ type Options struct {
 	Attempts  Attempts // to connect to the controllers, and to the brokers that were not heard
 	Heard     Hearing
 	NowMillis int64 // since the Unix epoch
+
+	earlier evidence.Value[summary] // of the recovery that this run repeats
 }
 
 func (o Options) self() int32 { return int32(o.Controller.Key.NodeID) }
@@ -133,9 +135,10 @@ type Plan struct {
 	Unheard    []int32  // only if Recovered: brokers that may have newer metadata
 	Steps      []Step   // what is left to do afterwards
 
-	logDir string
-	header snapshot.Header
-	image  *metadata.Image
+	logDir  string
+	header  snapshot.Header
+	image   *metadata.Image
+	summary summary
 }
 
 // Plan plans a recovery from the furthest copy, with the controller of o as the only voter. Errors are joined
@@ -154,7 +157,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		p.Recovered = true
 		p.Unheard = s.silentBrokers(o)
 		p.Offline = offlineAfterStart(from.Image, o)
-		p.Steps = s.steps(o, from.Image, p.Offline)
+		p.Steps = s.steps(o.withEarlierLosses(), from.Image, p.Offline)
 		return p, nil
 	}
 	p.Lost = registered(o.declaredLost(), from.Image)
@@ -176,6 +179,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 	p.Topics, p.Partitions = p.image.Topics()
 	p.Offline = offlineAfterStart(p.image, o)
 	p.Steps = s.steps(o, p.image, p.Offline)
+	p.summary = s.summarize(o)
 	return p, nil
 }
 

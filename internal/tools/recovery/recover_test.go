@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -454,17 +455,24 @@ func BenchmarkMillion(b *testing.B) {
 	}
 }
 
-// The snapshot of a recovery does not name the former voters. For a combined one, --lost names only its broker.
-func TestRepeatedRunBringsBackLostVoters(t *testing.T) {
+// The snapshot of a recovery does not name the former voters. Voter 3 has never registered, and 6 and 7 do not vote.
+func TestRepeatedRunGuessesNoStaticVoters(t *testing.T) {
 	d := crashdisk.New()
-	own := static(t).controller(2).broker(2).controller(6).store(d, 1)
+	own := static(t, 1, 2, 3).controller(2).broker(2).controller(6).controller(7).store(d, 1)
 	o := optionsOf(1)
 	o.StaticVoters = configured(1)
-	o.Lost = []int32{2, 6}
-	must(t, mustPlan(t, d, o, own).write(d))
+	declared := o
+	declared.LostDisks = []int32{2, 3}
+	first := mustPlan(t, d, declared, own)
+	must(t, first.write(d))
+
 	steps := fmt.Sprint(mustPlan(t, d, o, own).Steps)
-	if !strings.Contains(steps, "Give node 2") || strings.Contains(steps, "node 6") || strings.Contains(steps, "2@") {
-		t.Error(steps)
+	if strings.Contains(steps, "Give node") || !strings.Contains(steps, "The former voters are not known") {
+		t.Errorf("without the summary: %s", steps)
+	}
+	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
+	if again := mustPlan(t, d, o, own); !again.Recovered || !slices.Equal(again.Steps, first.Steps) {
+		t.Errorf("got\n%v\nwant\n%v", again.Steps, first.Steps)
 	}
 }
 

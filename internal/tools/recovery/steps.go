@@ -90,8 +90,15 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	for _, p := range empty {
 		steps = append(steps, s.voterSteps(p, order, o)...)
 	}
+	if s.isRecovered(o) && !s.furthest().Dynamic && o.earlier.IsUnknown() {
+		steps = append(steps, Step{
+			NodeID: o.self(),
+			Text: "The former voters are not known any more. Bring back those in controller.quorum.voters of the other " +
+				`nodes, in the order of "Static quorums" in docs/disaster-recovery.md.`,
+		})
+	}
 	if len(voters) == 1 && !s.furthest().Dynamic { // no later voter has called for the restart
-		steps = append(steps, s.restoreListStep(order, o))
+		steps = append(steps, restoreListStep(order, o))
 	}
 	if len(voters) > 0 {
 		steps = append(steps, Step{
@@ -117,7 +124,7 @@ func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
 	if len(later) == 0 || p.nodeID != later[0].nodeID {
 		return steps
 	}
-	restart := []Step{holdBackStep(later, o), s.restoreListStep(order, o), catchUpStep(order[forMajority-1], o)}
+	restart := []Step{holdBackStep(later, o), restoreListStep(order, o), catchUpStep(order[forMajority-1], o)}
 	return append(restart, steps...)
 }
 
@@ -142,8 +149,9 @@ func acceptLossCommand(arguments string) string {
 // brokersBehind returns the brokers that lack changes of the furthest copy. A running Kafka broker gets these changes
 // as a snapshot, and does not notice in it which replicas have moved away. So it must restart.
 func (s *Survey) brokersBehind(o Options) (ids []int32) {
-	if s.isRecovered(o) {
-		return nil // a snapshot does not show at which offset the metadata last changed
+	if s.isRecovered(o) { // a snapshot does not show at which offset the metadata last changed
+		earlier, _ := o.earlier.Get()
+		return earlier.Behind
 	}
 	from := s.furthest()
 	ends := map[int32]raft.EpochEnd{}
@@ -167,13 +175,19 @@ func (s *Survey) brokersBehind(o Options) (ids []int32) {
 }
 
 // formerVoters returns the other voters of the quorum that the recovery replaces.
-func (s *Survey) formerVoters(o Options) []peer {
+func (s *Survey) formerVoters(o Options) (voters []peer) {
+	if earlier, known := o.earlier.Get(); known {
+		for _, v := range earlier.Voters {
+			voters = append(voters, peer{nodeID: v.NodeID, votes: true, addresses: v.Addresses})
+		}
+		return voters
+	}
 	peers, _ := s.knownControllers(o)
 	return slices.DeleteFunc(peers, func(p peer) bool { return !s.wasVoter(p, o) })
 }
 
-// wasVoter reports whether a controller must become a voter again. The snapshot of a recovery does not name the former
-// voters. So a repeated run takes the bootstrap servers for them, or in a static quorum all known controllers.
+// wasVoter reports whether a controller must become a voter again. A repeated run without a summary takes the bootstrap
+// servers for the former voters. In a static quorum it names none, because the safe order depends on their number.
 func (s *Survey) wasVoter(p peer, o Options) bool {
 	from := s.furthest()
 	switch {
@@ -186,7 +200,7 @@ func (s *Survey) wasVoter(p peer, o Options) bool {
 	case from.Dynamic:
 		return slices.ContainsFunc(p.addresses, func(a string) bool { return slices.Contains(o.BootstrapServers, a) })
 	}
-	return true
+	return false
 }
 
 // name returns the node id, with the host if that is known.
@@ -309,11 +323,10 @@ func releaseOption(level features.MetadataVersion) string {
 	return " --kafka-version " + release
 }
 
-// restoreListStep undoes the change of controller.quorum.voters that the recovery of a static quorum needs. A
-// repeated run only guesses the voters, so it prints no list.
-func (s *Survey) restoreListStep(voters []peer, o Options) Step {
+// restoreListStep undoes the change of controller.quorum.voters that the recovery of a static quorum needs.
+func restoreListStep(voters []peer, o Options) Step {
 	value := "as the other nodes have it"
-	if list, known := staticVoterList(voters, o); known && !s.isRecovered(o) {
+	if list, known := staticVoterList(voters, o); known {
 		value = "to " + list
 	}
 	return Step{

@@ -54,7 +54,8 @@ func (p *Plan) writeSnapshot(out io.Writer) error {
 	return buffered.Flush()
 }
 
-// keepOld puts the files of the log into the directory kept, because the node deletes them at its first start.
+// keepOld puts the files of the log into the directory kept, because the node deletes them at its first start. It
+// adds the summary.
 func (p *Plan) keepOld(fsys disk.FS, kept string) error {
 	entries, err := fsys.ReadDir(p.logDir)
 	if err != nil {
@@ -67,6 +68,9 @@ func (p *Plan) keepOld(fsys disk.FS, kept string) error {
 		if err := linkOrCopy(fsys, filepath.Join(p.logDir, e.Name()), filepath.Join(kept, e.Name())); err != nil {
 			return err
 		}
+	}
+	if err := p.summary.write(fsys, kept); err != nil {
+		return err
 	}
 	// The parent needs a sync too, because the directory of the log may be new.
 	return errors.Join(fsys.SyncDir(kept), fsys.SyncDir(p.logDir), fsys.SyncDir(filepath.Dir(p.logDir)))

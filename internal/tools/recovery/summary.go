@@ -1,0 +1,63 @@
+package recovery
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/evidence"
+	"kstorage/internal/storage/storedlog"
+)
+
+// summaryName is the file of the summary, in the directory in which a recovery keeps the old log.
+const summaryName = "recovery.json"
+
+// summary has what the steps after a recovery depend on, and its snapshot does not show. With it, a repeated run prints
+// the steps of the first one, whose output may be lost.
+type summary struct {
+	Voters    []storedlog.Voter `json:"voters"` // the other ones of the old quorum
+	Behind    []int32           `json:"behind"` // the brokers that must restart
+	Lost      []int32           `json:"lost"`
+	LostDisks []int32           `json:"lostDisks"`
+}
+
+func (s *Survey) summarize(o Options) summary {
+	m := summary{Behind: s.brokersBehind(o), Lost: o.Lost, LostDisks: o.LostDisks}
+	for _, p := range s.formerVoters(o) {
+		m.Voters = append(m.Voters, storedlog.Voter{NodeID: p.nodeID, Addresses: p.addresses})
+	}
+	return m
+}
+
+// write needs no temporary name, because the summary counts only once the snapshot exists.
+func (m summary) write(fsys disk.FS, kept string) error {
+	text, _ := json.Marshal(m) // it has only strings and numbers
+	return disk.TempBytes(fsys, filepath.Join(kept, summaryName), filePerm, append(text, '\n'))
+}
+
+// readSummary returns the summary of the recovery after which the node has not run yet.
+func (s *Survey) readSummary(fsys disk.FS, o Options) evidence.Value[summary] {
+	if !s.isRecovered(o) || !awaitsFirstStart(s.furthest()) {
+		return evidence.Missing[summary]("the node does not wait for its first start after a recovery")
+	}
+	name := filepath.Join(o.Directory, checkpoint.MetadataDir, keptName(s.furthest().Epoch), summaryName)
+	text, err := fsys.ReadFile(name)
+	if err != nil {
+		return evidence.Missing[summary]("%v", err)
+	}
+	var m summary
+	if err := json.Unmarshal(text, &m); err != nil {
+		return evidence.Missing[summary]("%s: %v", name, err)
+	}
+	return evidence.Of(m)
+}
+
+// withEarlierLosses adds the nodes that the operator has declared lost in the first run.
+func (o Options) withEarlierLosses() Options {
+	earlier, _ := o.earlier.Get()
+	o.Lost = slices.Concat(o.Lost, earlier.Lost)
+	o.LostDisks = slices.Concat(o.LostDisks, earlier.LostDisks)
+	return o
+}
