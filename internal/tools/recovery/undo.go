@@ -4,13 +4,25 @@ import (
 	"path/filepath"
 	"strings"
 
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/storage/raftlog"
 	"kstorage/metaprops"
 )
 
-// UndoCommand returns the shell command that undoes a recovery before the node starts. It removes meta.properties
-// first, so that no empty log has the cluster id.
+// UndoCommand returns the shell command that undoes a written recovery. Once the node has started, the files are all
+// the metadata that it has. So the command first checks that the node has stored no new quorum state.
 func (r *Result) UndoCommand() string {
+	state := problem.ShellWord(filepath.Join(r.logDir, raftlog.QuorumStateName))
+	kept := filepath.Join(r.logDir, keptName(r.header.LeaderEpoch), raftlog.QuorumStateName)
+	if _, err := disk.OS.Stat(kept); err != nil {
+		return "test ! -e " + state + " && " + r.removeCommand()
+	}
+	return "cmp " + state + " " + problem.ShellWord(kept) + " && " + r.removeCommand()
+}
+
+// removeCommand removes meta.properties first, so that no empty log has the cluster id.
+func (r *Result) removeCommand() string {
 	if len(r.Formatted) == 0 {
 		return "rm " + problem.ShellWord(r.File)
 	}
