@@ -26,6 +26,7 @@ type recoverOptions struct {
 	stopped   cli.Text
 	clusterID cli.Text
 	timeout   cli.Text
+	dryRun    cli.Switch
 }
 
 func (s *session) recoverCommand() *urfave.Command {
@@ -54,6 +55,8 @@ func (s *session) recoverCommand() *urfave.Command {
 			s.Text(&o.clusterID, urfave.StringFlag{Name: cli.ClusterID,
 				Usage: "Confirm the recovery with the `ID` of the cluster. Without this option, the command only " +
 					"prints what it would do."}),
+			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
+				Usage: "Only print the plan, even with --cluster-id."}),
 			s.Text(&o.timeout, urfave.StringFlag{Name: optionTimeout,
 				Usage: "Wait up to this `DURATION` for a running broker to report how much metadata it has. " +
 					"Default: 5m."}),
@@ -81,6 +84,7 @@ type recoverResult struct {
 	File       string              `json:"file"`
 	Complete   bool                `json:"complete"`  // always false: no copy proves that it is current
 	Recovered  bool                `json:"recovered"` // the node is the only voter, by this run or one before
+	DryRun     bool                `json:"dryRun"`
 	Topics     int                 `json:"topics"`
 	Partitions int                 `json:"partitions"`
 	Offline    []string            `json:"offline"`   // the partitions that have no leader once the node runs
@@ -119,6 +123,7 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 		LostDisks:     lostDisks,
 		Stopped:       stopped,
 		ClusterID:     o.clusterID.Value,
+		DryRun:        o.dryRun.On,
 		Timeout:       timeout,
 		Dial:          wire.Dial,
 		Lookup:        net.DefaultResolver.LookupNetIP,
@@ -133,12 +138,16 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 		return err
 	}
 	s.WarnAll(r.Warnings)
+	if o.dryRun.On && !o.dryRun.Typed() && !r.Recovered {
+		s.Warn(o.dryRun.From + " makes this a dry run: unset it before you confirm the plan")
+	}
 	piped := slices.Contains(command.From, recovery.Stdin)
 	document := recoverResult{
 		Document:   s.Document(),
 		From:       r.From,
 		File:       r.File,
 		Recovered:  r.Recovered || r.Written,
+		DryRun:     o.dryRun.On,
 		Topics:     r.Topics,
 		Partitions: r.Partitions,
 		Offline:    cli.NotNull(r.Offline),

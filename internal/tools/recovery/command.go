@@ -34,6 +34,7 @@ type Command struct {
 	LostDisks []int32        // nodes whose partitions will not come back either
 	Stopped   []int32        // controllers that the operator knows to be stopped
 	ClusterID string         // confirms the plan; "": write nothing
+	DryRun    bool           // write nothing, even if the plan is confirmed
 	Timeout   time.Duration  // of the wait for the calls of a running broker; 0: the default
 
 	// These are the command's access to the network, the machine and the operator.
@@ -179,7 +180,7 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 		return nil, accessError("cannot read the node's directory", err)
 	}
 	r.Warnings = append(r.Warnings, a.warnings()...)
-	if c.ClusterID == "" {
+	if c.ClusterID == "" || c.DryRun {
 		return r, nil
 	}
 	fsys, err := a.assume()
