@@ -142,12 +142,21 @@ func sharedID(a, b *storedlog.Copy) string {
 	switch {
 	case a.ClusterID != b.ClusterID:
 		return ""
+	case a.NodeID != b.NodeID && isListedVoter(a) && isListedVoter(b): // a voter is the pair of both ids
+		return ""
 	case a.DirectoryID != "" && a.DirectoryID == b.DirectoryID:
 		return fmt.Sprintf("two directories have the id %s: one is a copy of the other", a.DirectoryID)
 	case hasNodeID(a) && a.NodeID == b.NodeID:
 		return fmt.Sprintf("two nodes have the id %d", a.NodeID)
 	}
 	return ""
+}
+
+// isListedVoter reports whether the voter set in a copy has its node, with its directory id.
+func isListedVoter(c *storedlog.Copy) bool {
+	return slices.ContainsFunc(c.Voters, func(v storedlog.Voter) bool {
+		return v.NodeID == c.NodeID && v.DirectoryID == c.DirectoryID
+	})
 }
 
 // lostRecords finds copies from before a recovery that have records which the recovery has not used.
