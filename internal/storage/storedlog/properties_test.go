@@ -160,3 +160,19 @@ func TestCopiedDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestPartitionOfTopicWithDashes(t *testing.T) {
+	image := twoBrokers(t)
+	topic := uuid.UUID{2}
+	replicas := metadata.BrokersOf(1)
+	must(t,
+		image.Replay(&record.Topic{Name: "t-1", TopicID: topic}, 3),
+		image.SetPartition(topic, metadata.Partition{
+			Leader: 1, Replicas: replicas, ISR: replicas, Directories: metadata.DirectoriesOf(diskA),
+		}))
+	for name, want := range map[string]uuid.UUID{"t-1-0": diskA, "t-1": diskB} {
+		if p, known := partitionNamed(image, name); !known || p.Directory(1) != want {
+			t.Errorf("%s: %+v, %t", name, p, known)
+		}
+	}
+}
