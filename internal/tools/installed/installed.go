@@ -50,8 +50,8 @@ type Kafka struct {
 	OldImage bool
 }
 
-// jarDirs are the directories of the jars, below the home directories of Apache's and of Confluent's distribution.
-var jarDirs = []string{"libs", "share/java/kafka"}
+// jarDirs are the directories of the jars, below the home directories of Apache, Confluent and Homebrew.
+var jarDirs = []string{"libs", "share/java/kafka", "libexec/libs"}
 
 // usualHomes are the home directories in the images of Apache and Strimzi, in the image and the packages of Confluent,
 // and in the image of Bitnami.
