@@ -119,7 +119,7 @@ func (s *session) start(ctx context.Context, o *startOptions) error {
 	if err := s.checkVolumes(conf, o.auto.On); err != nil {
 		return err
 	}
-	logWarnings(s.logger(level), s.ignoredClusterID(o, conf))
+	logWarnings(s.logger(level), s.ignoredInputs(o, conf))
 	if o.standalone.On {
 		if err := s.formatStandalone(o, in, conf, s.logger(level)); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (s *session) start(ctx context.Context, o *startOptions) error {
 	notify := func(state string) {
 		node.Notify(state)
 		if builtIn && state == "READY=1" {
-			s.Note(s.nextSteps(conf, o.releaseVersion.Value))
+			s.Note(s.nextSteps(conf))
 		}
 	}
 	return s.withBufferedStderr(func() error { return s.runNode(ctx, o, in, conf, level, notify) })

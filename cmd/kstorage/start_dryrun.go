@@ -51,7 +51,7 @@ func (s *session) previewFormat(
 	ctx context.Context, o *startOptions, in config.Input, conf *config.Config,
 ) (string, error) {
 	const newCluster = "The start would format the log directories as a new cluster.\n"
-	s.WarnAll(s.ignoredClusterID(o, conf))
+	s.WarnAll(s.ignoredInputs(o, conf))
 	if !o.mayFormat() {
 		return "", nil
 	}

@@ -125,15 +125,3 @@ func (s *session) waitingState(conf *config.Config, waits *atomic.Value) func(co
 		}
 	}
 }
-
-// ignoredClusterID returns a warning if a variable has a cluster id that start does not use.
-func (s *session) ignoredClusterID(o *startOptions, conf *config.Config) (warnings []string) {
-	var variables []string
-	if o.configFromEnv.On {
-		variables = append(variables, imageClusterID)
-	}
-	if o.auto.On {
-		variables = append(variables, "KSTORAGE_CLUSTER_ID") // it reaches format --auto, but not start --auto
-	}
-	return autoformat.IgnoredClusterID(conf, s.Env, variables...)
-}

@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"strings"
 
+	"kstorage/features"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/hostport"
 	"kstorage/internal/config"
+	"kstorage/internal/storage/storedlog"
 )
 
 // builtInConfig is for start --standalone without a configuration. It leaves node id 2 and port 9092 to the broker, so
@@ -32,7 +35,7 @@ func (s *session) useBuiltIn(in *config.Input) {
 }
 
 // nextSteps says what to try with a node that has the built-in configuration.
-func (s *session) nextSteps(conf *config.Config, release string) string {
+func (s *session) nextSteps(conf *config.Config) string {
 	l := conf.Listeners[0]
 	if conf.IsController {
 		l = conf.AdvertisedControllerListeners[0]
@@ -42,10 +45,27 @@ func (s *session) nextSteps(conf *config.Config, release string) string {
 The controller is running at %[2]s. Try it from another terminal:
   %[1]s status --bootstrap-controller %[2]s
 
-Topics need a Kafka %[4]s broker. Copy Kafka's config/broker.properties or our examples/broker.properties here, and run:
+%[4]s
+Copy Kafka's config/broker.properties or our examples/broker.properties here, and run:
   %[1]s format --config broker.properties --cluster-id-from-quorum
   kafka-server-start.sh broker.properties
 
 Stop the controller with Ctrl-C. To start over, remove the directory %[3]s and the broker's log.dirs.
-`, s.CalledAs, address, conf.MetadataLogDir, cmp.Or(release, "4.4"))
+`, s.CalledAs, address, conf.MetadataLogDir, neededBroker(conf, address))
+}
+
+// neededBroker says which brokers can join the controller at address. The options do not show that, because the cluster
+// may be older than this start.
+func neededBroker(conf *config.Config, address string) string {
+	stored, err := storedlog.ReadOutline(disk.OS, conf.MetadataLogDir)
+	if err != nil {
+		return "Topics need a Kafka broker."
+	}
+	level := stored.Image.MetadataVersion()
+	if level.SupportsClusterID() {
+		return fmt.Sprintf("Topics need a Kafka broker, which cannot read metadata.version %s. Downgrade first:\n"+
+			"  kfeatures --bootstrap-controller %s downgrade --release-version %s --wait",
+			level, address, features.LatestKafka.Release())
+	}
+	return fmt.Sprintf("Topics need a broker of Kafka %s or newer.", level.Release())
 }
