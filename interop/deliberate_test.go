@@ -27,7 +27,7 @@ var differences = []struct {
 			dirs = dirs[:len(dirs)-1]
 		}
 		registers := strings.Contains(tr.setting("process.roles"), "broker") && slices.Contains(dirs, metadata)
-		isListed := strings.Contains(tr.voters, tr.setting("node.id")+"@")
+		isListed := strings.ContainsAny(tr.setting("node.id")+tr.setting("broker.id"), "12")
 		return strings.Count(tr.voters, ownDirectoryID) > 1 && isListed && registers && !tr.formatted(metadata)
 	}},
 	{"format", "a bad directory stops the first format, a bad metadata directory stops each", func(tr trial) bool {

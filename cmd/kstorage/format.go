@@ -39,13 +39,16 @@ func (s *session) formatCommand() *urfave.Command {
 		Usage: "The `ID` of the cluster. --auto and --cluster-id-from-quorum find it themselves. Without any of " +
 			"these three options, you get a cluster that Kafka nodes cannot join: see below."})
 	optionalID := `Without --auto, format the first controllers of a new cluster in the same way: all with the same
---cluster-id or all without one. If they have none, the first leader chooses the id, and all nodes learn it. Such
-a cluster has metadata.version ` + features.KIP1262.String() + `, which Apache Kafka cannot read. To let Kafka
-nodes join later, run kfeatures downgrade --release-version 4.4 --wait.
+--cluster-id or all without one. With an id, meta.properties has version 1. Without one, it has version 2, and
+the zero checkpoint proposes an id. The first leader commits its proposal as a ClusterIdRecord, and all nodes
+learn it. Such a cluster has metadata.version ` + features.KIP1262.String() + `, which Apache Kafka cannot read.
+docs/without-cluster-id.md has the downgrade that lets Kafka nodes join.
 
 `
+	exampleWithoutID := "\n  kstorage format --config server.properties --standalone  # without a cluster id"
 	if s.ForKafka() {
 		optionalID = ""
+		exampleWithoutID = ""
 		clusterID.Usage = "The cluster `ID`. Required, unless --auto or --cluster-id-from-quorum is given."
 	}
 	return &urfave.Command{
@@ -116,10 +119,15 @@ writes files for the Kafka release that it finds on the machine.
 choose an older metadata.version. For an older server, pass --kafka-version and --cluster-id. If kstorage is
 in the bin directory of a Kafka distribution, it writes files for that release.
 
+For Kafka 4.4, a controller's first voters, feature levels and users go into one file, the zero checkpoint.
+The command removes an old bootstrap.checkpoint from the directories that it formats.
+
 Example:
-  kstorage format --auto server.properties && kafka-server-start.sh server.properties
+  kstorage format --auto server.properties && kafka-server-start.sh server.properties` + exampleWithoutID + `
   kstorage format --config server.properties --cluster-id "$(kstorage random-uuid)" --standalone
-  kstorage format -c server.properties -t "$(kstorage random-uuid)" -s --kafka-version 4.0.1`,
+  kstorage format -c server.properties -t "$(kstorage random-uuid)" -s --kafka-version 4.0.1
+  kstorage format -c server.properties -t XcZZOzUqS4yHOjhMQB6JLQ --initial-controllers ` +
+			"1@kafka1:9093:JEXY6aqzQY-32P5TStzaFg,2@kafka2:9093:MvDxzVmcRsaTz33bUuRU6A,3@kafka3:9093:07R5amHmR32VDA6jHkGbTA",
 		Action: func(ctx *urfave.Context) error { return s.format(ctx.Context, o) },
 	}
 }
@@ -233,8 +241,6 @@ func (s *session) newPlan(options format.Options) (*format.Plan, error) {
 // applyPlan writes the files. It reports the files that it has removed, also after a failure.
 func (s *session) applyPlan(plan *format.Plan) error {
 	err := plan.Apply()
-	for _, path := range plan.Removed {
-		s.Note(fmt.Sprintf("Removed %s: %s.", path, whyRemoved(path)))
-	}
+	s.noteRemoved(plan)
 	return s.explain(err)
 }

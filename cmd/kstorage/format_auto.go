@@ -44,6 +44,7 @@ func (s *session) formatAuto(
 	}
 	s.WarnAll(r.Plan.Warnings)
 	s.WarnAll(r.Warnings)
+	s.noteRemoved(r.Plan)
 	if err := saveConfig(); err != nil {
 		return err
 	}

@@ -21,6 +21,11 @@ func (s *session) printFormatted(plan *format.Plan, notes string, document forma
 				"A node that is started in another directory does not find it.", d.Path, path))
 		}
 	}
+	if document.DryRun {
+		removals := plannedRemovals(plan)
+		notes = join("\n", notes, join("\n", removals...))
+		document.Notice = join(" ", document.Notice, join(" ", removals...))
+	}
 	if notes != "" {
 		s.Note(notes)
 	}
@@ -39,6 +44,24 @@ func (s *session) printFormatted(plan *format.Plan, notes string, document forma
 	return err
 }
 
+// plannedRemovals returns a sentence for each bootstrap.checkpoint that the plan would remove.
+func plannedRemovals(plan *format.Plan) (sentences []string) {
+	for _, d := range plan.Format {
+		if d.RemovesOldBootstrap {
+			path := disk.Join(d.Path, checkpoint.BootstrapName)
+			sentences = append(sentences, fmt.Sprintf("Would remove %s: %s.", path, whyRemoved(path)))
+		}
+	}
+	return sentences
+}
+
+// noteRemoved reports the files that an applied plan has removed.
+func (s *session) noteRemoved(plan *format.Plan) {
+	for _, path := range plan.Removed {
+		s.Note(fmt.Sprintf("Removed %s: %s.", path, whyRemoved(path)))
+	}
+}
+
 // whyRemoved says why format has removed a file.
 func whyRemoved(path string) string {
 	if filepath.Base(path) == checkpoint.BootstrapName {
@@ -54,8 +77,7 @@ func versionNotice(p *format.Plan, o format.Options) string {
 	case !p.DefaultVersion || len(p.Format) == 0:
 		return ""
 	case o.Server == nil && p.MetadataVersion.SupportsClusterID():
-		return "Without a cluster id, the cluster chooses one itself. Kafka nodes can join it only after " +
-			"kfeatures downgrade --release-version 4.4 --wait."
+		return noticeWithoutID(o)
 	case len(p.Features) == 0 || o.NoInitialControllers:
 		return ""
 	case o.Server != nil:
@@ -63,6 +85,17 @@ func versionNotice(p *format.Plan, o format.Options) string {
 	}
 	return fmt.Sprintf("The files are for Apache Kafka %s and newer. For an older server, pass --kafka-version.",
 		features.LatestKafka.Release())
+}
+
+// noticeWithoutID says what follows for a node that is formatted without a cluster id.
+func noticeWithoutID(o format.Options) string {
+	const page = "see docs/without-cluster-id.md."
+	if !o.Controller || o.NoInitialControllers {
+		return fmt.Sprintf("Only kstorage start can run this node, and it learns the cluster id only at "+
+			"metadata.version %s. For any other cluster, "+page, features.KIP1262)
+	}
+	return "The cluster id is only proposed: the first leader commits its own proposal, and all nodes learn that one. " +
+		"Kafka nodes can join only after a downgrade: " + page
 }
 
 // formatText is the result as Kafka's tool prints it. Scripts read its lines.
@@ -100,7 +133,11 @@ func bootstrapText(p *format.Plan) string {
 	for _, f := range p.Features {
 		records = append(records, f.String())
 	}
-	if p.ClusterIDProposal != "" {
+	switch {
+	case p.ClusterIDProposal == "":
+	case p.ClusterID == "":
+		records = append(records, "cluster.id="+p.ClusterIDProposal+" (proposed)")
+	default:
 		records = append(records, "cluster.id="+p.ClusterIDProposal)
 	}
 	for _, u := range p.Users {
