@@ -160,6 +160,9 @@ var builtInAddresses = strings.NewReplacer("kstorage start --standalone", "kstor
 
 // here replaces the addresses and paths in a command by those of the machine.
 func (m machine) here(text string) string {
+	if m.name != "" { // a listener without a host binds the machine's own port
+		text = strings.ReplaceAll(text, "://:9", "://$HOSTNAME:9")
+	}
 	text = hostPort.ReplaceAllStringFunc(builtInAddresses.Replace(text), func(found string) string {
 		parts := hostPort.FindStringSubmatch(found)
 		name := cmp.Or(parts[1], m.name)
