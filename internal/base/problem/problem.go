@@ -101,14 +101,16 @@ func ForCount[E any](list []E, one, many string) string {
 	return many
 }
 
-// Named returns a noun with the ids of what it names, such as "broker 5" or "brokers 4, 5".
+// Named returns a noun with the ids of what it names, such as "broker 5" or "brokers 4,5".
 func Named(noun string, ids []int32) string {
+	return ForCount(ids, noun, noun+"s") + " " + IDs(ids)
+}
+
+// IDs returns a list of node ids in the form that options take, such as "4,5".
+func IDs[ID ~int32](ids []ID) string {
 	var texts []string
 	for _, id := range ids {
 		texts = append(texts, fmt.Sprint(id))
 	}
-	if len(ids) != 1 {
-		noun += "s"
-	}
-	return noun + " " + strings.Join(texts, ", ")
+	return strings.Join(texts, ",")
 }

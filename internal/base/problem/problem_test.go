@@ -36,3 +36,11 @@ func TestExplain(t *testing.T) {
 		t.Error("nil became an error")
 	}
 }
+
+func TestNamed(t *testing.T) {
+	for want, ids := range map[string][]int32{"broker 5": {5}, "brokers 4,5,10": {4, 5, 10}} {
+		if got := Named("broker", ids); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
