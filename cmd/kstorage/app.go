@@ -109,6 +109,8 @@ Example:
 			{optionStatus, optionReplication},
 			{optionForce, optionBrokerOnly},
 		},
+		Joined:      []string{"lost", optionLostDisks, optionStopped},
+		Single:      []string{optionCanStop},
 		EmptyCounts: []string{cli.ClusterID, optionDirectoryID},
 		ArgumentsOnly: map[string][]string{
 			// These variables may be set for format. They must not change what recover or start does.

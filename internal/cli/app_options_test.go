@@ -151,6 +151,9 @@ The end.
 Usage:
   tool change
 
+Example:
+  tool change
+
 Options:
   --feature NAME
       A NAME. Required. Can be repeated.
@@ -162,9 +165,6 @@ Options:
 Options added by tool:
   --json
       Print one JSON document instead of text. [$TOOL_JSON]
-
-Example:
-  tool change
 `
 	if got := featuresGrammar().Help("change"); got != want {
 		t.Errorf("got\n%s", got)

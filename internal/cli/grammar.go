@@ -12,6 +12,10 @@ type Grammar struct {
 	App *cli.App
 	// Exclusive has groups of options, by their long names, of which at most one may be given.
 	Exclusive [][]string
+	// Joined has the options whose value is a list with commas. If one is repeated, its lists are joined.
+	Joined []string
+	// Single has the options that refuse a second value, because the result would seem to hold for both.
+	Single []string
 	// EmptyCounts has the options whose variable counts as set even if it is empty.
 	EmptyCounts []string
 	// ArgumentsOnly has, for each command, the options that have no variable, by their long names.

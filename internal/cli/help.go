@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -18,6 +19,8 @@ func (g *Grammar) Help(command string) string {
 		about = &cli.Command{Usage: g.App.Usage, UsageText: g.App.UsageText, Description: g.App.Description}
 	}
 	fmt.Fprintf(&b, "%s\nUsage:\n  %s\n", wrap(about.Usage, 0), strings.ReplaceAll(about.UsageText, "\n", "\n  "))
+	details, examples := SplitDescription(about.Description)
+	b.WriteString(section(examples))
 	if c == nil {
 		kafka, own := split(g.App.Commands, ownCommand)
 		b.WriteString(commandList("Commands", kafka))
@@ -30,7 +33,24 @@ func (g *Grammar) Help(command string) string {
 			fmt.Fprintf(&b, "  %s\n%s", name, wrap(usage, 6))
 		}
 	}
-	return b.String() + "\n" + fill(about.Description)
+	return b.String() + section(details)
+}
+
+// SplitDescription returns the two parts of a description. The examples are its end, from the line that begins with
+// "Example".
+func SplitDescription(description string) (details, examples string) {
+	at := strings.Index("\n"+description, "\nExample")
+	if at < 0 {
+		return description, ""
+	}
+	return strings.TrimRight(description[:at], "\n"), description[at:]
+}
+
+func section(text string) string {
+	if text == "" {
+		return ""
+	}
+	return "\n" + fill(text)
 }
 
 func commandList(title string, commands []*cli.Command) string {
@@ -81,7 +101,7 @@ func (g *Grammar) OptionText(command string, f cli.Flag) (name, usage string) {
 	} else if o.required {
 		usage += " Required."
 	}
-	if o.list {
+	if o.list || slices.Contains(g.Joined, o.long) {
 		usage += " Can be repeated."
 	}
 	if variable := g.Variable(command, o.long); variable != "" {

@@ -68,6 +68,9 @@ may be.
 Usage:
   tool make --config FILE
 
+Example:
+  tool make
+
 Options:
   -c, --config FILE
       The FILE to read. Required. [$TOOL_CONFIG]
@@ -85,9 +88,6 @@ Options added by tool:
       Only look. [$TOOL_DRY_RUN]
   --json
       Print one JSON document instead of text. [$TOOL_JSON]
-
-Example:
-  tool make
 `
 	if got := helpGrammar().Help("make"); got != wantMake {
 		t.Errorf("got\n%s\nwant\n%s", got, wantMake)

@@ -358,6 +358,15 @@ func (p *parser) add(o option, value, from string) *problem.Problem {
 		return Usage("the value of the option %s looks like a credential, which belongs to --%s",
 			o.name(), AddScram)
 	}
+	if earlier, isRepeated := p.value(o.long); isRepeated {
+		switch {
+		case slices.Contains(p.Joined, o.long):
+			value = earlier + "," + value
+		case slices.Contains(p.Single, o.long) && value != earlier:
+			return Usage("the option %s takes one value, but %s and %s were given",
+				o.name(), p.shown(earlier), p.shown(value))
+		}
+	}
 	if !o.list { // the last value counts
 		p.remove(o.long)
 	}
@@ -368,6 +377,16 @@ func (p *parser) add(o option, value, from string) *problem.Problem {
 	p.out.Argv = slices.Insert(p.out.Argv, at, o.word(value))
 	p.out.From[o.long] = from
 	return nil
+}
+
+// value returns the value that an option has so far.
+func (p *parser) value(long string) (value string, isSet bool) {
+	for _, word := range p.out.Argv {
+		if value, found := strings.CutPrefix(word, "--"+long+"="); found {
+			return value, true
+		}
+	}
+	return "", false
 }
 
 // remove unsets an option.
