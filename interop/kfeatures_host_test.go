@@ -76,10 +76,11 @@ func checkLevels(t *testing.T, w way, levels string) {
 }
 
 var (
-	slow   = regexp.MustCompile(`(?m)^(kfeatures: )?waiting (for|up to) .*\n`) // kfeatures shows progress
-	warned = regexp.MustCompile(`(?m)^WARNING: (Apache Kafka cannot join |.* cannot be undone: |.* acks=all: ).*\n`)
-	epoch  = regexp.MustCompile(`(?m)Epoch: \d+$`)
-	failed = regexp.MustCompile(`(?m)^\d+ out of \d+ operation\(s\) failed\.$`)
+	slow        = regexp.MustCompile(`(?m)^(kfeatures: )?waiting (for|up to) .*\n`) // kfeatures shows progress
+	warned      = regexp.MustCompile(`(?m)^WARNING: (Apache Kafka cannot join |.* cannot be undone: |.* acks=all: ).*\n`)
+	committedID = regexp.MustCompile(`(?m)^The cluster id \S+ is committed .*\n`)
+	epoch       = regexp.MustCompile(`(?m)Epoch: \d+$`)
+	failed      = regexp.MustCompile(`(?m)^\d+ out of \d+ operation\(s\) failed\.$`)
 )
 
 // checkSame compares what kfeatures did with what kafka-features did.
@@ -87,6 +88,7 @@ func checkSame(t *testing.T, ours, theirs result) {
 	t.Helper()
 	got, want := epoch.ReplaceAllString(ours.stdout, "Epoch: _"), epoch.ReplaceAllString(theirs.stdout, "Epoch: _")
 	want = strings.ReplaceAll(want, "UNKNOWN 1262 ", "4.4-KIP1262  ") // Kafka has no name for this level
+	got = committedID.ReplaceAllString(got, "")
 	silent := slow.ReplaceAllString(warned.ReplaceAllString(ours.stderr, ""), "") == ""
 	if ours.exit != theirs.exit || got != want || silent != (theirs.stderr == "") ||
 		failed.FindString(ours.stderr) != failed.FindString(theirs.stderr) {

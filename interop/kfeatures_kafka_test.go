@@ -152,9 +152,9 @@ func TestFeaturesOfKafka(t *testing.T) {
 		for _, w := range s.ways() {
 			checkLevels(t, w, "metadata.version=4.4-IV2 kraft.version=1 share.version=1")
 		}
-		for _, w := range []way{s.scramTLS, s.controllerScramTLS} {
+		for kind, w := range map[string]way{"broker": s.scramTLS, "controller": s.controllerScramTLS} {
 			r := kfeatures(t, append(slices.Clone(w.args), "upgrade", "--release-version", "4.4", "--wait")...)
-			if r.exit != 0 || !strings.HasSuffix(r.stdout, "Reported by every node: 1 at "+w.args[1]+".\n") {
+			if r.exit != 0 || !strings.HasSuffix(r.stdout, "Reported by every "+kind+": 1 at "+w.args[1]+".\n") {
 				t.Errorf("%s: %s", w.name, r)
 			}
 		}

@@ -197,7 +197,8 @@ func TestWait(t *testing.T) {
 				q.lag[3].Store(5)
 				q.late.Store(2)
 				got := q.line("%s %s upgrade --feature group.version=2 --wait", option, q.addresses(1))
-				want := "group.version was upgraded to 2.\nReported by every node: 1 at " + q.addresses(1) + ", 2 at " +
+				kind := map[string]string{"--bootstrap-server": "broker", "--bootstrap-controller": "controller"}[option]
+				want := "group.version was upgraded to 2.\nReported by every " + kind + ": 1 at " + q.addresses(1) + ", 2 at " +
 					q.addresses(2) + ", 3 at " + q.addresses(3) + ".\n"
 				if got.exit != 0 || got.stdout != want {
 					t.Errorf("%+v", got)

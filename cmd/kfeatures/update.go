@@ -71,26 +71,34 @@ func (s *session) report(
 			failed++
 		}
 	}
+	document := s.updateDocument(o, wanted, refused)
 	if failed > 0 {
 		total := &problem.Problem{
 			Verbatim: true,
 			What:     fmt.Sprintf("%d out of %d operation(s) failed.", failed, len(wanted)),
 		}
-		printErr := s.Result(s.updateDocument(o, wanted, refused, nil), out.String())
+		printErr := s.printUpdate(document, out.String())
 		return errors.Join(printErr, total, s.explain(err))
 	}
 	if s.Command == upgrade && client.ExcludesKafka(wanted) {
-		s.Warn(kafkaCannotJoin)
+		s.Warn(kafkaCannotJoin + "; to go back, run " + s.wayBack(o.ClusterOptions))
+		if !o.dryRun.On {
+			document.ClusterID = cluster.ID()
+		}
+	}
+	if document.ClusterID != "" {
+		fmt.Fprintf(&out, "The cluster id %s is committed to the metadata log.\n", s.Field(document.ClusterID))
 	}
 	if !o.wait.On {
-		return s.Result(s.updateDocument(o, wanted, refused, nil), out.String())
+		return s.printUpdate(document, out.String())
 	}
-	return s.wait(ctx, o, cluster, wanted, out.String())
+	return s.wait(ctx, o, cluster, wanted, document, out.String())
 }
 
-// wait waits until every node reports the change. It first prints lines, which are the result of the change.
+// wait waits until every broker, or every controller, reports the change. It first prints lines, which are its result.
 func (s *session) wait(
-	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level, lines string,
+	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level,
+	document updateResult, lines string,
 ) error {
 	var err error
 	if !s.JSON {
@@ -102,10 +110,10 @@ func (s *session) wait(
 		nodes = nil
 	}
 	if s.JSON {
-		noneRefused := make([]error, len(wanted))
-		err = s.Result(s.updateDocument(o, wanted, noneRefused, nodes), "")
+		document.Nodes = nodes
+		err = s.printUpdate(document, "")
 	} else if waitErr == nil {
-		err = errors.Join(err, s.Result(nil, reportedText(nodes)))
+		err = errors.Join(err, s.Result(nil, reportedText(cluster.NodeKind(), nodes)))
 	}
 	return errors.Join(err, s.explain(waitErr))
 }

@@ -26,12 +26,12 @@ func outcomeLine(command string, l features.Level, dryRun bool, refused error) s
 	return fmt.Sprintf("%s was %sd%s.\n", l.Name, command, to)
 }
 
-func reportedText(nodes []client.Node) string {
+func reportedText(kind string, nodes []client.Node) string {
 	var names []string
 	for _, n := range nodes {
 		names = append(names, fmt.Sprintf("%d at %s", n.ID, n.Address))
 	}
-	return "Reported by every node: " + strings.Join(names, ", ") + ".\n"
+	return "Reported by every " + kind + ": " + strings.Join(names, ", ") + ".\n"
 }
 
 // updateResult is the JSON document of upgrade, downgrade and disable.
@@ -40,7 +40,8 @@ type updateResult struct {
 	Operation string          `json:"operation"`
 	DryRun    bool            `json:"dryRun"`
 	Features  []featureResult `json:"features"`
-	Nodes     []client.Node   `json:"reportedBy,omitempty"` // all nodes, if they were waited for
+	Nodes     []client.Node   `json:"reportedBy,omitempty"` // the nodes that were waited for
+	ClusterID string          `json:"clusterId,omitempty"`  // after an upgrade to 4.4-KIP1262
 }
 
 type featureResult struct {
@@ -49,9 +50,7 @@ type featureResult struct {
 	Error string `json:"error,omitempty"`
 }
 
-func (s *session) updateDocument(
-	o *changeOptions, wanted []features.Level, refused []error, nodes []client.Node,
-) updateResult {
+func (s *session) updateDocument(o *changeOptions, wanted []features.Level, refused []error) updateResult {
 	rows := []featureResult{}
 	for i, l := range wanted {
 		r := featureResult{Name: l.Name, Level: l.Level}
@@ -60,5 +59,11 @@ func (s *session) updateDocument(
 		}
 		rows = append(rows, r)
 	}
-	return updateResult{Document: s.Document(), Operation: s.Command, DryRun: o.dryRun.On, Features: rows, Nodes: nodes}
+	return updateResult{Operation: s.Command, DryRun: o.dryRun.On, Features: rows}
+}
+
+// printUpdate prints the result, with all warnings so far.
+func (s *session) printUpdate(document updateResult, text string) error {
+	document.Document = s.Document()
+	return s.Result(document, text)
 }

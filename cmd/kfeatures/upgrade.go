@@ -6,12 +6,17 @@ import (
 	"strings"
 
 	"kstorage/features"
+	"kstorage/internal/cli"
 	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/health"
 )
 
-const kafkaCannotJoin = "Apache Kafka cannot join a cluster at metadata.version 4.4-KIP1262; " +
-	"to go back, run kfeatures downgrade --release-version 4.4 --wait"
+const kafkaCannotJoin = "Apache Kafka cannot join a cluster at metadata.version 4.4-KIP1262"
+
+// wayBack returns the command that leaves 4.4-KIP1262.
+func (s *session) wayBack(o *cli.ClusterOptions) string {
+	return s.Program + " " + o.Connection() + " downgrade --release-version 4.4 --wait"
+}
 
 // raise upgrades to levels that the user has named, after it has warned of the consequences.
 func (s *session) raise(ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level) error {
@@ -42,7 +47,7 @@ func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster
 		if len(plan.Blockers) > 0 {
 			outcome = "The upgrade is blocked"
 		}
-		return s.Result(s.updateDocument(o, nil, nil, nil),
+		return s.printUpdate(s.updateDocument(o, nil, nil),
 			fmt.Sprintf("%s: %s stays at %s.\n", outcome, present.Name, levelText(present.Name, present.Level)))
 	}
 	sortLevels(plan.Levels)

@@ -47,6 +47,17 @@ func NewCluster(o Options) *Cluster {
 // Close ends all connections.
 func (c *Cluster) Close() { c.connections.close() }
 
+// ID returns the id of the cluster that the last call has reached, or "" if that is not known.
+func (c *Cluster) ID() string { return c.discovery.clusterID }
+
+// NodeKind returns what the bootstrap addresses lead to: "broker" or "controller".
+func (c *Cluster) NodeKind() string {
+	if c.options.Controllers {
+		return "controller"
+	}
+	return "broker"
+}
+
 // Remaining returns what is left of Settings.Timeout.
 func (c *Cluster) Remaining() time.Duration { return time.Until(c.deadline) }
 

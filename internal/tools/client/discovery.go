@@ -29,6 +29,7 @@ type discovery struct {
 
 	bootstrap []string // in the order in which find tries them
 	found     bool     // bootstrap[0] is the address that find has returned last
+	clusterID string   // as the node at that address reports it
 	accepted  bool     // a node has accepted the credentials of this client
 }
 
@@ -56,6 +57,7 @@ func (d *discovery) findWithin(ctx context.Context, limit time.Duration) (Node, 
 		if err == nil {
 			d.bootstrap = rotate(d.bootstrap, i)
 			d.found = true
+			d.clusterID = n.cluster.ClusterID
 			d.accepted = true
 			return n, nil
 		}

@@ -17,7 +17,7 @@ import (
 func (f Features) Wait(ctx context.Context, levels []features.Level) (nodes, gone []Node, err error) {
 	c := f.cluster
 	onlyBehind := false // the last attempt has failed only for nodes that do not report the levels
-	err = c.retry(ctx, task{doing: "confirm the levels on every node"}, func(ctx context.Context) error {
+	err = c.retry(ctx, task{doing: "confirm the levels on every " + c.NodeKind()}, func(ctx context.Context) error {
 		n, err := c.discovery.find(ctx)
 		if err != nil {
 			if !expired(ctx) {
