@@ -1,5 +1,4 @@
-// Package repo tests the repository as a whole: its layers, line lengths, vocabulary, module path and compatibility
-// promises.
+// Package repo tests the repository as a whole: its layers, line lengths, module path and compatibility promises.
 package repo
 
 import (

@@ -1,7 +1,6 @@
 package repo
 
 import (
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,26 +11,12 @@ import (
 // TestMakeModule changes the module path in a copy of the repository. No import may still use the old path,
 // and the user's backup files must stay.
 func TestMakeModule(t *testing.T) {
-	inRoot(t)
 	dir := t.TempDir()
-	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	for _, path := range allFiles(t) {
+		if !strings.Contains(path, "testdata/") {
+			must(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(path)), 0o755))
+			must(t, os.WriteFile(filepath.Join(dir, path), []byte(readFile(t, path)), 0o644))
 		}
-		if d.IsDir() {
-			if path == ".git" || path == "bin" || path == "data" || path == "dist" || d.Name() == "testdata" {
-				return fs.SkipDir
-			}
-			return os.MkdirAll(filepath.Join(dir, path), 0o755)
-		}
-		b, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(filepath.Join(dir, path), b, 0o644)
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	backups := []string{"notes.bak", "go.mod.bak", "format/plan.go.bak"}
 	for _, name := range backups {
