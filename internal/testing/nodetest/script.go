@@ -94,7 +94,6 @@ func Run(t *testing.T, kstorage, dir string, update bool,
 		UpdateScripts:       update,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
-		ContinueOnError:     true, // one run shows all differences
 		Condition: func(name string) (bool, error) {
 			if name != "root" {
 				return false, fmt.Errorf("there is no condition %s", name)
@@ -211,8 +210,8 @@ func find(ts *testscript.TestScript, name string) *cluster.Process {
 	return p
 }
 
-// check fails the script if err is not nil. It kills the nodes first, so that the rest of the script fails quickly.
-// It shows the log of each node that has failed by itself, because that is often why another wait has timed out.
+// check fails the script if err is not nil. It shows the log of each node that has failed by itself,
+// because that is often why another wait has timed out.
 func check(ts *testscript.TestScript, err error) {
 	if err == nil {
 		return
