@@ -59,7 +59,7 @@ func TestReconnectingBrokersGetThrough(t *testing.T) {
 				dial := Secure(client, Self{}, func(context.Context, string) (net.Conn, error) {
 					attempts.Add(1)
 					near, far := net.Pipe()
-					s.dialled <- from{far, fmt.Sprintf("10.0.%d.%d", i%test.addresses/256, i%test.addresses%256)}
+					s.Deliver(t.Context(), from{far, fmt.Sprintf("10.0.%d.%d", i%test.addresses/256, i%test.addresses%256)})
 					return &distant{Conn: near}, nil
 				})
 				brokers.Go(func() {

@@ -518,7 +518,7 @@ func TestHandshakesTakeTurns(t *testing.T) {
 		var clients sync.WaitGroup
 		dial := func(ip string) {
 			client, server := net.Pipe()
-			s.dialled <- from{server, ip}
+			s.Deliver(t.Context(), from{server, ip})
 			clients.Go(func() {
 				c := tls.Client(client, credentials(t, "SSL", identity(t, "client")...).TLS("127.0.0.1"))
 				if err := c.Handshake(); err != nil {

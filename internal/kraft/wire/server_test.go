@@ -23,41 +23,22 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/internal/testing/memnet"
 )
 
 // The tests under synctest also look for goroutines that are left over: the bubble must be empty at the end.
 
 // memoryListener accepts in-memory connections.
-type memoryListener struct {
-	dialled chan net.Conn
-	closed  chan struct{}
-	close   sync.Once
-}
+type memoryListener struct{ *memnet.Listener }
 
-func newMemoryListener() *memoryListener {
-	return &memoryListener{dialled: make(chan net.Conn), closed: make(chan struct{})}
-}
-
-func (l *memoryListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.dialled:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l *memoryListener) Close() error {
-	l.close.Do(func() { close(l.closed) })
-	return nil
-}
-
-func (l *memoryListener) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
+func newMemoryListener() *memoryListener { return &memoryListener{memnet.NewListener()} }
 
 // dial returns the client's side of a new connection, once it is accepted.
 func (l *memoryListener) dial() net.Conn {
-	client, server := net.Pipe()
-	l.dialled <- server
+	client, err := l.Dial(context.Background(), "")
+	if err != nil {
+		panic(err)
+	}
 	return client
 }
 

@@ -16,32 +16,14 @@ import (
 	"time"
 
 	"kstorage/internal/security/issuer"
+	"kstorage/internal/testing/memnet"
 )
-
-// pipes is a listener in memory, which every address leads to.
-type pipes chan net.Conn
-
-func (p pipes) Addr() net.Addr { return nil }
-func (p pipes) Close() error   { close(p); return nil }
-
-func (p pipes) Accept() (net.Conn, error) {
-	if conn, ok := <-p; ok {
-		return conn, nil
-	}
-	return nil, net.ErrClosed
-}
-
-func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
-	client, server := net.Pipe()
-	p <- server
-	return client, nil
-}
 
 // handler responds to the request with a number, from 1 on.
 type handler func(w http.ResponseWriter, r *http.Request, number int32)
 
 func serve(t *testing.T, handle handler) (Source, *atomic.Int32) {
-	listener := make(pipes)
+	listener := memnet.NewListener()
 	requests := new(atomic.Int32)
 	server := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.ParseForm()
@@ -53,7 +35,7 @@ func serve(t *testing.T, handle handler) (Source, *atomic.Int32) {
 	return Server{
 		URL: address, Grant: Fixed(Request{Form: "assertion=s3cr3t", ID: "id", Secret: "s3cr3t"}),
 		ConnectTimeout: time.Second, ReadTimeout: time.Minute, Backoff: time.Second, RetryTime: 10 * time.Second,
-		dial: listener.dial,
+		dial: func(ctx context.Context, _, address string) (net.Conn, error) { return listener.Dial(ctx, address) },
 	}.Source(), requests
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -23,6 +22,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/memnet"
 )
 
 // faultyDisk fails the writes, or blocks the fsyncs, of the files whose names end in suffix.
@@ -79,6 +79,7 @@ func (f faultyFile) Sync() error {
 type liveNode struct {
 	t             *testing.T
 	address, page string
+	network       memnet.Network
 	logged        lines
 	stop          func()
 	ended         chan struct{}
@@ -86,7 +87,7 @@ type liveNode struct {
 }
 
 func startOn(t *testing.T, dir string, fsys disk.FS) *liveNode {
-	n := &liveNode{t: t, address: cluster.FreshAddress(), ended: make(chan struct{})}
+	n := &liveNode{t: t, address: "127.0.0.1:9093", ended: make(chan struct{})}
 	o, file := aloneIn(t, dir), filepath.Join(dir, "server.properties")
 	n.must(cluster.WriteProperties(file, "process.roles=controller", "node.id=1", "listeners=C://"+n.address,
 		"listener.security.protocol.map=C:PLAINTEXT", "controller.listener.names=C",
@@ -95,7 +96,8 @@ func startOn(t *testing.T, dir string, fsys disk.FS) *liveNode {
 	var err error
 	o.Config, err = config.Load(file, func(string) (string, bool) { return "", false })
 	n.must(err)
-	o.Status, err = net.Listen("tcp", "127.0.0.1:0")
+	o.Listen, o.Dial = n.network.Listen, n.network.Dial
+	o.Status, err = n.network.Listen("127.0.0.1:9404")
 	n.must(err)
 	o.FS, o.Log, n.page = fsys, slog.New(slog.NewTextHandler(&n.logged, nil)), "http://"+o.Status.Addr().String()
 	ctx, stop := context.WithCancel(context.Background())
@@ -121,7 +123,7 @@ func (n *liveNode) must(err error) {
 
 func (n *liveNode) serves(path string, code int, pattern string) {
 	n.t.Helper()
-	n.must(cluster.Get(n.page+path, func(got int, body []byte) bool {
+	n.must(cluster.GetWith(n.network.HTTPClient(), n.page+path, func(got int, body []byte) bool {
 		return got == code && regexp.MustCompile(pattern).Match(body)
 	}))
 }
@@ -133,7 +135,7 @@ func (n *liveNode) logs(pattern string) {
 
 // responds sends the request with which clients look for the active controller.
 func (n *liveNode) responds() error {
-	c := wire.NewClient(n.address, wire.Self{}, nil)
+	c := wire.NewClient(n.address, wire.Self{}, n.network.Dial)
 	defer c.Close()
 	_, err := c.Do(n.t.Context(), &kmsg.DescribeClusterRequest{EndpointType: 2})
 	return err
@@ -141,23 +143,25 @@ func (n *liveNode) responds() error {
 
 func TestSnapshotThatDoesNotFit(t *testing.T) {
 	t.Parallel()
-	dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: ".part"}
-	d.full.Store(true)
-	for restart := range 2 {
-		n := startOn(t, dir, d)
-		n.logs(`level=WARN msg="Cannot write a snapshot.*no space left on device`)
-		n.serves("/metrics", http.StatusOK, `\nkstorage_snapshot_failures_total [2-9]`)
-		n.serves("/readyz", http.StatusOK, "")
-		if restart > 0 {
-			d.full.Store(false)
-			n.logs("Snapshot written")
+	onFakeTime(t, func(t *testing.T) {
+		dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: ".part"}
+		d.full.Store(true)
+		for restart := range 2 {
+			n := startOn(t, dir, d)
+			n.logs(`level=WARN msg="Cannot write a snapshot.*no space left on device`)
+			n.serves("/metrics", http.StatusOK, `\nkstorage_snapshot_failures_total [2-9]`)
+			n.serves("/readyz", http.StatusOK, "")
+			if restart > 0 {
+				d.full.Store(false)
+				n.logs("Snapshot written")
+			}
+			n.stop()
+			n.must(n.err)
+			if parts, _ := filepath.Glob(dir + "/d/*/*.part"); len(parts) > 0 {
+				t.Errorf("%v are left", parts)
+			}
 		}
-		n.stop()
-		n.must(n.err)
-		if parts, _ := filepath.Glob(dir + "/d/*/*.part"); len(parts) > 0 {
-			t.Errorf("%v are left", parts)
-		}
-	}
+	})
 }
 
 // A follower that cannot store the leader's snapshot goes on, fetches it again at a falling rate, and catches up.
@@ -192,51 +196,59 @@ func TestFetchedSnapshotThatDoesNotFit(t *testing.T) {
 
 func TestHangingLog(t *testing.T) {
 	t.Parallel()
-	dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: ".log"}
-	n := startOn(t, dir, d)
-	n.serves("/readyz", http.StatusOK, "")
-	end := d.stall()
-	defer end()
-	n.serves("/readyz", http.StatusServiceUnavailable, `the disk hangs: the fsync of .*0\.log`)
-	n.serves("/", http.StatusOK, "The disk hangs")
-	n.serves("/metrics", http.StatusOK, `\nkstorage_ready 0\n(.*\n)*kstorage_disk_wait_seconds ([5-9]|\d\d)`)
-	n.logs("An fsync hangs")
-	end()
-	n.serves("/readyz", http.StatusOK, "")
+	onFakeTime(t, func(t *testing.T) {
+		dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: ".log"}
+		n := startOn(t, dir, d)
+		n.serves("/readyz", http.StatusOK, "")
+		end := d.stall()
+		defer end()
+		n.serves("/readyz", http.StatusServiceUnavailable, `the disk hangs: the fsync of .*0\.log`)
+		n.serves("/", http.StatusOK, "The disk hangs")
+		n.serves("/metrics", http.StatusOK, `\nkstorage_ready 0\n(.*\n)*kstorage_disk_wait_seconds ([5-9]|\d\d)`)
+		n.logs("An fsync hangs")
+		end()
+		n.serves("/readyz", http.StatusOK, "")
+	})
 }
 
 // While the raft loop waits for the disk, the node looks dead. It comes back with the disk.
 func TestHangingQuorumState(t *testing.T) {
 	t.Parallel()
-	d := &faultyDisk{FS: disk.OS, suffix: "quorum-state.tmp"}
-	end := d.stall()
-	defer end()
-	n := startOn(t, t.TempDir(), d)
-	n.must(cluster.Until("the node closes connections", func() bool {
-		return strings.Contains(n.logged.String(), "hangs") && n.responds() != nil
-	}))
-	n.serves("/readyz", http.StatusServiceUnavailable, `the disk hangs: the fsync of .*quorum-state`)
-	end()
-	n.serves("/readyz", http.StatusOK, "")
-	n.must(cluster.Until("the node responds", func() bool { return n.responds() == nil }))
+	onFakeTime(t, func(t *testing.T) {
+		d := &faultyDisk{FS: disk.OS, suffix: "quorum-state.tmp"}
+		end := d.stall()
+		defer end()
+		n := startOn(t, t.TempDir(), d)
+		n.must(cluster.Until("the node closes connections", func() bool {
+			return strings.Contains(n.logged.String(), "hangs") && n.responds() != nil
+		}))
+		n.serves("/readyz", http.StatusServiceUnavailable, `the disk hangs: the fsync of .*quorum-state`)
+		end()
+		n.serves("/readyz", http.StatusOK, "")
+		n.must(cluster.Until("the node responds", func() bool { return n.responds() == nil }))
+	})
 }
 
 func TestStopWhileTheDiskHangs(t *testing.T) {
 	t.Parallel()
-	dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: "quorum-state.tmp"}
-	d.stall() // for good
-	n := startOn(t, dir, d)
-	n.must(cluster.Until("the write begins", func() bool {
-		_, err := os.Stat(filepath.Join(dir, "d/__cluster_metadata-0", d.suffix))
-		return err == nil
-	}))
-	n.stop()
-	if n.err == nil || !strings.Contains(n.err.Error(), "stopped without flushing") {
-		t.Errorf("the node ends with %v", n.err)
-	}
-	l, err := net.Listen("tcp", n.address)
-	n.must(err)
-	l.Close()
+	onFakeTime(t, func(t *testing.T) {
+		dir, d := t.TempDir(), &faultyDisk{FS: disk.OS, suffix: "quorum-state.tmp"}
+		end := d.stall()
+		defer time.Sleep(time.Minute) // a process would exit, but a bubble waits for its goroutines
+		defer end()
+		n := startOn(t, dir, d)
+		n.must(cluster.Until("the write begins", func() bool {
+			_, err := os.Stat(filepath.Join(dir, "d/__cluster_metadata-0", d.suffix))
+			return err == nil
+		}))
+		n.stop()
+		if n.err == nil || !strings.Contains(n.err.Error(), "stopped without flushing") {
+			t.Errorf("the node ends with %v", n.err)
+		}
+		l, err := n.network.Listen(n.address)
+		n.must(err)
+		l.Close()
+	})
 }
 
 // Each truncation is logged: the one for a new leader, and the one of a torn write at a start.
@@ -263,14 +275,16 @@ func TestTruncationsAreLogged(t *testing.T) {
 		}
 	})
 
-	dir := t.TempDir()
-	n := startOn(t, dir, disk.OS)
-	n.serves("/readyz", http.StatusOK, "")
-	n.stop()
-	f, err := disk.OS.OpenAppend(filepath.Join(dir, "d/__cluster_metadata-0/00000000000000000000.log"))
-	n.must(err)
-	defer f.Close()
-	_, err = f.Write([]byte("torn"))
-	n.must(err)
-	startOn(t, dir, disk.OS).logs("Metadata log repaired.*removed 4 bytes of an unfinished write")
+	onFakeTime(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := startOn(t, dir, disk.OS)
+		n.serves("/readyz", http.StatusOK, "")
+		n.stop()
+		f, err := disk.OS.OpenAppend(filepath.Join(dir, "d/__cluster_metadata-0/00000000000000000000.log"))
+		n.must(err)
+		defer f.Close()
+		_, err = f.Write([]byte("torn"))
+		n.must(err)
+		startOn(t, dir, disk.OS).logs("Metadata log repaired.*removed 4 bytes of an unfinished write")
+	})
 }

@@ -61,7 +61,7 @@ func (c *securedController) authenticate(user string) (net.Conn, error) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	conn, err := wire.Secure(s.ToControllers, wire.Self{}, nil)(c.t.Context(), c.address)
+	conn, err := wire.Secure(s.ToControllers, wire.Self{}, c.dial)(c.t.Context(), c.address)
 	if err == nil {
 		c.t.Cleanup(func() { conn.Close() })
 		conn.SetDeadline(time.Now().Add(cluster.Timeout))
@@ -113,61 +113,65 @@ func TestSCRAMQuorumGrowsFromStandalone(t *testing.T) {
 	} {
 		t.Run(source, func(t *testing.T) {
 			t.Parallel()
-			pair := newSecuredPair(t, scramCase("node", "secret"))
-			pair[0].format(func(o *format.Options) { o.Standalone = true })
-			pair[1].format(func(o *format.Options) { o.NoInitialControllers, o.Scram = true, nil })
-			for _, c := range pair {
-				c.own += "controller.quorum.auto.join.enable=true\n" + setting
-				c.start()
-			}
-			awaitQuorum(pair)
-			pair[1].await("two voters", func() bool { return strings.Contains(pair[1].log.String(), `nodes="1 2"`) })
-			restartPair(pair)
+			onFakeTime(t, func(t *testing.T) {
+				pair := newSecuredPair(t, scramCase("node", "secret"))
+				pair[0].format(func(o *format.Options) { o.Standalone = true })
+				pair[1].format(func(o *format.Options) { o.NoInitialControllers, o.Scram = true, nil })
+				for _, c := range pair {
+					c.own += "controller.quorum.auto.join.enable=true\n" + setting
+					c.start()
+				}
+				awaitQuorum(pair)
+				pair[1].await("two voters", func() bool { return strings.Contains(pair[1].log.String(), `nodes="1 2"`) })
+				restartPair(pair)
+			})
 		})
 	}
 }
 
 func TestProvisionalSessions(t *testing.T) {
 	t.Parallel()
-	pair := newSecuredPair(t, scramCase("node", "secret"))
-	leader, behind := pair[0], pair[1]
-	leader.format(func(o *format.Options) { o.Standalone = true }, "kept", "deleted", "changed", "deleted-early")
-	behind.format(func(o *format.Options) { o.NoInitialControllers = true }, "deleted-early")
-	leader.start()
-	behind.start()
-	awaitQuorum(pair)
-	behind.setPassword("deleted-early", "")
-	behind.stop()
-	leader.setPassword("deleted", "")
-	leader.setPassword("changed", "other")
-	leader.stop()
+	onFakeTime(t, func(t *testing.T) {
+		pair := newSecuredPair(t, scramCase("node", "secret"))
+		leader, behind := pair[0], pair[1]
+		leader.format(func(o *format.Options) { o.Standalone = true }, "kept", "deleted", "changed", "deleted-early")
+		behind.format(func(o *format.Options) { o.NoInitialControllers = true }, "deleted-early")
+		leader.start()
+		behind.start()
+		awaitQuorum(pair)
+		behind.setPassword("deleted-early", "")
+		behind.stop()
+		leader.setPassword("deleted", "")
+		leader.setPassword("changed", "other")
+		leader.stop()
 
-	behind.start()
-	if _, err := behind.authenticate("deleted-early"); err == nil {
-		t.Error("a user of the zero checkpoint outlives its deletion in the log")
-	}
-	for _, key := range []kmsg.Key{kmsg.DescribeCluster, kmsg.DescribeQuorum, kmsg.RemoveRaftVoter, kmsg.Envelope} {
-		if responds(behind.session("kept"), key.Request()) {
-			t.Errorf("%s is served before the node has caught up", key.Name())
+		behind.start()
+		if _, err := behind.authenticate("deleted-early"); err == nil {
+			t.Error("a user of the zero checkpoint outlives its deletion in the log")
 		}
-	}
-	kept, deleted, changed := behind.session("kept"), behind.session("deleted"), behind.session("changed")
-	if !responds(kept, kmsg.Vote.Request()) {
-		t.Error("Vote is not served")
-	}
+		for _, key := range []kmsg.Key{kmsg.DescribeCluster, kmsg.DescribeQuorum, kmsg.RemoveRaftVoter, kmsg.Envelope} {
+			if responds(behind.session("kept"), key.Request()) {
+				t.Errorf("%s is served before the node has caught up", key.Name())
+			}
+		}
+		kept, deleted, changed := behind.session("kept"), behind.session("deleted"), behind.session("changed")
+		if !responds(kept, kmsg.Vote.Request()) {
+			t.Error("Vote is not served")
+		}
 
-	leader.start()
-	for _, idle := range []net.Conn{deleted, changed} {
-		if _, err := idle.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-			t.Errorf("a session without a credential stays open: %v", err)
+		leader.start()
+		for _, idle := range []net.Conn{deleted, changed} {
+			if _, err := idle.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+				t.Errorf("a session without a credential stays open: %v", err)
+			}
 		}
-	}
-	if !responds(kept, kmsg.DescribeCluster.Request()) {
-		t.Error("a confirmed session is still limited")
-	}
-	if _, err := behind.authenticate("deleted"); err == nil {
-		t.Error("the credentials on disk count after the node has caught up")
-	}
+		if !responds(kept, kmsg.DescribeCluster.Request()) {
+			t.Error("a confirmed session is still limited")
+		}
+		if _, err := behind.authenticate("deleted"); err == nil {
+			t.Error("the credentials on disk count after the node has caught up")
+		}
+	})
 }
 
 // A change of the controllers' own password may be uncommitted. The version that they are configured with counts.

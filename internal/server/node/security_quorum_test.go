@@ -17,15 +17,17 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/memnet"
 )
 
-// securedController is a controller that runs in the test's process.
+// securedController is a controller that runs in the test's process, on a network in memory.
 type securedController struct {
 	*node // of the last start
 	t     *testing.T
 	securityCase
-	dir, address, own string        // own has its settings besides security
-	dial              wire.DialFunc // nil: the default
+	dir, address, own string // own has its settings besides security
+	network           *memnet.Network
+	dial              wire.DialFunc
 	log               lines
 	stop              func()
 	incarnation       [16]byte // the last one that awaitQuorum has seen
@@ -33,13 +35,16 @@ type securedController struct {
 
 // newSecuredPair returns two controllers, unformatted.
 func newSecuredPair(t *testing.T, c securityCase) (pair [2]*securedController) {
-	addresses := []string{cluster.FreshAddress(), cluster.FreshAddress()}
+	addresses := []string{"127.0.0.2:9093", "127.0.0.3:9093"}
+	network := new(memnet.Network)
 	for i, address := range addresses {
 		dir := t.TempDir()
 		own := fmt.Sprintf("node.id=%d\nlisteners=CONTROLLER://%s\nlog.dirs=%s/data\n", i+1, address, dir) +
 			"controller.quorum.bootstrap.servers=" + strings.Join(addresses, ",") + "\n" +
-			ofController + "ssl.endpoint.identification.algorithm=\n" // each test process has another address
-		pair[i] = &securedController{t: t, securityCase: c, dir: dir, address: address, own: own}
+			ofController + "ssl.endpoint.identification.algorithm=\n" // the certificates do not name these addresses
+		pair[i] = &securedController{
+			t: t, securityCase: c, dir: dir, address: address, own: own, network: network, dial: network.Dial,
+		}
 	}
 	return pair
 }
@@ -80,8 +85,8 @@ func (c *securedController) start() {
 		c.t.Fatal(err)
 	}
 	n := newNode(Options{
-		Config: loaded, FS: disk.OS, Random: rand.Reader, Now: time.Now, Notify: func(string) {}, Dial: c.dial,
-		Log: slog.New(slog.NewTextHandler(&c.log, nil)),
+		Config: loaded, FS: disk.OS, Random: rand.Reader, Now: time.Now, Notify: func(string) {},
+		Listen: c.network.Listen, Dial: c.dial, Log: slog.New(slog.NewTextHandler(&c.log, nil)),
 	})
 	if err := n.open(); err != nil {
 		n.close()
@@ -149,13 +154,9 @@ func TestSecuredQuorums(t *testing.T) {
 		connects := strings.HasPrefix(verdicts[c.name], "User:") && unlikeKafka[c.name] == ""
 		return !slices.Contains(quorumExamples, c.name) && (os.Getenv("INTEROP_ALL") == "" || !connects)
 	})
-	for batch := range slices.Chunk(cases, len(quorumExamples)) {
-		var running sync.WaitGroup // they mostly wait for election timeouts
-		for _, c := range batch {
-			name := strings.ReplaceAll(c.name, ",", "+") // it becomes a part of log.dirs
-			running.Go(func() { t.Run(name, c.checkQuorum) })
-		}
-		running.Wait()
+	for _, c := range cases {
+		name := strings.ReplaceAll(c.name, ",", "+") // it becomes a part of log.dirs
+		t.Run(name, func(t *testing.T) { onFakeTime(t, c.checkQuorum) })
 	}
 }
 

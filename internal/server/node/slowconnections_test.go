@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/node/lifecycle"
 )
 
@@ -25,18 +24,20 @@ func (c heldConn) Write(p []byte) (int, error) {
 // Two voters elect a leader and register, although each new connection takes longer than any request may.
 func TestSlowConnections(t *testing.T) {
 	t.Parallel()
-	dial := func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := wire.Dial(ctx, address)
-		if err != nil {
-			return nil, err
+	onFakeTime(t, func(t *testing.T) {
+		pair := newSecuredPair(t, securityCase{protocol: "PLAINTEXT"})
+		dial := func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := pair[0].network.Dial(ctx, address)
+			if err != nil {
+				return nil, err
+			}
+			return heldConn{conn, sync.OnceFunc(func() { time.Sleep(lifecycle.RequestTimeout + time.Second/2) })}, nil
 		}
-		return heldConn{conn, sync.OnceFunc(func() { time.Sleep(lifecycle.RequestTimeout + time.Second/2) })}, nil
-	}
-	pair := newSecuredPair(t, securityCase{protocol: "PLAINTEXT"})
-	for _, controller := range pair {
-		controller.dial = dial
-		controller.format(initialVoters(pair))
-		controller.start()
-	}
-	awaitQuorum(pair)
+		for _, controller := range pair {
+			controller.dial = dial
+			controller.format(initialVoters(pair))
+			controller.start()
+		}
+		awaitQuorum(pair)
+	})
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"net/http"
 	"os"
 	"sync"
 	"testing"
@@ -87,11 +86,11 @@ func (c *fakeCluster) start(n *cluster.Node) *fakeNode {
 	_, port, err := net.SplitHostPort(n.Address)
 	c.must(err)
 	f := &fakeNode{status: net.JoinHostPort(statusHost, port), ready: make(chan struct{})}
-	status, err := c.machine.listen(f.status)
+	status, err := c.machine.network.Listen(f.status)
 	c.must(err)
 	setReady := sync.OnceFunc(func() { close(f.ready) })
 	options := node.Options{
-		Config: properties, FS: c.machine, Listen: c.machine.listen, Dial: c.machine.dial, Status: status,
+		Config: properties, FS: c.machine, Listen: c.machine.network.Listen, Dial: c.machine.network.Dial, Status: status,
 		Now: c.machine.now, Since: c.machine.since, LocalHostName: func() string { return "localhost" },
 		Random: &lockedReader{r: rand.NewChaCha8([32]byte{byte(n.ID)})},
 		Log:    slog.New(slog.NewTextHandler(io.Discard, nil)), RequestLog: io.Discard,
@@ -161,7 +160,7 @@ func (c *fakeCluster) ask(q kmsg.Request) kmsg.Response {
 	var response kmsg.Response
 	var result error
 	c.must(cluster.Poll(cluster.Interval, func(ctx context.Context) (err error) {
-		client := wire.NewClient(c.controllers[c.asked].Address, wire.Self{ClientID: "test"}, c.machine.dial)
+		client := wire.NewClient(c.controllers[c.asked].Address, wire.Self{ClientID: "test"}, c.machine.network.Dial)
 		defer client.Close()
 		if response, err = client.Do(ctx, q); err == nil {
 			var final bool
@@ -183,8 +182,7 @@ func (c *fakeCluster) describeQuorum() kmsg.DescribeQuorumResponseTopicPartition
 
 // scrape returns the metrics of each controller.
 func (c *fakeCluster) scrape() (pages [][]byte) {
-	dial := func(ctx context.Context, _, address string) (net.Conn, error) { return c.machine.dial(ctx, address) }
-	client := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+	client := c.machine.network.HTTPClient()
 	for _, n := range c.running {
 		response, err := client.Get("http://" + n.status + "/metrics")
 		c.must(err)

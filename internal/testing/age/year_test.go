@@ -53,7 +53,7 @@ func TestYear(t *testing.T) {
 				}
 				c.checkMetadata()
 				c.stop()
-				if open := c.machine.descriptors.Load(); open != 0 {
+				if open := c.machine.descriptors(); open != 0 {
 					t.Errorf("%d descriptors are open after the controllers have stopped", open)
 				}
 			})
@@ -118,7 +118,7 @@ func (c *fakeCluster) usage() Usage {
 	u := Usage{
 		HeapBytes:   int64(memory.HeapAlloc),
 		Goroutines:  int64(runtime.NumGoroutine()),
-		Descriptors: c.machine.descriptors.Load(),
+		Descriptors: c.machine.descriptors(),
 	}
 	files, err := Files(c.dir)
 	c.must(err)

@@ -42,7 +42,11 @@ func Until(what string, ok func() bool) error {
 
 // Get repeats an HTTP GET until ok accepts the response.
 func Get(url string, ok func(code int, body []byte) bool) error {
-	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	return GetWith(&http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}, url, ok)
+}
+
+// GetWith is Get with the caller's client.
+func GetWith(client *http.Client, url string, ok func(code int, body []byte) bool) error {
 	return Poll(Interval, func(context.Context) error {
 		r, err := client.Get(url)
 		if err != nil {

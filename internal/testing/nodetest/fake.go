@@ -36,6 +36,12 @@ func StartFake(t testing.TB, n *Fake) *Fake {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
+	n.serveOn(t, listener)
+	return n
+}
+
+// serveOn accepts connections until the end of the test.
+func (n *Fake) serveOn(t testing.TB, listener net.Listener) {
 	n.start(t, listener.Addr().(*net.TCPAddr))
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
@@ -51,7 +57,6 @@ func StartFake(t testing.TB, n *Fake) *Fake {
 		listener.Close()
 		accepting.Wait()
 	})
-	return n
 }
 
 // start prepares n for connections, and closes them at the end of the test.

@@ -1,32 +1,24 @@
 package nodetest
 
 import (
-	"context"
-	"net"
-	"os"
-	"syscall"
+	"fmt"
 	"testing"
+
+	"kstorage/internal/testing/memnet"
 )
 
-// Network connects clients to fakes in memory. Unlike TCP, it lets the fake time of testing/synctest pass. Start all
-// fakes before the first Dial.
-type Network struct{ fakes []*Fake }
+// Network has fakes in memory, for tests on testing/synctest.
+type Network struct {
+	memnet.Network
+	fakes int
+}
 
 // StartFake gives n an address in the network until the end of the test.
 func (w *Network) StartFake(t testing.TB, n *Fake) *Fake {
-	w.fakes = append(w.fakes, n)
-	n.start(t, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 19090 + len(w.fakes)})
+	t.Helper()
+	w.fakes++
+	listener, err := w.Listen(fmt.Sprint("127.0.0.1:", 19090+w.fakes))
+	must(t, err)
+	n.serveOn(t, listener)
 	return n
-}
-
-// Dial is a wire.DialFunc. An address without a fake refuses the connection.
-func (w *Network) Dial(_ context.Context, address string) (net.Conn, error) {
-	for _, n := range w.fakes {
-		if n.Address() == address {
-			client, server := net.Pipe()
-			n.accept(server)
-			return client, nil
-		}
-	}
-	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -44,43 +43,10 @@ func viewOf(t *testing.T, f handlerFunc) replica.View {
 	}
 }
 
-// memory listens for connections in memory. A synctest bubble needs that: its time stands still while a goroutine
-// waits for a real network.
-type memory struct {
-	net.Listener
-	dialled chan net.Conn
-	open    context.Context
-	close   func()
-}
-
-func (m *memory) Accept() (net.Conn, error) {
-	select {
-	case c := <-m.dialled:
-		return c, nil
-	case <-m.open.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-func (m *memory) Close() error { m.close(); return nil }
-
-func (m *memory) dial(context.Context, string) (net.Conn, error) {
-	client, server := net.Pipe()
-	m.dialled <- server
-	return client, nil
-}
-
-// startInMemory is startBroker with f as the active controller, in a bubble.
-func startInMemory(t *testing.T, f handlerFunc, change func(*Broker)) *Broker {
+// startWith is startBroker with f as the active controller.
+func startWith(t *testing.T, f handlerFunc, change func(*Broker)) *Broker {
 	t.Helper()
-	m := &memory{dialled: make(chan net.Conn)}
-	m.open, m.close = context.WithCancel(context.Background())
-	serveWith(t, m, f)
-	v := replica.View{Leader: raft.LeaderChanged{LeaderID: 9, Epoch: 3, Endpoint: raft.Endpoint{Host: "memory"}},
-		ClusterID: clusterA, CaughtUp: true, Image: imageOf(t)}
-	b, _, _ := startBroker(t, v, change, func(b *Broker) {
-		b.channel.connect = func(address string) *wire.Client { return wire.NewClient(address, wire.Self{}, m.dial) }
-	})
+	b, _, _ := startBroker(t, viewOf(t, f), change)
 	return b
 }
 
@@ -151,7 +117,7 @@ func TestHeartbeatsBackOff(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				beats, n := make(chan time.Time), 0
-				b := startInMemory(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
+				b := startWith(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
 					r, ok := q.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 					if !ok {
 						return q.ResponseKind()
@@ -194,61 +160,67 @@ func TestHeartbeatsBackOff(t *testing.T) {
 
 // TestUnregisteredBrokerGoes: an unregistered broker stops without a controlled shutdown.
 func TestUnregisteredBrokerGoes(t *testing.T) {
-	b, endWork, done := startBroker(t, viewOf(t,
-		unfences(func(_ context.Context, _ *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse) {
-			r.ErrorCode = kerr.StaleBrokerEpoch.Code
-		})))
-	soon(t, b.running, "RUNNING")
-	endWork()
-	if err := soon(t, done, "the end"); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b, endWork, done := startBroker(t, viewOf(t,
+			unfences(func(_ context.Context, _ *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse) {
+				r.ErrorCode = kerr.StaleBrokerEpoch.Code
+			})))
+		soon(t, b.running, "RUNNING")
+		endWork()
+		if err := soon(t, done, "the end"); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // TestBrokerRequestsShutdownAtOnce: the broker does not first wait for a heartbeat in flight.
 func TestBrokerRequestsShutdownAtOnce(t *testing.T) {
-	silent, asked := make(chan struct{}, 1), make(chan struct{}, 1)
-	b, endWork, done := startBroker(t, viewOf(t,
-		unfences(func(ctx context.Context, q *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse) {
-			r.ShouldShutdown = q.WantShutdown
-			if q.WantShutdown {
-				asked <- struct{}{}
-				return
-			}
-			silent <- struct{}{}
-			<-ctx.Done()
-		})))
-	soon(t, b.running, "RUNNING")
-	soon(t, silent, "a heartbeat")
-	endWork()
-	soon(t, asked, "the request for leave")
-	if err := soon(t, done, "the end"); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		silent, asked := make(chan struct{}, 1), make(chan struct{}, 1)
+		b, endWork, done := startBroker(t, viewOf(t,
+			unfences(func(ctx context.Context, q *kmsg.BrokerHeartbeatRequest, r *kmsg.BrokerHeartbeatResponse) {
+				r.ShouldShutdown = q.WantShutdown
+				if q.WantShutdown {
+					asked <- struct{}{}
+					return
+				}
+				silent <- struct{}{}
+				<-ctx.Done()
+			})))
+		soon(t, b.running, "RUNNING")
+		soon(t, silent, "a heartbeat")
+		endWork()
+		soon(t, asked, "the request for leave")
+		if err := soon(t, done, "the end"); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // TestWaitNamesRefusal: what the controller has against a broker is what its operator waits for.
 func TestWaitNamesRefusal(t *testing.T) {
-	refused := make(chan struct{}, 1)
-	v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
-		r := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
-		r.ErrorCode = kerr.DuplicateBrokerRegistration.Code
-		select {
-		case refused <- struct{}{}:
-		default:
+	synctest.Test(t, func(t *testing.T) {
+		refused := make(chan struct{}, 1)
+		v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
+			r := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
+			r.ErrorCode = kerr.DuplicateBrokerRegistration.Code
+			select {
+			case refused <- struct{}{}:
+			default:
+			}
+			return r
+		})
+		b, endWork, done := startBroker(t, v)
+		soon(t, refused, "the registration")
+		soon(t, refused, "another one")
+		if why := b.WaitsFor(); !strings.Contains(why, "DUPLICATE_BROKER_REGISTRATION. The cluster still has a session") {
+			t.Error(why)
 		}
-		return r
+		endWork()
+		if err := soon(t, done, "the end"); err != nil {
+			t.Error(err)
+		}
 	})
-	b, endWork, done := startBroker(t, v)
-	soon(t, refused, "the registration")
-	soon(t, refused, "another one")
-	if why := b.WaitsFor(); !strings.Contains(why, "DUPLICATE_BROKER_REGISTRATION. The cluster still has a session") {
-		t.Error(why)
-	}
-	endWork()
-	if err := soon(t, done, "the end"); err != nil {
-		t.Error(err)
-	}
 }
 
 // TestBrokerWaitsForNewLeader: not longer than it takes to become active, which is milliseconds.
@@ -257,7 +229,7 @@ func TestBrokerWaitsForNewLeader(t *testing.T) {
 		const attempts = 60
 		begin, n := time.Now(), 0
 		active := unfences(func(context.Context, *kmsg.BrokerHeartbeatRequest, *kmsg.BrokerHeartbeatResponse) {})
-		b := startInMemory(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
+		b := startWith(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
 			n++
 			if n < attempts {
 				return errorcode.Refuse(q, kerr.NotController.Code)
@@ -273,81 +245,87 @@ func TestBrokerWaitsForNewLeader(t *testing.T) {
 
 // TestBrokerIsRefused: why and what to do stands in the reason to stop.
 func TestBrokerIsRefused(t *testing.T) {
-	for code, fix := range map[int16]string{
-		kerr.DuplicateBrokerRegistration.Code: "node.id",
-		kerr.InvalidRegistration.Code:         "directory.id",
-		kerr.UnsupportedVersion.Code:          "kfeatures describe",
-		kerr.PolicyViolation.Code:             "2000 brokers",
-	} {
-		v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
-			r := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
-			r.ErrorCode = code
-			return r
-		})
-		_, _, done := startBroker(t, v, func(b *Broker) { b.RegistrationTimeout = time.Millisecond })
-		e, ok := errors.AsType[*problem.Problem](soon(t, done, "the end"))
-		if !ok || !strings.Contains(e.What, errorcode.Name(code)) || !strings.Contains(e.Fix, fix) {
-			t.Errorf("%+v", e)
+	synctest.Test(t, func(t *testing.T) {
+		for code, fix := range map[int16]string{
+			kerr.DuplicateBrokerRegistration.Code: "node.id",
+			kerr.InvalidRegistration.Code:         "directory.id",
+			kerr.UnsupportedVersion.Code:          "kfeatures describe",
+			kerr.PolicyViolation.Code:             "2000 brokers",
+		} {
+			v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
+				r := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
+				r.ErrorCode = code
+				return r
+			})
+			_, _, done := startBroker(t, v, func(b *Broker) { b.RegistrationTimeout = time.Millisecond })
+			e, ok := errors.AsType[*problem.Problem](soon(t, done, "the end"))
+			if !ok || !strings.Contains(e.What, errorcode.Name(code)) || !strings.Contains(e.Fix, fix) {
+				t.Errorf("%+v", e)
+			}
 		}
-	}
+	})
 }
 
 // TestBrokerRegistersDirectoriesInUse: not those that were when the node started.
 func TestBrokerRegistersDirectoriesInUse(t *testing.T) {
-	online := [][16]byte{{1}, {2}}
-	registered := make(chan [][16]byte, 1)
-	v := viewOf(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
-		r := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
-		r.ErrorCode = kerr.DuplicateBrokerRegistration.Code
-		select {
-		case registered <- q.(*kmsg.BrokerRegistrationRequest).LogDirs:
-		case <-ctx.Done():
+	synctest.Test(t, func(t *testing.T) {
+		online := [][16]byte{{1}, {2}}
+		registered := make(chan [][16]byte, 1)
+		v := viewOf(t, func(ctx context.Context, q kmsg.Request) kmsg.Response {
+			r := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
+			r.ErrorCode = kerr.DuplicateBrokerRegistration.Code
+			select {
+			case registered <- q.(*kmsg.BrokerRegistrationRequest).LogDirs:
+			case <-ctx.Done():
+			}
+			return r
+		})
+		_, endWork, done := startBroker(t, v, func(b *Broker) {
+			b.LogDirs = func() [][16]byte {
+				before := online
+				online = online[:1]
+				return before
+			}
+		})
+		for n := 2; n > 0; n-- {
+			if got := soon(t, registered, "the registration"); len(got) != n || got[0] != [16]byte{1} {
+				t.Errorf("registered are %v", got)
+			}
 		}
-		return r
+		endWork()
+		if err := soon(t, done, "the end"); err != nil {
+			t.Error(err)
+		}
 	})
-	_, endWork, done := startBroker(t, v, func(b *Broker) {
-		b.LogDirs = func() [][16]byte {
-			before := online
-			online = online[:1]
-			return before
-		}
-	})
-	for n := 2; n > 0; n-- {
-		if got := soon(t, registered, "the registration"); len(got) != n || got[0] != [16]byte{1} {
-			t.Errorf("registered are %v", got)
-		}
-	}
-	endWork()
-	if err := soon(t, done, "the end"); err != nil {
-		t.Error(err)
-	}
 }
 
 // TestControllerRegistersAgain: whenever it is unregistered while it runs.
 func TestControllerRegistersAgain(t *testing.T) {
-	asked := make(chan struct{}, 1)
-	v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
-		asked <- struct{}{}
-		return q.ResponseKind()
+	synctest.Test(t, func(t *testing.T) {
+		asked := make(chan struct{}, 1)
+		v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
+			asked <- struct{}{}
+			return q.ResponseKind()
+		})
+		views := viewsOf(v)
+		own := uuid.UUID{15: 1}
+		r := &Controller{
+			request: &kmsg.ControllerRegistrationRequest{ControllerID: 1, IncarnationID: own},
+			views:   views, channel: NewChannel(views, plaintext), log: slog.New(slog.DiscardHandler),
+		}
+		ctx, stop := context.WithCancel(context.Background())
+		done := make(chan error, 1)
+		go func() { r.Run(ctx); done <- errors.New("ended") }()
+		soon(t, asked, "a registration")
+		registered := metadata.Controller{ID: 1, IncarnationID: own}
+		for _, v.Image = range []*metadata.Image{imageOf(t, registered.Record()), imageOf(t)} { // there, and gone again
+			views.Publish(v)
+		}
+		soon(t, asked, "another one")
+		stop()
+		soon(t, done, "the end")
+		if r.channel.client != nil {
+			t.Error("a connection is left")
+		}
 	})
-	views := viewsOf(v)
-	own := uuid.UUID{15: 1}
-	r := &Controller{
-		request: &kmsg.ControllerRegistrationRequest{ControllerID: 1, IncarnationID: own},
-		views:   views, channel: NewChannel(views, plaintext), log: slog.New(slog.DiscardHandler),
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { r.Run(ctx); done <- errors.New("ended") }()
-	soon(t, asked, "a registration")
-	registered := metadata.Controller{ID: 1, IncarnationID: own}
-	for _, v.Image = range []*metadata.Image{imageOf(t, registered.Record()), imageOf(t)} { // it is there, and gone again
-		views.Publish(v)
-	}
-	soon(t, asked, "another one")
-	stop()
-	soon(t, done, "the end")
-	if r.channel.client != nil {
-		t.Error("a connection is left")
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -23,23 +24,25 @@ func TestBrokerWithReplicasStops(t *testing.T) {
 	replica := metadata.Partition{Replicas: metadata.BrokersOf(1), Directories: metadata.DirectoriesOf(uuid.Nil)}
 	for name, late := range map[string]bool{"at the start": false, "later": true} {
 		t.Run(name, func(t *testing.T) {
-			v := viewOf(t, handler)
-			withReplica := imageOf(t, topic)
-			if err := withReplica.SetPartition(id, replica); err != nil {
-				t.Fatal(err)
-			}
-			if !late {
-				v.Image = withReplica
-			}
-			b, _, done := startBroker(t, v)
-			if late {
-				soon(t, b.running, "RUNNING")
-				v.Image = withReplica
-				b.views.Publish(v)
-			}
-			if reason := (*problem.Problem)(nil); !errors.As(soon(t, done, "the end"), &reason) {
-				t.Error("no reason")
-			}
+			synctest.Test(t, func(t *testing.T) {
+				v := viewOf(t, handler)
+				withReplica := imageOf(t, topic)
+				if err := withReplica.SetPartition(id, replica); err != nil {
+					t.Fatal(err)
+				}
+				if !late {
+					v.Image = withReplica
+				}
+				b, _, done := startBroker(t, v)
+				if late {
+					soon(t, b.running, "RUNNING")
+					v.Image = withReplica
+					b.views.Publish(v)
+				}
+				if reason := (*problem.Problem)(nil); !errors.As(soon(t, done, "the end"), &reason) {
+					t.Error("no reason")
+				}
+			})
 		})
 	}
 }
@@ -63,19 +66,6 @@ func TestBrokerStepsAside(t *testing.T) {
 	own := (&metadata.Broker{ID: 1, Features: features.Claims(false)}).Record(features.KIP1262)
 	kafka := (&metadata.Broker{ID: 3}).Record(features.KIP1262)
 	alone, joined := imageOf(t, own), imageOf(t, own, kafka)
-	asked := make(chan bool)
-	active := func(ctx context.Context, q kmsg.Request) kmsg.Response {
-		r, ok := q.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
-		if !ok {
-			return q.ResponseKind()
-		}
-		select {
-		case asked <- q.(*kmsg.BrokerHeartbeatRequest).WantFence:
-		case <-ctx.Done():
-		}
-		r.IsCaughtUp, r.IsFenced = true, q.(*kmsg.BrokerHeartbeatRequest).WantFence
-		return r
-	}
 	for _, test := range []struct {
 		reason string
 		image  *metadata.Image
@@ -87,20 +77,35 @@ func TestBrokerStepsAside(t *testing.T) {
 		{"the last one is gone", joined, []bool{true, true, true}, alone, false},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
-			v := viewOf(t, active)
-			v.Image = test.image
-			b, _, _ := startBroker(t, v, func(b *Broker) { b.HeartbeatInterval = time.Hour })
-			for i, want := range test.want {
-				if got := soon(t, asked, "a heartbeat"); got != want {
-					t.Errorf("heartbeat %d: %v", i, got)
+			synctest.Test(t, func(t *testing.T) {
+				asked := make(chan bool)
+				active := func(ctx context.Context, q kmsg.Request) kmsg.Response {
+					r, ok := q.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
+					if !ok {
+						return q.ResponseKind()
+					}
+					select {
+					case asked <- q.(*kmsg.BrokerHeartbeatRequest).WantFence:
+					case <-ctx.Done():
+					}
+					r.IsCaughtUp, r.IsFenced = true, q.(*kmsg.BrokerHeartbeatRequest).WantFence
+					return r
 				}
-			}
-			soon(t, b.running, "RUNNING")
-			v.Image = test.change
-			b.views.Publish(v)
-			if got := soon(t, asked, "a heartbeat at once"); got != test.then {
-				t.Errorf("after the change: %v", got)
-			}
+				v := viewOf(t, active)
+				v.Image = test.image
+				b, _, _ := startBroker(t, v, func(b *Broker) { b.HeartbeatInterval = time.Hour })
+				for i, want := range test.want {
+					if got := soon(t, asked, "a heartbeat"); got != want {
+						t.Errorf("heartbeat %d: %v", i, got)
+					}
+				}
+				soon(t, b.running, "RUNNING")
+				v.Image = test.change
+				b.views.Publish(v)
+				if got := soon(t, asked, "a heartbeat at once"); got != test.then {
+					t.Errorf("after the change: %v", got)
+				}
+			})
 		})
 	}
 }

@@ -36,16 +36,13 @@ func TestFailingRegistrationIsLogged(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			m := &memory{dialled: make(chan net.Conn)}
-			m.open, m.close = context.WithCancel(context.Background())
-			serveWith(t, m, handlerFunc(func(_ context.Context, q kmsg.Request) kmsg.Response {
+			v := viewOf(t, func(_ context.Context, q kmsg.Request) kmsg.Response {
 				if time.Since(began) < failsFor {
 					return errorcode.Refuse(q, kerr.ClusterAuthorizationFailed.Code)
 				}
 				return q.ResponseKind()
-			}))
-			channel := NewChannel(viewsOf(viewInMemory(t)),
-				func(address string) *wire.Client { return wire.NewClient(address, wire.Self{}, m.dial) })
+			})
+			channel := NewChannel(viewsOf(v), plaintext)
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
 			var logged bytes.Buffer

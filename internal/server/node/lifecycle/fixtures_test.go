@@ -1,21 +1,32 @@
 package lifecycle
 
 import (
+	"fmt"
 	"log/slog"
 	"net"
+	"sync/atomic"
 	"testing"
 
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/testing/memnet"
 )
 
 const clusterA = "Wq9rPWnzQ4uv0sRyMKXc1w"
 
-func plaintext(address string) *wire.Client { return wire.NewClient(address, wire.Self{}, nil) }
+// network has the controllers of all tests, each at a port of its own.
+var (
+	network  memnet.Network
+	lastPort atomic.Int32
+)
+
+func plaintext(address string) *wire.Client {
+	return wire.NewClient(address, wire.Self{}, network.Dial)
+}
 
 // listenWith serves h on a controller listener, whose address it returns.
 func listenWith(t *testing.T, h wire.Handler) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := network.Listen(fmt.Sprint("127.0.0.1:", lastPort.Add(1)))
 	if err != nil {
 		t.Fatal(err)
 	}
