@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 var (
@@ -20,7 +22,7 @@ var (
 func TestRandom(t *testing.T) {
 	for _, kind := range []string{"static", "dynamic"} {
 		t.Run(kind, func(t *testing.T) {
-			for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+			for seed := *firstSeed; seed < *firstSeed+tier.Count(5, *seeds); seed++ {
 				if text := runRandom(kind == "dynamic", seed, 600); text != "" {
 					t.Fatalf("replay: go test ./internal/kraft/raft -run 'TestRandom/%s$' -seed=%d -seeds=1\n%s", kind, seed, text)
 				}

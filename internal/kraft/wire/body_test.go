@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/testing/tier"
 )
 
 // wantNoGoroutines checks that no goroutine of a server is left. Those that are about to end get a moment for it.
@@ -128,6 +130,7 @@ func TestDecodeBody(t *testing.T) {
 const maxGrowth = 200
 
 func TestDecodeBodyIsBoundedByTheFrame(t *testing.T) {
+	tier.Long(t)
 	const size = 64 << 10
 	worst, which := 0.0, ""
 	for key := range int16(kmsg.MaxKey + 1) {

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"kstorage/internal/testing/tier"
 )
 
 // distant is a connection whose first write arrives at once. The others take as long as those of a busy broker.
@@ -34,6 +36,7 @@ func (d *distant) Write(p []byte) (int, error) {
 // After a failover all brokers connect at once, and again 50 ms after each failure. All must get through within their
 // session, also if the limit is lower than their number.
 func TestReconnectingBrokersGetThrough(t *testing.T) {
+	tier.Long(t)
 	for _, test := range []struct {
 		protocol                           string
 		brokers, addresses, maxConnections int

@@ -14,10 +14,12 @@ import (
 
 	"kstorage/internal/config"
 	"kstorage/internal/security"
+	"kstorage/internal/testing/tier"
 )
 
 // TestHonouredSettingsHaveAnEffect compares what the table of settings calls honoured with what a node reads.
 func TestHonouredSettingsHaveAnEffect(t *testing.T) {
+	tier.Long(t)
 	const base = `process.roles=broker,controller
 node.id=1
 controller.quorum.bootstrap.servers=c1:9093

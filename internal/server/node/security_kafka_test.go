@@ -17,6 +17,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
+	"kstorage/internal/testing/tier"
 )
 
 var kafkaLibs = flag.String("kafka-libs", "", "record "+verdictsFile+" with the jars in this directory")
@@ -149,6 +150,7 @@ func kafkaVerdicts(t *testing.T) map[string]string {
 
 // Where Kafka's controllers connect, ours do, with the same principal. Where they do not, ours do not either.
 func TestSecurityAsInKafka(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if *kafkaLibs != "" {
 		recordVerdicts(t)

@@ -16,12 +16,14 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/programs"
+	"kstorage/internal/testing/tier"
 )
 
 var started = regexp.MustCompile(`Kafka Server started`)
 
 // TestHighOffsets runs real nodes and the tools on a log whose offsets pass the limits of 32 bits.
 func TestHighOffsets(t *testing.T) {
+	tier.Long(t)
 	kstorage, err := programs.Build(t.TempDir(), "kstorage")
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/testing/tier"
 )
 
 const (
@@ -27,6 +28,7 @@ var yearTolerance = Usage{HeapBytes: 128 << 10, Goroutines: 8, Descriptors: 8, D
 // Nodes have timers of less than a second, so even on fake time a whole year would take hours. Each day therefore has
 // one round of changes, and then the clocks skip to the next day. A round of the History is a week.
 func TestYear(t *testing.T) {
+	tier.Long(t)
 	fillListCache()
 	for _, test := range []struct {
 		name               string

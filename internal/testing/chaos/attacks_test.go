@@ -25,6 +25,7 @@ import (
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 )
 
 // Bounds for a node under attack. Other nodes stay far below them.
@@ -41,10 +42,14 @@ var attacked = shape{program: plain, controllers: 3, snapshotBytes: 5 << 20, ste
 
 // TestAttacks lets attackers attack all controllers at once. Meanwhile the leader is killed and comes back, and honest
 // clients ask for what they need.
-func TestAttacks(t *testing.T) { runAttacks(t, attacked, attacks) }
+func TestAttacks(t *testing.T) {
+	tier.Long(t)
+	runAttacks(t, attacked, attacks)
+}
 
 // TestSecuredAttacks does the same where everybody must log in. The attackers cannot.
 func TestSecuredAttacks(t *testing.T) {
+	tier.Long(t)
 	s := attacked
 	s.secured = true
 	runAttacks(t, s, securedAttacks)
@@ -101,6 +106,7 @@ func runAttacks(t *testing.T, s shape, attacks []attack) {
 
 // TestFalseNodes lets an attacker send what only nodes of the quorum should send.
 func TestFalseNodes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newTestbed(t, attacked)
 	requireOneLeader(t, c)

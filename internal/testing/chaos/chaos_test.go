@@ -38,6 +38,7 @@ import (
 	"time"
 
 	"kstorage/internal/testing/programs"
+	"kstorage/internal/testing/tier"
 )
 
 var (
@@ -86,6 +87,7 @@ func builder(build func(dir string) (string, error)) func() (string, error) {
 const brokers = 2
 
 func TestChaos(t *testing.T) {
+	tier.Long(t)
 	for _, controllers := range []int{3, 5} {
 		t.Run(fmt.Sprint(controllers), func(t *testing.T) {
 			t.Parallel()

@@ -16,6 +16,7 @@ import (
 
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/programs"
+	"kstorage/internal/testing/tier"
 )
 
 // buildFaulty builds the program with the main function of testdata/faulty, and without the minimum retention: hardly a
@@ -44,6 +45,7 @@ func buildFaulty(dir string) (string, error) {
 
 // TestLaggingNodeFetchesSnapshot shows that the nodes of TestChaos cut their logs under a node that has a fault.
 func TestLaggingNodeFetchesSnapshot(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newTestbed(t, shape{program: kstorage, controllers: 1, brokers: 1, snapshotBytes: 100_000})
 	leader, lagging := c.nodes[0], c.nodes[1]

@@ -10,9 +10,11 @@ import (
 
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/programs"
+	"kstorage/internal/testing/tier"
 )
 
 func TestOnlyNodeGetsASlowRequestOnce(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	quorum := startController(t)
 	must(t, quorum[0].Signal(syscall.SIGSTOP))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/testing/tier"
 )
 
 // quiet is a cluster in which nothing happens except do, at 8 s.
@@ -30,6 +31,7 @@ func quiet(do func(*world)) *scenario {
 // docs/design.md, section 5: a crashed leader is replaced in milliseconds, because its host refuses connections.
 // Occasionally two followers start elections at the same time and split the vote.
 func TestACrashedLeaderIsReplacedInMilliseconds(t *testing.T) {
+	tier.Long(t)
 	const runs = 100
 	var millis []micros
 	for seed := range uint64(runs) {

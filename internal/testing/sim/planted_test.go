@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/testing/tier"
 )
 
 // firstSeeds has the seed at which the search for a rare bug begins: one that has caught it. If a change of the
@@ -19,6 +20,7 @@ var firstSeeds = map[string]uint64{
 
 // Each bug is caught within the given number of seeds of a scenario, by a violation that names it.
 func TestPlantedBugs(t *testing.T) {
+	tier.Long(t)
 	tests := []struct {
 		bug      string
 		scenario string

@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"kstorage/internal/testing/tier"
 )
 
 var (
@@ -56,7 +58,7 @@ func TestSim(t *testing.T) {
 				return
 			}
 			t.Parallel()
-			more := func(seed int64) bool { return seed < *firstFlag+int64(*seedsFlag) }
+			more := func(seed int64) bool { return seed < *firstFlag+int64(tier.Count(len(scenarios), *seedsFlag)) }
 			if *durationFlag > 0 {
 				more = func(int64) bool { return time.Now().Before(deadline) }
 			}
@@ -70,6 +72,7 @@ func TestSim(t *testing.T) {
 // TestSeeds runs the seeds that once failed. testdata/seeds has a file for each scenario. Each line has a seed and what
 // was wrong.
 func TestSeeds(t *testing.T) {
+	tier.Long(t)
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
@@ -133,6 +136,7 @@ func TestQueueIsInOrderOfTimeAndArrival(t *testing.T) {
 }
 
 func TestScenariosDoWhatTheyAreFor(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	counts := map[string]int64{}
 	for _, s := range scenarios {

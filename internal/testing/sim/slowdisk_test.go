@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/testing/tier"
 )
 
 var gapSeedsFlag = flag.Uint64("gap-seeds", 1, "run so many seeds for each case that measures gaps between commits")
@@ -181,6 +182,7 @@ func TestSlowDisksCauseNoElection(t *testing.T) {
 
 // An election needs 13 fsyncs. The limit allows for a split vote, and for the writes of nodes that start.
 func TestElectionsFinishOnSlowDisks(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, d := range []disks{
 		{4000 * ms, 600 * ms, 600 * ms},
