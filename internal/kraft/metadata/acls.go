@@ -71,10 +71,15 @@ func (i *Image) ACLs(f ACLFilter) iter.Seq[*ACL] {
 		first = string(resourceKey(f.ResourceType, *f.Resource))
 	}
 	return func(yield func(*ACL) bool) {
-		i.acls.Ascend(first, func(key string, a *ACL) bool {
+		i.eachACLFrom(first, func(key string, a *ACL) bool {
 			return strings.HasPrefix(key, first) && (!f.matches(a) || yield(a))
 		})
 	}
+}
+
+//go:noinline
+func (i *Image) eachACLFrom(first string, yield func(key string, a *ACL) bool) {
+	tablesOf(i).acls.Ascend(first, yield)
 }
 
 // ACLsFor yields the ACLs of a principal that apply to a resource.
@@ -124,7 +129,7 @@ func (i *Image) HasACL(a *ACL) bool { return i.hasKey(a.key()) }
 
 // hasKey reports whether the key of an ACL begins with first.
 func (i *Image) hasKey(first string) (found bool) {
-	i.acls.Ascend(first, func(key string, _ *ACL) bool {
+	i.eachACLFrom(first, func(key string, _ *ACL) bool {
 		found = strings.HasPrefix(key, first)
 		return false
 	})
@@ -161,16 +166,16 @@ func (i *Image) addACL(r *record.AccessControlEntry) {
 	}
 	i.updateACLIndex(a.Principal, a, add)
 	key := a.key() + string(a.ID[:])
-	i.acls.Set(key, a)
-	i.aclKeys.Set(string(a.ID[:]), key)
+	tablesOf(i).acls.Set(key, a)
+	tablesOf(i).aclKeys.Set(string(a.ID[:]), key)
 }
 
 func (i *Image) removeACL(id uuid.UUID) error {
-	key, ok := i.aclKeys.Delete(string(id[:]))
+	key, ok := tablesOf(i).aclKeys.Delete(string(id[:]))
 	if !ok {
 		return fmt.Errorf("no ACL has the id %s", id)
 	}
-	a, _ := i.acls.Delete(key)
+	a, _ := tablesOf(i).acls.Delete(key)
 	i.updateACLIndex(a.Principal, a, func(acls []*ACL) []*ACL {
 		return slices.DeleteFunc(slices.Clone(acls), func(other *ACL) bool { return other == a })
 	})

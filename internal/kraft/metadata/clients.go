@@ -15,27 +15,39 @@ import (
 
 // Quota returns the quota of an entity, whose parts may have any order, or nil.
 func (i *Image) Quota(entity []record.QuotaEntity, key string) *record.ClientQuota {
-	r, _ := i.quotas.Get(quotaKey(entity, key))
+	r, _ := tablesOf(i).quotas.Get(quotaKey(entity, key))
 	return r
 }
 
 // HasQuotas reports whether any client quota is set.
-func (i *Image) HasQuotas() bool { return i.quotas.Len() > 0 }
+//
+//go:noinline
+func (i *Image) HasQuotas() bool { return tablesOf(i).quotas.Len() > 0 }
 
 // Quotas returns all client quotas, sorted by entity and key.
-func (i *Image) Quotas() iter.Seq[*record.ClientQuota] { return values(&i.quotas) }
+//
+//go:noinline
+func (i *Image) Quotas() iter.Seq[*record.ClientQuota] { return values(&tablesOf(i).quotas) }
 
 // Credential returns the SCRAM credential of a user, or nil.
 func (i *Image) Credential(user string, mechanism int8) *record.UserScramCredential {
-	r, _ := i.credentials.Get(credentialKey(user, mechanism))
+	r, _ := tablesOf(i).credentials.Get(credentialKey(user, mechanism))
 	return r
 }
 
 // Credentials returns all SCRAM credentials, sorted by mechanism and user.
-func (i *Image) Credentials() iter.Seq[*record.UserScramCredential] { return values(&i.credentials) }
+//
+//go:noinline
+func (i *Image) Credentials() iter.Seq[*record.UserScramCredential] {
+	return values(&tablesOf(i).credentials)
+}
 
 // DelegationTokens returns all delegation tokens, sorted by id.
-func (i *Image) DelegationTokens() iter.Seq[*record.DelegationToken] { return values(&i.tokens) }
+//
+//go:noinline
+func (i *Image) DelegationTokens() iter.Seq[*record.DelegationToken] {
+	return values(&tablesOf(i).tokens)
+}
 
 func values[V any](m *btree.Map[string, V]) iter.Seq[V] {
 	return func(yield func(V) bool) { m.Scan(func(_ string, v V) bool { return yield(v) }) }
@@ -61,20 +73,20 @@ func quotaKey(entity []record.QuotaEntity, key string) string {
 func (i *Image) setQuota(r record.ClientQuota) {
 	key := quotaKey(r.Entity, r.Key)
 	if r.Remove {
-		i.quotas.Delete(key)
+		tablesOf(i).quotas.Delete(key)
 		return
 	}
 	r.Version, r.Entity = r.Message().Latest, slices.Clone(r.Entity)
-	i.quotas.Set(key, &r)
+	tablesOf(i).quotas.Set(key, &r)
 }
 
 func (i *Image) setCredential(r record.UserScramCredential) {
 	r.Version = r.Message().Latest
 	r.Salt, r.StoredKey, r.ServerKey = slices.Clone(r.Salt), slices.Clone(r.StoredKey), slices.Clone(r.ServerKey)
-	i.credentials.Set(credentialKey(r.Name, r.Mechanism), &r)
+	tablesOf(i).credentials.Set(credentialKey(r.Name, r.Mechanism), &r)
 }
 
 func (i *Image) setToken(r record.DelegationToken) {
 	r.Version, r.Renewers = r.Message().Latest, slices.Clone(r.Renewers)
-	i.tokens.Set(r.TokenID, &r)
+	tablesOf(i).tokens.Set(r.TokenID, &r)
 }

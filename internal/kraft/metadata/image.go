@@ -14,37 +14,26 @@ import (
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/kraft/record"
 )
 
 // Image is the state of the cluster after the record at Offset. Any number of goroutines may read it while none changes
 // or clones it. What its methods return is shared with its clones, and must not be changed.
 type Image struct {
 	Offset    raft.Offset // of the last record, including control records; raft.Unknown if there is none
-	Epoch     raft.Epoch  // of that record
 	Timestamp int64       // of its batch, in milliseconds since the Unix epoch
+	Epoch     raft.Epoch  // of that batch
 
-	clusterID      string                   // set exactly if metadata.version supports ClusterIdRecord: see Check
-	levels         btree.Map[string, int16] // by feature; a feature at level 0 has no entry
-	featuresOffset raft.Offset              // see FeaturesOffset; set by the Loader
-	brokers        btree.Map[int32, *Broker]
-	controllers    btree.Map[int32, *Controller] // with tombstones
-	nextProducerID int64                         // -1: no ProducerIdsRecord
 	migration      migrationState
+	clusterID      string      // set exactly if metadata.version supports ClusterIdRecord: see Check
+	featuresOffset raft.Offset // see FeaturesOffset; set by the Loader
+	nextProducerID int64       // -1: no ProducerIdsRecord
 
 	droppedID string      // see Downgrade
 	droppedAt raft.Offset // valid only if droppedID is set
 
-	owner    *owner // marks the topics, chunks and ACL index nodes that this image may change in place
-	topics   topics
-	configs  btree.Map[string, btree.Map[string, string]] // by configKey, then by name; an inner map is never changed
-	acls     btree.Map[string, *ACL]                      // by key and id
-	aclKeys  btree.Map[string, string]                    // the keys of acls, by id
-	aclIndex *prefixes                                    // the same by principal and resource: see aclIndexKey
-
-	quotas      btree.Map[string, *record.ClientQuota]         // by quotaKey
-	credentials btree.Map[string, *record.UserScramCredential] // by credentialKey
-	tokens      btree.Map[string, *record.DelegationToken]     // by id
+	owner    *owner    // marks the topics, chunks and ACL index nodes that this image may change in place
+	tables   any       // a *tables: see tablesOf
+	aclIndex *prefixes // the ACLs by principal and resource: see aclIndexKey
 }
 
 // Broker is the registration of a broker. It is immutable: a change of the registration makes a new Broker.
@@ -142,22 +131,26 @@ type Endpoint struct {
 }
 
 // NewImage returns the image of an empty log.
+//
+//go:noinline
 func NewImage() *Image {
 	return &Image{
 		Offset: raft.Unknown, featuresOffset: raft.Unknown, nextProducerID: -1, owner: new(owner), aclIndex: new(prefixes),
-		topics: newTopics(),
+		tables: &tables{topics: newTopics()},
 	}
 }
 
 // Clone returns an independent copy of i. It costs a microsecond: the two share all that neither of them changes.
 func (i *Image) Clone() *Image {
-	c := *i
-	c.levels, c.brokers, c.controllers = *i.levels.Copy(), *i.brokers.Copy(), *i.controllers.Copy()
-	c.topics, c.configs = i.topics.clone(), *i.configs.Copy()
-	c.acls, c.aclKeys = *i.acls.Copy(), *i.aclKeys.Copy()
-	c.quotas, c.credentials, c.tokens = *i.quotas.Copy(), *i.credentials.Copy(), *i.tokens.Copy()
-	c.owner, i.owner = new(owner), new(owner) // neither image owns the shared values now
-	return &c
+	c := new(struct { // one allocation for both, which just fits into 1 KiB
+		image  Image
+		tables tables
+	})
+	tablesOf(i).copyTo(&c.tables)
+	c.image = *i
+	c.image.tables = &c.tables
+	c.image.owner, i.owner = new(owner), new(owner) // neither image owns the shared values now
+	return &c.image
 }
 
 // NextProducerID returns the lowest producer id that has not been given to a broker.
@@ -182,15 +175,15 @@ func (i *Image) MetadataVersion() features.MetadataVersion {
 
 // FeatureLevel returns the finalized level of a feature, which may be metadata.version. It is 0 if there is none.
 func (i *Image) FeatureLevel(name string) int16 {
-	level, _ := i.levels.Get(name)
+	level, _ := tablesOf(i).levels.Get(name)
 	return level
 }
 
 // FinalizedFeatures returns the finalized features, sorted by name, with metadata.version. kraft.version is not among
 // them, because it is set by control records.
 func (i *Image) FinalizedFeatures() []features.Level {
-	list := make([]features.Level, 0, i.levels.Len())
-	i.levels.Scan(func(name string, level int16) bool {
+	list := make([]features.Level, 0, tablesOf(i).levels.Len())
+	tablesOf(i).levels.Scan(func(name string, level int16) bool {
 		list = append(list, features.Level{Name: name, Level: level})
 		return true
 	})
@@ -203,16 +196,18 @@ func (i *Image) FeaturesOffset() raft.Offset { return i.featuresOffset }
 
 // Broker returns the registration of a broker, or nil.
 func (i *Image) Broker(id int32) *Broker {
-	b, _ := i.brokers.Get(id)
+	b, _ := tablesOf(i).brokers.Get(id)
 	return b
 }
 
 // Brokers returns the registrations of all brokers, sorted by id.
-func (i *Image) Brokers() []*Broker { return i.brokers.Values() }
+//
+//go:noinline
+func (i *Image) Brokers() []*Broker { return tablesOf(i).brokers.Values() }
 
 // StoresTopics reports whether any registered broker stores topics.
 func (i *Image) StoresTopics() (found bool) {
-	i.brokers.Scan(func(_ int32, b *Broker) bool {
+	tablesOf(i).brokers.Scan(func(_ int32, b *Broker) bool {
 		found = b.StoresTopics()
 		return !found
 	})
@@ -221,18 +216,18 @@ func (i *Image) StoresTopics() (found bool) {
 
 // Controller returns the registration of a controller, its tombstone, or nil.
 func (i *Image) Controller(id int32) *Controller {
-	c, _ := i.controllers.Get(id)
+	c, _ := tablesOf(i).controllers.Get(id)
 	return c
 }
 
 // Controllers returns the registrations of all controllers, sorted by id, without tombstones.
 func (i *Image) Controllers() []*Controller {
-	return slices.DeleteFunc(i.controllers.Values(), (*Controller).IsTombstone)
+	return slices.DeleteFunc(tablesOf(i).controllers.Values(), (*Controller).IsTombstone)
 }
 
 // Tombstones returns the registrations that Controllers leaves out.
 func (i *Image) Tombstones() []*Controller {
-	return slices.DeleteFunc(i.controllers.Values(), func(c *Controller) bool { return !c.IsTombstone() })
+	return slices.DeleteFunc(tablesOf(i).controllers.Values(), func(c *Controller) bool { return !c.IsTombstone() })
 }
 
 // configKey sorts configurations by the kind of their resource, then by its name.
@@ -240,13 +235,13 @@ func configKey(kind int8, resource string) string { return string([]byte{byte(ki
 
 // Config returns the dynamic configuration name of a resource.
 func (i *Image) Config(kind int8, resource, name string) (value string, ok bool) {
-	values, _ := i.configs.Get(configKey(kind, resource))
+	values, _ := tablesOf(i).configs.Get(configKey(kind, resource))
 	return values.Get(name)
 }
 
 // Configs returns the dynamic configurations of a resource by name.
 func (i *Image) Configs(kind int8, resource string) iter.Seq2[string, string] {
-	values, _ := i.configs.Get(configKey(kind, resource))
+	values, _ := tablesOf(i).configs.Get(configKey(kind, resource))
 	return values.Scan
 }
 
@@ -262,7 +257,7 @@ func (i *Image) NodeConfig(id int32, file *config.Config) config.Node {
 // Configured returns the sorted names of the resources that have the dynamic configuration name.
 func (i *Image) Configured(kind int8, name string) []string {
 	var resources []string
-	i.configs.Ascend(configKey(kind, ""), func(key string, values btree.Map[string, string]) bool {
+	tablesOf(i).configs.Ascend(configKey(kind, ""), func(key string, values btree.Map[string, string]) bool {
 		if int8(key[0]) != kind {
 			return false
 		}

@@ -92,7 +92,7 @@ func TestKafkasSnapshots(t *testing.T) {
 					t.Fatal(err)
 				}
 				if c.leftOver != "" {
-					again.image.configs.Delete(configKey(config.OfTopic, c.leftOver))
+					tablesOf(again.image).configs.Delete(configKey(config.OfTopic, c.leftOver))
 				}
 				if err := again.Replay(rest); err != nil {
 					t.Fatal(err)

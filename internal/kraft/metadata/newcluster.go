@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
-	"github.com/tidwall/btree"
 )
 
 // ForNewCluster returns i as the beginning of another cluster, whose metadata has the id clusterID; "" for none. It
@@ -17,7 +16,8 @@ import (
 func (i *Image) ForNewCluster(clusterID string) *Image {
 	next := i.Clone()
 	next.clusterID, next.migration = clusterID, noMigration
-	next.brokers, next.controllers = btree.Map[int32, *Broker]{}, btree.Map[int32, *Controller]{}
+	tablesOf(next).brokers.Clear()
+	tablesOf(next).controllers.Clear()
 	for topic, old := range i.AllPartitions() {
 		replicas := old.Replicas
 		for _, b := range old.Removing.IDs() {

@@ -188,7 +188,7 @@ func (g *generator) records() []record.Record {
 // contents returns all that an image has.
 func contents(t *rapid.T, i *Image) string {
 	var loads []string
-	i.topics.loads.Scan(func(broker int32, l load) bool {
+	tablesOf(i).topics.loads.Scan(func(broker int32, l load) bool {
 		loads = append(loads, fmt.Sprint(broker, l))
 		return true
 	})
@@ -201,7 +201,8 @@ func contents(t *rapid.T, i *Image) string {
 func state(i *Image) string {
 	var out bytes.Buffer
 	nodes, _ := json.Marshal([]any{
-		i.Brokers(), i.controllers.Values(), i.acls.Values(), i.quotas.Values(), i.credentials.Values(), i.tokens.Values(),
+		i.Brokers(), tablesOf(i).controllers.Values(), tablesOf(i).acls.Values(), tablesOf(i).quotas.Values(),
+		tablesOf(i).credentials.Values(), tablesOf(i).tokens.Values(),
 	})
 	fmt.Fprintln(&out, i.clusterID, i.migration, i.nextProducerID, i.FinalizedFeatures(), string(nodes))
 	for topic, p := range i.AllPartitions() {
@@ -210,7 +211,7 @@ func state(i *Image) string {
 			fmt.Fprint(&out, list.IDs())
 		}
 	}
-	for _, values := range i.configs.Values() {
+	for _, values := range tablesOf(i).configs.Values() {
 		fmt.Fprintf(&out, "%q %q\n", values.Keys(), values.Values())
 	}
 	return out.String()
@@ -270,7 +271,7 @@ func TestSnapshotGivesTheSameImage(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, partitions := clone.Topics(); partitions+clone.Unbalanced()+clone.topics.loads.Len() != 0 {
+		if _, partitions := clone.Topics(); partitions+clone.Unbalanced()+tablesOf(clone).topics.loads.Len() != 0 {
 			t.Fatalf("without topics there are %s", contents(t, clone))
 		}
 		if changed != contents(t, l.Image()) {

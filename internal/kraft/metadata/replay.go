@@ -35,13 +35,13 @@ func (i *Image) apply(r record.Record) error {
 	case *record.RegisterBroker:
 		b := brokerOf(r)
 		b.RegisteredAt = i.Offset + 1
-		i.brokers.Set(b.ID, b)
+		tablesOf(i).brokers.Set(b.ID, b)
 	case *record.UnregisterBroker:
 		b, err := i.brokerInEpoch(r.BrokerID, r.BrokerEpoch)
 		if err != nil {
 			return err
 		}
-		i.brokers.Delete(b.ID)
+		tablesOf(i).brokers.Delete(b.ID)
 	case *record.BrokerRegistrationChange:
 		return i.changeBroker(r)
 	case *record.FenceBroker:
@@ -52,9 +52,9 @@ func (i *Image) apply(r record.Record) error {
 		return i.changeBroker(change)
 	case *record.RegisterController:
 		c := controllerOf(r)
-		i.controllers.Set(c.ID, c)
+		tablesOf(i).controllers.Set(c.ID, c)
 	case *record.UnregisterController:
-		i.controllers.Delete(r.ControllerID)
+		tablesOf(i).controllers.Delete(r.ControllerID)
 	case *record.Topic:
 		return i.addTopic(r)
 	case *record.RemoveTopic:
@@ -82,11 +82,11 @@ func (i *Image) apply(r record.Record) error {
 	case *record.UserScramCredential:
 		i.setCredential(*r)
 	case *record.RemoveUserScramCredential:
-		i.credentials.Delete(credentialKey(r.Name, r.Mechanism))
+		tablesOf(i).credentials.Delete(credentialKey(r.Name, r.Mechanism))
 	case *record.DelegationToken:
 		i.setToken(*r)
 	case *record.RemoveDelegationToken:
-		i.tokens.Delete(r.TokenID)
+		tablesOf(i).tokens.Delete(r.TokenID)
 	case *record.ZkMigrationState:
 		i.migration = migrationState(r.ZkMigrationState)
 	case *record.NoOp, *record.BeginTransaction, *record.EndTransaction, *record.AbortTransaction:
@@ -109,11 +109,11 @@ func (i *Image) setFeature(r *record.FeatureLevel) error {
 		return nil // it counts in control records only
 	case name == features.MetadataVersionName && i.MetadataVersion().DropsClusterID(features.MetadataVersion(level)):
 		i.clusterID, i.droppedID, i.droppedAt = "", i.clusterID, i.Offset+1
-		i.levels.Set(name, level)
+		tablesOf(i).levels.Set(name, level)
 	case level == 0:
-		i.levels.Delete(name)
+		tablesOf(i).levels.Delete(name)
 	default:
-		i.levels.Set(name, level)
+		tablesOf(i).levels.Set(name, level)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (i *Image) setFeature(r *record.FeatureLevel) error {
 // setConfig replays a ConfigRecord.
 func (i *Image) setConfig(r *record.Config) {
 	key := configKey(r.ResourceType, r.ResourceName)
-	old, _ := i.configs.Get(key)
+	old, _ := tablesOf(i).configs.Get(key)
 	values := old.Copy()
 	if r.Value == nil {
 		values.Delete(r.Name)
@@ -129,10 +129,10 @@ func (i *Image) setConfig(r *record.Config) {
 		values.Set(r.Name, *r.Value)
 	}
 	if values.Len() == 0 {
-		i.configs.Delete(key)
+		tablesOf(i).configs.Delete(key)
 		return
 	}
-	i.configs.Set(key, *values)
+	tablesOf(i).configs.Set(key, *values)
 }
 
 func (i *Image) brokerInEpoch(id int32, epoch int64) (*Broker, error) {
@@ -175,7 +175,7 @@ func (i *Image) changeBroker(r *record.BrokerRegistrationChange) error {
 	if r.CordonedLogDirs != nil {
 		b.CordonedLogDirs = slices.Clone(r.CordonedLogDirs)
 	}
-	i.brokers.Set(b.ID, &b)
+	tablesOf(i).brokers.Set(b.ID, &b)
 	return nil
 }
 

@@ -39,7 +39,7 @@ func (i *Image) WriteSnapshotAhead(w *snapshot.Writer, ahead int32) error {
 	if i.nextProducerID >= 0 || ahead > 0 { // the image does not know which broker got the last block
 		p.record(&record.ProducerIDs{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.NextProducerID() + int64(ahead)})
 	}
-	for _, a := range i.acls.Values() {
+	for _, a := range tablesOf(i).acls.Values() {
 		p.record(a.Record())
 	}
 	for r := range i.Credentials() {
@@ -69,7 +69,7 @@ func (i *Image) appendCluster(p *portions, v features.MetadataVersion) {
 	for _, b := range i.Brokers() {
 		p.record(b.Record(v))
 	}
-	for _, c := range i.controllers.Values() {
+	for _, c := range tablesOf(i).controllers.Values() {
 		p.record(c.Record())
 	}
 }
@@ -93,7 +93,7 @@ func (i *Image) appendTopics(p *portions, v features.MetadataVersion, ahead int3
 }
 
 func (i *Image) appendConfigs(p *portions) {
-	for _, key := range i.configs.Keys() {
+	for _, key := range tablesOf(i).configs.Keys() {
 		kind, resource := int8(key[0]), key[1:]
 		for name, value := range i.Configs(kind, resource) {
 			p.record(&record.Config{ResourceType: kind, ResourceName: resource, Name: name, Value: &value})

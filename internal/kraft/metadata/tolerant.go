@@ -215,7 +215,7 @@ func (l *TolerantLoader) apply(value []byte) error {
 	}
 	err = l.outline.Image.apply(r)
 	if unknown, ok := errors.AsType[*features.UnknownLevelError](err); ok {
-		l.outline.Image.levels.Set(unknown.Level.Name, unknown.Level.Level)
+		tablesOf(l.outline.Image).levels.Set(unknown.Level.Name, unknown.Level.Level)
 		return nil
 	}
 	return err

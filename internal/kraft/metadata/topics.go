@@ -55,8 +55,8 @@ type topics struct {
 	byID       *btree.BTreeG[topicEntry]
 	ids        btree.Map[string, uuid.UUID] // by nameKey
 	loads      btree.Map[int32, load]       // by broker; NoLeader has the partitions without a leader
-	partitions int
-	unbalanced int // partitions whose leader is not the preferred one
+	partitions int32
+	unbalanced int32 // partitions whose leader is not the preferred one
 
 	// Changes come grouped by topic, and those of a fencing in the order of byID. Only writableTopic sets these.
 	lastWritten *topic         // its last result; nil after the removal of a topic
@@ -118,11 +118,12 @@ func collisionKey(name string) string { return strings.ReplaceAll(name, ".", "_"
 func nameKey(name string) string { return collisionKey(name) + name }
 
 func (i *Image) topic(id uuid.UUID) *topic {
-	if t := i.topics.lastWritten; t != nil && t.id == id {
+	all := &tablesOf(i).topics
+	if t := all.lastWritten; t != nil && t.id == id {
 		return t
 	}
-	path := i.topics.lastPath // a copy, because readers share the image
-	e, _ := i.topics.byID.GetHint(entryOf(id, nil), &path)
+	path := all.lastPath // a copy, because readers share the image
+	e, _ := all.byID.GetHint(entryOf(id, nil), &path)
 	return e.topic
 }
 
@@ -136,7 +137,7 @@ func (i *Image) TopicByID(id uuid.UUID) (Topic, bool) {
 
 // TopicByName returns a topic.
 func (i *Image) TopicByName(name string) (Topic, bool) {
-	id, ok := i.topics.ids.Get(nameKey(name))
+	id, ok := tablesOf(i).topics.ids.Get(nameKey(name))
 	if !ok {
 		return Topic{}, false
 	}
@@ -146,7 +147,7 @@ func (i *Image) TopicByName(name string) (Topic, bool) {
 // Colliding returns a topic whose name differs from name in dots and underscores only.
 func (i *Image) Colliding(name string) (other string, ok bool) {
 	prefix := collisionKey(name)
-	i.topics.ids.Ascend(prefix, func(key string, _ uuid.UUID) bool {
+	tablesOf(i).topics.ids.Ascend(prefix, func(key string, _ uuid.UUID) bool {
 		found, same := strings.CutPrefix(key, prefix)
 		if same && found != name {
 			other, ok = found, true
@@ -157,32 +158,41 @@ func (i *Image) Colliding(name string) (other string, ok bool) {
 }
 
 // Topics returns the number of topics in the cluster, and the total number of their partitions.
-func (i *Image) Topics() (topics, partitions int) { return i.topics.byID.Len(), i.topics.partitions }
+//
+//go:noinline
+func (i *Image) Topics() (topics, partitions int) {
+	all := &tablesOf(i).topics
+	return all.byID.Len(), int(all.partitions)
+}
 
 // Unbalanced returns the number of partitions that are not led by their first replica.
-func (i *Image) Unbalanced() int { return i.topics.unbalanced }
+//
+//go:noinline
+func (i *Image) Unbalanced() int { return int(tablesOf(i).topics.unbalanced) }
 
 // AllTopics returns the topics by name, where a dot counts as an underscore.
 func (i *Image) AllTopics() iter.Seq[Topic] {
-	return func(yield func(Topic) bool) {
-		i.topics.ids.Scan(func(_ string, id uuid.UUID) bool { return yield(i.topic(id).public()) })
-	}
+	return func(yield func(Topic) bool) { i.eachTopicByName(yield) }
+}
+
+func (i *Image) eachTopicByName(yield func(Topic) bool) {
+	tablesOf(i).topics.ids.Scan(func(_ string, id uuid.UUID) bool { return yield(i.topic(id).public()) })
 }
 
 // Leads returns the number of partitions that a broker leads. For NoLeader, it counts those without a leader.
 func (i *Image) Leads(broker int32) int {
-	l, _ := i.topics.loads.Get(broker)
+	l, _ := tablesOf(i).topics.loads.Get(broker)
 	return l.leads
 }
 
 // ReplicaBrokers returns the sorted ids of the brokers that have replicas, registered or not.
 func (i *Image) ReplicaBrokers() []int32 {
-	return slices.DeleteFunc(i.topics.loads.Keys(), func(id int32) bool { return i.Replicas(id) == 0 })
+	return slices.DeleteFunc(tablesOf(i).topics.loads.Keys(), func(id int32) bool { return i.Replicas(id) == 0 })
 }
 
 // Replicas returns the number of partitions that have a replica on a broker.
 func (i *Image) Replicas(broker int32) int {
-	l, _ := i.topics.loads.Get(broker)
+	l, _ := tablesOf(i).topics.loads.Get(broker)
 	return l.replicas
 }
 
@@ -209,18 +219,22 @@ func (i *Image) Partitions(topic uuid.UUID) iter.Seq[*Partition] {
 // changed. A scan of 400,000 partitions takes milliseconds.
 func (i *Image) AllPartitions() iter.Seq2[uuid.UUID, *Partition] {
 	return func(yield func(uuid.UUID, *Partition) bool) {
-		i.topics.byID.Scan(func(e topicEntry) bool {
+		i.eachTopicByID(func(e topicEntry) bool {
 			return e.topic.rows.each(func(p *Partition) bool { return yield(e.topic.id, p) })
 		})
 	}
 }
 
+//go:noinline
+func (i *Image) eachTopicByID(yield func(topicEntry) bool) { tablesOf(i).topics.byID.Scan(yield) }
+
 // writableTopic returns a topic that i owns, and copies it if necessary.
 func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
-	if t := i.topics.lastWritten; t != nil && t.id == id && t.owner == i.owner {
+	all := &tablesOf(i).topics
+	if t := all.lastWritten; t != nil && t.id == id && t.owner == i.owner {
 		return t, nil
 	}
-	e, ok := i.topics.byID.GetHint(entryOf(id, nil), &i.topics.lastPath)
+	e, ok := all.byID.GetHint(entryOf(id, nil), &all.lastPath)
 	if !ok {
 		return nil, fmt.Errorf("no topic has the id %s", kafkaid.String(id))
 	}
@@ -228,19 +242,19 @@ func (i *Image) writableTopic(id uuid.UUID) (*topic, error) {
 	if t.owner != i.owner {
 		c := *t
 		c.owner, c.rows = i.owner, slices.Clone(t.rows)
-		i.topics.byID.SetHint(entryOf(id, &c), &i.topics.lastPath)
+		all.byID.SetHint(entryOf(id, &c), &all.lastPath)
 		t = &c
 	}
-	if last := i.topics.lastWritten; last != nil { // it probably has all of its partitions
+	if last := all.lastWritten; last != nil { // it probably has all of its partitions
 		last.rows.trim(i.owner)
 	}
-	i.topics.lastWritten = t
+	all.lastWritten = t
 	return t, nil
 }
 
 // count adds n to each counter that includes p.
 func (i *Image) count(p *Partition, n int) {
-	i.topics.partitions += n
+	tablesOf(i).topics.partitions += int32(n)
 	i.countLeader(p, n)
 	for at := range p.Replicas.Len() {
 		if b := p.Replicas.At(at); p.Replicas.Index(b) == at { // a corrupt log may name a broker twice
@@ -251,32 +265,34 @@ func (i *Image) count(p *Partition, n int) {
 
 func (i *Image) countLeader(p *Partition, n int) {
 	if !p.PreferredLeads() {
-		i.topics.unbalanced += n
+		tablesOf(i).topics.unbalanced += int32(n)
 	}
 	i.countLoad(p.Leader, load{leads: n})
 }
 
 func (i *Image) countLoad(broker int32, add load) {
-	l, _ := i.topics.loads.Get(broker)
+	all := &tablesOf(i).topics
+	l, _ := all.loads.Get(broker)
 	l.leads += add.leads
 	l.replicas += add.replicas
 	if l == (load{}) {
-		i.topics.loads.Delete(broker)
+		all.loads.Delete(broker)
 		return
 	}
-	i.topics.loads.Set(broker, l)
+	all.loads.Set(broker, l)
 }
 
 // addTopic replays a TopicRecord.
 func (i *Image) addTopic(r *record.Topic) error {
+	all := &tablesOf(i).topics
 	id, name := r.TopicID, r.Name
 	if i.topic(id) != nil {
 		return fmt.Errorf("there is a topic with the id %s already", kafkaid.String(id))
 	}
-	if _, taken := i.topics.ids.Set(nameKey(name), id); taken {
+	if _, taken := all.ids.Set(nameKey(name), id); taken {
 		return fmt.Errorf("there is a topic with the name %s already", name)
 	}
-	i.topics.byID.Set(entryOf(id, &topic{owner: i.owner, id: id, name: name}))
+	all.byID.Set(entryOf(id, &topic{owner: i.owner, id: id, name: name}))
 	return nil
 }
 
@@ -284,18 +300,19 @@ func (i *Image) addTopic(r *record.Topic) error {
 // configuration stays if it was set since the last published image, so that the state depends on how many batches a
 // node replays at once.
 func (i *Image) removeTopic(id uuid.UUID) error {
-	e, ok := i.topics.byID.Delete(entryOf(id, nil))
+	all := &tablesOf(i).topics
+	e, ok := all.byID.Delete(entryOf(id, nil))
 	if !ok {
 		return fmt.Errorf("no topic has the id %s", kafkaid.String(id))
 	}
 	t := e.topic
-	i.topics.lastWritten = nil
+	all.lastWritten = nil
 	t.rows.each(func(p *Partition) bool {
 		i.count(p, -1)
 		return true
 	})
-	i.topics.ids.Delete(nameKey(t.name))
-	i.configs.Delete(configKey(config.OfTopic, t.name))
+	all.ids.Delete(nameKey(t.name))
+	tablesOf(i).configs.Delete(configKey(config.OfTopic, t.name))
 	return nil
 }
 

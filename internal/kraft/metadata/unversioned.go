@@ -14,7 +14,7 @@ const FixOldVersion = "run Kafka 3.9 on all nodes, raise the level, and wait unt
 // and an unfinished transaction does not count.
 func (i *Image) CheckVersion() error {
 	topics, _ := i.Topics()
-	if i.MetadataVersion() != 0 || topics+i.brokers.Len()+i.configs.Len()+i.acls.Len() == 0 {
+	if i.MetadataVersion() != 0 || topics+tablesOf(i).brokers.Len()+tablesOf(i).configs.Len()+tablesOf(i).acls.Len() == 0 {
 		return nil
 	}
 	return &problem.Problem{
