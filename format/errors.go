@@ -52,7 +52,7 @@ const (
 	RestoreMinInSync                     // MinInSyncReplicas is not what the snapshot has
 	BadSnapshot                          // Restore cannot be read, or not be restored
 	WrongServer                          // the node is formatted for a newer release than Server, and cannot be rewritten
-	BrokerHasData                        // a broker without a cluster id has data, so it cannot get the id that Server needs
+	BrokerHasData                        // a broker has data, so it cannot get the cluster id that Server needs
 )
 
 // Refusal reports that a rule forbids formatting.
