@@ -58,8 +58,9 @@ func (n *node) waitsFor(v *replica.View) string {
 		return fmt.Sprintf("the cluster id: this node cannot learn it, "+
 			"because the cluster's metadata.version %s does not include it. "+
 			"Stop this node, empty its log directories and run kstorage format --cluster-id-from-quorum. "+
-			"Or, if no node of the cluster runs Apache Kafka, run kfeatures upgrade --feature metadata.version=%d. "+
-			"Kafka cannot join at that level", version, features.KIP1262)
+			"Or, if no node of the cluster runs Apache Kafka, run "+
+			"kfeatures --bootstrap-controller %s upgrade --feature metadata.version=%d. "+
+			"Kafka cannot join at that level", version, v.Leader.Endpoint.Address(), features.KIP1262)
 	case v.ClusterID == "":
 		return "the cluster id, which the active controller writes with its first records"
 	}
