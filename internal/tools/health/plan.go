@@ -70,6 +70,9 @@ type Plan struct {
 	Features []Change           `json:"features"`
 	Blockers []*problem.Problem `json:"blockers"` // with --latest, they may be those of a newer release
 
+	// Optional is a level that all nodes support, but that --latest never chooses.
+	Optional string `json:"optionalRelease,omitempty"`
+
 	Levels   []features.Level `json:"-"` // to request; nil: there is nothing to raise, or it is blocked
 	Warnings []string         `json:"-"`
 }
@@ -97,13 +100,12 @@ type Planner struct {
 }
 
 // Release plans upgrade --release-version.
-func (p Planner) Release(t *Target) *Plan {
+func (p Planner) Release(release *Target) *Plan {
+	t, leftOut := p.withEffect(release)
 	plan := p.newPlan(t)
+	plan.Warnings = append(plan.Warnings, leftOut...)
 	plan.Blockers = append(plan.Blockers, p.blockers(t)...)
 	for _, l := range t.Levels {
-		if why := p.StaysStatic(l); why != "" {
-			plan.block(why, LeaderNeeded+"\nupgrade --latest leaves kraft.version as it is")
-		}
 		present := p.Level(l.Name)
 		lowers := present != l && !p.Raises(l)
 		if lowers {
@@ -118,6 +120,20 @@ func (p Planner) Release(t *Target) *Plan {
 		plan.Levels = t.Levels
 	}
 	return plan
+}
+
+// withEffect returns a target without the level that the leader would only pretend to raise, and a warning of that.
+func (v *View) withEffect(t *Target) (_ *Target, warnings []string) {
+	effective := *t
+	effective.Levels = nil
+	for _, l := range t.Levels {
+		if why := v.StaysStatic(l); why != "" {
+			warnings = append(warnings, fmt.Sprintf("%v is left out: %s; %s", l, why, LeaderNeeded))
+			continue
+		}
+		effective.Levels = append(effective.Levels, l)
+	}
+	return &effective, warnings
 }
 
 // Latest plans upgrade --latest. targets are those of LatestTargets.
@@ -138,7 +154,18 @@ func (p Planner) Latest(targets []*Target) *Plan {
 		}
 	}
 	p.explainNewer(plan, newer)
+	if len(plan.Blockers) == 0 && p.canCommitClusterID() {
+		plan.Optional = features.KIP1262.String()
+	}
 	return plan
+}
+
+// canCommitClusterID reports whether 4.4-KIP1262 is an upgrade, and all nodes are known to support it.
+func (v *View) canCommitClusterID() bool {
+	present := v.metadataVersion()
+	isUpgrade := present != features.KIP1262 && features.KIP1262.Includes(present)
+	mayBeKafka := func(n *Node) bool { return !n.isKstorage() }
+	return isUpgrade && v.HasAllRegistrations.IsYes() && !slices.ContainsFunc(v.members(), mayBeKafka)
 }
 
 // choose returns the newest target that all nodes support and that the leader has not refused, and the targets before

@@ -156,8 +156,45 @@ func TestPlanOfRelease(t *testing.T) {
 		"node 1 leads with Kafka 4.0, which cannot make a static quorum dynamic",
 		"share.version=2 is above the level of the requested release",
 	} {
-		if !strings.Contains(text(p), want) || len(p.Blockers) != 5 || p.Levels != nil {
+		if !strings.Contains(text(p), want) || len(p.Blockers) != 4 || p.Levels != nil {
 			t.Errorf("want %q in\n%s", want, text(p))
+		}
+	}
+}
+
+func TestStaticQuorumDoesNotBlockRelease(t *testing.T) {
+	v := upgradable()
+	at(v, "3.9")
+	allRun(v, "4.0")
+	target := ReleaseTarget(25)
+	target.Accepted = true
+	p := Planner{View: v}.Release(target)
+	const want = "[metadata.version=25 (4.0-IV3) transaction.version=2 group.version=1]"
+	if fmt.Sprint(p.Levels) != want || !strings.Contains(text(p), "kraft.version=1 is left out") {
+		t.Errorf("%v\n%s", p.Levels, text(p))
+	}
+}
+
+func TestOptionalRelease(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*View)
+		want   string
+	}{
+		"all nodes run kstorage":     {func(*View) {}, "4.4-KIP1262"},
+		"a broker runs Kafka":        {func(v *View) { runs(v.Node(5), "4.4") }, ""},
+		"a node may be hidden":       {func(v *View) { v.HasAllRegistrations = evidence.No() }, ""},
+		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, ""},
+		"the level is reached":       {func(v *View) { at(v, "4.4-KIP1262") }, ""},
+		"the level is no upgrade":    {func(v *View) { at(v, "4.5-IV0") }, ""},
+	} {
+		v := upgradable()
+		at(v, "4.4")
+		for _, n := range v.Nodes {
+			n.Ranges = evidence.Of(features.Claims(false))
+		}
+		test.change(v)
+		if p := (Planner{View: v}).Latest(LatestTargets(v)); p.Optional != test.want || p.Levels != nil {
+			t.Errorf("%s: offers %q, and raises %v", name, p.Optional, p.Levels)
 		}
 	}
 }
