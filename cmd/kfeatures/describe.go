@@ -34,7 +34,8 @@ func (s *session) describeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 supports. It also prints the finalized level, which is the one that the cluster uses.
 
 Example:
-  kfeatures --bootstrap-server localhost:9092 describe`,
+  kfeatures --bootstrap-server localhost:9092 describe
+  kfeatures describe --config server.properties`,
 		Action: func(ctx *urfave.Context) error { return s.describe(ctx.Context, o) },
 	}
 }
@@ -74,6 +75,11 @@ func descriptionText(d client.Description) string {
 	return b.String()
 }
 
+// retiredVersions names the levels of metadata.version that Kafka 3.9 still supports, and that 4.0 has removed.
+var retiredVersions = map[int16]string{
+	1: "3.0-IV1", 2: "3.1-IV0", 3: "3.2-IV0", 4: "3.3-IV0", 5: "3.3-IV1", 6: "3.3-IV2",
+}
+
 // levelText is a level as Kafka shows it: metadata.version by name, others by number.
 func levelText(feature string, level int16) string {
 	if feature != features.MetadataVersionName {
@@ -81,6 +87,9 @@ func levelText(feature string, level int16) string {
 	}
 	if v := features.MetadataVersion(level); v.Known() {
 		return v.String()
+	}
+	if name, isRetired := retiredVersions[level]; isRetired {
+		return name
 	}
 	return fmt.Sprintf("UNKNOWN %d", level)
 }

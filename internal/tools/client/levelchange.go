@@ -32,7 +32,8 @@ type Downgrade struct {
 // the voters have registered.
 //
 // Unlike Kafka, it leaves out the levels of a release that the cluster has not reached, such as kraft.version=1 with a
-// static quorum. The cluster would refuse the whole request for them. It keeps them if the release itself is too new.
+// static quorum, and the features that it does not know, such as share.version on Kafka 4.0. The cluster would refuse
+// the whole request for them. It keeps them if the release itself is too new.
 func (d Downgrade) Prepare(ctx context.Context, c *Cluster) ([]features.Level, error) {
 	levels := slices.Clone(d.Levels)
 	mayDropClusterID := slices.Contains(levels, withoutClusterID)
@@ -45,7 +46,10 @@ func (d Downgrade) Prepare(ctx context.Context, c *Cluster) ([]features.Level, e
 	}
 	current := present.Finalized(features.MetadataVersionName)
 	if d.OfRelease && current.Includes(health.LevelOf(levels, features.MetadataVersionName)) {
-		levels = slices.DeleteFunc(levels, func(l features.Level) bool { return !present.Finalized(l.Name).Includes(l) })
+		levels = slices.DeleteFunc(levels, func(l features.Level) bool {
+			isKnown := slices.ContainsFunc(present.Ranges, func(r features.Range) bool { return r.Name == l.Name })
+			return !isKnown || !present.Finalized(l.Name).Includes(l)
+		})
 	}
 	if mayDropClusterID && current == withClusterID && d.Wait {
 		err = c.Features().WaitRegistered(ctx, levels)
