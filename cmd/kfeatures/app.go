@@ -39,22 +39,27 @@ const (
 )
 
 func (s *session) grammar() *cli.Grammar {
-	cluster := new(cli.ClusterOptions) // these options stand before the command
+	cluster := new(cli.ClusterOptions)
 	return &cli.Grammar{
 		App: cli.NewApp(&urfave.App{
-			Name:      program,
-			Usage:     "kfeatures shows and changes the feature levels of an Apache Kafka cluster.",
-			UsageText: "kfeatures --bootstrap-server ADDRESSES COMMAND [OPTIONS]",
-			Flags:     s.ClusterFlags(cluster),
+			Name:  program,
+			Usage: "kfeatures shows and changes the feature levels of an Apache Kafka cluster.",
+			UsageText: "kfeatures --bootstrap-server ADDRESSES COMMAND [OPTIONS]\n" +
+				"kfeatures --config FILE COMMAND [OPTIONS]",
+			Flags: s.ClusterFlags(cluster),
 			Description: `Run kfeatures COMMAND --help for the options of a command. An option can also be set by the
 environment variable named beside it.
+
+The options that name the cluster may stand before or after the command. If the program is called by the name of
+Kafka's tool, they must stand before it.
 
 ` + client.SettingsHelp + `
 
 Example:
   kfeatures --bootstrap-server localhost:9092 describe
   kfeatures --bootstrap-controller localhost:9093 plan
-  kfeatures --bootstrap-controller localhost:9093 upgrade --latest --wait`,
+  kfeatures --bootstrap-controller localhost:9093 upgrade --latest --wait
+  kfeatures --config server.properties upgrade --release-version 4.4-KIP1262`,
 			Commands: []*urfave.Command{
 				s.describeCommand(cluster),
 				s.upgradeCommand(cluster),
@@ -87,12 +92,13 @@ Example:
 
 // cluster returns the cluster that the options name.
 func (s *session) cluster(o *cli.ClusterOptions) (*client.Cluster, error) {
-	if !o.HasBootstrap() {
+	if !o.NamesCluster() {
 		return nil, &problem.Problem{
 			Verbatim: true,
 			What: "Command line error: You must specify either --bootstrap-controller or --bootstrap-server.. " +
 				"Type --help for help.",
-			Fix: fmt.Sprintf("pass it before the command: %s --%s localhost:9092 %s",
+			Fix: fmt.Sprintf("pass the addresses: %s --%s localhost:9092 %s\n"+
+				"or a node's file: %[1]s --config server.properties %[3]s",
 				program, cli.BootstrapServer, s.Command),
 		}
 	}

@@ -53,11 +53,15 @@ see that this lowers min.insync.replicas on no broker.
 With --latest, the exit code is also 0 if there is nothing to raise, or if a node with an older release blocks
 the upgrade. The output says which of the two it is.
 
-Apache Kafka cannot join a cluster at metadata.version %s. To leave that level, run kfeatures downgrade
---release-version 4.4 --wait.
+The upgrade to %s commits the cluster id to the metadata log, as a ClusterIdRecord. New nodes then learn
+the id, and need no format.
+
+Apache Kafka cannot join a cluster at that level, so --latest never chooses it. A downgrade to 4.4 leaves it again.
 
 Example:
-  kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run`,
+  kfeatures --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run
+  kfeatures --bootstrap-controller localhost:9093 upgrade --latest --wait
+  kfeatures --config server.properties upgrade --release-version 4.4-KIP1262`,
 			features.KIP1262),
 		Action: func(ctx *urfave.Context) error { return s.update(ctx.Context, o) },
 	}
@@ -78,7 +82,8 @@ At 4.4-KIP1262, pass --release-version 4.4 to return to a level that Apache Kafk
 command then also waits until every registered node has rewritten its files for Kafka.
 
 Example:
-  kfeatures --bootstrap-server localhost:9092 downgrade --feature transaction.version=1`,
+  kfeatures --bootstrap-server localhost:9092 downgrade --feature transaction.version=1
+  kfeatures --config server.properties downgrade --release-version 4.4 --wait`,
 		Action: func(ctx *urfave.Context) error { return s.update(ctx.Context, o) },
 	}
 }
@@ -123,8 +128,8 @@ func (s *session) dryRunFlag(o *changeOptions) urfave.Flag {
 
 func (s *session) waitFlag(o *changeOptions) urfave.Flag {
 	return s.Switch(&o.wait, urfave.BoolFlag{Name: optionWait, Category: own,
-		Usage: "Wait until every broker reports the new levels. With --bootstrap-controller, wait for the " +
-			"controllers instead: for all voters, and for the other controllers that are up."})
+		Usage: "Wait until every broker reports the new levels. With --bootstrap-controller or --config, wait " +
+			"for the controllers instead: for all voters, and for the other controllers that are up."})
 }
 
 func (s *session) unsafeFlag(o *changeOptions) urfave.Flag {

@@ -41,7 +41,8 @@ CLUSTER_ACTION permission. Through a broker, it cannot see the releases of contr
 It then asks the cluster to validate the upgrade, which reveals only the first node that blocks it.
 
 Example:
-  kfeatures --bootstrap-controller localhost:9093 plan`,
+  kfeatures --bootstrap-controller localhost:9093 plan
+  kfeatures --config server.properties plan --release-version 4.4-KIP1262`,
 		Action: func(ctx *urfave.Context) error { return s.plan(ctx.Context, o) },
 	}
 }
@@ -67,12 +68,15 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 		}
 		release = health.ReleaseTarget(version)
 	}
-	plan, v, err := client.PreviewUpgrade(ctx, cluster, release, o.Connection())
+	plan, v, err := client.PreviewUpgrade(ctx, cluster, release, s.Connection())
 	if err != nil {
 		return err
 	}
 	s.WarnAll(v.Unseen)
 	s.WarnAll(plan.Warnings)
+	if client.ExcludesKafka(plan.Levels) {
+		s.warnThatKafkaCannotJoin()
+	}
 	command := s.nextCommand(o, plan)
 	return s.Result(planResult{Document: s.Document(), Plan: plan, Command: command}, s.planText(plan, command))
 }
@@ -86,7 +90,7 @@ func (s *session) nextCommand(o *planOptions, plan *health.Plan) string {
 	if o.releaseVersion.IsSet() {
 		target = "--" + cli.ReleaseVersion + " " + plan.Release
 	}
-	return strings.Join([]string{s.Program, o.Connection(), upgrade, target}, " ")
+	return strings.Join([]string{s.Program, s.Connection(), upgrade, target}, " ")
 }
 
 func (s *session) planText(plan *health.Plan, command string) string {
@@ -122,6 +126,11 @@ func (s *session) planText(plan *health.Plan, command string) string {
 		fmt.Fprintf(&b, "\nTo upgrade to %s, run:\n  %s\n", plan.Release, command)
 	case len(plan.Blockers) == 0:
 		b.WriteString("\nThere is nothing to upgrade.\n")
+	}
+	if plan.Optional != "" {
+		fmt.Fprintf(&b, "\nAll nodes also support %s, which commits the cluster id, so that new nodes need no format.\n"+
+			"Apache Kafka cannot join at that level, so --latest never chooses it. To see its changes, run:\n"+
+			"  %s %s plan --release-version %[1]s\n", plan.Optional, s.Program, s.Connection())
 	}
 	return b.String()
 }

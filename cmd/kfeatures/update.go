@@ -66,7 +66,7 @@ func (s *session) report(
 	var out strings.Builder
 	failed := 0
 	for i, l := range wanted {
-		out.WriteString(outcomeLine(s.Command, l, o.dryRun.On, refused[i]))
+		out.WriteString(s.WithConnection(outcomeLine(s.Command, l, o.dryRun.On, refused[i])))
 		if refused[i] != nil {
 			failed++
 		}
@@ -81,7 +81,7 @@ func (s *session) report(
 		return errors.Join(printErr, total, s.explain(err))
 	}
 	if s.Command == upgrade && client.ExcludesKafka(wanted) {
-		s.Warn(kafkaCannotJoin + "; to go back, run " + s.wayBack(o.ClusterOptions))
+		s.warnThatKafkaCannotJoin()
 		if !o.dryRun.On {
 			document.ClusterID = cluster.ID()
 		}
@@ -131,7 +131,7 @@ func (s *session) awaitNodes(
 	for _, n := range gone {
 		s.Warn(fmt.Sprintf("%v is down and is not a voter, so the command did not wait for it; "+
 			"if it is gone for good, run: "+
-			"kstorage unregister %s %d", n, o.Connection(), n.ID))
+			"kstorage unregister %s %d", n, s.Connection(), n.ID))
 	}
 	return nodes, err
 }

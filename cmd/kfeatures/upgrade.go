@@ -3,19 +3,18 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"kstorage/features"
-	"kstorage/internal/cli"
 	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/health"
 )
 
-const kafkaCannotJoin = "Apache Kafka cannot join a cluster at metadata.version 4.4-KIP1262"
-
-// wayBack returns the command that leaves 4.4-KIP1262.
-func (s *session) wayBack(o *cli.ClusterOptions) string {
-	return s.Program + " " + o.Connection() + " downgrade --release-version 4.4 --wait"
+// warnThatKafkaCannotJoin names the cost of 4.4-KIP1262, and the way back.
+func (s *session) warnThatKafkaCannotJoin() {
+	s.Warn(fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; "+
+		"to go back, run %s %s downgrade --release-version 4.4 --wait", features.KIP1262, s.Program, s.Connection()))
 }
 
 // raise upgrades to levels that the user has named, after it has warned of the consequences.
@@ -27,12 +26,18 @@ func (s *session) raise(ctx context.Context, o *changeOptions, cluster *client.C
 	s.WarnAll(v.Unseen)
 	s.WarnAll(health.Consequences(v, wanted))
 	refused, err := cluster.Features().Raise(ctx, v, wanted, o.dryRun.On)
+	// Kafka's upgrade guide has this step for static quorums too, and its user has not asked for kraft.version by name.
+	if i := slices.IndexFunc(refused, client.StaysStatic); i >= 0 && o.releaseVersion.IsSet() {
+		s.Warn(fmt.Sprintf("%v is left out. %v", wanted[i], refused[i]))
+		wanted = slices.Delete(wanted, i, i+1)
+		refused = slices.Delete(refused, i, i+1)
+	}
 	return s.report(ctx, o, cluster, wanted, refused, err)
 }
 
 // upgradeToLatest is upgrade --latest.
 func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster *client.Cluster) error {
-	plan, v, err := client.PlanLatest(ctx, cluster, o.Connection())
+	plan, v, err := client.PlanLatest(ctx, cluster, s.Connection())
 	if err != nil {
 		return err
 	}

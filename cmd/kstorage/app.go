@@ -59,6 +59,7 @@ func run(args []string, world cli.World) int {
 }
 
 func (s *session) grammar() *cli.Grammar {
+	quorum, quorumActions := s.quorumCommand()
 	return &cli.Grammar{
 		App: cli.NewApp(&urfave.App{
 			Name: program,
@@ -82,7 +83,7 @@ Example:
 				s.randomUUIDCommand(),
 				s.startCommand(),
 				s.statusCommand(),
-				s.quorumCommand(),
+				quorum,
 				s.unregisterCommand(),
 				s.backupCommand(),
 				s.checkCommand(),
@@ -90,12 +91,13 @@ Example:
 				s.electCommand(),
 				s.dumpCommand(),
 				cli.Completion(s.Session, cli.Choices{
-					"quorum":              quorumActionNames(),
+					"quorum":              actionNames(quorumActions),
 					"--" + optionLogLevel: {"debug", "info", "warn", "error"},
 				}),
 				cli.Version(s.Session, version),
 			},
 		}),
+		Actions:       map[string][]*urfave.Command{quorum.Name: quorumActions},
 		ArgumentFiles: true,
 		Exclusive: [][]string{
 			{optionStandalone, optionNoInitialControllers, optionInitialControllers, optionAuto},

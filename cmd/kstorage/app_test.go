@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"kstorage/internal/cli"
+	"kstorage/internal/testing/clusteroptions"
 )
 
 func TestRepeatedOptions(t *testing.T) {
@@ -31,4 +32,17 @@ func TestRepeatedOptions(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", tt.args, got, tt.want)
 		}
 	}
+}
+
+func TestClusterOptions(t *testing.T) {
+	clusteroptions.Program{
+		Grammar: (&session{cli.NewSession(cli.World{}, program)}).grammar(),
+		Run:     run,
+		Arguments: map[string]string{
+			"backup":                   "--output=file",
+			"quorum describe":          "--status",
+			"quorum remove-controller": "--controller-id=2",
+			"unregister":               "2",
+		},
+	}.Test(t)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/signal"
+	"strconv"
 	"syscall"
 
 	urfave "github.com/urfave/cli/v2"
@@ -34,7 +35,7 @@ func (s *session) backupCommand() *urfave.Command {
 				"when the new one is complete."}),
 		s.CommandConfigFlag(&o.ClusterOptions),
 	}
-	flags = append(flags, s.nodeConfigFlags(&o.clusterOptions)...)
+	flags = append(flags, s.NodeConfigFlags(&o.ClusterOptions)...)
 	flags = append(flags, s.TimeoutFlag(&o.ClusterOptions))
 	return &urfave.Command{
 		Name: "backup", Category: own,
@@ -53,11 +54,15 @@ Example:
 
 func (s *session) backup(ctx context.Context, o *backupOptions) error {
 	path := o.output.Value
-	if !o.HasBootstrap() && !o.usesNodeConfig() {
+	if !o.NamesCluster() {
 		return cli.Usage("the option --bootstrap-controller is empty")
 	}
 	if err := o.requireCluster(); err != nil {
 		return err
+	}
+	value, _ := s.Env("KSTORAGE_DRY_RUN")
+	if on, _ := strconv.ParseBool(value); on {
+		s.Warn("the variable KSTORAGE_DRY_RUN has no effect: backup has no dry run, and writes its output")
 	}
 	if path == standardStream {
 		return s.backupToStdout(ctx, o)

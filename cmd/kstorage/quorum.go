@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"slices"
 	"strings"
 
@@ -15,7 +14,6 @@ import (
 // quorumOptions are the options of all actions of quorum.
 type quorumOptions struct {
 	cli.ClusterOptions
-	configOptions // of the controller that is added
 	status        cli.Switch
 	replication   cli.Switch
 	humanReadable cli.Switch
@@ -26,128 +24,148 @@ type quorumOptions struct {
 	dryRun        cli.Switch
 }
 
-func (s *session) quorumCommand() *urfave.Command {
+// quorumCommand returns the command and its actions. The command parses the options of all actions, because they may
+// stand before the action.
+func (s *session) quorumCommand() (command *urfave.Command, actions []*urfave.Command) {
 	o := new(quorumOptions)
-	describeFlags := []urfave.Flag{
-		s.Switch(&o.status, urfave.BoolFlag{Name: optionStatus,
-			Usage: "describe: Print a summary."}),
-		s.Switch(&o.replication, urfave.BoolFlag{Name: optionReplication,
-			Usage: "describe: Print a table of all nodes that replicate the metadata log."}),
-		s.Switch(&o.humanReadable, urfave.BoolFlag{Name: "human-readable",
-			Usage: "describe --replication: Print times as an age, not as a timestamp."}),
-	}
-	configFile := s.Text(&o.configFile, urfave.StringFlag{Name: optionConfig, Aliases: []string{"c"}, Category: own,
-		Usage: "add-controller: The configuration `FILE` of the new controller, its server.properties. " +
-			"Default: the file of --command-config."})
-	configFlags := s.withSettingFlags(&o.configOptions, configFile)
-	changeFlags := []urfave.Flag{
-		s.Switch(&o.replace, urfave.BoolFlag{Name: optionReplace, Category: own,
-			Usage: "add-controller: Replace the voter that has the same node id, after its disk was lost. The " +
-				"command also succeeds if the controller is a voter already."}),
-		s.Text(&o.controllerID, urfave.StringFlag{Name: "controller-id", Aliases: []string{"i"},
-			Usage: "remove-controller: The node `ID` of the controller."}),
-		s.Text(&o.directoryID, urfave.StringFlag{Name: optionDirectoryID, Aliases: []string{"d"},
-			Usage: "remove-controller: The directory `ID` of the controller. Default: the one that the voter set " +
-				"has for its node id."}),
-		s.Switch(&o.unregister, urfave.BoolFlag{Name: "unregister",
-			Usage: "remove-controller: Also delete the controller's registration. If the controller is still a " +
-				"voter, you must pass --controller-directory-id too."}),
-		s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
-			Usage: "add-controller, remove-controller: Print what would be done, but change nothing. If the change " +
-				"would be refused, print a warning; the exit code is still 0."}),
-		s.TimeoutFlag(&o.ClusterOptions),
+	dryRun := s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun,
+		Usage: "Print what would be done, but change nothing. If the change would be refused, print a warning; the " +
+			"exit code is still 0."})
+	actions = []*urfave.Command{s.describeAction(o), s.addAction(o, dryRun), s.removeAction(o, dryRun)}
+	flags := append(s.ClusterFlags(&o.ClusterOptions), s.TimeoutFlag(&o.ClusterOptions))
+	for _, action := range actions {
+		for _, f := range action.Flags {
+			if !slices.Contains(flags, f) {
+				flags = append(flags, f)
+			}
+		}
 	}
 	return &urfave.Command{
 		Name: "quorum", Category: own, Args: true,
 		Usage:     "Show the metadata quorum of a running cluster, or add or remove a controller.",
 		UsageText: "kstorage quorum --bootstrap-controller ADDRESSES describe|add-controller|remove-controller [OPTIONS]",
-		Flags:     slices.Concat(s.ClusterFlags(&o.ClusterOptions), describeFlags, configFlags, changeFlags),
-		Description: `This command is a drop-in replacement for kafka-metadata-quorum. If you copy the
-program to that name, with or without .sh, the copy runs this command. Options may appear before or after the
-action.
+		Flags:     flags,
+		Description: `Run kstorage quorum ACTION --help for the options of an action. Options may appear before or
+after the action.
 
-Actions:
-  describe           Show the state of the quorum, with --status or --replication.
-  add-controller     Make a running controller a voter. Run this on the controller's machine,
-                     because the command reads its metadata directory.
-  remove-controller  Remove a voter. Stop the controller first, or it may join again.
+This command is a drop-in replacement for kafka-metadata-quorum. If you copy the program to that name, with or
+without .sh, the copy runs this command.
 
 ` + client.SettingsHelp + `
 
 Example:
   kstorage quorum --bootstrap-controller localhost:9093 describe --status
-  kstorage quorum --bootstrap-controller localhost:9093 add-controller --config server.properties`,
-		Action: func(ctx *urfave.Context) error { return s.quorum(ctx.Context, o, ctx.Args().Slice()) },
+  kstorage quorum add-controller --config server.properties`,
+		Action: func(ctx *urfave.Context) error { return s.quorum(ctx, o, actions) },
+	}, actions
+}
+
+func (s *session) describeAction(o *quorumOptions) *urfave.Command {
+	return &urfave.Command{
+		Name:      "describe",
+		Usage:     "Show the state of the quorum.",
+		UsageText: "kstorage quorum --bootstrap-controller ADDRESSES describe --status|--replication",
+		Flags: []urfave.Flag{
+			s.Switch(&o.status, urfave.BoolFlag{Name: optionStatus, Usage: "Print a summary."}),
+			s.Switch(&o.replication, urfave.BoolFlag{Name: optionReplication,
+				Usage: "Print a table of all nodes that replicate the metadata log."}),
+			s.Switch(&o.humanReadable, urfave.BoolFlag{Name: "human-readable",
+				Usage: "With --replication, print times as an age, not as a timestamp."}),
+		},
+		Description: `Example:
+  kstorage quorum --bootstrap-controller localhost:9093 describe --status
+  kstorage quorum --config server.properties describe --replication`,
+		Action: func(ctx *urfave.Context) error { return s.describeQuorum(ctx.Context, o) },
 	}
 }
 
-// quorumAction is an action of the command quorum.
-type quorumAction struct {
-	name    string
-	options []cli.Option // those that not every action has
-	run     func(*session, context.Context, *quorumOptions) error
-}
-
-func (o *quorumOptions) actions() []quorumAction {
-	return []quorumAction{{
-		name:    "describe",
-		options: []cli.Option{o.status.Option, o.replication.Option, o.humanReadable.Option},
-		run:     (*session).describeQuorum,
-	}, {
-		name: "add-controller",
-		options: []cli.Option{
-			o.configFile.Option, o.configFromEnv.Option, o.overrides.Option, o.replace.Option, o.dryRun.Option,
+func (s *session) addAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Command {
+	return &urfave.Command{
+		Name:      "add-controller",
+		Usage:     "Make a running controller a voter.",
+		UsageText: "kstorage quorum add-controller --config FILE [--replace]",
+		Flags: []urfave.Flag{
+			s.Switch(&o.replace, urfave.BoolFlag{Name: optionReplace, Category: own,
+				Usage: "Replace the voter that has the same node id, after its disk was lost. The command also " +
+					"succeeds if the controller is a voter already. With --timeout, it waits until the new disk " +
+					"is formatted."}),
+			dryRun,
 		},
-		run: (*session).addController,
-	}, {
-		name:    "remove-controller",
-		options: []cli.Option{o.controllerID.Option, o.directoryID.Option, o.unregister.Option, o.dryRun.Option},
-		run:     (*session).removeController,
-	}}
+		Description: `--config is the file of the new controller. Run the command on that controller's machine,
+because it reads the metadata directory.
+
+If addresses are given, the file only describes the new controller, and the settings for TLS and SASL come from
+--command-config alone. As in Kafka's tool, --config then defaults to the file of --command-config.
+
+Example:
+  kstorage quorum add-controller --config server.properties
+  kstorage quorum --bootstrap-server localhost:9092 add-controller --config server.properties`,
+		Action: func(ctx *urfave.Context) error { return s.addController(ctx.Context, o) },
+	}
 }
 
-func quorumActionNames() (names []string) {
-	for _, a := range new(quorumOptions).actions() {
-		names = append(names, a.name)
+func (s *session) removeAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Command {
+	return &urfave.Command{
+		Name:      "remove-controller",
+		Usage:     "Remove a voter.",
+		UsageText: "kstorage quorum --bootstrap-controller ADDRESSES remove-controller --controller-id ID",
+		Flags: []urfave.Flag{
+			s.Text(&o.controllerID, urfave.StringFlag{Name: "controller-id", Aliases: []string{"i"},
+				Usage: "The node `ID` of the controller."}),
+			s.Text(&o.directoryID, urfave.StringFlag{Name: optionDirectoryID, Aliases: []string{"d"},
+				Usage: "The directory `ID` of the controller. Default: the one that the voter set has for its node id."}),
+			s.Switch(&o.unregister, urfave.BoolFlag{Name: "unregister",
+				Usage: "Also delete the controller's registration. If the controller is still a voter, you must pass " +
+					"--controller-directory-id too."}),
+			dryRun,
+		},
+		Description: `Stop the controller first, or it may join again.
+
+Example:
+  kstorage quorum --bootstrap-controller localhost:9093 remove-controller --controller-id 3`,
+		Action: func(ctx *urfave.Context) error { return s.removeController(ctx.Context, o) },
+	}
+}
+
+func actionNames(actions []*urfave.Command) (names []string) {
+	for _, action := range actions {
+		names = append(names, action.Name)
 	}
 	return names
 }
 
-func (s *session) quorum(ctx context.Context, o *quorumOptions, args []string) error {
-	action, err := o.findAction(args)
+func (s *session) quorum(ctx *urfave.Context, o *quorumOptions, actions []*urfave.Command) error {
+	action, err := s.findAction(actions, ctx.Args().Slice())
 	if err != nil {
 		return err
 	}
-	for _, other := range o.actions() {
-		for _, option := range other.options {
-			if option.Typed() && !slices.Contains(action.options, option) {
-				return cli.Usage("%s does not take the option --%s", action.name, option.Name)
+	for _, other := range actions {
+		for _, f := range other.Flags {
+			if name := f.Names()[0]; s.Typed(name) && !slices.Contains(action.Flags, f) {
+				return cli.Usage("%s does not take the option --%s", action.Name, name)
 			}
 		}
 	}
-	if !o.HasBootstrap() {
-		return cli.Usage(bootstrapRequired)
+	if !o.NamesCluster() {
+		return o.Check()
 	}
-	return problem.Explain(action.run(s, ctx, o), nameException)
+	return problem.Explain(action.Action(ctx), nameException)
 }
 
-// findAction returns the action that the only argument names, in full or by a prefix.
-func (o *quorumOptions) findAction(args []string) (*quorumAction, error) {
-	names := quorumActionNames()
-	if len(args) == 0 {
+// findAction returns the action that the only argument names.
+func (s *session) findAction(actions []*urfave.Command, args []string) (*urfave.Command, error) {
+	names := actionNames(actions)
+	switch {
+	case len(args) == 0:
 		return nil, cli.Usage("no action given; the actions are %s", strings.Join(names, ", "))
-	}
-	word := args[0]
-	i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, word) })
-	if i < 0 || word == "" {
-		e := cli.Usage("there is no action %q; the actions are %s", word, strings.Join(names, ", "))
-		e.Fix = problem.DidYouMean(word, names)
+	case s.Action == "":
+		e := cli.Usage("there is no action %q; the actions are %s", args[0], strings.Join(names, ", "))
+		e.Fix = problem.DidYouMean(args[0], names)
 		return nil, e
-	}
-	if len(args) > 1 {
+	case len(args) > 1:
 		return nil, cli.Usage("unrecognized arguments: %q", args[1])
 	}
-	return &o.actions()[i], nil
+	return actions[slices.Index(names, s.Action)], nil
 }
 
 // nameException adds the exception that kafka-metadata-quorum would print.

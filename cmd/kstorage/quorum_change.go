@@ -7,6 +7,7 @@ import (
 
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/cli"
+	"kstorage/internal/config"
 	"kstorage/internal/tools/client"
 )
 
@@ -27,21 +28,30 @@ func (s *session) voterChange(o *quorumOptions) client.VoterChange {
 }
 
 // newControllerConfig returns the options that name the configuration of the controller to add.
-func (o *quorumOptions) newControllerConfig() (*configOptions, error) {
-	named := o.configOptions
-	if named.configFromEnv.On {
+func (o *quorumOptions) newControllerConfig() (*cli.ConfigOptions, error) {
+	named := o.ConfigOptions
+	if named.ConfigFromEnv.On {
 		return &named, nil
 	}
 	// Kafka's tool reads the file of --command-config. That argument also overrides the variable of --config.
-	isOverridden := !named.configFile.Typed() && o.CommandConfig.Typed()
-	if named.configFile.Value == "" || isOverridden {
-		named.configFile = o.CommandConfig
+	isOverridden := !named.ConfigFile.Typed() && o.CommandConfig.Typed() && o.HasBootstrap()
+	if named.ConfigFile.Value == "" || isOverridden {
+		named.ConfigFile = o.CommandConfig
 	}
-	if named.configFile.Value == "" {
+	if named.ConfigFile.Value == "" {
 		return nil, cli.Usage("add-controller needs the option --config (or KSTORAGE_CONFIG), " +
 			"the configuration of the new controller")
 	}
 	return &named, nil
+}
+
+// clusterToJoin returns the cluster of a new controller. Given addresses may be those of any listener, so they do not
+// get the controller's credentials.
+func (s *session) clusterToJoin(o *quorumOptions, conf *config.Config) (*client.Cluster, error) {
+	if o.HasBootstrap() {
+		return s.ClusterAtAddresses(&o.ClusterOptions, version)
+	}
+	return s.ClusterOfNode(&o.ClusterOptions, version, conf)
 }
 
 func (s *session) addController(ctx context.Context, o *quorumOptions) error {
@@ -49,19 +59,22 @@ func (s *session) addController(ctx context.Context, o *quorumOptions) error {
 	if err != nil {
 		return err
 	}
-	conf, err := s.nodeConfig(named)
+	conf, err := s.NodeConfig(named)
 	if err != nil {
 		return err
+	}
+	cluster, err := s.clusterToJoin(o, conf)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	if o.replace.On && o.Timeout.Value != "" && !o.dryRun.On {
+		client.AwaitFormat(ctx, conf, cluster.Remaining(), s.Note)
 	}
 	controller, err := client.ReadController(conf, s.LocalHostName)
 	if err != nil {
 		return err
 	}
-	cluster, err := s.Cluster(&o.ClusterOptions, version)
-	if err != nil {
-		return err
-	}
-	defer cluster.Close()
 	addition := client.Addition{VoterChange: s.voterChange(o), Controller: controller, Replace: o.replace.On}
 	old, err := addition.Run(ctx, cluster)
 	if err != nil {

@@ -46,8 +46,7 @@ func TestOptionsOfTheApplication(t *testing.T) {
 		{"behind it, with the variable of the other one", "TOOL_SERVER=a", "show --controller b", "--controller=b show --"},
 		{"behind it, with the other one", "", "--server a show --controller b",
 			"error: the option --controller is not allowed with --server"},
-		{"not behind one of Kafka's", "", "change --server a",
-			`error: Command line error: unrecognized arguments: '--server'. Type --help for help.`},
+		{"behind one of Kafka's", "", "change --server a --feature x", "--server=a change --feature=x --"},
 		{"an option of our own in front of the command", "", "--timeout 2s --json show --feature a",
 			"show --timeout=2s --json --feature=a --"},
 		{"a prefix of one", "", "--time=2s show", "show --timeout=2s --"},
@@ -95,7 +94,7 @@ func TestRestOfSecretIsNoFile(t *testing.T) {
 	}
 }
 
-// An option on the wrong side of the command is refused with Kafka's sentence, and the hint names the right side.
+// Under Kafka's name, an option on the wrong side of the command is refused, and the hint names the right side.
 func TestMisplacedOption(t *testing.T) {
 	tests := []struct {
 		argv string
@@ -112,7 +111,9 @@ func TestMisplacedOption(t *testing.T) {
 			What: `unrecognized arguments: "--dry-run=1"`}},
 	}
 	for _, tt := range tests {
-		_, err := featuresGrammar().Canonical(strings.Fields(tt.argv), noEnv)
+		g := featuresGrammar()
+		g.forKafka = true
+		_, err := g.Canonical(strings.Fields(tt.argv), noEnv)
 		if usage := (*problem.Problem)(nil); !errors.As(err, &usage) || *usage != tt.want {
 			t.Errorf("%s: got %+v, want %+v", tt.argv, err, tt.want)
 		}
@@ -131,7 +132,7 @@ Commands:
 Commands added by tool:
   show                   Show it.
 
-Options before the command:
+Options:
   --server IT
       Where IT is. [$TOOL_SERVER]
   --controller IT

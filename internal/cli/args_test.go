@@ -20,6 +20,7 @@ func storageGrammar() *Grammar {
 	release := &cli.StringFlag{Name: "release-version", Aliases: []string{"r"}}
 	feature := &cli.StringSliceFlag{Name: "feature", Aliases: []string{"f"}}
 	return &Grammar{
+		forKafka:      true,
 		ArgumentFiles: true,
 		Exclusive:     [][]string{{"standalone", "no-initial-controllers", "initial-controllers"}},
 		EmptyCounts:   []string{"cluster-id"},

@@ -27,6 +27,8 @@ const Own = "own"
 const (
 	AddScram       = "add-scram" // its values are secret
 	ClusterID      = "cluster-id"
+	Config         = "config"
+	ConfigFromEnv  = "config-from-env"
 	DryRun         = "dry-run"
 	Feature        = "feature"
 	KafkaVersion   = "kafka-version"
@@ -65,6 +67,8 @@ type Session struct {
 	Program   string // the name in messages: that of the program, or of Kafka's tool if it was called so
 	JSONLines bool   // a JSON document is one line, because it is part of a log
 
+	connection string // the options that name the cluster, once the command has a client of it
+
 	noting   sync.Mutex // orders the notes, which come from several goroutines
 	warnings []string   // for the JSON document; only the command's goroutine adds to them
 }
@@ -82,6 +86,7 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 	if implied != "" && !wantsVersion {
 		words = slices.Concat([]string{implied}, argv)
 	}
+	g.forKafka = s.ForKafka()
 	var err error
 	s.Args, err = g.Canonical(words, s.Env)
 	s.JSONLines = slices.Contains(g.Logging, s.Command)
@@ -97,7 +102,7 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 		return s.Fail(err)
 	case s.Help:
 		s.JSON = false
-		err = s.Result(nil, s.renamed(g.Help(s.Command)))
+		err = s.Result(nil, s.renamed(g.Help(s.Topic())))
 	default:
 		err = g.App.Run(append([]string{g.App.Name}, s.Argv...))
 	}

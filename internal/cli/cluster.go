@@ -21,8 +21,9 @@ const (
 	BootstrapController = "bootstrap-controller"
 )
 
-// ClusterOptions say which cluster is meant, and how to reach it.
+// ClusterOptions name a running cluster, by its addresses or by the configuration of one of its nodes.
 type ClusterOptions struct {
+	ConfigOptions
 	BootstrapServer     Text
 	BootstrapController Text
 	CommandConfig       Text
@@ -31,7 +32,7 @@ type ClusterOptions struct {
 
 // ClusterFlags returns these options, except for --timeout.
 func (s *Session) ClusterFlags(o *ClusterOptions) []cli.Flag {
-	return []cli.Flag{
+	flags := []cli.Flag{
 		s.Text(&o.BootstrapServer, cli.StringFlag{Name: BootstrapServer,
 			Usage: "Connect to the brokers at these `ADDRESSES`, as host:port,host:port. The command uses the " +
 				"first one that responds."}),
@@ -40,6 +41,16 @@ func (s *Session) ClusterFlags(o *ClusterOptions) []cli.Flag {
 				"brokers."}),
 		s.CommandConfigFlag(o),
 	}
+	return append(flags, s.NodeConfigFlags(o)...)
+}
+
+// NodeConfigFlags returns the options that name the cluster by the configuration of a node.
+func (s *Session) NodeConfigFlags(o *ClusterOptions) []cli.Flag {
+	file := s.Text(&o.ConfigFile, cli.StringFlag{Name: Config, Aliases: []string{"c"}, Category: Own,
+		Usage: "Connect to the controllers as the node with this configuration `FILE` does, with its TLS and SASL " +
+			"settings. --bootstrap-controller overrides the addresses, and --command-config overrides the TLS " +
+			"and SASL settings."})
+	return s.withSettingFlags(&o.ConfigOptions, file)
 }
 
 // CommandConfigFlag returns the option --command-config.
@@ -52,7 +63,8 @@ func (s *Session) CommandConfigFlag(o *ClusterOptions) cli.Flag {
 func (s *Session) TimeoutFlag(o *ClusterOptions) cli.Flag {
 	return s.Text(&o.Timeout, cli.StringFlag{Name: "timeout", Category: Own,
 		Usage: "Give up after this `DURATION`, such as 30s. Default: default.api.timeout.ms in the file of " +
-			"--command-config, or 1m."})
+			"--command-config, or 1m. Without this option, the command may give up after 5s if all addresses " +
+			"refuse connections."})
 }
 
 // HasBootstrap reports whether the options have the addresses of brokers or of controllers.
@@ -60,15 +72,33 @@ func (o *ClusterOptions) HasBootstrap() bool {
 	return o.BootstrapServer.Value != "" || o.BootstrapController.Value != ""
 }
 
-// Connection returns the options with which the cluster was named, for a command that the user is to run next.
-func (o *ClusterOptions) Connection() string {
-	var words []string
-	for _, option := range []Text{o.BootstrapServer, o.BootstrapController, o.CommandConfig} {
-		if option.Value != "" {
-			words = append(words, "--"+option.Name, problem.ShellWord(option.Value))
-		}
+// usesNodeConfig reports whether a node's configuration says how to reach the cluster. Variables that name a
+// configuration may be set for format or start, so they count only if no addresses are given.
+func (o *ClusterOptions) usesNodeConfig() bool {
+	isTyped := o.ConfigFile.Typed() || o.ConfigFromEnv.Typed() || o.Overrides.Typed()
+	return o.HasConfig() && (isTyped || !o.HasBootstrap())
+}
+
+// NamesCluster reports whether the options have addresses or a node's configuration.
+func (o *ClusterOptions) NamesCluster() bool { return o.HasBootstrap() || o.HasConfig() }
+
+// Check returns an error unless the options name a cluster in exactly one way.
+func (o *ClusterOptions) Check() error {
+	switch {
+	case o.usesNodeConfig() && o.BootstrapServer.Typed():
+		e := Usage("the option --bootstrap-server is not allowed with a node's configuration")
+		e.Fix = "a node's configuration only says how to reach the controllers; " +
+			"for brokers, pass a client's file with --command-config"
+		return e
+	case o.usesNodeConfig():
+		return nil
+	case o.Overrides.Typed():
+		return Usage("the option --override needs --config or --config-from-env")
+	case !o.HasBootstrap(): // kfeatures has printed Kafka's sentence before it gets here
+		return Usage("the option --bootstrap-controller or --bootstrap-server is required " +
+			"(or KSTORAGE_BOOTSTRAP_CONTROLLER or KSTORAGE_BOOTSTRAP_SERVER), or --config with a node's file")
 	}
-	return strings.Join(words, " ")
+	return nil
 }
 
 // NodeID parses a node id. from names its option.
@@ -80,14 +110,29 @@ func NodeID(text, from string) (int32, error) {
 	return int32(id), nil
 }
 
-// Cluster returns the cluster that the options name. One of the two lists of addresses must be set. version
-// is that of the program.
+// Cluster returns the cluster that the options name. version is that of the program.
 func (s *Session) Cluster(o *ClusterOptions, version string) (*client.Cluster, error) {
+	if err := o.Check(); err != nil {
+		return nil, err
+	}
+	if !o.usesNodeConfig() {
+		return s.ClusterAtAddresses(o, version)
+	}
+	conf, err := s.NodeConfig(&o.ConfigOptions)
+	if err != nil {
+		return nil, err
+	}
+	return s.ClusterOfNode(o, version, conf)
+}
+
+// ClusterAtAddresses returns the cluster at the addresses of the options. It ignores a node's configuration.
+func (s *Session) ClusterAtAddresses(o *ClusterOptions, version string) (*client.Cluster, error) {
 	options := client.Options{Controllers: o.BootstrapController.Value != "", Settings: client.DefaultSettings()}
 	addresses := o.BootstrapServer
 	if options.Controllers {
 		addresses = o.BootstrapController
 	}
+	s.connection = arguments(addresses, o.CommandConfig)
 	var err error
 	options.Bootstrap, err = client.ParseBootstrap(addresses.Value, addresses.From)
 	if err := errors.Join(err, s.complete(o, version, &options)); err != nil {
@@ -105,14 +150,17 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 		Settings:    client.DefaultSettings(),
 	}
 	var addressErr, securityErr error
+	var addresses Text
 	if o.BootstrapController.Typed() {
-		options.Bootstrap, addressErr = client.ParseBootstrap(o.BootstrapController.Value, o.BootstrapController.From)
+		addresses = o.BootstrapController
+		options.Bootstrap, addressErr = client.ParseBootstrap(addresses.Value, addresses.From)
 	} else if len(options.Bootstrap) == 0 {
 		addressErr = &problem.Problem{
 			What: "the configuration names no controller",
 			Fix:  "set controller.quorum.bootstrap.servers, or pass --" + BootstrapController,
 		}
 	}
+	s.connection = strings.TrimSpace(conf.Arguments + " " + arguments(addresses, o.CommandConfig))
 	if !o.CommandConfig.IsSet() {
 		options.Settings.Security, securityErr = client.NodeSecurity(conf)
 	}
@@ -145,7 +193,7 @@ func (s *Session) readSettings(path string) (client.Settings, error) {
 	settings, unknown, err := client.ReadSettings(path)
 	if settings.OfServer && s.Command != "quorum" { // its add-controller takes such a file
 		s.Warn(path + " is the configuration of a server. " +
-			"A client needs a file of its own, with security.protocol and its other settings")
+			"Pass it with --config, or give the client a file of its own, with security.protocol and its other settings")
 	}
 	if len(unknown) > 0 {
 		s.Warn(fmt.Sprintf("%s: unknown client settings are ignored: %s", path, strings.Join(unknown, ", ")))

@@ -26,6 +26,11 @@ type Grammar struct {
 	Bare map[string]string
 	// Logging has the commands whose stderr is a log: see Session.JSONLines.
 	Logging []string
+	// Actions has, for a command whose argument is an action, the help of each action. The command itself has the
+	// options of all its actions.
+	Actions map[string][]*cli.Command
+
+	forKafka bool // the program stands for Kafka's tool, and refuses Kafka's options where that tool does
 }
 
 // RequiredFlag is an option that is required unless one of some others is set.
@@ -121,7 +126,8 @@ func (g *Grammar) hasOption(long string) bool {
 	})
 }
 
-// movable returns the options that may also stand before the command: those that no command of Kafka's tools has.
+// movable returns the options that may also stand before the command: those that no command of Kafka's tools has, and
+// --config, which names a cluster as its addresses do.
 func (g *Grammar) movable() []option {
 	seen := map[string]bool{}
 	for _, c := range g.App.Commands {
@@ -130,6 +136,9 @@ func (g *Grammar) movable() []option {
 				seen[o.long] = true
 			}
 		}
+	}
+	if !g.forKafka {
+		delete(seen, Config)
 	}
 	var out []option
 	for _, c := range g.App.Commands {
@@ -145,11 +154,16 @@ func (g *Grammar) movable() []option {
 }
 
 // trailing returns the options of the application that may also stand after a command. Kafka's tools refuse that, so
-// only our own commands take them.
+// under their names only our own commands take them.
 func (g *Grammar) trailing(command string) []option {
-	if !ownCommand(g.App.Command(command)) {
+	if g.forKafka && !ownCommand(g.App.Command(command)) {
 		return nil
 	}
+	return g.shared()
+}
+
+// shared returns the options that the application has for its commands.
+func (g *Grammar) shared() []option {
 	var out []option
 	for _, o := range table(g.App.Flags) {
 		if o.long != optionHelp && o.long != optionVersion {
@@ -158,6 +172,15 @@ func (g *Grammar) trailing(command string) []option {
 		}
 	}
 	return out
+}
+
+// action returns the name of the action of a command that a word names, in full or by a prefix, or "".
+func (g *Grammar) action(command, word string) string {
+	found := match(g.Actions[command], word, func(c *cli.Command) string { return c.Name }, ownCommand)
+	if len(found) != 1 {
+		return ""
+	}
+	return found[0].Name
 }
 
 // match returns the element with the name word. If there is none, it returns the elements whose names begin with word.

@@ -10,35 +10,60 @@ import (
 
 const helpWidth = 80
 
-// Help returns the help text of a command, or of the application if command is empty.
-func (g *Grammar) Help(command string) string {
+// Topics returns all that has a help text, except for the application: each command, and after it its actions.
+func (g *Grammar) Topics() (topics []string) {
+	for _, c := range g.App.Commands {
+		topics = append(topics, c.Name)
+		for _, action := range g.Actions[c.Name] {
+			topics = append(topics, c.Name+" "+action.Name)
+		}
+	}
+	return topics
+}
+
+// Lookup returns the command or the action of a topic, or nil if the topic is empty.
+func (g *Grammar) Lookup(topic string) *cli.Command {
+	command, name, _ := strings.Cut(topic, " ")
+	for _, action := range g.Actions[command] {
+		if action.Name == name {
+			return action
+		}
+	}
+	return g.App.Command(command)
+}
+
+// Help returns the help text of a topic, or of the application if the topic is empty.
+func (g *Grammar) Help(topic string) string {
 	var b strings.Builder
-	c := g.App.Command(command)
+	c := g.Lookup(topic)
 	about := c
 	if c == nil {
 		about = &cli.Command{Usage: g.App.Usage, UsageText: g.App.UsageText, Description: g.App.Description}
 	}
 	fmt.Fprintf(&b, "%s\nUsage:\n  %s\n", wrap(about.Usage, 0), strings.ReplaceAll(about.UsageText, "\n", "\n  "))
-	details, examples := SplitDescription(about.Description)
+	details, examples := splitDescription(about.Description)
 	b.WriteString(section(examples))
 	if c == nil {
 		kafka, own := split(g.App.Commands, ownCommand)
 		b.WriteString(commandList("Commands", kafka))
 		b.WriteString(commandList("Commands added by "+g.App.Name, own))
 	}
-	for _, l := range g.OptionLists(command) {
+	if actions := g.Actions[topic]; actions != nil {
+		b.WriteString(commandList("Actions", actions))
+	}
+	for _, l := range g.OptionLists(topic) {
 		fmt.Fprintf(&b, "\n%s:\n", l.Title)
 		for _, f := range l.Flags {
-			name, usage := g.OptionText(command, f)
+			name, usage := g.OptionText(topic, f)
 			fmt.Fprintf(&b, "  %s\n%s", name, wrap(usage, 6))
 		}
 	}
 	return b.String() + section(details)
 }
 
-// SplitDescription returns the two parts of a description. The examples are its end, from the line that begins with
+// splitDescription returns the two parts of a description. The examples are its end, from the line that begins with
 // "Example".
-func SplitDescription(description string) (details, examples string) {
+func splitDescription(description string) (details, examples string) {
 	at := strings.Index("\n"+description, "\nExample")
 	if at < 0 {
 		return description, ""
@@ -67,13 +92,18 @@ type OptionList struct {
 	Flags []cli.Flag
 }
 
-// OptionLists returns the options of a command, or of the application if command is empty. If Kafka's tool has the
+// OptionLists returns the options of a topic, or of the application if the topic is empty. If Kafka's tool has the
 // command, the options that it lacks are a list of their own.
-func (g *Grammar) OptionLists(command string) []OptionList {
-	c := g.App.Command(command)
+func (g *Grammar) OptionLists(topic string) []OptionList {
+	c := g.Lookup(topic)
+	command, action, _ := strings.Cut(topic, " ")
 	switch {
 	case c == nil:
-		return []OptionList{{Title: "Options before the command", Flags: g.App.Flags}}
+		return []OptionList{{Title: "Options", Flags: g.App.Flags}}
+	case action != "":
+		return []OptionList{{Title: "Options", Flags: c.Flags}, g.commonOptions(command)}
+	case g.Actions[command] != nil:
+		return []OptionList{g.commonOptions(command)}
 	case ownCommand(c):
 		return []OptionList{{Title: "Options", Flags: c.Flags}}
 	}
@@ -81,9 +111,18 @@ func (g *Grammar) OptionLists(command string) []OptionList {
 	return []OptionList{{Title: "Options", Flags: kafka}, {Title: "Options added by " + g.App.Name, Flags: own}}
 }
 
+// commonOptions returns the options of a command that do not belong to certain actions.
+func (g *Grammar) commonOptions(command string) OptionList {
+	flags := slices.Clone(g.App.Command(command).Flags)
+	for _, action := range g.Actions[command] {
+		flags = slices.DeleteFunc(flags, func(f cli.Flag) bool { return slices.Contains(action.Flags, f) })
+	}
+	return OptionList{Title: "Options of all actions", Flags: flags}
+}
+
 // OptionText returns the heading of an option and its completed usage. The heading has the name of the value, which is
 // the word that the usage has in backquotes.
-func (g *Grammar) OptionText(command string, f cli.Flag) (name, usage string) {
+func (g *Grammar) OptionText(topic string, f cli.Flag) (name, usage string) {
 	o := row(f)
 	name = "--" + o.long
 	if o.short != "" {
@@ -104,6 +143,7 @@ func (g *Grammar) OptionText(command string, f cli.Flag) (name, usage string) {
 	if o.list || slices.Contains(g.Joined, o.long) {
 		usage += " Can be repeated."
 	}
+	command, _, _ := strings.Cut(topic, " ")
 	if variable := g.Variable(command, o.long); variable != "" {
 		usage += " [$" + variable + "]"
 	}

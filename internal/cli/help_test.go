@@ -48,7 +48,7 @@ Commands:
 Commands added by tool:
   show                   Show what's there.
 
-Options before the command:
+Options:
   --version
       Print the version.
   -h, --help

@@ -14,6 +14,7 @@ import (
 
 // Warn reports something that is not an error. It prints text to stderr at once; a JSON document includes it.
 func (s *Session) Warn(text string) {
+	text = s.WithConnection(text)
 	s.warnings = append(s.warnings, text)
 	if !s.JSON {
 		s.note("WARNING: " + oneLine(text))
@@ -145,9 +146,9 @@ func (s *Session) problem(err error) *problem.Problem {
 		return &problem.Problem{What: err.Error()}
 	}
 	shown := *p
-	shown.Fix = s.renamed(p.Fix)
+	shown.Fix = s.renamed(s.WithConnection(p.Fix))
 	if p.Err == errUsage {
-		command := strings.TrimPrefix(s.Command, s.impliedCommand())
+		command := strings.TrimSpace(strings.TrimPrefix(s.Topic(), s.impliedCommand()))
 		call := strings.TrimSpace(s.Program + " " + command)
 		shown.Fix = strings.TrimPrefix(shown.Fix+"\nsee "+call+" --help", "\n")
 	}

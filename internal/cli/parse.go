@@ -17,14 +17,18 @@ import (
 // Args are arguments in canonical form.
 type Args struct {
 	Argv []string
-	// Help is set if the help text is wanted: that of Command, or of the application if Command is empty.
+	// Help is set if the help text is wanted: that of Topic.
 	Help    bool
 	Command string
+	Action  string // see Grammar.Actions; "" if the first argument names none
 	// JSON is set if --json is given or its variable is on, even if the arguments have a mistake.
 	JSON bool
 	// From maps the long name of each option that is set to its source: --config or KSTORAGE_CONFIG.
 	From map[string]string
 }
+
+// Topic returns the command with its action, or "" for the application.
+func (a *Args) Topic() string { return strings.TrimSpace(a.Command + " " + a.Action) }
 
 // Typed reports whether an option was set by an argument, not by a variable.
 func (a *Args) Typed(option string) bool { return strings.HasPrefix(a.From[option], "--") }
@@ -96,6 +100,9 @@ func (p *parser) application() *problem.Problem {
 	}
 	p.out.Command = c.Name
 	if p.out.Help {
+		if len(p.args) > 1 {
+			p.out.Action = p.action(c.Name, p.args[1])
+		}
 		return nil
 	}
 	p.out.Argv = append(p.out.Argv, c.Name)
@@ -137,7 +144,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 	for len(p.args) > 0 {
 		word := p.args[0]
 		if word == separator && !beforeCommand {
-			arguments = append(arguments, p.args[1:]...)
+			arguments = p.addArguments(arguments, p.args[1:]...)
 			p.args = nil
 			break
 		}
@@ -145,7 +152,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 			if !takesArgs && bare == "" {
 				break
 			}
-			arguments = append(arguments, word)
+			arguments = p.addArguments(arguments, word)
 			p.args = p.args[1:]
 			continue
 		}
@@ -159,6 +166,9 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		}
 	}
 	p.args = append(arguments, p.args...)
+	if beforeCommand { // the variables must wait, because an argument after the command may override them
+		return nil
+	}
 	hasBare := bare != "" && len(p.args) == 1 && !p.out.Typed(bare)
 	if hasBare && !p.mayBePartOfSecret(p.args[0]) {
 		if err := p.add(option{long: bare}, p.args[0], "--"+bare); err != nil {
@@ -166,16 +176,25 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 		}
 		p.args = nil
 	}
-	if !beforeCommand && !takesArgs && len(p.args) > 0 {
+	if !takesArgs && len(p.args) > 0 {
 		return p.leftOver(own, hasBare)
 	}
-	if err := p.environment(own); err != nil {
+	if err := p.environment(slices.Concat(p.shared(), own)); err != nil {
 		return err
 	}
 	if missing := p.missing(own); missing != "" {
 		return Usage("%s", missing)
 	}
 	return nil
+}
+
+// addArguments appends words to the arguments of the command. The first argument may name an action.
+func (p *parser) addArguments(arguments []string, words ...string) []string {
+	arguments = append(arguments, words...)
+	if len(arguments) > 0 {
+		p.out.Action = p.action(p.out.Command, arguments[0])
+	}
+	return arguments
 }
 
 // leftOver returns the error for the words in p.args, which the command does not take. hasBare is set if the only word
@@ -318,9 +337,6 @@ func (p *parser) take(o option, value string, hasValue bool) *problem.Problem {
 		return nil
 	}
 	for _, other := range p.rivals(o.long) {
-		if o.trailing && !p.out.Typed(other) { // the variables of the application were read before the command
-			p.remove(other)
-		}
 		if p.out.From[other] != "" {
 			return Usage("the option %s is not allowed with --%s", o.name(), other)
 		}

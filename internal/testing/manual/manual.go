@@ -13,8 +13,8 @@ func Markdown(g *cli.Grammar) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s: commands and options\n\nMade from the help texts by `make docs`.\n", g.App.Name)
 	fmt.Fprintf(&b, "\n```\n%s```\n", g.Help(""))
-	for _, c := range g.App.Commands {
-		fmt.Fprintf(&b, "\n## %s %s\n\n```\n%s```\n", g.App.Name, c.Name, g.Help(c.Name))
+	for _, topic := range g.Topics() {
+		fmt.Fprintf(&b, "\n## %s %s\n\n```\n%s```\n", g.App.Name, topic, g.Help(topic))
 	}
 	return b.String()
 }
@@ -32,10 +32,11 @@ func Man(g *cli.Grammar, also string) string {
 	b.WriteString(".SH OPTIONS\n")
 	manOptions(g, &b, "")
 	b.WriteString(".SH COMMANDS\n")
-	for _, c := range g.App.Commands {
-		fmt.Fprintf(&b, ".SS %s %s\n%s\n.PP\n.nf\n%s\n.fi\n", name, c.Name, roff(c.Usage), roff(c.UsageText))
-		manOptions(g, &b, c.Name)
+	for _, topic := range g.Topics() {
+		c := g.Lookup(topic)
+		fmt.Fprintf(&b, ".SS %s %s\n%s\n.PP\n.nf\n%s\n.fi\n", name, topic, roff(c.Usage), roff(c.UsageText))
 		b.WriteString(paragraphs(c.Description))
+		manOptions(g, &b, topic)
 	}
 	b.WriteString(".SH EXIT STATUS\n0 on success, else 1.\n")
 	b.WriteString(".SH ENVIRONMENT\nThe variable that sets an option is named beside it. ")
@@ -50,11 +51,11 @@ func Man(g *cli.Grammar, also string) string {
 	return b.String()
 }
 
-func manOptions(g *cli.Grammar, b *strings.Builder, command string) {
-	for _, l := range g.OptionLists(command) {
+func manOptions(g *cli.Grammar, b *strings.Builder, topic string) {
+	for _, l := range g.OptionLists(topic) {
 		fmt.Fprintf(b, ".PP\n%s:\n", roff(l.Title))
 		for _, f := range l.Flags {
-			name, usage := g.OptionText(command, f)
+			name, usage := g.OptionText(topic, f)
 			fmt.Fprintf(b, ".TP\n.B %s\n%s\n", roff(name), roff(usage))
 		}
 	}

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"context"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -10,6 +12,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/wire"
 	"kstorage/metaprops"
 )
 
@@ -19,6 +22,26 @@ type Controller struct {
 	DirectoryID uuid.UUID
 	ClusterID   string // "": it has not learned it yet (KIP-1262)
 	Endpoints   []raft.Endpoint
+}
+
+func metadataDir(conf *config.Config) metaprops.Dir {
+	return metaprops.Load([]string{conf.MetadataLogDir}, conf.MetadataLogDir, nil).Dirs[0]
+}
+
+// AwaitFormat waits, at most for timeout, while the metadata directory of a controller is not formatted. With --auto, a
+// node formats a new disk only some time after the cluster has a leader.
+func AwaitFormat(ctx context.Context, conf *config.Config, timeout time.Duration, onWait func(string)) {
+	if !conf.IsController || metadataDir(conf).State != metaprops.Empty {
+		return
+	}
+	onWait("waiting for the controller to format " + conf.MetadataLogDir)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for wire.Sleep(ctx, 200*time.Millisecond) {
+		if metadataDir(conf).State != metaprops.Empty {
+			return
+		}
+	}
 }
 
 // ReadController reads what Voters.Add needs to know about a controller on this machine. localHostName returns the
@@ -35,7 +58,7 @@ func ReadController(conf *config.Config, localHostName func() string) (v Control
 		}
 	}
 	v.NodeID = conf.NodeID
-	dir := metaprops.Load([]string{conf.MetadataLogDir}, conf.MetadataLogDir, nil).Dirs[0]
+	dir := metadataDir(conf)
 	switch {
 	case dir.State == metaprops.Failed:
 		return v, &problem.Problem{

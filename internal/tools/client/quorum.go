@@ -58,7 +58,7 @@ func (q Quorum) withoutLeader(ctx context.Context, err error) error {
 	p := &problem.Problem{
 		What:  "cannot describe the quorum: it has no leader",
 		Where: reasons(err),
-		Fix:   "kstorage status, with the same addresses, shows the state of each controller",
+		Fix:   "to see the state of each controller, run: kstorage status",
 		Err:   err,
 	}
 	var silent []string

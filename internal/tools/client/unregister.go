@@ -60,7 +60,7 @@ func (r Registrations) Unregister(
 		case err == nil || notRegistered(err):
 			done.Controller = err == nil || !mayBeController
 		case cannotUnregister(err) && done.Broker && mayBeController:
-			warn(fmt.Sprintf("if node %d was also a controller, that registration stays: kfeatures plan shows it", id))
+			warn(fmt.Sprintf("if node %d was also a controller, that registration stays; to see it, run: kfeatures plan", id))
 		default:
 			return done, err
 		}

@@ -61,9 +61,6 @@ func (f Features) Raise(
 	if i < 0 {
 		return f.Update(ctx, levels, Upgrade, validateOnly)
 	}
-	static := func(why string) error {
-		return sentence(fmt.Sprintf("The quorum stays static: %s; %s.", why, health.LeaderNeeded))
-	}
 	if why := v.StaysStatic(levels[i]); why != "" {
 		if others := slices.Concat(levels[:i], levels[i+1:]); len(others) > 0 {
 			refused, err = f.Update(ctx, others, Upgrade, validateOnly)
@@ -71,7 +68,7 @@ func (f Features) Raise(
 				return nil, err
 			}
 		}
-		return slices.Insert(refused, i, static(why)), nil
+		return slices.Insert(refused, i, error(staticError(why))), nil
 	}
 	refused, err = f.Update(ctx, levels, Upgrade, validateOnly)
 	if err != nil || validateOnly || refused[i] != nil {
@@ -82,10 +79,20 @@ func (f Features) Raise(
 	case err != nil:
 		refused[i] = sentence("The request was accepted, but the voters are not confirmed: " + reasons(err))
 	case !q.Dynamic():
-		refused[i] = static(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
+		refused[i] = staticError(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
 	}
 	return refused, nil
 }
+
+// staticError is the reason why a leader cannot raise kraft.version.
+type staticError string
+
+func (e staticError) Error() string {
+	return fmt.Sprintf("The quorum stays static: %s; %s.", string(e), health.LeaderNeeded)
+}
+
+// StaysStatic reports whether a refusal of Raise means that the leader is too old to make the quorum dynamic.
+func StaysStatic(refusal error) bool { return errors.As(refusal, new(staticError)) }
 
 // sentence is a refusal of this client, which stands where Kafka's tool prints that of the cluster.
 type sentence string

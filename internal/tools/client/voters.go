@@ -149,19 +149,20 @@ func (v Voters) sendRemoval(ctx context.Context, id int32, directoryID uuid.UUID
 }
 
 func (v Voters) send(ctx context.Context, t task, q kmsg.Request) error {
-	ch := change{task: t, request: q, fixes: voterFixes, check: "check the voters with describe --status"}
+	ch := change{task: t, request: q, fixes: voterFixes, check: "check the voters with kstorage quorum describe --status"}
 	return ch.send(ctx, v.cluster)
 }
 
 // voterFixes says what to do if the cluster refuses a change.
 var voterFixes = map[*kerr.Error]string{
 	kerr.RequestTimedOut: "check that the controller is running and follows the leader " +
-		"(describe --replication), then run the command again",
+		"(kstorage quorum describe --replication), then run the command again",
 	kerr.UnsupportedVersion: "this quorum has static voters, set by controller.quorum.voters\n" +
 		"to make them dynamic, run kfeatures upgrade --feature kraft.version=1",
 	kerr.InconsistentClusterID: "the controller's directory belongs to a different cluster " +
 		"than the bootstrap addresses\n" + logdir.KeepClusterID,
-	kerr.DuplicateVoter: "describe --status shows the voters\n" +
+	kerr.DuplicateVoter: "to see the voters, run: kstorage quorum describe --status\n" +
 		"if the disk of the controller was replaced, pass --replace",
-	kerr.VoterNotFound: "describe --status shows the voters and their directory ids; the last voter cannot be removed",
+	kerr.VoterNotFound: "to see the voters and their directory ids, run: kstorage quorum describe --status\n" +
+		"the last voter cannot be removed",
 }

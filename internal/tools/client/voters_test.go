@@ -107,7 +107,7 @@ func TestQuorumThatStaysStatic(t *testing.T) {
 		})}, "c1:1", true)
 		levels := []features.Level{{Name: "group.version", Level: 1}, {Name: features.KRaftVersionName, Level: 1}}
 		refused, err := k.Features().Raise(t.Context(), &health.View{}, levels, false)
-		if err != nil || refused[0] != nil || refused[1] == nil || !strings.Contains(refused[1].Error(), "Kafka 4.1") {
+		if err != nil || refused[0] != nil || !StaysStatic(refused[1]) || !strings.Contains(refused[1].Error(), "Kafka 4.1") {
 			t.Error(refused, err)
 		}
 	})

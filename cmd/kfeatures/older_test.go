@@ -1,0 +1,62 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/testing/nodetest"
+)
+
+// startOlderBroker starts a broker of a static quorum that knows only these features, each with its range and level. As
+// with Kafka 3.9 and 4.0, an update of kraft.version succeeds and changes no voter.
+func startOlderBroker(t *testing.T, known map[string][3]int16) string {
+	broker := new(nodetest.Fake)
+	broker.Respond = func(q kmsg.Request) kmsg.Response {
+		switch q := q.(type) {
+		case *kmsg.ApiVersionsRequest:
+			r := nodetest.VersionsResponse(false, known)
+			r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.DescribeQuorum.Int16(), MaxVersion: 2})
+			return r
+		case *kmsg.DescribeClusterRequest:
+			return nodetest.ClusterResponse(1, map[int32]int32{1: broker.Port()})
+		case *kmsg.DescribeQuorumRequest:
+			return onlyVoter(uuid.Nil)
+		case *kmsg.UpdateFeaturesRequest:
+			for _, update := range q.FeatureUpdates {
+				if _, isKnown := known[update.Feature]; !isKnown {
+					return &kmsg.UpdateFeaturesResponse{ErrorCode: kerr.InvalidUpdateVersion.Code}
+				}
+			}
+		}
+		return q.ResponseKind()
+	}
+	return nodetest.StartFake(t, broker).Address()
+}
+
+func TestOlderReleases(t *testing.T) {
+	kafka39 := startOlderBroker(t, map[string][3]int16{"metadata.version": {1, 21, 21}, "kraft.version": {0, 1, 0}})
+	kafka40 := startOlderBroker(t, map[string][3]int16{"metadata.version": {7, 25, 25}, "kraft.version": {0, 1, 0},
+		"group.version": {0, 1, 1}, "transaction.version": {0, 2, 2}, "eligible.leader.replicas.version": {0, 1, 1}})
+	tests := []struct {
+		address, command string
+		exit             int
+		has, lacks       string
+	}{
+		{kafka39, "describe", 0, "SupportedMinVersion: 3.0-IV1 ", "UNKNOWN"},
+		{kafka40, "upgrade --release-version 4.0 --wait", 0, "WARNING: kraft.version=1 is left out", "kraft.version was"},
+		{kafka40, "upgrade --feature kraft.version=1", 1, "The quorum stays static", "kraft.version was"},
+		{kafka40, "downgrade --release-version 4.0", 0, "replicas.version was downgraded to 0", "share.version"},
+		{kafka40, "downgrade --feature share.version=0", 1, "Could not downgrade share.version", "was downgraded"},
+	}
+	for _, tt := range tests {
+		got := line("--bootstrap-server %s %s", tt.address, tt.command)
+		output := got.stdout + got.stderr
+		if got.exit != tt.exit || !strings.Contains(output, tt.has) || strings.Contains(output, tt.lacks) {
+			t.Errorf("%s: %+v", tt.command, got)
+		}
+	}
+}
