@@ -41,8 +41,9 @@ func TestElectOnSimulatedBrokers(t *testing.T) {
 				}
 				o.killAfterEachRequest(t)
 			})
-			t.Run("20,000 partitions", o.electMany)
 			t.Run("unregistered broker", o.electWithoutReordering)
+			o.lost = startSimulatedBroker(t, o.controller, 4, 0)
+			t.Run("20,000 partitions", o.electMany)
 		})
 	}
 }
@@ -92,7 +93,7 @@ func (o *simulatedOutage) command() string {
 func (o *simulatedOutage) client(dial wire.DialFunc) *client.Cluster {
 	return client.NewCluster(client.Options{
 		Bootstrap: []string{o.controller.controllerAddress()}, Controllers: true, Settings: client.DefaultSettings(),
-		Dial: dial, OnWait: func(string) {},
+		Program: "kstorage", Version: "test", Dial: dial, OnWait: func(string) {},
 	})
 }
 

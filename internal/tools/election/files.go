@@ -29,6 +29,10 @@ type partitionEntry struct {
 	Replicas  []int32 `json:"replicas,omitempty"`
 }
 
+// maxElections is the number of partitions that Kafka's controller can change for one request. It refuses more than
+// 10,000, and resigns at exactly that number, because it then appends an empty batch.
+const maxElections = 9_999
+
 // ForFiles returns the plan with only as many elections as Kafka's tools can request at once.
 func (p Plan) ForFiles() Plan {
 	limited := slices.Clone(p)

@@ -26,9 +26,6 @@ const (
 	StartEmpty  Action = "startEmpty"  // all replicas are lost
 )
 
-// maxElections is the number of partitions that Kafka's controller changes for one request.
-const maxElections = 10_000
-
 // ReplicaState says what a plan knows about a replica.
 type ReplicaState string
 

@@ -60,6 +60,10 @@ func (r Result) Done() bool {
 	return r.Outage != nil && len(r.Outage.FailedLeaders) == 0 && len(r.Plan.With(StartEmpty)) == len(r.Plan)
 }
 
+// batchSize is what Kafka's own periodic elections take. Its controller handles no heartbeat during a request, and logs
+// each unclean election.
+const batchSize = 1000
+
 // run is one call of Run.
 type run struct {
 	Result
@@ -83,7 +87,7 @@ func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, 
 		return r.Result, nil
 	}
 	r.Result = Result{}
-	for batch := range slices.Chunk(ready, maxElections) {
+	for batch := range slices.Chunk(ready, batchSize) {
 		if err := r.carryOut(ctx, batch); err != nil {
 			return r.Result, err
 		}
