@@ -74,7 +74,8 @@ func TestElect(t *testing.T) {
 func electNewestLog(t *testing.T, r *release, partitions int) {
 	dir := t.TempDir()
 	line := autoKafka(r, "--kafka-version", r.version)
-	const acls = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS"
+	const acls = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n" +
+		"super.users=User:ANONYMOUS"
 	controller := quorumOf(t, dir, 1, acls)[0]
 	startAll(t, line, controller)
 	var brokers []*node
@@ -117,7 +118,7 @@ func electNewestLog(t *testing.T, r *release, partitions int) {
 	// Through a broker, as the empty node advises.
 	held := line.start(t, lost)
 	command := printedPlan.FindString(held.wait(t, printedPlan.String()))
-	planUntil(t, command, regexp.MustCompile(fmt.Sprintf(`Elect brokers 2, 3 for %d partitions`, partitions)))
+	planUntil(t, command, regexp.MustCompile(fmt.Sprintf(`Elect brokers 2,3 for %d partitions`, partitions)))
 	paste(t, command+" --confirm 0123456789abcdef").require(t, 1, `(?s)^Nothing was changed.* --confirm `)
 	c.electWithACLs(t, newest)
 	held.wait(t, started)
@@ -147,10 +148,10 @@ func (c *brokerCluster) electWithACLs(t *testing.T, broker *node) {
 	c.tool(t, aclTool, grant+"Describe --topic *")
 	planUntil(t, command+" --timeout 15s", regexp.MustCompile(`Do not elect a leader for 2 partitions .* READ`))
 	c.tool(t, aclTool, grant+"Read --topic orders")
-	confirmation := printedElection.FindString(planUntil(t, command, regexp.MustCompile(`Elect brokers 2, 3 `)))
+	confirmation := printedElection.FindString(planUntil(t, command, regexp.MustCompile(`Elect brokers 2,3 `)))
 	paste(t, confirmation).require(t, 1, `ALTER permission on the cluster`)
 	c.tool(t, aclTool, grant+"Alter --cluster")
-	paste(t, confirmation).require(t, 0, `^Elected brokers 2, 3 `)
+	paste(t, confirmation).require(t, 0, `^Elected brokers 2,3 `)
 }
 
 const minISR = "min.insync.replicas=2"

@@ -93,7 +93,7 @@ func (r *planRun) follow() bool {
 	return false
 }
 
-var printedBrokers = regexp.MustCompile(`brokers? (\d+(?:, \d+)*)`)
+var printedBrokers = regexp.MustCompile(`brokers? (\d+(?:,\d+)*)`)
 
 // brokersIn returns the first list of brokers in a text.
 func (w *world) brokersIn(text string) (nodes []*node) {
