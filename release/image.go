@@ -23,22 +23,26 @@ const (
 	imageUser = 1000 // as in the image apache/kafka, so that both can use the same volume
 )
 
-// writeImage writes a container image as an OCI archive. The image has the programs and their licences, nothing else.
+// writeImage writes a container image as an OCI archive. It has only the programs, their licences and the public CAs.
 func (r *release) writeImage(file string, p platform) error {
 	var content bytes.Buffer
 	t := newTree(&content, r.time)
 	// Where the archive lacks a directory, Docker 20.10 creates one that only root can enter.
-	for _, dir := range []string{"usr", "usr/local", "usr/local/bin", "licenses", "var", "var/lib"} {
-		t.addDir(dir, 0)
+	for _, dir := range []string{
+		"etc", "etc/ssl", "etc/ssl/certs", "usr", "usr/local", "usr/local/bin", "licenses", "var", "var/lib",
+	} {
+		t.addDir(dir, 0, 0o755)
 	}
 	t.add(filepath.Join(p.tree, "bin"), "usr/local/bin")
 	for _, name := range licences.Files {
 		t.add(filepath.Join(p.tree, docs, name), "licenses/"+name)
 	}
-	// For a volume, for the built-in configuration, and for Kafka's default of log.dirs.
-	for _, dir := range []string{"var/lib/kafka", "data", "tmp"} {
-		t.addDir(dir, imageUser)
+	t.addFile("etc/ssl/certs/ca-certificates.crt", rootCertificates())
+	// For a volume, and for the built-in configuration. OpenShift runs an image as an arbitrary user in group 0.
+	for _, dir := range []string{"var/lib/kafka", "data"} {
+		t.addDir(dir, imageUser, 0o775)
 	}
+	t.addDir("tmp", 0, 0o1777)
 	if err := t.close(); err != nil {
 		return err
 	}

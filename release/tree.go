@@ -54,12 +54,22 @@ func (t *tree) add(dir, name string) {
 	})
 }
 
-// addDir adds an empty directory that belongs to the user and the group with the number owner.
-func (t *tree) addDir(name string, owner int) {
+// addDir adds an empty directory that belongs to a user, and to group 0.
+func (t *tree) addDir(name string, owner int, mode int64) {
 	if t.err == nil {
 		t.err = t.w.WriteHeader(&tar.Header{
-			Typeflag: tar.TypeDir, Name: name + "/", Mode: 0o755, ModTime: t.time, Uid: owner, Gid: owner,
+			Typeflag: tar.TypeDir, Name: name + "/", Mode: mode, ModTime: t.time, Uid: owner,
 		})
+	}
+}
+
+// addFile adds a file that all users can read.
+func (t *tree) addFile(name string, content []byte) {
+	if t.err == nil {
+		t.err = t.w.WriteHeader(&tar.Header{Name: name, Size: int64(len(content)), Mode: 0o644, ModTime: t.time})
+	}
+	if t.err == nil {
+		_, t.err = t.w.Write(content)
 	}
 }
 
