@@ -32,7 +32,7 @@ PLATFORM :=
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run check test service sim chaos gofmt lint vuln fuzz cover bench interop docs module \
-  e2e kafka-tests kubernetes samba keycloak arm64 syntax age clean
+  e2e kafka-tests kubernetes samba keycloak arm64 syntax image-test age clean
 
 # Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
 SLOW := TestScript/kstorage_(advice|check_leader|format_auto|quorum|recover|start|status|unregister) \
@@ -158,6 +158,10 @@ arm64: ## Run the programs for arm64 in a quorum with this machine's; needs qemu
 
 syntax: ## Check the compose files and the workflows; needs docker-compose and actionlint.
 	$(PART) ./interop/parts/syntax
+
+image-test: ## Build the image, load it as kstorage:latest, and run a node in it; needs Docker, or ENGINE=podman.
+	$(MAKE) dist PLATFORM=linux/$$($(GO) env GOARCH)
+	$(PART) ./interop/parts/image
 
 age: ## Look for leaks in three controllers, under AGE (18m) of churn with Kafka brokers; needs Java and Maven.
 	$(GO) test -tags $(TAGS),interop,parts -count=1 -timeout 0 -v -run '^TestAge$$' ./interop -age=$(AGE)

@@ -64,6 +64,8 @@ jobs:
                 -DoutputDirectory="$RUNNER_TEMP"
               tar -x -f "$RUNNER_TEMP/keycloak-quarkus-dist-26.7.3.tar.gz" -C "$RUNNER_TEMP"
               PATH=$RUNNER_TEMP/keycloak-26.7.3/bin:$PATH make keycloak
+          - name: image
+            run: make image-test
           - name: age
             run: make age
           - name: interop with new seeds
