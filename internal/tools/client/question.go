@@ -38,6 +38,7 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		Probes:        true,
 		Registrations: coversBrokers,
 		Partitions:    q.Partitions,
+		Voters:        q.Voters,
 		Logs:          q.Logs,
 		AsksBrokers:   coversBrokers,
 		Settings:      coversBrokers || q.Wait, // only its own settings show that a node is about to join the voters

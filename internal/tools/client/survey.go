@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"kstorage/internal/tools/health"
@@ -23,6 +24,7 @@ type Survey struct {
 	AsksBrokers   bool // with Settings: a broker must respond to count as in service
 	Upgrade       bool // find out the release of the leader, also through a broker
 
+	Voters     int    // how many the caller waits for; only for the fix of a timeout
 	Stopping   *int32 // read min.insync.replicas of the topics on this node
 	ExpectGone *int32 // watch this node for all of health.WatchTime, unless it is up
 	// FormerBroker, with Settings, is a node whose broker should be gone: connect to its ports, and ask for its roles.
@@ -59,7 +61,7 @@ func (s Survey) run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 		if run.last.HasNodeDown() {
 			fix = "start the nodes that are down, or check their logs; " + fix
 		}
-		setFix(err, fix)
+		setFix(err, strings.Join(append(run.last.AdditionFixes(s.Voters), fix), "\n"))
 	}
 	return run.last, false, err
 }

@@ -115,7 +115,7 @@ func NewStatus(v *View, r Requirements) *Status {
 	s.HighWatermark = q.HighWatermark
 	s.Features = append(s.Features, v.Levels...)
 	s.Covers = v.covers(r)
-	s.Warnings = v.probeWarnings()
+	s.Warnings = append(v.probeWarnings(), v.AdditionFixes(r.Voters)...)
 	s.addNodes(v)
 
 	faults := v.quorumFaults(r)

@@ -130,10 +130,10 @@ func (v *View) isStaticVoter(id int32) bool { return v.Votes(id) && !v.Watch.Las
 
 func (v *View) leader() *Node { return v.Node(v.Watch.Last.LeaderID) }
 
-// HasNodeDown reports whether a voter or a broker does not fetch.
+// HasNodeDown reports whether no process fetches under the node id of a voter or a broker.
 func (v *View) HasNodeDown() bool {
-	votersDown := v.Watch.Silent(v.Watch.Last.Voters)
-	return len(votersDown) > 0 || len(v.brokersDown()) > 0
+	isDown := func(voter Replica) bool { return !v.Watch.IsUp(voter.NodeID) }
+	return slices.ContainsFunc(v.Watch.Last.Voters, isDown) || len(v.brokersDown()) > 0
 }
 
 func (v *View) brokersDown() (ids []int32) {
