@@ -44,7 +44,7 @@ func TestStatusWithoutKafkaLeader(t *testing.T) {
 		await("no controller responds at 2 of 3 addresses")
 		servers[1] = line.start(t, nodes[1])
 		servers[2] = line.start(t, nodes[2])
-		await("a majority has lost its disks: of 3 controllers, the nodes [2 3] are empty")
+		await("a majority has lost its disks: of 3 controllers, the nodes 2,3 are empty")
 
 		// Without a leader, a Kafka controller does not load its metadata, and looks like one of a new cluster.
 		servers[0].kill()

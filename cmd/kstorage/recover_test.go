@@ -12,7 +12,7 @@ import (
 func TestPlanNamesOldControllers(t *testing.T) {
 	s := &recovery.Survey{Voters: []storedlog.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 10}}}
 	text := planText(&recovery.Result{Plan: &recovery.Plan{From: &storedlog.Copy{}}, Survey: s}, 1)
-	if want := "an old disk of controllers 2, 10 is found"; !strings.Contains(text, want) {
+	if want := "an old disk of controllers 2,10 is found"; !strings.Contains(text, want) {
 		t.Errorf("want %q in\n%s", want, text)
 	}
 }

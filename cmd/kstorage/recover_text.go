@@ -45,13 +45,13 @@ func planText(r *recovery.Result, self int32) string {
 	if len(r.Unchecked) > 0 {
 		fmt.Fprintf(&b, problem.ForCount(r.Unchecked,
 			"Voter %s was not checked. If it still runs, there will be two clusters.\n",
-			"Voters %s were not checked. If they still run, there will be two clusters.\n"), listed(r.Unchecked))
+			"Voters %s were not checked. If they still run, there will be two clusters.\n"), problem.IDs(r.Unchecked))
 	}
 	b.WriteString("This command cannot see a majority that runs behind a network split. Make sure that there is none.\n")
 	if len(r.Lost) > 0 {
 		fmt.Fprintf(&b, "If %s %s is still running, restart it before it reaches this controller. "+
 			"It may have newer metadata,\nand would delete topics that are not in these copies.\n",
-			problem.ForCount(r.Lost, "broker", "one of the brokers"), listed(r.Lost))
+			problem.ForCount(r.Lost, "broker", "one of the brokers"), problem.IDs(r.Lost))
 	}
 	b.WriteString(offlineText(r, self))
 	var others []int32
@@ -113,13 +113,4 @@ func stepText(index int, text, command string) string {
 		lines += "      " + command + "\n"
 	}
 	return lines
-}
-
-// listed writes node ids with commas between them.
-func listed(ids []int32) string {
-	var texts []string
-	for _, id := range ids {
-		texts = append(texts, fmt.Sprint(id))
-	}
-	return strings.Join(texts, ", ")
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/recovery"
 )
@@ -30,14 +31,16 @@ func surveyText(s *recovery.Survey, heard []recovery.Position) string {
 		b.WriteString("Voters: as in controller.quorum.voters\n")
 		return b.String()
 	}
-	var voters []string
+	var voters, unseen []int32
 	for _, v := range s.Voters {
-		name := fmt.Sprint(v.NodeID)
+		voters = append(voters, v.NodeID)
 		if !s.Seen(v) {
-			name += " (no copy here)"
+			unseen = append(unseen, v.NodeID)
 		}
-		voters = append(voters, name)
 	}
-	fmt.Fprintf(&b, "Voters: %s\n", strings.Join(voters, ", "))
-	return b.String()
+	b.WriteString("Voters: " + problem.IDs(voters))
+	if len(unseen) > 0 {
+		fmt.Fprintf(&b, " (no copy here of %s)", problem.IDs(unseen))
+	}
+	return b.String() + "\n"
 }

@@ -19,7 +19,7 @@ type printedStep struct {
 
 var (
 	printedSubject = regexp.MustCompile(`node (\d+)`)
-	printedHeld    = regexp.MustCompile(`the service is stopped on nodes? (\d+(?:, \d+)*)`)
+	printedHeld    = regexp.MustCompile(`the service is stopped on nodes? (\d+(?:,\d+)*)`)
 	printedSteps   []printedStep
 )
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
@@ -228,7 +229,7 @@ func (s *surveyor) awaitRegistrations(outdated []int32) error {
 	if !s.Upgrade || len(outdated) == 0 {
 		return nil
 	}
-	err := fmt.Errorf("the nodes %v run a newer release than they have registered", outdated)
+	err := fmt.Errorf("the nodes %s run a newer release than they have registered", problem.IDs(outdated))
 	if len(outdated) == 1 {
 		err = fmt.Errorf("node %d runs a newer release than it has registered", outdated[0])
 	}

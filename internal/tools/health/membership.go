@@ -63,9 +63,9 @@ func (w *Watch) CheckMajority(voters []Replica) *problem.Problem {
 	if w.HasMajority(voters) {
 		return nil
 	}
-	quorum := problem.ForCount(voters, "a quorum of only ", "the ") + named("voter", nodeIDs(voters))
-	p := finding(ErrNoMajority, "%s would have no live majority: no fetch from %v in %v",
-		quorum, w.Silent(voters), WatchTime)
+	quorum := problem.ForCount(voters, "a quorum of only ", "the ") + problem.Named("voter", nodeIDs(voters))
+	p := finding(ErrNoMajority, "%s would have no live majority: no fetch from %s in %v",
+		quorum, problem.Named("node", w.Silent(voters)), WatchTime)
 	p.Fix = "nothing was changed; start the controllers that do not fetch, or remove those voters first"
 	return p
 }

@@ -138,28 +138,22 @@ func (c *Census) majorityLost() *Outage {
 	return &Outage{Cause: MajorityLost, What: what, Fix: fixMounts + "\notherwise " + c.fixRecover()}
 }
 
-// named returns a noun with ids, such as "broker 5" or "brokers [4 5]".
-func named(noun string, ids []int32) string {
-	if len(ids) == 1 {
-		return fmt.Sprintf("%s %d", noun, ids[0])
-	}
-	return fmt.Sprintf("%ss %v", noun, ids)
-}
+func named(noun string, ids []int32) string { return problem.Named(noun, ids) }
 
-// namedAre begins a sentence about ids, such as "node 2 is" or "the nodes [2 3] are".
+// namedAre begins a sentence about ids, such as "node 2 is" or "the nodes 2,3 are".
 func namedAre(noun string, ids []int32) string {
 	if len(ids) == 1 {
-		return named(noun, ids) + " is"
+		return problem.Named(noun, ids) + " is"
 	}
-	return "the " + named(noun, ids) + " are"
+	return "the " + problem.Named(noun, ids) + " are"
 }
 
-// listAll is a sentence that lists all ids of a kind, such as "the only voter is 1" or "the voters are [1 2]".
+// listAll is a sentence that lists all ids of a kind, such as "the only voter is 1" or "the voters are 1,2".
 func listAll(noun string, ids []int32) string {
 	if len(ids) == 1 {
 		return fmt.Sprintf("the only %s is %d", noun, ids[0])
 	}
-	return fmt.Sprintf("the %ss are %v", noun, ids)
+	return fmt.Sprintf("the %ss are %s", noun, problem.IDs(ids))
 }
 
 // fixRecover names the running controller with the highest epoch, which most likely has the newest log.

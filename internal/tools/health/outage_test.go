@@ -45,7 +45,7 @@ func TestOutage(t *testing.T) {
 		text   string
 	}{
 		{"two of three are empty", censusOf("ree", 1, 2, 3), MajorityLost,
-			"a majority has lost its disks: of 3 controllers, the nodes [2 3] are empty"},
+			"a majority has lost its disks: of 3 controllers, the nodes 2,3 are empty"},
 		{"one of two is empty", censusOf("re", 1, 2), MajorityLost, "too few controllers still have their disks"},
 		{"the highest epoch recovers", censusOf("rreee", 1, 2, 3, 4, 5), MajorityLost, "on node 2 at c2:1, print a"},
 		{"a silent node may have its disk", censusOf("res", 1, 2, 3), ControllersDown, "start node 3 at c3:1,"},

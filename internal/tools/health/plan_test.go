@@ -100,7 +100,7 @@ func TestLatest(t *testing.T) {
 			v.Node(1).Newest = evidence.Of[features.MetadataVersion](40)
 		}, "[]", "newer release than 4.4"},
 		"the controller has the default minimum": {func(v *View) { v.Node(1).File = fileWith(1) }, safe,
-			"brokers [4 5] falls from 2 to 1"},
+			"brokers 4,5 falls from 2 to 1"},
 		"the controller's minimum is not seen": {throughBroker, safe, "--add-config min.insync.replicas=2, then run"},
 		"no broker has a minimum": {func(v *View) {
 			throughBroker(v)

@@ -114,8 +114,12 @@ func (v *View) quorumObstacles(r StopRequest) []string {
 	case v.needsDowntime(r.NodeID):
 		return slices.Concat(v.downtimeObstacles(), unreachable)
 	case !isMajority(len(remaining), len(voters)):
-		noMajority := fmt.Sprintf("of the voters %v, only %v would be up, caught up and reachable, which is no majority",
-			nodeIDs(voters), remaining)
+		left := "only " + problem.IDs(remaining)
+		if len(remaining) == 0 {
+			left = "none"
+		}
+		noMajority := fmt.Sprintf("of the voters %s, %s would be up, caught up and reachable, which is no majority",
+			problem.IDs(nodeIDs(voters)), left)
 		if len(voters) == 1 {
 			noMajority = fmt.Sprintf("the only voter, %d, would not be up, caught up and reachable", voters[0].NodeID)
 		}

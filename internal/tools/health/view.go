@@ -158,7 +158,7 @@ func (v *View) Split() *problem.Problem {
 			others = append(others, fmt.Sprintf("%s belongs to cluster %s", a.Address, id))
 		case hasQuorum && !q.sameQuorum(other):
 			others = append(others, fmt.Sprintf("%s belongs to another quorum with the same cluster id (%s)",
-				a.Address, named("voter", nodeIDs(other.Voters))))
+				a.Address, problem.Named("voter", nodeIDs(other.Voters))))
 		}
 	}
 	if others == nil {

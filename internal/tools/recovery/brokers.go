@@ -88,7 +88,7 @@ func refuseLedBrokers(o Options) *problem.Problem {
 	if len(led) == 0 {
 		return nil
 	}
-	what := namedAsOption("broker", led) + problem.ForCount(led, " still gets", " still get") + " records from a leader"
+	what := problem.Named("broker", led) + problem.ForCount(led, " still gets", " still get") + " records from a leader"
 	return newProblem(what+": a recovery would create two clusters",
 		problem.ForCount(led, "its metadata log has", "their metadata logs have")+" grown while this command was running",
 		problem.ForCount(led, "its server log names", "their server logs name")+
@@ -126,7 +126,7 @@ func refuseFoundBrokers(o Options) *problem.Problem {
 	}
 	o.Lost = slices.DeleteFunc(slices.Clone(o.Lost), isFound)
 	o.LostDisks = slices.DeleteFunc(slices.Clone(o.LostDisks), isFound)
-	what := namedAsOption("broker", found) + problem.ForCount(found,
+	what := problem.Named("broker", found) + problem.ForCount(found,
 		" is not lost: it is running, and has its metadata",
 		" are not lost: they are running, and have their metadata")
 	fix := problem.ForCount(found, "take it", "take them") + " out of " + option + ": " + o.command(o.From)
@@ -250,10 +250,10 @@ func (s *Survey) refuseSilent(o Options) (problems []*problem.Problem) {
 	const what = " may have newer metadata than the copies here"
 	if len(running) > 0 {
 		where, fix := explainRunning(running, o)
-		problems = append(problems, newProblem(namedAsOption("broker", running)+what, where, fix))
+		problems = append(problems, newProblem(problem.Named("broker", running)+what, where, fix))
 	}
 	if len(others) > 0 {
-		who := namedAsOption("broker", others)
+		who := problem.Named("broker", others)
 		problems = append(problems, newProblem(who+what, s.whySilent(others, o), fixSilent(others, o)))
 	}
 	return problems

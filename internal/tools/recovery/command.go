@@ -233,7 +233,7 @@ func warnings(p *Plan, o Options) (texts []string) {
 			"list: "+o.Heard.Err.Error())
 	}
 	if len(p.Unheard) > 0 {
-		texts = append(texts, namedAsOption("broker", p.Unheard)+problem.ForCount(p.Unheard,
+		texts = append(texts, problem.Named("broker", p.Unheard)+problem.ForCount(p.Unheard,
 			" has not reported where its metadata log ends. "+
 				"If this node's disk may be older than that broker's, pass its copy with --from",
 			" have not reported where their metadata logs end. "+

@@ -133,7 +133,7 @@ func (s *Survey) refuseLive(o Options) (unchecked []int32, problems []*problem.P
 	case len(problems) > 0: // a controller runs, so the advice to pass --stopped would be wrong
 		return unchecked, problems
 	case len(unconfirmed) > 0:
-		what := namedAsOption("voter", unconfirmed) + problem.ForCount(unconfirmed, " was", " were") + " not checked"
+		what := problem.Named("voter", unconfirmed) + problem.ForCount(unconfirmed, " was", " were") + " not checked"
 		problems = append(problems, newProblem(what+", and may still be running",
 			strings.Join(reasons, "; "),
 			s.fixUnconfirmed(unconfirmed, o)))
@@ -201,16 +201,5 @@ func refuseCallingVoters(peers []peer, o Options) (problems []*problem.Problem) 
 	return problems
 }
 
-// namedAsOption returns a noun with ids in the form of idList, such as "broker 5" or "brokers 4,5".
-func namedAsOption(noun string, ids []int32) string {
-	return problem.ForCount(ids, noun, noun+"s") + " " + idList(ids)
-}
-
-// idList writes node ids as --lost and --stopped take them.
-func idList(ids []int32) string {
-	var texts []string
-	for _, id := range slices.Sorted(slices.Values(ids)) {
-		texts = append(texts, fmt.Sprint(id))
-	}
-	return strings.Join(texts, ",")
-}
+// idList writes node ids in ascending order, as --lost and --stopped take them.
+func idList(ids []int32) string { return problem.IDs(slices.Sorted(slices.Values(ids))) }

@@ -36,7 +36,7 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 		`.*kstorage status --bootstrap-server .* --brokers 1 --wait` +
 		`.*If it waits for broker 4, .*kstorage elect .* --lost-disks 5\n` +
 		`.*format --auto.*--voters 3 --wait --timeout 5m\n` +
-		`Format the new disks of brokers 4, 5 .*--partitions --wait --timeout 5m$`
+		`Format the new disks of brokers 4,5 .*--partitions --wait --timeout 5m$`
 	if steps := strings.Join(lines, "\n"); !regexp.MustCompile(order).MatchString(steps) {
 		t.Error(steps)
 	}

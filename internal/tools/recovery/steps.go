@@ -68,7 +68,7 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	if behind := s.brokersBehind(o); len(behind) > 0 {
 		steps = append(steps, Step{
 			NodeID: behind[0],
-			Text: "Restart " + namedAsOption("broker", behind) +
+			Text: "Restart " + problem.Named("broker", behind) +
 				problem.ForCount(behind, " if it runs. It has", " if they run, one at a time. They have") +
 				" missed changes, and may keep leading partitions that have moved away.",
 		})
