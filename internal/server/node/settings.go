@@ -76,6 +76,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 	s := settings{
 		Config: storage.Config{
 			File:         c.File,
+			Arguments:    c.Arguments,
 			NodeID:       c.NodeID,
 			NodeIDFrom:   c.NodeIDSource(),
 			IsBroker:     c.IsBroker,

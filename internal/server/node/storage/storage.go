@@ -27,6 +27,7 @@ import (
 // Config is the part of a node's configuration that concerns its directories.
 type Config struct {
 	File         string // server.properties
+	Arguments    string // see config.Config
 	NodeID       int32
 	NodeIDFrom   string // the key and its line
 	IsBroker     bool

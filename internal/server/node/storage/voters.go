@@ -22,10 +22,10 @@ func CheckVoters(s *Config, r raft.Recovered) error {
 	}
 	return &problem.Problem{
 		What: fmt.Sprintf("kraft.version is 0 and no voters are configured, "+
-			"but node %d, which is this one, was in the voter set %d of the last election", s.NodeID, voters),
+			"but node %d, which is this one, was in the voter set %s of the last election", s.NodeID, problem.IDs(voters)),
 		Where: s.File + ": controller.quorum.voters is missing",
 		Fix: "restore controller.quorum.voters on all controllers. To remove it, first upgrade the running cluster:\n" +
-			"kfeatures --bootstrap-controller HOST:PORT upgrade --feature kraft.version=1",
+			"kfeatures " + s.Arguments + " upgrade --feature kraft.version=1",
 	}
 }
 
