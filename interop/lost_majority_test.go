@@ -5,7 +5,6 @@ package interop
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -19,11 +18,10 @@ import (
 // outage is a cluster of three controllers and at least three Kafka brokers. All nodes boot with --auto.
 type outage struct {
 	brokerCluster
-	kafka    engine // of the brokers
-	static   bool
-	waiting  bool   // the lost controllers restart on empty disks before the recovery
-	settings string // the file with a tool's TLS settings, or ""
-	topics   []string
+	kafka   engine // of the brokers
+	static  bool
+	waiting bool // the lost controllers restart on empty disks before the recovery
+	topics  []string
 }
 
 // TestLostMajority loses two of three controllers, runs the commands of docs/disaster-recovery.md, and follows what
@@ -49,8 +47,7 @@ func TestLostMajority(t *testing.T) {
 	t.Run("kstorage mTLS", func(t *testing.T) {
 		t.Parallel()
 		settings, _ := mutualTLS(t)
-		c := &outage{kafka: newest, waiting: true, settings: filepath.Join(t.TempDir(), "client.properties")}
-		writeFile(t, c.settings, strings.Join(append(settings, "security.protocol=SSL"), "\n"))
+		c := &outage{kafka: newest, waiting: true}
 		c.boot(t, ours, "controller",
 			append(settings, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:SSL")...)
 		c.loseTwo(t)
@@ -163,7 +160,7 @@ func (c *outage) lose(t *testing.T, nodes ...*node) {
 // shell runs a command line of the page or of recover. Its ssh runs tar on the files of a broker.
 func (c *outage) shell(t *testing.T, line string, broker *node) result {
 	t.Helper()
-	pairs := []string{"/etc/kafka/server.properties", c.controllers[0].config, "CLIENT.properties", c.settings}
+	pairs := []string{"/etc/kafka/server.properties", c.controllers[0].config}
 	for _, n := range c.controllers {
 		pairs = append(pairs, fmt.Sprintf("NODE%d.properties", n.id), n.config)
 	}
@@ -247,8 +244,7 @@ func (c *outage) follow(t *testing.T, text, command string) {
 	case strings.HasPrefix(text, "Start node 1"):
 		c.start(t, c.engine, n)
 	case strings.HasPrefix(text, "Restart broker"): // they lack a last record, but no replica has moved
-	case strings.HasPrefix(text, "Leave node"):
-		c.servers[n.id].wait(t, started)
+	case strings.HasPrefix(text, "Leave node"): // the next command waits for it
 	case strings.HasPrefix(command, "kstorage format"):
 		killServers(c.servers[n.id])
 		if err := os.MkdirAll(n.metadata, 0o755); err != nil {

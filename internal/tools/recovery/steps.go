@@ -255,14 +255,14 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 		return []Step{start}
 	}
 
-	connection := "--bootstrap-controller " + o.address()
-	if o.Secured {
-		connection += " --command-config CLIENT.properties"
+	quorum := "kstorage quorum --bootstrap-controller " + o.address()
+	if o.Secured { // only without an address does the command take the node's TLS and SASL settings
+		quorum = "kstorage quorum"
 	}
 	add := Step{
 		NodeID:  p.nodeID,
 		Text:    fmt.Sprintf("On the machine of node %d, make it a voter.", p.nodeID),
-		Command: "kstorage quorum " + connection + " add-controller " + o.argumentsOf(p) + timeoutOption + " --replace",
+		Command: quorum + " add-controller " + o.argumentsOf(p) + timeoutOption + " --replace",
 	}
 	return []Step{start, add}
 }
