@@ -4,10 +4,11 @@ package interop
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"net"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -151,17 +152,21 @@ func (o *simulatedOutage) killAfterEachRequest(t *testing.T) {
 	untouched := allIn(2, metadata.NoLeader, 4, 2, 3)
 	finished := []string{allIn(2, 3, 4, 2, 3), allIn(2, 3, 3, 2, 4)}
 	var topic, code string
-	for requests := int32(1); ; requests++ {
+	seen := map[string]bool{}
+	for end := (progress{requests: 1}); ; end.requests++ {
 		if topic == "" {
-			topic = fmt.Sprint("killed", requests)
+			topic = fmt.Sprint("killed-", end.changes, "-", end.requests)
 			o.strike(t, 2, topic)
-			plan := o.runUpTo(t, -1, "")
+			plan, _ := o.runUpTo(t, progress{changes: 1}, "")
 			code = plan.Plan.Code(clusterID)
 		}
-		isComplete := o.runUpTo(t, requests, code).Done()
+		result, reached := o.runUpTo(t, end, code)
+		end = reached
+		isComplete := result.Done()
 		left := o.states(t, topic)
-		t.Logf("after request %d: %s", requests, left)
-		if left == untouched && !isComplete {
+		t.Logf("after %+v: %s", end, left)
+		seen[left] = true
+		if end.changes == 0 && left == untouched && !isComplete {
 			continue
 		}
 		paste(t, o.command()+" --confirm "+code).require(t, 0, "Each partition has a leader")
@@ -169,19 +174,36 @@ func (o *simulatedOutage) killAfterEachRequest(t *testing.T) {
 			t.Fatalf("a second run leaves %s", got)
 		}
 		if isComplete {
-			return
+			break
 		}
 		topic = ""
 	}
+	if !seen[allIn(2, metadata.NoLeader, 3, 2, 4)] || !seen[allIn(2, 3, 3, 2, 4)] {
+		t.Errorf("the kills have not hit each step: %v", seen)
+	}
 }
 
-// runUpTo runs elect, and ends it when it has sent a number of requests. -1 means no limit.
-func (o *simulatedOutage) runUpTo(t *testing.T, requests int32, code string) election.Result {
+// progress counts the changes that a run has sent, and the other requests since the last change. A plain count would
+// miss steps by chance, because a survey polls for a time.
+type progress struct{ changes, requests int }
+
+// runUpTo runs elect, and kills it at end, or at the next change if that comes first.
+func (o *simulatedOutage) runUpTo(t *testing.T, end progress, code string) (election.Result, progress) {
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
-	var sent atomic.Int32
-	afterWrite := func() {
-		if sent.Add(1) == requests {
+	var mu sync.Mutex
+	var sent progress
+	afterWrite := func(key kmsg.Key) {
+		mu.Lock()
+		defer mu.Unlock()
+		if ctx.Err() != nil {
+			return
+		}
+		sent.requests++
+		if key == kmsg.AlterPartitionAssignments || key == kmsg.ElectLeaders {
+			sent = progress{changes: sent.changes + 1}
+		}
+		if sent == end || sent.changes > end.changes {
 			kill()
 		}
 	}
@@ -196,20 +218,21 @@ func (o *simulatedOutage) runUpTo(t *testing.T, requests int32, code string) ele
 	if err != nil && ctx.Err() == nil {
 		t.Fatal(err)
 	}
-	return result
+	return result, sent
 }
 
 // mortalConn sends nothing once its process has ended.
 type mortalConn struct {
 	net.Conn
 	process    context.Context
-	afterWrite func()
+	afterWrite func(kmsg.Key)
 }
 
 func (c mortalConn) Write(request []byte) (int, error) {
 	if err := c.process.Err(); err != nil {
 		return 0, err
 	}
-	defer c.afterWrite()
+	const keyOffset = 4 // after the size
+	defer c.afterWrite(kmsg.Key(binary.BigEndian.Uint16(request[keyOffset:])))
 	return c.Conn.Write(request)
 }

@@ -94,7 +94,7 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 	if err != nil {
 		return err
 	}
-	steps := result.Plan.Steps(election.Invocation{Connection: o.connection(), Lost: lost, Outage: result.Outage})
+	steps := s.electionSteps(&o.ClusterOptions, result.Plan, result.Lost, result.Outage)
 	document := electResult{
 		Document:   s.Document(),
 		ClusterID:  result.Outage.ClusterID,
@@ -109,4 +109,16 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 		return cli.ErrReported
 	}
 	return err
+}
+
+// electionSteps returns the steps of a plan. A step may stop each broker of --bootstrap-server, so its command also
+// names those that keep running.
+func (s *session) electionSteps(
+	o *cli.ClusterOptions, plan election.Plan, lost election.Lost, outage *election.Outage,
+) []election.Step {
+	var addresses []string
+	for _, broker := range plan.Survivors() {
+		addresses = append(addresses, outage.Addresses[broker])
+	}
+	return plan.Steps(election.Invocation{Connection: s.ConnectionWith(o, addresses), Lost: lost, Outage: outage})
 }

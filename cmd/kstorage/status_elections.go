@@ -25,6 +25,6 @@ func (s *session) planElections(
 	if files != (election.Files{}) {
 		s.Warn(election.FilesWarning)
 	}
-	steps := plan.Steps(election.Invocation{Connection: o.connection(), Lost: lost, Outage: outage})
+	steps := s.electionSteps(&o.ClusterOptions, plan, lost, outage)
 	return &electionsResult{Partitions: inFiles, Files: files, Steps: cli.NotNull(steps)}, nil
 }

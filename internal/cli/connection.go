@@ -2,6 +2,7 @@ package cli
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"kstorage/internal/base/problem"
@@ -10,6 +11,20 @@ import (
 // Connection returns the options that name the cluster, for a command that the user is to run next. It is known once
 // Cluster has returned.
 func (s *Session) Connection() string { return s.connection }
+
+// ConnectionWith is Connection with the addresses of more brokers, if --bootstrap-server has named the cluster.
+func (s *Session) ConnectionWith(o *ClusterOptions, brokers []string) string {
+	extended := o.BootstrapServer
+	if s.connection != arguments(extended, o.CommandConfig) {
+		return s.connection
+	}
+	for _, address := range brokers {
+		if !slices.Contains(strings.Split(extended.Value, ","), address) {
+			extended.Value += "," + address
+		}
+	}
+	return arguments(extended, o.CommandConfig)
+}
 
 // arguments returns the options that have a value, as words for a shell.
 func arguments(options ...Text) string {

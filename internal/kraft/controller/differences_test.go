@@ -227,10 +227,12 @@ func TestRemovedReplicaFromKafka(t *testing.T) {
 		elr, last metadata.Brokers
 		target    []int32
 		wantELR   metadata.Brokers
+		leader    int32
 	}{
-		{"a reordering does not elect the last known leader", of(4), of(1), []int32{2, 1, 3}, of(4)},
-		{"the eligible replica is added again", of(3, 4), of(3), []int32{4, 1, 2, 3}, of(3)},
-		{"the last known leader is added again", of(), of(4), []int32{4, 1, 2, 3}, of()},
+		{"a reordering does not elect the last known leader", of(4), of(1), []int32{2, 1, 3}, of(4), noLeader},
+		{"the eligible replica is added again", of(3, 4), of(3), []int32{4, 1, 2, 3}, of(3), noLeader},
+		{"it was the last candidate", of(4), of(1), []int32{4, 1, 2, 3}, of(), 1},
+		{"the last known leader is added again", of(), of(4), []int32{4, 1, 2, 3}, of(), noLeader},
 	} {
 		w, topic := newEligibleWorld(t)
 		w.boot(4, 1)
@@ -245,7 +247,7 @@ func TestRemovedReplicaFromKafka(t *testing.T) {
 		w.setFenced(false, 1, 2)
 		w.move(c.target...)
 		w.setFenced(false, 4)
-		if p := w.partition(topic); p.Leader != noLeader || p.ELR != c.wantELR {
+		if p := w.partition(topic); p.Leader != c.leader || p.ELR != c.wantELR {
 			t.Errorf("%s: leader %d, ELR %v", c.name, p.Leader, p.ELR.IDs())
 		}
 	}

@@ -38,7 +38,7 @@ func (w *world) runElect(c commandLine, changes int) (result election.Result, st
 	if result.Done() {
 		w.checkElected(result.Plan)
 	}
-	in := election.Invocation{Connection: c.connection(), Lost: lost, Outage: result.Outage}
+	in := election.Invocation{Connection: c.connection(), Lost: result.Lost, Outage: result.Outage}
 	return result, result.Plan.Steps(in), nil
 }
 

@@ -20,6 +20,10 @@ func outageIn(v *health.View) *election.Outage {
 	outage := &election.Outage{
 		ClusterID: q.ClusterID, Partitions: v.Offline, Voters: len(q.Voters), FailedLeaders: v.FailedLeaders(),
 	}
+	outage.Addresses = map[int32]string{}
+	for id, n := range v.Nodes {
+		outage.Addresses[id], _ = n.BrokerAddress.Get()
+	}
 	silent := v.Watch.Silent(q.Voters)
 	for _, voter := range q.Voters {
 		if !slices.Contains(silent, voter.NodeID) {

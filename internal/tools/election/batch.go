@@ -11,8 +11,9 @@ import (
 	"kstorage/internal/kraft/metadata"
 )
 
-// carryOut elects the leaders of one batch. It skips a partition that has changed since the plan.
-func (r *run) carryOut(ctx context.Context, batch Plan) error {
+// carryOut elects the leaders of one batch. It skips a partition that has changed since the plan. later has the
+// batches that follow.
+func (r *run) carryOut(ctx context.Context, batch, later Plan) error {
 	reordered, err := r.reorder(ctx, batch)
 	if err != nil {
 		return err
@@ -20,11 +21,19 @@ func (r *run) carryOut(ctx context.Context, batch Plan) error {
 	electErr := r.elect(ctx, batch, reordered) // a request whose response is lost may have elected leaders
 	now, err := r.cluster.Look(ctx, batch.keys())
 	if err != nil {
-		return errors.Join(electErr, err)
+		return errors.Join(electErr, err, uncheckedLeaders(batch))
 	}
-	wrongErr := r.checkLeaders(batch, now)
+	if wrong := wrongLeaders(batch, now); wrong != nil {
+		return errors.Join(wrong, r.checkUntouched(ctx, later), electErr)
+	}
+	for _, d := range batch {
+		if p, exists := now[d.seen.Key()]; exists && p.Leader != metadata.NoLeader {
+			d.Leader = p.Leader
+			r.Elected = append(r.Elected, d)
+		}
+	}
 	r.restore(ctx, batch, reordered, now)
-	return errors.Join(wrongErr, electErr)
+	return electErr
 }
 
 // orders has the assignments that a run has put in place.
@@ -38,7 +47,7 @@ func (r *run) reorder(ctx context.Context, batch Plan) (orders, error) {
 	var assignments []Assignment
 	for _, d := range batch {
 		p, exists := now[d.seen.Key()]
-		mayReorder := exists && d.isSameOutage(p) && p.hasOrder(d.assignment()) && !p.FixedOrder
+		mayReorder := exists && d.isSameOutage(p) && p.hasOrder(d.assignment()) && !p.FixedOrder && !d.seen.FixedOrder
 		if mayReorder && !p.hasOrder(d.bestFirst()) {
 			assignments = append(assignments, Assignment{p.Key(), d.bestFirst()})
 		}
@@ -73,7 +82,7 @@ func (r *run) elect(ctx context.Context, batch Plan, reordered orders) error {
 		if !isOurs {
 			order = d.assignment()
 		}
-		if p, exists := now[key]; exists && p.hasOrder(order) && d.stillHolds(p, r.lost) {
+		if p, exists := now[key]; exists && p.hasOrder(order) && d.stillHolds(p, r.Lost) {
 			keys = append(keys, key)
 		}
 	}
@@ -115,34 +124,6 @@ func (d Decision) isSameOutage(p Partition) bool {
 }
 
 func (p *Partition) hasOrder(order []int32) bool { return slices.Equal(brokersOf(p.Replicas), order) }
-
-// checkLeaders records the elections, and returns an error if a replica leads that may lack records.
-func (r *run) checkLeaders(batch Plan, now map[Key]Partition) error {
-	var wrong Plan
-	var findings []string
-	for _, d := range batch {
-		p, exists := now[d.seen.Key()]
-		switch {
-		case !exists, p.Leader == metadata.NoLeader:
-		case d.hasBestLog(p.Leader):
-			d.Leader = p.Leader
-			r.Elected = append(r.Elected, d)
-		default:
-			wrong = append(wrong, d)
-			findings = append(findings, fmt.Sprintf("broker %d leads %v instead of broker %d", p.Leader, p.Key(), d.Leader))
-		}
-	}
-	if wrong == nil {
-		return nil
-	}
-	return &problem.Problem{
-		What:  fmt.Sprintf("the controller has not elected the best log for %s", wrong.counted()),
-		Where: problem.Abbreviate(findings, 10),
-		Fix: fmt.Sprintf("save the files of %s now: kill each such broker, keep it stopped, and copy its log "+
-			"directories\na broker truncates its log as soon as it follows the new leader",
-			problem.Named("broker", wrong.Leaders())),
-	}
-}
 
 // restore leaves the best log first in a partition that is still offline, for whichever election comes next. Only the
 // preferred leader depends on the order, so a failure is a warning.

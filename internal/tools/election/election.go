@@ -135,3 +135,25 @@ func compareReplicas(a, b Replica) int {
 	logOfB, _ := b.Log.Get()
 	return compareLogs(logOfA, logOfB)
 }
+
+// bestOf returns the replica with the best log. Of equals, it takes the first one that the controller can elect, so a
+// reordering does not change the result. It ranks the logs with records first, because with expired logs among them the
+// comparisons could form a circle.
+func bestOf(running []Replica) Replica {
+	compare := func(a, b Replica) int {
+		byLog := compareReplicas(a, b)
+		switch {
+		case byLog != 0, a.InOfflineDirectory == b.InOfflineDirectory:
+			return byLog
+		case a.InOfflineDirectory:
+			return -1
+		}
+		return 1
+	}
+	finalists := slices.DeleteFunc(slices.Clone(running), Replica.hasRecords)
+	withRecords := slices.DeleteFunc(slices.Clone(running), func(r Replica) bool { return !r.hasRecords() })
+	if len(withRecords) > 0 {
+		finalists = slices.Insert(finalists, 0, slices.MaxFunc(withRecords, compare))
+	}
+	return slices.MaxFunc(finalists, compare)
+}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/metadata"
 )
 
 // FilesWarning says why the steps do not use the Files.
@@ -33,8 +34,10 @@ type partitionEntry struct {
 // 10,000, and resigns at exactly that number, because it then appends an empty batch.
 const maxElections = 9_999
 
-// ForFiles returns the plan with only as many elections as Kafka's tools can request at once.
+// ForFiles returns the plan with only as many elections as Kafka's tools can request at once. The files drop
+// replicas when they reorder, so it reorders only where a shorter or empty log could otherwise win.
 func (p Plan) ForFiles() Plan {
+	held := p.heldBrokers()
 	limited := slices.Clone(p)
 	elections := 0
 	for i, d := range p {
@@ -44,9 +47,32 @@ func (p Plan) ForFiles() Plan {
 		elections++
 		if elections > maxElections {
 			limited[i].Action = Later
+		} else if !d.canBeOvertaken(held) {
+			limited[i].Action = Elect
 		}
 	}
 	return limited
+}
+
+// heldBrokers returns the lost brokers that format --auto keeps from starting before the election.
+func (p Plan) heldBrokers() map[int32]bool {
+	held := map[int32]bool{}
+	for _, d := range p {
+		for _, broker := range d.brokersIn(DeclaredLost) {
+			isTrusted := d.seen.ISR.Contains(broker) || d.seen.LastKnownELR.Contains(broker) ||
+				d.seen.ELR == metadata.BrokersOf(broker)
+			if isTrusted && len(d.Replicas) > 1 {
+				held[broker] = true
+			}
+		}
+	}
+	return held
+}
+
+// canBeOvertaken reports whether a replica before the leader runs, or could start before the election.
+func (d Decision) canBeOvertaken(held map[int32]bool) bool {
+	before := d.Replicas[:slices.Index(d.assignment(), d.Leader)]
+	return slices.ContainsFunc(before, func(r ReplicaStatus) bool { return r.State == Running || !held[r.Broker] })
 }
 
 // WriteFiles writes the files of a plan into a directory. Their names have a number that no earlier plan there has,

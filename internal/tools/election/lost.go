@@ -82,6 +82,22 @@ func (l Lost) has(broker int32, topic string, partition int32) bool {
 	return slices.Contains(l.brokers, broker) || l.replicas[lostReplica{broker, topic, partition}]
 }
 
+// narrowed returns a copy for the time when some running brokers may be down. Such a broker may have records again, so
+// only those of its replicas stay lost in which the plan has found none.
+func (l Lost) narrowed(plan Plan, running []int32) Lost {
+	runs := func(broker int32) bool { return slices.Contains(running, broker) }
+	narrow := Lost{brokers: slices.DeleteFunc(slices.Clone(l.brokers), runs), replicas: maps.Clone(l.replicas)}
+	maps.DeleteFunc(narrow.replicas, func(r lostReplica, _ bool) bool { return runs(r.broker) })
+	for _, d := range plan {
+		for _, r := range d.seen.Replicas {
+			if runs(r.Broker) && l.has(r.Broker, d.Topic, d.Partition) && !r.hasRecords() {
+				narrow.AddReplica(r.Broker, d.Topic, d.Partition)
+			}
+		}
+	}
+	return narrow
+}
+
 // namesPartitionsOf reports whether only some replicas of a broker are declared lost.
 func (l Lost) namesPartitionsOf(broker int32) bool {
 	for r := range l.replicas {

@@ -83,10 +83,10 @@ func decide(p Partition, lost Lost) Decision {
 	var best, winner Replica
 	byOrder := true
 	if len(running) > 0 {
-		best = slices.MaxFunc(running, compareReplicas) // the first of equals, so a reordering does not change it
+		best = bestOf(running)
 		winner, byOrder = p.winner(running)
 	}
-	winnerIsBest := compareReplicas(winner, best) >= 0
+	winnerIsBest := compareReplicas(winner, best) == 0 && winner.InOfflineDirectory == best.InOfflineDirectory
 	if winnerIsBest {
 		best = winner
 	}
@@ -120,7 +120,7 @@ func decide(p Partition, lost Lost) Decision {
 	return d
 }
 
-const offlineDirectory = "the controller has its replica in a log directory that is offline"
+const offlineDirectory = "the controller has its replica in an offline log directory; restart the broker if that lasts"
 
 func (d Decision) assignment() []int32 { return brokersOf(d.seen.Replicas) }
 
@@ -135,7 +135,7 @@ func (d Decision) bestFirst() []int32 {
 func (d Decision) hasBestLog(broker int32) bool {
 	running := d.seen.running()
 	at := slices.Index(brokersOf(running), broker)
-	return at >= 0 && compareReplicas(running[at], slices.MaxFunc(running, compareReplicas)) == 0
+	return at >= 0 && compareReplicas(running[at], bestOf(running)) == 0
 }
 
 func (d Decision) logsDiffer() bool {
@@ -208,6 +208,13 @@ func (p Plan) Brokers() []int32 { return p.collect(func(d Decision) []int32 { re
 // Leaders returns the brokers that the decisions elect, in order.
 func (p Plan) Leaders() []int32 {
 	return p.With(Elect, Reorder).collect(func(d Decision) []int32 { return []int32{d.Leader} })
+}
+
+// Survivors returns the brokers with the best logs, for whose sake the plan stops others.
+func (p Plan) Survivors() []int32 {
+	return p.With(StopBroker, StopEarlier).collect(func(d Decision) []int32 {
+		return []int32{bestOf(d.seen.running()).Broker}
+	})
 }
 
 // LostBrokers returns the brokers with a replica that is declared lost, in order.

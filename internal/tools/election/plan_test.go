@@ -70,6 +70,10 @@ func TestDecisions(t *testing.T) {
 		{name: "the new replicas of a move come first", fixed: true, action: StopEarlier, brokers: []int32{4, 5},
 			replicas: []Replica{empty(5), running(4, 2, 4), running(1, 9, 4), empty(3)}},
 		{name: "the controller would skip the best log", replicas: []Replica{skipped, empty(2)}, action: ReadLogs},
+		{name: "it would not skip an equal one", replicas: []Replica{skipped, running(2, 9, 4)},
+			action: Reorder, brokers: []int32{2}},
+		{name: "each log beats the next", replicas: []Replica{running(3, 99, 3), expired, running(1, 50, 4)},
+			action: Reorder, brokers: []int32{2}},
 		{name: "a disk has failed", replicas: []Replica{running(1, 9, NoEpoch), {Broker: 2, Failed: true}},
 			action: RepairDisk, brokers: []int32{2}},
 		{name: "an empty broker comes first", replicas: []Replica{empty(2), running(1, 9, NoEpoch), down(3)}, lost: "3",
@@ -260,6 +264,28 @@ func TestStopKeepsTheQuorum(t *testing.T) {
 	steps := stepsOf(t, []Partition{moving(offline(empty(8), running(1, 9, 4)))}, "")
 	if !strings.Contains(steps, "The quorum cannot spare node 8") {
 		t.Error(steps)
+	}
+}
+
+// Broker 3 was declared lost, but has the best log of partition 1. Its stop must not give up that log.
+func TestStopGivesUpNoBestLog(t *testing.T) {
+	partitions := numbered(moving(offline(empty(3), running(1, 9, 4))), offline(running(3, 9, 4), down(2)))
+	steps := stepsOf(t, partitions, "3")
+	if !strings.Contains(steps, "election.\nkstorage elect -c F --lost-disks 3:orders:0\n") {
+		t.Error(steps)
+	}
+}
+
+func TestFilesReorderOnlyIfLostBrokerCanStart(t *testing.T) {
+	for want, other := range map[Action]Partition{
+		Elect:   offline(down(2), running(1, 9, NoEpoch)),
+		Reorder: offline(down(2)), // format --auto has no other replica to protect
+	} {
+		other.ISR = metadata.BrokersOf(2)
+		partitions := numbered(offline(down(2), running(1, 9, NoEpoch)), other)
+		if got := NewPlan(partitions, mustParse(t, "2")).ForFiles()[0].Action; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 

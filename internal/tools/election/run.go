@@ -8,7 +8,8 @@ import (
 // Outage is what a survey has found.
 type Outage struct {
 	ClusterID  string
-	Partitions []Partition // all that have no leader, with their logs
+	Partitions []Partition      // all that have no leader, with their logs
+	Addresses  map[int32]string // of the brokers
 	Voters     int
 	VotersUp   []int32
 	// FailedLeaders describes each broker that has failed, but leads partitions until it is fenced.
@@ -51,6 +52,7 @@ type Result struct {
 	Elected  Plan    // the decisions that were carried out
 	Outage   *Outage // what is left; nil after an error
 	Plan     Plan    // for what is left
+	Lost     Lost    // for the next run
 	Outdated bool    // the code is not that of Plan, so nothing was changed
 	Warnings []string
 }
@@ -68,13 +70,12 @@ const batchSize = 1000
 type run struct {
 	Result
 	cluster Cluster
-	lost    Lost
 	refused Refusals // of reorderings
 }
 
 // Run makes a plan, and carries it out if code is its Code. An error comes with the warnings up to then.
 func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, error) {
-	r := &run{cluster: cluster, lost: lost, refused: Refusals{}}
+	r := &run{Result: Result{Lost: lost}, cluster: cluster, refused: Refusals{}}
 	if err := r.survey(ctx); err != nil {
 		return r.Result, err
 	}
@@ -86,9 +87,10 @@ func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, 
 		r.Outdated = true
 		return r.Result, nil
 	}
-	r.Result = Result{}
+	r.Result = Result{Lost: lost.narrowed(r.Plan, ready.Leaders())}
 	for batch := range slices.Chunk(ready, batchSize) {
-		if err := r.carryOut(ctx, batch); err != nil {
+		ready = ready[len(batch):]
+		if err := r.carryOut(ctx, batch, ready); err != nil {
 			return r.Result, err
 		}
 	}
@@ -97,7 +99,7 @@ func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, 
 }
 
 func (r *run) survey(ctx context.Context) error {
-	outage, err := r.cluster.Survey(ctx, r.lost)
+	outage, err := r.cluster.Survey(ctx, r.Lost)
 	if err != nil {
 		return err
 	}
@@ -107,7 +109,7 @@ func (r *run) survey(ctx context.Context) error {
 		}
 	}
 	r.Outage = outage
-	r.Plan = NewPlan(outage.Partitions, r.lost)
+	r.Plan = NewPlan(outage.Partitions, r.Lost)
 	r.Warnings = append(r.Warnings, outage.Warnings()...)
 	return nil
 }

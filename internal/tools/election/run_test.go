@@ -19,6 +19,7 @@ type racingCluster struct {
 	at        moment
 	change    func(*Partition)
 	refuses   bool  // each reordering
+	lookErr   error // once the partition has a leader
 	electErr  error // comes after the election has taken effect
 }
 
@@ -53,6 +54,9 @@ func (c *racingCluster) Survey(context.Context, Lost) (*Outage, error) {
 
 func (c *racingCluster) Look(context.Context, []Key) (map[Key]Partition, error) {
 	p := c.call()
+	if p.Leader != metadata.NoLeader && c.lookErr != nil {
+		return nil, c.lookErr
+	}
 	return map[Key]Partition{p.Key(): p}, nil
 }
 
@@ -100,6 +104,10 @@ func TestChangesDuringRun(t *testing.T) {
 	old := []int32{3, 2, 4, 1}
 	ours := []int32{1, 4, 2, 3}
 	move := func(p *Partition) { p.FixedOrder = true }
+	ledByEmpty := func(p *Partition) {
+		p.LeaderEpoch += 2
+		p.ISR = metadata.BrokersOf(2)
+	}
 	swap := func(p *Partition) { slices.Reverse(p.Replicas[2:]) }
 	for _, c := range []struct {
 		name   string
@@ -123,8 +131,9 @@ func TestChangesDuringRun(t *testing.T) {
 		{"a leader comes and goes", afterReordering, lead(none), none, ours, false},
 		{"another order is in place", afterReordering, swap, none, []int32{1, 4, 3, 2}, false},
 		{"the controller elects the best log", afterReordering, lead(1), 1, old, false},
-		{"the controller elects the lost replica", afterReordering, lead(3), 3, old, true},
-		{"the winner is fenced in the last moment", afterLastCheck, become(down(1)), 4, old, true},
+		{"the controller elects the lost replica", afterReordering, lead(3), 3, ours, true},
+		{"the winner is fenced in the last moment", afterLastCheck, become(down(1)), 4, ours, true},
+		{"a wrong leader comes and goes", afterReordering, ledByEmpty, none, ours, true},
 		{"the new leader fails", afterElection, lead(none), none, ours, false},
 		{"a reassignment follows", afterElection, move, 1, ours, false},
 		{"another order follows", afterElection, swap, 1, []int32{1, 4, 3, 2}, false},
@@ -162,6 +171,21 @@ func TestLostResponseOfElection(t *testing.T) {
 	c := &racingCluster{partition: offline(empty(2), running(1, 9, 4)), electErr: context.DeadlineExceeded}
 	if _, err := c.confirm(t); !errors.Is(err, c.electErr) || !c.partition.hasOrder([]int32{2, 1}) {
 		t.Errorf("%+v, %v", c.partition, err)
+	}
+}
+
+func TestUncheckedLeader(t *testing.T) {
+	c := &racingCluster{partition: offline(empty(2), running(1, 9, 4)), lookErr: context.DeadlineExceeded}
+	_, err := c.confirm(t)
+	if p, _ := errors.AsType[*problem.Problem](err); p == nil || !strings.Contains(p.Fix, "best logs are on broker 1:") {
+		t.Error(err)
+	}
+}
+
+func TestWinnerIsNeverLost(t *testing.T) {
+	c := &racingCluster{partition: offline(running(3, 9, NoEpoch)), at: afterSurvey, change: become(down(3))}
+	if result, err := c.confirm(t); result.Done() || len(result.Plan.With(StartBroker)) != 1 {
+		t.Errorf("%+v, %v", result, err)
 	}
 }
 

@@ -23,6 +23,7 @@ type Invocation struct {
 
 // Steps returns what the operator does to carry out a plan. Their number does not grow with that of the partitions.
 func (p Plan) Steps(in Invocation) []Step {
+	in.Lost = in.Lost.narrowed(p, p.With(StopBroker, StopEarlier).Brokers())
 	return slices.Concat(
 		p.With(StopBroker).stopSteps(in),
 		p.electionSteps(in),
