@@ -25,8 +25,6 @@ const (
 	optionAuto                 = "auto"
 	optionCanStop              = "can-stop"
 	optionBrokerOnly           = "broker-only"
-	optionConfig               = "config"
-	optionConfigFromEnv        = "config-from-env"
 	optionConfirm              = "confirm"
 	optionDirectoryID          = "controller-directory-id"
 	optionForce                = "force"
@@ -53,7 +51,7 @@ func run(args []string, world cli.World) int {
 	s := &session{cli.NewSession(world, program)}
 	g := s.grammar()
 	if slices.Contains(args, "--"+optionAuto) { // without it, format takes only the arguments of Kafka's tool
-		g.Bare["format"] = optionConfig
+		g.Bare["format"] = cli.Config
 	}
 	return s.Run(g, args)
 }
@@ -125,7 +123,7 @@ Example:
 			"status":     {optionCanStop, optionAllowDowntime, optionPlanElections, optionLostDisks},
 			"unregister": {optionForce, optionBrokerOnly},
 		},
-		Bare:    map[string]string{"start": optionConfig},
+		Bare:    map[string]string{"start": cli.Config},
 		Logging: []string{"start"},
 	}
 }

@@ -20,7 +20,7 @@ const standardStream = "-"
 
 // backupOptions are the options of backup. It has no --bootstrap-server, because only controllers serve the log.
 type backupOptions struct {
-	clusterOptions
+	cli.ClusterOptions
 	output cli.Text
 }
 
@@ -29,7 +29,7 @@ func (s *session) backupCommand() *urfave.Command {
 	controllers := s.Text(&o.BootstrapController, urfave.StringFlag{Name: cli.BootstrapController,
 		Usage: "Connect to the controllers at these `ADDRESSES`, as host:port,host:port."})
 	flags := []urfave.Flag{
-		&cli.RequiredFlag{StringFlag: *controllers, Unless: []string{optionConfig, optionConfigFromEnv}},
+		&cli.RequiredFlag{StringFlag: *controllers, Unless: []string{cli.Config, cli.ConfigFromEnv}},
 		s.Text(&o.output, urfave.StringFlag{Name: "output", Required: true,
 			Usage: "Write the backup to this `FILE`, or to stdout if it is -. An existing file is replaced only " +
 				"when the new one is complete."}),
@@ -57,7 +57,7 @@ func (s *session) backup(ctx context.Context, o *backupOptions) error {
 	if !o.NamesCluster() {
 		return cli.Usage("the option --bootstrap-controller is empty")
 	}
-	if err := o.requireCluster(); err != nil {
+	if err := o.Check(); err != nil {
 		return err
 	}
 	value, _ := s.Env("KSTORAGE_DRY_RUN")
@@ -123,7 +123,7 @@ func (s *session) printBackup(b *backup.Backup, path string) error {
 }
 
 func (s *session) takeBackup(ctx context.Context, o *backupOptions) (*backup.Backup, error) {
-	cluster, err := s.namedCluster(&o.clusterOptions)
+	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return nil, err
 	}

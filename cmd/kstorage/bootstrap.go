@@ -40,7 +40,7 @@ func (s *session) planOptions(in config.Input, o *bootstrapOptions, found *insta
 	if err != nil {
 		return options, err
 	}
-	options.Warnings = nil // parseConfig prints them
+	options.Warnings = nil // ParseConfig prints them
 	options.Random = s.Random
 	options.Now = s.Now
 	options.LocalHostName = s.LocalHostName

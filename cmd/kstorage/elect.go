@@ -12,7 +12,7 @@ import (
 
 // electOptions are the options of elect.
 type electOptions struct {
-	clusterOptions
+	cli.ClusterOptions
 	lostDisks cli.Text
 	confirm   cli.Text
 	dryRun    cli.Switch
@@ -24,7 +24,7 @@ func (s *session) electCommand() *urfave.Command {
 		Name: "elect", Category: own,
 		Usage:     "Give offline partitions a leader: the replica with the best log.",
 		UsageText: "kstorage elect --bootstrap-server ADDRESSES [--lost-disks LIST] [--confirm CODE]",
-		Flags: append(s.clusterFlags(&o.clusterOptions),
+		Flags: append(s.ClusterFlags(&o.ClusterOptions),
 			s.lostDisksFlag(&o.lostDisks, "Declare"),
 			s.Text(&o.confirm, urfave.StringFlag{Name: optionConfirm,
 				Usage: "Carry out the plan that has printed this `CODE`, if it still holds."}),
@@ -76,10 +76,10 @@ type electResult struct {
 
 func (s *session) elect(ctx context.Context, o *electOptions) error {
 	lost, err := parseLostDisks(o.lostDisks)
-	if err := errors.Join(err, o.requireCluster()); err != nil {
+	if err := errors.Join(err, o.Check()); err != nil {
 		return err
 	}
-	cluster, err := s.namedCluster(&o.clusterOptions)
+	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 
 // formatOptions are the options of format.
 type formatOptions struct {
-	configOptions
+	cli.ConfigOptions
 	bootstrapOptions
 	clusterID            cli.Text
 	ignoreFormatted      cli.Switch
@@ -60,7 +60,7 @@ kstorage format --config FILE --cluster-id-from-quorum [OPTIONS]
 kstorage format --config FILE --standalone [OPTIONS]
 kstorage format --config FILE --initial-controllers LIST [OPTIONS]
 kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
-		Flags: append(s.configFlags(&o.configOptions),
+		Flags: append(s.ConfigFlags(&o.ConfigOptions),
 			clusterID,
 			s.Switch(&o.ignoreFormatted, urfave.BoolFlag{Name: "ignore-formatted", Aliases: []string{"g"},
 				Usage: "Skip directories that are formatted already, instead of failing."}),
@@ -137,16 +137,16 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	if s.ForKafka() && !hasIDSource {
 		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", o.fromQuorum.Name)
 	}
-	o.lenient = o.auto.On // it runs before every start, so it must pass what an older or newer server accepts
-	in, err := s.configInput(&o.configOptions)
+	o.Lenient = o.auto.On // it runs before every start, so it must pass what an older or newer server accepts
+	in, err := s.ConfigInput(&o.ConfigOptions)
 	if err != nil {
 		return err
 	}
-	conf, err := s.parseConfig(in)
+	conf, err := s.ParseConfig(in)
 	if err != nil {
 		return err
 	}
-	found := s.findKafka(installed.Find, o.configFile)
+	found := s.findKafka(installed.Find, o.ConfigFile)
 	options, err := s.planOptions(in, &o.bootstrapOptions, found)
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ func (s *session) formatAuto(
 	if err != nil {
 		return err
 	}
-	if o.configFromEnv.On && !o.clusterID.IsSet() {
+	if o.ConfigFromEnv.On && !o.clusterID.IsSet() {
 		s.WarnAll(autoformat.IgnoredClusterID(conf, s.Env, imageClusterID))
 	}
 	if o.kafkaVersion.IsSet() {

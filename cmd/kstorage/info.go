@@ -18,12 +18,12 @@ import (
 )
 
 func (s *session) infoCommand() *urfave.Command {
-	o := new(configOptions)
+	o := new(cli.ConfigOptions)
 	return &urfave.Command{
 		Name:      "info",
 		Usage:     "Show how the log directories of a node are formatted.",
 		UsageText: "kstorage info --config FILE",
-		Flags:     s.configFlags(o),
+		Flags:     s.ConfigFlags(o),
 		Description: `The exit code is 0 if all directories are formatted, and belong to this node and to
 one cluster. Otherwise it is 1. A controller that was started without being formatted counts as unformatted
 until it has joined a quorum.
@@ -55,8 +55,8 @@ type infoDirectory struct {
 	Reason      string  `json:"reason,omitempty"`
 }
 
-func (s *session) info(o *configOptions) error {
-	conf, err := s.config(o)
+func (s *session) info(o *cli.ConfigOptions) error {
+	conf, err := s.Config(o)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 
 // recoverOptions are the options of recover.
 type recoverOptions struct {
-	configOptions
+	cli.ConfigOptions
 	from      cli.List
 	lost      cli.Text
 	lostDisks cli.Text
@@ -35,7 +35,7 @@ func (s *session) recoverCommand() *urfave.Command {
 		Name: "recover", Category: own,
 		Usage:     "Recover a cluster that has permanently lost a majority of its controllers.",
 		UsageText: "kstorage recover --config FILE [--from PATH]... [--lost-disks LIST] [--lost LIST] [--stopped LIST] [--cluster-id ID]",
-		Flags: append(s.configFlags(&o.configOptions),
+		Flags: append(s.ConfigFlags(&o.ConfigOptions),
 			s.List(&o.from, urfave.StringSliceFlag{Name: "from",
 				Usage: "Also use the metadata of another node. You need this for a broker that has newer metadata " +
 					"than this controller, or that is not running. `PATH` is that node's metadata directory, or " +
@@ -96,7 +96,7 @@ type recoverResult struct {
 
 func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 	debug.SetGCPercent(65) // less memory for a little more time: the machine that is left may be small
-	conf, err := s.nodeConfig(&o.configOptions)
+	conf, err := s.NodeConfig(&o.ConfigOptions)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 
 // startOptions are the options of start.
 type startOptions struct {
-	configOptions
+	cli.ConfigOptions
 	bootstrapOptions
 	metricsOptions
 	auto             cli.Switch
@@ -38,7 +38,7 @@ func (s *session) startCommand() *urfave.Command {
 		Usage:    "Run a controller for Kafka brokers, or a broker without topics.",
 		UsageText: "kstorage start [--config] FILE [OPTIONS]\nkstorage start --auto FILE [OPTIONS]\n" +
 			"kstorage start --standalone [OPTIONS]",
-		Flags: append(s.configFlags(&o.configOptions, optionStandalone),
+		Flags: append(s.ConfigFlags(&o.ConfigOptions, optionStandalone),
 			s.Switch(&o.auto, urfave.BoolFlag{Name: optionAuto,
 				Usage: "If the node is empty, first format it as format --auto does. Wait for the other " +
 					"controllers without a timeout."}),
@@ -100,11 +100,11 @@ func (s *session) start(ctx context.Context, o *startOptions) error {
 	if forNewCluster != "" && !o.mayFormat() {
 		return cli.Usage("without --auto or --standalone, start formats nothing, so it cannot use %s", forNewCluster)
 	}
-	in, err := s.configInput(&o.configOptions)
+	in, err := s.ConfigInput(&o.ConfigOptions)
 	if err != nil {
 		return err
 	}
-	builtIn := !o.hasConfig()
+	builtIn := !o.HasConfig()
 	if builtIn {
 		s.useBuiltIn(&in)
 	}
@@ -112,7 +112,7 @@ func (s *session) start(ctx context.Context, o *startOptions) error {
 		s.JSONLines = false // a dry run prints a result, not a log
 		return s.dryRun(ctx, o, in)
 	}
-	conf, err := s.parseConfig(in)
+	conf, err := s.ParseConfig(in)
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 // ownKafka returns the Kafka distribution that contains this program, or nil. The node runs no Kafka server, so other
 // installations do not matter.
 func (s *session) ownKafka(o *startOptions) *installed.Kafka {
-	return s.findKafka(installed.Beside, o.configFile)
+	return s.findKafka(installed.Beside, o.ConfigFile)
 }
 
 // formatStandalone formats the node as a new cluster if its directories are empty.

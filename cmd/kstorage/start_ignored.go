@@ -79,7 +79,7 @@ func (s *session) hasVariable(name string) bool {
 // ignoredClusterID returns a warning if a variable has a cluster id that start does not use.
 func (s *session) ignoredClusterID(o *startOptions, conf *config.Config) []string {
 	var variables []string
-	if o.configFromEnv.On {
+	if o.ConfigFromEnv.On {
 		variables = append(variables, imageClusterID)
 	}
 	if o.mayFormat() {

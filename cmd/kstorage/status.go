@@ -15,7 +15,7 @@ import (
 
 // statusOptions are the options of status.
 type statusOptions struct {
-	clusterOptions
+	cli.ClusterOptions
 	voters        cli.Text
 	brokers       cli.Text
 	partitions    cli.Switch
@@ -34,7 +34,7 @@ func (s *session) statusCommand() *urfave.Command {
 		Usage: "Check the health of a running cluster, or whether a node can stop.",
 		UsageText: "kstorage status --bootstrap-controller ADDRESSES [--voters N] [--brokers N] [--partitions] [--wait]\n" +
 			"kstorage status --bootstrap-controller ADDRESSES --can-stop ID [--wait]",
-		Flags: append(s.clusterFlags(&o.clusterOptions),
+		Flags: append(s.ClusterFlags(&o.ClusterOptions),
 			s.Text(&o.voters, urfave.StringFlag{Name: "voters",
 				Usage: "Also require that the quorum has at least `N` voters."}),
 			s.Text(&o.brokers, urfave.StringFlag{Name: "brokers",
@@ -120,7 +120,7 @@ func (o *statusOptions) parse() (statusValues, error) {
 	}
 	lost, err := o.parseElections()
 	values.lost = lost
-	errs = append(errs, err, o.requireCluster())
+	errs = append(errs, err, o.Check())
 	return values, errors.Join(errs...)
 }
 
@@ -145,7 +145,7 @@ func (s *session) status(ctx context.Context, o *statusOptions) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := s.namedCluster(&o.clusterOptions)
+	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return err
 	}
@@ -158,10 +158,10 @@ func (s *session) status(ctx context.Context, o *statusOptions) error {
 	if verdict.Status == nil {
 		return err
 	}
-	s.warnOfFormerBrokers(verdict.Status, &o.clusterOptions)
+	s.warnOfFormerBrokers(verdict.Status)
 	text := s.healthText(verdict.Status)
 	if verdict.Offline == nil {
-		return s.printVerdict(verdict, nil, text+o.partitionsHint(verdict.Status), err)
+		return s.printVerdict(verdict, nil, text+s.partitionsHint(o, verdict.Status), err)
 	}
 	elections, planErr := s.planElections(o, values.lost, verdict.Offline)
 	if planErr != nil {

@@ -28,7 +28,7 @@ func (s *session) healthText(status *health.Status) string {
 }
 
 // partitionsHint returns the line that says how to learn more about the partitions, or "".
-func (o *statusOptions) partitionsHint(status *health.Status) string {
+func (s *session) partitionsHint(o *statusOptions, status *health.Status) string {
 	switch {
 	case status.LeaderID < 0:
 		return ""
@@ -36,7 +36,7 @@ func (o *statusOptions) partitionsHint(status *health.Status) string {
 		return "This command has not looked at the partitions. To check them too, add --partitions.\n"
 	case status.Partitions != nil && status.Partitions.Offline.Count > 0:
 		return "To see how the offline partitions can get a leader, run: " +
-			election.Command(o.connection(), election.Lost{}) + "\n"
+			election.Command(s.Connection(), election.Lost{}) + "\n"
 	}
 	return ""
 }

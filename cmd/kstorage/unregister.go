@@ -14,7 +14,7 @@ import (
 
 // unregisterOptions are the options of unregister.
 type unregisterOptions struct {
-	clusterOptions
+	cli.ClusterOptions
 	force      cli.Switch
 	brokerOnly cli.Switch
 	dryRun     cli.Switch
@@ -26,7 +26,7 @@ func (s *session) unregisterCommand() *urfave.Command {
 		Name: "unregister", Category: own, Args: true,
 		Usage:     "Remove the registration of a broker or controller that is gone.",
 		UsageText: "kstorage unregister --bootstrap-controller ADDRESSES [--force | --broker-only] ID",
-		Flags: append(s.clusterFlags(&o.clusterOptions),
+		Flags: append(s.ClusterFlags(&o.ClusterOptions),
 			s.Switch(&o.force, urfave.BoolFlag{Name: optionForce,
 				Usage: "Unregister a broker even if it still has replicas."}),
 			s.Switch(&o.brokerOnly, urfave.BoolFlag{Name: optionBrokerOnly,
@@ -64,10 +64,10 @@ func (s *session) unregister(ctx context.Context, o *unregisterOptions, args []s
 		return cli.Usage("name one node id")
 	}
 	id, err := cli.NodeID(args[0], "ID")
-	if err := errors.Join(err, o.requireCluster()); err != nil {
+	if err := errors.Join(err, o.Check()); err != nil {
 		return err
 	}
-	cluster, err := s.namedCluster(&o.clusterOptions)
+	cluster, err := s.Cluster(&o.ClusterOptions, version)
 	if err != nil {
 		return err
 	}
@@ -101,9 +101,9 @@ func (s *session) unregister(ctx context.Context, o *unregisterOptions, args []s
 }
 
 // warnOfFormerBrokers names the way out for the fenced brokers of a status that will never come back.
-func (s *session) warnOfFormerBrokers(status *health.Status, o *clusterOptions) {
+func (s *session) warnOfFormerBrokers(status *health.Status) {
 	for _, id := range status.FormerBrokers {
 		s.Warn(fmt.Sprintf("node %d runs as a controller, and its broker is fenced and has no replicas. "+
-			"If it has given up the broker role, run: %s", id, health.BrokerOnlyCommand(o.connection(), id)))
+			"If it has given up the broker role, run: %s", id, health.BrokerOnlyCommand(s.Connection(), id)))
 	}
 }
