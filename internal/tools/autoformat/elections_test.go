@@ -104,3 +104,14 @@ func TestEmptyBrokerWarnsOfOfflinePartitions(t *testing.T) {
 		t.Error(n.warnings)
 	}
 }
+
+// A failed disk may still have other replicas, so the advice must not declare the whole broker lost.
+func TestAdviceBesideFailedDiskNamesTheReplicas(t *testing.T) {
+	n := brokerThree(t)
+	failed := t.TempDir()
+	must(t, os.Mkdir(filepath.Join(failed, "meta.properties"), 0o777))
+	n.Config.LogDirs = append(n.Config.LogDirs, failed)
+	n.dirs = readDirectories(n.Config)
+	image := offlineCluster(t, metadata.Partition{Replicas: metadata.BrokersOf(3, 1), ISR: metadata.BrokersOf(3)})
+	matches(t, n.judgeReplicas(viewOf(image)).Fix, `.* --lost-disks 3:orders:0\n`)
+}
