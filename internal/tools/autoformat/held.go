@@ -19,11 +19,19 @@ import (
 	"kstorage/metaprops"
 )
 
-// The files in which a Kafka broker lists the partitions of a log directory. It creates both at its start.
+// The files in which a Kafka broker lists the partitions of a log directory. It creates both at its start, and writes
+// them from its memory, without a look at the disk.
 const (
-	highWatermarksName = "replication-offset-checkpoint"    // rewritten every few seconds, if there is a partition
-	recoveryPointsName = "recovery-point-offset-checkpoint" // rewritten every minute, and after each deletion
+	// Kafka rewrites this file every few seconds and at a shutdown, but only if it serves a partition of the directory.
+	// So neither the deletion of the last partition nor a failed start changes the file.
+	highWatermarksName = "replication-offset-checkpoint"
+	// Kafka rewrites this file every minute, after a deletion, a move or a truncation, and at a shutdown. A broker that
+	// fails to start has loaded no log, so its shutdown leaves the file without partitions.
+	recoveryPointsName = "recovery-point-offset-checkpoint"
 )
+
+// maxDeletionLag is how long a broker may still list a replica after its log has the record that removes it.
+const maxDeletionLag = time.Minute
 
 // offsetCheckpoint is one of those files. It has no topic ids.
 type offsetCheckpoint struct {
@@ -113,7 +121,10 @@ func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure stor
 	case held.written.Before(tenure.Assigned):
 		// After a reassignment the line is still of this topic, so it counts once the broker is in sync again.
 		return !tenure.Reassigned || !tenure.CaughtUp
-	case c.hasDeletedSince(r.name()):
+	case c.hasUnlistedSince(r.name()):
+		if c.mayHaveFailedToStart() && !c.hasSignOfDeletion(r.name(), tenure) {
+			return false
+		}
 		// A broker acts on a record some time after it has stored it, and a power failure may take the record from the
 		// log. But a move to another disk looks like a deletion too.
 		return mayBeHere(r.Directory(broker)) && tenure.Reported.Before(held.written)
@@ -128,18 +139,39 @@ func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure stor
 	return known && notRewritten && c.hasRenamed(r.name(), "-delete")
 }
 
-// hasDeletedSince reports whether the broker has removed a partition from the directory after it wrote
-// highWatermarksName. A broker still lists a partition that something else has deleted.
-func (c content) hasDeletedSince(partition string) bool {
+// hasUnlistedSince reports whether the broker has written recovery points without a partition after it wrote
+// highWatermarksName. It has then removed the partition from the directory, or has failed to start. A running broker
+// still lists a partition that something else has deleted.
+func (c content) hasUnlistedSince(partition string) bool {
 	held, _ := c.held.Get()
 	recoveryPoints, known := c.recoveryPoints.Get()
 	return known && recoveryPoints.written.After(held.written) && !recoveryPoints.partitions[partition]
+}
+
+// mayHaveFailedToStart reports whether the recovery points have no partition. Alone, they then prove no deletion.
+func (c content) mayHaveFailedToStart() bool {
+	recoveryPoints, _ := c.recoveryPoints.Get()
+	return len(recoveryPoints.partitions) == 0
+}
+
+// hasSignOfDeletion reports whether more than the recovery points show that the broker has deleted a listed partition.
+// An old deletion is no sign, and neither is one after which the broker has created the replica again.
+func (c content) hasSignOfDeletion(partition string, tenure storedlog.Tenure) bool {
+	if tenure.WasCreated() {
+		return false
+	}
+	held, _ := c.held.Get()
+	listedEarlierReplica := held.written.Before(tenure.Began) // the log may no longer have its removal
+	justRemoved := held.written.Before(tenure.Removed.Add(maxDeletionLag))
+	return listedEarlierReplica || justRemoved || c.hasRenamed(partition, "-delete")
 }
 
 // hasRenamed reports whether the directory has a replica that the broker has given up. The files of one that ends in
 // -delete stay for a minute.
 func (c content) hasRenamed(partition, suffix string) bool {
 	return has(c.entries, func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), partition+".") && strings.HasSuffix(e.Name(), suffix)
+		rest, found := strings.CutPrefix(e.Name(), partition+".")
+		isOtherTopic := strings.Contains(rest, ".") // Kafka adds only one dot, but the name of a topic can have more
+		return found && !isOtherTopic && strings.HasSuffix(rest, suffix)
 	}).IsYes()
 }

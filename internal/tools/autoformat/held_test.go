@@ -71,11 +71,14 @@ func (l *timeline) awayAndBack() {
 const (
 	withB    = "0\n1\nb 0 7\n"
 	withoutB = "0\n0\n"
+	onlyC    = "0\n1\nc 0 7\n"
 )
 
 func (l *timeline) highWatermarks(at int) { l.writeAt(at, "d2/"+highWatermarksName, withB) }
 
 func (l *timeline) recoveryPoints(at int, text string) { l.writeAt(at, "d2/"+recoveryPointsName, text) }
+
+func (l *timeline) failToStart(at int) { l.recoveryPoints(at, withoutB) }
 
 // rename is the first step of a deletion.
 func (l *timeline) rename() { l.mkdir("d2/b-0.0123abcd-delete") }
@@ -118,7 +121,24 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 		}, passes},
 		{"a power failure takes the deletion from the log", func(l *timeline) {
 			l.highWatermarks(9)
+			l.recoveryPoints(10, onlyC)
+		}, passes},
+		{"a power failure takes the deletion of the last partition from the log", func(l *timeline) {
+			l.highWatermarks(9)
+			l.rename()
 			l.recoveryPoints(10, withoutB)
+		}, passes},
+		{"reassigned back to a disk that was drained before the log begins", func(l *timeline) {
+			l.highWatermarks(-1_000_000)
+			l.assign("b", uuid.UUID{8}, 3, 2)
+			l.recoveryPoints(5, withoutB)
+			l.change(20, l.ids[1], []int32{1, 2}, 2)
+		}, passes},
+		{"the broker stops within the deletion, and then fails to start", func(l *timeline) {
+			l.recreate()
+			l.highWatermarks(21)
+			l.rename()
+			l.failToStart(500)
 		}, passes},
 		{"only replica created again", func(l *timeline) {
 			l.highWatermarks(9)
@@ -130,6 +150,34 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 			l.append(21, c)
 		}, passes},
 
+		{"a failed start", func(l *timeline) {
+			l.highWatermarks(9)
+			l.failToStart(70)
+		}, lost},
+		{"a failed start after a snapshot that is newer than the checkpoint", func(l *timeline) {
+			l.highWatermarks(-1_700_000_010) // the snapshot has the time 0
+			l.change(20, l.ids[1], nil, 1)
+			l.failToStart(70)
+		}, lost},
+		{"a failed start long after the topic was created again", func(l *timeline) {
+			l.recreate()
+			l.highWatermarks(71)
+			l.failToStart(140)
+		}, lost},
+		{"a failed start after the replica is back in sync", func(l *timeline) {
+			l.awayAndBack()
+			l.rename()
+			l.change(21, metadata.UnassignedDirectory, nil, 2, 1)
+			l.highWatermarks(22)
+			l.failToStart(90)
+		}, lost},
+		{"a failed start after a move to another disk and back", func(l *timeline) {
+			l.change(4, l.ids[0], nil, 1, 2)
+			l.rename()
+			l.change(6, l.ids[1], nil, 1, 2)
+			l.highWatermarks(9)
+			l.failToStart(70)
+		}, lost},
 		{"created again before the checkpoint", func(l *timeline) {
 			l.recreate()
 			l.rename()
@@ -175,14 +223,14 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 		{"moved to another disk after the checkpoint, and about to move back", func(l *timeline) {
 			l.change(8, l.ids[0], nil, 1, 2)
 			l.highWatermarks(9)
-			l.recoveryPoints(10, withoutB)
+			l.recoveryPoints(10, onlyC)
 			l.change(11, l.ids[1], nil, 1, 2)
 		}, lost},
 		{"moved to another disk after the checkpoint", func(l *timeline) {
 			l.highWatermarks(9)
 			l.change(10, l.ids[0], nil, 1, 2)
 			l.rename()
-			l.recoveryPoints(11, withoutB)
+			l.recoveryPoints(11, onlyC)
 		}, lost},
 		{"the broker has only created the recovery points", func(l *timeline) {
 			l.highWatermarks(9)

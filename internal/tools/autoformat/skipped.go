@@ -2,6 +2,7 @@ package autoformat
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 
@@ -60,12 +61,23 @@ func (d directories) hasListedPartitions(registration *metadata.Broker) evidence
 			return evidence.Unknown("%s", c.held.Reason())
 		}
 		for _, name := range slices.Sorted(maps.Keys(held.partitions)) {
-			if !kept[name] && !c.hasDeletedSince(name) && !c.hasRenamed(name, "-delete") && !c.hasRenamed(name, "-stray") {
+			if !kept[name] && !c.hasGivenUp(name) {
 				return evidence.Unknown("it lacks %s", name)
 			}
 		}
 	}
 	return evidence.Yes()
+}
+
+// hasGivenUp reports whether the files alone suggest that the broker has removed a listed partition itself.
+func (c content) hasGivenUp(partition string) bool {
+	if c.hasRenamed(partition, "-delete") || c.hasRenamed(partition, "-stray") {
+		return true
+	}
+	// A drained disk keeps its last list for ever, and no other trace of the deletions.
+	held, _ := c.held.Get()
+	isDrained := has(c.entries, func(e fs.DirEntry) bool { return held.partitions[e.Name()] }).IsNo()
+	return c.hasUnlistedSince(partition) && (isDrained || !c.mayHaveFailedToStart())
 }
 
 // judgeSkipped returns an obstacle if the leader's log may hide that the broker could lead a lost replica.

@@ -98,6 +98,21 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 			l.highWatermarks(9)
 			l.recoveryPoints(10, withoutB)
 		}, misses},
+		{"field of a partition, deleted replica after a failed start", newerChange, func(b *usedBroker) {
+			b.remove("d2/b-0")
+			b.mkdir("d2/c-0")
+			l := timeline{usedBroker: b}
+			l.writeAt(9, "d2/"+highWatermarksName, "0\n2\nb 0 7\nc 0 7\n")
+			l.failToStart(10)
+		}, `error.*it lacks b-0` + upgrade},
+		{"field of a partition, deleted replica whose name begins that of a renamed one", newerChange, func(b *usedBroker) {
+			b.write("d2/"+highWatermarksName, "0\n2\norders 1 7\norders 10 7\n")
+			b.mkdir("d2/orders-10.0123abcd-delete")
+		}, `error.*it lacks orders-1\)` + upgrade},
+		{"field of a partition, deleted replica whose name begins that of a topic", newerChange, func(b *usedBroker) {
+			b.remove("d2/b-0")
+			b.mkdir("d2/b-0.retry-0.0123abcd-delete")
+		}, `error.*it lacks b-0` + upgrade},
 
 		{"field of a broker", newerBroker, restart, misses},
 		{"field of a broker, dropped disk", newerBroker, (*usedBroker).dropD2, lost},
