@@ -25,7 +25,7 @@ var keptStates = flag.String("frozen-states", "",
 var sweptStates = flag.Int("swept-states", 300, "how many states of each release the sweep of TestFrozenNodes has")
 
 // TestFrozenNodes gives `format --auto` the files that a crash of all nodes leaves while topics change. Each node must
-// pass while no other node runs, and must wait once it has lost a replica.
+// pass while no other node runs, and must wait once it has lost a replica. Both still hold after a failed start.
 func TestFrozenNodes(t *testing.T) {
 	t.Parallel()
 	count, restarts := 20, 1
@@ -36,6 +36,7 @@ func TestFrozenNodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			states := frozenStates(t, r, count)
 			t.Run("auto", func(t *testing.T) { judgeStates(t, states) })
+			t.Run("failed start", func(t *testing.T) { states[0].failToStart(t, r) })
 			t.Run("Kafka", func(t *testing.T) {
 				states = slices.DeleteFunc(states, func(s frozenState) bool { return s.hasDuplicate(t) })
 				// A state that lacks listed partitions is the closest to one that has lost them.
@@ -83,7 +84,7 @@ func frozenStates(t *testing.T, r *release, count int) (states []frozenState) {
 }
 
 func judgeStates(t *testing.T, states []frozenState) {
-	var absent, deleted, emptied int
+	var absent, deleted, emptied, deletedLater int
 	for _, s := range states {
 		absent += s.absent
 		t.Run(filepath.Base(s.dir), func(t *testing.T) {
@@ -102,12 +103,15 @@ func judgeStates(t *testing.T, states []frozenState) {
 					checkEmptiedDisk(t, n, dir)
 					emptied++
 				}
+				imitateFailedStart(t, n)
+				deletedLater += s.judgeAfterFailedStart(t, n)
 			}
 		})
 	}
 	t.Logf("%d states lack %d listed partitions; the test has deleted %d partitions and emptied %d disks",
 		len(states), absent, deleted, emptied)
-	if deleted == 0 {
+	t.Logf("after a failed start, it has deleted %d partitions", deletedLater)
+	if deleted == 0 || deletedLater == 0 {
 		t.Error("no checkpoint lists a partition under its current topic")
 	}
 }

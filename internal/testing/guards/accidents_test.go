@@ -29,6 +29,9 @@ func (w *world) apply(a accident) {
 	case fileFaulty:
 		w.stopNode(n, a.variant)
 		n.metadata().suffer(pick(w.random, newSnapshotZeroed, epochsZeroed, ownedByRoot, onlySnapshotZeroed))
+	case startFailed:
+		w.stopNode(n, a.variant)
+		w.failToStart(n)
 	case kafkaUpgraded:
 		w.upgradeKafka(novelty(a.disk) % novelties)
 	case listEdited:

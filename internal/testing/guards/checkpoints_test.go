@@ -37,6 +37,20 @@ func (v *volume) checkpointAtStop(clean bool) {
 	}
 }
 
+// failToStart is a broker that gives up before it loads its logs, for lack of a controller or of a key store.
+func (w *world) failToStart(n *node) {
+	if !n.broker || n.power != stopped || !n.isFormatted() {
+		return
+	}
+	w.pass(tickTime)
+	for _, dir := range n.logDirs {
+		v := n.volumes[dir]
+		v.recoveryPoints = offsetCheckpoint{written: time.Now()}
+		v.locked = false
+		v.written = false
+	}
+}
+
 // deleteReplica renames the directory of a replica. The files stay for a minute.
 func (v *volume) deleteReplica(name string) {
 	v.deleted = append(v.deleted, fmt.Sprintf("%s.%032x-delete", name, len(v.deleted)))

@@ -87,6 +87,7 @@ const (
 	fileFaulty        accidentKind = "file faulty"                     // the node had stopped cleanly
 	kafkaUpgraded     accidentKind = "Kafka upgraded"                  // accident.disk is the novelty
 	replicaRemoved    accidentKind = "replica removed"                 // the node had stopped cleanly
+	startFailed       accidentKind = "Kafka starts and gives up"       // the node had stopped cleanly
 	topicRecreated    accidentKind = "topic deleted and created again" // no power cut follows
 	reassignedAndBack accidentKind = "replica reassigned and back"     // no power cut follows
 )
@@ -182,14 +183,18 @@ func newRandomScenario(r *rand.Rand) scenario {
 		if !oneIn(r, 3) { // some faults need two accidents on one node
 			node = pick(r, ids...)
 		}
-		s.accidents = append(s.accidents, accident{
+		a := accident{
 			kind:    pick(r, likelyAccidents[s.question.kind]...),
 			node:    node,
 			disk:    r.IntN(6),
 			api:     pick(r, refusable...),
 			variant: oneIn(r, 3),
 			settles: !oneIn(r, 3),
-		})
+		}
+		if a.kind == replicaRemoved && oneIn(r, 2) { // a broker that does not start tempts its operator to delete files
+			s.accidents = append(s.accidents, accident{kind: startFailed, node: node, variant: a.variant})
+		}
+		s.accidents = append(s.accidents, a)
 	}
 	return s
 }
@@ -269,11 +274,11 @@ var likelyAccidents = map[questionKind][]accidentKind{
 		diskLost, diskLost, diskLost, diskDropped, diskDropped, diskUnmounted, logCorrupt, logRemoved, listEdited,
 		listEdited, idCopied, hostDead, hostDead, hostDead, nodeDeaf, nodeStale, powerCut, votersLost, refused, ignored,
 		machineLost, nameFails, replicaRemoved, replicaRemoved, topicRecreated, reassignedAndBack,
-		oldSnapshotLost, fileFaulty, fileFaulty, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded,
+		oldSnapshotLost, fileFaulty, fileFaulty, kafkaUpgraded, kafkaUpgraded, kafkaUpgraded, startFailed,
 	},
 	askRestart: {
 		topicRecreated, topicRecreated, reassignedAndBack, reassignedAndBack, nodeRestarted, nodeKilled, oldSnapshotLost,
-		kafkaUpgraded, kafkaUpgraded, kafkaUpgraded,
+		kafkaUpgraded, kafkaUpgraded, kafkaUpgraded, startFailed, startFailed,
 	},
 	askCanStop: {
 		hostDead, hostDead, nodeDeaf, nodeDeaf, nodeStale, nodeStale, nodeRestarted, diskLost, refused, refused, ignored,
