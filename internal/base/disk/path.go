@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"kstorage/internal/base/problem"
 )
 
 // Join returns the path of name in dir. Unlike filepath.Join it does not clean dir: after a symbolic link, ".." is the
@@ -40,9 +42,12 @@ func Parent(path string) string {
 	return parent
 }
 
-// ChownFix says how the effective user can get permission for the directory dir.
+// ChownFix says how the effective user can get permission for the directory dir. On a new volume, dir does not exist
+// yet. Its parent stays as it is, because that may be a directory of the system, such as /var/lib.
 func ChownFix(dir string) string {
-	return fmt.Sprintf("if it was formatted as another user, run as root: chown -R %d %s", os.Geteuid(), dir)
+	word := problem.ShellWord(strings.TrimSuffix(dir, "/") + "/") // without the slash, chown changes only a symbolic link
+	return fmt.Sprintf("check that the disk is mounted, and that this user may enter the parent directories. "+
+		"Then run as root: mkdir -p %[2]s && chown -R %[1]d %[2]s", os.Geteuid(), word)
 }
 
 // Reason returns the operating system's message in err, without the path. To a permission error it adds the effective

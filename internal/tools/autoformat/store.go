@@ -108,9 +108,13 @@ func (s store) failed(op, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &problem.Problem{
+	p := &problem.Problem{
 		What: fmt.Sprintf("cannot %s %s: %s", op, s.path(name), disk.Reason(err)),
 		Fix:  "check the disk, its free space and this user's permissions, then run the command again",
 		Err:  err,
 	}
+	if errors.Is(err, fs.ErrPermission) {
+		p.Fix = "run the command as the server's user. If this is that user, " + disk.ChownFix(s.dir)
+	}
+	return p
 }
