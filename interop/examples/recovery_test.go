@@ -114,6 +114,34 @@ func TestComposeRecovery(t *testing.T) {
 	}
 }
 
+func TestComposeRecoveryFromSecondCluster(t *testing.T) {
+	if ranInNamespaces(t) {
+		return
+	}
+	d := newDocker(newHost(t))
+	client := newTraffic(d.host, "localhost:9092")
+	d.sh("docker compose up --wait")
+	client.check("first")
+
+	// A frozen broker is as silent as one that remembers a failed lookup.
+	broker := d.containers["broker"].process
+	broker.Signal(syscall.SIGSTOP)
+	d.must(d.remove(syscall.SIGKILL, "controller-1", "controller-2", "controller-3"))
+	d.sh("for i in 1 2 3; do docker volume rm kafka_controller-$i; done; docker compose up --wait")
+	d.sh("docker compose exec controller-1 kstorage status --voters 3 --wait")
+	broker.Signal(syscall.SIGCONT)
+	d.must(broker.AwaitFunc("the other cluster id", func(lines []string) bool {
+		return strings.Contains(strings.Join(lines, "\n"), "INCONSISTENT_CLUSTER_ID")
+	}))
+
+	steps := d.blocks("If the controllers have created a second cluster")
+	const role = "KAFKA_PROCESS_ROLES: controller"
+	d.edit("compose.yaml", role, role+"\n  "+strings.TrimSpace(steps[0]))
+	d.sh(steps[1])
+	requireVoters(t, d.recoverFromPipe(d.sh, d.blocks("Recover in Compose")), "1", "2", "3")
+	client.check("after a recovery")
+}
+
 func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
 	if ranInNamespaces(t) {
 		return

@@ -15,7 +15,8 @@ import (
 )
 
 // listenTime is how long a node listens before it proposes a cluster. Brokers call the address of a missing controller
-// within 0.6 s, and a leader within 2 s.
+// within 0.6 s, and a leader within 2 s. But Java remembers a failed lookup for 10 s, so a node whose name has just
+// returned may hear no call. The brokers then refuse the new cluster, and keep their data.
 const listenTime = 3 * time.Second
 
 // mustListen reports whether the node listens for listenTime before it bootstraps. The quorum of a lone static voter
