@@ -15,6 +15,7 @@ import (
 )
 
 // A broker's file can promise more for new topics than the cluster applies, because the controllers decide that.
+// An unknown value counts as Kafka's default of 1, and so causes no warning.
 
 const minInSyncKey = "min.insync.replicas"
 

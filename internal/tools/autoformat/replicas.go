@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
@@ -54,7 +55,7 @@ func abbreviate(replicas []replica) string {
 func (n *node) endangeredReplicas(image *metadata.Image) (endangered []replica) {
 	id := n.Config.NodeID
 	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
-		isUnclean := func() bool { return electsUncleanly(image, r.topic, n.Config) }
+		isUnclean := func() bool { return !electsUncleanly(image, r.topic, n.Config).IsNo() }
 		if couldLead(&r.Partition, id, isUnclean) {
 			endangered = append(endangered, r)
 		}
@@ -85,7 +86,7 @@ func (n *node) judgeReplicas(view clusterView) *problem.Problem {
 	return &problem.Problem{
 		What:  fmt.Sprintf("other leaders: the empty broker %d could lead partitions and truncate their other replicas", id),
 		Where: abbreviate(endangered),
-		Fix:   n.fixEndangered(image, endangered),
+		Fix:   n.doubtAbout(image, endangered) + n.fixEndangered(image, endangered),
 	}
 }
 
@@ -139,11 +140,26 @@ func couldLead(p *metadata.Partition, broker int32, unclean func() bool) bool {
 
 // electsUncleanly reports whether any replica of a topic may lead. The controller's file is not in the metadata, so the
 // node's own stands for it.
-func electsUncleanly(image *metadata.Image, topic string, conf *config.Config) bool {
+func electsUncleanly(image *metadata.Image, topic string, conf *config.Config) evidence.Fact {
 	const key = "unclean.leader.election.enable"
-	value, ok := image.Config(config.OfTopic, topic, key)
-	if !ok {
-		value = image.NodeConfig(conf.NodeID, conf).TopicDefault(key)
+	if value, ok := image.Config(config.OfTopic, topic, key); ok {
+		return evidence.Is(strings.EqualFold(value, "true"))
 	}
-	return strings.EqualFold(value, "true")
+	settings := image.NodeConfig(conf.NodeID, conf)
+	fileDecides := settings.Own[key] == "" && settings.All[key] == ""
+	if reason := conf.Unknown(key); reason != "" && fileDecides {
+		return evidence.Unknown("%s", reason)
+	}
+	return evidence.Is(strings.EqualFold(settings.TopicDefault(key), "true"))
+}
+
+// doubtAbout returns a line of advice if one of the replicas is endangered only by an unknown setting, or "".
+func (n *node) doubtAbout(image *metadata.Image, endangered []replica) string {
+	for _, r := range endangered {
+		leadsCleanly := couldLead(&r.Partition, n.Config.NodeID, func() bool { return false })
+		if unclean := electsUncleanly(image, r.topic, n.Config); unclean.IsUnknown() && !leadsCleanly {
+			return "if unclean elections are off, write false in place of this unknown value: " + unclean.Reason() + "\n"
+		}
+	}
+	return ""
 }

@@ -84,6 +84,23 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 	}
 }
 
+func TestUnknownSettingMayAllowUncleanElections(t *testing.T) {
+	const key = "unclean.leader.election.enable"
+	n := newMachine(t, "broker", "node.id=3", "config.providers=v", "config.providers.v.class=com.example.Vault",
+		key+"=${v:unclean}").node()
+	offline := metadata.Partition{Replicas: metadata.BrokersOf(3, 4), ISR: metadata.BrokersOf(4)}
+	matches(t, n.judgeReplicas(viewOf(offlineCluster(t, offline))).Fix, "if unclean elections are off.*"+key)
+
+	for name, kind := range map[string]int8{"orders": config.OfTopic, "": config.OfServer, "3": config.OfServer} {
+		image := offlineCluster(t, offline)
+		setting := &record.Config{ResourceType: kind, ResourceName: name, Name: key, Value: new("false")}
+		must(t, image.Replay(setting, image.Offset+1))
+		if p := n.judgeReplicas(viewOf(image)); p != nil {
+			t.Errorf("the setting of %q wins over the file, but the broker waits for %v", name, p)
+		}
+	}
+}
+
 // TestEmptyBrokersJoinRestoredCluster: each first replica is alone in its ISR, but no replica has data to lose.
 func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 	dir, clusterID := t.TempDir(), "MkU3OEVBNTcwNTJENDM2Qg"
