@@ -17,7 +17,7 @@
 //	the broker cannot lead a lost replica     the leader's metadata                replicas.go
 //
 // The initial voters agree on the release of Kafka (release.go), and a node that was formatted for a newer one is
-// rewritten (rewrite.go).
+// rewritten (rewrite.go). A broker that was formatted without a cluster id gets one (withoutid.go).
 //
 // Reading the metadata needs only CLUSTER_ACTION, which every node has. Learning an unknown cluster id needs ALTER, and
 // seeing the fetches needs DESCRIBE.
@@ -148,10 +148,10 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	if err := n.checkImage(); err != nil {
 		return Result{}, err
 	}
-	n.required, _ = n.dirs.ClusterID()
-	if n.Format.ClusterID != nil {
-		n.required = *n.Format.ClusterID
+	if err := n.Config.CheckControllerLists(); err != nil {
+		return Result{}, err
 	}
+	n.required = n.requiredCluster()
 	if err := n.dirs.checkEmpty(n.required != ""); err != nil {
 		return Result{}, err
 	}
@@ -181,8 +181,20 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	return n.runRendezvous(ctx, settings, state, Result{})
 }
 
+// requiredCluster returns the id of the only cluster that the node may join, or "".
+func (n *node) requiredCluster() string {
+	if n.Format.ClusterID != nil {
+		return *n.Format.ClusterID
+	}
+	id, _ := n.dirs.ClusterID()
+	return id
+}
+
 // runFormatted checks a formatted node, formats its new data directories, and finishes an interrupted bootstrap.
 func (n *node) runFormatted(ctx context.Context, state rendezvous.State) (Result, error) {
+	if isBrokerWithoutID(n.Config, n.dirs) && !n.Kstorage {
+		return n.runWithoutID(ctx)
+	}
 	if n.Config.IsController && !n.Kstorage { // kstorage checks that at its start, and knows whether the node votes
 		alone := len(n.peers()) == 0
 		marker := logdir.MarkerEvidence(disk.OS, n.dirs.Ensemble, alone)

@@ -53,7 +53,7 @@ func (q Quorum) connector() (connector, error) {
 	return newConnector(o), nil
 }
 
-// Complete adds the id and the level of the cluster to o. A formatted node keeps what it has.
+// Complete adds the id and the level of the cluster to o. A node with an id keeps what it has.
 func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options, error) {
 	conf := q.Config
 	if conf.IsController && o.StaticVoters {
@@ -70,6 +70,15 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 		return o, err
 	}
 	o.Warnings = append(o.Warnings, warnings...)
+	lacksID := isBrokerWithoutID(conf, dirs) && o.IgnoreFormatted
+	if lacksID || dirs.metadata().State == metaprops.Empty {
+		if err := conf.CheckControllerLists(); err != nil {
+			return o, err
+		}
+	}
+	if lacksID {
+		return q.completeWithoutID(ctx, o)
+	}
 	if len(dirs.In(metaprops.Formatted)) > 0 {
 		lostMetadata := conf.IsController && dirs.metadata().State == metaprops.Empty
 		if lostMetadata && o.Server == nil && o.IgnoreFormatted {
@@ -85,11 +94,16 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 		return o, err
 	}
 	if found.level.SupportsClusterID() {
-		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.level, found.address))
+		o.Warnings = append(o.Warnings, kafkaCannotJoin(found.level, conf))
 	}
-	o.ClusterID = &found.clusterID
-	o.ClusterIDFrom = "the controller at " + found.address
-	return joinAt(o, found.level)
+	return found.complete(o)
+}
+
+// complete adds what the controller has reported to o.
+func (id identity) complete(o format.Options) (format.Options, error) {
+	o.ClusterID = &id.clusterID
+	o.ClusterIDFrom = "the controller at " + id.address
+	return joinAt(o, id.level)
 }
 
 // withLevel completes o for a controller that has lost only its metadata directory. It has its id, but its files depend

@@ -10,6 +10,7 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/backup"
 )
@@ -72,6 +73,10 @@ func (n *node) manualOptions(cluster *backup.Backup) string {
 func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	id := cluster.Header.ClusterID
 	level := levelOf(cluster)
+	lacksID := isBrokerWithoutID(n.Config, n.dirs)
+	if lacksID && level.SupportsClusterID() {
+		return n.leaveWithoutID()
+	}
 	o := n.joinOptions(id)
 	if n.Format.ClusterID == nil {
 		o.ClusterIDFrom = "the controller at " + address
@@ -81,6 +86,11 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 	o, err := atLevel(o, level)
 	if err != nil {
 		return Result{}, err
+	}
+	if lacksID {
+		if err := checkTakesID(o); err != nil {
+			return Result{}, err
+		}
 	}
 	plan, err := n.apply(o)
 	if err != nil {
@@ -95,7 +105,7 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 		r.Notes = append(r.Notes, "The node ignores "+text+".") // the command stays the same after an upgrade
 	}
 	if level.SupportsClusterID() && !n.Kstorage {
-		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, address))
+		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, n.Config))
 	}
 	if o.Controller && !o.StaticVoters {
 		n.adviseOnVote(&r, cluster.Header.Voters, n.serverAt(level, o.Server), address)
@@ -163,10 +173,15 @@ func (n *node) controllerOption() string {
 	return n.clientOption("--command-config", n.Config.ControllerListener())
 }
 
-func kafkaCannotJoin(level features.MetadataVersion, address string) string {
-	return fmt.Sprintf("Kafka nodes cannot join at the cluster's metadata.version %s. Before you start one, run "+
-		"kfeatures --bootstrap-controller %s downgrade --release-version %s --wait",
-		level, address, features.LatestKafka.Release())
+func kafkaCannotJoin(level features.MetadataVersion, conf *config.Config) string {
+	return fmt.Sprintf("Kafka nodes cannot join at the cluster's metadata.version %s. Before you start one, run %s",
+		level, downgradeCommand(conf))
+}
+
+// downgradeCommand names the node's configuration, which has the addresses and the credentials.
+func downgradeCommand(conf *config.Config) string {
+	return fmt.Sprintf("kfeatures %s downgrade --release-version %s --wait",
+		conf.Arguments, features.LatestKafka.Release())
 }
 
 // atLevel makes o write files that are readable by every server that supports this level. It drops the levels of o,

@@ -18,6 +18,9 @@ func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error)
 	if len(dirs.In(metaprops.Empty)) == 0 {
 		return nil, nil
 	}
+	if err := conf.CheckControllerLists(); err != nil {
+		return nil, err
+	}
 	if err := errors.Join(dirs.requireAllEmpty(), requireOnlyController(conf, o.LocalHostName)); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,81 @@
+package autoformat
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/config"
+	"kstorage/internal/tools/autoformat/rendezvous"
+	"kstorage/metaprops"
+)
+
+// A broker that was formatted without a cluster id learns the id only at features.KIP1262. In any other cluster no
+// server starts on its files, so it joins as an empty broker does, and keeps its directory ids.
+
+// isBrokerWithoutID reports whether the node is only a broker, and a formatted directory of it has no cluster id.
+func isBrokerWithoutID(conf *config.Config, d directories) bool {
+	return !conf.IsController && slices.ContainsFunc(d.In(metaprops.Formatted), func(dir metaprops.Dir) bool {
+		return dir.Properties.Version == metaprops.V2 && dir.Properties.ClusterID == ""
+	})
+}
+
+// runWithoutID takes such a broker through the guards of a join.
+func (n *node) runWithoutID(ctx context.Context) (Result, error) {
+	if err := n.Config.CheckControllerLists(); err != nil {
+		return Result{}, err
+	}
+	if _, err := n.plan(n.addOptions()); err != nil { // a fault in the files needs no wait
+		return Result{}, err
+	}
+	n.required = n.requiredCluster()
+	return n.runRendezvous(ctx, nil, rendezvous.State{}, Result{})
+}
+
+// leaveWithoutID only formats the new directories of a broker whose server learns the id.
+func (n *node) leaveWithoutID() (Result, error) {
+	if !n.Kstorage {
+		n.warn("%s", learnsID(n.Config))
+	}
+	o := n.addOptions()
+	o.ClusterID = nil
+	plan, err := n.apply(o)
+	return Result{Outcome: Nothing, Plan: plan}, err
+}
+
+func learnsID(conf *config.Config) string {
+	return fmt.Sprintf("the broker has no cluster id. kstorage start learns it, but Kafka cannot join at the cluster's "+
+		"metadata.version %s. For Kafka, run format again after: %s", features.KIP1262, downgradeCommand(conf))
+}
+
+// checkTakesID refuses a broker that would stay without the cluster id of o. Package format only warns of that, because
+// it does not know the cluster's level.
+func checkTakesID(o format.Options) error {
+	plan, err := format.New(o)
+	if err != nil {
+		return err
+	}
+	if plan.IDRefusal != nil {
+		return plan.IDRefusal
+	}
+	return nil
+}
+
+// completeWithoutID is Complete for a broker that was formatted without a cluster id.
+func (q Quorum) completeWithoutID(ctx context.Context, o format.Options) (format.Options, error) {
+	found, err := q.identify(ctx, q.Timeout)
+	if err != nil {
+		return o, err
+	}
+	if found.level.SupportsClusterID() {
+		o.Warnings = append(o.Warnings, learnsID(q.Config))
+		return o, nil
+	}
+	o, err = found.complete(o)
+	if err != nil {
+		return o, err
+	}
+	return o, checkTakesID(o)
+}
