@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"kstorage/internal/testing/cluster"
+	"kstorage/interop/sweep"
 )
 
 // The blocks of the two sections on recovery.
@@ -114,7 +115,8 @@ func TestComposeRecovery(t *testing.T) {
 	}
 }
 
-func TestComposeRecoveryFromSecondCluster(t *testing.T) {
+func TestComposeSecondCluster(t *testing.T) {
+	sweep.Only(t)
 	if ranInNamespaces(t) {
 		return
 	}
