@@ -85,7 +85,7 @@ func TestAutoEditedVoters(t *testing.T) {
 	startAll(t, autoKafka(lab.kafka), nodes[0].write(t, staticVoters(nodes[0])))
 	for _, n := range nodes[1:] {
 		s := autoKafka(lab.kafka).start(t, n.write(t, staticVoters(nodes...)))
-		s.wait(t, `^Waiting for a leader with the same voters: .* has \[1 2 3\], but the leader at .* has \[1\]$`)
+		s.wait(t, `^Waiting for a leader with the same voters: .* has 1,2,3, but the leader at .* has 1$`)
 		if _, err := os.Stat(filepath.Join(n.metadata, metaprops.FileName)); err == nil {
 			t.Errorf("node %d is formatted", n.id)
 		}

@@ -60,7 +60,7 @@ func TestJoinNeedsEvidence(t *testing.T) {
 			want: `voter 3 to catch up.*kstorage format --config F --cluster-id`},
 		{name: "static, the leader lacks this node", list: static,
 			view: clusterView{idInUse: free, quorum: voters(2), behind: none},
-			want: `a leader with the same voters: .* has \[1 2 3\], but the leader at n2:9093 has \[2\]`},
+			want: `a leader with the same voters: .* has 1,2,3, but the leader at n2:9093 has 2`},
 		{name: "static, the leader lacks another node", list: static,
 			view: clusterView{idInUse: free, quorum: voters(1, 2), behind: none}, want: "a leader with the same voters"},
 	} {

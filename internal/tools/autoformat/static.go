@@ -95,9 +95,10 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 	}
 	fix += n.electFirst(view.metadata.Image) // the steps of a recovery overrule this obstacle
 	return &problem.Problem{
-		What:  "a leader with the same voters",
-		Where: fmt.Sprintf("controller.quorum.voters has %v, but the leader at %s has %v", own, view.leader, theirs),
-		Fix:   fix,
+		What: "a leader with the same voters",
+		Where: fmt.Sprintf("controller.quorum.voters has %s, but the leader at %s has %s",
+			problem.IDs(own), view.leader, problem.IDs(theirs)),
+		Fix: fix,
 	}
 }
 
@@ -118,7 +119,7 @@ func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
 	if n.loss != nil {
 		command = n.acceptCommand()
 	}
-	p.What = fmt.Sprintf("the voters %v to catch up", behind)
+	p.What = fmt.Sprintf("the voters %s to catch up", problem.IDs(behind))
 	start, condition := "start these voters", "all these voters have lost their disks too"
 	if len(behind) == 1 {
 		p.What = fmt.Sprintf("voter %d to catch up", behind[0])
