@@ -41,7 +41,8 @@ func (s *session) completeFromQuorum(
 		Waits:    s.noteWait,
 		OnSlow:   s.Note,
 	}
-	return quorum.Complete(ctx, options)
+	options, err = quorum.Complete(ctx, options)
+	return options, s.explain(err)
 }
 
 func (s *session) noteWait(p *problem.Problem) { s.Note("Waiting for " + withFix(p)) }
