@@ -160,7 +160,7 @@ func (n *node) endHang() bool {
 	return hung
 }
 
-var printedVoters = regexp.MustCompile(`voters? \[?(\d+(?: \d+)*)(?:\]| to catch up| is down| would have no live)`)
+var printedVoters = regexp.MustCompile(`voters? \[?(\d+(?:[ ,]\d+)*)(?:\]| to catch up| is down| would have no live)`)
 
 // startNamedNodes repairs the nodes that a refusal says to start.
 func (w *world) startNamedNodes(r refusal) bool {
