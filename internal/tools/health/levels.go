@@ -6,6 +6,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -115,19 +116,19 @@ func (v *View) minISRLoss() *minISRLoss {
 	case len(falling) > 0 && nextKnown:
 		return &minISRLoss{
 			what: fmt.Sprintf("weakens acks=all: min.insync.replicas of %s falls from %d to %d",
-				named("broker", falling), highest, next),
+				problem.Named("broker", falling), highest, next),
 			fix: fix + fmt.Sprint(highest),
 		}
 	case len(falling) > 0:
 		return &minISRLoss{
 			what: fmt.Sprintf("may weaken acks=all: it replaces min.insync.replicas=%d of %s by the "+
-				"controller's value, which is 1 by default", highest, named("broker", falling)),
+				"controller's value, which is 1 by default", highest, problem.Named("broker", falling)),
 			fix: fix + fmt.Sprint(highest),
 		}
 	case len(unseen) > 0:
 		return &minISRLoss{
 			what: fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of %s, "+
-				"which is not known", named("broker", unseen)),
+				"which is not known", problem.Named("broker", unseen)),
 			fix: fix + "N",
 		}
 	}

@@ -138,8 +138,6 @@ func (c *Census) majorityLost() *Outage {
 	return &Outage{Cause: MajorityLost, What: what, Fix: fixMounts + "\notherwise " + c.fixRecover()}
 }
 
-func named(noun string, ids []int32) string { return problem.Named(noun, ids) }
-
 // namedAre begins a sentence about ids, such as "node 2 is" or "the nodes 2,3 are".
 func namedAre(noun string, ids []int32) string {
 	if len(ids) == 1 {
