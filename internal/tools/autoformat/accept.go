@@ -31,7 +31,7 @@ func (n *node) acceptCommand() string {
 }
 
 // accept formats the new data directories of a formatted broker without asking the leader.
-func (n *node) accept(l *loss) (Result, error) {
+func (n *formattedNode) accept(l *loss) (Result, error) {
 	n.warn("broker %d %s, and starts because of --accept-lost-replicas", n.Config.NodeID, l.verb())
 	if n.Config.IsController && !l.hasRecords.IsYes() {
 		n.warn("if node %d is a voter, it votes without the records of its metadata log: start it only while all other "+
@@ -60,12 +60,12 @@ func (n *node) storeAcceptance() error {
 }
 
 // wasAccepted reports whether there is proof that the operator has accepted the present state.
-func (n *node) wasAccepted(log ownLog) bool {
+func (n *formattedNode) wasAccepted(log ownLog) bool {
 	stored, err := disk.OS.ReadFile(n.store.path(acceptedName))
 	return err == nil && bytes.Equal(stored, fingerprint(n.dirs, log))
 }
 
-func (n *node) dropAcceptance() error {
+func (n *formattedNode) dropAcceptance() error {
 	if n.DryRun {
 		return nil
 	}

@@ -91,7 +91,7 @@ func ask(ctx context.Context, c *remote.Client, address string, own rendezvous.S
 }
 
 // seesOtherLeader asks each peer once, and briefly, whether another node leads the quorum.
-func (n *node) seesOtherLeader(ctx context.Context) bool {
+func (n *formattedNode) seesOtherLeader(ctx context.Context) bool {
 	connect, err := n.connector()
 	if err != nil {
 		return false

@@ -6,6 +6,10 @@
 // An initial voter that does not run yet binds its controller listener, and responds with the same field. A running
 // controller skips the field, and reports its leader and whether it has the cluster id of the request.
 //
+// A run has three jobs, each with a type. A formattedNode checks its own files (formatted.go). A joiningNode judges a
+// cluster that has a leader (join.go). A bootstrappingNode plans a new cluster (bootstrap.go). A host polls the
+// controllers, and calls one of the last two (host.go).
+//
 // Each guard has a function that gathers evidence, and a pure one that judges it:
 //
 //	guard                                     evidence                             file
@@ -35,11 +39,9 @@ import (
 
 	"kstorage/features"
 	"kstorage/format"
-	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/storage/logdir"
 	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/installed"
 	"kstorage/metaprops"
@@ -94,7 +96,7 @@ type Result struct {
 	Warnings []string // in addition to those of Plan
 }
 
-// node is the state of one run. Except for warnings, agreed and own.fixed, it is complete before runRendezvous starts.
+// node is what the jobs of one run share. Except for warnings, it is complete before runRendezvous starts.
 type node struct {
 	Options
 	dirs     directories
@@ -107,9 +109,6 @@ type node struct {
 	store    store
 	warnings []string
 
-	own        choice            // the release that an empty node has by itself
-	usesGuess  bool              // the options fit the installed release, which is only a guess
-	agreed     choice            // the release with which it would bootstrap
 	rewriteFor *features.Release // the server of a formatted node, or nil
 }
 
@@ -129,7 +128,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 
 	run := n.runEmpty
 	if n.dirs.metadata().State == metaprops.Formatted {
-		run = n.runFormatted
+		run = (&formattedNode{n}).run
 	}
 	result, err := run(ctx, n.store.load(o.Config.NodeID))
 	if err != nil {
@@ -171,14 +170,15 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 		state = rendezvous.State{}
 	}
 	n.joinOnly = n.whyJoinOnly(oldClusterFile)
-	settings, err := n.chooseRelease(state)
+	bootstrapping := &bootstrappingNode{node: n}
+	settings, err := bootstrapping.chooseRelease(state)
 	if err != nil {
 		return Result{}, err
 	}
 	if !n.bootstraps() && len(n.peers()) == 0 {
 		return Result{}, n.noPeersError()
 	}
-	return n.runRendezvous(ctx, settings, state, Result{})
+	return runRendezvous(ctx, bootstrapping, settings, state, Result{})
 }
 
 // requiredCluster returns the id of the only cluster that the node may join, or "".
@@ -188,47 +188,6 @@ func (n *node) requiredCluster() string {
 	}
 	id, _ := n.dirs.ClusterID()
 	return id
-}
-
-// runFormatted checks a formatted node, formats its new data directories, and finishes an interrupted bootstrap.
-func (n *node) runFormatted(ctx context.Context, state rendezvous.State) (Result, error) {
-	if isBrokerWithoutID(n.Config, n.dirs) && !n.Kstorage {
-		return n.runWithoutID(ctx)
-	}
-	if n.Config.IsController && !n.Kstorage { // kstorage checks that at its start, and knows whether the node votes
-		alone := len(n.peers()) == 0
-		marker := logdir.MarkerEvidence(disk.OS, n.dirs.Ensemble, alone)
-		if err := n.dirs.checkLog(alone, marker); err != nil {
-			return Result{}, err
-		}
-	}
-	if err := n.chooseRewrite(ctx); err != nil {
-		return Result{}, err
-	}
-	plan, err := n.plan(n.addOptions())
-	if err != nil {
-		return Result{}, err
-	}
-	if n.Config.IsController {
-		voters := readVoters(n.dirs.MetadataDir)
-		n.warnOfLostVote(voters)
-		if n.self != "" {
-			n.warnOfUnlistedVoters(voters)
-		}
-	}
-	proposedThisCluster := state.Proposal != nil && state.ClusterID() == plan.ClusterID
-	bootstrapping := proposedThisCluster && n.self != "" && n.dirs.hasRun().IsNo()
-	if !bootstrapping {
-		n.required = plan.ClusterID
-		return n.checkData(ctx)
-	}
-	result, err := n.addDirectories()
-	if err != nil || n.DryRun {
-		return result, err
-	}
-	state.Formatted = true
-	result.Outcome = Bootstrapped
-	return n.runRendezvous(ctx, nil, state, result)
 }
 
 func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && n.loss == nil }

@@ -23,22 +23,22 @@ const minInSyncKey = "min.insync.replicas"
 var controllerKeys = []string{"default.replication.factor", "num.partitions"}
 
 // warnOfDefaults compares the file of a joining broker with the cluster.
-func (m *host) warnOfDefaults(ctx context.Context, r report, image *metadata.Image) {
-	if !m.Config.IsBroker {
+func (n *joiningNode) warnOfDefaults(ctx context.Context, r report, image *metadata.Image) {
+	if !n.Config.IsBroker {
 		return
 	}
-	if warning := judgeMinInSync(m.Config, image); warning != "" {
-		m.warn("%s", warning)
+	if warning := judgeMinInSync(n.Config, image); warning != "" {
+		n.warn("%s", warning)
 	}
-	raised := slices.DeleteFunc(slices.Clone(controllerKeys), func(key string) bool { return m.Config.Int(key) <= 1 })
+	raised := slices.DeleteFunc(slices.Clone(controllerKeys), func(key string) bool { return n.Config.Int(key) <= 1 })
 	if len(raised) == 0 {
 		return
 	}
-	leader := m.connect(r.leader)
+	leader := n.connect(r.leader)
 	defer leader.Close()
 	for _, key := range raised {
-		if warning := judgeDefault(m.Config, key, askSetting(ctx, leader, r.leaderID, key)); warning != "" {
-			m.warn("%s", warning)
+		if warning := judgeDefault(n.Config, key, askSetting(ctx, leader, r.leaderID, key)); warning != "" {
+			n.warn("%s", warning)
 		}
 	}
 }

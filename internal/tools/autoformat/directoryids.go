@@ -14,7 +14,7 @@ import (
 
 // warnOfLostVote warns a formatted controller that its log has it as a voter with another directory id. That stops
 // nothing: Kafka runs as an observer, which is right on a new disk, and the file can still be corrected later.
-func (n *node) warnOfLostVote(stored evidence.Value[[]raft.Voter]) {
+func (n *formattedNode) warnOfLostVote(stored evidence.Value[[]raft.Voter]) {
 	voters, known := stored.Get()
 	if !known {
 		return
@@ -26,7 +26,7 @@ func (n *node) warnOfLostVote(stored evidence.Value[[]raft.Voter]) {
 
 // warnOfCopiedDisks warns a broker with the data directory of another one. That stops nothing: the other broker may
 // have been unregistered since the log ended, and otherwise the controller refuses this one by itself.
-func (n *node) warnOfCopiedDisks(image *metadata.Image) {
+func (n *formattedNode) warnOfCopiedDisks(image *metadata.Image) {
 	for _, d := range n.dirs.In(metaprops.Formatted) {
 		if p := storedlog.CopiedDisk(d, image); p != nil && slices.Contains(n.Config.LogDirs, d.Path) {
 			n.warnOfDirectoryID(p)
@@ -34,6 +34,6 @@ func (n *node) warnOfCopiedDisks(image *metadata.Image) {
 	}
 }
 
-func (n *node) warnOfDirectoryID(p *problem.Problem) {
+func (n *formattedNode) warnOfDirectoryID(p *problem.Problem) {
 	n.warn("%s. Fix: %s", p.Error(), strings.ReplaceAll(p.Fix, "\n", "; "))
 }

@@ -15,7 +15,7 @@ import (
 const maxDeclared = 2000
 
 // fixEndangered returns the ways out for a fenced broker that could lead these replicas, which it has lost.
-func (n *node) fixEndangered(image *metadata.Image, endangered []replica) string {
+func (n *joiningNode) fixEndangered(image *metadata.Image, endangered []replica) string {
 	const ifLost = "check that the disk is mounted. If it is lost, "
 	plan := n.planCommand(image, endangered)
 	leader, found := lastLeader(image, endangered, n.Config.NodeID)
@@ -57,7 +57,7 @@ func lastLeader(image *metadata.Image, replicas []replica, empty int32) (leader 
 
 // warnOfOfflinePartitions warns a broker that starts without its replicas of offline partitions. The controller does
 // not elect it by itself, but an unclean election would.
-func (n *node) warnOfOfflinePartitions(image *metadata.Image) {
+func (n *joiningNode) warnOfOfflinePartitions(image *metadata.Image) {
 	id := n.Config.NodeID
 	offline := slices.DeleteFunc(missingReplicas(image, id, n.dirs.partitions()), func(r replica) bool {
 		return r.Leader != metadata.NoLeader || r.isOnlyOne() || r.NeverLed()
@@ -72,7 +72,7 @@ func (n *node) warnOfOfflinePartitions(image *metadata.Image) {
 
 // planCommand returns the command that works out the elections. If the broker still has other replicas, the command
 // declares only the given ones lost.
-func (n *node) planCommand(image *metadata.Image, missing []replica) string {
+func (n *joiningNode) planCommand(image *metadata.Image, missing []replica) string {
 	var lost election.Lost
 	if len(n.dirs.partitions()) == 0 && n.dirs.failedDisks() == 0 {
 		lost.AddBrokers(n.Config.NodeID)

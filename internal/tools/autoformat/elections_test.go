@@ -44,13 +44,13 @@ func offlineCluster(t *testing.T, partitions ...metadata.Partition) *metadata.Im
 func diskOf(broker int32) uuid.UUID { return uuid.UUID{0: 9, 15: byte(broker)} }
 
 // brokerThree has these partitions on its disk.
-func brokerThree(t *testing.T, kept ...string) *node {
+func brokerThree(t *testing.T, kept ...string) *joiningNode {
 	dir := t.TempDir()
 	for _, name := range kept {
 		must(t, os.Mkdir(filepath.Join(dir, name), 0o777))
 	}
 	conf := &config.Config{NodeID: 3, LogDirs: []string{dir}, MetadataLogDir: dir, Arguments: "-c F"}
-	return &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}
+	return &joiningNode{node: &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}}
 }
 
 func TestAdviceForHeldBroker(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/autoformat/rendezvous"
-	"kstorage/internal/tools/remote"
 )
 
 // The pause between two requests to an address doubles from minPause to maxPause. A new status ends it.
@@ -25,13 +24,15 @@ const (
 // host drives a rendezvous.Machine: it polls the peers, responds to them, and carries out the machine's steps.
 type host struct {
 	*node
+	bootstrapping *bootstrappingNode
+	joining       *joiningNode
+
 	connect connector
 	changed chan struct{}            // has a token if the machine has got an input since run last woke
 	wake    map[string]chan struct{} // by address; a token ends the pause of its poll
 
 	// Only the goroutine of run or preview uses these.
-	listenUntil time.Time // the zero time if the node need not listen before a bootstrap
-	log         remote.LogReader
+	listenUntil time.Time        // the zero time if the node need not listen before a bootstrap
 	obstacle    *problem.Problem // why the last attempt to join has failed
 	nextJoin    time.Time        // no attempt to join starts before this time
 	result      Result           // Plan is nil until the node is formatted
@@ -46,15 +47,18 @@ type host struct {
 
 // runRendezvous polls the controllers until the node is formatted and its peers need no more responses. A node that is
 // already formatted passes its result.
-func (n *node) runRendezvous(ctx context.Context, settings rendezvous.Settings, state rendezvous.State, result Result) (
-	Result, error,
-) {
+func runRendezvous(
+	ctx context.Context, n *bootstrappingNode, settings rendezvous.Settings, state rendezvous.State, result Result,
+) (Result, error) {
 	connect, err := n.connector()
 	if err != nil && len(n.peers()) > 0 {
 		return Result{}, err
 	}
 	m := &host{
-		node:     n,
+		node:          n.node,
+		bootstrapping: n,
+		joining:       &joiningNode{node: n.node, connect: connect},
+
 		connect:  connect,
 		changed:  make(chan struct{}, 1),
 		wake:     map[string]chan struct{}{},
@@ -201,7 +205,7 @@ func (m *host) run(ctx context.Context) (Result, error) {
 func (m *host) carryOut(ctx context.Context, step rendezvous.Step) (done bool, err error) {
 	switch step.Action {
 	case rendezvous.Propose:
-		step.State.Release = m.agreed.release.String()
+		step.State.Release = m.bootstrapping.agreed.release.String()
 		return false, m.save(step.State)
 	case rendezvous.Reset:
 		return false, m.reset()
@@ -237,7 +241,7 @@ func (m *host) preview(ctx context.Context) (Result, error) {
 		if m.mustListen() {
 			m.warn("a dry run does not listen, so it cannot see whether the nodes of a running cluster use this address")
 		}
-		return m.bootstrap(step.State)
+		return m.bootstrapping.bootstrap(step.State)
 	case rendezvous.Fail:
 		return Result{}, m.disagreement(step.Disagreement)
 	case rendezvous.Join:
@@ -283,7 +287,7 @@ func (m *host) save(state rendezvous.State) error {
 }
 
 func (m *host) format(state rendezvous.State) error {
-	result, err := m.bootstrap(state)
+	result, err := m.bootstrapping.bootstrap(state)
 	if err != nil {
 		return err
 	}
@@ -310,21 +314,21 @@ func (m *host) tryJoin(ctx context.Context, address string) (joined bool, err er
 	if time.Now().Before(m.nextJoin) || !r.HasLeader || r.ClusterID == "" {
 		return false, nil
 	}
-	view, err := m.inspect(ctx, r)
+	view, err := m.joining.inspect(ctx, r)
 	if err != nil {
 		if ctx.Err() == nil || m.obstacle == nil { // the last obstacle explains the wait better than a cancellation
-			m.postpone(m.silentLeader(r, err))
+			m.postpone(m.joining.silentLeader(r, err))
 		}
 		return false, nil
 	}
-	if obstacle := m.judgeJoin(view); obstacle != nil {
+	if obstacle := m.joining.judgeJoin(view); obstacle != nil {
 		if !view.cutShort || m.obstacle == nil {
 			m.postpone(obstacle)
 		}
 		return false, nil
 	}
-	m.warnOfDefaults(ctx, r, view.metadata.Image)
-	m.result, err = m.admit(view, address)
+	m.joining.warnOfDefaults(ctx, r, view.metadata.Image)
+	m.result, err = m.joining.admit(view, address)
 	return err == nil, err
 }
 

@@ -53,18 +53,18 @@ func newClusterView(r report, log metadata.Outline, nodeID int32) clusterView {
 }
 
 // inspect gathers the view of a cluster with a leader. An error is that of a request.
-func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
-	leader := m.connect(r.leader)
+func (n *joiningNode) inspect(ctx context.Context, r report) (clusterView, error) {
+	leader := n.connect(r.leader)
 	defer leader.Close()
-	log, err := m.readMetadata(ctx, leader, r)
+	log, err := n.readMetadata(ctx, leader, r)
 	if err != nil {
 		return clusterView{}, err
 	}
-	view := newClusterView(r, log, m.Config.NodeID)
-	if m.loss != nil && !m.votesWithoutLog(view) {
+	view := newClusterView(r, log, n.Config.NodeID)
+	if n.loss != nil && !n.votesWithoutLog(view) {
 		return view, nil
 	}
-	if r.leaderID == m.Config.NodeID {
+	if r.leaderID == n.Config.NodeID {
 		view.idInUse = evidence.Yes()
 		return view, nil
 	}
@@ -80,7 +80,7 @@ func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
 		return clusterView{}, err
 	}
 	view.quorum = evidence.Of(first)
-	err = m.watch(ctx, leader, first, &view)
+	err = n.watch(ctx, leader, first, &view)
 	if err != nil && ctx.Err() == nil {
 		return clusterView{}, err
 	}
@@ -90,8 +90,8 @@ func (m *host) inspect(ctx context.Context, r report) (clusterView, error) {
 
 // watch sets view.idInUse and view.behind. It describes the quorum until both are settled, at most for
 // health.WatchTime.
-func (m *host) watch(ctx context.Context, leader *remote.Client, first *health.Quorum, view *clusterView) error {
-	id := m.Config.NodeID
+func (n *joiningNode) watch(ctx context.Context, leader *remote.Client, first *health.Quorum, view *clusterView) error {
+	id := n.Config.NodeID
 	if view.skipped.What == "" && !mayBeUp(id, first, view.metadata.Image) {
 		view.idInUse = evidence.No()
 	}
@@ -101,7 +101,7 @@ func (m *host) watch(ctx context.Context, leader *remote.Client, first *health.Q
 	for time.Now().Before(deadline) {
 		behind, known := view.behind.Get()
 		caughtUp := known && len(behind) == 0
-		votersSettled := caughtUp || !m.votesWithoutLog(*view)
+		votersSettled := caughtUp || !n.votesWithoutLog(*view)
 		if view.idInUse.IsNo() && votersSettled {
 			return nil
 		}
@@ -159,7 +159,7 @@ func describeQuorum(ctx context.Context, leader *remote.Client) (*health.Quorum,
 }
 
 // judgeJoin returns what the node must wait for before it joins, or nil. The obstacles that last come first.
-func (n *node) judgeJoin(view clusterView) *problem.Problem {
+func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 	id := n.Config.NodeID
 	if view.metadata.Image.MetadataVersion() == 0 && view.skipped.What == "" {
 		return &problem.Problem{What: "the first records of the cluster", Where: view.leader + " has not committed them"}
@@ -206,7 +206,7 @@ func (n *node) judgeJoin(view clusterView) *problem.Problem {
 }
 
 // silentLeader returns the obstacle for a request to the leader that has failed.
-func (n *node) silentLeader(r report, err error) *problem.Problem {
+func (n *joiningNode) silentLeader(r report, err error) *problem.Problem {
 	p := explain(r.leader, err)
 	p.What = "a response of the leader"
 	if local := client.LocalhostLeader(r.leaderID, r.leader, r.address); local != nil && !isDenied(err) {

@@ -28,9 +28,9 @@ func viewOf(image *metadata.Image) clusterView {
 	return clusterView{leader: "n2:9093", metadata: &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}}
 }
 
-func (m *machine) node() *node {
+func (m *machine) node() *joiningNode {
 	o := m.options()
-	return &node{Options: o, dirs: readDirectories(o.Config), store: store{o.Config.MetadataLogDir}}
+	return &joiningNode{node: &node{Options: o, dirs: readDirectories(o.Config), store: store{o.Config.MetadataLogDir}}}
 }
 
 func TestJoinNeedsEvidence(t *testing.T) {

@@ -13,10 +13,19 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/backup"
+	"kstorage/internal/tools/remote"
 )
 
+// joiningNode reads the leader's metadata, judges whether the node may join, and formats it. A formatted broker that
+// may have lost replicas passes the same guards.
+type joiningNode struct {
+	*node
+	connect connector
+	log     remote.LogReader
+}
+
 // admit formats a node that has passed the guards, for the cluster that the controller at address has reported.
-func (n *node) admit(view clusterView, address string) (Result, error) {
+func (n *joiningNode) admit(view clusterView, address string) (Result, error) {
 	image := view.metadata.Image
 	if view.idInUse.IsUnknown() && n.loss == nil {
 		n.warn("cannot see whether another machine runs as node %d: %s", n.Config.NodeID, view.idInUse.Reason())
@@ -54,7 +63,7 @@ func levelOf(cluster *backup.Backup) features.MetadataVersion {
 }
 
 // manualOptions returns the options of format with which the node joins without the guards.
-func (n *node) manualOptions(cluster *backup.Backup) string {
+func (n *joiningNode) manualOptions(cluster *backup.Backup) string {
 	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), levelOf(cluster))
 	text := "--cluster-id " + cluster.Header.ClusterID
 	if o.Controller {
@@ -70,7 +79,7 @@ func (n *node) manualOptions(cluster *backup.Backup) string {
 }
 
 // join formats the node with the id of a cluster that the controller at address has reported.
-func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
+func (n *joiningNode) join(cluster *backup.Backup, address string) (Result, error) {
 	id := cluster.Header.ClusterID
 	level := levelOf(cluster)
 	lacksID := isBrokerWithoutID(n.Config, n.dirs)
@@ -117,7 +126,7 @@ func (n *node) join(cluster *backup.Backup, address string) (Result, error) {
 }
 
 // serverAt returns the installed release if it can run at a level, or else fallback.
-func (n *node) serverAt(level features.MetadataVersion, fallback *features.Release) *features.Release {
+func (n *joiningNode) serverAt(level features.MetadataVersion, fallback *features.Release) *features.Release {
 	if guess := n.guess(); guess != nil && !isTooNew(level, guess, n.Format.Unstable) {
 		return guess
 	}
@@ -125,7 +134,7 @@ func (n *node) serverAt(level features.MetadataVersion, fallback *features.Relea
 }
 
 // adviseOnVote adds to r how a new controller becomes a voter.
-func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Release, address string) {
+func (n *joiningNode) adviseOnVote(r *Result, voters []raft.Voter, server *features.Release, address string) {
 	conf := n.Config
 	reason := n.whyNoAutoJoin(server)
 	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
@@ -148,7 +157,7 @@ func (n *node) adviseOnVote(r *Result, voters []raft.Voter, server *features.Rel
 }
 
 // whyNoAutoJoin returns "" if the controller makes itself a voter.
-func (n *node) whyNoAutoJoin(server *features.Release) string {
+func (n *joiningNode) whyNoAutoJoin(server *features.Release) string {
 	if !n.Config.AutoJoin {
 		return "controller.quorum.auto.join.enable is not set"
 	}

@@ -21,11 +21,11 @@ const listenTime = 3 * time.Second
 
 // mustListen reports whether the node listens for listenTime before it bootstraps. The quorum of a lone static voter
 // cannot have grown. A cluster on one machine is for development, where a quick start matters more.
-func (n *node) mustListen() bool {
-	if n.Format.StaticVoters && len(n.peers()) == 0 {
+func (m *host) mustListen() bool {
+	if m.Format.StaticVoters && len(m.peers()) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(n.voters, func(address string) bool { return !isLiteralLoopback(address) })
+	return slices.ContainsFunc(m.voters, func(address string) bool { return !isLiteralLoopback(address) })
 }
 
 // isLiteralLoopback reports whether the host of host:port is "localhost" or a loopback address. It resolves no names.
@@ -77,8 +77,8 @@ func (m *host) listen(state rendezvous.State) (stop func(), err error) {
 	}, nil
 }
 
-func (n *node) warnOfUnheardCalls(cause error) {
-	n.warn("cannot see whether the nodes of a running cluster use this address: %v", cause)
+func (m *host) warnOfUnheardCalls(cause error) {
+	m.warn("cannot see whether the nodes of a running cluster use this address: %v", cause)
 }
 
 // respond serves the probe of a node that runs --auto. It returns nil for other requests. So a probe never counts as a
@@ -100,7 +100,7 @@ func (m *host) respond(request kmsg.Request) kmsg.Response {
 		signal(m.wake[from.Address])
 	}
 	response := q.ResponseKind().(*kmsg.FetchResponse)
-	own := rendezvous.Message{Status: m.machine.Status(), Settings: m.settings, Offer: m.offer()}
+	own := rendezvous.Message{Status: m.machine.Status(), Settings: m.settings, Offer: m.bootstrapping.offer()}
 	own.Attach(&response.UnknownTags)
 	return response
 }

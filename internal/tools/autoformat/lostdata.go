@@ -51,7 +51,7 @@ func (l *loss) verb() string {
 
 // checkData formats the new data directories of a formatted node. A broker that has lost replicas first waits until it
 // could lead none of them.
-func (n *node) checkData(ctx context.Context) (Result, error) {
+func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 	if !n.Config.IsBroker {
 		n.warnOfLostBrokerRole()
 		return n.finishFormatted()
@@ -102,7 +102,7 @@ func (n *node) checkData(ctx context.Context) (Result, error) {
 	return n.accept(newLoss(hasReplicas, log))
 }
 
-func (n *node) finishFormatted() (Result, error) {
+func (n *formattedNode) finishFormatted() (Result, error) {
 	result, err := n.addDirectories()
 	if err != nil || n.DryRun {
 		return result, err
@@ -110,7 +110,7 @@ func (n *node) finishFormatted() (Result, error) {
 	return result, n.store.clear()
 }
 
-func (n *node) askLeader(ctx context.Context) (Result, error) {
+func (n *formattedNode) askLeader(ctx context.Context) (Result, error) {
 	what := fmt.Sprintf("broker %d %s, and as their leader it would truncate the others", n.Config.NodeID, n.loss.verb())
 	isNeeded := n.Config.IsController && n.quorumNeedsNode(readVoters(n.dirs.MetadataDir)).IsYes()
 	switch {
@@ -130,12 +130,12 @@ func (n *node) askLeader(ctx context.Context) (Result, error) {
 	if _, err := n.connector(); err != nil {
 		return Result{}, n.cannotAsk(err)
 	}
-	return n.runRendezvous(ctx, nil, rendezvous.State{}, Result{})
+	return n.meetControllers(ctx, rendezvous.State{}, Result{})
 }
 
 // cannotAsk is the error of a formatted broker whose TLS or SASL settings the command cannot use. The fixes of cause
 // are for an empty node, which can be formatted by hand.
-func (n *node) cannotAsk(cause error) error {
+func (n *formattedNode) cannotAsk(cause error) error {
 	condition := "once the controller has fenced this broker, kafka-topics.sh --describe --unavailable-partitions " +
 		"must list none of its partitions"
 	if n.Config.IsController {
@@ -150,7 +150,7 @@ func (n *node) cannotAsk(cause error) error {
 }
 
 // quorumNeedsNode finds out whether the other voters are no majority.
-func (n *node) quorumNeedsNode(stored evidence.Value[[]raft.Voter]) evidence.Fact {
+func (n *formattedNode) quorumNeedsNode(stored evidence.Value[[]raft.Voter]) evidence.Fact {
 	const fewest = 3 // voters that can do without one
 	voters, known := stored.Get()
 	switch {

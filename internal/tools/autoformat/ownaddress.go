@@ -27,6 +27,9 @@ const (
 	listKey       = "controller.quorum.bootstrap.servers"
 )
 
+// addressCheck looks for those mistakes.
+type addressCheck struct{ *node }
+
 // addressView is what the names in a controller's configuration stand for.
 type addressView struct {
 	machine  evidence.Value[[]netip.Addr]            // the addresses of this machine
@@ -41,25 +44,25 @@ type diagnosis struct {
 }
 
 // boundListener returns the first controller listener.
-func (n *node) boundListener() config.Listener {
-	isFirst := func(l config.Listener) bool { return l.Name == n.Config.ControllerListener() }
-	return n.Config.Listeners[slices.IndexFunc(n.Config.Listeners, isFirst)]
+func (c *addressCheck) boundListener() config.Listener {
+	isFirst := func(l config.Listener) bool { return l.Name == c.Config.ControllerListener() }
+	return c.Config.Listeners[slices.IndexFunc(c.Config.Listeners, isFirst)]
 }
 
 // lookUpAddresses gathers the view of a controller. It looks up only the names that diagnose needs.
-func (n *node) lookUpAddresses(ctx context.Context) addressView {
+func (c *addressCheck) lookUpAddresses(ctx context.Context) addressView {
 	view := addressView{resolved: map[string]evidence.Value[[]netip.Addr]{}}
-	hosts := []string{n.boundListener().Host}
-	if n.self == "" {
-		view.machine = n.machineAddresses()
-		for _, address := range append([]string{n.advertised()}, n.voters...) {
+	hosts := []string{c.boundListener().Host}
+	if c.self == "" {
+		view.machine = c.machineAddresses()
+		for _, address := range append([]string{c.advertised()}, c.voters...) {
 			hosts = append(hosts, hostOf(address))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	for _, host := range hosts {
-		view.resolved[host] = n.resolve(ctx, host)
+		view.resolved[host] = c.resolve(ctx, host)
 	}
 	return view
 }
@@ -69,12 +72,12 @@ func hostOf(address string) string {
 	return host
 }
 
-func (n *node) resolve(ctx context.Context, host string) evidence.Value[[]netip.Addr] {
+func (c *addressCheck) resolve(ctx context.Context, host string) evidence.Value[[]netip.Addr] {
 	if ip, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0")); err == nil {
 		return evidence.Of([]netip.Addr{ip})
 	}
-	lookUp := n.Resolve
-	if lookUp == nil && n.Dial != nil {
+	lookUp := c.Resolve
+	if lookUp == nil && c.Dial != nil {
 		return evidence.Missing[[]netip.Addr]("the node does not use this machine's network")
 	}
 	if lookUp == nil {
@@ -91,9 +94,9 @@ func (n *node) resolve(ctx context.Context, host string) evidence.Value[[]netip.
 	return evidence.Of(plain)
 }
 
-func (n *node) machineAddresses() evidence.Value[[]netip.Addr] {
-	list := n.Addresses
-	if list == nil && n.Dial != nil {
+func (c *addressCheck) machineAddresses() evidence.Value[[]netip.Addr] {
+	list := c.Addresses
+	if list == nil && c.Dial != nil {
 		return evidence.Missing[[]netip.Addr]("the node does not use this machine's network")
 	}
 	if list == nil {
@@ -134,39 +137,39 @@ func (v addressView) leadsTo(address string, l config.Listener) bool {
 }
 
 // diagnose judges the view of a controller.
-func (n *node) diagnose(v addressView) diagnosis {
+func (c *addressCheck) diagnose(v addressView) diagnosis {
 	var d diagnosis
-	if n.joinOnly == n.notListed() {
-		d.own = slices.DeleteFunc(slices.Clone(n.voters), func(entry string) bool {
-			return !v.leadsTo(entry, n.boundListener())
+	if c.joinOnly == c.notListed() {
+		d.own = slices.DeleteFunc(slices.Clone(c.voters), func(entry string) bool {
+			return !v.leadsTo(entry, c.boundListener())
 		})
 	}
 	if len(d.own) > 0 {
-		d.fixes = n.fixOwnEntries(d.own)
+		d.fixes = c.fixOwnEntries(d.own)
 		mayMove := func(entry string) bool {
 			isName := net.ParseIP(hostOf(entry)) == nil
 			return isName && !v.resolvesOnlyTo(hostOf(entry), netip.Addr.IsLoopback)
 		}
 		d.final = !slices.ContainsFunc(d.own, mayMove)
 	}
-	if cause := n.loopbackCause(v); cause != "" {
+	if cause := c.loopbackCause(v); cause != "" {
 		d.fixes = append(d.fixes, cause)
 	}
 	return d
 }
 
 // fixOwnEntries returns the lines with which the node finds itself in the list.
-func (n *node) fixOwnEntries(own []string) []string {
-	list := slices.DeleteFunc(slices.Clone(n.voters), func(entry string) bool { return slices.Contains(own, entry) })
-	changeList := fmt.Sprintf("set %s=%s on all nodes", listKey, strings.Join(append(list, n.advertised()), ","))
+func (c *addressCheck) fixOwnEntries(own []string) []string {
+	list := slices.DeleteFunc(slices.Clone(c.voters), func(entry string) bool { return slices.Contains(own, entry) })
+	changeList := fmt.Sprintf("set %s=%s on all nodes", listKey, strings.Join(append(list, c.advertised()), ","))
 	cause := strings.Join(own, " and ") + " in the list is this machine; to make the node an initial voter, "
 	if len(own) > 1 {
 		return []string{cause + changeList}
 	}
 	var listeners []string
-	for _, l := range slices.Concat(n.Config.AdvertisedListeners, n.Config.AdvertisedControllerListeners) {
+	for _, l := range slices.Concat(c.Config.AdvertisedListeners, c.Config.AdvertisedControllerListeners) {
 		address := hostport.Join(l.Host, l.Port)
-		if l.Name == n.Config.ControllerListener() {
+		if l.Name == c.Config.ControllerListener() {
 			address = own[0]
 		}
 		listeners = append(listeners, l.Name+"://"+address)
@@ -179,27 +182,27 @@ func (n *node) fixOwnEntries(own []string) []string {
 }
 
 // loopbackCause explains a host name that /etc/hosts maps to a loopback address, as Debian does, or returns "".
-func (n *node) loopbackCause(v addressView) string {
+func (c *addressCheck) loopbackCause(v addressView) string {
 	mapped := func(host string) string {
 		isElsewhere := func(address string) bool {
 			return !isLiteralLoopback(address) && !strings.EqualFold(hostOf(address), host)
 		}
-		if !v.resolvesOnlyTo(host, netip.Addr.IsLoopback) || !slices.ContainsFunc(n.peers(), isElsewhere) {
+		if !v.resolvesOnlyTo(host, netip.Addr.IsLoopback) || !slices.ContainsFunc(c.peers(), isElsewhere) {
 			return ""
 		}
 		ips, _ := v.resolved[host].Get()
 		return fmt.Sprintf("%s, which resolves to the loopback address %v (see /etc/hosts)", host, ips[0])
 	}
-	bound := n.boundListener()
+	bound := c.boundListener()
 	isName := !isLiteralLoopback(net.JoinHostPort(bound.Host, "0"))
 	cause := mapped(bound.Host)
 	if isName && cause != "" {
 		return fmt.Sprintf("no other machine reaches this node, because it listens on %s; in listeners, write %s://:%d",
 			cause, bound.Name, bound.Port)
 	}
-	advertisesHostName := n.Config.AdvertisedControllerListeners[0].Host == ""
-	cause = mapped(hostOf(n.advertised()))
-	if n.self == "" && advertisesHostName && cause != "" {
+	advertisesHostName := c.Config.AdvertisedControllerListeners[0].Host == ""
+	cause = mapped(hostOf(c.advertised()))
+	if c.self == "" && advertisesHostName && cause != "" {
 		return "without a host in advertised.listeners, this node advertises the machine's name " + cause
 	}
 	return ""
@@ -207,8 +210,9 @@ func (n *node) loopbackCause(v addressView) string {
 
 // diagnoseAddress sets m.diagnosis.
 func (m *host) diagnoseAddress(ctx context.Context) {
-	view := m.lookUpAddresses(ctx)
-	d := m.diagnose(view)
+	check := addressCheck{m.node}
+	view := check.lookUpAddresses(ctx)
+	d := check.diagnose(view)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.diagnosis = d

@@ -141,7 +141,7 @@ func votersOfElection(r *record.LeaderChange) (voters []raft.Voter) {
 
 // warnOfUnlistedVoters warns an initial voter whose quorum has outgrown its list. Only a warning depends on the voters,
 // and the server reports a log that it cannot read.
-func (n *node) warnOfUnlistedVoters(stored evidence.Value[[]raft.Voter]) {
+func (n *formattedNode) warnOfUnlistedVoters(stored evidence.Value[[]raft.Voter]) {
 	voters, known := stored.Get()
 	if !known {
 		return
@@ -171,7 +171,7 @@ func (n *node) warnOfUnlistedVoters(stored evidence.Value[[]raft.Voter]) {
 }
 
 // lists reports whether the node's list of initial voters has a voter, or may have it.
-func (n *node) lists(v raft.Voter) bool {
+func (n *formattedNode) lists(v raft.Voter) bool {
 	id := int32(v.Key.NodeID)
 	switch {
 	case id == n.Config.NodeID:

@@ -102,7 +102,7 @@ func (n *node) checkImage() error {
 }
 
 // chooseRelease sets the release of an empty node, and returns the settings that follow from it.
-func (n *node) chooseRelease(state rendezvous.State) (rendezvous.Settings, error) {
+func (n *bootstrappingNode) chooseRelease(state rendezvous.State) (rendezvous.Settings, error) {
 	isGiven := n.Format.Server != nil && n.Installed == nil
 	n.own = choice{release: cmp.Or(n.Format.Server, newestRelease), fixed: isGiven}
 	settings, err := n.checkPlan(n.own.release)
@@ -139,7 +139,7 @@ func (n *node) chooseRelease(state rendezvous.State) (rendezvous.Settings, error
 }
 
 // forRelease returns the options with which an initial voter writes the files of a release.
-func (n *node) forRelease(o format.Options, release *features.Release) format.Options {
+func (n *bootstrappingNode) forRelease(o format.Options, release *features.Release) format.Options {
 	isInstalled := n.usesGuess && release == n.guess()
 	if release != newestRelease || isInstalled {
 		o.Server = release
@@ -149,7 +149,7 @@ func (n *node) forRelease(o format.Options, release *features.Release) format.Op
 }
 
 // offer returns the release that the node offers to its peers, or "".
-func (n *node) offer() string {
+func (n *bootstrappingNode) offer() string {
 	if n.own.fixed || n.own.release == nil {
 		return ""
 	}
@@ -168,20 +168,20 @@ func (m *host) agreeOnRelease() {
 		peers = append(peers, m.choices[address])
 	}
 	m.mu.Unlock()
-	next := agreeOn(m.own, m.Format.Server == nil, peers)
-	if next.release == m.agreed.release {
+	next := agreeOn(m.bootstrapping.own, m.Format.Server == nil, peers)
+	if next.release == m.bootstrapping.agreed.release {
 		return
 	}
-	settings, err := m.checkPlan(next.release)
+	settings, err := m.bootstrapping.checkPlan(next.release)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err != nil {
 		if !next.fixed { // the offer may come from a stray jar
-			m.own.fixed = true
+			m.bootstrapping.own.fixed = true
 		}
 		return
 	}
-	m.agreed = next
+	m.bootstrapping.agreed = next
 	m.settings = settings
 	m.machine.SetSettings(settings)
 }
@@ -189,7 +189,7 @@ func (m *host) agreeOnRelease() {
 // noteChoice remembers the release of a peer. A later report may not show it, because the peer is silent, or has the
 // same levels by then. The caller holds m.mu.
 func (m *host) noteChoice(r *report) {
-	if !m.bootstraps() || m.own.release == nil || r.Kind != rendezvous.Waiting || r.Formatted {
+	if !m.bootstraps() || m.bootstrapping.own.release == nil || r.Kind != rendezvous.Waiting || r.Formatted {
 		return
 	}
 	peer, ok := choiceOf(*r, m.settings[levelsSetting])
@@ -197,7 +197,7 @@ func (m *host) noteChoice(r *report) {
 		return
 	}
 	m.choices[r.address] = peer
-	wouldFollow := agreeOn(peer, true, []choice{m.own}) != peer
+	wouldFollow := agreeOn(peer, true, []choice{m.bootstrapping.own}) != peer
 	if m.DryRun && wouldFollow { // the peer cannot see a dry run
 		delete(r.Settings, releaseSetting)
 		delete(r.Settings, levelsSetting)
@@ -213,7 +213,7 @@ func (n *node) found() []string {
 }
 
 // explainRelease adds to the result of a bootstrap which release the files are for, and why.
-func (n *node) explainRelease(r *Result, server *features.Release) {
+func (n *bootstrappingNode) explainRelease(r *Result, server *features.Release) {
 	r.Notes = append(r.Notes, n.found()...)
 	hasRisen := n.own.release.Before(n.agreed.release)
 	switch {
@@ -236,7 +236,7 @@ func (n *node) explainRelease(r *Result, server *features.Release) {
 
 // joiningServer returns the release for the files of a node that joins, or nil for any that supports the level. A guess
 // never decides them, so a stray jar does no harm. wasMember says that the cluster has a registration of the node.
-func (n *node) joiningServer(level features.MetadataVersion, wasMember bool) *features.Release {
+func (n *joiningNode) joiningServer(level features.MetadataVersion, wasMember bool) *features.Release {
 	server := n.Format.Server
 	switch {
 	case n.Kstorage:

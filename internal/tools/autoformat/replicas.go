@@ -52,7 +52,7 @@ func abbreviate(replicas []replica) string {
 
 // endangeredReplicas returns the lost replicas that the broker could lead. It would then make the other replicas
 // truncate their logs.
-func (n *node) endangeredReplicas(image *metadata.Image) (endangered []replica) {
+func (n *joiningNode) endangeredReplicas(image *metadata.Image) (endangered []replica) {
 	id := n.Config.NodeID
 	for _, r := range missingReplicas(image, id, n.dirs.partitions()) {
 		isUnclean := func() bool { return !electsUncleanly(image, r.topic, n.Config).IsNo() }
@@ -64,7 +64,7 @@ func (n *node) endangeredReplicas(image *metadata.Image) (endangered []replica) 
 }
 
 // judgeReplicas returns what a broker must wait for, or nil.
-func (n *node) judgeReplicas(view clusterView) *problem.Problem {
+func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	image := view.metadata.Image
 	id := n.Config.NodeID
 	endangered := n.endangeredReplicas(image)
@@ -154,7 +154,7 @@ func electsUncleanly(image *metadata.Image, topic string, conf *config.Config) e
 }
 
 // doubtAbout returns a line of advice if one of the replicas is endangered only by an unknown setting, or "".
-func (n *node) doubtAbout(image *metadata.Image, endangered []replica) string {
+func (n *joiningNode) doubtAbout(image *metadata.Image, endangered []replica) string {
 	for _, r := range endangered {
 		leadsCleanly := couldLead(&r.Partition, n.Config.NodeID, func() bool { return false })
 		if unclean := electsUncleanly(image, r.topic, n.Config); unclean.IsUnknown() && !leadsCleanly {

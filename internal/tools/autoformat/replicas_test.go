@@ -72,7 +72,7 @@ func TestEmptyBrokerWaitsWhileItCouldLead(t *testing.T) {
 			if c.kept {
 				must(t, os.Mkdir(filepath.Join(conf.LogDirs[0], "orders-0"), 0o777))
 			}
-			n := &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}
+			n := &joiningNode{node: &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}}
 			p := n.judgeReplicas(viewOf(image))
 			if (p != nil) != c.waits {
 				t.Fatalf("waits for %v", p)
@@ -159,7 +159,9 @@ func TestEmptyBrokersJoinRestoredCluster(t *testing.T) {
 	}
 }
 
-func emptyBroker(id int32) *node { return &node{Options: Options{Config: &config.Config{NodeID: id}}} }
+func emptyBroker(id int32) *joiningNode {
+	return &joiningNode{node: &node{Options: Options{Config: &config.Config{NodeID: id}}}}
+}
 
 // The advice to skip the guard must have all options that format needs on this node.
 func TestManualOptions(t *testing.T) {
@@ -172,7 +174,7 @@ func TestManualOptions(t *testing.T) {
 	cluster := &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}
 	cluster.Header.ClusterID = "ID"
 
-	n := &node{}
+	n := &joiningNode{node: &node{}}
 	if got, want := n.manualOptions(cluster), "--cluster-id ID"; got != want {
 		t.Errorf("an empty broker gets %q, want %q", got, want)
 	}

@@ -15,7 +15,7 @@ const levelCheckTimeout = 3 * time.Second
 
 // chooseRewrite sets the release for which a formatted node may be rewritten. Package format has the conditions that
 // the files show. If the rewrite cannot help, a release that is only a guess is ignored.
-func (n *node) chooseRewrite(ctx context.Context) error {
+func (n *formattedNode) chooseRewrite(ctx context.Context) error {
 	server := cmp.Or(n.Format.Server, n.guess())
 	if n.Kstorage || server == nil {
 		return nil
@@ -32,7 +32,7 @@ func (n *node) chooseRewrite(ctx context.Context) error {
 
 // checkRewrite refuses a rewrite after which the server would stop at the first record that it fetches. An unknown
 // level allows it, because a cluster whose servers have all stopped reports none, and a needless rewrite does no harm.
-func (n *node) checkRewrite(ctx context.Context) error {
+func (n *formattedNode) checkRewrite(ctx context.Context) error {
 	plan, err := n.plan(n.addOptions())
 	if err != nil || len(plan.Rewritten) == 0 {
 		return err
@@ -47,7 +47,7 @@ func (n *node) checkRewrite(ctx context.Context) error {
 }
 
 // clusterLevel asks each peer once for the metadata.version of a cluster.
-func (n *node) clusterLevel(ctx context.Context, clusterID string) evidence.Value[features.MetadataVersion] {
+func (n *formattedNode) clusterLevel(ctx context.Context, clusterID string) evidence.Value[features.MetadataVersion] {
 	connect, err := n.connector()
 	if err != nil {
 		return evidence.Missing[features.MetadataVersion]("%v", err)

@@ -11,7 +11,7 @@ import (
 
 // warnOfLostBrokerRole warns a formatted controller to which its log still assigns replicas. Kafka starts without a
 // word, and the replicas stay offline.
-func (n *node) warnOfLostBrokerRole() {
+func (n *formattedNode) warnOfLostBrokerRole() {
 	id := n.Config.NodeID
 	if !hasRegisteredBroker(n.dirs.MetadataDir, id) {
 		return

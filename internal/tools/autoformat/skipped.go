@@ -81,7 +81,7 @@ func (c content) hasGivenUp(partition string) bool {
 }
 
 // judgeSkipped returns an obstacle if the leader's log may hide that the broker could lead a lost replica.
-func (n *node) judgeSkipped(view clusterView) *problem.Problem {
+func (n *joiningNode) judgeSkipped(view clusterView) *problem.Problem {
 	isNew := n.loss == nil && view.isNewBroker
 	if !view.skipped.Replicas || isNew {
 		return nil

@@ -16,7 +16,7 @@ import (
 // votesWithoutLog reports whether the node would vote, although it may lack records that it has acknowledged. A static
 // voter is known by its node id alone, so it gets the vote of its lost disk. A dynamic voter keeps its vote as long as
 // it keeps its meta.properties.
-func (n *node) votesWithoutLog(view clusterView) bool {
+func (n *joiningNode) votesWithoutLog(view clusterView) bool {
 	hasRecords := n.loss != nil && n.loss.hasRecords.IsYes()
 	if !n.Config.IsController || hasRecords {
 		return false
@@ -62,7 +62,7 @@ func onlyVoters(q *health.Quorum) *health.Quorum {
 
 // judgeVoterList returns an obstacle unless the leader has the voters of this node's file. With another list, empty
 // nodes could form a majority of their own, and elect a leader without the topics.
-func (n *node) judgeVoterList(view clusterView) *problem.Problem {
+func (n *joiningNode) judgeVoterList(view clusterView) *problem.Problem {
 	q, known := view.quorum.Get()
 	if !known {
 		return &problem.Problem{
@@ -103,7 +103,7 @@ func (n *node) judgeVoterList(view clusterView) *problem.Problem {
 }
 
 // judgeOtherVoters returns an obstacle unless all other voters have the records that the lost disk has acknowledged.
-func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
+func (n *joiningNode) judgeOtherVoters(view clusterView) *problem.Problem {
 	p := &problem.Problem{
 		What:  "the other voters to catch up",
 		Where: fmt.Sprintf("node %d would vote without the records of its lost disk", n.Config.NodeID),
@@ -132,7 +132,7 @@ func (n *node) judgeOtherVoters(view clusterView) *problem.Problem {
 
 // electFirst returns one more line for a fix if a formatted broker could lead replicas that it has lost, or else "".
 // The command that overrules the check of the voters on such a broker also overrules the check of its replicas.
-func (n *node) electFirst(image *metadata.Image) string {
+func (n *joiningNode) electFirst(image *metadata.Image) string {
 	if n.loss == nil {
 		return ""
 	}

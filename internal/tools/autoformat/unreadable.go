@@ -21,7 +21,7 @@ func (l ownLog) hasLostRecords() bool {
 }
 
 // refuseUnreadable refuses a metadata log on which Kafka would stop too. No leader and no option could change that.
-func (n *node) refuseUnreadable(log ownLog) error {
+func (n *formattedNode) refuseUnreadable(log ownLog) error {
 	if log.err == nil || log.hasLostRecords() {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (n *node) refuseUnreadable(log ownLog) error {
 	}
 }
 
-func (n *node) fixCorruption(corruption *storedlog.Corruption) string {
+func (n *formattedNode) fixCorruption(corruption *storedlog.Corruption) string {
 	remove := "rm -f " + problem.ShellWord(corruption.File)
 	switch {
 	case corruption.Kind == storedlog.Unloadable && n.Config.IsController:
@@ -51,7 +51,7 @@ func (n *node) fixCorruption(corruption *storedlog.Corruption) string {
 }
 
 // isOnlyVoter also asks the log, because a quorum may have outgrown the list of its first voter.
-func (n *node) isOnlyVoter() bool {
+func (n *formattedNode) isOnlyVoter() bool {
 	voters, known := readVoters(n.dirs.MetadataDir).Get()
 	return len(n.peers()) == 0 && known && len(voters) == 1
 }

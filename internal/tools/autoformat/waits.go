@@ -177,9 +177,9 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 }
 
 // fixLeaderless is for formatted controllers without a leader.
-func (n *node) fixLeaderless(noneHasRecords bool) string {
-	fix := n.fixNoLeader()
-	if n.Config.IsController && n.Format.StaticVoters {
+func (m *host) fixLeaderless(noneHasRecords bool) string {
+	fix := m.fixNoLeader()
+	if m.Config.IsController && m.Format.StaticVoters {
 		fix += "\nif you have added voters to controller.quorum.voters, put the old list back: see docs/dynamic-quorum.md"
 	}
 	if noneHasRecords {
@@ -189,12 +189,12 @@ func (n *node) fixLeaderless(noneHasRecords bool) string {
 }
 
 // fixCallers is for an initial voter that hears an existing cluster.
-func (n *node) fixCallers(peerIsSilent bool) string {
+func (m *host) fixCallers(peerIsSilent bool) string {
 	var lines []string
 	if peerIsSilent {
 		lines = append(lines, "start the other controllers")
 	}
-	if n.Format.StaticVoters {
+	if m.Format.StaticVoters {
 		lines = append(lines, "if that cluster has other voters, put its list into controller.quorum.voters, "+
 			"and run the command again")
 	} else {
@@ -215,20 +215,20 @@ func nameCallers(callers []rendezvous.Caller) string {
 	return problem.Abbreviate(names, shown)
 }
 
-func (n *node) timedOut(waits *problem.Problem) error {
+func (m *host) timedOut(waits *problem.Problem) error {
 	state := "formatted"
-	if n.loss != nil {
+	if m.loss != nil {
 		state = "ready to start"
 	}
 	return &problem.Problem{
-		What:  fmt.Sprintf("node %d is not %s after %v: it waits for %s", n.Config.NodeID, state, n.Timeout, waits.What),
+		What:  fmt.Sprintf("node %d is not %s after %v: it waits for %s", m.Config.NodeID, state, m.Timeout, waits.What),
 		Where: waits.Where,
 		Fix:   strings.TrimSpace(waits.Fix + "\nto wait longer, pass --timeout"),
 		Err:   context.DeadlineExceeded,
 	}
 }
 
-func (n *node) disagreement(d rendezvous.Disagreement) error {
+func (m *host) disagreement(d rendezvous.Disagreement) error {
 	return &problem.Problem{
 		What:  "the initial voters disagree on " + d.Setting,
 		Where: fmt.Sprintf("this node has %s; %s has %s", d.Own, d.Address, d.Theirs),

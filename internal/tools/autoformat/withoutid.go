@@ -23,7 +23,7 @@ func isBrokerWithoutID(conf *config.Config, d directories) bool {
 }
 
 // runWithoutID takes such a broker through the guards of a join.
-func (n *node) runWithoutID(ctx context.Context) (Result, error) {
+func (n *formattedNode) runWithoutID(ctx context.Context) (Result, error) {
 	if err := n.Config.CheckControllerLists(); err != nil {
 		return Result{}, err
 	}
@@ -31,11 +31,11 @@ func (n *node) runWithoutID(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	n.required = n.requiredCluster()
-	return n.runRendezvous(ctx, nil, rendezvous.State{}, Result{})
+	return n.meetControllers(ctx, rendezvous.State{}, Result{})
 }
 
 // leaveWithoutID only formats the new directories of a broker whose server learns the id.
-func (n *node) leaveWithoutID() (Result, error) {
+func (n *joiningNode) leaveWithoutID() (Result, error) {
 	if !n.Kstorage {
 		n.warn("%s", learnsID(n.Config))
 	}

@@ -1,0 +1,59 @@
+package autoformat
+
+import (
+	"context"
+
+	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/tools/autoformat/rendezvous"
+)
+
+// formattedNode checks a node whose metadata directory is formatted. It uses the network only if the files leave a
+// doubt.
+type formattedNode struct{ *node }
+
+// run checks a formatted node, formats its new data directories, and finishes an interrupted bootstrap.
+func (n *formattedNode) run(ctx context.Context, state rendezvous.State) (Result, error) {
+	if isBrokerWithoutID(n.Config, n.dirs) && !n.Kstorage {
+		return n.runWithoutID(ctx)
+	}
+	if n.Config.IsController && !n.Kstorage { // kstorage checks that at its start, and knows whether the node votes
+		alone := len(n.peers()) == 0
+		marker := logdir.MarkerEvidence(disk.OS, n.dirs.Ensemble, alone)
+		if err := n.dirs.checkLog(alone, marker); err != nil {
+			return Result{}, err
+		}
+	}
+	if err := n.chooseRewrite(ctx); err != nil {
+		return Result{}, err
+	}
+	plan, err := n.plan(n.addOptions())
+	if err != nil {
+		return Result{}, err
+	}
+	if n.Config.IsController {
+		voters := readVoters(n.dirs.MetadataDir)
+		n.warnOfLostVote(voters)
+		if n.self != "" {
+			n.warnOfUnlistedVoters(voters)
+		}
+	}
+	proposedThisCluster := state.Proposal != nil && state.ClusterID() == plan.ClusterID
+	bootstrapping := proposedThisCluster && n.self != "" && n.dirs.hasRun().IsNo()
+	if !bootstrapping {
+		n.required = plan.ClusterID
+		return n.checkData(ctx)
+	}
+	result, err := n.addDirectories()
+	if err != nil || n.DryRun {
+		return result, err
+	}
+	state.Formatted = true
+	result.Outcome = Bootstrapped
+	return n.meetControllers(ctx, state, result)
+}
+
+// meetControllers runs the rendezvous for a node that proposes no new cluster.
+func (n *formattedNode) meetControllers(ctx context.Context, state rendezvous.State, result Result) (Result, error) {
+	return runRendezvous(ctx, &bootstrappingNode{node: n.node}, nil, state, result)
+}
