@@ -33,6 +33,9 @@ const (
 // maxDeletionLag is how long a broker may still list a replica after its log has the record that removes it.
 const maxDeletionLag = time.Minute
 
+// deleteDelay is how long the files of a directory that ends in -delete stay by default.
+const deleteDelay = time.Minute
+
 // offsetCheckpoint is one of those files. It has no topic ids.
 type offsetCheckpoint struct {
 	partitions map[string]bool
@@ -157,17 +160,19 @@ func (c content) mayHaveFailedToStart() bool {
 // hasSignOfDeletion reports whether more than the recovery points show that the broker has deleted a listed partition.
 // An old deletion is no sign, and neither is one after which the broker has created the replica again.
 func (c content) hasSignOfDeletion(partition string, tenure storedlog.Tenure) bool {
-	if tenure.WasCreated() {
-		return false
-	}
 	held, _ := c.held.Get()
+	isRenamed := c.hasRenamed(partition, "-delete")
+	if tenure.WasCreated() {
+		// A power failure may have taken the removal from the log, if nothing in the log explains the renamed directory.
+		justMoved := held.written.Before(tenure.Reported.Add(deleteDelay))
+		return isRenamed && tenure.Removed.IsZero() && !justMoved
+	}
 	listedEarlierReplica := held.written.Before(tenure.Began) // the log may no longer have its removal
 	justRemoved := held.written.Before(tenure.Removed.Add(maxDeletionLag))
-	return listedEarlierReplica || justRemoved || c.hasRenamed(partition, "-delete")
+	return listedEarlierReplica || justRemoved || isRenamed
 }
 
-// hasRenamed reports whether the directory has a replica that the broker has given up. The files of one that ends in
-// -delete stay for a minute.
+// hasRenamed reports whether the directory has a replica that the broker has given up.
 func (c content) hasRenamed(partition, suffix string) bool {
 	return has(c.entries, func(e fs.DirEntry) bool {
 		rest, found := strings.CutPrefix(e.Name(), partition+".")

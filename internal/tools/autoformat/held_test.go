@@ -128,6 +128,13 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 			l.rename()
 			l.recoveryPoints(10, withoutB)
 		}, passes},
+		{"the same long after a move", func(l *timeline) {
+			l.change(4, l.ids[0], nil, 1, 2)
+			l.change(6, l.ids[1], nil, 1, 2)
+			l.highWatermarks(900)
+			l.rename()
+			l.recoveryPoints(901, withoutB)
+		}, passes},
 		{"reassigned back to a disk that was drained before the log begins", func(l *timeline) {
 			l.highWatermarks(-1_000_000)
 			l.assign("b", uuid.UUID{8}, 3, 2)

@@ -214,7 +214,7 @@ func (d directories) hasReplicas(log ownLog, broker int32) evidence.Fact {
 		return cannotJudge
 	}
 	if log.skipped.Partitions {
-		return d.hasListedPartitions(registration)
+		return d.hasListedPartitions(image, broker)
 	}
 	kept := d.partitions()
 	missing := slices.DeleteFunc(missingReplicas(image, broker, kept), replica.isOnlyOne)

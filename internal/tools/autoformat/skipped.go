@@ -45,12 +45,20 @@ func (d directories) hasChangedDisks(log ownLog, broker int32) bool {
 }
 
 // hasListedPartitions judges a broker whose log does not show its replicas, by the lists in its data directories.
-func (d directories) hasListedPartitions(registration *metadata.Broker) evidence.Fact {
+func (d directories) hasListedPartitions(image *metadata.Image, broker int32) evidence.Fact {
 	var registered []uuid.UUID
-	if registration != nil {
+	if registration := image.Broker(broker); registration != nil {
 		registered = registration.LogDirs
 	}
 	kept := d.partitions()
+	// A failed start leaves no disk with recovery points. It could hide the loss of a replica that was last assigned here.
+	doubted := map[string]bool{}
+	hasStarted := func(dir metaprops.Dir) bool { return !d.contents[dir.Path].mayHaveFailedToStart() }
+	if !slices.ContainsFunc(d.usable(), hasStarted) {
+		for _, r := range replicasOf(image, broker) {
+			doubted[r.name()] = true
+		}
+	}
 	for _, dir := range d.usable() {
 		c := d.contents[dir.Path]
 		held, known := c.held.Get()
@@ -61,7 +69,7 @@ func (d directories) hasListedPartitions(registration *metadata.Broker) evidence
 			return evidence.Unknown("%s", c.held.Reason())
 		}
 		for _, name := range slices.Sorted(maps.Keys(held.partitions)) {
-			if !kept[name] && !c.hasGivenUp(name) {
+			if !kept[name] && !c.hasGivenUp(name, doubted[name]) {
 				return evidence.Unknown("it lacks %s", name)
 			}
 		}
@@ -70,13 +78,13 @@ func (d directories) hasListedPartitions(registration *metadata.Broker) evidence
 }
 
 // hasGivenUp reports whether the files alone suggest that the broker has removed a listed partition itself.
-func (c content) hasGivenUp(partition string) bool {
+func (c content) hasGivenUp(partition string, isDoubted bool) bool {
 	if c.hasRenamed(partition, "-delete") || c.hasRenamed(partition, "-stray") {
 		return true
 	}
 	// A drained disk keeps its last list for ever, and no other trace of the deletions.
 	held, _ := c.held.Get()
-	isDrained := has(c.entries, func(e fs.DirEntry) bool { return held.partitions[e.Name()] }).IsNo()
+	isDrained := !isDoubted && has(c.entries, func(e fs.DirEntry) bool { return held.partitions[e.Name()] }).IsNo()
 	return c.hasUnlistedSince(partition) && (isDrained || !c.mayHaveFailedToStart())
 }
 

@@ -97,7 +97,22 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 			l := timeline{usedBroker: b}
 			l.highWatermarks(9)
 			l.recoveryPoints(10, withoutB)
+			l.writeAt(10, "d1/"+recoveryPointsName, "0\n1\na 0 7\n")
 		}, misses},
+		{"field of a partition, failed start beside a disk that was drained before", newerChange, func(b *usedBroker) {
+			b.assign("b", uuid.UUID{8}, 3, 2)
+			b.appendToLog(newerChange)
+			b.remove("d2/b-0")
+			l := timeline{usedBroker: b}
+			l.highWatermarks(9)
+			l.failToStart(10)
+		}, misses},
+		{"field of a partition, last replica of a disk deleted after a failed start", newerChange, func(b *usedBroker) {
+			b.remove("d2/b-0")
+			l := timeline{usedBroker: b}
+			l.highWatermarks(9)
+			l.failToStart(10)
+		}, `error.*it lacks b-0` + upgrade},
 		{"field of a partition, deleted replica after a failed start", newerChange, func(b *usedBroker) {
 			b.remove("d2/b-0")
 			b.mkdir("d2/c-0")
