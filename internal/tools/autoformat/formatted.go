@@ -14,7 +14,8 @@ type formattedNode struct{ *node }
 
 // run checks a formatted node, formats its new data directories, and finishes an interrupted bootstrap.
 func (n *formattedNode) run(ctx context.Context, state rendezvous.State) (Result, error) {
-	if isBrokerWithoutID(n.Config, n.dirs) && !n.Kstorage {
+	serverLearnsID := n.Kstorage || n.Format.Release.SupportsClusterID()
+	if isBrokerWithoutID(n.Config, n.dirs) && !serverLearnsID {
 		return n.runWithoutID(ctx)
 	}
 	if n.Config.IsController && !n.Kstorage { // kstorage checks that at its start, and knows whether the node votes

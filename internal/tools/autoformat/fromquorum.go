@@ -70,7 +70,7 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 		return o, err
 	}
 	o.Warnings = append(o.Warnings, warnings...)
-	lacksID := isBrokerWithoutID(conf, dirs) && o.IgnoreFormatted
+	lacksID := isBrokerWithoutID(conf, dirs) && o.IgnoreFormatted && !o.Release.SupportsClusterID()
 	if lacksID || dirs.metadata().State == metaprops.Empty {
 		if err := conf.CheckControllerLists(); err != nil {
 			return o, err

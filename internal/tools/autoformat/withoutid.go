@@ -7,6 +7,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/metaprops"
@@ -37,6 +38,9 @@ func (n *formattedNode) runWithoutID(ctx context.Context) (Result, error) {
 // leaveWithoutID only formats the new directories of a broker whose server learns the id.
 func (n *joiningNode) leaveWithoutID() (Result, error) {
 	if !n.Kstorage {
+		if n.Format.Server != nil {
+			return Result{}, cannotLearnID(n.Config, n.Format.Server)
+		}
 		n.warn("%s", learnsID(n.Config))
 	}
 	o := n.addOptions()
@@ -48,6 +52,15 @@ func (n *joiningNode) leaveWithoutID() (Result, error) {
 func learnsID(conf *config.Config) string {
 	return fmt.Sprintf("the broker has no cluster id. kstorage start learns it, but Kafka cannot join at the cluster's "+
 		"metadata.version %s. For Kafka, run format again after: %s", features.KIP1262, downgradeCommand(conf))
+}
+
+func cannotLearnID(conf *config.Config, server *features.Release) error {
+	return &problem.Problem{
+		What: fmt.Sprintf("broker %d has no cluster id, and Kafka %v cannot join at the cluster's metadata.version %s",
+			conf.NodeID, server, features.KIP1262),
+		Fix: "if the server is kstorage start, it needs no more formatting\n" +
+			"for Kafka, run format again after: " + downgradeCommand(conf),
+	}
 }
 
 // checkTakesID refuses a broker that would stay without the cluster id of o. Package format only warns of that, because
@@ -70,6 +83,9 @@ func (q Quorum) completeWithoutID(ctx context.Context, o format.Options) (format
 		return o, err
 	}
 	if found.level.SupportsClusterID() {
+		if o.Server != nil {
+			return o, cannotLearnID(q.Config, o.Server)
+		}
 		o.Warnings = append(o.Warnings, learnsID(q.Config))
 		return o, nil
 	}
