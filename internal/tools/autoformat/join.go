@@ -138,7 +138,9 @@ func (n *joiningNode) adviseOnVote(r *Result, voters []raft.Voter, server *featu
 	conf := n.Config
 	reason := n.whyNoAutoJoin(server)
 	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
-	command += n.controllerOption()
+	if n.controllerOption() != "" { // beside an address, add-controller does not take the credentials of the node
+		command = "kstorage quorum add-controller " + conf.Arguments
+	}
 	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
 	if i < 0 || voters[i].Key.DirectoryID == uuid.Nil {
 		if reason != "" {
@@ -168,18 +170,13 @@ func (n *joiningNode) whyNoAutoJoin(server *features.Release) string {
 	return "Kafka before 4.2 ignores controller.quorum.auto.join.enable"
 }
 
-// clientOption returns the option with which a tool authenticates at a listener, after a blank. It is "" if the tool
-// needs none.
-func (n *node) clientOption(name, listener string) string {
-	if n.Config.Protocols[listener] == "PLAINTEXT" {
+// controllerOption returns the options with which a tool authenticates as this node at the controllers, after a blank.
+// It is "" if the tool needs none.
+func (n *node) controllerOption() string {
+	if n.Config.Protocols[n.Config.ControllerListener()] == "PLAINTEXT" {
 		return ""
 	}
-	return " " + name + " CLIENT.properties"
-}
-
-// controllerOption is the clientOption of kstorage and kfeatures for the controllers.
-func (n *node) controllerOption() string {
-	return n.clientOption("--command-config", n.Config.ControllerListener())
+	return " " + n.Config.Arguments
 }
 
 func kafkaCannotJoin(level features.MetadataVersion, conf *config.Config) string {

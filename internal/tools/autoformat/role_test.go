@@ -15,3 +15,11 @@ func TestNodeWithReplicasLosesTheBrokerRole(t *testing.T) {
 	b.assign("b", b.ids[0], 2)
 	b.expect(b.options(), "nothing$")
 }
+
+func TestAdviceOnASecuredListenerUsesTheNodesFile(t *testing.T) {
+	n := newMachine(t, "controller", "listener.security.protocol.map=C:SSL").node()
+	matches(t, n.controllerOption(), " --config F$")
+	var r Result
+	n.adviseOnVote(&r, nil, nil, "n2:9093")
+	matches(t, r.Notes[0], ".*: kstorage quorum add-controller --config F$")
+}
