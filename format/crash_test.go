@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/testing/tier"
 	"kstorage/metaprops"
 )
 
@@ -159,6 +160,7 @@ func (c crashCase) disk(t *testing.T) *crashdisk.Disk {
 
 // The same command with --ignore-formatted ends formatted, wherever the run before it was killed.
 func TestKilledAnywhere(t *testing.T) {
+	tier.Long(t)
 	for _, c := range crashCases() {
 		t.Run(c.name, func(t *testing.T) {
 			whole := c.disk(t)
@@ -185,6 +187,7 @@ func TestKilledAnywhere(t *testing.T) {
 
 // The same for a step that fails: the run says what failed, tidies up, and can be repeated.
 func TestFailingAnywhere(t *testing.T) {
+	tier.Long(t)
 	for _, c := range crashCases() {
 		t.Run(c.name, func(t *testing.T) {
 			whole := c.disk(t)

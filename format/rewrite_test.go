@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/testing/tier"
 )
 
 const firstSegment = metadataLog + "00000000000000000000.log"
@@ -119,6 +120,7 @@ func (w wrongRelease) check(t *testing.T, before, after disk.FS, want features.M
 }
 
 func TestRewrite(t *testing.T) {
+	tier.Long(t)
 	crashed := map[string]string{firstSegment: controlBatch(t), metadataLog + "quorum-state": `{"leaderEpoch":1}`}
 	otherRegistration := snapshot.Encode(&record.RegisterController{ControllerID: 2})
 	for name, c := range map[string]struct {

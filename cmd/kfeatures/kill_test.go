@@ -22,6 +22,7 @@ import (
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 	"kstorage/internal/tools/dump"
 )
 
@@ -30,6 +31,7 @@ import (
 // must be committed together or not at all, on each node. An acknowledged upgrade must not be lost, and a lost one can
 // be repeated.
 func TestKill(t *testing.T) {
+	tier.Long(t)
 	const rounds, quorums = 50, 3 // quorums at a time
 	t.Parallel()
 	program := kstorage(t)

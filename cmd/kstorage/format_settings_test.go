@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 // TestAutoPassesTheSettingsOfEachRelease runs --auto with each default and each limit that a real server accepts.
 // internal/config/testdata/Releases.java has recorded them.
 func TestAutoPassesTheSettingsOfEachRelease(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const testdata = "../../internal/config/testdata/"
 	base, err := os.ReadFile(testdata + "static.properties") // a lone voter, so a dry run connects to no node

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 )
 
 const marker = "geheimmarker"
@@ -18,7 +19,7 @@ func TestPasswords(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and the collector would run all the time
 	chdirToNode(t)
 	random := rand.NewChaCha8([32]byte{1})
-	for range 4000 {
+	for range tier.Count(200, 4000) {
 		choices := make([]byte, 24)
 		random.Read(choices)
 		checkPassword(t, choices)

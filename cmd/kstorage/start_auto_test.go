@@ -14,6 +14,7 @@ import (
 
 	"kstorage/internal/testing/cluster"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/tier"
 	"kstorage/metaprops"
 )
 
@@ -22,6 +23,7 @@ var autoRounds = flag.Int("auto-rounds", 3, "the number of clusters that TestAut
 // TestAutoSurvivesKills kills and restarts three `start --auto` at random moments. The pauses follow the time that an
 // undisturbed bootstrap takes, so that the kills hit it on any machine.
 func TestAutoSurvivesKills(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	self, err := os.Executable()
 	must(t, err)

@@ -8,9 +8,12 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 func TestHugeTextFilesAreRefusedInLittleMemory(t *testing.T) {
+	tier.Long(t)
 	formattedNode(t)
 	must(t, os.WriteFile("sparse", nil, 0o600))
 	must(t, os.Truncate("sparse", 1<<30))

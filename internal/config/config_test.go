@@ -13,6 +13,7 @@ import (
 
 	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/testing/tier"
 )
 
 // base is a combined node; tests append to it.
@@ -239,6 +240,7 @@ func TestSecretsStayHidden(t *testing.T) {
 
 // A reference may name a file with a password by mistake.
 func TestContentOfFilesStaysHidden(t *testing.T) {
+	tier.Long(t)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "s")
 	providers := "config.providers=dir,file\nconfig.providers.dir.class=" + directoryProviderClass +

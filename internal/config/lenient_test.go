@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 // recordedReleases are those of testdata/releases, which Releases.java has written.
@@ -60,6 +62,7 @@ func TestLenientReadsTheNodeAsEachRelease(t *testing.T) {
 
 // TestLenientAgreesWithStrict checks that leniency changes nothing for a valid file, and hides no problem.
 func TestLenientAgreesWithStrict(t *testing.T) {
+	tier.Long(t)
 	for _, c := range slices.Concat(kafkaCases[kafkaCase](t, "values.jsonl"), kafkaCases[kafkaCase](t, "files.jsonl")) {
 		strict, strictErr := c.load(t)
 		lenient, err := c.loadLeniently(t)

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/testing/tier"
 )
 
 var pairStride = flag.Int("pair-stride", 101, "run every nth pair of failures; 1 runs all")
@@ -20,6 +21,7 @@ var pairStride = flag.Int("pair-stride", 101, "run every nth pair of failures; 1
 // TestPairsOfFailures runs each pair of failures with and without early fencing. With it, no pair may lose more
 // acknowledged records or have fewer leaders, neither while the dead hosts are away nor after their return.
 func TestPairsOfFailures(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	var runs, fenced, worse int
 	for i, p := range allPairs() {

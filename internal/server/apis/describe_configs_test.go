@@ -16,6 +16,7 @@ import (
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/testing/tier"
 )
 
 // TestDescribeConfigs compares with what Kafka's controller says. See testdata/DescribeConfigs.java.
@@ -84,6 +85,7 @@ func TestDescribeConfigs(t *testing.T) {
 
 // TestDescribeTooMuch: the response to a short request could fill the memory.
 func TestDescribeTooMuch(t *testing.T) {
+	tier.Long(t)
 	file := load(t, map[string]string{"process.roles": "controller", "node.id": "1", "log.dirs": "/d",
 		"controller.listener.names": "C", "listeners": "C://:1", "controller.quorum.voters": "1@h:1"})
 	q := kmsg.NewPtrDescribeConfigsRequest()

@@ -13,6 +13,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/testing/tier"
 )
 
 // slowDisk is a disk that blocks one operation until the test releases it.
@@ -333,6 +334,7 @@ func TestDropDuringRead(t *testing.T) {
 // TestConcurrentDrops reads while batches are appended, truncated and deleted. It is for the race detector, and checks
 // that no read returns a mixture.
 func TestConcurrentDrops(t *testing.T) {
+	tier.Long(t)
 	config := Config{SegmentBytes: 30000, SegmentMillis: 1000} // several index entries in each segment
 	l, _, err := Open(disk.OS, filepath.Join(t.TempDir(), testDir), config)
 	must(t, err)

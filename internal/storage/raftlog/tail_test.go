@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/testing/tier"
 )
 
 const firstSegment = testDir + "/00000000000000000000.log"
@@ -26,6 +27,7 @@ func withSegment(t tester, data []byte) *crashdisk.Disk {
 
 // TestTornTail cuts the log at every byte, with and without zeros after the cut. Each result is a torn tail.
 func TestTornTail(t *testing.T) {
+	tier.Long(t)
 	batches := []raft.Batch{batch(0, 1, 1, 300), batch(1, 1, 2, 700), batch(3, 2, 1, 100)}
 	data := bytesOf(batches...)
 	for cut := range len(data) + 1 {
@@ -54,6 +56,7 @@ func TestTornTail(t *testing.T) {
 // TestLostSectors: any sector of an unsynced group may be lost, wherever the group begins in its first sector. None of
 // that is an error, and synced batches stay.
 func TestLostSectors(t *testing.T) {
+	tier.Long(t)
 	for _, count := range []int{1, 256, 300} { // the offset where the group begins
 		for rest := 1; rest <= sectorBytes; rest++ { // bytes of the group in its first sector
 			if rest > 80 && rest%61 > 0 {

@@ -33,6 +33,7 @@ func TestOnlyNodeGetsASlowRequestOnce(t *testing.T) {
 }
 
 func TestUnfenceAfterRepeatedRegistration(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	addresses := startController(t).Addresses()
 	registration := BrokerRegistration(2)

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"kstorage/internal/testing/tier"
 )
 
 var (
@@ -33,7 +35,7 @@ func TestSearch(t *testing.T) {
 				t.Parallel()
 				for failures.Load() < *maxShown {
 					i := uint64(next.Add(1) - 1)
-					if i >= *cases {
+					if i >= tier.Count(25, *cases) {
 						return
 					}
 					o := runSeed(t, *firstSeed+i)

@@ -41,6 +41,7 @@ import (
 
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/testing/programs"
+	"kstorage/internal/testing/tier"
 )
 
 const (
@@ -104,7 +105,12 @@ func checkPages(t *testing.T, bin string, choose func([]step) []step) {
 			t.Error(err)
 		} else if steps = choose(steps); len(steps) > 0 {
 			all.Go(func() {
-				t.Run(filepath.Base(name), func(t *testing.T) { checkPage(t, bin, name, steps) })
+				t.Run(filepath.Base(name), func(t *testing.T) {
+					if name != readme {
+						tier.Long(t)
+					}
+					checkPage(t, bin, name, steps)
+				})
 			})
 		}
 	}

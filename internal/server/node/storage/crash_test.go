@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/testing/crashdisk"
+	"kstorage/internal/testing/tier"
 	"kstorage/metaprops"
 )
 
@@ -114,6 +115,7 @@ func (c *storageCrashCase) again(t *testing.T, d *crashdisk.Disk, at string) {
 }
 
 func TestStorageIsKilledAnywhere(t *testing.T) {
+	tier.Long(t)
 	for _, c := range storageCrashCases {
 		t.Run(c.reason, func(t *testing.T) {
 			whole := c.files.disk(t)
