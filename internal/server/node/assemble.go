@@ -16,7 +16,7 @@ import (
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/apis"
 	"kstorage/internal/server/node/crashwatch"
-	"kstorage/internal/server/node/storage"
+	"kstorage/internal/server/node/nodedirs"
 	"kstorage/internal/server/replica"
 )
 
@@ -76,7 +76,7 @@ func (n *node) readBootstrap() ([]record.Record, error) {
 
 // newLoops makes the raft loop and the metadata loop, and connects them.
 func (n *node) newLoops(
-	cfg raft.Config, log storage.MetadataLog, bootstrap []record.Record, toControllers caller,
+	cfg raft.Config, log nodedirs.MetadataLog, bootstrap []record.Record, toControllers caller,
 ) (err error) {
 	m := &metadataLoop{clock: n.clock, Views: n.views, box: newMailbox(), queueTimes: &n.operations.Queue}
 	refusals := newClusterIDRefusals(cfg)

@@ -13,7 +13,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/server/node/storage"
+	"kstorage/internal/server/node/nodedirs"
 	"kstorage/internal/storage/storedlog"
 )
 
@@ -40,12 +40,12 @@ func Check(c *config.Config, localHostName func() string) (warnings []string, er
 			intact = &stored.Recovered
 		}
 	}
-	dirsErr := storage.Check(disk.OS, dirs, intact, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
+	dirsErr := nodedirs.Check(disk.OS, dirs, intact, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
 	return append(s.Warnings, logWarnings...), errors.Join(settingsErr, dirsErr, logErr)
 }
 
-func checkStoredMetadata(stored *storedlog.Copy, dirs *storage.Config) (warnings []string, err error) {
-	errs := []error{storage.CheckVoters(dirs, stored.Recovered)}
+func checkStoredMetadata(stored *storedlog.Copy, dirs *nodedirs.Config) (warnings []string, err error) {
+	errs := []error{nodedirs.CheckVoters(dirs, stored.Recovered)}
 	image := stored.Image
 	for _, p := range stored.Problems {
 		if stored.Corrupt || stored.ReplayErr != nil {
@@ -62,7 +62,7 @@ func checkStoredMetadata(stored *storedlog.Copy, dirs *storage.Config) (warnings
 }
 
 // checkReplicas refuses a broker with partitions, which would stop as soon as it has caught up.
-func checkReplicas(image *metadata.Image, node *storage.Config) error {
+func checkReplicas(image *metadata.Image, node *nodedirs.Config) error {
 	replicas := image.Replicas(node.NodeID)
 	if !node.IsBroker || replicas == 0 {
 		return nil

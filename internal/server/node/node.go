@@ -47,7 +47,7 @@ import (
 	"kstorage/internal/server/monitor"
 	"kstorage/internal/server/node/crashwatch"
 	"kstorage/internal/server/node/lifecycle"
-	"kstorage/internal/server/node/storage"
+	"kstorage/internal/server/node/nodedirs"
 	"kstorage/internal/server/replica"
 	"kstorage/internal/storage/raftlog"
 )
@@ -167,7 +167,7 @@ type node struct {
 	operations   monitor.Operations
 	clock        clock
 	disk         *watchedFS // also in Options.FS
-	storage      *storage.Storage
+	storage      *nodedirs.Storage
 	raftLog      *raftlog.Log
 	raftLoop     *raftLoop
 	peers        *wire.Peers
@@ -206,7 +206,7 @@ func (n *node) open() (err error) {
 	if err := checkMigration(n.FS, s.MetadataDir); err != nil {
 		return err
 	}
-	n.storage, err = storage.Open(n.FS, s.Config, n.Random, n.Now, n.Log)
+	n.storage, err = nodedirs.Open(n.FS, s.Config, n.Random, n.Now, n.Log)
 	if err != nil {
 		return err
 	}

@@ -19,14 +19,14 @@ import (
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
 	"kstorage/internal/server/acl"
-	"kstorage/internal/server/node/storage"
+	"kstorage/internal/server/node/nodedirs"
 	"kstorage/internal/storage/raftlog"
 )
 
 // settings are a configuration as the parts of a node need it: typed, with Kafka's defaults, and without anything
 // that this node would have to refuse.
 type settings struct {
-	storage.Config // the identity of the node, and its directories
+	nodedirs.Config // the identity of the node, and its directories
 
 	Listeners  []listen        // to bind, in the order of the file
 	Advertised []raft.Endpoint // the endpoints that a broker registers
@@ -74,7 +74,7 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 	rules, err := acl.ReadRules(c.Plugin)
 	r.errs = errors.Join(r.errs, err)
 	s := settings{
-		Config: storage.Config{
+		Config: nodedirs.Config{
 			File:         c.File,
 			Arguments:    c.Arguments,
 			NodeID:       c.NodeID,

@@ -16,7 +16,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
-	"kstorage/internal/server/node/storage"
+	"kstorage/internal/server/node/nodedirs"
 	"kstorage/internal/storage/raftlog"
 )
 
@@ -161,7 +161,7 @@ unclean.leader.election.interval.ms=24
 		{Key: raft.ReplicaKey{NodeID: 2}, Endpoints: []raft.Endpoint{local}},
 	}
 	want := settings{
-		Config: storage.Config{
+		Config: nodedirs.Config{
 			File: s.File, NodeID: 1, NodeIDFrom: "node.id (" + s.File + " line 2)", IsBroker: true, IsController: true,
 			LogDirs: []string{"/d1", "/d2"}, MetadataDir: "/meta", StaticVoters: voters,
 			Log: raftlog.Config{SegmentBytes: 8388609, SegmentMillis: 12},

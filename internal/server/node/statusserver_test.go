@@ -21,7 +21,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/server/monitor"
-	"kstorage/internal/server/node/storage"
+	"kstorage/internal/server/node/nodedirs"
 	"kstorage/internal/server/replica"
 	"kstorage/internal/testing/crashdisk"
 	"kstorage/metaprops"
@@ -46,7 +46,8 @@ func TestStatusServer(t *testing.T) {
 	n := newNode(Options{Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Now: time.Now, Status: listener})
 	defer n.statusServer.close()
 	n.Config = &config.Config{}
-	n.storage, err = storage.Open(crashdisk.New(), storage.Config{MetadataDir: "/d1"}, rand.Reader, time.Now, n.trafficLog)
+	dirs := nodedirs.Config{MetadataDir: "/d1"}
+	n.storage, err = nodedirs.Open(crashdisk.New(), dirs, rand.Reader, time.Now, n.trafficLog)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
-// Package storage opens the log directories of a starting node. It locks them, checks that they belong to this node and
-// to one cluster, writes missing meta.properties (KIP-1262), and recovers the metadata log. When it refuses a start,
-// the error names a fix that loses no data.
-package storage
+// Package nodedirs opens the log directories of a starting node. It locks them, checks that they belong to this node
+// and to one cluster, writes missing meta.properties (KIP-1262), and recovers the metadata log. When it refuses a
+// start, the error names a fix that loses no data.
+package nodedirs
 
 import (
 	"errors"
