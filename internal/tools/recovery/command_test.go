@@ -27,6 +27,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/scram"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/testing/memnet"
 	"kstorage/internal/tools/autoformat"
 	"kstorage/metaprops"
 )
@@ -47,37 +48,19 @@ func inNetwork(t *testing.T, test func(*testing.T, *network)) {
 	synctest.Test(t, func(t *testing.T) { test(t, &network{t: t, root: root, sockets: map[string]*socket{}}) })
 }
 
-type socket struct {
-	backlog chan net.Conn
-	closed  chan struct{}
-	close   sync.Once
-}
+type socket struct{ *memnet.Listener }
 
 func (s *socket) Addr() net.Addr { return tcpAddress("10.0.0.1") }
-
-func (s *socket) Close() error {
-	s.close.Do(func() { close(s.closed) })
-	return nil
-}
-
-func (s *socket) Accept() (net.Conn, error) {
-	select {
-	case c := <-s.backlog:
-		return c, nil
-	case <-s.closed:
-		return nil, net.ErrClosed
-	}
-}
 
 func (n *network) listen(address string) (net.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.binds++
-	n.sockets[address] = &socket{backlog: make(chan net.Conn), closed: make(chan struct{})}
+	n.sockets[address] = &socket{memnet.NewListener()}
 	return n.sockets[address], nil
 }
 
-func (n *network) dial(_ context.Context, address string) (net.Conn, error) {
+func (n *network) dial(ctx context.Context, address string) (net.Conn, error) {
 	host, port, _ := net.SplitHostPort(address)
 	if ips := n.names[host]; ips != nil {
 		address = net.JoinHostPort(ips[0].String(), port)
@@ -88,13 +71,7 @@ func (n *network) dial(_ context.Context, address string) (net.Conn, error) {
 	if s == nil {
 		return nil, connectError(syscall.ECONNREFUSED)
 	}
-	client, server := net.Pipe()
-	select {
-	case s.backlog <- server:
-		return client, nil
-	case <-s.closed:
-		return nil, connectError(syscall.ECONNREFUSED)
-	}
+	return s.Dial(ctx, address)
 }
 
 func (n *network) lookup(_ context.Context, _, host string) ([]netip.Addr, error) {
