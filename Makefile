@@ -9,11 +9,19 @@ CHANGES ?= 50
 AGE     ?= 18m
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 
+# All targets compile with the same flags, and so do the tests that build the programs. So they share Go's build cache.
+# make lint runs vet.
+export CGO_ENABLED := $(if $(RACE),1,0)
+export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -vet=off
+
+# The directories with the project's Go files. The checkout may have others, such as an unpacked Kafka.
+SOURCES := bench checkpoint cmd features format internal interop metaprops release
+
 # go test starts packages in the order of its arguments. The longest come first, so that the others run while they wait.
 LONG := ./internal/testing/chaos ./internal/testing/pages ./cmd/kstorage ./cmd/kfeatures ./internal/server/node \
   ./internal/testing/sim ./internal/testing/guards ./format
 PKG  ?= $(LONG) ./...
-# The first five of them wait for real nodes most of the time, so even two cores can test seven packages at a time.
+# The first four of them wait for real nodes most of the time, so even two cores can test seven packages at a time.
 # With the race detector they compute more, and would starve each other.
 JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n + $(if $(RACE),2,5))))
 
@@ -32,14 +40,7 @@ PLATFORM :=
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run check test service sim chaos gofmt lint vuln fuzz cover bench interop docs module \
-  e2e kafka-tests kubernetes samba keycloak arm64 syntax image-test age clean
-
-# Tests that start many processes or simulate for long. `make check` leaves them out, `make test` runs them.
-SLOW := TestScript/kstorage_(advice|check_leader|format_auto|quorum|recover|start|status|unregister) \
-  TestScript/kfeatures_(cluster|dead|upgrade) TestReleased(Directories|Names) Survives(Failover|Kills) TestPages \
-  TestChaos Attacks$$ TestFalseNodes TestLaggingNode TestKill Anywhere$$ TestSearch$$ \
-  TestSim$$ TestPlantedBugs TestScenarios TestElectionsFinish TestACrashedLeader \
-  TestHanging(Log|QuorumState) TestStopWhileTheDiskHangs TestSnapshotThatDoesNotFit TestYear TestHighOffsets
+  test-all e2e kafka-tests kubernetes samba keycloak arm64 syntax image-test age clean
 
 help: ## Show this list.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -73,13 +74,15 @@ dist: ## Build a release's archives, packages and images in dist/; PLATFORM=linu
 run: build ## Start a standalone controller in ./data.
 	@exec bin/kstorage start --standalone --metrics-listen localhost:9404
 
-check: gofmt ## Run gofmt, vet, staticcheck and the quick tests, in less than a minute.
-	$(GO) vet -tags $(TAGS) ./...
-	$(GO) tool staticcheck -tags $(TAGS) ./...
-	$(GO) test -short -p $(JOBS) -skip "$$(echo '$(SLOW)' | tr ' ' '|')" -tags $(TAGS) $(PKG)
+check: lint test ## Run the linters and the quick tests.
 
-test: ## Run all tests that need only Go, bash, curl and OpenSSL; RACE=1 with the race detector (needs a C compiler).
-	$(if $(RACE),CGO_ENABLED=1) $(GO) test $(if $(RACE),-race) -p $(JOBS) -timeout 30m -tags $(TAGS) $(PKG)
+TEST = $(GO) test $(if $(RACE),-race) -p $(JOBS) -timeout 30m -tags $(TAGS)
+
+test: ## Run the quick tests; needs Go, bash, curl and OpenSSL. RACE=1 adds the race detector, and needs a C compiler.
+	$(TEST) -short $(PKG)
+
+test-all: ## Run all tests that need no more than make test does.
+	$(TEST) $(PKG)
 
 service: build ## Run the systemd unit in a container; needs root and systemd-nspawn (Debian: systemd-container).
 	timeout 60 systemd-nspawn $(if $(wildcard /run/systemd/system),,--register=no --keep-unit) --quiet --directory=/ \
@@ -89,7 +92,7 @@ service: build ## Run the systemd unit in a container; needs root and systemd-ns
 	  systemd.firstboot=off systemd.mask=systemd-networkd-wait-online.service systemd.run=/kstorage/release/service.sh
 
 sim: ## Simulate SEEDS (500) runs of clusters with faults, or as many as fit into DURATION.
-	$(GO) test -c -o bin/sim.test ./internal/testing/sim
+	$(GO) test -tags $(TAGS) -c -o bin/sim.test ./internal/testing/sim
 	cd internal/testing/sim && ../../../bin/sim.test -test.run '^TestSim$$' \
 	  $(if $(DURATION),-test.v -duration=$(DURATION),-seeds=$(SEEDS))
 
@@ -98,13 +101,13 @@ chaos: ## Run clusters of real controllers with ROUNDS (200) faults each; SEED=n
 	  ./internal/testing/chaos -rounds=$(ROUNDS) -seed=$(or $(SEED),$$(date +%s))
 
 gofmt:
-	@out=$$(gofmt -l $$(git ls-files '*.go')); [ -z "$$out" ] || { echo "run gofmt -w on:"; echo "$$out"; exit 1; }
+	@out=$$(gofmt -l $(SOURCES)) && [ -z "$$out" ] || { echo "run gofmt -w on:"; echo "$$out"; exit 1; }
 
-lint: gofmt ## Run gofmt, vet and staticcheck on all code, and find long lines and missing licences.
-	$(GO) test -count=1 -run '^TestLineLength$$' ./internal/testing/repo
-	$(GO) vet -tags $(TAGS) ./...
+lint: gofmt ## Run gofmt, vet and staticcheck on all code, and check its style and its licences.
+	$(GO) test -short -count=1 -tags $(TAGS),lint ./internal/testing/repo -skip '^TestReleasedNames$$'
+	$(GO) vet -tags $(TAGS),lint ./...
 	$(GO) vet -tags $(TAGS),interop,parts,bench ./interop/... ./bench/... ./internal/server/node
-	$(GO) tool staticcheck -tags $(TAGS),interop,parts,bench ./...
+	$(GO) tool staticcheck -tags $(TAGS),interop,parts,bench,lint ./...
 	$(GO) -C release test -count=1 ./licences ./api
 	cd bench/rivals && $(GO) vet -tags bench ./... && "$$($(GO) -C ../.. tool -n staticcheck)" -tags bench ./...
 
@@ -116,9 +119,9 @@ vuln: ## Look for known vulnerabilities in the code, its modules and Go itself; 
 
 fuzz: ## Run each fuzz target for FUZZTIME (10s).
 	@$(GO) list -f '{{.ImportPath}}' ./... | while read -r pkg; do \
-	  $(GO) test -list '^Fuzz' "$$pkg" | grep '^Fuzz' | while read -r target; do \
+	  $(GO) test -tags $(TAGS) -list '^Fuzz' "$$pkg" | grep '^Fuzz' | while read -r target; do \
 	    echo "$$pkg $$target"; \
-	    $(GO) test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) "$$pkg" </dev/null || exit 1; \
+	    $(GO) test -tags $(TAGS) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) "$$pkg" </dev/null || exit 1; \
 	  done || exit 1; \
 	done
 
@@ -173,10 +176,11 @@ docs: ## Generate the reference pages, the man pages, docs/benchmarks.svg and th
 
 module: ## Change the path of the Go module to MODULE=host/owner/kstorage in all files.
 	@[ -n '$(MODULE)' ] || { echo 'usage: make module MODULE=host/owner/kstorage' >&2; exit 1; }
-	@old=$$($(GO) list -m) && find . \( -name '*.go' -o -name go.mod -o -name library.md \) -exec sed -i.make-module -E \
+	@old=$$($(GO) list -m) && \
+	  find go.mod docs $(SOURCES) \( -name '*.go' -o -name go.mod -o -name library.md \) -exec sed -i.make-module -E \
 	  -e "s,\"$$old/,\"$(MODULE)/,g" -e "s,^module $$old,module $(MODULE)," \
 	  -e "s,(^|[[:space:]])$$old (v0|=>),\1$(MODULE) \2," {} + && \
-	  find . -name '*.make-module' -delete
+	  find go.mod.make-module docs $(SOURCES) -name '*.make-module' -delete
 
 clean: ## Remove build results.
 	rm -rf bin dist coverage.out

@@ -1,4 +1,5 @@
-// Package repo tests the repository as a whole: its layers, line lengths, module path and compatibility promises.
+// Package repo tests the repository as a whole: its layers, module path and compatibility promises. The checks of style
+// have the build tag lint, and make lint runs them.
 package repo
 
 import (

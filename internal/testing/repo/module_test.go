@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 // TestMakeModule changes the module path in a copy of the repository. No import may still use the old path,
-// and the user's backup files must stay.
+// and the user's own files must stay.
 func TestMakeModule(t *testing.T) {
+	tier.Long(t)
 	dir := t.TempDir()
 	for _, path := range allFiles(t) {
 		if !strings.Contains(path, "testdata/") {
@@ -22,6 +25,9 @@ func TestMakeModule(t *testing.T) {
 	for _, name := range backups {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644))
 	}
+	const program = `package main; import _ "kstorage/format"`
+	own := filepath.Join(dir, "_scratch.go")
+	must(t, os.WriteFile(own, []byte(program), 0o644))
 	for _, args := range [][]string{
 		{"make", "module", "MODULE=example.org/someone/kstorage"},
 		{"go", "list", "-deps", "-test", "example.org/someone/kstorage/..."},
@@ -36,6 +42,9 @@ func TestMakeModule(t *testing.T) {
 		if text, err := os.ReadFile(filepath.Join(dir, name)); string(text) != name {
 			t.Errorf("the user's %s has changed: %.20q, %v", name, text, err)
 		}
+	}
+	if text := readFile(t, own); text != program {
+		t.Errorf("the user's program has changed: %s", text)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "go.mod?*")); len(left) != 1 {
 		t.Errorf("beside go.mod are %q, want only go.mod.bak; %v", left, err)
