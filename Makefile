@@ -101,7 +101,7 @@ chaos: ## Run clusters of real controllers with ROUNDS (200) faults each; SEED=n
 	  ./internal/testing/chaos -rounds=$(ROUNDS) -seed=$(or $(SEED),$$(date +%s))
 
 gofmt:
-	@out=$$(gofmt -l $(SOURCES)) && [ -z "$$out" ] || { echo "run gofmt -w on:"; echo "$$out"; exit 1; }
+	@out=$$(gofmt -l $(SOURCES)) || exit 1; [ -z "$$out" ] || { echo "run gofmt -w on:"; echo "$$out"; exit 1; }
 
 lint: gofmt ## Run gofmt, vet and staticcheck on all code, and check its style and its licences.
 	$(GO) test -short -count=1 -tags $(TAGS),lint ./internal/testing/repo -skip '^TestReleasedNames$$'

@@ -14,7 +14,7 @@
 // A node starts in these steps. The error of a failed step says what is wrong, where, and what to do.
 //
 //  1. Read the configuration (settings).
-//  2. Lock all log directories and read their meta.properties (storage).
+//  2. Lock all log directories and read their meta.properties (nodedirs).
 //  3. Write the missing meta.properties of a new node, or refuse to start (KIP-1262).
 //  4. Bind the listeners, recover the metadata log and start the two loops. A node without a cluster id learns it from
 //     the committed metadata.

@@ -3,12 +3,15 @@ package guards
 import (
 	"math/rand/v2"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 // TestKnownAccidents runs scenarios that have had a false yes or a dead end. Unlike a seed, each keeps its meaning when
 // the generator changes. It also checks that the verdicts and fixes are the expected ones, so that a scenario cannot
 // pass by missing its point.
 func TestKnownAccidents(t *testing.T) {
+	tier.Long(t)
 	three := shape{voters: 3, brokers: 2, replicas: 2, dataDisks: 2, minISR: 1, minISRFrom: inFiles}
 	with := func(s shape, change func(*shape)) shape {
 		change(&s)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"kstorage/internal/testing/tier"
 	"kstorage/internal/tools/autoformat"
 	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/health"
@@ -15,6 +16,7 @@ import (
 
 // TestOutages has more outages than TestSearch, which reaches one only after other accidents.
 func TestOutages(t *testing.T) {
+	tier.Long(t)
 	proofs := 0
 	for seed := range uint64(60) {
 		random := rand.New(rand.NewPCG(seed, 0))

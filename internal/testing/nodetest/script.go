@@ -89,7 +89,7 @@ func Run(t *testing.T, kstorage, dir string, update bool,
 ) {
 	maps.Copy(commands, Commands)
 	testscript.Run(t, testscript.Params{
-		Files: scriptsOfTier(t, dir),
+		Files:               scriptsOfTier(t, dir),
 		WorkdirRoot:         Scratch(t),
 		UpdateScripts:       update,
 		RequireExplicitExec: true,

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"kstorage/internal/testing/tier"
 )
 
 // inModule makes a small module the working directory. Its program kstorage prints a word from another package.
@@ -42,6 +44,7 @@ func checkPrints(t *testing.T, want string) {
 }
 
 func TestBuildFollowsTheSource(t *testing.T) {
+	tier.Long(t)
 	inModule(t)
 	checkPrints(t, "old")
 

@@ -61,6 +61,7 @@ func TestACrashedLeaderIsReplacedInMilliseconds(t *testing.T) {
 
 // docs/design.md, section 5: connections that break, but can be made again, change nothing.
 func TestALeaderThatLosesItsConnectionsKeepsItsEpoch(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(50) {
 		var leader *process
 		var epoch raft.Epoch

@@ -207,6 +207,7 @@ func TestElectionsFinishOnSlowDisks(t *testing.T) {
 
 // Each limit allows for one split vote, with Kafka's timers.
 func TestElectionsOnHealthyDisksAreQuick(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, test := range []struct {
 		accident

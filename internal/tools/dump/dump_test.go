@@ -19,6 +19,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/testing/tier"
 )
 
 type kafkaFile struct {
@@ -468,6 +469,7 @@ func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
 // TestMemory prints two snapshots, one four times as large. Both must need about the same memory.
 func TestMemory(t *testing.T) {
+	tier.Long(t)
 	used := func(records int) uint64 {
 		path, _ := writeSnapshot(t, records)
 		var before, after runtime.MemStats

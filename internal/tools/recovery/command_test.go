@@ -28,6 +28,7 @@ import (
 	"kstorage/internal/kraft/scram"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/memnet"
+	"kstorage/internal/testing/tier"
 	"kstorage/internal/tools/autoformat"
 	"kstorage/metaprops"
 )
@@ -162,6 +163,7 @@ func (n *network) command(settings ...string) *Command {
 }
 
 func TestListeningTime(t *testing.T) {
+	tier.Long(t)
 	const never = time.Hour
 	const byAddress = "advertised.listeners=CONTROLLER://10.0.0.1:9093"
 	for _, test := range []struct {

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/testing/tier"
 )
 
 // observer is a Kafka broker without a leader. It has one Fetch in flight, and sends each to a random controller. Only
@@ -63,6 +64,7 @@ func (n *network) commandBesideSilentMachines() *Command {
 }
 
 func TestHundredBrokersBesideSilentControllers(t *testing.T) {
+	tier.Long(t)
 	const first, brokers = 4, 100
 	for seed, shape := range []observer{
 		{controllers: 3, holdUp: 2 * time.Second}, // Kafka's controller.quorum.request.timeout.ms
