@@ -130,11 +130,18 @@ var (
 	labelPattern    = regexp.MustCompile(`(\w+)="`)
 )
 
-// help collects the flags and variables of a command, and returns its help text.
+// help collects the flags and variables of a command and of its actions, and returns their help texts.
 func (p probe) help(command string) string {
 	out, err := p.command(command + " --help").Output()
 	must(p.t, err)
 	text := string(out)
+	if strings.Contains(text, command+" ACTION --help") {
+		for _, action := range commandPattern.FindAllStringSubmatch(text, -1) {
+			out, err := p.command(command + " " + action[1] + " --help").Output()
+			must(p.t, err)
+			text += string(out)
+		}
+	}
 	p.names["command "+command] = true
 	for _, m := range flagPattern.FindAllStringSubmatch(text, -1) {
 		p.names["flag "+command+" "+m[2]] = true
