@@ -163,7 +163,7 @@ unclean.leader.election.interval.ms=24
 	want := settings{
 		Config: nodedirs.Config{
 			File: s.File, NodeID: 1, NodeIDFrom: "node.id (" + s.File + " line 2)", IsBroker: true, IsController: true,
-			LogDirs: []string{"/d1", "/d2"}, MetadataDir: "/meta", StaticVoters: voters,
+			LogDirs: []string{"/d1", "/d2"}, MetadataDir: "/meta", StaticVoters: voters, Arguments: "--config " + s.File,
 			Log: raftlog.Config{SegmentBytes: 8388609, SegmentMillis: 12},
 		},
 		Listeners:  []listen{{"PLAINTEXT", "", 9092, false, nil}, {"CONTROLLER", "0.0.0.0", 9093, true, nil}},
