@@ -157,7 +157,7 @@ func (s *Survey) Plan(o Options) (*Plan, error) {
 		p.Recovered = true
 		p.Unheard = s.silentBrokers(o)
 		p.Offline = offlineAfterStart(from.Image, o)
-		p.Steps = s.steps(o.withEarlierLosses(), from.Image, p.Offline)
+		p.Steps = s.steps(o, from.Image, p.Offline)
 		return p, nil
 	}
 	p.Lost = registered(o.declaredLost(), from.Image)

@@ -470,9 +470,50 @@ func TestRepeatedRunGuessesNoStaticVoters(t *testing.T) {
 	if strings.Contains(steps, "Give node") || !strings.Contains(steps, "The former voters are not known") {
 		t.Errorf("without the summary: %s", steps)
 	}
-	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
-	if again := mustPlan(t, d, o, own); !again.Recovered || !slices.Equal(again.Steps, first.Steps) {
+	declared.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
+	if again := mustPlan(t, d, declared, own); !again.Recovered || !slices.Equal(again.Steps, first.Steps) {
 		t.Errorf("got\n%v\nwant\n%v", again.Steps, first.Steps)
+	}
+}
+
+func TestRepeatedRunTakesOnlyTypedLosses(t *testing.T) {
+	d := crashdisk.New()
+	own := bootstrapped(t).store(d, 1)
+	o := optionsOf(1)
+	o.LostDisks = []int32{4, 5}
+	must(t, mustPlan(t, d, o, own).write(d))
+
+	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
+	o.LostDisks = []int32{4}
+	again := mustPlan(t, d, o, own)
+	if steps := fmt.Sprint(again.Steps); !strings.Contains(steps, "--lost-disks 4}") {
+		t.Error(steps)
+	}
+	if texts := fmt.Sprint(warnings(again, o)); !strings.Contains(texts, "has counted broker 5 as lost") {
+		t.Error(texts)
+	}
+	o.LostDisks = nil
+	if steps := fmt.Sprint(mustPlan(t, d, o, own).Steps); strings.Contains(steps, "--lost-disks") {
+		t.Error(steps)
+	}
+}
+
+func TestRepeatedRunKnowsTheVotersWithDisks(t *testing.T) {
+	h := static(t, 1, 2, 3).controller(1).controller(2).controller(3)
+	d := crashdisk.New()
+	own := h.store(d, 1)
+	o := optionsOf(1)
+	o.StaticVoters = configured(1)
+	first := mustPlan(t, d, o, own, h.store(d, 3))
+	must(t, first.write(d))
+
+	o.earlier = Compare([]*storedlog.Copy{readCopy(t, d, own)}, nil).readSummary(d, o)
+	if again := mustPlan(t, d, o, own); !slices.Equal(again.Steps, first.Steps) {
+		t.Errorf("got\n%v\nwant\n%v", again.Steps, first.Steps)
+	}
+	o.LostDisks = []int32{3}
+	if steps := fmt.Sprint(mustPlan(t, d, o, own).Steps); !strings.Contains(steps, "Give node 3") {
+		t.Errorf("after the loss of that disk: %s", steps)
 	}
 }
 

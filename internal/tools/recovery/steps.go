@@ -232,10 +232,13 @@ func (o Options) argumentsOf(p peer) string {
 	return o.Arguments
 }
 
-// hasDisk reports whether a controller still has its log: the survey has a copy, and no empty node has replaced it.
+// hasDisk reports whether a controller still has its log: this run or the first one has a copy, and no empty node has
+// replaced it.
 func (s *Survey) hasDisk(p peer, o Options) bool {
 	isItsLog := func(c *storedlog.Copy) bool { return c.NodeID == p.nodeID && isWhole(c) && c.EndOffset > 0 }
-	return slices.ContainsFunc(s.Copies, isItsLog) && !p.waitsEmpty(o.Attempts)
+	earlier, _ := o.earlier.Get()
+	wasCopied := slices.Contains(earlier.WithDisk, p.nodeID) && !o.declaresLost(p.nodeID)
+	return (wasCopied || slices.ContainsFunc(s.Copies, isItsLog)) && !p.waitsEmpty(o.Attempts)
 }
 
 // dynamicSteps brings back one voter of a dynamic quorum.

@@ -17,16 +17,19 @@ const summaryName = "recovery.json"
 // summary has what the steps after a recovery depend on, and its snapshot does not show. With it, a repeated run prints
 // the steps of the first one, whose output may be lost.
 type summary struct {
-	Voters    []storedlog.Voter `json:"voters"` // the other ones of the old quorum
-	Behind    []int32           `json:"behind"` // the brokers that must restart
-	Lost      []int32           `json:"lost"`
-	LostDisks []int32           `json:"lostDisks"`
+	Voters   []storedlog.Voter `json:"voters"`   // the other ones of the old quorum
+	Behind   []int32           `json:"behind"`   // the brokers that must restart
+	WithDisk []int32           `json:"withDisk"` // the voters that have their logs
+	Lost     []int32           `json:"lost"`     // only for a warning: the operator may have found a disk since
 }
 
 func (s *Survey) summarize(o Options) summary {
-	m := summary{Behind: s.brokersBehind(o), Lost: o.Lost, LostDisks: o.LostDisks}
+	m := summary{Behind: s.brokersBehind(o), Lost: registered(o.declaredLost(), s.furthest().Image)}
 	for _, p := range s.formerVoters(o) {
 		m.Voters = append(m.Voters, storedlog.Voter{NodeID: p.nodeID, Addresses: p.addresses})
+		if s.hasDisk(p, o) {
+			m.WithDisk = append(m.WithDisk, p.nodeID)
+		}
 	}
 	return m
 }
@@ -54,10 +57,8 @@ func (s *Survey) readSummary(fsys disk.FS, o Options) evidence.Value[summary] {
 	return evidence.Of(m)
 }
 
-// withEarlierLosses adds the nodes that the operator has declared lost in the first run.
-func (o Options) withEarlierLosses() Options {
+// noLongerLost returns the brokers that the first run has declared lost, and this one does not.
+func (o Options) noLongerLost() []int32 {
 	earlier, _ := o.earlier.Get()
-	o.Lost = slices.Concat(o.Lost, earlier.Lost)
-	o.LostDisks = slices.Concat(o.LostDisks, earlier.LostDisks)
-	return o
+	return slices.DeleteFunc(slices.Clone(earlier.Lost), o.declaresLost)
 }
