@@ -95,7 +95,8 @@ func (s *session) addAction(o *quorumOptions, dryRun urfave.Flag) *urfave.Comman
 because it reads the metadata directory.
 
 If addresses are given, the file only describes the new controller, and the settings for TLS and SASL come from
---command-config alone. As in Kafka's tool, --config then defaults to the file of --command-config.
+--command-config alone. As in Kafka's tool, --config then defaults to the file of --command-config. To ignore
+the addresses in a variable, pass --bootstrap-controller ''.
 
 Example:
   kstorage quorum add-controller --config server.properties

@@ -51,7 +51,9 @@ func (s *session) clusterToJoin(o *quorumOptions, conf *config.Config) (*client.
 	if o.HasBootstrap() {
 		return s.ClusterAtAddresses(&o.ClusterOptions, version)
 	}
-	return s.ClusterOfNode(&o.ClusterOptions, version, conf)
+	options := o.ClusterOptions
+	options.BootstrapController = cli.Text{} // an empty argument only turns off the variables
+	return s.ClusterOfNode(&options, version, conf)
 }
 
 func (s *session) addController(ctx context.Context, o *quorumOptions) error {

@@ -65,6 +65,10 @@ var table = []row{
 		except: map[string]string{addController: "2 plain"}},
 	{options: "-c node --bootstrap-server 127.0.0.1:2", want: "is not allowed with a node's configuration",
 		except: map[string]string{addController: "2 plain", "backup": "unrecognized"}},
+	{options: "-c node --bootstrap-controller ''", variable: "BOOTSTRAP_CONTROLLER=127.0.0.1:2",
+		want: "--bootstrap-controller", except: map[string]string{addController: "1 TLS"}},
+	{options: "-c node --bootstrap-controller ''", variable: "BOOTSTRAP_SERVER=127.0.0.1:2",
+		want: "--bootstrap-controller", except: map[string]string{addController: "1 TLS"}},
 	{options: "--timeout soon", want: "--timeout is not a duration"},
 	{options: "--json -c missing", want: `"where": "--config missing`},
 	{variable: "CONFIG=", want: "--bootstrap-controller"},
@@ -123,6 +127,9 @@ func (p Program) testRow(t *testing.T, topic string, r row) {
 	words := strings.Fields(topic + " " + p.Arguments[topic])
 	for at := range len(words) + 1 {
 		args := slices.Concat(words[:at], strings.Fields(r.options), words[at:])
+		if i := slices.Index(args, "''"); i >= 0 {
+			args[i] = ""
+		}
 		connections, stderr := p.call(args, r.variable)
 		isWantedError := connections == "" && strings.Contains(stderr, want)
 		if connections != want && !isWantedError {

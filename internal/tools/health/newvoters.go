@@ -2,7 +2,11 @@ package health
 
 import "fmt"
 
-const addCommand = "kstorage quorum add-controller --config server.properties --replace"
+// AddWithOwnSettings begins the command that adds a controller with the addresses and the credentials in its own file.
+// The empty argument turns off the variables with addresses, beside which the command would not use these credentials.
+const AddWithOwnSettings = "kstorage quorum --bootstrap-controller '' add-controller"
+
+const addCommand = AddWithOwnSettings + " --config server.properties --replace"
 
 // AdditionFixes returns a line for each controller that runs, but is missing from the voters until the operator adds
 // it. wanted is the number of voters that the quorum must have.

@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/health"
 )
 
 // Step is something that the operator does after a recovery.
@@ -258,14 +259,14 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 		return []Step{start}
 	}
 
-	quorum := "kstorage quorum --bootstrap-controller " + o.address()
-	if o.Secured { // only without an address does the command take the node's TLS and SASL settings
-		quorum = "kstorage quorum"
+	command := "kstorage quorum --bootstrap-controller " + o.address() + " add-controller"
+	if o.Secured {
+		command = health.AddWithOwnSettings
 	}
 	add := Step{
 		NodeID:  p.nodeID,
 		Text:    fmt.Sprintf("On the machine of node %d, make it a voter.", p.nodeID),
-		Command: quorum + " add-controller " + o.argumentsOf(p) + timeoutOption + " --replace",
+		Command: command + " " + o.argumentsOf(p) + timeoutOption + " --replace",
 	}
 	return []Step{start, add}
 }
