@@ -47,7 +47,7 @@ func (q HealthQuestion) Ask(ctx context.Context, c *Cluster) (Verdict, error) {
 		survey.Doing = "confirm that the cluster is healthy"
 	}
 	changes := health.VoterChanges{Timeout: c.Remaining()}
-	restarts := health.Restarts{Timeout: c.Remaining()}
+	var restarts health.Restarts
 	changing := ""
 	if q.Wait {
 		survey.Pending = func(v *health.View) string {

@@ -122,3 +122,26 @@ func TestWaitOutlastsAnOldRegistration(t *testing.T) {
 		})
 	}
 }
+
+func TestShortWaitTrustsNoOldRegistration(t *testing.T) {
+	for timeout, want := range map[time.Duration]bool{10 * time.Second: false, 20 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			options := m.client(m.network(), "c1:1").options
+			dial := options.Dial
+			options.Settings.Timeout = timeout
+			options.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				if address[0] == 'b' {
+					return dial(ctx, "closed:1")
+				}
+				return dial(ctx, address)
+			}
+			c := NewCluster(options)
+			defer c.Close()
+			v, err := HealthQuestion{Requirements: health.Requirements{Brokers: 1}, Wait: true}.Ask(t.Context(), c)
+			if v.Good != want || v.Status.Healthy != want {
+				t.Errorf("in %v: %+v, %v", timeout, v.Status, err)
+			}
+		})
+	}
+}

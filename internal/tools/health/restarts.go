@@ -13,18 +13,23 @@ const fencingTime = 12 * time.Second
 // process. It matters if no broker responds to the client, because a closed port may then also be a firewall. Only time
 // shows the difference: the controller fences an old registration when its session expires.
 type Restarts struct {
-	Timeout time.Duration // of the command
-
-	since map[int32]time.Time // when each broker was first seen unfenced behind a closed port
+	since     map[int32]time.Time // when each broker was first seen unfenced behind a closed port
+	wasFenced map[int32]bool      // only a running process gets a broker unfenced again
 }
 
 // Pending returns why a broker may not be in service yet, or "". now is the time of the view.
 func (r *Restarts) Pending(v *View, now time.Time) (why string) {
+	if r.wasFenced == nil {
+		r.wasFenced = map[int32]bool{}
+	}
 	before := r.since
 	r.since = map[int32]time.Time{}
 	for _, n := range v.sortedNodes() {
+		if n.IsFenced() {
+			r.wasFenced[n.ID] = true
+		}
 		isUnconfirmed := n.storesTopics() && n.Unfenced.IsYes() && n.Responds.IsUnknown()
-		if !isUnconfirmed || !n.PortClosed {
+		if !isUnconfirmed || !n.PortClosed || r.wasFenced[n.ID] {
 			continue
 		}
 		since, seen := before[n.ID]
@@ -32,9 +37,9 @@ func (r *Restarts) Pending(v *View, now time.Time) (why string) {
 			since = now
 		}
 		r.since[n.ID] = since
-		// Wait at most half the timeout for a port that may never open to this client.
-		if why == "" && now.Sub(since) < min(fencingTime, r.Timeout/2) {
-			why = fmt.Sprintf("broker %d refuses connections, and may still be starting", n.ID)
+		if why == "" && now.Sub(since) < fencingTime {
+			why = fmt.Sprintf("broker %d refuses connections, and may still be starting "+
+				"(behind a firewall, the wait needs a --timeout of 20s or more)", n.ID)
 		}
 	}
 	return why
