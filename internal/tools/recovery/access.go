@@ -20,10 +20,14 @@ import (
 
 const fixUser = "run the command as root, or as the user of the node"
 
+// keepGroup is the group id with which chown changes nothing.
+const keepGroup = -1
+
 // permissions are the owner, the group and the mode of a file.
 type permissions struct {
 	uid, gid int
 	mode     fs.FileMode
+	isLeast  bool // a new file also keeps the mode that it was created with
 }
 
 func permissionsOf(info fs.FileInfo) permissions {
@@ -40,26 +44,47 @@ func (p permissions) isReadableLike(model permissions) bool {
 // access has the permissions for a node's new files and directories.
 type access struct{ file, dir permissions }
 
-// readAccess takes the permissions from a metadata directory. If that does not exist yet, the nearest directory above
-// it counts.
+// readAccess takes the permissions from a metadata directory.
 func readAccess(metadataDir string) (access, error) {
 	dir, err := nearestDirectory(filepath.Join(metadataDir, checkpoint.MetadataDir))
 	if err != nil {
 		return access{}, err
 	}
-	a := access{dir: permissionsOf(dir)}
+	newest := newestFile(metadataDir)
+	if newest == nil {
+		_, err := os.Stat(metadataDir)
+		return emptyAccess(dir, err == nil), nil
+	}
+	a := access{file: permissionsOf(newest), dir: permissionsOf(dir)}
 	if dir.Mode()&fs.ModeSticky != 0 { // a shared directory, such as /tmp, is no model
 		a.dir.mode = 0o755
-	}
-	a.file = a.dir
-	a.file.mode &= 0o664
-	if newest := newestFile(metadataDir); newest != nil {
-		a.file = permissionsOf(newest)
 	}
 	if a.file.uid == 0 { // root may only have formatted the node, and can read the files of any owner
 		a.file.uid = a.dir.uid
 	}
 	return a, nil
+}
+
+// emptyAccess returns the permissions for a node without files. dir is its own directory, or else the nearest one above.
+// The snapshot has credentials, so it is opened only to those who may write to dir: nobody else can be the node.
+func emptyAccess(dir fs.FileInfo, isOwn bool) access {
+	p := permissionsOf(dir)
+	p.isLeast = true
+	groupWrites := p.mode&0o020 != 0
+	allWrite := p.mode&0o002 != 0
+	switch {
+	case allWrite && isOwn && dir.Mode()&(fs.ModeSticky|fs.ModeSetgid) == 0:
+		p.mode = 0o777
+	case groupWrites && (!allWrite || p.mode&fs.ModeSetgid != 0):
+		p.mode = 0o770
+	case os.Geteuid() == 0:
+		p.mode = 0o700
+	default:
+		p = permissions{uid: os.Geteuid(), gid: keepGroup, mode: 0o700, isLeast: true}
+	}
+	a := access{file: p, dir: p}
+	a.file.mode &= 0o664
+	return a
 }
 
 func nearestDirectory(path string) (fs.FileInfo, error) {
@@ -148,6 +173,13 @@ func (p permissions) applyTo(name string) error {
 		return err
 	}
 	defer file.Close()
+	if p.isLeast {
+		created, err := file.Stat()
+		if err != nil {
+			return err
+		}
+		p.mode |= permissionsOf(created).mode
+	}
 	refusal := errors.Join(file.Chown(-1, p.gid), file.Chmod(p.mode))
 	info, err := file.Stat()
 	if err != nil || permissionsOf(info).isReadableLike(p) {
