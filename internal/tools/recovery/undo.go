@@ -15,10 +15,12 @@ import (
 func (r *Result) UndoCommand() string {
 	state := problem.ShellWord(filepath.Join(r.logDir, raftlog.QuorumStateName))
 	kept := filepath.Join(r.logDir, keptName(r.header.LeaderEpoch), raftlog.QuorumStateName)
+	hasNotStarted := "cmp " + state + " " + problem.ShellWord(kept)
 	if _, err := disk.OS.Stat(kept); err != nil {
-		return "test ! -e " + state + " && " + r.removeCommand()
+		hasNotStarted = "test ! -e " + state
 	}
-	return "cmp " + state + " " + problem.ShellWord(kept) + " && " + r.removeCommand()
+	const refuse = "echo 'Nothing was undone: the node may have started.' >&2; false"
+	return "if " + hasNotStarted + "; then " + r.removeCommand() + "; else " + refuse + "; fi"
 }
 
 // removeCommand removes meta.properties first, so that no empty log has the cluster id.
