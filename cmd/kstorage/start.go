@@ -119,6 +119,9 @@ func (s *session) start(ctx context.Context, o *startOptions) error {
 	if err := s.checkVolumes(conf, o.auto.On); err != nil {
 		return err
 	}
+	if err := node.CheckFirstStart(conf); err != nil {
+		return err
+	}
 	logWarnings(s.logger(level), s.ignoredInputs(o, conf))
 	if o.standalone.On {
 		if err := s.formatStandalone(o, in, conf, s.logger(level)); err != nil {

@@ -53,7 +53,7 @@ func (s *session) previewFormat(
 	const newCluster = "The start would format the log directories as a new cluster.\n"
 	s.WarnAll(s.ignoredInputs(o, conf))
 	if !o.mayFormat() {
-		return "", nil
+		return "", node.CheckFirstStart(conf)
 	}
 	options, err := s.planOptions(in, &o.bootstrapOptions, s.ownKafka(o))
 	if err != nil {

@@ -96,6 +96,9 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 
 // runEmpty recovers a controller that is not formatted.
 func (c *Command) runEmpty(ctx context.Context) (*Result, error) {
+	if err := c.Config.CheckControllerLists(); err != nil {
+		return nil, err
+	}
 	if err := autoformat.RequireMounted(c.Root, c.Config); err != nil {
 		return nil, err
 	}
