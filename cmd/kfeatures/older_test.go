@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -30,6 +31,11 @@ func startOlderBroker(t *testing.T, known map[string][3]int16) string {
 				if _, isKnown := known[update.Feature]; !isKnown {
 					return &kmsg.UpdateFeaturesResponse{ErrorCode: kerr.InvalidUpdateVersion.Code}
 				}
+				if newest := known[update.Feature][1]; update.MaxVersionLevel > newest {
+					text := fmt.Sprintf("Invalid update version %d for feature %s. Local controller 1 only supports versions %d",
+						update.MaxVersionLevel, update.Feature, newest)
+					return &kmsg.UpdateFeaturesResponse{ErrorCode: kerr.InvalidUpdateVersion.Code, ErrorMessage: &text}
+				}
 			}
 		}
 		return q.ResponseKind()
@@ -58,5 +64,14 @@ func TestOlderReleases(t *testing.T) {
 		if got.exit != tt.exit || !strings.Contains(output, tt.has) || strings.Contains(output, tt.lacks) {
 			t.Errorf("%s: %+v", tt.command, got)
 		}
+	}
+}
+
+func TestNewLeaderThatStaysStaticFails(t *testing.T) {
+	kafka41 := startOlderBroker(t, map[string][3]int16{"metadata.version": {7, 27, 25}, "kraft.version": {0, 1, 0},
+		"group.version": {0, 1, 1}, "transaction.version": {0, 2, 2}, "eligible.leader.replicas.version": {0, 1, 1}})
+	got := line("--bootstrap-server %s upgrade --release-version 4.0", kafka41)
+	if got.exit != 1 || !strings.Contains(got.stdout, "although its release can do that") {
+		t.Errorf("%+v", got)
 	}
 }

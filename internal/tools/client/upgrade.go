@@ -78,6 +78,9 @@ func (f Features) Raise(
 	switch {
 	case err != nil:
 		refused[i] = sentence("The request was accepted, but the voters are not confirmed: " + reasons(err))
+	case !q.Dynamic() && v.Node(q.LeaderID).CanMakeDynamic():
+		refused[i] = sentence(fmt.Sprintf("The quorum stays static: node %d has accepted the request without changing "+
+			"the voters, although its release can do that. See its log, and run the command again.", q.LeaderID))
 	case !q.Dynamic():
 		refused[i] = staticError(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
 	}

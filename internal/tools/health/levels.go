@@ -161,6 +161,12 @@ func (v *View) StaysStatic(l features.Level) string {
 		v.leader().ID, v.leader().release())
 }
 
+// CanMakeDynamic reports whether a node is known to run a release that makes a static quorum dynamic.
+func (n *Node) CanMakeDynamic() bool {
+	newest, known := n.newestStable()
+	return known && newest >= upgradesQuorum
+}
+
 // newestStable returns the highest metadata.version of the node's own release. With unstable levels enabled, a node
 // also claims levels of the next release, which it has implemented only in part.
 func (n *Node) newestStable() (version features.MetadataVersion, known bool) {
