@@ -26,7 +26,7 @@ func (s *session) electCommand() *urfave.Command {
 		UsageText: "kstorage elect --bootstrap-server ADDRESSES [--lost-disks LIST] [--confirm CODE]",
 		Flags: append(s.ClusterFlags(&o.ClusterOptions),
 			s.lostDisksFlag(&o.lostDisks, "Declare"),
-			s.Text(&o.confirm, urfave.StringFlag{Name: optionConfirm,
+			s.Text(&o.confirm, urfave.StringFlag{Name: optionConfirm, Category: own,
 				Usage: "Carry out the plan that has printed this `CODE`, if it still holds."}),
 			s.Switch(&o.dryRun, urfave.BoolFlag{Name: cli.DryRun, Usage: "Only print the plan, also with --confirm."}),
 			s.TimeoutFlag(&o.ClusterOptions),
