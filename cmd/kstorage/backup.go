@@ -60,10 +60,7 @@ func (s *session) backup(ctx context.Context, o *backupOptions) error {
 	if err := o.Check(); err != nil {
 		return err
 	}
-	value, _ := s.Env("KSTORAGE_DRY_RUN")
-	if on, _ := strconv.ParseBool(value); on {
-		s.Warn("the variable KSTORAGE_DRY_RUN has no effect: backup has no dry run, and writes its output")
-	}
+	s.warnOfNoDryRun("backup")
 	if path == standardStream {
 		return s.backupToStdout(ctx, o)
 	}
@@ -147,5 +144,13 @@ func unwritable(path string, err error) error {
 		Where: "--output " + path + ": " + disk.Reason(err),
 		Err:   err,
 		Fix:   "pass the name of a file in a writable directory with free space",
+	}
+}
+
+// warnOfNoDryRun warns a user who relies on KSTORAGE_DRY_RUN that this command or option writes files.
+func (s *session) warnOfNoDryRun(name string) {
+	value, _ := s.Env("KSTORAGE_DRY_RUN")
+	if on, _ := strconv.ParseBool(value); on {
+		s.Warn("the variable KSTORAGE_DRY_RUN has no effect: " + name + " has no dry run, and writes its output")
 	}
 }

@@ -16,6 +16,7 @@ type electionsResult struct {
 func (s *session) planElections(
 	o *statusOptions, lost election.Lost, outage *election.Outage,
 ) (*electionsResult, error) {
+	s.warnOfNoDryRun("--" + o.planElections.Name)
 	plan := election.NewPlan(outage.Partitions, lost)
 	inFiles := plan.ForFiles()
 	files, err := inFiles.WriteFiles(o.planElections.Value)
