@@ -57,8 +57,7 @@ func (s *session) explainOne(err error) error {
 		case errors.Is(e, disk.ErrLocked):
 			p.Fix = "stop the node that uses this directory, or wait for the other command to end"
 		case errors.Is(e, fs.ErrPermission):
-			p.Fix = "run the command as the user of the node, and check the owner and the mode of the directory\n" +
-				disk.ChownFix(e.Dir)
+			p.Fix = disk.ChownFix(e.Dir) + "\nif this user owns the directory already, check its mode"
 		}
 		if len(e.Done) > 0 {
 			p.Where = "formatted before the failure: " + strings.Join(e.Done, ", ")

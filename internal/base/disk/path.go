@@ -45,8 +45,12 @@ func Parent(path string) string {
 // ChownFix says how the effective user can get permission for the directory dir. On a new volume, dir does not exist
 // yet. Its parent stays as it is, because that may be a directory of the system, such as /var/lib.
 func ChownFix(dir string) string {
+	if current, err := os.Getwd(); err == nil && !strings.HasPrefix(dir, "/") { // root's shell may be elsewhere
+		dir = Join(current, dir)
+	}
 	word := problem.ShellWord(strings.TrimSuffix(dir, "/") + "/") // without the slash, chown changes only a symbolic link
-	return fmt.Sprintf("check that the disk is mounted, and that this user may enter the parent directories. "+
+	return fmt.Sprintf("run the command as the server's user. If this is that user, "+
+		"check that the disk is mounted, and that this user may enter the parent directories. "+
 		"Then run as root: mkdir -p %[2]s && chown -R %[1]d %[2]s", os.Geteuid(), word)
 }
 
