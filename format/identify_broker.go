@@ -34,7 +34,8 @@ func (p *Plan) checkBrokerCanTakeID(e metaprops.Ensemble) *Refusal {
 		if obstacle, hint := p.findBrokerData(d); obstacle != "" {
 			r := refuse(BrokerHasData, "broker %d was formatted without a cluster id, and cannot get one: %s",
 				p.NodeID, obstacle)
-			r.Hint = hint + ", and run the command again"
+			// With a given id, the same command would format a broker that has lost its replicas.
+			r.Hint = hint + ". Then run kstorage format --auto, which checks the node against the cluster"
 			return r
 		}
 	}
