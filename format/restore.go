@@ -173,7 +173,10 @@ func (p *planner) checkSnapshot(old string) error {
 	const minInSync = "min.insync.replicas"
 	own := strconv.Itoa(cmp.Or(o.MinInSyncReplicas, 1))
 	want, ok := p.snapshot.Config(config.OfServer, "", minInSync)
-	if ok && want != own && p.snapshot.FeatureLevel(metadata.EligibleReplicasFeature) > 0 {
+	if !ok || p.snapshot.FeatureLevel(metadata.EligibleReplicasFeature) == 0 {
+		return nil
+	}
+	if want != own {
 		verb := "would"
 		if o.MinInSyncReplicas == 0 {
 			verb = "may" // the value may be unknown
@@ -181,6 +184,9 @@ func (p *planner) checkSnapshot(old string) error {
 		return &Refusal{Rule: RestoreMinInSync,
 			Reason: fmt.Sprintf("the cluster %s begin with %s=%s, but the snapshot has %s", verb, minInSync, own, want),
 			Hint:   fmt.Sprintf("set %s=%s in the configuration of the first controllers", minInSync, want)}
+	}
+	if o.MinInSyncReplicas == 0 {
+		p.warning("the node's %s is not known; unless it is %s, it replaces the value in the snapshot", minInSync, want)
 	}
 	return nil
 }

@@ -181,6 +181,20 @@ func TestRestore(t *testing.T) {
 	}
 }
 
+func TestRestoreWarnsOfAnUnknownMinimum(t *testing.T) {
+	for value, warns := range map[int]bool{0: true, 1: false} {
+		o := standaloneOptions("/d1")
+		o.ClusterID, o.Restore, o.MinInSyncReplicas = ptr(otherID), oldSnapshot, value
+		p, err := newPlan(o, diskWith(t, map[string]string{oldSnapshot: kafkasSnapshot()}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(fmt.Sprint(p.Warnings), "min.insync.replicas is not known") != warns {
+			t.Errorf("%d: %q", value, p.Warnings)
+		}
+	}
+}
+
 // TestRestorePassesOldEpochs: running clients know the epochs and producer ids of the old cluster, which went on after
 // the backup, and those of an earlier restore.
 func TestRestorePassesOldEpochs(t *testing.T) {
