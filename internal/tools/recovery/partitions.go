@@ -128,7 +128,8 @@ func offlineAfterStart(image *metadata.Image, o Options) (names []string) {
 
 // electionSteps gives the partitions with a surviving replica a leader. These steps come before any empty broker
 // starts, because that broker could become the leader, and the other replicas would truncate their logs.
-func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []string) (steps []Step) {
+// lacksVoters is set if the quorum cannot be healthy yet, so that a wait of status would fail.
+func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []string, lacksVoters bool) (steps []Step) {
 	lost := registered(o.declaredLost(), image)
 	if len(lost) == 0 && len(offline) == 0 {
 		return nil
@@ -140,7 +141,14 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 	if o.IsBroker { // an earlier step starts this broker, even if it is fenced or empty
 		started = []int32{o.self()}
 	}
-	if count := s.survivingBrokers(o); count > 0 {
+	switch count := s.survivingBrokers(o); {
+	case count == 0:
+	case lacksVoters:
+		steps = append(steps, Step{
+			NodeID: o.self(),
+			Text:   "Start the other brokers that have their disks. Repeat the next command while it waits for them.",
+		})
+	default:
 		// The wait asks the brokers, as the elections do. A controller may still have their old registrations.
 		brokers := election.Connection(image, o.BrokerListener, declared, started)
 		steps = append(steps, Step{

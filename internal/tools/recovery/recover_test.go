@@ -558,3 +558,18 @@ func TestStaticQuorumElectsBeforeItsRestart(t *testing.T) {
 		t.Error(steps)
 	}
 }
+
+// With four of five voters, the restart comes first. No wait for a healthy quorum may precede the empty voter then.
+func TestStaticQuorumDoesNotWaitForAnEmptyVoter(t *testing.T) {
+	h := static(t, 1, 2, 3, 4, 5).controller(1).controller(2).controller(3).controller(4).controller(5).broker(4).broker(5)
+	d := crashdisk.New()
+	o := optionsOf(1)
+	o.StaticVoters = configured(1)
+	o.Lost = nil
+	o.LostDisks = []int32{5}
+	steps := fmt.Sprint(mustPlan(t, d, o, h.store(d, 1), h.store(d, 2), h.store(d, 3), h.store(d, 4)).Steps)
+	between := regexp.MustCompile(`voters back.*Start the other brokers.*kstorage elect.*Give node 5`).FindString(steps)
+	if between == "" || strings.Contains(between, "--wait") {
+		t.Error(steps)
+	}
+}

@@ -87,7 +87,9 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	for _, p := range withDisk {
 		steps = append(steps, s.voterSteps(p, order, o)...)
 	}
-	steps = append(steps, s.electionSteps(o, image, offline)...)
+	hasFullList := !s.furthest().Dynamic && len(withDisk) > votersBeforeRestart(order)
+	lacksVoters := hasFullList && len(empty) > 0
+	steps = append(steps, s.electionSteps(o, image, offline, lacksVoters)...)
 	for _, p := range empty {
 		steps = append(steps, s.voterSteps(p, order, o)...)
 	}
@@ -120,7 +122,7 @@ func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
 	// lack. So it restarts when it has a majority, and before the voter with which the others would have one without it.
 	// It restarts no earlier, because from then on a wait for a healthy quorum needs all voters.
 	steps := s.staticSteps(p, o)
-	forMajority := (len(order) + 1) / 2
+	forMajority := votersBeforeRestart(order)
 	later := order[forMajority:]
 	if len(later) == 0 || p.nodeID != later[0].nodeID {
 		return steps
@@ -128,6 +130,9 @@ func (s *Survey) voterSteps(p peer, order []peer, o Options) []Step {
 	restart := []Step{holdBackStep(later, o), restoreListStep(order, o), catchUpStep(order[forMajority-1], o)}
 	return append(restart, steps...)
 }
+
+// votersBeforeRestart returns how many of the other static voters give the recovered controller a majority.
+func votersBeforeRestart(others []peer) int { return (len(others) + 1) / 2 }
 
 // holdBackStep is needed although these voters have not had their turn: the elections may have called for them.
 func holdBackStep(voters []peer, o Options) Step {
