@@ -114,7 +114,7 @@ func (s store) failed(op, name string, err error) error {
 		Err:  err,
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		p.Fix = "run the command as the server's user. If this is that user, " + disk.ChownFix(s.dir)
+		p.Fix = disk.ChownFix(s.dir)
 	}
 	return p
 }
