@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/backup"
+	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
 
@@ -139,7 +140,7 @@ func (n *joiningNode) adviseOnVote(r *Result, voters []raft.Voter, server *featu
 	reason := n.whyNoAutoJoin(server)
 	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
 	if n.controllerOption() != "" { // beside an address, add-controller does not take the credentials of the node
-		command = "kstorage quorum add-controller " + conf.Arguments
+		command = health.AddWithOwnSettings + " " + conf.Arguments
 	}
 	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
 	if i < 0 || voters[i].Key.DirectoryID == uuid.Nil {

@@ -21,5 +21,5 @@ func TestAdviceOnASecuredListenerUsesTheNodesFile(t *testing.T) {
 	matches(t, n.controllerOption(), " --config F$")
 	var r Result
 	n.adviseOnVote(&r, nil, nil, "n2:9093")
-	matches(t, r.Notes[0], ".*: kstorage quorum add-controller --config F$")
+	matches(t, r.Notes[0], ".*: kstorage quorum --bootstrap-controller '' add-controller --config F$")
 }
