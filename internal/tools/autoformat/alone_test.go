@@ -33,7 +33,7 @@ func TestVotersWaitForAFirstOneThatListsOnlyItself(t *testing.T) {
 			o := m.options()
 			o.Timeout = 10 * time.Second
 			o.Listen = addresses[address].listen
-			o.Dial = func(ctx context.Context, peer string) (net.Conn, error) { return addresses[peer].dial(ctx, peer) }
+			o.Dial = func(ctx context.Context, peer string) (net.Conn, error) { return addresses[peer].Dial(ctx, peer) }
 			o.Waits = func(p *problem.Problem) { waits = append(waits, p.What) }
 			runs.Go(func() {
 				m.expect(o, want)

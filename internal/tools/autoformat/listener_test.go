@@ -3,56 +3,22 @@ package autoformat
 import (
 	"context"
 	"net"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/testing/memnet"
 	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/remote"
 )
 
 // pipeListener is an address in memory.
-type pipeListener struct {
-	accepted chan net.Conn
-	closed   chan struct{}
-	close    func()
-}
+type pipeListener struct{ *memnet.Listener }
 
-func newPipeListener() *pipeListener {
-	l := &pipeListener{accepted: make(chan net.Conn), closed: make(chan struct{})}
-	l.close = sync.OnceFunc(func() { close(l.closed) })
-	return l
-}
+func newPipeListener() *pipeListener { return &pipeListener{memnet.NewListener()} }
 
 func (l *pipeListener) listen(string) (net.Listener, error) { return l, nil }
-
-func (l *pipeListener) dial(context.Context, string) (net.Conn, error) {
-	client, server := net.Pipe()
-	select {
-	case l.accepted <- server:
-		return client, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l *pipeListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.accepted:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l *pipeListener) Close() error {
-	l.close()
-	return nil
-}
-
-func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 func TestLoneVoterListens(t *testing.T) {
 	fetch := func(clusterID *string) func(context.Context, *remote.Client) {
@@ -91,7 +57,7 @@ func TestLoneVoterListens(t *testing.T) {
 				o.Listen = address.listen
 				if c.call != nil {
 					time.AfterFunc(listenTime-time.Millisecond, func() {
-						client := remote.NewClient("n1:9093", remote.Options{Dial: address.dial})
+						client := remote.NewClient("n1:9093", remote.Options{Dial: address.Dial})
 						defer client.Close()
 						c.call(t.Context(), client)
 					})

@@ -108,7 +108,7 @@ func TestControllersMeetWithAnotherMechanism(t *testing.T) {
 					o := m.options()
 					o.Format.Server, _ = features.ParseRelease("4.4")
 					o.Listen = addresses[address].listen
-					o.Dial = func(ctx context.Context, to string) (net.Conn, error) { return addresses[to].dial(ctx, to) }
+					o.Dial = func(ctx context.Context, to string) (net.Conn, error) { return addresses[to].Dial(ctx, to) }
 					runs.Go(func() { m.expect(o, c.want) })
 				}
 				runs.Wait()

@@ -17,26 +17,8 @@ import (
 	"kstorage/format"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
+	"kstorage/internal/testing/memnet"
 )
-
-// silentListener gets no calls.
-type silentListener struct{ closed chan struct{} }
-
-func (l silentListener) Accept() (net.Conn, error) {
-	<-l.closed
-	return nil, net.ErrClosed
-}
-
-func (l silentListener) Close() error {
-	select {
-	case <-l.closed:
-	default:
-		close(l.closed)
-	}
-	return nil
-}
-
-func (l silentListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 // debianHost returns the options of a node on the machine k1, at 10.0.0.1, whose peers are all down.
 func debianHost(t *testing.T, settings string) Options {
@@ -54,7 +36,7 @@ func debianHost(t *testing.T, settings string) Options {
 	return Options{
 		Config: conf, Format: o, Timeout: time.Minute, Root: fstest.MapFS{},
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED },
-		Listen: func(string) (net.Listener, error) { return silentListener{make(chan struct{})}, nil },
+		Listen: func(string) (net.Listener, error) { return memnet.NewListener(), nil },
 		Resolve: func(_ context.Context, _, host string) ([]netip.Addr, error) {
 			ip, err := netip.ParseAddr(hosts[host])
 			return []netip.Addr{ip}, err
