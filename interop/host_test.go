@@ -5,10 +5,8 @@ package interop
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,28 +17,28 @@ import (
 	"time"
 
 	"kstorage/interop/kafkajars"
+	"kstorage/interop/toolhost"
 )
 
 // The main classes of Kafka's tools, and of Java's keytool.
 const (
-	storageTool      = "kafka.tools.StorageTool"
-	dumpTool         = "org.apache.kafka.tools.DumpLogSegments"
-	quorumTool       = "org.apache.kafka.tools.MetadataQuorumCommand"
-	featureTool      = "org.apache.kafka.tools.FeatureCommand"
-	clusterTool      = "org.apache.kafka.tools.ClusterTool"
-	topicTool        = "org.apache.kafka.tools.TopicCommand"
-	configTool       = "org.apache.kafka.tools.ConfigCommand"
-	aclTool          = "org.apache.kafka.tools.AclCommand"
-	tokenTool        = "org.apache.kafka.tools.DelegationTokenCommand"
-	partitionsTool   = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"
-	performanceTool  = "org.apache.kafka.tools.ProducerPerformance"
-	groupsTool       = "org.apache.kafka.tools.GroupsCommand"
-	consumerTool     = "org.apache.kafka.tools.consumer.ConsoleConsumer"
-	electionTool     = "org.apache.kafka.tools.LeaderElectionCommand"
-	offsetsTool      = "org.apache.kafka.tools.GetOffsetShell"
-	keyTool          = "sun.security.tools.keytool.Main"
-	toolLimit        = 3 * time.Minute // the tools give up earlier
-	maxToolTextBytes = 64 << 20
+	storageTool     = "kafka.tools.StorageTool"
+	dumpTool        = "org.apache.kafka.tools.DumpLogSegments"
+	quorumTool      = "org.apache.kafka.tools.MetadataQuorumCommand"
+	featureTool     = "org.apache.kafka.tools.FeatureCommand"
+	clusterTool     = "org.apache.kafka.tools.ClusterTool"
+	topicTool       = "org.apache.kafka.tools.TopicCommand"
+	configTool      = "org.apache.kafka.tools.ConfigCommand"
+	aclTool         = "org.apache.kafka.tools.AclCommand"
+	tokenTool       = "org.apache.kafka.tools.DelegationTokenCommand"
+	partitionsTool  = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"
+	performanceTool = "org.apache.kafka.tools.ProducerPerformance"
+	groupsTool      = "org.apache.kafka.tools.GroupsCommand"
+	consumerTool    = "org.apache.kafka.tools.consumer.ConsoleConsumer"
+	electionTool    = "org.apache.kafka.tools.LeaderElectionCommand"
+	offsetsTool     = "org.apache.kafka.tools.GetOffsetShell"
+	keyTool         = "sun.security.tools.keytool.Main"
+	toolLimit       = 3 * time.Minute // the tools give up earlier
 )
 
 // result is the outcome of a command.
@@ -139,23 +137,14 @@ func (h *toolHost) run(class string, args ...string) (result, error) {
 			return result{}, err
 		}
 	}
-	var frame []byte
-	frame = binary.BigEndian.AppendUint32(frame, uint32(1+len(args)))
-	for _, s := range append([]string{class}, args...) {
-		frame = binary.BigEndian.AppendUint32(frame, uint32(len(s)))
-		frame = append(frame, s...)
-	}
 	type reply struct {
 		result
 		err error
 	}
 	replies := make(chan reply, 1)
 	go func(jvm *process, stdout *bufio.Reader) {
-		var r reply
-		if _, r.err = jvm.stdin.Write(frame); r.err == nil {
-			r.result, r.err = readResult(stdout)
-		}
-		replies <- r
+		r, err := toolhost.Run(jvm.stdin, stdout, class, args...)
+		replies <- reply{result{exit: r.Exit, stdout: r.Stdout, stderr: r.Stderr}, err}
 	}(h.jvm, h.stdout)
 	var r reply
 	begin := time.Now()
@@ -171,36 +160,6 @@ func (h *toolHost) run(class string, args ...string) (result, error) {
 	}
 	r.command, r.took = class+" "+strings.Join(args, " "), time.Since(begin)
 	return r.result, r.err
-}
-
-func readResult(r *bufio.Reader) (result, error) {
-	number := func() (int32, error) {
-		var n int32
-		err := binary.Read(r, binary.BigEndian, &n)
-		return n, err
-	}
-	text := func() (string, error) {
-		n, err := number()
-		if err == nil && (n < 0 || n > maxToolTextBytes) {
-			err = fmt.Errorf("the tool printed %d bytes", n)
-		}
-		if err != nil {
-			return "", err
-		}
-		b := make([]byte, n)
-		_, err = io.ReadFull(r, b)
-		return string(b), err
-	}
-	exit, err := number()
-	if err != nil {
-		return result{}, err
-	}
-	stdout, err := text()
-	if err != nil {
-		return result{}, err
-	}
-	stderr, err := text()
-	return result{exit: int(exit), stdout: stdout, stderr: stderr}, err
 }
 
 func (h *toolHost) start() error {
