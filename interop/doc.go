@@ -27,5 +27,5 @@
 // timeout. A test that fails prints the end of its servers' logs.
 //
 // Package kafkacontroller, in a subdirectory, compares the decisions of active controllers. Package examples runs the
-// deployment examples. Package drill follows our advice after accidents.
+// deployment examples. Package drill follows our advice after accidents. Command record writes testdata again.
 package interop

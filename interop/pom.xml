@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- What the tests in this directory need of Apache Kafka: its server and its command line tools.
-     The tests fetch them. INTEROP_KAFKA=4.3.0 in the environment selects another version. -->
+     The tests fetch them. INTEROP_KAFKA=4.3.2 in the environment selects another version. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>kstorage</groupId>

@@ -111,7 +111,7 @@ func TestACLsAtBrokers(t *testing.T) {
 	}
 	if *recordAccess {
 		err := m.Write("../internal/server/apis/testdata/access-broker.txt",
-			"The responses of a Kafka 4.4.0 broker to each user. "+
+			"The responses of a Kafka "+lab.kafka.version+" broker to each user. "+
 				"TestACLsAtBrokers in interop makes this file, with -record-access.")
 		if err != nil {
 			t.Fatal(err)

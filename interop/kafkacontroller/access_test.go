@@ -107,8 +107,8 @@ func TestAccess(t *testing.T) {
 		m.Questions = append(m.Questions, question)
 	}
 	if *recordFlag {
-		err := m.Write("../../internal/server/apis/testdata/access-controller.txt", "The responses of a Kafka 4.4.0 "+
-			"controller to each user. TestAccess in interop/kafkacontroller makes this file, with -record.")
+		err := m.Write("../../internal/server/apis/testdata/access-controller.txt", "The responses of a Kafka "+
+			host.version+" controller to each user. TestAccess in interop/kafkacontroller makes this file, with -record.")
 		if err != nil {
 			t.Fatal(err)
 		}

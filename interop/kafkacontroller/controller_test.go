@@ -37,6 +37,7 @@ func TestController(t *testing.T) {
 		}
 	}()
 	levels := []string{"3.3-IV3", "3.6-IV1", "3.7-IV2", "4.0-IV1", "4.3-IV0", "4.4-IV2"}
+	levels = slices.Compact(append(levels, features.LatestKafka.String()))
 	if *levelFlag != "" {
 		levels = []string{*levelFlag}
 	}

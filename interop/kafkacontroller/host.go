@@ -20,6 +20,7 @@ import (
 
 // Host is the JVM. It has one controller at a time.
 type Host struct {
+	version string // of Kafka
 	classes string // a temporary directory
 	jvm     *cluster.Process
 	to      io.WriteCloser
@@ -28,7 +29,7 @@ type Host struct {
 
 // Start starts a JVM. interop is the path of the directory with pom.xml.
 func Start(interop string) (*Host, error) {
-	_, jars, err := kafkajars.Get(filepath.Join(interop, "pom.xml"))
+	version, jars, err := kafkajars.Get(filepath.Join(interop, "pom.xml"))
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +45,7 @@ func Start(interop string) (*Host, error) {
 		os.RemoveAll(classes)
 		return nil, fmt.Errorf("compile ControllerHost.java: %w\n%s", err, out)
 	}
-	h := &Host{classes: classes}
+	h := &Host{version: version, classes: classes}
 	cmd := exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC",
 		"-Dlog4j2.configurationFile="+filepath.Join(source, "log4j2.properties"), "-Dinterop.log.level=off",
 		"-cp", path, "ControllerHost")
