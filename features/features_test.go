@@ -10,7 +10,22 @@ import (
 	"testing"
 )
 
-// The registry is the one of Apache Kafka 4.4.0 (testdata/features.json, read from its classes) and 4.4-KIP1262.
+// capabilities has what depends on the level in Kafka. Packages metadata and controller have those without a function.
+var capabilities = map[string]func(MetadataVersion) bool{
+	"isScramSupported":                     MetadataVersion.SupportsScram,
+	"isControllerRegistrationSupported":    MetadataVersion.SupportsControllerRegistration,
+	"isControllerUnregistrationSupported":  MetadataVersion.SupportsControllerUnregistration,
+	"isCordonedLogDirsSupported":           MetadataVersion.SupportsCordonedDirectories,
+	"isCidrAclSupported":                   nil,
+	"isDelegationTokenSupported":           nil,
+	"isDirectoryAssignmentSupported":       nil,
+	"isElrSupported":                       nil,
+	"isLeaderEpochBumpRequiredOnIsrShrink": nil,
+	"isMetadataTransactionSupported":       nil,
+	"isMigrationSupported":                 nil,
+}
+
+// The registry is the one of Apache Kafka (testdata/features.json, read from its classes) and 4.4-KIP1262.
 func TestRegistryOfKafka(t *testing.T) {
 	var facts struct {
 		MetadataVersion struct {
@@ -31,13 +46,11 @@ func TestRegistryOfKafka(t *testing.T) {
 			Name                            string
 			Production                      bool
 			LatestProduction, LatestTesting int16
-			HasUnstableLevels               bool
 			Levels                          []struct {
 				Level                         int16
 				BootstrapMetadataVersionLevel MetadataVersion
 				Dependencies                  map[string]int16
 			}
-			DefaultLevelFromMetadataVersion map[string]int16
 		}
 	}
 	text, err := os.ReadFile("testdata/features.json")
@@ -67,16 +80,20 @@ func TestRegistryOfKafka(t *testing.T) {
 				v, v, v.Release(), v.Production(), v.DidMetadataChange(), l)
 		}
 	}
-	for _, v := range all {
-		for name, has := range map[string]bool{"isScramSupported": v.SupportsScram()} {
+	for name, steps := range kafka.BooleanCapabilities {
+		has, known := capabilities[name]
+		if !known {
+			t.Errorf("Kafka's %s depends on the level: implement it, and add it to capabilities", name)
+		}
+		for _, v := range all {
 			want := false
-			for _, step := range kafka.BooleanCapabilities[name] {
+			for _, step := range steps {
 				if v.Includes(step.FromLevel) {
 					want = step.Value
 				}
 			}
-			if has != want {
-				t.Errorf("%s of %v is %v", name, v, has)
+			if has != nil && has(v) != want {
+				t.Errorf("%s of %v is %v", name, v, has(v))
 			}
 		}
 	}
@@ -97,7 +114,7 @@ func TestRegistryOfKafka(t *testing.T) {
 			continue
 		}
 		names = append(names, k.Name)
-		if k.HasUnstableLevels || f.LatestLevel() != k.LatestProduction || f.LatestLevel() != k.LatestTesting {
+		if f.LatestLevel() != k.LatestProduction || f.LatestLevel() != k.LatestTesting {
 			t.Errorf("%s: latest level %d, Kafka has %+v", k.Name, f.LatestLevel(), k)
 		}
 		for i, l := range k.Levels {
@@ -123,24 +140,24 @@ func TestRegistryOfKafka(t *testing.T) {
 }
 
 func TestOwnLevel(t *testing.T) {
-	for _, v := range append(Versions(), 0, -1, Minimum-1, 35, 36, KIP1262-1, KIP1262+1, 32767) {
+	for _, v := range append(Versions(), 0, -1, Minimum-1, latestKafkaUnstable+1, KIP1262-1, KIP1262+1, 32767) {
 		own := v == 1262
 		if v.SupportsClusterID() != own {
 			t.Errorf("SupportsClusterID of %v is %v", v, v.SupportsClusterID())
 		}
-		if v.SupportsZeroCheckpoint() != ((v >= 31 && v <= 34) || own) {
+		if v.SupportsZeroCheckpoint() != ((v >= 31 && v <= latestKafkaUnstable) || own) {
 			t.Errorf("SupportsZeroCheckpoint of %v is %v", v, v.SupportsZeroCheckpoint())
 		}
 		if own && (v.String() != "4.4-KIP1262" || v.Release() != "4.4" || !v.Production() || !v.DidMetadataChange()) {
 			t.Errorf("level 1262 is %v of %s, production %v, change %v",
 				v, v.Release(), v.Production(), v.DidMetadataChange())
 		}
-		if v.Known() != ((v >= 7 && v <= 34) || own) {
+		if v.Known() != ((v >= 7 && v <= latestKafkaUnstable) || own) {
 			t.Errorf("Known of level %d is %v", v, v.Known())
 		}
 	}
-	if text := MetadataVersion(35).String(); text != "level 35" {
-		t.Errorf("String of level 35 is %q", text)
+	if text := MetadataVersion(999).String(); text != "level 999" {
+		t.Errorf("String of level 999 is %q", text)
 	}
 }
 

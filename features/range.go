@@ -18,7 +18,7 @@ type Range struct {
 // them if unstable is true.
 func Claims(unstable bool) []Range {
 	claims := []Range{
-		{MetadataVersionName, int16(Minimum), int16(DefaultVersion(true, unstable))},
+		{MetadataVersionName, int16(Minimum), int16(NewestRelease().DefaultVersion(unstable))},
 		{ClusterIDName, 0, 1},
 	}
 	for _, f := range registry {

@@ -31,7 +31,8 @@ func (n newest) level(unstable bool) int16 {
 	return n.production
 }
 
-// releases has the known releases in ascending order.
+// releases has the known releases in ascending order. Other code asks a Release what it can do, and never compares
+// its name.
 var releases = [...]Release{
 	{"3.9", newest{21, 23}, map[string]newest{KRaftVersionName: {1, 1}, "transaction.version": {0, 2}}, 21},
 	{"4.0", newest{25, 26}, map[string]newest{KRaftVersionName: {1, 1}, "transaction.version": {2, 2},
@@ -39,9 +40,23 @@ var releases = [...]Release{
 	{"4.1", newest{27, 29}, since41(newest{1, 1}, newest{0, 1}), Minimum},
 	{"4.2", newest{29, 30}, since41(newest{1, 1}, newest{1, 1}), Minimum},
 	{"4.3", newest{30, 31}, since41(newest{1, 1}, newest{1, 1}), Minimum},
-	{zeroCheckpointRelease, newest{int16(LatestKafka), int16(latestKafkaUnstable)},
-		since41(newest{2, 2}, newest{1, 1}), Minimum},
+	{"4.4", newest{33, 34}, since41(newest{2, 2}, newest{1, 1}), Minimum},
 }
+
+// Releases returns the known releases in ascending order.
+func Releases() []*Release {
+	all := make([]*Release, len(releases))
+	for i := range releases {
+		all[i] = &releases[i]
+	}
+	return all
+}
+
+// OldestRelease returns the first of Releases.
+func OldestRelease() *Release { return &releases[0] }
+
+// NewestRelease returns the last of Releases. Its highest stable level is LatestKafka.
+func NewestRelease() *Release { return &releases[len(releases)-1] }
 
 // since41 returns the features of a release from 4.1 on.
 func since41(share, streams newest) map[string]newest {
@@ -49,12 +64,9 @@ func since41(share, streams newest) map[string]newest {
 		"eligible.leader.replicas.version": {1, 1}, "share.version": share, "streams.version": streams}
 }
 
-// zeroCheckpointRelease is the first release whose servers read metadata records from the zero checkpoint (KIP-1170).
-const zeroCheckpointRelease = "4.4"
-
-// ParseRelease returns the release of a server's version, such as 4.0.1 or 4.0. Known are the releases from 3.9 to
-// 4.4. The version can also be that of Confluent Platform, such as 8.0.1 or 8.0.1-ccs, which has Apache Kafka 4.0. The
-// error is an *UnknownReleaseError.
+// ParseRelease returns the one of Releases that a server's version belongs to, such as 4.0.1 or 4.0. The version can
+// also be that of Confluent Platform, such as 8.0.1 or 8.0.1-ccs, which has Apache Kafka 4.0. The error is an
+// *UnknownReleaseError.
 func ParseRelease(version string) (*Release, error) {
 	v, ok := parseServerVersion(version)
 	if !ok {
@@ -117,7 +129,13 @@ func (r *Release) DefaultVersion(unstable bool) MetadataVersion {
 
 // ReadsZeroCheckpoint reports whether servers of the release find the first metadata records of a cluster in the zero
 // checkpoint (KIP-1170). Older servers read them from bootstrap.checkpoint.
-func (r *Release) ReadsZeroCheckpoint() bool { return r.name == zeroCheckpointRelease }
+func (r *Release) ReadsZeroCheckpoint() bool { return r.DefaultVersion(false).SupportsZeroCheckpoint() }
+
+// ReadsProtocolVersion reports whether the release has the setting inter.broker.protocol.version.
+func (r *Release) ReadsProtocolVersion() bool {
+	const removed MetadataVersion = 22 // 4.0-IV0
+	return !r.DefaultVersion(false).Includes(removed)
+}
 
 // Supports reports whether servers of the release support a level, which may be unstable if unstable is true.
 func (r *Release) Supports(l Level, unstable bool) bool {
@@ -174,7 +192,7 @@ func (r *Release) supportedNames() string {
 type UnknownReleaseError struct{ Version string }
 
 func (e *UnknownReleaseError) Error() string {
-	known := fmt.Sprintf("the known ones are %s to %s", releases[0].name, releases[len(releases)-1].name)
+	known := fmt.Sprintf("the known ones are %s to %s", OldestRelease(), NewestRelease())
 	if v, ok := parseServerVersion(e.Version); ok && v.confluent {
 		return fmt.Sprintf("Confluent Platform %s has Apache Kafka %v, which is not a known release; %s", e.Version, v, known)
 	}
@@ -184,7 +202,7 @@ func (e *UnknownReleaseError) Error() string {
 // Newer reports whether the version is that of a release after the known ones. Its servers start from the files of the
 // newest known release.
 func (e *UnknownReleaseError) Newer() bool {
-	newest, _ := parseServerVersion(releases[len(releases)-1].name)
+	newest, _ := parseServerVersion(NewestRelease().name)
 	v, ok := parseServerVersion(e.Version)
 	return ok && cmp.Or(cmp.Compare(v.major, newest.major), cmp.Compare(v.minor, newest.minor)) > 0
 }

@@ -2,6 +2,8 @@ package features
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -9,7 +11,7 @@ import (
 func TestParseRelease(t *testing.T) {
 	for _, tt := range []struct{ version, want string }{
 		{"4.0.0", "4.0"}, {"4.0.1", "4.0"}, {"4.0", "4.0"}, {"3.9.1", "3.9"}, {"4.4.0", "4.4"}, {"4.3.12", "4.3"},
-		{"3.8.1", ""}, {"4.5.0", ""}, {"4", ""}, {"", ""}, {"4.0.", ""}, {"4.0.x", ""}, {"4.0.+1", ""}, {"4.0.0.0", ""},
+		{"3.8.1", ""}, {"4.99.0", ""}, {"4", ""}, {"", ""}, {"4.0.", ""}, {"4.0.x", ""}, {"4.0.+1", ""}, {"4.0.0.0", ""},
 		{"4.0-IV3", ""}, {" 4.0", ""},
 	} {
 		r, err := ParseRelease(tt.version)
@@ -104,8 +106,8 @@ func TestConfluentVersions(t *testing.T) {
 			t.Errorf("ParseRelease(%q) = %v, %v; want %s", version, r, err, want)
 		}
 	}
-	const want = "Confluent Platform 7.8.1 has Apache Kafka 3.8, which is not a known release; " +
-		"the known ones are 3.9 to 4.4"
+	want := "Confluent Platform 7.8.1 has Apache Kafka 3.8, which is not a known release; " +
+		"the known ones are 3.9 to " + NewestRelease().name
 	if _, err := ParseRelease("7.8.1"); err == nil || err.Error() != want {
 		t.Errorf("ParseRelease(7.8.1) = %v", err)
 	}
@@ -113,11 +115,53 @@ func TestConfluentVersions(t *testing.T) {
 
 func TestNewerRelease(t *testing.T) {
 	for version, want := range map[string]bool{
-		"4.5.0": true, "4.10": true, "5.0": true, "8.5.0": true, "9.0.0-ce": true,
+		"4.99.0": true, "4.10": true, "5.0": true, "8.99.0": true, "9.0.0-ce": true,
 		"3.8.1": false, "7.8.0": false, "6.2.0-ccs": false, "latest": false,
 	} {
 		if got := (&UnknownReleaseError{version}).Newer(); got != want {
 			t.Errorf("%s: Newer() = %v", version, got)
+		}
+	}
+}
+
+func TestNewestReleaseHasAllLevels(t *testing.T) {
+	r := NewestRelease()
+	if r.DefaultVersion(false) != LatestKafka || r.DefaultVersion(true) != latestKafkaUnstable {
+		t.Errorf("the table of releases ends with %v, but the levels reach %v", r, LatestKafka)
+	}
+	for _, f := range registry {
+		if l := (Level{f.name, f.LatestLevel()}); !r.Supports(l, true) {
+			t.Errorf("the row of %v in the table of releases lacks %v", r, l)
+		}
+	}
+}
+
+func TestCapabilitiesOfReleases(t *testing.T) {
+	const before44 = 5
+	for i, r := range Releases() {
+		if r.ReadsZeroCheckpoint() != (i >= before44) || r.ReadsProtocolVersion() != (r.name == "3.9") {
+			t.Errorf("%v: zero checkpoint %v, protocol version %v", r, r.ReadsZeroCheckpoint(), r.ReadsProtocolVersion())
+		}
+	}
+}
+
+// A new release of Kafka must not change this test: see "Feature levels" in docs/design.md.
+func TestUnknownServerGetsTheLevelsOf44(t *testing.T) {
+	const want = "[metadata.version=33 (4.4-IV2) eligible.leader.replicas.version=1 group.version=1 " +
+		"share.version=2 streams.version=1 transaction.version=2]"
+	got, err := Resolve(Choice{Default: DefaultVersion(true, false)})
+	if err != nil || fmt.Sprint(got.Records) != want {
+		t.Errorf("the levels are %v, %v; want %s", got.Records, err, want)
+	}
+}
+
+// Without such a level, a cluster that has its id in the metadata could not upgrade to the release.
+func TestEachReleaseHasALevelWithClusterID(t *testing.T) {
+	for _, r := range Releases() {
+		stable := r.DefaultVersion(false)
+		addsID := func(v MetadataVersion) bool { return v.SupportsClusterID() && v.Includes(stable) }
+		if !slices.ContainsFunc(Versions(), addsID) {
+			t.Errorf(`no level is %v with ClusterIdRecord: see "Feature levels" in docs/design.md`, stable)
 		}
 	}
 }

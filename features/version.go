@@ -19,8 +19,18 @@ const (
 	LatestKafka         MetadataVersion = 33   // 4.4-IV2, the highest stable level of Apache Kafka
 	latestKafkaUnstable MetadataVersion = 34   // 4.5-IV0, the same with unstable.feature.versions.enable
 	KIP1262             MetadataVersion = 1262 // 4.4-KIP1262: ours, 4.4-IV2 and the cluster id in the metadata
+)
 
-	baseOfKIP1262 MetadataVersion = 33 // 4.4-IV2
+// These levels stay when LatestKafka rises.
+const (
+	// Baseline is the default if the release of the server is not known: 4.4-IV2. So a newer version of this package
+	// formats a node that the same server can start from.
+	Baseline MetadataVersion = 33
+	// BaseOfKIP1262 is the level to which KIP1262 adds the cluster id, and the only one to which it can be lowered.
+	BaseOfKIP1262 MetadataVersion = 33
+
+	unstableBaseline         MetadataVersion = 34 // 4.5-IV0, Kafka 4.4's default with unstable levels
+	controllerUnregistration MetadataVersion = 33 // 4.4-IV2
 )
 
 // version is what the registry knows about a level of metadata.version.
@@ -90,7 +100,7 @@ func (v MetadataVersion) Includes(other MetadataVersion) bool {
 	case !v.Known():
 		return false
 	case v == KIP1262:
-		return other <= baseOfKIP1262 || other == KIP1262
+		return other <= BaseOfKIP1262 || other == KIP1262
 	}
 	return other <= v
 }
@@ -130,7 +140,7 @@ func (v MetadataVersion) DidMetadataChange() bool { return v.entry().metadataCha
 // DropsClusterID reports whether going from v to next is the downgrade from 4.4-KIP1262 to 4.4-IV2. It removes the
 // cluster id from the metadata. That loses nothing, because every node has the id on disk.
 func (v MetadataVersion) DropsClusterID(next MetadataVersion) bool {
-	return v == KIP1262 && next == baseOfKIP1262
+	return v == KIP1262 && next == BaseOfKIP1262
 }
 
 // SupportsScram reports whether a cluster can start with SCRAM users (KIP-900).
@@ -139,6 +149,11 @@ func (v MetadataVersion) SupportsScram() bool { return v.Includes(scram) }
 // SupportsZeroCheckpoint reports whether all servers that support the level find the first metadata records in the
 // zero checkpoint (KIP-1170).
 func (v MetadataVersion) SupportsZeroCheckpoint() bool { return v.Includes(zeroCheckpoint) }
+
+// SupportsControllerUnregistration reports whether a Kafka controller can remove the registration of a controller.
+func (v MetadataVersion) SupportsControllerUnregistration() bool {
+	return v.Includes(controllerUnregistration)
+}
 
 // SupportsClusterID reports whether the cluster's metadata includes its id (KIP-1262). At such a level nodes can be
 // formatted without a cluster id.
@@ -164,18 +179,17 @@ func ParseVersion(release string, unstable bool) (MetadataVersion, error) {
 	return 0, &UnknownVersionError{Release: release, Unstable: unstable}
 }
 
-// DefaultVersion returns the level with which a node is formatted by default.
+// DefaultVersion returns the level with which a node is formatted if the release of its server is not known.
 //
-//   - If the cluster id is known, it is the highest level of Apache Kafka: 4.4-IV2, or the unstable 4.5-IV0 if unstable
-//     is true.
+//   - If the cluster id is known, it is that of Apache Kafka 4.4: Baseline, or 4.5-IV0 if unstable is true.
 //   - If not, it is 4.4-KIP1262, at which the cluster's metadata includes the id. Apache Kafka cannot read it.
 func DefaultVersion(clusterIDKnown, unstable bool) MetadataVersion {
 	switch {
 	case !clusterIDKnown:
 		return KIP1262
 	case unstable:
-		return latestKafkaUnstable
+		return unstableBaseline
 	default:
-		return LatestKafka
+		return Baseline
 	}
 }

@@ -14,7 +14,7 @@ import (
 // The two ends of the step that adds the cluster id to the metadata, or drops it (KIP-1262).
 var (
 	withClusterID    = features.Level{Name: features.MetadataVersionName, Level: int16(features.KIP1262)}
-	withoutClusterID = features.Level{Name: features.MetadataVersionName, Level: int16(features.LatestKafka)}
+	withoutClusterID = features.Level{Name: features.MetadataVersionName, Level: int16(features.BaseOfKIP1262)}
 )
 
 // ExcludesKafka reports whether the levels have the metadata.version at which Apache Kafka cannot join.

@@ -197,10 +197,10 @@ func (p Planner) explainNewer(plan *Plan, newer []*Target) {
 		}
 	}
 	newest, known := p.leader().Newest.Get()
-	leaderIsNewerThanThisProgram := known && newest > features.DefaultVersion(true, true)
+	leaderIsNewerThanThisProgram := known && newest > features.NewestRelease().DefaultVersion(true)
 	if len(newer) == 0 && leaderIsNewerThanThisProgram {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf(
-			"the cluster runs a newer release than %s, the last that this program knows", features.LatestKafka.Release()))
+			"the cluster runs a newer release than %s, the last that this program knows", features.NewestRelease()))
 	}
 }
 
@@ -320,8 +320,8 @@ func releaseName(v features.MetadataVersion) string {
 // Supports reports whether the view has no node that blocks a target.
 func (v *View) Supports(t *Target) bool { return Planner{View: v}.blockers(t) == nil }
 
-// oldestRelease is the metadata.version of Kafka 3.9, the oldest release that the commands are for.
-const oldestRelease features.MetadataVersion = 21
+// oldestRelease is the metadata.version of the oldest release that the commands are for.
+var oldestRelease = features.OldestRelease().DefaultVersion(false)
 
 // blockers returns a problem for each node that does not support a target, and for each voter whose release neither
 // this client nor the leader can check.
@@ -353,7 +353,8 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("the release of voter %d is not known: controllers register only from %v on",
 					n.ID, metadata.ControllerRegistration),
-				Fix: "raise metadata.version to 3.9 first, as upgrade --latest does, and then repeat the command",
+				Fix: "raise metadata.version to " + oldestRelease.Release() +
+					" first, as upgrade --latest does, and then repeat the command",
 			})
 		}
 	}
@@ -415,7 +416,7 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 		fix += p.removal(n.ID) + " && "
 	}
 	fix += fmt.Sprintf("kstorage unregister %s %d", p.Connection, n.ID)
-	leaderUnregistersControllers := p.leader().isKstorage() || p.metadataVersion().Includes(features.LatestKafka)
+	leaderUnregistersControllers := p.leader().isKstorage() || p.metadataVersion().SupportsControllerUnregistration()
 	if n.Controller.IsYes() && !leaderUnregistersControllers {
 		fix += "\nbut a Kafka leader cannot unregister a controller below 4.4-IV2; instead, " + UnregisterWayOut
 	}

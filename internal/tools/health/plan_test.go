@@ -81,7 +81,7 @@ func TestLatest(t *testing.T) {
 			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
 		}, "[]", "node 5 does not support metadata.version=29 (4.2-IV1): its newest release is 4.1"},
 		"a node of 4.4 claims an unstable level": {func(v *View) {
-			v.Node(5).Newest = evidence.Of(features.DefaultVersion(true, true))
+			v.Node(5).Newest = evidence.Of(features.NewestRelease().DefaultVersion(true))
 			v.Node(5).File = evidence.Of(Settings{MinISR: 2, UnstableLevels: true})
 		}, all, ""},
 		"a voter has not registered": {func(v *View) { *v.Node(3) = Node{ID: 3} }, "[]", "voter 3 has not registered"},
