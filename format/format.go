@@ -95,7 +95,7 @@ type Options struct {
 	// Restore is a snapshot of another cluster (--restore): a backup, or a .checkpoint file of a running node. The new
 	// cluster begins with its feature levels, topics, configurations, ACLs, users, quotas and delegation tokens. It needs
 	// an id of its own, so that brokers with data of the other cluster do not join it. For a snapshot at
-	// features.KIP1262, Release may be features.LatestKafka, which Kafka nodes can join.
+	// features.KIP1262, Release may be features.BaseOfKIP1262, which Kafka nodes can join.
 	Restore string
 	// RestoreFrom, if set, has the content of the snapshot, and Restore only names it in errors. New reads it to its end.
 	RestoreFrom io.Reader

@@ -17,7 +17,7 @@ func (p *planner) defaultOfFile(choice features.Choice) features.MetadataVersion
 	o := &p.options
 	isMetadata := func(d metaprops.Dir) bool { return d.Path == o.MetadataLogDir }
 	isNew := !slices.ContainsFunc(p.ensemble.In(metaprops.Formatted), isMetadata)
-	if o.ProtocolVersion == "" || o.Server == nil || o.Server.String() != "3.9" || !isNew {
+	if o.ProtocolVersion == "" || o.Server == nil || !o.Server.ReadsProtocolVersion() || !isNew {
 		return choice.Default
 	}
 	level, err := features.ParseVersion(o.ProtocolVersion, o.Unstable)

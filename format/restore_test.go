@@ -88,19 +88,19 @@ func restoreRefusals() []refusalCase {
 	}
 	corrupt := []byte(kafkas[oldSnapshot])
 	corrupt[len(corrupt)/2] ^= 1
-	newer := level(features.LatestKafka)
+	newer := level(features.BaseOfKIP1262)
 	newer[2] = 1 // the version
 	withID := old(snapshotWith(1, level(features.KIP1262), snapshot.ClusterID(storedID)))
 	migrating := []byte{record.FrameVersion, byte(record.ZkMigrationStateMessage.Key), 0, 1, 0}
 	return []refusalCase{
 		{name: "restore an unfinished migration", rule: BadSnapshot,
-			files: old(snapshotWith(1, level(features.LatestKafka), migrating)), change: restoring()},
+			files: old(snapshotWith(1, level(features.BaseOfKIP1262), migrating)), change: restoring()},
 		{name: "restore at Kafka's level with the old id", rule: RestoreClusterID, files: withID,
-			change: restoring(func(o *Options) { o.Release, o.ClusterID = features.LatestKafka, ptr(storedID) })},
+			change: restoring(func(o *Options) { o.Release, o.ClusterID = features.BaseOfKIP1262, ptr(storedID) })},
 		{name: "restore at Kafka's level without an id", rule: RestoreClusterID, files: withID,
-			change: restoring(func(o *Options) { o.Release, o.ClusterID = features.LatestKafka, nil })},
+			change: restoring(func(o *Options) { o.Release, o.ClusterID = features.BaseOfKIP1262, nil })},
 		{name: "restore below Kafka's level", rule: RestoreChanged, files: withID,
-			change: restoring(func(o *Options) { o.Release = features.LatestKafka - 1 })},
+			change: restoring(func(o *Options) { o.Release = features.BaseOfKIP1262 - 1 })},
 		{name: "restore to a broker", rule: RestoreJoins, files: kafkas,
 			change: restoring(func(o *Options) { o.Controller, o.Standalone = false, false })},
 		{name: "restore to a controller that joins", rule: RestoreJoins, files: kafkas,
@@ -108,7 +108,7 @@ func restoreRefusals() []refusalCase {
 		{name: "restore with static voters", rule: RestoreJoins, files: kafkas,
 			change: restoring(func(o *Options) { o.Standalone, o.StaticVoters = false, true })},
 		{name: "restore with another release", rule: RestoreChanged, files: kafkas,
-			change: restoring(func(o *Options) { o.Release = features.LatestKafka })},
+			change: restoring(func(o *Options) { o.Release = features.BaseOfKIP1262 })},
 		{name: "restore with another level", rule: RestoreChanged, files: kafkas,
 			change: restoring(func(o *Options) { o.Features = []features.Level{{Name: "group.version", Level: 1}} })},
 		{name: "restore with a user", rule: RestoreChanged, files: kafkas,
@@ -133,12 +133,12 @@ func restoreRefusals() []refusalCase {
 		{name: "restore a corrupt snapshot", rule: BadSnapshot, files: old(string(corrupt)), change: restoring()},
 		{name: "restore a snapshot that was cut", rule: BadSnapshot, files: old(string(corrupt[:100])),
 			change: restoring()},
-		{name: "restore a zero checkpoint", rule: BadSnapshot, files: old(snapshotWith(0, level(features.LatestKafka))),
+		{name: "restore a zero checkpoint", rule: BadSnapshot, files: old(snapshotWith(0, level(features.BaseOfKIP1262))),
 			change: restoring()},
 		{name: "restore a snapshot without a level", rule: BadSnapshot, files: old(snapshotWith(1)),
 			change: restoring()},
 		{name: "restore an unknown record", rule: BadSnapshot,
-			files: old(snapshotWith(1, level(features.LatestKafka), []byte{1, 99, 0, 0})), change: restoring()},
+			files: old(snapshotWith(1, level(features.BaseOfKIP1262), []byte{1, 99, 0, 0})), change: restoring()},
 		{name: "restore an unknown version", rule: BadSnapshot, files: old(snapshotWith(1, newer)),
 			change: restoring()},
 		{name: "restore an unknown level", rule: BadSnapshot, files: old(snapshotWith(1, level(99))),
@@ -157,7 +157,7 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Restored{Topics: 3, Partitions: 17, Configs: 11, ACLs: 3, Users: 3, Quotas: 5, Tokens: 3}
-	if p.Restored == nil || *p.Restored != want || p.DefaultVersion || p.MetadataVersion != features.LatestKafka {
+	if p.Restored == nil || *p.Restored != want || p.DefaultVersion || p.MetadataVersion != features.BaseOfKIP1262 {
 		t.Errorf("got %+v at %v, want %+v", p.Restored, p.MetadataVersion, want)
 	}
 	// As in the snapshot, and not as the release has them.

@@ -58,7 +58,7 @@ func (p *planner) planRewrite() error {
 		return nil
 	case h.hasRun.IsUnknown():
 		p.warning("%s; it stays as it is, because the node may have run: %s. "+
-			"If the server does not start, run Kafka %s or newer", what, h.hasRun.Reason(), features.LatestKafka.Release())
+			"If the server does not start, run Kafka %s or newer", what, h.hasRun.Reason(), features.Baseline.Release())
 		return nil
 	}
 	if r := p.refuseRewrite(what, stored, h); r != nil {
@@ -103,7 +103,7 @@ func (p *planner) refuseRewrite(what string, stored storedBootstrap, h history) 
 		r.Hint = "run kstorage start on this node\n" + startAgain + ", with --auto or --cluster-id"
 	case stored.restored:
 		r = refuse(WrongServer, "%s: it has a restored snapshot", what)
-		r.Hint = runNewer(features.LatestKafka.Release())
+		r.Hint = runNewer(features.Baseline.Release())
 	case h.level != 0 && !o.Server.DefaultVersion(o.Unstable).Includes(h.level):
 		r = refuse(WrongServer, "%s, and the cluster has started with metadata.version %s", what, h.level)
 		r.Hint = runNewer(h.level.Release()) + "\n" + startAgain

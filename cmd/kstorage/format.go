@@ -75,7 +75,7 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 				Usage: fmt.Sprintf("Give a new cluster the feature levels of this `RELEASE` or metadata.version, %s or newer. "+
 					"Default: the newest levels of the Kafka release that the files are for, which is at most %s. "+
 					"A cluster that is formatted without an id gets %s.",
-					features.Minimum, features.DefaultVersion(true, false), features.DefaultVersion(false, false))}),
+					features.Minimum, features.LatestKafka, features.DefaultVersion(false, false))}),
 			s.List(&o.features, urfave.StringSliceFlag{Name: cli.Feature, Aliases: []string{"f"},
 				Usage: "Give a new cluster this `FEATURE=LEVEL`, instead of the level that its release has."}),
 			s.List(&o.scram, urfave.StringSliceFlag{Name: cli.AddScram, Aliases: []string{"S"},
@@ -102,8 +102,8 @@ kstorage format --config FILE --no-initial-controllers [OPTIONS]`,
 					"same file on each of the first controllers."}),
 			s.Text(&o.kafkaVersion, urfave.StringFlag{Name: cli.KafkaVersion, Category: own,
 				Usage: "Write files for a server of this `VERSION` of Apache Kafka, such as 4.0.1, or of Confluent " +
-					"Platform, such as 8.0.1. The oldest supported release is Kafka 3.9. With --auto, the " +
-					"default is the installed release."}),
+					"Platform, such as 8.0.1. The oldest supported release is Kafka " + features.OldestRelease().String() +
+					". With --auto, the default is the installed release."}),
 			s.Text(&o.writeConfig, urfave.StringFlag{Name: "write-config", Category: own,
 				Usage: "Merge the settings of --config, --config-from-env and --override, and write them to this " +
 					"`FILE`, from which Kafka can start. The command writes it last, also if there was nothing " +

@@ -84,7 +84,7 @@ func versionNotice(p *format.Plan, o format.Options) string {
 		return fmt.Sprintf("The files are for Apache Kafka %v.", o.Server)
 	}
 	return fmt.Sprintf("The files are for Apache Kafka %s and newer. For an older server, pass --kafka-version.",
-		features.LatestKafka.Release())
+		features.Baseline.Release())
 }
 
 // noticeWithoutID says what follows for a node that is formatted without a cluster id.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"kstorage/features"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
@@ -39,7 +40,7 @@ func TestGolden(t *testing.T) {
 		t.Fatalf("no recordings: %v", err)
 	}
 	differences := readDifferences(t)
-	tools := map[string]string{"storage": distribution(t, "")}
+	tools := map[string]string{"storage": distribution(t, releaseOf(t, latest[0]))}
 	for _, file := range slices.Concat(latest, older) {
 		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
 		suite := filepath.Base(filepath.Dir(file))
@@ -76,6 +77,18 @@ func TestGolden(t *testing.T) {
 	for name := range differences {
 		t.Errorf("DIFFERENCES.md has %s, but there is no such recording", name)
 	}
+}
+
+// releaseOf returns the release of a recording, or "" for the one whose files the program writes without any jar.
+func releaseOf(t *testing.T, file string) string {
+	match := regexp.MustCompile(`Recorded with Apache Kafka (\d+\.\d+)`).FindStringSubmatch(readCase(t, file).comment)
+	if match == nil {
+		t.Fatalf("%s is not recorded yet: run make record", file)
+	}
+	if match[1] == features.Baseline.Release() {
+		return ""
+	}
+	return match[1]
 }
 
 // distribution returns the path of the program as kafka-storage.sh in a distribution of Kafka. For "", that has no

@@ -191,7 +191,7 @@ func kafkaOf(file string) *Kafka {
 	}
 	release, err := features.ParseRelease(strings.Join(match[1:], ""))
 	if unknown, ok := errors.AsType[*features.UnknownReleaseError](err); ok && unknown.Newer() {
-		release, err = features.ParseRelease(features.LatestKafka.Release())
+		return &Kafka{Jar: file, Release: features.NewestRelease()}
 	}
 	return &Kafka{Jar: file, Release: release, Unsupported: err}
 }

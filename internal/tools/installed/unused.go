@@ -17,7 +17,7 @@ func (k *Kafka) WarningIfUnused() string {
 		return fmt.Sprintf("%s is of an unsupported release; if that is this node's server, use its own kafka-storage", k.Jar)
 	case !k.Release.ReadsZeroCheckpoint():
 		return fmt.Sprintf("%s is of Kafka %v, %s %s; if that is this node's server, pass --kafka-version %[2]v",
-			k.Jar, k.Release, defaults, features.LatestKafka.Release())
+			k.Jar, k.Release, defaults, features.Baseline.Release())
 	}
 	return ""
 }
