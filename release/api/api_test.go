@@ -59,7 +59,8 @@ func TestCompatible(t *testing.T) {
 			for _, c := range apidiff.Changes(old.read(t, dir, name), current.pkg(t, name)).Changes {
 				symbol, change, _ := strings.Cut(c.Message, ": ")
 				gone := change == "removed" && !strings.Contains(symbol, ".")
-				if !c.Compatible && (gone || !slices.Contains(superseded[key], symbol)) {
+				followsKafka := symbol == "LatestKafka" && strings.HasPrefix(change, "value changed")
+				if !c.Compatible && !followsKafka && (gone || !slices.Contains(superseded[key], symbol)) {
 					t.Errorf("%s: %s", key, c.Message)
 				}
 			}

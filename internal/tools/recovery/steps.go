@@ -325,7 +325,7 @@ func releaseOption(level features.MetadataVersion) string {
 	if !level.Production() || level.SupportsZeroCheckpoint() {
 		return ""
 	}
-	release := "3.9" // the oldest one that the option takes
+	release := features.OldestRelease().String()
 	if _, err := features.ParseRelease(level.Release()); err == nil {
 		release = level.Release()
 	}
