@@ -229,7 +229,7 @@ func checkPlan(t *testing.T, c planCase, p *Plan, id string) {
 	}
 	version := c.release
 	if version == 0 {
-		version = features.LatestKafka
+		version = features.Baseline
 		if id == "" {
 			version = features.KIP1262
 		}

@@ -74,7 +74,7 @@ func newKillQuorum(t *testing.T, program string, counts *killCounts) *killQuorum
 	t.Helper()
 	q := &killQuorum{t, program, cluster.NewQuorum(nodetest.Scratch(t), 3, cluster.FastElections...), counts}
 	t.Cleanup(q.nodes.Kill)
-	must(t, q.nodes.Format(program, "-t", cluster.ID, "-r", features.LatestKafka.String()))
+	must(t, q.nodes.Format(program, "-t", cluster.ID, "-r", features.BaseOfKIP1262.String()))
 	for i := range q.nodes {
 		q.start(i)
 	}
@@ -155,7 +155,7 @@ func (q *killQuorum) round(round int, random *rand.Rand) {
 	if acknowledged && !there {
 		q.t.Errorf("round %d: an upgrade that was acknowledged is lost", round)
 	}
-	level := features.LatestKafka
+	level := features.BaseOfKIP1262
 	if there {
 		level = features.KIP1262
 	}

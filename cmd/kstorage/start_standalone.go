@@ -65,7 +65,7 @@ func neededBroker(conf *config.Config, address string) string {
 	if level.SupportsClusterID() {
 		return fmt.Sprintf("Topics need a Kafka broker, which cannot read metadata.version %s. Downgrade first:\n"+
 			"  kfeatures --bootstrap-controller %s downgrade --release-version %s --wait",
-			level, address, features.LatestKafka.Release())
+			level, address, features.BaseOfKIP1262.Release())
 	}
 	return fmt.Sprintf("Topics need a broker of Kafka %s or newer.", level.Release())
 }

@@ -71,7 +71,7 @@ func TestUpdateToUnstable(t *testing.T) {
 func TestUpdateToClusterID(t *testing.T) {
 	const (
 		newest = int16(features.KIP1262)
-		before = int16(features.LatestKafka) - 1
+		before = int16(features.BaseOfKIP1262) - 1
 	)
 	level := func(n int16) record.Record { return feature(features.MetadataVersionName, int64(n)) }
 	all, old := features.Claims(true), kafkaClaims(33)

@@ -126,8 +126,8 @@ func upgrade(w *world) {
 // changeFeatures upgrades to Kafka's newest level, and then turns eligible leader replicas on, and sometimes off.
 func changeFeatures(w *world) {
 	w.admin(func(image *metadata.Image) kmsg.Request {
-		if image.MetadataVersion() != features.LatestKafka {
-			return setLevel(image, features.MetadataVersionName, int16(features.LatestKafka))
+		if image.MetadataVersion() != features.BaseOfKIP1262 {
+			return setLevel(image, features.MetadataVersionName, int16(features.BaseOfKIP1262))
 		}
 		return setLevel(image, metadata.EligibleReplicasFeature, int16(min(w.intN(4), 1)))
 	})

@@ -170,8 +170,8 @@ func (w *world) syncTime() micros {
 }
 
 var (
-	newestLevels = []features.MetadataVersion{features.LatestKafka, features.KIP1262}
-	kafkaLevels  = []features.MetadataVersion{metadata.DirectoryAssignment, features.LatestKafka}
+	newestLevels = []features.MetadataVersion{features.BaseOfKIP1262, features.KIP1262}
+	kafkaLevels  = []features.MetadataVersion{metadata.DirectoryAssignment, features.BaseOfKIP1262}
 )
 
 // Read makes the world a source of random bytes.
@@ -299,12 +299,12 @@ func (w *world) mix(voters []*machine) {
 		switch {
 		case i < kafka:
 			m.kafka = true
-			m.level = features.LatestKafka
+			m.level = features.BaseOfKIP1262
 		case i >= majority:
 			m.clusterID = pick(w, []string{"", id, w.newClusterID()})
 		}
 		if m.clusterID != "" && w.chance(0.7) {
-			m.level = features.LatestKafka
+			m.level = features.BaseOfKIP1262
 		}
 	}
 }
