@@ -35,7 +35,7 @@ func WithoutReplicas(
 			next.LastKnownELR = metadata.Brokers{}
 		}
 		var memory metadata.ListMemory
-		change, changed := p.ChangeTo(&next, topic, metadata.PartitionVersion(d.level), &memory)
+		change, changed := p.ChangeTo(&next, topic, metadata.PartitionChangeVersion(d.level), &memory)
 		if changed {
 			d.changePartition(&change)
 			d.encoded = d.encoded[:0] // only the image counts

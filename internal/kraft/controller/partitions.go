@@ -51,7 +51,7 @@ func propose(topic uuid.UUID, p *metadata.Partition) proposal {
 func (d *Draft) applyProposal(want *proposal) (next metadata.Partition, changed bool) {
 	next = d.nextState(want)
 	var memory metadata.ListMemory
-	c, changed := want.old.ChangeTo(&next, want.topic, metadata.PartitionVersion(d.level), &memory)
+	c, changed := want.old.ChangeTo(&next, want.topic, metadata.PartitionChangeVersion(d.level), &memory)
 	if !changed {
 		return *want.old, false
 	}

@@ -275,8 +275,20 @@ func registerBrokerVersion(v features.MetadataVersion) int16 {
 	return 1
 }
 
-// PartitionVersion returns the version of PartitionRecords and PartitionChangeRecords at metadata.version v.
+// PartitionVersion returns the version of PartitionRecords at metadata.version v.
 func PartitionVersion(v features.MetadataVersion) int16 {
+	switch {
+	case v.Includes(EligibleReplicas):
+		return 2
+	case v.Includes(DirectoryAssignment):
+		return 1
+	}
+	return 0
+}
+
+// PartitionChangeVersion returns the version of PartitionChangeRecords at metadata.version v. Kafka can raise it
+// without that of PartitionRecords, and the reverse.
+func PartitionChangeVersion(v features.MetadataVersion) int16 {
 	switch {
 	case v.Includes(EligibleReplicas):
 		return 2
