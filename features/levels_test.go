@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// formatCase is a line of testdata/format-4.4.0.jsonl: the result of kafka-storage format of Apache Kafka 4.4.0 with -r
+// formatCase is a line of testdata/format.jsonl: the result of kafka-storage format of the newest Kafka with -r
 // and -f arguments.
 type formatCase struct {
 	Name     string
@@ -45,14 +45,14 @@ func choose(c formatCase) (Resolved, error) {
 		}
 		choice.Features = append(choice.Features, l)
 	}
-	choice.Default = DefaultVersion(true, c.Unstable)
+	choice.Default = NewestRelease().DefaultVersion(c.Unstable)
 	choice.StaticVoters = c.Quorum == "static"
 	choice.Unstable = c.Unstable
 	return Resolve(choice)
 }
 
 func TestFormatOfKafka(t *testing.T) {
-	for _, c := range jsonLines[formatCase](t, "testdata/format-4.4.0.jsonl") {
+	for _, c := range jsonLines[formatCase](t, "testdata/format.jsonl") {
 		t.Run(c.Name, func(t *testing.T) {
 			got, err := choose(c)
 			if c.Refused != "" {
@@ -120,8 +120,8 @@ func wantType[E error](t *testing.T, err error, refused string) {
 	}
 }
 
-// printCase is a line of testdata/print-4.4.0.jsonl: the output of version-mapping or feature-dependencies of
-// kafka-storage or kafka-features, recorded with Apache Kafka 4.4.0.
+// printCase is a line of testdata/print.jsonl: the output of version-mapping or feature-dependencies of
+// kafka-storage or kafka-features, recorded with the newest Kafka.
 type printCase struct {
 	Name           string
 	Args           []string // the command, then -r VALUE or -f VALUE
@@ -171,7 +171,7 @@ func printLevels(w *strings.Builder, args []string) error {
 }
 
 func TestPrintOfKafka(t *testing.T) {
-	for _, c := range jsonLines[printCase](t, "testdata/print-4.4.0.jsonl") {
+	for _, c := range jsonLines[printCase](t, "testdata/print.jsonl") {
 		t.Run(c.Name, func(t *testing.T) {
 			var out strings.Builder
 			err := printLevels(&out, c.Args)

@@ -29,8 +29,8 @@ func recordLevels(k *kafka) error {
 	}
 	return errors.Join(
 		writeJSON("features/testdata/features.json", table),
-		updateJSONLines("features/testdata/format-4.4.0.jsonl", k.format),
-		updateJSONLines("features/testdata/print-4.4.0.jsonl", k.print),
+		updateJSONLines("features/testdata/format.jsonl", k.format),
+		updateJSONLines("features/testdata/print.jsonl", k.print),
 	)
 }
 
