@@ -31,8 +31,6 @@ var intended = regexp.MustCompile(`^(` + strings.Join([]string{
 	`record ClusterIdRecord .*`,
 	// Only the logs of topics have the markers of transactions.
 	`control record type (-1|0|1)`,
-	// Package wire serves these outside its tables.
-	`request ApiVersions version [0-5]`,
 	// See testdata/golden/DIFFERENCES.md.
 	`option \w+ --version`,
 }, "|") + `)$`)

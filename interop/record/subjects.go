@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"os"
 	"reflect"
@@ -150,6 +151,7 @@ func addRequests(k *kafka, theirs, ours facts) error {
 		}
 		theirs.addVersions(requestFact, m.Name, m.ValidVersions)
 	}
+	ours.addVersions(requestFact, kmsg.ApiVersions.Name(), versions{0, wire.MaxApiVersions + 1})
 	for _, api := range wire.ControllerAPIs {
 		ours.addVersions(requestFact, kmsg.NameForKey(api.Key), versions{int(api.Min), int(api.Max) + 1})
 	}
@@ -193,20 +195,28 @@ func addOptions(k *kafka, theirs, ours facts) error {
 	)
 }
 
-// addKafkaHelp starts a JVM for each text, because older releases end theirs after it.
+// help starts a JVM of its own, because older releases end it after the text, and some with exit code 1.
+func (k *kafka) help(toolAndCommand ...string) (string, error) {
+	text, err := k.java(k.work, nil, append(toolAndCommand, "--help")...).CombinedOutput()
+	if !strings.Contains(string(text), "usage: ") {
+		return "", fmt.Errorf("%v prints no help text: %v\n%s", toolAndCommand, err, text)
+	}
+	return string(text), nil
+}
+
 func (f facts) addKafkaHelp(k *kafka, program, tool string) error {
-	help, err := output(k.java(k.work, nil, tool, "--help"))
+	help, err := k.help(tool)
 	if err != nil {
 		return err
 	}
-	f.addOptionLines(program, string(help))
-	for command := range strings.SplitSeq(between(string(help), "{", "}"), ",") {
-		help, err := output(k.java(k.work, nil, tool, command, "--help"))
+	f.addOptionLines(program, help)
+	for command := range strings.SplitSeq(between(help, "{", "}"), ",") {
+		help, err := k.help(tool, command)
 		if err != nil {
 			return err
 		}
 		f.add(commandFact, program, command)
-		f.addOptionLines(program+" "+command, string(help))
+		f.addOptionLines(program+" "+command, help)
 	}
 	return nil
 }

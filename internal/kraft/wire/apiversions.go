@@ -10,8 +10,8 @@ import (
 	"kstorage/internal/kraft/raft"
 )
 
-// maxApiVersions is the newest version of ApiVersions that a Server supports. The oldest is 0.
-const maxApiVersions = 5
+// MaxApiVersions is the newest version of ApiVersions that a Server supports. The oldest is 0.
+const MaxApiVersions = 5
 
 // VersionInfo is the content of a node's ApiVersions responses, besides its APIs.
 type VersionInfo struct {
@@ -32,7 +32,7 @@ var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9]
 func unknownApiVersions() *kmsg.ApiVersionsResponse {
 	r := kmsg.NewPtrApiVersionsResponse()
 	r.ErrorCode = int16(raft.UnsupportedVersion)
-	r.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: int16(kmsg.ApiVersions), MaxVersion: maxApiVersions}}
+	r.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: int16(kmsg.ApiVersions), MaxVersion: MaxApiVersions}}
 	return r
 }
 

@@ -205,7 +205,7 @@ func withoutAddresses(err error) error {
 // version 0, with the range that it supports (KIP-511).
 func (l *link) handshake(ctx context.Context) error {
 	q := raftrpc.NewApiVersionsRequest()
-	q.Version = maxApiVersions
+	q.Version = MaxApiVersions
 	for {
 		r, err := l.roundTrip(ctx, q)
 		if err != nil {

@@ -13,7 +13,7 @@ func newestOf(key int16) int16 {
 			return a.Max
 		}
 	}
-	return maxApiVersions
+	return MaxApiVersions
 }
 
 // payloadOf returns the batches of a Fetch response or the bytes of a FetchSnapshot response, and otherwise nil.

@@ -122,7 +122,7 @@ func NewServer(config ServerConfig) *Server {
 	}
 	s.limitedLog.log = s.log
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	for _, api := range append(slices.Clone(config.APIs), API{Key: int16(kmsg.ApiVersions), Max: maxApiVersions}) {
+	for _, api := range append(slices.Clone(config.APIs), API{Key: int16(kmsg.ApiVersions), Max: MaxApiVersions}) {
 		s.served[api.Key] = api
 		k := kmsg.ApiVersionsResponseApiKey{ApiKey: api.Key, MinVersion: api.Min, MaxVersion: api.Max}
 		s.apis = append(s.apis, k)

@@ -471,7 +471,7 @@ var testVersions = VersionInfo{
 }
 
 func TestApiVersions(t *testing.T) {
-	for version := int16(0); version <= maxApiVersions; version++ {
+	for version := int16(0); version <= MaxApiVersions; version++ {
 		t.Run(fmt.Sprint("v", version), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := startServer(func(c *ServerConfig) { c.Versions = func() VersionInfo { return testVersions } })
