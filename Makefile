@@ -40,7 +40,7 @@ PLATFORM :=
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run check test service sim chaos gofmt lint vuln fuzz cover bench interop docs module \
-  test-all e2e kafka-tests kubernetes samba keycloak arm64 syntax image-test age clean
+  test-all e2e kafka-tests kubernetes samba keycloak arm64 syntax image-test age record clean
 
 help: ## Show this list.
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -168,6 +168,9 @@ image-test: ## Build the image, load it as kstorage:latest, and run a node in it
 
 age: ## Look for leaks in three controllers, under AGE (18m) of churn with Kafka brokers; needs Java and Maven.
 	$(GO) test -tags $(TAGS),interop,parts -count=1 -timeout 0 -v -run '^TestAge$$' ./interop -age=$(AGE)
+
+record: ## Record testdata again with KAFKA=VERSION, and list what our tables lack; needs Java and Maven.
+	$(GO) run -tags $(TAGS),interop ./interop/record $(KAFKA) $(ONLY)
 
 docs: ## Generate the reference pages, the man pages, docs/benchmarks.svg and the output in the pages.
 	$(GO) test -tags $(TAGS) ./cmd/... ./internal/config ./internal/server/apis -run TestDocs -update
