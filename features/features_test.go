@@ -64,7 +64,7 @@ func TestRegistryOfKafka(t *testing.T) {
 	kafka := facts.MetadataVersion
 	if kafka.Feature != MetadataVersionName || kafka.Minimum != Minimum || kafka.LatestProduction != LatestKafka ||
 		kafka.LatestTesting != latestKafkaUnstable {
-		t.Errorf("Kafka has %s %d to %d, unstable to %d",
+		t.Errorf("the recorded Kafka has %s %d to %d, unstable to %d: change version.go, or run make record",
 			kafka.Feature, kafka.Minimum, kafka.LatestProduction, kafka.LatestTesting)
 	}
 	all := Versions()
@@ -159,6 +159,23 @@ func TestOwnLevel(t *testing.T) {
 	if text := MetadataVersion(999).String(); text != "level 999" {
 		t.Errorf("String of level 999 is %q", text)
 	}
+}
+
+// recordedRelease returns the release that has made the files in testdata.
+func recordedRelease(t *testing.T) *Release {
+	text, err := os.ReadFile("testdata/features.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var facts struct{ Kafka string }
+	if err := json.Unmarshal(text, &facts); err != nil {
+		t.Fatal(err)
+	}
+	release, err := ParseRelease(facts.Kafka)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return release
 }
 
 // jsonLines decodes a file of JSON documents, one a line.

@@ -24,7 +24,7 @@ type formatCase struct {
 }
 
 // choose resolves the arguments of a case, in the order in which Kafka checks them.
-func choose(c formatCase) (Resolved, error) {
+func choose(c formatCase, kafka *Release) (Resolved, error) {
 	var choice Choice
 	var features []string
 	for i := 0; i < len(c.Args); i += 2 {
@@ -45,16 +45,17 @@ func choose(c formatCase) (Resolved, error) {
 		}
 		choice.Features = append(choice.Features, l)
 	}
-	choice.Default = NewestRelease().DefaultVersion(c.Unstable)
+	choice.Default = kafka.DefaultVersion(c.Unstable)
 	choice.StaticVoters = c.Quorum == "static"
 	choice.Unstable = c.Unstable
 	return Resolve(choice)
 }
 
 func TestFormatOfKafka(t *testing.T) {
+	kafka := recordedRelease(t)
 	for _, c := range jsonLines[formatCase](t, "testdata/format.jsonl") {
 		t.Run(c.Name, func(t *testing.T) {
-			got, err := choose(c)
+			got, err := choose(c, kafka)
 			if c.Refused != "" {
 				checkRefused(t, err, c.Refused)
 				return
@@ -130,7 +131,7 @@ type printCase struct {
 }
 
 // printLevels prints what the two commands do.
-func printLevels(w *strings.Builder, args []string) error {
+func printLevels(w *strings.Builder, args []string, kafka *Release) error {
 	if args[0] == "feature-dependencies" {
 		for i := 2; i < len(args); i += 2 {
 			l, err := ParseLevel(args[i])
@@ -152,7 +153,7 @@ func printLevels(w *strings.Builder, args []string) error {
 		}
 		return nil
 	}
-	release := LatestKafka.String()
+	release := kafka.DefaultVersion(false).String()
 	if len(args) > 1 {
 		release = args[2]
 	}
@@ -163,7 +164,7 @@ func printLevels(w *strings.Builder, args []string) error {
 	for _, l := range Mapping(v) {
 		if l.Name == MetadataVersionName {
 			fmt.Fprintf(w, "%s=%d (%s)\n", l.Name, l.Level, release)
-		} else {
+		} else if _, ok := kafka.features[l.Name]; ok {
 			fmt.Fprintln(w, l)
 		}
 	}
@@ -171,15 +172,20 @@ func printLevels(w *strings.Builder, args []string) error {
 }
 
 func TestPrintOfKafka(t *testing.T) {
+	kafka := recordedRelease(t)
 	for _, c := range jsonLines[printCase](t, "testdata/print.jsonl") {
 		t.Run(c.Name, func(t *testing.T) {
 			var out strings.Builder
-			err := printLevels(&out, c.Args)
+			err := printLevels(&out, c.Args, kafka)
 			if (err != nil) != (c.Exit != 0) || out.String() != c.Stdout {
 				t.Errorf("error is %v, stdout\n%s\nKafka: %s\n%s", err, out.String(), c.Stderr, c.Stdout)
 			}
 			if strings.HasPrefix(c.Stderr, "Unknown metadata.version '") {
-				checkRefused(t, err, c.Stderr)
+				refusal := c.Stderr
+				if kafka != NewestRelease() { // we list more levels
+					refusal, _, _ = strings.Cut(refusal, " Supported ")
+				}
+				checkRefused(t, err, refusal)
 			}
 		})
 	}
@@ -221,7 +227,7 @@ func TestResolveCollectsErrors(t *testing.T) {
 }
 
 func TestResolveNeedsAVersion(t *testing.T) {
-	for _, c := range []Choice{{}, {Default: 35}, {Release: 6}, {Default: latestKafkaUnstable}} {
+	for _, c := range []Choice{{}, {Default: latestKafkaUnstable + 1}, {Release: 6}, {Default: latestKafkaUnstable}} {
 		if r, err := Resolve(c); err == nil {
 			t.Errorf("Resolve(%+v) = %+v", c, r)
 		}

@@ -3,6 +3,7 @@ package features
 import "testing"
 
 func TestSupports(t *testing.T) {
+	const unstable = int16(latestKafkaUnstable)
 	metadata := func(max int16) Range { return Range{MetadataVersionName, 7, max} }
 	own := Range{ClusterIDName, 0, 1}
 	for _, tt := range []struct {
@@ -12,9 +13,9 @@ func TestSupports(t *testing.T) {
 		want   bool
 	}{
 		{"the newest level of Apache Kafka", Claims(false), Level{MetadataVersionName, 33}, true},
-		{"an unstable level", Claims(false), Level{MetadataVersionName, 34}, false},
-		{"an unstable level, enabled", Claims(true), Level{MetadataVersionName, 34}, true},
-		{"a level of Apache Kafka to come", Claims(true), Level{MetadataVersionName, 35}, false},
+		{"an unstable level", Claims(false), Level{MetadataVersionName, unstable}, false},
+		{"an unstable level, enabled", Claims(true), Level{MetadataVersionName, unstable}, true},
+		{"a level of Apache Kafka to come", Claims(true), Level{MetadataVersionName, unstable + 1}, false},
 		{"our level", Claims(false), Level{MetadataVersionName, 1262}, true},
 		{"our level on Apache Kafka", []Range{metadata(33)}, Level{MetadataVersionName, 1262}, false},
 		{"our level, in the range of metadata.version", []Range{metadata(32767)}, Level{MetadataVersionName, 1262}, false},
@@ -38,7 +39,7 @@ func TestIncludes(t *testing.T) {
 	}{
 		{33, 33, true}, {33, 7, true}, {33, 34, false}, {34, 33, true},
 		{KIP1262, KIP1262, true}, {KIP1262, 33, true}, {KIP1262, 7, true}, {KIP1262, 34, false}, {KIP1262, 35, false},
-		{33, KIP1262, false}, {34, KIP1262, false}, {35, 7, false}, {0, 7, false}, {7, 0, true},
+		{33, KIP1262, false}, {34, KIP1262, false}, {latestKafkaUnstable + 1, 7, false}, {0, 7, false}, {7, 0, true},
 	} {
 		if got := tt.v.Includes(tt.other); got != tt.want {
 			t.Errorf("%v includes %v: %v", tt.v, tt.other, got)

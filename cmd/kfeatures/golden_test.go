@@ -24,6 +24,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/recorded"
 )
 
 const (
@@ -39,7 +40,7 @@ const (
 func TestGolden(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob(filepath.Join(goldenDir, "*.txtar"))
-	if err != nil || len(files) != 247 {
+	if err != nil || len(files) == 0 {
 		t.Fatalf("%d recordings: %v", len(files), err)
 	}
 	differences := readDifferences(t)
@@ -51,6 +52,7 @@ func TestGolden(t *testing.T) {
 			t.Parallel()
 			c := readCase(t, name, file)
 			got := c.run(t)
+			got.stdout = recorded.WithoutLaterFeatures(got.stdout, c.release)
 			differ := c.differences(got)
 			parts := slices.Sorted(maps.Keys(differ))
 			if slices.Equal(parts, on) {
@@ -83,14 +85,15 @@ func readDifferences(t *testing.T) map[string][]string {
 
 // goldenCase is a recording: input and output.
 type goldenCase struct {
-	name  string
-	files map[string][]byte
+	name    string
+	release *features.Release
+	files   map[string][]byte
 }
 
 func readCase(t *testing.T, name, file string) goldenCase {
 	a, err := txtar.ParseFile(file)
 	must(t, err)
-	c := goldenCase{name: name, files: map[string][]byte{}}
+	c := goldenCase{name: name, release: recorded.Release(t, string(a.Comment)), files: map[string][]byte{}}
 	for _, f := range a.Files {
 		c.files[f.Name] = f.Data
 	}

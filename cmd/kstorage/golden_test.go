@@ -22,6 +22,7 @@ import (
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/testing/nodetest"
+	"kstorage/internal/testing/recorded"
 )
 
 const (
@@ -58,6 +59,7 @@ func TestGolden(t *testing.T) {
 			t.Parallel()
 			c := readCase(t, file)
 			got := c.run(t, tool)
+			got.stdout = recorded.WithoutLaterFeatures(got.stdout, recorded.Release(t, c.comment))
 			differ := got.differences(c)
 			parts := make([]string, 0, len(differ))
 			for part := range differ {
@@ -81,14 +83,11 @@ func TestGolden(t *testing.T) {
 
 // releaseOf returns the release of a recording, or "" for the one whose files the program writes without any jar.
 func releaseOf(t *testing.T, file string) string {
-	match := regexp.MustCompile(`Recorded with Apache Kafka (\d+\.\d+)`).FindStringSubmatch(readCase(t, file).comment)
-	if match == nil {
-		t.Fatalf("%s is not recorded yet: run make record", file)
-	}
-	if match[1] == features.Baseline.Release() {
+	release := recorded.Release(t, readCase(t, file).comment).String()
+	if release == features.Baseline.Release() {
 		return ""
 	}
-	return match[1]
+	return release
 }
 
 // distribution returns the path of the program as kafka-storage.sh in a distribution of Kafka. For "", that has no

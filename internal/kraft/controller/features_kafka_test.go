@@ -105,13 +105,12 @@ func kafkaSupports(t *testing.T, first featureExchange) []features.Range {
 			return imageOf(t, r).Controller(100).Features
 		}
 	}
-	list := []features.Range{{
-		Name: features.MetadataVersionName, Min: int16(features.Minimum), Max: int16(features.LatestKafka),
-	}}
-	for _, f := range features.All() {
-		list = append(list, features.Range{Name: f.Name(), Max: f.LatestLevel()})
+	return []features.Range{
+		{Name: features.MetadataVersionName, Min: 7, Max: 33}, {Name: features.KRaftVersionName, Max: 1},
+		{Name: "transaction.version", Max: 2}, {Name: "group.version", Max: 1},
+		{Name: "eligible.leader.replicas.version", Max: 1}, {Name: "share.version", Max: 2},
+		{Name: "streams.version", Max: 1},
 	}
-	return list
 }
 
 func replayFeatures(t *testing.T, c *Controller, e featureExchange) {

@@ -197,7 +197,7 @@ func TestTooManyControllers(t *testing.T) {
 
 // TestManyDirectoriesInHeartbeat: a broker can cordon what it has, and no more.
 func TestManyDirectoriesInHeartbeat(t *testing.T) {
-	w := newWorld(t, feature("metadata.version", int64(features.LatestKafka)))
+	w := newWorld(t, feature("metadata.version", int64(features.Baseline)))
 	epoch, _ := w.register(1, 1)
 	q := heartbeat(1, epoch)
 	q.CordonedLogDirs = make([][16]byte, maxDirectories+1)
