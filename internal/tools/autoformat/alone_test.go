@@ -23,7 +23,7 @@ func TestVotersWaitForAFirstOneThatListsOnlyItself(t *testing.T) {
 		for id := 1; id <= 3; id++ {
 			address := fmt.Sprintf("n%d:9093", id)
 			m := newMachine(t, "controller", fmt.Sprintf("node.id=%d", id), "listeners=C://"+address)
-			m.server = newestRelease
+			m.server = baselineRelease
 			want := "error\nnode . is not formatted after 10s"
 			if id == 1 {
 				m.set("controller.quorum.bootstrap.servers=" + address)

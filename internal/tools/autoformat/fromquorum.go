@@ -114,7 +114,7 @@ func (q Quorum) withLevel(ctx context.Context, o format.Options, dirs directorie
 	otherCluster := id != "" && id != found.clusterID
 	if err != nil || otherCluster {
 		o.Warnings = append(o.Warnings, "no controller reports the level of this node's cluster, so the files are for "+
-			"Kafka "+features.LatestKafka.Release()+" or newer; for an older server, pass --kafka-version")
+			"Kafka "+features.Baseline.Release()+" or newer; for an older server, pass --kafka-version")
 		return o, nil
 	}
 	return joinAt(o, found.level)

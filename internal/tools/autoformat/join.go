@@ -188,7 +188,7 @@ func kafkaCannotJoin(level features.MetadataVersion, conf *config.Config) string
 // downgradeCommand names the node's configuration, which has the addresses and the credentials.
 func downgradeCommand(conf *config.Config) string {
 	return fmt.Sprintf("kfeatures %s downgrade --release-version %s --wait",
-		conf.Arguments, features.LatestKafka.Release())
+		conf.Arguments, features.BaseOfKIP1262.Release())
 }
 
 // atLevel makes o write files that are readable by every server that supports this level. It drops the levels of o,
@@ -202,7 +202,7 @@ func atLevel(o format.Options, level features.MetadataVersion) (format.Options, 
 	if o.Server != nil && isTooNew(level, o.Server, o.Unstable) {
 		return o, tooNew(level, o.Server)
 	}
-	oldest, _ := features.ParseRelease("3.9")
+	oldest := features.OldestRelease()
 	o.Release = level
 	if !o.StaticVoters || len(o.Scram) > 0 {
 		o.Release = max(level, oldest.DefaultVersion(false)) // its kraft.version 1 needs that

@@ -51,7 +51,7 @@ func TestLoneVoterListens(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newMachine(t, "controller", c.settings...)
-				m.server = newestRelease
+				m.server = baselineRelease
 				address := newPipeListener()
 				o := m.options()
 				o.Listen = address.listen

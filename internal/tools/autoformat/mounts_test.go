@@ -121,7 +121,7 @@ func localController(t *testing.T, dir string) *machine {
 	m := newMachine(t, "controller", "listeners=C://localhost:9093", "controller.quorum.bootstrap.servers=localhost:9093",
 		"log.dirs=$/"+dir)
 	m.mkdir("vol")
-	m.server = newestRelease
+	m.server = baselineRelease
 	return m
 }
 

@@ -24,8 +24,8 @@ const (
 	levelsSetting  = "--release-version or --feature"
 )
 
-// newestRelease is the default.
-var newestRelease, _ = features.ParseRelease(features.LatestKafka.Release())
+// baselineRelease is the release of a server that is not known.
+var baselineRelease, _ = features.ParseRelease(features.Baseline.Release())
 
 // choice is a release for a new cluster.
 type choice struct {
@@ -69,7 +69,7 @@ func choiceOf(r report, ownLevels string) (c choice, ok bool) {
 	if name == "" { // kstorage start, which compares only the levels
 		levels := r.Settings[levelsSetting]
 		differs := levels != "" && levels != ownLevels
-		return choice{release: newestRelease, address: r.address, fixed: true}, differs
+		return choice{release: baselineRelease, address: r.address, fixed: true}, differs
 	}
 	release, err := features.ParseRelease(name)
 	return choice{release: release, address: r.address, fixed: r.offer == ""}, err == nil
@@ -96,7 +96,7 @@ func (n *node) checkImage() error {
 	return &problem.Problem{
 		What:  "the Kafka of this image is too old: " + n.Installed.Unsupported.Error(),
 		Where: n.Installed.Jar,
-		Fix: "use an image of Kafka 3.9 or newer\n" +
+		Fix: "use an image of Kafka " + features.OldestRelease().String() + " or newer\n" +
 			"if the server runs in another container, pass its release with --kafka-version",
 	}
 }
@@ -104,7 +104,7 @@ func (n *node) checkImage() error {
 // chooseRelease sets the release of an empty node, and returns the settings that follow from it.
 func (n *bootstrappingNode) chooseRelease(state rendezvous.State) (rendezvous.Settings, error) {
 	isGiven := n.Format.Server != nil && n.Installed == nil
-	n.own = choice{release: cmp.Or(n.Format.Server, newestRelease), fixed: isGiven}
+	n.own = choice{release: cmp.Or(n.Format.Server, baselineRelease), fixed: isGiven}
 	settings, err := n.checkPlan(n.own.release)
 	if err != nil {
 		return nil, err
@@ -141,7 +141,8 @@ func (n *bootstrappingNode) chooseRelease(state rendezvous.State) (rendezvous.Se
 // forRelease returns the options with which an initial voter writes the files of a release.
 func (n *bootstrappingNode) forRelease(o format.Options, release *features.Release) format.Options {
 	isInstalled := n.usesGuess && release == n.guess()
-	if release != newestRelease || isInstalled {
+	isLowered := o.Server != nil && release.Before(o.Server)
+	if release != baselineRelease || isInstalled || isLowered {
 		o.Server = release
 	}
 	o.UnknownServer = !n.Kstorage
@@ -230,7 +231,7 @@ func (n *bootstrappingNode) explainRelease(r *Result, server *features.Release) 
 		r.Notes = append(r.Notes, fmt.Sprintf("The files are for Apache Kafka %v.", server))
 	case onlyForNewest:
 		n.warn("found no release of Kafka to use, so the files are for Kafka %v or newer; "+
-			"for an older server, pass --kafka-version, or set KAFKA_HOME", newestRelease)
+			"for an older server, pass --kafka-version, or set KAFKA_HOME", baselineRelease)
 	}
 }
 

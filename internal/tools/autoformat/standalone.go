@@ -40,7 +40,7 @@ func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error)
 // forKstorage names the server of an older level, which format would otherwise warn about.
 func forKstorage(o format.Options) format.Options {
 	if o.Server == nil && o.Release != 0 && !o.Release.SupportsZeroCheckpoint() {
-		o.Server, _ = features.ParseRelease(features.LatestKafka.Release())
+		o.Server = features.NewestRelease()
 	}
 	return o
 }
