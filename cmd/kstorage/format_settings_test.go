@@ -23,8 +23,13 @@ func TestAutoPassesTheSettingsOfEachRelease(t *testing.T) {
 	file := filepath.Join(work, "server.properties")
 	// A line runs once, because its verdict does not depend on the release. The first one names no directory.
 	done := map[string]bool{"metadata.log.dir=": true}
-	for _, release := range []string{"3.9.1", "4.0.0", "4.1.1", "4.2.0", "4.3.0", "4.4.0"} {
-		lines := acceptedLines(t, testdata+"releases/"+release+"-values.jsonl")
+	recordings, _ := filepath.Glob(testdata + "releases/*-values.jsonl")
+	if len(recordings) == 0 {
+		t.Fatal("no release is recorded")
+	}
+	for _, recording := range recordings {
+		release, _, _ := strings.Cut(filepath.Base(recording), "-")
+		lines := acceptedLines(t, recording)
 		if len(lines) < 700 {
 			t.Errorf("only %d values are recorded for Kafka %s", len(lines), release)
 		}

@@ -14,9 +14,6 @@ import (
 	"kstorage/internal/testing/tier"
 )
 
-// recordedReleases are those of testdata/releases, which Releases.java has written.
-var recordedReleases = []string{"3.9.1", "4.0.0", "4.1.1", "4.2.0", "4.3.0", "4.4.0"}
-
 func (c kafkaCase) loadLeniently(t testing.TB) (*Config, error) {
 	in := Input{File: "server.properties", Content: c.file(t), Lenient: true}
 	return Parse(in, func(name string) (string, bool) {
@@ -34,7 +31,12 @@ var unusable = map[string]string{
 func TestLenientReadsTheNodeAsEachRelease(t *testing.T) {
 	cordoned := regexp.MustCompile(`(?s) cordoned=.*? listeners=`)
 	ofController := regexp.MustCompile(` controllers=\S*`)
-	for _, release := range recordedReleases {
+	recordings, _ := filepath.Glob("testdata/releases/*-files.jsonl")
+	if len(recordings) == 0 {
+		t.Fatal("no release is recorded")
+	}
+	for _, recording := range recordings {
+		release, _, _ := strings.Cut(filepath.Base(recording), "-")
 		cases := kafkaCases[kafkaCase](t, "releases/"+release+"-files.jsonl")
 		if len(cases) == 0 {
 			t.Fatalf("Kafka %s has no cases", release)
