@@ -66,7 +66,7 @@ func readAccess(metadataDir string) (access, error) {
 }
 
 // emptyAccess returns the permissions for a node without files. dir is its own directory, or the nearest one above.
-// The snapshot has credentials, so it is opened only to those who may write to dir: nobody else can be the node.
+// The snapshot has credentials, so it is opened only to those who may write to dir: no other user can be the node.
 func emptyAccess(dir fs.FileInfo, isOwn bool) access {
 	p := permissionsOf(dir)
 	p.isLeast = true
