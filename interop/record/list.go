@@ -31,8 +31,9 @@ var intended = regexp.MustCompile(`^(` + strings.Join([]string{
 	`record ClusterIdRecord .*`,
 	// Only the logs of topics have the markers of transactions.
 	`control record type (-1|0|1)`,
-	// See testdata/golden/DIFFERENCES.md.
+	// We add these options before the command, where the help texts do not list them apart.
 	`option \w+ --version`,
+	`option kfeatures (-c|--config|--config-from-env|--override)`,
 }, "|") + `)$`)
 
 // beyond returns the facts that other lacks, except for the intended ones.

@@ -232,7 +232,7 @@ func (f facts) addOurHelp(program, page string) error {
 	if err != nil {
 		return err
 	}
-	f.addOptionLines(program, between(string(text), "\nOptions before the command:\n", "\n\n"))
+	f.addOptionLines(program, between(string(text), "\nOptions:\n", "\n\n"))
 	for _, command := range commandLine.FindAllStringSubmatch(between(string(text), "\nCommands:\n", "\n\n"), -1) {
 		name := program + " " + command[1]
 		help := between(string(text), "\n## "+name+"\n", "\n## ")
