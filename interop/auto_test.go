@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/errorcode"
+	"kstorage/interop/kafkajars"
 	"kstorage/interop/sweep"
 	"kstorage/metaprops"
 )
@@ -42,7 +43,7 @@ func startAuto(t *testing.T, n *node, flags ...string) *server {
 
 func kafka39(t *testing.T) *release {
 	t.Helper()
-	r, _ := releaseOf(t, "3.9.1")
+	r, _ := releaseOf(t, kafkajars.Patch("3.9"))
 	return r
 }
 
@@ -115,7 +116,7 @@ func TestAutoKafka39(t *testing.T) {
 	dir := t.TempDir()
 	older := kafka39(t)
 	nodes := quorumOf(t, dir, 3)
-	servers := startAll(t, autoKafka(older, "--kafka-version", "3.9.1"), nodes...)
+	servers := startAll(t, autoKafka(older, "--kafka-version", kafkajars.Patch("3.9")), nodes...)
 	waitVoters(t, nodes...)
 
 	later := newNode(t, dir, 4, "controller", []string{"d1"}).write(t, bootstrapServers(nodes...))

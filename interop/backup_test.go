@@ -10,12 +10,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kstorage/interop/kafkajars"
 )
 
 // TestStatusAndBackup runs both commands against a leader of each kind, with TLS, SASL and ACLs.
 func TestStatusAndBackup(t *testing.T) {
 	t.Parallel()
-	for _, e := range []engine{ofKstorage, ofKafka, engineOf(t, "3.9.1")} {
+	for _, e := range []engine{ofKstorage, ofKafka, engineOf(t, kafkajars.Patch("3.9"))} {
 		t.Run(e.name, func(t *testing.T) {
 			c := startOperated(t, e)
 			c.checkBackup(t)

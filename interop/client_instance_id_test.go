@@ -27,7 +27,7 @@ import (
 )
 
 // oldClients is the oldest Kafka whose clients are tested.
-const oldClients = "4.0.0"
+var oldClients = kafkajars.Patch("4.0")
 
 // startLogging is startKstorage with a request log.
 func startLogging(t *testing.T, n *node, requestLog string) *server {

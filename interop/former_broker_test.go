@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/interop/kafkajars"
 	"kstorage/interop/sweep"
 )
 
@@ -44,7 +45,7 @@ func upgradeFormerBroker(t *testing.T) {
 		return r
 	}
 	byKstorage.format(t, n, "--standalone", "--kafka-version", "4.0", "--release-version", "4.0")
-	combined := startAll(t, engineOf(t, "4.0.0"), n)
+	combined := startAll(t, engineOf(t, kafkajars.Patch("4.0")), n)
 	run("kstorage unregister --broker-only 1").require(t, 1, "it runs with the broker role")
 	stopServers(t, combined...)
 

@@ -17,16 +17,16 @@ import (
 	"kstorage/interop/sweep"
 )
 
-// olderKafkas are versions of Kafka whose servers read other files than those of 4.4. kstorage writes them when it lies
-// in a distribution of such a version, in place of kafka-storage.sh.
-var olderKafkas = []string{"4.0.0", "3.9.1", "4.1.1", "4.2.0", "4.3.0"}
+// olderKafkas are the releases before the newest. kstorage writes their files when it lies in a distribution of such a
+// release, in place of kafka-storage.sh.
+var olderKafkas = kafkajars.Patches[:len(kafkajars.Patches)-1]
 
-// testedKafkas returns the first of olderKafkas, or in a sweep all of them.
+// testedKafkas returns one of olderKafkas, or in a sweep all of them.
 func testedKafkas(t *testing.T) []string {
 	if sweep.Enabled(t) {
 		return olderKafkas
 	}
-	return olderKafkas[:1]
+	return []string{kafkajars.Patch("4.0")}
 }
 
 // olderReleases has one *release for each version, so that only one test makes its archive.

@@ -99,7 +99,7 @@ func TestRestoreUnderRunningConsumer(t *testing.T) {
 	c.start(t, ofKafka, broker)
 	produce(t, broker, "orders")
 
-	const version = "3.9.1"
+	version := kafkajars.Patch("3.9")
 	jars, err := kafkajars.Version("pom.xml", version)
 	if err != nil {
 		t.Fatal(err)

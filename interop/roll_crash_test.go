@@ -6,6 +6,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"kstorage/interop/kafkajars"
 )
 
 // TestCanStopAfterCrash kills a node of Kafka 4.1 and starts it again. It soon fetches and votes, and its broker is
@@ -13,7 +15,7 @@ import (
 func TestCanStopAfterCrash(t *testing.T) {
 	t.Parallel()
 	c := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}
-	kafka := engineOf(t, "4.1.1")
+	kafka := engineOf(t, kafkajars.Patch("4.1"))
 	dir := t.TempDir()
 	for id := 1; id <= 3; id++ {
 		c.brokers = append(c.brokers, newNode(t, dir, id, "broker,controller", []string{"d1"}, noElections,

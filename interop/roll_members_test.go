@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"kstorage/interop/kafkajars"
 )
 
 // TestMembersUnderKafkaLeader replaces and unregisters controllers under a leader of Kafka, below 4.4-IV2 at first.
@@ -52,7 +54,7 @@ func TestMembersUnderKafkaLeader(t *testing.T) {
 	joining.kill()
 	run("kstorage quorum remove-controller -i 3").require(t, 0, "^Removed")
 
-	gone := newDisk(engineOf(t, "4.0.0"), old)
+	gone := newDisk(engineOf(t, kafkajars.Patch("4.0")), old)
 	gone.wait(t, "registration has been persisted")
 	gone.kill()
 	run("kfeatures plan").require(t, 0, `(?s)4 +controller +down +4\.0\n.*Blocker: node 4 .*cannot unregister`)

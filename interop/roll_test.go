@@ -18,14 +18,16 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kstorage/interop/kafkajars"
 )
 
-// TestRoll runs examples/roll.sh on three combined nodes of Kafka, from 3.9.1 to the newest release, under traffic. The
+// TestRoll runs examples/roll.sh on three combined nodes of Kafka, from 3.9 to the newest release, under traffic. The
 // quorum is static, and min.insync.replicas=2 is only in the files.
 func TestRoll(t *testing.T) {
 	t.Parallel()
 	c := &rolled{brokerCluster: brokerCluster{servers: map[int]*server{}}}
-	old := engineOf(t, "3.9.1")
+	old := engineOf(t, kafkajars.Patch("3.9"))
 	dir := t.TempDir()
 	for id := 1; id <= 3; id++ {
 		c.brokers = append(c.brokers, newNode(t, dir, id, "broker,controller", []string{"d1"},

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/kraft/wire"
+	"kstorage/interop/kafkajars"
 )
 
 // TestUnreachableKafkaVoters restarts both followers of a static Kafka quorum on ports that they do not advertise. They
@@ -65,7 +66,7 @@ func TestCanStopThroughStaleBroker(t *testing.T) {
 	proxy := startFetchFilter(t, controller.controllerAddress(), "raft-client-2", &isCut)
 	voters := "controller.quorum.voters=1@" + proxy
 	controller.properties = append(controller.properties, "advertised.listeners=CONTROLLER://"+proxy)
-	old := engineOf(t, "3.9.1")
+	old := engineOf(t, kafkajars.Patch("3.9"))
 	stale := newNode(t, dir, 2, "broker", []string{"d1"})
 	other := newNode(t, dir, 3, "broker", []string{"d1"})
 	for _, n := range []*node{controller, stale, other} {

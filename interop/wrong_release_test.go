@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kstorage/interop/kafkajars"
 )
 
 // mustFormatAuto runs format --auto, and requires a text in its output.
@@ -59,7 +61,7 @@ func TestWrongRelease(t *testing.T) {
 // first records of the others before it stops, and must still be rewritten.
 func TestWrongReleaseOfLastVoter(t *testing.T) {
 	t.Parallel()
-	const version = "4.1.1"
+	version := kafkajars.Patch("4.1")
 	older := engineOf(t, version)
 	nodes := quorumOf(t, t.TempDir(), 3)
 	for _, n := range nodes {
