@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"kstorage/interop/kafkajars"
 )
 
 // plan is all that a seed chooses.
@@ -32,9 +34,9 @@ const (
 	ourControllers   layout = "kstorage controllers"
 )
 
-const (
-	withELR    = "4.4.0"
-	withoutELR = "3.9.1"
+var (
+	withELR    = kafkajars.Patches[len(kafkajars.Patches)-1]
+	withoutELR = kafkajars.Patch("3.9")
 )
 
 // accident says what is lost, and what happens to the rest.

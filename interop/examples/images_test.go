@@ -13,11 +13,8 @@ import (
 	"kstorage/interop/kafkajars"
 )
 
-// kafkaVersions has the versions of Apache Kafka whose images the tests model.
-var kafkaVersions = []string{"3.9.1", "4.0.0", "4.1.1", "4.2.0", "4.3.0", "4.4.0"}
-
-// confluentVersions has the version of Apache Kafka in a version of Confluent Platform.
-var confluentVersions = map[string]string{"7.9.1": "3.9.1", "8.0.0": "4.0.0", "8.1.1": "4.1.1", "8.2.0": "4.2.0"}
+// confluentVersions has the release of Apache Kafka in a version of Confluent Platform.
+var confluentVersions = map[string]string{"7.9.1": "3.9", "8.0.0": "4.0", "8.1.1": "4.1", "8.2.0": "4.2"}
 
 const programPath = "/usr/local/bin/kstorage"
 
@@ -35,7 +32,7 @@ func imageOf(name string) (image, error) {
 	switch {
 	case repository == "kstorage":
 		return image{entrypoint: []string{programPath}, build: buildKstorage}, nil
-	case repository == "apache/kafka" && slices.Contains(kafkaVersions, tag):
+	case repository == "apache/kafka" && slices.Contains(kafkajars.Patches, tag):
 		// See docker/jvm/Dockerfile in Kafka's sources.
 		l := layout{version: tag, clientsVersion: tag, bin: "/opt/kafka/bin", suffix: ".sh", libs: "/opt/kafka/libs",
 			run: "/etc/kafka/docker/run", defaults: "CLUSTER_ID=${CLUSTER_ID:-5L6g3nShT-eMCtK--X86sw}"}
@@ -43,7 +40,7 @@ func imageOf(name string) (image, error) {
 		return image{command: []string{l.run}, volumes: volumes, build: l.build}, nil
 	case repository == "confluentinc/cp-kafka" && confluentVersions[tag] != "":
 		// See the directory kafka in Confluent's repository kafka-images.
-		l := layout{version: confluentVersions[tag], clientsVersion: tag + "-ccs", bin: "/usr/bin",
+		l := layout{version: kafkajars.Patch(confluentVersions[tag]), clientsVersion: tag + "-ccs", bin: "/usr/bin",
 			libs: "/usr/share/java/kafka", run: "/etc/confluent/docker/run",
 			defaults: "export KAFKA_LOG_DIRS=${KAFKA_LOG_DIRS:-/var/lib/kafka/data}"}
 		volumes := []string{"/etc/kafka/secrets", "/var/lib/kafka/data"}

@@ -106,7 +106,7 @@ func checkNamespaces() error {
 
 // fetchJars fetches all versions in advance, because the namespaces have no route to Maven's repository.
 func fetchJars() error {
-	for _, version := range kafkaVersions {
+	for _, version := range kafkajars.Patches {
 		dir, err := kafkajars.Version("../pom.xml", version)
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"kstorage/features"
+	"kstorage/interop/kafkajars"
 )
 
 // shippedSettings returns those of the server.properties in a distribution that differ from Kafka's defaults.
@@ -59,7 +60,7 @@ const (
 // With no option but --auto and the file, each release starts with the levels that format has printed.
 func TestEachRelease(t *testing.T) {
 	t.Parallel()
-	for _, version := range kafkaVersions {
+	for _, version := range kafkajars.Patches {
 		t.Run(version, func(t *testing.T) {
 			if ranInNamespaces(t) {
 				return

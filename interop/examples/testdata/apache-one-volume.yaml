@@ -2,7 +2,7 @@
 name: setup
 services:
   kafka:
-    image: apache/kafka:4.2.0
+    image: apache/kafka:4.2.2
     ports: ["127.0.0.1:9092:9092"]
     environment:
       KAFKA_NODE_ID: 1

@@ -2,7 +2,7 @@
 name: setup
 services:
   kafka:
-    image: apache/kafka:4.0.0
+    image: apache/kafka:4.0.2
     hostname: kafka
     ports: ["127.0.0.1:9092:9092"]
     environment:

@@ -10,7 +10,7 @@ x-settings: &settings
   KAFKA_LOG_DIRS: /var/lib/kafka/data
 services:
   kafka:
-    image: apache/kafka:4.1.1
+    image: apache/kafka:4.1.2
     hostname: kafka
     ports: ["127.0.0.1:9092:9092"]
     environment:
@@ -22,7 +22,7 @@ services:
     volumes:
       - data-1:/var/lib/kafka/data
   kafka-2:
-    image: apache/kafka:4.1.1
+    image: apache/kafka:4.1.2
     hostname: kafka-2
     ports: ["127.0.0.1:19092:9092"]
     environment:
@@ -34,7 +34,7 @@ services:
     volumes:
       - data-2:/var/lib/kafka/data
   kafka-3:
-    image: apache/kafka:4.1.1
+    image: apache/kafka:4.1.2
     hostname: kafka-3
     ports: ["127.0.0.1:29092:9092"]
     environment:

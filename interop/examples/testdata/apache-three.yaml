@@ -10,7 +10,7 @@ x-settings: &settings
   CLUSTER_ID: q1Sh-9_ISia_zwGINzRvyQ
 services:
   kafka:
-    image: apache/kafka:4.3.0
+    image: apache/kafka:4.3.2
     hostname: kafka
     ports: ["127.0.0.1:9092:9092"]
     environment:
@@ -20,7 +20,7 @@ services:
       KAFKA_LISTENERS: INTERNAL://:19092,HOST://:9092,CONTROLLER://:9093
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka:19092,HOST://localhost:9092
   kafka-2:
-    image: apache/kafka:4.3.0
+    image: apache/kafka:4.3.2
     hostname: kafka-2
     ports: ["127.0.0.1:19092:9092"]
     environment:
@@ -30,7 +30,7 @@ services:
       KAFKA_LISTENERS: INTERNAL://:19092,HOST://:9092,CONTROLLER://:9093
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka-2:19092,HOST://localhost:19092
   kafka-3:
-    image: apache/kafka:4.3.0
+    image: apache/kafka:4.3.2
     hostname: kafka-3
     ports: ["127.0.0.1:29092:9092"]
     environment:
