@@ -3,12 +3,15 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
+
+	"kstorage/internal/testing/cluster"
 )
 
 const featureCases = "testdata/golden/features"
@@ -124,8 +127,14 @@ func (s *server) replace(dir, properties string, format []string) error {
 	if _, err := s.kafka.tools.output(storageTool, format...); err != nil {
 		return err
 	}
-	_, err := s.jvm.output("EmbeddedServer", "start", file)
-	return err
+	if _, err := s.jvm.output("EmbeddedServer", "start", file); err != nil {
+		return err
+	}
+	// A controller completes its start before it has loaded its own bootstrap records.
+	return cluster.Poll(100*time.Millisecond, func(context.Context) error {
+		_, err := s.kafka.tools.output(featureTool, s.option, "describe")
+		return err
+	})
 }
 
 // settleLimit is the longest wait for a new epoch.
