@@ -110,7 +110,7 @@ func (p *planner) downgradeSnapshot() error {
 	if release == 0 {
 		return nil
 	}
-	if p.snapshot.MetadataVersion() != features.KIP1262 || release != features.BaseOfKIP1262 {
+	if !p.snapshot.MetadataVersion().DropsClusterID(release) {
 		return refuse(RestoreChanged, levelsOfSnapshot)
 	}
 	level := &record.FeatureLevel{Name: features.MetadataVersionName, FeatureLevel: int16(release)}

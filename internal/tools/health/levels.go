@@ -30,7 +30,7 @@ func (v *View) oneWay(l features.Level) bool {
 	target := features.MetadataVersion(l.Level)
 	for _, step := range features.Versions() {
 		isOnTheWay := target.Includes(step) && v.Raises(metadataLevel(step))
-		changesFormatForGood := step.DidMetadataChange() && step != features.KIP1262 // a downgrade drops the cluster id
+		changesFormatForGood := step.DidMetadataChange() && !step.SupportsClusterID() // a downgrade drops the cluster id
 		if isOnTheWay && changesFormatForGood {
 			return true
 		}
@@ -219,7 +219,7 @@ func (n *Node) release() string {
 func releases() (all []features.MetadataVersion) {
 	for _, v := range slices.Backward(features.Versions()) {
 		isListed := len(all) > 0 && all[len(all)-1].Release() == v.Release()
-		if v.Production() && v != features.KIP1262 && !isListed {
+		if v.Production() && !v.SupportsClusterID() && !isListed {
 			all = append(all, v)
 		}
 	}

@@ -163,7 +163,7 @@ func (p Planner) Latest(targets []*Target) *Plan {
 // canCommitClusterID reports whether 4.4-KIP1262 is an upgrade, and all nodes are known to support it.
 func (v *View) canCommitClusterID() bool {
 	present := v.metadataVersion()
-	isUpgrade := present != features.KIP1262 && features.KIP1262.Includes(present)
+	isUpgrade := !present.SupportsClusterID() && features.KIP1262.Includes(present)
 	mayBeKafka := func(n *Node) bool { return !n.isKstorage() }
 	return isUpgrade && v.HasAllRegistrations.IsYes() && !slices.ContainsFunc(v.members(), mayBeKafka)
 }
@@ -303,7 +303,7 @@ const wayBack = "to return to an older release after this upgrade, lower the lev
 
 // needsSnapshotsToGoBack reports whether a target raises levels, and metadata.version can return from it.
 func (v *View) needsSnapshotsToGoBack(t *Target) bool {
-	if t.Version == features.KIP1262 { // the downgrade from this level writes the snapshots by itself
+	if t.Version.SupportsClusterID() { // the downgrade from this level writes the snapshots by itself
 		return false
 	}
 	return slices.ContainsFunc(t.Levels, v.Raises) && !v.oneWay(metadataLevel(t.Version))
@@ -378,7 +378,7 @@ func (n *Node) maySupport(l features.Level) bool {
 		return false
 	}
 	version := features.MetadataVersion(l.Level)
-	if l.Name != features.MetadataVersionName || version == features.KIP1262 {
+	if l.Name != features.MetadataVersionName || version.SupportsClusterID() {
 		return true
 	}
 	newest, known := n.newestStable()
@@ -399,7 +399,7 @@ func (p Planner) removal(id int32) string {
 // remedy returns the fix for a node that does not support a version.
 func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 	fix := fmt.Sprintf("run it with Kafka %s or newer", version.Release())
-	if version == features.KIP1262 || n.isKstorage() {
+	if version.SupportsClusterID() || n.isKstorage() {
 		fix = "run it with a release of kstorage that supports this level"
 	}
 	if p.mayBeFormerBroker(n) {

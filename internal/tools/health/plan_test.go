@@ -96,9 +96,9 @@ func TestLatest(t *testing.T) {
 			"[metadata.version=33 (4.4-IV2) streams.version=1]", ""},
 		"kstorage's own level": {func(v *View) { at(v, "4.4-KIP1262") }, "[]", ""},
 		"a level from the future": {func(v *View) {
-			at(v, "4.4", metadataLevel(40))
-			v.Node(1).Newest = evidence.Of[features.MetadataVersion](40)
-		}, "[]", "newer release than 4.4"},
+			at(v, "4.4", metadataLevel(features.LatestKafka+7))
+			v.Node(1).Newest = evidence.Of(features.LatestKafka + 7)
+		}, "[]", "newer release than " + features.NewestRelease().String()},
 		"the controller has the default minimum": {func(v *View) { v.Node(1).File = fileWith(1) }, safe,
 			"brokers 4,5 falls from 2 to 1"},
 		"the controller's minimum is not seen": {throughBroker, safe, "--add-config min.insync.replicas=2, then run"},
