@@ -1,6 +1,7 @@
 package kafkajars
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -24,5 +25,9 @@ func TestMavenFetchesTheNewestPatch(t *testing.T) {
 	want := Patches[len(Patches)-1]
 	if got, err := versionOf("../pom.xml"); err != nil || got != want {
 		t.Errorf("interop/pom.xml has Kafka %s, want %s; %v", got, want, err)
+	}
+	pom, err := os.ReadFile("../parts/kafkatests/pom.xml")
+	if err != nil || !strings.Contains(string(pom), "<kafka.release>"+want+"</kafka.release>") {
+		t.Errorf("kafka.release in interop/parts/kafkatests/pom.xml is not %s; %v", want, err)
 	}
 }
