@@ -40,7 +40,7 @@ const (
 func TestGolden(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob(filepath.Join(goldenDir, "*.txtar"))
-	if err != nil || len(files) == 0 {
+	if err != nil || len(files) < 247 {
 		t.Fatalf("%d recordings: %v", len(files), err)
 	}
 	differences := readDifferences(t)
