@@ -14,6 +14,9 @@ const proposalsPage = "../../docs/proposals.md"
 // waits matches a command that starts a node, runs in the background, or has a timeout.
 var waits = regexp.MustCompile(`(?m)^run |^[^#\n]*([ -]timeout[ =]\d| &(\w+&)?$)`)
 
+// instant matches a timeout that nothing waits for: 0 is refused, and 1ns has always expired.
+var instant = regexp.MustCompile(`(?m)--timeout[ =](0|1ns)( |$)`)
+
 // scriptsOfTier returns the scripts in dir: all, or with -short those of the quick tier.
 func scriptsOfTier(t *testing.T, dir string) (scripts []string) {
 	t.Helper()
@@ -38,6 +41,7 @@ func scriptsOfTier(t *testing.T, dir string) (scripts []string) {
 func isQuick(path, text, proposals string) bool {
 	_, name, _ := strings.Cut(strings.TrimSuffix(path, ".txtar"), "testdata/script/")
 	commands, _, _ := strings.Cut(text, "\n-- ")
+	commands = instant.ReplaceAllString(commands, "")
 	showsProposal := strings.Contains(proposals, "`"+name+"`")
 	readsReleasedData := strings.HasPrefix(name, "released/")
 	return !waits.MatchString(commands) || showsProposal || readsReleasedData
