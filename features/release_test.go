@@ -145,7 +145,7 @@ func TestCapabilitiesOfReleases(t *testing.T) {
 	}
 }
 
-// A new release of Kafka must not change this test: see "Feature levels" in docs/design.md.
+// A new release of Kafka must not change this test: see "8. Feature levels" in docs/design.md.
 func TestUnknownServerGetsTheLevelsOf44(t *testing.T) {
 	const want = "[metadata.version=33 (4.4-IV2) eligible.leader.replicas.version=1 group.version=1 " +
 		"share.version=2 streams.version=1 transaction.version=2]"
@@ -161,7 +161,7 @@ func TestEachReleaseHasALevelWithClusterID(t *testing.T) {
 		stable := r.DefaultVersion(false)
 		addsID := func(v MetadataVersion) bool { return v.SupportsClusterID() && v.Includes(stable) }
 		if !slices.ContainsFunc(Versions(), addsID) {
-			t.Errorf(`no level is %v with ClusterIdRecord: see "Feature levels" in docs/design.md`, stable)
+			t.Errorf(`no level is %v with ClusterIdRecord: see "8. Feature levels" in docs/design.md`, stable)
 		}
 	}
 }
