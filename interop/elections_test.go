@@ -46,10 +46,17 @@ func planAndConfirm(t *testing.T, command string) {
 	paste(t, printedElection.FindString(plan)).require(t, 0, `^Elected broker`)
 }
 
-// electAsAdvised follows the advice that a waiting `format --auto` prints next.
+// electAsAdvised follows the advice that a waiting `format --auto` prints next. A partition whose replica that broker
+// has kept stays offline until the broker runs, and the exit code must say so.
 func electAsAdvised(t *testing.T, s *server) {
 	t.Helper()
-	planAndConfirm(t, printedPlan.FindString(s.wait(t, printedPlan.String())))
+	plan := planUntil(t, printedPlan.FindString(s.wait(t, printedPlan.String())), printedElection)
+	r := paste(t, printedElection.FindString(plan))
+	exit := 1
+	if strings.Contains(r.stdout, "Each partition has a leader") {
+		exit = 0
+	}
+	r.require(t, exit, `^Elected broker`)
 }
 
 // TestElect: the first replica has the longest log, but the second has the newest records. The third was the
