@@ -321,6 +321,22 @@ func Find[T Record](b *Batch) (found T, ok bool, err error) {
 	return found, false, nil
 }
 
+// HasClusterID reports whether the batch has a ClusterIdRecord. It decodes no record, and skips what is corrupt.
+func (b *Batch) HasClusterID() bool {
+	for e, err := range b.Entries() {
+		if err == nil && e.IsClusterID() {
+			return !b.Control
+		}
+	}
+	return false
+}
+
+// IsClusterID reports whether a metadata record is a ClusterIdRecord, in any version.
+func (e *Entry) IsClusterID() bool {
+	const n = len(currentIDHeader) - 1 // without the version
+	return len(e.Value) > n && string(e.Value[:n]) == currentIDHeader[:n]
+}
+
 // Contains reports whether whole batches have a record of type T. It skips what cannot be decoded.
 func Contains[T Record](batches []byte) bool {
 	for len(batches) > 0 {

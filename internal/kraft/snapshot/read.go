@@ -17,6 +17,8 @@ type Reader struct {
 	Header Header
 	// Unknown is set if Records ended at a record that this release does not know. The file may be intact.
 	Unknown *record.CorruptError
+	// HasClusterID is set once a ClusterIdRecord has been read.
+	HasClusterID bool
 
 	file       string
 	batches    *record.BatchReader
@@ -112,6 +114,7 @@ func (r *Reader) Entries() iter.Seq2[record.Entry, error] {
 					yield(record.Entry{}, r.withFile(err))
 					return
 				}
+				r.HasClusterID = r.HasClusterID || e.IsClusterID()
 				if !yield(e, nil) {
 					return
 				}

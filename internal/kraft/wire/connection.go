@@ -9,9 +9,9 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/google/uuid"
@@ -30,8 +30,6 @@ const (
 	readAhead = 512
 	// keptBytes is the largest response buffer that is reused for the next response.
 	keptBytes = 4 << 10
-	// writeBytes is the size of one write. A client that reads this much in each stallTime is not stalled.
-	writeBytes = 64 << 10
 	// maxDecodingBytes is the total size of the requests above firstReadBytes that a server decodes and handles at the
 	// same time, because a decoded request may need a hundred times its size. The quorum's requests are smaller, so they
 	// never wait for another client's. A request that exceeds the total is handled alone.
@@ -39,7 +37,7 @@ const (
 )
 
 // connection is the server's side of one connection. Its own goroutine runs serve and owns the fields that change,
-// except usage and hungUp.
+// except usage and the atomic ones.
 type connection struct {
 	server        *Server
 	net           net.Conn        // with TLS, if the listener has it
@@ -60,6 +58,12 @@ type connection struct {
 
 	forwarded *Handled    // the request inside the current Envelope; nil: none
 	hungUp    atomic.Bool // a read or write has failed because of the client
+
+	payload     Payload         // of the current response; nil: none
+	urgent      bool            // see Request
+	hasTurn     bool            // it has a slot of Limits.sendSlots
+	socket      syscall.RawConn // of raw, since the first payload; nil if raw is no socket
+	sendingFile atomic.Bool     // the socket may be in a system call that waits for the disk
 
 	steps      int         // completed steps of the handshake
 	graceEnds  time.Time   // the handshake is advancing until then: see stepGrace
@@ -143,7 +147,7 @@ func (c *connection) reserve(sizeBytes int) error {
 }
 
 // hold is holdMessage for a response.
-func (c *connection) hold(sizeBytes int) bool { return c.holdMessage(sizeBytes, false) }
+func (c *connection) hold(sizeBytes int) { c.holdMessage(sizeBytes, false) }
 
 // holdMessage calls Limits.hold, and evicts the stalled connections that it returns.
 func (c *connection) holdMessage(sizeBytes int, request bool) bool {
@@ -175,6 +179,10 @@ func (c *connection) updatePriority(waits bool) {
 // close closes the connection, and does not wait for its goroutine.
 func (c *connection) close() {
 	c.cancel()
+	if c.sendingFile.Load() { // Close waits for that call
+		go c.raw.Close()
+		return
+	}
 	c.raw.Close()
 }
 
@@ -255,38 +263,6 @@ func (c *connection) throttle(response kmsg.Response) {
 	}
 }
 
-// send writes a response. It returns false if the connection must be closed. The client may read slowly, so only the
-// encoded bytes stay in memory meanwhile.
-func (c *connection) send(h RequestHeader, response kmsg.Response) bool {
-	if data := payloadOf(response); data != nil && len(*data) > smallBytes && !c.hold(len(*data)) {
-		*data = truncatePayload(response, *data, smallBytes)
-		c.release()
-	}
-	c.responseBuf = AppendResponse(c.responseBuf[:0], response, h.CorrelationID)
-	if err := c.write(); err != nil {
-		c.server.log.Debug("response not sent", c.logAttrs(h, err.Error())...)
-		return false
-	}
-	return true
-}
-
-// write sends responseBuf. It closes the connection if that fails.
-func (c *connection) write() error {
-	defer c.release()
-	c.extendDeadline(c.net.SetWriteDeadline, closeGrace)
-	for part := range slices.Chunk(c.responseBuf, writeBytes) {
-		if len(c.responseBuf) > smallBytes {
-			c.hold(len(c.responseBuf))
-		}
-		if _, err := c.net.Write(part); err != nil {
-			c.noteError(err)
-			c.close()
-			return err
-		}
-	}
-	return nil
-}
-
 // dispatch returns the response to a request, or nil to close the connection. The error is set if the request is the
 // cause. A response together with an error is the last one: authentication has failed. A request with a wrong client
 // instance id gets an error response of its API, so its body is decoded first.
@@ -340,6 +316,7 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 	}
 	response := s.config.Handler.Handle(c.ctx, r)
 	c.forwarded = r.Forwarded
+	c.payload, c.urgent = r.Payload, r.Urgent
 	return response, nil
 }
 

@@ -45,6 +45,8 @@
 //
 // Any client may connect, so Limits bounds the connections and the memory of clients, and protects those of peers.
 //
+// The bytes of a Fetch or FetchSnapshot response can be a Payload, which the connection reads while it sends it.
+//
 // # Authentication
 //
 // A listener can have TLS, SASL, or both. Package security authenticates the client, and this package carries the

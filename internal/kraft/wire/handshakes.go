@@ -30,7 +30,7 @@ func (u *tlsTransport) Write(p []byte) (int, error) {
 	if !u.finished {
 		u.owner.completeStep()
 	}
-	return u.Conn.Write(p)
+	return u.owner.writeSocket(p)
 }
 
 // completeStep starts the grace period of a handshake. The next setPending applies it.

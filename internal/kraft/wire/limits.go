@@ -9,11 +9,10 @@ import (
 )
 
 const (
-	// maxHeldBytes is the memory budget of the large messages that are being read or written. Beyond it, responses are
-	// truncated, requests are refused, and stalled connections are closed.
+	// maxHeldBytes is the memory budget of the large messages that are being read or written. Beyond it, requests are
+	// refused, and stalled connections are closed. A Payload does not count, because only a piece of it is in memory.
 	maxHeldBytes = 64 << 20
-	// requestReserveBytes is what large requests may take even if responses have used up maxHeldBytes, as they do while
-	// many brokers download a snapshot.
+	// requestReserveBytes is what large requests may take even if responses have used up maxHeldBytes.
 	requestReserveBytes = 32 << 20
 	// smallBytes is the size above which a message counts against maxHeldBytes. It is more than nodes need to elect a
 	// leader, register and send heartbeats.
@@ -49,7 +48,7 @@ const (
 // the clients of other addresses wait for long.
 //
 // Large messages share maxHeldBytes. When that is used up, connections whose message has made no progress for stallTime
-// are closed, large requests are refused, and Fetch and FetchSnapshot responses are truncated.
+// are closed, and large requests are refused. Payloads take turns, on half of the processors too.
 type Limits struct {
 	maxConnections, maxPerIP, maxPending int // never change; 0: no limit
 
@@ -64,15 +63,17 @@ type Limits struct {
 	heldByRequests int       // the part of held that requests have
 	transfers      ring.Ring // connections that transfer large messages, the longest stalled first
 
-	cpuSlots chan struct{} // has a token for each TLS handshake that is being computed
+	cpuSlots  chan struct{} // has a token for each TLS handshake that is being computed
+	sendSlots chan struct{} // has a token for each connection that reads and writes a Payload without waiting
 }
 
 // NewLimits returns limits for max.connections and max.connections.per.ip. 0 means no limit.
 func NewLimits(maxConnections, maxPerIP int) *Limits {
+	halfOfProcessors := max(1, runtime.GOMAXPROCS(0)/2)
 	l := &Limits{
 		maxConnections: maxConnections, maxPerIP: maxPerIP, maxPending: maxPending,
 		perIP: map[string]int{}, hosts: map[string]*host{},
-		cpuSlots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		cpuSlots: make(chan struct{}, halfOfProcessors), sendSlots: make(chan struct{}, halfOfProcessors),
 	}
 	if maxConnections > 0 {
 		l.maxPending = min(maxPending, max(1, maxConnections/2))
@@ -252,7 +253,7 @@ func (l *Limits) drop(c *connection) {
 }
 
 // hold records that the large message of c now takes sizeBytes, and has just made progress. It reports whether the
-// message fits. If not, the caller must shrink or refuse it. stalled are the connections that were evicted to make
+// message fits. If not, the caller must refuse a request. stalled are the connections that were evicted to make
 // room. The caller must close them.
 func (l *Limits) hold(c *connection, sizeBytes int, request bool) (stalled []*connection, fits bool) {
 	now := time.Now()

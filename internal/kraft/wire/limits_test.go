@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -194,7 +193,7 @@ func TestAttackersEvictEachOther(t *testing.T) {
 	}
 }
 
-// serveFetch lets a server respond to Fetch with 1 MiB.
+// serveFetch lets a server respond to Fetch with 1 MiB that is encoded at once, as any large response is.
 func serveFetch(c *ServerConfig) {
 	var batches []byte
 	for len(batches) < 1<<20 {
@@ -206,78 +205,28 @@ func serveFetch(c *ServerConfig) {
 	})
 }
 
-// TestResponseHoldsMemory until it is sent. If others hold all, it is shortened, and holds none.
+// TestResponseHoldsMemory until it is sent. If others need that memory, a client that does not read is closed.
 func TestResponseHoldsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(serveFetch)
-		c := s.dial()
-		for _, others := range []int{0, maxHeldBytes} {
-			s.limits.held = others
-			c.Write(AppendRequest(nil, &kmsg.FetchRequest{Version: 18}, Self{}, 1))
-			synctest.Wait()
-			if own := s.limits.held - others; (own == 0) != (others > 0) {
-				t.Errorf("a response holds %d bytes while others hold %d", own, others)
-			}
-			read(t, c)
-			synctest.Wait()
-			if s.limits.held != others {
-				t.Errorf("%d bytes are still held", s.limits.held-others)
-			}
+		stalled, reader := s.dial(), s.dial()
+		request := AppendRequest(nil, &kmsg.FetchRequest{Version: 18}, Self{}, 1)
+		stalled.Write(request)
+		time.Sleep(stallTime)
+		synctest.Wait()
+		if s.limits.held < 1<<20 {
+			t.Errorf("a response holds %d bytes", s.limits.held)
 		}
-		c.Close()
+		const others = maxHeldBytes - 2<<20
+		s.limits.held += others
+		reader.Write(request)
+		read(t, reader)
+		synctest.Wait()
+		if _, err := ReadFrame(stalled, MaxFrame, nil); err == nil || s.limits.held != others {
+			t.Errorf("%d bytes are still held; the stalled client: %v", s.limits.held-others, err)
+		}
 		s.stop(t)
 	})
-}
-
-// TestUnreadResponsesAreBounded has clients that ask for much and read nothing. What waits for them is bounded, and a
-// peer that reads gets its batches all the time, if not as many at once.
-func TestUnreadResponsesAreBounded(t *testing.T) {
-	s := startServer(serveFetch)
-	defer s.stop(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go s.Serve(smallBuffers{l})
-	q := &kmsg.FetchRequest{Version: 18}
-	request := AppendRequest(nil, q, Self{}, 1)
-	const clients = 150
-	for range clients {
-		c := dialFrom(t, "127.0.0.2", l.Addr().String())
-		c.Write(request)
-		if _, err := io.ReadFull(c, make([]byte, 4)); err != nil { // the rest is on its way
-			t.Fatal(err)
-		}
-	}
-	peer := dialFrom(t, "127.0.0.1", l.Addr().String())
-	for range 5 {
-		peer.Write(request)
-		frame, err := ReadFrame(peer, MaxFrame, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if r, _, err := DecodeResponse(q, frame); err != nil || len(*payloadOf(r)) < smallBytes/2 {
-			t.Fatalf("a response of %d bytes, %v", len(frame), err)
-		}
-	}
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	t.Logf("%d MiB in use", m.HeapInuse>>20)
-	if most := uint64(maxHeldBytes + clients*2*smallBytes + 20<<20); m.HeapInuse > most {
-		t.Errorf("%d MiB are in use, at most %d should be", m.HeapInuse>>20, most>>20)
-	}
-}
-
-// smallBuffers lets the kernel take little of an unread response.
-type smallBuffers struct{ net.Listener }
-
-func (l smallBuffers) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err == nil {
-		c.(*net.TCPConn).SetWriteBuffer(4 << 10)
-	}
-	return c, err
 }
 
 // TestRefusedRequestsAreLoggedInPart: so many lines in an interval, and how many were left out.

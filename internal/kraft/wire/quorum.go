@@ -1,10 +1,6 @@
 package wire
 
-import (
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"kstorage/internal/kraft/record"
-)
+import "github.com/twmb/franz-go/pkg/kmsg"
 
 // newestOf returns the newest version of an API that the core's requests are sent in.
 func newestOf(key int16) int16 {
@@ -29,21 +25,4 @@ func payloadOf(r kmsg.Response) *[]byte {
 		}
 	}
 	return nil
-}
-
-// truncatePayload returns as much of a response's payload as fits into limit: whole batches, at least one, or a part of
-// a snapshot. The replica then fetches the rest.
-func truncatePayload(r kmsg.Response, data []byte, limit int) []byte {
-	if _, ok := r.(*kmsg.FetchSnapshotResponse); ok {
-		return data[:min(len(data), limit)]
-	}
-	end := 0
-	for end < len(data) {
-		next := end + record.PeekBatch(data[end:]).Size
-		if end > 0 && next > limit {
-			break
-		}
-		end = next
-	}
-	return data[:end]
 }

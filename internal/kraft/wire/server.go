@@ -39,6 +39,10 @@ type Request struct {
 	Principal security.Principal
 	// Forwarded is set by the handler of an Envelope, for Handled.
 	Forwarded *Handled
+	// Payload is set by the handler of a Fetch or FetchSnapshot whose response leaves out its bytes.
+	Payload Payload
+	// Urgent is set with a Payload that commits may wait for. It does not wait for the payloads of other clients.
+	Urgent bool
 }
 
 // Handled is the outcome of a request.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,7 +13,6 @@ import (
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
-	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security"
 	"kstorage/internal/server/acl"
@@ -65,23 +65,39 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 	if begin, ok := request.(*raft.BeginQuorumEpochRequest); ok {
 		begin.Trusted = h.rules != nil && r.Principal != security.Anonymous // package apis has checked the ACLs
 	}
-	fetcher, isKafka := kafkaFetcher(r, request)
+	fetcher, isFetch := fetcherOf(request)
+	isKafka := isFetch && r.Software != raftrpc.Software
 	if isKafka && !v.KafkaCanRead() && v.Leader.LeaderID == h.nodeID {
 		return h.withhold(ctx, r, fetcher)
 	}
-	response, data, err := h.raftLoop.call(ctx, r.Listener, request)
+	response, payload, err := h.raftLoop.call(ctx, r.Listener, request)
 	if err != nil {
 		return nil
 	}
 	// The view shows only what is committed, and followers get records before that.
-	if isKafka && record.Contains[*record.ClusterID](data) {
+	if isKafka && payload.HasClusterID {
 		return h.withhold(ctx, r, fetcher)
+	}
+	if payload.NeedsOpen() {
+		r.Payload = new(payload)
+		r.Urgent = slices.Contains(v.Voters, int32(fetcher))
 	}
 	h.warnOfSnapshot(v, request, response)
 	locateLeader(v.Image, r.Listener, request, response)
-	encoded := raftrpc.EncodeResponse(r.Body, response, data, h.wallAt)
+	encoded := raftrpc.EncodeResponse(r.Body, response, payload.Bytes, h.wallAt)
 	logVoterChange(h.log, r, encoded)
 	return encoded
+}
+
+// fetcherOf returns the sender of a Fetch or FetchSnapshot. ok is false for any other request.
+func fetcherOf(q raft.Request) (id raft.NodeID, ok bool) {
+	switch q := q.(type) {
+	case *raft.FetchRequest:
+		return q.Replica.NodeID, true
+	case *raft.FetchSnapshotRequest:
+		return q.Replica.NodeID, true
+	}
+	return raft.None, false
 }
 
 // warnOfACL warns once for each controller that is not a super user. Such a controller works only until all

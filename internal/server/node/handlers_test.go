@@ -18,6 +18,7 @@ import (
 	"kstorage/internal/security"
 	"kstorage/internal/server/acl"
 	"kstorage/internal/server/replica"
+	"kstorage/internal/storage/raftlog"
 )
 
 // loaded returns a loader that has replayed the records.
@@ -38,7 +39,7 @@ func finalized(name string, level int16) record.Record {
 	return &record.FeatureLevel{Name: name, FeatureLevel: level}
 }
 
-// TestFetchedSnapshot: the piece of a snapshot that is asked for goes over the wire.
+// TestFetchedSnapshot: the piece of a snapshot that is asked for is the payload. That of a voter is urgent.
 func TestFetchedSnapshot(t *testing.T) {
 	l := newLab(t)
 	n := l.start(labConfig(1, 1), disk.OS, t.TempDir())
@@ -51,23 +52,30 @@ func TestFetchedSnapshot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &quorumHandler{raftLoop: n.q, views: viewsOf(replica.View{ClusterID: "lab", Image: metadata.NewImage()})}
+	view := replica.View{ClusterID: "lab", Image: metadata.NewImage(), Voters: []int32{1, 2}}
+	h := &quorumHandler{raftLoop: n.q, views: viewsOf(view)}
 	const from = 5
 	p := kmsg.NewFetchSnapshotRequestTopicPartition()
 	p.CurrentLeaderEpoch, p.Position = int32(n.status().Epoch), from
 	p.SnapshotID.EndOffset, p.SnapshotID.Epoch = int64(id.EndOffset), int32(id.Epoch)
 	q := kmsg.NewPtrFetchSnapshotRequest()
-	q.ReplicaID, q.MaxBytes = 2, int32(len(want))
+	q.MaxBytes = int32(len(want))
 	q.Topics = []kmsg.FetchSnapshotRequestTopic{
 		{Topic: "__cluster_metadata", Partitions: []kmsg.FetchSnapshotRequestTopicPartition{p}},
 	}
-	r := h.Handle(t.Context(), &wire.Request{Listener: "CONTROLLER", Body: q}).(*kmsg.FetchSnapshotResponse)
-	if r.ErrorCode != 0 || len(r.Topics) != 1 {
-		t.Fatalf("%+v", r)
-	}
-	if got := r.Topics[0].Partitions[0]; got.ErrorCode != 0 || got.Size != int64(len(want)) ||
-		!bytes.Equal(got.Bytes, want[from:]) {
-		t.Errorf("%+v", got)
+	for _, q.ReplicaID = range []int32{2, 3} {
+		request := &wire.Request{Listener: "CONTROLLER", Body: q}
+		r := h.Handle(t.Context(), request).(*kmsg.FetchSnapshotResponse)
+		if r.ErrorCode != 0 || len(r.Topics) != 1 {
+			t.Fatalf("%+v", r)
+		}
+		if got := r.Topics[0].Partitions[0]; got.ErrorCode != 0 || got.Size != int64(len(want)) {
+			t.Fatalf("%+v", got)
+		}
+		got, err := request.Payload.(*raftlog.Excerpt).ReadAll()
+		if err != nil || !bytes.Equal(got, want[from:]) || request.Urgent != (q.ReplicaID == 2) {
+			t.Errorf("node %d gets %d bytes, %v; urgent: %v", q.ReplicaID, len(got), err, request.Urgent)
+		}
 	}
 }
 

@@ -235,10 +235,11 @@ func (l *raftLoop) shutdown() { l.input(raft.Shutdown{}) }
 // fail makes run return reason, without a graceful shutdown.
 func (l *raftLoop) fail(reason error) { l.box.put(func() error { return reason }) }
 
-// call passes a request to the core and waits for the response. listener is "" for the node's own requests. The bytes
-// are the records of a Fetch or the chunk of a FetchSnapshot, and the caller must not change them. If ctx ends first,
-// the request may still take effect. Errors: that of ctx, or one that wraps errStopped and the loop's reason.
-func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (raft.Response, []byte, error) {
+// call passes a request to the core and waits for the response. listener is "" for the node's own requests. If ctx ends
+// first, the request may still take effect. Errors: that of ctx, or one that wraps errStopped and the loop's reason.
+func (l *raftLoop) call(
+	ctx context.Context, listener string, r raft.Request,
+) (raft.Response, raftlog.Excerpt, error) {
 	responses := make(chan replica.Response, 1)
 	l.mu.Lock()
 	l.lastID++
@@ -249,7 +250,7 @@ func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (r
 	var err error
 	select {
 	case a := <-responses:
-		return a.Message, a.Bytes, nil
+		return a.Message, a.Payload, nil
 	case <-ctx.Done():
 		err = ctx.Err()
 	case <-l.box.ended:
@@ -260,8 +261,8 @@ func (l *raftLoop) call(ctx context.Context, listener string, r raft.Request) (r
 	delete(l.pending, id)
 	select {
 	case a := <-responses: // a response that arrived at the same time wins over the error
-		return a.Message, a.Bytes, nil
+		return a.Message, a.Payload, nil
 	default:
-		return nil, nil, err
+		return nil, raftlog.Excerpt{}, err
 	}
 }

@@ -294,7 +294,11 @@ func (p *labPeers) exchange(ctx context.Context, s raft.Send) raft.Input {
 	if to == nil {
 		return raft.SendFailed{ID: s.ID, Reason: raft.Refused}
 	}
-	response, data, err := to.q.call(ctx, "CONTROLLER", s.Request)
+	response, payload, err := to.q.call(ctx, "CONTROLLER", s.Request)
+	var data []byte
+	if err == nil {
+		data, err = payload.ReadAll()
+	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return raft.SendFailed{ID: s.ID, Reason: raft.TimedOut}

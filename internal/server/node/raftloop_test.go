@@ -256,8 +256,8 @@ func TestQuorumForgetsCalls(t *testing.T) {
 		time.Sleep(time.Second) // the core responds to it
 		began := time.Now()
 		response, records, err := n.q.call(t.Context(), "", fetch(s, 500))
-		if r, ok := response.(*raft.FetchResponse); !ok || r.Partition != raft.NoError || len(records) != 0 || err != nil {
-			t.Errorf("the next call: %+v, %d bytes, %v", response, len(records), err)
+		if r, ok := response.(*raft.FetchResponse); !ok || r.Partition != raft.NoError || len(records.Bytes) != 0 || err != nil {
+			t.Errorf("the next call: %+v, %d bytes, %v", response, len(records.Bytes), err)
 		}
 		if took := time.Since(began); took != 500*time.Millisecond {
 			t.Errorf("the core was woken after %v", took)
@@ -286,7 +286,7 @@ func TestQuorumGroups(t *testing.T) {
 		end := n.append(2, 3, 4)
 		synctest.Wait()
 		_, records, err := n.q.call(t.Context(), "", fetch(s, 0))
-		if batches, _ := raft.DecodeBatches(records); err != nil || len(batches) != 4 {
+		if batches, _ := raft.DecodeBatches(records.Bytes); err != nil || len(batches) != 4 {
 			t.Errorf("a Fetch during the fsync brings %d batches, %v", len(batches), err)
 		}
 		if got := n.status(); syncs.Load() != 1 || got.LogEnd != end || got.SyncedEnd != s.LogEnd ||

@@ -10,26 +10,13 @@ import (
 
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
 )
 
 // At the level that has the cluster id (KIP-1262), the log has a record that Kafka cannot read. A Kafka node that has
 // fetched this record stops, and can never start with its directory again. No leader bootstraps or upgrades to that
 // level while it knows such a node. This file protects the Kafka nodes that come later: they get an error instead of
-// records, keep running, and retry.
-
-// kafkaFetcher returns the sender of a Fetch or FetchSnapshot from other software than kstorage, which alone knows the
-// level. ok is false for any other request. Nodes name their software in ApiVersions when they connect.
-func kafkaFetcher(r *wire.Request, q raft.Request) (id raft.NodeID, ok bool) {
-	switch q := q.(type) {
-	case *raft.FetchRequest:
-		return q.Replica.NodeID, r.Software != raftrpc.Software
-	case *raft.FetchSnapshotRequest:
-		return q.Replica.NodeID, r.Software != raftrpc.Software
-	}
-	return raft.None, false
-}
+// records, keep running, and retry. Only kstorage knows the level, and nodes name their software in ApiVersions.
 
 // withholdDelay delays the refusal, because Kafka retries at once and logs each error.
 const withholdDelay = 500 * time.Millisecond

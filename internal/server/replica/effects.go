@@ -19,10 +19,10 @@ type FatalError raft.Fatal
 func (e *FatalError) Error() string { return e.Reason }
 
 // Response is a response of the core with the bytes that it names: the records of a Fetch, or a chunk of a snapshot.
-// They belong to the log and must not be changed.
+// The host reads them, so that Consensus never waits for that.
 type Response struct {
 	Message raft.Response
-	Bytes   []byte
+	Payload raftlog.Excerpt
 }
 
 // ConsensusHost provides the clock, network and background work of a Consensus. No method blocks or calls the Consensus
@@ -161,6 +161,7 @@ func (c *Consensus) Tick() error {
 	switch now := c.host.Now(); {
 	case c.cleanAt <= now:
 		c.cleanAt = now + cleanIntervalMillis
+		c.log.CloseDeleted(now)
 		size := c.log.SizeBytes()
 		return c.Step(raft.Clean{WallMillis: c.host.WallMillis(), LogSizeBytes: size, LowOnSpace: c.log.FreeBytes() < size})
 	case c.download.expire(now):
@@ -219,19 +220,17 @@ func (c *Consensus) carryOut(e raft.Effect) error {
 	return nil
 }
 
-// reply adds the bytes that a response names.
+// reply adds the excerpt that a response names.
 func (c *Consensus) reply(e raft.Reply) (err error) {
-	var data []byte
+	var payload raftlog.Excerpt
 	switch r := e.Response.(type) {
 	case *raft.FetchResponse:
-		data, err = c.log.Read(r.Read)
+		payload, err = c.log.Excerpt(r.Read, r.HighWatermark)
 	case *raft.FetchSnapshotResponse:
-		if r.Read > 0 {
-			data, err = c.log.ReadSnapshot(r.SnapshotID, r.Position, r.Read)
-		}
+		payload, err = c.log.SnapshotExcerpt(r.SnapshotID, r.Position, r.Read)
 	}
 	if err == nil {
-		c.host.Reply(e.ID, Response{e.Response, data})
+		c.host.Reply(e.ID, Response{e.Response, payload})
 	}
 	return err
 }

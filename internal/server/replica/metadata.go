@@ -195,8 +195,8 @@ func (m *Metadata) reconcile(image *metadata.Image) error {
 func (m *Metadata) publish() {
 	q, image := &m.quorum, m.loader.Image()
 	m.host.Publish(View{
-		Leader: q.leader, LastLeader: q.lastLeader, AwaitedVoters: q.awaits, ClusterID: m.identity.clusterID,
-		Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(),
+		Leader: q.leader, LastLeader: q.lastLeader, Voters: q.voters, AwaitedVoters: q.awaits,
+		ClusterID: m.identity.clusterID, Image: image, Levels: q.finalizedLevels(image), CaughtUp: m.loader.caughtUp(),
 		Downgrading: m.downgrade.unfinished(),
 	})
 }

@@ -13,6 +13,7 @@ import (
 type View struct {
 	Leader        raft.LeaderChanged
 	LastLeader    raft.NodeID   // the latest leader, which clients are sent to; raft.None: none was known yet
+	Voters        []int32       // the latest set, committed or not
 	AwaitedVoters []raft.NodeID // the voters that must respond before this unformatted node is a voter
 	ClusterID     string        // "" as long as the node does not know it
 	Image         *metadata.Image

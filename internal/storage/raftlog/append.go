@@ -1,10 +1,8 @@
 package raftlog
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"slices"
 
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -28,6 +26,9 @@ func (l *Log) Append(e raft.AppendLog, timestamp int64) error {
 			return err
 		}
 		l.recent = append(l.recent, recentBatch{b.BaseOffset, b.LastOffset, bytes})
+		if decoded, err := record.DecodeBatch(bytes); err == nil && decoded.HasClusterID() {
+			l.clusterIDs = append(l.clusterIDs, b.LastOffset)
+		}
 	}
 	l.appended = raft.Synced{EndOffset: e.EndOffset, Generation: e.Generation}
 	return nil
@@ -155,76 +156,4 @@ func (l *Log) roll(base raft.Offset) (*segment, error) {
 	defer l.mu.Unlock()
 	l.segments = append(l.segments, s)
 	return s, nil
-}
-
-// Read returns a part of the log, up to the end of a segment at most. The caller must not change the bytes. Errors:
-// *RangeError, *CorruptError, those of the disk.
-func (l *Log) Read(r raft.LogRange) ([]byte, error) {
-	for {
-		data, s, removals, err := l.find(r)
-		if s == nil {
-			return data, err
-		}
-		// Read without holding mu, because an Append must not wait for the disk. If batches were removed meanwhile, the data
-		// may be a mixture, so read again.
-		data, err = s.read(r)
-		if l.removalCount() == removals {
-			return data, err
-		}
-	}
-}
-
-// find returns the data for Read if it is in memory. Otherwise it returns a copy of the segment that has the data, and
-// the current count of removals.
-func (l *Log) find(r raft.LogRange) (data []byte, s *segment, removals uint64, err error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if l.err != nil {
-		return nil, nil, 0, l.err
-	}
-	if r.From >= r.End {
-		return nil, nil, 0, nil
-	}
-	if end := l.end(); r.From < l.start || r.End > end {
-		return nil, nil, 0, &RangeError{From: r.From, LogStart: l.start, LogEnd: end}
-	}
-	if len(l.recent) > 0 && r.From >= l.recent[0].base {
-		return l.readRecent(r), nil, 0, nil
-	}
-	i, found := slices.BinarySearchFunc(l.segments, r.From,
-		func(s *segment, o raft.Offset) int { return cmp.Compare(s.base, o) })
-	if !found {
-		i--
-	}
-	view := *l.segments[i]
-	return nil, &view, l.removals, nil
-}
-
-func (l *Log) removalCount() uint64 {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.removals
-}
-
-// readRecent reads batches that are in memory.
-func (l *Log) readRecent(r raft.LogRange) []byte {
-	i, _ := slices.BinarySearchFunc(l.recent, r.From,
-		func(b recentBatch, o raft.Offset) int { return cmp.Compare(b.last, o) })
-	list := l.recent[i:]
-	n, size := 1, len(list[0].bytes)
-	for ; n < len(list); n++ {
-		b := &list[n]
-		if b.base >= r.End || size+len(b.bytes) > int(r.MaxBytes) {
-			break
-		}
-		size += len(b.bytes)
-	}
-	if n == 1 {
-		return list[0].bytes
-	}
-	data := make([]byte, 0, size)
-	for _, b := range list[:n] {
-		data = append(data, b.bytes...)
-	}
-	return data
 }

@@ -25,6 +25,8 @@ func (l *Log) truncate(end raft.Offset) error {
 	l.recent = slices.Delete(l.recent, i, len(l.recent))
 	l.unsynced = min(l.unsynced, i)
 	l.appended = raft.Synced{}
+	l.clusterIDs = slices.DeleteFunc(l.clusterIDs, func(last raft.Offset) bool { return last >= end })
+	l.truncations++
 	l.mu.Unlock()
 	if err := l.flush(); err != nil {
 		return err
@@ -77,7 +79,9 @@ func (l *Log) reset(id raft.SnapshotID) error {
 	l.segments, l.start = []*segment{s}, id.EndOffset
 	l.recent, l.unsynced = nil, 0
 	l.appended, l.synced = raft.Synced{}, raft.Synced{}
+	l.clusterIDs = nil
 	l.removals++
+	l.truncations++
 	l.mu.Unlock()
 	// A crash leaves the front of the old log, which ends before the snapshot or agrees with it.
 	if err := l.removeTail(gone); err != nil {
@@ -117,7 +121,7 @@ func (l *Log) deletePrefix(start raft.Offset) error {
 		l.mu.Lock()
 		l.segments = slices.Clone(l.segments[1:])
 		l.mu.Unlock()
-		if err := s.file.Close(); err != nil {
+		if err := l.closeSegment(s); err != nil {
 			return err
 		}
 	}
@@ -145,11 +149,11 @@ func (l *Log) removeTail(gone []*segment) error {
 }
 
 // removeSegments removes the files of segments that are no longer in the log, in the given order. A concurrent Read of
-// such a segment gets an error because the file is closed, and then sees that batches were removed.
+// such a segment may get an error because the file is closed, and then sees that batches were removed.
 func (l *Log) removeSegments(gone iter.Seq2[int, *segment]) error {
 	var errs []error
 	for _, s := range gone {
-		errs = append(errs, s.file.Close())
+		errs = append(errs, l.closeSegment(s))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
@@ -190,5 +194,6 @@ func (l *Log) removeSnapshot(id raft.SnapshotID) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.snapshots = slices.DeleteFunc(l.snapshots, func(other raft.SnapshotID) bool { return other == id })
+	l.shared.adopt(l.SnapshotPath(id))
 	return nil
 }

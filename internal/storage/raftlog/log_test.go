@@ -284,17 +284,19 @@ func TestSnapshotsAndPrefix(t *testing.T) {
 		if !reflect.DeepEqual(s, want[i]) {
 			t.Errorf("committed %+v, want %+v", s, want[i])
 		}
-		for position := range int64(len(data)) + 2 {
-			got, err := l.ReadSnapshot(id, position, 100)
-			if err != nil || !bytes.Equal(got, data[min(int(position), len(data)):min(int(position)+100, len(data))]) {
-				t.Errorf("ReadSnapshot at %d: %d bytes, %v", position, len(got), err)
+		for position := range len(data) {
+			part := data[position:min(position+100, len(data))]
+			e, err := l.SnapshotExcerpt(id, int64(position), int32(len(part)))
+			must(t, err)
+			if got, err := e.ReadAll(); err != nil || !bytes.Equal(got, part) {
+				t.Errorf("the excerpt at %d: %d bytes, %v", position, len(got), err)
 			}
 		}
 		if info, err := d.Stat(l.SnapshotPath(id)); err != nil || info.Mode() != 0o400 {
 			t.Errorf("%v, %v", info, err)
 		}
 	}
-	if _, err := l.ReadSnapshot(raft.SnapshotID{EndOffset: 6, Epoch: 1}, 0, 10); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := l.OpenSnapshot(raft.SnapshotID{EndOffset: 6, Epoch: 1}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a missing snapshot: %v", err)
 	}
 	w, err := l.CreateSnapshot(raft.SnapshotID{EndOffset: 19, Epoch: 1})

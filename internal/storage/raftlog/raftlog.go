@@ -23,7 +23,8 @@
 // # Failures
 //
 // After a failed write or fsync of a segment, quorum-state or leader-epoch-checkpoint the log is unusable: all calls
-// return that error, and so does Err. Nothing is retried, because the state of the disk is unknown.
+// return that error, and so does Err. Nothing is retried, because the state of the disk is unknown. The same holds
+// after a failed read of an Excerpt, whose reader could not stop the node itself.
 //
 // The log is complete without a new snapshot, and without the deletion of old files. If those fail, Err stays nil and
 // the caller may try again. A snapshot that fails is removed, and it never takes the last of the disk's space.
@@ -90,7 +91,7 @@ func (e *RangeError) Error() string {
 	return fmt.Sprintf("offset %d is out of range: the log has offsets %d to %d", e.From, e.LogStart, e.LogEnd-1)
 }
 
-// Log is an open metadata log. It is safe for concurrent use. Append never waits for the disk. Read, ReadSnapshot and
+// Log is an open metadata log. It is safe for concurrent use. Append never waits for the disk. Read, excerpts and
 // the writing of a snapshot don't wait for other calls' disk operations, and no call waits while a snapshot is checked
 // and synced. Errors are *CorruptError or errors of the disk, which name the file.
 type Log struct {
@@ -105,6 +106,8 @@ type Log struct {
 
 	parts    atomic.Uint64 // the number of temporary snapshot files created; makes their names unique
 	purgeDue atomic.Bool   // mirrors the purge marker on disk; changes only under writing
+
+	shared sharedFiles
 
 	downloading sync.Mutex // guards download; taken before writing
 	download    *download  // the snapshot that is being fetched, or nil
@@ -140,6 +143,14 @@ type Log struct {
 	leftovers []string
 	// removals counts the operations that removed batches. Read compares it before and after it reads a file without mu.
 	removals uint64
+	// truncations counts the operations that may have removed uncommitted batches, for excerpts.
+	truncations uint64
+	// clusterIDs has the last offset of each batch with a ClusterIdRecord, which Kafka must not fetch. A search in each
+	// response would cost more than sending it.
+	clusterIDs []raft.Offset
+	// clusterIDSnapshot is the end offset of the newest snapshot with that record; 0: none. Open does not read the older
+	// ones, so they count as having it too.
+	clusterIDSnapshot raft.Offset
 }
 
 // recentBatch is a batch that is in memory.

@@ -19,6 +19,7 @@ import (
 // Open opens the log in dir and recovers it. It creates dir if needed. Errors: *CorruptError, those of the disk.
 func Open(fsys disk.FS, dir string, c Config) (*Log, raft.Recovered, error) {
 	l := &Log{fs: fsys, dir: dir, config: c, maxCachedBytes: maxRecentBytes}
+	l.shared.byName = map[string]*sharedFile{}
 	found, err := l.recover()
 	if err != nil {
 		l.closeFiles()
@@ -34,6 +35,7 @@ type recovery struct {
 	epochsFile []raft.EpochStart // as read from leader-epoch-checkpoint; EpochStarts follows the batches
 	lastEpoch  raft.Epoch        // of the last batch; 0 if there is none
 	torn       *tail             // the torn tail of the last segment; nil if there is none
+	clusterIDs []raft.Offset     // see Log; a repair may remove these batches
 }
 
 func (l *Log) recover() (raft.Recovered, error) {
@@ -45,6 +47,7 @@ func (l *Log) recover() (raft.Recovered, error) {
 			return raft.Recovered{}, err
 		}
 	}
+	l.clusterIDs = slices.DeleteFunc(r.clusterIDs, func(last raft.Offset) bool { return last >= r.LogEnd })
 	return r.Recovered, nil
 }
 
@@ -224,6 +227,9 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 			r.Control = append(r.Control, control)
 		} else if data != nil {
 			r.BootstrapState.Add(data)
+		}
+		if !l.config.Tolerant && b.HasClusterID() {
+			r.clusterIDs = append(r.clusterIDs, raft.Offset(b.LastOffset()))
 		}
 		if s.size == 0 {
 			s.firstTime = b.Timestamp

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/raft"
@@ -157,6 +158,54 @@ func (s *segment) read(r raft.LogRange) ([]byte, error) {
 		size += h.size
 	}
 	return data[:size:size], nil
+}
+
+// span is where whole batches lie in a segment.
+type span struct {
+	position, sizeBytes int64
+	end                 raft.Offset
+}
+
+// windowBytes is how much of a file span reads at once, to check the headers of small batches.
+const windowBytes = 16 << 10
+
+var windows = sync.Pool{New: func() any { return new([windowBytes]byte) }}
+
+// span finds the batches of r, and checks their headers. The segment must have r.From.
+func (s *segment) span(r raft.LogRange) (span, error) {
+	buf := windows.Get().(*[windowBytes]byte)
+	defer windows.Put(buf)
+	found := span{position: s.floor(r.From)}
+	var window []byte // the bytes from position on that are read
+	ahead := int64(windowBytes)
+	for position := found.position; position < s.size && found.end < r.End; {
+		if len(window) < record.HeaderBytes {
+			window = buf[:min(ahead, s.size-position)]
+			if err := s.readAt(window, position); err != nil {
+				return span{}, err
+			}
+		}
+		h, err := s.head(window, position)
+		if err != nil {
+			return span{}, err
+		}
+		position += int64(h.size)
+		switch {
+		case h.last < r.From:
+			found.position = position
+		case found.sizeBytes > 0 && position-found.position > int64(r.MaxBytes):
+			return found, nil
+		default:
+			found.sizeBytes = position - found.position
+			found.end = h.last + 1
+		}
+		window = window[min(h.size, len(window)):]
+		ahead = windowBytes
+		if h.size > windowBytes { // the next batch is probably large too
+			ahead = record.HeaderBytes
+		}
+	}
+	return found, nil
 }
 
 // boundary returns the position of the batch that begins at end, or the size of a segment that ends at end or earlier.

@@ -3,7 +3,6 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 
@@ -207,21 +206,6 @@ func (l *Log) dropDownload() error {
 	return d.writer.Abort()
 }
 
-// ReadSnapshot returns up to maxBytes bytes of a snapshot, beginning at position.
-func (l *Log) ReadSnapshot(id raft.SnapshotID, position int64, maxBytes int32) ([]byte, error) {
-	f, err := l.OpenSnapshot(id)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data := make([]byte, maxBytes)
-	n, err := f.ReadAt(data, position)
-	if err == io.EOF {
-		err = nil
-	}
-	return data[:n], err
-}
-
 // OpenSnapshot opens a snapshot for reading.
 func (l *Log) OpenSnapshot(id raft.SnapshotID) (disk.Reader, error) {
 	if err := l.Err(); err != nil {
@@ -266,6 +250,11 @@ func (l *Log) checkSnapshot(
 	}
 	if err := check(in); err != nil {
 		return raft.Snapshot{}, err
+	}
+	if in.HasClusterID {
+		l.mu.Lock()
+		l.clusterIDSnapshot = max(l.clusterIDSnapshot, id.EndOffset)
+		l.mu.Unlock()
 	}
 	return raft.Snapshot{ID: id, SizeBytes: info.Size(), LastContainedLogTime: h.LastContainedLogTime,
 		KRaftVersion: h.KRaftVersion, Voters: h.Voters}, nil

@@ -32,9 +32,7 @@ import (
 const (
 	descriptors = 256       // that a node may have open
 	maxLog      = 512 << 10 // bytes that a node writes to its log
-	// maxMemory holds without the race detector. If all attackers fetch at the same moment, the leader reads 1 MiB for
-	// each before its budget for responses applies.
-	maxMemory = (floodConnections + 350) << 20
+	maxMemory   = 512 << 20 // without the race detector
 )
 
 // attacked is the shape of the clusters. If an attack succeeds, they don't work as long as it lasts.

@@ -49,7 +49,7 @@ var attacks = []attack{
 	{"false elections", falseElections, refused, nil},
 	{"idle connections", idleConnections, tooManyConnections, nil},
 	{"idle HTTP connections", idleHTTP, refused, nil},
-	{"unread responses", unreadResponses, logged("its message has stalled"), fillLog},
+	{"unread responses", unreadResponses, manyUnread, fillLog},
 	{"large registrations", largeRegistrations, logged("Registrations refused"), registerLarge},
 	{"slow requests", slowRequests, logged("no memory for a large request|its message has stalled"), nil},
 	{"broken requests", brokenRequests, logged("not a Kafka request", "API not served", "instance id differs"), nil},
@@ -93,6 +93,9 @@ func logged(patterns ...string) func(*testbed) bool {
 
 // refused is the check for limits that nodes do not log.
 func refused(c *testbed) bool { return c.refused.Load() }
+
+// manyUnread is the check that a node has begun a large response for each connection of an attacker.
+func manyUnread(c *testbed) bool { return c.unread.Load() >= floodConnections }
 
 func fillLog(ctx context.Context, c *testbed, active *node) bool {
 	const brokers = 1000
@@ -205,8 +208,9 @@ func frame(r raft.Request) string {
 	return string(wire.AppendRequest(nil, q, wire.Self{ClientID: "attacker"}, 1))
 }
 
-// unreadResponses asks for the whole log and the newest snapshot, again and again, and reads nothing.
-func unreadResponses(ctx context.Context, _ *testbed, n *node) {
+// unreadResponses asks for the whole log and the newest snapshot, again and again. It stops reading at the first large
+// response.
+func unreadResponses(ctx context.Context, c *testbed, n *node) {
 	var requests atomic.Value // they name the epoch
 	requests.Store(fetchAll(n))
 	var newer sync.WaitGroup
@@ -217,6 +221,16 @@ func unreadResponses(ctx context.Context, _ *testbed, n *node) {
 		}
 	})
 	hold(ctx, n.listener, floodConnections, func(conn net.Conn) {
+		go func() {
+			const large = 512 << 10
+			var err error
+			for err == nil {
+				_, err = wire.ReadFrame(conn, large, nil)
+			}
+			if _, ok := errors.AsType[*wire.FrameError](err); ok {
+				c.unread.Add(1)
+			}
+		}()
 		for ctx.Err() == nil {
 			if _, err := io.WriteString(conn, requests.Load().(string)); err != nil {
 				return

@@ -37,6 +37,7 @@ type testbed struct {
 	dial        wire.DialFunc // connects to controllers, and authenticates where they require it
 	config      string        // file with the same credentials, for commands; "": none
 	refused     atomic.Bool   // an attacker has seen a node enforce a limit
+	unread      atomic.Int32  // the large responses that attackers have left unread
 }
 
 // node is a node of the cluster with its current process.

@@ -238,10 +238,14 @@ func (p *process) receive(c *call) {
 }
 
 func (p *process) Reply(id raft.RequestID, r replica.Response) {
-	a := outcome{response: r.Message, records: r.Bytes}
+	payload, err := r.Payload.ReadAll()
+	if err != nil {
+		p.w.fail("%s cannot read its response to request %d: %v", p, id, err)
+	}
+	a := outcome{response: r.Message, records: payload}
 	if chunk, ok := r.Message.(*raft.FetchSnapshotResponse); ok {
 		filled := *chunk
-		filled.Bytes = r.Bytes
+		filled.Bytes = payload
 		a = outcome{response: &filled}
 	}
 	c := p.serving[id]
@@ -264,12 +268,25 @@ func (p *process) Reply(id raft.RequestID, r replica.Response) {
 		p.after(0, func() { p.w.loseDisk(p.machine) })
 		return
 	}
-	if c.from != nil && c.from.machine.kafka && record.Contains[*record.ClusterID](a.records) {
-		// docs/design.md, section 10: it could not read them.
-		r := &raft.FetchResponse{Code: raft.UnsupportedVersion, LeaderView: raft.LeaderView{LeaderID: raft.None}}
-		a = outcome{response: r}
+	if c.from != nil && c.from.machine.kafka {
+		a = p.forKafka(a, r.Payload.HasClusterID, payload)
 	}
 	p.unblocked(func() { p.w.network.respond(c, a) })
+}
+
+// forKafka withholds the records that a Kafka node could not read: see docs/design.md, section 11.
+func (p *process) forKafka(a outcome, hasClusterID bool, payload []byte) outcome {
+	if !hasClusterID && record.Contains[*record.ClusterID](payload) {
+		p.w.fail("%s overlooks a ClusterIdRecord in a response", p)
+	}
+	if !hasClusterID {
+		return a
+	}
+	noLeader := raft.LeaderView{LeaderID: raft.None}
+	if _, ok := a.response.(*raft.FetchSnapshotResponse); ok {
+		return outcome{response: &raft.FetchSnapshotResponse{Code: raft.UnsupportedVersion, LeaderView: noLeader}}
+	}
+	return outcome{response: &raft.FetchResponse{Code: raft.UnsupportedVersion, LeaderView: noLeader}}
 }
 
 func (p *process) Notify(e raft.Effect) {

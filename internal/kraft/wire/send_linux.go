@@ -1,0 +1,60 @@
+package wire
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// maxUnsentBytes is what the kernel takes of a payload before the client has room for it. Without this limit it takes
+// up to 4 MiB for each connection, which count against a container's memory. Unlike a fixed send buffer, which Kafka
+// has, it does not slow down a long link.
+const maxUnsentBytes = 128 << 10
+
+// limitUnsent applies maxUnsentBytes to a socket. A socket that refuses it works all the same.
+func limitUnsent(socket uintptr) {
+	unix.SetsockoptInt(int(socket), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes)
+}
+
+// sendFile sends bytes of a file without copying them. It returns their number, which is too small after any error.
+func (c *connection) sendFile(file syscall.Conn, position int64, sizeBytes int) (sent int) {
+	source, err := file.SyscallConn()
+	if err != nil {
+		return 0
+	}
+	// close cancels ctx and then reads sendingFile. So either it sees this, or the check below sees its cancellation.
+	c.sendingFile.Store(true)
+	defer c.sendingFile.Store(false)
+	if c.ctx.Err() != nil {
+		return 0
+	}
+	c.socket.Write(func(socket uintptr) (done bool) {
+		if c.takeTurn() != nil {
+			return true
+		}
+		for sent < sizeBytes {
+			n, err := sendfile(socket, source, position+int64(sent), sizeBytes-sent)
+			if err == unix.EAGAIN {
+				c.beginWait()
+				return false
+			}
+			if n <= 0 {
+				break
+			}
+			sent += n
+		}
+		return true
+	})
+	return sent
+}
+
+// sendfile makes one system call. It holds the file only meanwhile, so that a deleted file can be closed.
+func sendfile(socket uintptr, source syscall.RawConn, position int64, sizeBytes int) (n int, err error) {
+	closed := source.Control(func(file uintptr) {
+		n, err = unix.Sendfile(int(socket), int(file), &position, sizeBytes)
+	})
+	if closed != nil {
+		return 0, closed
+	}
+	return n, err
+}

@@ -1,0 +1,10 @@
+//go:build !linux
+
+package wire
+
+import "syscall"
+
+func limitUnsent(uintptr) {}
+
+// sendFile sends nothing, so the bytes are copied.
+func (c *connection) sendFile(syscall.Conn, int64, int) (sent int) { return 0 }

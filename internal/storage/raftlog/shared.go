@@ -1,0 +1,151 @@
+package raftlog
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+	"sync"
+
+	"kstorage/internal/kraft/raft"
+)
+
+// deletedGraceMillis is how long excerpts can still read a deleted file, which keeps its space on the disk meanwhile.
+// It is the default of Kafka's file.delete.delay.ms.
+const deletedGraceMillis raft.Millis = 60_000
+
+// sharedFiles has the files that excerpts are reading. All excerpts of a file share one descriptor.
+type sharedFiles struct {
+	mu      sync.Mutex             // never held during disk operations; taken after Log.mu
+	byName  map[string]*sharedFile // the files that exist
+	deleted []*sharedFile          // the others, until their last release or the end of their grace
+}
+
+type readableFile interface {
+	io.ReaderAt
+	io.Closer
+}
+
+// sharedFile is an open file with its excerpts. sharedFiles.mu guards the fields after name.
+type sharedFile struct {
+	readableFile
+	name string
+
+	excerpts int
+	owned    bool        // the last release closes the file; otherwise its segment does, or has done so
+	closeAt  raft.Millis // for a deleted file; 0 until CloseDeleted has seen it
+}
+
+// borrow shares the file of a segment. The caller holds Log.mu, and the segment is in the log.
+func (s *sharedFiles) borrow(seg *segment) *sharedFile {
+	return s.add(&sharedFile{readableFile: seg.file, name: seg.name})
+}
+
+// add counts one more excerpt for f, or for the file of that name that is already shared. It returns that file.
+func (s *sharedFiles) add(f *sharedFile) *sharedFile {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byName[f.name] == nil {
+		s.byName[f.name] = f
+	}
+	f = s.byName[f.name]
+	f.excerpts++
+	return f
+}
+
+// release undoes add.
+func (s *sharedFiles) release(f *sharedFile) {
+	s.mu.Lock()
+	f.excerpts--
+	unused := f.excerpts == 0
+	mustClose := unused && f.owned
+	if unused && s.byName[f.name] == f {
+		delete(s.byName, f.name)
+	} else if unused {
+		s.deleted = slices.DeleteFunc(s.deleted, func(other *sharedFile) bool { return other == f })
+	}
+	s.mu.Unlock()
+	if mustClose {
+		f.Close() // all that was written to it is synced or deleted
+	}
+}
+
+// adopt notes that a file has left the log. If excerpts are reading it, adopt returns true, and they close it.
+func (s *sharedFiles) adopt(name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.byName[name]
+	if f == nil {
+		return false
+	}
+	f.owned = true
+	delete(s.byName, name)
+	s.deleted = append(s.deleted, f)
+	return true
+}
+
+// takeExpired removes and returns the deleted files whose grace is over.
+func (s *sharedFiles) takeExpired(now raft.Millis) (expired []*sharedFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range s.deleted {
+		if f.closeAt == 0 {
+			f.closeAt = now + deletedGraceMillis
+		}
+		if f.closeAt <= now {
+			f.owned = false
+			expired = append(expired, f)
+		}
+	}
+	s.deleted = slices.DeleteFunc(s.deleted, func(f *sharedFile) bool { return !f.owned })
+	return expired
+}
+
+// CloseDeleted closes the deleted files that excerpts were already reading at a call a minute ago, so that a client
+// that stalls cannot fill the disk. Those excerpts then fail with ErrGone.
+func (l *Log) CloseDeleted(now raft.Millis) {
+	for _, f := range l.shared.takeExpired(now) {
+		f.Close()
+	}
+}
+
+// closeSegment closes the file of a segment that has left the log, or leaves that to its excerpts.
+func (l *Log) closeSegment(s *segment) error {
+	if l.shared.adopt(s.name) {
+		return nil
+	}
+	return s.file.Close()
+}
+
+// shareSnapshot opens a snapshot for an excerpt.
+func (l *Log) shareSnapshot(id raft.SnapshotID) (*sharedFile, error) {
+	file, err := l.OpenSnapshot(id)
+	if errors.Is(err, fs.ErrNotExist) && l.hasDeleted(id) {
+		return nil, ErrGone
+	} else if err != nil {
+		return nil, err
+	}
+	opened := &sharedFile{readableFile: file, name: l.SnapshotPath(id), owned: true}
+	shared, err := l.addSnapshot(id, opened)
+	if shared != opened {
+		file.Close()
+	}
+	return shared, err
+}
+
+// addSnapshot shares a snapshot's file, unless the snapshot was deleted since the file was opened.
+func (l *Log) addSnapshot(id raft.SnapshotID, f *sharedFile) (*sharedFile, error) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if !slices.Contains(l.snapshots, id) {
+		return nil, ErrGone
+	}
+	return l.shared.add(f), nil
+}
+
+// hasDeleted reports whether the log itself has deleted a missing snapshot. It waits for a deletion that is running.
+func (l *Log) hasDeleted(id raft.SnapshotID) bool {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	return !slices.Contains(l.snapshots, id)
+}
