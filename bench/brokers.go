@@ -46,12 +46,17 @@ type fleet struct {
 	stop    context.CancelFunc
 }
 
-// startFleet registers brokers with the leader, and waits until they can lead partitions.
+// startFleet registers a few brokers with the leader, and waits until they can lead partitions.
 func startFleet(leader *node) (*fleet, error) {
+	return startFleetOf(leader, lightBrokers, heartbeatInterval)
+}
+
+// startFleetOf is startFleet for count brokers that each send a heartbeat in each interval.
+func startFleetOf(leader *node, count int, interval time.Duration) (*fleet, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	f := &fleet{leader: leader, stop: stop}
 	f.client = f.newClient()
-	for i := range lightBrokers {
+	for i := range count {
 		b := &lightBroker{id: int32(firstBroker + i), client: f.newClient()}
 		f.brokers = append(f.brokers, b)
 		err := leader.until(func(ctx context.Context) (err error) {
@@ -62,7 +67,7 @@ func startFleet(leader *node) (*fleet, error) {
 			f.close()
 			return nil, err
 		}
-		f.running.Go(func() { b.live(ctx) })
+		f.running.Go(func() { b.live(ctx, interval) })
 	}
 	if err := f.await(); err != nil {
 		f.close()
@@ -71,9 +76,7 @@ func startFleet(leader *node) (*fleet, error) {
 	return f, nil
 }
 
-func (f *fleet) newClient() *wire.Client {
-	return wire.NewClient(f.leader.Address, wire.Self{ClientID: "bench"}, nil)
-}
+func (f *fleet) newClient() *wire.Client { return f.leader.newClient() }
 
 func (f *fleet) close() {
 	f.stop()
@@ -85,14 +88,14 @@ func (f *fleet) close() {
 }
 
 // live sends heartbeats until ctx ends. After an error it tries again, as brokers do.
-func (b *lightBroker) live(ctx context.Context) {
+func (b *lightBroker) live(ctx context.Context, interval time.Duration) {
 	for ctx.Err() == nil {
 		b.mu.Lock()
 		if !b.silent {
 			b.beat(ctx)
 		}
 		b.mu.Unlock()
-		time.Sleep(heartbeatInterval)
+		time.Sleep(interval)
 	}
 }
 

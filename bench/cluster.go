@@ -23,6 +23,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/security"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -37,10 +38,11 @@ const (
 // node is a controller, or a node of another system.
 type node struct {
 	*cluster.Node
-	command func(config string) *exec.Cmd
-	active  func(context.Context) error // returns nil if there is a leader that has written to its log
-	commit  func(context.Context) error // writes a record and waits until it is committed
-	client  *wire.Client                // nil if the node does not speak Kafka's protocol
+	command  func(config string) *exec.Cmd
+	active   func(context.Context) error // returns nil if there is a leader that has written to its log
+	commit   func(context.Context) error // writes a record and waits until it is committed
+	client   *wire.Client                // nil if the node does not speak Kafka's protocol
+	security *security.Client            // for its clients; nil: PLAINTEXT
 
 	takesOrders bool // whether the process has the clients of a load, and reads orders for them on standard input
 	orders      *json.Encoder
@@ -73,7 +75,8 @@ func (l *lab) newCluster(s system, count int) ([]*node, error) {
 	}
 	var nodes []*node
 	for _, member := range quorum {
-		n := &node{Node: member, client: wire.NewClient(member.Address, wire.Self{ClientID: "bench"}, nil)}
+		n := &node{Node: member}
+		n.client = n.newClient()
 		n.active, n.commit, n.command = n.knowsMetadataVersion, n.registerBroker, l.commands[s]
 		switch s {
 		case oursInside:
@@ -84,6 +87,11 @@ func (l *lab) newCluster(s system, count int) ([]*node, error) {
 		nodes = append(nodes, n)
 	}
 	return nodes, quorum.Format(l.kstorage, "--cluster-id", clusterID)
+}
+
+func (n *node) newClient() *wire.Client {
+	self := wire.Self{ClientID: "bench"}
+	return wire.NewClient(n.Address, self, wire.Secure(n.security, self, nil))
 }
 
 // logTail returns the last lines that the process has written.

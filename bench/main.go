@@ -14,7 +14,7 @@
 // standard error. A section has its own process, so the run goes on if it fails or hangs; the exit code is then 1.
 // To publish a run, replace the tables of docs/benchmarks.md with its output, and run `make docs`.
 //
-// The benchmark needs a JDK, Maven until Kafka's jars are fetched (see package kafkajars), and OpenSSL for secured.
+// The benchmark needs a JDK, OpenSSL, and Maven until Kafka's jars are fetched (see package kafkajars).
 package main
 
 import (

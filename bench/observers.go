@@ -28,8 +28,9 @@ const (
 	firstObserver = 1000 // its node id
 	observerIdle  = 5 * time.Second
 
-	fetchVersion = 18  // Kafka 4.1 and newer
-	fetchWait    = 500 // milliseconds
+	fetchVersion         = 18 // Kafka 4.1 and newer
+	fetchSnapshotVersion = 1
+	fetchWait            = 500 // milliseconds
 
 	reconnectBackoff = 50 * time.Millisecond
 )
@@ -78,27 +79,16 @@ type observers struct {
 // observe connects count observers to the leader at once. It returns when all know of all earlier commits.
 // With read, they skip those commits, and call it for each later batch.
 func observe(leader *node, count int, read func(raft.Batch) error) (*observers, error) {
-	var committed int64
-	var epoch raft.Epoch
-	err := leader.until(func(ctx context.Context) error {
-		q, err := cluster.DescribeQuorum(ctx, leader.client)
-		if err == nil {
-			committed, epoch = q.HighWatermark, raft.Epoch(q.LeaderEpoch)
-		}
-		return err
-	})
+	committed, epoch, err := leader.committed()
 	if err != nil {
 		return nil, err
 	}
-	id := clusterID
 	all := &observers{ended: make(chan error, count), closing: make(chan struct{})}
 	for i := range count {
-		o := &observer{fetch: raft.FetchRequest{
-			ClusterID: &id, Replica: raft.ReplicaKey{NodeID: raft.NodeID(firstObserver + i), DirectoryID: uuid.New()},
-			MaxWaitMillis: fetchWait, MaxBytes: raft.DefaultConfig().FetchMaxBytes, Epoch: epoch, HighWatermark: raft.Unknown,
-		}}
+		key := raft.ReplicaKey{NodeID: raft.NodeID(firstObserver + i), DirectoryID: uuid.New()}
+		o := &observer{fetch: firstFetch(key, epoch)}
 		if read != nil {
-			o.read, o.fetch.FetchOffset, o.fetch.LastFetchedEpoch = read, raft.Offset(committed), epoch
+			o.read, o.fetch.FetchOffset, o.fetch.LastFetchedEpoch = read, committed, epoch
 		}
 		all.all = append(all.all, o)
 		all.running.Go(func() {
@@ -107,11 +97,31 @@ func observe(leader *node, count int, read func(raft.Batch) error) (*observers, 
 			}
 		})
 	}
-	if err := all.await(committed); err != nil {
+	if err := all.await(int64(committed)); err != nil {
 		all.close()
 		return nil, err
 	}
 	return all, nil
+}
+
+// committed returns the high watermark and the epoch of a leader.
+func (n *node) committed() (end raft.Offset, epoch raft.Epoch, err error) {
+	err = n.until(func(ctx context.Context) error {
+		q, err := cluster.DescribeQuorum(ctx, n.client)
+		if err == nil {
+			end, epoch = raft.Offset(q.HighWatermark), raft.Epoch(q.LeaderEpoch)
+		}
+		return err
+	})
+	return end, epoch, err
+}
+
+// firstFetch returns the Fetch of a replica with an empty log.
+func firstFetch(replica raft.ReplicaKey, epoch raft.Epoch) raft.FetchRequest {
+	return raft.FetchRequest{
+		ClusterID: new(clusterID), Replica: replica, MaxWaitMillis: fetchWait, MaxBytes: raft.DefaultConfig().FetchMaxBytes,
+		Epoch: epoch, HighWatermark: raft.Unknown,
+	}
 }
 
 func (o *observers) close() {
@@ -183,43 +193,63 @@ func (o *observer) connection(address string, closing <-chan struct{}) error {
 }
 
 func (o *observer) loop(conn net.Conn) error {
-	self := wire.Self{ClientID: fmt.Sprintf("raft-client-%d", o.fetch.Replica.NodeID), InstanceID: uuid.New()}
-	reader := bufio.NewReader(conn)
-	var request, frame []byte
-	exchange := func(q kmsg.Request) (kmsg.Response, error) {
-		request = wire.AppendRequest(request[:0], q, self, 0)
-		if _, err := conn.Write(request); err != nil {
-			return nil, err
-		}
-		var err error
-		if frame, err = wire.ReadFrame(reader, wire.MaxFrame, frame); err != nil {
-			return nil, err
-		}
-		r, _, err := wire.DecodeResponse(q, frame)
-		return r, err
+	c, err := o.greet(conn)
+	for err == nil {
+		err = o.fetchOnce(c)
 	}
+	return err
+}
+
+// fetchConn is the connection of an observer.
+type fetchConn struct {
+	net.Conn
+	reader         *bufio.Reader
+	self           wire.Self
+	request, frame []byte
+}
+
+// greet sends the ApiVersions request with which a node begins. The leader takes the observer for a Kafka node.
+func (o *observer) greet(conn net.Conn) (*fetchConn, error) {
+	self := wire.Self{ClientID: fmt.Sprintf("raft-client-%d", o.fetch.Replica.NodeID), InstanceID: uuid.New()}
+	c := &fetchConn{Conn: conn, reader: bufio.NewReader(conn), self: self}
 	versions := kmsg.NewPtrApiVersionsRequest()
 	versions.Version, versions.ClientSoftwareName, versions.ClientSoftwareVersion = 3, "bench", "1"
-	if _, err := exchange(versions); err != nil {
+	_, err := c.exchange(versions)
+	return c, err
+}
+
+func (c *fetchConn) exchange(q kmsg.Request) (_ kmsg.Response, err error) {
+	c.request = wire.AppendRequest(c.request[:0], q, c.self, 0)
+	if _, err := c.Write(c.request); err != nil {
+		return nil, err
+	}
+	c.frame, err = wire.ReadFrame(c.reader, wire.MaxFrame, c.frame)
+	if err != nil {
+		return nil, err
+	}
+	r, _, err := wire.DecodeResponse(q, c.frame)
+	return r, err
+}
+
+// call returns the response to a request, and a payload that is valid until the next call.
+func (c *fetchConn) call(request raft.Request, version int16) (raft.Response, []byte, error) {
+	q, err := raftrpc.EncodeRequest(request, version)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := c.exchange(q)
+	if err != nil {
+		return nil, nil, err
+	}
+	return raftrpc.DecodeResponse(r)
+}
+
+func (o *observer) fetchOnce(c *fetchConn) error {
+	response, payload, err := c.call(&o.fetch, fetchVersion)
+	if err != nil {
 		return err
 	}
-	for {
-		q, err := raftrpc.EncodeRequest(&o.fetch, fetchVersion)
-		if err != nil {
-			return err
-		}
-		r, err := exchange(q)
-		if err != nil {
-			return err
-		}
-		response, payload, err := raftrpc.DecodeResponse(r)
-		if err != nil {
-			return err
-		}
-		if err := o.take(response.(*raft.FetchResponse), payload); err != nil {
-			return err
-		}
-	}
+	return o.take(response.(*raft.FetchResponse), payload)
 }
 
 // take checks a response and counts its batches as appended.

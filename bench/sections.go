@@ -31,6 +31,7 @@ var published = []section{
 	{"topics", 65, measureTopics, nil},
 	{"scale", 60, measureScale, nil},
 	{"sizing", 100, measureSizing, nil},
+	{"serving", 600, measureServing, nil},
 	{"logging", 28, measureLogging, nil},
 	{"backup", 75, measureBackup, nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},

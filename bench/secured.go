@@ -34,16 +34,8 @@ type securedClient struct {
 
 // measureSecured measures what TLS, SASL and ACLs cost.
 func measureSecured(l *lab) ([]*figure, error) {
-	script, err := filepath.Abs("examples/secured/certificates.sh")
-	if err != nil {
+	if err := l.makeCertificates(); err != nil {
 		return nil, err
-	}
-	for _, arguments := range []string{"authority", "node node " + cluster.Loopback(), "user admin", "user broker"} {
-		cmd := exec.Command(script, strings.Fields(arguments)...)
-		cmd.Dir = l.scratch
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("%q: %w\n%s", cmd.Args, err, out)
-		}
 	}
 	var all figures
 	for range securedRounds {
@@ -60,6 +52,50 @@ func measureSecured(l *lab) ([]*figure, error) {
 		}
 	}
 	return all, nil
+}
+
+func (l *lab) makeCertificates() error {
+	script, err := filepath.Abs("examples/secured/certificates.sh")
+	if err != nil {
+		return err
+	}
+	for _, arguments := range []string{"authority", "node node " + cluster.Loopback(), "user admin", "user broker"} {
+		cmd := exec.Command(script, strings.Fields(arguments)...)
+		cmd.Dir = l.scratch
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%q: %w\n%s", cmd.Args, err, out)
+		}
+	}
+	return nil
+}
+
+// stores returns the settings for TLS with one of the certificates.
+func (l *lab) stores(name string) []string {
+	return []string{
+		"ssl.keystore.type=PEM", "ssl.keystore.location=" + filepath.Join(l.scratch, name+".pem"),
+		"ssl.truststore.type=PEM", "ssl.truststore.location=" + filepath.Join(l.scratch, "authority.pem"),
+	}
+}
+
+func readClient(protocol string, settings ...string) (*security.Client, error) {
+	return security.ReadClient(protocol, "sasl.mechanism", func(key string) (value, where string, ok bool) {
+		for _, setting := range settings {
+			if value, ok := strings.CutPrefix(setting, key+"="); ok {
+				return value, key, true
+			}
+		}
+		return "", key, false
+	})
+}
+
+// encrypt gives TLS to the listener of a controller, and to its clients.
+func (l *lab) encrypt(n *node) (err error) {
+	n.security, err = readClient("SSL", l.stores("broker")...)
+	if err != nil {
+		return err
+	}
+	n.client = n.newClient()
+	return n.Configure(append(l.stores("node"), "listener.security.protocol.map=CONTROLLER:SSL")...)
 }
 
 // measureClients starts a controller and measures all clients with it.
@@ -147,21 +183,16 @@ func (c *securedClient) register(ctx context.Context) error {
 func (l *lab) secure(n *node) ([]*securedClient, error) {
 	const jaas = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	addresses := []string{cluster.FreshAddress(), cluster.FreshAddress()}
-	pem := func(name string) string { return filepath.Join(l.scratch, name+".pem") }
-	err := n.Configure(
+	err := n.Configure(append(l.stores("node"),
 		"listeners=CONTROLLER://"+n.Address+",TLS://"+addresses[0]+",SASL://"+addresses[1],
 		"controller.listener.names=CONTROLLER,TLS,SASL",
 		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,TLS:SSL,SASL:SASL_SSL",
-		"ssl.keystore.type=PEM",
-		"ssl.keystore.location="+pem("node"),
-		"ssl.truststore.type=PEM",
-		"ssl.truststore.location="+pem("authority"),
 		"listener.name.tls.ssl.client.auth=required",
 		"listener.name.sasl.sasl.enabled.mechanisms=PLAIN",
 		"listener.name.sasl.plain.sasl.jaas.config="+jaas+`user_admin="secret";`,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:ANONYMOUS;User:admin;User:CN=admin", // no ACL is looked up for them
-	)
+	)...)
 	if err != nil {
 		return nil, err
 	}
@@ -172,18 +203,8 @@ func (l *lab) secure(n *node) ([]*securedClient, error) {
 		{name: "SASL_SSL", protocol: "SASL_SSL", user: "admin", address: addresses[1]},
 	}
 	for _, c := range clients {
-		settings := map[string]string{
-			"ssl.keystore.type":       "PEM",
-			"ssl.keystore.location":   pem(c.user),
-			"ssl.truststore.type":     "PEM",
-			"ssl.truststore.location": pem("authority"),
-			"sasl.mechanism":          "PLAIN",
-			"sasl.jaas.config":        jaas + `username="admin" password="secret";`,
-		}
-		to, err := security.ReadClient(c.protocol, "sasl.mechanism", func(key string) (value, where string, ok bool) {
-			value, ok = settings[key]
-			return value, key, ok
-		})
+		to, err := readClient(c.protocol, append(l.stores(c.user),
+			"sasl.mechanism=PLAIN", "sasl.jaas.config="+jaas+`username="admin" password="secret";`)...)
 		if err != nil {
 			return nil, err
 		}
