@@ -2,6 +2,7 @@ package autoformat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -28,11 +29,17 @@ func (n *formattedNode) runWithoutID(ctx context.Context) (Result, error) {
 	if err := n.Config.CheckControllerLists(); err != nil {
 		return Result{}, err
 	}
-	if _, err := n.plan(n.addOptions()); err != nil { // a fault in the files needs no wait
+	if _, err := n.plan(n.addOptions()); err != nil && !lacksOnlyID(err) { // a fault in the files needs no wait
 		return Result{}, err
 	}
 	n.required = n.requiredCluster()
 	return n.meetControllers(ctx, rendezvous.State{}, Result{})
+}
+
+// lacksOnlyID reports whether a plan is refused for want of the cluster id, which the join will supply.
+func lacksOnlyID(err error) bool {
+	r, isRefusal := errors.AsType[*format.Refusal](err)
+	return isRefusal && (r.Rule == format.ServerNeedsClusterID || r.Rule == format.ClusterIDRequired)
 }
 
 // leaveWithoutID only formats the new directories of a broker whose server learns the id.
