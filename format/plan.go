@@ -384,9 +384,12 @@ func (p *planner) checkIDIsStored() error {
 	return nil
 }
 
-// requireClusterID refuses to format without a cluster id if the metadata.version has no record for the id.
+// requireClusterID refuses to format without a cluster id if the metadata.version has no record for the id. It
+// also refuses to leave a formatted broker without the id that its server needs.
 func (p *planner) requireClusterID() error {
-	if len(p.Format) == 0 || p.ClusterID != "" {
+	isBrokerWithoutID := !p.options.Controller && len(unidentified(p.ensemble)) > 0
+	cannotStart := isBrokerWithoutID && p.options.Server != nil
+	if p.ClusterID != "" || (len(p.Format) == 0 && !cannotStart) {
 		return nil
 	}
 	for _, d := range p.ensemble.In(metaprops.Formatted) {

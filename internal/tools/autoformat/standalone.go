@@ -37,9 +37,9 @@ func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error)
 	return format.New(forKstorage(o))
 }
 
-// forKstorage names the server of an older level, which format would otherwise warn about.
+// forKstorage names the server of a controller at an older level, which format would otherwise warn about.
 func forKstorage(o format.Options) format.Options {
-	if o.Server == nil && o.Release != 0 && !o.Release.SupportsZeroCheckpoint() {
+	if o.Controller && o.Server == nil && o.Release != 0 && !o.Release.SupportsZeroCheckpoint() {
 		o.Server = features.NewestRelease()
 	}
 	return o
