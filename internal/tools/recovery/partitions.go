@@ -130,7 +130,8 @@ func offlineAfterStart(image *metadata.Image, o Options) (names []string) {
 // starts, because that broker could become the leader, and the other replicas would truncate their logs.
 // lacksVoters is set if the quorum cannot be healthy yet, so that a wait of status would fail.
 func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []string, lacksVoters bool) (steps []Step) {
-	lost := registered(o.declaredLost(), image)
+	hasNoReplicas := func(id int32) bool { return !image.Broker(id).StoresTopics() }
+	lost := slices.DeleteFunc(registered(o.declaredLost(), image), hasNoReplicas)
 	if len(lost) == 0 && len(offline) == 0 {
 		return nil
 	}

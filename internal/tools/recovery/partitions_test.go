@@ -8,8 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/features"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/testing/crashdisk"
 )
 
@@ -39,6 +41,21 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 		`Format the new disks of brokers 4,5 .*--partitions --wait --timeout 5m$`
 	if steps := strings.Join(lines, "\n"); !regexp.MustCompile(order).MatchString(steps) {
 		t.Error(steps)
+	}
+}
+
+// Without a Kafka broker, the command of an election would have no address.
+func TestLostKstorageBrokerNeedsNoElection(t *testing.T) {
+	d := crashdisk.New()
+	b := record.NewRegisterBroker(3)
+	b.BrokerID = 6
+	b.Features = []record.FeatureRange{{Name: features.ClusterIDName, MaxSupportedVersion: 1}}
+	o := optionsOf(1)
+	o.Lost = []int32{6}
+	p := mustPlan(t, d, o, bootstrapped(t).records(b).store(d, 1),
+		bootstrapped(t).store(d, 4), bootstrapped(t).store(d, 5))
+	if slices.ContainsFunc(p.Steps, func(s Step) bool { return strings.HasPrefix(s.Command, "kstorage elect") }) {
+		t.Errorf("%+v", p.Steps)
 	}
 }
 
