@@ -25,7 +25,7 @@ var capabilities = map[string]func(MetadataVersion) bool{
 	"isMigrationSupported":                 nil,
 }
 
-// The registry is the one of Apache Kafka (testdata/features.json, read from its classes) and 4.4-KIP1262.
+// The registry is the one of Apache Kafka (testdata/features.json, read from its classes) and our own levels.
 func TestRegistryOfKafka(t *testing.T) {
 	var facts struct {
 		MetadataVersion struct {
@@ -68,9 +68,8 @@ func TestRegistryOfKafka(t *testing.T) {
 			kafka.Feature, kafka.Minimum, kafka.LatestProduction, kafka.LatestTesting)
 	}
 	all := Versions()
-	if len(all) != len(kafka.Levels)+1 || all[len(all)-1] != KIP1262 {
-		t.Fatalf("there are %d levels up to %v, want Kafka's %d and 4.4-KIP1262",
-			len(all), all[len(all)-1], len(kafka.Levels))
+	if len(all) != len(kafka.Levels)+len(ownLevels()) {
+		t.Fatalf("there are %d levels, want the recorded Kafka's %d and %v", len(all), len(kafka.Levels), ownLevels())
 	}
 	for i, l := range kafka.Levels {
 		v := all[i]
@@ -140,21 +139,24 @@ func TestRegistryOfKafka(t *testing.T) {
 }
 
 func TestOwnLevel(t *testing.T) {
-	for _, v := range append(Versions(), 0, -1, Minimum-1, latestKafkaUnstable+1, KIP1262-1, KIP1262+1, 32767) {
-		own := v == 1262
+	next := KIP1262 + MetadataVersion(len(ownLevels()))
+	for _, v := range append(Versions(), 0, -1, Minimum-1, latestKafkaUnstable+1, KIP1262-1, next, 32767) {
+		own := v >= 1262 && v < next
 		if v.SupportsClusterID() != own {
 			t.Errorf("SupportsClusterID of %v is %v", v, v.SupportsClusterID())
 		}
 		if v.SupportsZeroCheckpoint() != ((v >= 31 && v <= latestKafkaUnstable) || own) {
 			t.Errorf("SupportsZeroCheckpoint of %v is %v", v, v.SupportsZeroCheckpoint())
 		}
-		if own && (v.String() != "4.4-KIP1262" || v.Release() != "4.4" || !v.Production() || !v.DidMetadataChange()) {
-			t.Errorf("level 1262 is %v of %s, production %v, change %v",
-				v, v.Release(), v.Production(), v.DidMetadataChange())
+		if own && (v.String() != v.Release()+"-KIP1262" || !v.Production() || !v.DidMetadataChange()) {
+			t.Errorf("level %d is %[1]v, production %v, change %v", v, v.Production(), v.DidMetadataChange())
 		}
 		if v.Known() != ((v >= 7 && v <= latestKafkaUnstable) || own) {
 			t.Errorf("Known of level %d is %v", v, v.Known())
 		}
+	}
+	if text := KIP1262.String(); text != "4.4-KIP1262" {
+		t.Errorf("String of level 1262 is %q", text)
 	}
 	if text := MetadataVersion(999).String(); text != "level 999" {
 		t.Errorf("String of level 999 is %q", text)

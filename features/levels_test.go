@@ -93,8 +93,10 @@ func checkRefused(t *testing.T, err error, refused string) {
 	switch kafka, _, _ := strings.Cut(refused, " and one of the flags"); {
 	case strings.HasPrefix(refused, "Unknown metadata.version"), strings.HasPrefix(refused, "Unsupported feature"),
 		strings.HasPrefix(refused, "Use --release-version"):
-		// Our list of versions has one more than Kafka's.
-		if text != refused && text != refused+", 4.4-KIP1262" && !strings.HasPrefix(text, refused+" Supported ") {
+		for _, v := range slices.Backward(ownLevels()) { // Kafka's list lacks them
+			text = strings.TrimSuffix(text, ", "+v.String())
+		}
+		if text != refused && !strings.HasPrefix(text, refused+" Supported ") {
 			t.Errorf("says  %s\nKafka %s", text, refused)
 		}
 	case strings.HasPrefix(refused, "Cannot set kraft.version"):

@@ -12,7 +12,7 @@ func TestSupports(t *testing.T) {
 		level  Level
 		want   bool
 	}{
-		{"the newest level of Apache Kafka", Claims(false), Level{MetadataVersionName, 33}, true},
+		{"the newest level of Apache Kafka", Claims(false), Level{MetadataVersionName, int16(LatestKafka)}, true},
 		{"an unstable level", Claims(false), Level{MetadataVersionName, unstable}, false},
 		{"an unstable level, enabled", Claims(true), Level{MetadataVersionName, unstable}, true},
 		{"a level of Apache Kafka to come", Claims(true), Level{MetadataVersionName, unstable + 1}, false},

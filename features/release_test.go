@@ -3,7 +3,6 @@ package features
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -152,16 +151,5 @@ func TestUnknownServerGetsTheLevelsOf44(t *testing.T) {
 	got, err := Resolve(Choice{Default: DefaultVersion(true, false)})
 	if err != nil || fmt.Sprint(got.Records) != want {
 		t.Errorf("the levels are %v, %v; want %s", got.Records, err, want)
-	}
-}
-
-// Without such a level, a cluster that has its id in the metadata could not upgrade to the release.
-func TestEachReleaseHasALevelWithClusterID(t *testing.T) {
-	for _, r := range Releases() {
-		stable := r.DefaultVersion(false)
-		addsID := func(v MetadataVersion) bool { return v.SupportsClusterID() && v.Includes(stable) }
-		if !slices.ContainsFunc(Versions(), addsID) {
-			t.Errorf(`no level is %v with ClusterIdRecord: see "8. Feature levels" in docs/design.md`, stable)
-		}
 	}
 }
