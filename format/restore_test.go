@@ -181,6 +181,20 @@ func TestRestore(t *testing.T) {
 	}
 }
 
+// A backup of Kafka 4.4 stays valid for its server when a later release adds a feature.
+func TestRestoreForEachRelease(t *testing.T) {
+	for _, server := range features.Releases() {
+		if !server.ReadsZeroCheckpoint() {
+			continue
+		}
+		o := standaloneOptions("/d1")
+		o.ClusterID, o.Restore, o.Server = ptr(otherID), oldSnapshot, server
+		if _, err := newPlan(o, diskWith(t, map[string]string{oldSnapshot: kafkasSnapshot()})); err != nil {
+			t.Errorf("Kafka %v: %v", server, err)
+		}
+	}
+}
+
 func TestRestoreWarnsOfAnUnknownMinimum(t *testing.T) {
 	for value, warns := range map[int]bool{0: true, 1: false} {
 		o := standaloneOptions("/d1")
