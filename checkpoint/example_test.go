@@ -57,7 +57,7 @@ func ExampleWriter() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := w.Append(checkpoint.FeatureLevel(features.MetadataVersionName, int16(features.LatestKafka))); err != nil {
+	if err := w.Append(checkpoint.FeatureLevel(features.MetadataVersionName, int16(features.Baseline))); err != nil {
 		log.Fatal(err)
 	}
 	if err := w.Close(); err != nil {

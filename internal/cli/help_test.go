@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"kstorage/features"
 	"kstorage/internal/base/problem"
 )
 
@@ -111,10 +112,13 @@ It shows.
 }
 
 func TestCompletion(t *testing.T) {
+	names := "metadata.version="
+	for _, f := range features.All() {
+		names += " " + f.Name() + "="
+	}
 	fish := `complete -c tool -f -n __fish_use_subcommand -a make -d 'Make it.'
 complete -c tool -n '__fish_seen_subcommand_from make' -l config -s c -r
-complete -c tool -n '__fish_seen_subcommand_from make' -l feature -x -a 'metadata.version= kraft.version= ` +
-		`transaction.version= group.version= eligible.leader.replicas.version= share.version= streams.version='
+complete -c tool -n '__fish_seen_subcommand_from make' -l feature -x -a '` + names + `'
 complete -c tool -n '__fish_seen_subcommand_from make' -l dry-run
 complete -c tool -n '__fish_seen_subcommand_from make' -l force -s f
 complete -c tool -n '__fish_seen_subcommand_from make' -l json

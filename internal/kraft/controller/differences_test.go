@@ -415,7 +415,8 @@ func TestRepeatedUnregistration(t *testing.T) {
 	for range 2 {
 		code := errorcode.Of(w.handle(&kmsg.UnregisterControllerRequest{ControllerID: 101}))
 		left := w.c.Image().Controller(101)
-		if code != 0 || len(left.Endpoints) > 0 || features.RangeOf(left.Features, features.MetadataVersionName).Max != 33 {
+		newest := features.RangeOf(left.Features, features.MetadataVersionName).Max
+		if code != 0 || len(left.Endpoints) > 0 || newest != int16(features.LatestKafka) {
 			t.Errorf("error %d, registration %+v", code, left)
 		}
 	}

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,9 +46,9 @@ func updates(list ...kmsg.UpdateFeaturesRequestFeatureUpdate) *kmsg.UpdateFeatur
 // production needs that setting. Kafka 4.4.0 refuses it with the same code (testdata/features/4.4.jsonl) and accepts it
 // with the setting (unstable-4.4.jsonl).
 func TestUpdateToUnstable(t *testing.T) {
-	const refusal = "Invalid update version 34 for feature metadata.version. " +
-		"Local controller 100 only supports versions 7-33"
 	for _, v := range features.Versions() {
+		refusal := fmt.Sprintf("Invalid update version %d for feature metadata.version. "+
+			"Local controller 100 only supports versions 7-%d", v, features.LatestKafka)
 		for _, unstable := range []bool{false, true} {
 			for _, validate := range []bool{false, true} {
 				for kind := upgrade; kind <= unsafeDowngrade; kind++ {
@@ -75,6 +77,8 @@ func TestUpdateToClusterID(t *testing.T) {
 	)
 	level := func(n int16) record.Record { return feature(features.MetadataVersionName, int64(n)) }
 	all, old := features.Claims(true), kafkaClaims(33)
+	outOfRange := fmt.Sprintf("Local controller 100 only supports versions 7-%d",
+		features.NewestRelease().DefaultVersion(true))
 	for _, test := range []struct {
 		reason string
 		log    []record.Record
@@ -200,8 +204,9 @@ func TestUpdateToClusterID(t *testing.T) {
 		},
 		{
 			reason: "there is no newer one",
-			log:    []record.Record{level(33)}, voters: []int32{100}, level: newest + 1, kind: upgrade,
-			err: "Local controller 100 only supports versions 7-34",
+			log:    []record.Record{level(33)}, voters: []int32{100}, level: int16(slices.Max(features.Versions())) + 1,
+			kind: upgrade,
+			err:  outOfRange,
 		},
 
 		{
@@ -221,7 +226,7 @@ func TestUpdateToClusterID(t *testing.T) {
 		{
 			reason: "disabled",
 			log:    []record.Record{level(newest), clusterID("the id")}, voters: []int32{100}, level: 0, kind: unsafeDowngrade,
-			err: "Local controller 100 only supports versions 7-34",
+			err: outOfRange,
 		},
 	} {
 		t.Run(test.reason, func(t *testing.T) {
