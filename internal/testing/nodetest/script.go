@@ -19,6 +19,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/testing/cluster"
 )
 
@@ -83,7 +84,7 @@ var Commands = map[string]func(*testscript.TestScript, bool, []string){
 }
 
 // Run runs the scripts in a directory, with these commands and the Commands. kstorage is the file of the program. The
-// variable CID of a script is a cluster id.
+// variable CID of a script is a cluster id, and setLevels has more variables.
 func Run(t *testing.T, kstorage, dir string, update bool,
 	commands map[string]func(*testscript.TestScript, bool, []string), setup func(*testscript.Env),
 ) {
@@ -103,12 +104,25 @@ func Run(t *testing.T, kstorage, dir string, update bool,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("GORACE", os.Getenv("GORACE"))
 			e.Setenv("CID", cluster.ID)
+			setLevels(e)
 			Setup(e, kstorage)
 			setup(e)
 			return nil
 		},
 		Cmds: commands,
 	})
+}
+
+// setLevels sets the variables that rise with each release of Kafka: the highest stable and unstable level, and the
+// release.
+func setLevels(e *testscript.Env) {
+	newest := features.NewestRelease()
+	e.Setenv("LATEST_RELEASE", newest.String())
+	for name, unstable := range map[string]bool{"LATEST": false, "UNSTABLE": true} {
+		level := newest.DefaultVersion(unstable)
+		e.Setenv(name, level.String())
+		e.Setenv(name+"_NUMBER", strconv.Itoa(int(level)))
+	}
 }
 
 // Exits is the command `exits N PROGRAM ARG...`: it runs the program, and demands the exit code N and no stack trace.
