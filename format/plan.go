@@ -286,7 +286,7 @@ func (p *planner) resolveLevels() error {
 	}
 	levels := o.Features
 	if p.snapshot != nil {
-		levels = storedlog.Snapshot{Image: p.snapshot}.Levels()
+		levels = slices.DeleteFunc(storedlog.Snapshot{Image: p.snapshot}.Levels(), p.isDisabledAndUnknown)
 	}
 	staticVoters, levels := p.quorumOfLevels(levels)
 	isVersion := func(l features.Level) bool { return l.Name == features.MetadataVersionName }
@@ -406,6 +406,13 @@ func (p *planner) requireClusterID() error {
 		return refuse(ServerNeedsClusterID, "servers of Kafka %v need a cluster id", s)
 	}
 	return refuse(ClusterIDRequired, "metadata.version %s needs a cluster id", p.MetadataVersion)
+}
+
+// isDisabledAndUnknown reports whether a snapshot lists a feature of a later release than the server's, at level 0. The
+// server would refuse its name.
+func (p *planner) isDisabledAndUnknown(l features.Level) bool {
+	server := p.options.Server
+	return l.Level == 0 && server != nil && !server.Supports(features.Level{Name: l.Name, Level: 1}, true)
 }
 
 // checkLocks checks that no other process uses the directories.
