@@ -137,6 +137,13 @@ func (r *Release) ReadsProtocolVersion() bool {
 	return !r.DefaultVersion(false).Includes(removed)
 }
 
+// AcceptsMixedQuorums reports whether the release's own tool formats a node that has static voters with the options of
+// a dynamic quorum, and scripts rely on that. Only 4.0 does.
+func (r *Release) AcceptsMixedQuorums() bool {
+	const of40 MetadataVersion = 25 // 4.0-IV3
+	return r.DefaultVersion(false) == of40
+}
+
 // Supports reports whether servers of the release support a level, which may be unstable if unstable is true.
 func (r *Release) Supports(l Level, unstable bool) bool {
 	highest := r.features[l.Name]

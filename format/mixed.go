@@ -14,7 +14,7 @@ import (
 func (p *planner) mixesQuorums() bool {
 	o := &p.options
 	hasOption := p.bootstrapsQuorum() || o.NoInitialControllers
-	return o.StaticVoters && hasOption && o.Server != nil && o.Server.String() == "4.0"
+	return o.StaticVoters && hasOption && o.Server != nil && o.Server.AcceptsMixedQuorums()
 }
 
 // quorumOfLevels returns whether the files are those of a static quorum, and the chosen levels that apply to it.
