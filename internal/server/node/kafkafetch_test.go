@@ -72,7 +72,7 @@ const kafkaSoftware = "apache-kafka-java"
 func TestSnapshotForRunningBrokerIsLogged(t *testing.T) {
 	inBubble(t, func(t *testing.T, l *lab) {
 		n := newCutLeader(t, l)
-		n.publish(t, features.LatestKafka, false)
+		n.publish(t, features.BaseOfKIP1262, false)
 		for _, test := range []struct {
 			name              string
 			id                raft.NodeID
@@ -109,9 +109,9 @@ func TestKafkaFetchesAfterDowngrade(t *testing.T) {
 			want        error
 		}{
 			{features.KIP1262, false, kafkaSoftware, kerr.UnsupportedVersion},
-			{features.LatestKafka, true, kafkaSoftware, kerr.UnsupportedVersion},
-			{features.LatestKafka, true, raftrpc.Software, nil},
-			{features.LatestKafka, false, kafkaSoftware, nil},
+			{features.BaseOfKIP1262, true, kafkaSoftware, kerr.UnsupportedVersion},
+			{features.BaseOfKIP1262, true, raftrpc.Software, nil},
+			{features.BaseOfKIP1262, false, kafkaSoftware, nil},
 		} {
 			n.publish(t, test.level, test.downgrading)
 			if err := kerr.ErrorForCode(n.fetch(t, test.software, 6, 0, raft.Unknown).ErrorCode); err != test.want {

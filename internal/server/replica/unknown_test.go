@@ -2,9 +2,11 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
+	"kstorage/features"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
@@ -12,25 +14,28 @@ import (
 
 // TestUnknownMetadata: an operator that starts an older release learns which one the cluster needs.
 func TestUnknownMetadata(t *testing.T) {
+	supported := fmt.Sprintf("it supports 7 (3.3-IV3) to %d (%[1]s), and 1262 (4.4-KIP1262)", features.LatestKafka)
+	runNewer := fmt.Sprint("run the release that the other nodes of the cluster run, which is newer than ",
+		features.NewestRelease())
 	for _, test := range []struct {
 		reason string
 		values [][]byte
 		what   string
 		fix    string
 	}{
-		{"a level to come", [][]byte{level(36)},
-			"the cluster has metadata.version 36, which is too new for this release: it supports 7 (3.3-IV3) to 33 (4.4-IV2), and 1262 (4.4-KIP1262)",
-			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
+		{"a level to come", [][]byte{level(1000)},
+			"the cluster has metadata.version 1000, which is too new for this release: " + supported,
+			runNewer},
 		{"a level of Apache Kafka that was ours", [][]byte{level(35)},
 			"the cluster has metadata.version 35, which is too new for this release: ",
-			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
+			runNewer},
 		{"a level of before", [][]byte{level(5)},
-			"the cluster has metadata.version 5, which is too old for this release: it supports 7 (3.3-IV3) to 33 (4.4-IV2), and 1262 (4.4-KIP1262)",
+			"the cluster has metadata.version 5, which is too old for this release: " + supported,
 			"upgrade metadata.version to 7 (3.3-IV3) with the release that the cluster runs now, then start this one"},
 		{"a record to come", [][]byte{level(34), {1, 31, 0, 0}},
 			"the cluster metadata, at metadata.version 34 (4.5-IV0), has a record that this release does not know: " +
 				"unknown apiKey 31: ",
-			"run the release that the other nodes of the cluster run, which is newer than 4.4"},
+			runNewer},
 		{"corruption", [][]byte{{1, 12, 0, 9}}, "", ""},
 	} {
 		t.Run(test.reason, func(t *testing.T) {

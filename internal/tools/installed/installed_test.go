@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"kstorage/features"
 )
 
 // machine has these files, and a link for each "NAME -> TARGET".
@@ -47,7 +49,7 @@ func TestFind(t *testing.T) {
 			files: []string{"/opt/kafka" + jar + "4.10.0.jar", "/opt/kafka" + jar + "4.2.0.jar", "/usr" + jar + "4.3.0.jar"},
 			want:  "4.2 /opt/kafka/libs/kafka-clients-4.2.0.jar"},
 		{name: "a newer release reads the files of the newest known one", files: []string{"/opt/kafka" + jar + "5.0.0.jar"},
-			want: "4.4 /opt/kafka/libs/kafka-clients-5.0.0.jar"},
+			want: features.NewestRelease().String() + " /opt/kafka/libs/kafka-clients-5.0.0.jar"},
 		{name: "too old", files: []string{"/opt/kafka" + jar + "3.8.1.jar", "/usr" + jar + "4.3.0.jar"},
 			want: "unsupported /opt/kafka/libs/kafka-clients-3.8.1.jar"},
 		{name: "Confluent 6 is not Kafka 6", files: []string{"/usr/share/java/kafka/kafka-clients-6.2.0-ccs.jar"},
