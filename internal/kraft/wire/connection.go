@@ -179,7 +179,7 @@ func (c *connection) updatePriority(waits bool) {
 // close closes the connection, and does not wait for its goroutine.
 func (c *connection) close() {
 	c.cancel()
-	if c.sendingFile.Load() { // Close waits for that call
+	if c.sendingFile.Load() { // Close would wait for a sendfile whose disk hangs
 		go c.raw.Close()
 		return
 	}

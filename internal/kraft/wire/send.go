@@ -94,7 +94,10 @@ func (c *connection) writeWithPayload(response kmsg.Response, correlationID int3
 			return err
 		}
 		head = nil
-		sent = c.sendFile(file, position, size) // if that fails, the copying below finds out why
+		sent, err = c.sendFile(file, position, size)
+		if err != nil {
+			return c.failWrite(err)
+		}
 	}
 	rest := io.NewSectionReader(c.payload, int64(sent), int64(size-sent))
 	return c.writePieces(io.MultiReader(bytes.NewReader(head), rest, bytes.NewReader(tail)), len(head)+size-sent+len(tail))
@@ -162,7 +165,7 @@ func (c *connection) writeSocket(p []byte) (int, error) {
 	return n + rest, err
 }
 
-// beginWait prepares a wait for a client that has taken all earlier bytes. So its idle time begins now.
+// beginWait ends the turn, and restarts the idle timeout, because the socket has taken all earlier bytes.
 func (c *connection) beginWait() {
 	c.endTurn()
 	if c.server.ctx.Err() == nil { // a slow client must not prolong closeGrace
@@ -181,8 +184,11 @@ func (c *connection) takeTurn() error {
 		c.hasTurn = true
 		return nil
 	case <-c.ctx.Done():
-		return net.ErrClosed
 	}
+	if c.server.ctx.Err() != nil { // the response may take closeGrace
+		return nil
+	}
+	return net.ErrClosed
 }
 
 func (c *connection) endTurn() {

@@ -16,19 +16,20 @@ func limitUnsent(socket uintptr) {
 	unix.SetsockoptInt(int(socket), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes)
 }
 
-// sendFile sends bytes of a file without copying them. It returns their number, which is too small after any error.
-func (c *connection) sendFile(file syscall.Conn, position int64, sizeBytes int) (sent int) {
+// sendFile sends bytes of a file without copying them, and returns their number. It stops early if sendfile fails,
+// which may be the fault of the disk or of the client. Copying the rest shows which. Its error is that of a wait.
+func (c *connection) sendFile(file syscall.Conn, position int64, sizeBytes int) (sent int, err error) {
 	source, err := file.SyscallConn()
 	if err != nil {
-		return 0
+		return 0, nil
 	}
 	// close cancels ctx and then reads sendingFile. So either it sees this, or the check below sees its cancellation.
 	c.sendingFile.Store(true)
 	defer c.sendingFile.Store(false)
 	if c.ctx.Err() != nil {
-		return 0
+		return 0, nil
 	}
-	c.socket.Write(func(socket uintptr) (done bool) {
+	err = c.socket.Write(func(socket uintptr) (done bool) {
 		if c.takeTurn() != nil {
 			return true
 		}
@@ -45,7 +46,7 @@ func (c *connection) sendFile(file syscall.Conn, position int64, sizeBytes int) 
 		}
 		return true
 	})
-	return sent
+	return sent, err
 }
 
 // sendfile makes one system call. It holds the file only meanwhile, so that a deleted file can be closed.

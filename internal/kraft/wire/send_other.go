@@ -7,4 +7,4 @@ import "syscall"
 func limitUnsent(uintptr) {}
 
 // sendFile sends nothing, so the bytes are copied.
-func (c *connection) sendFile(syscall.Conn, int64, int) (sent int) { return 0 }
+func (c *connection) sendFile(syscall.Conn, int64, int) (sent int, err error) { return 0, nil }

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"log/slog"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"kstorage/internal/base/disk"
@@ -157,6 +159,15 @@ func (f *watchedFile) Write(b []byte) (int, error) {
 func (f *watchedFile) Truncate(size int64) error {
 	defer f.fs.end(f.fs.begin("truncation", f.path))
 	return f.File.Truncate(size)
+}
+
+// SyscallConn lets a connection send the file with sendfile.
+func (f *watchedFile) SyscallConn() (syscall.RawConn, error) {
+	file, ok := f.File.(syscall.Conn)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return file.SyscallConn()
 }
 
 func (f *watchedFile) Sync() error     { return f.fs.watch(f.path, f.File.Sync) }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -13,6 +14,10 @@ import (
 	"time"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/server/monitor"
+	"kstorage/internal/storage/raftlog"
 )
 
 // slowDisk is a file system with one file, whose fsyncs take a minute.
@@ -67,4 +72,32 @@ func TestOverlappingFsyncs(t *testing.T) {
 			t.Errorf("logged %q, want %q", got, want)
 		}
 	})
+}
+
+// TestWatchedLogOffersItsFiles: without a descriptor, each response would be copied.
+func TestWatchedLogOffersItsFiles(t *testing.T) {
+	watched := &watchedFS{FS: disk.OS, log: slog.New(slog.DiscardHandler), times: &new(monitor.Operations).Fsync}
+	log, _, err := raftlog.Open(watched, t.TempDir(), oneSegment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	batch := raft.Batch{Bytes: record.AppendBatch(nil, record.BatchHeader{}, record.Entry{Value: make([]byte, 1<<20)})}
+	err = log.Append(raft.AppendLog{Batches: []raft.Batch{batch}, EndOffset: 1}, 0)
+	_, syncErr := log.Sync()
+	excerpt, nameErr := log.Excerpt(raft.LogRange{End: 1}, 1)
+	if err := errors.Join(err, syncErr, nameErr); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := excerpt.Open(); err != nil {
+		t.Fatal(err)
+	}
+	defer excerpt.Close()
+	file, _ := excerpt.File()
+	if file == nil {
+		t.Fatal("the excerpt has no file")
+	}
+	if _, err := file.SyscallConn(); err != nil {
+		t.Error(err)
+	}
 }

@@ -12,6 +12,7 @@ import (
 // Unix epoch. The log keeps the batches' bytes, so the caller must not change them. Append panics if the batches do not
 // continue the log.
 func (l *Log) Append(e raft.AppendLog, timestamp int64) error {
+	clusterIDs := withClusterID(e.Batches)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.err != nil {
@@ -26,12 +27,20 @@ func (l *Log) Append(e raft.AppendLog, timestamp int64) error {
 			return err
 		}
 		l.recent = append(l.recent, recentBatch{b.BaseOffset, b.LastOffset, bytes})
-		if decoded, err := record.DecodeBatch(bytes); err == nil && decoded.HasClusterID() {
-			l.clusterIDs = append(l.clusterIDs, b.LastOffset)
-		}
 	}
+	l.clusterIDs = append(l.clusterIDs, clusterIDs...)
 	l.appended = raft.Synced{EndOffset: e.EndOffset, Generation: e.Generation}
 	return nil
+}
+
+// withClusterID returns the last offset of each batch that has a ClusterIdRecord.
+func withClusterID(batches []raft.Batch) (offsets []raft.Offset) {
+	for _, b := range batches {
+		if decoded, err := record.DecodeBatch(b.Bytes); err == nil && decoded.HasClusterID() {
+			offsets = append(offsets, b.LastOffset)
+		}
+	}
+	return offsets
 }
 
 // Sync makes everything appended before the call durable. It returns the input for the core, which covers the last

@@ -41,10 +41,10 @@ type Excerpt struct {
 	snapshot    *raft.SnapshotID // in place of batches
 
 	// After Open, either file or recent is set.
-	file     *sharedFile
-	position int64 // in file
-	final    bool  // no truncation can change these bytes of file
-	recent   []placedBatch
+	file      *sharedFile
+	position  int64 // in file
+	immutable bool  // no truncation can change these bytes of file
+	recent    []placedBatch
 }
 
 // placedBatch is a batch, with the range of bytes that it takes in an Excerpt.
@@ -78,7 +78,7 @@ func (l *Log) SnapshotExcerpt(id raft.SnapshotID, position int64, sizeBytes int3
 	}
 	return Excerpt{
 		HasClusterID: id.EndOffset <= l.clusterIDSnapshot,
-		log:          l, snapshot: &id, position: position, size: int(sizeBytes), final: true,
+		log:          l, snapshot: &id, position: position, size: int(sizeBytes), immutable: true,
 	}, nil
 }
 
@@ -92,7 +92,7 @@ func (e *Excerpt) Open() (sizeBytes int, err error) {
 	} else {
 		err = e.openBatches()
 	}
-	if err := e.judge(err); err != nil {
+	if err := e.checkRead(err); err != nil {
 		e.Close()
 		return 0, err
 	}
@@ -109,7 +109,7 @@ func (e *Excerpt) openBatches() error {
 		return err
 	}
 	e.position, e.size = found.position, int(found.sizeBytes)
-	e.final = found.end <= e.committed
+	e.immutable = found.end <= e.committed
 	return nil
 }
 
@@ -151,7 +151,7 @@ func (e *Excerpt) ReadAt(p []byte, at int64) (int, error) {
 	} else {
 		err = e.readRecent(p, int32(at))
 	}
-	if err := e.judge(err); err != nil {
+	if err := e.checkRead(err); err != nil {
 		return 0, err
 	}
 	return len(p), nil
@@ -211,10 +211,10 @@ func (e *Excerpt) findBatch(base raft.Offset) ([]byte, *segment, error) {
 	return nil, l.segmentOf(base), nil
 }
 
-// judge returns the outcome of a read that has ended with err. A truncation counts itself before it changes a file. So
-// if the count is the same after the read, the bytes are those that were named, and an error is the disk's.
-func (e *Excerpt) judge(err error) error {
-	mayHaveChanged := !e.final && e.log.truncationCount() != e.truncations
+// checkRead returns the outcome of a read that has ended with err. A truncation counts itself before it changes a file.
+// So if the count is the same after the read, the bytes are those that were named, and an error is the disk's.
+func (e *Excerpt) checkRead(err error) error {
+	mayHaveChanged := !e.immutable && e.log.truncationCount() != e.truncations
 	if mayHaveChanged || errors.Is(err, ErrGone) || errors.Is(err, fs.ErrClosed) {
 		return ErrGone
 	}
@@ -230,7 +230,7 @@ func (l *Log) truncationCount() uint64 {
 // File returns the file that has the bytes and their position in it, for sendfile. It returns nil for bytes that can be
 // truncated, because the kernel reads them only when it sends them, and would send what has overwritten them.
 func (e *Excerpt) File() (syscall.Conn, int64) {
-	if !e.final {
+	if !e.immutable {
 		return nil, 0
 	}
 	file, _ := e.file.readableFile.(syscall.Conn)
@@ -245,7 +245,7 @@ func (e *Excerpt) Close() {
 	}
 }
 
-// ReadAll returns all bytes at once.
+// ReadAll returns all bytes at once, for a host without sockets.
 func (e *Excerpt) ReadAll() ([]byte, error) {
 	if !e.NeedsOpen() {
 		return e.Bytes, nil

@@ -24,7 +24,7 @@
 //
 // After a failed write or fsync of a segment, quorum-state or leader-epoch-checkpoint the log is unusable: all calls
 // return that error, and so does Err. Nothing is retried, because the state of the disk is unknown. The same holds
-// after a failed read of an Excerpt, whose reader could not stop the node itself.
+// if the disk fails the read of an Excerpt, whose reader could not stop the node itself.
 //
 // The log is complete without a new snapshot, and without the deletion of old files. If those fail, Err stays nil and
 // the caller may try again. A snapshot that fails is removed, and it never takes the last of the disk's space.
@@ -148,8 +148,8 @@ type Log struct {
 	// clusterIDs has the last offset of each batch with a ClusterIdRecord, which Kafka must not fetch. A search in each
 	// response would cost more than sending it.
 	clusterIDs []raft.Offset
-	// clusterIDSnapshot is the end offset of the newest snapshot with that record; 0: none. Open does not read the older
-	// ones, so they count as having it too.
+	// clusterIDSnapshot is the end offset of the newest snapshot in which the log has read that record; 0: none. All
+	// older ones count as having it, because Open reads only their headers.
 	clusterIDSnapshot raft.Offset
 }
 

@@ -53,7 +53,18 @@ func (s *sharedFiles) add(f *sharedFile) *sharedFile {
 	return f
 }
 
-// release undoes add.
+// join counts one more excerpt for a file that is already shared, and returns it. Otherwise it returns nil.
+func (s *sharedFiles) join(name string) *sharedFile {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.byName[name]
+	if f != nil {
+		f.excerpts++
+	}
+	return f
+}
+
+// release undoes add or join.
 func (s *sharedFiles) release(f *sharedFile) {
 	s.mu.Lock()
 	f.excerpts--
@@ -93,16 +104,16 @@ func (s *sharedFiles) takeExpired(now raft.Millis) (expired []*sharedFile) {
 			f.closeAt = now + deletedGraceMillis
 		}
 		if f.closeAt <= now {
-			f.owned = false
+			f.owned = false // the caller closes it
 			expired = append(expired, f)
 		}
 	}
-	s.deleted = slices.DeleteFunc(s.deleted, func(f *sharedFile) bool { return !f.owned })
+	s.deleted = slices.DeleteFunc(s.deleted, func(f *sharedFile) bool { return f.closeAt <= now })
 	return expired
 }
 
-// CloseDeleted closes the deleted files that excerpts were already reading at a call a minute ago, so that a client
-// that stalls cannot fill the disk. Those excerpts then fail with ErrGone.
+// CloseDeleted starts the grace of the deleted files that excerpts still read, and closes those whose grace is over. So
+// a client that stalls cannot fill the disk. Its excerpt fails with ErrGone.
 func (l *Log) CloseDeleted(now raft.Millis) {
 	for _, f := range l.shared.takeExpired(now) {
 		f.Close()
@@ -119,6 +130,9 @@ func (l *Log) closeSegment(s *segment) error {
 
 // shareSnapshot opens a snapshot for an excerpt.
 func (l *Log) shareSnapshot(id raft.SnapshotID) (*sharedFile, error) {
+	if f := l.shared.join(l.SnapshotPath(id)); f != nil {
+		return f, nil
+	}
 	file, err := l.OpenSnapshot(id)
 	if errors.Is(err, fs.ErrNotExist) && l.hasDeleted(id) {
 		return nil, ErrGone
