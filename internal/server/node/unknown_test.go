@@ -35,13 +35,13 @@ func TestRunMeetsUnknownLevel(t *testing.T) {
 		t.Fatal(err)
 	}
 	batch := record.AppendBatch(nil, record.BatchHeader{LeaderEpoch: 1},
-		record.Entry{Value: valueOf(t, finalized(features.MetadataVersionName, 36))})
+		record.Entry{Value: valueOf(t, finalized(features.MetadataVersionName, 1000))})
 	if err := os.WriteFile(filepath.Join(logDir, "00000000000000000000.log"), batch, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	err := Run(t.Context(), options)
 	e, ok := errors.AsType[*problem.Problem](err)
-	if !ok || !strings.HasPrefix(e.What, "the cluster has metadata.version 36, ") ||
+	if !ok || !strings.HasPrefix(e.What, "the cluster has metadata.version 1000, ") ||
 		e.Where != "offset 0 of the metadata log "+logDir {
 		t.Errorf("%#v", err)
 	}
