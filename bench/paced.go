@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,8 @@ const (
 	receiveBufferBytes = 102400 // Kafka's socket.receive.buffer.bytes
 	segmentBytes       = 1448   // as on Ethernet; the loopback's segments would be half of that buffer
 
-	pacedReadBytes = 32 << 10
+	largestFrameBytes = 1400 << 10
+	pacedReadBytes    = 32 << 10
 	// paceSlack is how far a reader may be ahead of its pace or behind it. Shorter sleeps would take processor time from
 	// the leader.
 	paceSlack = 20 * time.Millisecond
@@ -79,6 +81,8 @@ func connectReader(leader *node, broker int32, end raft.Offset, epoch raft.Epoch
 		conn.Close()
 		return nil, err
 	}
+	// Otherwise all readers would grow their buffers at once, and the page faults would delay the measured writes.
+	r.conn.frame = bytes.Repeat([]byte{1}, largestFrameBytes)
 	return r, nil
 }
 
