@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -323,19 +324,23 @@ func Find[T Record](b *Batch) (found T, ok bool, err error) {
 
 // HasClusterID reports whether the batch has a ClusterIdRecord. It decodes no record, and skips what is corrupt.
 func (b *Batch) HasClusterID() bool {
+	// Each append asks, and a search is many times quicker than reading the entries. It is quickest if the pattern begins
+	// with a rare byte.
+	hasHeader := bytes.Contains(b.records, []byte(currentIDHeader[1:]))
+	hasFormat1Level := bytes.Contains(b.records, []byte(format1LevelRecord[3:]))
+	if b.Control || (!hasHeader && !hasFormat1Level) {
+		return false
+	}
 	for e, err := range b.Entries() {
 		if err == nil && e.IsClusterID() {
-			return !b.Control
+			return true
 		}
 	}
 	return false
 }
 
-// IsClusterID reports whether a metadata record is a ClusterIdRecord, in any version.
-func (e *Entry) IsClusterID() bool {
-	const n = len(currentIDHeader) - 1 // without the version
-	return len(e.Value) > n && string(e.Value[:n]) == currentIDHeader[:n]
-}
+// IsClusterID reports whether a metadata record is a ClusterIdRecord.
+func (e *Entry) IsClusterID() bool { return bytes.HasPrefix(e.Value, []byte(currentIDHeader)) }
 
 // Contains reports whether whole batches have a record of type T. It skips what cannot be decoded.
 func Contains[T Record](batches []byte) bool {
