@@ -256,7 +256,8 @@ func TestQuorumForgetsCalls(t *testing.T) {
 		time.Sleep(time.Second) // the core responds to it
 		began := time.Now()
 		response, records, err := n.q.call(t.Context(), "", fetch(s, 500))
-		if r, ok := response.(*raft.FetchResponse); !ok || r.Partition != raft.NoError || len(records.Bytes) != 0 || err != nil {
+		r, ok := response.(*raft.FetchResponse)
+		if !ok || r.Partition != raft.NoError || len(records.Bytes) != 0 || err != nil {
 			t.Errorf("the next call: %+v, %d bytes, %v", response, len(records.Bytes), err)
 		}
 		if took := time.Since(began); took != 500*time.Millisecond {
