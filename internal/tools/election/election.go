@@ -63,6 +63,12 @@ type Replica struct {
 	// skips such a replica, whatever its log has.
 	InOfflineDirectory bool
 	Log                evidence.Value[Log] // only if it is running
+	// IsPrefix says whether the best log has all records of this one. It is needed only for Partition.OlderLogs.
+	IsPrefix evidence.Fact
+
+	Fetches      bool                  // its broker is fenced, but its node fetches the metadata log
+	IsController bool                  // its node is a controller too, and so fetches even without its broker
+	BrokerEpoch  evidence.Value[int64] // only the metadata log shows it
 }
 
 func (r Replica) hasRecords() bool {
@@ -105,6 +111,24 @@ func brokersOf(replicas []Replica) (ids []int32) {
 func (p *Partition) NeedsEpoch(r Replica) bool {
 	isRival := func(other Replica) bool { return other.Broker != r.Broker && other.hasRecords() }
 	return r.hasRecords() && slices.ContainsFunc(p.Replicas, isRival)
+}
+
+// OlderLogs returns the broker with the best log, and the replicas whose logs end in an older epoch, and are no longer.
+// Only that broker can tell whether such a log lags behind, or has diverged.
+func (p *Partition) OlderLogs() (best int32, older []*Replica) {
+	running := p.running()
+	if len(running) == 0 {
+		return metadata.NoLeader, nil
+	}
+	winner := bestOf(running)
+	newest, _ := winner.Log.Get()
+	for i, r := range p.Replicas {
+		log, _ := r.Log.Get()
+		if r.hasRecords() && log.LastEpoch < newest.LastEpoch && log.EndOffset <= newest.EndOffset {
+			older = append(older, &p.Replicas[i])
+		}
+	}
+	return winner.Broker, older
 }
 
 // running returns the replicas that can be elected.
