@@ -144,10 +144,13 @@ func TestControllers(t *testing.T) {
 // enough is a --timeout that passes on fake time.
 const enough = 10 * time.Second
 
-// once returns the file of a client configuration whose backoff leaves no time for a second try.
+// noSecondTry is a client configuration whose backoff takes all of the timeout.
+const noSecondTry = "retry.backoff.ms=60000\nretry.backoff.max.ms=60000\n"
+
+// once returns a file with noSecondTry.
 func once(t *testing.T) string {
 	path := filepath.Join(t.TempDir(), "once.properties")
-	must(t, os.WriteFile(path, []byte("retry.backoff.ms=60000\nretry.backoff.max.ms=60000\n"), 0o600))
+	must(t, os.WriteFile(path, []byte(noSecondTry), 0o600))
 	return path
 }
 

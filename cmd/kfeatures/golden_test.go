@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/uuid"
 	"github.com/rogpeppe/go-internal/txtar"
@@ -22,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/cli"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/testing/nodetest"
 	"kstorage/internal/testing/recorded"
@@ -51,7 +53,8 @@ func TestGolden(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := readCase(t, name, file)
-			got := c.run(t)
+			var got outcome
+			synctest.Test(t, func(t *testing.T) { got = c.run(t) }) // under Kafka's name, the program waits in full
 			got.stdout = recorded.WithoutLaterFeatures(got.stdout, c.release)
 			differ := c.differences(got)
 			parts := slices.Sorted(maps.Keys(differ))
@@ -109,21 +112,16 @@ func (c goldenCase) lines(section string) []string {
 	return strings.Split(strings.TrimSuffix(c.text(section), "\n"), "\n")
 }
 
-// Ports in the recordings: those of a broker and a controller, if there is a server, and two where nothing listens.
-const (
-	brokerPort, controllerPort = 21092, 21093
-	firstDead, secondDead      = 21999, 21998
-)
+// The ports of the broker and the controller in the recordings. Nothing listens at any other.
+const brokerPort, controllerPort = 21092, 21093
 
 func (c goldenCase) run(t *testing.T) outcome {
 	work := t.TempDir()
 	var replace []string
-	for _, port := range []int{firstDead, secondDead} {
-		replace = append(replace, "127.0.0.1:"+strconv.Itoa(port), nodetest.DeadAddress(t))
-	}
+	var network nodetest.Network
 	var player *player
 	if c.files["cluster/format"] != nil {
-		player = newPlayer(t, c)
+		player = newPlayer(t, c, &network)
 		replace = append(replace, "127.0.0.1:"+strconv.Itoa(brokerPort), player.broker.Address(),
 			"127.0.0.1:"+strconv.Itoa(controllerPort), player.controller.Address())
 	}
@@ -147,7 +145,10 @@ func (c goldenCase) run(t *testing.T) outcome {
 	for _, arg := range c.lines("cmd") {
 		args = append(args, in.Replace(arg))
 	}
-	got := callAs("kafka-features.sh", nil, args...)
+	w := cli.Machine()
+	w.CalledAs = "kafka-features.sh"
+	w.Dial = network.Dial
+	got := callIn(w, nil, args...)
 	if player != nil {
 		player.check(t)
 	}
@@ -246,7 +247,7 @@ type player struct {
 	responses          map[int]map[int16]kmsg.Response
 }
 
-func newPlayer(t *testing.T, c goldenCase) *player {
+func newPlayer(t *testing.T, c goldenCase, network *nodetest.Network) *player {
 	p := &player{c: c, responses: map[int]map[int16]kmsg.Response{brokerPort: {}, controllerPort: {}}}
 	// These recordings fill in what the case itself does not have.
 	for _, name := range []string{"live-44-describe", "live-44-describe-controller",
@@ -260,9 +261,9 @@ func newPlayer(t *testing.T, c goldenCase) *player {
 			}
 		}
 	}
-	p.broker = nodetest.StartFake(t,
+	p.broker = network.StartFake(t,
 		&nodetest.Fake{Respond: func(q kmsg.Request) kmsg.Response { return p.respond(brokerPort, q) }})
-	p.controller = nodetest.StartFake(t,
+	p.controller = network.StartFake(t,
 		&nodetest.Fake{Respond: func(q kmsg.Request) kmsg.Response { return p.respond(controllerPort, q) }})
 	// The Java client asks brokers for Metadata, kfeatures for DescribeCluster.
 	p.responses[brokerPort][kmsg.DescribeCluster.Int16()] = nodetest.ClusterResponse(1,

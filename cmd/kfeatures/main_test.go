@@ -43,12 +43,9 @@ type outcome struct {
 }
 
 // call runs the program in this process.
-func call(env map[string]string, args ...string) outcome { return callAs(program, env, args...) }
-
-// callAs is call by another name.
-func callAs(name string, env map[string]string, args ...string) outcome {
+func call(env map[string]string, args ...string) outcome {
 	w := cli.Machine()
-	w.CalledAs = name
+	w.CalledAs = program
 	return callIn(w, env, args...)
 }
 

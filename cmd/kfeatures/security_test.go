@@ -120,7 +120,7 @@ func TestSecurity(t *testing.T) {
 				address = strings.Replace(address, "127.0.0.1", tt.host, 1)
 			}
 			config := filepath.Join(t.TempDir(), "client.properties")
-			must(t, os.WriteFile(config, []byte(tt.config), 0o600))
+			must(t, os.WriteFile(config, []byte(tt.config+noSecondTry), 0o600))
 			got := line("--bootstrap-server %s --command-config %s describe --timeout 1m", address, config)
 			if tt.err == "" {
 				if got.exit != 0 || !strings.HasPrefix(got.stdout, "Feature: group.version ") ||

@@ -69,6 +69,8 @@ type Session struct {
 
 	connection string // the options that name the cluster, once the command has a client of it
 
+	isKafkaCommand bool // one of Kafka's tools has the command
+
 	noting   sync.Mutex // orders the notes, which come from several goroutines
 	warnings []string   // for the JSON document; only the command's goroutine adds to them
 }
@@ -91,6 +93,7 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 	s.Args, err = g.Canonical(words, s.Env)
 	s.JSONLines = slices.Contains(g.Logging, s.Command)
 	if s.Command != "" && !s.Help {
+		s.isKafkaCommand = s.Command == "quorum" || !ownCommand(g.App.Command(s.Command))
 		s.warnOfVariables(g)
 	}
 	switch {

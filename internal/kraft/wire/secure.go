@@ -78,6 +78,11 @@ func (e *AuthError) OwnCertificate() bool {
 	return e.TLS && ok && strings.Contains(alert, "certificate")
 }
 
+// LoginError is the failure of a connection after it has sent a SASL token. The peer may have counted a failed login.
+type LoginError struct{ error }
+
+func (e LoginError) Unwrap() error { return e.error }
+
 // Secure returns a function that makes connections with dial, and adds the TLS and SASL that c configures. nil for dial
 // means Dial. self identifies the client. The function returns the errors of dial, *AuthError, and IO errors.
 //
@@ -168,7 +173,7 @@ func exchangeTokens(conn net.Conn, session sasl.Session, token []byte, self Self
 	for done := false; !done || token != nil; {
 		response, err := authStep(conn, &kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: token}, self)
 		if err != nil {
-			return 0, err
+			return 0, LoginError{err}
 		}
 		r := response.(*kmsg.SASLAuthenticateResponse)
 		if r.ErrorCode != 0 {

@@ -19,6 +19,10 @@ type Options struct {
 	InstanceID       uuid.UUID         // of this process, sent in request headers (KIP-1313)
 	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP
 	OnWait           func(text string) // is called, from several goroutines, with what the client waits for
+
+	// WaitsAsKafka waits all of Settings.Timeout for a cluster that starts, as Kafka's tools do. Unlike FullTimeout, it
+	// does not wait for a name to resolve, and gives a login no further attempt.
+	WaitsAsKafka bool
 }
 
 // Cluster is a client of a cluster. Only one goroutine may use it, or its parts.

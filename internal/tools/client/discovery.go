@@ -188,10 +188,11 @@ func (d *discovery) named(ctx context.Context, id int32) (Node, error) {
 	if d.options.Controllers {
 		kind = "controllers"
 	}
-	return Node{}, &problem.Problem{
+	unknown := &problem.Problem{
 		What:  fmt.Sprintf("there is no node %d", id),
 		Where: fmt.Sprintf("the %s that %v knows: %s", kind, n, strings.Join(known, ", ")),
 	}
+	return Node{}, absentError{unknown}
 }
 
 // responsible returns the node that takes requests for the cluster: the active controller, or a broker, which forwards

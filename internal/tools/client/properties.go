@@ -58,6 +58,7 @@ func (p *properties) unsecured() (Settings, error) {
 		p.takeMillis("retry.backoff.ms", &s.RetryBackoff),
 		p.takeMillis("retry.backoff.max.ms", &s.RetryBackoffMax),
 	}
+	_, _, s.HasTimeout = p.take("default.api.timeout.ms")
 	id, where, _ := p.take("client.id")
 	s.ClientID = id
 	if len(id) > math.MaxInt16 {

@@ -16,8 +16,8 @@ import (
 // Quorum describes the quorum of a cluster (KIP-836).
 type Quorum struct{ cluster *Cluster }
 
-// Describe returns the state of the quorum. Without a leader it fails after startupTime, unless Options.FullTimeout is
-// set.
+// Describe returns the state of the quorum. Without a leader it fails after startupTime, unless Options.FullTimeout or
+// Options.WaitsAsKafka is set.
 func (q Quorum) Describe(ctx context.Context) (state *health.Quorum, err error) {
 	c := q.cluster
 	t := task{doing: "describe the quorum"}

@@ -26,6 +26,7 @@ func (c *Cluster) policy(t task) retryPolicy {
 	return retryPolicy{
 		controllers:      c.options.Controllers,
 		fullTimeout:      c.options.FullTimeout,
+		waitsAsKafka:     c.options.WaitsAsKafka,
 		outlastsRestarts: t.outlastsRestarts,
 	}
 }
@@ -52,7 +53,8 @@ func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Contex
 		limit := c.policy(t).limit(err)
 		last = unmark(err)
 		left := c.Remaining()
-		if limit == duringStartup && !c.options.FullTimeout {
+		waitsInFull := c.options.FullTimeout || c.options.WaitsAsKafka
+		if limit == duringStartup && !waitsInFull {
 			left = min(left, startupTime-time.Since(start))
 		}
 		switch {
@@ -78,6 +80,8 @@ func (c *Cluster) retry(ctx context.Context, t task, attempt func(context.Contex
 func unmark(err error) error {
 	switch marked := err.(type) {
 	case pendingError:
+		return unmark(marked.error)
+	case absentError:
 		return unmark(marked.error)
 	case noLeaderError:
 		return unmark(marked.error)
@@ -145,7 +149,9 @@ func fixAfterTimeout(last error) string {
 
 // hasOwnFix reports whether a problem knows better than the general advice after a timeout.
 func hasOwnFix(p *problem.Problem) bool {
-	return p.Fix == fixAskController || errors.As(p, new(*localhostError))
+	request, isRequest := p.Err.(*requestError)
+	isClosed := isRequest && request.kind == bootstrapRequest && request.Cause == remote.Disconnected
+	return isClosed || p.Fix == fixAskController || errors.As(p, new(*localhostError))
 }
 
 // setFix replaces the advice of all problems in err.

@@ -3,8 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"io"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,12 +36,18 @@ type noLeaderError struct{ error }
 
 func (e noLeaderError) Unwrap() error { return e.error }
 
+// absentError means that the cluster does not list a node, which may be starting.
+type absentError struct{ error }
+
+func (e absentError) Unwrap() error { return e.error }
+
 // retryPolicy is the one place that decides whether the client makes another attempt.
 type retryPolicy struct {
-	controllers bool // the bootstrap addresses are those of controllers
-	fullTimeout bool // the user waits for a cluster that is down
-	// outlastsRestarts makes a closed connection worth another attempt. It may mean a wrong security.protocol, but also
-	// a node that is stopping, or a proxy in front of a node that is down.
+	controllers  bool // the bootstrap addresses are those of controllers
+	fullTimeout  bool // the user waits for a cluster that is down
+	waitsAsKafka bool // see Options.WaitsAsKafka
+	// outlastsRestarts makes each address without a response worth another attempt. The name of a node that restarts may
+	// not resolve for a moment.
 	outlastsRestarts bool
 }
 
@@ -53,8 +57,7 @@ func (p retryPolicy) limit(err error) retryLimit {
 	for _, e := range problem.All(err) {
 		longest = max(longest, p.limitOfOne(e))
 	}
-	isClosed := errors.Is(err, ErrNoNode) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
-	if p.outlastsRestarts && isClosed {
+	if p.outlastsRestarts && errors.Is(err, ErrNoNode) {
 		return max(longest, duringStartup)
 	}
 	return longest
@@ -67,6 +70,8 @@ func (p retryPolicy) limitOfOne(err error) retryLimit {
 	request, isRequest := errors.AsType[*requestError](err)
 	switch {
 	case errors.As(err, new(noLeaderError)):
+		return duringStartup
+	case errors.As(err, new(absentError)) && p.waitsAsKafka:
 		return duringStartup
 	case errors.As(err, new(pendingError)),
 		errors.As(err, new(remote.StallError)),
@@ -92,8 +97,14 @@ func (p retryPolicy) mayBeStarting(f *remote.Failure) bool {
 		return true
 	case f.Final, f.Cause == remote.Refused:
 		return false
+	case f.IsDown(), f.IsClosedOutsideLogin():
+		return true
+	case p.fullTimeout:
+		return f.IsUnresolvedOrSlow()
 	}
-	return f.IsDown() || (p.fullTimeout && f.IsUnresolvedOrSlow())
+	// Kafka opens its ports before it serves them. A TLS failure that is not final is a slow handshake.
+	isSlow := f.Cause == remote.TimedOut || f.Cause == remote.TLSFailure
+	return p.waitsAsKafka && isSlow
 }
 
 // refusesWhileLoading reports whether a node refuses DescribeCluster as one that has not loaded the metadata.version,

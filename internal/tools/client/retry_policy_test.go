@@ -23,6 +23,8 @@ func TestRetryPolicy(t *testing.T) {
 	unknownName := remote.ClassifyDial(&net.DNSError{IsNotFound: true})
 	closed := fmt.Errorf("%w: %w", wire.ErrHandshake, wire.ErrDisconnected)
 	controllers := retryPolicy{controllers: true}
+	asKafka := retryPolicy{waitsAsKafka: true}
+	survey := retryPolicy{outlastsRestarts: true}
 	for name, test := range map[string]struct {
 		policy retryPolicy
 		err    error
@@ -39,10 +41,17 @@ func TestRetryPolicy(t *testing.T) {
 		"the same with --timeout": {retryPolicy{fullTimeout: true}, failed(bootstrapRequest, unknownName), duringStartup},
 		"the most hopeful address": {
 			controllers, errors.Join(failed(bootstrapRequest, unknownName), failed(bootstrapRequest, down)), duringStartup},
-		"a closed connection":      {controllers, failed(bootstrapRequest, closed), noRetry},
-		"the same in a survey":     {retryPolicy{outlastsRestarts: true}, failed(bootstrapRequest, closed), duringStartup},
+		"a closed connection":      {controllers, failed(bootstrapRequest, closed), duringStartup},
 		"a controller that loads":  {controllers, failed(bootstrapRequest, refuse(kerr.UnsupportedVersion)), duringStartup},
 		"a broker that is too old": {retryPolicy{}, failed(bootstrapRequest, refuse(kerr.UnsupportedVersion)), noRetry},
+
+		"an unknown name in a survey": {survey, failed(bootstrapRequest, unknownName), duringStartup},
+		"an unknown name, as Kafka":   {asKafka, failed(bootstrapRequest, unknownName), noRetry},
+		"a silent port":               {controllers, failed(bootstrapRequest, context.DeadlineExceeded), noRetry},
+		"a silent port, as Kafka":     {asKafka, failed(bootstrapRequest, context.DeadlineExceeded), duringStartup},
+
+		"a change on a closed port":    {controllers, failed(changeRequest, closed), untilTimeout},
+		"a port closed after a change": {controllers, failed(changeRequest, wire.ErrDisconnected), noRetry},
 
 		"a lost response":     {controllers, failed(idempotentRequest, wire.ErrDisconnected), untilTimeout},
 		"a temporary refusal": {controllers, failed(idempotentRequest, refuse(kerr.RequestTimedOut)), untilTimeout},

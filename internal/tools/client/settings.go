@@ -22,6 +22,7 @@ type Settings struct {
 	ClientID        string           // client.id; "": the name of the program
 	RequestTimeout  time.Duration    // request.timeout.ms: for each request
 	Timeout         time.Duration    // default.api.timeout.ms: for the whole command
+	HasTimeout      bool             // the file sets Timeout
 	ConnectTimeout  time.Duration    // socket.connection.setup.timeout.ms: for each connection
 	RetryBackoff    time.Duration    // retry.backoff.ms: after the first try, then doubled
 	RetryBackoffMax time.Duration    // retry.backoff.max.ms

@@ -24,7 +24,7 @@ func TestSettings(t *testing.T) {
 		"what counts": {"client.id= me \t\nrequest.timeout.ms=1\ndefault.api.timeout.ms = " +
 			"2\nretry.backoff.ms=3\nretry.backoff.max.ms=4\nsocket.connection.setup.timeout.ms=5\n", func(s *Settings) {
 			*s = Settings{ClientID: "me", RequestTimeout: 1e6, Timeout: 2e6, ConnectTimeout: 5e6, RetryBackoff: 3e6,
-				RetryBackoffMax: 4e6}
+				RetryBackoffMax: 4e6, HasTimeout: true}
 		}, nil, ""},
 		"the last of two counts": {"request.timeout.ms=x\nrequest.timeout.ms=2000\n",
 			func(s *Settings) { s.RequestTimeout = 2 * time.Second }, nil, ""},

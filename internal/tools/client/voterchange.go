@@ -24,7 +24,8 @@ type VoterChange struct {
 const dryRunTimeout = 10 * time.Second
 
 // warnOfCheck runs the check of a dry run, and reports its error as a warning.
-func (v VoterChange) warnOfCheck(ctx context.Context, check func(context.Context) error) {
+func (v VoterChange) warnOfCheck(ctx context.Context, c *Cluster, check func(context.Context) error) {
+	c.options.WaitsAsKafka = false // Kafka's dry run waits for nothing
 	if !v.HasTimeout {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, dryRunTimeout)
@@ -50,7 +51,7 @@ type Addition struct {
 // be the controller itself.
 func (a Addition) Run(ctx context.Context, c *Cluster) (old *health.Replica, err error) {
 	if a.DryRun {
-		a.warnOfCheck(ctx, func(ctx context.Context) (err error) {
+		a.warnOfCheck(ctx, c, func(ctx context.Context) (err error) {
 			old, err = a.check(ctx, c)
 			return err
 		})
@@ -99,7 +100,7 @@ var ErrNeedsDirectoryID = errors.New("with --unregister, a voter needs --control
 func (r Removal) Run(ctx context.Context, c *Cluster) (*Removed, error) {
 	if r.DryRun {
 		var removed Removed
-		r.warnOfCheck(ctx, func(ctx context.Context) (err error) {
+		r.warnOfCheck(ctx, c, func(ctx context.Context) (err error) {
 			removed, err = r.check(ctx, c)
 			return err
 		})

@@ -6,7 +6,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"slices"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -90,6 +92,8 @@ func classifyUnsupported(err error) *Failure {
 // for the upper half of the length of a response.
 const tlsAlertPrefix = 0x1503
 
+const reasonClosed = "the connection was closed without a response"
+
 // classifyLost classifies a request without a response that can be read.
 func classifyLost(err error) *Failure {
 	f := &Failure{Cause: Other, Reason: err.Error(), Unsent: errors.Is(err, wire.ErrHandshake), Err: err}
@@ -120,7 +124,7 @@ func classifyLost(err error) *Failure {
 		f.Final = true
 	case f.Unsent, errors.Is(err, wire.ErrDisconnected):
 		f.Cause = Disconnected
-		f.Reason = "the connection was closed without a response"
+		f.Reason = reasonClosed
 		f.Fix.Client = fixProtocol.Client // a listener with SASL responds to ApiVersions, and closes at the next request
 	}
 	return f
@@ -175,6 +179,12 @@ func classifyAuth(e *wire.AuthError) *Failure {
 		f.Reason = "TLS: no response in time"
 		f.Final = false
 		f.Fix.Client = fixTLS(e).Client
+	case e.TLS && isClosed(e): // without an alert, neither side has rejected the other
+		f.Cause = Disconnected
+		f.Reason = "TLS: " + reasonClosed
+		f.Final = false
+		f.Fix = fixTLS(e)
+		f.Fix.Client = "check that the node is running\n" + f.Fix.Client
 	case e.TLS:
 		f.Cause = TLSFailure
 		f.Fix = fixTLS(e)
@@ -189,6 +199,12 @@ func classifyAuth(e *wire.AuthError) *Failure {
 		f.Fix.Node = fixNodeSecurity
 	}
 	return f
+}
+
+// isClosed reports whether a read or a write has failed because the peer has closed the connection.
+func isClosed(err error) bool {
+	signs := []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, syscall.ECONNRESET, syscall.EPIPE}
+	return slices.ContainsFunc(signs, func(sign error) bool { return errors.Is(err, sign) })
 }
 
 // fixTLS returns the way out of a failed TLS handshake.

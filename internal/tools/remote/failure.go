@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"syscall"
 
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/security/issuer"
 )
 
@@ -67,6 +68,13 @@ func (f *Failure) At(node string) string {
 // IsDown reports whether nothing accepts connections at the address. A node may be about to start there.
 func (f *Failure) IsDown() bool {
 	return f.Cause == ConnectionRefused || f.Cause == HostSilent || f.Cause == NoNetwork
+}
+
+// IsClosedOutsideLogin reports whether the peer has closed the connection, but not in response to a credential. That
+// does not show that the node is down: the port of a container does it while its node starts, and so does a running
+// node with another security.protocol.
+func (f *Failure) IsClosedOutsideLogin() bool {
+	return f.Cause == Disconnected && !errors.As(f, new(wire.LoginError))
 }
 
 // IsUnresolvedOrSlow reports whether a name did not resolve, or a node, a KDC or a token server did not respond in
