@@ -35,7 +35,7 @@ func (p *Plan) checkBrokerCanTakeID(e metaprops.Ensemble) *Refusal {
 			r := refuse(BrokerHasData, "broker %d was formatted without a cluster id, and cannot get one: %s",
 				p.NodeID, obstacle)
 			// With a given id, the same command would format a broker that has lost its replicas.
-			r.Hint = hint + ". Then run kstorage format --auto, which checks the node against the cluster"
+			r.Hint = hint + ". Then format it with --auto, which checks the node against the cluster"
 			return r
 		}
 	}

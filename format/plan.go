@@ -15,6 +15,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/scram"
@@ -205,8 +206,8 @@ func (p *planner) checkNewClusterID() error {
 		return nil
 	}
 	r := refuse(BadClusterID, "the cluster id %q has a line break", *o.ClusterID)
-	r.Hint = "for a new cluster, get the id with: KSTORAGE_JSON=false kstorage random-uuid\n" +
-		"to join a cluster that has this id, pass --no-initial-controllers"
+	r.Hint = "for a new cluster, get the id with: KSTORAGE_JSON=false " + shell.Kstorage("random-uuid").String() +
+		"\nto join a cluster that has this id, pass --no-initial-controllers"
 	return r
 }
 

@@ -10,6 +10,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
@@ -100,7 +101,7 @@ func (p *planner) refuseRewrite(what string, stored storedBootstrap, h history) 
 	switch {
 	case stored.version().SupportsClusterID():
 		r = refuse(WrongServer, "%s: no release of Kafka reads its metadata.version %s", what, stored.version())
-		r.Hint = "run kstorage start on this node\n" + startAgain + ", with --auto or --cluster-id"
+		r.Hint = fmt.Sprintf("run %v on this node\n%s, with --auto or --cluster-id", shell.Kstorage("start"), startAgain)
 	case stored.restored:
 		r = refuse(WrongServer, "%s: it has a restored snapshot", what)
 		r.Hint = runNewer(features.Baseline.Release())

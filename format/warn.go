@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
@@ -76,8 +77,8 @@ func (p *planner) warnOwner() {
 			continue
 		}
 		if s, ok := d.anchor.Sys().(*syscall.Stat_t); ok && s.Uid != 0 {
-			p.warning("the new files belong to root, but %s belongs to user id %d; if the node runs as that user, run "+
-				"chown -R %d %s", d.anchorPath, s.Uid, s.Uid, d.Path)
+			p.warning("the new files belong to root, but %s belongs to user id %d; if the node runs as that user, run %v",
+				d.anchorPath, s.Uid, disk.Chown(fmt.Sprint(s.Uid), d.Path))
 		}
 	}
 }

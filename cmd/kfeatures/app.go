@@ -97,9 +97,8 @@ func (s *session) cluster(o *cli.ClusterOptions) (*client.Cluster, error) {
 			Verbatim: true,
 			What: "Command line error: You must specify either --bootstrap-controller or --bootstrap-server.. " +
 				"Type --help for help.",
-			Fix: fmt.Sprintf("pass the addresses: %s --%s localhost:9092 %s\n"+
-				"or a node's file: %[1]s --config server.properties %[3]s",
-				program, cli.BootstrapServer, s.Command),
+			Fix: fmt.Sprintf("pass the addresses, such as --%s localhost:9092, or a node's file with --config",
+				cli.BootstrapServer),
 		}
 	}
 	return s.Cluster(o, version)

@@ -86,11 +86,10 @@ func (s *session) nextCommand(o *planOptions, plan *health.Plan) string {
 	if plan.Levels == nil {
 		return ""
 	}
-	target := "--" + optionLatest
 	if o.releaseVersion.IsSet() {
-		target = "--" + cli.ReleaseVersion + " " + plan.Release
+		return s.Connection().Kfeatures(upgrade, "--"+cli.ReleaseVersion, plan.Release).String()
 	}
-	return strings.Join([]string{s.Program, s.Connection(), upgrade, target}, " ")
+	return s.Connection().Kfeatures(upgrade, "--latest").String()
 }
 
 func (s *session) planText(plan *health.Plan, command string) string {
@@ -130,7 +129,7 @@ func (s *session) planText(plan *health.Plan, command string) string {
 	if plan.Optional != "" {
 		fmt.Fprintf(&b, "\nAll nodes also support %s, which commits the cluster id, so that new nodes need no format.\n"+
 			"Apache Kafka cannot join at that level, so --latest never chooses it. To see its changes, run:\n"+
-			"  %s %s plan --release-version %[1]s\n", plan.Optional, s.Program, s.Connection())
+			"  %v\n", plan.Optional, s.Connection().Kfeatures("plan", "--release-version", plan.Optional))
 	}
 	return b.String()
 }

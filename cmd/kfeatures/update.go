@@ -66,7 +66,7 @@ func (s *session) report(
 	var out strings.Builder
 	failed := 0
 	for i, l := range wanted {
-		out.WriteString(s.WithConnection(outcomeLine(s.Command, l, o.dryRun.On, refused[i])))
+		out.WriteString(outcomeLine(s.Command, l, o.dryRun.On, refused[i]))
 		if refused[i] != nil {
 			failed++
 		}
@@ -130,8 +130,7 @@ func (s *session) awaitNodes(
 	nodes, gone, err := cluster.Features().Wait(ctx, wanted)
 	for _, n := range gone {
 		s.Warn(fmt.Sprintf("%v is down and is not a voter, so the command did not wait for it; "+
-			"if it is gone for good, run: "+
-			"kstorage unregister %s %d", n, s.Connection(), n.ID))
+			"if it is gone for good, run: %v", n, s.Connection().Kstorage("unregister", fmt.Sprint(n.ID))))
 	}
 	return nodes, err
 }

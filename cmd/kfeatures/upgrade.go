@@ -13,8 +13,9 @@ import (
 
 // warnThatKafkaCannotJoin names the cost of 4.4-KIP1262, and the way back.
 func (s *session) warnThatKafkaCannotJoin() {
-	s.Warn(fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; "+
-		"to go back, run %s %s downgrade --release-version 4.4 --wait", features.KIP1262, s.Program, s.Connection()))
+	back := s.Connection().Kfeatures("downgrade", "--release-version", features.BaseOfKIP1262.Release(), "--wait")
+	s.Warn(fmt.Sprintf("Apache Kafka cannot join a cluster at metadata.version %v; to go back, run %v",
+		features.KIP1262, back))
 }
 
 // raise upgrades to levels that the user has named, after it has warned of the consequences.

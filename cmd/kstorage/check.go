@@ -6,6 +6,7 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/cli"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/recovery"
@@ -51,7 +52,8 @@ func (s *session) check(paths []string) error {
 	}
 	survey := recovery.Compare(copies, recovery.DescribeVoter)
 	if survey.LeaderUnknown {
-		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL: run kstorage status")
+		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL; " +
+			"with a node's file, run: " + shell.FileOfAnyNode().Kstorage("status").String())
 	}
 	r := checkResult{
 		Document: s.Document(),

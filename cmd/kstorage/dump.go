@@ -13,6 +13,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/cli"
 	"kstorage/internal/tools/dump"
 )
@@ -75,7 +76,8 @@ func (s *session) dump(o *dumpOptions, paths []string) error {
 		return &problem.Problem{
 			What:  fmt.Sprintf("there is no topic %q", o.topic.Value),
 			Where: strings.Join(paths, ", "),
-			Fix:   "list the topics with kstorage dump --state DIRECTORY; the records of a deleted topic show without --state",
+			Fix: fmt.Sprintf("list the topics with %v; the records of a deleted topic show without --state",
+				shell.Kstorage("dump", "--state", "DIRECTORY")),
 		}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"kstorage/format"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/cli"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
@@ -104,7 +105,8 @@ func (s *session) explainOne(err error) error {
 		}
 	case *features.NewerThanReleaseError:
 		p.Where = s.given(cli.ReleaseVersion, cli.Feature, cli.KafkaVersion)
-		p.Fix = "choose an older level; once all servers are upgraded, raise it with kfeatures upgrade"
+		p.Fix = "choose an older level; once all servers are upgraded, raise it with " +
+			shell.NameOf("kfeatures") + " upgrade"
 	case *features.SyntaxError, *features.UnknownLevelError, *features.UnstableVersionError, *features.RequirementError:
 		p.Where = s.given(cli.Feature, optionRestore)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/cli"
 	"kstorage/internal/storage/logdir"
 )
@@ -16,7 +17,7 @@ type advice struct {
 	hintReplacesFix bool // a refusal with a hint is a special case, to which the fix does not apply
 }
 
-const passClusterID = "pass --cluster-id with the id of the cluster; for a new cluster, kstorage random-uuid prints one"
+var passClusterID = "pass --cluster-id with the id of the cluster; for a new cluster, " + logdir.NewIDHint
 
 var rules = map[format.Rule]advice{
 	format.StaticQuorum: {
@@ -74,9 +75,9 @@ var rules = map[format.Rule]advice{
 	},
 	format.DirectoryIDTaken: {
 		options: []string{optionInitialControllers},
-		fix:     "use another id: each log directory needs its own, and kstorage random-uuid prints one",
+		fix:     "use another id: each log directory needs its own, and " + logdir.NewIDHint,
 	},
-	format.ReplacedMeanwhile: {fix: "run kstorage info to see the current state"},
+	format.ReplacedMeanwhile: {fix: shell.Kstorage("info").String() + " shows the current state"},
 	format.ServerNeedsClusterID: {
 		options: []string{cli.KafkaVersion},
 		fix:     passClusterID,
@@ -104,14 +105,15 @@ var rules = map[format.Rule]advice{
 	},
 	format.RestoreClusterID: {
 		options: []string{cli.ClusterID},
-		fix: "pass --cluster-id with a new id, such as kstorage random-uuid prints: with the old one, " +
-			"brokers of the old cluster would join and delete their data",
+		fix: "pass --cluster-id with a new id, such as " + shell.Kstorage("random-uuid").String() + " prints: " +
+			"with the old one, brokers of the old cluster would join and delete their data",
 	},
 	format.RestoreMinInSync: {options: []string{optionRestore}},
 	format.WrongServer:      {options: []string{cli.KafkaVersion}},
 	format.BrokerHasData:    {options: []string{cli.ClusterID, cli.KafkaVersion}},
 	format.BadSnapshot: {
 		options: []string{optionRestore},
-		fix:     "pass a file of kstorage backup, or the newest .checkpoint file of any node of the old cluster",
+		fix: "pass a file of " + shell.Kstorage("backup").String() +
+			", or the newest .checkpoint file of any node of the old cluster",
 	},
 }

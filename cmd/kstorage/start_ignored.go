@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/tools/autoformat"
@@ -45,7 +46,7 @@ func isFormatted(conf *config.Config) bool {
 
 // ignoredVariables warns of the variables with which format would write other files than start does.
 func (s *session) ignoredVariables(o *startOptions) (warnings []string) {
-	const formatFirst = "run kstorage format before the first start"
+	formatFirst := "run " + shell.Kstorage("format").String() + " before the first start"
 	for _, v := range []struct {
 		name, fix string
 		overruled bool

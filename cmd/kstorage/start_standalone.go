@@ -8,6 +8,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/hostport"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/storage/storedlog"
 )
@@ -41,17 +42,20 @@ func (s *session) nextSteps(conf *config.Config) string {
 		l = conf.AdvertisedControllerListeners[0]
 	}
 	address := hostport.Join(cmp.Or(l.Host, "localhost"), l.Port)
+	// A first try often runs a program that is not on the PATH.
+	status := shell.Program(s.CalledAs, "status", "--bootstrap-controller", address)
+	join := shell.Program(s.CalledAs, "format", "--config", "broker.properties", "--cluster-id-from-quorum")
 	return fmt.Sprintf(`
 The controller is running at %[2]s. Try it from another terminal:
-  %[1]s status --bootstrap-controller %[2]s
+  %[1]v
 
 %[4]s
 Copy Kafka's config/broker.properties or our examples/broker.properties here, and run:
-  %[1]s format --config broker.properties --cluster-id-from-quorum
+  %[5]v
   kafka-server-start.sh broker.properties
 
 Stop the controller with Ctrl-C. To start over, remove the directory %[3]s and the broker's log.dirs.
-`, s.CalledAs, address, conf.MetadataLogDir, neededBroker(conf, address))
+`, status, address, conf.MetadataLogDir, neededBroker(conf, address), join)
 }
 
 // neededBroker says which brokers can join the controller at address. The options do not show that, because the cluster

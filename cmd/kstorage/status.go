@@ -199,9 +199,6 @@ type statusResult struct {
 // printVerdict prints a verdict. err is the error that has ended the survey, or nil.
 func (s *session) printVerdict(verdict client.Verdict, elections *electionsResult, text string, err error) error {
 	s.WarnAll(verdict.Warnings)
-	if outage := verdict.Status.Outage; outage != nil {
-		outage.Fix = s.WithConnection(outage.Fix)
-	}
 	document := statusResult{Document: s.Document(), Status: verdict.Status, Stop: verdict.Stop, Elections: elections}
 	err = errors.Join(err, s.Result(document, text))
 	if err == nil && !verdict.Good {

@@ -36,7 +36,7 @@ func (s *session) partitionsHint(o *statusOptions, status *health.Status) string
 		return "This command has not looked at the partitions. To check them too, add --partitions.\n"
 	case status.Partitions != nil && status.Partitions.Offline.Count > 0:
 		return "To see how the offline partitions can get a leader, run: " +
-			election.Command(s.Connection(), election.Lost{}) + "\n"
+			election.Command(s.Connection(), election.Lost{}).String() + "\n"
 	}
 	return ""
 }

@@ -17,6 +17,8 @@ import (
 	"sync"
 
 	"github.com/urfave/cli/v2"
+
+	"kstorage/internal/base/shell"
 )
 
 // Own is the category of the commands and options that Kafka's tools do not have. A prefix matches these only if none
@@ -67,7 +69,7 @@ type Session struct {
 	Program   string // the name in messages: that of the program, or of Kafka's tool if it was called so
 	JSONLines bool   // a JSON document is one line, because it is part of a log
 
-	connection string // the options that name the cluster, once the command has a client of it
+	connection shell.Target // the options that name the cluster, once the command has a client of it
 
 	isKafkaCommand bool // one of Kafka's tools has the command
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -161,7 +162,7 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 			Fix:  "set controller.quorum.bootstrap.servers, or pass --" + BootstrapController,
 		}
 	}
-	s.connection = strings.TrimSpace(conf.Arguments + " " + arguments(addresses, o.CommandConfig))
+	s.connection = slices.Concat(conf.Arguments, arguments(addresses, o.CommandConfig))
 	if !o.CommandConfig.IsSet() {
 		options.Settings.Security, securityErr = client.NodeSecurity(conf)
 	}
@@ -175,6 +176,7 @@ func (s *Session) ClusterOfNode(o *ClusterOptions, version string, conf *config.
 func (s *Session) complete(o *ClusterOptions, version string, options *client.Options) error {
 	options.Program = s.Program
 	options.Version = version
+	options.Connection = s.connection
 	options.OnWait = s.Note
 	options.Dial = s.Dial
 	var settingsErr, timeoutErr, idErr error

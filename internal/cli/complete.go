@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"kstorage/features"
-	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 )
 
 var shells = []string{"bash", "zsh", "fish"}
@@ -182,7 +182,7 @@ func fish(app *cli.App, choices Choices) string {
 	for _, c := range app.Commands {
 		when := "'__fish_seen_subcommand_from " + c.Name + "'"
 		fmt.Fprintf(&b, "complete -c %s -f -n __fish_use_subcommand -a %s -d %s\n", app.Name, c.Name,
-			problem.ShellWord(c.Usage))
+			shell.Quote(c.Usage))
 		if actions := choices.ofCommand(c.Name); actions != nil {
 			fmt.Fprintf(&b, "complete -c %s -f -n %s -a '%s'\n", app.Name, when, strings.Join(actions, " "))
 		}

@@ -14,7 +14,6 @@ import (
 
 // Warn reports something that is not an error. It prints text to stderr at once; a JSON document includes it.
 func (s *Session) Warn(text string) {
-	text = s.WithConnection(text)
 	s.warnings = append(s.warnings, text)
 	if !s.JSON {
 		s.note("WARNING: " + oneLine(text))
@@ -146,7 +145,6 @@ func (s *Session) problem(err error) *problem.Problem {
 		return &problem.Problem{What: err.Error()}
 	}
 	shown := *p
-	shown.Fix = s.renamed(s.WithConnection(p.Fix))
 	if p.Err == errUsage {
 		command := strings.TrimSpace(strings.TrimPrefix(s.Topic(), s.impliedCommand()))
 		call := strings.TrimSpace(s.Program + " " + command)

@@ -12,6 +12,7 @@ import (
 
 	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config/javaprops"
 )
 
@@ -19,8 +20,8 @@ import (
 // settings. Its typed methods return a single setting, or Kafka's default if the file does not set it. It does not
 // change after Parse. Only Security and Plugin return passwords.
 type Config struct {
-	File      string // its path, or what stands in for it in messages
-	Arguments string // the options that give another command this configuration, except for secrets
+	File      string       // its path, or what stands in for it in messages
+	Arguments shell.Target // the options that give another command this configuration, except for secrets
 
 	NodeID       int32
 	IsBroker     bool

@@ -7,6 +7,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/base/textfile"
 	"kstorage/internal/config/javaprops"
 )
@@ -61,20 +62,19 @@ func (in Input) name() string {
 }
 
 // arguments returns the value of Config.Arguments.
-func (in Input) arguments() string {
-	var words []string
+func (in Input) arguments() (words shell.Target) {
 	if in.name() != environmentName {
-		words = append(words, "--config", problem.ShellWord(cmp.Or(in.File, "FILE")))
+		words = append(words, shell.Option("--config", cmp.Or(in.File, "FILE"))...)
 	}
 	if in.Variables != nil {
 		words = append(words, "--config-from-env")
 	}
 	for _, o := range in.Overrides {
 		if key, _, _ := strings.Cut(o, "="); !isSecret(strings.TrimSpace(key)) {
-			words = append(words, fromOverride, problem.ShellWord(o))
+			words = append(words, shell.Option(fromOverride, o)...)
 		}
 	}
-	return strings.Join(words, " ")
+	return words
 }
 
 // addInput adds the lines of the input's file, then its variables, and then its overrides.

@@ -114,8 +114,8 @@ func (c *Controller) checkUpdate(
 		return refuse("A feature version cannot be less than 0.")
 	}
 	if name == features.ClusterIDName {
-		return refuse("Nodes only announce this feature. To store the cluster id in the metadata, run: "+
-			"kfeatures upgrade --release-version %v", features.KIP1262)
+		return refuse("Nodes only announce this feature. To store the cluster id in the metadata, "+
+			"upgrade with --release-version %v.", features.KIP1262)
 	}
 	if reason := c.unsupported(name, level); reason != "" {
 		return refuse("%s", reason)

@@ -303,9 +303,10 @@ type (
 	// From and Code are the sender and the error; else they are None and NoError. For a refused request with another
 	// cluster id they are None and InconsistentClusterID.
 	Notice struct {
-		Text string
-		From NodeID
-		Code Code
+		Text  string
+		From  NodeID
+		Code  Code
+		Cause Cause
 	}
 
 	// AwaitingVoters reports the voters that an unformatted node waits for, before it becomes a voter or bootstraps
@@ -396,3 +397,14 @@ func (Notice) effect()             {}
 func (AwaitingVoters) effect()     {}
 func (ShutdownDone) effect()       {}
 func (Fatal) effect()              {}
+
+// Cause marks a Notice about a state that only an operator can end. The host adds the command for that.
+type Cause int
+
+// The causes.
+const (
+	NoCause          Cause = iota
+	OldDiskVotes           // the voter set has this node with the directory id of a lost disk
+	LacksClusterID         // another initial voter has a cluster id, and this one has none
+	FormattedUnalike       // too few initial voters agree with this one on the cluster id and the level
+)

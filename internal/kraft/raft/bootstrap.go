@@ -199,8 +199,9 @@ func (l *leader) decideBootstrap(c *Core) {
 		if len(why) == 0 {
 			why = []string{"too few voters have responded"}
 		}
-		c.notice("this node leads but cannot bootstrap the cluster at metadata.version %d: %s. %s",
-			f.request.Level, strings.Join(why, "; "), formatAlikeAdvice)
+		text := fmt.Sprintf("this node leads but cannot bootstrap the cluster at metadata.version %d: %s",
+			f.request.Level, strings.Join(why, "; "))
+		c.emitNotice(Notice{Text: text, From: None, Cause: FormattedUnalike})
 		c.toResigned(l)
 	}
 }
@@ -215,10 +216,6 @@ func (l *leader) endBootstrap(c *Core, code Code) {
 		c.reply(f.in, &BootstrapResponse{code})
 	}
 }
-
-// formatAlikeAdvice is what to do about voters that cannot bootstrap a cluster together.
-const formatAlikeAdvice = "Format the first controllers alike: `kstorage format --cluster-id` gives one without a " +
-	"cluster id the missing one, and --release-version sets a level that all know"
 
 // deadline returns when to call decideBootstrap again.
 func (f *bootstrap) deadline(c *Core) Millis {

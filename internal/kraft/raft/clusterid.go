@@ -42,4 +42,6 @@ func (c *Core) hasValidFetcherID(id *string, sender ReplicaKey) bool {
 	return c.hasValidClusterID(id)
 }
 
-func (c *Core) noticeRefusal(text string) { c.emitNotice(Notice{text, None, InconsistentClusterID}) }
+func (c *Core) noticeRefusal(text string) {
+	c.emitNotice(Notice{text, None, InconsistentClusterID, NoCause})
+}

@@ -395,7 +395,7 @@ func (c *Core) emit(e Effect) {
 func (c *Core) reply(in Received, r Response) { c.emit(Reply{in.ID, r}) }
 
 func (c *Core) notice(format string, args ...any) {
-	c.emitNotice(Notice{fmt.Sprintf(format, args...), None, NoError})
+	c.emitNotice(Notice{fmt.Sprintf(format, args...), None, NoError, NoCause})
 }
 
 // emitNotice emits a notice, unless it did so recently: a peer that repeats a request every 20 ms would fill the disk.

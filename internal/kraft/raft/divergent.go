@@ -51,7 +51,7 @@ func (c *Core) warnOfOtherHistory(r *FetchRequest, code Code) {
 			"%d, and this leader lacks those records. If the controllers have lost their logs, stop them, and do not "+
 			"restart them: the next leader may make that node truncate its log. "+
 			"Recover from its copy: see docs/disaster-recovery.md",
-		r.Replica.NodeID, r.FetchOffset, r.LastFetchedEpoch), None, code})
+		r.Replica.NodeID, r.FetchOffset, r.LastFetchedEpoch), None, code, NoCause})
 }
 
 // noteHigherEpoch warns of a replica that stays in a higher epoch than the leader, because it gets no metadata.
@@ -64,7 +64,7 @@ func (l *leader) noteHigherEpoch(c *Core, r *FetchRequest) {
 		c.warnOfOtherHistory(r, UnknownLeaderEpoch)
 	default:
 		c.emitNotice(Notice{fmt.Sprintf("node %d gets no metadata, because it stays in epoch %d, which has no leader. "+
-			"Restart this leader to start an election", r.Replica.NodeID, r.Epoch), None, UnknownLeaderEpoch})
+			"Restart this leader to start an election", r.Replica.NodeID, r.Epoch), None, UnknownLeaderEpoch, NoCause})
 	}
 }
 

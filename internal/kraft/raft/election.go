@@ -1,6 +1,9 @@
 package raft
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // prospective asks for pre-votes: would this node win? None of its requests disturbs a live leader.
 type prospective struct {
@@ -128,8 +131,8 @@ func (c *Core) handleVoteResponse(o outgoing, r *VoteResponse) {
 		if p, ok := c.role.(*prospective); ok && r.Code == InconsistentClusterID {
 			p.votes.record(o.to, rejected)
 			if c.cfg.ClusterID == "" {
-				c.notice("node %d has a cluster id, this node has none, and cannot bootstrap the cluster with it: "+
-					"give it the id with `kstorage format --cluster-id`", o.to)
+				text := fmt.Sprintf("node %d has a cluster id, this node has none, and cannot bootstrap the cluster with it", o.to)
+				c.emitNotice(Notice{Text: text, From: None, Cause: LacksClusterID})
 			}
 		}
 		return

@@ -50,10 +50,9 @@ func (f *follower) warnOfOldEntry(c *Core, old ReplicaKey) {
 		return
 	}
 	f.warned = true
-	c.emitNotice(Notice{fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: "+
-		"the voter set has its old disk, %v. Run on this node: "+
-		"kstorage quorum --bootstrap-controller %s --command-config server.properties add-controller --replace",
-		old, c.defaultEndpoint(c.state.endpoints).Address()), None, InvalidVoterKey})
+	text := fmt.Sprintf("this controller has no vote, and the quorum tolerates one failure less: "+
+		"the voter set has its old disk, %v", old)
+	c.emitNotice(Notice{Text: text, From: None, Code: InvalidVoterKey, Cause: OldDiskVotes})
 }
 
 func (c *Core) handleUpdateVoterResponse(o outgoing, r *UpdateVoterResponse) {

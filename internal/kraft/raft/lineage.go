@@ -91,7 +91,7 @@ func (c *Core) checkLineage(o outgoing, r *FetchResponse) bool {
 	case r.LeaderID == theirs.Initial.NodeID: // a sender that does not lead may have missed its removal
 		c.emitNotice(Notice{fmt.Sprintf("ignoring node %d, which leads another history under this cluster id: "+
 			"a controller was formatted as an initial voter again. See docs/troubleshooting.md",
-			r.LeaderID), None, InvalidVoterKey})
+			r.LeaderID), None, InvalidVoterKey, NoCause})
 		if f, ok := c.role.(*follower); ok && o.to == c.state.leaderID {
 			f.leaderLost(c)
 		}
@@ -117,6 +117,5 @@ func (c *Core) handleOtherHistory(from NodeID, theirs *Lineage) {
 		c.stop(Fatal{Reason: text, Reformatted: true})
 		return
 	}
-	c.emitNotice(Notice{text + ". These are two clusters: stop the one that was formatted by mistake",
-		None, InvalidVoterKey})
+	c.emitNotice(Notice{text + ". These are two clusters: stop the one that was formatted by mistake", None, InvalidVoterKey, NoCause})
 }

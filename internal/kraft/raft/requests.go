@@ -219,7 +219,7 @@ func (c *Core) checkTopLevel(o outgoing, code Code) bool {
 	case BrokerNotAvailable:
 	default:
 		text := fmt.Sprintf("%s responded to %s with an error", c.nameOf(o.to), requestName(o.request))
-		c.emitNotice(Notice{text, o.to, code})
+		c.emitNotice(Notice{text, o.to, code, NoCause})
 	}
 	c.backOff(o.to)
 	return false

@@ -82,7 +82,7 @@ func TestTopLevelErrors(t *testing.T) {
 		}
 		notice, ok := effect[Notice](l)
 		want := code != BrokerNotAvailable
-		said := Notice{"node 2 responded to Fetch with an error", 2, code}
+		said := Notice{"node 2 responded to Fetch with an error", 2, code, NoCause}
 		if ok != want || (want && notice != said) {
 			t.Errorf("code %d: notice %+v", code, notice)
 		}

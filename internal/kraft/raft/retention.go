@@ -46,7 +46,7 @@ func (c *Core) handleClean(in Clean) {
 		// The oldest snapshot has to stay for now. That is no reason to delete one that Kafka would keep.
 		text := fmt.Sprintf("deleting the snapshot at offset %d for retention; an older one stays with the recent log",
 			snapshots[2].ID.EndOffset)
-		c.emit(Notice{text, None, NoError}) // emitNotice would drop some of many
+		c.emit(Notice{text, None, NoError, NoCause}) // emitNotice would drop some of many
 		c.emit(DeleteSnapshot{snapshots[2].ID})
 		c.log.snapshots = slices.Delete(snapshots, 2, 3)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/disk"
-	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/base/textfile"
 	"kstorage/internal/security/issuer"
 )
@@ -19,10 +19,11 @@ func readCache(name string, user principal) (*ticket, error) {
 	if err != nil {
 		return nil, err
 	}
-	kinit := "run kinit -c FILE:" + problem.ShellWord(path)
+	command := shell.Program("kinit", "-c", "FILE:"+path)
 	if user.realm != "" {
-		kinit += " " + problem.ShellWord(user.String())
+		command = command.With(user.String())
 	}
+	kinit := "run " + command.String()
 	data, err := textfile.ReadRaw(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, &issuer.Error{

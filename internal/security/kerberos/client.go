@@ -16,7 +16,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/security/issuer"
 )
 
@@ -127,7 +127,7 @@ func (c *Client) fromCache(kdc kdcClient, user principal) (*ticket, error) {
 		return nil, &issuer.Error{
 			What: fmt.Sprintf("the Kerberos ticket of %v in %s has expired at %s",
 				tgt.client, path, tgt.end.UTC().Format(time.RFC3339)),
-			Fix: fmt.Sprintf("run kinit -c FILE:%s %s", problem.ShellWord(path), problem.ShellWord(tgt.client.String())),
+			Fix: "run " + shell.Program("kinit", "-c", "FILE:"+path, tgt.client.String()).String(),
 		}
 	}
 	c.renewed = tgt

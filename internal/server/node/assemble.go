@@ -89,6 +89,7 @@ func (n *node) newLoops(
 		})
 	}
 	m.raftLoop = newRaftLoop(cfg, log.Log, log.Recovered, n.peers, notify, n.clock, n.Log)
+	m.raftLoop.arguments = n.settings.Arguments
 	n.raftLoop, n.metadataLoop = m.raftLoop, m
 	n.crashes = crashwatch.New(n.views, n.Log, func(crash controller.Crash) {
 		m.Post(func() error { return m.metadata.BrokerCrashed(crash, n.crashes.Connected) })

@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
@@ -85,8 +86,7 @@ func checkTopicConfigs(image *metadata.Image) error {
 				errs = append(errs, &problem.Problem{
 					What:  fmt.Sprintf("topic %s has a setting that Kafka 4 and kstorage refuse", topic),
 					Where: err.Error(),
-					Fix: fmt.Sprintf("set a valid value before the move, or remove it:\n"+
-						"kafka-configs.sh --bootstrap-server HOST:PORT --alter --topic %s --delete-config %s", topic, name),
+					Fix:   "set a valid value before the move, or remove it:\n" + deleteConfigCommand(topic, name).String(),
 				})
 			}
 		}
@@ -111,4 +111,9 @@ func (h warningHandler) Handle(_ context.Context, r slog.Record) error {
 	}
 	*h.list = append(*h.list, strings.Join(words, " "))
 	return nil
+}
+
+func deleteConfigCommand(topic, name string) shell.Command {
+	alter := shell.Program("kafka-configs.sh", "--bootstrap-server", "HOST:PORT", "--alter")
+	return alter.WithOption("--topic", topic).WithOption("--delete-config", name)
 }

@@ -142,7 +142,7 @@ func withFix(err error) error {
 				"see docs/replace-a-disk.md"
 		case fatal.Reformatted:
 			fix = "if this node was formatted after a lost disk, move its metadata directory aside, and let it join with " +
-				"kstorage format --auto: see docs/replace-a-disk.md\n" +
+				"format --auto: see docs/replace-a-disk.md\n" +
 				"if the other controllers are the ones to give up, stop them, and start this node again; " +
 				"the brokers then lose the topics that its log lacks"
 		}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/server/monitor"
@@ -30,6 +31,7 @@ type raftLoop struct {
 	notify    func(raft.Effect) // passes an effect to the metadata loop; must not block
 	logger    *slog.Logger
 	meter     *monitor.Meter // nil without a status server
+	arguments shell.Target   // the node's configuration, for the commands in the log
 
 	box        *mailbox
 	syncs      chan raft.Role // starts a Sync, with the node's current role; at most one is outstanding
@@ -168,10 +170,11 @@ func (l *raftLoop) AfterEffect(e raft.Effect) {
 	case raft.AppendLog:
 		l.appends.Add(1)
 	case raft.Notice:
+		text := withAdvice(e, l.arguments)
 		if e.Code == raft.NoError {
-			l.logger.Info(e.Text)
+			l.logger.Info(text)
 		} else {
-			l.logger.Warn(e.Text, "error", errorcode.Name(int16(e.Code)))
+			l.logger.Warn(text, "error", errorcode.Name(int16(e.Code)))
 		}
 		if e.Code == raft.ClusterAuthorization || e.Code == raft.UnknownServerError {
 			l.authError.Store(int32(e.Code))

@@ -11,6 +11,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/controller"
 	"kstorage/internal/kraft/metadata"
@@ -163,8 +164,9 @@ unclean.leader.election.interval.ms=24
 	want := settings{
 		Config: nodedirs.Config{
 			File: s.File, NodeID: 1, NodeIDFrom: "node.id (" + s.File + " line 2)", IsBroker: true, IsController: true,
-			LogDirs: []string{"/d1", "/d2"}, MetadataDir: "/meta", StaticVoters: voters, Arguments: "--config " + s.File,
-			Log: raftlog.Config{SegmentBytes: 8388609, SegmentMillis: 12},
+			LogDirs: []string{"/d1", "/d2"}, MetadataDir: "/meta", StaticVoters: voters,
+			Arguments: shell.Target{"--config", s.File},
+			Log:       raftlog.Config{SegmentBytes: 8388609, SegmentMillis: 12},
 		},
 		Listeners:  []listen{{"PLAINTEXT", "", 9092, false, nil}, {"CONTROLLER", "0.0.0.0", 9093, true, nil}},
 		Advertised: []raft.Endpoint{{Listener: "PLAINTEXT", Host: "kafka.example.com", Port: 9092}},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kstorage/features"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
@@ -44,8 +45,8 @@ func (n *node) waitsFor(v *replica.View) string {
 		why := fmt.Sprintf("a leader of the quorum: none found through %s. %s",
 			monitor.Addresses(n.settings.Raft.BootstrapServers), n.noLeaderAdvice())
 		if version == 0 {
-			why += ". If this is a new cluster, format its first controllers with kstorage format, " +
-				"either all with the same --cluster-id or all without, and start all of them"
+			why += ". If this is a new cluster, format its first controllers with " + shell.Kstorage("format").String() +
+				", either all with the same --cluster-id or all without, and start all of them"
 		}
 		return why
 	case silence > 0:
@@ -57,10 +58,10 @@ func (n *node) waitsFor(v *replica.View) string {
 	case v.ClusterID == "" && version != 0 && !version.SupportsClusterID():
 		return fmt.Sprintf("the cluster id: this node cannot learn it, "+
 			"because the cluster's metadata.version %s does not include it. "+
-			"Stop this node, empty its log directories and run kstorage format --cluster-id-from-quorum. "+
-			"Or, if no node of the cluster runs Apache Kafka, run "+
-			"kfeatures --bootstrap-controller %s upgrade --feature metadata.version=%d. "+
-			"Kafka cannot join at that level", version, v.Leader.Endpoint.Address(), features.KIP1262)
+			"Stop this node, empty its log directories, and run %v. "+
+			"Or, if no node of the cluster runs Apache Kafka, run %v. Kafka cannot join at that level", version,
+			n.settings.Arguments.Kstorage("format", "--cluster-id-from-quorum"),
+			n.settings.Arguments.Kfeatures("upgrade", "--feature", fmt.Sprintf("metadata.version=%d", features.KIP1262)))
 	case v.ClusterID == "":
 		return "the cluster id, which the active controller writes with its first records"
 	}
@@ -123,7 +124,8 @@ func (n *node) noLeaderAdvice() string {
 			"A majority of the controllers must be running, and these do not respond: "+strings.Join(silent, ", "))
 	}
 	if lost && unresolved == nil {
-		advice = append(advice, "If their disks are lost, run kstorage check on the metadata directories that remain")
+		advice = append(advice, fmt.Sprintf("If their disks are lost, run %v on the metadata directories that remain",
+			shell.Kstorage("check")))
 	}
 	return strings.Join(advice, ". ")
 }

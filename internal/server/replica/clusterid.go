@@ -7,6 +7,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/logdir"
@@ -60,7 +61,7 @@ func (i *identity) checkLevel(version features.MetadataVersion) error {
 		What: fmt.Sprintf("this node was not formatted with a cluster id, and cannot learn it: "+
 			"the cluster's metadata.version %s does not include it", version),
 		Where: i.storage.PropertiesFile(),
-		Fix: "run kstorage format again, with the --cluster-id of the other controllers: " +
+		Fix: "run " + shell.Kstorage("format").String() + " again, with the --cluster-id of the other controllers: " +
 			"it adds the id and keeps the metadata log",
 	}
 }

@@ -1,20 +1,30 @@
 package logdir
 
-import "kstorage/checkpoint"
+import (
+	"kstorage/checkpoint"
+	"kstorage/internal/base/shell"
+)
 
 // Fixes that start, format and check share. A quorum that continues with older metadata, or with none, under the same
 // cluster id makes brokers delete topics. So no fix restores or empties a log unless a newer one takes its place.
-const (
+var (
 	noRestore = "do not restore a backup of the metadata log: brokers would delete newer topics\n"
+
+	useRecover = "use " + shell.Kstorage("recover").String()
+
+	// NewIDHint says where a new cluster id or directory id comes from.
+	NewIDHint = shell.Kstorage("random-uuid").String() + " prints one"
 
 	// FixLostLog is for a controller whose metadata log is corrupt or gone.
 	FixLostLog = noRestore +
 		"if the other voters have a leader, replace this node's metadata: see docs/replace-a-disk.md\n" +
-		"otherwise, or if this is the only voter, use kstorage recover: see docs/disaster-recovery.md"
+		"otherwise, or if this is the only voter, " + useRecover + ": see docs/disaster-recovery.md"
 
 	// FixLostOnlyLog is FixLostLog for a controller that is known to be the only voter.
-	FixLostOnlyLog = noRestore + "use kstorage recover with the copies of the brokers: see docs/disaster-recovery.md"
+	FixLostOnlyLog = noRestore + useRecover + " with the copies of the brokers: see docs/disaster-recovery.md"
+)
 
+const (
 	// FixEmptyProperties is for a meta.properties without content.
 	FixEmptyProperties = "delete the empty file, and run the command again: " +
 		"it reports whether the file must be restored"
@@ -24,18 +34,18 @@ const (
 
 	// FixCopiedDirectory is for two log directories with one id.
 	FixCopiedDirectory = "take the copy out of log.dirs, and keep the directory that the node has used last"
-
-	// FixReservedID is for a directory id that Kafka reserves.
-	FixReservedID = "set directory.id to the id by which the cluster knows the directory; " +
-		"for a new directory, kstorage random-uuid prints one"
 )
+
+// FixReservedID is for a directory id that Kafka reserves.
+var FixReservedID = "set directory.id to the id by which the cluster knows the directory; " +
+	"for a new directory, " + NewIDHint
 
 // FixLostVoterLog is FixLostLog for one of several voters, whose metadata directory dir is still formatted.
 func FixLostVoterLog(dir string) string {
 	return noRestore +
 		"if the other voters have a leader, move meta.properties and " + checkpoint.MetadataDir + " out of " + dir +
 		", and continue as if the disk were lost: see docs/replace-a-disk.md\n" +
-		"otherwise use kstorage recover: see docs/disaster-recovery.md"
+		"otherwise " + useRecover + ": see docs/disaster-recovery.md"
 }
 
 // FixBrokerLog is for a broker whose metadata log in the directory log is corrupt.

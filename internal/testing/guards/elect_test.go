@@ -3,6 +3,7 @@ package guards
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,7 +39,7 @@ func (w *world) runElect(c commandLine, changes int) (result election.Result, st
 	if result.Done() {
 		w.checkElected(result.Plan)
 	}
-	in := election.Invocation{Connection: c.connection(), Lost: result.Lost, Outage: result.Outage}
+	in := election.Invocation{Connection: strings.Fields(c.connection()), Lost: result.Lost, Outage: result.Outage}
 	return result, result.Plan.Steps(in), nil
 }
 

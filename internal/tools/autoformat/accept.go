@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"kstorage/internal/base/disk"
-	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
 )
@@ -20,14 +20,14 @@ const acceptedName = "auto-format.accepted"
 
 // acceptCommand returns the command with which the node starts although it has lost replicas.
 func (n *node) acceptCommand() string {
-	command := "kstorage format --auto " + n.Config.Arguments
+	command := shell.Kstorage("format", "--auto").With(n.Config.Arguments...)
 	if n.Format.ClusterID != nil {
-		command += " --cluster-id " + problem.ShellWord(*n.Format.ClusterID)
+		command = command.WithOption("--cluster-id", *n.Format.ClusterID)
 	}
 	if n.Format.Server != nil && !n.Kstorage {
-		command += " --kafka-version " + n.Format.Server.String()
+		command = command.With("--kafka-version", n.Format.Server.String())
 	}
-	return command + " --accept-lost-replicas"
+	return command.With("--accept-lost-replicas").String()
 }
 
 // accept formats the new data directories of a formatted broker without asking the leader.

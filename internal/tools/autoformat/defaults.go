@@ -11,6 +11,7 @@ import (
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
 
@@ -52,9 +53,8 @@ func judgeMinInSync(conf *config.Config, image *metadata.Image) string {
 	if !isSet || err != nil || applied >= wanted {
 		return ""
 	}
-	return fmt.Sprintf("%s=%d (%s) has no effect, because the cluster has %d for all brokers; to raise that, run "+
-		"kafka-configs.sh --bootstrap-server BROKER --alter --entity-type brokers --entity-default --add-config %[1]s=%[2]d",
-		minInSyncKey, wanted, conf.Source(minInSyncKey), applied)
+	return fmt.Sprintf("%s=%d (%s) has no effect, because the cluster has %d for all brokers; to raise that, run %v",
+		minInSyncKey, wanted, conf.Source(minInSyncKey), applied, health.SetMinISRCommand(fmt.Sprint(wanted)))
 }
 
 // judgeDefault returns a warning, or "". ofLeader is the setting of the active controller.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
@@ -49,7 +50,7 @@ func brokerThree(t *testing.T, kept ...string) *joiningNode {
 	for _, name := range kept {
 		must(t, os.Mkdir(filepath.Join(dir, name), 0o777))
 	}
-	conf := &config.Config{NodeID: 3, LogDirs: []string{dir}, MetadataLogDir: dir, Arguments: "-c F"}
+	conf := &config.Config{NodeID: 3, LogDirs: []string{dir}, MetadataLogDir: dir, Arguments: shell.Target{"-c", "F"}}
 	return &joiningNode{node: &node{Options: Options{Config: conf}, dirs: readDirectories(conf)}}
 }
 

@@ -24,7 +24,7 @@ func IgnoredClusterID(conf *config.Config, env func(string) (string, bool), vari
 			continue
 		}
 		return []string{fmt.Sprintf("%s=%s is ignored: a new cluster gets another id, and brokers that are formatted with "+
-			"this one can never join it. To use the id, run kstorage format --cluster-id once on the empty directories of "+
+			"this one can never join it. To use the id, run format --cluster-id once on the empty directories of "+
 			"each controller. Otherwise remove the variable, and use --auto on all nodes", name, id)}
 	}
 	return nil

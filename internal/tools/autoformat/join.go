@@ -10,10 +10,10 @@ import (
 	"kstorage/features"
 	"kstorage/format"
 	"kstorage/internal/base/kafkaid"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/backup"
-	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
 
@@ -63,20 +63,20 @@ func levelOf(cluster *backup.Backup) features.MetadataVersion {
 	return max(level, features.Minimum)
 }
 
-// manualOptions returns the options of format with which the node joins without the guards.
-func (n *joiningNode) manualOptions(cluster *backup.Backup) string {
+// manualCommand returns the command with which the node joins without the guards.
+func (n *joiningNode) manualCommand(cluster *backup.Backup) shell.Command {
 	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), levelOf(cluster))
-	text := "--cluster-id " + cluster.Header.ClusterID
+	command := n.Config.Arguments.Kstorage("format").WithOption("--cluster-id", cluster.Header.ClusterID)
 	if o.Controller {
-		text += " --no-initial-controllers"
+		command = command.With("--no-initial-controllers")
 	}
 	if o.Controller && o.Server != nil {
-		text += " --kafka-version " + o.Server.String()
+		command = command.With("--kafka-version", o.Server.String())
 	}
 	if o.IgnoreFormatted {
-		text += " --ignore-formatted"
+		command = command.With("--ignore-formatted")
 	}
-	return text
+	return command
 }
 
 // join formats the node with the id of a cluster that the controller at address has reported.
@@ -138,10 +138,11 @@ func (n *joiningNode) serverAt(level features.MetadataVersion, fallback *feature
 func (n *joiningNode) adviseOnVote(r *Result, voters []raft.Voter, server *features.Release, address string) {
 	conf := n.Config
 	reason := n.whyNoAutoJoin(server)
-	command := fmt.Sprintf("kstorage quorum --bootstrap-controller %s add-controller %s", address, conf.Arguments)
-	if n.controllerOption() != "" { // beside an address, add-controller does not take the credentials of the node
-		command = health.AddWithOwnSettings + " " + conf.Arguments
+	command := n.controllerAt(address).Kstorage("quorum", "add-controller").With(conf.Arguments...)
+	if n.needsCredentials() { // beside an address, add-controller does not take the credentials of the node
+		command = conf.Arguments.AddController()
 	}
+	command = command.AfterStart()
 	i := slices.IndexFunc(voters, func(v raft.Voter) bool { return int32(v.Key.NodeID) == conf.NodeID })
 	if i < 0 || voters[i].Key.DirectoryID == uuid.Nil {
 		if reason != "" {
@@ -156,7 +157,8 @@ func (n *joiningNode) adviseOnVote(r *Result, voters []raft.Voter, server *featu
 		n.warn("%s, and this node will replace it. If that disk is not lost, mount it instead", lost)
 		return
 	}
-	n.warn("%s, so this node has no vote, and %s. Once it runs, replace that voter: %s --replace", lost, reason, command)
+	n.warn("%s, so this node has no vote, and %s. Once it runs, replace that voter: %v",
+		lost, reason, command.With("--replace"))
 }
 
 // whyNoAutoJoin returns "" if the controller makes itself a voter.
@@ -171,13 +173,17 @@ func (n *joiningNode) whyNoAutoJoin(server *features.Release) string {
 	return "Kafka before 4.2 ignores controller.quorum.auto.join.enable"
 }
 
-// controllerOption returns the options with which a tool authenticates as this node at the controllers, after a blank.
-// It is "" if the tool needs none.
-func (n *node) controllerOption() string {
-	if n.Config.Protocols[n.Config.ControllerListener()] == "PLAINTEXT" {
-		return ""
+func (n *node) needsCredentials() bool {
+	return n.Config.Protocols[n.Config.ControllerListener()] != "PLAINTEXT"
+}
+
+// controllerAt returns the options with which a tool reaches a controller, and authenticates there as this node.
+func (n *node) controllerAt(address string) shell.Target {
+	target := shell.Option("--bootstrap-controller", address)
+	if n.needsCredentials() {
+		target = append(target, n.Config.Arguments...)
 	}
-	return " " + n.Config.Arguments
+	return target
 }
 
 func kafkaCannotJoin(level features.MetadataVersion, conf *config.Config) string {
@@ -187,8 +193,7 @@ func kafkaCannotJoin(level features.MetadataVersion, conf *config.Config) string
 
 // downgradeCommand names the node's configuration, which has the addresses and the credentials.
 func downgradeCommand(conf *config.Config) string {
-	return fmt.Sprintf("kfeatures %s downgrade --release-version %s --wait",
-		conf.Arguments, features.BaseOfKIP1262.Release())
+	return conf.Arguments.Kfeatures("downgrade", "--release-version", features.BaseOfKIP1262.Release(), "--wait").String()
 }
 
 // atLevel makes o write files that are readable by every server that supports this level. It drops the levels of o,

@@ -59,22 +59,22 @@ func (n *node) manualBootstrap() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	command := []string{"kstorage format", n.Config.Arguments, "--cluster-id", kafkaid.String(id)}
+	command := n.Config.Arguments.Kstorage("format", "--cluster-id", kafkaid.String(id))
 	step := "stop this command on all controllers, and run on each, with this same id: "
 	if !n.Format.StaticVoters {
-		command = append(command, "--standalone")
+		command = command.With("--standalone")
 		step = "stop this command on one controller, and run only there, before you start it: "
 	}
 	if n.Format.Release != 0 {
-		command = append(command, "--release-version", n.Format.Release.String())
+		command = command.With("--release-version", n.Format.Release.String())
 	}
 	for _, level := range n.Format.Features {
-		command = append(command, "--feature", level.String())
+		command = command.With("--feature", level.String())
 	}
 	if n.Format.Server != nil {
-		command = append(command, "--kafka-version", n.Format.Server.String())
+		command = command.With("--kafka-version", n.Format.Server.String())
 	}
-	lines := []string{"only for a new cluster, " + step + strings.Join(command, " ")}
+	lines := []string{"only for a new cluster, " + step + command.String()}
 	if len(n.Scram) > 0 {
 		lines = append(lines, "add your --add-scram options to that command")
 	}

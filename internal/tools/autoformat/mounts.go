@@ -11,6 +11,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/metaprops"
 )
 
@@ -68,7 +69,7 @@ func (t mountTable) judge(dir, path string) *problem.Problem {
 	return &problem.Problem{
 		What:  "the volume of " + dir + " is not mounted",
 		Where: "/etc/fstab has the mount point " + point,
-		Fix: "run: mount " + problem.ShellWord(point) + "\n" +
+		Fix: "run: " + shell.Program("mount", point).String() + "\n" +
 			"in a systemd unit, set RequiresMountsFor=" + path + "\n" +
 			"if the volume is gone for good, remove its line from /etc/fstab, or the directory from log.dirs",
 	}

@@ -73,7 +73,7 @@ func (n *joiningNode) judgeReplicas(view clusterView) *problem.Problem {
 	}
 	if b := image.Broker(id); b != nil && !b.Fenced {
 		fix := "if that takes longer than broker.session.timeout.ms, check that the quorum commits: " +
-			"kstorage status --bootstrap-controller " + view.leader + n.controllerOption()
+			n.controllerAt(view.leader).Kstorage("status").String()
 		if !view.idInUse.IsNo() {
 			fix += fmt.Sprintf("\nif it does, another broker has node.id %d", id)
 		}

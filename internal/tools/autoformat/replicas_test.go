@@ -12,6 +12,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
@@ -172,16 +173,18 @@ func TestManualOptions(t *testing.T) {
 	level.FeatureLevel = int16(version)
 	must(t, image.Replay(level, 0))
 	cluster := &backup.Backup{Snapshot: storedlog.Snapshot{Image: image}}
-	cluster.Header.ClusterID = "ID"
+	cluster.Header.ClusterID = "prod$(touch marker)"
 
 	n := &joiningNode{node: &node{}}
-	if got, want := n.manualOptions(cluster), "--cluster-id ID"; got != want {
+	n.Config = &config.Config{Arguments: shell.Target{"-c", "F"}}
+	want := "kstorage format -c F --cluster-id 'prod$(touch marker)'"
+	if got := n.manualCommand(cluster).String(); got != want {
 		t.Errorf("an empty broker gets %q, want %q", got, want)
 	}
 	n.Format.Controller = true
 	n.dirs.Dirs = []metaprops.Dir{{State: metaprops.Formatted}}
-	want := "--cluster-id ID --no-initial-controllers --kafka-version 4.0 --ignore-formatted"
-	if got := n.manualOptions(cluster); got != want {
+	want += " --no-initial-controllers --kafka-version 4.0 --ignore-formatted"
+	if got := n.manualCommand(cluster).String(); got != want {
 		t.Errorf("a combined node with a formatted directory gets %q, want %q", got, want)
 	}
 }

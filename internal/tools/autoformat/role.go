@@ -7,6 +7,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/health"
 )
 
 // warnOfLostBrokerRole warns a formatted controller to which its log still assigns replicas. Kafka starts without a
@@ -21,9 +22,8 @@ func (n *formattedNode) warnOfLostBrokerRole() {
 		return
 	}
 	n.warn("process.roles lacks broker, but node %d still has replicas, which stay offline: %s. Put the role back, and "+
-		"reassign them to other brokers. Then remove the role, and run: kstorage unregister "+
-		"--bootstrap-controller %s%s --broker-only %[1]d",
-		id, abbreviate(replicasOf(image, id)), n.advertised(), n.controllerOption())
+		"reassign them to other brokers. Then remove the role, and run: %v",
+		id, abbreviate(replicasOf(image, id)), health.BrokerOnlyCommand(n.controllerAt(n.advertised()), id))
 }
 
 // hasRegisteredBroker reports whether the log in a metadata directory has a registration of a broker. Unlike an image,

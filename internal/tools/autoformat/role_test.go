@@ -18,8 +18,8 @@ func TestNodeWithReplicasLosesTheBrokerRole(t *testing.T) {
 
 func TestAdviceOnASecuredListenerUsesTheNodesFile(t *testing.T) {
 	n := newMachine(t, "controller", "listener.security.protocol.map=C:SSL").node()
-	matches(t, n.controllerOption(), " --config F$")
+	matches(t, n.controllerAt("n2:9093").Kstorage("status").String(), ".* n2:9093 --config F$")
 	var r Result
 	n.adviseOnVote(&r, nil, nil, "n2:9093")
-	matches(t, r.Notes[0], ".*: kstorage quorum --bootstrap-controller '' add-controller --config F$")
+	matches(t, r.Notes[0], ".*: kstorage quorum --bootstrap-controller '' add-controller --config F --timeout 5m$")
 }

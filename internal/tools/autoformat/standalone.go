@@ -75,6 +75,7 @@ func requireOnlyController(conf *config.Config, localHostName func() string) err
 		Where: conf.Source(key),
 		Fix: "to join them, or to create a cluster with them, pass --auto instead\n" +
 			"if the address is this node's, write it as in listeners or advertised.listeners\n" +
-			"to create a cluster that they join later, run kstorage format --standalone once",
+			"to create a cluster that they join later, run once: " +
+			conf.Arguments.Kstorage("format", "--standalone").String(),
 	}
 }

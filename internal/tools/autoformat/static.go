@@ -90,8 +90,8 @@ func (n *joiningNode) judgeVoterList(view clusterView) *problem.Problem {
 		fix = "the voters of a static quorum cannot change: put the leader's list back on all nodes\n" +
 			"after a recovery, follow its printed steps instead: see \"Static quorums\" in docs/disaster-recovery.md\n" +
 			"to add a controller, make the quorum dynamic (docs/dynamic-quorum.md): " +
-			"kfeatures --bootstrap-controller " + view.leader + n.controllerOption() + " upgrade --feature kraft.version=1\n" +
-			"then, " + fix
+			n.controllerAt(view.leader).Kfeatures("upgrade", "--feature", "kraft.version=1").String() +
+			"\nthen, " + fix
 	}
 	fix += n.electFirst(view.metadata.Image) // the steps of a recovery overrule this obstacle
 	return &problem.Problem{
@@ -115,7 +115,7 @@ func (n *joiningNode) judgeOtherVoters(view clusterView) *problem.Problem {
 	if len(behind) == 0 {
 		return nil
 	}
-	command := "kstorage format " + n.Config.Arguments + " " + n.manualOptions(view.metadata)
+	command := n.manualCommand(view.metadata).String()
 	if n.loss != nil {
 		command = n.acceptCommand()
 	}

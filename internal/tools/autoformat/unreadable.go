@@ -2,14 +2,14 @@ package autoformat
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
-	"strings"
+	"strconv"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
 )
@@ -37,7 +37,7 @@ func (n *formattedNode) refuseUnreadable(log ownLog) error {
 }
 
 func (n *formattedNode) fixCorruption(corruption *storedlog.Corruption) string {
-	remove := "rm -f " + problem.ShellWord(corruption.File)
+	remove := shell.Program("rm", "-f", shell.Path(corruption.File)).String()
 	switch {
 	case corruption.Kind == storedlog.Unloadable && n.Config.IsController:
 		return logdir.FixLostVoterLog(n.dirs.MetadataDir)
@@ -67,9 +67,8 @@ func unreadable(what, dir string, err error) error {
 		p.Where = failed.Path + ": " + p.Where
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		// Without the slash, chown would change only a symbolic link.
-		p.Fix = fmt.Sprintf("run the command as the server's user. If this is that user, run as root: chown -R %d %s",
-			os.Geteuid(), problem.ShellWord(strings.TrimSuffix(dir, "/")+"/"))
+		p.Fix = "run the command as the server's user. If this is that user, run as root: " +
+			disk.Chown(strconv.Itoa(os.Geteuid()), dir).String()
 	}
 	return p
 }

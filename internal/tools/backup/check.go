@@ -6,6 +6,7 @@ import (
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/storage/storedlog"
 )
@@ -23,7 +24,7 @@ func CheckPath(path string) error {
 
 // Unrestorable explains an error of storedlog.LoadBackup. b is what that has returned beside the error.
 func Unrestorable(name string, b storedlog.Backup, err error) *problem.Problem {
-	fix := "take a new backup with kstorage backup"
+	fix := "take a new backup with " + shell.Kstorage("backup").String()
 	if b.Image != nil && b.Image.CheckVersion() != nil { // a new backup would have the same metadata.version
 		err = b.Image.CheckVersion()
 		fix = metadata.FixOldVersion + "\nthen " + fix

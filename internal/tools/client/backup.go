@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/tools/backup"
 	"kstorage/internal/tools/health"
@@ -88,8 +89,9 @@ func (l Log) catchUp(
 		return leader, &problem.Problem{
 			What:  fmt.Sprintf("cannot read the metadata of %v", leader),
 			Where: err.Error(),
-			Fix:   "if the cluster is newer than this kstorage, upgrade kstorage; otherwise run kstorage check on that node",
-			Err:   err,
+			Fix: fmt.Sprintf("if the cluster is newer than this kstorage, upgrade kstorage; otherwise run %v on that node",
+				shell.Kstorage("check")),
+			Err: err,
 		}
 	}
 	return leader, c.options.explain(leader, idempotentRequest, err)

@@ -81,7 +81,10 @@ func (s *census) record(contact health.Contact, members []Node) {
 }
 
 func (s *census) result() *health.Census {
-	result := &health.Census{Registered: evidence.Missing[[]int32]("no controller reports its metadata")}
+	result := &health.Census{
+		Registered: evidence.Missing[[]int32]("no controller reports its metadata"),
+		Connection: s.cluster.options.Connection,
+	}
 	for address, contact := range s.contacts {
 		id, isRegistered := s.registered[address]
 		if isRegistered && contact.NodeID.IsUnknown() {

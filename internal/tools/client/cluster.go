@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/wire"
 )
 
@@ -16,6 +17,7 @@ type Options struct {
 	Settings         Settings
 	FullTimeout      bool              // wait all of Settings.Timeout for a cluster that is down, not just some seconds
 	Program, Version string            // the client software, as brokers report it
+	Connection       shell.Target      // how the user has named the cluster, for the commands in advice
 	InstanceID       uuid.UUID         // of this process, sent in request headers (KIP-1313)
 	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP
 	OnWait           func(text string) // is called, from several goroutines, with what the client waits for

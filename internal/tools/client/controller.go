@@ -72,7 +72,7 @@ func ReadController(conf *config.Config, localHostName func() string) (v Control
 			What:  "the metadata directory of the controller is not formatted",
 			Where: dir.File(),
 			Fix: "run the command on the controller's machine\n" +
-				"a new controller is first formatted with kstorage format --no-initial-controllers, and started",
+				"a new controller is first formatted with --auto or --no-initial-controllers, and started",
 		}
 	case dir.Properties.DirectoryID.IsZero():
 		return v, &problem.Problem{

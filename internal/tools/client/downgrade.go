@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/controller"
 	"kstorage/internal/tools/remote"
 )
@@ -36,8 +37,8 @@ func (f Features) WaitRegistered(ctx context.Context, levels []features.Level) e
 func (f Features) WaitDowngraded(ctx context.Context) error {
 	err := f.cluster.retry(ctx, task{doing: "confirm the downgrade on every node"}, f.checkDowngraded)
 	if errors.Is(err, errDowngradePending) {
-		setFix(err, "run kstorage start on these nodes, or unregister those that are gone, then repeat this command\n"+
-			"until then, Kafka cannot start on their directories")
+		setFix(err, fmt.Sprintf("run %v on these nodes, or unregister those that are gone, then repeat this command\n"+
+			"until then, Kafka cannot start on their directories", shell.Kstorage("start")))
 	}
 	return err
 }

@@ -122,7 +122,7 @@ func (f Features) Update(
 		return err
 	})
 	if mayHaveArrived && !validateOnly {
-		err = maybeDone(err, "check the levels with kfeatures describe")
+		err = maybeDone(err, "check the levels with "+f.cluster.options.Connection.Kfeatures("describe").String())
 	}
 	return refused, err
 }

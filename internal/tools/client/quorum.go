@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
@@ -58,7 +59,7 @@ func (q Quorum) withoutLeader(ctx context.Context, err error) error {
 	p := &problem.Problem{
 		What:  "cannot describe the quorum: it has no leader",
 		Where: reasons(err),
-		Fix:   "to see the state of each controller, run: kstorage status",
+		Fix:   "to see the state of each controller, run: " + q.cluster.options.Connection.Kstorage("status").String(),
 		Err:   err,
 	}
 	var silent []string
@@ -75,7 +76,7 @@ func (q Quorum) withoutLeader(ctx context.Context, err error) error {
 	if silent != nil {
 		p.Where = strings.Join(silent, ", ")
 		p.Fix = "start these controllers\n" +
-			"if their disks are lost, run kstorage check on the metadata directories that remain"
+			"if their disks are lost, run " + shell.Kstorage("check").String() + " on the metadata directories that remain"
 	}
 	if unresolved {
 		p.Fix = remote.FixDNS.Client

@@ -135,7 +135,7 @@ func (s *surveyor) unseen(format string, args ...any) {
 
 // survey fills a new view.
 func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
-	s.view = &health.View{Watch: health.NewWatch(first)}
+	s.view = &health.View{Watch: health.NewWatch(first), Connection: s.cluster.options.Connection}
 	s.addresses = map[int32][]string{}
 	brief := s.timeFor(health.WatchTime)
 	addressesCtx, cancel := context.WithTimeout(ctx, brief)

@@ -60,7 +60,8 @@ func (r Registrations) Unregister(
 		case err == nil || notRegistered(err):
 			done.Controller = err == nil || !mayBeController
 		case cannotUnregister(err) && done.Broker && mayBeController:
-			warn(fmt.Sprintf("if node %d was also a controller, that registration stays; to see it, run: kfeatures plan", id))
+			warn(fmt.Sprintf("if node %d was also a controller, that registration stays; to see it, run: %v",
+				id, r.cluster.options.Connection.Kfeatures("plan")))
 		default:
 			return done, err
 		}
@@ -118,7 +119,8 @@ func (r Registrations) UnregisterController(ctx context.Context, id int32) error
 }
 
 func (r Registrations) send(ctx context.Context, doing string, q kmsg.Request) error {
-	ch := change{task: task{doing: doing}, request: q, check: "check the registered nodes with kfeatures plan"}
+	check := "check the registered nodes with " + r.cluster.options.Connection.Kfeatures("plan").String()
+	ch := change{task: task{doing: doing}, request: q, check: check}
 	return ch.send(ctx, r.cluster)
 }
 

@@ -3,13 +3,14 @@ package client
 import (
 	"context"
 
+	"kstorage/internal/base/shell"
 	"kstorage/internal/tools/health"
 )
 
 // PlanLatest returns the plan that upgrade --latest carries out, and the view that it rests on. Unlike PreviewUpgrade,
 // it fails if the addresses belong to several clusters, or if the cluster does not validate the levels. connection is
 // that of health.Planner.
-func PlanLatest(ctx context.Context, c *Cluster, connection string) (*health.Plan, *health.View, error) {
+func PlanLatest(ctx context.Context, c *Cluster, connection shell.Target) (*health.Plan, *health.View, error) {
 	v, _, err := UpgradeSurvey("find the newest release").Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
@@ -28,7 +29,7 @@ func PlanLatest(ctx context.Context, c *Cluster, connection string) (*health.Pla
 // PreviewUpgrade returns the plan that kfeatures plan prints, and the view that it rests on. If release is nil, it
 // plans upgrade --latest. A user that may only read gets a plan too, which says that the levels were not validated.
 func PreviewUpgrade(
-	ctx context.Context, c *Cluster, release *health.Target, connection string,
+	ctx context.Context, c *Cluster, release *health.Target, connection shell.Target,
 ) (*health.Plan, *health.View, error) {
 	v, _, err := UpgradeSurvey("plan the upgrade").Run(ctx, c)
 	if err != nil {

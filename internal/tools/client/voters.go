@@ -149,20 +149,29 @@ func (v Voters) sendRemoval(ctx context.Context, id int32, directoryID uuid.UUID
 }
 
 func (v Voters) send(ctx context.Context, t task, q kmsg.Request) error {
-	ch := change{task: t, request: q, fixes: voterFixes, check: "check the voters with kstorage quorum describe --status"}
+	ch := change{task: t, request: q, fixes: v.fixes(), check: "check the voters with " + v.describeCommand("--status")}
 	return ch.send(ctx, v.cluster)
 }
 
-// voterFixes says what to do if the cluster refuses a change.
-var voterFixes = map[*kerr.Error]string{
-	kerr.RequestTimedOut: "check that the controller is running and follows the leader " +
-		"(kstorage quorum describe --replication), then run the command again",
-	kerr.UnsupportedVersion: "this quorum has static voters, set by controller.quorum.voters\n" +
-		"to make them dynamic, run kfeatures upgrade --feature kraft.version=1",
-	kerr.InconsistentClusterID: "the controller's directory belongs to a different cluster " +
-		"than the bootstrap addresses\n" + logdir.KeepClusterID,
-	kerr.DuplicateVoter: "to see the voters, run: kstorage quorum describe --status\n" +
-		"if the disk of the controller was replaced, pass --replace",
-	kerr.VoterNotFound: "to see the voters and their directory ids, run: kstorage quorum describe --status\n" +
-		"the last voter cannot be removed",
+func (v Voters) describeCommand(option string) string {
+	return v.cluster.options.Connection.Kstorage("quorum", "describe", option).String()
+}
+
+const fixOtherCluster = "the controller's directory belongs to a different cluster than the bootstrap addresses\n" +
+	logdir.KeepClusterID
+
+// fixes says what to do if the cluster refuses a change.
+func (v Voters) fixes() map[*kerr.Error]string {
+	makeDynamic := v.cluster.options.Connection.Kfeatures("upgrade", "--feature", "kraft.version=1")
+	return map[*kerr.Error]string{
+		kerr.RequestTimedOut: "check that the controller is running and follows the leader (" +
+			v.describeCommand("--replication") + "), then run the command again",
+		kerr.UnsupportedVersion: "this quorum has static voters, set by controller.quorum.voters\n" +
+			"to make them dynamic, run " + makeDynamic.String(),
+		kerr.InconsistentClusterID: fixOtherCluster,
+		kerr.DuplicateVoter: "to see the voters, run: " + v.describeCommand("--status") +
+			"\nif the disk of the controller was replaced, pass --replace",
+		kerr.VoterNotFound: "to see the voters and their directory ids, run: " + v.describeCommand("--status") +
+			"\nthe last voter cannot be removed",
+	}
 }

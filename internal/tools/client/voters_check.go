@@ -58,7 +58,7 @@ func (v Voters) CheckRemoval(ctx context.Context, id int32, directoryID uuid.UUI
 				code = kerr.UnsupportedVersion
 			}
 			p.Err = errors.Join(p.Err, code)
-			p.Fix = voterFixes[code]
+			p.Fix = v.fixes()[code]
 		}
 		return voters, p
 	})
@@ -123,7 +123,7 @@ func otherCluster(c Controller, q *health.Quorum) *problem.Problem {
 	}
 	return &problem.Problem{
 		Where: fmt.Sprintf("its directory has the cluster id %s, the quorum has %s", c.ClusterID, q.ClusterID),
-		Fix:   voterFixes[kerr.InconsistentClusterID],
+		Fix:   fixOtherCluster,
 		Err:   kerr.InconsistentClusterID,
 	}
 }

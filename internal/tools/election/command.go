@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"kstorage/internal/base/hostport"
-	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -16,17 +16,17 @@ const clientFile = "CLIENT.properties"
 const printedAddresses = 10
 
 // Command returns the command that makes a Plan. connection has the options that name the cluster.
-func Command(connection string, lost Lost) string {
-	command := "kstorage elect " + connection
+func Command(connection shell.Target, lost Lost) shell.Command {
+	command := connection.Kstorage("elect")
 	if list := lost.String(); list != "" {
-		command += " --lost-disks " + problem.ShellWord(list)
+		command = command.WithOption("--lost-disks", list)
 	}
 	return command
 }
 
 // PlanCommand is Command for a tool that knows the metadata.
 func PlanCommand(image *metadata.Image, listener string, lost Lost, started []int32) string {
-	return Command(Connection(image, listener, lost, started), lost)
+	return Command(Connection(image, listener, lost, started), lost).String()
 }
 
 // Connection returns the options that name the cluster in a printed command. They name brokers, because the credentials
@@ -34,7 +34,7 @@ func PlanCommand(image *metadata.Image, listener string, lost Lost, started []in
 //
 // One broker that runs is enough, but the image may be outdated by then. So the command also names fenced brokers, and
 // begins with those that are most likely to run. started has the brokers that the operator starts before the command.
-func Connection(image *metadata.Image, listener string, lost Lost, started []int32) string {
+func Connection(image *metadata.Image, listener string, lost Lost, started []int32) shell.Target {
 	var certain, unfenced, fenced, empty []metadata.Endpoint
 	for _, b := range image.Brokers() {
 		if !b.StoresTopics() || len(b.Endpoints) == 0 {
@@ -62,9 +62,9 @@ func Connection(image *metadata.Image, listener string, lost Lost, started []int
 	return connectionTo(named[:min(len(named), printedAddresses)])
 }
 
-func connectionTo(endpoints []metadata.Endpoint) string {
+func connectionTo(endpoints []metadata.Endpoint) shell.Target {
 	if len(endpoints) == 0 {
-		return "--bootstrap-server HOST:PORT"
+		return shell.Target{"--bootstrap-server", "HOST:PORT"}
 	}
 	const plaintext = 0
 	var addresses []string
@@ -73,9 +73,9 @@ func connectionTo(endpoints []metadata.Endpoint) string {
 			addresses = append(addresses, hostport.Join(e.Host, e.Port))
 		}
 	}
-	connection := "--bootstrap-server " + problem.ShellWord(strings.Join(addresses, ","))
+	connection := shell.Option("--bootstrap-server", strings.Join(addresses, ","))
 	if endpoints[0].SecurityProtocol != plaintext {
-		connection += " --command-config " + clientFile
+		connection = append(connection, "--command-config", clientFile)
 	}
 	return connection
 }

@@ -13,7 +13,7 @@ import (
 
 // FilesWarning says why the steps do not use the Files.
 const FilesWarning = "do not pass the files of --plan-elections to Kafka's tools: their reassignments drop replicas, " +
-	"and a file that is applied late can delete records; use kstorage elect, as the steps do"
+	"and a file that is applied late can delete records; use elect, as the steps do"
 
 // Files are the paths of the input for Kafka's tools, which status --plan-elections writes for the scripts that
 // depend on them. A path is "" if the plan needs no such file.

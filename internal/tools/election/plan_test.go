@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -164,7 +165,8 @@ func stepsOf(t *testing.T, partitions []Partition, list string) string {
 	t.Helper()
 	lost := mustParse(t, list)
 	plan := NewPlan(partitions, lost)
-	in := Invocation{Connection: "-c F", Lost: lost, Outage: &Outage{Voters: 3, VotersUp: []int32{8, 9}}}
+	outage := &Outage{Voters: 3, VotersUp: []int32{8, 9}}
+	in := Invocation{Connection: shell.Target{"-c", "F"}, Lost: lost, Outage: outage}
 	var lines []string
 	for _, step := range plan.Steps(in) {
 		lines = append(lines, strings.TrimSpace(step.Text+"\n"+step.Command))

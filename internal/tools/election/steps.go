@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 )
 
 // Step is something that the operator does.
@@ -16,7 +17,7 @@ type Step struct {
 
 // Invocation is what the commands of the steps need to know about the run that has made the plan.
 type Invocation struct {
-	Connection string // the options that name the cluster
+	Connection shell.Target // the options that name the cluster
 	Lost       Lost
 	Outage     *Outage
 }
@@ -66,7 +67,7 @@ func (p Plan) declaringCommand(in Invocation) string {
 			lost.AddReplica(broker, d.Topic, d.Partition)
 		}
 	}
-	return Command(in.Connection, lost)
+	return Command(in.Connection, lost).String()
 }
 
 // electionSteps asks to stop brokers only when no election is left, because an election may need these brokers.
@@ -80,7 +81,8 @@ func (p Plan) electionSteps(in Invocation) []Step {
 		text += fmt.Sprintf(" This gives up the records that are only on %s. Do not start an empty broker first, "+
 			"because it could become the leader.", problem.Named("broker", lost))
 	}
-	return []Step{{Text: text, Command: Command(in.Connection, in.Lost) + " --confirm " + p.Code(in.Outage.ClusterID)}}
+	confirm := Command(in.Connection, in.Lost).With("--confirm", p.Code(in.Outage.ClusterID))
+	return []Step{{Text: text, Command: confirm.String()}}
 }
 
 // stopEarlierSteps names one set of brokers at a time. Another partition may have its best log on one of them.
@@ -151,7 +153,7 @@ func (p Plan) startSteps(in Invocation) []Step {
 	in.Lost.AddBrokers(mayBeLost...)
 	return append(steps, Step{
 		Text:    fmt.Sprintf("Only if all data disks of %s are lost, run this instead.", problem.Named("broker", mayBeLost)),
-		Command: Command(in.Connection, in.Lost),
+		Command: Command(in.Connection, in.Lost).String(),
 	})
 }
 

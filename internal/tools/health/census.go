@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/shell"
 )
 
 // Census is what a client has seen of the controllers while no leader responds. It has no voter set, because only a
@@ -16,6 +17,8 @@ type Census struct {
 	// Registered has the ids of the controllers in the metadata, sorted. Only a cluster that has had a
 	// leader has registrations.
 	Registered evidence.Value[[]int32]
+	// Connection is how the user has named the cluster, for the commands in fixes.
+	Connection shell.Target
 }
 
 // Presence is what responds at the address of a controller.

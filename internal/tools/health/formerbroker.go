@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 )
 
 // A former broker is a combined node that has given up the broker role. Its registration as a broker stays, fenced, and
@@ -13,8 +14,8 @@ import (
 
 // BrokerOnlyCommand returns the command that unregisters a former broker. connection has the options that connect to
 // the cluster.
-func BrokerOnlyCommand(connection string, id int32) string {
-	return fmt.Sprintf("kstorage unregister %s --broker-only %d", connection, id)
+func BrokerOnlyCommand(connection shell.Target, id int32) string {
+	return connection.Kstorage("unregister", "--broker-only", fmt.Sprint(id)).String()
 }
 
 func (v *View) isController(n *Node) bool { return n.Controller.IsYes() || v.Votes(n.ID) }
@@ -75,7 +76,7 @@ func CanUnregisterBroker(v *View, id int32) *problem.Problem {
 	case !partitionsKnown:
 		return refuse(v.partitionsUnseen(), fixWithKafkasTool)
 	case !n.Broker.IsYes() && (n.Broker.IsNo() || v.HasFencedBrokers.IsYes()):
-		return refuse("it is not registered as a broker", "kfeatures plan lists the registered nodes")
+		return refuse("it is not registered as a broker", v.fixUnknownNode())
 	case !n.Broker.IsYes():
 		return refuse("this broker does not list fenced brokers", askController+"\n"+fixWithKafkasTool)
 	}

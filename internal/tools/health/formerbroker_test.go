@@ -8,6 +8,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/shell"
 )
 
 // withFormerBroker returns a view in which voter 3 is a fenced broker without replicas, whose port is closed.
@@ -110,7 +111,7 @@ func TestPlanNamesBrokerOnly(t *testing.T) {
 		v := withFormerBroker()
 		runs(v.Node(3), "4.0")
 		v.Node(3).HasBrokerRole = test.hasRole
-		got := text(Planner{View: v, Connection: "CONNECTION"}.Latest(LatestTargets(v)))
+		got := text(Planner{View: v, Connection: shell.Target{"CONNECTION"}}.Latest(LatestTargets(v)))
 		if strings.Contains(got, command) != test.unregisters || strings.Contains(got, "run it with") != test.needsRelease {
 			t.Errorf("%v: %s", test.hasRole, got)
 		}
@@ -122,7 +123,8 @@ func TestPlanNamesBrokerOnly(t *testing.T) {
 	for _, target := range targets {
 		target.Refusal = "Broker 3 only supports versions 7-21"
 	}
-	if got := text(Planner{View: v, Connection: "CONNECTION"}.Latest(targets)); !strings.Contains(got, command) {
+	planner := Planner{View: v, Connection: shell.Target{"CONNECTION"}}
+	if got := text(planner.Latest(targets)); !strings.Contains(got, command) {
 		t.Error(got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -76,18 +77,23 @@ type minISRLoss struct {
 	fix  string // completes "first ..."
 }
 
+// SetMinISRCommand returns the command that sets the dynamic min.insync.replicas for all brokers.
+func SetMinISRCommand(value string) shell.Command {
+	return shell.Program("kafka-configs.sh", "--bootstrap-server", "BROKER", "--alter",
+		"--entity-type", "brokers", "--entity-default", "--add-config", "min.insync.replicas="+value)
+}
+
 // minISRLoss returns nil if it is known that enabling eligible leader replicas lowers no broker's min.insync.replicas.
 //
 // When the feature is enabled, the active controller deletes the dynamic values of single brokers. If there is no
 // dynamic value for all brokers, the controller also sets one from its own file, and that overrides the brokers' files.
 func (v *View) minISRLoss() *minISRLoss {
-	const fix = "set it for all brokers: kafka-configs.sh --bootstrap-server BROKER --alter --entity-type brokers " +
-		"--entity-default --add-config min.insync.replicas="
+	fix := func(value string) string { return "set it for all brokers: " + SetMinISRCommand(value).String() }
 	next, sharedKnown := v.DefaultMinISR.Get() // next is the value that all brokers will have
 	if !sharedKnown {
 		return &minISRLoss{
 			what: "may weaken acks=all: it replaces the min.insync.replicas of the brokers, which is not known",
-			fix:  fix + "N",
+			fix:  fix("N"),
 		}
 	}
 	nextKnown := true
@@ -117,19 +123,19 @@ func (v *View) minISRLoss() *minISRLoss {
 		return &minISRLoss{
 			what: fmt.Sprintf("weakens acks=all: min.insync.replicas of %s falls from %d to %d",
 				problem.Named("broker", falling), highest, next),
-			fix: fix + fmt.Sprint(highest),
+			fix: fix(fmt.Sprint(highest)),
 		}
 	case len(falling) > 0:
 		return &minISRLoss{
 			what: fmt.Sprintf("may weaken acks=all: it replaces min.insync.replicas=%d of %s by the "+
 				"controller's value, which is 1 by default", highest, problem.Named("broker", falling)),
-			fix: fix + fmt.Sprint(highest),
+			fix: fix(fmt.Sprint(highest)),
 		}
 	case len(unseen) > 0:
 		return &minISRLoss{
 			what: fmt.Sprintf("may weaken acks=all: it replaces the min.insync.replicas of %s, "+
 				"which is not known", problem.Named("broker", unseen)),
-			fix: fix + "N",
+			fix: fix("N"),
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 )
 
 // The kinds of refusal of a change to the voters or the registrations. A *problem.Problem wraps them.
@@ -125,9 +126,9 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 			"\nto remove it, start it and make the quorum dynamic first: see docs/dynamic-quorum.md")
 	case v.Votes(id):
 		return refuse(ErrInvalidChange, "it is a voter",
-			v.brokerOnlyHint(n)+fmt.Sprintf("remove it first: kstorage quorum remove-controller --controller-id %d", id))
+			v.brokerOnlyHint(n)+"remove it first: "+removeCommand(v.Connection, id))
 	case v.HasAllRegistrations.IsYes() && !registered:
-		return refuse(ErrInvalidChange, "it is not registered", "kfeatures plan lists the registered nodes")
+		return refuse(ErrInvalidChange, "it is not registered", v.fixUnknownNode())
 	}
 	if !force {
 		const forceHint = "only if its replicas are lost for good, or other brokers have all their records, pass --force"
@@ -155,4 +156,12 @@ func replicasOn(partitions iter.Seq[*Partition], id int32) (t Tally) {
 		}
 	}
 	return t
+}
+
+func (v *View) fixUnknownNode() string {
+	return "to list the registered nodes, run: " + v.Connection.Kfeatures("plan").String()
+}
+
+func removeCommand(connection shell.Target, id int32) string {
+	return connection.Kstorage("quorum", "remove-controller", "--controller-id", fmt.Sprint(id)).String()
 }

@@ -1,12 +1,10 @@
 package health
 
-import "fmt"
+import (
+	"fmt"
 
-// AddWithOwnSettings begins the command that adds a controller with the addresses and the credentials in its own file.
-// The empty argument turns off the variables with addresses, beside which the command would not use these credentials.
-const AddWithOwnSettings = "kstorage quorum --bootstrap-controller '' add-controller"
-
-const addCommand = AddWithOwnSettings + " --config server.properties --replace"
+	"kstorage/internal/base/shell"
+)
 
 // AdditionFixes returns a line for each controller that runs, but is missing from the voters until the operator adds
 // it. wanted is the number of voters that the quorum must have.
@@ -20,6 +18,7 @@ func (v *View) AdditionFixes(wanted int) (fixes []string) {
 		if !v.Watch.IsUp(n.ID) || file.AutoJoin {
 			continue
 		}
+		addCommand := shell.FileOfNode(n.ID).AddController().With("--replace")
 		voter, votes := q.Voter(n.ID)
 		switch {
 		case votes && v.Watch.state(voter) == Down:

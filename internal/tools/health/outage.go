@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 )
 
 // Cause is why no leader responds.
@@ -162,15 +163,16 @@ func (c *Census) fixRecover() string {
 	}
 	byEpoch := func(a, b Contact) int { return cmp.Compare(numberOf(a.Epoch), numberOf(b.Epoch)) }
 	newest := slices.MaxFunc(running, byEpoch)
-	return fmt.Sprintf("stop the running controllers, and on %v, print a recovery plan: "+
-		"kstorage recover --config server.properties\nsee %s, or for containers docs/containers.md", newest, recoveryPage)
+	return fmt.Sprintf("stop the running controllers, and on %v, print a recovery plan with its file: %v\n"+
+		"see %s, or for containers docs/containers.md", newest, shell.FileOfAnyNode().Kstorage("recover"), recoveryPage)
 }
 
 func (c *Census) controllersDown(silent []Contact) *Outage {
 	o := &Outage{
 		Cause: ControllersDown,
 		What:  fmt.Sprintf("no leader responds, and no controller responds at %s", c.someAddresses(silent)),
-		Fix:   "start " + names(silent) + ", or check the network; then run: kstorage status --wait",
+		Fix: "start " + names(silent) + ", or check the network; then run: " +
+			c.Connection.Kstorage("status", "--wait").AfterStart().String(),
 	}
 	running := c.with(Running)
 	switch {

@@ -6,6 +6,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -96,7 +97,7 @@ type Change struct {
 // Planner makes plans.
 type Planner struct {
 	*View
-	Connection string // the options that connect to the cluster, for the commands in fixes
+	Connection shell.Target // the options that connect to the cluster, for the commands in fixes
 }
 
 // Release plans upgrade --release-version.
@@ -150,7 +151,7 @@ func (p Planner) Latest(targets []*Target) *Plan {
 		if !slices.Contains(target.Levels, l) {
 			loss := p.minISRLoss()
 			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%v is left out, because it %s; to enable it, first %s, "+
-				"then run: kfeatures %s upgrade --feature %[1]v", l, loss.what, loss.fix, p.Connection))
+				"then run: %v", l, loss.what, loss.fix, p.Connection.Kfeatures("upgrade", "--feature", l.String())))
 		}
 	}
 	p.explainNewer(plan, newer)
@@ -393,14 +394,19 @@ func (p Planner) removal(id int32) string {
 	if p.isStaticVoter(id) {
 		return staticVoterWayOut
 	}
-	return fmt.Sprintf("kstorage quorum %s remove-controller --controller-id %d", p.Connection, id)
+	return removeCommand(p.Connection, id)
 }
 
 // remedy returns the fix for a node that does not support a version.
 func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 	fix := fmt.Sprintf("run it with Kafka %s or newer", version.Release())
-	if version.SupportsClusterID() || n.isKstorage() {
+	switch {
+	case n.isKstorage():
 		fix = "run it with a release of kstorage that supports this level"
+	case version.SupportsClusterID() && n.Broker.IsNo():
+		fix = "run this controller with kstorage: see docs/migration.md"
+	case version.SupportsClusterID(): // kstorage stores no topics, so it cannot replace a broker
+		fix = fmt.Sprintf("no Kafka broker supports this level: choose %v while the cluster has one", features.BaseOfKIP1262)
 	}
 	if p.mayBeFormerBroker(n) {
 		return p.formerBrokerFix(n) + "\notherwise " + fix
@@ -415,7 +421,7 @@ func (p Planner) remedy(n *Node, version features.MetadataVersion) string {
 	if p.Votes(n.ID) {
 		fix += p.removal(n.ID) + " && "
 	}
-	fix += fmt.Sprintf("kstorage unregister %s %d", p.Connection, n.ID)
+	fix += p.Connection.Kstorage("unregister", fmt.Sprint(n.ID)).String()
 	leaderUnregistersControllers := p.leader().isKstorage() || p.metadataVersion().SupportsControllerUnregistration()
 	if n.Controller.IsYes() && !leaderUnregistersControllers {
 		fix += "\nbut a Kafka leader cannot unregister a controller below 4.4-IV2; instead, " + UnregisterWayOut

@@ -7,6 +7,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -148,7 +149,7 @@ func TestPlanOfRelease(t *testing.T) {
 	at(v, "3.9", features.Level{Name: "share.version", Level: 2})
 	allRun(v, "4.0")
 	runs(v.Node(2), "4.4")
-	p := Planner{View: v, Connection: "CLUSTER"}.Release(ReleaseTarget(29))
+	p := Planner{View: v, Connection: shell.Target{"CLUSTER"}}.Release(ReleaseTarget(29))
 	for _, want := range []string{
 		"node 1 does not support metadata.version=29 (4.2-IV1): its newest release is 4.0\nrun it with Kafka 4.2 or newer\nb",
 		"if it is gone for good: replace it under the same node.id",
@@ -216,7 +217,7 @@ func TestAdviceForVoterThatIsGone(t *testing.T) {
 	} {
 		v := cluster{voters: ids(1, 2, 3), static: test.static, down: ids(3)}.view()
 		test.change(v)
-		got := text(Planner{View: v, Connection: "CLUSTER"}.Release(ReleaseTarget(29)))
+		got := text(Planner{View: v, Connection: shell.Target{"CLUSTER"}}.Release(ReleaseTarget(29)))
 		if !strings.Contains(got, test.want) || strings.Contains(got, removal) == test.static {
 			t.Errorf("%s: want %q in\n%s", name, test.want, got)
 		}

@@ -27,6 +27,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/election"
 )
@@ -38,6 +39,9 @@ type View struct {
 	Probes    []Probe          // of the voters that are up, if there are several voters
 	Levels    []features.Level // the finalized levels above 0, by name
 	Nodes     map[int32]*Node
+
+	// Connection is how the user has named the cluster, for the commands in fixes.
+	Connection shell.Target
 
 	// HasAllRegistrations says whether Nodes includes all registered nodes. That needs the metadata log.
 	HasAllRegistrations evidence.Fact

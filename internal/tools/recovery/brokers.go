@@ -7,6 +7,7 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/storedlog"
@@ -129,7 +130,7 @@ func refuseFoundBrokers(o Options) *problem.Problem {
 	what := problem.Named("broker", found) + problem.ForCount(found,
 		" is not lost: it is running, and has its metadata",
 		" are not lost: they are running, and have their metadata")
-	fix := problem.ForCount(found, "take it", "take them") + " out of " + option + ": " + o.command(o.From)
+	fix := problem.ForCount(found, "take it", "take them") + " out of " + option + ": " + o.command(o.From).String()
 	return newProblem(what, option, fix)
 }
 
@@ -221,9 +222,8 @@ func (s *Survey) hostOf(f Fetcher, o Options) string {
 // pipeCommand returns the lines of a fix that pipe the copy of one broker into recover.
 func (o Options) pipeCommand(host string) string {
 	from := slices.DeleteFunc(slices.Clone(o.From), func(path string) bool { return path == Stdin })
-	text := fmt.Sprintf("ssh %s tar -C %s -cf - %s %s | %s",
-		problem.ShellWord(host), problem.ShellWord(o.Directory), metaprops.FileName, checkpoint.MetadataDir,
-		o.command(append(from, Stdin)))
+	pack := shell.Program("tar", "-C", shell.Path(o.Directory), "-cf", "-", metaprops.FileName, checkpoint.MetadataDir)
+	text := fmt.Sprintf("%v | %v", pack.OverSSH(host), o.command(append(from, Stdin)))
 	text += "\n(change the path after -C if that broker has another metadata directory)"
 	if slices.Contains(o.From, Stdin) {
 		text += "\nonly one copy can come from stdin: unpack the earlier one into a directory, and pass that with --from"
@@ -233,7 +233,7 @@ func (o Options) pipeCommand(host string) string {
 
 func fixCopy(brokers []int32) string {
 	return problem.ForCount(brokers, "pass its", "pass their") + " metadata with --from: a fresh copy of the directory, " +
-		"or the output of kstorage check --json on it"
+		"or the output of " + shell.Kstorage("check", "--json", "DIRECTORY").String()
 }
 
 // refuseSilent refuses a recovery while the log of a broker is unknown. A silent broker that runs may have a leader, so

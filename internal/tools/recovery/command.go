@@ -172,7 +172,7 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 		Plan:     plan,
 		Survey:   s,
 		Heard:    o.Heard.Positions(),
-		Confirm:  o.command(c.From) + " --cluster-id " + problem.ShellWord(plan.From.ClusterID),
+		Confirm:  o.command(c.From).WithOption("--cluster-id", plan.From.ClusterID).String(),
 		Warnings: warnings(plan, o),
 	}
 	if plan.Recovered {

@@ -58,7 +58,7 @@ func readReport(path string) ([]*storedlog.Copy, error) {
 	err = json.Unmarshal(b, &report)
 	if err != nil || len(report.Copies) == 0 || slices.ContainsFunc(report.Copies, isMalformed) {
 		return nil, &problem.Problem{
-			What: path + " is neither a backup nor the output of kstorage check --json",
+			What: path + " is neither a backup nor the output of check --json",
 			Fix:  "pass such a file, or the metadata directory of a node",
 			Err:  err,
 		}

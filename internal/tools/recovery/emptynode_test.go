@@ -159,7 +159,7 @@ func TestWarnsOfDirectoryForRoot(t *testing.T) {
 			return strings.Join(r.Warnings, "\n")
 		}
 		dir := c.Config.MetadataLogDir
-		want := "chown -R USER: " + dir
+		want := "chown -R USER: " + dir + "/"
 		if got := warnings(); !strings.HasSuffix(got, want) {
 			t.Errorf("the plan warns: %q", got)
 		}

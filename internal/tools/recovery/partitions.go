@@ -155,7 +155,7 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 		steps = append(steps, Step{
 			NodeID:  o.self(),
 			Text:    "Start the other brokers that have their disks, and wait until they are in service.",
-			Command: fmt.Sprintf("kstorage status %s --brokers %d", brokers, count) + waitOptions,
+			Command: waitCommand(brokers, "--brokers", fmt.Sprint(count)),
 		})
 	}
 
@@ -203,5 +203,5 @@ func checkPartitionsStep(o Options, image *metadata.Image, voters []peer) Step {
 		text = fmt.Sprintf("Format the new disks of %s with --auto, and start these nodes. ",
 			problem.Named("broker", brokers)) + text
 	}
-	return Step{NodeID: o.self(), Text: text, Command: "kstorage status " + o.Arguments + " --partitions" + waitOptions}
+	return Step{NodeID: o.self(), Text: text, Command: waitCommand(o.Arguments, "--partitions")}
 }

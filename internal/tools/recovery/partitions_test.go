@@ -26,7 +26,7 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 	if partition.ISR != metadata.BrokersOf(4) || !slices.Equal(p.Offline, []string{"t7-0"}) {
 		t.Errorf("%+v, offline: %v", partition, p.Offline)
 	}
-	if want := " --lost 4 --lost-disks 5"; !strings.HasSuffix(o.command(nil), want) {
+	if want := " --lost 4 --lost-disks 5"; !strings.HasSuffix(o.command(nil).String(), want) {
 		t.Errorf("the command to confirm is %q", o.command(nil))
 	}
 

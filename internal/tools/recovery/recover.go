@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/evidence"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
@@ -30,7 +30,7 @@ type Options struct {
 	BootstrapServers []string          // controller.quorum.bootstrap.servers
 	AutoJoin         bool              // controller.quorum.auto.join.enable
 	Secured          bool              // the controller listener has TLS or SASL
-	Arguments        string            // the options that give a command the node's configuration
+	Arguments        shell.Target      // the options that give a command the node's configuration
 	IsBroker         bool              // it is a combined node
 	BrokerListener   string            // its inter.broker.listener.name, or ""
 	OwnReplicas      map[string]bool   // the partitions in its data directories
@@ -100,24 +100,24 @@ func NewOptions(conf *config.Config, controller raft.Voter) Options {
 }
 
 // command returns the command line of recover with these copies, and without the cluster id.
-func (o Options) command(from []string) string {
-	words := []string{"kstorage recover", o.Arguments}
+func (o Options) command(from []string) shell.Command {
+	command := o.Arguments.Kstorage("recover")
 	for _, path := range from {
-		words = append(words, "--from", problem.ShellWord(path))
+		command = command.WithOption("--from", path)
 	}
 	if len(o.Lost) > 0 {
-		words = append(words, o.lostOption())
+		command = command.With("--lost", idList(o.Lost))
 	}
 	if len(o.LostDisks) > 0 {
-		words = append(words, o.lostDisksOption())
+		command = command.With("--lost-disks", idList(o.LostDisks))
 	}
 	if len(o.Stopped) > 0 {
-		words = append(words, o.stoppedOption())
+		command = command.With("--stopped", idList(o.Stopped))
 	}
 	if o.Timeout != 0 {
-		words = append(words, "--timeout", o.Timeout.String())
+		command = command.With("--timeout", o.Timeout.String())
 	}
-	return strings.Join(words, " ")
+	return command
 }
 
 // Plan is a recovery that has not happened yet.

@@ -9,10 +9,10 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/storedlog"
-	"kstorage/internal/tools/health"
 )
 
 // Step is something that the operator does after a recovery.
@@ -22,11 +22,10 @@ type Step struct {
 	Command string `json:"command"` // "" if the text says all
 }
 
-// The start of a service returns long before its server runs, so each command that follows a start waits for it.
-const (
-	timeoutOption = " --timeout 5m"
-	waitOptions   = " --wait" + timeoutOption
-)
+// waitCommand returns the command that waits for a healthy cluster, after the operator has started a node.
+func waitCommand(cluster shell.Target, conditions ...string) string {
+	return cluster.Kstorage("status", conditions...).With("--wait").AfterStart().String()
+}
 
 // steps returns what the operator does to get from the recovered controller back to a whole quorum. image is the
 // recovered metadata, and offline is as in Plan.
@@ -63,7 +62,7 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	steps = append(steps, Step{
 		NodeID:  o.self(),
 		Text:    "Wait until it leads.",
-		Command: "kstorage status " + o.Arguments + waitOptions,
+		Command: waitCommand(o.Arguments),
 	})
 
 	if behind := s.brokersBehind(o); len(behind) > 0 {
@@ -107,7 +106,7 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 		steps = append(steps, Step{
 			NodeID:  o.self(),
 			Text:    "Wait for all voters.",
-			Command: fmt.Sprintf("kstorage status %s --voters %d", o.Arguments, len(voters)+1) + waitOptions,
+			Command: waitCommand(o.Arguments, "--voters", fmt.Sprint(len(voters)+1)),
 		})
 	}
 	return append(steps, checkPartitionsStep(o, image, voters))
@@ -148,8 +147,12 @@ func holdBackStep(voters []peer, o Options) Step {
 	}
 }
 
-func acceptLossCommand(arguments string) string {
-	return "kstorage format --auto " + arguments + " --accept-lost-replicas"
+func autoCommand(node shell.Target) shell.Command {
+	return shell.Kstorage("format", "--auto").With(node...)
+}
+
+func acceptLossCommand(node shell.Target) string {
+	return autoCommand(node).With("--accept-lost-replicas").String()
 }
 
 // brokersBehind returns the brokers that lack changes of the furthest copy. A running Kafka broker gets these changes
@@ -231,9 +234,12 @@ func (p peer) oldDiskText() string { return "Start " + p.name() + " on its old d
 // argumentsOf returns the options that give a command the configuration of another node. Nodes usually have their files
 // at the same path. But a digit in the path may be the node id, and an override may be for this node only. In these
 // cases, the result has a placeholder.
-func (o Options) argumentsOf(p peer) string {
-	if strings.ContainsAny(o.Arguments, "0123456789") || strings.Contains(o.Arguments, "--override") {
-		return fmt.Sprintf("--config NODE%d.properties", p.nodeID)
+func (o Options) argumentsOf(p peer) shell.Target {
+	mayBeOwn := func(word string) bool {
+		return strings.ContainsAny(word, "0123456789") || strings.HasPrefix(word, "--override")
+	}
+	if slices.ContainsFunc(o.Arguments, mayBeOwn) {
+		return shell.FileOfNode(p.nodeID)
 	}
 	return o.Arguments
 }
@@ -257,21 +263,21 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 		start.Text = p.oldDiskText()
 	default:
 		start.Text = p.formatText()
-		start.Command = "kstorage format --auto " + o.argumentsOf(p)
+		start.Command = autoCommand(o.argumentsOf(p)).String()
 	}
 	if o.AutoJoin {
 		start.Text += " Auto-join makes it a voter, except on Kafka before 4.2."
 		return []Step{start}
 	}
 
-	command := "kstorage quorum --bootstrap-controller " + o.address() + " add-controller"
+	command := shell.Kstorage("quorum", "--bootstrap-controller", o.address(), "add-controller").With(o.argumentsOf(p)...)
 	if o.Secured {
-		command = health.AddWithOwnSettings
+		command = o.argumentsOf(p).AddController()
 	}
 	add := Step{
 		NodeID:  p.nodeID,
 		Text:    fmt.Sprintf("On the machine of node %d, make it a voter.", p.nodeID),
-		Command: command + " " + o.argumentsOf(p) + timeoutOption + " --replace",
+		Command: command.AfterStart().With("--replace").String(),
 	}
 	return []Step{start, add}
 }
@@ -280,8 +286,8 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 // start empty together could elect a leader without any topics.
 func (s *Survey) staticSteps(p peer, o Options) []Step {
 	from := s.furthest()
-	formatCommand := "kstorage format " + o.argumentsOf(p) + " --cluster-id " + problem.ShellWord(from.ClusterID) +
-		releaseOption(from.Image.MetadataVersion()) + " --ignore-formatted"
+	withID := o.argumentsOf(p).Kstorage("format").WithOption("--cluster-id", from.ClusterID)
+	formatCommand := withID.With(releaseOption(from.Image.MetadataVersion())...).With("--ignore-formatted").String()
 	start := Step{NodeID: p.nodeID}
 	switch {
 	case p.waitsEmpty(o.Attempts):
@@ -315,21 +321,21 @@ func catchUpStep(p peer, o Options) Step {
 		NodeID: o.self(),
 		Text: fmt.Sprintf("Go on only when node %d is up with a lag of 0, and repeat this command until then. ", p.nodeID) +
 			"Otherwise voters that lack records could elect a leader.",
-		Command: "kstorage status " + o.Arguments,
+		Command: o.Arguments.Kstorage("status").String(),
 	}
 }
 
-// releaseOption returns the --kafka-version for format, or "" if its default fits. It names the oldest release that
+// releaseOption returns the --kafka-version for format, or nil if its default fits. It names the oldest release that
 // supports the level, because the node may run that release, and newer ones read its files too.
-func releaseOption(level features.MetadataVersion) string {
+func releaseOption(level features.MetadataVersion) []string {
 	if !level.Production() || level.SupportsZeroCheckpoint() {
-		return ""
+		return nil
 	}
 	release := features.OldestRelease().String()
 	if _, err := features.ParseRelease(level.Release()); err == nil {
 		release = level.Release()
 	}
-	return " --kafka-version " + release
+	return shell.Option("--kafka-version", release)
 }
 
 // restoreListStep undoes the change of controller.quorum.voters that the recovery of a static quorum needs.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/storedlog"
 )
 
@@ -70,7 +71,8 @@ func Compare(copies []*storedlog.Copy, describe Describe) *Survey {
 	}
 	if c := s.furthest(); c.EndOffset == 0 && !c.Corrupt {
 		s.Problems = append(s.Problems, newProblem(c.Path+" has no metadata", "",
-			"if the node is new, start it; if you have copied this directory as a backup, use kstorage backup instead"))
+			fmt.Sprintf("if the node is new, start it; if you have copied this directory as a backup, use %v instead",
+				shell.Kstorage("backup"))))
 	}
 	return s
 }

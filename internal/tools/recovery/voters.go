@@ -10,6 +10,7 @@ import (
 
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/health"
 )
@@ -119,6 +120,6 @@ func (s *Survey) brokerAhead() []*problem.Problem {
 	}
 	what := fmt.Sprintf("broker %d has %d more records than any controller here: "+
 		"it stops if the quorum continues without them", broker.NodeID, ahead)
-	fix := "if the other controllers are lost, pass this copy to kstorage recover with --from"
+	fix := "if the other controllers are lost, pass this copy to " + shell.Kstorage("recover").String() + " with --from"
 	return []*problem.Problem{newProblem(what, broker.Path, fix)}
 }

@@ -13,6 +13,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/controller"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
@@ -275,11 +276,11 @@ func registrationFix(failure error) string {
 	case kerr.InvalidRegistration.Code:
 		return "a log directory is a copy of one of another broker and has the same directory.id: remove it from log.dirs"
 	case kerr.PolicyViolation.Code:
-		return controller.RegistrationLimits + ": unregister brokers that are gone (kstorage unregister), " +
-			"or give this one fewer log directories and listeners"
+		return fmt.Sprintf("%s: unregister brokers that are gone (%v), or give this one fewer log directories and listeners",
+			controller.RegistrationLimits, shell.Kstorage("unregister"))
 	case kerr.UnsupportedVersion.Code:
-		return "the cluster uses features that this release does not support (kfeatures describe lists them): " +
-			"run the release of the other nodes"
+		return fmt.Sprintf("the cluster uses features that this release does not support (%s describe lists them): "+
+			"run the release of the other nodes", shell.NameOf("kfeatures"))
 	case kerr.ClusterAuthorizationFailed.Code:
 		return "allow this node's principal CLUSTER_ACTION on the cluster, or add it to super.users of all controllers"
 	}

@@ -12,6 +12,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/storage/storedlog"
@@ -112,7 +113,7 @@ func (st *Storage) fixMisplacedLog(d *logDir) string {
 	return "set metadata.log.dir to the directory with the newer log, and move the other log elsewhere\n" +
 		"if the logs have different histories or clusters, keep the one in which dump --state shows your topics\n" +
 		"this command reports that, and lists the newer log first:\n" +
-		"kstorage check " + st.config.MetadataDir + " " + d.Path
+		shell.Kstorage("check", shell.Path(st.config.MetadataDir), shell.Path(d.Path)).String()
 }
 
 // dataFile matches the files that only a node writes to a log directory or a partition.
@@ -203,7 +204,8 @@ func (st *Storage) checkFirstStart(empty []*logDir) error {
 			Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", "),
 			What: fmt.Sprintf("%s But %s exists: this controller was formatted before, or its format was interrupted.",
 				metaprops.ErrNotFormatted, metadata.contents.metadata),
-			Fix: "if kstorage format was interrupted, run it again\n" + st.fixLostProperties(metadata),
+			Fix: fmt.Sprintf("if %v was interrupted, run it again\n%s",
+				shell.Kstorage("format"), st.fixLostProperties(metadata)),
 		}
 	}
 	var errs []error

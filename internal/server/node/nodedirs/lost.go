@@ -67,7 +67,8 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 		evidence = "a formatted controller has a zero checkpoint there, or " + checkpoint.BootstrapName +
 			" of Kafka before 4.4 beside it"
 		newCluster = "only if the cluster has never run, and a script wrote meta.properties: delete that file in each " +
-			"log directory, and let the script run\nkstorage format --config " + st.config.File + " --cluster-id " + st.clusterID
+			"log directory, and let the script run\n" +
+			st.config.Arguments.Kstorage("format").WithOption("--cluster-id", st.clusterID).String()
 	default:
 		return nil
 	}

@@ -18,6 +18,7 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/raftlog"
@@ -26,8 +27,8 @@ import (
 
 // Config is the part of a node's configuration that concerns its directories.
 type Config struct {
-	File         string // server.properties
-	Arguments    string // see config.Config
+	File         string       // server.properties
+	Arguments    shell.Target // see config.Config
 	NodeID       int32
 	NodeIDFrom   string // the key and its line
 	IsBroker     bool

@@ -8,6 +8,7 @@ import (
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
@@ -25,7 +26,7 @@ func CheckVoters(s *Config, r raft.Recovered) error {
 			"but node %d, which is this one, was in the voter set %s of the last election", s.NodeID, problem.IDs(voters)),
 		Where: s.File + ": controller.quorum.voters is missing",
 		Fix: "restore controller.quorum.voters on all controllers. To remove it, first upgrade the running cluster:\n" +
-			"kfeatures " + s.Arguments + " upgrade --feature kraft.version=1",
+			s.Arguments.Kfeatures("upgrade", "--feature", "kraft.version=1").String(),
 	}
 }
 
@@ -41,7 +42,7 @@ func (st *Storage) checkVoterID() error {
 	if p == nil {
 		return nil
 	}
-	p.Fix += "\na new disk needs a directory.id too: kstorage random-uuid prints one"
+	p.Fix += "\na new disk needs a directory.id too: " + logdir.NewIDHint
 	return p
 }
 
