@@ -68,7 +68,8 @@ func abandonedDir(from, to *Config) string {
 // formattedFor reports whether dir has a meta.properties that does not belong to another node. An unreadable one
 // counts, so that the node reports it instead of starting elsewhere.
 func formattedFor(dir string, nodeID int32) bool {
-	text, err := textfile.Read(disk.Join(dir, "meta.properties"))
+	raw, err := disk.OS.ReadFile(disk.Join(dir, "meta.properties"))
+	text, _, _ := textfile.Decode(raw)
 	lines, _ := javaprops.Parse(text)
 	return !os.IsNotExist(err) && !slices.ContainsFunc(lines, func(p javaprops.Property) bool {
 		return p.Key == "node.id" && p.Value != strconv.Itoa(int(nodeID))

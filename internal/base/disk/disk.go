@@ -15,7 +15,8 @@ import (
 	"kstorage/internal/base/textfile"
 )
 
-// FS is a file system. Errors are *fs.PathError or *os.LinkError, as in package os.
+// FS is a file system. Errors are *fs.PathError or *os.LinkError, as in package os. The methods that read or write
+// a file fail with ErrSpecial for a pipe, a device or a socket.
 type FS interface {
 	// ReadFile reads a text file. It fails for one of more than textfile.MaxBytes.
 	ReadFile(name string) ([]byte, error)
@@ -76,6 +77,9 @@ var OS FS = osFS{}
 type osFS struct{}
 
 func (osFS) ReadFile(name string) ([]byte, error) {
+	if err := RefuseSpecial(name); err != nil {
+		return nil, err
+	}
 	b, err := textfile.ReadRaw(name)
 	if errors.Is(err, textfile.ErrTooLarge) {
 		err = &fs.PathError{Op: "read", Path: name, Err: err}
@@ -83,7 +87,13 @@ func (osFS) ReadFile(name string) ([]byte, error) {
 	return b, err
 }
 
-func (osFS) Open(name string) (Reader, error)           { return os.Open(name) }
+func (osFS) Open(name string) (Reader, error) {
+	if err := RefuseSpecial(name); err != nil {
+		return nil, err
+	}
+	return os.Open(name)
+}
+
 func (osFS) Stat(name string) (fs.FileInfo, error)      { return os.Stat(name) }
 func (osFS) Lstat(name string) (fs.FileInfo, error)     { return os.Lstat(name) }
 func (osFS) ReadDir(name string) ([]fs.DirEntry, error) { return os.ReadDir(name) }
@@ -99,7 +109,7 @@ func (osFS) Link(oldName, newName string) error   { return os.Link(oldName, newN
 func (osFS) Remove(name string) error             { return os.Remove(name) }
 
 func (osFS) SyncDir(name string) error {
-	d, err := os.Open(name)
+	d, err := openDir(name)
 	if err != nil {
 		return err
 	}
@@ -111,6 +121,9 @@ func (osFS) SyncDir(name string) error {
 type osFile struct{ *os.File }
 
 func openFile(name string, flags int, perm fs.FileMode) (File, error) {
+	if err := RefuseSpecial(name); err != nil {
+		return nil, err
+	}
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_APPEND|flags, perm)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (osFS) Lock(name string) (release func(), err error) {
 
 // LockDir locks the directory itself with flock. The lock belongs to the open descriptor.
 func (osFS) LockDir(name string) (release func(), err error) {
-	f, err := os.Open(name)
+	f, err := openDir(name)
 	if err != nil {
 		return nil, err
 	}

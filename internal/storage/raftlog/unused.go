@@ -24,8 +24,9 @@ func HasRecords(fsys disk.FS, dir string) (bool, error) {
 		if _, ok := parseSegmentName(e.Name()); !ok {
 			continue
 		}
-		// An error counts as records: a segment that a running node has just removed had records.
-		if info, err := e.Info(); err != nil || info.Size() > 0 {
+		// An error counts as records: a segment that a running node has just removed had records. The size of a
+		// pipe or a device says nothing.
+		if info, err := e.Info(); err != nil || info.Size() > 0 || !info.Mode().IsRegular() {
 			return true, nil
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
 	"kstorage/checkpoint"
@@ -56,7 +55,7 @@ func ReadBootstrapFiles(e metaprops.Ensemble) (files BootstrapFiles, err error) 
 
 // readBootstrapFile returns nil if the file does not exist.
 func readBootstrapFile(path string) (*BootstrapFile, error) {
-	f, err := os.Open(path)
+	f, err := disk.OS.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -66,6 +66,9 @@ func unreadable(what, dir string, err error) error {
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		p.Where = failed.Path + ": " + p.Where
 	}
+	if errors.Is(err, disk.ErrSpecial) {
+		p.Fix = "put back the file that Kafka has written there; if it is lost, see docs/replace-a-disk.md"
+	}
 	if errors.Is(err, fs.ErrPermission) {
 		p.Fix = "run the command as the server's user. If this is that user, run as root: " +
 			disk.Chown(strconv.Itoa(os.Geteuid()), dir).String()

@@ -72,7 +72,11 @@ func FindPassedOver(root fs.FS, workingDir string, conf *config.Config) *PassedO
 	}
 	named := conf.Has("log.dirs") || conf.Has("log.dir")
 	for _, dir := range usualDirs {
-		text, err := fs.ReadFile(root, inRoot(path.Join(dir, metaprops.FileName)))
+		file := inRoot(path.Join(dir, metaprops.FileName))
+		if info, err := fs.Stat(root, file); err != nil || !info.Mode().IsRegular() { // reading a pipe would hang
+			continue
+		}
+		text, err := fs.ReadFile(root, file)
 		if err != nil {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/metaprops"
@@ -33,7 +34,13 @@ func Files(path string) ([]string, error) {
 			What: path + " has no metadata files", Fix: "pass the directory of metadata.log.dir, or the first of log.dirs",
 		}
 	}
-	return append(own, log...), nil
+	files := slices.Concat(own, log)
+	for _, file := range files {
+		if err := disk.RefuseSpecial(file); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 func isDirectory(path string) bool {
