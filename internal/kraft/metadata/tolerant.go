@@ -44,6 +44,9 @@ func (s *Skipped) add(m *record.Message, what string) {
 
 // Outline is what this release can read of the metadata, which a newer Kafka may have written. It is only for judging
 // a node: a controller must not run on it, and a backup must not be made of it.
+//
+// It has no ACLs, users, quotas or delegation tokens. No guard reads them, and they can take more memory than a small
+// init container has. They do not count as Skipped.
 type Outline struct {
 	Image   *Image // its metadata.version may be unknown
 	Voters  []raft.Voter
@@ -198,6 +201,9 @@ func (l *TolerantLoader) addMetadata(value []byte) {
 	case record.AbortTransactionMessage:
 		l.outline.Image = cmp.Or(l.before, l.outline.Image)
 		l.before = nil
+	case record.AccessControlEntryMessage, record.RemoveAccessControlEntryMessage, record.ClientQuotaMessage,
+		record.UserScramCredentialMessage, record.RemoveUserScramCredentialMessage,
+		record.DelegationTokenMessage, record.RemoveDelegationTokenMessage: // see Outline
 	default:
 		if version > uint64(m.Latest) || l.apply(value) != nil {
 			l.outline.Skipped.add(m, fmt.Sprintf("a %s of version %d", m.Name, version))

@@ -33,6 +33,15 @@ func TestTolerantLoaderReadsKafkasLogLikeTheLoader(t *testing.T) {
 		}
 		got, _ := snapshotRecords(t, snapshotOf(t, o.Image))
 		want, _ := snapshotRecords(t, snapshotOf(t, strict.Image()))
+		for _, m := range []*record.Message{
+			record.AccessControlEntryMessage, record.UserScramCredentialMessage, record.ClientQuotaMessage,
+			record.DelegationTokenMessage,
+		} {
+			if len(got[m.Type]) > 0 {
+				t.Errorf("%s: the outline has a %s", c.name, m.Name)
+			}
+			delete(want, m.Type)
+		}
 		compareRecords(t, got, want)
 	}
 }
@@ -69,6 +78,8 @@ func TestTolerantLoaderSaysWhatItSkips(t *testing.T) {
 	}{
 		{"level", entryFor(version(99)), Skipped{}},
 		{"feature", entryFor(feature("future.version", 1)), Skipped{}},
+		{"field of an ACL", withPlainField(&record.AccessControlEntry{}), Skipped{}},
+		{"removal of an ACL", entryFor(&record.RemoveAccessControlEntry{ID: uuid.UUID{1}}), Skipped{}},
 		{"type", record.Entry{Value: []byte{1, 120, 0, 0}}, Skipped{What: "a record of an unknown type", Replicas: true}},
 		{"frame", record.Entry{Value: []byte{2, 20, 0, 0}}, Skipped{What: "a record of an unknown type", Replicas: true}},
 		{"control record", record.Entry{Key: []byte{0, 0, 0, 99}, Value: []byte{0, 0, 0}},

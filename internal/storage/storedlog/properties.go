@@ -50,8 +50,9 @@ func readTraces(fsys disk.FS, e metaprops.Ensemble, dir string, nodeID int32) tr
 		logDir = dir
 		t.voter = VoterDirectoryID(NewestVoters(fsys, files), nodeID)
 	}
-	if c, err := read(fsys, logDir); err == nil && !c.Corrupt {
-		t.image = c.Image
+	o, _, err := loadOutline(readOnlyFS{FS: fsys}, disk.Join(logDir, checkpoint.MetadataDir))
+	if err == nil && o.Skipped.What == "" {
+		t.image = o.Image
 	}
 	return t
 }

@@ -71,7 +71,8 @@ func TestFormattedBrokerUnderANewerKafka(t *testing.T) {
 		{"level, emptied disk", newerLevel, emptyDisk, lost},
 		{"feature, added disk", newerFeature, addDisk, `nothing$`},
 		{"control record, added disk", newerControl, addDisk, harmless},
-		{"field of an ACL, added disk", newerACL, addDisk, harmless},
+		{"field of an ACL, added disk", newerACL, addDisk, `nothing$`},
+		{"field of the producer ids, added disk", withPlainField(&record.ProducerIDs{}), addDisk, harmless},
 		{"quorum-state", newerLevel, func(b *usedBroker) {
 			b.write(logName+"/quorum-state", `{"leader":{"id":2},"data_version":2}`)
 		}, harmless},
