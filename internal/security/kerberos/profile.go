@@ -1,6 +1,7 @@
 package kerberos
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -81,10 +82,26 @@ func (p *profile) open(name string) *profile {
 	return p.blocks[name]
 }
 
+// These limits bound the memory for a profile. Real files nest two blocks or includes, and have hundreds of lines.
+const (
+	maxNesting = 16      // of the blocks in a section, and of includes
+	maxLines   = 100_000 // of all files together
+)
+
+var (
+	errDeepBlocks   = fmt.Errorf("more than %d blocks are nested", maxNesting)
+	errDeepIncludes = fmt.Errorf("more than %d includes are nested", maxNesting)
+	errLargeProfile = fmt.Errorf("the configuration and its includes have more than %d lines or %d MiB",
+		maxLines, textfile.MaxBytes>>20)
+)
+
 // profileReader merges a file and those that it includes.
 type profileReader struct {
 	root *profile
 	seen map[string]bool // ends a cycle of includes
+
+	depth            int // how many files are being read
+	lines, sizeBytes int // of all files so far
 
 	readFile func(path string) ([]byte, error)
 	readDir  func(path string) ([]os.DirEntry, error)
@@ -101,9 +118,19 @@ func (r *profileReader) include(path string) error {
 		return nil
 	}
 	r.seen[path] = true
+	if r.depth > maxNesting {
+		return errDeepIncludes
+	}
+	r.depth++
+	defer func() { r.depth-- }()
 	text, err := r.readFile(path)
 	if err != nil {
 		return fmt.Errorf("%s: %s", path, disk.Reason(err))
+	}
+	r.lines += bytes.Count(text, []byte("\n"))
+	r.sizeBytes += len(text)
+	if r.lines > maxLines || r.sizeBytes > textfile.MaxBytes {
+		return fmt.Errorf("%s: %w", path, errLargeProfile)
 	}
 	var open blockStack
 	lines := strings.Split(string(text), "\n")
@@ -204,6 +231,9 @@ func (s *blockStack) relation(line string) error {
 		s.push(name)
 	default:
 		s.top().values[name] = append(s.top().values[name], unquote(value))
+	}
+	if len(s.blocks[1:]) > maxNesting {
+		return errDeepBlocks
 	}
 	return nil
 }

@@ -1,9 +1,12 @@
 package kerberos
 
 import (
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -95,6 +98,41 @@ func TestInvalidProfile(t *testing.T) {
 	}
 }
 
+func TestLimitsOfProfile(t *testing.T) {
+	nested := func(opening string, depth int) string {
+		return "[realms]\n" + strings.Repeat(opening, depth) + strings.Repeat("}\n", depth)
+	}
+	files := fstest.MapFS{"1": {}, "large": {Data: make([]byte, 8<<20)}}
+	for i := 2; i <= maxNesting+1; i++ {
+		files[fmt.Sprint(i)] = &fstest.MapFile{Data: fmt.Append(nil, "include ", i-1)}
+	}
+	var mostBlocks strings.Builder
+	for i := range maxLines / (2*maxNesting + 1) {
+		mostBlocks.WriteString(nested(fmt.Sprint(i, " = {\n"), maxNesting))
+	}
+	for _, test := range []struct {
+		name, text string
+		want       error
+	}{
+		{"the most blocks", mostBlocks.String(), nil},
+		{"one block deeper", nested("a = {\n", maxNesting+1), errDeepBlocks},
+		{"braces on their own lines", nested("a =\n{\n", maxNesting+1), errDeepBlocks},
+		{"the deepest includes", fmt.Sprint("include ", maxNesting), nil},
+		{"one include deeper", fmt.Sprint("include ", maxNesting+1), errDeepIncludes},
+		{"a million blocks", nested("a={\n", 1<<20), errLargeProfile},
+		{"too large together", "include large", errLargeProfile},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := parse(test.text, files)
+		runtime.ReadMemStats(&after)
+		allocatedMiB := (after.TotalAlloc - before.TotalAlloc) >> 20
+		if !errors.Is(err, test.want) || allocatedMiB > 32 {
+			t.Errorf("%s: %v with %d MiB, want %v", test.name, err, allocatedMiB, test.want)
+		}
+	}
+}
+
 // FuzzProfile also asks the questions whose loops depend on the file.
 func FuzzProfile(f *testing.F) {
 	f.Add(distribution)
@@ -103,7 +141,7 @@ func FuzzProfile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		p, err := parse(text, snippets)
 		if err != nil {
-			if !strings.HasPrefix(err.Error(), "krb5.conf line ") {
+			if !strings.HasPrefix(err.Error(), "krb5.conf line ") && !errors.Is(err, errLargeProfile) {
 				t.Errorf("an error without its place: %v", err)
 			}
 			return
