@@ -10,7 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/storedlog"
 )
 
 // TestUnfinishedMigration puts the states of a migration from ZooKeeper into a log. Kafka 4 ignores them, so it can be
@@ -56,7 +58,8 @@ func TestUnfinishedMigration(t *testing.T) {
 	late := observer(3, append([]string{"controller.quorum.fetch.max.bytes=1"}, manySnapshots...)...)
 	startKstorage(t, late).wait(t, started)
 	waitSnapshotOfAll(t, late, voter)
-	if newest := readFile(t, slices.Max(snapshots(t, late))); !record.Contains[*record.ZkMigrationState]([]byte(newest)) {
+	scan := storedlog.Scan{Skip: storedlog.SkipAll, Types: []*record.Message{record.ZkMigrationStateMessage}}
+	if len(maps.Collect(scan.Files(disk.OS, slices.Max(snapshots(t, late))))) == 0 {
 		t.Error("the snapshot has no ZkMigrationStateRecord")
 	}
 }

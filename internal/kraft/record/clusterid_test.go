@@ -35,7 +35,7 @@ func TestHasClusterID(t *testing.T) {
 		}
 		data := AppendBatch(nil, BatchHeader{}, entries...)
 		b, err := DecodeBatch(data)
-		if err != nil || b.HasClusterID() != c.want || Contains[*ClusterID](data) != c.want {
+		if err != nil || b.HasClusterID() != c.want {
 			t.Errorf("%s: %v, %v", c.why, b.HasClusterID(), err)
 		}
 	}

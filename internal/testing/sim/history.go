@@ -159,15 +159,37 @@ func (h *history) checkFiles(p *process, v *replica.View) {
 		must(err)
 		found := false
 		if id, ok := snapshot.ParseName(e.Name()); ok {
-			found = raft.Offset(id.EndOffset) <= v.Image.Offset+1 && record.Contains[*record.ClusterID](data)
+			found = raft.Offset(id.EndOffset) <= v.Image.Offset+1 && hasClusterIDRecord(data)
 		} else if strings.HasSuffix(e.Name(), ".log") {
 			batches, _ := raft.DecodeBatches(data) // a failed write stops the node anyway
 			found = slices.ContainsFunc(batches, func(b raft.Batch) bool {
-				return b.LastOffset <= v.Image.Offset && record.Contains[*record.ClusterID](b.Bytes)
+				return b.LastOffset <= v.Image.Offset && hasClusterIDRecord(b.Bytes)
 			})
 		}
 		if found {
 			h.w.fail("%s has finished the downgrade, but %s has a ClusterIdRecord", p, e.Name())
 		}
 	}
+}
+
+// hasClusterIDRecord searches the whole batches in data. It decodes each record, so that it also checks the shortcut of
+// record.Batch.HasClusterID.
+func hasClusterIDRecord(data []byte) bool {
+	var decoder record.Decoder
+	for len(data) > 0 {
+		b, err := record.DecodeBatch(data)
+		if err != nil {
+			return false
+		}
+		for e, err := range b.Entries() {
+			if err != nil || b.Control {
+				break
+			}
+			if r, err := decoder.Decode(e.Value); err == nil && record.Is[*record.ClusterID](r) {
+				return true
+			}
+		}
+		data = data[b.Size:]
+	}
+	return false
 }

@@ -11,7 +11,6 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
-	"kstorage/internal/kraft/record"
 	"kstorage/internal/server/replica"
 	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/testing/crashdisk"
@@ -276,7 +275,7 @@ func (p *process) Reply(id raft.RequestID, r replica.Response) {
 
 // forKafka withholds the records that a Kafka node could not read: see docs/design.md, section 11.
 func (p *process) forKafka(a outcome, hasClusterID bool, payload []byte) outcome {
-	if !hasClusterID && record.Contains[*record.ClusterID](payload) {
+	if !hasClusterID && hasClusterIDRecord(payload) {
 		p.w.fail("%s overlooks a ClusterIdRecord in a response", p)
 	}
 	if !hasClusterID {
