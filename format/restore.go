@@ -51,7 +51,11 @@ func (p *planner) readSnapshot() error {
 	b, err := p.loadSnapshot()
 	// resolveLevels reports bad levels, in the terms of the options.
 	if _, badLevels := errors.AsType[*storedlog.LevelsError](err); err != nil && !badLevels {
-		return refuse(BadSnapshot, "cannot restore %s: %s", o.Restore, restoreReason(b, err))
+		refusal := refuse(BadSnapshot, "cannot restore %s: %s", o.Restore, restoreReason(b, err))
+		if compressed, ok := errors.AsType[*storedlog.CompressedError](err); ok {
+			refusal.Hint = compressed.Fix()
+		}
+		return refusal
 	}
 	p.snapshot = b.Image
 	p.Restored = &Restored{
@@ -73,10 +77,16 @@ func (p *planner) readSnapshot() error {
 }
 
 func (p *planner) loadSnapshot() (storedlog.Backup, error) {
-	if p.options.RestoreFrom != nil {
-		return storedlog.LoadBackup(p.options.RestoreFrom, p.options.Restore)
+	o := &p.options
+	if o.RestoreFrom != nil {
+		return storedlog.ReadBackup(storedlog.NewInput(o.RestoreFrom, o.Restore), nil)
 	}
-	return storedlog.ReadBackup(p.disk, p.options.Restore)
+	in, err := storedlog.OpenInput(p.disk, o.Restore)
+	if err != nil {
+		return storedlog.Backup{}, err
+	}
+	defer in.Close()
+	return storedlog.ReadBackup(in, nil)
 }
 
 // restoreReason words an error of storedlog.ReadBackup, without the name of the file.

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"slices"
-
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/base/problem"
@@ -45,8 +43,12 @@ func (s *session) check(paths []string) error {
 	if len(paths) == 0 {
 		return cli.Usage("no directory or backup given")
 	}
-	copyPaths := slices.DeleteFunc(slices.Clone(paths), isBackup)
-	copies, err := recovery.ReadCopies(copyPaths)
+	r := checkResult{Copies: []*storedlog.Copy{}, Backups: []backupSummary{}}
+	reader := recovery.CopyReader{
+		Backup:   func(in *storedlog.Input) { r.checkBackup(in, s.Progress) },
+		Progress: s.Progress,
+	}
+	copies, err := reader.Read(paths)
 	if err != nil {
 		return err
 	}
@@ -55,21 +57,12 @@ func (s *session) check(paths []string) error {
 		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL; " +
 			"with a node's file, run: " + shell.FileOfAnyNode().Kstorage("status").String())
 	}
-	r := checkResult{
-		Document: s.Document(),
-		Copies:   []*storedlog.Copy{},
-		Problems: survey.Problems,
-		Backups:  []backupSummary{},
-	}
+	r.Document = s.Document()
+	r.Problems = append(survey.Problems, r.Problems...)
 	text := ""
 	if len(copies) > 0 {
 		r.Copies = survey.Copies
 		text = surveyText(survey, nil)
-	}
-	for _, path := range paths {
-		if isBackup(path) {
-			r.checkBackup(path)
-		}
 	}
 	for _, b := range r.Backups {
 		text += s.backupText(b)

@@ -1,31 +1,16 @@
 package main
 
 import (
-	"os"
-
-	"kstorage/internal/base/disk"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/backup"
 )
 
-func isBackup(path string) bool { return path == standardStream || storedlog.IsBackup(path) }
-
-// readBackup loads a file or stdin. It also returns the name by which results refer to the backup.
-func readBackup(path string) (b storedlog.Backup, name string, err error) {
-	if path == standardStream {
-		b, err = storedlog.LoadBackup(os.Stdin, "stdin")
-		return b, "stdin", err
-	}
-	b, err = storedlog.ReadBackup(disk.OS, path)
-	return b, path, err
-}
-
 // checkBackup loads a backup, and adds its summary or its problem to the result.
-func (r *checkResult) checkBackup(path string) {
-	b, name, err := readBackup(path)
+func (r *checkResult) checkBackup(in *storedlog.Input, progress storedlog.Progress) {
+	b, err := storedlog.ReadBackup(in, progress)
 	if err != nil {
-		r.Problems = append(r.Problems, backup.Unrestorable(name, b, err))
+		r.Problems = append(r.Problems, backup.Unrestorable(in.Name, b, err))
 		return
 	}
-	r.Backups = append(r.Backups, summarizeBackup(name, b.Snapshot))
+	r.Backups = append(r.Backups, summarizeBackup(in.Name, b.Snapshot))
 }

@@ -132,6 +132,7 @@ func (s *session) recover(ctx context.Context, o *recoverOptions) error {
 		Now:           s.Now,
 		LocalHostName: s.LocalHostName,
 		Progress:      s.Note,
+		FileProgress:  s.Progress,
 	}
 	r, err := command.Run(ctx)
 	if err != nil {

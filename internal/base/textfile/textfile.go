@@ -55,7 +55,12 @@ func ReadRaw(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	raw, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
+	return ReadAll(f)
+}
+
+// ReadAll is ReadRaw for an open stream.
+func ReadAll(in io.Reader) ([]byte, error) {
+	raw, err := io.ReadAll(io.LimitReader(in, MaxBytes+1))
 	if len(raw) > MaxBytes {
 		return nil, ErrTooLarge
 	}

@@ -3,7 +3,6 @@ package storedlog
 import (
 	"archive/tar"
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -38,7 +37,8 @@ const (
 //
 // The content of all files goes into one temporary file without a name, in the first of tempDirs that takes it. So no
 // name in the stream ever reaches the file system, and a process that is killed leaves nothing behind.
-func SalvageArchive(in io.Reader, name string, tempDirs ...string) (*Copy, error) {
+func SalvageArchive(in io.Reader, name string, progress Progress, tempDirs ...string) (*Copy, error) {
+	defer progress.Show("")
 	spool, err := createSpool(tempDirs)
 	if err != nil {
 		return nil, &problem.Problem{What: "cannot create a temporary file for " + name, Where: err.Error(), Err: err,
@@ -46,14 +46,15 @@ func SalvageArchive(in io.Reader, name string, tempDirs ...string) (*Copy, error
 	}
 	defer spool.Close()
 	a := &archive{name: name, spool: spool, files: map[string]archivedFile{}}
-	if err := a.read(in); err != nil {
+	received := progress.start("Receiving the log", 0)
+	if err := a.read(received.count(in)); err != nil {
 		p := &problem.Problem{What: "cannot read the tar stream on " + name, Where: err.Error(), Fix: fixArchive, Err: err}
 		if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "write" {
 			p.Fix = "set TMPDIR to a directory with room for the metadata log"
 		}
 		return nil, p
 	}
-	return Salvage(a, name)
+	return Salvage(a, name, progress)
 }
 
 func createSpool(dirs []string) (*os.File, error) {
@@ -85,11 +86,11 @@ type archivedFile struct{ offset, sizeBytes int64 }
 
 func (a *archive) read(in io.Reader) error {
 	buffered := bufio.NewReader(in)
-	switch magic, err := buffered.Peek(2); {
-	case errors.Is(err, io.EOF):
+	if _, err := buffered.Peek(2); errors.Is(err, io.EOF) {
 		return errors.New("it is empty")
-	case bytes.Equal(magic, []byte{0x1f, 0x8b}):
-		return errors.New("it is compressed")
+	}
+	if compressed := compressionOf(buffered); compressed != nil {
+		return compressed
 	}
 	counted := &countingReader{in: buffered}
 	entries := tar.NewReader(counted)

@@ -86,7 +86,7 @@ func TestArchives(t *testing.T) {
 		if err := os.MkdirAll(temp, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		c, err := SalvageArchive(bytes.NewReader(test.stream), "stdin", filepath.Join(root, "missing"), temp)
+		c, err := SalvageArchive(bytes.NewReader(test.stream), "stdin", nil, filepath.Join(root, "missing"), temp)
 		switch {
 		case test.want != "":
 			if err == nil || !strings.Contains(err.Error(), test.want) {
@@ -114,7 +114,7 @@ func TestArchiveMustBeWhole(t *testing.T) {
 		fileEntry("orders-0/00000000000000000000.log", "data"))
 	temp := t.TempDir()
 	for size := 64; size < len(stream); size += 64 {
-		_, err := SalvageArchive(bytes.NewReader(stream[:size]), "stdin", temp)
+		_, err := SalvageArchive(bytes.NewReader(stream[:size]), "stdin", nil, temp)
 		if err == nil || !strings.Contains(err.Error(), "it ends too early") {
 			t.Errorf("%d of %d bytes: %v", size, len(stream), err)
 		}

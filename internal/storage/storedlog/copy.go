@@ -95,7 +95,7 @@ const markEvery = 4096
 // readable copy. Corruption is no error: see Copy.Problems. A corrupt copy has no image, because the caller would take
 // the records that are left for the node's whole state.
 func Read(fsys disk.FS, path string) (*Copy, error) {
-	c, err := Salvage(fsys, path)
+	c, err := Salvage(fsys, path, nil)
 	if err == nil && c.Corrupt {
 		c.Image = nil
 	}
@@ -104,7 +104,8 @@ func Read(fsys disk.FS, path string) (*Copy, error) {
 
 // Salvage is Read for a caller that wants what is left of a corrupt log. The image then lacks an unknown number of
 // records, perhaps all.
-func Salvage(fsys disk.FS, path string) (*Copy, error) {
+func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
+	defer progress.Show("")
 	path = filepath.Clean(path)
 	if filepath.Base(path) == checkpoint.MetadataDir {
 		path = filepath.Dir(path)
@@ -117,7 +118,7 @@ func Salvage(fsys disk.FS, path string) (*Copy, error) {
 			Err:   err,
 		}
 	}
-	c, err := readStable(fsys, path)
+	c, err := readStable(fsys, path, progress)
 	if err != nil {
 		fix := "copy the directory again, or use that of another node"
 		switch {
@@ -131,9 +132,9 @@ func Salvage(fsys disk.FS, path string) (*Copy, error) {
 	return c, nil
 }
 
-func readStable(fsys disk.FS, path string) (c *Copy, err error) {
+func readStable(fsys disk.FS, path string, progress Progress) (c *Copy, err error) {
 	untilStable(func() error {
-		c, err = read(fsys, path)
+		c, err = read(fsys, path, progress)
 		if err != nil {
 			return err
 		}
@@ -157,7 +158,7 @@ func untilStable(read func() error) {
 	}
 }
 
-func read(fsys disk.FS, path string) (*Copy, error) {
+func read(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 	c := &Copy{Path: path, NodeID: int32(raft.None), Marks: []Mark{}, Problems: []*problem.Problem{}}
 	d := metaprops.Load([]string{path}, path, fsys).Dirs[0]
 	if d.State == metaprops.Formatted {
@@ -181,7 +182,7 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, recovered, err := c.open(fsys)
+	log, recovered, err := c.open(fsys, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +193,7 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 	for _, e := range recovered.EpochStarts {
 		c.HighestEpoch = max(c.HighestEpoch, int32(e.Epoch))
 	}
-	if err := c.replay(log, recovered); err != nil {
+	if err := c.replay(fsys, log, recovered, progress); err != nil {
 		return nil, err
 	}
 	// A node that has run has a segment. One that was just recovered may have none.
@@ -208,12 +209,12 @@ func read(fsys disk.FS, path string) (*Copy, error) {
 }
 
 // open opens the log. It adds a problem for each corruption, and retries without the corrupt part.
-func (c *Copy) open(fsys disk.FS) (*raftlog.Log, raft.Recovered, error) {
+func (c *Copy) open(fsys disk.FS, progress Progress) (*raftlog.Log, raft.Recovered, error) {
 	dir := filepath.Join(c.Path, checkpoint.MetadataDir)
 	view := readOnlyFS{FS: fsys, ends: map[string]int64{}}
 	reason := ""
 	for {
-		log, recovered, err := raftlog.Open(view, dir, raftlog.Config{})
+		log, recovered, err := raftlog.Open(meterOpening(view, dir, progress), dir, raftlog.Config{})
 		corruption, ok := errors.AsType[*raftlog.CorruptError](err)
 		if !ok {
 			return log, recovered, err
@@ -256,26 +257,29 @@ func checkRelease(fsys disk.FS, dir string) error {
 const readBytes = 1 << 20
 
 // replay builds the image, and sets the marks.
-func (c *Copy) replay(log *raftlog.Log, recovered raft.Recovered) error {
+func (c *Copy) replay(fsys disk.FS, log *raftlog.Log, recovered raft.Recovered, progress Progress) error {
 	loader := metadata.NewLoader(metadata.SnapshotPolicy{}, 0)
 	if n := len(recovered.Snapshots); n > 0 && recovered.Snapshots[n-1].ID.EndOffset > 0 {
 		id := recovered.Snapshots[n-1].ID
 		c.Snapshot = int64(id.EndOffset)
 		c.Epoch = int32(id.Epoch)
 		c.LastMillis = recovered.Snapshots[n-1].LastContainedLogTime
-		in, err := log.OpenSnapshot(id)
+		in, err := fsys.Open(log.SnapshotPath(id))
 		if err != nil {
 			return err
 		}
 		defer in.Close()
-		c.setReplayErr(loader.LoadSnapshot(in, log.SnapshotPath(id), id, 0))
+		loaded := progress.start("Loading the snapshot", recovered.Snapshots[n-1].SizeBytes)
+		c.setReplayErr(loader.LoadSnapshot(loaded.count(in), log.SnapshotPath(id), id, 0))
 	}
 	c.IdleFrom = int64(max(recovered.LogStart, 0))
+	replayed := progress.start("Replaying the log", log.SizeBytes())
 	for next := max(recovered.LogStart, 0); next < recovered.LogEnd; {
 		batches, err := log.Read(raft.LogRange{From: next, End: recovered.LogEnd, MaxBytes: readBytes})
 		if err != nil {
 			return err
 		}
+		replayed.add(int64(len(batches)))
 		for rest := batches; len(rest) > 0; {
 			b := record.PeekBatch(rest)
 			c.mark(&b)

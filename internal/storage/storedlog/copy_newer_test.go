@@ -26,7 +26,7 @@ func TestLogOfANewerKafkaIsNotCorrupt(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Test(t, func(t *testing.T) {
-			_, err := Salvage(disk.OS, path)
+			_, err := Salvage(disk.OS, path, nil)
 			if p, ok := errors.AsType[*problem.Problem](err); !ok || !strings.HasPrefix(p.Fix, fixRelease) {
 				t.Errorf("%s: got %v, want the advice to use another release", name, err)
 			}

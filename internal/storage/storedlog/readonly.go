@@ -88,18 +88,18 @@ func (s readOnlyFS) ReadDir(name string) ([]fs.DirEntry, error) {
 func (s readOnlyFS) Open(name string) (disk.Reader, error) {
 	f, err := s.FS.Open(name)
 	if end, ok := s.ends[name]; ok && err == nil {
-		return truncatedFile{f, io.LimitReader(f, end)}, nil
+		return filteredFile{f, io.LimitReader(f, end)}, nil
 	}
 	return f, err
 }
 
-// truncatedFile is a file that seems to end earlier.
-type truncatedFile struct {
+// filteredFile is a file whose Read goes through another reader, for example one that ends earlier.
+type filteredFile struct {
 	disk.Reader
-	begin io.Reader
+	filter io.Reader
 }
 
-func (f truncatedFile) Read(p []byte) (int, error) { return f.begin.Read(p) }
+func (f filteredFile) Read(p []byte) (int, error) { return f.filter.Read(p) }
 
 // emptyFile is a new file.
 type emptyFile struct{ bytes.Reader }

@@ -3,15 +3,11 @@ package storedlog
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"math"
-	"os"
 
 	"kstorage/features"
-	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/record"
@@ -74,42 +70,20 @@ type Backup struct {
 	Counts map[*record.Message]int // of the records in the file
 }
 
-// IsBackup reports whether a file begins as a snapshot does, with a batch at offset 0. It does not read pipes.
-func IsBackup(path string) bool {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return false
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	var batch struct {
-		Offset int64
-		Length int32
-	}
-	return binary.Read(f, binary.BigEndian, &batch) == nil && batch.Offset == 0 && batch.Length > 0
-}
-
 // maxAtomicRecords is how many records Kafka's leader writes at once, if the metadata.version has no transactions.
 const maxAtomicRecords = 10_000
 
 // ReadBackup loads a file for format --restore and for check. It refuses the file if no options could restore it.
 // Beside an error, Image is set if the file could be loaded.
-func ReadBackup(fsys disk.FS, path string) (Backup, error) {
-	f, err := fsys.Open(path)
-	if err != nil {
-		return Backup{}, err
+func ReadBackup(in *Input, progress Progress) (b Backup, err error) {
+	if compressed := compressionOf(in.Reader); compressed != nil {
+		return b, compressed
 	}
-	defer f.Close()
-	return LoadBackup(io.NewSectionReader(f, 0, math.MaxInt64), path)
-}
-
-// LoadBackup is ReadBackup for a stream. file is its name for errors.
-func LoadBackup(in io.Reader, file string) (b Backup, err error) {
+	defer progress.Show("")
+	loaded := progress.start("Loading the backup", in.sizeBytes)
 	b.Counts = map[*record.Message]int{}
 	var tooNew error // the loader accepts a newer version, but a restore would write the record in an older one
-	b.Snapshot, err = readSnapshot(in, file, func(value []byte) {
+	b.Snapshot, err = readSnapshot(loaded.count(in), in.Name, func(value []byte) {
 		m, version := record.Peek(value)
 		b.Counts[m]++
 		if version > uint64(m.Latest) {

@@ -46,6 +46,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -154,6 +155,9 @@ func stream(w io.Writer, in io.Reader, path string, o Options) error {
 	buffered := bufio.NewReaderSize(in, 64<<10)
 	first, err := buffered.Peek(4 << 10)
 	if err != nil && err != io.EOF {
+		return err
+	}
+	if err := storedlog.RefuseCompressed(buffered, path); err != nil {
 		return err
 	}
 	h, err := identify(path, first)

@@ -32,7 +32,7 @@ func load(path string) (*state, error) {
 }
 
 func loadDirectory(path string) (*state, error) {
-	c, err := storedlog.Salvage(disk.OS, path)
+	c, err := storedlog.Salvage(disk.OS, path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -58,6 +58,9 @@ func loadDirectory(path string) (*state, error) {
 // loadSnapshot loads a snapshot of any name. It does not seek, so in may be a pipe.
 func loadSnapshot(in io.Reader, path string) (*state, error) {
 	buffered := bufio.NewReader(in)
+	if err := storedlog.RefuseCompressed(buffered, path); err != nil {
+		return nil, err
+	}
 	first, _ := buffered.Peek(buffered.Size())
 	h, _ := identifyContent(path, first)
 	b, err := storedlog.ReadSnapshot(buffered, path)

@@ -47,6 +47,7 @@ type Command struct {
 	Now           func() time.Time
 	LocalHostName func() string
 	Progress      func(line string)
+	FileProgress  storedlog.Progress // of reading and writing the metadata
 
 	prober autoformat.Prober // set by Run
 }
@@ -190,6 +191,8 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 	if err != nil {
 		return nil, writeError(err, "run the command as the user of the node")
 	}
+	c.FileProgress.Show("Writing the snapshot")
+	defer c.FileProgress.Show("")
 	if err := files.Write(fsys, plan); err != nil {
 		return nil, err
 	}
@@ -199,13 +202,13 @@ func (c *Command) run(ctx context.Context, files target, o Options, paths []stri
 
 func (c *Command) readCopies(paths []string) ([]*storedlog.Copy, error) {
 	files := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return path == Stdin })
-	copies, err := ReadCopies(files)
+	copies, err := CopyReader{Progress: c.FileProgress}.Read(files)
 	if len(files) == len(paths) {
 		return copies, err
 	}
 	// A container may have nothing writable but the node's volume.
 	dir := filepath.Clean(c.Config.MetadataLogDir)
-	piped, pipeErr := storedlog.SalvageArchive(c.Stdin, "stdin", os.TempDir(), dir, filepath.Dir(dir))
+	piped, pipeErr := storedlog.SalvageArchive(c.Stdin, "stdin", c.FileProgress, os.TempDir(), dir, filepath.Dir(dir))
 	if err := errors.Join(err, pipeErr); err != nil {
 		return nil, err
 	}

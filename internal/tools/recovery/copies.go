@@ -1,8 +1,10 @@
 package recovery
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -13,28 +15,39 @@ import (
 	"kstorage/internal/storage/storedlog"
 )
 
-// ReadCopies reads directories, and the output of check --json. A directory that is given twice is read once. Only the
+// CopyReader reads the paths that the operator passes to check or recover. It opens a file only once, so that the file
+// may be a pipe.
+type CopyReader struct {
+	Backup   func(*storedlog.Input) // reads a backup, also one on Stdin; nil: a backup is an error
+	Progress storedlog.Progress
+}
+
+// Read reads directories, and the output of check --json. A directory that is given twice is read once. Only the
 // furthest copy keeps its image.
-func ReadCopies(paths []string) ([]*storedlog.Copy, error) {
+func (r CopyReader) Read(paths []string) ([]*storedlog.Copy, error) {
 	var copies []*storedlog.Copy
 	var errs []error
 	var seen []fs.FileInfo
 	for _, path := range paths {
+		if path == Stdin && r.Backup != nil {
+			r.Backup(storedlog.NewInput(os.Stdin, "stdin"))
+			continue
+		}
 		info, err := os.Stat(path)
 		exists := err == nil // if it does not, Salvage explains that
 		isSame := func(other fs.FileInfo) bool { return os.SameFile(info, other) }
 		switch {
 		case exists && slices.ContainsFunc(seen, isSame):
 			continue
-		case storedlog.IsBackup(path):
-			errs = append(errs, newProblem(path+" is a backup, which can only start a new cluster", "",
-				"pass the metadata directory of a node; if all disks are lost, see docs/backup.md"))
 		case exists && !info.IsDir():
-			found, err := readReport(path)
+			found, err := r.readFile(path)
+			if found == nil && err == nil { // a backup, which gets a result under each of its names
+				continue
+			}
 			copies = append(copies, found...)
 			errs = append(errs, err)
 		default:
-			c, err := storedlog.Salvage(disk.OS, path)
+			c, err := storedlog.Salvage(disk.OS, path, r.Progress)
 			errs = append(errs, err)
 			if err == nil {
 				copies = append(copies, c)
@@ -46,11 +59,39 @@ func ReadCopies(paths []string) ([]*storedlog.Copy, error) {
 	return copies, errors.Join(errs...)
 }
 
-// readReport reads what check --json has written.
-func readReport(path string) ([]*storedlog.Copy, error) {
-	b, err := textfile.Read(path)
+func (r CopyReader) readFile(path string) ([]*storedlog.Copy, error) {
+	in, err := storedlog.OpenInput(disk.OS, path)
 	if err != nil {
-		return nil, &problem.Problem{What: "cannot read " + path, Where: disk.Reason(err), Err: err}
+		return nil, cannotRead(path, err)
+	}
+	defer in.Close()
+	if err := storedlog.RefuseCompressed(in.Reader, path); err != nil {
+		return nil, err
+	}
+	if !in.IsBackup() {
+		return readReport(in, path)
+	}
+	if r.Backup == nil {
+		return nil, newProblem(path+" is a backup, which can only start a new cluster", "",
+			"pass the metadata directory of a node; if all disks are lost, see docs/backup.md")
+	}
+	r.Backup(in)
+	return nil, nil
+}
+
+func cannotRead(path string, err error) error {
+	return &problem.Problem{What: "cannot read " + path, Where: disk.Reason(err), Err: err}
+}
+
+// readReport reads what check --json has written.
+func readReport(in io.Reader, path string) ([]*storedlog.Copy, error) {
+	raw, err := textfile.ReadAll(in)
+	if err != nil {
+		return nil, cannotRead(path, err)
+	}
+	b, _, err := textfile.Decode(raw)
+	if err != nil && mayBeJSON(raw) { // the error advises saving the file as UTF-8, which would ruin a binary one
+		return nil, cannotRead(path, err)
 	}
 	var report struct {
 		Copies []*storedlog.Copy `json:"copies"`
@@ -67,6 +108,12 @@ func readReport(path string) ([]*storedlog.Copy, error) {
 		c.Path = path + ": " + c.Path // otherwise it could pass for the directory with that path on this machine
 	}
 	return report.Copies, nil
+}
+
+// mayBeJSON reports whether a file can begin with a brace, in any encoding of Unicode.
+func mayBeJSON(raw []byte) bool {
+	const markAndBraceBytes = 8 // in UTF-32
+	return bytes.Contains(raw[:min(len(raw), markAndBraceBytes)], []byte("{"))
 }
 
 // isMalformed reports whether a decoded copy has a null where check --json never writes one.

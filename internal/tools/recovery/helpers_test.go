@@ -178,7 +178,7 @@ func tree(t testing.TB, fsys disk.FS, dir string) string {
 
 func readCopy(t testing.TB, fsys disk.FS, dir string) *storedlog.Copy {
 	t.Helper()
-	c, err := storedlog.Salvage(fsys, dir)
+	c, err := storedlog.Salvage(fsys, dir, nil)
 	must(t, err)
 	return c
 }

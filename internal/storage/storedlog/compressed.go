@@ -1,0 +1,51 @@
+package storedlog
+
+import (
+	"bufio"
+	"bytes"
+
+	"kstorage/internal/base/problem"
+)
+
+// CompressedError reports a file that the operator must decompress first.
+type CompressedError struct {
+	format, decompressor string
+}
+
+func (e *CompressedError) Error() string { return "it is compressed with " + e.format }
+
+// Fix fits a file and stdin alike.
+func (e *CompressedError) Fix() string {
+	return "decompress it with " + e.decompressor + ", and pass the output as a file or a pipe"
+}
+
+// compressions has the formats by their first bytes. No backup, segment or JSON document begins with any of them.
+var compressions = map[string]CompressedError{
+	"\x1f\x8b":         {"gzip", "gzip -dc"},
+	"\x28\xb5\x2f\xfd": {"zstd", "zstd -dc"},
+	"\xfd7zXZ\x00":     {"xz", "xz -dc"},
+	"BZh":              {"bzip2", "bzip2 -dc"},
+	"\x04\x22\x4d\x18": {"lz4", "lz4 -dc"},
+	"PK\x03\x04":       {"zip", "unzip -p"},
+}
+
+// compressionOf returns nil unless a stream is compressed. It consumes nothing.
+func compressionOf(in *bufio.Reader) *CompressedError {
+	const longestMagicBytes = 6
+	first, _ := in.Peek(longestMagicBytes) // the caller's own read reports a failure
+	for magic, compressed := range compressions {
+		if bytes.HasPrefix(first, []byte(magic)) {
+			return &compressed
+		}
+	}
+	return nil
+}
+
+// RefuseCompressed returns a *problem.Problem if a stream is compressed. It consumes nothing.
+func RefuseCompressed(in *bufio.Reader, name string) error {
+	compressed := compressionOf(in)
+	if compressed == nil {
+		return nil
+	}
+	return &problem.Problem{What: "cannot read " + name + ": " + compressed.Error(), Fix: compressed.Fix()}
+}
