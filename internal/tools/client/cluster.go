@@ -16,7 +16,7 @@ type Options struct {
 	Controllers      bool     // they are controllers, else brokers
 	Settings         Settings
 	FullTimeout      bool              // wait all of Settings.Timeout for a cluster that is down, not just some seconds
-	Program, Version string            // the client software, as brokers report it
+	Program, Version string            // the default client.id, and the version of the client software
 	Connection       shell.Target      // how the user has named the cluster, for the commands in advice
 	InstanceID       uuid.UUID         // of this process, sent in request headers (KIP-1313)
 	Dial             wire.DialFunc     // connects, without TLS and SASL; nil: TCP

@@ -14,6 +14,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
@@ -64,7 +65,7 @@ var notInVersion = regexp.MustCompile(`[^a-zA-Z0-9.-]`)
 func (f Features) askNode(ctx context.Context, n Node) (Description, error) {
 	version := notInVersion.ReplaceAllString(f.cluster.options.Version, "-")
 	q := kmsg.NewPtrApiVersionsRequest()
-	q.ClientSoftwareName = f.cluster.options.Program
+	q.ClientSoftwareName = raftrpc.Software // a leader withholds the ClusterIdRecord from a connection with another name
 	q.ClientSoftwareVersion = cmp.Or(strings.Trim(version, ".-"), "unknown")
 	r, err := query[*kmsg.ApiVersionsResponse](ctx, f.cluster, n, q)
 	if err != nil {
