@@ -43,8 +43,8 @@ func (s *session) upgradeCommand(cluster *cli.ClusterOptions) *urfave.Command {
 			s.TimeoutFlag(cluster),
 		),
 		Description: fmt.Sprintf(`Every node of the cluster must support the new levels. The command warns about changes
-that cannot be undone. If it fails, some levels may have been raised anyway: kraft.version is raised before
-the others, and Kafka 3.9 accepts or refuses each feature separately.
+that cannot be undone. Before it makes a static quorum dynamic, it lets the cluster validate all levels. If it
+fails, its output says which levels were raised anyway: Kafka 3.9 accepts or refuses each feature separately.
 
 --latest raises metadata.version, and each feature that has a higher default in the new release. It does not
 change kraft.version, or features that you have disabled. It enables eligible leader replicas only if it can

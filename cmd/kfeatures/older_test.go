@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/uuid"
@@ -12,9 +13,13 @@ import (
 	"kstorage/internal/testing/nodetest"
 )
 
-// startOlderBroker starts a broker of a static quorum that knows only these features, each with its range and level. As
-// with Kafka 3.9 and 4.0, an update of kraft.version succeeds and changes no voter.
 func startOlderBroker(t *testing.T, known map[string][3]int16) string {
+	return nodetest.StartFake(t, olderBroker(known)).Address()
+}
+
+// olderBroker returns a broker of a static quorum that knows only these features, each with its range and level. As
+// with Kafka 3.9 and 4.0, an update of kraft.version succeeds and changes no voter.
+func olderBroker(known map[string][3]int16) *nodetest.Fake {
 	broker := new(nodetest.Fake)
 	broker.Respond = func(q kmsg.Request) kmsg.Response {
 		switch q := q.(type) {
@@ -40,7 +45,7 @@ func startOlderBroker(t *testing.T, known map[string][3]int16) string {
 		}
 		return q.ResponseKind()
 	}
-	return nodetest.StartFake(t, broker).Address()
+	return broker
 }
 
 func TestOlderReleases(t *testing.T) {
@@ -73,5 +78,35 @@ func TestNewLeaderThatStaysStaticFails(t *testing.T) {
 	got := line("--bootstrap-server %s upgrade --release-version 4.0", kafka41)
 	if got.exit != 1 || !strings.Contains(got.stdout, "although its release can do that") {
 		t.Errorf("%+v", got)
+	}
+}
+
+// An older broker registers after the validation. Kafka's leader then changes the voters, and refuses all levels.
+func TestRefusalAfterTheVotersHaveChanged(t *testing.T) {
+	known := map[string][3]int16{"metadata.version": {7, 33, 25}, "kraft.version": {0, 1, 0}}
+	broker := olderBroker(known)
+	respond := broker.Respond
+	var isDynamic atomic.Bool
+	broker.Respond = func(q kmsg.Request) kmsg.Response {
+		if update, isUpdate := q.(*kmsg.UpdateFeaturesRequest); isUpdate && !update.ValidateOnly {
+			isDynamic.Store(true)
+			return &kmsg.UpdateFeaturesResponse{ErrorCode: kerr.InvalidUpdateVersion.Code, ErrorMessage: new("No.")}
+		}
+		if q.Key() == kmsg.DescribeQuorum.Int16() && isDynamic.Load() {
+			return onlyVoter(uuid.UUID{1})
+		}
+		return respond(q)
+	}
+	address := nodetest.StartFake(t, broker).Address()
+	const command = "--bootstrap-server %s upgrade --feature kraft.version=1 --feature metadata.version=%d"
+
+	got := line(command, address, 1262)
+	if got.exit != 1 || strings.Count(got.stdout, "Could not upgrade ") != 2 || isDynamic.Load() {
+		t.Fatalf("a refused validation: %+v", got)
+	}
+	got = line(command, address, 33)
+	want := "kraft.version was upgraded to 1.\nCould not upgrade metadata.version to 33. No.\n"
+	if got.exit != 1 || got.stdout != want || !strings.Contains(got.stderr, "1 out of 2 operation(s) failed.") {
+		t.Errorf("a late refusal: %+v", got)
 	}
 }

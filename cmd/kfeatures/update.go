@@ -28,7 +28,7 @@ func (s *session) update(ctx context.Context, o *changeOptions) error {
 	}
 	sortLevels(wanted)
 	if s.Command == upgrade {
-		return s.raise(ctx, o, cluster, wanted)
+		return s.upgradeToNamed(ctx, o, cluster, wanted)
 	}
 	return s.lower(ctx, o, cluster, wanted)
 }

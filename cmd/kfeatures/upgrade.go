@@ -18,14 +18,23 @@ func (s *session) warnThatKafkaCannotJoin() {
 		features.KIP1262, back))
 }
 
-// raise upgrades to levels that the user has named, after it has warned of the consequences.
-func (s *session) raise(ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level) error {
+// upgradeToNamed upgrades to levels that the user has named, after it has warned of the consequences.
+func (s *session) upgradeToNamed(
+	ctx context.Context, o *changeOptions, cluster *client.Cluster, wanted []features.Level,
+) error {
 	v, err := cluster.Features().ViewBeforeUpgrade(ctx, wanted)
 	if err != nil {
 		return s.report(ctx, o, cluster, wanted, nil, err)
 	}
 	s.WarnAll(v.Unseen)
 	s.WarnAll(health.Consequences(v, wanted))
+	return s.raise(ctx, o, cluster, v, wanted)
+}
+
+// raise is the last step of every upgrade: it sends the levels, and reports what has changed.
+func (s *session) raise(
+	ctx context.Context, o *changeOptions, cluster *client.Cluster, v *health.View, wanted []features.Level,
+) error {
 	refused, err := cluster.Features().Raise(ctx, v, wanted, o.dryRun.On)
 	// Kafka's upgrade guide has this step for static quorums too, and its user has not asked for kraft.version by name.
 	if i := slices.IndexFunc(refused, client.StaysStatic); i >= 0 && o.releaseVersion.IsSet() {
@@ -57,6 +66,5 @@ func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster
 			fmt.Sprintf("%s: %s stays at %s.\n", outcome, present.Name, levelText(present.Name, present.Level)))
 	}
 	sortLevels(plan.Levels)
-	refused, err := cluster.Features().Update(ctx, plan.Levels, client.Upgrade, o.dryRun.On)
-	return s.report(ctx, o, cluster, plan.Levels, refused, err)
+	return s.raise(ctx, o, cluster, v, plan.Levels)
 }

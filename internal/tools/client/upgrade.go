@@ -52,8 +52,8 @@ func (f Features) ViewBeforeUpgrade(ctx context.Context, levels []features.Level
 	return full, nil
 }
 
-// Raise is Update for an upgrade. v is from ViewBeforeUpgrade. It judges kraft.version by the voter set, and
-// does not send it to a leader that would accept it without effect.
+// Raise is Update for an upgrade. v is from ViewBeforeUpgrade or PlanLatest. It judges kraft.version by the voter set,
+// and does not send it to a leader that would accept it without effect.
 func (f Features) Raise(
 	ctx context.Context, v *health.View, levels []features.Level, validateOnly bool,
 ) (refused []error, err error) {
@@ -70,21 +70,40 @@ func (f Features) Raise(
 		}
 		return slices.Insert(refused, i, error(staticError(why))), nil
 	}
-	refused, err = f.Update(ctx, levels, Upgrade, validateOnly)
-	if err != nil || validateOnly || refused[i] != nil {
+	// Unlike Kafka: its controller makes the quorum dynamic for good before it checks the other levels. So the request
+	// is validated first. Only Kafka 3.9 accepts a part of a request, and that release changes no voters.
+	refused, err = f.Update(ctx, levels, Upgrade, true)
+	acceptsAny := slices.Contains(refused, nil)
+	if err != nil || validateOnly || !acceptsAny {
 		return refused, err
 	}
+	refused, err = f.Update(ctx, levels, Upgrade, false)
+	if err != nil {
+		return nil, err
+	}
+	refused[i] = f.confirmDynamic(ctx, v, refused[i])
+	return refused, nil
+}
+
+// confirmDynamic returns nil if an upgrade has made the quorum dynamic, and else why it has not. refusal is the
+// leader's response for kraft.version, which may be wrong either way: an older node can register after the validation.
+func (f Features) confirmDynamic(ctx context.Context, v *health.View, refusal error) error {
 	q, err := f.cluster.Quorum().Describe(ctx)
 	switch {
+	case err != nil && refusal != nil:
+		return sentence(fmt.Sprintf("%v (The quorum may be dynamic anyway. The voters are not confirmed: %s)",
+			refusal, reasons(err)))
 	case err != nil:
-		refused[i] = sentence("The request was accepted, but the voters are not confirmed: " + reasons(err))
-	case !q.Dynamic() && v.Node(q.LeaderID).CanMakeDynamic():
-		refused[i] = sentence(fmt.Sprintf("The quorum stays static: node %d has accepted the request without changing "+
+		return sentence("The request was accepted, but the voters are not confirmed: " + reasons(err))
+	case q.Dynamic():
+		return nil
+	case refusal != nil:
+		return refusal
+	case v.Node(q.LeaderID).CanMakeDynamic():
+		return sentence(fmt.Sprintf("The quorum stays static: node %d has accepted the request without changing "+
 			"the voters, although its release can do that. See its log, and run the command again.", q.LeaderID))
-	case !q.Dynamic():
-		refused[i] = staticError(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
 	}
-	return refused, nil
+	return staticError(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
 }
 
 // staticError is the reason why a leader cannot raise kraft.version.
