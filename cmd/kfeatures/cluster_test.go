@@ -127,7 +127,7 @@ func TestControllers(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	if len(q.nodes[2].Requests(kmsg.UpdateFeatures)) != 1 || len(q.nodes[1].Requests(kmsg.UpdateFeatures)) != 0 ||
-		len(q.nodes[3].Instances()) != 0 {
+		len(q.nodes[3].Requests(kmsg.UpdateFeatures)) != 0 {
 		t.Error("the update did not go to the active controller alone")
 	}
 	r := q.nodes[1].Requests(kmsg.DescribeCluster)[0].(*kmsg.DescribeClusterRequest)
@@ -139,6 +139,22 @@ func TestControllers(t *testing.T) {
 			t.Error("more was asked for than was meant")
 		}
 	}
+}
+
+func TestAddressWithoutVerdictIsNoObstacle(t *testing.T) {
+	onFakeTime(t, func(t *testing.T, q *quorum) {
+		q.silent[1] = new(atomic.Int32)
+		q.nodes[3].Respond = func(r kmsg.Request) kmsg.Response {
+			if r.Key() == kmsg.DescribeCluster.Int16() {
+				return &kmsg.DescribeClusterResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}
+			}
+			return q.respond(3, r)
+		}
+		got := q.line("--bootstrap-controller %s upgrade --feature group.version=2 --timeout 2s", q.addresses(1, 2, 3))
+		if got.exit != 0 || got.stderr != "" {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 // enough is a --timeout that passes on fake time.

@@ -10,6 +10,7 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/tools/client"
+	"kstorage/internal/tools/health"
 )
 
 // update is the action of upgrade, downgrade and disable.
@@ -27,6 +28,13 @@ func (s *session) update(ctx context.Context, o *changeOptions) error {
 		return s.explain(err)
 	}
 	sortLevels(wanted)
+	addresses, err := cluster.Features().AskAddresses(ctx)
+	if err != nil {
+		return s.report(ctx, o, cluster, wanted, nil, err)
+	}
+	if split := health.Split(addresses); split != nil {
+		return split
+	}
 	if s.Command == upgrade {
 		return s.upgradeToNamed(ctx, o, cluster, wanted)
 	}

@@ -9,6 +9,22 @@ import (
 	"kstorage/internal/tools/health"
 )
 
+// AskAddresses returns what each bootstrap address reports before an update, for health.Split. It first waits until one
+// of them responds, so that it also sees clusters that start, and does not send a wrong password to every node.
+func (f Features) AskAddresses(ctx context.Context) ([]health.Address, error) {
+	c := f.cluster
+	err := c.retry(ctx, updateTask, func(ctx context.Context) error {
+		_, err := c.discovery.find(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(health.WatchTime, c.Remaining()/4))
+	defer cancel()
+	return askAddresses(ctx, c)(), nil
+}
+
 // askAddresses asks every bootstrap address, and every IP address of a name, for its cluster. The result waits for the
 // responses, until ctx ends.
 func askAddresses(ctx context.Context, c *Cluster) (result func() []health.Address) {

@@ -149,20 +149,34 @@ func (v *View) brokersDown() (ids []int32) {
 	return ids
 }
 
-// Split returns a problem if the bootstrap addresses belong to several clusters, else nil. An address that does not
-// respond is no problem here, because its node may just be down.
+// Split is the function Split for the leader of the view and the bootstrap addresses.
 func (v *View) Split() *problem.Problem {
 	q := v.Watch.Last
+	leader := Address{ClusterID: evidence.Of(q.ClusterID), Quorum: evidence.Of(q)}
+	return Split(append([]Address{leader}, v.Addresses...))
+}
+
+// Split returns a problem if two addresses have responded as different clusters, else nil. An address that does not
+// respond, or denies a request, is no problem here, because its node may just be down.
+func Split(addresses []Address) *problem.Problem {
+	var first Address // the first cluster id that is known, and the first quorum
 	var others []string
-	for _, a := range v.Addresses {
+	for _, a := range addresses {
 		id, hasID := a.ClusterID.Get()
-		other, hasQuorum := a.Quorum.Get()
+		q, hasQuorum := a.Quorum.Get()
+		if first.ClusterID.IsUnknown() {
+			first.ClusterID = a.ClusterID
+		}
+		firstID, _ := first.ClusterID.Get()
+		firstQuorum, hasFirstQuorum := first.Quorum.Get()
 		switch {
-		case hasID && id != q.ClusterID:
+		case hasID && id != firstID:
 			others = append(others, fmt.Sprintf("%s belongs to cluster %s", a.Address, id))
-		case hasQuorum && !q.sameQuorum(other):
+		case !hasFirstQuorum:
+			first.Quorum = a.Quorum
+		case hasQuorum && !firstQuorum.sameQuorum(q):
 			others = append(others, fmt.Sprintf("%s belongs to another quorum with the same cluster id (%s)",
-				a.Address, problem.Named("voter", nodeIDs(other.Voters))))
+				a.Address, problem.Named("voter", nodeIDs(q.Voters))))
 		}
 	}
 	if others == nil {
