@@ -110,3 +110,16 @@ func TestRefusalAfterTheVotersHaveChanged(t *testing.T) {
 		t.Errorf("a late refusal: %+v", got)
 	}
 }
+
+func TestConfluentServer(t *testing.T) {
+	address := startOlderBroker(t, map[string][3]int16{"confluent.metadata.version": {1, 127, 127}})
+	for command, exit := range map[string]int{
+		"upgrade --latest": 0, "plan": 0, "plan --release-version 4.0": 0, "upgrade --release-version 4.0": 1,
+	} {
+		got := line("--bootstrap-server %s %s", address, command)
+		mentions := strings.Count(got.stdout+got.stderr, "Confluent Server, which is not supported")
+		if got.exit != exit || mentions != 1 || strings.Contains(got.stdout, "nothing to upgrade") {
+			t.Errorf("%s: %+v", command, got)
+		}
+	}
+}

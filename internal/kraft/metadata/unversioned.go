@@ -1,6 +1,30 @@
 package metadata
 
-import "kstorage/internal/base/problem"
+import (
+	"slices"
+
+	"kstorage/features"
+	"kstorage/internal/base/problem"
+)
+
+// confluentVersionName is the feature that Confluent Server finalizes in place of metadata.version.
+const confluentVersionName = "confluent.metadata.version"
+
+// UnsupportedServer returns a problem if the finalized levels are those of Confluent Server, else nil. Such a cluster
+// has no metadata.version, but is neither new nor old, so the advice for those would be wrong.
+func UnsupportedServer(finalized []features.Level) *problem.Problem {
+	has := func(name string) bool {
+		return slices.ContainsFunc(finalized, func(l features.Level) bool { return l.Name == name && l.Level > 0 })
+	}
+	if has(features.MetadataVersionName) || !has(confluentVersionName) {
+		return nil
+	}
+	return &problem.Problem{
+		What:  "the cluster runs Confluent Server, which is not supported",
+		Where: "it has finalized " + confluentVersionName + " instead of metadata.version",
+		Fix:   "keep its metadata as it is, and use Confluent's own tools and controllers: see COMPAT.md",
+	}
+}
 
 // FixOldVersion is the way out for a cluster that CheckVersion refuses.
 const FixOldVersion = "run Kafka 3.9 on all nodes, raise the level, and wait until they have caught up:\n" +
@@ -16,6 +40,9 @@ func (i *Image) CheckVersion() error {
 	topics, _ := i.Topics()
 	if i.MetadataVersion() != 0 || topics+tablesOf(i).brokers.Len()+tablesOf(i).configs.Len()+tablesOf(i).acls.Len() == 0 {
 		return nil
+	}
+	if unsupported := UnsupportedServer(i.FinalizedFeatures()); unsupported != nil {
+		return unsupported
 	}
 	return &problem.Problem{
 		What:  "the cluster still has the metadata.version of Kafka 3.2 or older, which only Kafka 3.x can run",

@@ -162,6 +162,9 @@ func describeQuorum(ctx context.Context, leader *remote.Client) (*health.Quorum,
 func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 	id := n.Config.NodeID
 	if view.metadata.Image.MetadataVersion() == 0 && view.skipped.What == "" {
+		if p := metadata.UnsupportedServer(view.metadata.Image.FinalizedFeatures()); p != nil {
+			return &problem.Problem{What: "a supported cluster", Where: p.What, Fix: p.Fix}
+		}
 		return &problem.Problem{What: "the first records of the cluster", Where: view.leader + " has not committed them"}
 	}
 	if view.idInUse.IsYes() {

@@ -46,8 +46,11 @@ func metadataLevel(v features.MetadataVersion) features.Level {
 // Consequences returns what an operator must know before an upgrade to these levels: what cannot be undone, and what
 // weakens acks=all. v needs only its Levels, unless one of the levels enables eligible leader replicas.
 func Consequences(v *View, levels []features.Level) (warnings []string) {
+	unsupported := metadata.UnsupportedServer(v.Levels)
 	for _, l := range levels {
 		switch {
+		case l.Name == features.MetadataVersionName && unsupported != nil:
+			warnings = append(warnings, unsupported.What+"; "+unsupported.Fix)
 		case v.EnablesELR(l):
 			if loss := v.minISRLoss(); loss != nil {
 				warnings = append(warnings, fmt.Sprintf("%v %s; to prevent that, first %s", l, loss.what, loss.fix))

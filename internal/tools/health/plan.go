@@ -102,6 +102,9 @@ type Planner struct {
 
 // Release plans upgrade --release-version.
 func (p Planner) Release(release *Target) *Plan {
+	if plan := p.planForUnsupportedServer(); plan != nil {
+		return plan
+	}
 	t, leftOut := p.withEffect(release)
 	plan := p.newPlan(t)
 	plan.Warnings = append(plan.Warnings, leftOut...)
@@ -123,6 +126,17 @@ func (p Planner) Release(release *Target) *Plan {
 	return plan
 }
 
+// planForUnsupportedServer returns a blocked plan if Kafka's levels mean nothing to the cluster, else nil.
+func (p Planner) planForUnsupportedServer() *Plan {
+	unsupported := metadata.UnsupportedServer(p.Levels)
+	if unsupported == nil {
+		return nil
+	}
+	plan := p.newPlan(&Target{})
+	plan.Blockers = append(plan.Blockers, unsupported)
+	return plan
+}
+
 // withEffect returns a target without the level that the leader would only pretend to raise, and a warning of that.
 func (v *View) withEffect(t *Target) (_ *Target, warnings []string) {
 	effective := *t
@@ -139,6 +153,9 @@ func (v *View) withEffect(t *Target) (_ *Target, warnings []string) {
 
 // Latest plans upgrade --latest. targets are those of LatestTargets.
 func (p Planner) Latest(targets []*Target) *Plan {
+	if plan := p.planForUnsupportedServer(); plan != nil {
+		return plan
+	}
 	target, newer := p.choose(targets)
 	plan := p.newPlan(target)
 	if target.Failure != "" {

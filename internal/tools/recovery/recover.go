@@ -275,6 +275,9 @@ func (s *Survey) requireMetadata(o Options) error {
 	if from.Image.MetadataVersion() != 0 {
 		return nil
 	}
+	if p := metadata.UnsupportedServer(from.Image.FinalizedFeatures()); p != nil {
+		return newProblem(p.What, from.Path, p.Fix)
+	}
 	if p, ok := errors.AsType[*problem.Problem](from.Image.CheckVersion()); ok {
 		return newProblem(p.What, from.Path, "keep all copies: kstorage cannot recover a cluster at this level\n"+
 			"if a majority of the controllers can start, "+metadata.FixOldVersion)
