@@ -176,21 +176,23 @@ func entryBodySize(i int, e *Entry) int {
 func varintSize(n int) int { return uvarintSize(uint64(n) << 1) }
 
 // PeekBatch returns the batch header at the beginning of data, unchecked. The returned batch has no entries.
-func PeekBatch(data []byte) Batch {
+func PeekBatch(data []byte) (b Batch) {
+	b.readHeader(data)
+	return b
+}
+
+// readHeader sets the fields in place, because copying a Batch takes as long as checking a small one.
+func (b *Batch) readHeader(data []byte) {
 	be := binary.BigEndian
 	attributes := be.Uint16(data[21:])
-	return Batch{
-		BatchHeader: BatchHeader{
-			BaseOffset:  int64(be.Uint64(data)),
-			LeaderEpoch: int32(be.Uint32(data[12:])),
-			Timestamp:   int64(be.Uint64(data[27:])),
-			Control:     attributes&controlFlag != 0,
-		},
-		Size:        lengthEnd + int(int32(be.Uint32(data[8:]))),
-		Count:       int(int32(be.Uint32(data[57:]))),
-		CRC:         be.Uint32(data[17:]),
-		Compression: Compression(attributes & compressionMask),
-	}
+	b.BaseOffset = int64(be.Uint64(data))
+	b.LeaderEpoch = int32(be.Uint32(data[12:]))
+	b.Timestamp = int64(be.Uint64(data[27:]))
+	b.Control = attributes&controlFlag != 0
+	b.Size = lengthEnd + int(int32(be.Uint32(data[8:])))
+	b.Count = int(int32(be.Uint32(data[57:])))
+	b.CRC = be.Uint32(data[17:])
+	b.Compression = Compression(attributes & compressionMask)
 }
 
 // Intact reports whether data begins with a whole batch with a valid checksum. Its header may still be wrong.
@@ -211,7 +213,11 @@ func DecodeBatch(data []byte) (Batch, error) {
 	if len(data) < size {
 		return Batch{}, cut(len(data), size)
 	}
-	return decodeBatch(data[:size])
+	var b Batch
+	if err := b.decode(data[:size]); err != nil {
+		return Batch{}, err
+	}
+	return b, nil
 }
 
 // batchSize returns the size of the batch at the beginning of data, as its length field has it.
@@ -233,11 +239,11 @@ func cut(have, size int) error {
 	return &CorruptError{Reason: reason, Cut: true}
 }
 
-// decodeBatch decodes data, which has the size in the batch's length field.
-func decodeBatch(data []byte) (Batch, error) {
+// decode decodes data, which has the size in the batch's length field.
+func (b *Batch) decode(data []byte) error {
 	var c cursor // keeps the first error
 	be := binary.BigEndian
-	b := PeekBatch(data)
+	b.readHeader(data)
 	if m := data[16]; m != magic {
 		c.failAt(16, "magic byte %d, but a metadata log has only batches with %d", m, magic)
 	}
@@ -274,9 +280,9 @@ func decodeBatch(data []byte) (Batch, error) {
 		}
 	}
 	if c.err != nil {
-		return Batch{}, c.err
+		return c.err
 	}
-	return b, nil
+	return nil
 }
 
 // Entries returns the records of the batch. They refer to the bytes of the batch. An error ends them: a *CorruptError
@@ -322,12 +328,17 @@ func Find[T Record](b *Batch) (found T, ok bool, err error) {
 	return found, false, nil
 }
 
+// HasClusterID searches for these patterns. A search is quickest if the pattern begins with a rare byte.
+var (
+	idHeaderPattern     = []byte(currentIDHeader[1:])
+	format1LevelPattern = []byte(format1LevelRecord[3:])
+)
+
 // HasClusterID reports whether the batch has a ClusterIdRecord. It decodes no record, and skips what is corrupt.
 func (b *Batch) HasClusterID() bool {
-	// Each append asks, and a search is many times quicker than reading the entries. It is quickest if the pattern begins
-	// with a rare byte.
-	hasHeader := bytes.Contains(b.records, []byte(currentIDHeader[1:]))
-	hasFormat1Level := bytes.Contains(b.records, []byte(format1LevelRecord[3:]))
+	// Each append asks, and a search is many times quicker than reading the entries.
+	hasHeader := bytes.Contains(b.records, idHeaderPattern)
+	hasFormat1Level := bytes.Contains(b.records, format1LevelPattern)
 	if b.Control || (!hasHeader && !hasFormat1Level) {
 		return false
 	}

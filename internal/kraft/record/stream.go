@@ -12,7 +12,9 @@ import (
 type BatchReader struct {
 	in       *bufio.Reader
 	position int64  // of the next batch
-	buf      []byte // the bytes of the last batch
+	batch    Batch  // the last one
+	data     []byte // its bytes, in the buffer of in, or in buf
+	buf      []byte // for a batch that the buffer of in does not have as a whole
 	err      error  // the first error, which Next repeats
 	zeros    int64  // see ZeroBytes
 }
@@ -34,18 +36,20 @@ func (r *BatchReader) Next() (*Batch, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	b, err := r.next()
-	if err != nil {
+	if err := r.next(); err != nil {
 		if c, ok := err.(*CorruptError); ok {
 			c.Offset += r.position
 		}
 		r.err = err
 		return nil, err
 	}
-	b.Position = r.position
-	r.position += int64(b.Size)
-	return &b, nil
+	r.batch.Position = r.position
+	r.position += int64(r.batch.Size)
+	return &r.batch, nil
 }
+
+// Bytes returns the encoded batch that Next has returned. The bytes are valid as long as the batch.
+func (r *BatchReader) Bytes() []byte { return r.data }
 
 // Position returns the position of the next batch, which is the end of the last one.
 func (r *BatchReader) Position() int64 { return r.position }
@@ -54,25 +58,44 @@ func (r *BatchReader) Position() int64 { return r.position }
 // write with zeros.
 func (r *BatchReader) ZeroBytes() int64 { return r.zeros }
 
-func (r *BatchReader) next() (Batch, error) {
+// next neither copies nor allocates for most batches. An idle cluster writes over a million small ones in a week.
+func (r *BatchReader) next() error {
+	buffered, _ := r.in.Peek(r.in.Buffered())
+	if size, err := batchSize(buffered); err == nil && size <= len(buffered) {
+		r.data = buffered[:size:size]
+		r.in.Discard(size) // cannot fail, and leaves the bytes in place
+		return r.batch.decode(r.data)
+	}
+	if err := r.copyNext(); err != nil {
+		return err
+	}
+	r.data = r.buf
+	return r.batch.decode(r.data)
+}
+
+// copyNext reads the next batch into buf.
+func (r *BatchReader) copyNext() error {
 	r.buf = r.buf[:0]
 	if err := r.fill(lengthEnd); err != nil {
-		return Batch{}, err
+		return err
 	}
 	if len(r.buf) == 0 {
-		return Batch{}, io.EOF
+		return io.EOF
 	}
 	if bytes.Equal(r.buf, zeros[:len(r.buf)]) { // no batch has length zero
-		return Batch{}, r.zeroTail()
+		return r.zeroTail()
 	}
 	size, err := batchSize(r.buf)
 	if err != nil {
-		return Batch{}, err
+		return err
 	}
 	if err := r.fill(size); err != nil {
-		return Batch{}, err
+		return err
 	}
-	return DecodeBatch(r.buf)
+	if len(r.buf) < size {
+		return cut(len(r.buf), size)
+	}
+	return nil
 }
 
 // fill reads until buf has n bytes or the stream ends. It allocates only as the data arrives: n may be wrong.
