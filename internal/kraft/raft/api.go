@@ -68,7 +68,7 @@ type Recovered struct {
 	EpochStarts    []EpochStart   // ascending in both fields
 	Snapshots      []Snapshot     // ascending
 	Control        []Batch        // the control batches of the log, ascending
-	BootstrapState BootstrapState // whether the log's data batches have a metadata.version
+	BootstrapState BootstrapState // whether the log has a metadata.version; zero once there is a snapshot
 }
 
 // QuorumState is the content of the quorum-state file.

@@ -9,6 +9,9 @@ import (
 // BootstrapState tracks a log up to its first metadata.version. Without one, the next leader bootstraps the cluster: it
 // writes the bootstrap records. That leader counts the records of a transaction only if the transaction has ended, so
 // an interrupted bootstrap does not count. The zero value is that of an empty log.
+//
+// Each snapshot except the zero checkpoint has a metadata.version, so the tracking ends with the first one. Retention
+// then deletes that record, and a search for it would decode every later batch.
 type BootstrapState struct{ marks []mark }
 
 // mark is a record that matters here: a metadata.version or a step of a transaction.

@@ -97,6 +97,27 @@ func TestCandidateWithoutClusterID(t *testing.T) {
 	}
 }
 
+// A node with a snapshot does not search its appends for a metadata.version, which may never come again.
+func TestSnapshotEndsSearchForVersion(t *testing.T) {
+	for _, hasSnapshot := range []bool{false, true} {
+		l := newLone(t, func(cfg *Config, r *Recovered) {
+			cfg.StaticVoters = cfg.StaticVoters[:1]
+			if hasSnapshot {
+				snapshotAt5(cfg, r)
+			}
+		})
+		l.step(Tick{})
+		b := dataBatch(t, l.core.log.end, "version")
+		b.Epoch = l.core.state.epoch
+		if code := l.ask(&AppendRequest{b}).(*AppendResponse).Code; code != NoError {
+			t.Fatal(code)
+		}
+		if searched := l.core.log.bootstrapState.Bootstrapped(); searched == hasSnapshot || l.core.bootstraps() {
+			t.Errorf("snapshot %v: searched %v, bootstraps %v", hasSnapshot, searched, l.core.bootstraps())
+		}
+	}
+}
+
 func snapshotAt5(_ *Config, r *Recovered) {
 	r.Snapshots = []Snapshot{{ID: SnapshotID{5, 1}, SizeBytes: 100}}
 }

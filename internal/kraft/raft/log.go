@@ -21,7 +21,7 @@ type logState struct {
 	epochs []EpochStart
 	// snapshots ascend by id, and all end in [start, end]. The zero checkpoint counts as one.
 	snapshots []Snapshot
-	// bootstrapState records whether the log has a metadata.version. It does not cover the snapshots.
+	// bootstrapState records whether the log has a metadata.version. Only Core.bootstraps may read it.
 	bootstrapState BootstrapState
 	// generation counts the truncations and resets, so that a Synced for removed appends is ignored.
 	generation uint64

@@ -34,7 +34,7 @@ func (c *Core) appendEpoch(batches []Batch) {
 		if b.Control != nil {
 			control = true
 			c.history.add(b)
-		} else {
+		} else if c.bootstraps() {
 			c.log.bootstrapState.Add(b.Bytes)
 		}
 	}

@@ -151,7 +151,7 @@ func openSlow(t *testing.T) (*Log, *slowDisk, []raft.Batch) {
 	return l, d, all
 }
 
-func writeSnapshot(t *testing.T, l *Log, id raft.SnapshotID) *SnapshotWriter {
+func writeSnapshot(t testing.TB, l *Log, id raft.SnapshotID) *SnapshotWriter {
 	t.Helper()
 	w, err := l.CreateSnapshot(id)
 	must(t, err)

@@ -188,6 +188,7 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 	buffered, release := buffer(f)
 	defer release()
 	in := record.NewBatchReader(buffered)
+	hasSnapshot := slices.ContainsFunc(l.snapshots, func(id raft.SnapshotID) bool { return id.EndOffset > 0 })
 	for {
 		b, err := in.Next()
 		if err != nil {
@@ -210,26 +211,10 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 		if n := len(r.EpochStarts); n == 0 || r.EpochStarts[n-1].Epoch != epoch {
 			r.EpochStarts = append(r.EpochStarts, raft.EpochStart{Epoch: epoch, Start: s.end})
 		}
-		var data []byte
-		coreNeedsRecords := b.Control || !r.BootstrapState.Bootstrapped()
-		if coreNeedsRecords && !l.config.Tolerant { // so read the batch again
-			data = make([]byte, b.Size)
-			if _, err := s.file.ReadAt(data, b.Position); err != nil {
-				return err
-			}
-		}
-		if b.Control && data != nil {
-			control, err := raft.DecodeBatch(data)
-			if err != nil {
+		if !l.config.Tolerant {
+			if err := r.noteRecords(b, in.Bytes(), hasSnapshot); err != nil {
 				return corrupt("%s", err)
 			}
-			control.Bytes = nil
-			r.Control = append(r.Control, control)
-		} else if data != nil {
-			r.BootstrapState.Add(data)
-		}
-		if !l.config.Tolerant && b.HasClusterID() {
-			r.clusterIDs = append(r.clusterIDs, raft.Offset(b.LastOffset()))
 		}
 		if s.size == 0 {
 			s.firstTime = b.Timestamp
@@ -237,6 +222,26 @@ func (l *Log) scan(r *recovery, s *segment, last bool) error {
 		s.add(raft.Offset(b.BaseOffset), raft.Offset(b.LastOffset()), b.Size)
 		r.lastEpoch = epoch
 	}
+}
+
+// noteRecords keeps what the core and the excerpts must know of a batch. data has its bytes.
+func (r *recovery) noteRecords(b *record.Batch, data []byte, hasSnapshot bool) error {
+	if b.Control {
+		control, err := raft.DecodeBatch(slices.Clone(data))
+		if err != nil {
+			return err
+		}
+		control.Bytes = nil
+		r.Control = append(r.Control, control)
+		return nil
+	}
+	if !hasSnapshot && !r.BootstrapState.Bootstrapped() {
+		r.BootstrapState.Add(slices.Clone(data))
+	}
+	if b.HasClusterID() {
+		r.clusterIDs = append(r.clusterIDs, raft.Offset(b.LastOffset()))
+	}
+	return nil
 }
 
 // scanEnd ends a scan. After the last whole batch there are either zeroes zero bytes or the corruption that err
