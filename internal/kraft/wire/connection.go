@@ -60,8 +60,10 @@ type connection struct {
 	hungUp    atomic.Bool // a read or write has failed because of the client
 
 	payload     Payload         // of the current response; nil: none
-	urgent      bool            // see Request
-	hasTurn     bool            // it has a slot of Limits.sendSlots
+	voter       *int32          // see Request
+	turn        *turn           // nil: it neither has a turn nor waits for one
+	inFlight    atomic.Bool     // it counts in Limits.payloadsInFlight
+	flightTimer *time.Timer     // ends that; nil unless the last response had a payload
 	socket      syscall.RawConn // of raw, since the first payload; nil if raw is no socket
 	sendingFile atomic.Bool     // the socket may be in a system call that waits for the disk
 
@@ -110,6 +112,7 @@ func (c *connection) serveOne(r *bufio.Reader) bool {
 		return false
 	}
 	c.requestBuf, c.arrived = frame, time.Now()
+	c.endFlight()
 	if !c.session.open {
 		c.completeStep()
 	}
@@ -316,7 +319,7 @@ func (c *connection) dispatch(h RequestHeader, body []byte) (kmsg.Response, erro
 	}
 	response := s.config.Handler.Handle(c.ctx, r)
 	c.forwarded = r.Forwarded
-	c.payload, c.urgent = r.Payload, r.Urgent
+	c.payload, c.voter = r.Payload, r.Voter
 	return response, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -63,8 +64,10 @@ type Limits struct {
 	heldByRequests int       // the part of held that requests have
 	transfers      ring.Ring // connections that transfer large messages, the longest stalled first
 
-	cpuSlots  chan struct{} // has a token for each TLS handshake that is being computed
-	sendSlots chan struct{} // has a token for each connection that reads and writes a Payload without waiting
+	cpuSlots chan struct{} // has a token for each TLS handshake that is being computed
+
+	turns            turns        // at reading and writing payloads
+	payloadsInFlight atomic.Int32 // see beginFlight
 }
 
 // NewLimits returns limits for max.connections and max.connections.per.ip. 0 means no limit.
@@ -73,7 +76,8 @@ func NewLimits(maxConnections, maxPerIP int) *Limits {
 	l := &Limits{
 		maxConnections: maxConnections, maxPerIP: maxPerIP, maxPending: maxPending,
 		perIP: map[string]int{}, hosts: map[string]*host{},
-		cpuSlots: make(chan struct{}, halfOfProcessors), sendSlots: make(chan struct{}, halfOfProcessors),
+		cpuSlots: make(chan struct{}, halfOfProcessors),
+		turns:    turns{perQueue: halfOfProcessors, queues: map[queueKey]*turnQueue{}},
 	}
 	if maxConnections > 0 {
 		l.maxPending = min(maxPending, max(1, maxConnections/2))

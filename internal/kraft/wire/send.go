@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
-	"net"
 	"slices"
 	"sync"
 	"syscall"
@@ -23,7 +22,11 @@ const (
 // Payload is the batches of a Fetch response or the bytes of a FetchSnapshot response. The connection reads them while
 // it sends them. After an error it closes, because it cannot take back the length that it has announced.
 type Payload interface {
-	// Open comes first. Close follows unless Open has failed.
+	// Source names the file that the next read needs, or is "" for memory. It never waits for the disk.
+	Source() string
+	// Limit shortens the payload to maxBytes, as far as it can be split. It precedes Open.
+	Limit(maxBytes int32)
+	// Open precedes the methods below. Close follows unless Open has failed.
 	Open() (sizeBytes int, err error)
 	io.ReaderAt
 	// File returns a file that has the bytes and never changes them, with their position. It may return nil.
@@ -74,11 +77,16 @@ func (c *connection) failWrite(err error) error {
 
 // writeWithPayload sends responseBuf, which has the encoded response, with the payload in its place.
 func (c *connection) writeWithPayload(response kmsg.Response, correlationID int32) error {
+	c.beginFlight()
+	defer c.expireFlightLater()
 	defer c.endTurn()
 	c.prepareSocket()
 	c.extendDeadline(c.net.SetWriteDeadline, closeGrace)
 	if err := c.takeTurn(); err != nil {
 		return err
+	}
+	if c.voter == nil {
+		c.payload.Limit(c.server.limits.shareBytes())
 	}
 	size, err := c.payload.Open()
 	if err != nil {
@@ -170,31 +178,6 @@ func (c *connection) beginWait() {
 	c.endTurn()
 	if c.server.ctx.Err() == nil { // a slow client must not prolong closeGrace
 		c.extendDeadline(c.net.SetWriteDeadline, closeGrace)
-	}
-}
-
-// takeTurn waits until the connection may work on its payload. A thousand connections that all could write would
-// otherwise queue for the processors, and each step of a commit or a heartbeat would wait behind them.
-func (c *connection) takeTurn() error {
-	if c.hasTurn || c.urgent {
-		return nil
-	}
-	select {
-	case c.server.limits.sendSlots <- struct{}{}:
-		c.hasTurn = true
-		return nil
-	case <-c.ctx.Done():
-	}
-	if c.server.ctx.Err() != nil { // the response may take closeGrace
-		return nil
-	}
-	return net.ErrClosed
-}
-
-func (c *connection) endTurn() {
-	if c.hasTurn {
-		c.hasTurn = false
-		<-c.server.limits.sendSlots
 	}
 }
 

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -10,6 +11,9 @@ import (
 // up to 4 MiB for each connection, which count against a container's memory. Unlike a fixed send buffer, which Kafka
 // has, it does not slow down a long link.
 const maxUnsentBytes = 128 << 10
+
+// maxSendfileBytes limits one system call, so that many slow reads within it do not pass for one that hangs.
+const maxSendfileBytes = 256 << 10
 
 // limitUnsent applies maxUnsentBytes to a socket. A socket that refuses it works all the same.
 func limitUnsent(socket uintptr) {
@@ -29,12 +33,14 @@ func (c *connection) sendFile(file syscall.Conn, position int64, sizeBytes int) 
 	if c.ctx.Err() != nil {
 		return 0, nil
 	}
+	var turnErr error
 	err = c.socket.Write(func(socket uintptr) (done bool) {
-		if c.takeTurn() != nil {
-			return true
-		}
 		for sent < sizeBytes {
-			n, err := sendfile(socket, source, position+int64(sent), sizeBytes-sent)
+			turnErr = c.takeTurn()
+			if turnErr != nil {
+				break
+			}
+			n, err := sendfile(socket, source, position+int64(sent), min(sizeBytes-sent, maxSendfileBytes))
 			if err == unix.EAGAIN {
 				c.beginWait()
 				return false
@@ -46,7 +52,7 @@ func (c *connection) sendFile(file syscall.Conn, position int64, sizeBytes int) 
 		}
 		return true
 	})
-	return sent, err
+	return sent, cmp.Or(turnErr, err)
 }
 
 // sendfile makes one system call. It holds the file only meanwhile, so that a deleted file can be closed.

@@ -26,6 +26,7 @@ import (
 type testPayload struct {
 	data     []byte
 	file     syscall.Conn // has data after filePosition other bytes; may be nil
+	limit    atomic.Int32 // the last one; the payload is one batch, and keeps its size
 	onRead   func(at int64) error
 	copied   atomic.Int64 // bytes
 	openings atomic.Int64 // without a Close
@@ -68,6 +69,8 @@ func (p *testPayload) ReadAt(b []byte, at int64) (int, error) {
 	return copy(b, p.data[at:]), nil
 }
 
+func (p *testPayload) Source() string              { return "file" }
+func (p *testPayload) Limit(maxBytes int32)        { p.limit.Store(maxBytes) }
 func (p *testPayload) File() (syscall.Conn, int64) { return p.file, filePosition }
 func (p *testPayload) Close()                      { p.openings.Add(-1) }
 
@@ -85,7 +88,10 @@ func responseTo(q kmsg.Request, payload []byte) kmsg.Response {
 func (p *testPayload) serve(c *ServerConfig) {
 	c.APIs = RaftAPIs
 	c.Handler = handlerFunc(func(_ context.Context, r *Request) kmsg.Response {
-		r.Payload, r.Urgent = p, *r.Header.ClientID == voterClient
+		r.Payload = p
+		if *r.Header.ClientID == voterClient {
+			r.Voter = new(int32(2))
+		}
 		return responseTo(r.Body, nil)
 	})
 }
@@ -183,8 +189,8 @@ func TestFailedPayloadEndsConnection(t *testing.T) {
 			t.Errorf("the response: %v", err)
 		}
 		s.stop(t)
-		if p.openings.Load() != 0 || len(s.limits.sendSlots) != 0 {
-			t.Errorf("%d payloads are open, and %d turns", p.openings.Load(), len(s.limits.sendSlots))
+		if p.openings.Load() != 0 || len(s.limits.turns.queues) != 0 {
+			t.Errorf("%d payloads are open, and %d turns", p.openings.Load(), len(s.limits.turns.queues))
 		}
 	})
 }
@@ -234,13 +240,13 @@ func TestVoterDoesNotWaitForOtherPayloads(t *testing.T) {
 		s := startServer(p.serve)
 		hangs.Store(true)
 		var brokers []net.Conn
-		for range cap(s.limits.sendSlots) + 10 {
+		for range s.limits.turns.perQueue + 10 {
 			brokers = append(brokers, s.dial())
 			brokers[len(brokers)-1].Write(AppendRequest(nil, testFetch, Self{}, 1))
 		}
 		synctest.Wait()
 		hangs.Store(false)
-		if n := int(reading.Load()); n != cap(s.limits.sendSlots) {
+		if n := int(reading.Load()); n != s.limits.turns.perQueue {
 			t.Errorf("%d reads at a time", n)
 		}
 		voter := s.dial()
@@ -254,6 +260,96 @@ func TestVoterDoesNotWaitForOtherPayloads(t *testing.T) {
 				t.Error("a broker has got another frame")
 			}
 		}
+		s.stop(t)
+	})
+}
+
+// TestRetriesStartNoFurtherRead, although turns are left. Their connections are closed.
+func TestRetriesStartNoFurtherRead(t *testing.T) {
+	for _, client := range []string{"broker", voterClient} {
+		synctest.Test(t, func(t *testing.T) {
+			var reads atomic.Int32
+			diskResponds := make(chan struct{})
+			p := newPayload(100_000)
+			p.onRead = func(int64) error {
+				reads.Add(1)
+				<-diskResponds
+				return nil
+			}
+			s := startServer(p.serve)
+			s.limits.turns.perQueue = 8
+			var attempts []net.Conn
+			for range 10 {
+				c := s.dial()
+				c.Write(AppendRequest(nil, testFetch, Self{ClientID: client}, 1))
+				attempts = append(attempts, c)
+				time.Sleep(2 * time.Second)
+			}
+			for _, retry := range attempts[1:] {
+				if _, err := ReadFrame(retry, MaxFrame, nil); err != io.EOF {
+					t.Errorf("a retry of a %s: %v", client, err)
+				}
+			}
+			if n := reads.Load(); n != 1 {
+				t.Errorf("a %s has started %d reads", client, n)
+			}
+			close(diskResponds)
+			if read(t, attempts[0]) != p.frame(testFetch) {
+				t.Error("the first attempt has got another frame")
+			}
+			s.stop(t)
+		})
+	}
+}
+
+// TestSlowReadsCloseNoConnection, although each waits far longer than a read may hang.
+func TestSlowReadsCloseNoConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPayload(50_000)
+		p.onRead = func(int64) error {
+			time.Sleep(hangingRead - time.Second)
+			return nil
+		}
+		s := startServer(p.serve)
+		s.limits.turns.perQueue = 1
+		var brokers []net.Conn
+		for range 10 {
+			c := s.dial()
+			c.Write(AppendRequest(nil, testFetch, Self{}, 1))
+			brokers = append(brokers, c)
+		}
+		for _, c := range brokers {
+			if read(t, c) != p.frame(testFetch) {
+				t.Error("a broker has got another frame")
+			}
+		}
+		s.stop(t)
+	})
+}
+
+func TestPayloadsShareBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPayload(100)
+		s := startServer(p.serve)
+		fetch := func(why string, c net.Conn, client string, wantLimit int32) {
+			p.limit.Store(0)
+			c.Write(AppendRequest(nil, testFetch, Self{ClientID: client}, 1))
+			read(t, c)
+			if limit := p.limit.Load(); limit != wantLimit {
+				t.Fatalf("%s: the limit is %d, not %d", why, limit, wantLimit)
+			}
+		}
+		first := s.dial()
+		fetch("alone", first, "", 8<<20)
+		fetch("the first response has arrived", first, "", 8<<20)
+		first.Close()
+		synctest.Wait()
+		for others := range int32(600) {
+			fetch("the other responses may be on the link", s.dial(), "", max(8<<20/(others+1), 16<<10))
+		}
+		fetch("a voter", s.dial(), voterClient, 0)
+		time.Sleep(flightTime + time.Second)
+		fetch("the others are idle", s.dial(), "", 8<<20)
 		s.stop(t)
 	})
 }

@@ -41,8 +41,9 @@ type Request struct {
 	Forwarded *Handled
 	// Payload is set by the handler of a Fetch or FetchSnapshot whose response leaves out its bytes.
 	Payload Payload
-	// Urgent is set with a Payload that commits may wait for. It does not wait for the payloads of other clients.
-	Urgent bool
+	// Voter is the client's node id if commits may wait for the Payload, and otherwise nil. Such a payload keeps its full
+	// size, and does not wait for those of other clients.
+	Voter *int32
 }
 
 // Handled is the outcome of a request.
@@ -229,6 +230,7 @@ func (s *Server) Suspend(on bool) {
 // remove forgets a connection.
 func (s *Server) remove(c *connection) {
 	c.close()
+	c.endFlight()
 	s.limits.remove(c)
 	if c.graceTimer != nil {
 		c.graceTimer.Stop() // it keeps the buffers in memory

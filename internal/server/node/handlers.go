@@ -80,7 +80,9 @@ func (h *quorumHandler) Handle(ctx context.Context, r *wire.Request) kmsg.Respon
 	}
 	if payload.NeedsOpen() {
 		r.Payload = new(payload)
-		r.Urgent = slices.Contains(v.Voters, int32(fetcher))
+		if slices.Contains(v.Voters, int32(fetcher)) {
+			r.Voter = new(int32(fetcher))
+		}
 	}
 	h.warnOfSnapshot(v, request, response)
 	locateLeader(v.Image, r.Listener, request, response)

@@ -73,8 +73,8 @@ func TestFetchedSnapshot(t *testing.T) {
 			t.Fatalf("%+v", got)
 		}
 		got, err := request.Payload.(*raftlog.Excerpt).ReadAll()
-		if err != nil || !bytes.Equal(got, want[from:]) || request.Urgent != (q.ReplicaID == 2) {
-			t.Errorf("node %d gets %d bytes, %v; urgent: %v", q.ReplicaID, len(got), err, request.Urgent)
+		if err != nil || !bytes.Equal(got, want[from:]) || (request.Voter != nil) != (q.ReplicaID == 2) {
+			t.Errorf("node %d gets %d bytes, %v; urgent: %v", q.ReplicaID, len(got), err, request.Voter)
 		}
 	}
 }

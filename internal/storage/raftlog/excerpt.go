@@ -85,6 +85,32 @@ func (l *Log) SnapshotExcerpt(id raft.SnapshotID, position int64, sizeBytes int3
 // NeedsOpen reports whether the bytes must be read. Otherwise Bytes has them.
 func (e *Excerpt) NeedsOpen() bool { return e.log != nil }
 
+// Source returns the path of the file that the next read needs, or "" if it needs none. It never waits for the disk.
+func (e *Excerpt) Source() string {
+	l := e.log
+	switch {
+	case e.file != nil:
+		return e.file.name
+	case e.snapshot != nil:
+		return l.SnapshotPath(*e.snapshot)
+	}
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if !e.isInLog(e.batches.From) || l.isRecent(e.batches.From) {
+		return ""
+	}
+	return l.segmentOf(e.batches.From).name
+}
+
+// Limit shortens the excerpt to maxBytes, but keeps its first batch whole. It precedes Open.
+func (e *Excerpt) Limit(maxBytes int32) {
+	if e.snapshot != nil {
+		e.size = min(e.size, int(maxBytes))
+	} else {
+		e.batches.MaxBytes = min(e.batches.MaxBytes, maxBytes)
+	}
+}
+
 // Open finds the bytes, and returns their number. It checks the header of each batch that is in a file.
 func (e *Excerpt) Open() (sizeBytes int, err error) {
 	if e.snapshot != nil {

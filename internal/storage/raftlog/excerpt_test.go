@@ -86,6 +86,36 @@ func TestExcerptHasWhatReadReturns(t *testing.T) {
 	})
 }
 
+func TestLimitedExcerpt(t *testing.T) {
+	l := openReal(t, oneSegment)
+	batches := []raft.Batch{batch(0, 1, 1, 20_000), batch(1, 1, 1, 20_000), batch(2, 1, 1, 20_000)}
+	must(t, l.Append(appendOf(batches...), 0))
+	for _, source := range []string{"", l.active().name} { // the Sync moves the batches to the file
+		for limit, count := range map[int32]int{1: 1, 50_000: 2, 1 << 20: 3} {
+			e := excerptOf(t, l, 0, 3, 0)
+			e.Limit(limit)
+			got, err := e.ReadAll()
+			if err != nil || !bytes.Equal(got, bytesOf(batches[:count]...)) || e.Source() != source {
+				t.Errorf("limit %d: %d bytes from %q, %v", limit, len(got), e.Source(), err)
+			}
+		}
+		_, err := l.Sync()
+		must(t, err)
+	}
+
+	id := raft.SnapshotID{EndOffset: 1, Epoch: 1}
+	_, err := writeSnapshot(t, l, id).Commit()
+	must(t, err)
+	for _, limit := range []int32{10, 1000} {
+		e, err := l.SnapshotExcerpt(id, 5, 100)
+		must(t, err)
+		e.Limit(limit)
+		if got, err := e.ReadAll(); len(got) != min(int(limit), 100) || e.Source() != l.SnapshotPath(id) {
+			t.Errorf("limit %d: %d bytes from %q, %v", limit, len(got), e.Source(), err)
+		}
+	}
+}
+
 // TestExcerptOfTruncatedBatches: the batch that replaces another one has the same size and place.
 func TestExcerptOfTruncatedBatches(t *testing.T) {
 	const size = 2 * maxInlineBytes
