@@ -64,7 +64,7 @@ groups:
         expr: kstorage_disk_wait_seconds >= 5
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} hangs. The node stores no records until it responds."
+          summary: "The disk of {{ $labels.instance }} hangs. The node may neither store nor serve records."
       - alert: KstorageSnapshotFails
         expr: increase(kstorage_snapshot_failures_total[10m]) > 0
         labels: {severity: critical}

@@ -163,6 +163,10 @@ type (
 	// Resign makes the leader of Epoch resign, after a fault in the upper layer. In any other epoch it does nothing.
 	Resign struct{ Epoch Epoch }
 
+	// ReadHangs reports that a read of the log or of a snapshot has hung for so long that another voter should lead. The
+	// driver repeats it until the read returns.
+	ReadHangs struct{}
+
 	// Shutdown asks the node to stop. A leader resigns first, and waits for a successor. ShutdownDone follows within 5 s.
 	Shutdown struct{}
 
@@ -368,6 +372,7 @@ func (Received) input()          {}
 func (Responded) input()         {}
 func (SendFailed) input()        {}
 func (Resign) input()            {}
+func (ReadHangs) input()         {}
 func (Shutdown) input()          {}
 func (ClusterIDLearned) input()  {}
 func (SnapshotCreated) input()   {}

@@ -71,6 +71,7 @@ type Core struct {
 	shutdownDeadline Millis        // never until a Shutdown; once it is set, the node starts no election
 	pause            pause         // the backoff after this node could not bootstrap the cluster
 	disk             ownDisk       // how long an fsync takes (slowdisk.go)
+	readResignAt     Millis        // a hanging read causes no resignation before this time
 	slowElection     slowElection  // the last election that this node's disk has made slow
 	timedOut         *candidate    // the last candidacy that timed out; nil once it has been resumed
 	// probeTarget is a node that may lead or know a higher epoch, according to an unverified request. probeLeader sends it
@@ -186,6 +187,8 @@ func (c *Core) handle(in Input) {
 		if l, ok := c.role.(*leader); ok && in.Epoch == c.state.epoch {
 			c.toResigned(l)
 		}
+	case ReadHangs:
+		c.handleReadHangs()
 	case Shutdown:
 		c.handleShutdown()
 	case ClusterIDLearned:

@@ -47,16 +47,18 @@ func (l *leader) checkFsync(c *Core) {
 func (l *leader) fsyncsOfVotersAhead(c *Core) (fsyncs []Millis) {
 	for _, v := range c.voters() {
 		r := l.replicas[v.Key]
-		if r == nil || r.logEnd <= c.log.synced || r.lastCaughtUp < 0 {
-			continue
-		}
-		// Under steady writes, a follower is caught up as of its previous Fetch.
-		lag := max(c.now-r.lastFetch, r.lastFetch-r.lastCaughtUp)
-		if lag <= c.cfg.FetchTimeoutMillis {
+		if r != nil && r.logEnd > c.log.synced && r.keepsUp(c) {
 			fsyncs = append(fsyncs, r.fsyncs.expected())
 		}
 	}
 	return fsyncs
+}
+
+// keepsUp reports whether a replica fetches, and has lately had the leader's whole log.
+func (r *replicaProgress) keepsUp(c *Core) bool {
+	// Under steady writes, a follower is caught up as of its previous Fetch.
+	lag := max(c.now-r.lastFetch, r.lastFetch-r.lastCaughtUp)
+	return r.lastCaughtUp >= 0 && lag <= c.cfg.FetchTimeoutMillis
 }
 
 // ownState describes the leader in a DescribeQuorum response. After the fetch timeout, a hanging fsync shows as lag.

@@ -40,7 +40,7 @@ func (e *exposition) node(s *State) {
 	e.value(1, "version", s.Version, "node_id", strconv.Itoa(int(s.NodeID)), "roles", s.Roles, "cluster_id", s.ClusterID)
 	e.one("kstorage_ready", gauge, "1 if the node is ready, as in /readyz.", truth(s.ready()))
 	e.one("kstorage_disk_wait_seconds", gauge,
-		"The age of the oldest fsync or write that has not returned; 0 if none. From 5 on, the node is not ready.",
+		"The age of the oldest fsync, write or read that has not returned; 0 if none. From 5 on, the node is not ready.",
 		s.Disk.Running.Seconds())
 }
 

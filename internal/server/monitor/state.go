@@ -39,7 +39,7 @@ func (s *State) ready() bool { return s.Waits == "" && s.Fault == "" && !s.Disk.
 // HangsAfter is the time after which an operation of the disk counts as hanging.
 const HangsAfter = 5 * time.Second
 
-// DiskOperation is a write or an fsync that has not returned yet. The zero value stands for none.
+// DiskOperation is a read, a write or an fsync that has not returned yet. The zero value stands for none.
 type DiskOperation struct {
 	Name, Path string
 	Running    time.Duration

@@ -2,12 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"log/slog"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"kstorage/internal/base/disk"
@@ -19,7 +17,7 @@ import (
 const slowFsync = monitor.HangsAfter
 
 // watchedFS measures each fsync, and warns while one hangs. It also watches the other changes, because on a disk that
-// hangs, a write or a rename may block before the fsync is reached.
+// hangs, a write or a rename may block before the fsync is reached. reads.go adds the reads.
 type watchedFS struct {
 	disk.FS
 	log   *slog.Logger
@@ -159,15 +157,6 @@ func (f *watchedFile) Write(b []byte) (int, error) {
 func (f *watchedFile) Truncate(size int64) error {
 	defer f.fs.end(f.fs.begin("truncation", f.path))
 	return f.File.Truncate(size)
-}
-
-// SyscallConn lets a connection send the file with sendfile.
-func (f *watchedFile) SyscallConn() (syscall.RawConn, error) {
-	file, ok := f.File.(syscall.Conn)
-	if !ok {
-		return nil, errors.ErrUnsupported
-	}
-	return file.SyscallConn()
 }
 
 func (f *watchedFile) Sync() error     { return f.fs.watch(f.path, f.File.Sync) }

@@ -74,7 +74,7 @@ func TestFetchedSnapshot(t *testing.T) {
 		}
 		got, err := request.Payload.(*raftlog.Excerpt).ReadAll()
 		if err != nil || !bytes.Equal(got, want[from:]) || (request.Voter != nil) != (q.ReplicaID == 2) {
-			t.Errorf("node %d gets %d bytes, %v; urgent: %v", q.ReplicaID, len(got), err, request.Voter)
+			t.Errorf("node %d gets %d bytes, %v; voter: %v", q.ReplicaID, len(got), err, request.Voter)
 		}
 	}
 }

@@ -6,21 +6,28 @@ import (
 	"time"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 )
 
 // stallCheckInterval is how often a node checks whether its disk hangs.
 const stallCheckInterval = 500 * time.Millisecond
 
+// resignAfterRead is how long one read must hang before a leader resigns. A slow disk responds sooner.
+const resignAfterRead = 15 * time.Second
+
 // watchStall closes the controller connections while the raft loop waits for a disk that hangs. The view is stale
 // then: a deposed leader would keep naming itself as the active controller, and acknowledge heartbeats that the new
-// leader misses.
+// leader misses. The raft loop does not wait for the reads of responses, so watchStall reports those that hang to it.
 func (n *node) watchStall(ctx context.Context) {
 	// A loop that is silent for this long has lost any leadership, so a suspension starts no election.
 	timeout := time.Duration(max(n.settings.Raft.FetchTimeoutMillis, n.settings.Raft.RequestTimeoutMillis))
 	for {
 		if _, hangs := n.disk.awaitHang(ctx); !hangs {
 			return
+		}
+		if n.disk.longestRead() >= resignAfterRead {
+			n.raftLoop.input(raft.ReadHangs{})
 		}
 		probe, cancel := context.WithTimeout(ctx, timeout*time.Millisecond)
 		err := n.raftLoop.box.do(probe, func() {})

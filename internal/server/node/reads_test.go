@@ -1,0 +1,285 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kstorage/format"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/config"
+	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/raftrpc"
+	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/kraft/wire"
+	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/memnet"
+)
+
+// slowSnapshots delays the reads with which a node serves its snapshots.
+type slowSnapshots struct {
+	disk.FS
+	delay time.Duration
+	reads atomic.Int32
+}
+
+func (d *slowSnapshots) Open(name string) (disk.Reader, error) {
+	f, err := d.FS.Open(name)
+	if err != nil || !strings.HasSuffix(name, snapshot.Suffix) {
+		return f, err
+	}
+	return slowSnapshot{f, d}, nil
+}
+
+type slowSnapshot struct {
+	disk.Reader
+	disk *slowSnapshots
+}
+
+func (f slowSnapshot) ReadAt(p []byte, at int64) (int, error) {
+	f.disk.reads.Add(1)
+	time.Sleep(f.disk.delay)
+	return f.Reader.ReadAt(p, at)
+}
+
+// slowReadQuorum is whole nodes with slowSnapshots. Their log is too large for a response without a payload.
+type slowReadQuorum struct {
+	t        *testing.T
+	network  memnet.Network
+	disk     *slowSnapshots
+	leader   *slowReadVoter // the first one
+	epoch    raft.Epoch     // its epoch
+	snapshot raft.SnapshotID
+}
+
+type slowReadVoter struct {
+	host, dir string
+	logged    lines
+	stop      func() error
+}
+
+func startSlowReadQuorum(t *testing.T, count int, delay time.Duration) *slowReadQuorum {
+	q := &slowReadQuorum{t: t, disk: &slowSnapshots{FS: disk.OS, delay: delay}}
+	t.Cleanup(func() { time.Sleep(time.Hour) }) // a process would exit, but a bubble waits for the reads
+	var addresses []string
+	for id := 1; id <= count; id++ {
+		addresses = append(addresses, fmt.Sprintf("%d@127.0.0.%[1]d:9093", id))
+	}
+	var voters []*slowReadVoter
+	for id := 1; id <= count; id++ {
+		voters = append(voters, q.start(id, strings.Join(addresses, ",")))
+	}
+	time.Sleep(10 * time.Second)
+	for _, v := range voters {
+		if strings.Contains(v.logged.String(), "Active controller") {
+			q.leader = v
+		}
+	}
+	c := q.newClient()
+	defer c.Close()
+	for id := range int32(5) {
+		registration := cluster.BrokerRegistration(200 + id)
+		registration.Rack = new(strings.Repeat("r", 5000))
+		_, err := c.Do(t.Context(), registration)
+		q.must(err)
+	}
+	time.Sleep(time.Second)
+	files, err := filepath.Glob(q.leader.dir + "/d/*/*" + snapshot.Suffix)
+	q.must(err)
+	newest, _ := snapshot.ParseName(filepath.Base(files[len(files)-1]))
+	q.epoch = raft.Epoch(newest.Epoch)
+	q.snapshot = raft.SnapshotID{EndOffset: raft.Offset(newest.EndOffset), Epoch: q.epoch}
+	return q
+}
+
+func (q *slowReadQuorum) start(id int, voters string) *slowReadVoter {
+	v := &slowReadVoter{host: fmt.Sprint("127.0.0.", id), dir: q.t.TempDir()}
+	file := filepath.Join(v.dir, "server.properties")
+	q.must(cluster.WriteProperties(file, "process.roles=controller", fmt.Sprint("node.id=", id),
+		"listeners=CONTROLLER://"+v.host+":9093", "controller.listener.names=CONTROLLER",
+		"controller.quorum.voters="+voters, "log.dirs="+filepath.Join(v.dir, "d"),
+		"metadata.max.idle.interval.ms=0", "metadata.log.max.record.bytes.between.snapshots=10000"))
+	options, err := format.ReadOptions(file)
+	q.must(err)
+	options.ClusterID = new(cluster.ID)
+	plan, err := format.New(options)
+	q.must(err)
+	q.must(plan.Apply())
+
+	o := Options{
+		FS: q.disk, Random: rand.Reader, Now: time.Now, Notify: func(string) {}, NoEarlyFencing: true,
+		Listen: q.network.Listen, Dial: q.network.Dial, Log: slog.New(slog.NewTextHandler(&v.logged, nil)),
+	}
+	o.Config, err = config.Load(file, func(string) (string, bool) { return "", false })
+	q.must(err)
+	o.Status, err = q.network.Listen(v.host + ":9404")
+	q.must(err)
+	ctx, cancel := context.WithCancel(q.t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- Run(ctx, o) }()
+	v.stop = func() error {
+		cancel()
+		return <-ended
+	}
+	return v
+}
+
+func (q *slowReadQuorum) must(err error) {
+	q.t.Helper()
+	if err != nil {
+		q.t.Fatal(err)
+	}
+}
+
+func (q *slowReadQuorum) newClient() *wire.Client {
+	return wire.NewClient(q.leader.host+":9093", wire.Self{}, q.network.Dial)
+}
+
+// fetch returns the size of the payload that a broker gets from the first leader within its request timeout.
+func (q *slowReadQuorum) fetch(request raft.Request, version int16) int {
+	encoded, err := raftrpc.EncodeRequest(request, version)
+	q.must(err)
+	ctx, cancel := context.WithTimeout(q.t.Context(), 2*time.Second)
+	defer cancel()
+	c := q.newClient()
+	defer c.Close()
+	response, err := c.Do(ctx, encoded)
+	if err != nil {
+		return 0
+	}
+	_, payload, err := raftrpc.DecodeResponse(response)
+	q.must(err)
+	return len(payload)
+}
+
+// retryFor lets a new broker ask for the snapshot every two seconds.
+func (q *slowReadQuorum) retryFor(d time.Duration) {
+	for range d / (2 * time.Second) {
+		next := time.After(2 * time.Second)
+		q.fetch(&raft.FetchSnapshotRequest{
+			Replica: raft.ReplicaKey{NodeID: 101}, Epoch: q.epoch, SnapshotID: q.snapshot, MaxBytes: 1 << 20,
+		}, 1)
+		<-next
+	}
+	synctest.Wait()
+}
+
+// servesLog reports whether the first leader still sends its log to another broker.
+func (q *slowReadQuorum) servesLog() bool {
+	request := &raft.FetchRequest{
+		Replica: raft.ReplicaKey{NodeID: 100}, Epoch: q.epoch, FetchOffset: 1, LastFetchedEpoch: q.epoch, MaxBytes: 1 << 20,
+	}
+	return q.fetch(request, 18) > 20_000
+}
+
+func (q *slowReadQuorum) isReady() bool {
+	response, err := q.network.HTTPClient().Get("http://" + q.leader.host + ":9404/readyz")
+	q.must(err)
+	defer response.Body.Close()
+	io.Copy(io.Discard, response.Body)
+	return response.StatusCode == http.StatusOK
+}
+
+func (q *slowReadQuorum) hasLogged(text string) bool {
+	return strings.Contains(q.leader.logged.String(), text)
+}
+
+func (q *slowReadQuorum) expect(what string, ok bool) {
+	q.t.Helper()
+	if !ok {
+		q.t.Fatalf("expected %s, after %d reads:\n%s", what, q.disk.reads.Load(), q.leader.logged.String())
+	}
+}
+
+func TestHangingReadOnOnlyVoter(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		q := startSlowReadQuorum(t, 1, 10*time.Minute)
+		q.retryFor(4 * time.Second)
+		q.expect("no alarm yet", q.isReady() && !q.hasLogged("hangs"))
+		q.expect("responses from the log", q.servesLog())
+		q.retryFor(2 * time.Second)
+		q.expect("an alarm", !q.isReady() && q.hasLogged("A read hangs: check the disk"))
+		descriptors := q.network.OpenEnds()
+		q.retryFor(time.Minute)
+		q.expect("no further read", q.disk.reads.Load() == 1)
+		q.expect("no further descriptor", q.network.OpenEnds() <= descriptors)
+		q.expect("responses from the log", q.servesLog())
+		began := time.Now()
+		err := q.leader.stop()
+		q.expect("a quick stop with an error", err != nil && time.Since(began) < 10*time.Second)
+	})
+}
+
+func TestHangingReadChangesLeader(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		q := startSlowReadQuorum(t, 3, 30*time.Second)
+		q.retryFor(14 * time.Second)
+		q.expect("the same leader", q.servesLog())
+		q.retryFor(2 * time.Second)
+		q.expect("another leader", q.hasLogged("a read of its disk hangs") && q.hasLogged("self=false"))
+		time.Sleep(15 * time.Second)
+		q.expect("a ready follower", q.isReady() && q.hasLogged("The read has returned"))
+	})
+}
+
+func TestSlowReadsKeepLeader(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		q := startSlowReadQuorum(t, 3, 14*time.Second)
+		q.retryFor(time.Minute)
+		q.expect("the same leader", q.servesLog() && q.disk.reads.Load() > 3)
+	})
+}
+
+func TestStalledClientIsNoHangingRead(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		q := startSlowReadQuorum(t, 1, 0)
+		request, err := raftrpc.EncodeRequest(
+			&raft.FetchSnapshotRequest{Epoch: q.epoch, SnapshotID: q.snapshot, MaxBytes: 1 << 20}, 1)
+		q.must(err)
+		c, err := q.network.Dial(t.Context(), q.leader.host+":9093")
+		q.must(err)
+		defer c.Close()
+		c.Write(wire.AppendRequest(nil, request, wire.Self{}, 1))
+		time.Sleep(time.Minute)
+		q.expect("a read, and no alarm", q.disk.reads.Load() == 1 && q.isReady() && !q.hasLogged("hangs"))
+	})
+}
+
+// sendfile reads a snapshot or a segment through its descriptor.
+func TestSendfileCountsAsRead(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		w := &watchedFS{FS: disk.OS, log: slog.New(slog.DiscardHandler)}
+		path := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		reader, _ := w.Open(path)
+		segment, _ := w.OpenAppend(path)
+		for _, file := range []io.Closer{reader, segment} {
+			defer file.Close()
+			descriptor, err := file.(syscall.Conn).SyscallConn()
+			if err != nil {
+				t.Fatal(err)
+			}
+			var during time.Duration
+			descriptor.Control(func(uintptr) {
+				time.Sleep(time.Minute)
+				during = w.longestRead()
+			})
+			if during != time.Minute || w.longestRead() != 0 {
+				t.Errorf("%T: the longest read was %v, and is %v", file, during, w.longestRead())
+			}
+		}
+	})
+}
