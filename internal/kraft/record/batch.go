@@ -309,25 +309,6 @@ func (b *Batch) Entries() iter.Seq2[Entry, error] {
 	}
 }
 
-// Find returns the first record of type T in a batch that is no control batch. It fails if a record cannot be decoded.
-func Find[T Record](b *Batch) (found T, ok bool, err error) {
-	if b.Control {
-		return found, false, nil
-	}
-	var d Decoder
-	for e, err := range b.Entries() {
-		if err != nil {
-			return found, false, err
-		}
-		r, err := d.Decode(e.Value)
-		found, ok = r.(T)
-		if ok || err != nil {
-			return found, ok, err
-		}
-	}
-	return found, false, nil
-}
-
 // HasClusterID searches for these patterns. A search is quickest if the pattern begins with a rare byte.
 var (
 	idHeaderPattern     = []byte(currentIDHeader[1:])
@@ -352,21 +333,6 @@ func (b *Batch) HasClusterID() bool {
 
 // IsClusterID reports whether a metadata record is a ClusterIdRecord.
 func (e *Entry) IsClusterID() bool { return bytes.HasPrefix(e.Value, []byte(currentIDHeader)) }
-
-// Contains reports whether whole batches have a record of type T. It skips what cannot be decoded.
-func Contains[T Record](batches []byte) bool {
-	for len(batches) > 0 {
-		b, err := DecodeBatch(batches)
-		if err != nil {
-			return false
-		}
-		if _, ok, _ := Find[T](&b); ok {
-			return true
-		}
-		batches = batches[b.Size:]
-	}
-	return false
-}
 
 // entry reads record i.
 func (b *Batch) entry(c *cursor, i int) Entry {
