@@ -42,7 +42,8 @@ func TestScript(t *testing.T) {
 		},
 		"records": records,
 	}
-	nodetest.Run(t, node, "../../testdata/script/kfeatures", *update, commands, func(e *testscript.Env) {
+	const dir = "../../testdata/script/kfeatures"
+	nodetest.Run(t, pastedCommands, node, dir, *update, commands, func(e *testscript.Env) {
 		e.Setenv("PATH", filepath.Dir(node)+string(filepath.ListSeparator)+e.Getenv("PATH"))
 		e.Setenv("LIST", os.Expand("1@$HOST:$P1:IPSRFnY5RtqEmJV5clXmdA,2@$HOST:$P2:FJAGa3eJRbC7SSXj2xUcWw,"+
 			"3@$HOST:$P3:xsFQqRJSSxy8acINSMRk4w", e.Getenv))

@@ -17,7 +17,7 @@ func TestBackupRefusesATerminal(t *testing.T) {
 	number, err := unix.IoctlGetUint32(int(terminal.Fd()), unix.TIOCGPTN)
 	must(t, err)
 	// The command refuses before it connects.
-	_, stderr, code := shell(t,
+	_, stderr, code := inShell(t,
 		fmt.Sprintf("kstorage backup --bootstrap-controller localhost:0 --output - >/dev/pts/%d", number))
 	if code != 1 || !strings.Contains(stderr, "stdout is a terminal") {
 		t.Errorf("exit code %d: %s", code, stderr)

@@ -46,7 +46,7 @@ func TestPipesAndCompressedFiles(t *testing.T) {
 
 		{"mkfifo " + segment + " && kstorage dump d1", 1, special},
 	} {
-		stdout, stderr, code := shell(t, step.script)
+		stdout, stderr, code := inShell(t, step.script)
 		if code != step.code || !regexp.MustCompile(step.want).MatchString(stdout+stderr) {
 			t.Errorf("%s: exit code %d, want %d and %s:\n%s%s", step.script, code, step.code, step.want, stdout, stderr)
 		}

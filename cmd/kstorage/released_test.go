@@ -46,6 +46,11 @@ func TestReleasedAcceptance(t *testing.T) {
 	})
 }
 
+// TestReleasedRecovery repeats a recovery that an earlier release has written.
+func TestReleasedRecovery(t *testing.T) {
+	forEachReleased(t, "first-run.json", func(t *testing.T, dir string) { runReleased(t, dir, "recovered") })
+}
+
 // TestReleasedInterruptedAuto finishes the bootstraps in which the `format --auto` of earlier releases was killed.
 func TestReleasedInterruptedAuto(t *testing.T) {
 	forEachReleased(t, "finished", func(t *testing.T, dir string) { runReleased(t, dir, "auto", lockRecordedAddresses) })
@@ -86,7 +91,8 @@ func runReleased(t *testing.T, dir, scripts string, setups ...func(*testscript.E
 	self, err := os.Executable()
 	must(t, err)
 	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "unchanged": unchanged}
-	nodetest.Run(t, self, "../../testdata/script/released/"+scripts, false, commands, func(e *testscript.Env) {
+	scriptDir := "../../testdata/script/released/" + scripts
+	nodetest.Run(t, pastedCommands, self, scriptDir, false, commands, func(e *testscript.Env) {
 		for _, setup := range setups {
 			setup(e)
 		}

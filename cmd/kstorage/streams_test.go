@@ -40,8 +40,8 @@ func runInProcess(argv []string, env map[string]string) (out string, rc int) {
 	return stdout.String() + stderr.String(), rc
 }
 
-// shell runs a script in which kstorage is this program, and returns the exit code of its last command.
-func shell(t *testing.T, script string) (stdout, stderr string, rc int) {
+// inShell runs a script in which kstorage is this program, and returns the exit code of its last command.
+func inShell(t *testing.T, script string) (stdout, stderr string, rc int) {
 	t.Helper()
 	self, err := os.Executable()
 	must(t, err)
@@ -98,7 +98,7 @@ func TestStdout(t *testing.T) {
 			t.Run(s.name+"/"+command, func(t *testing.T) {
 				formattedNode(t)
 				script := strings.ReplaceAll(s.script, "X", command)
-				_, stderr, rc := shell(t, script)
+				_, stderr, rc := inShell(t, script)
 				if rc != s.rc || strings.Contains(stderr, "goroutine ") || !strings.Contains(stderr, s.stderr) {
 					t.Errorf("%s exits %d, want %d, and says %s", script, rc, s.rc, stderr)
 				}
@@ -133,7 +133,7 @@ func TestStderr(t *testing.T) {
 		for _, tt := range tests {
 			t.Run(tt.command+redirect, func(t *testing.T) {
 				formattedNode(t)
-				stdout, stderr, rc := shell(t, tt.command+redirect)
+				stdout, stderr, rc := inShell(t, tt.command+redirect)
 				lacksText := !strings.Contains(stdout, tt.stdout) && tt.stdout != "-"
 				if rc != tt.rc || stderr != "" || lacksText || (stdout == "") != (tt.stdout == "") {
 					t.Errorf("exits %d, want %d, stdout %q, stderr %q", rc, tt.rc, stdout, stderr)

@@ -19,7 +19,7 @@ func TestControlCharactersDoNotReachATerminal(t *testing.T) {
 	must(t, unix.IoctlSetPointerInt(int(terminal.Fd()), unix.TIOCSPTLCK, 0))
 	number, err := unix.IoctlGetUint32(int(terminal.Fd()), unix.TIOCGPTN)
 	must(t, err)
-	piped, stderr, _ := shell(t, fmt.Sprintf("kstorage info -c F >/dev/pts/%d && kstorage info -c F", number))
+	piped, stderr, _ := inShell(t, fmt.Sprintf("kstorage info -c F >/dev/pts/%d && kstorage info -c F", number))
 	if !strings.Contains(piped, "cluster.id=a\x1b[2J\u009b\nb,") {
 		t.Fatalf("a pipe got %q; stderr: %s", piped, stderr)
 	}

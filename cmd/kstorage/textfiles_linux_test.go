@@ -33,7 +33,7 @@ func TestHugeTextFilesAreRefusedInLittleMemory(t *testing.T) {
 		} {
 			command = strings.ReplaceAll(command, "FILE", file)
 			// The same limit as prlimit --data=600000000, in KiB.
-			if _, stderr, rc := shell(t, "ulimit -d 585937 && "+command); rc != 1 || !strings.Contains(stderr, "8 MiB") {
+			if _, stderr, rc := inShell(t, "ulimit -d 585937 && "+command); rc != 1 || !strings.Contains(stderr, "8 MiB") {
 				t.Errorf("%s: exit code %d, %.300s", command, rc, stderr)
 			}
 		}
@@ -46,7 +46,7 @@ func TestArgumentFilesShareALimitOfLines(t *testing.T) {
 	must(t, os.WriteFile("short", []byte(strings.Repeat("\n", 5000)), 0o600))
 	must(t, os.WriteFile("nested", []byte(strings.Repeat("@short\n", 5000)), 0o600))
 	for _, file := range []string{"long", "nested"} {
-		if _, stderr, rc := shell(t, "ulimit -d 585937 && kstorage @"+file); rc != 1 || !strings.Contains(stderr, "limit") {
+		if _, stderr, rc := inShell(t, "ulimit -d 585937 && kstorage @"+file); rc != 1 || !strings.Contains(stderr, "limit") {
 			t.Errorf("%s: exit code %d, %.300s", file, rc, stderr)
 		}
 	}

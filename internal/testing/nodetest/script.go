@@ -21,6 +21,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/testing/cluster"
+	"kstorage/internal/testing/pasted"
 )
 
 const program = "kstorage"
@@ -85,11 +86,12 @@ var Commands = map[string]func(*testscript.TestScript, bool, []string){
 
 // Run runs the scripts in a directory, with these commands and the Commands. kstorage is the file of the program. The
 // variable CID of a script is a cluster id, and setLevels has more variables.
-func Run(t *testing.T, kstorage, dir string, update bool,
+func Run(t *testing.T, tested pasted.Program, kstorage, dir string, update bool,
 	commands map[string]func(*testscript.TestScript, bool, []string), setup func(*testscript.Env),
 ) {
 	maps.Copy(commands, Commands)
-	testscript.Run(t, testscript.Params{
+	watch := tested.Watch(t)
+	testscript.RunT(watchedT{t, watch}, testscript.Params{
 		Files:               scriptsOfTier(t, dir),
 		WorkdirRoot:         Scratch(t),
 		UpdateScripts:       update,
@@ -106,6 +108,7 @@ func Run(t *testing.T, kstorage, dir string, update bool,
 			e.Setenv("CID", cluster.ID)
 			setLevels(e)
 			Setup(e, kstorage)
+			watchLogs(e, watch)
 			setup(e)
 			return nil
 		},

@@ -31,6 +31,13 @@ func BuildStatic(dir, name string) (string, error) {
 	return b.build(dir, name)
 }
 
+// Test runs one test of a program, with one more variable in its environment.
+func Test(name, test, variable string) error {
+	b := builder{flags: inherited("-tags", "-trimpath"), env: []string{"CGO_ENABLED=0", variable}}
+	_, err := b.goCommand("test", "-vet=off", "-count=1", "-run=^"+test+"$", "kstorage/cmd/"+name)
+	return err
+}
+
 // inherited returns these flags with the values of the running test, whose packages then need no second compilation.
 func inherited(names ...string) []string {
 	info, ok := debug.ReadBuildInfo()
@@ -93,7 +100,7 @@ func (b builder) goCommand(verb string, args ...string) (string, error) {
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", cmd, err, &stderr)
+		return "", fmt.Errorf("%s: %w\n%s%s", cmd, err, out, &stderr)
 	}
 	return string(out), nil
 }
