@@ -97,7 +97,7 @@ func (s *session) cluster(o *cli.ClusterOptions) (*client.Cluster, error) {
 			Verbatim: true,
 			What: "Command line error: You must specify either --bootstrap-controller or --bootstrap-server.. " +
 				"Type --help for help.",
-			Fix: fmt.Sprintf("pass the addresses, such as --%s localhost:9092, or a node's file with --config",
+			Fix: fmt.Sprintf("before the command, pass --%s localhost:9092, or --config with a node's file",
 				cli.BootstrapServer),
 		}
 	}

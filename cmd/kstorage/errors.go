@@ -71,8 +71,7 @@ func (s *session) explainOne(err error) error {
 		return s.explainOne((*checkpoint.CorruptError)(e))
 	case *metaprops.ClusterIDError:
 		p.Verbatim = true
-		p.Fix = "pass the id that is on disk, or none; a node of another cluster needs other directories\n" +
-			logdir.KeepClusterID
+		p.Fix = s.fixClusterID(e) + "\n" + logdir.KeepClusterID
 	case *metaprops.NodeIDError:
 		p.Verbatim = true
 		p.Fix = "set node.id to the id on disk; a new node needs empty directories"
@@ -111,6 +110,16 @@ func (s *session) explainOne(err error) error {
 		p.Where = s.given(cli.Feature, optionRestore)
 	}
 	return p
+}
+
+// fixClusterID begins with the commonest cause: Kafka's quickstart draws another id each time that it runs.
+func (s *session) fixClusterID(e *metaprops.ClusterIDError) string {
+	if e.From != s.given(cli.ClusterID) {
+		return "check that this node has its own disks and controllers; a node of another cluster needs other directories"
+	}
+	return "to keep this node's cluster, start the node: it needs no second format. " +
+		"A script passes the id that is on disk, and --ignore-formatted\n" +
+		"a node of a new cluster or of another one needs other directories"
 }
 
 // given names those of the options that are set, or the variables that set them. It looks them up by name, because

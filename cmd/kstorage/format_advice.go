@@ -36,7 +36,11 @@ var rules = map[format.Rule]advice{
 			"--initial-controllers starts a new cluster with several controllers\n" +
 			"--no-initial-controllers joins an existing cluster",
 	},
-	format.BadVoter: {options: []string{optionInitialControllers}},
+	format.BadVoter: {
+		options: []string{optionInitialControllers},
+		fix: "give each controller its own directory id (" + logdir.NewIDHint + "), and pass the same list on all\n" +
+			"or pass --auto instead, which needs no ids",
+	},
 	format.ScramUnsupported: {
 		verbatim: true,
 		options:  []string{cli.AddScram, cli.ReleaseVersion, cli.Feature},

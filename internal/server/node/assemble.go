@@ -80,10 +80,12 @@ func (n *node) newLoops(
 ) (err error) {
 	m := &metadataLoop{clock: n.clock, Views: n.views, box: newMailbox(), queueTimes: &n.operations.Queue}
 	refusals := newClusterIDRefusals(cfg)
+	beganEmpty := log.Recovered.LogEnd == 0
 	notify := func(e raft.Effect) {
 		m.Post(func() error {
 			if refusals.observe(e, n.views.Load()) {
-				return n.wrongCluster(refusals.otherCluster(toControllers))
+				theirs, address := refusals.otherCluster(toControllers)
+				return n.wrongCluster(theirs, address, beganEmpty)
 			}
 			return m.metadata.Apply(e)
 		})

@@ -74,6 +74,10 @@ func (s *clusterIDRefusals) otherCluster(c caller) (clusterID, address string) {
 const ownControllersFix = "set controller.quorum.bootstrap.servers or controller.quorum.voters " +
 	"to the controllers of this node's cluster"
 
+// oneIDFix is for controllers that were each formatted with their own random-uuid.
+const oneIDFix = "if the cluster is new, give all its nodes one --cluster-id: this node has no metadata yet, " +
+	"so empty its log directories, and format it with that id"
+
 // observe takes an effect of the core, with the view before it. It reports whether this node is in the wrong cluster.
 func (s *clusterIDRefusals) observe(e raft.Effect, v *replica.View) bool {
 	switch e := e.(type) {
@@ -89,8 +93,14 @@ func (s *clusterIDRefusals) observe(e raft.Effect, v *replica.View) bool {
 	return false
 }
 
-// wrongCluster returns the error with which a node in the wrong cluster stops.
-func (n *node) wrongCluster(theirs, address string) error {
+// wrongCluster returns the error with which a node in the wrong cluster stops. beganEmpty is set if its log had no
+// records at the start.
+func (n *node) wrongCluster(theirs, address string, beganEmpty bool) error {
+	fix := ownControllersFix + "\n" + replica.OtherClusterFix
+	hasNoMetadata := beganEmpty && n.views.Load().LastLeader == raft.None
+	if hasNoMetadata && n.settings.IsController {
+		fix = oneIDFix + "\notherwise " + fix
+	}
 	other := "another cluster id"
 	if theirs != "" {
 		other = "cluster id " + theirs
@@ -99,6 +109,6 @@ func (n *node) wrongCluster(theirs, address string) error {
 		What: fmt.Sprintf("this node has cluster id %s, but all controllers that respond have %s, such as %s",
 			n.storage.ClusterID(), other, address),
 		Where: n.storage.PropertiesFile(),
-		Fix:   ownControllersFix + "\n" + replica.OtherClusterFix,
+		Fix:   fix,
 	}
 }

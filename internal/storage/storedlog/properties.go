@@ -69,8 +69,7 @@ func (t traces) fix() string {
 		DirectoryID: metaprops.DirectoryID(t.directoryID()),
 	}
 	lines := []string{
-		"if this node is new, or the directory is a copy of another node's, give the node an empty directory",
-		"otherwise keep all its files, and restore meta.properties alone from a backup of this directory,",
+		"if this node has run on this directory, keep all its files, and restore meta.properties alone from a backup,",
 		"or write these lines to " + t.dir.File() + ":",
 	}
 	for line := range strings.Lines(string(p.Encode(time.Time{}))) {
@@ -81,6 +80,8 @@ func (t traces) fix() string {
 	if p.ClusterID == "" {
 		lines = append(lines, "complete the last line from another node of the cluster in which this directory was used")
 	}
+	lines = append(lines,
+		"only if this node is new, or the directory is a copy of another node's, give the node an empty directory")
 	return strings.Join(lines, "\n")
 }
 

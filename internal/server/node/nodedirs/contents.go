@@ -204,8 +204,7 @@ func (st *Storage) checkFirstStart(empty []*logDir) error {
 			Verbatim: true, Err: metaprops.ErrNotFormatted, Where: strings.Join(paths, ", "),
 			What: fmt.Sprintf("%s But %s exists: this controller was formatted before, or its format was interrupted.",
 				metaprops.ErrNotFormatted, metadata.contents.metadata),
-			Fix: fmt.Sprintf("if %v was interrupted, run it again\n%s",
-				shell.Kstorage("format"), st.fixLostProperties(metadata)),
+			Fix: st.fixLogWithoutProperties(metadata),
 		}
 	}
 	var errs []error
@@ -213,6 +212,15 @@ func (st *Storage) checkFirstStart(empty []*logDir) error {
 		errs = append(errs, st.lostProperties(d))
 	}
 	return errors.Join(errs...)
+}
+
+// fixLogWithoutProperties begins with the likelier cause. format writes no segment, so a node that has one has run.
+func (st *Storage) fixLogWithoutProperties(metadata *logDir) string {
+	files, _ := storedlog.List(st.fs, metadata.contents.metadata) // without the list, both causes remain
+	if len(files.Segments) > 0 {
+		return st.fixLostProperties(metadata)
+	}
+	return fmt.Sprintf("if %v was interrupted, run it again\n%s", shell.Kstorage("format"), st.fixLostProperties(metadata))
 }
 
 // lostProperties refuses a directory that has data, but no meta.properties.
