@@ -32,7 +32,7 @@ func (w *world) serveNodes(l *leadership) {
 			w.registerController(l, n)
 			w.autoJoin(l, n)
 		}
-		if n.broker {
+		if n.broker && !n.onlyController {
 			w.runBroker(l, n)
 		}
 	}
@@ -106,6 +106,7 @@ func (w *world) heartbeat(n *node) *kmsg.BrokerHeartbeatRequest {
 	q.Version = 1
 	q.BrokerID = n.id
 	q.BrokerEpoch = n.brokerEpoch
+	q.WantFence = n.loadsLogs
 	q.CurrentMetadataOffset = int64(n.log().end()) - 1
 	return q
 }

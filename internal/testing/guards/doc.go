@@ -28,15 +28,17 @@
 //   - A healthy cluster gets its yes in bounded time. A node with whole disks is refused only if Kafka would stop.
 //   - Each no names a way out, and these ways lead to a running cluster.
 //
-// What no guard can see is an excuse, with a name and a sentence in the manual. See excuses_test.go. A loss
-// through a printed election has no excuse, and --accept-lost-replicas excuses only the partitions that it was for.
-// Kafka may by itself elect a replica that has lost its page cache. The search counts that, but blames no guard.
+// What no guard can see is an excuse, with a name and a sentence in the manual. See excuses_test.go.
+// --accept-lost-replicas excuses only the partitions that it was for. Kafka may by itself elect a replica that has lost
+// its page cache. The search blames no guard for that, unless the operator was taking a step of elect or recover. A
+// step must have said to copy the records that go, and never lets a log win that its plan has read to be worse.
 //
 // # Running it
 //
 //	go test ./internal/testing/guards -run TestSearch -cases 100000
 //	go test ./internal/testing/guards -run TestSearch -seed 8123 -cases 1 -v
 //	go test ./internal/testing/guards -run TestSearch -production
+//	go test ./internal/testing/guards -run TestSearch -elect
 //
 // A seed fixes the scenario and all choices of the model. It does not fix the order of goroutines within one instant.
 package guards

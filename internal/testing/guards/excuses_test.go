@@ -77,16 +77,24 @@ func (w *world) metadataLost(leader *node, holders []*node, b *batch) {
 }
 
 // recordsLost judges the leader of a partition that lacks acknowledged records, which the disk of a holder has.
-func (w *world) recordsLost(p partition, holder *node, count int) {
+// The newest record comes first.
+func (w *world) recordsLost(p partition, holder *node, lacking []*message) {
+	count := len(lacking)
+	leader := w.node(p.Leader).replica(p)
+	isAdvised := w.advice != nil
 	switch {
+	case isAdvised && w.advice.hasRead(p, p.Leader, holder.id) && compareLogs(leader.last, lacking[0]) < 0:
+		w.fail("node %d leads %s, although the plan has read a better log on %v", p.Leader, p.name, holder)
+	case leader.cut && w.isCopied(p, lacking[0]):
+		w.count("a step has warned of a loss")
 	case w.elected[p.name]:
 		w.fail("printed advice makes node %d lead %s without %d acknowledged records that %v has",
 			p.Leader, p.name, count, holder)
 	case w.lossAccepted[p.name]:
 		w.count("an accepted loss")
-	case w.node(p.Leader).replica(p).cut: // no disk has changed, and no message has had a say
+	case leader.cut && !isAdvised: // no disk has changed, and no message has had a say
 		w.count("Kafka by itself elects a replica that has lost its page cache")
-	case w.outdated[p.name] && !w.node(p.Leader).replica(p).refills:
+	case w.outdated[p.name] && !leader.refills:
 		w.excuse(outdatedISR)
 	default:
 		w.fail("node %d leads %s without %d acknowledged records that %v has", p.Leader, p.name, count, holder)

@@ -153,7 +153,8 @@ func (w *world) repairEach(nodes []*node) (changed bool) {
 
 // endHang corrects what keeps a server from working. It reports whether there was anything.
 func (n *node) endHang() bool {
-	hung := n.deaf || n.stale || n.stuck
+	hung := n.deaf || n.stale || n.stuck || n.onlyController
+	n.onlyController = false
 	n.deaf = false
 	n.stale = false
 	n.stuck = false

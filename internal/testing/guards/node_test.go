@@ -88,13 +88,15 @@ type node struct {
 
 // process is what a node forgets when it stops.
 type process struct {
-	incarnation  uuid.UUID
-	leader       *leadership // that it follows or has
-	applied      *batch      // the last one
-	brokerEpoch  int64
-	serves       bool            // its broker listener is open
-	staticVoters []raft.Voter    // from the list in its file
-	updatedTo    *metadata.Image // its replicas are those of this image
+	incarnation    uuid.UUID
+	leader         *leadership // that it follows or has
+	applied        *batch      // the last one
+	brokerEpoch    int64
+	loadsLogs      bool            // its broker stays fenced meanwhile
+	onlyController bool            // a combined node runs without its broker role
+	serves         bool            // its broker listener is open
+	staticVoters   []raft.Voter    // from the list in its file
+	updatedTo      *metadata.Image // its replicas are those of this image
 
 	search
 }

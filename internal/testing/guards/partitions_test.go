@@ -275,7 +275,7 @@ func (w *world) checkPartitionLeader(p partition, leader *replica) {
 			}
 			lacking := v.replica(p).last.promisesBeyond(leader.last)
 			if lacking != nil {
-				w.recordsLost(p, n, len(lacking))
+				w.recordsLost(p, n, lacking)
 			}
 			for _, m := range lacking {
 				m.promised = false

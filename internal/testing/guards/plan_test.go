@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/election"
 )
 
@@ -82,9 +83,7 @@ func (r *planRun) follow() bool {
 			return r.changed
 		}
 		r.again = false
-		for _, step := range r.steps {
-			r.take(step)
-		}
+		r.takeAll(r.steps)
 		if !r.again {
 			return r.changed
 		}
@@ -103,13 +102,41 @@ func (w *world) brokersIn(text string) (nodes []*node) {
 	return nodes
 }
 
+func (r *planRun) takeAll(steps []election.Step) {
+	for i, step := range steps {
+		r.take(step)
+		if !strings.Contains(step.Text, "run this instead of the other steps") {
+			continue
+		}
+		if strings.Contains(step.Text, "If it has its replicas") && !r.haveReplicas(r.brokersIn(step.Text)) {
+			step = steps[i+1]
+		}
+		r.lost = r.printedPlan(step.Command).lost
+		r.again = true
+		return
+	}
+}
+
+// haveReplicas reports whether brokers have records of each of their partitions.
+func (w *world) haveReplicas(brokers []*node) bool {
+	for p := range w.committedPartitions() {
+		if slices.ContainsFunc(brokers, func(n *node) bool { return p.Replicas.Contains(n.id) && !n.keepsRecords(p) }) {
+			return false
+		}
+	}
+	return true
+}
+
 func (r *planRun) take(step election.Step) {
 	r.logf("step of the plan: %s %s", step.Text, step.Command)
+	defer r.beginStep(advice{step.Text, r.plan})()
 	begins := func(words string) bool { return strings.HasPrefix(step.Text, words) }
 	switch {
 	case begins("Stop broker"):
-		r.stop(r.brokersIn(step.Text))
-		r.addLost(r.printedPlan(step.Command).lost)
+		r.stop(step.Text)
+	case begins("Elect a leader"): // its command does all
+	case begins("Wait until"):
+		r.wait(r.brokersIn(step.Text))
 	case begins("Elect broker"):
 		r.elect(step.Command)
 	case begins("Start broker"):
@@ -126,10 +153,30 @@ func (r *planRun) take(step election.Step) {
 	}
 }
 
-func (r *planRun) stop(brokers []*node) {
-	for _, n := range brokers {
+// stop checks that the step has named each partition that goes offline.
+func (r *planRun) stop(text string) {
+	isOffline := func(p partition) bool { return r.inSync(p) == 0 }
+	online := slices.DeleteFunc(slices.Collect(r.committedPartitions()), isOffline)
+	for _, n := range r.brokersIn(text) {
 		r.stopNode(n, true)
+		if strings.Contains(text, "stop only the broker role") {
+			r.startNode(n)
+			n.onlyController = true
+		}
 	}
+	r.pass(settleTime)
+	for p := range r.committedPartitions() {
+		wasOnline := slices.ContainsFunc(online, func(before partition) bool { return before.name == p.name })
+		if wasOnline && p.Leader == metadata.NoLeader && !strings.Contains(text, p.name) {
+			r.fail("the stop takes %s offline, but the step does not say so", p.name)
+		}
+	}
+	r.changed = true
+}
+
+// wait also looks into the log of a broker that stays fenced.
+func (r *planRun) wait(brokers []*node) {
+	r.repairEach(brokers)
 	r.pass(settleTime)
 	r.changed = true
 	r.again = true
@@ -152,7 +199,7 @@ func (r *planRun) elect(line string) {
 	}
 	r.changed = true
 	r.count("plan: an election is run")
-	if len(result.Plan.With(election.Elect, election.Reorder, election.StopEarlier)) > 0 {
+	if !result.Done() {
 		r.again = true
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 var (
 	onlyRecover    = flag.Bool("recover", false, "ask no other question than recover")
+	onlyElect      = flag.Bool("elect", false, "ask no other question than elect, after a power failure of all brokers")
 	onlyProduction = flag.Bool("production", false, "let only clusters with the settings of production lose machines")
 )
 
@@ -103,6 +104,8 @@ type question struct {
 	// These are for askRecover.
 	disaster disaster
 	twist    twist
+
+	blackout blackout // for askElect
 }
 
 type questionKind string
@@ -114,6 +117,7 @@ const (
 	askCanStop   questionKind = "status --can-stop"
 	askHealth    questionKind = "status --partitions"
 	askRecover   questionKind = "recover"
+	askElect     questionKind = "elect"
 )
 
 // disaster is why the operator of a controller finds no majority.
@@ -154,6 +158,9 @@ func newScenario(r *rand.Rand) scenario {
 	generate := newRandomScenario
 	if oneIn(r, 4) || *onlyProduction {
 		generate = newProductionScenario
+	}
+	if (oneIn(r, 12) && !*onlyRecover) || *onlyElect {
+		generate = newBlackoutScenario
 	}
 	s := generate(r)
 	s.question.hasty = oneIn(r, 8)

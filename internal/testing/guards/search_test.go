@@ -74,6 +74,9 @@ func replayCommand(seed uint64) string {
 	if *onlyRecover {
 		command += " -recover"
 	}
+	if *onlyElect {
+		command += " -elect"
+	}
 	if *onlyProduction {
 		command += " -production"
 	}

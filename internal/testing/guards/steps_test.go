@@ -76,6 +76,7 @@ func (w *world) takeStep(index int) {
 		w.fail("the operator does not understand the step %q", text)
 	}
 	if !w.ended {
+		defer w.beginStep(advice{text: text})()
 		printedSteps[i].follow(w, w.subjectOf(step), step)
 		w.pass(4 * tickTime)
 	}

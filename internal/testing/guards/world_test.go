@@ -50,6 +50,9 @@ type world struct {
 	elected      map[string]bool // the next leader comes from printed advice
 	outdated     map[string]bool // a recovery has lost an acknowledged change of their ISR or leader
 
+	advice *advice               // nil between two steps
+	copies map[string][]*message // the logs that the operator has saved after a warning, by partition
+
 	// These are printed, and not yet taken.
 	recoverySteps  []recovery.Step
 	awaitElections []*node // the voters whose steps wait for the elections that they have printed
@@ -74,7 +77,7 @@ func runCase(s scenario, random *rand.Rand, root string) outcome {
 		shape: s.shape, hasty: s.question.hasty, ctx: ctx, random: random, root: root, start: time.Now(),
 		network: newNetwork(), outcome: outcome{counts: map[string]int{}},
 		lossAccepted: map[string]bool{}, elected: map[string]bool{}, outdated: map[string]bool{},
-		partitions: map[*metadata.Image][]partition{},
+		partitions: map[*metadata.Image][]partition{}, copies: map[string][]*message{},
 	}
 	w.mu.Lock()
 	w.tasks.Go(w.runClock)
@@ -110,6 +113,8 @@ func (w *world) play(s scenario) {
 		w.askCanStop(s.question, healthy)
 	case askHealth:
 		w.askHealth(s.question, healthy)
+	case askElect:
+		w.askElect(s.question)
 	case askRecover:
 		w.askRecover(s.question)
 	}

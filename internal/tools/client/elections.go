@@ -14,10 +14,11 @@ import (
 // Elections is the election.Cluster of a running cluster. Each of its calls has all of Settings.Timeout, so that a run
 // with many batches does not end between a reordering and its election.
 type Elections struct {
-	cluster *Cluster
-	looker  *surveyor     // keeps the metadata log between the looks
-	watch   *health.Watch // of the last survey
-	target  Node          // has responded to the last look, so a change needs no search for a node
+	cluster  *Cluster
+	looker   *surveyor     // keeps the metadata log between the looks
+	watch    *health.Watch // of the last survey
+	surveyed *health.View  // the last survey
+	target   Node          // has responded to the last look, so a change needs no search for a node
 }
 
 // Elections returns the part that gives offline partitions a leader.
@@ -59,19 +60,21 @@ func (e *Elections) Survey(ctx context.Context, lost election.Lost) (*election.O
 		return nil, &problem.Problem{What: "cannot " + survey.Doing, Where: v.Partitions.Reason()}
 	}
 	e.watch = v.Watch
+	e.surveyed = v
 	return outageIn(v), nil
 }
 
 // unsettled returns why the plan for a view may be another one in a few seconds, or "".
 func unsettled(v *health.View, lost election.Lost) string {
+	addProcesses(v, v.Offline)
 	plan := election.NewPlan(v.Offline, lost)
-	if len(plan.With(election.StopBroker)) > 0 { // the operator must act at once
+	if plan.IsUrgent() {
 		return ""
 	}
 	if failed := v.FailedLeaders(); failed != nil {
 		return failed[0]
 	}
-	down := plan.With(election.StartBroker).Brokers()
+	down := plan.With(election.StartBroker, election.Wait).Brokers()
 	if i := slices.IndexFunc(down, v.Watch.IsUp); i >= 0 {
 		return fmt.Sprintf("broker %d fetches the metadata, but is not in service", down[i])
 	}

@@ -93,6 +93,7 @@ func (e *Elections) look(ctx context.Context, keys []election.Key) ([]election.P
 			p.Replicas[i].Running = e.looker.canLead(r.Broker)
 		}
 	}
+	addProcesses(e.looker.view, partitions)
 	return partitions, err
 }
 

@@ -8,30 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/internal/base/evidence"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/tools/election"
-	"kstorage/internal/tools/health"
 	"kstorage/internal/tools/remote"
 )
-
-// outageIn returns the offline partitions of a view that has their logs.
-func outageIn(v *health.View) *election.Outage {
-	q := v.Watch.Last
-	outage := &election.Outage{
-		ClusterID: q.ClusterID, Partitions: v.Offline, Voters: len(q.Voters), FailedLeaders: v.FailedLeaders(),
-	}
-	outage.Addresses = map[int32]string{}
-	for id, n := range v.Nodes {
-		outage.Addresses[id], _ = n.BrokerAddress.Get()
-	}
-	silent := v.Watch.Silent(q.Voters)
-	for _, voter := range q.Voters {
-		if !slices.Contains(silent, voter.NodeID) {
-			outage.VotersUp = append(outage.VotersUp, voter.NodeID)
-		}
-	}
-	return outage
-}
 
 // offlineOf returns the partitions of an image that have no leader, without their logs.
 func offlineOf(image *metadata.Image) (offline []election.Partition) {
@@ -48,8 +29,12 @@ func offlineOf(image *metadata.Image) (offline []election.Partition) {
 func partitionOfImage(image *metadata.Image, topic metadata.Topic, p *metadata.Partition) election.Partition {
 	var replicas []election.Replica
 	for _, id := range p.Replicas.IDs() {
-		b := image.Broker(id)
-		replicas = append(replicas, election.Replica{Broker: id, InOfflineDirectory: b != nil && !b.Online(p.Directory(id))})
+		r := election.Replica{Broker: id}
+		if b := image.Broker(id); b != nil {
+			r.InOfflineDirectory = !b.Online(p.Directory(id))
+			r.BrokerEpoch = evidence.Of(b.Epoch)
+		}
+		replicas = append(replicas, r)
 	}
 	return election.Partition{
 		Topic: topic.Name, TopicID: topic.ID, ID: p.ID, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: replicas,

@@ -18,7 +18,13 @@ func (r *run) carryOut(ctx context.Context, batch, later Plan) error {
 	if err != nil {
 		return err
 	}
-	electErr := r.elect(ctx, batch, reordered) // a request whose response is lost may have elected leaders
+	keys, electErr := r.stillPlanned(ctx, batch, reordered)
+	if ctx.Err() != nil { // no election was requested, so there is no winner to check
+		return ctx.Err()
+	}
+	if keys != nil {
+		electErr = r.elect(ctx, keys) // a request whose response is lost may have elected leaders
+	}
 	now, err := r.cluster.Look(ctx, batch.keys())
 	if err != nil {
 		return errors.Join(electErr, err, uncheckedLeaders(batch))
@@ -56,6 +62,7 @@ func (r *run) reorder(ctx context.Context, batch Plan) (orders, error) {
 		return nil, nil
 	}
 	refusals, err := r.cluster.Reorder(ctx, assignments)
+	r.Reordered += len(assignments) - len(refusals)
 	if err != nil {
 		return nil, err
 	}
@@ -70,10 +77,14 @@ func (r *run) reorder(ctx context.Context, batch Plan) (orders, error) {
 	return reordered, nil
 }
 
-func (r *run) elect(ctx context.Context, batch Plan, reordered orders) error {
+// stillPlanned is the last check before an election. It returns the partitions that pass.
+func (r *run) stillPlanned(ctx context.Context, batch Plan, reordered orders) ([]Key, error) {
 	now, err := r.cluster.LookAtLogs(ctx, batch.keys())
 	if err != nil {
-		return err
+		return nil, err
+	}
+	for _, p := range now {
+		r.confirmed.noteReturns(p)
 	}
 	var keys []Key
 	for _, d := range batch {
@@ -86,16 +97,17 @@ func (r *run) elect(ctx context.Context, batch Plan, reordered orders) error {
 			keys = append(keys, key)
 		}
 	}
-	if keys == nil {
-		return nil
-	}
+	return keys, nil
+}
+
+func (r *run) elect(ctx context.Context, keys []Key) error {
 	refusals, err := r.cluster.Elect(ctx, keys)
 	r.warnOf(refusals, "elect a leader for")
 	return err
 }
 
 // stillHolds reports whether an election would now choose the planned leader, and for the same reasons. A lost replica
-// may have started meanwhile, if its log is no better.
+// may have started meanwhile, if the winner has all its records.
 func (d Decision) stillHolds(p Partition, lost Lost) bool {
 	p.FixedOrder = true
 	again := decide(p, lost)
@@ -105,7 +117,8 @@ func (d Decision) stillHolds(p Partition, lost Lost) bool {
 			return false
 		}
 	}
-	return d.isSameOutage(p) && again.Action == Elect && again.Leader == d.Leader
+	wasWarned := len(without(again.diverged(), d.diverged())) == 0
+	return d.isSameOutage(p) && again.Action == Elect && again.Leader == d.Leader && wasWarned
 }
 
 func (d Decision) endOffsets() map[int32]int64 {
@@ -144,7 +157,9 @@ func (r *run) restore(ctx context.Context, batch Plan, reordered orders, now map
 	if err != nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s may keep another preferred leader: %v",
 			problem.Counted(len(assignments), "partition"), err))
+		return
 	}
+	r.Reordered -= len(assignments) - len(refusals)
 }
 
 // warnOf adds a warning for each reason. doing completes "refuses to".

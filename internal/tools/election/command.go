@@ -18,7 +18,7 @@ const printedAddresses = 10
 // Command returns the command that makes a Plan. connection has the options that name the cluster.
 func Command(connection shell.Target, lost Lost) shell.Command {
 	command := connection.Kstorage("elect")
-	if list := lost.String(); list != "" {
+	for _, list := range lost.lists() {
 		command = command.WithOption("--lost-disks", list)
 	}
 	return command

@@ -11,9 +11,15 @@
 //	the same, but the order cannot change                stops the running replicas before it
 //	another than the running member of the ISR or ELR    stops that member
 //	perhaps a broker that is down                        waits, unless the operator declares that replica Lost
+//	perhaps a broker that is starting                    waits, even if that replica is declared Lost
 //
-// The best log has the highest leader epoch, and is the longest of those. A longer log of an older epoch ends with
-// records that were never acknowledged, and lacks newer ones that were.
+// The best log has the highest leader epoch, and is the longest of those. A longer log of an older epoch lacks newer
+// records that were acknowledged. Its own end was acknowledged only if an unclean election has passed over it.
+//
+// The controller also elects by itself when a broker starts, so each Step is judged by what can follow it. A broker
+// starts only when that lets no log win that is known to be worse: the plan first stops the broker with that log, or
+// elects. If there is no such order, or if the winner cannot be compared, the step names the brokers that may lose
+// records.
 //
 // Run carries out a plan, in batches:
 //
@@ -69,7 +75,10 @@ type Replica struct {
 	Fetches      bool                  // its broker is fenced, but its node fetches the metadata log
 	IsController bool                  // its node is a controller too, and so fetches even without its broker
 	BrokerEpoch  evidence.Value[int64] // only the metadata log shows it
+	hasReturned  bool                  // the code of --confirm shows that its broker has started since the plan
 }
+
+func (r Replica) isStarting() bool { return r.Fetches && (!r.IsController || r.hasReturned) }
 
 func (r Replica) hasRecords() bool {
 	log, known := r.Log.Get()
@@ -152,6 +161,21 @@ func (p *Partition) winner(running []Replica) (winner Replica, byOrder bool) {
 		}
 	}
 	return running[0], true
+}
+
+// contest returns the running replica with the best log, and the result of winner. They are the same replica if the
+// winner's log is as good, and zero if no replica runs.
+func (p *Partition) contest() (best, winner Replica, byOrder bool) {
+	running := p.running()
+	if len(running) == 0 {
+		return Replica{}, Replica{}, true
+	}
+	best = bestOf(running)
+	winner, byOrder = p.winner(running)
+	if compareReplicas(winner, best) == 0 && winner.InOfflineDirectory == best.InOfflineDirectory {
+		best = winner
+	}
+	return best, winner, byOrder
 }
 
 func compareReplicas(a, b Replica) int {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"kstorage/internal/base/problem"
 )
 
 // Lost is the replicas that the operator declares lost, with --lost-disks. Its text is a list with commas.
@@ -67,7 +69,7 @@ func (l *Lost) addEntry(entry string) error {
 
 // AddBrokers declares all replicas of these brokers lost.
 func (l *Lost) AddBrokers(ids ...int32) {
-	l.brokers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.brokers, ids))))
+	l.brokers = sorted(slices.Concat(l.brokers, ids))
 }
 
 // AddReplica declares one replica lost.
@@ -85,17 +87,28 @@ func (l Lost) has(broker int32, topic string, partition int32) bool {
 // narrowed returns a copy for the time when some running brokers may be down. Such a broker may have records again, so
 // only those of its replicas stay lost in which the plan has found none.
 func (l Lost) narrowed(plan Plan, running []int32) Lost {
-	runs := func(broker int32) bool { return slices.Contains(running, broker) }
-	narrow := Lost{brokers: slices.DeleteFunc(slices.Clone(l.brokers), runs), replicas: maps.Clone(l.replicas)}
-	maps.DeleteFunc(narrow.replicas, func(r lostReplica, _ bool) bool { return runs(r.broker) })
+	return l.withoutBrokers(running).with(plan, func(d Decision) []int32 {
+		withoutRecords := brokersOf(slices.DeleteFunc(slices.Clone(d.seen.Replicas), Replica.hasRecords))
+		return common(common(d.declared, running), withoutRecords)
+	})
+}
+
+// withoutBrokers returns a copy that declares no replica of these brokers.
+func (l Lost) withoutBrokers(ids []int32) Lost {
+	rest := Lost{brokers: without(l.brokers, ids), replicas: maps.Clone(l.replicas)}
+	maps.DeleteFunc(rest.replicas, func(r lostReplica, _ bool) bool { return slices.Contains(ids, r.broker) })
+	return rest
+}
+
+// with returns a copy that also declares some replicas of each partition of a plan.
+func (l Lost) with(plan Plan, brokers func(Decision) []int32) Lost {
+	more := Lost{brokers: l.brokers, replicas: maps.Clone(l.replicas)}
 	for _, d := range plan {
-		for _, r := range d.seen.Replicas {
-			if runs(r.Broker) && l.has(r.Broker, d.Topic, d.Partition) && !r.hasRecords() {
-				narrow.AddReplica(r.Broker, d.Topic, d.Partition)
-			}
+		for _, broker := range brokers(d) {
+			more.AddReplica(broker, d.Topic, d.Partition)
 		}
 	}
-	return narrow
+	return more
 }
 
 // namesPartitionsOf reports whether only some replicas of a broker are declared lost.
@@ -108,20 +121,33 @@ func (l Lost) namesPartitionsOf(broker int32) bool {
 	return false
 }
 
-func (l Lost) String() string {
-	var entries []string
-	for _, id := range l.brokers {
-		entries = append(entries, fmt.Sprint(id))
-	}
+func (l Lost) String() string { return strings.Join(l.lists(), ",") }
+
+// listBytes is the length at which a list ends. Linux refuses to start a program with an argument of 128 KiB.
+const listBytes = 100_000
+
+// lists returns the text in parts, each for one --lost-disks.
+func (l Lost) lists() (lists []string) {
+	list := []byte(problem.IDs(l.brokers))
 	var previous lostReplica
 	for _, r := range slices.SortedFunc(maps.Keys(l.replicas), compareLostReplicas) {
-		if r.broker != previous.broker || r.topic != previous.topic {
-			entries = append(entries, fmt.Sprintf("%d:%s", r.broker, r.topic))
+		if len(list) >= listBytes {
+			lists = append(lists, string(list))
+			list = nil
 		}
-		entries[len(entries)-1] += fmt.Sprintf(":%d", r.partition)
+		switch {
+		case len(list) == 0:
+			list = fmt.Appendf(list, "%d:%s", r.broker, r.topic)
+		case r.broker != previous.broker, r.topic != previous.topic:
+			list = fmt.Appendf(list, ",%d:%s", r.broker, r.topic)
+		}
+		list = fmt.Appendf(list, ":%d", r.partition)
 		previous = r
 	}
-	return strings.Join(entries, ",")
+	if len(list) > 0 {
+		lists = append(lists, string(list))
+	}
+	return lists
 }
 
 func compareLostReplicas(a, b lostReplica) int {

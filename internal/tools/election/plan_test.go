@@ -189,6 +189,7 @@ func TestStepsAndFiles(t *testing.T) {
 		"Start broker 4 on the old disks, and run this command again. " +
 			"A replica that is down may have the longest log of 1 partition. " +
 			"If format --auto holds a broker, add the --lost-disks list that it prints instead.",
+		"kstorage elect -c F --lost-disks 3",
 		"Only if all data disks of broker 4 are lost, run this instead.",
 		"kstorage elect -c F --lost-disks 3,4",
 	}, "\n")
@@ -217,7 +218,7 @@ func TestStepsAndFiles(t *testing.T) {
 
 func TestBrokerWithOtherDisksIsNeverOfferedAsLost(t *testing.T) {
 	steps := stepsOf(t, []Partition{offline(running(1, 9, NoEpoch), down(2))}, "2:refunds:0")
-	if strings.Contains(steps, "kstorage elect") {
+	if strings.Contains(steps, "Only if") || !strings.HasSuffix(steps, " --lost-disks 2:refunds:0") {
 		t.Error(steps)
 	}
 }

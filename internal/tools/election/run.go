@@ -2,14 +2,19 @@ package election
 
 import (
 	"context"
+	"iter"
 	"slices"
+
+	"kstorage/internal/kraft/metadata"
 )
 
 // Outage is what a survey has found.
 type Outage struct {
 	ClusterID  string
-	Partitions []Partition      // all that have no leader, with their logs
-	Addresses  map[int32]string // of the brokers
+	Partitions []Partition                      // all that have no leader, with their logs
+	Online     iter.Seq2[Key, metadata.Brokers] // the other partitions, with their ISRs; nil: none
+	Fenced     []int32                          // the brokers with replicas, unless they serve or are starting
+	Addresses  map[int32]string                 // of the brokers
 	Voters     int
 	VotersUp   []int32
 	// FailedLeaders describes each broker that has failed, but leads partitions until it is fenced.
@@ -49,17 +54,29 @@ type Cluster interface {
 
 // Result is the outcome of Run.
 type Result struct {
-	Elected  Plan    // the decisions that were carried out
-	Outage   *Outage // what is left; nil after an error
-	Plan     Plan    // for what is left
-	Lost     Lost    // for the next run
-	Outdated bool    // the code is not that of Plan, so nothing was changed
-	Warnings []string
+	Elected Plan // the decisions that were carried out
+	// Reordered counts the partitions that may have another preferred leader than before the run.
+	Reordered int
+	Outage    *Outage // what is left; nil after an error
+	Plan      Plan    // for what is left
+	Lost      Lost    // for the next run
+	Outdated  bool    // the code is not that of Plan, so nothing was changed
+	Warnings  []string
 }
 
 // Done reports whether each partition with a surviving replica has a leader.
 func (r Result) Done() bool {
 	return r.Outage != nil && len(r.Outage.FailedLeaders) == 0 && len(r.Plan.With(StartEmpty)) == len(r.Plan)
+}
+
+// MayStart returns the brokers that are down, and whose start cannot change the leader of an offline partition that
+// still has records.
+func (r Result) MayStart() []int32 {
+	if len(r.Outage.FailedLeaders) > 0 {
+		return nil
+	}
+	atStake := r.Plan.where(func(d Decision) bool { return d.Action != StartEmpty })
+	return without(r.Outage.Fenced, atStake.collect(Decision.assignment))
 }
 
 // batchSize is what Kafka's own periodic elections take. Its controller handles no heartbeat during a request, and logs
@@ -69,13 +86,21 @@ const batchSize = 1000
 // run is one call of Run.
 type run struct {
 	Result
-	cluster Cluster
-	refused Refusals // of reorderings
+	cluster   Cluster
+	confirmed confirmation
+	refused   Refusals // of reorderings
 }
 
-// Run makes a plan, and carries it out if code is its Code. An error comes with the warnings up to then.
+// Run makes a plan, and carries it out if code is its Code. An error comes with what was done up to then.
 func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, error) {
-	r := &run{Result: Result{Lost: lost}, cluster: cluster, refused: Refusals{}}
+	return RunWithProgress(ctx, cluster, lost, code, func(int, int) {})
+}
+
+// RunWithProgress is Run that reports before each batch how many of the planned partitions have got their leader.
+func RunWithProgress(
+	ctx context.Context, cluster Cluster, lost Lost, code string, report func(elected, planned int),
+) (Result, error) {
+	r := &run{Result: Result{Lost: lost}, cluster: cluster, confirmed: parseCode(code), refused: Refusals{}}
 	if err := r.survey(ctx); err != nil {
 		return r.Result, err
 	}
@@ -83,12 +108,14 @@ func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, 
 	if code == "" || len(ready) == 0 {
 		return r.Result, nil
 	}
-	if code != r.Plan.Code(r.Outage.ClusterID) {
+	if r.confirmed.digest != r.Plan.digest(r.Outage.ClusterID) {
 		r.Outdated = true
 		return r.Result, nil
 	}
 	r.Result = Result{Lost: lost.narrowed(r.Plan, ready.Leaders())}
+	planned := len(ready)
 	for batch := range slices.Chunk(ready, batchSize) {
+		report(len(r.Elected), planned)
 		ready = ready[len(batch):]
 		if err := r.carryOut(ctx, batch, ready); err != nil {
 			return r.Result, err
@@ -104,6 +131,7 @@ func (r *run) survey(ctx context.Context) error {
 		return err
 	}
 	for i, p := range outage.Partitions {
+		r.confirmed.noteReturns(p)
 		if r.refused[p.Key()] != nil {
 			outage.Partitions[i].FixedOrder = true
 		}

@@ -127,6 +127,9 @@ func TestChangesDuringRun(t *testing.T) {
 		{"the winner's log shrinks", afterReordering, become(running(1, 8, 4)), none, ours, false},
 		{"another log cannot be read", afterReordering, become(unreadable(4)), none, ours, false},
 		{"the lost broker returns with its disk", afterReordering, become(running(3, 10, 4)), none, ours, false},
+		{"the lost broker is starting", afterReordering, become(starting(3)), none, ours, false},
+		{"it has returned with a diverged log", beforeSurvey, become(running(3, 99, 3)), none, old, false},
+		{"it returns with a diverged log", afterReordering, become(running(3, 99, 3)), none, ours, false},
 		{"the lost broker returns empty", afterReordering, become(empty(3)), 1, old, false},
 		{"a leader comes and goes", afterReordering, lead(none), none, ours, false},
 		{"another order is in place", afterReordering, swap, none, []int32{1, 4, 3, 2}, false},
@@ -144,6 +147,9 @@ func TestChangesDuringRun(t *testing.T) {
 			result, err := cluster.confirm(t)
 			if p := cluster.partition; p.Leader != c.leader || !p.hasOrder(c.order) {
 				t.Errorf("broker %d leads %v, want %d and %v", p.Leader, brokersOf(p.Replicas), c.leader, c.order)
+			}
+			if slices.Equal(c.order, ours) && result.Reordered != 1 || slices.Equal(c.order, old) && result.Reordered != 0 {
+				t.Errorf("the result counts %d reordered partitions", result.Reordered)
 			}
 			if done := c.leader != none && !c.wrong; result.Done() != done || (err != nil) != c.wrong {
 				t.Fatalf("done: %t, error: %v", result.Done(), err)

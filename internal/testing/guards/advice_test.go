@@ -1,0 +1,63 @@
+package guards
+
+import (
+	"regexp"
+	"slices"
+
+	"kstorage/internal/tools/election"
+)
+
+// advice is a printed step that the operator is taking. The step answers for each election until the cluster has
+// settled, also for one that the controller makes by itself.
+type advice struct {
+	text string
+	plan election.Plan // on which it rests; nil for a step of recover
+}
+
+var printedCopy = regexp.MustCompile(`(?:can delete records of|copy the log directories of) (brokers? \d+(?:,\d+)*)` +
+	`(?:, so first copy \w+ files of ([^.]*))?`)
+
+// beginStep copies the files that a step names. The caller ends the step with the returned function.
+func (w *world) beginStep(a advice) (end func()) {
+	for _, warning := range printedCopy.FindAllStringSubmatch(a.text, -1) {
+		partitions := w.partitionsIn(warning[2])
+		if warning[2] == "" {
+			partitions = slices.Collect(w.committedPartitions())
+		}
+		for _, p := range partitions {
+			for _, n := range w.brokersIn(warning[1]) {
+				w.copies[p.name] = append(w.copies[p.name], n.logsOf(p)...)
+			}
+		}
+	}
+	outer := w.advice
+	w.advice = &a
+	return func() { w.advice = outer }
+}
+
+// logsOf returns the logs of a partition on the disks of a node, mounted or not.
+func (n *node) logsOf(p partition) (logs []*message) {
+	for _, v := range n.survivingVolumes() {
+		if r := v.replica(p); r != nil {
+			logs = append(logs, r.last)
+		}
+	}
+	return logs
+}
+
+// isCopied reports whether the operator has saved a record, and with it all earlier ones.
+func (w *world) isCopied(p partition, m *message) bool {
+	return slices.ContainsFunc(w.copies[p.name], func(log *message) bool { return m.promisesBeyond(log) == nil })
+}
+
+// hasRead reports whether the plan shows the logs of all these brokers.
+func (a *advice) hasRead(p partition, brokers ...int32) bool {
+	for _, d := range a.plan {
+		for _, r := range d.Replicas {
+			if d.Topic == p.topic.Name && d.Partition == p.ID && r.Log != nil {
+				brokers = slices.DeleteFunc(brokers, func(id int32) bool { return id == r.Broker })
+			}
+		}
+	}
+	return len(brokers) == 0
+}

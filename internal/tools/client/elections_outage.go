@@ -1,0 +1,74 @@
+package client
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/election"
+	"kstorage/internal/tools/health"
+)
+
+// outageIn returns the offline partitions of a view that has all partitions, and the logs of the offline ones.
+func outageIn(v *health.View) *election.Outage {
+	addProcesses(v, v.Offline)
+	q := v.Watch.Last
+	partitions, _ := v.Partitions.Get()
+	outage := &election.Outage{
+		ClusterID: q.ClusterID, Partitions: v.Offline, Online: onlineAmong(partitions), Voters: len(q.Voters),
+		FailedLeaders: v.FailedLeaders(),
+	}
+	outage.Addresses = map[int32]string{}
+	for id, n := range v.Nodes {
+		outage.Addresses[id], _ = n.BrokerAddress.Get()
+	}
+	for _, id := range brokersWithReplicas(partitions) {
+		isStarting := v.Watch.IsUp(id) && !isController(v, id)
+		if !v.Node(id).Unfenced.IsYes() && !isStarting {
+			outage.Fenced = append(outage.Fenced, id)
+		}
+	}
+	silent := v.Watch.Silent(q.Voters)
+	for _, voter := range q.Voters {
+		if !slices.Contains(silent, voter.NodeID) {
+			outage.VotersUp = append(outage.VotersUp, voter.NodeID)
+		}
+	}
+	return outage
+}
+
+// addProcesses notes what runs on the nodes of the fenced replicas. A node that waits in format --auto does not count
+// as fetching, because it reads the metadata log without a node id.
+func addProcesses(v *health.View, partitions []election.Partition) {
+	for _, p := range partitions {
+		for i, r := range p.Replicas {
+			if !v.Node(r.Broker).Unfenced.IsYes() {
+				p.Replicas[i].Fetches = v.Watch.IsUp(r.Broker)
+				p.Replicas[i].IsController = isController(v, r.Broker)
+			}
+		}
+	}
+}
+
+func isController(v *health.View, id int32) bool { return v.Votes(id) || v.Node(id).Controller.IsYes() }
+
+func onlineAmong(partitions iter.Seq[*health.Partition]) iter.Seq2[election.Key, metadata.Brokers] {
+	return func(yield func(election.Key, metadata.Brokers) bool) {
+		for p := range partitions {
+			if p.Leader != metadata.NoLeader && !yield(election.Key{Topic: p.Topic, ID: p.ID}, p.ISR) {
+				return
+			}
+		}
+	}
+}
+
+func brokersWithReplicas(partitions iter.Seq[*health.Partition]) []int32 {
+	brokers := map[int32]bool{}
+	for p := range partitions {
+		for i := range p.Replicas.Len() {
+			brokers[p.Replicas.At(i)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(brokers))
+}

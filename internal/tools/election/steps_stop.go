@@ -1,0 +1,65 @@
+package election
+
+import (
+	"fmt"
+	"slices"
+
+	"kstorage/internal/base/problem"
+)
+
+// checkSteps withdraws the declaration of the brokers that are starting, until the operator has looked at their disks.
+func (p Plan) checkSteps(in Invocation) []Step {
+	if len(p) == 0 {
+		return nil
+	}
+	brokers := problem.Named("broker", p.Brokers())
+	text := fmt.Sprintf("Stop %s now, and check %s disks. A broker in --lost-disks is starting, and Kafka may elect it "+
+		"for %s, even if it is empty. If it has its replicas, run this instead of the other steps.",
+		brokers, problem.ForCount(p.Brokers(), "its", "their"), p.counted())
+	return []Step{
+		{Text: text + in.Outage.stopWarning(p.Brokers()), Command: in.command(in.Lost.withoutBrokers(p.Brokers()))},
+		Step{}.withAlternative("the replicas of "+brokers+" are lost", in.command(in.Lost)),
+	}
+}
+
+// stopSteps leaves a stop that can wait until after the elections, which may need that broker.
+func (p Plan) stopSteps(in Invocation) []Step {
+	stops := p.With(StopBroker, StopFirst)
+	if len(p.With(Elect, Reorder)) > 0 {
+		stops = stops.where(Decision.isUrgent)
+	}
+	if len(stops) == 0 {
+		return nil
+	}
+	when := "now"
+	if !stops.IsUrgent() {
+		when = "before you start " + problem.Named("broker", stops.collect(Decision.awaited))
+	}
+	return stops.stopping(in, fmt.Sprintf(" %s, or Kafka elects a shorter log for %s.", when, stops.counted()))
+}
+
+// stopEarlierSteps names one set of brokers at a time. Another partition may have its best log on one of them.
+func (p Plan) stopEarlierSteps(in Invocation) []Step {
+	if len(p) == 0 {
+		return nil
+	}
+	brokers := slices.MinFunc(p, func(a, b Decision) int { return len(a.Brokers) - len(b.Brokers) }).Brokers
+	served := p.where(func(d Decision) bool { return slices.Equal(d.Brokers, brokers) })
+	return served.stopping(in,
+		fmt.Sprintf(", because a shorter log comes first in %s whose replicas cannot be reordered.", served.counted()))
+}
+
+// stopping returns the step that stops the brokers of the decisions. why ends its first sentence. Its command gives up
+// the stopped replicas that the elections do not need. The next plan would otherwise ask to start their brokers again.
+func (p Plan) stopping(in Invocation, why string) []Step {
+	stopped := p.Brokers()
+	lost := in.Lost.with(p, func(d Decision) []int32 {
+		if len(without(d.bestBrokers(), stopped)) == 0 {
+			return d.Brokers
+		}
+		return common(d.brokersIn(Running), stopped)
+	})
+	text := "Stop " + problem.Named("broker", stopped) + why +
+		" Then run this instead of the other steps. Start each stopped broker again after the election."
+	return []Step{{Text: text + in.Outage.stopWarning(stopped) + p.divergenceWarning(), Command: in.command(lost)}}
+}
