@@ -3,9 +3,15 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
 
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
 	"kstorage/internal/tools/election"
 )
@@ -89,8 +95,8 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 		s.Warn("because of " + o.dryRun.From + ", --confirm has no effect")
 		code = ""
 	}
-	result, err := election.Run(ctx, cluster.Elections(), lost, code)
-	s.WarnAll(result.Warnings)
+	elections := cluster.Elections()
+	result, err := s.runElections(ctx, elections, lost, code)
 	if err != nil {
 		return err
 	}
@@ -104,11 +110,40 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 		Confirm:    result.Plan.Code(result.Outage.ClusterID),
 		Steps:      cli.NotNull(steps),
 	}
-	err = s.Result(document, s.electText(result, steps))
+	text := s.electText(result, steps)
+	if !s.JSON && (result.Done() || len(result.Elected) > 0) {
+		text += s.aftermathText(result.MayStart(), elections.Shortfall(ctx))
+	}
+	err = s.Result(document, text)
 	if err == nil && !document.Done {
 		return cli.ErrReported
 	}
 	return err
+}
+
+// runElections reports the progress of a run, and what it has changed if it ends early.
+func (s *session) runElections(
+	ctx context.Context, cluster election.Cluster, lost election.Lost, code string,
+) (election.Result, error) {
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	result, err := election.RunWithProgress(ctx, cluster, lost, code, func(elected, planned int) {
+		s.Note(fmt.Sprintf("Electing leaders: %d of %s done.", elected, problem.Counted(planned, "partition")))
+	})
+	s.WarnAll(result.Warnings)
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		isCancellation := func(e error) bool { return errors.Is(e, context.Canceled) }
+		others := slices.DeleteFunc(problem.All(err), isCancellation)
+		err = errors.Join(&problem.Problem{
+			What: "interrupted: " + changesText(result),
+			Fix:  "run this command again; it finds out what is left to do",
+		}, errors.Join(others...))
+	case len(result.Elected) > 0:
+		s.Warn(changesText(result))
+	}
+	return result, err
 }
 
 // electionSteps returns the steps of a plan. A step may stop each broker of --bootstrap-server, so its command also

@@ -2,11 +2,14 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/tools/client"
 	"kstorage/internal/tools/election"
 )
 
@@ -32,6 +35,36 @@ func (s *session) electText(r election.Result, steps []election.Step) string {
 	return b.String()
 }
 
+// changesText says what a run has done before it ended early.
+func changesText(r election.Result) string {
+	text := "this run has seen no election succeed"
+	if len(r.Elected) > 0 {
+		text = fmt.Sprintf("this run has elected %s for %s",
+			problem.Named("broker", r.Elected.Leaders()), problem.Counted(len(r.Elected), "partition"))
+	}
+	if r.Reordered > 0 {
+		text += fmt.Sprintf(", and %s may keep another preferred leader", problem.Counted(r.Reordered, "partition"))
+	}
+	return text
+}
+
+// aftermathText says what is left to do for the partitions that have a leader.
+func (s *session) aftermathText(mayStart []int32, short client.Shortfall) string {
+	var b strings.Builder
+	if len(mayStart) > 0 {
+		fmt.Fprintf(&b, "You may start %s now.\n", problem.Named("broker", mayStart))
+	}
+	if len(short.Below) > 0 {
+		fmt.Fprintf(&b, "Still below min.insync.replicas: %s. Writes with acks=all fail until more replicas catch up.\n",
+			s.Field(problem.Abbreviate(short.Below, shownPartitions)))
+	}
+	if len(short.Unknown) > 0 {
+		fmt.Fprintf(&b, "Still under-replicated, and perhaps below min.insync.replicas: %s.\n",
+			s.Field(problem.Abbreviate(short.Unknown, shownPartitions)))
+	}
+	return b.String()
+}
+
 // shownPartitions is how many rows the table has. The JSON document has all.
 const shownPartitions = 20
 
@@ -42,7 +75,8 @@ func (s *session) planText(plan election.Plan, steps []election.Step) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "PARTITION\tNEXT LEADER\tEND OF EACH BROKER'S LOG")
-	for _, d := range plan.DifferingFirst()[:min(len(plan), shownPartitions)] {
+	shown := plan.DifferingFirst()[:min(len(plan), shownPartitions)]
+	for _, d := range shown {
 		leader := "-"
 		if d.Leader != metadata.NoLeader {
 			leader = fmt.Sprint(d.Leader)
@@ -53,11 +87,41 @@ func (s *session) planText(plan election.Plan, steps []election.Step) string {
 	if hidden := len(plan) - shownPartitions; hidden > 0 {
 		fmt.Fprintf(&b, "--json also shows the other %s.\n", problem.Counted(hidden, "partition"))
 	}
-	b.WriteString("\n" + stepsHeading)
-	for i, step := range steps {
-		b.WriteString(stepText(i, s.Field(step.Text), s.Field(step.Command)))
+	return b.String() + s.reasonsText(shown) + "\n" + s.electionStepsText(steps)
+}
+
+// reasonsText explains each row of the table that has no next leader.
+func (s *session) reasonsText(plan election.Plan) string {
+	names := map[string][]string{}
+	for _, d := range plan {
+		if reason := d.Reason(); reason != "" {
+			names[reason] = append(names[reason], fmt.Sprintf("%s-%d", s.Field(d.Topic), d.Partition))
+		}
+	}
+	var b strings.Builder
+	for _, reason := range slices.Sorted(maps.Keys(names)) {
+		fmt.Fprintf(&b, "No next leader for %s: %s.\n", strings.Join(names[reason], ", "), reason)
 	}
 	return b.String()
+}
+
+// electionStepsText sets the alternatives apart. The number of each other step is its place in the JSON document.
+func (s *session) electionStepsText(steps []election.Step) string {
+	var numbered, alternatives strings.Builder
+	for i, step := range steps {
+		if step.Alternative != "" {
+			fmt.Fprintf(&alternatives, "    %s\n      %s\n", step.Alternative, s.Field(step.Command))
+			step = election.Step{Text: strings.TrimSpace(strings.TrimSuffix(step.Text, step.Alternative))}
+		}
+		if step.Text != "" {
+			numbered.WriteString(stepText(i, s.Field(step.Text), s.Field(step.Command)))
+		}
+	}
+	text := stepsHeading + numbered.String()
+	if alternatives.Len() > 0 {
+		text += "\nInstead of these steps, at the cost of records:\n" + alternatives.String()
+	}
+	return text
 }
 
 func replicasText(replicas []election.ReplicaStatus) string {

@@ -75,12 +75,7 @@ func (s *surveyor) askTopicMinimums(ctx context.Context, broker Node, topics []t
 	}
 	var failed error
 	for names := range slices.Chunk(slices.Sorted(maps.Keys(wanted)), topicsPerRequest) {
-		request := kmsg.NewPtrDescribeConfigsRequest()
-		for _, name := range names {
-			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minISRKey}})
-		}
-		response, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, broker, request)
+		response, err := ask[*kmsg.DescribeConfigsResponse](ctx, s.cluster, broker, topicMinimumsRequest(names))
 		if err != nil {
 			return err
 		}
@@ -98,6 +93,15 @@ func (s *surveyor) askTopicMinimums(ctx context.Context, broker Node, topics []t
 		s.unseen("cannot read %s of every topic: %v", minISRKey, failed)
 	}
 	return nil
+}
+
+func topicMinimumsRequest(topics []string) *kmsg.DescribeConfigsRequest {
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range topics {
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minISRKey}})
+	}
+	return request
 }
 
 // addPartitions puts the topics into the view.

@@ -1,0 +1,58 @@
+package client
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/tools/election"
+)
+
+// If a reassignment adds a replica after the last look, only the controller can keep a reordering from dropping it.
+func TestReorderingForbidsOtherReplicationFactor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var sent *kmsg.AlterPartitionAssignmentsRequest
+		controller := speaks(t, []int16{int16(kmsg.AlterPartitionAssignments)}, func(q kmsg.Request) (kmsg.Response, error) {
+			sent = q.(*kmsg.AlterPartitionAssignmentsRequest)
+			return q.ResponseKind(), nil
+		})
+		e := newTalk(t, network{"c1:1": controller}, "c1:1", true).Elections()
+		e.target = nodeAt("c1:1")
+		_, err := e.Reorder(t.Context(), []election.Assignment{{Key: election.Key{Topic: "t"}, Replicas: []int32{5, 4}}})
+		if err != nil || sent.AllowReplicationFactorChange {
+			t.Errorf("%+v, %v", sent, err)
+		}
+	})
+}
+
+func TestShortfall(t *testing.T) {
+	for _, c := range []struct {
+		bootstrap, minISR string
+		refusal           *kerr.Error
+		want              string
+	}{
+		{"c1:1", "3", nil, "{Below:[t-0] Unknown:[]}"},
+		{"c1:1", "2", nil, "{Below:[] Unknown:[]}"},
+		{"c1:1", "", nil, "{Below:[] Unknown:[t-0]}"},
+		{"b4:1", "3", nil, "{Below:[t-0] Unknown:[]}"},
+		{"b4:1", "2", nil, "{Below:[] Unknown:[]}"},
+		{"b4:1", "2", kerr.TopicAuthorizationFailed, "{Below:[] Unknown:[t-0]}"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t)
+			m.isr = []int32{4, 5}
+			m.topicMinISR = c.minISR
+			m.refusals = map[kmsg.Key]*kerr.Error{kmsg.DescribeConfigs: c.refusal}
+			e := m.client(m.network(), c.bootstrap).Elections()
+			if _, err := e.Survey(t.Context(), election.Lost{}); err != nil {
+				t.Fatal(err)
+			}
+			if got := fmt.Sprintf("%+v", e.Shortfall(t.Context())); got != c.want {
+				t.Errorf("%+v: got %s", c, got)
+			}
+		})
+	}
+}
