@@ -132,7 +132,8 @@ func TestLongListOfLostReplicasPassesShellAndParser(t *testing.T) {
 	s := &session{cli.NewSession(cli.Machine(), program)}
 	args, err := s.grammar().Canonical(strings.Fields(string(words))[1:], func(string) (string, bool) { return "", false })
 	must(t, err)
-	parsed, err := election.ParseLost(strings.TrimPrefix(args.Argv[len(args.Argv)-1], "--lost-disks="))
+	_, rest, _ := strings.Cut(strings.Join(args.Argv, " "), "--lost-disks=")
+	parsed, err := election.ParseLost(strings.Fields(rest)[0])
 	must(t, err)
 	if parsed.String() != lost.String() {
 		t.Error("the command declares other replicas")
