@@ -204,18 +204,27 @@ func TestRemovedLastKnownLeader(t *testing.T) {
 }
 
 // TestRemovedReplicaIsNotEligible: in Kafka, broker 2 stays in the ELR, and wins a clean election with an empty log.
+// It uses partition 1, because the replicas of partition 0 limit min.insync.replicas, and so Kafka clears that ELR too.
 func TestRemovedReplicaIsNotEligible(t *testing.T) {
 	w, topic := newEligibleWorld(t)
+	second := topicOf(1, 2, 3)[1].(*record.Partition)
+	second.PartitionID = 1
+	w.append([]record.Record{second})
+	move := func(replicas ...int32) {
+		if code, text := w.reassign("t1", 1, replicas, true); code != 0 {
+			t.Fatalf("to %v: error %d, %q", replicas, code, text)
+		}
+	}
 	w.setFenced(true, 3, 2)
-	w.move(1)
-	if p := w.partition(topic); p.Replicas != metadata.BrokersOf(1) || p.ELR.Len() > 0 {
+	move(1)
+	if p, _ := w.c.Image().Partition(topic, 1); p.Replicas != metadata.BrokersOf(1) || p.ELR.Len() > 0 {
 		t.Fatalf("replicas %v, ELR %v", p.Replicas.IDs(), p.ELR.IDs())
 	}
 	w.setFenced(false, 2)
-	w.move(1, 2)
+	move(1, 2)
 	w.setFenced(true, 1)
-	if leader := w.partition(topic).Leader; leader != noLeader {
-		t.Errorf("broker %d leads", leader)
+	if p, _ := w.c.Image().Partition(topic, 1); p.Leader != noLeader {
+		t.Errorf("broker %d leads", p.Leader)
 	}
 }
 
