@@ -39,7 +39,10 @@ func (l *timeline) append(at int, records ...record.Record) {
 }
 
 // recreate deletes the topic b at second 10, and creates it again at second 20.
-func (l *timeline) recreate() {
+func (l *timeline) recreate() { l.recreateIn(metadata.UnassignedDirectory) }
+
+// recreateIn is recreate with the directory that the controller fills in if the broker has only one.
+func (l *timeline) recreateIn(directory uuid.UUID) {
 	l.append(10, &record.RemoveTopic{TopicID: l.topic})
 	l.topic = uuid.UUID{0xb}
 	p := record.NewPartition(1)
@@ -47,7 +50,7 @@ func (l *timeline) recreate() {
 	p.PartitionID = 0
 	p.Replicas = []int32{1, 2}
 	p.ISR = p.Replicas
-	p.Directories = []uuid.UUID{metadata.UnassignedDirectory, {9}}
+	p.Directories = []uuid.UUID{directory, {9}}
 	l.append(20, &record.Topic{Name: "b", TopicID: l.topic}, p)
 }
 
@@ -217,6 +220,12 @@ func TestLineOfAnEarlierReplicaShowsNoLoss(t *testing.T) {
 			l.recreate()
 			l.rename()
 			l.change(21, l.ids[1], nil, 1, 2)
+			l.highWatermarks(21)
+			l.recoveryPoints(22, withB)
+		}, lost},
+		{"the same in a directory that the broker need not report", func(l *timeline) {
+			l.recreateIn(l.ids[1])
+			l.rename()
 			l.highWatermarks(21)
 			l.recoveryPoints(22, withB)
 		}, lost},
