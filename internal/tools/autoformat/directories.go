@@ -1,6 +1,7 @@
 package autoformat
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -35,6 +36,7 @@ type content struct {
 
 	held           evidence.Value[offsetCheckpoint] // highWatermarksName
 	recoveryPoints evidence.Value[offsetCheckpoint] // recoveryPointsName
+	hasShutDown    evidence.Fact                    // a broker has stopped cleanly since the directory was formatted
 
 	logErr, heldErr error // why the disk has not returned log or held
 }
@@ -48,9 +50,27 @@ func readDirectories(conf *config.Config) directories {
 		c.log, c.logErr = list(disk.Join(dir.Path, checkpoint.MetadataDir))
 		c.held, c.heldErr = readOffsetCheckpoint(disk.Join(dir.Path, highWatermarksName))
 		c.recoveryPoints, _ = readOffsetCheckpoint(disk.Join(dir.Path, recoveryPointsName))
+		c.hasShutDown = readShutdown(dir)
 		d.contents[dir.Path] = c
 	}
 	return d
+}
+
+// readShutdown finds out whether a directory has the file of a clean shutdown that came after its formatting. That file
+// is hidden, so it also outlasts an rm -rf dir/* with which the operator has made room for a new cluster.
+func readShutdown(dir metaprops.Dir) evidence.Fact {
+	if dir.State != metaprops.Formatted {
+		return evidence.No()
+	}
+	shutdown, shutdownErr := disk.OS.Stat(disk.Join(dir.Path, logdir.CleanShutdownName))
+	if errors.Is(shutdownErr, fs.ErrNotExist) {
+		return evidence.No()
+	}
+	properties, propertiesErr := disk.OS.Stat(dir.File())
+	if err := cmp.Or(shutdownErr, propertiesErr); err != nil {
+		return evidence.Unknown("%s: %s", dir.Path, disk.Reason(err))
+	}
+	return evidence.Is(shutdown.ModTime().After(properties.ModTime()))
 }
 
 func list(path string) (evidence.Value[[]fs.DirEntry], error) {

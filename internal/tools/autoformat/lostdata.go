@@ -88,7 +88,8 @@ func (n *formattedNode) checkData(ctx context.Context) (Result, error) {
 		n.warnOfOtherDisk(image)
 	}
 	// A log without the broker's registration is newer than its last shutdown, and cannot show a lost replica.
-	if known && image.Broker(n.Config.NodeID) == nil {
+	logIsNew := known && image.Broker(n.Config.NodeID) == nil
+	if logIsNew || log.exists.IsNo() {
 		if err := n.forgetCleanShutdown(); err != nil {
 			return Result{}, err
 		}
@@ -291,6 +292,9 @@ func (d directories) brokerHasRun() evidence.Fact {
 		traces := has(c.entries, func(e fs.DirEntry) bool { return isPartition(e) || isOfBroker(e) })
 		if !traces.IsNo() {
 			return traces
+		}
+		if !c.hasShutDown.IsNo() {
+			return c.hasShutDown
 		}
 		if c.forData && dir.State == metaprops.Formatted {
 			result = evidence.No()

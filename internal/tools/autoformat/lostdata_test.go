@@ -319,6 +319,35 @@ func TestNewLogEndsTheClaimOfACleanShutdown(t *testing.T) {
 	}
 }
 
+// rm leaves hidden files, both when it deletes the logs by accident, and when it makes room for a new cluster.
+func TestCleanShutdownAfterFormattingShowsThatTheBrokerHasRun(t *testing.T) {
+	const file = "d2/" + logdir.CleanShutdownName
+	for _, roles := range []string{"broker", "broker,controller"} {
+		for shutdown, want := range map[int]string{
+			-1: `nothing$`,
+			+1: `error.*waits for a leader, because this broker may have lost replicas`,
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				m := newMachine(t, roles, "log.dirs=$/d1,$/d2")
+				m.format()
+				if roles != "broker" {
+					m.set("controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093")
+				}
+				m.remove("d1/__cluster_metadata-0")
+				m.write("d1/bootstrap.checkpoint", "") // as for Kafka before 4.4
+				m.write(file, "")
+				must(t, os.Chtimes(m.path("d2/meta.properties"), second(0), second(0)))
+				must(t, os.Chtimes(m.path(file), second(shutdown), second(shutdown)))
+				m.expect(m.options(), want)
+				// A held broker needs the file for its next run. An empty one must not claim to have all records.
+				if isHeld := shutdown > 0; m.has(file) != isHeld {
+					t.Errorf("%s: held: %t, has the file: %t", roles, isHeld, m.has(file))
+				}
+			})
+		}
+	}
+}
+
 func TestControllerWithAnUnreadableLogIsRefused(t *testing.T) {
 	m := newMachine(t, "controller")
 	m.format()
