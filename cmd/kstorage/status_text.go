@@ -33,9 +33,10 @@ func (s *session) partitionsHint(o *statusOptions, status *health.Status) string
 	case status.LeaderID < 0:
 		return ""
 	case !o.partitions.On:
-		return "This command has not looked at the partitions. To check them too, add --partitions.\n"
+		return "To check them too, add --partitions.\n"
 	case status.Partitions != nil && status.Partitions.Offline.Count > 0:
-		return "To see how the offline partitions can get a leader, run: " +
+		return "Do not start a broker yet: after a crash, the wrong order can lose records.\n" +
+			"To see how the offline partitions can get a leader, run: " +
 			election.Command(s.Connection(), election.Lost{}).String() + "\n"
 	}
 	return ""

@@ -62,6 +62,10 @@ func (s Survey) run(ctx context.Context, c *Cluster) (v *health.View, leaderless
 		if run.last.HasNodeDown() {
 			fix = "start the nodes that are down, or check their logs; " + fix
 		}
+		if run.last.StartMayElect() {
+			fix = "if partitions are offline, follow docs/offline-partitions.md before you start a broker: " +
+				"after a crash, the wrong order can lose records\n" + fix
+		}
 		setFix(err, strings.Join(append(run.last.AdditionFixes(s.Voters), fix), "\n"))
 	}
 	return run.last, false, err
