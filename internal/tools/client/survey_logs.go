@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -99,32 +98,33 @@ func (s *surveyor) askOffsets(ctx context.Context, b *brokerLogs) {
 	for i, r := range b.replicas {
 		o := offsets[i]
 		switch {
-		case errors.Is(o.Err, kerr.KafkaStorageError):
+		case r.hasFailed(o.Err):
 			r.Running = false
 			r.Failed = true
 		case o.Err != nil:
-			r.Log = evidence.Missing[election.Log]("%v", o.Err)
+			r.Log = refusedLog(o.Err)
 		default:
 			r.Log = evidence.Of(election.Log{StartOffset: o.Start, EndOffset: o.End, LastEpoch: election.NoEpoch})
 		}
 	}
 }
 
-// findBrokerAddress returns the first address of a node at which a broker responds to this client.
-func (s *surveyor) findBrokerAddress(ctx context.Context, id int32) (string, error) {
-	addresses := s.addresses[id]
-	failure := errors.New("it has no listener with the security.protocol of this client")
-	for _, address := range addresses {
-		share, cancel := context.WithTimeout(ctx, s.timeFor(nodeTimeout)/time.Duration(len(addresses)))
-		endpointType, err := s.cluster.connections.to(address).EndpointType(share)
-		cancel()
-		if err != nil {
-			failure = errors.New(remote.Classify(err).At(address))
-		} else if endpointType == remote.Broker {
-			return address, nil
-		}
+// hasFailed reports whether a refusal shows that the directory of a replica has failed. A broker that has started with
+// a dead disk does not know what was on it, and responds as for a replica that it has not loaded yet.
+func (r offlineReplica) hasFailed(refusal error) bool {
+	startedWithoutDisk := r.InOfflineDirectory && errors.Is(refusal, kerr.NotLeaderForPartition)
+	return startedWithoutDisk || errors.Is(refusal, kerr.KafkaStorageError)
+}
+
+// refusedLog returns the unknown log of a replica that its broker does not describe.
+func refusedLog(refusal error) evidence.Value[election.Log] {
+	switch {
+	case errors.Is(refusal, kerr.TopicAuthorizationFailed):
+		return evidence.Missing[election.Log]("the user needs DESCRIBE and READ on the topics")
+	case errors.Is(refusal, kerr.NotLeaderForPartition):
+		return evidence.Missing[election.Log]("it has not loaded this replica: check its log if that lasts")
 	}
-	return "", failure
+	return evidence.Missing[election.Log]("%v", refusal)
 }
 
 func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []offlineReplica) {
@@ -140,7 +140,7 @@ func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []off
 	}
 	for i, r := range replicas {
 		if epochs[i].Err != nil {
-			r.Log = evidence.Missing[election.Log]("%v", epochs[i].Err)
+			r.Log = refusedLog(epochs[i].Err)
 			continue
 		}
 		log, _ := r.Log.Get()
