@@ -147,14 +147,16 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 	case lacksVoters:
 		steps = append(steps, Step{
 			NodeID: o.self(),
-			Text:   "Start the other brokers that have their disks. Repeat the next command while it waits for them.",
+			Text: "Start the other brokers that have their disks. Repeat the next command while it waits for them." +
+				o.crashWarning(image),
 		})
 	default:
 		// The wait asks the brokers, as the elections do. A controller may still have their old registrations.
 		brokers := election.Connection(image, o.BrokerListener, declared, started)
 		steps = append(steps, Step{
-			NodeID:  o.self(),
-			Text:    "Start the other brokers that have their disks, and wait until they are in service.",
+			NodeID: o.self(),
+			Text: "Start the other brokers that have their disks, and wait until they are in service." +
+				o.crashWarning(image),
 			Command: waitCommand(brokers, "--brokers", fmt.Sprint(count)),
 		})
 	}
@@ -171,6 +173,19 @@ func (s *Survey) electionSteps(o Options, image *metadata.Image, offline []strin
 		Text:    text,
 		Command: election.PlanCommand(image, o.BrokerListener, declared, started),
 	})
+}
+
+// crashWarning returns more sentences for a step after which brokers register, or "". That includes the start of the
+// controller, for which restarted brokers may be waiting.
+func (o Options) crashWarning(image *metadata.Image) string {
+	lostDisks := o.lostDisks(image)
+	warning := election.CrashWarning(image, func(_ *metadata.Partition, broker int32) bool {
+		return !slices.Contains(lostDisks, broker)
+	})
+	if warning == "" {
+		return ""
+	}
+	return " " + warning
 }
 
 // survivingBrokers counts the Kafka brokers that will be in service before any lost one is replaced. It leaves out a

@@ -44,6 +44,25 @@ func TestLostDisksAreNotPreferred(t *testing.T) {
 	}
 }
 
+func TestStartsWarnOnlyIfAWorseLogCanWin(t *testing.T) {
+	for want, lostDisks := range map[int][]int32{2: nil, 0: {5}} {
+		d := crashdisk.New()
+		o := optionsOf(1)
+		o.Lost = []int32{5}
+		o.LostDisks = lostDisks
+		p := mustPlan(t, d, o, bootstrapped(t).store(d, 1), bootstrapped(t).store(d, 4))
+		warnings := 0
+		for _, s := range p.Steps {
+			if strings.HasPrefix(s.Text, "Start ") && strings.Contains(s.Text, "copy the log directories of brokers 4,5.") {
+				warnings++
+			}
+		}
+		if warnings != want {
+			t.Errorf("lost disks %v: %+v", lostDisks, p.Steps)
+		}
+	}
+}
+
 // Without a Kafka broker, the command of an election would have no address.
 func TestLostKstorageBrokerNeedsNoElection(t *testing.T) {
 	d := crashdisk.New()

@@ -55,7 +55,7 @@ func (s *Survey) steps(o Options, image *metadata.Image, offline []string) []Ste
 	if len(voters) > 0 {
 		start += " Run recover on no other controller, or there will be two clusters."
 	}
-	steps = append(steps, Step{NodeID: o.self(), Text: start})
+	steps = append(steps, Step{NodeID: o.self(), Text: start + o.crashWarning(image)})
 	if hasRun {
 		return steps
 	}
