@@ -59,7 +59,7 @@ func TestAdviceForHeldBroker(t *testing.T) {
 	const (
 		plan     = "kstorage elect --bootstrap-server b:1,b:2 --command-config CLIENT.properties --lost-disks 3"
 		accept   = "kstorage format --auto -c F --accept-lost-replicas"
-		elect    = "follow the steps that this command prints:\n" + plan
+		elect    = "follow the steps that this command prints before you start another broker:\n" + plan
 		lastRuns = "broker 1, the last known leader, runs, and leads again as soon as this broker starts\n"
 	)
 	ledByOne := metadata.Partition{Replicas: of(2, 1, 3), ELR: of(3), LastKnownELR: of(1)}
@@ -75,6 +75,10 @@ func TestAdviceForHeldBroker(t *testing.T) {
 		{"the last leader runs", []metadata.Partition{ledByOne}, nil, lastRuns + "first compare the logs: " + plan + "\n"},
 		{"the last leader is the only other replica",
 			[]metadata.Partition{{Replicas: of(1, 3), ELR: of(3), LastKnownELR: of(1)}}, nil, lastRuns + "run: " + accept},
+		{"the last leader would also win against a kept replica", []metadata.Partition{ledByOne, ledByOne},
+			[]string{"orders-1"}, "before you start another broker"},
+		{"two other replicas", []metadata.Partition{ledByThree}, nil, "first copy the log directories of brokers 1,2."},
+		{"one other replica", []metadata.Partition{{Replicas: of(1, 3), ISR: of(3)}}, nil, "for that command\nonly if"},
 		{"the last leader has a new disk", []metadata.Partition{onOtherDisk}, nil, elect + "\n"},
 		{"this broker has led one of them", []metadata.Partition{ledByOne, ledByThree}, nil, elect + "\n"},
 		{"this broker has kept one of them", []metadata.Partition{ledByThree, ledByThree, ledByThree},
