@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +19,28 @@ type brokerLogs struct {
 	id       int32
 	address  string // "" until the broker has responded
 	replicas []offlineReplica
+	older    map[int32][]olderReplica // by their brokers, because a request can name a partition only once
+}
+
+// olderReplica is a replica whose log ends in an older epoch than the best one.
+type olderReplica struct {
+	*election.Replica
+	best offlineReplica
+}
+
+// olderReplicas returns those of the partitions in which the broker has the best log.
+func (b *brokerLogs) olderReplicas() map[int32][]olderReplica {
+	byBroker := map[int32][]olderReplica{}
+	for _, own := range b.replicas {
+		best, older := own.partition.OlderLogs()
+		if best != b.id {
+			continue
+		}
+		for _, r := range older {
+			byBroker[r.Broker] = append(byBroker[r.Broker], olderReplica{r, own})
+		}
+	}
+	return byBroker
 }
 
 // offlineReplica points into the view.
@@ -29,8 +53,14 @@ func (r offlineReplica) name() remote.Partition {
 	return remote.Partition{Topic: r.partition.Topic, TopicID: r.partition.TopicID, ID: r.partition.ID}
 }
 
+func (r offlineReplica) end() remote.LogEnd {
+	log, _ := r.Log.Get()
+	return remote.LogEnd{Partition: r.name(), Offset: log.EndOffset}
+}
+
 // addLogs asks the running brokers for their logs of the offline partitions. The second round asks for the epochs,
 // which takes more requests and more permissions, so it covers only the partitions that have several logs with records.
+// The third round asks the brokers with the best logs whether the older ones have diverged.
 func (s *surveyor) addLogs(ctx context.Context) {
 	brokers := s.runningReplicas()
 	var requests sync.WaitGroup
@@ -49,6 +79,18 @@ func (s *surveyor) addLogs(ctx context.Context) {
 	}
 	for id, replicas := range contested {
 		requests.Go(func() { s.askEpochs(ctx, brokers[id].address, replicas) })
+	}
+	requests.Wait()
+
+	for _, b := range brokers {
+		b.older = b.olderReplicas()
+	}
+	for _, b := range brokers {
+		requests.Go(func() {
+			for _, id := range slices.Sorted(maps.Keys(b.older)) {
+				s.askPrefixes(ctx, b.address, b.older[id])
+			}
+		})
 	}
 	requests.Wait()
 }
@@ -130,8 +172,7 @@ func refusedLog(refusal error) evidence.Value[election.Log] {
 func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []offlineReplica) {
 	var ends []remote.LogEnd
 	for _, r := range replicas {
-		log, _ := r.Log.Get()
-		ends = append(ends, remote.LogEnd{Partition: r.name(), Offset: log.EndOffset})
+		ends = append(ends, r.end())
 	}
 	epochs, err := s.cluster.connections.to(address).LastEpochs(ctx, ends)
 	if err != nil {
@@ -146,6 +187,22 @@ func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []off
 		log, _ := r.Log.Get()
 		log.LastEpoch = epochs[i].Epoch
 		r.Log = evidence.Of(log)
+	}
+}
+
+func (s *surveyor) askPrefixes(ctx context.Context, address string, replicas []olderReplica) {
+	var logs []remote.OlderLog
+	for _, r := range replicas {
+		log, _ := r.Log.Get()
+		logs = append(logs, remote.OlderLog{Own: r.best.end(), EndOffset: log.EndOffset, LastEpoch: log.LastEpoch})
+	}
+	facts, err := s.cluster.connections.to(address).HasPrefixes(ctx, logs)
+	for i, r := range replicas {
+		if err != nil {
+			r.IsPrefix = evidence.Unknown("%s", remote.Classify(err).At(address))
+		} else {
+			r.IsPrefix = facts[i]
+		}
 	}
 }
 

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"kstorage/internal/base/evidence"
 )
 
 // This file asks a Kafka broker about its own logs of partitions that it does not lead.
@@ -118,16 +121,12 @@ func (c *Client) LastEpochs(ctx context.Context, ends []LogEnd) ([]LastEpoch, er
 	for i, end := range ends {
 		searches[i] = &epochSearch{LogEnd: end, high: math.MaxInt32}
 	}
-	for {
-		q := nextFetch(searches)
-		if len(q.Topics) == 0 {
-			break
-		}
-		response, err := Query[*kmsg.FetchResponse](ctx, c, q)
-		if err != nil {
+	open := slices.Clone(searches)
+	for len(open) > 0 {
+		if err := c.narrowAll(ctx, open); err != nil {
 			return nil, err
 		}
-		narrowAll(searches, response)
+		open = slices.DeleteFunc(open, func(s *epochSearch) bool { return s.result != nil })
 	}
 	epochs := make([]LastEpoch, len(ends))
 	for i, s := range searches {
@@ -168,41 +167,100 @@ func (s *epochSearch) narrow(r kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-func nextFetch(searches []*epochSearch) *kmsg.FetchRequest {
-	q := kmsg.NewPtrFetchRequest()
+// narrowAll sends the guess of each search.
+func (c *Client) narrowAll(ctx context.Context, searches []*epochSearch) error {
+	var checks []epochCheck
 	for _, s := range searches {
-		if s.result != nil {
-			continue
+		checks = append(checks, epochCheck{s.LogEnd, s.guess()})
+	}
+	responses, err := c.checkEpochs(ctx, checks)
+	if err != nil {
+		return err
+	}
+	for i, s := range searches {
+		if responses[i] == nil {
+			s.result = &LastEpoch{Err: errUnlisted}
+		} else {
+			s.narrow(*responses[i])
 		}
-		if len(q.Topics) == 0 || q.Topics[len(q.Topics)-1].Topic != s.Topic {
-			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: s.Topic, TopicID: s.TopicID})
+	}
+	return nil
+}
+
+// OlderLog is the log of another replica, which ends in an older epoch than that of the broker.
+type OlderLog struct {
+	Own       LogEnd // of the broker's log
+	EndOffset int64
+	LastEpoch int32
+}
+
+// HasPrefixes finds out whether the broker's logs continue the older ones, which must be of different partitions. Like
+// LastEpochs, it fetches at the end of the broker's logs, and so reads no record.
+func (c *Client) HasPrefixes(ctx context.Context, logs []OlderLog) ([]evidence.Fact, error) {
+	var checks []epochCheck
+	for _, l := range logs {
+		checks = append(checks, epochCheck{l.Own, l.LastEpoch})
+	}
+	responses, err := c.checkEpochs(ctx, checks)
+	if err != nil {
+		return nil, err
+	}
+	facts := make([]evidence.Fact, len(logs))
+	for i, l := range logs {
+		facts[i] = l.isPrefix(responses[i])
+	}
+	return facts, nil
+}
+
+// isPrefix takes the response that says where the log's last epoch ends on the broker.
+func (l OlderLog) isPrefix(r *kmsg.FetchResponseTopicPartition) evidence.Fact {
+	switch {
+	case r == nil:
+		return evidence.Unknown("%v", errUnlisted)
+	case r.ErrorCode != 0:
+		return evidence.Unknown("%v", Refuse(kmsg.Fetch, r.ErrorCode, nil))
+	}
+	return evidence.Is(r.DivergingEpoch.Epoch == l.LastEpoch && r.DivergingEpoch.EndOffset >= l.EndOffset)
+}
+
+// epochCheck asks a broker whether an epoch lasts until the end of its log.
+type epochCheck struct {
+	LogEnd
+	epoch int32
+}
+
+// checkEpochs returns the response to each check, or nil if there is none. It finds a partition by its topic id. A
+// broker that is too old to send the id cannot check epochs either.
+func (c *Client) checkEpochs(ctx context.Context, checks []epochCheck) ([]*kmsg.FetchResponseTopicPartition, error) {
+	response, err := Query[*kmsg.FetchResponse](ctx, c, fetchOf(checks))
+	if err != nil {
+		return nil, err
+	}
+	byPartition := map[Partition]*kmsg.FetchResponseTopicPartition{}
+	for _, t := range response.Topics {
+		for i, p := range t.Partitions {
+			byPartition[Partition{TopicID: t.TopicID, ID: p.Partition}] = &t.Partitions[i]
+		}
+	}
+	responses := make([]*kmsg.FetchResponseTopicPartition, len(checks))
+	for i, check := range checks {
+		responses[i] = byPartition[Partition{TopicID: check.TopicID, ID: check.ID}]
+	}
+	return responses, nil
+}
+
+func fetchOf(checks []epochCheck) *kmsg.FetchRequest {
+	q := kmsg.NewPtrFetchRequest()
+	for i, check := range checks {
+		if i == 0 || checks[i-1].Topic != check.Topic {
+			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: check.Topic, TopicID: check.TopicID})
 		}
 		entry := kmsg.NewFetchRequestTopicPartition()
-		entry.Partition = s.ID
-		entry.FetchOffset = s.Offset
-		entry.LastFetchedEpoch = s.guess()
+		entry.Partition = check.ID
+		entry.FetchOffset = check.Offset
+		entry.LastFetchedEpoch = check.epoch
 		topic := &q.Topics[len(q.Topics)-1]
 		topic.Partitions = append(topic.Partitions, entry)
 	}
 	return q
-}
-
-// narrowAll finds a partition by its topic id. A broker that is too old to send the id cannot check epochs either.
-func narrowAll(searches []*epochSearch, response *kmsg.FetchResponse) {
-	byPartition := map[Partition]kmsg.FetchResponseTopicPartition{}
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			byPartition[Partition{TopicID: t.TopicID, ID: p.Partition}] = p
-		}
-	}
-	for _, s := range searches {
-		if s.result != nil {
-			continue
-		}
-		if r, listed := byPartition[Partition{TopicID: s.TopicID, ID: s.ID}]; listed {
-			s.narrow(r)
-		} else {
-			s.result = &LastEpoch{Err: errUnlisted}
-		}
-	}
 }

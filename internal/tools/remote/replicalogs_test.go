@@ -15,7 +15,7 @@ type epochStart struct {
 	offset int64
 }
 
-// checkEpoch responds to a Fetch at the end of a log as Kafka does. TestPlanElections in interop runs the real broker.
+// checkEpoch responds to a Fetch at the end of a log as Kafka does. TestElect in interop runs the real broker.
 func checkEpoch(starts []epochStart, end int64, asked int32) kmsg.FetchResponseTopicPartition {
 	r := kmsg.NewFetchResponseTopicPartition()
 	if len(starts) == 0 || asked > starts[len(starts)-1].epoch {
@@ -65,5 +65,26 @@ func TestEpochSearchWithoutPermission(t *testing.T) {
 	s.narrow(kmsg.FetchResponseTopicPartition{ErrorCode: kerr.TopicAuthorizationFailed.Code})
 	if !errors.Is(s.result.Err, kerr.TopicAuthorizationFailed) {
 		t.Errorf("%+v", s.result)
+	}
+}
+
+func TestOlderLogIsPrefix(t *testing.T) {
+	older := OlderLog{EndOffset: 100, LastEpoch: 3}
+	for _, c := range []struct {
+		name   string
+		starts []epochStart
+		want   bool
+	}{
+		{"it lags within its epoch", []epochStart{{3, 0}, {5, 120}}, true},
+		{"it has all of its epoch", []epochStart{{3, 0}, {5, 100}}, true},
+		{"it has one record more", []epochStart{{3, 0}, {5, 99}}, false},
+		{"the broker has missed its epoch", []epochStart{{2, 0}, {5, 120}}, false},
+		{"the broker has begun empty", []epochStart{{5, 0}}, false},
+		{"the broker knows no epochs", nil, false},
+	} {
+		response := checkEpoch(c.starts, 150, older.LastEpoch)
+		if got := older.isPrefix(&response); got.IsYes() != c.want {
+			t.Errorf("%s: got %v", c.name, got)
+		}
 	}
 }
