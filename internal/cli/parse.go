@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"kstorage/internal/base/problem"
+	"kstorage/internal/base/shell"
 )
 
 // Args are arguments in canonical form.
@@ -310,9 +311,10 @@ func (p *parser) unrecognized(known []option, word string) *problem.Problem {
 		// Many guides get this wrong. The sentence is that of kafka-features.
 		e.Verbatim = true
 		e.What = fmt.Sprintf("Command line error: unrecognized arguments: '%s'. Type --help for help.", name)
-		e.Fix = fmt.Sprintf("%s belongs before the command: %s %s … %s", name, p.App.Name, name, p.out.Command)
+		e.Fix = fmt.Sprintf("%s belongs before the command: %s %s … %s",
+			name, shell.NameOf(p.App.Name), name, p.out.Command)
 	case p.out.Command == "" && slices.ContainsFunc(p.App.Commands, ofCommand):
-		e.Fix = fmt.Sprintf("%s belongs after the command: %s COMMAND %s …", name, p.App.Name, name)
+		e.Fix = fmt.Sprintf("%s belongs after the command: %s COMMAND %s …", name, shell.NameOf(p.App.Name), name)
 	default:
 		for _, o := range known {
 			if problem.IsTypo(name, "--"+o.long) {

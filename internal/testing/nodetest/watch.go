@@ -23,8 +23,8 @@ func (t watchedT) Run(name string, f func(testscript.T)) {
 	t.T.Run(name, func(sub *testing.T) { f(watchedT{sub, t.watch}) })
 }
 
-// scriptLine matches a command or a comment of the script in its log.
-var scriptLine = regexp.MustCompile(`(?m)^[>#] .*`)
+// scriptLine matches a line of the log that quotes the script.
+var scriptLine = regexp.MustCompile(`(?m)^([>#]|\[background\]|FAIL:) .*`)
 
 func (t watchedT) Log(args ...any) {
 	log := fmt.Sprint(args...)

@@ -42,7 +42,8 @@ func findInLine(line string) []string {
 	}
 	before := line[at[2]:at[3]]
 	command := line[at[4]:at[5]]
-	if before == "run: " || hasOption.MatchString(command) {
+	isPattern := strings.Contains(command, "…")
+	if !isPattern && (before == "run: " || hasOption.MatchString(command)) {
 		return append([]string{command}, findInLine(line[at[1]:])...)
 	}
 	return findInLine(line[at[4]+1:]) // the rest of the sentence may have a command
