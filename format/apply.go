@@ -5,22 +5,12 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"strings"
 
-	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
-	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/scram"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
-
-	"github.com/google/uuid"
-)
-
-const (
-	checkpointPerm fs.FileMode = 0o400                             // as in Kafka
-	bootstrapTemp              = checkpoint.BootstrapName + ".tmp" // as in Kafka
 )
 
 // Apply formats the directories in p.Format, and rewrites those in p.Rewritten. It can be called once. If it fails, the
@@ -68,9 +58,9 @@ func (p *Plan) Apply() error {
 		return err
 	}
 	if p.zeroCheckpoint {
-		err = p.writeCheckpoint(records)
+		err = p.writeZeroCheckpoint(records)
 	} else if p.bootstrap {
-		err = p.removeCheckpoint()
+		err = p.removeZeroCheckpoint()
 	}
 	if err != nil {
 		return err
@@ -166,80 +156,6 @@ func (p *Plan) checkStillEmpty() (metaprops.Ensemble, error) {
 	return e, nil
 }
 
-// writeCheckpoint writes the zero checkpoint. It replaces that of an interrupted run.
-func (p *Plan) writeCheckpoint(records [][]byte) error {
-	dir := p.options.MetadataLogDir
-	logDir := disk.Join(dir, checkpoint.MetadataDir)
-	if err := logdir.Make(p.disk, logDir); err != nil {
-		return dirError(dir, "create", logDir, err)
-	}
-	name := disk.Join(logDir, checkpoint.ZeroName)
-	temp := zeroTemp(name)
-	if p.bootstrap {
-		records = nil // they go into bootstrap.checkpoint
-	}
-	if err := p.writeSnapshot(temp, checkpointPerm, p.checkpointHeader(), records); err != nil {
-		return dirError(dir, "write", name, err)
-	}
-	// Like Kafka, replace even an empty directory of that name.
-	if info, err := p.disk.Stat(name); err == nil && info.IsDir() {
-		if err := p.disk.Remove(name); err != nil {
-			p.disk.Remove(temp)
-			return dirError(dir, "replace", name, err)
-		}
-	}
-	if err := disk.Replace(p.disk, temp, name); err != nil {
-		p.disk.Remove(temp)
-		return dirError(dir, "write", name, err)
-	}
-	return nil
-}
-
-// zeroTemp returns the temporary name of the zero checkpoint. A starting server removes such a file.
-func zeroTemp(name string) string {
-	return strings.TrimSuffix(name, snapshot.Suffix) + "-format" + snapshot.Suffix + ".part"
-}
-
-// removeCheckpoint removes the zero checkpoint of an interrupted run with other options. Unlike Kafka, whose node would
-// start with its content.
-func (p *Plan) removeCheckpoint() error {
-	dir := p.options.MetadataLogDir
-	if !p.formats(dir) {
-		return nil
-	}
-	logDir := disk.Join(dir, checkpoint.MetadataDir)
-	name := disk.Join(logDir, checkpoint.ZeroName)
-	if _, err := p.disk.Stat(logDir); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err := p.disk.Remove(name); err == nil {
-		p.Removed = append(p.Removed, name)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return dirError(dir, "remove", name, err)
-	}
-	// Even if the file did not exist: an earlier run may have removed it, and been killed before it synced the directory.
-	if err := p.disk.SyncDir(logDir); err != nil {
-		return dirError(dir, "sync", logDir, err)
-	}
-	return nil
-}
-
-// checkpointHeader returns the header of the zero checkpoint.
-func (p *Plan) checkpointHeader() snapshot.Header {
-	now := p.options.Now().UnixMilli()
-	h := snapshot.Header{AppendTime: now, LastContainedLogTime: now, KRaftVersion: p.KRaftVersion}
-	for _, v := range p.Voters {
-		// Like Kafka's tool, write our own range of kraft.version for each voter.
-		key := raft.ReplicaKey{NodeID: raft.NodeID(v.NodeID), DirectoryID: uuid.UUID(v.DirectoryID)}
-		voter := raft.Voter{Key: key, MaxKRaftVersion: 1}
-		for _, e := range v.Endpoints {
-			voter.Endpoints = append(voter.Endpoints, raft.Endpoint{Listener: e.Name, Host: e.Host, Port: e.Port})
-		}
-		h.Voters = append(h.Voters, voter)
-	}
-	return h
-}
-
 // writeSnapshot writes a whole snapshot under a temporary name.
 func (p *Plan) writeSnapshot(temp string, perm fs.FileMode, h snapshot.Header, records [][]byte) error {
 	fill := func(out *snapshot.Writer) error { return out.Append(records...) }
@@ -257,65 +173,6 @@ func (p *Plan) replaceSnapshot(temp, name string, perm fs.FileMode, h snapshot.H
 	err := disk.Replace(p.disk, temp, name)
 	if err != nil {
 		p.disk.Remove(temp)
-	}
-	return err
-}
-
-// writeProperties writes each meta.properties, also those that only get the cluster id. Right before that of a new
-// directory gets its name, the old bootstrap.checkpoint in the directory is removed, because a formatted directory must
-// not have two sets of bootstrap metadata (KIP-1170), or the new one gets its name, because a formatted directory must
-// have it. If the run stops in between, the next one writes the same again.
-func (p *Plan) writeProperties(now metaprops.Ensemble, records [][]byte) (err error) {
-	defer func() {
-		for _, d := range p.Format {
-			if err != nil && d.WritesBootstrap {
-				p.disk.Remove(disk.Join(d.Path, bootstrapTemp))
-			}
-		}
-	}()
-	var files []logdir.File
-	for _, d := range now.Dirs {
-		if slices.Contains(p.Identified, d.Path) {
-			d.Properties.ClusterID = p.ClusterID
-			if !p.options.Controller {
-				d.Properties.Version = metaprops.V1 // which Kafka reads
-			}
-			files = append(files, logdir.File{Dir: d.Path, Properties: d.Properties})
-		}
-	}
-	for _, d := range p.Format {
-		name, temp := disk.Join(d.Path, checkpoint.BootstrapName), disk.Join(d.Path, bootstrapTemp)
-		if d.WritesBootstrap {
-			h := snapshot.Header{AppendTime: p.options.Now().UnixMilli()}
-			if err := p.writeSnapshot(temp, logdir.FilePerm, h, records); err != nil {
-				return dirError(d.Path, "write", temp, err)
-			}
-		}
-		properties := metaprops.Properties{
-			Version: metaprops.V1, NodeID: p.NodeID, ClusterID: p.ClusterID, DirectoryID: d.DirectoryID,
-		}
-		if p.ClusterID == "" {
-			properties.Version = metaprops.V2
-		}
-		files = append(files, logdir.File{Dir: d.Path, Properties: properties, Before: func() *metaprops.DirError {
-			if d.RemovesOldBootstrap {
-				if err := p.disk.Remove(name); err != nil {
-					return &metaprops.DirError{Op: "remove", Path: name, Err: err}
-				}
-				p.Removed = append(p.Removed, name)
-			}
-			if d.WritesBootstrap {
-				if err := disk.Replace(p.disk, temp, name); err != nil {
-					return &metaprops.DirError{Op: "write", Path: name, Err: err}
-				}
-			}
-			return nil
-		}})
-	}
-	fail := func(dir string, err *metaprops.DirError) error { return &DirError{DirError: err, Dir: dir} }
-	done, err := logdir.Write(p.disk, p.options.MetadataLogDir, files, p.options.Now(), fail)
-	if failed, ok := errors.AsType[*DirError](err); ok {
-		failed.Done = done
 	}
 	return err
 }

@@ -9,6 +9,12 @@
 //	                     on controllers only: the first voters (KIP-853), feature levels, users, a proposal for the
 //	                     cluster id (KIP-1170, package checkpoint), and what Options.Restore has
 //
+// Three rules decide these files. Each has a function in the source:
+//
+//	meta.properties has version 1 with a cluster id, and version 2 without    propertiesVersion
+//	the bootstrap metadata goes into the zero checkpoint                      writeZeroCheckpoint
+//	an old bootstrap.checkpoint is deleted                                    deleteBootstrapCheckpoint
+//
 // Servers before Kafka 4.4 need other files. With Options.Server, they are
 //
 //	L/meta.properties
