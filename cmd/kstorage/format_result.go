@@ -112,7 +112,9 @@ func formatText(p *format.Plan, dryRun bool) string {
 		fmt.Fprintf(&b, "%s %s the cluster id %s.\n", verb("Gave", "Would give"), dir, p.ClusterID)
 	}
 	if len(p.Format) == 0 && len(p.Rewritten) == 0 {
-		b.WriteString("All of the log directories are already formatted.\n")
+		if len(p.Identified) == 0 {
+			b.WriteString("All of the log directories are already formatted.\n")
+		}
 		return b.String()
 	}
 	fmt.Fprintf(&b, "Bootstrap metadata: %s\n", bootstrapText(p))
