@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"slices"
 
 	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/scram"
@@ -105,31 +104,6 @@ func (p *Plan) syncFormatted() error {
 		}
 	}
 	return p.syncRewrite()
-}
-
-// lock keeps a running node and other runs of format out of the directories that exist.
-func (p *Plan) lock() (release func(), err error) {
-	var held []func()
-	release = func() {
-		for _, r := range held {
-			r()
-		}
-	}
-	dirs := slices.Clone(p.Formatted)
-	for _, d := range p.Format {
-		dirs = append(dirs, d.Path)
-	}
-	for _, dir := range dirs {
-		unlock, err := logdir.Lock(p.disk, dir)
-		switch {
-		case err == nil:
-			held = append(held, unlock)
-		case !errors.Is(err, fs.ErrNotExist):
-			release()
-			return nil, &DirError{DirError: err, Dir: dir}
-		}
-	}
-	return release, nil
 }
 
 // checkStillEmpty checks that no other process has formatted a directory since New, and returns the current state of

@@ -308,3 +308,24 @@ func (h hookedDisk) LockDir(name string) (func(), error) {
 	h.before("LockDir " + name)
 	return h.FS.LockDir(name)
 }
+
+// A run that only adds a disk passes a running node, but not another run in the old or the new directory.
+func TestAddedDiskMeetsOtherRun(t *testing.T) {
+	dirs := []string{t.TempDir(), t.TempDir()}
+	fsys := unsynced{disk.OS}
+	if err := formatOn(fsys, standaloneOptions(dirs[0])); err != nil {
+		t.Fatal(err)
+	}
+	o := standaloneOptions(dirs...)
+	o.IgnoreFormatted = true
+	for _, dir := range dirs {
+		release, err := fsys.LockDir(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := formatOn(fsys, o); !errors.Is(err, disk.ErrLocked) {
+			t.Errorf("another run has %s: %v", dir, err)
+		}
+		release()
+	}
+}

@@ -39,6 +39,8 @@
 // once. Such a directory changes in only two ways. A node without a cluster id gets one: see Plan.Identified. And
 // a node that has never run can get bootstrap metadata that Options.Server reads: see Options.Rewrite.
 //
+// A running node stops each run that would write, unless that run only adds data directories.
+//
 // A node that was started without being formatted, and has not joined a quorum, counts as unformatted. Its directories
 // keep their ids, unless Options.InitialControllers has another one.
 package format

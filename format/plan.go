@@ -415,16 +415,3 @@ func (p *planner) isDisabledAndUnknown(l features.Level) bool {
 	server := p.options.Server
 	return l.Level == 0 && server != nil && !server.Supports(features.Level{Name: l.Name, Level: 1}, true)
 }
-
-// checkLocks checks that no other process uses the directories.
-func (p *planner) checkLocks() error {
-	if !p.writes() {
-		return nil
-	}
-	release, err := p.lock()
-	if err != nil {
-		return err
-	}
-	release()
-	return nil
-}

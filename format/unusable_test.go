@@ -176,6 +176,7 @@ func TestLocked(t *testing.T) {
 	for _, dir := range []string{"/d1", "/d2"} {
 		d := diskWith(t, map[string]string{"/d1/meta.properties": v1, "/d2/": ""})
 		o := nodeOptions("/d1", "/d2")
+		o.MetadataLogDir = "/d2" // a new data directory would not need the lock of /d1
 		o.IgnoreFormatted = true
 		_, err := newPlan(o, brokenDisk{d, map[string]error{"Lock " + dir + "/.lock": disk.ErrLocked}})
 		if dirErr, ok := errors.AsType[*DirError](err); !ok || !errors.Is(err, disk.ErrLocked) || dirErr.Dir != dir ||

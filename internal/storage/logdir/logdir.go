@@ -67,6 +67,17 @@ func Lock(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError)
 	return func() { format(); node() }, nil
 }
 
+// LockBesideNode is Lock for a run of format that changes nothing in the directory, so a running node is no obstacle.
+// A holder of LockFile counts as a node. If it is another run of format, the two still exclude each other in each
+// directory that both would write.
+func LockBesideNode(fsys disk.FS, dir string) (release func(), failed *metaprops.DirError) {
+	release, failed = Lock(fsys, dir)
+	if failed != nil && failed.Path == disk.Join(dir, LockFile) && errors.Is(failed, disk.ErrLocked) {
+		return func() {}, nil
+	}
+	return release, failed
+}
+
 // Settle makes durable what an earlier process has written to a formatted directory.
 //
 //  1. That process gave a meta.properties its name, and was killed before it synced the directory.

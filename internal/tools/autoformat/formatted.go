@@ -39,6 +39,9 @@ func (n *formattedNode) run(ctx context.Context, state rendezvous.State) (Result
 			n.warnOfUnlistedVoters(voters)
 		}
 	}
+	if locked := findRunningServer(plan); locked != nil {
+		return n.addBesideServer(locked)
+	}
 	proposedThisCluster := state.Proposal != nil && state.ClusterID() == plan.ClusterID
 	bootstrapping := proposedThisCluster && n.self != "" && n.dirs.hasRun().IsNo()
 	if !bootstrapping {

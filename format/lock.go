@@ -1,0 +1,57 @@
+package format
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+
+	"kstorage/internal/storage/logdir"
+)
+
+// checkLocks checks that no other process uses the directories.
+func (p *planner) checkLocks() error {
+	if !p.writes() {
+		return nil
+	}
+	release, err := p.lock()
+	if err != nil {
+		return err
+	}
+	release()
+	return nil
+}
+
+// lock keeps other runs of format out of the directories that exist. It also keeps a running node out, except from the
+// formatted directories if the run only adds data directories: playbooks format a new disk before they restart.
+func (p *Plan) lock() (release func(), err error) {
+	var held []func()
+	release = func() {
+		for _, r := range held {
+			r()
+		}
+	}
+	dirs := slices.Clone(p.Formatted)
+	for _, d := range p.Format {
+		dirs = append(dirs, d.Path)
+	}
+	for _, dir := range dirs {
+		lock := logdir.Lock
+		if p.onlyAddsDataDirectories() && !p.formats(dir) {
+			lock = logdir.LockBesideNode
+		}
+		unlock, err := lock(p.disk, dir)
+		switch {
+		case err == nil:
+			held = append(held, unlock)
+		case !errors.Is(err, fs.ErrNotExist):
+			release()
+			return nil, &DirError{DirError: err, Dir: dir}
+		}
+	}
+	return release, nil
+}
+
+// onlyAddsDataDirectories reports whether Apply leaves the metadata directory and all formatted ones as they are.
+func (p *Plan) onlyAddsDataDirectories() bool {
+	return len(p.Identified) == 0 && len(p.Rewritten) == 0 && !p.formats(p.options.MetadataLogDir)
+}

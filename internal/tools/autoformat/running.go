@@ -1,0 +1,43 @@
+package autoformat
+
+import (
+	"errors"
+
+	"kstorage/format"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/storage/logdir"
+)
+
+// findRunningServer returns the error for a directory that is in use while the plan adds another one, or nil. It takes
+// no lock for a plan that adds none, because that could stop a server which starts at the same moment.
+func findRunningServer(plan *format.Plan) *format.DirError {
+	if len(plan.Format) == 0 {
+		return nil
+	}
+	for _, dir := range plan.Formatted {
+		release, failed := logdir.Lock(disk.OS, dir)
+		if failed == nil {
+			release()
+		} else if errors.Is(failed, disk.ErrLocked) {
+			return &format.DirError{DirError: failed, Dir: dir}
+		}
+	}
+	return nil
+}
+
+// addBesideServer formats the new data directories of a running node, and changes nothing in the others.
+//
+// A broker that may have lost replicas must stop first. The leader's view would be outdated by its restart, and its
+// shutdown would leave the file by which it claims to have all its records.
+func (n *formattedNode) addBesideServer(locked *format.DirError) (Result, error) {
+	if n.Kstorage { // this process would be a second server
+		return Result{}, locked
+	}
+	if n.Config.IsBroker {
+		dirs, log := readBroker(n.dirs, n.Config.NodeID)
+		if !dirs.hasReplicas(log, n.Config.NodeID).IsYes() {
+			return Result{}, locked
+		}
+	}
+	return n.addDirectories()
+}
