@@ -137,7 +137,9 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	if s.ForKafka() && !hasIDSource {
 		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", o.fromQuorum.Name)
 	}
-	o.Lenient = o.auto.On // it runs before every start, so it must pass what an older or newer server accepts
+	found := s.findKafka(installed.Find, o.ConfigFile)
+	// --auto runs before every start, so it must pass what any older or newer server accepts.
+	o.Lenient = o.auto.On || installed.HasOtherSettings(o.kafkaVersion.Value, found)
 	in, err := s.ConfigInput(&o.ConfigOptions)
 	if err != nil {
 		return err
@@ -146,7 +148,6 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	if err != nil {
 		return err
 	}
-	found := s.findKafka(installed.Find, o.ConfigFile)
 	options, err := s.planOptions(in, &o.bootstrapOptions, found)
 	if err != nil {
 		return err

@@ -14,8 +14,12 @@ import (
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/installed"
 	"kstorage/metaprops"
 )
+
+// kafkaVersionVariable sets --kafka-version of format.
+const kafkaVersionVariable = "KSTORAGE_KAFKA_VERSION"
 
 func (s *session) infoCommand() *urfave.Command {
 	o := new(cli.ConfigOptions)
@@ -56,6 +60,9 @@ type infoDirectory struct {
 }
 
 func (s *session) info(o *cli.ConfigOptions) error {
+	// Some entrypoints delete the metadata log if info fails, so it passes each file that their format passes.
+	kafkaVersion, _ := s.Env(kafkaVersionVariable)
+	o.Lenient = installed.HasOtherSettings(kafkaVersion, s.findKafka(installed.Beside, o.ConfigFile))
 	conf, err := s.Config(o)
 	if err != nil {
 		return err

@@ -42,6 +42,8 @@ type Kafka struct {
 	// Release is nil if it is older than all known ones. For one that is newer, it is the newest known release, because
 	// Kafka's servers start from what older tools have formatted.
 	Release *features.Release
+	// Newer is set if the jar is newer than all known releases.
+	Newer bool
 	// Unsupported is a *features.UnknownReleaseError if Release is nil.
 	Unsupported error
 	// BesideProgram is set if this program is part of the distribution.
@@ -191,7 +193,7 @@ func kafkaOf(file string) *Kafka {
 	}
 	release, err := features.ParseRelease(strings.Join(match[1:], ""))
 	if unknown, ok := errors.AsType[*features.UnknownReleaseError](err); ok && unknown.Newer() {
-		return &Kafka{Jar: file, Release: features.NewestRelease()}
+		return &Kafka{Jar: file, Release: features.NewestRelease(), Newer: true}
 	}
 	return &Kafka{Jar: file, Release: release, Unsupported: err}
 }
