@@ -2,9 +2,11 @@ package replica
 
 import (
 	"log/slog"
+	"slices"
 
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
+	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/raftlog"
 )
 
@@ -17,6 +19,9 @@ import (
 //
 // Each step can be repeated, and one that fails is. Steps 2 to 4 wait until the node has caught up, because an upgrade
 // may follow.
+//
+// A controller that was formatted for 4.4-KIP1262 takes the same steps if its cluster has begun at another level. Its
+// zero checkpoint still proposes a ClusterIdRecord. That file also has the voters, so only a snapshot can replace it.
 type downgrade struct {
 	log      *raftlog.Log
 	logger   *slog.Logger
@@ -24,7 +29,8 @@ type downgrade struct {
 	failures *failureLog
 
 	offset          raft.Offset // of the newest downgrade record that this process has seen
-	unmarked        bool        // step 1 has failed
+	hasProposal     bool        // the zero checkpoint has a ClusterIdRecord, and no step has begun for it
+	unmarked        bool        // step 1 is due, or has failed
 	staleProperties bool        // step 2 has failed
 	purging         bool        // a raft.Purge is outstanding
 	retry           backoff
@@ -45,10 +51,20 @@ func (d *downgrade) try(step func() error) (open bool, fatal error) {
 	return false, nil
 }
 
+// proposesClusterID reports whether the bootstrap metadata has a ClusterIdRecord.
+func proposesClusterID(bootstrap []record.Record) bool {
+	return slices.ContainsFunc(bootstrap, func(r record.Record) bool { return r.Message() == record.ClusterIDMessage })
+}
+
 // observe is step 1.
-func (d *downgrade) observe(image *metadata.Image) (err error) {
+func (d *downgrade) observe(image *metadata.Image, caughtUp bool) (err error) {
 	if offset, _ := image.Downgrade(); offset > d.offset {
 		d.offset, d.unmarked = offset, true
+	}
+	version := image.MetadataVersion()
+	if d.hasProposal && caughtUp && version.Known() && !version.SupportsClusterID() {
+		d.hasProposal = false
+		d.unmarked = true
 	}
 	if d.unmarked {
 		d.unmarked, err = d.try(func() error { return d.log.SetPurgeDue(true) })

@@ -39,6 +39,7 @@ func NewMetadata(cfg Config, host MetadataHost, recovered []raft.Snapshot) (*Met
 		bootstrap: bootstrap{records: cfg.Bootstrap},
 		events:    eventLog{logger: cfg.Logger},
 	}
+	m.downgrade.hasProposal = proposesClusterID(cfg.Bootstrap)
 	m.cfg.Bootstrap = nil // it may be large, and m.bootstrap releases it
 	if n := len(recovered); n > 0 {
 		if err := m.loader.loadSnapshot(recovered[n-1].ID, host.Now()); err != nil {
@@ -156,7 +157,7 @@ func (m *Metadata) imageChanged() error {
 	if err := m.identity.learn(image, &m.quorum, m.host); err != nil {
 		return err
 	}
-	if err := m.downgrade.observe(image); err != nil {
+	if err := m.downgrade.observe(image, m.loader.caughtUp()); err != nil {
 		return err
 	}
 	if err := m.reconcile(image); err != nil {
