@@ -63,12 +63,12 @@ func run(version string, only []string) error {
 		return err
 	}
 	defer k.close()
+	chosen, err := k.chooseParts(only)
+	if err != nil {
+		return err
+	}
 	var errs []error
-	for _, p := range parts {
-		chosen := len(only) == 0 || slices.Contains(only, p.name)
-		if !chosen || (k.older && !p.eachRelease) {
-			continue
-		}
+	for _, p := range chosen {
 		fmt.Fprintln(os.Stderr, time.Now().Format(time.TimeOnly), p.name)
 		if err := p.record(k); err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -76,6 +76,21 @@ func run(version string, only []string) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// chooseParts returns the named parts, or without names all that the release has.
+func (k *kafka) chooseParts(only []string) (chosen []part, err error) {
+	for _, p := range parts {
+		isNamed := slices.Contains(only, p.name)
+		applies := p.eachRelease || !k.older
+		if isNamed && !applies {
+			return nil, fmt.Errorf("the part %s is recorded only for the newest release, not for Kafka %s", p.name, k.version)
+		}
+		if applies && (isNamed || len(only) == 0) {
+			chosen = append(chosen, p)
+		}
+	}
+	return chosen, nil
 }
 
 func checkParts(chosen []string) error {

@@ -73,3 +73,24 @@ func TestOnlyRealChangesAreSaved(t *testing.T) {
 		g.Files[i] = f
 	}
 }
+
+func TestNamedPartIsNeverSkipped(t *testing.T) {
+	for _, c := range []struct {
+		older      bool
+		only, want string // want is "" for a refusal
+	}{
+		{older: true, only: "", want: "accepted storage list"},
+		{older: true, only: "storage", want: "storage"},
+		{older: true, only: "storage controller", want: ""},
+		{older: false, only: "storage controller", want: "storage controller"},
+	} {
+		chosen, err := (&kafka{older: c.older}).chooseParts(strings.Fields(c.only))
+		var names []string
+		for _, p := range chosen {
+			names = append(names, p.name)
+		}
+		if strings.Join(names, " ") != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%+v: %v, %v", c, names, err)
+		}
+	}
+}
