@@ -51,7 +51,7 @@ const (
 	RestoreClusterID                     // Restore needs a cluster id that is new
 	RestoreMinInSync                     // MinInSyncReplicas is not what the snapshot has
 	BadSnapshot                          // Restore cannot be read, or not be restored
-	WrongServer                          // the node is formatted for a newer release than Server, and cannot be rewritten
+	WrongServer                          // the server cannot read the files of the node, and they cannot be rewritten
 	BrokerHasData                        // a broker has data, so it cannot get the cluster id that Server needs
 )
 

@@ -99,6 +99,8 @@ type Options struct {
 	// Rewrite, with IgnoreFormatted, replaces bootstrap metadata that is too new for Server, on a node that has never
 	// run. New refuses such a node if that would not help. Without Rewrite, it only warns.
 	Rewrite bool
+	// Kafka decides what New does about files that no release of Kafka reads.
+	Kafka KafkaExpectation
 
 	// Restore is a snapshot of another cluster (--restore): a backup, or a .checkpoint file of a running node. The new
 	// cluster begins with its feature levels, topics, configurations, ACLs, users, quotas and delegation tokens. It needs

@@ -122,7 +122,7 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	steps := []func() error{
 		p.checkQuorum, p.checkClusterID, p.readDirectories, p.checkNewClusterID, p.readSnapshot, p.resolveLevels,
 		p.checkCredentials, p.checkFiles, p.chooseDirectories, p.checkMixedQuorums, p.planRewrite, p.requireClusterID,
-		p.assignIDs, p.checkLocks,
+		p.assignIDs, p.checkKafkaReads, p.checkLocks,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {

@@ -10,7 +10,6 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/base/disk"
-	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/snapshot"
 	"kstorage/internal/storage/logdir"
 	"kstorage/metaprops"
@@ -42,6 +41,13 @@ func (p *planner) planRewrite() error {
 	stored := zero
 	if zero.isEmpty() {
 		stored = old
+	}
+	if stored.version().SupportsClusterID() { // no rewrite helps, so checkKafkaReads judges the node
+		o.Kafka = max(o.Kafka, KafkaPossible)
+		if o.Rewrite {
+			o.Kafka = max(o.Kafka, KafkaLikely)
+		}
+		return nil
 	}
 	supported := stored.supportedBy(o.Server, o.Unstable)
 	if zero.isEmpty() && supported {
@@ -99,9 +105,6 @@ func (p *planner) refuseRewrite(what string, stored storedBootstrap, h history) 
 	}
 	var r *Refusal
 	switch {
-	case stored.version().SupportsClusterID():
-		r = refuse(WrongServer, "%s: no release of Kafka reads its metadata.version %s", what, stored.version())
-		r.Hint = fmt.Sprintf("run %v on this node\n%s, with --auto or --cluster-id", shell.Kstorage("start"), startAgain)
 	case stored.restored:
 		r = refuse(WrongServer, "%s: it has a restored snapshot", what)
 		r.Hint = runNewer(features.Baseline.Release())
@@ -137,10 +140,6 @@ func (p *planner) chooseRewrite(stored storedBootstrap, supported bool) error {
 	}
 	p.Rewritten = append(p.Rewritten, o.MetadataLogDir)
 	return nil
-}
-
-func (p *Plan) zeroPath() string {
-	return disk.Join(disk.Join(p.options.MetadataLogDir, checkpoint.MetadataDir), checkpoint.ZeroName)
 }
 
 // rewrite puts records into each bootstrap.checkpoint, and then takes the records out of the zero checkpoint. The
@@ -189,7 +188,7 @@ func (p *Plan) syncRewrite() error {
 	if !p.bootstrap || !slices.Contains(p.Formatted, dir) {
 		return nil
 	}
-	logDir := disk.Parent(p.zeroPath())
+	logDir := p.metadataLog()
 	if err := p.disk.SyncDir(logDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return dirError(dir, "sync", logDir, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"kstorage/checkpoint"
+	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/storage/logdir"
@@ -116,7 +117,21 @@ func (p *planner) warnIgnored() {
 				v.NodeID, v.DirectoryID, d.Path, d.Properties.DirectoryID))
 		}
 	}
+	if p.dropsChosenVersion() {
+		ignored = append(ignored, fmt.Sprintf("metadata.version %s (the zero checkpoint keeps %s and its feature levels)",
+			p.MetadataVersion, features.KIP1262))
+	}
 	if len(ignored) > 0 {
 		p.warning("ignored, because %s was formatted before: %s", o.MetadataLogDir, strings.Join(ignored, ", "))
 	}
+}
+
+// dropsChosenVersion reports whether the options choose a metadata.version of Kafka's for a controller that proposes
+// one with ClusterIdRecord. Other differences get no warning, because scripts pass the option before every start.
+func (p *planner) dropsChosenVersion() bool {
+	if p.DefaultVersion || p.MetadataVersion.SupportsClusterID() || p.formats(p.options.MetadataLogDir) {
+		return false
+	}
+	zero, _ := readBootstrap(p.disk, p.zeroPath()) // the server reports a file that cannot be read
+	return zero.version().SupportsClusterID()
 }

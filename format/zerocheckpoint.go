@@ -16,15 +16,22 @@ import (
 
 const checkpointPerm fs.FileMode = 0o400 // as in Kafka
 
+// metadataLog returns the directory of the metadata log.
+func (p *Plan) metadataLog() string {
+	return disk.Join(p.options.MetadataLogDir, checkpoint.MetadataDir)
+}
+
+func (p *Plan) zeroPath() string { return disk.Join(p.metadataLog(), checkpoint.ZeroName) }
+
 // writeZeroCheckpoint writes the first voters (KIP-853) and the bootstrap metadata (KIP-1170), which may propose a
 // cluster id (KIP-1262). It replaces the file of an interrupted run.
 func (p *Plan) writeZeroCheckpoint(records [][]byte) error {
 	dir := p.options.MetadataLogDir
-	logDir := disk.Join(dir, checkpoint.MetadataDir)
+	logDir := p.metadataLog()
 	if err := logdir.Make(p.disk, logDir); err != nil {
 		return dirError(dir, "create", logDir, err)
 	}
-	name := disk.Join(logDir, checkpoint.ZeroName)
+	name := p.zeroPath()
 	temp := zeroTemp(name)
 	if p.bootstrap {
 		records = nil // they go into bootstrap.checkpoint
@@ -58,8 +65,8 @@ func (p *Plan) removeZeroCheckpoint() error {
 	if !p.formats(dir) {
 		return nil
 	}
-	logDir := disk.Join(dir, checkpoint.MetadataDir)
-	name := disk.Join(logDir, checkpoint.ZeroName)
+	logDir := p.metadataLog()
+	name := p.zeroPath()
 	if _, err := p.disk.Stat(logDir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -133,8 +134,7 @@ Example:
 }
 
 func (s *session) format(ctx context.Context, o *formatOptions) error {
-	hasIDSource := o.clusterID.IsSet() || o.fromQuorum.On || o.auto.On
-	if s.ForKafka() && !hasIDSource {
+	if s.ForKafka() && !o.hasIDSource() {
 		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", o.fromQuorum.Name)
 	}
 	found := s.findKafka(installed.Find, o.ConfigFile)
@@ -153,6 +153,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 		return err
 	}
 	o.addTo(&options)
+	options.Kafka = s.expectKafka(o, options, found)
 	if err := s.checkVolumes(conf, o.auto.On); err != nil {
 		return err
 	}
@@ -195,6 +196,35 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	}
 	notice := versionNotice(plan, options)
 	return s.printFormatted(plan, join("\n", source, notice), s.formatResult(plan, notice, o.dryRun.On))
+}
+
+func (o *formatOptions) hasIDSource() bool {
+	return o.clusterID.IsSet() || o.fromQuorum.On || o.auto.On
+}
+
+// expectKafka returns what the call shows of the node's server. found is the installed Kafka, or nil.
+func (s *session) expectKafka(
+	o *formatOptions, options format.Options, found *installed.Kafka,
+) format.KafkaExpectation {
+	replacesKafkasTool := s.ForKafka() || (found != nil && found.BesideProgram)
+	choosesKstorage := choosesClusterIDLevel(options)
+	wouldFormatForKafka := o.hasIDSource() && !choosesKstorage
+	switch {
+	case o.kafkaVersion.IsSet():
+		return format.KafkaCertain
+	case replacesKafkasTool && !choosesKstorage:
+		return format.KafkaLikely
+	case replacesKafkasTool, wouldFormatForKafka, found != nil: // a jar elsewhere may be of an earlier installation
+		return format.KafkaPossible
+	}
+	return format.KafkaUnexpected
+}
+
+// choosesClusterIDLevel reports whether the options name a metadata.version that only kstorage can run.
+func choosesClusterIDLevel(o format.Options) bool {
+	return o.Release.SupportsClusterID() || slices.ContainsFunc(o.Features, func(l features.Level) bool {
+		return l.Name == features.MetadataVersionName && features.MetadataVersion(l.Level).SupportsClusterID()
+	})
 }
 
 // addTo completes the result of planOptions with the options that start does not have.

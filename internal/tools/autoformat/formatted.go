@@ -28,7 +28,7 @@ func (n *formattedNode) run(ctx context.Context, state rendezvous.State) (Result
 	if err := n.chooseRewrite(ctx); err != nil {
 		return Result{}, err
 	}
-	plan, err := n.plan(n.addOptions())
+	plan, err := n.preview()
 	if err != nil {
 		return Result{}, err
 	}

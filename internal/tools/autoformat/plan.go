@@ -28,7 +28,18 @@ func (n *node) addOptions() format.Options {
 	o.Scram = nil
 	o.Server = cmp.Or(n.rewriteFor, o.Server)
 	o.Rewrite = n.rewriteFor != nil
+	if id, _ := n.dirs.ClusterID(); id == "" && n.Kstorage {
+		o.Server = nil // the node learns its id, although the Kafka beside the program could not
+	}
 	return o
+}
+
+// preview plans the empty data directories of a formatted node, to find faults early. Only the plan that is applied
+// checks that Kafka reads the files, because that reads the metadata log, and a join may still give a broker its id.
+func (n *node) preview() (*format.Plan, error) {
+	o := n.addOptions()
+	o.Kafka = format.KafkaUnexpected
+	return n.plan(o)
 }
 
 func (n *node) addDirectories() (Result, error) {

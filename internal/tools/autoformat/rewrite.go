@@ -33,7 +33,7 @@ func (n *formattedNode) chooseRewrite(ctx context.Context) error {
 // checkRewrite refuses a rewrite after which the server would stop at the first record that it fetches. An unknown
 // level allows it, because a cluster whose servers have all stopped reports none, and a needless rewrite does no harm.
 func (n *formattedNode) checkRewrite(ctx context.Context) error {
-	plan, err := n.plan(n.addOptions())
+	plan, err := n.preview()
 	if err != nil || len(plan.Rewritten) == 0 {
 		return err
 	}

@@ -29,7 +29,7 @@ func (n *formattedNode) runWithoutID(ctx context.Context) (Result, error) {
 	if err := n.Config.CheckControllerLists(); err != nil {
 		return Result{}, err
 	}
-	if _, err := n.plan(n.addOptions()); err != nil && !lacksOnlyID(err) { // a fault in the files needs no wait
+	if _, err := n.preview(); err != nil && !lacksOnlyID(err) { // a fault in the files needs no wait
 		return Result{}, err
 	}
 	n.required = n.requiredCluster()
@@ -45,26 +45,29 @@ func lacksOnlyID(err error) bool {
 // leaveWithoutID only formats the new directories of a broker whose server learns the id.
 func (n *joiningNode) leaveWithoutID() (Result, error) {
 	if !n.Kstorage {
-		if n.Format.Server != nil {
-			return Result{}, cannotLearnID(n.Config, n.Format.Server)
+		if isForKafka(n.Format) {
+			return Result{}, cannotLearnID(n.Config)
 		}
 		n.warn("%s", learnsID(n.Config))
 	}
 	o := n.addOptions()
 	o.ClusterID = nil
+	o.Kafka = format.KafkaUnexpected // learnsID has the better advice
 	plan, err := n.apply(o)
 	return Result{Outcome: Nothing, Plan: plan}, err
 }
+
+func isForKafka(o format.Options) bool { return o.Server != nil || o.Kafka >= format.KafkaLikely }
 
 func learnsID(conf *config.Config) string {
 	return fmt.Sprintf("the broker has no cluster id. kstorage start learns it, but Kafka cannot join at the cluster's "+
 		"metadata.version %s. For Kafka, run format again after: %s", features.KIP1262, downgradeCommand(conf))
 }
 
-func cannotLearnID(conf *config.Config, server *features.Release) error {
+func cannotLearnID(conf *config.Config) error {
 	return &problem.Problem{
-		What: fmt.Sprintf("broker %d has no cluster id, and Kafka %v cannot join at the cluster's metadata.version %s",
-			conf.NodeID, server, features.KIP1262),
+		What: fmt.Sprintf("broker %d has no cluster id, and Kafka cannot join at the cluster's metadata.version %s",
+			conf.NodeID, features.KIP1262),
 		Fix: "if the server is kstorage start, it needs no more formatting\n" +
 			"for Kafka, run format again after: " + downgradeCommand(conf),
 	}
@@ -90,10 +93,11 @@ func (q Quorum) completeWithoutID(ctx context.Context, o format.Options) (format
 		return o, err
 	}
 	if found.level.SupportsClusterID() {
-		if o.Server != nil {
-			return o, cannotLearnID(q.Config, o.Server)
+		if isForKafka(o) {
+			return o, cannotLearnID(q.Config)
 		}
 		o.Warnings = append(o.Warnings, learnsID(q.Config))
+		o.Kafka = format.KafkaUnexpected // learnsID has the better advice
 		return o, nil
 	}
 	o, err = found.complete(o)

@@ -1,0 +1,138 @@
+package format
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"kstorage/checkpoint"
+	"kstorage/features"
+	"kstorage/internal/base/disk"
+	"kstorage/internal/base/shell"
+	"kstorage/internal/kraft/record"
+	"kstorage/internal/storage/logdir"
+	"kstorage/internal/storage/raftlog"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/metaprops"
+)
+
+// KafkaExpectation is how sure the caller is that Apache Kafka, and not kstorage, will start on the files. No release
+// of Kafka reads a meta.properties of version 2, or a ClusterIdRecord. The expectation decides what New does if the
+// node would have either after Apply.
+type KafkaExpectation int
+
+// The expectations, in ascending order.
+const (
+	KafkaUnexpected KafkaExpectation = iota // New does not look for such files
+	KafkaPossible                           // New warns
+	KafkaLikely                             // New refuses a node that has never run; kstorage has run any other one
+	KafkaCertain                            // New refuses
+)
+
+// checkKafkaReads applies Options.Kafka, to a node of any role.
+func (p *planner) checkKafkaReads() error {
+	expected := p.options.Kafka
+	if expected == KafkaUnexpected {
+		return nil
+	}
+	what := p.findUnreadable()
+	if what == "" {
+		return nil
+	}
+	isUnused := p.hasNeverRun()
+	r := refuse(WrongServer, "%s, which no release of Kafka reads", what)
+	r.Hint = p.fixUnreadable(isUnused)
+	if expected == KafkaCertain || (expected == KafkaLikely && isUnused) {
+		r.Hint += fmt.Sprintf("\nto format for %v instead, leave out --kafka-version", shell.Kstorage("start"))
+		if isUnused {
+			r.Hint += ", and call the program by its own name, outside a distribution of Kafka"
+		}
+		return r
+	}
+	p.warning("%s; %s", r.Reason, r.Hint)
+	return nil
+}
+
+// findUnreadable describes the first file at which Kafka would stop after Apply, or returns "".
+func (p *planner) findUnreadable() string {
+	for _, d := range p.ensemble.In(metaprops.Formatted) {
+		if slices.Contains(p.Identified, d.Path) {
+			d.Properties = p.withClusterID(d.Properties)
+		}
+		if d.Properties.Version == metaprops.V2 {
+			return d.File() + " has version 2"
+		}
+	}
+	switch {
+	case len(p.Format) > 0 && p.propertiesVersion() == metaprops.V2:
+		return disk.Join(p.Format[0].Path, metaprops.FileName) + " gets version 2"
+	case p.ClusterIDProposal != "":
+		return p.zeroPath() + " gets a ClusterIdRecord"
+	case !p.formats(p.options.MetadataLogDir) && loadsClusterID(p.disk, p.metadataLog()):
+		return p.metadataLog() + " has a ClusterIdRecord"
+	}
+	return ""
+}
+
+// loadsClusterID reports whether a ClusterIdRecord is among the records that a starting server loads: those of the
+// newest checkpoint, and of the log after it. It skips what it cannot read. That is a record of a newer Kafka, or a
+// fault that the server reports.
+func loadsClusterID(fsys disk.FS, logDir string) bool {
+	files, _ := storedlog.List(fsys, logDir)
+	checkpoints := slices.Concat(files.Zero, files.Snapshots)
+	if len(checkpoints) > 0 {
+		// The level at the beginning of a large snapshot shows whether the record follows.
+		newest, _ := readBootstrap(fsys, checkpoints[len(checkpoints)-1])
+		if newest.version().SupportsClusterID() {
+			return true
+		}
+	}
+	scan := storedlog.Scan{
+		Skip:  storedlog.SkipAll,
+		Types: []*record.Message{record.ClusterIDMessage},
+		From:  files.SnapshotEnd,
+	}
+	for range scan.Files(fsys, files.Tail...) {
+		return true
+	}
+	return false
+}
+
+// hasNeverRun reports whether all directories are known to have no record, no vote and no partition, so that emptying
+// them loses nothing. That is stricter than the condition of a rewrite, which keeps the log.
+func (p *planner) hasNeverRun() bool {
+	hasLostMetadata := len(p.Formatted) > 0 && p.formats(p.options.MetadataLogDir)
+	hasMarker := logdir.MarkerEvidence(p.disk, p.ensemble, true) != ""
+	if hasLostMetadata || hasMarker || hasPartitions(p.disk, p.ensemble) {
+		return false
+	}
+	return !slices.ContainsFunc(p.dirs, func(d directory) bool {
+		return d.unusable != nil || p.mayHaveUsedLog(d)
+	})
+}
+
+func (p *planner) mayHaveUsedLog(d directory) bool {
+	hasRecords, err := raftlog.HasRecords(p.disk, disk.Join(d.Path, checkpoint.MetadataDir))
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return hasRecords || slices.Contains(d.metadata, raftlog.QuorumStateName)
+}
+
+// fixUnreadable returns the way to files that Kafka reads.
+func (p *planner) fixUnreadable(isUnused bool) string {
+	options := fmt.Sprintf("--auto or --cluster-id, and not at metadata.version %s", features.KIP1262)
+	isBrokerWithoutID := !p.options.Controller && p.ClusterID == ""
+	switch {
+	case p.IDRefusal != nil:
+		return "for Kafka, " + p.IDRefusal.Hint
+	case len(p.Formatted) == 0 || isBrokerWithoutID:
+		return "for Kafka, format the node with " + options
+	case isUnused:
+		return "for Kafka, as long as the node has never run, empty its log directories, and format it with " + options
+	}
+	return fmt.Sprintf("keep the directories. For Kafka, first run %v on them, which converts the files once the "+
+		"cluster is at metadata.version %s or below: see docs/without-cluster-id.md for the downgrade",
+		shell.Kstorage("start"), features.BaseOfKIP1262)
+}
