@@ -79,7 +79,10 @@ type Options struct {
 
 	// ClusterID is the id of the cluster (--cluster-id), or nil if it is not known. New refuses an empty id: a program
 	// that has lost the id must not create a second cluster.
-	ClusterID       *string
+	ClusterID *string
+	// ExactClusterID says that ClusterID is what a server has reported, or has read from a file. Otherwise it counts as
+	// typed, and New converts it with metaprops.AsKafkaReads.
+	ExactClusterID  bool
 	IgnoreFormatted bool // --ignore-formatted: skip formatted directories instead of failing
 
 	// A controller needs one of these, unless StaticVoters is set.

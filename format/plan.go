@@ -13,7 +13,6 @@ import (
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/base/disk"
-	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
@@ -189,6 +188,7 @@ func (p *planner) checkClusterID() error {
 	switch {
 	case id == "":
 		return refuse(EmptyClusterID, "the cluster id is empty")
+	case p.options.ExactClusterID: // its cluster exists
 	case strings.TrimFunc(id, blankOrControl) != id:
 		return refuse(BadClusterID, "the cluster id %q begins or ends with white space or a control character", id)
 	case !utf8.ValidString(id):
@@ -271,11 +271,19 @@ func (p *planner) takeClusterID(lacking []metaprops.Dir) {
 		return
 	}
 	if p.known == "" {
-		p.ClusterID = javatext.Latin1(*p.options.ClusterID)
+		p.ClusterID = p.givenClusterID()
 	}
 	for _, d := range lacking {
 		p.Identified = append(p.Identified, d.Path)
 	}
+}
+
+// givenClusterID returns Options.ClusterID as a server reads it.
+func (p *planner) givenClusterID() string {
+	if p.options.ExactClusterID {
+		return *p.options.ClusterID
+	}
+	return metaprops.AsKafkaReads(*p.options.ClusterID)
 }
 
 // resolveLevels completes the feature levels. Their default depends on whether the cluster id is known.
@@ -346,6 +354,9 @@ func (p *planner) checkFiles() error {
 	expect := metaprops.Expect{NodeID: o.NodeID, NodeIDFrom: o.NodeIDFrom}
 	if o.ClusterID != nil {
 		expect.ClusterID, expect.ClusterIDFrom = *o.ClusterID, o.ClusterIDFrom
+	}
+	if o.ExactClusterID {
+		expect.ClusterID = asInFile(expect.ClusterID)
 	}
 	if err := p.ensemble.Verify(expect); err != nil {
 		return err

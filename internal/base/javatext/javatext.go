@@ -26,6 +26,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // Trim removes characters up to U+0020 from both ends of s.
@@ -60,6 +61,21 @@ func Latin1(s string) string {
 		runes[i] = rune(s[i])
 	}
 	return string(runes)
+}
+
+// UndoLatin1 returns the text that Latin1 turns into s. If there is none, it returns s.
+func UndoLatin1(s string) string {
+	var text []byte
+	for _, r := range s {
+		if r > unicode.MaxLatin1 {
+			return s
+		}
+		text = append(text, byte(r))
+	}
+	if !utf8.Valid(text) {
+		return s
+	}
+	return string(text)
 }
 
 // DecodeBase64 decodes s, with or without padding. The encoding is base64.StdEncoding or base64.URLEncoding. Unused

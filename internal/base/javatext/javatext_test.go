@@ -125,3 +125,11 @@ func FuzzText(f *testing.F) {
 		}
 	})
 }
+
+func TestUndoLatin1(t *testing.T) {
+	for read, want := range map[string]string{"plain": "plain", "zÃ¼rich": "zürich", "zürich": "zürich", "東京": "東京"} {
+		if got := UndoLatin1(read); got != want {
+			t.Errorf("UndoLatin1(%q) = %q, want %q", read, got, want)
+		}
+	}
+}

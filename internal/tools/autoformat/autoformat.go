@@ -181,13 +181,14 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	return runRendezvous(ctx, bootstrapping, settings, state, Result{})
 }
 
-// requiredCluster returns the id of the only cluster that the node may join, or "".
+// requiredCluster returns the id of the only cluster that the node may join, as the servers have it, or "".
 func (n *node) requiredCluster() string {
-	if n.Format.ClusterID != nil {
-		return *n.Format.ClusterID
+	stored, _ := n.dirs.ClusterID()
+	typed := n.Format.ClusterID
+	if typed == nil || (stored != "" && metaprops.SameClusterID(stored, *typed)) {
+		return stored
 	}
-	id, _ := n.dirs.ClusterID()
-	return id
+	return metaprops.AsKafkaReads(*typed)
 }
 
 func (n *node) bootstraps() bool { return n.Config.IsController && n.joinOnly == "" && n.loss == nil }

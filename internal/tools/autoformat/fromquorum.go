@@ -102,6 +102,7 @@ func (q Quorum) Complete(ctx context.Context, o format.Options) (format.Options,
 // complete adds what the controller has reported to o.
 func (id identity) complete(o format.Options) (format.Options, error) {
 	o.ClusterID = &id.clusterID
+	o.ExactClusterID = true
 	o.ClusterIDFrom = "the controller at " + id.address
 	return joinAt(o, id.level)
 }

@@ -6,6 +6,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/config"
 	"kstorage/internal/storage/logdir"
+	"kstorage/metaprops"
 )
 
 // IgnoredClusterID returns a warning if one of the variables has a cluster id that the node does not have. It returns
@@ -20,7 +21,7 @@ func IgnoredClusterID(conf *config.Config, env func(string) (string, bool), vari
 			continue
 		}
 		stored, _ := logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS).ClusterID()
-		if stored == id {
+		if stored == metaprops.AsKafkaReads(id) {
 			continue
 		}
 		return []string{fmt.Sprintf("%s=%s is ignored: a new cluster gets another id, and brokers that are formatted with "+

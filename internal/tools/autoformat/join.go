@@ -9,6 +9,7 @@ import (
 
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/config"
@@ -66,7 +67,7 @@ func levelOf(cluster *backup.Backup) features.MetadataVersion {
 // manualCommand returns the command with which the node joins without the guards.
 func (n *joiningNode) manualCommand(cluster *backup.Backup) shell.Command {
 	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), levelOf(cluster))
-	command := n.Config.Arguments.Kstorage("format").WithOption("--cluster-id", cluster.Header.ClusterID)
+	command := n.Config.Arguments.Kstorage("format").WithOption("--cluster-id", javatext.UndoLatin1(cluster.Header.ClusterID))
 	if o.Controller {
 		command = command.With("--no-initial-controllers")
 	}

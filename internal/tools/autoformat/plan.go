@@ -8,10 +8,14 @@ import (
 	"kstorage/metaprops"
 )
 
-// joinOptions returns the options for a node without a vote of its own.
+// joinOptions returns the options for a node without a vote of its own. clusterID is the id as the servers have it.
 func (n *node) joinOptions(clusterID string) format.Options {
 	o := n.Format
-	o.ClusterID = &clusterID
+	isTyped := o.ClusterID != nil && metaprops.AsKafkaReads(*o.ClusterID) == clusterID
+	if !isTyped {
+		o.ClusterID = &clusterID
+		o.ExactClusterID = true
+	}
 	o.NoInitialControllers = o.Controller
 	o.IgnoreFormatted = len(n.dirs.In(metaprops.Formatted)) > 0
 	if !o.Controller {

@@ -7,6 +7,7 @@ import (
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/logdir"
@@ -68,7 +69,7 @@ func (st *Storage) checkLostLog(r raft.Recovered) error {
 			" of Kafka before 4.4 beside it"
 		newCluster = "only if the cluster has never run, and a script wrote meta.properties: delete that file in each " +
 			"log directory, and let the script run\n" +
-			st.config.Arguments.Kstorage("format").WithOption("--cluster-id", st.clusterID).String()
+			st.config.Arguments.Kstorage("format").WithOption("--cluster-id", javatext.UndoLatin1(st.clusterID)).String()
 	default:
 		return nil
 	}
