@@ -160,7 +160,6 @@ func (c crashCase) disk(t *testing.T) *crashdisk.Disk {
 
 // The same command with --ignore-formatted ends formatted, wherever the run before it was killed.
 func TestKilledAnywhere(t *testing.T) {
-	tier.Long(t)
 	for _, c := range crashCases() {
 		t.Run(c.name, func(t *testing.T) {
 			whole := c.disk(t)
@@ -168,6 +167,7 @@ func TestKilledAnywhere(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.check(t, whole, "undisturbed")
+			c.check(t, whole.Restart(crashdisk.Lost), "power lost after the run")
 			for step := 1; step <= whole.Steps()+1; step++ {
 				d := c.disk(t)
 				d.CrashAt(step)
@@ -177,7 +177,7 @@ func TestKilledAnywhere(t *testing.T) {
 				}
 				at := fmt.Sprintf("killed at step %d, %s", step, d.LastStep())
 				c.checkAfterCrash(t, d.Kill(), at)
-				for seed := range uint64(16) {
+				for seed := range tier.Count[uint64](1, 16) { // the first one is crashdisk.Lost
 					c.checkAfterCrash(t, d.Restart(seed), fmt.Sprintf("%s, power lost with seed %d", at, seed))
 				}
 			}
@@ -187,14 +187,14 @@ func TestKilledAnywhere(t *testing.T) {
 
 // The same for a step that fails: the run says what failed, tidies up, and can be repeated.
 func TestFailingAnywhere(t *testing.T) {
-	tier.Long(t)
+	causes := []error{syscall.ENOSPC, syscall.EIO, syscall.EROFS, syscall.EACCES}
 	for _, c := range crashCases() {
 		t.Run(c.name, func(t *testing.T) {
 			whole := c.disk(t)
 			if err := formatOn(whole, c.options()); err != nil {
 				t.Fatal(err)
 			}
-			for _, cause := range []error{syscall.ENOSPC, syscall.EIO, syscall.EROFS, syscall.EACCES} {
+			for _, cause := range causes[:tier.Count(1, len(causes))] {
 				for step := 1; step <= whole.Steps(); step++ {
 					d := c.disk(t)
 					d.FailAt(step, cause)
@@ -243,7 +243,7 @@ func (c crashCase) checkAfterCrash(t *testing.T, d *crashdisk.Disk, at string) {
 	}
 	c.check(t, d, at)
 	// What that run found done is durable too, though it was perhaps only in memory.
-	for seed := range uint64(3) {
+	for seed := range tier.Count[uint64](1, 3) {
 		c.check(t, d.Restart(seed), fmt.Sprintf("%s, next run, power lost with seed %d", at, seed))
 	}
 }

@@ -120,7 +120,6 @@ func (w wrongRelease) check(t *testing.T, before, after disk.FS, want features.M
 }
 
 func TestRewrite(t *testing.T) {
-	tier.Long(t)
 	crashed := map[string]string{firstSegment: controlBatch(t), metadataLog + "quorum-state": `{"leaderEpoch":1}`}
 	otherRegistration := snapshot.Encode(&record.RegisterController{ControllerID: 2})
 	for name, c := range map[string]struct {
@@ -171,7 +170,7 @@ func afterFault(t *testing.T, before *crashdisk.Disk, o Options, step int) map[s
 	crashed.CrashAt(step)
 	formatOn(crashed, o)
 	disks := map[string]*crashdisk.Disk{"a failure": failed, "a kill": crashed.Kill()}
-	for seed := range uint64(5) {
+	for seed := range tier.Count[uint64](1, 5) {
 		disks[fmt.Sprint("power failure ", seed)] = crashed.Restart(seed)
 	}
 	return disks
