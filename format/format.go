@@ -112,6 +112,9 @@ type Options struct {
 	Restore string
 	// RestoreFrom, if set, has the content of the snapshot, and Restore only names it in errors. New reads it to its end.
 	RestoreFrom io.Reader
+	// RestoreProgress, if set, gets lines for a terminal while New reads the snapshot. Each replaces the one before, and
+	// the last one is empty.
+	RestoreProgress func(line string)
 
 	// For errors: where NodeID and ClusterID come from. ReadOptions sets the first one.
 	NodeIDFrom, ClusterIDFrom string

@@ -153,6 +153,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 		return err
 	}
 	o.addTo(&options)
+	options.RestoreProgress = s.Progress
 	options.Kafka = s.expectKafka(o, options, found)
 	if err := s.checkVolumes(conf, o.auto.On); err != nil {
 		return err
@@ -271,7 +272,13 @@ func (s *session) newPlan(options format.Options) (*format.Plan, error) {
 
 // applyPlan writes the files. It reports the files that it has removed, also after a failure.
 func (s *session) applyPlan(plan *format.Plan) error {
+	if plan.Restored != nil {
+		s.Progress("Writing the snapshot")
+	}
 	err := plan.Apply()
+	if plan.Restored != nil {
+		s.Progress("")
+	}
 	s.noteRemoved(plan)
 	return s.explain(err)
 }

@@ -119,5 +119,7 @@ var rules = map[format.Rule]advice{
 		options: []string{optionRestore},
 		fix: "pass a file of " + shell.Kstorage("backup").String() +
 			", or the newest .checkpoint file of any node of the old cluster",
+
+		hintReplacesFix: true,
 	},
 }
