@@ -117,6 +117,26 @@ func (d directories) withoutStaleLines(
 
 // isStale reports whether a directory's line for a missing replica is of one that the broker has deleted itself. It
 // compares times, because an earlier deletion alone does not show which of the two replicas the line is of.
+//
+// The table has the histories that it separates, in the order of its cases. "Replaced" stands for the records that take
+// the replica from the broker and give it one of the same name. "Line" is the last write of highWatermarksName.
+// "Unlisted" is a write of the recovery points without the partition. A line that is not stale shows a lost replica.
+//
+//	history, oldest event first                       stale  evidence
+//	line, replaced                                    yes    the line is older than the assignment
+//	line, reassigned away and back, in sync again     no     the broker has had the records of this topic again
+//
+//	line, unlisted by a failed start                  no     empty recovery points, and no other sign of a deletion
+//	line, moved to another disk, unlisted             no     the log has another directory, or a newer report of one
+//	replaced, line of the old replica, unlisted       yes    the broker lagged, and has deleted it after the line
+//	line, unlisted, power failure                     yes    the same, but the log has lost the removal
+//
+//	never replaced, line                              no     the broker has had only one replica of that name
+//	replaced, created, line                           no     the broker has reported its directory, or joined the ISR
+//	replaced while on another disk, line              no     this directory can have listed only the new replica
+//
+//	replaced, line of the old replica, renamed, stop  yes    a -delete directory, and recovery points from before it
+//	replaced, renamed, unlisted, line                 no     the deletion was complete before the line
 func (c content) isStale(dir metaprops.Dir, r replica, broker int32, tenure storedlog.Tenure) bool {
 	held, _ := c.held.Get()
 	mayBeHere := func(id uuid.UUID) bool { return kafkaid.Reserved(id) || id == uuid.UUID(dir.Properties.DirectoryID) }
