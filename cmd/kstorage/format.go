@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 
 	urfave "github.com/urfave/cli/v2"
 
@@ -180,7 +179,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	if err != nil {
 		return err
 	}
-	if unusedRelease != "" && len(plan.Format) > 0 {
+	if unusedRelease != "" && (len(plan.Format) > 0 || hasZeroCheckpointLevels(conf)) {
 		s.Warn(unusedRelease)
 	}
 	if !o.dryRun.On {
@@ -201,31 +200,6 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 
 func (o *formatOptions) hasIDSource() bool {
 	return o.clusterID.IsSet() || o.fromQuorum.On || o.auto.On
-}
-
-// expectKafka returns what the call shows of the node's server. found is the installed Kafka, or nil.
-func (s *session) expectKafka(
-	o *formatOptions, options format.Options, found *installed.Kafka,
-) format.KafkaExpectation {
-	replacesKafkasTool := s.ForKafka() || (found != nil && found.BesideProgram)
-	choosesKstorage := choosesClusterIDLevel(options)
-	wouldFormatForKafka := o.hasIDSource() && !choosesKstorage
-	switch {
-	case o.kafkaVersion.IsSet():
-		return format.KafkaCertain
-	case replacesKafkasTool && !choosesKstorage:
-		return format.KafkaLikely
-	case replacesKafkasTool, wouldFormatForKafka, found != nil: // a jar elsewhere may be of an earlier installation
-		return format.KafkaPossible
-	}
-	return format.KafkaUnexpected
-}
-
-// choosesClusterIDLevel reports whether the options name a metadata.version that only kstorage can run.
-func choosesClusterIDLevel(o format.Options) bool {
-	return o.Release.SupportsClusterID() || slices.ContainsFunc(o.Features, func(l features.Level) bool {
-		return l.Name == features.MetadataVersionName && features.MetadataVersion(l.Level).SupportsClusterID()
-	})
 }
 
 // addTo completes the result of planOptions with the options that start does not have.

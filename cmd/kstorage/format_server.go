@@ -1,0 +1,44 @@
+package main
+
+import (
+	"slices"
+
+	"kstorage/features"
+	"kstorage/format"
+	"kstorage/internal/config"
+	"kstorage/internal/storage/storedlog"
+	"kstorage/internal/tools/installed"
+	"kstorage/metaprops"
+)
+
+// expectKafka returns what the call shows of the node's server. found is the installed Kafka, or nil.
+func (s *session) expectKafka(
+	o *formatOptions, options format.Options, found *installed.Kafka,
+) format.KafkaExpectation {
+	replacesKafkasTool := s.ForKafka() || (found != nil && found.BesideProgram)
+	choosesKstorage := choosesClusterIDLevel(options)
+	wouldFormatForKafka := o.hasIDSource() && !choosesKstorage
+	switch {
+	case o.kafkaVersion.IsSet():
+		return format.KafkaCertain
+	case replacesKafkasTool && !choosesKstorage:
+		return format.KafkaLikely
+	case replacesKafkasTool, wouldFormatForKafka, found != nil: // a jar elsewhere may be of an earlier installation
+		return format.KafkaPossible
+	}
+	return format.KafkaUnexpected
+}
+
+// choosesClusterIDLevel reports whether the options name a metadata.version that only kstorage can run.
+func choosesClusterIDLevel(o format.Options) bool {
+	return o.Release.SupportsClusterID() || slices.ContainsFunc(o.Features, func(l features.Level) bool {
+		return l.Name == features.MetadataVersionName && features.MetadataVersion(l.Level).SupportsClusterID()
+	})
+}
+
+// hasZeroCheckpointLevels reports whether the node is formatted with bootstrap metadata that needs Kafka 4.4.
+func hasZeroCheckpointLevels(conf *config.Config) bool {
+	ensemble := metaprops.Load(conf.LogDirs, conf.MetadataLogDir, nil)
+	files, _ := storedlog.ReadBootstrapFiles(ensemble) // the server reports a file that cannot be read
+	return files.Zero != nil && len(files.Zero.Features) > 0
+}
