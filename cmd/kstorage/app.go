@@ -1,8 +1,6 @@
 package main
 
 import (
-	"slices"
-
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
@@ -49,11 +47,7 @@ type session struct{ *cli.Session }
 // run executes the command that args name and returns the exit code.
 func run(args []string, world cli.World) int {
 	s := &session{cli.NewSession(world, program)}
-	g := s.grammar()
-	if slices.Contains(args, "--"+optionAuto) { // without it, format takes only the arguments of Kafka's tool
-		g.Bare["format"] = cli.Config
-	}
-	return s.Run(g, args)
+	return s.Run(s.grammar(), args)
 }
 
 func (s *session) grammar() *cli.Grammar {
@@ -123,7 +117,11 @@ Example:
 			"status":     {optionCanStop, optionAllowDowntime, optionPlanElections, optionLostDisks},
 			"unregister": {optionForce, optionBrokerOnly},
 		},
-		Bare:    map[string]string{"start": cli.Config},
+		Bare: map[string]cli.BareOption{
+			"start": {Name: cli.Config},
+			// Without --auto, format takes only the arguments of Kafka's tool.
+			"format": {Name: cli.Config, OnlyWith: optionAuto},
+		},
 		Logging: []string{"start"},
 	}
 }

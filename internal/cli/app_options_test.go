@@ -83,7 +83,7 @@ func TestOptionsOfTheApplication(t *testing.T) {
 }
 
 func TestRestOfSecretIsNoFile(t *testing.T) {
-	g := &Grammar{Bare: map[string]string{"start": "config"}, App: NewApp(&cli.App{Name: "tool",
+	g := &Grammar{Bare: map[string]BareOption{"start": {Name: "config"}}, App: NewApp(&cli.App{Name: "tool",
 		Commands: []*cli.Command{{Name: "start", Flags: []cli.Flag{
 			&cli.StringFlag{Name: "config"}, &cli.StringSliceFlag{Name: AddScram}}}}})}
 	for word, isFile := range map[string]bool{"rest]": false, "parse.go": true} {

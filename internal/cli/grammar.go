@@ -23,7 +23,7 @@ type Grammar struct {
 	// ArgumentFiles is set if an argument @FILE stands for the lines of FILE.
 	ArgumentFiles bool
 	// Bare has, for each command, the option whose value may also be its only argument.
-	Bare map[string]string
+	Bare map[string]BareOption
 	// Logging has the commands whose stderr is a log: see Session.JSONLines.
 	Logging []string
 	// Actions has, for a command whose argument is an action, the help of each action. The command itself has the
@@ -31,6 +31,12 @@ type Grammar struct {
 	Actions map[string][]*cli.Command
 
 	forKafka bool // the program stands for Kafka's tool, and refuses Kafka's options where that tool does
+}
+
+// BareOption is an option whose name may be left out. Both fields are long names.
+type BareOption struct {
+	Name     string
+	OnlyWith string // an option that must be set too, or ""
 }
 
 // RequiredFlag is an option that is required unless one of some others is set.

@@ -150,7 +150,7 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 			break
 		}
 		if word == separator || !looksLikeOption(word) {
-			if !takesArgs && bare == "" {
+			if !takesArgs && bare.Name == "" {
 				break
 			}
 			arguments = p.addArguments(arguments, word)
@@ -170,18 +170,19 @@ func (p *parser) options(flags []cli.Flag, takesArgs bool) *problem.Problem {
 	if beforeCommand { // the variables must wait, because an argument after the command may override them
 		return nil
 	}
-	hasBare := bare != "" && len(p.args) == 1 && !p.out.Typed(bare)
+	if err := p.environment(slices.Concat(p.shared(), own)); err != nil {
+		return err
+	}
+	allowsBare := bare.Name != "" && (bare.OnlyWith == "" || p.out.From[bare.OnlyWith] != "")
+	hasBare := allowsBare && len(p.args) == 1 && !p.out.Typed(bare.Name)
 	if hasBare && !p.mayBePartOfSecret(p.args[0]) {
-		if err := p.add(option{long: bare}, p.args[0], "--"+bare); err != nil {
+		if err := p.add(option{long: bare.Name}, p.args[0], "--"+bare.Name); err != nil {
 			return err
 		}
 		p.args = nil
 	}
 	if !takesArgs && len(p.args) > 0 {
 		return p.leftOver(own, hasBare)
-	}
-	if err := p.environment(slices.Concat(p.shared(), own)); err != nil {
-		return err
 	}
 	if missing := p.missing(own); missing != "" {
 		return Usage("%s", missing)
@@ -211,7 +212,7 @@ func (p *parser) leftOver(own []option, hasBare bool) *problem.Problem {
 		e.Fix = "put the value of --" + quote + " in single quotes, so that the shell does not split it"
 	}
 	if hasBare {
-		e.Fix += "\nif the argument is the file for --" + p.Bare[p.out.Command] + ", check its path"
+		e.Fix += "\nif the argument is the file for --" + p.Bare[p.out.Command].Name + ", check its path"
 	}
 	for _, word := range p.args {
 		e.What += " " + p.shown(word)
