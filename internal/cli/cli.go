@@ -109,6 +109,7 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 		s.JSON = false
 		err = s.Result(nil, s.renamed(g.Help(s.Topic())))
 	default:
+		s.warnOfSistersDryRun(g)
 		err = g.App.Run(append([]string{g.App.Name}, s.Argv...))
 	}
 	if err != nil {

@@ -13,7 +13,11 @@ func (g *Grammar) Variable(command, long string) string {
 	if long == optionHelp || long == optionVersion || slices.Contains(g.ArgumentsOnly[command], long) {
 		return ""
 	}
-	return strings.ToUpper(strings.ReplaceAll(g.App.Name+"-"+long, "-", "_"))
+	return variableName(g.App.Name, long)
+}
+
+func variableName(program, long string) string {
+	return strings.ToUpper(strings.ReplaceAll(program+"-"+long, "-", "_"))
 }
 
 // warnOfVariables names the variables that are set, but misspelt.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -121,7 +122,8 @@ func (p *parser) command(word string) (*cli.Command, *problem.Problem) {
 	switch len(found) {
 	case 0:
 		e := Usage("there is no command %s; the commands are %s", p.shown(word), names(p.App.Commands, ", "))
-		e.Fix = problem.DidYouMean(word, strings.Fields(names(p.App.Commands, " ")))
+		similar := problem.DidYouMean(word, strings.Fields(names(p.App.Commands, " ")))
+		e.Fix = cmp.Or(strings.Join(p.homesOf(word), "\n"), similar)
 		return nil, e
 	case 1:
 		return found[0], nil
