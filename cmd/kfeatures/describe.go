@@ -58,7 +58,12 @@ func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	if err != nil {
 		return s.explain(err)
 	}
-	return s.Result(s.descriptionDocument(d), descriptionText(d))
+	err = s.Result(s.descriptionDocument(d), descriptionText(d))
+	if client.ExcludesKafka(d.Levels) {
+		s.Hint(fmt.Sprintf("%v is in effect, and the cluster id is committed: nodes announce this level by "+
+			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", features.KIP1262))
+	}
+	return err
 }
 
 func descriptionText(d client.Description) string {

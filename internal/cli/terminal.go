@@ -59,3 +59,10 @@ func (w World) Field(text string) string {
 	}
 	return text
 }
+
+// Hint is Note for a text that only a person needs. It prints nothing unless stderr is a terminal.
+func (s *Session) Hint(text string) {
+	if _, isTerminal := s.Stderr.(*escapingWriter); isTerminal {
+		s.Note(text)
+	}
+}

@@ -19,13 +19,15 @@ func Version(s *Session, number string) *cli.Command {
 		Description: "Example:\n  " + s.Program + " version --json",
 		Action: func(ctx *cli.Context) error {
 			r := versionResult{
-				Document:        s.Document(),
-				Program:         ctx.App.Name, // also if the program was called by the name of Kafka's tool
-				ProgramVersion:  number,
-				Go:              runtime.Version(),
-				MetadataVersion: features.LatestKafka.String(),
+				Document:         s.Document(),
+				Program:          ctx.App.Name, // also if the program was called by the name of Kafka's tool
+				ProgramVersion:   number,
+				Go:               runtime.Version(),
+				MetadataVersion:  features.LatestKafka.String(),
+				ClusterIDVersion: features.KIP1262.String(),
 			}
-			text := fmt.Sprintf("%s %s (metadata.version up to %s, %s)\n", r.Program, number, r.MetadataVersion, r.Go)
+			text := fmt.Sprintf("%s %s (metadata.version up to %s, %s), and the level %s\n",
+				r.Program, number, r.MetadataVersion, r.Go, r.ClusterIDVersion)
 			return s.Result(r, text)
 		},
 	}
@@ -34,10 +36,11 @@ func Version(s *Session, number string) *cli.Command {
 // versionResult is the JSON document of version.
 type versionResult struct {
 	Document
-	Program         string `json:"program"`
-	ProgramVersion  string `json:"programVersion"`
-	Go              string `json:"go"`
-	MetadataVersion string `json:"latestMetadataVersion"`
+	Program          string `json:"program"`
+	ProgramVersion   string `json:"programVersion"`
+	Go               string `json:"go"`
+	MetadataVersion  string `json:"latestMetadataVersion"`
+	ClusterIDVersion string `json:"clusterIdMetadataVersion"`
 }
 
 // BuildVersion returns the version of this program. linked is what the linker has set, or "".
