@@ -10,17 +10,6 @@ import (
 
 const helpWidth = 80
 
-// Topics returns all that has a help text, except for the application: each command, and after it its actions.
-func (g *Grammar) Topics() (topics []string) {
-	for _, c := range g.App.Commands {
-		topics = append(topics, c.Name)
-		for _, action := range g.Actions[c.Name] {
-			topics = append(topics, c.Name+" "+action.Name)
-		}
-	}
-	return topics
-}
-
 // Lookup returns the command or the action of a topic, or nil if the topic is empty.
 func (g *Grammar) Lookup(topic string) *cli.Command {
 	command, name, _ := strings.Cut(topic, " ")

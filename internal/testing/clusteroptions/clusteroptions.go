@@ -16,6 +16,7 @@ import (
 	urfave "github.com/urfave/cli/v2"
 
 	"kstorage/internal/cli"
+	"kstorage/internal/testing/manual"
 )
 
 const node = `process.roles=controller
@@ -84,7 +85,7 @@ type Program struct {
 // commands returns the commands and actions that talk to a cluster: those that take addresses and a timeout.
 func (p Program) commands() (topics []string) {
 	g := p.Grammar
-	for _, topic := range g.Topics() {
+	for _, topic := range manual.Topics(g) {
 		flags := slices.Concat(g.App.Flags, g.Lookup(strings.Fields(topic)[0]).Flags)
 		takes := func(name string) bool {
 			return slices.ContainsFunc(flags, func(f urfave.Flag) bool { return f.Names()[0] == name })

@@ -8,12 +8,23 @@ import (
 	"kstorage/internal/cli"
 )
 
+// Topics returns all that has a help text, except for the application: each command, and after it its actions.
+func Topics(g *cli.Grammar) (topics []string) {
+	for _, c := range g.App.Commands {
+		topics = append(topics, c.Name)
+		for _, action := range g.Actions[c.Name] {
+			topics = append(topics, c.Name+" "+action.Name)
+		}
+	}
+	return topics
+}
+
 // Markdown returns a page with the help texts of the application and of its commands.
 func Markdown(g *cli.Grammar) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s: commands and options\n\nMade from the help texts by `make docs`.\n", g.App.Name)
 	fmt.Fprintf(&b, "\n```\n%s```\n", g.Help(""))
-	for _, topic := range g.Topics() {
+	for _, topic := range Topics(g) {
 		fmt.Fprintf(&b, "\n## %s %s\n\n```\n%s```\n", g.App.Name, topic, g.Help(topic))
 	}
 	return b.String()
@@ -32,7 +43,7 @@ func Man(g *cli.Grammar, also string) string {
 	b.WriteString(".SH OPTIONS\n")
 	manOptions(g, &b, "")
 	b.WriteString(".SH COMMANDS\n")
-	for _, topic := range g.Topics() {
+	for _, topic := range Topics(g) {
 		c := g.Lookup(topic)
 		fmt.Fprintf(&b, ".SS %s %s\n%s\n.PP\n.nf\n%s\n.fi\n", name, topic, roff(c.Usage), roff(c.UsageText))
 		b.WriteString(paragraphs(c.Description))
