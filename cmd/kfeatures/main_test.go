@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 	os.Setenv("GORACE", "atexit_sleep_ms=0") // else a program with the race detector sleeps a second before it ends
 	nodetest.DropPowerOverFiles()
 	flag.Set("test.parallel", "8") // they wait for timeouts, most of the time
-	testscript.Main(m, map[string]func(){program: main})
+	testscript.Main(m, map[string]func(){program: main, kafkaName: main})
 }
 
 // kstorage returns the path of that program, which is alone in its directory.

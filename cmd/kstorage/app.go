@@ -52,11 +52,15 @@ func run(args []string, world cli.World) int {
 
 func (s *session) grammar() *cli.Grammar {
 	quorum, quorumActions := s.quorumCommand()
+	exampleWithoutID := "\n  kstorage format --config server.properties --standalone  # for kstorage start"
+	if s.ForKafka() { // under that name, format requires an id
+		exampleWithoutID = ""
+	}
 	return &cli.Grammar{
 		App: cli.NewApp(&urfave.App{
 			Name: program,
-			Usage: "kstorage runs controllers of Apache Kafka clusters, formats the log directories of nodes, " +
-				"and shows what is in them.",
+			Usage: "kstorage formats the log directories of Apache Kafka nodes, with or without a cluster id. " +
+				"It also runs controllers, and checks and repairs clusters. Use kfeatures to upgrade feature levels.",
 			UsageText: "kstorage COMMAND [OPTIONS]",
 			Description: `Run kstorage COMMAND --help for the options of a command. An option can also be set by the
 environment variable named beside it.
@@ -64,7 +68,7 @@ environment variable named beside it.
 Some messages name a page of the manual, such as docs/disaster-recovery.md. The manual is installed in
 /usr/share/doc/kstorage or /usr/local/share/doc/kstorage.
 
-Example:
+Example:` + exampleWithoutID + `
   kstorage format --auto server.properties && kafka-server-start.sh server.properties
   kstorage info --config server.properties`,
 			Commands: []*urfave.Command{

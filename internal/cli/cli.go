@@ -101,13 +101,13 @@ func (s *Session) Run(g *Grammar, argv []string) int {
 	switch {
 	case len(argv) == 0 && !s.JSON:
 		// Kafka's tools print their usage here, on stderr and with the exit code 1.
-		s.Note(s.renamed(strings.TrimSuffix(g.Help(implied), "\n")))
+		s.Note(strings.TrimSuffix(g.help(implied, s.renamed), "\n"))
 		return 1
 	case err != nil:
 		return s.Fail(err)
 	case s.Help:
 		s.JSON = false
-		err = s.Result(nil, s.renamed(g.Help(s.Topic())))
+		err = s.Result(nil, g.help(s.Topic(), s.renamed))
 	default:
 		s.warnOfSistersDryRun(g)
 		err = g.App.Run(append([]string{g.App.Name}, s.Argv...))

@@ -8,8 +8,6 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-const helpWidth = 80
-
 // Lookup returns the command or the action of a topic, or nil if the topic is empty.
 func (g *Grammar) Lookup(topic string) *cli.Command {
 	command, name, _ := strings.Cut(topic, " ")
@@ -23,14 +21,20 @@ func (g *Grammar) Lookup(topic string) *cli.Command {
 
 // Help returns the help text of a topic, or of the application if the topic is empty.
 func (g *Grammar) Help(topic string) string {
+	return g.help(topic, func(text string) string { return text })
+}
+
+// help is Help with other names of the programs. It calls renamed before it breaks the lines, because they are longer.
+func (g *Grammar) help(topic string, renamed func(string) string) string {
 	var b strings.Builder
 	c := g.Lookup(topic)
 	about := c
 	if c == nil {
 		about = &cli.Command{Usage: g.App.Usage, UsageText: g.App.UsageText, Description: g.App.Description}
 	}
-	fmt.Fprintf(&b, "%s\nUsage:\n  %s\n", wrap(about.Usage, 0), strings.ReplaceAll(about.UsageText, "\n", "\n  "))
-	details, examples := splitDescription(about.Description)
+	b.WriteString(wrap(renamed(about.Usage), 0))
+	b.WriteString(section("Usage:\n  " + strings.ReplaceAll(renamed(about.UsageText), "\n", "\n  ")))
+	details, examples := splitDescription(renamed(about.Description))
 	b.WriteString(section(examples))
 	if c == nil {
 		kafka, own := split(g.App.Commands, ownCommand)
@@ -44,7 +48,7 @@ func (g *Grammar) Help(topic string) string {
 		fmt.Fprintf(&b, "\n%s:\n", l.Title)
 		for _, f := range l.Flags {
 			name, usage := g.OptionText(topic, f)
-			fmt.Fprintf(&b, "  %s\n%s", name, wrap(usage, 6))
+			fmt.Fprintf(&b, "  %s\n%s", name, wrap(renamed(usage), 6))
 		}
 	}
 	return b.String() + section(details)
@@ -68,9 +72,10 @@ func section(text string) string {
 }
 
 func commandList(title string, commands []*cli.Command) string {
+	const nameWidth = 25 // with the blanks around it
 	text := "\n" + title + ":\n"
 	for _, c := range commands {
-		text += fmt.Sprintf("  %-22s %s\n", c.Name, c.Usage)
+		text += fmt.Sprintf("%-*s%s\n", nameWidth, "  "+c.Name, strings.TrimSpace(wrap(c.Usage, nameWidth)))
 	}
 	return text
 }
@@ -137,33 +142,4 @@ func (g *Grammar) OptionText(topic string, f cli.Flag) (name, usage string) {
 		usage += " [$" + variable + "]"
 	}
 	return name, usage
-}
-
-// fill reflows paragraphs. It keeps indented lines as they are.
-func fill(text string) string {
-	var out, paragraph string
-	for line := range strings.SplitSeq(text, "\n") {
-		if line != "" && line[0] != ' ' {
-			paragraph += line + " "
-			continue
-		}
-		out += wrap(paragraph, 0) + line + "\n"
-		paragraph = ""
-	}
-	return out + wrap(paragraph, 0)
-}
-
-// wrap breaks text into lines that begin with indent blanks.
-func wrap(text string, indent int) string {
-	var lines []string
-	for word := range strings.FieldsSeq(text) {
-		last := len(lines) - 1
-		fits := last >= 0 && len(lines[last])+1+len(word) <= helpWidth
-		if fits {
-			lines[last] += " " + word
-		} else {
-			lines = append(lines, strings.Repeat(" ", indent)+word)
-		}
-	}
-	return strings.Join(append(lines, ""), "\n")
 }
