@@ -39,18 +39,21 @@ func wrap(text string, indent int) string {
 // commandWord matches a comment, or a word with the blanks in its quotes and brackets, and the blanks before either.
 var commandWord = regexp.MustCompile(` *(#.*|("[^"]*"|'[^']*'|\[[^\]]*\]|\S)+)`)
 
-// phrases splits a command where a line may end. An option keeps its value, and a word keeps the comment after it.
+// phrases splits a command where a line may end. An option keeps its value, a program after && its first argument, and
+// a word the comment after it.
 func phrases(command string) (all []string) {
-	followsOption := false
+	keepsNext := false
+	previous := ""
 	for _, word := range commandWord.FindAllString(command, -1) {
 		first := strings.TrimLeft(word, " ")[0]
-		isValue := followsOption && first != '-' && first != '['
+		isValue := keepsNext && first != '-' && first != '['
 		if all != nil && (isValue || first == '#') {
 			all[len(all)-1] += word
 		} else {
 			all = append(all, word)
 		}
-		followsOption = first == '-'
+		keepsNext = first == '-' || previous == " &&"
+		previous = word
 	}
 	return all
 }
