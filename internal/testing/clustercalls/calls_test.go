@@ -3,6 +3,7 @@ package clustercalls
 import (
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,7 +29,7 @@ const (
 	always
 )
 
-// call is a command with its result on a healthy cluster. All calls run at once, so none changes the result of another.
+// call is a command with its result on a healthy cluster. The calls share it, so none may change another's result.
 type call struct {
 	command string
 	waits   waiting
@@ -65,9 +66,12 @@ type port struct {
 	settings string // in the file of --command-config
 }
 
-var ports = []port{
+var readyPorts = []port{
 	{name: "open"},
 	{name: "closing", closes: 2},
+}
+
+var latePorts = []port{
 	{name: "late", isLate: true},
 	{name: "late with a setting", isLate: true, settings: "default.api.timeout.ms=90000"},
 }
@@ -80,18 +84,30 @@ func TestCalls(t *testing.T) {
 	bin := install(t)
 	for _, level := range []string{"4.4-IV2", "4.4-KIP1262"} {
 		t.Run(level, func(t *testing.T) {
+			t.Parallel()
 			s := startSite(t, bin, level)
-			var running sync.WaitGroup // they mostly wait, so the limit of t.Parallel would only cost time
-			for _, c := range underBothNames(calls) {
-				for _, p := range ports {
-					running.Go(func() {
-						t.Run(c.command+"/"+p.name, func(t *testing.T) { s.check(t, c, p) })
-					})
-				}
-			}
-			running.Wait()
+			// Too many calls at once would starve the voters, which then count as down. The late ones mostly sleep.
+			s.checkAll(t, readyPorts, 8)
+			s.checkAll(t, latePorts, math.MaxInt32)
 		})
 	}
+}
+
+// checkAll makes each call through each of the ports, and at most atOnce of them at a time.
+func (s site) checkAll(t *testing.T, ports []port, atOnce int) {
+	var running sync.WaitGroup
+	slots := make(chan struct{}, atOnce)
+	for _, c := range underBothNames(calls) {
+		for _, p := range ports {
+			slots <- struct{}{}
+			running.Go(func() {
+				t.Run(c.command+"/"+p.name, func(t *testing.T) { s.check(t, c, p) })
+				<-slots
+			})
+			time.Sleep(20 * time.Millisecond) // spreads the load
+		}
+	}
+	running.Wait()
 }
 
 func underBothNames(calls []call) (all []call) {
