@@ -13,5 +13,5 @@ func TestJoinNamesConfluentServer(t *testing.T) {
 	node := newMachine(t, "broker").node()
 	matches(t, fmt.Sprint(node.judgeJoin(viewOf(image))), "the first records")
 	must(t, image.Replay(&record.FeatureLevel{Name: "confluent.metadata.version", FeatureLevel: 127}, 0))
-	matches(t, fmt.Sprint(node.judgeJoin(viewOf(image))), "Confluent Server, which is not supported")
+	matches(t, fmt.Sprint(node.judgeJoin(viewOf(image))), ".*Confluent Server, which is not supported")
 }
