@@ -175,9 +175,9 @@ func (p *planner) checkSnapshot(old string) error {
 	switch {
 	case o.ClusterID == nil && !level.SupportsClusterID():
 		return refuse(RestoreClusterID, "the metadata.version of the snapshot, %s, needs a cluster id", level)
-	case o.ClusterID != nil && *o.ClusterID == old:
+	case o.ClusterID != nil && metaprops.AsKafkaReads(*o.ClusterID) == old:
 		// The brokers of that cluster would find their topics empty here, and delete what they have.
-		return refuse(RestoreClusterID, "%s is the id of the cluster that the snapshot is from", old)
+		return refuse(RestoreClusterID, "%s is the id of the cluster that the snapshot is from", *o.ClusterID)
 	}
 	// With eligible leader replicas, the first leader sets this for the whole cluster, from its own file.
 	const minInSync = "min.insync.replicas"
