@@ -52,8 +52,8 @@ func (p *planner) readSnapshot() error {
 	// resolveLevels reports bad levels, in the terms of the options.
 	if _, badLevels := errors.AsType[*storedlog.LevelsError](err); err != nil && !badLevels {
 		refusal := refuse(BadSnapshot, "cannot restore %s: %s", o.Restore, restoreReason(b, err))
-		if compressed, ok := errors.AsType[*storedlog.CompressedError](err); ok {
-			refusal.Hint = compressed.Fix()
+		if unusable, ok := errors.AsType[*storedlog.InputError](err); ok {
+			refusal.Hint = unusable.Fix
 		}
 		return refusal
 	}

@@ -71,6 +71,8 @@ func TestCheckAcceptsWhatRestoreAccepts(t *testing.T) {
 		{"an unknown feature", with(snapshot.FeatureLevel("later.version", 1)), "Unsupported feature: later.version"},
 		{"an unknown level", with(snapshot.FeatureLevel("group.version", 9)), "group.version has no level 9"},
 		{"no metadata.version", uncheckedSnapshot(t, 1, snapshot.FeatureLevel("group.version", 1)), "no metadata.version"},
+		{"Confluent Server", uncheckedSnapshot(t, 1, snapshot.FeatureLevel("confluent.metadata.version", 127)),
+			"use Confluent's own tools"},
 		{"a zero checkpoint", uncheckedSnapshot(t, 0, level(33)), "only bootstrap metadata"},
 		{"an unfinished migration", with([]byte{record.FrameVersion, 21, 0, 1, 0}), "migration from ZooKeeper"},
 	} {

@@ -7,20 +7,8 @@ import (
 	"kstorage/internal/base/problem"
 )
 
-// CompressedError reports a file that the operator must decompress first.
-type CompressedError struct {
-	format, decompressor string
-}
-
-func (e *CompressedError) Error() string { return "it is compressed with " + e.format }
-
-// Fix fits a file and stdin alike.
-func (e *CompressedError) Fix() string {
-	return "decompress it with " + e.decompressor + ", and pass the output as a file or a pipe"
-}
-
 // compressions has the formats by their first bytes. No backup, segment or JSON document begins with any of them.
-var compressions = map[string]CompressedError{
+var compressions = map[string]struct{ format, decompressor string }{
 	"\x1f\x8b":         {"gzip", "gzip -dc"},
 	"\x28\xb5\x2f\xfd": {"zstd", "zstd -dc"},
 	"\xfd7zXZ\x00":     {"xz", "xz -dc"},
@@ -30,12 +18,15 @@ var compressions = map[string]CompressedError{
 }
 
 // compressionOf returns nil unless a stream is compressed. It consumes nothing.
-func compressionOf(in *bufio.Reader) *CompressedError {
+func compressionOf(in *bufio.Reader) *InputError {
 	const longestMagicBytes = 6
 	first, _ := in.Peek(longestMagicBytes) // the caller's own read reports a failure
-	for magic, compressed := range compressions {
+	for magic, c := range compressions {
 		if bytes.HasPrefix(first, []byte(magic)) {
-			return &compressed
+			return &InputError{
+				Reason: "it is compressed with " + c.format,
+				Fix:    "decompress it with " + c.decompressor + ", and pass the output as a file or a pipe",
+			}
 		}
 	}
 	return nil
@@ -47,5 +38,5 @@ func RefuseCompressed(in *bufio.Reader, name string) error {
 	if compressed == nil {
 		return nil
 	}
-	return &problem.Problem{What: "cannot read " + name + ": " + compressed.Error(), Fix: compressed.Fix()}
+	return &problem.Problem{What: "cannot read " + name + ": " + compressed.Reason, Fix: compressed.Fix}
 }

@@ -41,3 +41,8 @@ func (in *Input) IsBackup() bool {
 	_, err := binary.Decode(first, binary.BigEndian, &batch)
 	return err == nil && batch.Offset == 0 && batch.Length > 0
 }
+
+// InputError reports an input that may be intact, but is of a kind that cannot be used. Another copy would not help.
+type InputError struct{ Reason, Fix string }
+
+func (e *InputError) Error() string { return e.Reason }

@@ -93,6 +93,9 @@ func ReadBackup(in *Input, progress Progress) (b Backup, err error) {
 	if err != nil {
 		return b, err
 	}
+	if unsupported := metadata.UnsupportedServer(b.Image.FinalizedFeatures()); unsupported != nil {
+		return b, &InputError{Reason: unsupported.What, Fix: unsupported.Fix}
+	}
 	if err := cmp.Or(tooNew, b.Check()); err != nil {
 		return b, err
 	}

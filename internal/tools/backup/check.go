@@ -25,12 +25,11 @@ func CheckPath(path string) error {
 // Unrestorable explains an error of storedlog.ReadBackup. b is what that has returned beside the error.
 func Unrestorable(name string, b storedlog.Backup, err error) *problem.Problem {
 	fix := "take a new backup with " + shell.Kstorage("backup").String()
-	if b.Image != nil && b.Image.CheckVersion() != nil { // a new backup would have the same metadata.version
+	if unusable, ok := errors.AsType[*storedlog.InputError](err); ok {
+		fix = unusable.Fix
+	} else if b.Image != nil && b.Image.CheckVersion() != nil { // a new backup would have the same metadata.version
 		err = b.Image.CheckVersion()
 		fix = metadata.FixOldVersion + "\nthen " + fix
-	}
-	if compressed, ok := errors.AsType[*storedlog.CompressedError](err); ok {
-		fix = compressed.Fix()
 	}
 	return &problem.Problem{What: name + " cannot be restored", Where: disk.Reason(err), Err: err, Fix: fix}
 }
