@@ -79,14 +79,14 @@ func (p *planner) readSnapshot() error {
 func (p *planner) loadSnapshot() (storedlog.Backup, error) {
 	o := &p.options
 	if o.RestoreFrom != nil {
-		return storedlog.ReadBackup(storedlog.NewInput(o.RestoreFrom, o.Restore), nil)
+		return storedlog.ReadBackup(storedlog.NewInput(o.RestoreFrom, o.Restore), o.RestoreProgress)
 	}
 	in, err := storedlog.OpenInput(p.disk, o.Restore)
 	if err != nil {
 		return storedlog.Backup{}, err
 	}
 	defer in.Close()
-	return storedlog.ReadBackup(in, nil)
+	return storedlog.ReadBackup(in, o.RestoreProgress)
 }
 
 // restoreReason words an error of storedlog.ReadBackup, without the name of the file.
