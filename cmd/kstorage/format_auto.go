@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"runtime/debug"
 	"strings"
 
 	"kstorage/format"
@@ -19,6 +20,9 @@ func (s *session) formatAuto(
 	ctx context.Context, o *formatOptions, conf *config.Config, options format.Options, found *installed.Kafka,
 	saveConfig func() error,
 ) error {
+	// An init container has little memory, and by default the heap would grow to twice the size of the metadata.
+	usual := debug.SetGCPercent(25)
+	defer debug.SetGCPercent(usual)
 	timeout, err := o.parseTimeout()
 	if err != nil {
 		return err
