@@ -35,6 +35,7 @@ func init() { // some fixes refer to the tables
 		newFix("change node.id", `node\.id`, onNode((*world).removeTwin)),
 		newFix("correct the list", `controller\.quorum\.(voters|bootstrap\.servers)`, onNode((*world).restoreList)),
 		newFix("start nodes", `start (the|these|this voter)|same command on all`, (*world).startNamedNodes),
+		newFix("start one broker", `if no broker runs, start one of the others`, (*world).startOneBroker),
 		newFix("name server", `check the host name`, onCluster((*world).repairNetwork)),
 		newFix("status", `quorum commits: kstorage status`, (*world).repairWhatStatusShows),
 		newFix("restore meta.properties", `restore meta\.properties`, onNode((*world).giveClusterID)),
@@ -166,13 +167,25 @@ var printedVoters = regexp.MustCompile(`voters? \[?(\d+(?:[ ,]\d+)*)(?:\]| to ca
 // startNamedNodes repairs the nodes that a refusal says to start.
 func (w *world) startNamedNodes(r refusal) bool {
 	voters := printedIDs(printedVoters, r.text)
-	brokers := strings.Contains(r.text, "start the other brokers")
-	hasSpares := oneIn(w.random, 2) // machines for the brokers that have lost everything
 	controllers := strings.Contains(r.text, " controllers") || strings.Contains(r.text, "all initial voters")
 	return w.repairEach(w.nodesWhere(func(n *node) bool {
-		canServe := n.broker && (hasSpares || w.hasRecords(n))
-		return slices.Contains(voters, n.id) || (brokers && canServe) || (controllers && n.controller)
+		return slices.Contains(voters, n.id) || (controllers && n.controller)
 	}))
+}
+
+// startOneBroker repairs a broker that elect can ask, and prefers one with records.
+func (w *world) startOneBroker(r refusal) bool {
+	others := w.nodesWhere(func(n *node) bool { return n.broker && !n.extra && n != r.node })
+	if slices.ContainsFunc(others, func(n *node) bool { return n.serves && n.isCurrent() }) {
+		return false
+	}
+	withRecords := slices.DeleteFunc(slices.Clone(others), func(n *node) bool { return !w.hasRecords(n) })
+	for _, n := range append(withRecords, others...) {
+		if w.repairEach([]*node{n}) {
+			return true
+		}
+	}
+	return false
 }
 
 // repairWhatStatusShows runs status, and repairs the nodes of which it complains.
