@@ -125,8 +125,11 @@ func (s *session) elect(ctx context.Context, o *electOptions) error {
 func (s *session) runElections(
 	ctx context.Context, cluster election.Cluster, lost election.Lost, code string,
 ) (election.Result, error) {
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
-	defer stop()
+	if code != "" { // a mere plan has nothing to report
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+		defer stop()
+	}
 	result, err := election.RunWithProgress(ctx, cluster, lost, code, func(elected, planned int) {
 		s.Note(fmt.Sprintf("Electing leaders: %d of %s done.", elected, problem.Counted(planned, "partition")))
 	})
