@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ type simulatedBroker struct {
 	id         int32
 	epoch      int64
 	endOffset  int64
+	isUp       atomic.Bool // a fenced broker that went on fetching would count as starting
 }
 
 func startSimulatedBroker(t *testing.T, controller *node, id int32, endOffset int64) *simulatedBroker {
@@ -59,7 +61,7 @@ func (b *simulatedBroker) fetch(ctx context.Context) {
 	defer describer.Close()
 	for wire.Sleep(ctx, 80*time.Millisecond) {
 		quorum, err := harness.DescribeQuorum(ctx, describer)
-		if err != nil {
+		if err != nil || !b.isUp.Load() {
 			continue
 		}
 		c.SendRaft(ctx, &raft.FetchRequest{
@@ -92,11 +94,13 @@ func (b *simulatedBroker) Handle(_ context.Context, r *wire.Request) kmsg.Respon
 
 func (b *simulatedBroker) fence(t *testing.T) {
 	t.Helper()
+	b.isUp.Store(false)
 	mustAccept(t, b.controller, &kmsg.BrokerHeartbeatRequest{BrokerID: b.id, BrokerEpoch: b.epoch, WantFence: true})
 }
 
 func (b *simulatedBroker) unfence(t *testing.T) {
 	t.Helper()
+	b.isUp.Store(true)
 	if err := harness.Unfence([]string{b.controller.controllerAddress()}, b.id, b.epoch); err != nil {
 		t.Fatal(err)
 	}
