@@ -38,7 +38,7 @@ func measureBackup(l *lab) ([]*figure, error) {
 		return nil, err
 	}
 	defer removeAll(nodes)
-	m := &million{lab: l, node: nodes[0], levels: make(map[string]int16)}
+	m := &million{lab: l, node: nodes[0]}
 	if err := m.fillForBackup(); err != nil {
 		return nil, err
 	}

@@ -55,13 +55,20 @@ func (l *lab) startCluster(s system, count int) ([]*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range nodes {
-		if err := n.start(); err != nil {
-			removeAll(nodes)
-			return nil, err
-		}
+	if err := startAll(nodes); err != nil {
+		removeAll(nodes)
+		return nil, err
 	}
 	return nodes, nil
+}
+
+func startAll(nodes []*node) error {
+	for _, n := range nodes {
+		if err := n.start(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // newCluster creates a quorum of count nodes in a new directory. It formats controllers as the voters.

@@ -20,13 +20,13 @@ const (
 
 // measureFencing fences a broker that is in the ISR of every partition. Each round has new topics.
 func measureFencing(l *lab) ([]*figure, error) {
-	leaders := &figure{name: "observer has all new leaders", unit: "ms", rivals: []rival{{kafkaNow, 10}}}
-	committed := &figure{name: "all is committed", unit: "ms", rivals: []rival{{kafkaNow, 0}}}
+	leaders := &figure{name: "observer has all new leaders", unit: "ms", rivals: []rival{{kafkaNow, 15}, firstSegmentRival}}
+	committed := &figure{name: "all is committed", unit: "ms", rivals: []rival{{kafkaNow, 0}, firstSegmentRival}}
 	heartbeat := &figure{name: "slowest heartbeat meanwhile", unit: "ms", limit: 50, rivals: []rival{{kafkaNow, 0}}}
 	partitions := sized(fencingPartitions, 3000)
 	var failures error
-	for _, s := range []system{ours, kafkaNow} {
-		failures = errors.Join(failures, l.measureFleet(s, quorumSize, func(f *fleet) error {
+	for _, s := range []system{ours, withFirstSegment, kafkaNow} {
+		failures = errors.Join(failures, l.measureOldFleet(s, func(f *fleet) error {
 			for round := range sized(fencingRounds, 1) {
 				if err := f.createPartitions(fmt.Sprint(round), partitions); err != nil {
 					return err

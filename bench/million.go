@@ -83,7 +83,7 @@ func measureMillion(l *lab) ([]*figure, error) {
 		return nil, err
 	}
 	defer removeAll(nodes)
-	m := &million{lab: l, node: nodes[0], levels: make(map[string]int16)}
+	m := &million{lab: l, node: nodes[0]}
 	// No broker of the cluster runs. The controller must not fence them all, after nine seconds, while it is measured.
 	if err := m.node.Configure("broker.session.timeout.ms=3600000"); err != nil {
 		return nil, err
@@ -104,13 +104,8 @@ type million struct {
 	lab  *lab
 	node *node
 
-	end     int64 // end offset of the log with which the cluster began
-	size    int64 // length of its batches in bytes; the file may be larger
-	epoch   int32
-	version features.MetadataVersion
-	levels  map[string]int16 // of all features
-	records [][]byte         // of that log, as in a snapshot
-
+	firstSegment
+	version  features.MetadataVersion
 	contents contents
 }
 
@@ -121,7 +116,7 @@ func (m *million) in(dir, name string) string {
 }
 
 // begin creates the cluster with kstorage and keeps its data. The log then has a few records.
-func (m *million) begin() error {
+func (m *million) begin() (err error) {
 	if err := m.node.start(); err != nil {
 		return err
 	}
@@ -132,44 +127,13 @@ func (m *million) begin() error {
 	if err := os.Rename(m.data(), m.began()); err != nil {
 		return err
 	}
-	f, err := os.Open(m.in(m.began(), segmentName))
+	m.firstSegment, err = readFirstSegment(m.in(m.began(), ""))
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	in := record.NewBatchReader(f)
-	for {
-		b, err := in.Next()
-		if err == io.EOF {
-			m.size = in.Position()
-			m.version = features.MetadataVersion(m.levels[features.MetadataVersionName])
-			m.contents = manyContents(m.version)
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		m.end, m.epoch = b.LastOffset()+1, b.LeaderEpoch
-		for e, err := range b.Entries() {
-			if err != nil {
-				return err
-			}
-			if b.Control {
-				continue
-			}
-			r, err := record.Decode(e.Value)
-			if err != nil {
-				return err
-			}
-			if r, ok := r.(*record.FeatureLevel); ok {
-				m.levels[r.Name] = r.FeatureLevel
-			}
-			switch r.(type) {
-			case *record.FeatureLevel, *record.RegisterController, *record.Config:
-				m.records = append(m.records, bytes.Clone(e.Value))
-			}
-		}
-	}
+	m.version = features.MetadataVersion(m.levels[features.MetadataVersionName])
+	m.contents = manyContents(m.version)
+	return nil
 }
 
 // appendLog appends the million records to the log. It returns the log's end offset.
@@ -197,16 +161,10 @@ func (m *million) appendRequests(dir string, requests iter.Seq[[]record.Record])
 // putCheckpoint replaces the log by a snapshot of the million records and an empty log after it. It returns the log's
 // end offset.
 func (m *million) putCheckpoint(dir string) (end int64, err error) {
-	zero, err := os.Open(m.in(dir, snapshot.ID{}.String()))
+	h, err := readZeroHeader(m.in(dir, ""))
 	if err != nil {
 		return 0, err
 	}
-	defer zero.Close()
-	in, err := snapshot.NewReader(zero, zero.Name())
-	if err != nil {
-		return 0, err
-	}
-	h := in.Header
 	h.LeaderEpoch, h.AppendTime = m.epoch, time.Now().UnixMilli()
 	h.LastContainedLogTime = h.AppendTime
 	end = 2 * manyRecords

@@ -28,7 +28,7 @@ func measureRecover(l *lab) ([]*figure, error) {
 		return nil, err
 	}
 	defer removeAll(nodes)
-	m := &million{lab: l, node: nodes[0], levels: make(map[string]int16)}
+	m := &million{lab: l, node: nodes[0]}
 	if err := m.begin(); err != nil {
 		return nil, err
 	}

@@ -25,6 +25,7 @@ type measurement func(*lab) ([]*figure, error)
 var published = []section{
 	{"producer", 500, measureProducer, nil},
 	{"controller", 125, together(measureStart, measureIdle, measureFailover), []string{"etcd"}},
+	{"restart", 45, measureRestart, nil},
 	{"bootstrap", 100, measureBootstrap, nil},
 	{"tools", 45, together(measureTools, measureDescribe, measureDump), []string{"kfeatures"}},
 	{"fencing", 60, measureFencing, nil},

@@ -26,11 +26,27 @@ const (
 
 // measureFleet starts a cluster with light brokers and calls measure.
 func (l *lab) measureFleet(s system, controllers int, measure func(*fleet) error) error {
-	nodes, err := l.startCluster(s, controllers)
+	nodes, err := l.newCluster(s, controllers)
 	if err != nil {
 		return err
 	}
+	return runFleet(s, nodes, measure)
+}
+
+// measureOldFleet is measureFleet for three controllers that have a week of log.
+func (l *lab) measureOldFleet(s system, measure func(*fleet) error) error {
+	nodes, err := l.newOldCluster(s, quorumSize)
+	if err != nil {
+		return err
+	}
+	return runFleet(s, nodes, measure)
+}
+
+func runFleet(s system, nodes []*node, measure func(*fleet) error) error {
 	defer removeAll(nodes)
+	if err := startAll(nodes); err != nil {
+		return err
+	}
 	leader, err := caughtUp(nodes)
 	if err != nil {
 		return err
@@ -41,7 +57,7 @@ func (l *lab) measureFleet(s system, controllers int, measure func(*fleet) error
 	}
 	defer f.close()
 	if err := measure(f); err != nil {
-		return fmt.Errorf("%s, %d controllers: %w; the end of the leader's log:\n%s", s, controllers, err, leader.logTail())
+		return fmt.Errorf("%s, %d controllers: %w; the end of the leader's log:\n%s", s, len(nodes), err, leader.logTail())
 	}
 	return nil
 }
@@ -49,11 +65,12 @@ func (l *lab) measureFleet(s system, controllers int, measure func(*fleet) error
 // measureTopics measures how fast topics are created and ISRs change.
 func measureTopics(l *lab) ([]*figure, error) {
 	var all figures
-	for _, s := range []system{ours, kafkaNow} {
+	rivals := []rival{{kafkaNow, 5}, firstSegmentRival}
+	for _, s := range []system{ours, withFirstSegment, kafkaNow} {
 		add := func(name string, sample float64) {
-			all.add(s, sample, figure{name: name, unit: perSecond, rate: true, rivals: []rival{{kafkaNow, 5}}})
+			all.add(s, sample, figure{name: name, unit: perSecond, rate: true, rivals: rivals})
 		}
-		err := l.measureFleet(s, quorumSize, func(f *fleet) error { return f.measureTopics(warmupOf(s), add) })
+		err := l.measureOldFleet(s, func(f *fleet) error { return f.measureTopics(warmupOf(s), add) })
 		if err != nil {
 			return all, err
 		}
