@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/wire"
@@ -56,18 +57,25 @@ func startFleetOf(leader *node, count int, interval time.Duration) (*fleet, erro
 	ctx, stop := context.WithCancel(context.Background())
 	f := &fleet{leader: leader, stop: stop}
 	f.client = f.newClient()
+	var registrations errgroup.Group
+	registrations.SetLimit(16)
 	for i := range count {
 		b := &lightBroker{id: int32(firstBroker + i), client: f.newClient()}
 		f.brokers = append(f.brokers, b)
-		err := leader.until(func(ctx context.Context) (err error) {
-			b.epoch, err = register(ctx, b.client, b.id)
-			return err
+		registrations.Go(func() error {
+			return leader.until(func(ctx context.Context) (err error) {
+				b.epoch, err = register(ctx, b.client, b.id)
+				return err
+			})
 		})
-		if err != nil {
-			f.close()
-			return nil, err
-		}
+	}
+	if err := registrations.Wait(); err != nil {
+		f.close()
+		return nil, err
+	}
+	for _, b := range f.brokers {
 		f.running.Go(func() { b.live(ctx, interval) })
+		time.Sleep(interval / time.Duration(count)) // real brokers do not beat in step
 	}
 	if err := f.await(); err != nil {
 		f.close()

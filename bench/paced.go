@@ -3,11 +3,14 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -23,31 +26,57 @@ const (
 
 	largestFrameBytes = 1400 << 10
 	pacedReadBytes    = 32 << 10
-	// paceSlack is how far a reader may be ahead of its pace or behind it. Shorter sleeps would take processor time from
-	// the leader.
+	// paceSlack is how much idle time the link makes up for, because the readers share the processors with the leader.
 	paceSlack = 20 * time.Millisecond
+
+	linkBytesPerSecond = 1e9 / 8
+	requestTimeout     = 2 * time.Second // Kafka's controller.quorum.request.timeout.ms
 )
 
-// pacedConn reads no faster than its share of a link, so the sender's socket fills up.
+// link is the leader's network link. It carries the bytes of all readers, in the order in which they read.
+type link struct {
+	mu  sync.Mutex
+	due time.Time // when it has carried all that was read
+}
+
+// carry returns when the link will have carried sizeBytes more.
+func (l *link) carry(sizeBytes int) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if idleSince := time.Now().Add(-paceSlack); l.due.Before(idleSince) {
+		l.due = idleSince
+	}
+	l.due = l.due.Add(time.Duration(float64(sizeBytes) / linkBytesPerSecond * float64(time.Second)))
+	return l.due
+}
+
+// pacedConn gets its bytes only when the link has carried them, so the sender's socket fills up.
 type pacedConn struct {
 	net.Conn
-	bytesPerSecond float64
-	due            time.Time // when the link has carried all that was read
+	link     *link
+	deadline time.Time // zero: none
 }
 
 func (c *pacedConn) Read(p []byte) (int, error) {
-	if ahead := time.Until(c.due); ahead > paceSlack {
-		time.Sleep(ahead)
-	}
 	n, err := c.Conn.Read(p[:min(len(p), pacedReadBytes)])
-	if idleSince := time.Now().Add(-paceSlack); c.due.Before(idleSince) {
-		c.due = idleSince
+	if err != nil {
+		return n, err
 	}
-	c.due = c.due.Add(time.Duration(float64(n) / c.bytesPerSecond * float64(time.Second)))
-	return n, err
+	arrival := c.link.carry(n)
+	if !c.deadline.IsZero() && arrival.After(c.deadline) {
+		time.Sleep(time.Until(c.deadline))
+		return 0, os.ErrDeadlineExceeded
+	}
+	time.Sleep(time.Until(arrival))
+	return n, nil
 }
 
-func (c *pacedConn) dial(ctx context.Context, address string) (_ net.Conn, err error) {
+func (c *pacedConn) SetDeadline(t time.Time) error {
+	c.deadline = t
+	return c.Conn.SetDeadline(t)
+}
+
+func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	d := net.Dialer{Control: func(_, _ string, socket syscall.RawConn) (err error) {
 		closed := socket.Control(func(fd uintptr) {
 			err = errors.Join(
@@ -56,44 +85,61 @@ func (c *pacedConn) dial(ctx context.Context, address string) (_ net.Conn, err e
 		})
 		return errors.Join(closed, err)
 	}}
-	c.Conn, err = d.DialContext(ctx, "tcp", address)
-	return c, err
+	conn, err := d.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return &pacedConn{Conn: conn, link: l}, nil
 }
 
-// pacedReader is the part of a broker that fetches metadata.
+// pacedReader is the part of a broker that fetches metadata. As in Kafka, it drops a request and its connection after
+// requestTimeout, even while bytes arrive, and then repeats the request.
 type pacedReader struct {
 	observer
-	link pacedConn
-	conn *fetchConn
+	leader   *node
+	link     *link
+	conn     *fetchConn
+	frame    []byte                     // the buffer of each connection
+	download *raft.FetchSnapshotRequest // the next one; nil: the reader fetches the log
+	timeouts int
 }
 
 // connectReader connects a broker that has the log up to end.
-func connectReader(leader *node, broker int32, end raft.Offset, epoch raft.Epoch) (*pacedReader, error) {
-	r := &pacedReader{link: pacedConn{bytesPerSecond: linkBytesPerSecond}}
+func connectReader(leader *node, over *link, broker int32, end raft.Offset, epoch raft.Epoch) (*pacedReader, error) {
+	// Otherwise all readers would grow their buffers at once, and the page faults would delay the measured writes.
+	frame := bytes.Repeat([]byte{1}, largestFrameBytes)
+	r := &pacedReader{leader: leader, link: over, frame: frame}
 	r.fetch = firstFetch(raft.ReplicaKey{NodeID: raft.NodeID(broker), DirectoryID: uuid.New()}, epoch)
 	r.fetch.FetchOffset, r.fetch.LastFetchedEpoch = end, epoch
-	conn, err := wire.Secure(leader.security, wire.Self{}, r.link.dial)(context.Background(), leader.Address)
-	if err != nil {
-		return nil, err
-	}
-	r.conn, err = r.greet(conn)
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	// Otherwise all readers would grow their buffers at once, and the page faults would delay the measured writes.
-	r.conn.frame = bytes.Repeat([]byte{1}, largestFrameBytes)
-	return r, nil
+	return r, r.connect()
 }
 
-// startReaders lets each reader run first, unless that is nil, and then fetch until the result is closed.
-func startReaders(readers []*pacedReader, bytesPerSecond float64, first func(*pacedReader) error) *observers {
+func (r *pacedReader) connect() error {
+	conn, err := wire.Secure(r.leader.security, wire.Self{}, r.link.dial)(context.Background(), r.leader.Address)
+	if err != nil {
+		return err
+	}
+	conn.SetDeadline(time.Now().Add(requestTimeout))
+	r.conn, err = r.greet(conn)
+	r.conn.reader = bufio.NewReaderSize(conn, pacedReadBytes)
+	r.conn.frame = r.frame
+	return err
+}
+
+func (r *pacedReader) disconnect() {
+	if r.conn != nil {
+		r.conn.Close()
+		r.conn = nil
+	}
+}
+
+// startReaders lets each reader fetch until the result is closed.
+func startReaders(readers []*pacedReader) *observers {
 	all := &observers{ended: make(chan error, len(readers)), closing: make(chan struct{})}
 	for _, r := range readers {
-		r.link.bytesPerSecond = bytesPerSecond
 		all.all = append(all.all, &r.observer)
 		all.running.Go(func() {
-			if err := r.run(first, all.closing); err != nil {
+			if err := r.run(all.closing); err != nil {
 				all.ended <- fmt.Errorf("broker %d: %w", r.fetch.Replica.NodeID, err)
 			}
 		})
@@ -101,39 +147,61 @@ func startReaders(readers []*pacedReader, bytesPerSecond float64, first func(*pa
 	return all
 }
 
-func (r *pacedReader) run(first func(*pacedReader) error, closing <-chan struct{}) (err error) {
-	if first != nil {
-		err = first(r)
-	}
-	for err == nil {
+func (r *pacedReader) run(closing <-chan struct{}) error {
+	r.timeouts = 0
+	for {
 		select {
 		case <-closing:
 			return nil
 		default:
-			err = r.fetchOnce(r.conn)
 		}
+		connecting := r.conn == nil
+		switch err := r.request(); {
+		case err == nil:
+			continue
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			r.timeouts++
+		case !connecting: // a server may reset new connections if too many come at once
+			return err
+		}
+		r.disconnect()
+		time.Sleep(reconnectBackoff)
 	}
-	return err
 }
 
-// download fetches a snapshot, and drops it.
-func (r *pacedReader) download(id raft.SnapshotID) error {
-	q := raft.FetchSnapshotRequest{
+func (r *pacedReader) request() error {
+	if r.conn == nil {
+		return r.connect()
+	}
+	r.conn.SetDeadline(time.Now().Add(requestTimeout))
+	if r.download != nil {
+		return r.fetchChunk()
+	}
+	return r.fetchOnce(r.conn)
+}
+
+// needSnapshot makes the reader download a snapshot before it fetches the log again.
+func (r *pacedReader) needSnapshot(id raft.SnapshotID) {
+	r.download = &raft.FetchSnapshotRequest{
 		ClusterID: r.fetch.ClusterID, Replica: r.fetch.Replica, Epoch: r.fetch.Epoch, SnapshotID: id,
 		MaxBytes: raft.DefaultConfig().SnapshotMaxBytes,
 	}
-	for {
-		response, payload, err := r.conn.call(&q, fetchSnapshotVersion)
-		if err != nil {
-			return err
-		}
-		chunk := response.(*raft.FetchSnapshotResponse)
-		if chunk.Code != raft.NoError || chunk.Partition != raft.NoError || len(payload) == 0 {
-			return fmt.Errorf("response to a FetchSnapshot from byte %d: %+v", q.Position, chunk)
-		}
-		q.Position += int64(len(payload))
-		if q.Position == chunk.SizeBytes {
-			return nil
-		}
+}
+
+// fetchChunk fetches the next part of the snapshot, and drops it.
+func (r *pacedReader) fetchChunk() error {
+	q := r.download
+	response, payload, err := r.conn.call(q, fetchSnapshotVersion)
+	if err != nil {
+		return err
 	}
+	chunk := response.(*raft.FetchSnapshotResponse)
+	if chunk.Code != raft.NoError || chunk.Partition != raft.NoError || len(payload) == 0 {
+		return fmt.Errorf("response to a FetchSnapshot from byte %d: %+v", q.Position, chunk)
+	}
+	q.Position += int64(len(payload))
+	if q.Position == chunk.SizeBytes {
+		r.download = nil
+	}
+	return nil
 }

@@ -46,7 +46,7 @@ func (f *figure) cell(s system) string {
 		return ""
 	}
 	text := strings.Replace(rounded(f.median(s))+" "+f.unit, " "+perSecond, perSecond, 1)
-	if ratio := f.ratio(s); s != f.own() && !math.IsNaN(ratio) {
+	if ratio := f.ratio(s); s != f.own() && !math.IsNaN(ratio) && !math.IsInf(ratio, 0) {
 		text += " (" + rounded(ratio) + "×)"
 	}
 	return text

@@ -21,8 +21,12 @@ const (
 	largeBatchPartitions = 9999 // Kafka's controller resigns at exactly 10,000
 	catchUpPartitions    = 100_000
 
-	slowBytesPerSecond = 128 << 10 // of each broker that reads the large batch
-	linkBytesPerSecond = 2.5e9 / 8 // of all brokers together, in the other loads
+	// With the registrations of 1,000 brokers, these two make a snapshot of about 2.2 MB.
+	snapshotPartitions = 20_000
+	snapshotLogBytes   = 2_250_000
+
+	loadTimeout = 30 * time.Second
+	maxLinkTime = 1.25 // times what the link needs for the bytes of the snapshot
 
 	brokerHeartbeatInterval = 2 * time.Second // Kafka's default
 	writeInterval           = 200 * time.Millisecond
@@ -35,14 +39,13 @@ func measureServing(l *lab) ([]*figure, error) {
 	}
 	var all figures
 	var failures error
-	for _, brokers := range sized([]int{100, 1000}, []int{10}) {
-		for _, protocol := range []string{"PLAINTEXT", "SSL"} {
-			for _, s := range []system{ours, kafkaNow} {
-				run := serving{system: s, brokers: brokers, protocol: protocol, figures: &all}
-				if err := run.measure(l); err != nil {
-					failures = errors.Join(failures, fmt.Errorf("%s, %d brokers, %s: %w", s, brokers, protocol, err))
-				}
-			}
+	for _, s := range []system{ours, kafkaNow} {
+		many := serving{system: s, brokers: sized(1000, 10), figures: &all}
+		many.settings = []string{fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", snapshotLogBytes)}
+		encrypted := serving{system: s, brokers: sized(100, 10), tls: true, figures: &all}
+		err := errors.Join(many.measure(l, many.snapshot), encrypted.measure(l, encrypted.largeBatch, encrypted.catchUp))
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", s, err))
 		}
 	}
 	return all, failures
@@ -52,15 +55,17 @@ func measureServing(l *lab) ([]*figure, error) {
 type serving struct {
 	system   system
 	brokers  int
-	protocol string // of the only listener
+	tls      bool
+	settings []string
 	figures  *figures
 
 	fleet   *fleet
+	link    link
 	readers []*pacedReader
 	loads   int // that have begun
 }
 
-func (s *serving) measure(l *lab) error {
+func (s *serving) measure(l *lab, loads ...func() error) error {
 	nodes, err := s.start(l)
 	if err != nil {
 		return err
@@ -75,19 +80,12 @@ func (s *serving) measure(l *lab) error {
 		return err
 	}
 	defer s.fleet.close()
-	committed, epoch, err := leader.committed()
+	defer s.disconnectReaders()
+	_, epoch, err := leader.committed()
 	if err != nil {
 		return err
 	}
-	for _, b := range s.fleet.brokers {
-		r, err := connectReader(leader, b.id, committed, epoch)
-		if err != nil {
-			return err
-		}
-		defer r.conn.Close()
-		s.readers = append(s.readers, r)
-	}
-	for _, load := range []func() error{s.largeBatch, s.catchUp, s.snapshot} {
+	for _, load := range loads {
 		if err := load(); err != nil {
 			return fmt.Errorf("%w; the end of the leader's log:\n%s", err, leader.logTail())
 		}
@@ -99,15 +97,38 @@ func (s *serving) measure(l *lab) error {
 	return err
 }
 
-// start starts three voters that write a snapshot when most partitions of the catch-up exist.
+// connectReaders gives each broker a new reader, which has all that is committed.
+func (s *serving) connectReaders() error {
+	s.disconnectReaders()
+	committed, epoch, err := s.fleet.leader.committed()
+	if err != nil {
+		return err
+	}
+	for _, b := range s.fleet.brokers {
+		r, err := connectReader(s.fleet.leader, &s.link, b.id, committed, epoch)
+		s.readers = append(s.readers, r)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *serving) disconnectReaders() {
+	for _, r := range s.readers {
+		r.disconnect()
+	}
+	s.readers = nil
+}
+
 func (s *serving) start(l *lab) ([]*node, error) {
 	nodes, err := l.newCluster(s.system, quorumSize)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range nodes {
-		err = n.Configure(fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", sized(10<<20, 1<<20)))
-		if err == nil && s.protocol == "SSL" {
+		err = n.Configure(s.settings...)
+		if err == nil && s.tls {
 			err = l.encrypt(n)
 		}
 		if err == nil {
@@ -121,37 +142,57 @@ func (s *serving) start(l *lab) ([]*node, error) {
 	return nodes, nil
 }
 
-// largeBatch creates one large topic while the brokers wait for records.
+// largeBatch creates one large topic while the brokers wait for records. No leader can split that batch, so the link
+// must be able to carry it to all brokers within their timeout.
 func (s *serving) largeBatch() error {
+	if err := s.connectReaders(); err != nil {
+		return err
+	}
 	create := func() error {
 		return createTopics(context.Background(), s.fleet.client, sized(largeBatchPartitions, 1000), "large")
 	}
-	return s.load("large batch", slowBytesPerSecond, nil, create)
+	return s.load("large batch", 0, create)
 }
 
 // catchUp creates many topics while the brokers do not fetch.
 func (s *serving) catchUp() error {
+	if err := s.connectReaders(); err != nil {
+		return err
+	}
 	if err := s.fleet.createPartitions("topic", sized(catchUpPartitions, 10_000)); err != nil {
 		return err
 	}
-	if _, err := s.fleet.leader.newestSnapshot(); err != nil { // writing it is no part of the load
-		return err
-	}
-	return s.load("catch-up", linkBytesPerSecond/float64(s.brokers), nil, nil)
+	time.Sleep(time.Second) // followers load the topics
+	return s.load("catch-up", 0, nil)
 }
 
 func (s *serving) snapshot() error {
-	id, err := s.fleet.leader.newestSnapshot()
+	leader := s.fleet.leader
+	if err := s.fleet.createPartitions("topic", snapshotPartitions); err != nil {
+		return err
+	}
+	id, err := leader.newestSnapshot()
 	if err != nil {
 		return err
 	}
-	download := func(r *pacedReader) error { return r.download(id) }
-	return s.load("snapshot", linkBytesPerSecond/float64(s.brokers), download, nil)
+	file, err := os.Stat(filepath.Join(leader.logDir(), id.String()))
+	if err != nil {
+		return err
+	}
+	linkSeconds := float64(file.Size()) * float64(s.brokers) / linkBytesPerSecond
+	log.Printf("%s: the snapshot has %d bytes, for which the link needs %.1f s", s.system, file.Size(), linkSeconds)
+	if err := s.connectReaders(); err != nil {
+		return err
+	}
+	for _, r := range s.readers {
+		r.needSnapshot(raft.SnapshotID{EndOffset: raft.Offset(id.EndOffset), Epoch: raft.Epoch(id.Epoch)})
+	}
+	return s.load("snapshot", maxLinkTime*linkSeconds, nil)
 }
 
-// load lets each reader run first, and then fetch. It measures the leader until all readers have what was committed
-// when change returned. Both functions may be nil. A broken connection or a fenced broker is an error.
-func (s *serving) load(name string, bytesPerSecond float64, first func(*pacedReader) error, change func() error) error {
+// load lets the readers fetch. It measures the leader until all readers have what was committed when change returned,
+// or for loadTimeout. change may be nil, and goalSeconds 0. A broken connection or a fenced broker is an error.
+func (s *serving) load(name string, goalSeconds float64, change func() error) error {
 	leader := s.fleet.leader
 	const resetPeak = "5"
 	if err := os.WriteFile(leader.proc("clear_refs"), []byte(resetPeak), 0); err != nil {
@@ -163,8 +204,8 @@ func (s *serving) load(name string, bytesPerSecond float64, first func(*pacedRea
 	}
 	began := time.Now()
 	stopWriting := s.keepWriting()
-	readers := startReaders(s.readers, bytesPerSecond, first)
-	err = s.awaitReaders(readers, change)
+	readers := startReaders(s.readers)
+	finished, err := s.awaitReaders(readers, change)
 	took := time.Since(began)
 	cpuAfter, cpuErr := leader.cpuTime()
 	peakMiB, peakErr := peak(leader.PID())
@@ -179,30 +220,56 @@ func (s *serving) load(name string, bytesPerSecond float64, first func(*pacedRea
 		return fmt.Errorf("%s: %w", name, err)
 	}
 
-	name = fmt.Sprintf("%d brokers, %s, %s", s.brokers, s.protocol, name)
-	log.Printf("%s: %s: took %v; the slowest heartbeat %v", name, s.system, took, slowestHeartbeat)
-	add := func(what, unit string, target, sample float64) {
-		s.figures.add(s.system, sample, figure{name: name + ": " + what, unit: unit, rivals: []rival{{kafkaNow, target}}})
+	timeouts := 0
+	for _, r := range s.readers {
+		timeouts += r.timeouts
 	}
-	add("memory", "MiB", 2, peakMiB)
-	add("CPU time", "s", 1, (cpuAfter - cpuBefore).Seconds())
-	add("slowest write", "ms", 1, milliseconds(slowestWrite))
+	log.Printf("%s: %s: %d brokers have finished after %v and %d timeouts; the slowest heartbeat took %v",
+		name, s.system, finished, took, timeouts, slowestHeartbeat)
+	add := func(f figure, target, sample float64) {
+		f.name = name + ": " + f.name
+		f.rivals = []rival{{kafkaNow, target}}
+		s.figures.add(s.system, sample, f)
+	}
+	if goalSeconds > 0 {
+		add(figure{name: "finished within 30 s", unit: "brokers", rate: true}, 1, float64(finished))
+	}
+	if finished == s.brokers {
+		add(figure{name: "time", unit: "s", limit: goalSeconds}, 0, took.Seconds())
+	}
+	add(figure{name: "memory", unit: "MiB"}, 2, peakMiB)
+	add(figure{name: "CPU time", unit: "s"}, 1, (cpuAfter - cpuBefore).Seconds())
+	add(figure{name: "slowest write", unit: "ms"}, 1, milliseconds(slowestWrite))
+	if finished < s.brokers && s.system == ours {
+		return fmt.Errorf("%s: only %d brokers have finished", name, finished)
+	}
 	return nil
 }
 
-func (s *serving) awaitReaders(readers *observers, change func() error) error {
+// awaitReaders returns how many readers have finished within loadTimeout.
+func (s *serving) awaitReaders(readers *observers, change func() error) (finished int, err error) {
+	deadline := time.Now().Add(loadTimeout)
 	if change != nil {
 		if err := change(); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	// A reader learns of this commit only by a Fetch, and so after its first step.
+	// A reader learns of this commit only by a Fetch, and so after its download.
 	s.loads++
 	offset, err := register(context.Background(), s.fleet.client, int32(firstBroker+s.brokers+s.loads))
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return readers.await(offset + 1)
+	waiting := slices.Clone(readers.all)
+	for len(waiting) > 0 && time.Now().Before(deadline) {
+		select {
+		case err := <-readers.ended:
+			return 0, err
+		case <-time.After(10 * time.Millisecond):
+		}
+		waiting = slices.DeleteFunc(waiting, func(o *observer) bool { return o.committed() > offset })
+	}
+	return s.brokers - len(waiting), nil
 }
 
 // keepWriting commits a record in each writeInterval, until stop is called.
@@ -235,7 +302,7 @@ func (s *serving) keepWriting() (stop func() (slowest time.Duration, err error))
 }
 
 // newestSnapshot waits until the node has a snapshot besides the zero checkpoint, and writes none.
-func (n *node) newestSnapshot() (id raft.SnapshotID, err error) {
+func (n *node) newestSnapshot() (id snapshot.ID, err error) {
 	err = cluster.Until("a snapshot", func() bool {
 		time.Sleep(time.Second) // it begins after the response, and is served some time after it has its name
 		partial, _ := filepath.Glob(n.Path("data/*/*.part"))
@@ -243,8 +310,7 @@ func (n *node) newestSnapshot() (id raft.SnapshotID, err error) {
 		if len(partial) > 0 || len(complete) == 0 {
 			return false
 		}
-		newest, _ := snapshot.ParseName(filepath.Base(slices.Max(complete)))
-		id = raft.SnapshotID{EndOffset: raft.Offset(newest.EndOffset), Epoch: raft.Epoch(newest.Epoch)}
+		id, _ = snapshot.ParseName(filepath.Base(slices.Max(complete)))
 		return id.EndOffset > 0
 	})
 	return id, err
