@@ -17,6 +17,8 @@ const (
 	writeBytes = 64 << 10
 	// pieceBytes is how much of a Payload is in memory at a time. It is the content of one TLS record.
 	pieceBytes = 16 << 10
+	// lastPieceBytes has room for the frame around a piece, so that a response of minShareBytes takes one write.
+	lastPieceBytes = pieceBytes + 1<<10
 )
 
 // Payload is the batches of a Fetch response or the bytes of a FetchSnapshot response. The connection reads them while
@@ -34,7 +36,7 @@ type Payload interface {
 	Close()
 }
 
-var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
+var pieces = sync.Pool{New: func() any { return new([lastPieceBytes]byte) }}
 
 // send writes a response. It returns false if the connection must be closed. The client may read slowly, so only the
 // encoded bytes stay in memory meanwhile.
@@ -129,13 +131,17 @@ func frameAround(empty []byte, r kmsg.Response, correlationID int32, sizeBytes i
 
 // writePieces sends sizeBytes of in.
 func (c *connection) writePieces(in io.Reader, sizeBytes int) error {
-	buf := pieces.Get().(*[pieceBytes]byte)
+	buf := pieces.Get().(*[lastPieceBytes]byte)
 	defer pieces.Put(buf)
-	for left := sizeBytes; left > 0; left -= pieceBytes {
+	for left := sizeBytes; left > 0; {
 		if err := c.takeTurn(); err != nil {
 			return c.failWrite(err)
 		}
-		piece := buf[:min(left, pieceBytes)]
+		piece := buf[:pieceBytes]
+		if left <= lastPieceBytes {
+			piece = buf[:left]
+		}
+		left -= len(piece)
 		if _, err := io.ReadFull(in, piece); err != nil {
 			c.close()
 			return err
