@@ -192,8 +192,9 @@ func (l *Log) removeSnapshot(id raft.SnapshotID) error {
 		return err
 	}
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.snapshots = slices.DeleteFunc(l.snapshots, func(other raft.SnapshotID) bool { return other == id })
 	l.shared.adopt(l.SnapshotPath(id))
+	l.mu.Unlock()
+	l.shared.releaseKept()
 	return nil
 }

@@ -39,6 +39,7 @@ type Excerpt struct {
 	committed   raft.Offset
 	truncations uint64           // of the log, when the batches were named
 	snapshot    *raft.SnapshotID // in place of batches
+	path        string           // of snapshot
 
 	// After Open, either file or recent is set.
 	file      *sharedFile
@@ -78,7 +79,7 @@ func (l *Log) SnapshotExcerpt(id raft.SnapshotID, position int64, sizeBytes int3
 	}
 	return Excerpt{
 		HasClusterID: id.EndOffset <= l.clusterIDSnapshot,
-		log:          l, snapshot: &id, position: position, size: int(sizeBytes), immutable: true,
+		log:          l, snapshot: &id, path: l.SnapshotPath(id), position: position, size: int(sizeBytes), immutable: true,
 	}, nil
 }
 
@@ -92,7 +93,7 @@ func (e *Excerpt) Source() string {
 	case e.file != nil:
 		return e.file.name
 	case e.snapshot != nil:
-		return l.SnapshotPath(*e.snapshot)
+		return e.path
 	}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -114,7 +115,7 @@ func (e *Excerpt) Limit(maxBytes int32) {
 // Open finds the bytes, and returns their number. It checks the header of each batch that is in a file.
 func (e *Excerpt) Open() (sizeBytes int, err error) {
 	if e.snapshot != nil {
-		e.file, err = e.log.shareSnapshot(*e.snapshot)
+		e.file, err = e.log.shareSnapshot(*e.snapshot, e.path)
 	} else {
 		err = e.openBatches()
 	}

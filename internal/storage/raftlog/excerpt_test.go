@@ -207,6 +207,30 @@ func TestExcerptOfDeletedFile(t *testing.T) {
 	}
 }
 
+func TestSnapshotStaysOpenBetweenExcerpts(t *testing.T) {
+	id := raft.SnapshotID{EndOffset: 1, Epoch: 1}
+	for name, end := range map[string]func(*Log){
+		"retention": func(l *Log) { l.CloseDeleted(1) },
+		"deletion":  func(l *Log) { must(t, l.DeleteSnapshot(id)) },
+		"Close":     func(l *Log) { must(t, l.Close()) },
+	} {
+		l := openReal(t, oneSegment)
+		_, err := writeSnapshot(t, l, id).Commit()
+		must(t, err)
+		var files []*sharedFile
+		for range 2 {
+			e, err := l.SnapshotExcerpt(id, 0, 10)
+			must(t, err)
+			files = append(files, opened(t, &e).file)
+			e.Close()
+		}
+		end(l)
+		if _, err := files[0].ReadAt(make([]byte, 1), 0); files[0] != files[1] || !errors.Is(err, fs.ErrClosed) {
+			t.Errorf("%s: the files are %v, and a read returns %v", name, files, err)
+		}
+	}
+}
+
 // TestExcerptOfCorruptFile: no follower gets a batch whose header is wrong, and the node stops.
 func TestExcerptOfCorruptFile(t *testing.T) {
 	batches := []raft.Batch{batch(0, 1, 1, 50_000), batch(1, 1, 1, 100), batch(2, 1, 1, 50_000)}

@@ -286,6 +286,7 @@ func (l *Log) Close() error {
 }
 
 func (l *Log) closeFiles() error {
+	defer l.shared.releaseKept()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var errs []error

@@ -19,6 +19,9 @@ type sharedFiles struct {
 	mu      sync.Mutex             // never held during disk operations; taken after Log.mu
 	byName  map[string]*sharedFile // the files that exist
 	deleted []*sharedFile          // the others, until their last release or the end of their grace
+	// kept are snapshots that count one excerpt more than they have, so that they stay open between two responses.
+	// Opening a file costs as much as sending a small chunk.
+	kept []*sharedFile
 }
 
 type readableFile interface {
@@ -62,6 +65,24 @@ func (s *sharedFiles) join(name string) *sharedFile {
 		f.excerpts++
 	}
 	return f
+}
+
+// keep holds a shared file open until releaseKept.
+func (s *sharedFiles) keep(f *sharedFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.excerpts++
+	s.kept = append(s.kept, f)
+}
+
+func (s *sharedFiles) releaseKept() {
+	s.mu.Lock()
+	kept := s.kept
+	s.kept = nil
+	s.mu.Unlock()
+	for _, f := range kept {
+		s.release(f)
+	}
 }
 
 // release undoes add or join.
@@ -113,8 +134,9 @@ func (s *sharedFiles) takeExpired(now raft.Millis) (expired []*sharedFile) {
 }
 
 // CloseDeleted starts the grace of the deleted files that excerpts still read, and closes those whose grace is over. So
-// a client that stalls cannot fill the disk. Its excerpt fails with ErrGone.
+// a client that stalls cannot fill the disk. Its excerpt fails with ErrGone. It also closes the unused snapshots.
 func (l *Log) CloseDeleted(now raft.Millis) {
+	l.shared.releaseKept()
 	for _, f := range l.shared.takeExpired(now) {
 		f.Close()
 	}
@@ -129,8 +151,8 @@ func (l *Log) closeSegment(s *segment) error {
 }
 
 // shareSnapshot opens a snapshot for an excerpt.
-func (l *Log) shareSnapshot(id raft.SnapshotID) (*sharedFile, error) {
-	if f := l.shared.join(l.SnapshotPath(id)); f != nil {
+func (l *Log) shareSnapshot(id raft.SnapshotID, path string) (*sharedFile, error) {
+	if f := l.shared.join(path); f != nil {
 		return f, nil
 	}
 	file, err := l.OpenSnapshot(id)
@@ -139,7 +161,7 @@ func (l *Log) shareSnapshot(id raft.SnapshotID) (*sharedFile, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	opened := &sharedFile{readableFile: file, name: l.SnapshotPath(id), owned: true}
+	opened := &sharedFile{readableFile: file, name: path, owned: true}
 	shared, err := l.addSnapshot(id, opened)
 	if shared != opened {
 		file.Close()
@@ -151,10 +173,12 @@ func (l *Log) shareSnapshot(id raft.SnapshotID) (*sharedFile, error) {
 func (l *Log) addSnapshot(id raft.SnapshotID, f *sharedFile) (*sharedFile, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	if !slices.Contains(l.snapshots, id) {
+	if l.err != nil || !slices.Contains(l.snapshots, id) {
 		return nil, ErrGone
 	}
-	return l.shared.add(f), nil
+	f = l.shared.add(f)
+	l.shared.keep(f)
+	return f, nil
 }
 
 // hasDeleted reports whether the log itself has deleted a missing snapshot. It waits for a deletion that is running.
