@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -30,6 +31,7 @@ type proposal struct {
 	election election
 	excluded int32 // a broker that cannot lead, whatever its registration says; noLeader: none
 	crashed  bool  // the excluded broker may have lost records, so it cannot be in the ELR either
+	ampleISR int   // an ISR of this size satisfies the min.insync.replicas of every topic; 0: not known
 }
 
 // election is the policy for choosing a partition's leader.
@@ -153,7 +155,8 @@ func (d *Draft) eligible(isr metadata.Brokers, want *proposal) metadata.Brokers 
 	// The feature may just have been turned off. If the ISR is empty, only the remaining ELR can provide a leader.
 	leftOver := isr.Len()+want.old.ISR.Len() == 0
 	disabled := !d.withELR && !leftOver
-	if disabled || isr.Len() >= d.rulesOf(want.topic).minInSync {
+	isAmple := want.ampleISR > 0 && isr.Len() >= want.ampleISR
+	if disabled || isAmple || isr.Len() >= d.rulesOf(want.topic).minInSync {
 		return metadata.Brokers{}
 	}
 	candidates := want.old.ISR.IDs()
@@ -212,7 +215,7 @@ func (d *Draft) active(broker int32, directory uuid.UUID) bool {
 }
 
 // removeFromISRs takes a broker out of the ISRs of the affected partitions. These may be all partitions of the cluster,
-// so it computes each distinct ISR only once.
+// so it computes each distinct ISR only once, and looks up the rules of a topic only if its ISR becomes small.
 //
 // Unlike Kafka: the partitions that need a leader come first, because producers wait for those records.
 func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *metadata.Partition) bool) {
@@ -222,6 +225,7 @@ func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *meta
 	}
 	d.grow(count)
 	without := map[metadata.Brokers]metadata.Brokers{}
+	ampleISR := d.highestMinInSync()
 	before := d.image.Clone()
 	for _, needsLeader := range []bool{true, false} {
 		for topic, p := range before.AllPartitions() {
@@ -235,6 +239,7 @@ func (d *Draft) removeFromISRs(broker int32, crashed bool, affected func(p *meta
 			}
 			want := propose(topic, p)
 			want.ISR, want.excluded, want.crashed = isr, broker, crashed
+			want.ampleISR = ampleISR
 			d.applyProposal(&want)
 		}
 	}
@@ -261,10 +266,7 @@ type topicRules struct {
 func (d *Draft) rulesOf(topic uuid.UUID) *topicRules {
 	if d.rules == nil || d.rules.topic != topic {
 		t, _ := d.image.TopicByID(topic)
-		n, err := strconv.Atoi(d.topicConfig(t.Name, minInSyncReplicas))
-		if err != nil {
-			n = 1
-		}
+		n := d.configuredMinInSync(t.Name)
 		d.rules = &topicRules{
 			topic: topic, configuredMinInSync: n, minInSync: n,
 			unclean: strings.EqualFold(d.topicConfig(t.Name, "unclean.leader.election.enable"), "true"),
@@ -274,6 +276,23 @@ func (d *Draft) rulesOf(topic uuid.UUID) *topicRules {
 		}
 	}
 	return d.rules
+}
+
+func (d *Draft) configuredMinInSync(topic string) int {
+	n, err := strconv.Atoi(d.topicConfig(topic, minInSyncReplicas))
+	if err != nil {
+		return 1
+	}
+	return n
+}
+
+// highestMinInSync returns a min.insync.replicas that no topic exceeds.
+func (d *Draft) highestMinInSync() int {
+	highest := d.configuredMinInSync("") // no topic has this name, so it inherits the default
+	for _, topic := range d.image.Configured(config.OfTopic, minInSyncReplicas) {
+		highest = max(highest, d.configuredMinInSync(topic))
+	}
+	return highest
 }
 
 // includes reports whether a has all brokers of b.

@@ -203,3 +203,22 @@ func TestWithout(t *testing.T) {
 		}
 	}
 }
+
+// A fencing leaves two of three replicas in sync. Only the topics that need three keep the broker eligible.
+func TestFencingHonoursMinInSyncOfEachTopic(t *testing.T) {
+	for _, test := range []struct{ cluster, firstTopic string }{{"1", "3"}, {"3", "1"}, {"2", "2"}} {
+		w := manyPartitions(t, 3, 2, 1, withELR...)
+		d := w.c.draft(w.end)
+		d.add(&record.Config{ResourceType: config.OfServer, Name: minInSyncReplicas, Value: &test.cluster})
+		d.add(&record.Config{
+			ResourceType: config.OfTopic, ResourceName: "topic-0", Name: minInSyncReplicas, Value: &test.firstTopic,
+		})
+		d.fence(1)
+		for name, minInSync := range map[string]string{"topic-0": test.firstTopic, "topic-1": test.cluster} {
+			topic, _ := d.image.TopicByName(name)
+			if p, _ := d.image.Partition(topic.ID, 0); p.ELR.Contains(1) != (minInSync == "3") {
+				t.Errorf("%+v: %s has the ELR %v", test, name, p.ELR.IDs())
+			}
+		}
+	}
+}
