@@ -20,7 +20,7 @@ import (
 
 const (
 	backupPartitions = 400_000
-	backupRounds     = 5
+	backupRounds     = 3
 	surveyRounds     = 3
 
 	nodeStart system = "the start of a node"

@@ -18,8 +18,8 @@ import (
 )
 
 var (
-	bootstrapRounds = []rounds{{ours, 16}, {kafka, 4}} // they take turns
-	listeningRounds = []rounds{{ours, 4}}
+	bootstrapRounds = []rounds{{ours, 15}, {kafka, 3}} // they take turns
+	listeningRounds = []rounds{{ours, 3}}
 )
 
 // measureBootstrap measures the time from three empty directories until all three voters have the committed

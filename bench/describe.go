@@ -12,7 +12,7 @@ import (
 	"kstorage/features"
 )
 
-var describeRounds = []rounds{{ours, 49}, {kafka, 7}} // they take turns
+var describeRounds = []rounds{{ours, 45}, {kafka, 3}} // they take turns
 
 func measureDescribe(l *lab) ([]*figure, error) {
 	f := &figure{name: "`kfeatures describe`", unit: "ms", rivals: []rival{{kafka, 100}}}

@@ -12,7 +12,7 @@
 //
 // Each section prints a Markdown table of medians when it ends. The ranges of the samples and the missed goals go to
 // standard error. A section has its own process, so the run goes on if it fails or hangs; the exit code is then 1.
-// To publish a run, replace the tables of docs/benchmarks.md with its output, and run `make docs`.
+// To publish a run, replace the tables of docs/benchmarks.md and the README's rows, and run `make docs`.
 //
 // The benchmark needs a JDK, OpenSSL, and Maven until Kafka's jars are fetched (see package kafkajars).
 package main

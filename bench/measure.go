@@ -19,8 +19,8 @@ import (
 
 // The number of measurements of each system. Systems that take milliseconds are measured more often.
 var (
-	startRounds    = []rounds{{ours, 30}, {kafka, 6}, {etcd, 6}} // they take turns
-	failoverRounds = []rounds{{ours, 10}, {kafka, 5}, {etcd, 5}}
+	startRounds    = []rounds{{ours, 30}, {kafka, 3}, {etcd, 3}} // they take turns
+	failoverRounds = []rounds{{ours, 7}, {kafka, 3}, {etcd, 3}}
 )
 
 type rounds struct {

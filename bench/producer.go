@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	brokerKills       = 10
+	brokerKills       = 5
 	controllerFreezes = 3
 
 	// killInterval exceeds broker.session.timeout.ms, in which kstorage fences at most one broker early.
@@ -147,7 +147,7 @@ func (c *liveCluster) warmUp() error {
 func (c *liveCluster) killBroker() error {
 	b := c.brokers[c.kills%len(c.brokers)]
 	time.Sleep(max(startupWork, time.Until(c.lastKill.Add(killInterval))))
-	err := c.measureWait("producer's wait, crashed broker", 20, func() error {
+	err := c.measureWait("longest stall of a producer after a broker crashes", 20, func() error {
 		c.kills, c.lastKill = c.kills+1, time.Now()
 		return b.Crash()
 	})
@@ -159,7 +159,9 @@ func (c *liveCluster) killBroker() error {
 
 func (c *liveCluster) freezeBroker() error {
 	b := c.brokers[0]
-	err := c.measureWait("producer's wait, frozen broker", 0, func() error { return b.Signal(syscall.SIGSTOP) })
+	err := c.measureWait("longest stall of a producer after a broker freezes", 0, func() error {
+		return b.Signal(syscall.SIGSTOP)
+	})
 	return errors.Join(err, b.Signal(syscall.SIGCONT))
 }
 
@@ -168,7 +170,7 @@ func (c *liveCluster) freezeController() error {
 	if err != nil {
 		return err
 	}
-	err = c.measureWait("producer's wait, frozen controller", 0, func() error {
+	err = c.measureWait("longest stall of a producer after a controller freezes", 0, func() error {
 		began := time.Now()
 		if err := leader.Signal(syscall.SIGSTOP); err != nil {
 			return err

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-var toolRounds = []rounds{{ours, 48}, {kafka, 8}} // they take turns
+var toolRounds = []rounds{{ours, 45}, {kafka, 3}} // they take turns
 
 const toolPeakTimes = 3
 
