@@ -73,6 +73,7 @@ func TestOlderReleases(t *testing.T) {
 }
 
 func TestNewLeaderThatStaysStaticFails(t *testing.T) {
+	t.Parallel() // it waits for the voters to change
 	kafka41 := startOlderBroker(t, map[string][3]int16{"metadata.version": {7, 27, 25}, "kraft.version": {0, 1, 0},
 		"group.version": {0, 1, 1}, "transaction.version": {0, 2, 2}, "eligible.leader.replicas.version": {0, 1, 1}})
 	got := line("--bootstrap-server %s upgrade --release-version 4.0", kafka41)
@@ -87,12 +88,13 @@ func TestRefusalAfterTheVotersHaveChanged(t *testing.T) {
 	broker := olderBroker(known)
 	respond := broker.Respond
 	var isDynamic atomic.Bool
+	var descriptions atomic.Int32 // since then; the first still has the old voters
 	broker.Respond = func(q kmsg.Request) kmsg.Response {
 		if update, isUpdate := q.(*kmsg.UpdateFeaturesRequest); isUpdate && !update.ValidateOnly {
 			isDynamic.Store(true)
 			return &kmsg.UpdateFeaturesResponse{ErrorCode: kerr.InvalidUpdateVersion.Code, ErrorMessage: new("No.")}
 		}
-		if q.Key() == kmsg.DescribeQuorum.Int16() && isDynamic.Load() {
+		if q.Key() == kmsg.DescribeQuorum.Int16() && isDynamic.Load() && descriptions.Add(1) > 1 {
 			return onlyVoter(uuid.UUID{1})
 		}
 		return respond(q)

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -88,7 +89,7 @@ func (f Features) Raise(
 // confirmDynamic returns nil if an upgrade has made the quorum dynamic, and else why it has not. refusal is the
 // leader's response for kraft.version, which may be wrong either way: an older node can register after the validation.
 func (f Features) confirmDynamic(ctx context.Context, v *health.View, refusal error) error {
-	q, err := f.cluster.Quorum().Describe(ctx)
+	q, err := f.votersAfterUpgrade(ctx)
 	switch {
 	case err != nil && refusal != nil:
 		return sentence(fmt.Sprintf("%v (The quorum may be dynamic anyway. The voters are not confirmed: %s)",
@@ -104,6 +105,27 @@ func (f Features) confirmDynamic(ctx context.Context, v *health.View, refusal er
 			"the voters, although its release can do that. See its log, and run the command again.", q.LeaderID))
 	}
 	return staticError(fmt.Sprintf("node %d has accepted the request without changing the voters", q.LeaderID))
+}
+
+// votersAfterUpgrade describes the quorum once it shows the effect of an upgrade. Kafka's leader sends a refusal up to
+// half a second before it appends the voters. So a static quorum counts only after the leader has committed a later
+// record, or after health.WatchTime, because an idle leader may append none.
+func (f Features) votersAfterUpgrade(ctx context.Context) (q *health.Quorum, err error) {
+	start := time.Now()
+	var first *health.Quorum
+	err = f.cluster.retry(ctx, task{doing: "confirm the voters"}, func(ctx context.Context) (err error) {
+		q, err = f.cluster.Quorum().askLeader(ctx)
+		if err != nil {
+			return err
+		}
+		first = cmp.Or(first, q)
+		leader, _ := first.Leader()
+		if q.Dynamic() || q.HighWatermark > leader.LogEndOffset || time.Since(start) >= health.WatchTime {
+			return nil
+		}
+		return pendingf("node %d may still append the voters", q.LeaderID)
+	})
+	return q, err
 }
 
 // staticError is the reason why a leader cannot raise kraft.version.
