@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"kstorage/features"
+	"kstorage/internal/base/javatext"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
@@ -286,7 +287,7 @@ func (s *Survey) dynamicSteps(p peer, o Options) []Step {
 // start empty together could elect a leader without any topics.
 func (s *Survey) staticSteps(p peer, o Options) []Step {
 	from := s.furthest()
-	withID := o.argumentsOf(p).Kstorage("format").WithOption("--cluster-id", from.ClusterID)
+	withID := o.argumentsOf(p).Kstorage("format").WithOption("--cluster-id", javatext.UndoLatin1(from.ClusterID))
 	formatCommand := withID.With(releaseOption(from.Image.MetadataVersion())...).With("--ignore-formatted").String()
 	start := Step{NodeID: p.nodeID}
 	switch {
