@@ -18,6 +18,12 @@ var (
 	printedElection = regexp.MustCompile(`kstorage elect .* --confirm \w+`)
 )
 
+// alternativeIn returns the command of a plan that gives up replicas.
+func alternativeIn(plan string) string {
+	_, alternative, _ := strings.Cut(plan, "Only if ")
+	return printedPlan.FindString(alternative)
+}
+
 // paste runs a printed command of kstorage.
 func paste(t *testing.T, command string) result {
 	t.Helper()
@@ -117,7 +123,7 @@ func electNewestLog(t *testing.T, r *release, partitions int) {
 	if printedElection.MatchString(plan) {
 		t.Fatal("the plan has an election")
 	}
-	plan = planUntil(t, printedPlan.FindString(plan), regexp.MustCompile(`orders-0 +3 +`+logs+`lost\n`))
+	plan = planUntil(t, alternativeIn(plan), regexp.MustCompile(`orders-0 +3 +`+logs+`lost\n`))
 	confirmation := printedElection.FindString(plan)
 	paste(t, "kstorage status --partitions --plan-elections elections --lost-disks 4 --json"+viaController).
 		require(t, 1, `(?s)drop replicas.*"restore": "elections/restore-1.json".*`+regexp.QuoteMeta(confirmation))

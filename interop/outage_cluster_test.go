@@ -1,0 +1,198 @@
+//go:build interop
+
+package interop
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"kstorage/internal/storage/logdir"
+)
+
+// brokerOutage is the kstorage controller 1 and the Kafka brokers 2, 3 and 4, with the topic orders and
+// min.insync.replicas=2. Its methods take broker ids.
+type brokerOutage struct {
+	t       *testing.T
+	cluster *brokerCluster
+
+	loading map[int]func() // lets a broker go on that is held while it loads its logs
+	copies  map[int]string // of the log directories, which the operator has made after a warning
+}
+
+// newBrokerOutage starts only the controller, so that a test can change the brokers' settings.
+func newBrokerOutage(t *testing.T) *brokerOutage {
+	dir := t.TempDir()
+	c := &brokerCluster{servers: map[int]*server{}, controllers: quorumOf(t, dir, 1, minISR)}
+	byKstorage.format(t, c.controllers[0], "--standalone")
+	c.start(t, ofKstorage, c.controllers...)
+	var addresses []string
+	for id := 2; id <= 4; id++ {
+		b := newNode(t, dir, id, "broker", []string{"d1"}, minISR, "broker.heartbeat.interval.ms=300")
+		c.brokers = append(c.brokers, b)
+		addresses = append(addresses, b.brokerAddress())
+	}
+	c.admin = []string{"--bootstrap-server", strings.Join(addresses, ",")}
+	return &brokerOutage{t: t, cluster: c, loading: map[int]func(){}, copies: map[int]string{}}
+}
+
+// boot starts the brokers, and writes records to each partition of an assignment.
+func (o *brokerOutage) boot(assignment string, records int) {
+	for _, b := range o.cluster.brokers {
+		byKstorage.format(o.t, b.write(o.t, bootstrapServers(o.cluster.controllers...)))
+	}
+	o.start(2, 3, 4)
+	o.cluster.create(o.t, "orders", "--replica-assignment "+assignment)
+	o.waitInSync(3)
+	for partition := range strings.Split(assignment, ",") {
+		o.produce(partition, records)
+	}
+}
+
+func (o *brokerOutage) broker(id int) *node { return o.cluster.brokers[id-2] }
+
+func (o *brokerOutage) throughBrokers() string {
+	return "kstorage elect " + strings.Join(o.cluster.admin, " ")
+}
+
+func (o *brokerOutage) throughController() string {
+	return "kstorage elect --bootstrap-controller " + o.cluster.controllers[0].controllerAddress()
+}
+
+// start starts those of the brokers that do not run, without --auto.
+func (o *brokerOutage) start(ids ...int) {
+	var nodes []*node
+	for _, id := range ids {
+		if s := o.cluster.servers[id]; s == nil || s.Ended() {
+			nodes = append(nodes, o.broker(id))
+		}
+	}
+	o.cluster.start(o.t, ofKafka, nodes...)
+}
+
+// startSlowly starts a broker that registers and fetches the metadata, but keeps loading its logs. It waits at a named
+// pipe, which stands in for a file that Kafka reads only then.
+func (o *brokerOutage) startSlowly(id int) {
+	const file = "log-start-offset-checkpoint"
+	o.shell(id, "rm "+file+" && mkfifo "+file)
+	s := ofKafka.start(o.t, o.broker(id))
+	o.cluster.servers[id] = s
+	s.wait(o.t, "Loading logs from log dirs")
+	o.loading[id] = func() {
+		o.shell(id, "exec 3<>"+file+" && rm "+file+" && touch "+file)
+		delete(o.loading, id)
+	}
+}
+
+func (o *brokerOutage) stop(id int) {
+	if release := o.loading[id]; release != nil {
+		killServers(o.cluster.servers[id])
+		release()
+		return
+	}
+	stopServers(o.t, o.cluster.servers[id])
+}
+
+// crash takes brokers out of the ISR in the given order, and makes them register as after a crash. After a kill, that
+// order would cost a session timeout for each broker.
+func (o *brokerOutage) crash(ids ...int) {
+	for _, id := range ids {
+		o.stop(id)
+		o.shell(id, "rm "+logdir.CleanShutdownName)
+	}
+}
+
+// replaceDisk stops a broker, and gives it an empty, formatted disk.
+func (o *brokerOutage) replaceDisk(id int) {
+	o.stop(id)
+	o.shell(id, "find . -mindepth 1 -delete")
+	byKstorage.format(o.t, o.broker(id))
+}
+
+// shell runs a line in the first log directory of a broker.
+func (o *brokerOutage) shell(id int, line string) { shellIn(o.t, o.broker(id).dirs[0], line) }
+
+func shellIn(t *testing.T, dir, line string) {
+	t.Helper()
+	cmd := exec.Command("sh", "-c", line)
+	cmd.Dir = dir
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", line, err, output)
+	}
+}
+
+// produce writes each record in a batch of its own, with acks=all.
+func (o *brokerOutage) produce(partition, records int) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(o.cluster.admin[1], ",")...),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(o.t.Context(), serverLimit)
+	defer cancel()
+	for range records {
+		if err := client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: int32(partition)}).FirstErr(); err != nil {
+			o.t.Fatal(err)
+		}
+	}
+}
+
+func segmentOf(dir string, partition int) string {
+	return filepath.Join(dir, fmt.Sprint("orders-", partition), "00000000000000000000.log")
+}
+
+// batchesIn returns the batches of a segment, each of which has one record.
+func (o *brokerOutage) batchesIn(segment string) (batches [][]byte) {
+	const lengthAt, headerBytes = 8, 12
+	for rest := []byte(readFile(o.t, segment)); len(rest) > 0; {
+		size := headerBytes + binary.BigEndian.Uint32(rest[lengthAt:])
+		batches = append(batches, rest[:size])
+		rest = rest[size:]
+	}
+	return batches
+}
+
+// loseEnd leaves a crashed broker with the first records of a partition.
+func (o *brokerOutage) loseEnd(id, partition, kept int) {
+	segment := segmentOf(o.broker(id).dirs[0], partition)
+	size := len(slices.Concat(o.batchesIn(segment)[:kept]...))
+	if err := os.Truncate(segment, int64(size)); err != nil {
+		o.t.Fatal(err)
+	}
+}
+
+func (o *brokerOutage) waitInSync(replicas int) {
+	o.cluster.waitPartitions(o.t, fmt.Sprint(replicas, " replicas in sync"), func(p partition) bool {
+		return p.led() && len(p.isr) >= replicas
+	})
+}
+
+// requireRecords waits until a consumer has read the records of each partition, and checks that there are no more.
+func (o *brokerOutage) requireRecords(counts ...int) {
+	o.t.Helper()
+	total := 0
+	for partition, want := range counts {
+		total += want
+		if got := len(o.batchesIn(segmentOf(o.broker(2).dirs[0], partition))); got != want {
+			o.t.Fatalf("orders-%d has %d records, not %d", partition, got, want)
+		}
+	}
+	checkRecords(o.t, o.broker(2), "orders", total)
+}
+
+// finish brings all brokers back into the ISR, and counts the records.
+func (o *brokerOutage) finish(counts ...int) {
+	o.t.Helper()
+	o.start(2, 3, 4)
+	o.waitInSync(3)
+	o.requireRecords(counts...)
+}
