@@ -3,6 +3,7 @@
 package drill
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +15,9 @@ var (
 	printedAccept     = regexp.MustCompile(`kstorage format .*--accept-lost-replicas`)
 	printedLastLeader = regexp.MustCompile(`no election is needed: broker (\d+)`)
 	printedNextLeader = regexp.MustCompile(`(?m)^\w+-\d+ +(\S+) `)
+
+	printedLostDisks    = regexp.MustCompile(`Only if all data disks of (.*)\n +(.*)`)
+	printedLostReplicas = regexp.MustCompile(`Only if the replicas of (.*)\n +(.*)`)
 )
 
 // followWait follows the fix of a format --auto that waits.
@@ -63,7 +67,7 @@ func (e *elections) run() (output string, ok bool) {
 	}
 	e.confirmations = append(e.confirmations, printedCommand{e.machine, e.line})
 	output, ok = e.paste(e.machine, e.line)
-	if !strings.Contains(output, " --confirm ") {
+	if !strings.Contains(output, " --confirm ") && !strings.Contains(output, "Do not start broker") {
 		e.startStopped()
 	}
 	return output, ok
@@ -76,34 +80,45 @@ func (e *elections) startStopped() {
 	e.stopped = nil
 }
 
-// follow takes the steps up to the first one with a line to run. It reports false if they must wait.
+// follow takes the steps up to the first one that stops or elects. It reports false if they must wait.
 func (e *elections) follow(output string) (goesOn bool) {
 	steps := stepsIn(output)
 	if steps == nil && !printedAgain.MatchString(output) {
 		e.Fatalf("elect has failed without a way out: %s", e.line)
 	}
+	ifLost := e.alternative(printedLostDisks, output)
 	goesOn = true
 	for _, s := range steps {
 		switch {
+		case ifLost != "" && strings.Contains(s.text, " before you start "): // a lost broker will not start
 		case strings.HasPrefix(s.text, "Elect "):
 			e.line = s.command
 			return true
 		case strings.HasPrefix(s.text, "Stop broker"):
 			e.stop(s.text)
-			e.line = s.command
+			e.line = cmp.Or(e.alternative(printedLostReplicas, output), s.command)
 			return true
 		case strings.HasPrefix(s.text, "Start broker"):
 			goesOn = e.startSurvivors(e.machinesIn(s.text))
-		case strings.HasPrefix(s.text, "Only if all data disks"):
-			if allOf(e.machinesIn(s.text), e.hasLostData) {
-				e.line = s.command
-			}
+			e.line = s.command
+		case strings.HasPrefix(s.text, "Wait until broker"):
+			e.line = s.command
 		case strings.HasPrefix(s.text, "Do not elect"): // a broker that has just started may respond next time
 		default:
 			e.Fatalf("the operator does not understand this step: %v", s)
 		}
 	}
+	e.line = cmp.Or(ifLost, e.line)
 	return goesOn
+}
+
+// alternative returns the line that gives up the replicas of some brokers, if they are really lost, or else "".
+func (e *elections) alternative(printed *regexp.Regexp, output string) string {
+	match := printed.FindStringSubmatch(output)
+	if match == nil || !allOf(e.machinesIn(match[1]), e.hasLostData) {
+		return ""
+	}
+	return match[2]
 }
 
 func (e *elections) stop(text string) {
