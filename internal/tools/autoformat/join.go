@@ -67,7 +67,8 @@ func levelOf(cluster *backup.Backup) features.MetadataVersion {
 // manualCommand returns the command with which the node joins without the guards.
 func (n *joiningNode) manualCommand(cluster *backup.Backup) shell.Command {
 	o, _ := atLevel(n.joinOptions(cluster.Header.ClusterID), levelOf(cluster))
-	command := n.Config.Arguments.Kstorage("format").WithOption("--cluster-id", javatext.UndoLatin1(cluster.Header.ClusterID))
+	typedID := javatext.UndoLatin1(cluster.Header.ClusterID)
+	command := n.Config.Arguments.Kstorage("format").WithOption("--cluster-id", typedID)
 	if o.Controller {
 		command = command.With("--no-initial-controllers")
 	}
