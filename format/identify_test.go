@@ -59,7 +59,7 @@ func TestBrokerWithDataGetsNoID(t *testing.T) {
 		if err != nil || p.ClusterID != "" || len(p.Identified) > 0 || !strings.Contains(p.Warnings[0], want) {
 			t.Errorf("%s: %+v, %v", file, p, err)
 		}
-		if hint := p.IDRefusal.Hint; !strings.Contains(hint, "format --auto") || strings.Contains(hint, "command again") {
+		if hint := p.IDRefusal.Hint; !strings.Contains(hint, "with --auto") || strings.Contains(hint, "command again") {
 			t.Errorf("%s: the hint is %q", file, hint)
 		}
 		o.Server = release("4.4")
