@@ -77,7 +77,7 @@ func (f *figure) misses() (goals []string) {
 	for _, r := range f.rivals {
 		switch ratio := f.ratio(r.system); {
 		case ratio < r.target:
-			goals = append(goals, fmt.Sprintf("at least %g× for %s", r.target, r.system))
+			goals = append(goals, fmt.Sprintf("at least %.3g× for %s", r.target, r.system))
 		case f.maxRatio > 0 && ratio > f.maxRatio:
 			goals = append(goals, fmt.Sprintf("at most %g× for %s", f.maxRatio, r.system))
 		}
