@@ -20,7 +20,9 @@ const (
 
 // measureFencing fences a broker that is in the ISR of every partition. Each round has new topics.
 func measureFencing(l *lab) ([]*figure, error) {
-	leaders := &figure{name: "observer has all new leaders", unit: "ms", rivals: []rival{{kafkaNow, 15}, firstSegmentRival}}
+	leaders := &figure{
+		name: "observer has all new leaders", unit: "ms", rivals: []rival{{kafkaNow, 15}, firstSegmentRival},
+	}
 	committed := &figure{name: "all is committed", unit: "ms", rivals: []rival{{kafkaNow, 0}, firstSegmentRival}}
 	heartbeat := &figure{name: "slowest heartbeat meanwhile", unit: "ms", limit: 50, rivals: []rival{{kafkaNow, 0}}}
 	partitions := sized(fencingPartitions, 3000)

@@ -45,8 +45,8 @@
 //
 // Any client may connect, so Limits bounds the connections and the memory of clients, and protects those of peers.
 //
-// The bytes of a Fetch or FetchSnapshot response can be a Payload, which the connection reads while it sends it. Payloads
-// share the processors (turns.go) and the link (inflight.go).
+// The bytes of a Fetch or FetchSnapshot response can be a Payload, which the connection reads while it sends it.
+// Payloads share the processors (turns.go) and the link (inflight.go).
 //
 // # Authentication
 //
