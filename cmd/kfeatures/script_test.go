@@ -43,7 +43,7 @@ func TestScript(t *testing.T) {
 		"records": records,
 	}
 	const dir = "../../testdata/script/kfeatures"
-	nodetest.Run(t, pastedCommands, node, dir, *update, commands, func(e *testscript.Env) {
+	nodetest.Run(t, pastedCommands.Watch(t), node, dir, *update, commands, func(e *testscript.Env) {
 		e.Setenv("PATH", filepath.Dir(node)+string(filepath.ListSeparator)+e.Getenv("PATH"))
 		e.Setenv("LIST", os.Expand("1@$HOST:$P1:IPSRFnY5RtqEmJV5clXmdA,2@$HOST:$P2:FJAGa3eJRbC7SSXj2xUcWw,"+
 			"3@$HOST:$P3:xsFQqRJSSxy8acINSMRk4w", e.Getenv))

@@ -92,7 +92,7 @@ func runReleased(t *testing.T, dir, scripts string, setups ...func(*testscript.E
 	must(t, err)
 	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "unchanged": unchanged}
 	scriptDir := "../../testdata/script/released/" + scripts
-	nodetest.Run(t, pastedCommands, self, scriptDir, false, commands, func(e *testscript.Env) {
+	nodetest.Run(t, pastedCommands.Watch(t), self, scriptDir, false, commands, func(e *testscript.Env) {
 		for _, setup := range setups {
 			setup(e)
 		}

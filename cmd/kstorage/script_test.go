@@ -51,7 +51,8 @@ func TestScript(t *testing.T) {
 	must(t, err)
 	unversioned, err := filepath.Abs("../../internal/server/node/testdata/kafka-3.2")
 	must(t, err)
-	nodetest.Run(t, pastedCommands, self, "../../testdata/script", *update, commands, func(e *testscript.Env) {
+	watch := pastedCommands.Watch(t)
+	nodetest.Run(t, watch, self, "../../testdata/script", *update, commands, func(e *testscript.Env) {
 		e.Setenv("TZ", "UTC")
 		e.Setenv("SNAPSHOT", snapshot)
 		e.Setenv("KAFKA32", unversioned)

@@ -117,5 +117,6 @@ func (c *Core) handleOtherHistory(from NodeID, theirs *Lineage) {
 		c.stop(Fatal{Reason: text, Reformatted: true})
 		return
 	}
-	c.emitNotice(Notice{text + ". These are two clusters: stop the one that was formatted by mistake", None, InvalidVoterKey, NoCause})
+	c.emitNotice(Notice{text + ". These are two clusters: stop the one that was formatted by mistake",
+		None, InvalidVoterKey, NoCause})
 }

@@ -131,7 +131,8 @@ func (l *leader) endProbe(c *Core, o outgoing, accepted bool) bool {
 	probe := r.probe
 	if !accepted {
 		c.emitNotice(Notice{fmt.Sprintf("voter %d keeps its old address, because it was not found at %.300s: "+
-			"check its advertised.listeners", o.to, c.defaultEndpoint(probe.to.Endpoints).Address()), None, VoterNotFound, NoCause})
+			"check its advertised.listeners", o.to, c.defaultEndpoint(probe.to.Endpoints).Address()),
+			None, VoterNotFound, NoCause})
 		return true
 	}
 	r.probe = nil

@@ -21,7 +21,6 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/testing/cluster"
-	"kstorage/internal/testing/pasted"
 )
 
 const program = "kstorage"
@@ -86,11 +85,11 @@ var Commands = map[string]func(*testscript.TestScript, bool, []string){
 
 // Run runs the scripts in a directory, with these commands and the Commands. kstorage is the file of the program. The
 // variable CID of a script is a cluster id, and setLevels has more variables.
-func Run(t *testing.T, tested pasted.Program, kstorage, dir string, update bool,
+// watch gets all that their programs print.
+func Run(t *testing.T, watch func(output string), kstorage, dir string, update bool,
 	commands map[string]func(*testscript.TestScript, bool, []string), setup func(*testscript.Env),
 ) {
 	maps.Copy(commands, Commands)
-	watch := tested.Watch(t)
 	testscript.RunT(watchedT{t, watch}, testscript.Params{
 		Files:               scriptsOfTier(t, dir),
 		WorkdirRoot:         Scratch(t),
