@@ -132,10 +132,7 @@ func (r *Release) DefaultVersion(unstable bool) MetadataVersion {
 func (r *Release) ReadsZeroCheckpoint() bool { return r.DefaultVersion(false).SupportsZeroCheckpoint() }
 
 // ReadsProtocolVersion reports whether the release has the setting inter.broker.protocol.version.
-func (r *Release) ReadsProtocolVersion() bool {
-	const removed MetadataVersion = 22 // 4.0-IV0
-	return !r.DefaultVersion(false).Includes(removed)
-}
+func (r *Release) ReadsProtocolVersion() bool { return !r.DefaultVersion(false).ExcludesZooKeeper() }
 
 // AcceptsMixedQuorums reports whether the release's own tool formats a node that has static voters with the options of
 // a dynamic quorum, and scripts rely on that. Only 4.0 does.

@@ -14,8 +14,6 @@ type MetadataVersion int16
 // Levels of metadata.version.
 const (
 	Minimum             MetadataVersion = 7    // 3.3-IV3, the lowest level
-	scram               MetadataVersion = 11   // 3.5-IV2, KIP-900
-	zeroCheckpoint      MetadataVersion = 31   // 4.4-IV0, the release whose servers implement KIP-1170
 	LatestKafka         MetadataVersion = 33   // 4.4-IV2, the highest stable level of Apache Kafka
 	latestKafkaUnstable MetadataVersion = 34   // 4.5-IV0, the same with unstable.feature.versions.enable
 	KIP1262             MetadataVersion = 1262 // 4.4-KIP1262: ours, 4.4-IV2 and the cluster id in the metadata
@@ -29,8 +27,7 @@ const (
 	// BaseOfKIP1262 is the level to which KIP1262 adds the cluster id, and the only one to which it can be lowered.
 	BaseOfKIP1262 MetadataVersion = 33
 
-	unstableBaseline         MetadataVersion = 34 // 4.5-IV0, Kafka 4.4's default with unstable levels
-	controllerUnregistration MetadataVersion = 33 // 4.4-IV2
+	unstableBaseline MetadataVersion = 34 // 4.5-IV0, Kafka 4.4's default with unstable levels
 )
 
 // version is what the registry knows about a level of metadata.version.
@@ -142,22 +139,6 @@ func (v MetadataVersion) DidMetadataChange() bool { return v.entry().metadataCha
 func (v MetadataVersion) DropsClusterID(next MetadataVersion) bool {
 	return v == KIP1262 && next == BaseOfKIP1262
 }
-
-// SupportsScram reports whether a cluster can start with SCRAM users (KIP-900).
-func (v MetadataVersion) SupportsScram() bool { return v.Includes(scram) }
-
-// SupportsZeroCheckpoint reports whether all servers that support the level find the first metadata records in the
-// zero checkpoint (KIP-1170).
-func (v MetadataVersion) SupportsZeroCheckpoint() bool { return v.Includes(zeroCheckpoint) }
-
-// SupportsControllerUnregistration reports whether a Kafka controller can remove the registration of a controller.
-func (v MetadataVersion) SupportsControllerUnregistration() bool {
-	return v.Includes(controllerUnregistration)
-}
-
-// SupportsClusterID reports whether the cluster's metadata includes its id (KIP-1262). At such a level nodes can be
-// formatted without a cluster id.
-func (v MetadataVersion) SupportsClusterID() bool { return v.Includes(KIP1262) }
 
 // ParseVersion returns the level for the name of a level, such as 4.0-IV3, or for a release. A release, such as 4.0 or
 // 4.0.1, stands for its highest stable level in Apache Kafka. The names of unstable levels are accepted only if

@@ -22,10 +22,6 @@ import (
 // rewritten together. If they differ, the first leader decides, and a server that cannot read its levels stops. The
 // consensus depends on the voters in the zero checkpoint, the log and quorum-state, and a rewrite keeps these.
 
-// skipsZeroCheckpoint is the release whose servers ignore the metadata records in the zero checkpoint. Older ones load
-// them as if they were committed, and stop at a level that they do not know.
-var skipsZeroCheckpoint, _ = features.ParseRelease("4.3")
-
 // planRewrite decides whether Apply rewrites the bootstrap metadata. It ignores a file that it cannot read, which the
 // server reports.
 func (p *planner) planRewrite() error {
@@ -56,7 +52,7 @@ func (p *planner) planRewrite() error {
 	what := fmt.Sprintf("%s is for a newer release than Kafka %v", stored.path, o.Server)
 	h := readHistory(p.disk, p.ensemble, p.NodeID)
 	switch {
-	case h.hasRun.IsYes() && (supported || !o.Server.Before(skipsZeroCheckpoint)):
+	case h.hasRun.IsYes() && (supported || !o.Server.ReplaysZeroCheckpoint()):
 		return nil
 	case h.hasRun.IsYes(): // or its predecessor on a lost disk, whose registration it has fetched
 		p.warning("%s; it stays as it is, because the node has run. "+
@@ -75,7 +71,7 @@ func (p *planner) planRewrite() error {
 		p.warning("%s: %s", r.Reason, strings.ReplaceAll(r.Hint, "\n", "; "))
 		return nil
 	}
-	if supported && o.Server.Before(skipsZeroCheckpoint) {
+	if supported && o.Server.ReplaysZeroCheckpoint() {
 		// The other voters may have started from such a file. Their log then lacks the levels, and this node needs them.
 		p.warning("%s: its controllers start from it, but its other brokers never learn the metadata.version. "+
 			"If no controller has run yet, empty the directories of all controllers, and format them again", what)

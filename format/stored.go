@@ -112,14 +112,11 @@ func readHistory(fsys disk.FS, e metaprops.Ensemble, nodeID int32) history {
 		}
 		hasRecords = true
 	}
-	if hasRecords && !h.level.Includes(controllersRegister) {
+	if hasRecords && !h.level.SupportsControllerRegistration() {
 		return history{hasRun: evidence.Unknown("its metadata log has records")}
 	}
 	return h
 }
-
-// controllersRegister is 3.7-IV0, from which on each running controller has a registration in the log (KIP-919).
-const controllersRegister features.MetadataVersion = 15
 
 func registers(r record.Record, nodeID int32) bool {
 	switch r := r.(type) {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"kstorage/features"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
@@ -79,9 +80,10 @@ func (d *Draft) checkACL(a *metadata.ACL) apiError {
 		return apiErrorf(kerr.InvalidRequest, "Host pattern cannot be null or empty")
 	case !strings.Contains(a.Host, "/"):
 		return apiError{}
-	case !d.level.Includes(addressRanges):
+	case !d.level.SupportsHostRanges():
 		return apiErrorf(kerr.UnsupportedVersion,
-			"CIDR-based ACL host patterns require metadata version %s or higher.", addressRanges)
+			"CIDR-based ACL host patterns require metadata version %s or higher.",
+			features.FirstWith(features.MetadataVersion.SupportsHostRanges))
 	}
 	// Unlike Kafka: one reason for all mistakes, and no leading zeros or brackets.
 	if r, err := netip.ParsePrefix(a.Host); err != nil || r.Addr().Is4In6() {

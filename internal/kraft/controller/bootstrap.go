@@ -100,7 +100,7 @@ func (c *Controller) Activate(bootstrap []record.Record) ([][]record.Record, err
 	if levels[metadata.EligibleReplicasFeature] > 0 {
 		records = append(records, c.minInSyncDefault())
 	}
-	if !level.Includes(metadata.Transactions) {
+	if !level.SupportsMetadataTransactions() {
 		return append(appends, records), nil
 	}
 	records = slices.Insert(records, 0, record.Record(&record.BeginTransaction{Name: new("Bootstrap records")}))

@@ -35,7 +35,7 @@ func (c *Controller) registerBroker(
 			Name: l.Name, Host: l.Host, Port: l.Port, SecurityProtocol: l.SecurityProtocol,
 		})
 	}
-	if d.level.Includes(metadata.DirectoryAssignment) {
+	if d.level.SupportsDirectoryAssignment() {
 		b.LogDirs = directories(q.LogDirs)
 	}
 	size := sizeOf(b.Endpoints, b.Features) + 16*len(b.LogDirs)
@@ -110,7 +110,7 @@ func (c *Controller) checkRegistration(
 		return kerr.DuplicateBrokerRegistration.Code
 	case q.IsMigratingZkBroker:
 		return kerr.BrokerIDNotRegistered.Code
-	case level.Includes(metadata.DirectoryAssignment) && !c.validDirectories(q):
+	case level.SupportsDirectoryAssignment() && !c.validDirectories(q):
 		return kerr.InvalidRegistration.Code
 	}
 	if code := c.checkBrokerFeatures(claims(q.Features)); code != 0 {

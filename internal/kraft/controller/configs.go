@@ -282,7 +282,7 @@ func (d *Draft) checkSetting(on configResource, s setting) string {
 		return "Broker-level min.insync.replicas cannot be altered while ELR is enabled."
 	case ofServer && s.name == minInSyncReplicas && s.value == nil && d.withELR:
 		return "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
-	case ofServer && s.name == "cordoned.log.dirs" && !d.level.Includes(metadata.CordonedDirectories):
+	case ofServer && s.name == "cordoned.log.dirs" && !d.level.SupportsCordonedDirectories():
 		return "The cordoned.log.dirs configuration value cannot be set because it requires metadata.version >= 4.3-IV0"
 	case s.value != nil && len(*s.value) > maxConfigValue: // Kafka counts characters, and may then fail at the record
 		return "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes."

@@ -24,7 +24,7 @@ func (c *Controller) registerController(
 	nextOffset raft.Offset, q *kmsg.ControllerRegistrationRequest,
 ) (*Draft, kmsg.Response) {
 	resp := q.ResponseKind().(*kmsg.ControllerRegistrationResponse)
-	if !c.image.MetadataVersion().Includes(metadata.ControllerRegistration) {
+	if !c.image.MetadataVersion().SupportsControllerRegistration() {
 		resp.ErrorCode = kerr.UnsupportedVersion.Code
 		resp.ErrorMessage = message("The version of API is not supported.")
 		return nil, resp
@@ -70,7 +70,7 @@ func (c *Controller) unregisterController(
 	nextOffset raft.Offset, q *kmsg.UnregisterControllerRequest,
 ) (*Draft, kmsg.Response) {
 	resp := q.ResponseKind().(*kmsg.UnregisterControllerResponse)
-	canDelete := c.image.MetadataVersion().Includes(controllerUnregistration)
+	canDelete := c.image.MetadataVersion().SupportsControllerUnregistration()
 	switch {
 	case q.ControllerID == c.cfg.NodeID:
 		resp.ErrorCode = kerr.InvalidRequest.Code

@@ -50,7 +50,7 @@ func (c *Controller) draft(nextOffset raft.Offset) *Draft {
 	return &Draft{
 		Base: nextOffset, image: c.image.Clone(), level: level, cfg: &c.cfg, inherited: c.inherited,
 		sessions: c.sessions,
-		withELR:  level.Includes(metadata.EligibleReplicas) && c.image.FeatureLevel(metadata.EligibleReplicasFeature) > 0,
+		withELR:  level.SupportsEligibleReplicas() && c.image.FeatureLevel(metadata.EligibleReplicasFeature) > 0,
 	}
 }
 

@@ -237,7 +237,7 @@ func (c *Controller) unsupported(name string, level int16) string {
 			return why
 		}
 	}
-	if !c.image.MetadataVersion().Includes(metadata.ControllerRegistration) {
+	if !c.image.MetadataVersion().SupportsControllerRegistration() {
 		return ""
 	}
 	for _, other := range c.image.Controllers() {
@@ -264,7 +264,7 @@ func (c *Controller) featureRecords(name string, level int16) []record.Record {
 	case name == metadata.EligibleReplicasFeature && level > c.image.FeatureLevel(name):
 		records = append(c.unifyMinInSyncReplicas(), records...)
 	}
-	if name == features.MetadataVersionName && features.MetadataVersion(level).Includes(controllerUnregistration) {
+	if name == features.MetadataVersionName && features.MetadataVersion(level).SupportsControllerUnregistration() {
 		records = append(records, c.deleteTombstones()...)
 	}
 	return records

@@ -339,7 +339,7 @@ func TestUpdates(t *testing.T) {
 		c.SetQuorum(0, rapid.SampledFrom([][]int32{{100}, {100, 101}}).Draw(t, "voters"))
 		for range rapid.IntRange(1, 20).Draw(t, "requests") {
 			if rapid.IntRange(0, 4).Draw(t, "a registration") == 0 {
-				if c.Image().MetadataVersion().Includes(metadata.ControllerRegistration) {
+				if c.Image().MetadataVersion().SupportsControllerRegistration() {
 					claims := rapid.SampledFrom([][]features.Range{kafkaClaims(33), features.Claims(true)}).Draw(t, "claims")
 					r := controllerOf(101, claims)
 					appendAll(c, []record.Record{r})

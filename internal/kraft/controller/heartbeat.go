@@ -76,10 +76,10 @@ func (c *Controller) heartbeat(
 	case next == allowShutdown && !b.Fenced:
 		d.fenceFor(b.ID, slog.LevelInfo, because("controlled shutdown"))
 	}
-	if d.level.Includes(metadata.DirectoryAssignment) {
+	if d.level.SupportsDirectoryAssignment() {
 		d.loseDirectories(b.ID, directories(q.OfflineLogDirs))
 	}
-	if d.level.Includes(metadata.CordonedDirectories) && q.CordonedLogDirs != nil {
+	if d.level.SupportsCordonedDirectories() && q.CordonedLogDirs != nil {
 		d.cordon(b.ID, directories(q.CordonedLogDirs))
 	}
 	return d, resp

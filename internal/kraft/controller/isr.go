@@ -127,7 +127,7 @@ func (c *Controller) assignReplicasToDirs(
 	d := c.draft(next)
 	b := c.image.Broker(q.BrokerID)
 	switch {
-	case !d.level.Includes(metadata.DirectoryAssignment):
+	case !d.level.SupportsDirectoryAssignment():
 		return nil, errorcode.Response(q, kerr.UnsupportedVersion.Code, "")
 	case b == nil || b.Epoch != q.BrokerEpoch:
 		return nil, errorcode.Response(q, kerr.StaleBrokerEpoch.Code, "")

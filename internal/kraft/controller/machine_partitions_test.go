@@ -144,7 +144,7 @@ func (m *machine) elect(t *rapid.T) {
 // assign lets a broker say in which of its directories a replica is, or that it was in one that it has lost.
 func (m *machine) assign(t *rapid.T) {
 	topic, p := m.somePartition(t)
-	if p == nil || m.level < metadata.DirectoryAssignment {
+	if p == nil || !m.level.SupportsDirectoryAssignment() {
 		return
 	}
 	b := m.c.Image().Broker(rapid.SampledFrom(p.Replicas.IDs()).Draw(t, "broker"))

@@ -50,7 +50,7 @@ func TestMachine(t *testing.T) {
 			partitions: map[partitionKey]metadata.Partition{},
 			level:      rapid.SampledFrom([]features.MetadataVersion{11, 12, 17, 33, 1262}).Draw(t, "level"),
 		}
-		m.withELR = m.level.Includes(metadata.EligibleReplicas) && rapid.Bool().Draw(t, "elr")
+		m.withELR = m.level.SupportsEligibleReplicas() && rapid.Bool().Draw(t, "elr")
 		m.c = New(m.cfg, metadata.NewImage(), m.now, false)
 		boot := []record.Record{feature("metadata.version", int64(m.level)), feature("kraft.version", 1)}
 		if m.withELR {
@@ -228,7 +228,7 @@ func (m *machine) unregister(t *rapid.T) {
 }
 
 func (m *machine) controller(t *rapid.T) {
-	if m.level < metadata.ControllerRegistration {
+	if !m.level.SupportsControllerRegistration() {
 		return
 	}
 	q := kmsg.NewPtrControllerRegistrationRequest()

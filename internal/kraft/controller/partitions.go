@@ -92,7 +92,7 @@ func (d *Draft) nextState(want *proposal) metadata.Partition {
 	}
 
 	if leader != old.Leader || !includes(p.Replicas, old.Replicas) ||
-		(!d.level.Includes(noEpochBump) && !includes(p.ISR, old.ISR)) {
+		(!d.level.ShrinksISRWithinEpoch() && !includes(p.ISR, old.ISR)) {
 		p.LeaderEpoch++
 	}
 	if d.withELR {

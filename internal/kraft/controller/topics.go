@@ -368,7 +368,7 @@ func (d *Draft) addPartitions(topic uuid.UUID, first int, replicas [][]int32) {
 func (d *Draft) newReplicaDirectory(broker int32) uuid.UUID {
 	dirs := d.image.Broker(broker).LogDirs
 	switch {
-	case len(dirs) == 0 || !d.level.Includes(metadata.DirectoryAssignment):
+	case len(dirs) == 0 || !d.level.SupportsDirectoryAssignment():
 		return uuid.Nil
 	case len(dirs) == 1:
 		return dirs[0]

@@ -253,23 +253,13 @@ func sortedIDs(ids []uuid.UUID) []uuid.UUID {
 	return ids
 }
 
-// Levels of metadata.version that introduced records, or fields of records, which older readers do not know.
-const (
-	zooKeeperMigration     features.MetadataVersion = 8  // 3.4-IV0, KIP-866
-	Transactions           features.MetadataVersion = 13 // 3.6-IV1, KIP-868
-	ControllerRegistration features.MetadataVersion = 15 // 3.7-IV0, KIP-919
-	DirectoryAssignment    features.MetadataVersion = 17 // 3.7-IV2, KIP-858
-	EligibleReplicas       features.MetadataVersion = 23 // 4.0-IV1, KIP-966
-	CordonedDirectories    features.MetadataVersion = 30 // 4.3-IV0, KIP-1066
-)
-
 func registerBrokerVersion(v features.MetadataVersion) int16 {
 	switch {
-	case v.Includes(CordonedDirectories):
+	case v.SupportsCordonedDirectories():
 		return 4
-	case v.Includes(DirectoryAssignment):
+	case v.SupportsDirectoryAssignment():
 		return 3
-	case v.Includes(zooKeeperMigration):
+	case v.SupportsZooKeeperMigration():
 		return 2
 	}
 	return 1
@@ -278,9 +268,9 @@ func registerBrokerVersion(v features.MetadataVersion) int16 {
 // PartitionVersion returns the version of PartitionRecords at metadata.version v.
 func PartitionVersion(v features.MetadataVersion) int16 {
 	switch {
-	case v.Includes(EligibleReplicas):
+	case v.SupportsEligibleReplicas():
 		return 2
-	case v.Includes(DirectoryAssignment):
+	case v.SupportsDirectoryAssignment():
 		return 1
 	}
 	return 0
@@ -290,9 +280,9 @@ func PartitionVersion(v features.MetadataVersion) int16 {
 // without that of PartitionRecords, and the reverse.
 func PartitionChangeVersion(v features.MetadataVersion) int16 {
 	switch {
-	case v.Includes(EligibleReplicas):
+	case v.SupportsEligibleReplicas():
 		return 2
-	case v.Includes(DirectoryAssignment):
+	case v.SupportsDirectoryAssignment():
 		return 1
 	}
 	return 0

@@ -12,7 +12,6 @@ import (
 
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
-	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/acl"
 )
@@ -161,7 +160,7 @@ func (c *Controller) newConfigChange(ctx context.Context, from client, forwarded
 		check: func(of resource) problem { return from.authorizeConfigs(acl.AlterConfigs, of) },
 		checkValue: func(of resource, name, value string) problem {
 			if forwarded || of.kind != config.OfServer || name != cordonedDirectories ||
-				!from.Image.MetadataVersion().Includes(metadata.CordonedDirectories) {
+				!from.Image.MetadataVersion().SupportsCordonedDirectories() {
 				return problem{}
 			}
 			current, _ := from.Image.Config(config.OfServer, of.name, name)

@@ -20,7 +20,7 @@ const (
 
 // describeControllers lists the controllers that have the listener (KIP-919). waits is what this node waits for.
 func describeControllers(c client, listener string, waits func() string, q *kmsg.DescribeClusterRequest) kmsg.Response {
-	if version := c.Image.MetadataVersion(); !version.Includes(metadata.ControllerRegistration) {
+	if version := c.Image.MetadataVersion(); !version.SupportsControllerRegistration() {
 		why := "Direct-to-controller communication is not supported with the current MetadataVersion."
 		// Unlike Kafka: an administrator learns why the node knows no version yet.
 		if version == 0 && c.rules.SuperUser(c.identity.Principal) {

@@ -6,15 +6,11 @@ import (
 	"slices"
 
 	"kstorage/checkpoint"
-	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/storage/storedlog"
 )
-
-// withoutZooKeeper is 4.0-IV0. No release that migrates from ZooKeeper has it as a stable level.
-const withoutZooKeeper features.MetadataVersion = 22
 
 // checkMigration refuses a metadata directory that only Kafka 3.x can run: its log ends in an unfinished migration from
 // ZooKeeper, or has no metadata.version. It writes nothing, and builds the whole image only for a log without feature
@@ -38,7 +34,7 @@ func checkMigration(fsys disk.FS, metadataDir string) error {
 		}
 		replay(r)
 	}
-	if image.MetadataVersion().Includes(withoutZooKeeper) {
+	if image.MetadataVersion().ExcludesZooKeeper() {
 		return image.CheckMigration()
 	}
 	for r := range states.Files(fsys, files.Tail...) {

@@ -1,6 +1,8 @@
 package logdir
 
 import (
+	"slices"
+
 	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/base/disk"
@@ -19,6 +21,6 @@ func HasBootstrapCopy(fsys disk.FS, dir string) bool {
 	if err != nil || len(b.Features) == 0 {
 		return false
 	}
-	lastReader, _ := features.ParseRelease("4.3")
-	return !lastReader.Supports(b.Features[0], true)
+	startsFromFile := func(r *features.Release) bool { return !r.ReadsZeroCheckpoint() && r.Supports(b.Features[0], true) }
+	return !slices.ContainsFunc(features.Releases(), startsFromFile)
 }

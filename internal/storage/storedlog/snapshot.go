@@ -106,7 +106,7 @@ func ReadBackup(in *Input, progress Progress) (b Backup, err error) {
 	} {
 		records += b.Counts[m]
 	}
-	if level := b.Image.MetadataVersion(); !level.Includes(metadata.Transactions) && records > maxAtomicRecords {
+	if level := b.Image.MetadataVersion(); !level.SupportsMetadataTransactions() && records > maxAtomicRecords {
 		return b, fmt.Errorf("it has %d records, but without transactions, which metadata.version %s does not have, "+
 			"a cluster begins with at most %d", records, level, maxAtomicRecords)
 	}

@@ -13,7 +13,6 @@ import (
 	"kstorage/features"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/kraft/controller"
-	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/raftlog"
 	"kstorage/internal/testing/crashdisk"
@@ -171,7 +170,9 @@ func (w *world) syncTime() micros {
 
 var (
 	newestLevels = []features.MetadataVersion{features.BaseOfKIP1262, features.KIP1262}
-	kafkaLevels  = []features.MetadataVersion{metadata.DirectoryAssignment, features.BaseOfKIP1262}
+	kafkaLevels  = []features.MetadataVersion{
+		features.FirstWith(features.MetadataVersion.SupportsDirectoryAssignment), features.BaseOfKIP1262,
+	}
 )
 
 // Read makes the world a source of random bytes.

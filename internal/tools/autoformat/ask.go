@@ -13,7 +13,6 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/evidence"
-	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/raftrpc"
 	"kstorage/internal/kraft/wire"
@@ -171,7 +170,7 @@ func askClusterID(ctx context.Context, c *remote.Client) (string, error) {
 // metadata.
 func whyNoClusterID(ctx context.Context, c *remote.Client) error {
 	level, known := askKnownLevel(ctx, c).Get()
-	if known && !level.Includes(metadata.ControllerRegistration) {
+	if known && !level.SupportsControllerRegistration() {
 		return errOldLevel
 	}
 	return errNotLoaded

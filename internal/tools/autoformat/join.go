@@ -168,8 +168,7 @@ func (n *joiningNode) whyNoAutoJoin(server *features.Release) string {
 	if !n.Config.AutoJoin {
 		return "controller.quorum.auto.join.enable is not set"
 	}
-	autoJoin, _ := features.ParseVersion("4.2-IV0", false)
-	if n.Kstorage || server == nil || server.DefaultVersion(false).Includes(autoJoin) {
+	if n.Kstorage || server == nil || server.JoinsAutomatically() {
 		return ""
 	}
 	return "Kafka before 4.2 ignores controller.quorum.auto.join.enable"

@@ -144,10 +144,6 @@ func (v *View) minISRLoss() *minISRLoss {
 	return nil
 }
 
-// upgradesQuorum is the first metadata.version of a release whose leader can make a static quorum dynamic. Older
-// leaders accept the request, and change only the level that they report.
-const upgradesQuorum features.MetadataVersion = 27 // 4.1-IV1
-
 // LeaderNeeded says which leader can raise kraft.version.
 const LeaderNeeded = "the active controller must run Kafka 4.1 or newer, or kstorage"
 
@@ -163,7 +159,7 @@ func (v *View) StaysStatic(l features.Level) string {
 	}
 	// An unknown release passes, because the client checks the voters after the request.
 	newest, known := v.leader().newestStable()
-	if !known || newest >= upgradesQuorum {
+	if !known || features.UpgradesQuorum(newest) {
 		return ""
 	}
 	return fmt.Sprintf("node %d leads with Kafka %s, which cannot make a static quorum dynamic",
@@ -173,7 +169,7 @@ func (v *View) StaysStatic(l features.Level) string {
 // CanMakeDynamic reports whether a node is known to run a release that makes a static quorum dynamic.
 func (n *Node) CanMakeDynamic() bool {
 	newest, known := n.newestStable()
-	return known && newest >= upgradesQuorum
+	return known && features.UpgradesQuorum(newest)
 }
 
 // newestStable returns the highest metadata.version of the node's own release. With unstable levels enabled, a node

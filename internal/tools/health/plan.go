@@ -344,7 +344,8 @@ var oldestRelease = features.OldestRelease().DefaultVersion(false)
 // blockers returns a problem for each node that does not support a target, and for each voter whose release neither
 // this client nor the leader can check.
 func (p Planner) blockers(t *Target) (all []*problem.Problem) {
-	controllersRegister := p.metadataVersion() >= metadata.ControllerRegistration
+	registration := features.FirstWith(features.MetadataVersion.SupportsControllerRegistration)
+	controllersRegister := p.metadataVersion() >= registration // also at a level of an unknown, later release
 	for _, n := range p.members() {
 		unsupported, hasUnsupported := n.firstUnsupported(t.Levels)
 		// The leader checks the registrations and itself. It does not check a voter without a registration.
@@ -370,7 +371,7 @@ func (p Planner) blockers(t *Target) (all []*problem.Problem) {
 		case unchecked && !controllersRegister && t.Version > oldestRelease:
 			all = append(all, &problem.Problem{
 				What: fmt.Sprintf("the release of voter %d is not known: controllers register only from %v on",
-					n.ID, metadata.ControllerRegistration),
+					n.ID, registration),
 				Fix: "raise metadata.version to " + oldestRelease.Release() +
 					" first, as upgrade --latest does, and then repeat the command",
 			})

@@ -15,7 +15,6 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/controller"
-	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
 	"kstorage/internal/server/replica"
@@ -144,7 +143,7 @@ func (b *Broker) Run(ctx, work context.Context) error {
 		case state == brokerRecovery && resp.IsFenced == stayFenced:
 			b.enter(brokerRunning)
 			close(b.running)
-			if version := image.MetadataVersion(); !version.Includes(metadata.CordonedDirectories) {
+			if version := image.MetadataVersion(); !version.SupportsCordonedDirectories() {
 				b.log.Warn("An active controller of Apache Kafka may assign partitions to this broker, which cannot store them: "+
 					"it can refuse them only from metadata.version 4.3-IV0 on", "metadata.version", version)
 			}
@@ -211,7 +210,7 @@ func (b *Broker) heartbeat(
 	q.WantShutdown = state == brokerStopping
 	build := func(version int16) (kmsg.Request, error) {
 		q.SetVersion(version)
-		if version >= 2 && state != brokerStarting && image.MetadataVersion().Includes(metadata.CordonedDirectories) {
+		if version >= 2 && state != brokerStarting && image.MetadataVersion().SupportsCordonedDirectories() {
 			q.CordonedLogDirs = b.Registration.LogDirs
 		}
 		return q, nil

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/features"
-	"kstorage/internal/kraft/metadata"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/server/replica"
 )
@@ -84,7 +83,7 @@ func DueRegistration(
 	own *kmsg.ControllerRegistrationRequest, supported []features.Range, v *replica.View,
 ) *kmsg.ControllerRegistrationRequest {
 	if !v.CaughtUp || v.ClusterID == "" || v.Leader.LeaderID == raft.None ||
-		!v.Image.MetadataVersion().Includes(metadata.ControllerRegistration) {
+		!v.Image.MetadataVersion().SupportsControllerRegistration() {
 		return nil
 	}
 	known := v.Image.Controller(own.ControllerID)
