@@ -60,7 +60,8 @@ func TestVariablesDeriveListenersAndStores(t *testing.T) {
 
 func TestArgumentsOmitSecrets(t *testing.T) {
 	in := Input{File: "f", Variables: []string{}, Overrides: []string{"log.dirs=a b", "ssl.key.password=geheim7"}}
-	if got, want := in.arguments(), "--config f --config-from-env --override 'log.dirs=a b'"; got != want {
+	want := "kstorage info --config f --config-from-env --override 'log.dirs=a b'"
+	if got := in.arguments().Kstorage("info").String(); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

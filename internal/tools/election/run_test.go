@@ -148,7 +148,7 @@ func TestChangesDuringRun(t *testing.T) {
 			if p := cluster.partition; p.Leader != c.leader || !p.hasOrder(c.order) {
 				t.Errorf("broker %d leads %v, want %d and %v", p.Leader, brokersOf(p.Replicas), c.leader, c.order)
 			}
-			if slices.Equal(c.order, ours) && result.Reordered != 1 || slices.Equal(c.order, old) && result.Reordered != 0 {
+			if (slices.Equal(c.order, ours) && result.Reordered != 1) || (slices.Equal(c.order, old) && result.Reordered != 0) {
 				t.Errorf("the result counts %d reordered partitions", result.Reordered)
 			}
 			if done := c.leader != none && !c.wrong; result.Done() != done || (err != nil) != c.wrong {
