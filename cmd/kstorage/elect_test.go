@@ -45,7 +45,7 @@ Next steps, one after the other:
 Instead of these steps, at the cost of records:
     Only if all data disks of broker 2 are lost, run this instead.
       kstorage elect --config F --lost-disks 2
-    Only if that disk is lost, run this instead.
+    Only if the failed disk of broker 3 is lost, run this instead.
       kstorage elect --config F --lost-disks 3:orders:1
 You may start broker 4 now.
 Still below min.insync.replicas: events-0. Writes with acks=all fail until more replicas catch up.
@@ -106,8 +106,7 @@ func TestInterruptedElection(t *testing.T) {
 	s := &session{cli.NewSession(world, program)}
 	_, err := s.runElections(t.Context(), c, election.Lost{}, election.NewPlan(c.partitions, election.Lost{}).Code(""))
 	s.Fail(err)
-	want := `Electing leaders: 0 of 1500 partitions done.
-Electing leaders: 1000 of 1500 partitions done.
+	want := `Electing leaders: 1000 of 1500 partitions done.
 kstorage: interrupted: this run has elected broker 1 for 1000 partitions
   fix:   run this command again; it finds out what is left to do
 `

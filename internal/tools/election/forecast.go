@@ -95,6 +95,19 @@ func (p Plan) harmfulStarts(brokers []int32) []int32 {
 	})
 }
 
+// prematureStarts returns the members of an ELR whose start may let the last known leader win, while other replicas are
+// down. If those start first, the next plan can compare that leader's log.
+func (p Plan) prematureStarts() []int32 {
+	return p.With(StartBroker).collect(func(d Decision) []int32 {
+		eligible := d.seen.ELR.IDs()
+		mayWinUncleanly := len(without(brokersOf(d.selfElected(d.Brokers)), eligible)) > 0
+		if !mayWinUncleanly || len(without(d.Brokers, eligible)) == 0 {
+			return nil
+		}
+		return common(d.Brokers, eligible)
+	})
+}
+
 // spareBestLogs replaces each stop of a last known leader that would take the best log of another partition away. That
 // partition would then wait for the stopped broker, and two such partitions would wait for each other.
 func (p Plan) spareBestLogs() {
@@ -109,9 +122,11 @@ func (p Plan) spareBestLogs() {
 		if d.Action != StopFirst || len(common(d.Brokers, needed)) == 0 || !d.logsDiffer() {
 			continue
 		}
-		if starting := d.brokersIn(Starting); len(starting) > 0 {
+		switch starting := d.brokersIn(Starting); {
+		case d.isUrgent(): // only the stop leaves time to copy files
+		case len(starting) > 0:
 			p[i] = d.needs(Wait, starting)
-		} else {
+		default:
 			p[i] = d.needs(ElectFirst, d.awaited())
 		}
 	}

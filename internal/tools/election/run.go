@@ -96,7 +96,7 @@ func Run(ctx context.Context, cluster Cluster, lost Lost, code string) (Result, 
 	return RunWithProgress(ctx, cluster, lost, code, func(int, int) {})
 }
 
-// RunWithProgress is Run that reports before each batch how many of the planned partitions have got their leader.
+// RunWithProgress is Run that reports between two batches how many of the planned partitions have got their leader.
 func RunWithProgress(
 	ctx context.Context, cluster Cluster, lost Lost, code string, report func(elected, planned int),
 ) (Result, error) {
@@ -115,10 +115,12 @@ func RunWithProgress(
 	r.Result = Result{Lost: lost.narrowed(r.Plan, ready.Leaders())}
 	planned := len(ready)
 	for batch := range slices.Chunk(ready, batchSize) {
-		report(len(r.Elected), planned)
 		ready = ready[len(batch):]
 		if err := r.carryOut(ctx, batch, ready); err != nil {
 			return r.Result, err
+		}
+		if len(ready) > 0 {
+			report(len(r.Elected), planned)
 		}
 	}
 	err := r.survey(ctx)

@@ -80,7 +80,7 @@ func (p Plan) electFirstSteps(in Invocation) []Step {
 		unread.add(d, d.Brokers)
 	}
 	lastLeaders := p.collect(func(d Decision) []int32 { return d.seen.LastKnownELR.IDs() })
-	text := fmt.Sprintf("Elect a leader for %s before you start %s, or Kafka may elect a shorter log on %s. "+
+	text := fmt.Sprintf("Elect a leader for %s without %s, or Kafka may elect a shorter log on %s. "+
 		"A stop would take away the best log of another partition.",
 		p.counted(), problem.Named("broker", p.Brokers()), problem.Named("broker", lastLeaders))
 	text += unread.warning("The log of a broker that is down cannot be read. The election")
@@ -104,8 +104,8 @@ func (p Plan) readSteps() []Step {
 		return nil
 	}
 	text := fmt.Sprintf("Do not elect a leader for %s yet, because some logs could not be read (%s). "+
-		"Run this command again, with a --bootstrap-server and a --command-config for a listener on which each of "+
-		"these brokers has its own address.", p.counted(), problem.Abbreviate(reasons, 3))
+		"Correct that, and run this command again. For another listener, on which each broker has its own address, "+
+		"pass --bootstrap-server and --command-config.", p.counted(), problem.Abbreviate(reasons, 3))
 	return []Step{{Text: text + p.startWarning(nil)}}
 }
 

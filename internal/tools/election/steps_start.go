@@ -15,6 +15,9 @@ func (p Plan) withStartSteps(in Invocation, earlier []Step) []Step {
 	if len(earlier) == 0 && len(without(wanted, delayed)) == 0 {
 		delayed = without(delayed, wanted)
 	}
+	if later := sorted(slices.Concat(delayed, p.prematureStarts())); len(without(wanted, later)) > 0 {
+		delayed = later
+	}
 	started := without(wanted, delayed)
 	warning := p.waiting().startWarning(started)
 	if len(delayed) > 0 {
@@ -29,7 +32,7 @@ func (p Plan) withStartSteps(in Invocation, earlier []Step) []Step {
 	return slices.Concat(
 		earlier,
 		p.With(StartBroker).limitedTo(started).startSteps(in, warning),
-		p.With(StartBroker, StopFirst, ElectFirst).lostDiskSteps(in),
+		p.With(StartBroker, StopFirst, ElectFirst).lostDiskSteps(in, started),
 		p.With(RepairDisk).limitedTo(started).repairSteps(in, warning),
 	)
 }
@@ -66,9 +69,12 @@ func (p Plan) startSteps(in Invocation, warning string) []Step {
 }
 
 // lostDiskSteps leaves out a broker with a list of lost partitions, which is known to have others.
-func (p Plan) lostDiskSteps(in Invocation) []Step {
+func (p Plan) lostDiskSteps(in Invocation, started []int32) []Step {
 	down := p.collect(func(d Decision) []int32 { return d.brokersIn(Down) })
 	mayBeLost := slices.DeleteFunc(down, in.Lost.namesPartitionsOf)
+	if first := common(mayBeLost, started); len(first) > 0 { // the others must wait for these, even with whole disks
+		mayBeLost = first
+	}
 	if len(mayBeLost) == 0 {
 		return nil
 	}
@@ -87,5 +93,6 @@ func (p Plan) repairSteps(in Invocation, warning string) []Step {
 		text += " The broker must stop for that." + offline
 	}
 	lost := in.Lost.with(p, func(d Decision) []int32 { return d.Brokers })
-	return []Step{Step{Text: text + warning}.withAlternative("that disk is lost", in.command(lost))}
+	condition := fmt.Sprintf("the failed disk of %s is lost", problem.Named("broker", p.Brokers()))
+	return []Step{Step{Text: text + warning}.withAlternative(condition, in.command(lost))}
 }

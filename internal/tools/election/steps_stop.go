@@ -18,7 +18,7 @@ func (p Plan) checkSteps(in Invocation) []Step {
 		brokers, problem.ForCount(p.Brokers(), "its", "their"), p.counted())
 	return []Step{
 		{Text: text + in.Outage.stopWarning(p.Brokers()), Command: in.command(in.Lost.withoutBrokers(p.Brokers()))},
-		Step{}.withAlternative("the replicas of "+brokers+" are lost", in.command(in.Lost)),
+		Step{}.withAlternative("the replicas of "+brokers+" are lost, and only after the stop", in.command(in.Lost)),
 	}
 }
 
@@ -33,7 +33,7 @@ func (p Plan) stopSteps(in Invocation) []Step {
 	}
 	when := "now"
 	if !stops.IsUrgent() {
-		when = "before you start " + problem.Named("broker", stops.collect(Decision.awaited))
+		when = "first"
 	}
 	return stops.stopping(in, fmt.Sprintf(" %s, or Kafka elects a shorter log for %s.", when, stops.counted()))
 }
@@ -61,5 +61,8 @@ func (p Plan) stopping(in Invocation, why string) []Step {
 	})
 	text := "Stop " + problem.Named("broker", stopped) + why +
 		" Then run this instead of the other steps. Start each stopped broker again after the election."
+	if len(without(p.Survivors(), stopped)) == 0 {
+		text += " If the command then reaches no broker, use --bootstrap-controller."
+	}
 	return []Step{{Text: text + in.Outage.stopWarning(stopped) + p.divergenceWarning(), Command: in.command(lost)}}
 }

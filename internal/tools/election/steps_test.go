@@ -37,19 +37,24 @@ func TestOrderOfSteps(t *testing.T) {
 		lost, want string
 	}{
 		{"the last leader stops before the ELR starts", numbered(shortLeader), "",
-			`^Stop broker 3 before you start broker 2,.*\n.* 3:orders:0\nOnly if all data disks of broker 2 .*\n.*$`},
+			`^Stop broker 3 first,.*\n.* 3:orders:0\nOnly if all data disks of broker 2 .*\n.*$`},
 		{"another partition does not start that ELR", numbered(shortLeader, offline(running(1, 9, 0), down(2), down(4))), "",
 			`\nStart broker 4 on .* Do not start broker 2 yet`},
 		{"nor the stopped leader", numbered(lastLedBy(3, down(3), down(2), running(1, 100, 0)), offline(down(3))),
 			"3:orders:0", `^Start broker 2 on .* Do not start broker 3 yet`},
+		{"the ELR starts last", numbered(lastLedBy(3, empty(3), down(2), down(1))), "",
+			`^Start broker 1 on .* Do not start broker 2 yet`},
 		{"the repair of a disk is a start too",
 			numbered(lastLedBy(3, running(3, 60, 0), Replica{Broker: 2, Failed: true}, running(1, 100, 0))), "",
-			`^Stop broker 3 before you start broker 2,`},
+			`^Stop broker 3 first,`},
 		{"an election needs the last leader", numbered(shortLeader, offline(running(3, 9, 0), empty(1))), "",
 			`^Elect broker 3 for 1 partition. Do not start broker 2 yet.*\n.*\nOnly if`},
 		{"two partitions need each other's last leader",
 			numbered(shortLeader, lastLedBy(1, running(3, 100, 0), down(2), running(1, 60, 0))), "",
-			`^Elect a leader for 2 partitions before you start broker 2,.* records of broker 2, .*\n.* 2:orders:0:1\n`},
+			`^Elect a leader for 2 partitions without broker 2,.* records of broker 2, .*\n.* 2:orders:0:1\n`},
+		{"the ELR is already starting", numbered(
+			lastLedBy(3, running(3, 60, 0), starting(2), running(1, 100, 0)),
+			lastLedBy(3, running(3, 100, 0), starting(2), running(1, 60, 0))), "", `^Stop broker 3 now`},
 		{"a third broker has both best logs", numbered(
 			lastLedBy(3, running(3, 60, 0), down(2), running(1, 100, 0), running(4, 100, 0)),
 			lastLedBy(1, running(3, 100, 0), down(2), running(1, 60, 0), running(4, 100, 0))), "",
