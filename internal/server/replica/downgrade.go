@@ -57,12 +57,12 @@ func proposesClusterID(bootstrap []record.Record) bool {
 }
 
 // observe is step 1.
-func (d *downgrade) observe(image *metadata.Image, caughtUp bool) (err error) {
+func (d *downgrade) observe(image *metadata.Image, canConvert bool) (err error) {
 	if offset, _ := image.Downgrade(); offset > d.offset {
 		d.offset, d.unmarked = offset, true
 	}
 	version := image.MetadataVersion()
-	if d.hasProposal && caughtUp && version.Known() && !version.SupportsClusterID() {
+	if d.hasProposal && canConvert && version.Known() && !version.SupportsClusterID() {
 		d.hasProposal = false
 		d.unmarked = true
 	}

@@ -157,7 +157,8 @@ func (m *Metadata) imageChanged() error {
 	if err := m.identity.learn(image, &m.quorum, m.host); err != nil {
 		return err
 	}
-	if err := m.downgrade.observe(image, m.loader.caughtUp()); err != nil {
+	canConvert := m.loader.caughtUp() && m.identity.clusterID != "" // version 1 needs the id
+	if err := m.downgrade.observe(image, canConvert); err != nil {
 		return err
 	}
 	if err := m.reconcile(image); err != nil {
