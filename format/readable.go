@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"kstorage/checkpoint"
 	"kstorage/features"
@@ -36,6 +37,7 @@ func (p *planner) checkKafkaReads() error {
 	if expected == KafkaUnexpected {
 		return nil
 	}
+	p.warnOfSpecialFiles()
 	what := p.findUnreadable()
 	if what == "" {
 		return nil
@@ -44,14 +46,33 @@ func (p *planner) checkKafkaReads() error {
 	r := refuse(WrongServer, "%s, which no release of Kafka reads", what)
 	r.Hint = p.fixUnreadable(isUnused)
 	if expected == KafkaCertain || (expected == KafkaLikely && isUnused) {
-		r.Hint += fmt.Sprintf("\nto format for %v instead, leave out --kafka-version", shell.Kstorage("start"))
-		if isUnused {
-			r.Hint += ", and call the program by its own name, outside a distribution of Kafka"
-		}
+		r.Hint += "\nif the server is kstorage, " + fixExpectation(expected, isUnused)
 		return r
 	}
 	p.warning("%s; %s", r.Reason, r.Hint)
 	return nil
+}
+
+// fixExpectation says how to remove each sign of Kafka for which the node would be refused.
+func fixExpectation(expected KafkaExpectation, isUnused bool) string {
+	var steps []string
+	if expected == KafkaCertain {
+		steps = append(steps, "leave out --kafka-version")
+	}
+	if isUnused {
+		steps = append(steps, "call the program by its own name, outside a distribution of Kafka")
+	}
+	return strings.Join(steps, ", and ")
+}
+
+// warnOfSpecialFiles names each pipe and device among the files that a starting server loads.
+func (p *planner) warnOfSpecialFiles() {
+	files, _ := storedlog.List(p.disk, p.metadataLog())
+	for _, file := range slices.Concat(files.Zero, files.Snapshots, files.Tail) {
+		if info, err := p.disk.Stat(file); err == nil && !info.Mode().IsRegular() {
+			p.warning("cannot read %s: %v", file, disk.ErrSpecial)
+		}
+	}
 }
 
 // findUnreadable describes the first file at which Kafka would stop after Apply, or returns "".
@@ -123,6 +144,10 @@ func (p *planner) mayHaveUsedLog(d directory) bool {
 // fixUnreadable returns the way to files that Kafka reads.
 func (p *planner) fixUnreadable(isUnused bool) string {
 	options := fmt.Sprintf("--auto or --cluster-id, and not at metadata.version %s", features.KIP1262)
+	zero, _ := readBootstrap(p.disk, p.zeroPath()) // the server reports a file that cannot be read
+	if p.Restored != nil || zero.restored {
+		options = fmt.Sprintf("--restore, --cluster-id and --release-version %s", features.BaseOfKIP1262)
+	}
 	isBrokerWithoutID := !p.options.Controller && p.ClusterID == ""
 	switch {
 	case p.IDRefusal != nil:
@@ -131,6 +156,9 @@ func (p *planner) fixUnreadable(isUnused bool) string {
 		return "for Kafka, format the node with " + options
 	case isUnused:
 		return "for Kafka, as long as the node has never run, empty its log directories, and format it with " + options
+	case p.ClusterID == "":
+		return fmt.Sprintf("for Kafka, the node first needs its cluster id: format it with --cluster-id and without "+
+			"--kafka-version, and then run %v, which converts the files", shell.Kstorage("start"))
 	}
 	return fmt.Sprintf("keep the directories. For Kafka, first run %v on them, which converts the files once the "+
 		"cluster is at metadata.version %s or below: see docs/without-cluster-id.md for the downgrade",
