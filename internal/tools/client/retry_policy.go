@@ -55,12 +55,20 @@ type retryPolicy struct {
 func (p retryPolicy) limit(err error) retryLimit {
 	longest := noRetry
 	for _, e := range problem.All(err) {
+		if isClosedInLogin(e) && !p.outlastsRestarts {
+			return noRetry // each attempt for the sake of another address would send the credential again
+		}
 		longest = max(longest, p.limitOfOne(e))
 	}
 	if p.outlastsRestarts && errors.Is(err, ErrNoNode) {
 		return max(longest, duringStartup)
 	}
 	return longest
+}
+
+func isClosedInLogin(err error) bool {
+	r, isRequest := errors.AsType[*requestError](err)
+	return isRequest && r.kind == bootstrapRequest && r.Cause == remote.Disconnected && !r.IsClosedOutsideLogin()
 }
 
 // retries reports whether another attempt follows an error, if there is time.
