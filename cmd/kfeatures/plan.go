@@ -68,7 +68,7 @@ func (s *session) plan(ctx context.Context, o *planOptions) error {
 		}
 		release = health.ReleaseTarget(version)
 	}
-	plan, v, err := client.PreviewUpgrade(ctx, cluster, release, s.Connection())
+	plan, v, err := client.PreviewUpgrade(ctx, cluster, release)
 	if err != nil {
 		return err
 	}

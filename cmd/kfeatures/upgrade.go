@@ -47,7 +47,7 @@ func (s *session) raise(
 
 // upgradeToLatest is upgrade --latest.
 func (s *session) upgradeToLatest(ctx context.Context, o *changeOptions, cluster *client.Cluster) error {
-	plan, v, err := client.PlanLatest(ctx, cluster, s.Connection())
+	plan, v, err := client.PlanLatest(ctx, cluster)
 	if err != nil {
 		return err
 	}

@@ -67,9 +67,9 @@ func neededBroker(conf *config.Config, address string) string {
 	}
 	level := stored.Image.MetadataVersion()
 	if level.SupportsClusterID() {
-		return fmt.Sprintf("Topics need a Kafka broker, which cannot read metadata.version %s. Downgrade first:\n"+
-			"  kfeatures --bootstrap-controller %s downgrade --release-version %s --wait",
-			level, address, features.BaseOfKIP1262.Release())
+		controller := shell.Target{"--bootstrap-controller", address}
+		return fmt.Sprintf("Topics need a Kafka broker, which cannot read metadata.version %s. Downgrade first:\n  %v",
+			level, controller.Kfeatures("downgrade", "--release-version", features.BaseOfKIP1262.Release(), "--wait"))
 	}
 	return fmt.Sprintf("Topics need a broker of Kafka %s or newer.", level.Release())
 }

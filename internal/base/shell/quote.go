@@ -32,7 +32,7 @@ func isSpecial(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_=+,.:@%/", r)
 }
 
-// quoteBytes spells out a word whose bytes would not survive a terminal, a log or a JSON document. It prefers printf to
+// quoteBytes spells out a word whose bytes would not survive a terminal or a JSON document. It prefers printf to
 // $'…', which Debian's sh lacks. Only line breaks at the end need that form, because a substitution drops them.
 func quoteBytes(word string) string {
 	body := strings.TrimRight(word, "\n")

@@ -43,7 +43,7 @@ func (n *node) waitsFor(v *replica.View) string {
 			"Apache Kafka responds only in version 4.0 or newer", strings.Trim(fmt.Sprint(v.AwaitedVoters), "[]"))
 	case n.cannotBootstrap(v):
 		return fmt.Sprintf("a leader of the quorum: none found through %s. This controller was not formatted as a voter. "+
-			"For a new cluster, stop it, and run this on each of the first controllers: %v. "+
+			"For a new cluster, stop each of the first controllers, and format it (on this node: %v). "+
 			"Otherwise it joins once the cluster has a leader. %s", monitor.Addresses(n.settings.Raft.BootstrapServers),
 			n.settings.Arguments.Kstorage("format", "--auto"), n.noLeaderAdvice())
 	case v.Leader.LeaderID == raft.None:
@@ -63,8 +63,8 @@ func (n *node) waitsFor(v *replica.View) string {
 	case v.ClusterID == "" && version != 0 && !version.SupportsClusterID():
 		return fmt.Sprintf("the cluster id: this node cannot learn it, "+
 			"because the cluster's metadata.version %s does not include it. "+
-			"Stop this node, empty its log directories, and run %v. "+
-			"Or, if no node of the cluster runs Apache Kafka, run %v. Kafka cannot join at that level", version,
+			"Stop this node, empty its log directories, and format it (%v). "+
+			"Or, if no node runs Apache Kafka, which cannot join at the new level, run: %v", version,
 			n.settings.Arguments.Kstorage("format", "--cluster-id-from-quorum"),
 			n.settings.Arguments.Kfeatures("upgrade", "--feature", fmt.Sprintf("metadata.version=%d", features.KIP1262)))
 	case v.ClusterID == "":

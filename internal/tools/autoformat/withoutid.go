@@ -68,7 +68,7 @@ func cannotLearnID(conf *config.Config) error {
 	return &problem.Problem{
 		What: fmt.Sprintf("broker %d has no cluster id, and Kafka cannot join at the cluster's metadata.version %s",
 			conf.NodeID, features.KIP1262),
-		Fix: "if the server is kstorage start, it needs no more formatting\n" +
+		Fix: "if the server is kstorage, it needs no more formatting\n" +
 			"for Kafka, run format again after: " + downgradeCommand(conf),
 	}
 }

@@ -3,14 +3,12 @@ package client
 import (
 	"context"
 
-	"kstorage/internal/base/shell"
 	"kstorage/internal/tools/health"
 )
 
 // PlanLatest returns the plan that upgrade --latest carries out, and the view that it rests on. Unlike PreviewUpgrade,
-// it fails if the addresses belong to several clusters, or if the cluster does not validate the levels. connection is
-// that of health.Planner.
-func PlanLatest(ctx context.Context, c *Cluster, connection shell.Target) (*health.Plan, *health.View, error) {
+// it fails if the addresses belong to several clusters, or if the cluster does not validate the levels.
+func PlanLatest(ctx context.Context, c *Cluster) (*health.Plan, *health.View, error) {
 	v, _, err := UpgradeSurvey("find the newest release").Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
@@ -22,15 +20,13 @@ func PlanLatest(ctx context.Context, c *Cluster, connection shell.Target) (*heal
 	if err := c.Features().Validate(ctx, v, targets...); err != nil {
 		return nil, nil, err
 	}
-	planner := health.Planner{View: v, Connection: connection}
+	planner := health.Planner{View: v}
 	return planner.Latest(targets), v, nil
 }
 
 // PreviewUpgrade returns the plan that kfeatures plan prints, and the view that it rests on. If release is nil, it
 // plans upgrade --latest. A user that may only read gets a plan too, which says that the levels were not validated.
-func PreviewUpgrade(
-	ctx context.Context, c *Cluster, release *health.Target, connection shell.Target,
-) (*health.Plan, *health.View, error) {
+func PreviewUpgrade(ctx context.Context, c *Cluster, release *health.Target) (*health.Plan, *health.View, error) {
 	v, _, err := UpgradeSurvey("plan the upgrade").Run(ctx, c)
 	if err != nil {
 		return nil, nil, err
@@ -46,7 +42,7 @@ func PreviewUpgrade(
 			}
 		}
 	}
-	planner := health.Planner{View: v, Connection: connection}
+	planner := health.Planner{View: v}
 	if release == nil {
 		return planner.Latest(targets), v, nil
 	}

@@ -111,7 +111,8 @@ func TestPlanNamesBrokerOnly(t *testing.T) {
 		v := withFormerBroker()
 		runs(v.Node(3), "4.0")
 		v.Node(3).HasBrokerRole = test.hasRole
-		got := text(Planner{View: v, Connection: shell.Target{"CONNECTION"}}.Latest(LatestTargets(v)))
+		v.Connection = shell.Target{"CONNECTION"}
+		got := text(Planner{View: v}.Latest(LatestTargets(v)))
 		if strings.Contains(got, command) != test.unregisters || strings.Contains(got, "run it with") != test.needsRelease {
 			t.Errorf("%v: %s", test.hasRole, got)
 		}
@@ -123,7 +124,8 @@ func TestPlanNamesBrokerOnly(t *testing.T) {
 	for _, target := range targets {
 		target.Refusal = "Broker 3 only supports versions 7-21"
 	}
-	planner := Planner{View: v, Connection: shell.Target{"CONNECTION"}}
+	v.Connection = shell.Target{"CONNECTION"}
+	planner := Planner{View: v}
 	if got := text(planner.Latest(targets)); !strings.Contains(got, command) {
 		t.Error(got)
 	}

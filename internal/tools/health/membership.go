@@ -11,7 +11,6 @@ import (
 
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
-	"kstorage/internal/base/shell"
 )
 
 // The kinds of refusal of a change to the voters or the registrations. A *problem.Problem wraps them.
@@ -126,7 +125,7 @@ func CanUnregister(v *View, id int32, force bool) (Registrations, *problem.Probl
 			"\nto remove it, start it and make the quorum dynamic first: see docs/dynamic-quorum.md")
 	case v.Votes(id):
 		return refuse(ErrInvalidChange, "it is a voter",
-			v.brokerOnlyHint(n)+"remove it first: "+removeCommand(v.Connection, id))
+			v.brokerOnlyHint(n)+"remove it first: "+v.removeCommand(id))
 	case v.HasAllRegistrations.IsYes() && !registered:
 		return refuse(ErrInvalidChange, "it is not registered", v.fixUnknownNode())
 	}
@@ -162,6 +161,6 @@ func (v *View) fixUnknownNode() string {
 	return "to list the registered nodes, run: " + v.Connection.Kfeatures("plan").String()
 }
 
-func removeCommand(connection shell.Target, id int32) string {
-	return connection.Kstorage("quorum", "remove-controller", "--controller-id", fmt.Sprint(id)).String()
+func (v *View) removeCommand(id int32) string {
+	return v.Connection.Kstorage("quorum", "remove-controller", "--controller-id", fmt.Sprint(id)).String()
 }

@@ -6,7 +6,6 @@ import (
 
 	"kstorage/features"
 	"kstorage/internal/base/problem"
-	"kstorage/internal/base/shell"
 	"kstorage/internal/kraft/metadata"
 )
 
@@ -95,10 +94,7 @@ type Change struct {
 }
 
 // Planner makes plans.
-type Planner struct {
-	*View
-	Connection shell.Target // the options that connect to the cluster, for the commands in fixes
-}
+type Planner struct{ *View }
 
 // Release plans upgrade --release-version.
 func (p Planner) Release(release *Target) *Plan {
@@ -412,7 +408,7 @@ func (p Planner) removal(id int32) string {
 	if p.isStaticVoter(id) {
 		return staticVoterWayOut
 	}
-	return removeCommand(p.Connection, id)
+	return p.removeCommand(id)
 }
 
 // remedy returns the fix for a node that does not support a version.

@@ -149,7 +149,8 @@ func TestPlanOfRelease(t *testing.T) {
 	at(v, "3.9", features.Level{Name: "share.version", Level: 2})
 	allRun(v, "4.0")
 	runs(v.Node(2), "4.4")
-	p := Planner{View: v, Connection: shell.Target{"CLUSTER"}}.Release(ReleaseTarget(29))
+	v.Connection = shell.Target{"CLUSTER"}
+	p := Planner{View: v}.Release(ReleaseTarget(29))
 	for _, want := range []string{
 		"node 1 does not support metadata.version=29 (4.2-IV1): its newest release is 4.0\nrun it with Kafka 4.2 or newer\nb",
 		"if it is gone for good: replace it under the same node.id",
@@ -217,7 +218,8 @@ func TestAdviceForVoterThatIsGone(t *testing.T) {
 	} {
 		v := cluster{voters: ids(1, 2, 3), static: test.static, down: ids(3)}.view()
 		test.change(v)
-		got := text(Planner{View: v, Connection: shell.Target{"CLUSTER"}}.Release(ReleaseTarget(29)))
+		v.Connection = shell.Target{"CLUSTER"}
+		got := text(Planner{View: v}.Release(ReleaseTarget(29)))
 		if !strings.Contains(got, test.want) || strings.Contains(got, removal) == test.static {
 			t.Errorf("%s: want %q in\n%s", name, test.want, got)
 		}
