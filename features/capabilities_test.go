@@ -29,7 +29,7 @@ func TestCapabilitiesOfLevels(t *testing.T) {
 	}
 }
 
-func TestCapabilitiesOfReleases(t *testing.T) {
+func TestFirstReleaseWithCapability(t *testing.T) {
 	for first, has := range map[string]func(*Release) bool{
 		"4.1": func(r *Release) bool { return UpgradesQuorum(r.DefaultVersion(false)) },
 		"4.2": (*Release).JoinsAutomatically,

@@ -186,7 +186,8 @@ func TestAutoJoinAddsRightAfterRemoving(t *testing.T) {
 }
 
 func TestOldEntryWithoutAutoJoin(t *testing.T) {
-	if l := replacedFollower(t, false); !l.noticed("add-controller --replace") {
+	l := replacedFollower(t, false)
+	if notice, _ := effect[Notice](l); notice.Cause != OldDiskVotes {
 		t.Errorf("%v", l.effects)
 	}
 }

@@ -79,9 +79,10 @@ func (e *AuthError) OwnCertificate() bool {
 }
 
 // LoginError is the failure of a connection after it has sent a SASL token. The peer may have counted a failed login.
-type LoginError struct{ error }
+type LoginError struct{ Err error }
 
-func (e LoginError) Unwrap() error { return e.error }
+func (e LoginError) Error() string { return e.Err.Error() }
+func (e LoginError) Unwrap() error { return e.Err }
 
 // Secure returns a function that makes connections with dial, and adds the TLS and SASL that c configures. nil for dial
 // means Dial. self identifies the client. The function returns the errors of dial, *AuthError, and IO errors.

@@ -346,11 +346,11 @@ func (d *Disk) Remove(name string) error {
 }
 
 func (d *Disk) SyncDir(name string) error {
-	_, n, err := d.existing(name)
-	if err == nil {
-		err = d.step("syncdir", name)
-	}
+	n, err := d.directory("sync", name)
 	if err != nil {
+		return err
+	}
+	if err := d.step("syncdir", name); err != nil {
 		return pathError("sync", name, err)
 	}
 	for _, c := range n.pending {

@@ -22,6 +22,7 @@ func TestRetryPolicy(t *testing.T) {
 	down := remote.ClassifyDial(syscall.ECONNREFUSED)
 	unknownName := remote.ClassifyDial(&net.DNSError{IsNotFound: true})
 	closed := fmt.Errorf("%w: %w", wire.ErrHandshake, wire.ErrDisconnected)
+	cutOff := fmt.Errorf("%w: %w", wire.ErrHandshake, wire.LoginError{Err: wire.ErrDisconnected})
 	controllers := retryPolicy{controllers: true}
 	asKafka := retryPolicy{waitsAsKafka: true}
 	survey := retryPolicy{outlastsRestarts: true}
@@ -52,6 +53,9 @@ func TestRetryPolicy(t *testing.T) {
 
 		"a change on a closed port":    {controllers, failed(changeRequest, closed), untilTimeout},
 		"a port closed after a change": {controllers, failed(changeRequest, wire.ErrDisconnected), noRetry},
+
+		"a login that was cut off, beside a closed port": {
+			asKafka, errors.Join(failed(bootstrapRequest, closed), failed(bootstrapRequest, cutOff)), noRetry},
 
 		"a lost response":     {controllers, failed(idempotentRequest, wire.ErrDisconnected), untilTimeout},
 		"a temporary refusal": {controllers, failed(idempotentRequest, refuse(kerr.RequestTimedOut)), untilTimeout},

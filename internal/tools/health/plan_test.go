@@ -244,3 +244,15 @@ func TestOneWay(t *testing.T) {
 		}
 	}
 }
+
+// kstorage stores no topics, so a broker that followed such advice would lose its partitions.
+func TestPlanTellsNoBrokerToRunKstorage(t *testing.T) {
+	v := upgradable()
+	allRun(v, "4.4")
+	for id, n := range v.Nodes {
+		fix := Planner{View: v}.remedy(n, features.KIP1262)
+		if strings.Contains(fix, "with kstorage") != v.Votes(id) {
+			t.Errorf("node %d gets the fix %q", id, fix)
+		}
+	}
+}
