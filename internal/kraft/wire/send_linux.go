@@ -65,3 +65,17 @@ func sendfile(socket uintptr, source syscall.RawConn, position int64, sizeBytes 
 	}
 	return n, err
 }
+
+// hasStoppedSending reports whether the client has closed its side. Unlike hasHungUp, it sees that behind unread bytes,
+// such as the alert with which a TLS client ends. socket may be nil.
+func hasStoppedSending(socket syscall.RawConn) bool {
+	if socket == nil {
+		return false
+	}
+	polled := []unix.PollFd{{Events: unix.POLLRDHUP}}
+	socket.Control(func(fd uintptr) {
+		polled[0].Fd = int32(fd)
+		unix.Poll(polled, 0)
+	})
+	return polled[0].Revents&unix.POLLRDHUP != 0
+}

@@ -327,6 +327,67 @@ func TestSlowReadsCloseNoConnection(t *testing.T) {
 	})
 }
 
+func TestSlowReadsRunInParallel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var reads atomic.Int32
+		p := newPayload(100)
+		p.onRead = func(int64) error {
+			reads.Add(1)
+			time.Sleep(900 * time.Millisecond)
+			return nil
+		}
+		s := startServer(p.serve)
+		s.limits.turns.perQueue = 8
+		for range 8 {
+			s.dial().Write(AppendRequest(nil, testFetch, Self{}, 1))
+			time.Sleep(100 * time.Millisecond)
+		}
+		if n := reads.Load(); n != 8 {
+			t.Errorf("%d reads have begun", n)
+		}
+		s.stop(t)
+	})
+}
+
+// TestTLSClientThatGivesUpLeavesQueue, although its last alert is unread.
+func TestTLSClientThatGivesUpLeavesQueue(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux, which has POLLRDHUP")
+	}
+	t.Parallel()
+	p := newPayload(100)
+	ended := make(chan struct{})
+	s := startServer(func(c *ServerConfig) {
+		p.serve(c)
+		c.Security = secured(t, "SSL")
+		c.Handled = func(h *Handled) {
+			if h.Header.Key == testFetch.Key() {
+				close(ended)
+			}
+		}
+	})
+	defer s.stop(t)
+	turns := &s.limits.turns
+	turns.perQueue = 1
+	busy := turns.request(queueKey{source: p.Source()})
+	busy.readBegan = time.Now().Add(time.Hour) // it never counts as hanging
+	dial := Secure(credentials(t, "SSL", identity(t, "client")...), Self{}, nil)
+	c, err := dial(t.Context(), listenTCP(t, s))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Write(AppendRequest(nil, testFetch, Self{}, 1))
+	for s.limits.payloadsInFlight.Load() == 0 { // or the server would read the alert with the request
+		time.Sleep(time.Millisecond)
+	}
+	c.Close()
+	select {
+	case <-ended:
+	case <-time.After(time.Minute):
+		t.Error("the connection still waits for its turn")
+	}
+}
+
 func TestPayloadsShareBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPayload(100)

@@ -17,7 +17,7 @@ import (
 const (
 	// slowRead is how long a read may take before its queue gives no further turn. It is below the request timeout of a
 	// client, whose retries would otherwise each block a thread and keep a socket.
-	slowRead = 250 * time.Millisecond
+	slowRead = time.Second
 	// hangingRead is how long a read may take before the connections that wait behind it are closed.
 	hangingRead = 5 * time.Second
 	// waitCheckInterval is how often a waiting connection checks for that. It also paces the retries of its client.
@@ -145,7 +145,7 @@ func (c *connection) awaitTurn() error {
 			}
 			closed = nil // a closed server still sends the response, unless the next check comes first
 		case <-time.After(waitCheckInterval):
-			if c.State() != Open {
+			if c.State() != Open || hasStoppedSending(c.socket) {
 				return net.ErrClosed
 			}
 			if c.server.limits.turns.hangs(c.turn) {
