@@ -126,6 +126,10 @@ func (s *serving) start(l *lab) ([]*node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.system != ours { // Kafka's voters queue behind the brokers, and would replace their leader during a load
+		s.settings = append(s.settings,
+			"controller.quorum.fetch.timeout.ms=20000", "controller.quorum.request.timeout.ms=20000")
+	}
 	for _, n := range nodes {
 		err = n.Configure(s.settings...)
 		if err == nil && s.tls {
@@ -232,7 +236,7 @@ func (s *serving) load(name string, goalSeconds float64, change func() error) er
 		s.figures.add(s.system, sample, f)
 	}
 	if goalSeconds > 0 {
-		add(figure{name: "finished within 30 s", unit: "brokers", rate: true}, 1, float64(finished))
+		add(figure{name: "brokers done in 30 s", unit: "%", rate: true}, 1, 100*float64(finished)/float64(s.brokers))
 	}
 	if finished == s.brokers {
 		add(figure{name: "time", unit: "s", limit: goalSeconds}, 0, took.Seconds())
