@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"os"
@@ -27,14 +28,15 @@ import (
 	"kstorage/internal/testing/memnet"
 )
 
-// slowSnapshots delays the reads with which a node serves its snapshots.
-type slowSnapshots struct {
+// slowReads delays the reads with which a node serves its snapshots, or its segments.
+type slowReads struct {
 	disk.FS
-	delay time.Duration
-	reads atomic.Int32
+	delay      time.Duration
+	ofSegments atomic.Bool
+	reads      atomic.Int32
 }
 
-func (d *slowSnapshots) Open(name string) (disk.Reader, error) {
+func (d *slowReads) Open(name string) (disk.Reader, error) {
 	f, err := d.FS.Open(name)
 	if err != nil || !strings.HasSuffix(name, snapshot.Suffix) {
 		return f, err
@@ -44,20 +46,46 @@ func (d *slowSnapshots) Open(name string) (disk.Reader, error) {
 
 type slowSnapshot struct {
 	disk.Reader
-	disk *slowSnapshots
+	disk *slowReads
 }
 
 func (f slowSnapshot) ReadAt(p []byte, at int64) (int, error) {
-	f.disk.reads.Add(1)
-	time.Sleep(f.disk.delay)
+	if !f.disk.ofSegments.Load() {
+		f.disk.wait()
+	}
 	return f.Reader.ReadAt(p, at)
 }
 
-// slowReadQuorum is whole nodes with slowSnapshots. Their log is too large for a response without a payload.
+func (d *slowReads) wait() {
+	d.reads.Add(1)
+	time.Sleep(d.delay)
+}
+
+func (d *slowReads) Create(name string, perm fs.FileMode) (disk.File, error) {
+	f, err := d.FS.Create(name, perm)
+	if err != nil || !strings.HasSuffix(name, ".log") {
+		return f, err
+	}
+	return slowSegment{f, d}, nil
+}
+
+type slowSegment struct {
+	disk.File
+	disk *slowReads
+}
+
+func (f slowSegment) ReadAt(p []byte, at int64) (int, error) {
+	if f.disk.ofSegments.Load() {
+		f.disk.wait()
+	}
+	return f.File.ReadAt(p, at)
+}
+
+// slowReadQuorum is whole nodes with slowReads. Their log is too large to stay in memory.
 type slowReadQuorum struct {
 	t        *testing.T
 	network  memnet.Network
-	disk     *slowSnapshots
+	disk     *slowReads
 	leader   *slowReadVoter // the first one
 	epoch    raft.Epoch     // its epoch
 	snapshot raft.SnapshotID
@@ -70,7 +98,7 @@ type slowReadVoter struct {
 }
 
 func startSlowReadQuorum(t *testing.T, count int, delay time.Duration) *slowReadQuorum {
-	q := &slowReadQuorum{t: t, disk: &slowSnapshots{FS: disk.OS, delay: delay}}
+	q := &slowReadQuorum{t: t, disk: &slowReads{FS: disk.OS, delay: delay}}
 	t.Cleanup(func() { time.Sleep(time.Hour) }) // a process would exit, but a bubble waits for the reads
 	var addresses []string
 	for id := 1; id <= count; id++ {
@@ -88,7 +116,7 @@ func startSlowReadQuorum(t *testing.T, count int, delay time.Duration) *slowRead
 	}
 	c := q.newClient()
 	defer c.Close()
-	for id := range int32(5) {
+	for id := range int32(30) {
 		registration := cluster.BrokerRegistration(200 + id)
 		registration.Rack = new(strings.Repeat("r", 5000))
 		_, err := c.Do(t.Context(), registration)
@@ -109,7 +137,7 @@ func (q *slowReadQuorum) start(id int, voters string) *slowReadVoter {
 	q.must(cluster.WriteProperties(file, "process.roles=controller", fmt.Sprint("node.id=", id),
 		"listeners=CONTROLLER://"+v.host+":9093", "controller.listener.names=CONTROLLER",
 		"controller.quorum.voters="+voters, "log.dirs="+filepath.Join(v.dir, "d"),
-		"metadata.max.idle.interval.ms=0", "metadata.log.max.record.bytes.between.snapshots=10000"))
+		"metadata.max.idle.interval.ms=0", "metadata.log.max.record.bytes.between.snapshots=100000"))
 	options, err := format.ReadOptions(file)
 	q.must(err)
 	options.ClusterID = new(cluster.ID)
@@ -167,12 +195,17 @@ func (q *slowReadQuorum) fetch(request raft.Request, version int16) int {
 func (q *slowReadQuorum) retryFor(d time.Duration) {
 	for range d / (2 * time.Second) {
 		next := time.After(2 * time.Second)
-		q.fetch(&raft.FetchSnapshotRequest{
-			Replica: raft.ReplicaKey{NodeID: 101}, Epoch: q.epoch, SnapshotID: q.snapshot, MaxBytes: 1 << 20,
-		}, 1)
+		q.servesSnapshot()
 		<-next
 	}
 	synctest.Wait()
+}
+
+func (q *slowReadQuorum) servesSnapshot() bool {
+	request := &raft.FetchSnapshotRequest{
+		Replica: raft.ReplicaKey{NodeID: 101}, Epoch: q.epoch, SnapshotID: q.snapshot, MaxBytes: 1 << 20,
+	}
+	return q.fetch(request, 1) > 0
 }
 
 // servesLog reports whether the first leader still sends its log to another broker.
@@ -230,6 +263,20 @@ func TestHangingReadChangesLeader(t *testing.T) {
 		q.expect("another leader", q.hasLogged("a read of its disk hangs") && q.hasLogged("self=false"))
 		time.Sleep(15 * time.Second)
 		q.expect("a ready follower", q.isReady() && q.hasLogged("The read has returned"))
+	})
+}
+
+func TestHangingReadOfSegment(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		q := startSlowReadQuorum(t, 3, time.Minute)
+		q.disk.ofSegments.Store(true)
+		for range 4 {
+			q.expect("no response from the segment", !q.servesLog())
+			q.expect("responses from the snapshot", q.servesSnapshot())
+		}
+		q.expect("one read, and an alarm", q.disk.reads.Load() == 1 && !q.isReady())
+		time.Sleep(10 * time.Second)
+		q.expect("another leader", q.hasLogged("a read of its disk hangs") && q.hasLogged("self=false"))
 	})
 }
 

@@ -201,7 +201,12 @@ func shutdown(w *world) {
 func resign(w *world) {
 	if p := w.leader(); p != nil {
 		epoch := p.status.Epoch - raft.Epoch(w.intN(2))
-		p.run(func() { p.input(raft.Resign{Epoch: epoch}) })
+		p.run(func() {
+			if epoch == p.status.Epoch {
+				p.input(raft.ReadHangs{}) // if that ends the leadership, the Resign does nothing
+			}
+			p.input(raft.Resign{Epoch: epoch})
+		})
 	}
 }
 
