@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"kstorage/checkpoint"
 	"kstorage/features"
@@ -46,7 +45,7 @@ func (p *planner) checkKafkaReads() error {
 	r := refuse(WrongServer, "%s, which no release of Kafka reads", what)
 	r.Hint = p.fixUnreadable(isUnused)
 	if expected == KafkaCertain || (expected == KafkaLikely && isUnused) {
-		r.Hint += "\nif the server is kstorage, " + fixExpectation(expected, isUnused)
+		r.Hint += "\nif the server is kstorage, " + fixExpectation(isUnused)
 		return r
 	}
 	p.warning("%s; %s", r.Reason, r.Hint)
@@ -54,15 +53,11 @@ func (p *planner) checkKafkaReads() error {
 }
 
 // fixExpectation says how to remove each sign of Kafka for which the node would be refused.
-func fixExpectation(expected KafkaExpectation, isUnused bool) string {
-	var steps []string
-	if expected == KafkaCertain {
-		steps = append(steps, "leave out --kafka-version")
-	}
+func fixExpectation(isUnused bool) string {
 	if isUnused {
-		steps = append(steps, "call the program by its own name, outside a distribution of Kafka")
+		return "call the program by its own name, outside a distribution of Kafka, and without --kafka-version"
 	}
-	return strings.Join(steps, ", and ")
+	return "leave out --kafka-version"
 }
 
 // warnOfSpecialFiles names each pipe and device among the files that a starting server loads.

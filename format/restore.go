@@ -38,6 +38,10 @@ func (p *planner) readSnapshot() error {
 		return nil
 	}
 	switch formatted := p.ensemble.In(metaprops.Formatted); {
+	case o.Controller && o.StaticVoters && !p.bootstrapsQuorum():
+		r := refuse(RestoreJoins, "only the first controllers of a dynamic quorum can restore a snapshot")
+		r.Hint = "first replace controller.quorum.voters by controller.quorum.bootstrap.servers"
+		return r
 	case !o.Controller || !p.bootstrapsQuorum():
 		return refuse(RestoreJoins, "only the first controllers of a new cluster can restore a snapshot")
 	case len(o.Features) > 0 || len(o.Scram) > 0:
