@@ -31,9 +31,13 @@ func TestHugeTextFilesAreRefusedInLittleMemory(t *testing.T) {
 			"mkdir -p d2 && ln -sf FILE d2/meta.properties && kstorage info -c G",
 			"mkdir -p d3/__cluster_metadata-0 && ln -sf FILE d3/__cluster_metadata-0/quorum-state && kstorage check d3",
 		} {
+			want := "8 MiB"
+			if file == "/dev/zero" && strings.Contains(command, "quorum-state") {
+				want = "not a regular file"
+			}
 			command = strings.ReplaceAll(command, "FILE", file)
 			// The same limit as prlimit --data=600000000, in KiB.
-			if _, stderr, rc := inShell(t, "ulimit -d 585937 && "+command); rc != 1 || !strings.Contains(stderr, "8 MiB") {
+			if _, stderr, rc := inShell(t, "ulimit -d 585937 && "+command); rc != 1 || !strings.Contains(stderr, want) {
 				t.Errorf("%s: exit code %d, %.300s", command, rc, stderr)
 			}
 		}

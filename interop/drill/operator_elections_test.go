@@ -90,7 +90,8 @@ func (e *elections) follow(output string) (goesOn bool) {
 	goesOn = true
 	for _, s := range steps {
 		switch {
-		case ifLost != "" && strings.Contains(s.text, ", or Kafka ") && !strings.Contains(s.text, " now, "): // a lost broker will not start
+		case ifLost != "" && strings.Contains(s.text, ", or Kafka ") && !strings.Contains(s.text, " now, "):
+			// A lost broker will not start.
 		case strings.HasPrefix(s.text, "Elect "):
 			e.line = s.command
 			return true

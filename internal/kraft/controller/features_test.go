@@ -194,7 +194,7 @@ func TestUpdateToClusterID(t *testing.T) {
 			reason: "the feature that nodes claim, instead of the level",
 			log:    []record.Record{level(33)}, voters: []int32{100}, level: 33, kind: upgrade,
 			other: update(1, upgrade, features.ClusterIDName),
-			err:   "upgrade with --release-version 4.4-KIP1262",
+			err:   "upgrade with --release-version 4.4-KIP1262.",
 		},
 		{
 			reason: "another feature is refused",

@@ -222,7 +222,7 @@ func unreadResponses(ctx context.Context, c *testbed, n *node) {
 	})
 	hold(ctx, n.listener, floodConnections, func(conn net.Conn) {
 		go func() {
-			const large = 512 << 10
+			const large = 4 << 10 // the node shrinks its responses while many are in flight
 			var err error
 			for err == nil {
 				_, err = wire.ReadFrame(conn, large, nil)
