@@ -29,7 +29,7 @@ var published = []section{
 	{"bootstrap", 60, measureBootstrap, nil},
 	{"tools", 75, together(measureTools, measureDescribe, measureDump, measureAuto), []string{"kfeatures"}},
 	{"fencing", 100, measureFencing, nil},
-	{"topics", 100, measureTopics, nil},
+	{"topics", 165, measureTopics, nil},
 	{"scale", 60, measureScale, nil},
 	{"sizing", 100, measureSizing, nil},
 	{"serving", 160, measureServing, nil},

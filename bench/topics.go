@@ -66,7 +66,9 @@ func runFleet(s system, nodes []*node, measure func(*fleet) error) error {
 func measureTopics(l *lab) ([]*figure, error) {
 	var all figures
 	rivals := []rival{{kafkaNow, 5}, firstSegmentRival}
-	for _, s := range []system{ours, withFirstSegment, kafkaNow} {
+	// The speed of a shared machine drifts by more than the two kinds of log may differ, so their clusters take turns.
+	turns := slices.Repeat([]system{withFirstSegment, ours, ours, withFirstSegment}, sized(2, 1))
+	for _, s := range append(turns, kafkaNow) {
 		add := func(name string, sample float64) {
 			all.add(s, sample, figure{name: name, unit: perSecond, rate: true, rivals: rivals})
 		}
