@@ -52,9 +52,14 @@ func run(args []string, world cli.World) int {
 
 func (s *session) grammar() *cli.Grammar {
 	quorum, quorumActions := s.quorumCommand()
-	exampleWithoutID := "\n  kstorage format --config server.properties --standalone  # for kstorage start"
-	if s.ForKafka() { // under that name, format requires an id
-		exampleWithoutID = ""
+	mainJob := `
+  # Format with an optional cluster id, start, and commit that id:
+  kstorage format -c server.properties --standalone -t "$(kstorage random-uuid)"
+  kstorage start server.properties &
+  kfeatures -c server.properties upgrade --release-version 4.4-KIP1262
+  # Or format any node for Kafka:`
+	if s.ForKafka() { // under that name, the server is Kafka
+		mainJob = ""
 	}
 	return &cli.Grammar{
 		App: cli.NewApp(&urfave.App{
@@ -68,7 +73,7 @@ environment variable named beside it.
 Some messages name a page of the manual, such as docs/disaster-recovery.md. The manual is installed in
 /usr/share/doc/kstorage or /usr/local/share/doc/kstorage.
 
-Example:` + exampleWithoutID + `
+Example:` + mainJob + `
   kstorage format --auto server.properties && kafka-server-start.sh server.properties
   kstorage info --config server.properties`,
 			Commands: []*urfave.Command{
