@@ -14,7 +14,10 @@ const picture = docs + "benchmarks.svg"
 
 // pictured are the rows that the picture shows.
 var pictured = []string{
-	"producer's wait, crashed broker", "failover after a crash", "start of a controller", "memory of an idle controller",
+	"longest stall of a producer after a broker crashes",
+	"failover after a crash",
+	"restart with a week of log",
+	"memory of an idle controller",
 	"`format`",
 }
 
@@ -43,7 +46,7 @@ func TestPicture(t *testing.T) {
 var comparison = regexp.MustCompile(`(?m)^\| ([^|]+) \| ([\d.]+) (ms|MiB) \| ([\d.]+) (?:ms|MiB)[^|]*\|`)
 
 // The colours have enough contrast on the picture's own background, which is dark if the reader prefers that.
-const pictureHead = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 760 %[1]d" width="760" height="%[1]d" role="img">
+const pictureHead = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 910 %[1]d" width="910" height="%[1]d" role="img">
 <title>kstorage beside Apache Kafka: shorter bars are better</title>
 <style>
 svg { font: 15px system-ui, sans-serif; --back: #fff; --text: #1f2328; --ours: #0969da; --kafka: #afb8c1 }
@@ -57,8 +60,8 @@ text { fill: var(--text) }
 text.ours { font-weight: bold }
 </style>
 <rect class="back" width="100%%" height="100%%" rx="8"/>
-<rect class="ours" x="250" y="18" width="14" height="14"/><text class="ours" x="270" y="30">kstorage</text>
-<rect class="kafka" x="360" y="18" width="14" height="14"/><text x="380" y="30">Apache Kafka</text>
+<rect class="ours" x="400" y="18" width="14" height="14"/><text class="ours" x="420" y="30">kstorage</text>
+<rect class="kafka" x="510" y="18" width="14" height="14"/><text x="530" y="30">Apache Kafka</text>
 `
 
 // draw returns a picture with a pair of bars for each pictured row. Each pair has its own scale.
@@ -78,11 +81,11 @@ func draw(t *testing.T, page string) string {
 		kafka, err := strconv.ParseFloat(m[4], 64)
 		check(t, err)
 		y, width := top+row*i, max(2, int(longest*ours/kafka))
-		fmt.Fprintf(&b, `<text x="235" y="%d" text-anchor="end">%s</text>`+"\n", y+23, strings.ReplaceAll(m[1], "`", ""))
-		fmt.Fprintf(&b, `<rect class="ours" x="250" y="%d" width="%d" height="16"/>`, y, width)
-		fmt.Fprintf(&b, `<text class="ours" x="%d" y="%d">%g %s</text>`+"\n", 258+width, y+13, ours, m[3])
-		fmt.Fprintf(&b, `<rect class="kafka" x="250" y="%d" width="%d" height="16"/>`, y+18, longest)
-		fmt.Fprintf(&b, `<text x="%d" y="%d">%g %s</text>`+"\n", 258+longest, y+31, kafka, m[3])
+		fmt.Fprintf(&b, `<text x="385" y="%d" text-anchor="end">%s</text>`+"\n", y+23, strings.ReplaceAll(m[1], "`", ""))
+		fmt.Fprintf(&b, `<rect class="ours" x="400" y="%d" width="%d" height="16"/>`, y, width)
+		fmt.Fprintf(&b, `<text class="ours" x="%d" y="%d">%g %s</text>`+"\n", 408+width, y+13, ours, m[3])
+		fmt.Fprintf(&b, `<rect class="kafka" x="400" y="%d" width="%d" height="16"/>`, y+18, longest)
+		fmt.Fprintf(&b, `<text x="%d" y="%d">%g %s</text>`+"\n", 408+longest, y+31, kafka, m[3])
 	}
 	return b.String() + "</svg>\n"
 }
