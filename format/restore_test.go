@@ -106,6 +106,7 @@ func restoreRefusals() []refusalCase {
 		{name: "restore to a controller that joins", rule: RestoreJoins, files: kafkas,
 			change: restoring(func(o *Options) { o.Standalone, o.NoInitialControllers = false, true })},
 		{name: "restore with static voters", rule: RestoreJoins, files: kafkas,
+			hint:   "first replace controller.quorum.voters by controller.quorum.bootstrap.servers",
 			change: restoring(func(o *Options) { o.Standalone, o.StaticVoters = false, true })},
 		{name: "restore with another release", rule: RestoreChanged, files: kafkas,
 			change: restoring(func(o *Options) { o.Release = features.BaseOfKIP1262 })},
