@@ -99,7 +99,6 @@ type slowReadVoter struct {
 
 func startSlowReadQuorum(t *testing.T, count int, delay time.Duration) *slowReadQuorum {
 	q := &slowReadQuorum{t: t, disk: &slowReads{FS: disk.OS, delay: delay}}
-	t.Cleanup(func() { time.Sleep(time.Hour) }) // a process would exit, but a bubble waits for the reads
 	var addresses []string
 	for id := 1; id <= count; id++ {
 		addresses = append(addresses, fmt.Sprintf("%d@127.0.0.%[1]d:9093", id))
@@ -108,6 +107,8 @@ func startSlowReadQuorum(t *testing.T, count int, delay time.Duration) *slowRead
 	for id := 1; id <= count; id++ {
 		voters = append(voters, q.start(id, strings.Join(addresses, ",")))
 	}
+	// The nodes and their reads must end before the test removes their directories.
+	t.Cleanup(func() { time.Sleep(time.Hour) })
 	time.Sleep(10 * time.Second)
 	for _, v := range voters {
 		if strings.Contains(v.logged.String(), "Active controller") {
