@@ -210,14 +210,15 @@ func (f *newCluster) check(t *testing.T, id string) {
 	}
 }
 
-// checkUsers looks for the users of scram in the log of n.
+// checkUsers looks for the users of scram in the metadata of n. A voter that got its id later has them in a snapshot.
 func checkUsers(t *testing.T, n *node) {
 	t.Helper()
-	entries := kstorageDump(t, firstSegment(n))
+	state := kstorage(t, n.metadata, nil, "dump", "--state", n.metadata)
+	if state.exit != 0 {
+		t.Fatal(state)
+	}
 	for _, user := range []string{"alice", "bob"} {
-		if !slices.ContainsFunc(entries, func(e entry) bool {
-			return e.Kind == "USER_SCRAM_CREDENTIAL_RECORD" && strings.Contains(e.Data, `"`+user+`"`)
-		}) {
+		if !strings.Contains(state.stdout, user) {
 			t.Errorf("node %d has lost the user %s", n.id, user)
 		}
 	}
