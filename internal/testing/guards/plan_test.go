@@ -134,7 +134,12 @@ func (r *planRun) take(step election.Step) {
 	switch {
 	case begins("Stop broker"):
 		r.stop(step.Text)
-	case begins("Elect a leader"): // its command does all
+	case begins("Elect a leader"): // its command does the rest
+		for _, warning := range printedCopy.FindAllStringSubmatch(step.Text, -1) {
+			for _, p := range r.partitionsIn(warning[2]) {
+				r.electedEarly = append(r.electedEarly, p.name)
+			}
+		}
 	case begins("Wait until"):
 		r.wait(r.brokersIn(step.Text))
 	case begins("Elect broker"):
