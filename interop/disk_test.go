@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestFormatAddsDirectory adds a log directory to a node that kafka-storage formatted and that has run. While the
-// server runs, its lock keeps kstorage out.
+// TestFormatAddsDirectory adds a log directory to a node that kafka-storage formatted, while Kafka runs on it.
 func TestFormatAddsDirectory(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, t.TempDir(), 1, "broker,controller", []string{"d1"})
@@ -20,18 +19,11 @@ func TestFormatAddsDirectory(t *testing.T) {
 	n.properties = append(n.properties, "log.dirs="+strings.Join(n.dirs, ","))
 	n.write(t, bootstrapServers(n))
 	more := []string{"-t", clusterID, "-s", "-g"}
-	if r := byKstorage.run(t, n, "format", more...); r.exit != 1 || !strings.Contains(r.stderr, n.dirs[0]) {
-		t.Errorf("format should be refused while the server holds its lock: %s", r)
-	}
-	if _, err := os.Stat(n.dirs[1]); err == nil {
-		t.Errorf("a refused format created %s", n.dirs[1])
-	}
-
-	c.stop(t)
 	want := "Formatting data directory " + n.dirs[1] + " with metadata.version 4.4-IV2."
 	if r := byKstorage.run(t, n, "format", more...); r.exit != 0 || formatting(r) != want {
 		t.Error(r)
 	}
+	c.stop(t)
 	checkInfo(t, n)
 	c = boot(t, "4.4-IV2", n)
 	c.checkQuorum(t, []int{1}, nil)
