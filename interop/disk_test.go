@@ -23,6 +23,9 @@ func TestFormatAddsDirectory(t *testing.T) {
 	if r := byKstorage.run(t, n, "format", more...); r.exit != 0 || formatting(r) != want {
 		t.Error(r)
 	}
+	if r := byKstorage.run(t, n, "start"); r.exit != 1 || !strings.Contains(r.stderr, "lock") {
+		t.Errorf("Kafka's lock should keep a second server out: %s", r)
+	}
 	c.stop(t)
 	checkInfo(t, n)
 	c = boot(t, "4.4-IV2", n)
