@@ -22,6 +22,7 @@ import (
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/testing/cluster"
 	"kstorage/interop/examples/recipes"
+	"kstorage/interop/sweep"
 )
 
 // traffic is a client of one topic.
@@ -300,6 +301,7 @@ var expiredSession = regexp.MustCompile(`Broker fenced.*session`)
 
 // Each new pod has a new address, and the JVMs of the brokers cache the old one for 30 seconds.
 func TestKubernetesUpdate(t *testing.T) {
+	sweep.Only(t)
 	if ranInNamespaces(t) {
 		return
 	}

@@ -36,7 +36,7 @@ func TestConvertedSetUps(t *testing.T) {
 		{name: "apache-one-volume", existing: true, mounted: true},
 		{name: "apache-three"},
 		{name: "apache-three-volumes", existing: true, always: true},
-		{name: "apache-separate", always: true},
+		{name: "apache-separate"},
 		{name: "confluent-one"},
 		{name: "confluent-one-volume", existing: true, always: true},
 		{name: "confluent-three", mounted: true, always: true},

@@ -169,6 +169,7 @@ func TestComposeRecoveryWithKafkaControllers(t *testing.T) {
 }
 
 func TestKubernetesRecovery(t *testing.T) {
+	sweep.Only(t)
 	if ranInNamespaces(t) {
 		return
 	}
