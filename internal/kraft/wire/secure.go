@@ -154,8 +154,7 @@ func authenticate(
 		return 0, err
 	}
 	if r := response.(*kmsg.SASLHandshakeResponse); r.ErrorCode != 0 {
-		has := errors.New("the listener supports " + strings.Join(r.SupportedMechanisms, ", "))
-		return 0, &AuthError{Code: r.ErrorCode, Err: has}
+		return 0, &AuthError{Code: r.ErrorCode, Err: handshakeRefusal(r.SupportedMechanisms)}
 	}
 	session, token, err := mechanism.Authenticate(ctx, addr)
 	if err != nil {
@@ -166,6 +165,14 @@ func authenticate(
 		rejected.Fix, rejected.Err = c.ExplainRejection(session, rejected.Err)
 	}
 	return lifetime, err
+}
+
+// handshakeRefusal describes the mechanisms in a refusal of SaslHandshake. A listener without SASL has none.
+func handshakeRefusal(mechanisms []string) error {
+	if len(mechanisms) == 0 {
+		return errors.New("the listener offers no SASL mechanism")
+	}
+	return errors.New("the listener supports " + strings.Join(mechanisms, ", "))
 }
 
 // exchangeTokens sends a session's tokens, beginning with token, until the session is done.

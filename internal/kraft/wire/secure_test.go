@@ -382,6 +382,23 @@ func TestFailedAuthentication(t *testing.T) {
 	}
 }
 
+func TestSASLAtAListenerWithoutIt(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := startServer(func(c *ServerConfig) {
+			withSASL(t, c, "SASL_PLAINTEXT")
+			c.Security = secured(t, "PLAINTEXT")
+		})
+		defer s.stop(t)
+		c := s.client(credentials(t, "SASL_PLAINTEXT", asAlice("PLAIN", "secret")...))
+		defer c.Close()
+		_, err := unregister(t, c, 1)
+		auth, ok := errors.AsType[*AuthError](err)
+		if !ok || auth.Error() != "SASL: ILLEGAL_SASL_STATE: the listener offers no SASL mechanism" {
+			t.Error(err)
+		}
+	})
+}
+
 // TestSessionsAreRenewed between two requests, so that none is lost.
 func TestSessionsAreRenewed(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
