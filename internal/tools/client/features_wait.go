@@ -39,12 +39,20 @@ func (f Features) Wait(ctx context.Context, levels []features.Level) (nodes, gon
 			onlyBehind = true
 			return pendingError{err}
 		}
+		goneIsOld := onlyBehind && len(gone) > 0
+		if goneIsOld {
+			onlyBehind = false
+			return pendingf("a controller that was down may have started meanwhile")
+		}
 		return nil
 	})
-	if onlyBehind && err != nil {
+	if err == nil {
+		return nodes, gone, nil
+	}
+	if onlyBehind {
 		setFix(err, "start the nodes that do not report the levels, or check their logs; to wait longer, pass --timeout")
 	}
-	return nodes, gone, err
+	return nil, nil, err
 }
 
 // checkNodes returns an error for each node that does not report all levels. It asks all at once, so that a node that

@@ -154,15 +154,12 @@ func (s *surveyor) survey(ctx context.Context, first *health.Quorum) error {
 	if err := s.watchNodes(ctx, brief); err != nil {
 		return err
 	}
-	s.view.Addresses = addresses()
-	for _, a := range s.view.Addresses {
-		if a.ClusterID.IsUnknown() {
-			s.unseen("%s", a.ClusterID.Reason())
-		} else if a.Quorum.IsUnknown() {
-			s.unseen("%s", a.Quorum.Reason())
-		}
+	early := addresses()
+	if err := s.addDetails(ctx); err != nil {
+		return err
 	}
-	return s.addDetails(ctx)
+	s.addAddresses(ctx, early)
+	return nil
 }
 
 // watchNodes watches the fetches until the verdict is clear. Observers that do not decide it get only the brief time.

@@ -2,11 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 
 	"kstorage/internal/base/evidence"
+	"kstorage/internal/kraft/wire"
 	"kstorage/internal/tools/health"
+	"kstorage/internal/tools/remote"
 )
 
 // AskAddresses returns what each bootstrap address reports before an update, for health.Split. It first waits until one
@@ -22,33 +25,113 @@ func (f Features) AskAddresses(ctx context.Context) ([]health.Address, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(health.WatchTime, c.Remaining()/4))
 	defer cancel()
-	return askAddresses(ctx, c)(), nil
+	var all []health.Address
+	for _, r := range askAddresses(ctx, c)() {
+		all = append(all, r.Address)
+	}
+	return all, nil
 }
+
+// addressReport is what one server behind a bootstrap address has reported.
+type addressReport struct {
+	health.Address
+	bootstrap string // leads to the server, and perhaps to others
+	err       error  // of the last request, or nil if the server has described the quorum
+}
+
+func newAddressReport(bootstrap, target string) addressReport {
+	return addressReport{bootstrap: bootstrap, Address: health.Address{
+		Address:   target,
+		ClusterID: evidence.Missing[string]("the address %s does not respond, or reports no cluster id", target),
+		Quorum:    evidence.Missing[*health.Quorum]("the node at %s reaches no leader", target),
+	}}
+}
+
+func (r addressReport) isIncomplete() bool { return r.ClusterID.IsUnknown() || r.Quorum.IsUnknown() }
 
 // askAddresses asks every bootstrap address, and every IP address of a name, for its cluster. The result waits for the
 // responses, until ctx ends.
-func askAddresses(ctx context.Context, c *Cluster) (result func() []health.Address) {
-	var all []health.Address
-	var clients []*Cluster
+func askAddresses(ctx context.Context, c *Cluster) (result func() []addressReport) {
+	var all []addressReport
 	for _, address := range c.options.Bootstrap {
 		for _, target := range c.connections.resolve(ctx, address) {
-			all = append(all, health.Address{Address: target})
-			clients = append(clients, clientOfTarget(c, address, target))
+			all = append(all, newAddressReport(address, target))
 		}
 	}
 	if len(all) == 1 {
-		return func() []health.Address { return nil }
+		return func() []addressReport { return nil }
 	}
 	var requests sync.WaitGroup
-	for i, own := range clients {
-		requests.Go(func() {
-			defer own.Close()
-			all[i] = describeAddress(ctx, own, all[i].Address)
-		})
+	for i := range all {
+		requests.Go(func() { all[i].ask(ctx, c) })
 	}
-	return func() []health.Address {
+	return func() []addressReport {
 		requests.Wait()
 		return all
+	}
+}
+
+// addAddresses adds the reports of the bootstrap addresses to a view that is otherwise complete. The reports are from
+// the beginning of the view, and a node may have started since. So it first repeats the requests that have failed.
+// Otherwise a warning could call a node silent that the same view shows as up.
+func (s *surveyor) addAddresses(ctx context.Context, reports []addressReport) {
+	var requests sync.WaitGroup
+	for i, r := range reports {
+		if r.isIncomplete() {
+			requests.Go(func() { s.askAddressAgain(ctx, &reports[i]) })
+		}
+	}
+	requests.Wait()
+	for _, r := range reports {
+		s.view.Addresses = append(s.view.Addresses, r.Address)
+		if r.ClusterID.IsUnknown() {
+			s.unseen("%s", r.ClusterID.Reason())
+		} else if r.Quorum.IsUnknown() {
+			s.unseen("%s", r.Quorum.Reason())
+		}
+	}
+}
+
+func (s *surveyor) askAddressAgain(ctx context.Context, r *addressReport) {
+	limit := health.WatchTime
+	hasUsedItsTime := errors.Is(r.err, context.DeadlineExceeded)
+	if hasUsedItsTime {
+		limit = slowAfter
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(limit, s.cluster.Remaining()/2))
+	defer cancel()
+	r.ask(ctx, s.cluster)
+	for s.mayBeLoading(r.err) && wire.Sleep(ctx, pollTime) {
+		r.ask(ctx, s.cluster)
+	}
+}
+
+// mayBeLoading reports whether a node responds, but cannot describe the quorum yet. A node that has just started
+// fetches a moment before it has loaded the metadata.
+func (s *surveyor) mayBeLoading(err error) bool {
+	if err == nil {
+		return false
+	}
+	responds := errors.As(err, new(pendingError)) || remote.Classify(err).Cause == remote.Refused
+	return responds && s.retries(err)
+}
+
+// ask adds what the server reports now. It keeps a cluster id that the server has reported before.
+func (r *addressReport) ask(ctx context.Context, c *Cluster) {
+	own := clientOfTarget(c, r.bootstrap, r.Address.Address)
+	defer own.Close()
+	var n Node
+	n, r.err = own.discovery.find(ctx)
+	if r.err != nil {
+		return
+	}
+	if n.cluster.ClusterID != "" {
+		r.ClusterID = evidence.Of(n.cluster.ClusterID)
+	}
+	var q *health.Quorum
+	q, r.err = own.Quorum().askLeader(ctx)
+	if r.err == nil {
+		r.Quorum = evidence.Of(q)
 	}
 }
 
@@ -64,24 +147,4 @@ func clientOfTarget(c *Cluster, address, target string) *Cluster {
 		return c.options.Dial(ctx, to)
 	}
 	return NewCluster(o)
-}
-
-// describeAddress asks the one bootstrap address of c, which leads to target.
-func describeAddress(ctx context.Context, c *Cluster, target string) health.Address {
-	a := health.Address{
-		Address:   target,
-		ClusterID: evidence.Missing[string]("the address %s does not respond, or reports no cluster id", target),
-		Quorum:    evidence.Missing[*health.Quorum]("the node at %s reaches no leader", target),
-	}
-	n, err := c.discovery.find(ctx)
-	if err != nil {
-		return a
-	}
-	if n.cluster.ClusterID != "" {
-		a.ClusterID = evidence.Of(n.cluster.ClusterID)
-	}
-	if q, err := c.Quorum().askLeader(ctx); err == nil {
-		a.Quorum = evidence.Of(q)
-	}
-	return a
 }
