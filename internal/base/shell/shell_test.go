@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -25,6 +26,9 @@ func TestShellsReadTheSameWords(t *testing.T) {
 	for _, name := range []string{"sh", "bash", "zsh"} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := exec.LookPath(name); err != nil {
+				if os.Getenv("CI") == "true" {
+					t.Fatal(err) // .ci/run provides it
+				}
 				t.Skipf("install %s to run this test", name)
 			}
 			dir := t.TempDir()
