@@ -14,7 +14,8 @@ import (
 	"kstorage/internal/kraft/wire"
 )
 
-// measureLogging measures how much of the rate of CreateTopics a line for each topic costs.
+// measureLogging measures how much of the rate of CreateTopics a line for each topic costs. One controller runs
+// alternately at the log levels INFO and WARN. The noise is a few percent, so a figure can be negative.
 func measureLogging(l *lab) ([]*figure, error) {
 	var all []*figure
 	for _, clients := range []int{1, topicClients} {

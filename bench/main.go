@@ -9,6 +9,9 @@
 //	observers  A leader with 1,000 observers: the time until they know of a commit, and its memory and CPU time.
 //	million    The start of a controller on 1,000,000 records, in a log and in a checkpoint.
 //	secured    A new connection and a BrokerRegistration with TLS, with SASL and with 10,000 ACLs.
+//	scale      The cost of each partition, at 200,000 and at 2,000,000 partitions.
+//	logging    The part of the rate of CreateTopics that the log level INFO costs.
+//	backup     backup, dump --state, kfeatures plan and status --can-stop on 400,000 partitions.
 //
 // Each section prints a Markdown table of medians when it ends. The ranges of the samples and the missed goals go to
 // standard error. A section has its own process, so the run goes on if it fails or hangs; the exit code is then 1.

@@ -128,7 +128,7 @@ func (n *node) cpuTime() (sum time.Duration, err error) {
 }
 
 func measureFailover(l *lab) ([]*figure, error) {
-	f := &figure{name: "failover after a crash", unit: "ms", rivals: []rival{{kafka, 10}, {etcd, 1}}}
+	f := &figure{name: "failover after a controller crashes", unit: "ms", rivals: []rival{{kafka, 10}, {etcd, 1}}}
 	for _, r := range failoverRounds {
 		add := func(took time.Duration) { f.add(r.system, milliseconds(took)) }
 		if err := failovers(l, r.system, add, sized(r.count, 1)); err != nil {

@@ -24,6 +24,8 @@ const (
 	noOpsOfOldLog   = 7*24*noOpsPerHour - noOpsPerHour/2 // the newest snapshot is half an hour old
 	maxCostOfOldLog = 1.3                                // times the cost with the first segment
 
+	// withFirstSegment guards against costs that only a log without its first segment has. So it has a goal, and its
+	// samples are logged, but no table shows it.
 	withFirstSegment system = "kstorage, first segment kept"
 )
 

@@ -33,7 +33,7 @@ func table(title string, all []*figure) string {
 func columns(all []*figure) (systems []system) {
 	for _, f := range all {
 		for _, r := range append([]rival{{system: f.own()}}, f.rivals...) {
-			if !slices.Contains(systems, r.system) {
+			if r.system != withFirstSegment && !slices.Contains(systems, r.system) {
 				systems = append(systems, r.system)
 			}
 		}

@@ -17,7 +17,9 @@ const (
 	largeCluster system = "2,000,000 partitions"
 )
 
-// measureScale measures the cost of each partition on one controller, at two sizes of the cluster.
+// measureScale measures the cost of each partition on one controller, at two sizes of the cluster. Each figure is the
+// mean cost of a step, divided by the number of partitions. The bytes written should stay nearly the same, because the
+// interval between snapshots grows with the snapshot.
 func measureScale(l *lab) ([]*figure, error) {
 	var all figures
 	sizes := map[system]int{smallCluster: sized(200_000, 2000), largeCluster: sized(2_000_000, 20_000)}

@@ -30,11 +30,8 @@ var published = []section{
 	{"tools", 75, together(measureTools, measureDescribe, measureDump, measureAuto), []string{"kfeatures"}},
 	{"fencing", 100, measureFencing, nil},
 	{"topics", 165, measureTopics, nil},
-	{"scale", 60, measureScale, nil},
 	{"sizing", 100, measureSizing, nil},
 	{"serving", 160, measureServing, nil},
-	{"logging", 28, measureLogging, nil},
-	{"backup", 60, measureBackup, nil},
 	{"recover", 35, together(measureRecover, measureRunningRecover), nil},
 	{"servers", 60, measureServers, []string{"etcd", "etcdput"}},
 	{"commits", 35, measureCommits, []string{"commit", "etcdraft", "hashicorpraft"}},
@@ -45,6 +42,9 @@ var optional = []section{
 	{"observers", 240, measureObservers, nil},
 	{"million", 120, measureMillion, nil},
 	{"secured", 300, measureSecured, nil},
+	{"backup", 60, measureBackup, nil},
+	{"logging", 28, measureLogging, nil},
+	{"scale", 60, measureScale, nil},
 }
 
 // timeout ends a section that hangs. A slow machine can need three times the usual time, and the rest is a margin.

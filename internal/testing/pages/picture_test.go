@@ -15,7 +15,7 @@ const picture = docs + "benchmarks.svg"
 // pictured are the rows that the picture shows.
 var pictured = []string{
 	"longest stall of a producer after a broker crashes",
-	"failover after a crash",
+	"failover after a controller crashes",
 	"restart with a week of log",
 	"memory of an idle controller",
 	"`format`",
@@ -45,19 +45,22 @@ func TestPicture(t *testing.T) {
 // comparison is the start of a row with a time or a size for kstorage and for Apache Kafka.
 var comparison = regexp.MustCompile(`(?m)^\| ([^|]+) \| ([\d.]+) (ms|MiB) \| ([\d.]+) (?:ms|MiB)[^|]*\|`)
 
-// The colours have enough contrast on the picture's own background, which is dark if the reader prefers that.
+// The colours have enough contrast on the picture's own background, which is dark if the reader prefers that. They
+// are no CSS variables, which librsvg paints black. The labels also fit in DejaVu Sans, the widest usual fallback.
 const pictureHead = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 910 %[1]d" width="910" height="%[1]d" role="img">
 <title>kstorage beside Apache Kafka: shorter bars are better</title>
 <style>
-svg { font: 15px system-ui, sans-serif; --back: #fff; --text: #1f2328; --ours: #0969da; --kafka: #afb8c1 }
-@media (prefers-color-scheme: dark) {
-  svg { --back: #0d1117; --text: #e6edf3; --ours: #58a6ff; --kafka: #59636e }
-}
-text { fill: var(--text) }
-.back { fill: var(--back) }
-.ours { fill: var(--ours) }
-.kafka { fill: var(--kafka) }
+text { font-family: Helvetica, Arial, sans-serif; font-size: 15px; fill: #1f2328 }
 text.ours { font-weight: bold }
+.back { fill: #fff }
+.ours { fill: #0969da }
+.kafka { fill: #afb8c1 }
+@media (prefers-color-scheme: dark) {
+  text { fill: #e6edf3 }
+  .back { fill: #0d1117 }
+  .ours { fill: #58a6ff }
+  .kafka { fill: #59636e }
+}
 </style>
 <rect class="back" width="100%%" height="100%%" rx="8"/>
 <rect class="ours" x="400" y="18" width="14" height="14"/><text class="ours" x="420" y="30">kstorage</text>
