@@ -6,7 +6,7 @@
 //
 // The build tag keeps these tests out of `go test ./...`, which needs only Go. They need a JDK, version 17 or newer,
 // and Maven until the jars are fetched. If one of them is missing, the tests fail and name it: a skipped interop test
-// proves nothing. Each scenario runs by default. Only sweeps need INTEROP_ALL: see package sweep.
+// proves nothing. The longest scenarios and the repetitions run only with INTEROP_ALL: see package sweep.
 //
 // Maven fetches Kafka's jars with pom.xml, once per version, into the user's cache directory. Environment variables
 // change the defaults:

@@ -1,5 +1,6 @@
-// Package sweep decides which cases are left to the nightly run. Each scenario runs in .ci/run at least once. A sweep
-// repeats a scenario with each release, metadata.version or set-up, or at full size, and needs INTEROP_ALL=1.
+// Package sweep decides which cases are left to the nightly run, and need INTEROP_ALL=1. A sweep repeats a scenario
+// with each release, metadata.version or set-up, or at full size. A scenario that takes too long for .ci/run is a sweep
+// as a whole.
 //
 // tests.txt lists the tests that have a sweep, and what the sweep adds. The nightly workflow runs these tests.
 package sweep

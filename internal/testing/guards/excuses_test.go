@@ -16,11 +16,13 @@ type excuse struct {
 }
 
 var (
-	unheardCluster   = excuse{"no node of the old cluster calls", "format.md", "from which no request arrives"}
-	loneStatic       = excuse{"a lone static voter does not listen", "format.md", "A lone static voter does not listen"}
-	notInFstab       = excuse{"a volume that /etc/fstab does not list", "format.md", "that `/etc/fstab` does not list"}
-	unseenTwin       = excuse{"a user may not see a live twin", "format.md", "without DESCRIBE cannot see a live one"}
-	deletedLog       = excuse{"a deleted log before Kafka 4.4", "format.md", "`__cluster_metadata-0` was deleted"}
+	unheardCluster = excuse{"no node of the old cluster calls", "format-auto.md", "from which no request arrives"}
+	loneStatic     = excuse{"a lone static voter does not listen", "format-auto.md",
+		"A lone static voter does not listen"}
+	notInFstab = excuse{"a volume that /etc/fstab does not list", "format-auto.md",
+		"that `/etc/fstab` does not list"}
+	unseenTwin       = excuse{"a user may not see a live twin", "format-auto.md", "without DESCRIBE cannot see a live one"}
+	deletedLog       = excuse{"a deleted log before Kafka 4.4", "format-auto.md", "`__cluster_metadata-0` was deleted"}
 	untriedVoters    = excuse{"the command reaches no voter", "upgrade.md", "if the command reaches no voter"}
 	staticTwin       = excuse{"two machines with the id of a static voter", "upgrade.md", "with the id of a static voter"}
 	untriedBrokers   = excuse{"the command reaches no broker", "upgrade.md", "if the command reaches no broker"}
