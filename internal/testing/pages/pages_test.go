@@ -8,6 +8,9 @@
 //	            and the leader may differ. Ids may differ if they do so everywhere in the same way.
 //	any other   An extract from a file of examples/.
 //
+// The test also fails on each warning that a block prints, unless the output in the page shows it, or the page's text
+// quotes its first words, as in `WARNING: found no Kafka …`. A line ... does not stand for a warning.
+//
 // Operators read the raw Markdown, so all that only the test needs is in the page's plan, testdata/PAGE.txtar. A page
 // needs none if its blocks run by themselves. The sections of a plan run in order:
 //
@@ -211,6 +214,11 @@ func checkPage(t *testing.T, bin, name string, steps []step) {
 		t.Errorf("%s: the exit code of a command is wrong:\n%s\nThe output is:\n%s",
 			steps[ended].where, steps[ended].commands, r.output(ended))
 		r.showLogs(t)
+	}
+	for i, s := range steps[:ended] {
+		if s.visible {
+			checkWarnings(t, page, s, r.output(i))
+		}
 	}
 	if *update && !same {
 		check(t, os.WriteFile(name, []byte(renewed.String()), 0o644))

@@ -39,6 +39,7 @@ type step struct {
 	where    string // for errors
 	commands string
 	output   *block // what the commands must print; nil if that is not checked
+	visible  bool   // the commands are a block of the page under test
 
 	machines   string // on=; "" is the machine on which the page runs
 	exit       string // exit=
@@ -54,7 +55,7 @@ func stepsOf(name, page string) []step {
 		if b.info != "sh" {
 			continue
 		}
-		s := step{where: fmt.Sprintf("%s:%d", name, b.line), commands: b.text}
+		s := step{where: fmt.Sprintf("%s:%d", name, b.line), commands: b.text, visible: true}
 		if i+1 < len(all) && all[i+1].info == "text" {
 			s.output = &all[i+1]
 		}
@@ -98,8 +99,9 @@ func applyPlan(file string, plan []byte, visible []step) ([]step, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}
-			for _, s := range earlier {
-				s.output = nil // the test of that page checks it
+			for _, s := range earlier { // the test of that page checks their output
+				s.output = nil
+				s.visible = false
 				out = append(out, s)
 			}
 			continue
