@@ -114,7 +114,7 @@ func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 		return nil, &problem.Problem{
 			What:  path + " has no metadata log",
 			Where: filepath.Join(path, checkpoint.MetadataDir) + ": " + disk.Reason(err),
-			Fix:   "pass the directory of metadata.log.dir, or the first of log.dirs; a node that has never run has no log",
+			Fix:   fixNoLog(fsys, path),
 			Err:   err,
 		}
 	}
@@ -130,6 +130,17 @@ func Salvage(fsys disk.FS, path string, progress Progress) (*Copy, error) {
 		return nil, &problem.Problem{What: "cannot read the metadata log in " + path, Where: err.Error(), Fix: fix, Err: err}
 	}
 	return c, nil
+}
+
+func fixNoLog(fsys disk.FS, path string) string {
+	const passOther = "pass the directory of metadata.log.dir, or the first of log.dirs; "
+	switch ReadMigration(fsys, metaprops.Load(nil, path, fsys)).Stage {
+	case NeverMigrated:
+		return "this broker was never migrated, so ZooKeeper has its metadata: see docs/migration.md"
+	case LogMissing:
+		return passOther + "after a rollback of the migration, ZooKeeper has the metadata"
+	}
+	return passOther + "a node that has never run has no log"
 }
 
 func readStable(fsys disk.FS, path string, progress Progress) (c *Copy, err error) {
