@@ -18,7 +18,13 @@ type Report struct {
 }
 
 // Report returns what kafka-storage info finds. nodeID is the configured node id, or NoNode.
-func (e Ensemble) Report(nodeID int32) Report {
+func (e Ensemble) Report(nodeID int32) Report { return e.report(nodeID, false) }
+
+// ZooKeeperReport is Report for the configuration of a broker under ZooKeeper, which needs version 0. It has the
+// findings of Kafka 3.9, the last release that reads such a configuration.
+func (e Ensemble) ZooKeeperReport(brokerID int32) Report { return e.report(brokerID, true) }
+
+func (e Ensemble) report(nodeID int32, usesZooKeeper bool) Report {
 	// These are Kafka's checks, with their gaps: each file is compared only with the first readable one, and node ids
 	// only if the cluster ids are equal. Unlike Kafka: a duplicate directory id is a problem; a directory that cannot
 	// be searched is not reported as unformatted; and a file of version 2 without cluster.id, which the node will
@@ -68,12 +74,17 @@ func (e Ensemble) Report(nodeID int32) Report {
 			owners[p.DirectoryID] = path
 		}
 	}
-	if first != nil {
-		r.Metadata = first.Properties.text()
-		if first.Properties.Version == V0 {
-			problem("The kafka configuration file appears to be for a cluster in KRaft mode, " +
-				"but the directories are formatted for legacy mode.")
-		}
+	if first == nil {
+		return r
+	}
+	r.Metadata = first.Properties.text()
+	switch isLegacy := first.Properties.Version == V0; {
+	case isLegacy && !usesZooKeeper:
+		problem("The kafka configuration file appears to be for a cluster in KRaft mode, " +
+			"but the directories are formatted for legacy mode.")
+	case !isLegacy && usesZooKeeper:
+		problem("The kafka configuration file appears to be for a legacy cluster, " +
+			"but the directories are formatted for a cluster in KRaft mode.")
 	}
 	return r
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/cli"
+	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
@@ -64,6 +66,11 @@ func (s *session) info(o *cli.ConfigOptions) error {
 	kafkaVersion, _ := s.Env(kafkaVersionVariable)
 	o.Lenient = installed.HasOtherSettings(kafkaVersion, s.findKafka(installed.Beside, o.ConfigFile))
 	conf, err := s.Config(o)
+	if broker, ok := errors.AsType[*config.ZooKeeperBroker](err); ok { // a migration needs its cluster id
+		ensemble := metaprops.Load(broker.LogDirs, broker.MetadataLogDir, disk.OS)
+		node := infoNode{id: broker.BrokerID, logDirs: broker.LogDirs}
+		return s.printInfo(node, ensemble, ensemble.ZooKeeperReport(broker.BrokerID))
+	}
 	if err != nil {
 		return err
 	}
@@ -71,20 +78,31 @@ func (s *session) info(o *cli.ConfigOptions) error {
 	if conf.IsController { // a broker that was only started has the same files as one that was formatted before
 		ensemble = logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
 	}
-	report := ensemble.Report(conf.NodeID)
+	node := infoNode{id: conf.NodeID, logDirs: conf.LogDirs, isController: conf.IsController}
+	return s.printInfo(node, ensemble, ensemble.Report(conf.NodeID))
+}
+
+// infoNode is what info needs of a configuration.
+type infoNode struct {
+	id           int32
+	logDirs      []string
+	isController bool
+}
+
+func (s *session) printInfo(node infoNode, ensemble metaprops.Ensemble, report metaprops.Report) error {
 	if report.Unreadable != nil {
 		return s.explain(report.Unreadable)
 	}
 	s.WarnAll(report.Warnings)
-	s.WarnAll(logdir.Hazards(disk.OS, conf.LogDirs))
+	s.WarnAll(logdir.Hazards(disk.OS, node.logDirs))
 	var bootstrap storedlog.BootstrapFiles
 	var unreadable error
-	if conf.IsController { // a broker does not read these files
+	if node.isController { // a broker does not read these files
 		bootstrap, unreadable = storedlog.ReadBootstrapFiles(ensemble)
 	}
 	result := infoResult{
 		Document:       s.Document(),
-		NodeID:         conf.NodeID,
+		NodeID:         node.id,
 		Directories:    infoDirectories(ensemble),
 		Problems:       cli.NotNull(report.Problems),
 		ZeroCheckpoint: zeroCheckpointDocument(bootstrap.Zero),

@@ -109,16 +109,11 @@ func parseText(in Input, text []byte, env func(string) (string, bool)) (*Config,
 
 // finish checks and interprets the resolved properties.
 func (l *loader) finish() (*Config, error) {
+	if l.isZooKeeperBroker() {
+		return nil, l.refuseZooKeeperBroker()
+	}
 	l.parseValues()
 	l.interpret()
-	if zookeeper, ok := l.given("zookeeper.connect"); ok && !l.Has("process.roles") {
-		return nil, &problem.Problem{
-			What:  "the configuration is for a cluster with ZooKeeper, which Kafka 4 does not support",
-			Where: l.place(zookeeper.Line) + ": " + zookeeper.Key,
-			Fix: "remove the line, and set process.roles, controller.listener.names and " +
-				"controller.quorum.bootstrap.servers",
-		}
-	}
 	if p := l.bitnamiVariables(); p != nil {
 		if l.problems != nil {
 			return nil, errors.Join(append([]error{p}, inOrder(l.problems)...)...)

@@ -26,6 +26,9 @@ func (c *Config) useOf(p property) use {
 	if strings.HasPrefix(p.Key, "config.providers.") || slices.Contains(ofAuthorizer, p.Key) {
 		return honoured
 	}
+	if (p.Key == migrationKey || p.Key == zooKeeperKey) && c.MigratesFromZooKeeper() {
+		return honoured // see RefuseNewCluster
+	}
 	s, ok := c.scopeOf(p.Key)
 	value, _, _ := c.Plugin(p.Key)
 	switch {
