@@ -98,7 +98,7 @@ func (n *node) newLoops(
 	})
 	config := replica.Config{
 		Controller: n.settings.Controller, Snapshots: n.settings.Snapshots, Bootstrap: bootstrap, IsVoter: log.IsVoter,
-		MaxBatchRecords: 10_000, Log: log.Log, Storage: n.storage, Logger: n.Log,
+		MaxBatchRecords: 10_000, Log: log.Log, Storage: n.storage, Logger: n.Log, NoBootstrap: n.settings.NoBootstrap,
 	}
 	config.Controller.Random, config.Controller.RandomIndex = n.Random, rand.IntN
 	m.metadata, err = replica.NewMetadata(config, m, log.Recovered.Snapshots)

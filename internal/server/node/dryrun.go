@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"kstorage/internal/base/disk"
@@ -42,7 +43,8 @@ func Check(c *config.Config, localHostName func() string) (warnings []string, er
 		}
 	}
 	dirsErr := nodedirs.Check(disk.OS, dirs, intact, slog.New(warningHandler{slog.DiscardHandler, &s.Warnings}))
-	return append(s.Warnings, logWarnings...), errors.Join(settingsErr, dirsErr, logErr)
+	firstWarnings, firstErr := checkFirstRecords(disk.OS, &s)
+	return slices.Concat(s.Warnings, logWarnings, firstWarnings), errors.Join(settingsErr, dirsErr, logErr, firstErr)
 }
 
 func checkStoredMetadata(stored *storedlog.Copy, dirs *nodedirs.Config) (warnings []string, err error) {

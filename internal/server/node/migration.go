@@ -2,13 +2,11 @@ package node
 
 import (
 	"errors"
-	"iter"
-	"slices"
+	"fmt"
 
 	"kstorage/checkpoint"
 	"kstorage/internal/base/disk"
-	"kstorage/internal/kraft/metadata"
-	"kstorage/internal/kraft/record"
+	"kstorage/internal/kraft/raft"
 	"kstorage/internal/storage/storedlog"
 )
 
@@ -17,30 +15,8 @@ import (
 // levels. It skips what it cannot read: the recovery of the log reports that.
 func checkMigration(fsys disk.FS, metadataDir string) error {
 	files, _ := storedlog.List(fsys, disk.Join(metadataDir, checkpoint.MetadataDir))
-	newest := files.Snapshots[max(len(files.Snapshots)-1, 0):]
-	all := storedlog.Scan{Skip: storedlog.SkipAll}
-	states := storedlog.Scan{
-		Skip: storedlog.SkipAll, Types: []*record.Message{record.FeatureLevelMessage, record.ZkMigrationStateMessage},
-		From: files.SnapshotEnd,
-	}
-	image, hasLevels := metadata.NewImage(), false
-	replay := func(r record.Record) {
-		hasLevels = hasLevels || record.Is[*record.FeatureLevel](r)
-		image.Replay(r, 0) // the loader reports an unknown level
-	}
-	for r := range all.Files(fsys, newest...) {
-		if !slices.Contains(states.Types, r.Message()) {
-			break // a snapshot begins with these records
-		}
-		replay(r)
-	}
-	if image.MetadataVersion().ExcludesZooKeeper() {
-		return image.CheckMigration()
-	}
-	for r := range states.Files(fsys, files.Tail...) {
-		replay(r)
-	}
-	if !hasLevels && hasAny(all.Files(fsys, slices.Concat(newest, files.Tail)...)) {
+	image, hasLevels := storedlog.ReadLevels(fsys, files)
+	if !hasLevels && storedlog.HasMetadata(fsys, files) {
 		if c, err := storedlog.Read(fsys, metadataDir); err == nil && c.Image != nil {
 			return errors.Join(c.Image.CheckVersion(), c.Image.CheckMigration())
 		}
@@ -48,9 +24,24 @@ func checkMigration(fsys disk.FS, metadataDir string) error {
 	return image.CheckMigration()
 }
 
-func hasAny(records iter.Seq2[record.Record, error]) bool {
-	for range records {
-		return true
+// checkFirstRecords is for a controller that is configured for a migration from ZooKeeper, and has no metadata yet. As
+// the leader it would stop. That is certain for the only voter, which is refused before it writes a file. Any other
+// controller may find a leader, and gets a warning.
+func checkFirstRecords(fsys disk.FS, s *settings) (warnings []string, err error) {
+	if s.NoBootstrap == nil {
+		return nil, nil
 	}
-	return false
+	files, _ := storedlog.List(fsys, disk.Join(s.MetadataDir, checkpoint.MetadataDir)) // the recovery reports an error
+	if storedlog.HasMetadata(fsys, files) {
+		return nil, nil
+	}
+	voters := storedlog.NewestVoters(fsys, files)
+	if voters == nil {
+		voters = s.StaticVoters
+	}
+	if len(voters) == 1 && voters[0].Key.NodeID == raft.NodeID(s.NodeID) {
+		return nil, s.NoBootstrap
+	}
+	return []string{fmt.Sprintf("node %d is configured for a migration from ZooKeeper, so it stops if it leads a new "+
+		"cluster. Only Kafka 3.9 can run a controller during a migration", s.NodeID)}, nil
 }

@@ -206,6 +206,13 @@ func (n *node) open() (err error) {
 	if err := checkMigration(n.FS, s.MetadataDir); err != nil {
 		return err
 	}
+	warnings, err := checkFirstRecords(n.FS, s)
+	if err != nil {
+		return err
+	}
+	for _, w := range warnings {
+		n.Log.Warn(w)
+	}
 	n.storage, err = nodedirs.Open(n.FS, s.Config, n.Random, n.Now, n.Log)
 	if err != nil {
 		return err

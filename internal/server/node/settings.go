@@ -46,6 +46,8 @@ type settings struct {
 	HeartbeatInterval   time.Duration // of a broker
 	RegistrationTimeout time.Duration // of a broker's first registration
 
+	NoBootstrap error // why the node must not write the first records of a cluster, or nil
+
 	Warnings []string
 }
 
@@ -111,6 +113,9 @@ func newSettings(c *config.Config, localHostName func() string, users security.U
 		RegistrationTimeout: time.Duration(c.Int("initial.broker.registration.timeout.ms")) * time.Millisecond,
 	}
 	s.StaticVoters = s.Raft.StaticVoters
+	if p := c.RefuseNewCluster(localHostName); p != nil {
+		s.NoBootstrap = p
+	}
 	if c.Has("max.connections") {
 		s.MaxConnections = max(c.Int("max.connections"), 1) // 0 would be no limit
 	}

@@ -91,6 +91,9 @@ func (m *Metadata) markLog() {
 
 // requestBootstrap asks the core whether this leader may bootstrap the cluster, which may take seconds.
 func (m *Metadata) requestBootstrap(epoch raft.Epoch) error {
+	if m.cfg.NoBootstrap != nil {
+		return m.cfg.NoBootstrap
+	}
 	if m.bootstrap.requested == epoch {
 		return nil
 	}

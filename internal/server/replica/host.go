@@ -16,6 +16,8 @@ type Config struct {
 	Snapshots  metadata.SnapshotPolicy
 	Bootstrap  []record.Record // what this node writes if it leads a new cluster
 	IsVoter    bool            // at its start
+	// NoBootstrap, if set, is the error with which the node stops in place of writing Bootstrap.
+	NoBootstrap error
 	// MaxBatchRecords limits a batch whose records need not be atomic. Heartbeats wait while a batch is loaded.
 	MaxBatchRecords int
 
