@@ -57,7 +57,7 @@ func (s *session) dump(o *dumpOptions, paths []string) error {
 	case len(paths) > 1 && o.state.On:
 		return cli.Usage("--state takes one directory or snapshot")
 	}
-	options := dump.Options{JSON: s.JSON}
+	options := dump.Options{JSON: s.JSON, Warn: s.Warn}
 	if o.topic.IsSet() {
 		options.Topic = dump.NewTopic(o.topic.Value)
 	}

@@ -19,6 +19,7 @@
 //	the node id is free                       the fetches that the leader sees     inspect.go
 //	a voter's empty log harms nothing         the leader's voters and their logs   static.go
 //	the broker cannot lead a lost replica     the leader's metadata                replicas.go
+//	no topic is only in ZooKeeper             its files, settings and the leader   zookeeper.go
 //
 // The initial voters agree on the release of Kafka (release.go), and a node that was formatted for a newer one is
 // rewritten (rewrite.go). A broker that was formatted without a cluster id gets one (withoutid.go).
@@ -39,9 +40,11 @@ import (
 
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/autoformat/rendezvous"
 	"kstorage/internal/tools/installed"
 	"kstorage/metaprops"
@@ -110,6 +113,9 @@ type node struct {
 	warnings []string
 
 	rewriteFor *features.Release // the server of a formatted node, or nil
+
+	migration   storedlog.Migration // what its files show
+	noBootstrap *problem.Problem    // set if an empty controller is configured to begin a migration from ZooKeeper
 }
 
 // Run formats a node as --auto does. Errors are *problem.Problem, those of package format, and that of ctx.
@@ -121,6 +127,10 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	n.warnings = warnings
+	n.migration = storedlog.ReadMigration(disk.OS, n.dirs.Ensemble)
+	if p := n.migration.Refusal(); p != nil {
+		return Result{}, p
+	}
 	n.meeting, err = n.planMeeting()
 	if err != nil {
 		return Result{}, err
@@ -131,8 +141,14 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		run = (&formattedNode{n}).run
 	}
 	result, err := run(ctx, n.store.load(o.Config.NodeID))
+	if p, ok := err.(*problem.Problem); ok {
+		return Result{}, n.withRollback(p)
+	}
 	if err != nil {
 		return Result{}, err
+	}
+	if result.Waits != nil {
+		result.Waits = n.withRollback(result.Waits)
 	}
 	result.Warnings = append(n.warnings, result.Warnings...)
 	return result, nil
@@ -169,7 +185,13 @@ func (n *node) runEmpty(ctx context.Context, state rendezvous.State) (Result, er
 	if mayHaveVoted || proposedAnother {
 		state = rendezvous.State{}
 	}
+	if oldClusterFile == "" {
+		n.noBootstrap = n.refuseNewCluster()
+	}
 	n.joinOnly = n.whyJoinOnly(oldClusterFile)
+	if n.bootstraps() {
+		n.warnOfIgnoredMigration()
+	}
 	bootstrapping := &bootstrappingNode{node: n}
 	settings, err := bootstrapping.chooseRelease(state)
 	if err != nil {
@@ -197,6 +219,8 @@ func (n *node) whyJoinOnly(oldClusterFile string) string {
 	switch {
 	case !n.Config.IsController:
 		return ""
+	case n.noBootstrap != nil:
+		return "it is configured for a migration from ZooKeeper"
 	case n.Format.ClusterID != nil:
 		return n.Format.ClusterIDFrom + " gives a cluster id, and an old id must never get an empty log"
 	case oldClusterFile != "":
@@ -226,6 +250,11 @@ func (n *node) peers() []string {
 }
 
 func (n *node) noPeersError() error {
+	if n.noBootstrap != nil {
+		p := *n.noBootstrap
+		p.Fix += "\nif the cluster has had a controller, check that its disk is mounted, or see docs/disaster-recovery.md"
+		return &p
+	}
 	return &problem.Problem{
 		What:  fmt.Sprintf("node %d can only join a cluster, but it knows no other controller", n.Config.NodeID),
 		Where: n.joinOnly,

@@ -167,6 +167,9 @@ func (n *joiningNode) judgeJoin(view clusterView) *problem.Problem {
 		}
 		return &problem.Problem{What: "the first records of the cluster", Where: view.leader + " has not committed them"}
 	}
+	if p := n.judgeRollback(view); p != nil {
+		return p
+	}
 	if view.idInUse.IsYes() {
 		return &problem.Problem{
 			What:  fmt.Sprintf("the other node %d to stop", id),

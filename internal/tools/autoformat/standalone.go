@@ -6,9 +6,11 @@ import (
 
 	"kstorage/features"
 	"kstorage/format"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/config"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -18,11 +20,17 @@ func PlanStandalone(conf *config.Config, o format.Options) (*format.Plan, error)
 	if len(dirs.In(metaprops.Empty)) == 0 {
 		return nil, nil
 	}
+	if p := storedlog.ReadMigration(disk.OS, dirs.Ensemble).Refusal(); p != nil {
+		return nil, p
+	}
 	if err := conf.CheckControllerLists(); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(dirs.requireAllEmpty(), requireOnlyController(conf, o.LocalHostName)); err != nil {
 		return nil, err
+	}
+	if p := conf.RefuseNewCluster(o.LocalHostName); p != nil {
+		return nil, p
 	}
 	if _, err := checkMounts(nil, dirs); err != nil { // all directories are empty, so there is no warning
 		return nil, err

@@ -154,6 +154,8 @@ func (m *host) waitsFor(step rendezvous.Step) *problem.Problem {
 	case len(s.alone) > 0:
 		p.What = "a leader, because " + s.alone[0] + " bootstraps a cluster alone"
 		fix = "start the server of that node; this node then joins its cluster"
+	case m.noBootstrap != nil:
+		fix = "if the cluster has had controllers, " + m.fixNoLeader() + "\n" + m.noBootstrap.Fix
 	case len(m.diagnosis.own) > 0:
 		fix = "if this node only joins, start the other controllers"
 	case m.Config.IsController && m.self == "" && m.required == "":

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/wire"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/metaprops"
 )
 
@@ -58,6 +59,10 @@ func ReadController(conf *config.Config, localHostName func() string) (v Control
 		}
 	}
 	v.NodeID = conf.NodeID
+	dirs := metaprops.Load(conf.LogDirs, conf.MetadataLogDir, nil)
+	if p := storedlog.ReadMigration(disk.OS, dirs).Refusal(); p != nil { // the fixes below would start it
+		return v, p
+	}
 	dir := metadataDir(conf)
 	switch {
 	case dir.State == metaprops.Failed:

@@ -54,6 +54,8 @@ import (
 type Options struct {
 	JSON  bool   // one JSON document on each line, instead of text
 	Topic *Topic // nil selects everything
+
+	Warn func(text string) // if set, State reports what the state may lack
 }
 
 // File prints the file at path to w. Errors: *snapshot.CorruptError for a corrupt file, after everything intact was

@@ -12,6 +12,7 @@ import (
 	"kstorage/internal/config"
 	"kstorage/internal/kraft/errorcode"
 	"kstorage/internal/kraft/metadata"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/kraft/raft"
 	"kstorage/internal/kraft/scram"
 )
@@ -22,6 +23,9 @@ func State(w io.Writer, path string, o Options) error {
 	s, err := load(path)
 	if err != nil {
 		return err
+	}
+	if o.Warn != nil && s.Image.CheckMigration() != nil {
+		o.Warn(storedlog.UnfinishedCopy(path))
 	}
 	p := statePrinter{&printer{w: w, json: o.JSON}, s}
 	if o.JSON {

@@ -73,6 +73,10 @@ func (c *Command) Run(ctx context.Context) (*Result, error) {
 		return nil, newProblem(fmt.Sprintf("node %d is not a controller", c.Config.NodeID),
 			"process.roles, "+c.Config.Source("process.roles"), "pass the configuration of the controller to recover")
 	}
+	dirs := metaprops.Load(c.Config.LogDirs, c.Config.MetadataLogDir, nil)
+	if p := storedlog.ReadMigration(disk.OS, dirs).Refusal(); p != nil {
+		return nil, p
+	}
 	c.prober = autoformat.NewProber(c.Config)
 	if metaprops.Load(nil, c.Config.MetadataLogDir, nil).Dirs[0].State == metaprops.Empty {
 		return c.runEmpty(ctx)
