@@ -59,6 +59,9 @@ func (s *session) describe(ctx context.Context, o *describeOptions) error {
 		return s.explain(err)
 	}
 	err = s.Result(s.descriptionDocument(d), descriptionText(d))
+	if len(d.Ranges) == 0 { // Kafka's tool prints nothing too
+		s.Hint("The node reports no features. A broker that uses ZooKeeper has none.")
+	}
 	if client.ExcludesKafka(d.Levels) {
 		s.Hint(fmt.Sprintf("%v is in effect, and the cluster id is committed: nodes announce this level by "+
 			"kstorage.cluster.id, which always stays at 0, and not by their SupportedMaxVersion.", features.KIP1262))

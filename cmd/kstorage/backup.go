@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/signal"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/cli"
+	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/backup"
 )
 
@@ -133,7 +135,11 @@ func (s *session) takeBackup(ctx context.Context, o *backupOptions) (*backup.Bac
 		return nil, err
 	}
 	if err := b.Check(); err != nil {
-		return nil, &problem.Problem{What: "a backup could not be restored: " + err.Error(), Fix: "take it later", Err: err}
+		p := &problem.Problem{What: "a backup could not be restored: " + err.Error(), Fix: "take it later", Err: err}
+		if errors.Is(err, storedlog.ErrMigration) {
+			p.Fix = "take it when the migration is finalized; until then, ZooKeeper has the metadata"
+		}
+		return nil, p
 	}
 	return b, nil
 }

@@ -17,6 +17,10 @@ const (
 
 var unfinishedMigrations = map[migrationState]string{dualWrite: "MIGRATION", preMigration: "PRE_MIGRATION"}
 
+// AwaitsZooKeeperMetadata reports whether the controllers have yet to copy the metadata from ZooKeeper. Until then, the
+// image has no topics, and only the brokers that were restarted for the migration.
+func (i *Image) AwaitsZooKeeperMetadata() bool { return i.migration == preMigration }
+
 // CheckMigration returns a *problem.Problem if a migration from ZooKeeper is unfinished. The log of a finished one
 // passes through such states, so the caller checks the newest image only.
 func (i *Image) CheckMigration() error {

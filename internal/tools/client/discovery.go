@@ -31,6 +31,8 @@ type discovery struct {
 	found     bool     // bootstrap[0] is the address that find has returned last
 	clusterID string   // as the node at that address reports it
 	accepted  bool     // a node has accepted the credentials of this client
+
+	needsQuorum bool // the command describes the quorum, so find passes over the brokers that use ZooKeeper
 }
 
 // find returns the first node at the bootstrap addresses that responds. It waits for a slow node only if no other
@@ -129,6 +131,11 @@ func (d *discovery) describe(ctx context.Context, address string) (Node, error) 
 	endpointType, err := d.checkEndpointType(ctx, address)
 	if err != nil {
 		return n, err
+	}
+	if d.needsQuorum && endpointType == remote.Broker {
+		if err := d.checkForwardsQuorum(ctx, address); err != nil {
+			return n, err
+		}
 	}
 	n.cluster, err = d.connections.to(address).DescribeCluster(ctx, endpointType)
 	return n, err

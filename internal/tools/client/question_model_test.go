@@ -32,6 +32,10 @@ type model struct {
 	shuttingDown int32
 	joinsAt      time.Time // if set, controller 3 is an observer with auto-join until then
 
+	migration   []int8  // the states in the ZkMigrationStateRecords
+	onZooKeeper []int32 // brokers that use ZooKeeper
+	rolledBack  int32   // one of them that is fenced, and no longer fetches
+
 	noEndpoints bool                     // DescribeQuorum has no addresses
 	refusals    map[kmsg.Key]*kerr.Error // of the brokers; that of DescribeConfigs is for topics
 	hidesTopic  bool                     // the user may not describe t
@@ -50,6 +54,13 @@ func (m *model) network() network {
 		respond := func(q kmsg.Request) (kmsg.Response, error) { return m.respond(id, q) }
 		if id <= 3 {
 			nodes[fmt.Sprintf("c%d:1", id)] = speaks(m.t, apis, respond)
+			continue
+		}
+		if slices.Contains(m.onZooKeeper, id) {
+			withoutQuorum := slices.DeleteFunc(slices.Clone(brokerAPIs), func(key int16) bool {
+				return key == int16(kmsg.DescribeQuorum)
+			})
+			nodes[fmt.Sprintf("b%d:1", id)] = speaks(m.t, append(withoutQuorum, int16(kmsg.LeaderAndISR)), respond)
 			continue
 		}
 		nodes[fmt.Sprintf("b%d:1", id)] = speaks(m.t, brokerAPIs, respond, func(r *kmsg.ApiVersionsResponse) {
@@ -74,6 +85,7 @@ func (m *model) batches() (batches [][]byte) {
 	var records []record.Record
 	for _, id := range modelBrokers {
 		b := metadata.Broker{ID: id, InControlledShutdown: id == m.shuttingDown,
+			Fenced: id == m.rolledBack, MigratingZooKeeper: slices.Contains(m.onZooKeeper, id),
 			Endpoints: []metadata.Endpoint{{Host: fmt.Sprint("b", id), Port: 1}}}
 		records = append(records, b.Record(21))
 	}
@@ -82,6 +94,9 @@ func (m *model) batches() (batches [][]byte) {
 	if m.topicMinISR != "" {
 		records = append(records,
 			&record.Config{ResourceType: config.OfTopic, ResourceName: "t", Name: minISRKey, Value: &m.topicMinISR})
+	}
+	for _, state := range m.migration {
+		records = append(records, &record.ZkMigrationState{ZkMigrationState: state})
 	}
 	values := [][]byte{snapshot.FeatureLevel(features.MetadataVersionName, 21)}
 	for _, r := range records {
@@ -169,7 +184,8 @@ func (m *model) describeQuorum() kmsg.Response {
 	}
 	for _, id := range modelBrokers {
 		observer := replica(id)
-		if slices.Contains(m.stale, id) && !m.staleFetches {
+		isCutOff := slices.Contains(m.stale, id) && !m.staleFetches
+		if isCutOff || id == m.rolledBack {
 			observer.LastFetchTimestamp -= time.Minute.Milliseconds()
 		}
 		p.Observers = append(p.Observers, observer)

@@ -97,6 +97,7 @@ func (q Quorum) tryConnection(ctx context.Context, address string) error {
 // askLeader sends one DescribeQuorum to the leader, or to a broker that forwards it.
 func (q Quorum) askLeader(ctx context.Context) (*health.Quorum, error) {
 	c := q.cluster
+	c.discovery.needsQuorum = true
 	n, err := c.discovery.responsible(ctx)
 	if err != nil {
 		return nil, err

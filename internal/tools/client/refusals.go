@@ -1,9 +1,12 @@
 package client
 
 import (
+	"errors"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"kstorage/features"
 	"kstorage/internal/kraft/controller"
@@ -16,6 +19,13 @@ import (
 // awaitsRegistration reports whether a refusal of UpdateFeatures ends when a voter has registered.
 func awaitsRegistration(r *remote.Refusal) bool {
 	return strings.Contains(r.Message, controller.NotRegistered)
+}
+
+// isPreMigration reports whether the active controller refuses a change until it has the metadata from ZooKeeper. Its
+// error code is that of a controller that does not lead.
+func isPreMigration(err error) bool {
+	r, isRefusal := errors.AsType[*remote.Refusal](err)
+	return isRefusal && r.Code == kerr.NotController && strings.Contains(r.Message, "pre-migration mode")
 }
 
 var refusedRange = regexp.MustCompile(

@@ -43,6 +43,9 @@ func (o *Options) explain(n Node, kind requestKind, err error) *problem.Problem 
 	if f.Cause == remote.Unsupported && !o.Controllers {
 		p.Fix = "this broker does not forward the request: ask a controller with --bootstrap-controller"
 	}
+	if isPreMigration(err) {
+		p.Fix = fixPreMigration
+	}
 	return p
 }
 

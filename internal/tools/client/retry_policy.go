@@ -86,7 +86,7 @@ func (p retryPolicy) limitOfOne(err error) retryLimit {
 		errors.As(err, new(*localhostError)), // the next leader may advertise another address
 		errors.Is(err, health.ErrTooEarly):
 		return untilTimeout
-	case !isRequest:
+	case !isRequest, isPreMigration(err):
 		return noRetry
 	case request.kind == bootstrapRequest && p.mayBeStarting(request.Failure):
 		return duringStartup

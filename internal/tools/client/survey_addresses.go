@@ -47,7 +47,16 @@ func newAddressReport(bootstrap, target string) addressReport {
 	}}
 }
 
-func (r addressReport) isIncomplete() bool { return r.ClusterID.IsUnknown() || r.Quorum.IsUnknown() }
+// gap returns what the server should have reported and has not, or "".
+func (r addressReport) gap() string {
+	switch {
+	case r.ClusterID.IsUnknown():
+		return r.ClusterID.Reason()
+	case errors.Is(r.err, errZooKeeper):
+		return ""
+	}
+	return r.Quorum.Reason()
+}
 
 // askAddresses asks every bootstrap address, and every IP address of a name, for its cluster. The result waits for the
 // responses, until ctx ends.
@@ -77,17 +86,15 @@ func askAddresses(ctx context.Context, c *Cluster) (result func() []addressRepor
 func (s *surveyor) addAddresses(ctx context.Context, reports []addressReport) {
 	var requests sync.WaitGroup
 	for i, r := range reports {
-		if r.isIncomplete() {
+		if r.gap() != "" {
 			requests.Go(func() { s.askAddressAgain(ctx, &reports[i]) })
 		}
 	}
 	requests.Wait()
 	for _, r := range reports {
 		s.view.Addresses = append(s.view.Addresses, r.Address)
-		if r.ClusterID.IsUnknown() {
-			s.unseen("%s", r.ClusterID.Reason())
-		} else if r.Quorum.IsUnknown() {
-			s.unseen("%s", r.Quorum.Reason())
+		if gap := r.gap(); gap != "" {
+			s.unseen("%s", gap)
 		}
 	}
 }

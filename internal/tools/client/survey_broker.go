@@ -99,6 +99,9 @@ func (s *surveyor) firstCaughtUp(ctx context.Context, addresses []string) (_ Nod
 			if _, err := s.cluster.discovery.checkEndpointType(ctx, address); err != nil {
 				return
 			}
+			if err := s.cluster.discovery.checkForwardsQuorum(ctx, address); err != nil {
+				return // its feature epoch is no offset
+			}
 			applied := s.awaitMetadata(ctx, nodeAt(address), s.view.Watch.Last.HighWatermark)
 			caughtUp[i] = applied.IsYes()
 			if caughtUp[i] {

@@ -70,7 +70,11 @@ func (s *surveyor) addImage(image *metadata.Image) {
 	v.HasAllRegistrations = evidence.Yes()
 	v.HasFencedBrokers = evidence.Yes()
 	v.DefaultMinISR = minISROf(image, config.OfServer, "")
+	v.Migration = migrationOf(image)
 	v.Partitions = evidence.Of(partitionsOf(image))
+	if v.Migration == health.BeforeCopy {
+		v.Partitions = evidence.Missing[iter.Seq[*health.Partition]]("%s", health.NotCopied())
+	}
 	if s.Logs {
 		v.Offline = offlineOf(image)
 	}
@@ -93,11 +97,22 @@ func (s *surveyor) addImage(image *metadata.Image) {
 	}
 }
 
+func migrationOf(image *metadata.Image) health.Migration {
+	switch {
+	case image.AwaitsZooKeeperMetadata():
+		return health.BeforeCopy
+	case image.CheckMigration() != nil:
+		return health.AfterCopy
+	}
+	return health.NoMigrationSeen
+}
+
 func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[int]) {
 	n := s.view.Node(b.ID)
 	n.Broker = evidence.Yes()
 	n.Unfenced = evidence.Is(!b.Fenced)
 	n.ShuttingDown = evidence.Is(b.InControlledShutdown)
+	n.RegisteredAsMigrating = b.MigratingZooKeeper
 	n.DynamicMinISR = dynamicMinISR
 	n.Support(b.Features)
 	for _, e := range b.Endpoints {
@@ -107,7 +122,7 @@ func (s *surveyor) addBroker(b *metadata.Broker, dynamicMinISR evidence.Value[in
 		n.BrokerAddress = evidence.Of(n.BrokerListeners[0])
 	}
 	switch {
-	case s.AsksBrokers: // the controller of a combined node responds even if its broker does not
+	case s.AsksBrokers, s.mayHaveRolledBack(n): // the controller of a combined node responds even if its broker does not
 		s.addresses[b.ID] = append(s.usableListeners(b), s.addresses[b.ID]...)
 	case s.Upgrade && s.upgradeNeedsFile(n):
 		s.addresses[b.ID] = append(s.addresses[b.ID], s.usableListeners(b)...)

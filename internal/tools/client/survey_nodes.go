@@ -36,6 +36,7 @@ type nodeReport struct {
 	ranges          evidence.Value[[]features.Range]
 	configs         evidence.Value[configs]
 	asBroker        bool // a broker has responded
+	usesZooKeeper   bool // that broker runs in ZooKeeper mode
 	portClosed      bool // its machine has refused or closed a connection
 	appliesMetadata evidence.Fact
 }
@@ -58,6 +59,10 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 		n := v.Node(ids[i])
 		isOutdated := s.addRanges(n, r)
 		n.AppliesMetadata = r.appliesMetadata
+		n.RunsWithZooKeeper = r.usesZooKeeper
+		if r.usesZooKeeper && !s.cluster.options.Controllers {
+			v.Migration = health.AfterCopy // before the copy, there is no broker that describes the quorum
+		}
 		s.addSettings(n, r)
 		neverRenews := n.Broker.IsYes() && n.HasBrokerRole.IsNo()
 		if isOutdated && !neverRenews {
@@ -73,7 +78,17 @@ func (s *surveyor) askNodes(ctx context.Context) (outdated []int32) {
 // needs reports whether a verdict can depend on the report of a node.
 func (s *surveyor) needs(n *health.Node) bool {
 	asksBroker := s.AsksBrokers && n.Broker.IsYes() // through a broker, only the response shows that it is kstorage
-	return s.view.Watch.IsUp(n.ID) && (asksBroker || s.needsSettings(n.ID))
+	if !s.view.Watch.IsUp(n.ID) {
+		return s.mayHaveRolledBack(n)
+	}
+	return asksBroker || s.needsSettings(n.ID)
+}
+
+// mayHaveRolledBack reports whether the node that is to stop may have returned to ZooKeeper. It would then serve its
+// partitions without fetching the metadata log.
+func (s *surveyor) mayHaveRolledBack(n *health.Node) bool {
+	isStopping := s.Stopping != nil && *s.Stopping == n.ID
+	return isStopping && s.view.Migration == health.AfterCopy && !s.view.Watch.IsUp(n.ID)
 }
 
 func (s *surveyor) needsSettings(id int32) bool {
@@ -157,12 +172,16 @@ func (s *surveyor) askNodeAt(ctx context.Context, n Node, r *nodeReport) {
 		return
 	}
 	r.ranges = evidence.Of(d.Ranges)
-	endpointType, _ := s.cluster.connections.to(n.Address).EndpointType(ctx)
+	client := s.cluster.connections.to(n.Address)
+	endpointType, _ := client.EndpointType(ctx)
 	isBroker := endpointType == remote.Broker
 	if isBroker {
 		r.asBroker = true
+		r.usesZooKeeper, _ = client.UsesZooKeeper(ctx)
 	}
-	if isBroker && (s.AsksBrokers || s.Stopping != nil) {
+	// The feature epoch of a broker that uses ZooKeeper is the version of a znode.
+	epochIsOffset := isBroker && !r.usesZooKeeper
+	if epochIsOffset && (s.AsksBrokers || s.Stopping != nil) {
 		endOffset := s.view.Watch.First.HighWatermark
 		caughtUp := d.Epoch+1 >= endOffset || s.awaitMetadata(ctx, n, endOffset).IsYes()
 		r.appliesMetadata = evidence.Is(caughtUp)

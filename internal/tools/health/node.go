@@ -21,6 +21,9 @@ type Node struct {
 	AppliesMetadata evidence.Fact // its broker has applied all that was committed when the command began
 	PortClosed      bool          // it, or a firewall, has refused or closed a connection of this client
 
+	RegisteredAsMigrating bool // its broker has registered while it used ZooKeeper
+	RunsWithZooKeeper     bool // its broker has responded, and uses ZooKeeper
+
 	ControllerAddress, BrokerAddress evidence.Value[string] // from its registrations
 
 	BrokerListeners []string // all addresses of its broker that the client has seen
@@ -91,6 +94,7 @@ func (v *View) state(n *Node) NodeState {
 //     at once, so the partitions show it.
 //   - Responds and AppliesMetadata, if the client cannot reach the broker, or has not asked it. The client asks no
 //     broker if the operator has given min.insync.replicas.
+//   - AppliesMetadata of a broker that uses ZooKeeper. The controller sends it each change, and it reports no offset.
 func (v *View) outOfService(n *Node) string {
 	state := v.state(n)
 	switch {

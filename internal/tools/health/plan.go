@@ -289,7 +289,11 @@ func (v *View) planNode(n *Node) PlanNode {
 	if v.isController(n) {
 		roles = append(roles, "controller")
 	}
-	return PlanNode{NodeID: n.ID, Roles: roles, Up: v.Watch.IsUp(n.ID), Release: n.release()}
+	node := PlanNode{NodeID: n.ID, Roles: roles, Up: v.Watch.IsUp(n.ID)}
+	if !n.RegisteredAsMigrating { // such a registration does not show the release
+		node.Release = n.release()
+	}
+	return node
 }
 
 // changes returns one Change for each feature that this program knows, and then for the cluster's other features.
@@ -340,6 +344,9 @@ var oldestRelease = features.OldestRelease().DefaultVersion(false)
 // blockers returns a problem for each node that does not support a target, and for each voter whose release neither
 // this client nor the leader can check.
 func (p Planner) blockers(t *Target) (all []*problem.Problem) {
+	if p.Migration != NoMigrationSeen {
+		return []*problem.Problem{migrationBlocker()}
+	}
 	registration := features.FirstWith(features.MetadataVersion.SupportsControllerRegistration)
 	controllersRegister := p.metadataVersion() >= registration // also at a level of an unknown, later release
 	for _, n := range p.members() {

@@ -235,6 +235,12 @@ func (v *View) quorumFaults(r Requirements) (faults []string) {
 }
 
 func (v *View) brokerFaults(r Requirements) (faults []string) {
+	if v.Migration == BeforeCopy {
+		if r.Brokers > 0 && !r.Partitions { // the fault of the partitions has the same reason
+			return []string{NotCopied()}
+		}
+		return nil
+	}
 	var absent []string
 	inService := 0
 	for _, n := range v.sortedNodes() {

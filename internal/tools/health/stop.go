@@ -44,8 +44,13 @@ func CanStop(v *View, r StopRequest) (*Stop, error) {
 	if brokersKnown && n == nil {
 		return nil, v.unknownNode(r.NodeID)
 	}
+	if brokersKnown && !v.Watch.IsUp(r.NodeID) && n.RunsWithZooKeeper {
+		s.Reason = rolledBack()
+		return s, nil
+	}
 	// A broker that does not fetch may only be cut off from the controllers. It leads partitions until it is fenced.
-	if brokersKnown && !v.Watch.IsUp(r.NodeID) && n.Unfenced.IsNo() {
+	roleKnown := brokersKnown || v.isOnlyController(r.NodeID)
+	if roleKnown && !v.Watch.IsUp(r.NodeID) && n.Unfenced.IsNo() {
 		s.Allowed = true
 		s.Reason = "it is down already"
 		return s, nil
@@ -197,6 +202,9 @@ func (e *stopEffects) add(p *Partition, minimums map[int32]evidence.Value[int], 
 // checkPartitions returns the obstacles among the partitions of the node. unavailable has warnings about the partitions
 // that will be offline or refuse acks=all, whenever the node stops.
 func (v *View) checkPartitions(r StopRequest) (obstacles, unavailable []string) {
+	if v.isOnlyController(r.NodeID) {
+		return nil, nil
+	}
 	partitions, known := v.Partitions.Get()
 	if !known {
 		return []string{v.partitionsUnseen()}, nil

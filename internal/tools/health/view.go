@@ -43,6 +43,8 @@ type View struct {
 	// Connection is how the user has named the cluster, for the commands in fixes.
 	Connection shell.Target
 
+	Migration Migration // from ZooKeeper
+
 	// HasAllRegistrations says whether Nodes includes all registered nodes. That needs the metadata log.
 	HasAllRegistrations evidence.Fact
 	// HasFencedBrokers says whether Nodes includes all fenced brokers. A broker of Kafka 3.9 does not list them, so its

@@ -37,6 +37,16 @@ func (c *Client) EndpointType(ctx context.Context) (EndpointType, error) {
 	return Broker, nil
 }
 
+// UsesZooKeeper reports whether a broker runs in ZooKeeper mode, as it does until late in a migration (KIP-866). Only
+// such a broker serves LeaderAndIsr.
+func (c *Client) UsesZooKeeper(ctx context.Context) (bool, error) {
+	_, err := c.Version(ctx, kmsg.LeaderAndISR)
+	if errors.Is(err, wire.ErrUnsupported) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // DescribeCluster returns the cluster id, and the brokers or the controllers that the node knows.
 func (c *Client) DescribeCluster(ctx context.Context, t EndpointType) (*kmsg.DescribeClusterResponse, error) {
 	q := kmsg.NewPtrDescribeClusterRequest()
