@@ -26,7 +26,7 @@ func Version(s *Session, number string) *cli.Command {
 				MetadataVersion:  features.LatestKafka.String(),
 				ClusterIDVersion: features.KIP1262.String(),
 			}
-			text := fmt.Sprintf("%s %s (metadata.version up to %s, %s), and the level %s\n",
+			text := fmt.Sprintf("%s %s (metadata.version up to %s, %s)\nIt also supports metadata.version %s.\n",
 				r.Program, number, r.MetadataVersion, r.Go, r.ClusterIDVersion)
 			return s.Result(r, text)
 		},
