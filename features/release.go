@@ -135,10 +135,10 @@ func (r *Release) ReadsZeroCheckpoint() bool { return r.DefaultVersion(false).Su
 func (r *Release) ReadsProtocolVersion() bool { return !r.DefaultVersion(false).ExcludesZooKeeper() }
 
 // AcceptsMixedQuorums reports whether the release's own tool formats a node that has static voters with the options of
-// a dynamic quorum, and scripts rely on that. Only 4.0 does.
+// a dynamic quorum, and scripts rely on that. The releases up to 4.0 do.
 func (r *Release) AcceptsMixedQuorums() bool {
 	const of40 MetadataVersion = 25 // 4.0-IV3
-	return r.DefaultVersion(false) == of40
+	return of40.Includes(r.DefaultVersion(false))
 }
 
 // Supports reports whether servers of the release support a level, which may be unstable if unstable is true.

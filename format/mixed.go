@@ -6,11 +6,11 @@ import (
 	"kstorage/features"
 )
 
-// The tool of Kafka 4.0 accepts the options of a dynamic quorum, and kraft.version=1, beside static voters. Bitnami's
-// image of that release passes them before every start. So for that server, they are refused only where they could
-// give the node other voters than its peers have.
+// The tools of Kafka 3.9.1 and 4.0.0 accept the options of a dynamic quorum, and kraft.version=1, beside static voters.
+// Scripts pass --standalone with the file that 3.9 ships, and Bitnami's image of 4.0 passes them before every start. So
+// for those releases, they are refused only where they could give the node other voters than its peers have.
 
-// mixesQuorums reports whether the node has static voters and such an option, and a server of Kafka 4.0.
+// mixesQuorums reports whether the node has static voters and such an option, and a server of such a release.
 func (p *planner) mixesQuorums() bool {
 	o := &p.options
 	hasOption := p.bootstrapsQuorum() || o.NoInitialControllers
