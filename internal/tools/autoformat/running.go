@@ -2,9 +2,11 @@ package autoformat
 
 import (
 	"errors"
+	"fmt"
 
 	"kstorage/format"
 	"kstorage/internal/base/disk"
+	"kstorage/internal/base/problem"
 	"kstorage/internal/storage/logdir"
 )
 
@@ -35,9 +37,19 @@ func (n *formattedNode) addBesideServer(locked *format.DirError) (Result, error)
 	}
 	if n.Config.IsBroker {
 		dirs, log := readBroker(n.dirs, n.Config.NodeID)
-		if !dirs.hasReplicas(log, n.Config.NodeID).IsYes() {
-			return Result{}, locked
+		if hasReplicas := dirs.hasReplicas(log, n.Config.NodeID); !hasReplicas.IsYes() {
+			return Result{}, n.mustStopFirst(newLoss(hasReplicas, log), locked)
 		}
 	}
 	return n.addDirectories()
+}
+
+func (n *formattedNode) mustStopFirst(l *loss, locked *format.DirError) error {
+	return &problem.Problem{
+		What: fmt.Sprintf("broker %d %s, so --auto formats a new directory only while the broker is stopped",
+			n.Config.NodeID, l.verb()),
+		Where: locked.Error(),
+		Fix:   "check that the disks are mounted. If they are, stop the broker, and run the command again",
+		Err:   locked,
+	}
 }
