@@ -137,13 +137,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 		return cli.Usage("the option --cluster-id/-t (or KSTORAGE_CLUSTER_ID, or --%s) is required", o.fromQuorum.Name)
 	}
 	found := s.findKafka(installed.Find, o.ConfigFile)
-	// --auto runs before every start, so it must pass what any older or newer server accepts.
-	o.Lenient = o.auto.On || installed.HasOtherSettings(o.kafkaVersion.Value, found)
-	in, err := s.ConfigInput(&o.ConfigOptions)
-	if err != nil {
-		return err
-	}
-	conf, err := s.ParseConfig(in)
+	in, conf, err := s.formatConfig(o, found)
 	if err != nil {
 		return err
 	}

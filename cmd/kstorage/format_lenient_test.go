@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,8 +36,6 @@ func (i installation) run(args ...string) (exit int, stderr string) {
 // Kafka 3.9 accepts both settings, and Kafka 4.4 neither.
 func TestSettingsOfAnotherRelease(t *testing.T) {
 	t.Parallel()
-	base, err := os.ReadFile("../../internal/config/testdata/static.properties")
-	must(t, err)
 	exits := map[installation]int{
 		{calledAs: besideJars, jar: "3.9.1"}:        0,
 		{calledAs: besideJars, jar: "6.9.0"}:        0,
@@ -51,9 +48,8 @@ func TestSettingsOfAnotherRelease(t *testing.T) {
 	for _, setting := range []string{"advertised.listeners=PLAINTEXT://localhost:9092,", "log.segment.bytes=102400"} {
 		key, _, _ := strings.Cut(setting, "=")
 		for machine, want := range exits {
-			work := t.TempDir()
-			file := filepath.Join(work, "server.properties")
-			must(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(base), "$WORK", work)+setting), 0o644))
+			file := filepath.Join(t.TempDir(), "server.properties")
+			writeStaticNode(t, file, setting)
 			for _, args := range [][]string{{"format", "-c", file, "-t", "Wq9rPWnzQ4uv0sRyMKXc1w"}, {"info", "-c", file}} {
 				if exit, stderr := machine.run(args...); exit != want || !strings.Contains(stderr, key) {
 					t.Errorf("%s with %s on %+v: exit code %d, want %d\n%s", args[0], setting, machine, exit, want, stderr)

@@ -13,6 +13,8 @@ import (
 //   - A problem of a setting that the tools do not need is a warning. The typed methods must not be asked for it.
 //   - A setting that they need is read as the releases that accept it read it. If none does, it is an error.
 //   - TLS and SASL settings keep their text. Package security judges those that a connection uses.
+//
+// A caller that knows the release can still judge the types of the values: see types.go.
 
 // neededSettings are those that the tools read on every node, through the fields or the typed methods of Config.
 var neededSettings = []string{
@@ -42,7 +44,7 @@ func (l *loader) canIgnore(key string) bool {
 
 // tolerate warns of what would be a problem if the input were not lenient.
 func (l *loader) tolerate(key, what string) {
-	l.warning(key, strings.TrimSuffix(what, ".")+"; Kafka 4.4 does not start with that")
+	l.warning(key, strings.TrimSuffix(what, ".")+"; "+l.whoRefuses(key))
 }
 
 // parseAsOlderRelease parses a list that describes the node, and that only releases before 4.2 accept. All of those

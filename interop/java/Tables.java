@@ -16,8 +16,8 @@ import org.apache.kafka.server.common.MetadataVersion;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
 /**
- * Prints one of Kafka's tables as JSON: features, records or settings. Classes that have moved between releases are
- * found by reflection.
+ * Prints one of Kafka's tables as JSON: features, records, settings or their types. Classes that have moved between
+ * releases are found by reflection.
  */
 public final class Tables {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -31,6 +31,7 @@ public final class Tables {
             }
             case "records" -> records(out);
             case "settings" -> settings(out);
+            case "types" -> KafkaConfig.configDef().configKeys().forEach((name, key) -> out.put(name, key.type.name()));
             default -> throw new IllegalArgumentException(args[0]);
         }
         System.out.println(JSON.writeValueAsString(out));

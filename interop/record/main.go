@@ -33,6 +33,7 @@ var parts = []part{
 	{"schemas", recordSchemas, false},
 	{"settings", recordSettings, false},
 	{"accepted", recordAcceptedSettings, true},
+	{"types", recordWrongTypes, true},
 	{"storage", recordStorageTool, true},
 	{"features", recordFeatureTool, false},
 	{"controller", recordController, false},

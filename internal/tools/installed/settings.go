@@ -13,3 +13,16 @@ func HasOtherSettings(kafkaVersion string, found *Kafka) bool {
 	}
 	return found != nil && found.BesideProgram && (found.Newer || found.Release != features.NewestRelease())
 }
+
+// ReleaseOfSettings returns the release that kafkaVersion names, or else that of found. It returns nil if that is no
+// known release, or if both are missing.
+func ReleaseOfSettings(kafkaVersion string, found *Kafka) *features.Release {
+	if kafkaVersion != "" {
+		server, _ := features.ParseRelease(kafkaVersion)
+		return server
+	}
+	if found == nil || found.Newer {
+		return nil
+	}
+	return found.Release
+}
