@@ -42,7 +42,7 @@ const (
 	DirectoryIDTaken                     // InitialControllers has the id of another log directory
 	ReplacedMeanwhile                    // another process formats the node
 	ServerNeedsClusterID                 // Server requires a cluster id
-	NoDirectory                          // LogDirs is empty
+	NoDirectory                          // LogDirs is empty, or has an empty path
 	NoControllerListener                 // the first voters need ControllerListener
 	RestoreJoins                         // Restore is for the first controllers of a cluster
 	RestoreChanged                       // Restore excludes Release, Features and Scram
@@ -53,6 +53,7 @@ const (
 	BadSnapshot                          // Restore cannot be read, or not be restored
 	WrongServer                          // the server cannot read the files of the node, and they cannot be rewritten
 	BrokerHasData                        // a broker has data, so it cannot get the cluster id that Server needs
+	BadNodeID                            // NodeID is negative
 )
 
 // Refusal reports that a rule forbids formatting.

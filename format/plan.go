@@ -110,10 +110,10 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	if o.LocalHostName == nil {
 		o.LocalHostName = config.LocalHostName
 	}
+	if err := o.checkNode(); err != nil {
+		return nil, err
+	}
 	if o.MetadataLogDir == "" {
-		if len(o.LogDirs) == 0 {
-			return nil, refuse(NoDirectory, "there is no log directory to format")
-		}
 		o.MetadataLogDir = o.LogDirs[0]
 	}
 	p := &planner{Plan: &Plan{NodeID: o.NodeID, Warnings: slices.Clone(o.Warnings), options: o, disk: fsys}}
@@ -134,6 +134,19 @@ func newPlan(o Options, fsys disk.FS) (*Plan, error) {
 	}
 	p.warn()
 	return p.Plan, nil
+}
+
+// checkNode refuses what ReadOptions never returns, but what a program may set itself.
+func (o *Options) checkNode() error {
+	switch {
+	case o.NodeID < 0:
+		return refuse(BadNodeID, "the node id %d is negative", o.NodeID)
+	case len(o.LogDirs) == 0 && o.MetadataLogDir == "":
+		return refuse(NoDirectory, "there is no log directory to format")
+	case slices.Contains(o.LogDirs, ""):
+		return refuse(NoDirectory, "the path of a log directory is empty")
+	}
+	return nil
 }
 
 // planner makes a plan.
