@@ -104,6 +104,9 @@ type Options struct {
 	Rewrite bool
 	// Kafka decides what New does about files that no release of Kafka reads.
 	Kafka KafkaExpectation
+	// KafkaAssumed says that nothing names Kafka as the server, so that KafkaPossible is only the caller's default. A node
+	// that has run at features.KIP1262 then gets no warning, because its server is kstorage.
+	KafkaAssumed bool
 
 	// Restore is a snapshot of another cluster (--restore): a backup, or a .checkpoint file of a running node. The new
 	// cluster begins with its feature levels, topics, configurations, ACLs, users, quotas and delegation tokens. It needs

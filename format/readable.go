@@ -38,18 +38,25 @@ func (p *planner) checkKafkaReads() error {
 	}
 	p.warnOfSpecialFiles()
 	what := p.findUnreadable()
-	if what == "" {
+	onlyAssumed := expected == KafkaPossible && p.options.KafkaAssumed
+	if what == "" || (onlyAssumed && p.hasRunWithClusterID()) {
 		return nil
 	}
 	isUnused := p.hasNeverRun()
-	r := refuse(WrongServer, "%s, which no release of Kafka reads", what)
+	r := refuse(WrongServer, "%s", what)
 	r.Hint = p.fixUnreadable(isUnused)
 	if expected == KafkaCertain || (expected == KafkaLikely && isUnused) {
-		r.Hint += "\nif the server is kstorage, " + fixExpectation(isUnused)
+		r.Hint += "\nIf the server is kstorage, " + fixExpectation(isUnused) + "."
 		return r
 	}
-	p.warning("%s; %s", r.Reason, r.Hint)
+	p.warning("%s. %s", r.Reason, r.Hint)
 	return nil
+}
+
+// hasRunWithClusterID reports whether the node keeps a metadata log that it has written at features.KIP1262.
+func (p *planner) hasRunWithClusterID() bool {
+	hasRecords, err := raftlog.HasRecords(p.disk, p.metadataLog())
+	return err == nil && hasRecords && loadsClusterID(p.disk, p.metadataLog())
 }
 
 // fixExpectation says how to remove each sign of Kafka for which the node would be refused.
@@ -77,16 +84,16 @@ func (p *planner) findUnreadable() string {
 			d.Properties = p.withClusterID(d.Properties)
 		}
 		if d.Properties.Version == metaprops.V2 {
-			return d.File() + " has version 2"
+			return fmt.Sprintf("Kafka cannot read %s, which has version 2", d.File())
 		}
 	}
 	switch {
 	case len(p.Format) > 0 && p.propertiesVersion() == metaprops.V2:
-		return disk.Join(p.Format[0].Path, metaprops.FileName) + " gets version 2"
+		return fmt.Sprintf("Kafka cannot read %s, which gets version 2", disk.Join(p.Format[0].Path, metaprops.FileName))
 	case p.ClusterIDProposal != "":
-		return p.zeroPath() + " gets a ClusterIdRecord"
+		return fmt.Sprintf("Kafka cannot read %s, which gets a ClusterIdRecord", p.zeroPath())
 	case !p.formats(p.options.MetadataLogDir) && loadsClusterID(p.disk, p.metadataLog()):
-		return p.metadataLog() + " has a ClusterIdRecord"
+		return fmt.Sprintf("Kafka cannot read %s, which has a ClusterIdRecord", p.metadataLog())
 	}
 	return ""
 }
@@ -136,26 +143,36 @@ func (p *planner) mayHaveUsedLog(d directory) bool {
 	return hasRecords || slices.Contains(d.metadata, raftlog.QuorumStateName)
 }
 
-// fixUnreadable returns the way to files that Kafka reads.
+// fixUnreadable returns the way to files that Kafka reads, in whole sentences.
 func (p *planner) fixUnreadable(isUnused bool) string {
-	options := fmt.Sprintf("--auto or --cluster-id, and not at metadata.version %s", features.KIP1262)
-	zero, _ := readBootstrap(p.disk, p.zeroPath()) // the server reports a file that cannot be read
-	if p.Restored != nil || zero.restored {
-		options = fmt.Sprintf("--restore, --cluster-id and --release-version %s", features.BaseOfKIP1262)
-	}
 	isBrokerWithoutID := !p.options.Controller && p.ClusterID == ""
+	start := shell.Kstorage("start")
 	switch {
 	case p.IDRefusal != nil:
-		return "for Kafka, " + p.IDRefusal.Hint
+		return fmt.Sprintf("To use Kafka, %s.", p.IDRefusal.Hint)
 	case len(p.Formatted) == 0 || isBrokerWithoutID:
-		return "for Kafka, format the node with " + options
+		return fmt.Sprintf("To use Kafka, format the node %s.", p.optionsForKafka())
 	case isUnused:
-		return "for Kafka, as long as the node has never run, empty its log directories, and format it with " + options
+		return fmt.Sprintf("This node has never run. To use Kafka, empty its log directories, and format it again %s.",
+			p.optionsForKafka())
 	case p.ClusterID == "":
-		return fmt.Sprintf("for Kafka, the node first needs its cluster id: format it with --cluster-id and without "+
-			"--kafka-version, and then run %v, which converts the files", shell.Kstorage("start"))
+		return fmt.Sprintf("This node has no cluster id yet. To use Kafka, format it with --cluster-id and without "+
+			"--kafka-version. Then run %v, which converts the files.", start)
 	}
-	return fmt.Sprintf("keep the directories. For Kafka, first run %v on them, which converts the files once the "+
-		"cluster is at metadata.version %s or below: see docs/without-cluster-id.md for the downgrade",
-		shell.Kstorage("start"), features.BaseOfKIP1262)
+	return fmt.Sprintf("Keep the directories. To use Kafka, first run %v on them, which converts the files once the "+
+		"cluster is at metadata.version %s or below. See docs/without-cluster-id.md for the downgrade.",
+		start, features.BaseOfKIP1262)
+}
+
+// optionsForKafka says with which options an empty node gets files that Kafka reads.
+func (p *planner) optionsForKafka() string {
+	zero, _ := readBootstrap(p.disk, p.zeroPath()) // the server reports a file that cannot be read
+	if p.Restored != nil || zero.restored {
+		return fmt.Sprintf("with --restore, --cluster-id and --release-version %s", features.BaseOfKIP1262)
+	}
+	const withID = "with --cluster-id or with --auto"
+	if !p.DefaultVersion && p.MetadataVersion.SupportsClusterID() {
+		return fmt.Sprintf("%s, at a metadata.version up to %s", withID, features.BaseOfKIP1262)
+	}
+	return withID
 }

@@ -203,7 +203,7 @@ func TestNoRewrite(t *testing.T) {
 		"a newer server": {wrongRelease: wrongRelease{server: "4.3", first: func(o *Options) { o.Server = release("4.0") }}},
 		"the cluster is newer": {refusal: "has started with metadata.version 4.4-IV2",
 			wrongRelease: wrongRelease{server: "4.0", files: files{firstSegment: dataBatch(level(33))}}},
-		"a level of kstorage": {refusal: "no release of Kafka reads",
+		"a level of kstorage": {refusal: "Kafka cannot read",
 			wrongRelease: wrongRelease{server: "4.0", first: func(o *Options) { o.Release = features.KIP1262 }}},
 		"a restored snapshot": {refusal: "restored snapshot", wrongRelease: wrongRelease{server: "4.3",
 			first: restoring(func(o *Options) { o.Scram = nil })}},

@@ -140,7 +140,7 @@ func (f formatAgain) clusterIDRecord(t *testing.T) {
 	f.expect(t, upgraded, 0, "Formatting", "-s", "-t", clusterID)
 	changeLevel("upgrade", "4.4-KIP1262")
 	f.requireStops(t, upgraded, stopsAtIDRecord)
-	f.expect(t, upgraded, 1, "(?s)has a ClusterIdRecord.*keep the directories", "--auto")
+	f.expect(t, upgraded, 1, "(?s)has a ClusterIdRecord.*Keep the directories", "--auto")
 	if f.release == "4.4" { // no downgrade leads further
 		changeLevel("downgrade", "4.4")
 		f.expect(t, upgraded, 0, "already formatted", "--auto")

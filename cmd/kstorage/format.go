@@ -148,6 +148,7 @@ func (s *session) format(ctx context.Context, o *formatOptions) error {
 	o.addTo(&options)
 	options.RestoreProgress = s.Progress
 	options.Kafka = s.expectKafka(o, options, found)
+	options.KafkaAssumed = !o.kafkaVersion.IsSet() && !s.ForKafka() && found == nil
 	if err := s.checkVolumes(conf, o.auto.On); err != nil {
 		return err
 	}

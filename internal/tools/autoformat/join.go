@@ -116,7 +116,8 @@ func (n *joiningNode) join(cluster *backup.Backup, address string) (Result, erro
 	if text := ignoredOptions(n.Format, level); text != "" {
 		r.Notes = append(r.Notes, "The node ignores "+text+".") // the command stays the same after an upgrade
 	}
-	if level.SupportsClusterID() && !n.Kstorage {
+	runsKstorage := n.Kstorage || (wasMember && o.KafkaAssumed)
+	if level.SupportsClusterID() && !runsKstorage {
 		r.Warnings = append(r.Warnings, kafkaCannotJoin(level, n.Config))
 	}
 	if o.Controller && !o.StaticVoters {
