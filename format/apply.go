@@ -41,9 +41,9 @@ func (p *Plan) Apply() error {
 			return dirError(d.Path, "create", d.Path, err)
 		}
 	}
-	release, err := p.lock()
-	if err != nil {
-		return err
+	release, failed := p.lock()
+	if failed != nil {
+		return failed
 	}
 	defer release()
 	now, err := p.checkStillEmpty()

@@ -75,6 +75,8 @@ type DirError struct {
 	*metaprops.DirError
 	Dir  string   // the log directory
 	Done []string // the directories that Apply formatted before
+	// Warnings are what the operator must know before freeing a directory that is in use.
+	Warnings []string
 }
 
 func dirError(dir, op, path string, err error) *DirError {

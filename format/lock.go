@@ -13,9 +13,10 @@ func (p *planner) checkLocks() error {
 	if !p.writes() {
 		return nil
 	}
-	release, err := p.lock()
-	if err != nil {
-		return err
+	release, failed := p.lock()
+	if failed != nil {
+		failed.Warnings = p.movedMetadataWarnings() // the operator must not stop a node that would not start again
+		return failed
 	}
 	release()
 	return nil
@@ -23,7 +24,7 @@ func (p *planner) checkLocks() error {
 
 // lock keeps other runs of format out of the directories that exist. It also keeps a running node out, except from the
 // formatted directories if the run only adds data directories: playbooks format a new disk before they restart.
-func (p *Plan) lock() (release func(), err error) {
+func (p *Plan) lock() (release func(), failed *DirError) {
 	var held []func()
 	release = func() {
 		for _, r := range held {

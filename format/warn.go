@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 
-	"kstorage/checkpoint"
 	"kstorage/features"
 	"kstorage/internal/base/disk"
 	"kstorage/internal/base/kafkaid"
@@ -48,20 +47,15 @@ func (p *planner) warnClusterID() {
 }
 
 func (p *planner) warnDirectories() {
-	for _, d := range p.ensemble.In(metaprops.Formatted) {
-		if d.Properties.Version == metaprops.V0 {
-			p.warning("%s has version 0, from before KRaft: Kafka starts with it, but kstorage start does not", d.File())
-		}
-	}
+	p.warnOfZooKeeper()
 	p.Warnings = append(p.Warnings, logdir.Hazards(p.disk, p.options.LogDirs)...)
-	if !p.options.Controller || len(p.Formatted) == 0 || !p.formats(p.options.MetadataLogDir) {
-		return
+	if slices.Contains(p.Formatted, p.options.MetadataLogDir) {
+		p.Warnings = append(p.Warnings, logdir.BootstrapWarnings(p.disk, p.options.MetadataLogDir)...)
 	}
-	hasLog := func(d directory) bool { return d.State == metaprops.Formatted && len(d.metadata) > 0 }
-	if i := slices.IndexFunc(p.dirs, hasLog); i >= 0 {
-		p.warning("the metadata log is in %[1]s, but the metadata directory is %[2]s: set metadata.log.dir to %[1]s, "+
-			"and keep no %[3]s in %[2]s", p.dirs[i].Path, p.options.MetadataLogDir, checkpoint.MetadataDir)
-	} else {
+	moved := p.movedMetadataWarnings()
+	p.Warnings = append(p.Warnings, moved...)
+	hasLostLog := len(moved) == 0 && len(p.Formatted) > 0 && p.formats(p.options.MetadataLogDir)
+	if hasLostLog && p.options.Controller {
 		p.warning("node %d starts without its metadata log: %s is empty, but %s is formatted. If a majority of the voters "+
 			"loses its log, committed metadata is lost: format one controller at a time, and wait until it has caught up",
 			p.NodeID, p.options.MetadataLogDir, strings.Join(p.Formatted, ", "))

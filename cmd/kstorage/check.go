@@ -1,11 +1,16 @@
 package main
 
 import (
+	"path/filepath"
+
 	urfave "github.com/urfave/cli/v2"
 
+	"kstorage/checkpoint"
+	"kstorage/internal/base/disk"
 	"kstorage/internal/base/problem"
 	"kstorage/internal/base/shell"
 	"kstorage/internal/cli"
+	"kstorage/internal/storage/logdir"
 	"kstorage/internal/storage/storedlog"
 	"kstorage/internal/tools/recovery"
 )
@@ -48,11 +53,13 @@ func (s *session) check(paths []string) error {
 		Backup:   func(in *storedlog.Input) { r.checkBackup(in, s.Progress) },
 		Progress: s.Progress,
 	}
+	s.warnOfBootstrapFiles(paths)
 	copies, err := reader.Read(paths)
 	if err != nil {
 		return err
 	}
 	survey := recovery.Compare(copies, recovery.DescribeVoter)
+	s.warnOfMigration(survey.Copies)
 	if survey.LeaderUnknown {
 		s.Warn("check cannot see whether the cluster has a leader, for example with TLS or SASL; " +
 			"with a node's file, run: " + shell.FileOfAnyNode().Kstorage("status").String())
@@ -74,4 +81,15 @@ func (s *session) check(paths []string) error {
 		return cli.ErrReported
 	}
 	return problem.Join(r.Problems)
+}
+
+// warnOfBootstrapFiles names what stops a node, but is no problem of its metadata log.
+func (s *session) warnOfBootstrapFiles(paths []string) {
+	for _, path := range paths {
+		dir := filepath.Clean(path)
+		if filepath.Base(dir) == checkpoint.MetadataDir {
+			dir = filepath.Dir(dir)
+		}
+		s.WarnAll(logdir.BootstrapWarnings(disk.OS, dir))
+	}
 }

@@ -232,8 +232,11 @@ func (s *session) newPlan(options format.Options) (*format.Plan, error) {
 		// Kafka's tool reports this one failure on stdout.
 		return nil, errors.Join(s.Result(nil, skippedText(unusable.Dirs)), s.explain(err))
 	}
+	if failed, ok := errors.AsType[*format.DirError](err); ok {
+		s.WarnAll(failed.Warnings)
+	}
 	if err != nil {
-		return nil, s.explain(err)
+		return nil, s.explainZooKeeper(s.explain(err), options)
 	}
 	s.WarnAll(plan.Warnings)
 	return plan, nil

@@ -13,6 +13,7 @@ import (
 	"kstorage/internal/base/problem"
 	"kstorage/internal/kraft/record"
 	"kstorage/internal/kraft/snapshot"
+	"kstorage/internal/storage/logdir"
 )
 
 // ReadBootstrap reads the zero checkpoint and bootstrap.checkpoint in the metadata directory. The controller chooses
@@ -35,11 +36,10 @@ func (st *Storage) ReadBootstrap() (zero, old []record.Record, err error) {
 
 // fixBootstrap returns the fix for a bootstrap file that cannot be used.
 func (st *Storage) fixBootstrap(isZero bool) string {
-	const neverRun = "\nonly if no node of the cluster has ever run, empty the directories and format them again"
 	if isZero {
-		return st.fixLog() + neverRun
+		return st.fixLog() + "\n" + logdir.FixIfNeverRun
 	}
-	return "if the cluster has run, delete this file: the metadata log has its records" + neverRun
+	return logdir.FixBootstrapCheckpoint
 }
 
 // readBootstrapFile returns the records of a file, none if it does not exist. Only a zero checkpoint may have none,
