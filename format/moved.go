@@ -8,8 +8,8 @@ import (
 	"kstorage/metaprops"
 )
 
-// movedMetadataWarnings returns the warning for a node whose metadata log is not in its metadata directory, or nil. That
-// happens when an operator puts another directory first in log.dirs. No server starts on such a node, whatever its role.
+// movedMetadataWarnings returns the warning for a node whose metadata log is not in its metadata directory, or nil.
+// That happens when an operator puts another directory first in log.dirs. No server of any role starts on such a node.
 func (p *planner) movedMetadataWarnings() []string {
 	metadataDir := p.options.MetadataLogDir
 	own := p.dirs[slices.IndexFunc(p.dirs, func(d directory) bool { return d.Path == metadataDir })]

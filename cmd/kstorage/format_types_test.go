@@ -13,8 +13,8 @@ import (
 	"kstorage/internal/cli"
 )
 
-// freeText are settings that take text or a list of texts, so that no value has the wrong type. Kafka's tool refuses the
-// recorded value for another rule. For another release than the newest, format leaves those rules to the server.
+// freeText are settings that take text or a list of texts, so that no value has the wrong type. Kafka's tool refuses
+// the recorded value for another rule. For another release than the newest, format leaves those rules to the server.
 var freeText = []string{
 	"control.plane.listener.name", "cordoned.log.dirs", "early.start.listeners", "group.consumer.assignors",
 	"group.share.assignors", "max.connections.per.ip.overrides",

@@ -1,8 +1,8 @@
 package config
 
 // How the settings of the older releases differ in type from those in settings.go. Settings that take any text are left
-// out. The tables follow the recordings in testdata/golden/types, and a test compares the two. A setting that a patch has
-// added counts for its whole release.
+// out. The tables follow the recordings in testdata/golden/types, and a test compares the two. A setting that a patch
+// has added counts for its whole release.
 
 // addedSettings are the settings that the oldest release lacks, by the first release that has them.
 var addedSettings = [...]struct {
