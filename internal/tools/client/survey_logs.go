@@ -176,6 +176,7 @@ func (s *surveyor) askEpochs(ctx context.Context, address string, replicas []off
 	}
 	epochs, err := s.cluster.connections.to(address).LastEpochs(ctx, ends)
 	if err != nil {
+		s.disconnectIfThrottled(address, err)
 		missLogs(replicas, errors.New(remote.Classify(err).At(address)))
 		return
 	}
@@ -197,12 +198,20 @@ func (s *surveyor) askPrefixes(ctx context.Context, address string, replicas []o
 		logs = append(logs, remote.OlderLog{Own: r.best.end(), EndOffset: log.EndOffset, LastEpoch: log.LastEpoch})
 	}
 	facts, err := s.cluster.connections.to(address).HasPrefixes(ctx, logs)
+	s.disconnectIfThrottled(address, err)
 	for i, r := range replicas {
 		if err != nil {
 			r.IsPrefix = evidence.Unknown("%s", remote.Classify(err).At(address))
 		} else {
 			r.IsPrefix = facts[i]
 		}
+	}
+}
+
+// disconnectIfThrottled keeps later requests, to which the quota does not apply, from waiting behind a Fetch.
+func (s *surveyor) disconnectIfThrottled(address string, err error) {
+	if errors.Is(err, remote.ErrThrottled) {
+		s.cluster.connections.disconnect(address)
 	}
 }
 

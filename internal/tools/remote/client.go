@@ -1,8 +1,8 @@
 // Package remote asks one node, and explains why a request has failed. Every tool that sends a request uses it:
 // package client for a whole cluster, format --auto for the other controllers, and check and recover for the voters.
 //
-// The package never repeats a request. Classify says whether another attempt can succeed, and the caller decides how
-// long that is worth waiting for.
+// The package never repeats a request that has failed. Classify says whether another attempt can succeed, and the
+// caller decides how long that is worth waiting for.
 package remote
 
 import (
@@ -45,6 +45,8 @@ type Client struct {
 	address string
 	options Options
 	wire    *wire.Client
+
+	reportQuota sync.Once
 }
 
 // NewClient returns a client of the node at host:port. Its first request connects.

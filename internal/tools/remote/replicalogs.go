@@ -232,7 +232,7 @@ type epochCheck struct {
 // checkEpochs returns the response to each check, or nil if there is none. It finds a partition by its topic id. A
 // broker that is too old to send the id cannot check epochs either.
 func (c *Client) checkEpochs(ctx context.Context, checks []epochCheck) ([]*kmsg.FetchResponseTopicPartition, error) {
-	response, err := Query[*kmsg.FetchResponse](ctx, c, fetchOf(checks))
+	response, err := c.fetchWithinQuota(ctx, fetchOf(checks))
 	if err != nil {
 		return nil, err
 	}
