@@ -50,11 +50,11 @@ func (s *surveyor) mayHideTopics(
 		}
 	}
 	for names := range slices.Chunk(slices.Sorted(maps.Keys(suspects)), topicsPerRequest) {
-		topics, err := s.askTopics(ctx, broker, names...)
+		response, err := s.askMetadata(ctx, broker, names...)
 		if err != nil {
 			return "", err
 		}
-		for _, t := range topics {
+		for _, t := range response.Topics {
 			if t.ErrorCode == kerr.TopicAuthorizationFailed.Code && t.Topic != nil {
 				return fmt.Sprintf("the user of this client may not describe %q; give it the DESCRIBE permission on all "+
 					"topics", suspects[*t.Topic]), nil

@@ -2,10 +2,12 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"kstorage/internal/base/evidence"
@@ -24,12 +26,17 @@ type topic struct {
 // topicsPerRequest stays below what a node describes in one response.
 const topicsPerRequest = 2000
 
-// readTopics returns all topics. They are unknown if the broker may hide some.
+// readTopics returns all topics. They are unknown if the broker may hide some, or omits a running broker.
 func (s *surveyor) readTopics(ctx context.Context, broker Node) (topics evidence.Value[[]topic], err error) {
-	visible, err := s.askTopics(ctx, broker)
+	response, err := s.askMetadata(ctx, broker)
 	if err != nil {
 		return topics, err
 	}
+	if omitted := s.omittedBroker(response); omitted != "" {
+		return evidence.Missing[[]topic]("%s lacks the listener of %s: pass the address of a listener that all brokers "+
+			"have, or --bootstrap-controller", omitted, broker.Address), nil
+	}
+	visible := response.Topics
 	why, err := s.mayHideTopics(ctx, broker, visible)
 	if err != nil {
 		return topics, err
@@ -50,18 +57,41 @@ func (s *surveyor) readTopics(ctx context.Context, broker Node) (topics evidence
 	return evidence.Of(all), err
 }
 
-// askTopics describes topics without creating them. Without names, it describes all that the user may see.
-func (s *surveyor) askTopics(ctx context.Context, broker Node, names ...string) ([]kmsg.MetadataResponseTopic, error) {
+// omittedBroker names a running broker that the asked one does not list, or returns "". A broker lists only those that
+// have the listener of the request. It describes a partition of another one as if it had no leader.
+//
+// An unlisted broker that is in no ISR with a leader proves nothing, because it may be fenced or unregistered.
+func (s *surveyor) omittedBroker(r *kmsg.MetadataResponse) string {
+	listed := map[int32]bool{}
+	for id, n := range s.view.Nodes { // these include fenced brokers, which may not have left each ISR yet
+		listed[id] = n.Broker.IsYes()
+	}
+	for _, b := range r.Brokers { // these are as new as the partitions
+		listed[b.NodeID] = true
+	}
+	omitted := ""
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			unlisted := slices.IndexFunc(p.ISR, func(id int32) bool { return !listed[id] })
+			switch {
+			case p.Leader != metadata.NoLeader && unlisted >= 0:
+				return fmt.Sprintf("broker %d", p.ISR[unlisted])
+			case p.ErrorCode == kerr.ListenerNotFound.Code:
+				omitted = "the leader of a partition"
+			}
+		}
+	}
+	return omitted
+}
+
+// askMetadata describes topics without creating them. Without names, it describes all that the user may see.
+func (s *surveyor) askMetadata(ctx context.Context, broker Node, names ...string) (*kmsg.MetadataResponse, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.AllowAutoTopicCreation = false
 	for _, name := range names {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	response, err := ask[*kmsg.MetadataResponse](ctx, s.cluster, broker, request)
-	if err != nil {
-		return nil, err
-	}
-	return response.Topics, nil
+	return ask[*kmsg.MetadataResponse](ctx, s.cluster, broker, request)
 }
 
 // askTopicMinimums reads the min.insync.replicas of the topics that have a replica on a node.

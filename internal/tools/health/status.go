@@ -260,11 +260,23 @@ func (v *View) brokerFaults(r Requirements) (faults []string) {
 	if inService < r.Brokers {
 		faults = append(faults, fmt.Sprintf("the cluster has %s in service, not %d",
 			problem.Counted(inService, "Kafka broker"), r.Brokers))
+		faults = append(faults, v.unlistedObservers()...)
 	}
 	if inService < r.Brokers || r.Partitions {
 		faults = append(faults, absent...)
 	}
 	return faults
+}
+
+// unlistedObservers describes the observers that a broker has not listed. It omits a broker without its listener.
+func (v *View) unlistedObservers() (findings []string) {
+	for _, n := range v.sortedNodes() {
+		isUnlisted := n.Broker.IsUnknown() && n.Unfenced.IsNo()
+		if isUnlisted && v.Watch.IsUp(n.ID) && !v.isController(n) {
+			findings = append(findings, fmt.Sprintf("node %d is up, but is not listed as a broker on this listener", n.ID))
+		}
+	}
+	return findings
 }
 
 func (v *View) partitionsUnseen() string {
