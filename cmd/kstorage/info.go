@@ -64,7 +64,8 @@ type infoDirectory struct {
 func (s *session) info(o *cli.ConfigOptions) error {
 	// Some entrypoints delete the metadata log if info fails, so it passes each file that their format passes.
 	kafkaVersion, _ := s.Env(kafkaVersionVariable)
-	o.Lenient = installed.HasOtherSettings(kafkaVersion, s.findKafka(installed.Beside, o.ConfigFile))
+	found := s.findKafka(installed.Beside, o.ConfigFile)
+	o.Lenient = installed.HasOtherSettings(kafkaVersion, found)
 	conf, err := s.Config(o)
 	if broker, ok := errors.AsType[*config.ZooKeeperBroker](err); ok { // a migration needs its cluster id
 		ensemble := metaprops.Load(broker.LogDirs, broker.MetadataLogDir, disk.OS)
@@ -74,6 +75,7 @@ func (s *session) info(o *cli.ConfigOptions) error {
 	if err != nil {
 		return err
 	}
+	s.WarnAll(conf.FormerTypeWarnings(installed.ReleaseOfSettings(kafkaVersion, found)))
 	ensemble := metaprops.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
 	if conf.IsController { // a broker that was only started has the same files as one that was formatted before
 		ensemble = logdir.Load(conf.LogDirs, conf.MetadataLogDir, disk.OS)
@@ -95,9 +97,10 @@ func (s *session) printInfo(node infoNode, ensemble metaprops.Ensemble, report m
 	}
 	s.WarnAll(report.Warnings)
 	s.WarnAll(logdir.Hazards(disk.OS, node.logDirs))
+	s.WarnAll(logdir.BootstrapWarnings(disk.OS, ensemble.MetadataDir))
 	var bootstrap storedlog.BootstrapFiles
 	var unreadable error
-	if node.isController { // a broker does not read these files
+	if node.isController { // a broker does not bootstrap from these files
 		bootstrap, unreadable = storedlog.ReadBootstrapFiles(ensemble)
 	}
 	result := infoResult{

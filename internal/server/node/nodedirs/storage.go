@@ -294,8 +294,8 @@ func (st *Storage) verify() error {
 		case p.Version == metaprops.V0:
 			errs = append(errs, &problem.Problem{
 				What: d.File() + " has version 0, which is older than KRaft",
-				Fix: "keep Kafka on these directories of a broker, and give kstorage other ones\n" +
-					"if the cluster still uses ZooKeeper, first migrate it with Kafka 3.9: see docs/migration.md",
+				Fix: "if the cluster still uses ZooKeeper, migrate it with Kafka 3.9: see docs/migration.md\n" +
+					"keep Kafka on these directories of a broker, and give kstorage other ones",
 			})
 		case p.Version == metaprops.V1 && p.ClusterID == "":
 			errs = append(errs, &problem.Problem{
