@@ -118,4 +118,7 @@ func (s *Status) AddCensus(c *Census) {
 		s.Controllers = append(s.Controllers, contact.status())
 	}
 	s.Outage = c.judge()
+	if c.mayLackFirstLeader(s.Outage.Cause) {
+		s.Outage.Fix += "\n" + formatMistakes()
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"kstorage/internal/base/problem"
-	"kstorage/internal/base/shell"
 	"kstorage/internal/storage/storedlog"
 )
 
@@ -65,14 +64,13 @@ func Compare(copies []*storedlog.Copy, describe Describe) *Survey {
 		s.Problems = append(s.Problems, c.Problems...)
 	}
 	s.Problems = slices.Concat(
-		s.Problems, s.otherClusters(), s.otherHistories(), s.duplicateIDs(), s.lostRecords(), s.staleData())
+		s.Problems, s.otherClusters(), s.otherInitialVoters(), s.otherHistories(),
+		s.duplicateIDs(), s.lostRecords(), s.staleData())
 	if describe != nil {
 		s.Problems = append(s.Problems, s.checkVoters(describe)...)
 	}
 	if c := s.furthest(); c.EndOffset == 0 && !c.Corrupt {
-		s.Problems = append(s.Problems, newProblem(c.Path+" has no metadata", "",
-			fmt.Sprintf("if the node is new, start it; if you have copied this directory as a backup, use %v instead",
-				shell.Kstorage("backup"))))
+		s.Problems = append(s.Problems, s.noMetadata())
 	}
 	return s
 }
@@ -87,10 +85,14 @@ func (s *Survey) otherClusters() []*problem.Problem {
 		case known == nil:
 			known = c
 		case c.ClusterID != known.ClusterID:
+			fix := "check each cluster separately\n" +
+				"if a controller has created a new cluster on an empty disk, see docs/disaster-recovery.md"
+			if s.hasNoRecords() {
+				fix = s.fixFormatAgain("--cluster-id")
+			}
 			return []*problem.Problem{newProblem(
 				fmt.Sprintf("the copies belong to different clusters: %s and %s", known.ClusterID, c.ClusterID),
-				known.Path+", "+c.Path, "check each cluster separately\n"+
-					"if a controller has created a new cluster on an empty disk, see docs/disaster-recovery.md")}
+				known.Path+", "+c.Path, fix)}
 		}
 	}
 	return nil
