@@ -57,7 +57,7 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 		return
 	}
 	l := c.role.(*leader)
-	f := pendingFetch{in, r, c.now + min(r.MaxWaitMillis, maxFetchWaitMillis)}
+	f := pendingFetch{in: in, request: r, expiresAt: c.now + min(r.MaxWaitMillis, maxFetchWaitMillis)}
 	if l.hasOtherHistory(c, f) {
 		c.warnOfOtherHistory(r, BrokerNotAvailable)
 		c.reply(in, &FetchResponse{Code: BrokerNotAvailable, LeaderView: noView, HighWatermark: Unknown})
@@ -66,14 +66,18 @@ func (c *Core) handleFetch(in Received, r *FetchRequest) {
 	if f.validate(c).valid() && r.Replica.NodeID >= 0 {
 		l.updateProgress(c, r)
 		l.maybeCommit(c)
-		if c.role != l {
-			c.reply(in, c.fetchError(in, NotLeaderOrFollower))
-			return
-		}
+	}
+	if c.role == l {
+		l.checkHangingRead(c, r.Replica)
+	}
+	if c.role != l {
+		c.reply(in, c.fetchError(in, NotLeaderOrFollower))
+		return
 	}
 	if old, ok := l.fetches.take(r.Replica); ok {
 		c.reply(old.in, l.fetchResponse(c, old)) // the replica has given up on it
 	}
+	f.isGathered = l.gathersVoters(c, r.Replica)
 	if f.expiresAt > c.now && len(l.fetches.list) < maxObservers && !l.canCompleteFetch(c, f) {
 		l.fetches.add(f)
 		return
@@ -124,6 +128,8 @@ func (c *Core) fetchError(in Received, code Code) *FetchResponse {
 func (l *leader) canCompleteFetch(c *Core, f pendingFetch) bool {
 	hw := l.reportedHW(c)
 	switch {
+	case f.isGathered:
+		return false
 	case !f.validate(c).valid():
 		return true
 	case voterOf(c.voters(), f.request.Replica) != nil:

@@ -25,6 +25,8 @@ type leader struct {
 	replicas map[ReplicaKey]*replicaProgress
 	suspects map[ReplicaKey]*suspect // replicas that may have another history (divergent.go)
 	fsync    fsyncWait               // detects a hanging fsync (fsync.go)
+	// readHangsUntil is when the last ReadHangs expires (hangingread.go).
+	readHangsUntil Millis
 	// voteFsync is the sum of an fsync of this node and one of a voter, by the time that the votes took. It stands for the
 	// fsync of each follower until that has been measured.
 	voteFsync Millis

@@ -10,6 +10,8 @@ type pendingFetch struct {
 	in        Received
 	request   *FetchRequest
 	expiresAt Millis // when its wait ends
+	// isGathered makes it wait until expiresAt, whatever there is to return (gathersVoters).
+	isGathered bool
 }
 
 // pendingFetches holds all waiting Fetches. There may be thousands, so adding one, finding the next deadline and
@@ -61,6 +63,12 @@ func (p *pendingFetches) take(key ReplicaKey) (f pendingFetch, ok bool) {
 	p.list = slices.Delete(p.list, i, i+1)
 	delete(p.replicas, key)
 	return f, true
+}
+
+// hasVoter reports whether a voter has a Fetch in the list. It scans the list, because under kraft.version 0 only the
+// Fetch has a directory id.
+func (p *pendingFetches) hasVoter(key ReplicaKey) bool {
+	return slices.ContainsFunc(p.list, func(f pendingFetch) bool { return key.matches(f.request.Replica) })
 }
 
 // keep removes the Fetches for which the function returns false.

@@ -28,7 +28,8 @@ func TestPendingFetches(t *testing.T) {
 				i := slices.IndexFunc(twin, func(f pendingFetch) bool { return key.NodeID >= 0 && f.request.Replica == key })
 				got, found := p.take(key)
 				same(got, found, i)
-				f := pendingFetch{Received{ID: id}, &FetchRequest{Replica: key}, now + Millis(rapid.IntRange(0, 3).Draw(t, "wait"))}
+				wait := Millis(rapid.IntRange(0, 3).Draw(t, "wait"))
+				f := pendingFetch{in: Received{ID: id}, request: &FetchRequest{Replica: key}, expiresAt: now + wait}
 				p.add(f)
 				twin = append(twin, f)
 				slices.SortStableFunc(twin, func(a, b pendingFetch) int { return int(a.expiresAt - b.expiresAt) })

@@ -10,7 +10,9 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -34,6 +36,7 @@ type slowReads struct {
 	delay      time.Duration
 	ofSegments atomic.Bool
 	reads      atomic.Int32
+	onlyIn     atomic.Pointer[string] // if set, only reads in this directory are slow
 }
 
 func (d *slowReads) Open(name string) (disk.Reader, error) {
@@ -41,22 +44,26 @@ func (d *slowReads) Open(name string) (disk.Reader, error) {
 	if err != nil || !strings.HasSuffix(name, snapshot.Suffix) {
 		return f, err
 	}
-	return slowSnapshot{f, d}, nil
+	return slowSnapshot{f, d, name}, nil
 }
 
 type slowSnapshot struct {
 	disk.Reader
 	disk *slowReads
+	path string
 }
 
 func (f slowSnapshot) ReadAt(p []byte, at int64) (int, error) {
 	if !f.disk.ofSegments.Load() {
-		f.disk.wait()
+		f.disk.wait(f.path)
 	}
 	return f.Reader.ReadAt(p, at)
 }
 
-func (d *slowReads) wait() {
+func (d *slowReads) wait(path string) {
+	if dir := d.onlyIn.Load(); dir != nil && !strings.HasPrefix(path, *dir) {
+		return
+	}
 	d.reads.Add(1)
 	time.Sleep(d.delay)
 }
@@ -66,17 +73,18 @@ func (d *slowReads) Create(name string, perm fs.FileMode) (disk.File, error) {
 	if err != nil || !strings.HasSuffix(name, ".log") {
 		return f, err
 	}
-	return slowSegment{f, d}, nil
+	return slowSegment{f, d, name}, nil
 }
 
 type slowSegment struct {
 	disk.File
 	disk *slowReads
+	path string
 }
 
 func (f slowSegment) ReadAt(p []byte, at int64) (int, error) {
 	if f.disk.ofSegments.Load() {
-		f.disk.wait()
+		f.disk.wait(f.path)
 	}
 	return f.File.ReadAt(p, at)
 }
@@ -86,6 +94,7 @@ type slowReadQuorum struct {
 	t        *testing.T
 	network  memnet.Network
 	disk     *slowReads
+	voters   []*slowReadVoter
 	leader   *slowReadVoter // the first one
 	epoch    raft.Epoch     // its epoch
 	snapshot raft.SnapshotID
@@ -94,6 +103,7 @@ type slowReadQuorum struct {
 type slowReadVoter struct {
 	host, dir string
 	logged    lines
+	options   Options
 	stop      func() error
 }
 
@@ -103,26 +113,18 @@ func startSlowReadQuorum(t *testing.T, count int, delay time.Duration) *slowRead
 	for id := 1; id <= count; id++ {
 		addresses = append(addresses, fmt.Sprintf("%d@127.0.0.%[1]d:9093", id))
 	}
-	var voters []*slowReadVoter
 	for id := 1; id <= count; id++ {
-		voters = append(voters, q.start(id, strings.Join(addresses, ",")))
+		q.voters = append(q.voters, q.start(id, strings.Join(addresses, ",")))
 	}
 	// The nodes and their reads must end before the test removes their directories.
 	t.Cleanup(func() { time.Sleep(time.Hour) })
 	time.Sleep(10 * time.Second)
-	for _, v := range voters {
+	for _, v := range q.voters {
 		if strings.Contains(v.logged.String(), "Active controller") {
 			q.leader = v
 		}
 	}
-	c := q.newClient()
-	defer c.Close()
-	for id := range int32(30) {
-		registration := cluster.BrokerRegistration(200 + id)
-		registration.Rack = new(strings.Repeat("r", 5000))
-		_, err := c.Do(t.Context(), registration)
-		q.must(err)
-	}
+	q.growLog(200)
 	time.Sleep(time.Second)
 	files, err := filepath.Glob(q.leader.dir + "/d/*/*" + snapshot.Suffix)
 	q.must(err)
@@ -130,6 +132,18 @@ func startSlowReadQuorum(t *testing.T, count int, delay time.Duration) *slowRead
 	q.epoch = raft.Epoch(newest.Epoch)
 	q.snapshot = raft.SnapshotID{EndOffset: raft.Offset(newest.EndOffset), Epoch: q.epoch}
 	return q
+}
+
+// growLog registers large brokers, so that what the log has so far leaves the memory.
+func (q *slowReadQuorum) growLog(firstID int32) {
+	c := q.newClient()
+	defer c.Close()
+	for id := range int32(30) {
+		registration := cluster.BrokerRegistration(firstID + id)
+		registration.Rack = new(strings.Repeat("r", 5000))
+		_, err := c.Do(q.t.Context(), registration)
+		q.must(err)
+	}
 }
 
 func (q *slowReadQuorum) start(id int, voters string) *slowReadVoter {
@@ -152,8 +166,16 @@ func (q *slowReadQuorum) start(id int, voters string) *slowReadVoter {
 	}
 	o.Config, err = config.Load(file, func(string) (string, bool) { return "", false })
 	q.must(err)
-	o.Status, err = q.network.Listen(v.host + ":9404")
+	v.options = o
+	q.run(v)
+	return v
+}
+
+func (q *slowReadQuorum) run(v *slowReadVoter) {
+	status, err := q.network.Listen(v.host + ":9404")
 	q.must(err)
+	o := v.options
+	o.Status = status
 	ctx, cancel := context.WithCancel(q.t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, o) }()
@@ -161,7 +183,6 @@ func (q *slowReadQuorum) start(id int, voters string) *slowReadVoter {
 		cancel()
 		return <-ended
 	}
-	return v
 }
 
 func (q *slowReadQuorum) must(err error) {
@@ -175,13 +196,13 @@ func (q *slowReadQuorum) newClient() *wire.Client {
 	return wire.NewClient(q.leader.host+":9093", wire.Self{}, q.network.Dial)
 }
 
-// fetch returns the size of the payload that a broker gets from the first leader within its request timeout.
-func (q *slowReadQuorum) fetch(request raft.Request, version int16) int {
+// fetch returns the size of the payload that a broker gets from a voter within its request timeout.
+func (q *slowReadQuorum) fetch(v *slowReadVoter, request raft.Request, version int16) int {
 	encoded, err := raftrpc.EncodeRequest(request, version)
 	q.must(err)
 	ctx, cancel := context.WithTimeout(q.t.Context(), 2*time.Second)
 	defer cancel()
-	c := q.newClient()
+	c := wire.NewClient(v.host+":9093", wire.Self{}, q.network.Dial)
 	defer c.Close()
 	response, err := c.Do(ctx, encoded)
 	if err != nil {
@@ -206,19 +227,23 @@ func (q *slowReadQuorum) servesSnapshot() bool {
 	request := &raft.FetchSnapshotRequest{
 		Replica: raft.ReplicaKey{NodeID: 101}, Epoch: q.epoch, SnapshotID: q.snapshot, MaxBytes: 1 << 20,
 	}
-	return q.fetch(request, 1) > 0
+	return q.fetch(q.leader, request, 1) > 0
 }
 
 // servesLog reports whether the first leader still sends its log to another broker.
-func (q *slowReadQuorum) servesLog() bool {
+func (q *slowReadQuorum) servesLog() bool { return q.servesLogAt(q.leader, q.epoch) }
+
+func (q *slowReadQuorum) servesLogAt(v *slowReadVoter, epoch raft.Epoch) bool {
 	request := &raft.FetchRequest{
-		Replica: raft.ReplicaKey{NodeID: 100}, Epoch: q.epoch, FetchOffset: 1, LastFetchedEpoch: q.epoch, MaxBytes: 1 << 20,
+		Replica: raft.ReplicaKey{NodeID: 100}, Epoch: epoch, FetchOffset: 1, LastFetchedEpoch: q.epoch, MaxBytes: 1 << 20,
 	}
-	return q.fetch(request, 18) > 20_000
+	return q.fetch(v, request, 18) > 20_000
 }
 
-func (q *slowReadQuorum) isReady() bool {
-	response, err := q.network.HTTPClient().Get("http://" + q.leader.host + ":9404/readyz")
+func (q *slowReadQuorum) isReady() bool { return q.isVoterReady(q.leader) }
+
+func (q *slowReadQuorum) isVoterReady(v *slowReadVoter) bool {
+	response, err := q.network.HTTPClient().Get("http://" + v.host + ":9404/readyz")
 	q.must(err)
 	defer response.Body.Close()
 	io.Copy(io.Discard, response.Body)
@@ -260,7 +285,7 @@ func TestHangingReadChangesLeader(t *testing.T) {
 		q := startSlowReadQuorum(t, 3, 30*time.Second)
 		q.retryFor(14 * time.Second)
 		q.expect("the same leader", q.servesLog())
-		q.retryFor(2 * time.Second)
+		q.retryFor(4 * time.Second)
 		q.expect("another leader", q.hasLogged("a read of its disk hangs") && q.hasLogged("self=false"))
 		time.Sleep(15 * time.Second)
 		q.expect("a ready follower", q.isReady() && q.hasLogged("The read has returned"))
@@ -278,6 +303,55 @@ func TestHangingReadOfSegment(t *testing.T) {
 		q.expect("one read, and an alarm", q.disk.reads.Load() == 1 && !q.isReady())
 		time.Sleep(10 * time.Second)
 		q.expect("another leader", q.hasLogged("a read of its disk hangs") && q.hasLogged("self=false"))
+	})
+}
+
+// followersOfHangingLeader returns the two voters that were not the first leader, and lets only that leader's segments hang.
+func (q *slowReadQuorum) followersOfHangingLeader() (a, b *slowReadVoter) {
+	q.disk.onlyIn.Store(&q.leader.dir)
+	q.disk.ofSegments.Store(true)
+	others := slices.DeleteFunc(slices.Clone(q.voters), func(v *slowReadVoter) bool { return v == q.leader })
+	return others[0], others[1]
+}
+
+// writeFor registers ten brokers a second at the first leader.
+func (q *slowReadQuorum) writeFor(d time.Duration) {
+	var writers sync.WaitGroup
+	for id := range int32(d / (100 * time.Millisecond)) {
+		writers.Go(func() {
+			c := q.newClient()
+			defer c.Close()
+			c.Do(q.t.Context(), cluster.BrokerRegistration(1000+id)) // it fails after the resignation
+		})
+		time.Sleep(100 * time.Millisecond)
+	}
+	writers.Wait()
+}
+
+func TestVoterThatNeedsHangingFileCatchesUp(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		q := startSlowReadQuorum(t, 3, time.Minute)
+		returning, successor := q.followersOfHangingLeader()
+		q.must(returning.stop())
+		q.growLog(300)
+		q.run(returning)
+		q.writeFor(10 * time.Second)
+		q.expect("a voter that waits for the file", !q.isVoterReady(returning))
+		q.writeFor(10 * time.Second)
+		q.expect("another leader", strings.Contains(successor.logged.String(), "Active controller"))
+		q.expect("a voter that has caught up", q.isVoterReady(returning))
+	})
+}
+
+func TestHangingReadWithOneVoterDown(t *testing.T) {
+	onFakeTime(t, func(t *testing.T) {
+		q := startSlowReadQuorum(t, 3, time.Minute)
+		down, successor := q.followersOfHangingLeader()
+		q.must(down.stop())
+		q.expect("no response from the segment", !q.servesLog())
+		q.writeFor(18 * time.Second)
+		q.expect("a resignation", q.hasLogged("a read of its disk hangs"))
+		q.expect("the log from the successor", q.servesLogAt(successor, q.epoch+1))
 	})
 }
 

@@ -202,10 +202,8 @@ func resign(w *world) {
 	if p := w.leader(); p != nil {
 		epoch := p.status.Epoch - raft.Epoch(w.intN(2))
 		p.run(func() {
-			if epoch == p.status.Epoch {
-				p.input(raft.ReadHangs{}) // if that ends the leadership, the Resign does nothing
-			}
 			p.input(raft.Resign{Epoch: epoch})
+			p.input(raft.ReadHangs{}) // it concerns only a leader that has ignored the Resign of an old epoch
 		})
 	}
 }
