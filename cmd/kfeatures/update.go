@@ -88,11 +88,8 @@ func (s *session) report(
 		printErr := s.printUpdate(document, out.String())
 		return errors.Join(printErr, total, s.explain(err))
 	}
-	if s.Command == upgrade && client.ExcludesKafka(wanted) {
-		s.warnThatKafkaCannotJoin()
-		if !o.dryRun.On {
-			document.ClusterID = cluster.ID()
-		}
+	if s.Command == upgrade && client.ExcludesKafka(wanted) && !o.dryRun.On {
+		document.ClusterID = cluster.ID()
 	}
 	if document.ClusterID != "" {
 		fmt.Fprintf(&out, "The cluster id %s is committed to the metadata log.\n", s.Field(document.ClusterID))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,6 +42,11 @@ func (s *session) raise(
 		s.Warn(fmt.Sprintf("%v is left out. %v", wanted[i], refused[i]))
 		wanted = slices.Delete(wanted, i, i+1)
 		refused = slices.Delete(refused, i, i+1)
+	}
+	isAccepted := err == nil && errors.Join(refused...) == nil
+	hasExcludedKafka := client.ExcludesKafka([]features.Level{v.Level(features.MetadataVersionName)})
+	if isAccepted && client.ExcludesKafka(wanted) && !hasExcludedKafka {
+		s.warnThatKafkaCannotJoin()
 	}
 	return s.report(ctx, o, cluster, wanted, refused, err)
 }
