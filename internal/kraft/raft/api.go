@@ -164,7 +164,7 @@ type (
 	Resign struct{ Epoch Epoch }
 
 	// ReadHangs reports that a read of the log or of a snapshot has hung for so long that another voter should lead. The
-	// driver repeats it twice a second until the read returns.
+	// driver repeats it more than once a second until the read returns.
 	ReadHangs struct{}
 
 	// Shutdown asks the node to stop. A leader resigns first, and waits for a successor. ShutdownDone follows within 5 s.

@@ -120,7 +120,7 @@ func (c *Core) fetchError(in Received, code Code) *FetchResponse {
 }
 
 // canCompleteFetch reports whether a Fetch gets its response now. A voter gets every record at once, because it must
-// have the record before it can be committed.
+// have the record before it can be committed. The exception is gathersVoters.
 //
 // Unlike Kafka, where this holds for observers too: an observer can do nothing with a record until it knows that the
 // record is committed. It gets both in one response. Otherwise a thousand observers would each get two, the second only
@@ -186,7 +186,7 @@ func (l *leader) fetchResponse(c *Core, f pendingFetch) *FetchResponse {
 }
 
 // completeFetches responds to the Fetches that have expired, and to those for which canCompleteFetch holds. A pending
-// Fetch is at the log's end, or at the end of its committed part, or it waits for roundAt or reportCommitAt. So the
+// Fetch is gathered, or at the end of the log or of its committed part, or waits for roundAt or reportCommitAt. So the
 // list is scanned only after a new log end, a new high watermark, or one of those times.
 func (l *leader) completeFetches(c *Core) {
 	for f, ok := l.fetches.takeDue(c.now); ok; f, ok = l.fetches.takeDue(c.now) {

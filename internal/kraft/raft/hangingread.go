@@ -8,15 +8,16 @@ package raft
 // The resignation must not end with the same leader, which has the longest log. So the leader resigns only at a moment
 // when a successor is sure of a majority:
 //
-//   - It counts the voters that wait for its response, also those that lag. The resignation fails their Fetches, so
-//     they know of it before the successor asks them. Any other voter may still reject the pre-vote.
-//   - It counts itself if one of those voters has the whole log. Otherwise it would refuse its vote.
+//   - The leader counts the voters that wait for its response, also those that lag. The resignation fails their
+//     Fetches, so these voters grant the successor's pre-vote. Any other voter may still reject it. So may a Kafka
+//     voter, until its own turn to campaign has come.
+//   - The leader counts itself if one of those voters has the whole log. Otherwise the leader would refuse its vote.
 
 const (
 	// readResignPauseMillis is the least time between two resignations of a node for a hanging read. If the voters share
 	// their storage, the reads of the next leader may hang too, and the leadership must not go round without a pause.
 	readResignPauseMillis Millis = 10 * 60_000
-	// readReportMillis is how long a ReadHangs holds. The driver repeats it sooner.
+	// readReportMillis is how long a ReadHangs stays valid. The driver repeats it sooner.
 	readReportMillis Millis = 1000
 )
 
@@ -26,14 +27,14 @@ func (c *Core) handleReadHangs() {
 	}
 }
 
-// seeksSuccessor reports whether a read hangs, and the sender of a Fetch is a voter.
-func (l *leader) seeksSuccessor(c *Core, sender ReplicaKey) bool {
+// isVoterDuringHang reports whether the sender of a Fetch is a voter, and a read hangs.
+func (l *leader) isVoterDuringHang(c *Core, sender ReplicaKey) bool {
 	return c.now < l.readHangsUntil && voterOf(c.voters(), sender) != nil
 }
 
 // checkHangingRead may end the leadership. It runs before the leader responds to a Fetch of sender.
 func (l *leader) checkHangingRead(c *Core, sender ReplicaKey) {
-	if !l.seeksSuccessor(c, sender) {
+	if !l.isVoterDuringHang(c, sender) {
 		return
 	}
 	votes := 0
@@ -58,7 +59,7 @@ func (l *leader) checkHangingRead(c *Core, sender ReplicaKey) {
 // gathersVoters reports whether the Fetch of sender waits although there is something to return, because the next
 // Fetches of other voters will complete a majority. Under a full load, no two voters would ever wait together.
 func (l *leader) gathersVoters(c *Core, sender ReplicaKey) bool {
-	if !l.seeksSuccessor(c, sender) {
+	if !l.isVoterDuringHang(c, sender) {
 		return false
 	}
 	expected := 0

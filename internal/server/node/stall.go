@@ -16,6 +16,9 @@ const stallCheckInterval = 500 * time.Millisecond
 // resignAfterRead is how long one read must hang before a leader resigns. A slow disk responds sooner.
 const resignAfterRead = 15 * time.Second
 
+// secondLookDelay is enough for a healthy disk to end a read.
+const secondLookDelay = 200 * time.Millisecond
+
 // watchStall closes the controller connections while the raft loop waits for a disk that hangs. The view is stale
 // then: a deposed leader would keep naming itself as the active controller, and acknowledge heartbeats that the new
 // leader misses. The raft loop does not wait for the reads of responses, so watchStall reports those that hang to it.
@@ -26,7 +29,7 @@ func (n *node) watchStall(ctx context.Context) {
 		if _, hangs := n.disk.awaitHang(ctx); !hangs {
 			return
 		}
-		if n.disk.longestRead() >= resignAfterRead {
+		if n.readHangs(ctx) {
 			n.raftLoop.input(raft.ReadHangs{})
 		}
 		probe, cancel := context.WithTimeout(ctx, timeout*time.Millisecond)
@@ -43,6 +46,15 @@ func (n *node) watchStall(ctx context.Context) {
 		n.suspend(false)
 		n.Log.Info("The disk responds again, and this node accepts controller connections")
 	}
+}
+
+// readHangs reports whether a read has taken resignAfterRead. It looks twice, because a read that spans a pause of the
+// process seems as long, but returns at once.
+func (n *node) readHangs(ctx context.Context) bool {
+	if n.disk.longestRead() < resignAfterRead {
+		return false
+	}
+	return wire.Sleep(ctx, secondLookDelay) && n.disk.longestRead() >= resignAfterRead
 }
 
 func (n *node) suspend(on bool) {
