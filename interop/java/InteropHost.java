@@ -24,7 +24,9 @@ import java.util.concurrent.LinkedBlockingQueue;
  *
  * <p>{@code InteropHost server FILE} is {@code kafka.Kafka FILE}.
  *
- * <p>Both exit as soon as standard input ends, so that no process is left over however the test ends.
+ * <p>{@code InteropHost main CLASS ARGS} runs any other server, such as ZooKeeper.
+ *
+ * <p>All exit as soon as standard input ends, so that no process is left over however the test ends.
  */
 public final class InteropHost {
     private static final class ExitError extends Error {
@@ -50,6 +52,10 @@ public final class InteropHost {
         System.setIn(InputStream.nullInputStream());
         if (args[0].equals("server")) {
             call("kafka.Kafka", Arrays.copyOfRange(args, 1, args.length));
+            return;
+        }
+        if (args[0].equals("main")) {
+            call(args[1], Arrays.copyOfRange(args, 2, args.length));
             return;
         }
         DataOutputStream out = new DataOutputStream(new FileOutputStream(FileDescriptor.out));
