@@ -190,7 +190,7 @@ func (m *host) run(ctx context.Context) (Result, error) {
 		if step.Action != rendezvous.Wait && step.Action != rendezvous.Join {
 			continue
 		}
-		reporter.report(m.waitsFor(step))
+		reporter.report(m.withRollback(m.waitsFor(step)))
 		select {
 		case <-m.changed:
 		case <-ticks:
